@@ -53,7 +53,7 @@ type Store interface {
 	Get(ctx context.Context, q GetQuery) ([]Record, error)
 
 	// Due returns records without their Spec, ordered by due time and then key. Records that are not due in
-	// the range cost nothing. A page may have fewer than the limit: only an empty one is the last.
+	// the range cost nothing.
 	Due(ctx context.Context, q DueQuery) ([]Record, error)
 
 	// List returns records in bytewise order of their keys: at least those that existed throughout the call.
