@@ -35,7 +35,7 @@ func newPod(ctx context.Context, opts *Options, store Store, clock *clock, handl
 		},
 		fleet:  fleet{unserved: map[string]micros{}, deal: dealer{stripes: stripes, deals: map[dealKey]*deal{}}},
 		jobs:   jobTable{byKey: map[string]*heldJob{}},
-		pace:   pace{ahead: jobQueue{groups: map[micros]int{}}},
+		pace:   pace{ahead: jobQueue{groups: map[micros]crowd{}}},
 		runs:   heldRuns{byClaim: map[string]*heldRun{}, adopted: adopted{}},
 		groups: heldGroups{pod: newID(), list: map[string]*heldGroup{}},
 	}

@@ -25,7 +25,8 @@ func (g *engine) takeAnswers(b *batch, now moment) {
 	case b.err == nil:
 		g.back()
 		if !slices.ContainsFunc(b.applied.Results, uncertain) {
-			g.pace.rate.commit(b.back, b.back-b.sent, len(b.ops))
+			g.pace.rate.commit(b.back, b.back-b.sent)
+			g.pace.rate.turn(max(now.mono, b.back)-b.made, len(b.ops))
 		}
 		definite := true
 		for i, j := range b.jobs {

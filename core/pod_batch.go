@@ -14,6 +14,7 @@ type batch struct {
 	ops     []Op
 	applied Applied
 	err     error
+	made    time.Duration // when the loop began it
 	sent    time.Duration
 	back    time.Duration
 	states  []byte // of all ops, one after the other

@@ -9,6 +9,7 @@ import (
 func (g *engine) commitReady(now moment) {
 	for g.server.known && g.commits.underWay < maxCommits {
 		b := reused(&g.commits.spareBatches)
+		b.made = now.mono
 		g.addClaims(b, now)
 		g.addEvents(b, now)
 		if len(b.ops) == 0 {

@@ -133,7 +133,7 @@ func (j *heldJob) long() bool {
 // compared stands in the heap itself: to look into each job would cost more than the rest of the heap's work.
 type jobQueue struct {
 	heap   []queued
-	groups map[micros]int
+	groups map[micros]crowd
 }
 
 type queued struct {
@@ -142,8 +142,26 @@ type queued struct {
 	job      *heldJob
 }
 
-// group returns how many jobs wait for the millisecond of t.
-func (q *jobQueue) group(t micros) int { return q.groups[t/millisecond] }
+// A crowd is the jobs of one millisecond: how many wait, and the most that did.
+type crowd struct{ left, most int }
+
+// group returns how many jobs the millisecond of t has, with those that have left the queue. By the rest alone, the last claims of a burst
+// would be put off until just before it, where every delay makes them late.
+func (q *jobQueue) group(t micros) int { return q.groups[t/millisecond].most }
+
+// count notes that a job of the millisecond of t has come (1) or gone (-1).
+func (q *jobQueue) count(t micros, by int) {
+	if q.groups == nil {
+		return
+	}
+	k := t / millisecond
+	c := q.groups[k]
+	if c.left += by; c.left == 0 {
+		delete(q.groups, k)
+		return
+	}
+	q.groups[k] = crowd{c.left, max(c.most, c.left)}
+}
 
 // push queues s until t, wherever it was queued before.
 func (q *jobQueue) push(j *heldJob, t micros) {
@@ -155,9 +173,7 @@ func (q *jobQueue) push(j *heldJob, t micros) {
 	}
 	q.heap = append(q.heap, e)
 	q.up(j.pos)
-	if q.groups != nil {
-		q.groups[t/millisecond]++
-	}
+	q.count(t, 1)
 }
 
 // unqueue takes s out of its queue.
@@ -177,12 +193,7 @@ func (j *heldJob) unqueue() {
 		q.down(i)
 		q.up(i)
 	}
-	if q.groups != nil {
-		k := j.when / millisecond
-		if q.groups[k]--; q.groups[k] == 0 {
-			delete(q.groups, k)
-		}
-	}
+	q.count(j.when, -1)
 	j.queue = nil
 }
 

@@ -159,8 +159,8 @@ const (
 	endsKept    = 20 // windows: three seconds
 )
 
-// commit notes a batch of size operations that took d.
-func (r *rates) commit(mono, d time.Duration, size int) {
+// commit notes that the store took d for a batch.
+func (r *rates) commit(mono, d time.Duration) {
 	now := int64(mono / time.Second)
 	w := &r.commits[now%commitsKept]
 	if w.second != now {
@@ -168,7 +168,13 @@ func (r *rates) commit(mono, d time.Duration, size int) {
 	}
 	w.took = max(w.took, span(d))
 	r.usual += (float64(span(d)) - r.usual) / 8
-	if r.latest = now; size < 32 || d <= 0 {
+	r.latest = now
+}
+
+// turn notes that a batch of size operations took d from its first step until the loop had its answers. With a fast store most of that
+// is the pod's own work.
+func (r *rates) turn(d time.Duration, size int) {
+	if size < 32 || d <= 0 {
 		return // that is mostly latency
 	}
 	speed := float64(size) / d.Seconds()

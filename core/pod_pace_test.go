@@ -122,3 +122,28 @@ func TestBurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
 
 // rest lets time pass, in a bubble.
 func rest(d time.Duration) { <-time.After(d) }
+
+// Once the claims of a burst have begun they go on: the time that was allowed to spare is still there at their end.
+func TestClaimsOfABurstAreNotPutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n, each = 3000, 20 * time.Microsecond
+		c := newCluster(t)
+		c.startWith(&slow{Store: c.store.Connect(), each: each, disk: make(chan struct{}, 1)}, core.Options{Name: "pod", Concurrency: n}, nil)
+		c.put(jobs(n, false)...)
+		time.Sleep(4500 * time.Millisecond)
+		runs := c.ran("")
+		c.stopAll()
+		first, last := runs[len(runs)-1].Fire, time.Time{}
+		for _, r := range runs[len(runs)-n:] {
+			if r.Claimed.Before(first) {
+				first = r.Claimed
+			}
+			if r.Claimed.After(last) {
+				last = r.Claimed
+			}
+		}
+		if took := last.Sub(first); took > n*each {
+			t.Errorf("the claims were spread over %v, the store needs %v", took, n*each)
+		}
+	})
+}

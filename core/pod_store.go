@@ -29,7 +29,7 @@ func (g *engine) launch(b *batch) {
 // halve sends a batch that was refused as a whole again, in two: one bad operation must not stop the others.
 func (g *engine) halve(b *batch) {
 	for half := range slices.Chunk(b.jobs, (len(b.jobs)+1)/2) {
-		h := &batch{jobs: half}
+		h := &batch{jobs: half, made: b.made}
 		for _, j := range half {
 			h.ops = append(h.ops, *j.change.op)
 		}
