@@ -48,6 +48,12 @@ type block struct {
 	class uint8
 }
 
+// suits reports whether a value that has become size bytes stays in its slot: as long as it fills half. A job's state grows with each
+// claim and shrinks with each completion, and jobs that fire together would empty their blocks and fill new ones every time.
+func (b *block) suits(size int) bool {
+	return size <= int(b.size) && int(b.size) <= max(2*size, fineStep)
+}
+
 // A class is what the blocks of one slot size share.
 type class struct {
 	room  []uint32 // the blocks with a free slot; the last one is used first
@@ -94,7 +100,7 @@ func (v *values) keep(at ref) []byte {
 // replace frees the value at old and makes room for one of n bytes, which the caller has to write.
 func (v *values) replace(old ref, n int) (ref, []byte) {
 	size := n + prefixLen(n)
-	if old != 0 && old < isLong && 0 < n && size <= maxShort && classOf(size) == int(v.blocks[old>>slotBits].class) {
+	if old != 0 && old < isLong && 0 < n && v.blocks[old>>slotBits].suits(size) {
 		return old, prefix(v.slot(old), n)[:n]
 	}
 	v.free(old)

@@ -115,3 +115,14 @@ func (v *values) held() int {
 	}
 	return n
 }
+
+func TestValueKeepsItsSlotWhileItFillsHalf(t *testing.T) {
+	t.Parallel()
+	for n, stays := range map[int]bool{318: true, 220: true, 158: true, 157: false, 319: false, 0: false} {
+		var v values
+		old, _ := v.replace(0, 318) // with its length it fills a slot
+		if at, _ := v.replace(old, n); (at == old) != stays || len(v.get(at)) != n {
+			t.Errorf("%d bytes: moved from %x to %x, where there are %d; want it to stay: %v", n, old, at, len(v.get(at)), stays)
+		}
+	}
+}
