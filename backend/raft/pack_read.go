@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"slices"
+
 	"github.com/belfry-io/belfry/backend/internal/pack"
 	"github.com/belfry-io/belfry/core"
 )
@@ -137,7 +139,12 @@ func (u *unpacker) record(before *column) core.Record {
 
 // appendRecords packs a page of records.
 func appendRecords(b []byte, recs []core.Record) []byte {
-	b = pack.AppendUint(b, uint64(len(recs)))
+	const numbers = 16 // bytes of a record besides these, mostly
+	size := 0
+	for i := range recs {
+		size += len(recs[i].Key) + len(recs[i].Spec) + len(recs[i].State) + numbers
+	}
+	b = pack.AppendUint(slices.Grow(b, size), uint64(len(recs)))
 	var before column
 	for i := range recs {
 		b = appendRecord(b, &recs[i], &before)

@@ -199,6 +199,7 @@ func (s *Store) dueRecords(
 	if err != nil {
 		return nil, 0, err
 	}
+	recs = page[:0]
 	for i, rec := range page {
 		if rec.Version != 0 && isDue(&rec, q) && float64(rec.Due.UnixMicro()) == entries[i].score {
 			recs = append(recs, rec)

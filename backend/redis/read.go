@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	goredis "github.com/redis/go-redis/v9"
@@ -189,6 +190,7 @@ func (s *Store) fetchPage(ctx context.Context, r *reads, q core.GetQuery) ([]cor
 		if err != nil {
 			return nil, err
 		}
+		page = slices.Grow(page, len(recs))
 		for i := range recs {
 			size += len(recs[i].Key) + len(recs[i].State) + len(recs[i].Spec)
 			if size > table.PageBytes && len(page) > 0 {

@@ -40,6 +40,7 @@ func (t *Table) Due(q core.DueQuery) ([]core.Record, error) {
 	}
 	s.cut()
 	p := page{table: t}
+	p.records = slices.Grow(p.records, len(s.found))
 	for _, e := range s.found {
 		if !p.add(e.id) {
 			break
