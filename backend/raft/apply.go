@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -35,11 +36,46 @@ func (s *Store) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) 
 
 // apply sends the operations that this cluster can carry out, and answers the others itself.
 func (s *Store) apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	all := core.Applied{Results: make([]core.Result, len(ops))}
-	own, places := s.choose(ops, all.Results)
-	for first := true; first || len(own) > 0; first = false {
-		n := fitting(own)
-		a, err := s.change(ctx, func(known mark) []byte { return packBatch(known, own[:n]) }, s.backing.apply)
+	server := s.server()
+	if !slices.ContainsFunc(ops, func(op core.Op) bool { return refusalOf(&op, server) != nil }) {
+		return s.send(ctx, ops) // nearly always, and nothing is copied
+	}
+	results := make([]core.Result, len(ops))
+	var own []core.Op
+	var places []int
+	for i := range ops {
+		if results[i].Err = refusalOf(&ops[i], server); results[i].Err == nil {
+			own, places = append(own, ops[i]), append(places, i)
+		}
+	}
+	a, err := s.send(ctx, own)
+	if err != nil {
+		return core.Applied{}, err
+	}
+	for i, place := range places {
+		results[place] = a.Results[i]
+	}
+	a.Results = results
+	return a, nil
+}
+
+// refusalOf says why an operation is not sent to the cluster of that id; nil if it is.
+func refusalOf(op *core.Op, server string) error {
+	if err := table.CheckOp(op); err != nil {
+		return err
+	}
+	if op.Server != "" && server != "" && op.Server != server {
+		return core.ErrMoved
+	}
+	return nil
+}
+
+// send has the operations carried out, in as many entries as they need.
+func (s *Store) send(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	var all core.Applied
+	for first := true; first || len(ops) > 0; first = false {
+		n := fitting(ops)
+		a, err := s.change(ctx, func(known mark) []byte { return packBatch(known, ops[:n]) }, s.backing.apply)
 		switch {
 		case errors.Is(err, core.ErrUncertain) && n > 0:
 			a = &applied{Results: each(n, err)}
@@ -50,29 +86,14 @@ func (s *Store) apply(ctx context.Context, ops []core.Op) (core.Applied, error) 
 		default:
 			all.Now, all.Epoch, all.Server = table.Time(a.Now), a.Mark.Epoch, a.Server
 		}
-		for i := range n {
-			all.Results[places[i]] = a.Results[i]
+		if first {
+			all.Results = a.Results
+		} else {
+			all.Results = append(all.Results, a.Results...)
 		}
-		own, places = own[n:], places[n:]
+		ops = ops[n:]
 	}
 	return all, nil
-}
-
-// choose returns the operations to send and their places in the batch, and writes the results of the others.
-func (s *Store) choose(ops []core.Op, results []core.Result) (own []core.Op, places []int) {
-	own, places = make([]core.Op, 0, len(ops)), make([]int, 0, len(ops))
-	server := s.server()
-	for i := range ops {
-		switch err := table.CheckOp(&ops[i]); {
-		case err != nil:
-			results[i].Err = err
-		case ops[i].Server != "" && server != "" && ops[i].Server != server:
-			results[i].Err = core.ErrMoved
-		default:
-			own, places = append(own, ops[i]), append(places, i)
-		}
-	}
-	return own, places
 }
 
 // fitting is how many of the operations go into one entry.

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"fmt"
 	"sync"
 
@@ -24,7 +25,10 @@ func packBatch(known mark, ops []core.Op) []byte {
 	buf := packs.Get().(*[]byte) //nolint:forcetypeassert // made above
 	defer packs.Put(buf)
 	*buf = appendBatch((*buf)[:0], known, ops)
-	return s2.Encode(nil, *buf)
+	room := packs.Get().(*[]byte) //nolint:forcetypeassert // made above
+	defer packs.Put(room)
+	*room = s2.Encode((*room)[:cap(*room)], *buf) // it wants room for the worst case, six times what is left
+	return bytes.Clone(*room)
 }
 
 // expand undoes the squeezing of a batch, in the memory of buf if there is enough.
