@@ -263,7 +263,12 @@ func (n *node) propose(ctx context.Context, k kind, body []byte) (*applied, erro
 	if err != nil {
 		return nil, notApplied(err)
 	}
-	return tableAnswer(response)
+	a, err := tableAnswer(response)
+	if err != nil {
+		return nil, err
+	}
+	a.Now = answerClock(a.Now, n.stamp())
+	return a, nil
 }
 
 // tableAnswer is what the table made of an entry.

@@ -51,3 +51,17 @@ func (c *leaderClock) advance(at time.Time, wall int64) int64 {
 	}
 	return c.now
 }
+
+const (
+	// maxUnlogged is how far the clock in an answer may be ahead of the one in the log, where the next leader begins.
+	maxUnlogged = 9 * time.Millisecond
+
+	// passUnlogged is how long a new leader's clock takes at most to get past that. It answers nobody before.
+	passUnlogged = maxUnlogged * 10 / 9
+)
+
+// answerClock is the store's clock as an answer tells it: of now, and not of before the commit, or pods would start each handler late
+// by the time that a majority's disks take.
+func answerClock(logged, now int64) int64 {
+	return max(logged, min(now, logged+maxUnlogged.Microseconds()))
+}

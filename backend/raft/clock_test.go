@@ -119,3 +119,31 @@ func TestLeaderClockBeginsAndStamps(t *testing.T) {
 		all.Wait()
 	})
 }
+
+func TestAnswerTellsTheClockAfterTheCommit(t *testing.T) {
+	c := &testCluster{t: t, dir: t.TempDir(), quick: 200 * time.Millisecond}
+	s := c.start(0)
+	a, err := s.Apply(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if told, logged := a.Now.UnixMicro(), s.node.machine.clock(); told <= logged || a.Now.After(time.Now()) {
+		t.Errorf("the answer says %d, want a time after the entry's, %d, that has come", told, logged)
+	}
+}
+
+// However long its last commit took, a leader has told no later time than the next one does, whose own clock is behind.
+func TestNextLeaderPassesWhatWasTold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, took := range []time.Duration{0, time.Millisecond, maxUnlogged, time.Hour} {
+			logged := time.Now().Add(time.Minute).UnixMicro()
+			told := answerClock(logged, logged+took.Microseconds())
+			var next leaderClock
+			next.begin(time.Now(), logged)
+			time.Sleep(passUnlogged)
+			if first := next.stamp(time.Now()); first < told {
+				t.Errorf("after a commit of %v the clock went back by %d microseconds", took, told-first)
+			}
+		}
+	})
+}

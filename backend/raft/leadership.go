@@ -155,6 +155,9 @@ func (n *node) takeOver(ctx context.Context) bool {
 func (n *node) begin(ctx context.Context) error {
 	n.judgeWall(ctx)
 	n.beginClock()
+	if !pause(ctx, passUnlogged) {
+		return context.Cause(ctx)
+	}
 	cluster, _ := n.machine.identity()
 	epoch := n.disk.recovered()
 	switch {
