@@ -59,6 +59,14 @@ func (c *clock) now() moment {
 	return m
 }
 
+// storeTime is now().store for half the cost, where the store has a clock: the wall clock is not read.
+func (c *clock) storeTime() micros {
+	if t := c.at(time.Since(c.start)); t != 0 {
+		return t
+	}
+	return c.now().store
+}
+
 // told reports whether the store has ever told its time.
 func (c *clock) told() bool { return c.offset.Load() != 0 }
 

@@ -24,7 +24,7 @@ type inbox struct {
 type inboxLists struct {
 	calls   []func(moment)
 	batches []*batch
-	ends    []completion
+	ends    []*completion
 	reads   []*heldJob // records that were read, each as a job of its own
 	hints   []Change
 }
@@ -58,17 +58,13 @@ func (in *inbox) batch(b *batch) {
 	nudge(in.wake)
 }
 
-// maxEnds is how many returns of short handlers gather before the loop is woken for them.
-const maxEnds = 8192
-
 // end brings a handler's return. Those of short handlers are gathered until their worker has nothing more to do: to wake the loop
 // for each would cost more than the handler.
 func (in *inbox) end(c *completion, short bool) { //nolint:revive // it is what the caller knows of the handler
 	in.mu.Lock()
-	in.ends = append(in.ends, *c)
-	n := len(in.ends)
+	in.ends = append(in.ends, c)
 	in.mu.Unlock()
-	if !short || n >= maxEnds || in.hungry.Load() {
+	if !short || in.hungry.Load() {
 		nudge(in.wake)
 	}
 }

@@ -39,9 +39,10 @@ type heldRun struct {
 	out     tail
 
 	// What a start needs of the definition stands here: when thousands start at once, to look it up in each costs more than the rest.
-	due     micros // when it is due to start
-	handler Handler
-	awaited bool // the job's next fire time may wait for its end
+	due      micros // when it is due to start
+	handler  Handler
+	priority int
+	awaited  bool // the job's next fire time may wait for its end
 
 	mu      sync.Mutex
 	ctx     context.Context //nolint:containedctx // the handler's
@@ -51,6 +52,8 @@ type heldRun struct {
 	over    time.Duration // by the monotonic clock: when the context ended; 0: it has not
 	done    bool          // the handler has returned
 	givenUp bool          // its outcome was written without it
+
+	end completion // of its handler. It has its place from the claim on, so that a burst of returns needs no new memory
 }
 
 // goesOn reports whether the run goes on while its pod cannot reach the store.

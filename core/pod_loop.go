@@ -44,8 +44,8 @@ func (g *engine) readInbox(now moment) {
 	for i := range m.batches {
 		g.takeAnswers(m.batches[i], now)
 	}
-	for i := range m.ends {
-		g.ended(&m.ends[i], now)
+	for _, c := range m.ends {
+		g.ended(c, now)
 	}
 	for _, j := range m.reads {
 		g.takeRecord(j, now)

@@ -168,7 +168,7 @@ func (r *runner) work() {
 
 // sortByPriority puts higher priorities first. Most often they all have the same.
 func sortByPriority(runs []*heldRun) {
-	higher := func(a, b *heldRun) int { return cmp.Compare(b.spec.Priority, a.spec.Priority) }
+	higher := func(a, b *heldRun) int { return cmp.Compare(b.priority, a.priority) }
 	if !slices.IsSortedFunc(runs, higher) {
 		slices.SortStableFunc(runs, higher)
 	}

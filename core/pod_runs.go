@@ -21,7 +21,7 @@ func (g *engine) start(j *heldJob, r run, session string, now moment) {
 	}
 	h := &heldRun{run: r, spec: j.spec, job: j, session: session, owner: session, until: r.Due, untaken: untaken(r.Claim)}
 	h.brief, h.first = j.brief(), len(j.st.Recent) == 0
-	h.due, h.handler = j.spec.runDueAt(&r), g.handlers[j.spec.handler()]
+	h.due, h.handler, h.priority = j.spec.runDueAt(&r), g.handlers[j.spec.handler()], j.spec.Priority
 	period := j.spec.sched.period()
 	h.awaited = period != 0 && period < second
 	h.ctx, h.cancel = context.WithCancelCause(g.values)
@@ -154,13 +154,14 @@ var errGoexit = errors.New("the handler called runtime.Goexit")
 
 // returned brings a handler's end to the loop.
 func (g *engine) returned(h *heldRun, err error) {
-	c := h.completion(err, g.clock.now().store)
+	h.end = h.completion(err, g.clock.storeTime())
+	c := &h.end
 	h.mu.Lock()
 	c.started = h.started
 	h.done = true
 	h.mu.Unlock()
 	h.cancel(nil)
-	g.in.end(&c, c.at-c.started < briefRun && !h.awaited)
+	g.in.end(c, c.at-c.started < briefRun && !h.awaited)
 }
 
 // call runs the handler under the job's timeout; a panic is an error.

@@ -22,10 +22,10 @@ func TestGroupOutlivesItsLeader(t *testing.T) {
 				clock, stop := newClock(nil), make(chan struct{})
 				work := &runner{limit: 8, idle: func() {}, run: func(h *heldRun) {
 					mu.Lock()
-					ran = append(ran, h.spec.Priority)
+					ran = append(ran, h.priority)
 					mu.Unlock()
 					switch {
-					case h.spec.Priority != 7:
+					case h.priority != 7:
 					case ends:
 						runtime.Goexit()
 					default:
@@ -35,7 +35,7 @@ func TestGroupOutlivesItsLeader(t *testing.T) {
 				s := &starter{clock: clock, work: work, wake: make(chan struct{}, 1), groups: map[micros][]*heldRun{}}
 				go s.loop(stop)
 				add := func(priority int, at micros) {
-					s.add(&heldRun{spec: &spec{Job: Job{Priority: priority}}, brief: true}, at)
+					s.add(&heldRun{priority: priority, brief: true}, at)
 				}
 				due := clock.now().store + second
 				for priority := range 10 {
