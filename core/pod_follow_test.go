@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,5 +111,47 @@ func TestFollowersInACircleComeToAnEnd(t *testing.T) {
 			t.Errorf("%d fire times say why it ended", n)
 		}
 		c.stopAll()
+	})
+}
+
+// A failingOver store is another server from the first change after ran was set.
+type failingOver struct {
+	core.Store
+
+	ran, moved atomic.Bool
+}
+
+func (s *failingOver) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	for i := range ops {
+		ops[i].Server = ""
+	}
+	a, err := s.Store.Apply(ctx, ops)
+	if s.moved.Load() {
+		a.Server = "another"
+	} else if len(ops) > 0 && s.ran.Load() {
+		s.moved.Store(true)
+	}
+	return a, err
+}
+
+// The next server may not know the outcome that the last one took, so its own record has to say that followers are to be told.
+func TestFollowersAreToldByTheRecordOfTheServerThatAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		store := &failingOver{Store: c.store.Connect()}
+		c.startWith(store, core.Options{Name: "pod"}, func(context.Context, core.Run) error {
+			store.ran.Store(true)
+			return nil
+		})
+		c.put(follower("second"), core.Job{ID: "first", Handler: "work", Schedule: core.At(time.Now().Add(3 * time.Second)), OnEnd: []string{"second"}})
+		time.Sleep(3500 * time.Millisecond)
+		if first, second := c.job("first").Counts, c.job("second").Counts; first.Succeeded != 1 || second.Fires != 0 {
+			t.Errorf("just after the fail-over: first %+v, second %+v", first, second)
+		}
+		time.Sleep(time.Minute)
+		c.stopAll()
+		if n := len(c.ran("second")); n != 1 {
+			t.Errorf("the follower ran %d times, want once", n)
+		}
 	})
 }
