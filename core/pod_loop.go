@@ -20,6 +20,7 @@ func (g *engine) loop(stop <-chan struct{}) {
 		g.checkSession(now)
 		g.checkRuns(now)
 		g.commitReady(now)
+		g.shared.behind.Store(g.pace.overdue(now.store))
 		g.tendGroups(now)
 		wait := g.pause(now)
 		gather := g.pace.gather().duration()

@@ -18,6 +18,7 @@ type shared struct {
 	lull    lull
 	sticky  atomic.Pointer[stickyTime] // for when this pod asks for a sticky deal; nil: it never has
 	gone    atomic.Bool                // the pod drains, or has no session
+	behind  atomic.Bool                // it holds entries that it should have claimed by now
 	away    atomic.Bool                // the store cannot be used
 	faults  faults
 

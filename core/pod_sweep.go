@@ -10,6 +10,10 @@ const (
 	sweepEvery = 300 * time.Millisecond
 	sweepBytes = 2 << 20 // a page of so much may have been cut short
 
+	// A backlog is read for so long at a time, and so many pages of it: the store has the claims to make, too.
+	backlogTime  = sweepEvery / 2
+	backlogPages = 40
+
 	// sweepBack is how much older than the last look the next one begins, since clocks differ.
 	sweepBack = 2 * second
 
@@ -33,6 +37,7 @@ type sweep struct {
 	life  *string // of the store, in which all else was seen
 
 	page  DueQuery // where the next page begins; without stripes: with a new look
+	fed   bool     // the latest look had work for this pod
 	began micros   // when this look did
 	seen  micros   // nothing older is left, as far as the last one that came to its end has shown
 
@@ -74,7 +79,19 @@ func (f *finder) sweep(ctx context.Context) {
 			continue
 		}
 		for _, s := range sweeps {
-			s.look(ctx)
+			s.round(ctx)
+		}
+	}
+}
+
+// round looks once, and reads on through a backlog as long as that has work for the pod: what a dead pod has left, or came due while
+// none ran. A pod that is behind with its own does not, or all would read all after the store has stalled.
+func (s *sweep) round(ctx context.Context) {
+	g := s.f.g
+	behind, end := g.shared.behind.Load(), g.clock.now().mono+backlogTime
+	for range backlogPages {
+		if s.look(ctx); behind || !s.fed || s.page.Stripes == nil || g.clock.now().mono >= end {
+			return
 		}
 	}
 }
@@ -93,6 +110,7 @@ func (s *sweep) look(ctx context.Context) {
 			s.page.From = (s.seen - sweepBack).time()
 		}
 	}
+	s.fed = false
 	ok := s.read(ctx, &s.page)
 	after := s.f.g.clock.now()
 	if !ok {
@@ -174,8 +192,11 @@ func (s *sweep) read(ctx context.Context, q *DueQuery) bool {
 			mine = append(mine, recs[i])
 		}
 	}
-	f.g.in.read(f.decode(ctx, mine))
-	if len(recs) < pageSize && size < sweepBytes {
+	found := f.decode(ctx, mine)
+	s.fed = s.fed || slices.ContainsFunc(found, func(j *heldJob) bool { return j.spec != nil && f.g.able(j.spec) })
+	f.g.in.read(found)
+	// What is not a grace overdue is most likely being claimed. If it is not, the next look must not begin behind it.
+	if len(recs) < pageSize && size < sweepBytes || now-microsOf(recs[len(recs)-1].Due) < grace {
 		*q = DueQuery{}
 		return true
 	}

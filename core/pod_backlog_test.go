@@ -1,0 +1,110 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// putHourly stores jobs that all fire on the hour, and returns the next one.
+func (c *cluster) putHourly(n int, handler string) time.Time {
+	c.t.Helper()
+	rest(time.Hour - 10*time.Second)
+	all := jobs(n, false)
+	for i := range all {
+		all[i].Handler, all[i].Schedule = handler, core.Cron("0 * * * *", "UTC")
+	}
+	c.put(all...)
+	return time.Now().Truncate(time.Hour).Add(time.Hour)
+}
+
+// checkStarted fails the test unless n runs have started, the last one at most so long after from.
+func (c *cluster) checkStarted(n int, from time.Time, most time.Duration) {
+	c.t.Helper()
+	c.checkOnce()
+	runs := c.ran("")
+	if len(runs) != n {
+		c.t.Fatalf("%d runs, want %d", len(runs), n)
+	}
+	if late := runs[n-1].at.Sub(from); late > most {
+		c.t.Errorf("the last run started after %v, want at most %v", late, most)
+	}
+}
+
+func TestBacklogIsFoundAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		time.Sleep(time.Until(c.putHourly(5000, "work")) + 5*time.Second)
+		back := time.Now()
+		for i := range 3 {
+			c.start(core.Options{Name: fmt.Sprint("pod-", i)}, nil)
+		}
+		time.Sleep(time.Minute)
+		c.stopAll()
+		c.checkStarted(5000, back, time.Second)
+	})
+}
+
+func TestShareOfADeadPodIsFoundAtOnce(t *testing.T) {
+	for _, phase := range []time.Duration{0, 100 * time.Millisecond, 200 * time.Millisecond} { // of the sweeps
+		t.Run(phase.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				fire := c.putHourly(5000, "work")
+				time.Sleep(phase)
+				for i := range 3 {
+					c.start(core.Options{Name: fmt.Sprint("pod-", i)}, nil)
+				}
+				time.Sleep(time.Until(fire) - 100*time.Millisecond)
+				c.pods[0].kill()
+				time.Sleep(time.Minute)
+				c.stopAll()
+				c.checkStarted(5000, fire, 500*time.Millisecond)
+			})
+		})
+	}
+}
+
+// A pageCounter counts the pages of due entries that are not empty.
+type pageCounter struct {
+	core.Store
+
+	pages atomic.Int64
+}
+
+func (s *pageCounter) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	recs, err := s.Store.Due(ctx, q)
+	if len(recs) > 0 {
+		s.pages.Add(1)
+	}
+	return recs, err
+}
+
+// A backlog that the pod can do nothing about stays, and must not be read whole three times a second.
+func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
+	for name, handler := range map[string]string{"no slot": "work", "no handler": "unknown"} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				fire := c.putHourly(2000, handler)
+				store := &pageCounter{Store: c.store.Connect()}
+				c.startWith(store, core.Options{Name: "pod", Concurrency: 1}, func(context.Context, core.Run) error {
+					time.Sleep(time.Second)
+					return nil
+				})
+				time.Sleep(time.Until(fire) + 5*time.Second)
+				store.pages.Store(0)
+				time.Sleep(10 * time.Second)
+				if n := store.pages.Load(); n == 0 || n > 40 {
+					t.Errorf("%d pages in ten seconds, want one a sweep", n)
+				}
+				c.stopAll()
+			})
+		})
+	}
+}
