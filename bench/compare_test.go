@@ -227,7 +227,7 @@ func TestCompareOnMemoryAndRedis(t *testing.T) {
 		case f.Part == figure.Limit:
 			want = []figure.Measure{figure.LimitRate, figure.LimitCPU, figure.CommitP50, figure.CommitP99}
 		case f.Part == figure.Jobs && f.Subject.Store == "redis":
-			want = append(want, figure.StoreMemory, figure.IdleStoreOps, figure.IdlePodsCPU)
+			want = append(want, figure.StoreMemory, figure.IdleStoreOps, figure.IdleCalls, figure.IdlePodsCPU)
 		}
 		for _, m := range want {
 			if _, ok := f.Measures[m]; !ok || f.Failed != "" {

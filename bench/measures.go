@@ -69,7 +69,13 @@ func (r *Report) addIdle(m figure.Measures) {
 	if i := r.Idle; i != nil {
 		known(m, figure.IdlePodsCPU, i.busy(i.PodsCPUSeconds))
 		known(m, figure.IdleStoreCPU, i.busy(i.StoreCPUSeconds))
+		if n := i.PodCalls.requests(); n > 0 { // those of other schedulers are not counted
+			m[figure.IdleCalls] = float64(n) / i.Seconds
+		}
 		if s := i.Server; s != nil {
+			if n := s.indexReads(); n > 0 { // only Redis tells them
+				m[figure.IdleReads] = float64(n) / i.Seconds
+			}
 			m[figure.IdleStoreOps] = float64(s.Commands) / i.Seconds
 			m[figure.IdleBytes] = float64(s.BytesIn+s.BytesOut) / i.Seconds
 		}

@@ -50,6 +50,8 @@ const (
 	IdlePodsCPU   Measure = "idle_pods_cpu_percent"       // CPU of all instances while jobs are stored and none is due
 	IdleStoreCPU  Measure = "idle_store_cpu_percent"      // CPU of the store meanwhile
 	IdleStoreOps  Measure = "idle_store_ops_per_second"   // operations that the server counted meanwhile
+	IdleCalls     Measure = "idle_calls_per_second"       // calls of the store by all instances meanwhile
+	IdleReads     Measure = "idle_index_reads_per_second" // reads of indexes that the server counted meanwhile
 	IdleBytes     Measure = "idle_store_bytes_per_second" // bytes to and from the server meanwhile
 	PodsMemoryAll Measure = "pods_memory_bytes"           // memory of all instances with the jobs stored
 )
@@ -111,6 +113,8 @@ func Infos() []Info {
 		{IdlePodsCPU, "CPU of pods, idle", "%", false},
 		{IdleStoreCPU, "CPU of the store, idle", "%", false},
 		{IdleStoreOps, "store operations, idle", "1/s", false},
+		{IdleCalls, "calls of the store, idle", "1/s", false},
+		{IdleReads, "index reads, idle", "1/s", false},
 		{IdleBytes, "bytes to and from the store, idle", "B/s", false},
 		{CeilingRate, "highest rate", "1/s", true},
 		{LimitShare, "share of what the store can do", "%", true},

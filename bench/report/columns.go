@@ -20,7 +20,7 @@ func columns(p figure.Part) []figure.Measure {
 	case figure.Jobs:
 		return []figure.Measure{
 			figure.PutPerSecond, figure.PodMemory, figure.PodsMemory, figure.PodsMemoryAll, figure.StoreMemory, figure.IdlePodsCPU, figure.IdleStoreCPU, figure.IdleStoreOps,
-			figure.IdleBytes, figure.Missing, figure.Duplicates, figure.LateP99,
+			figure.IdleCalls, figure.IdleReads, figure.IdleBytes, figure.Missing, figure.Duplicates, figure.LateP99,
 		}
 	case figure.Ceiling:
 		return []figure.Measure{figure.CeilingRate, figure.LimitShare, figure.LateP50, figure.LateP99, figure.PodsCPU, figure.StoreCPU, figure.Changes}
