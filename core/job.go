@@ -129,7 +129,7 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 
 // same reports whether two jobs are the same definition, revision and days off included.
 func (j *Job) same(other *Job) bool {
-	a, errA := json.Marshal(j)
-	b, errB := json.Marshal(other)
+	a, errA := j.MarshalJSON()
+	b, errB := other.MarshalJSON()
 	return errA == nil && errB == nil && bytes.Equal(a, b) && j.Schedule.off == other.Schedule.off
 }

@@ -52,6 +52,9 @@ func (c *checker) everyPod(j *Job) {
 
 // labelsOf checks labels, those of a job or a pod.
 func (c *checker) labelsOf(field string, l map[string]string) {
+	if len(l) == 0 {
+		return // sorting allocates even so
+	}
 	if len(l) > maxLabels {
 		c.field(field, fmt.Sprintf("there are %d", len(l)), fmt.Sprintf("use at most %d", maxLabels))
 	}

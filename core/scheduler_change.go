@@ -21,16 +21,22 @@ import (
 // definition.
 func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 	var errs []error
-	valid := make([]Job, 0, len(jobs))
+	valid := make([]*Job, 0, len(jobs))
 	for i := range jobs {
 		if err := jobs[i].validateKept(); err != nil {
 			errs = append(errs, fmt.Errorf("put job %q: %w", jobs[i].ID, err))
 			continue
 		}
-		valid = append(valid, jobs[i])
+		valid = append(valid, &jobs[i])
 	}
+	room := make([]request, min(len(valid), putPage)) // requests are large, so all pages share them
 	for page := range slices.Chunk(valid, putPage) {
-		errs = append(errs, s.putPage(ctx, page)...)
+		acts := make([]*request, len(page))
+		for i, j := range page {
+			room[i] = *newPut(j)
+			acts[i] = &room[i]
+		}
+		errs = append(errs, s.putPage(ctx, acts)...)
 	}
 	return errors.Join(errs...)
 }
@@ -48,11 +54,7 @@ func (s *Scheduler) tellPast(x *request) {
 const putPage = 100
 
 // putPage puts jobs in one batch.
-func (s *Scheduler) putPage(ctx context.Context, jobs []Job) []error {
-	acts := make([]*request, len(jobs))
-	for i := range jobs {
-		acts[i] = newPut(&jobs[i])
-	}
+func (s *Scheduler) putPage(ctx context.Context, acts []*request) []error {
 	if err := s.requestAll(ctx, acts, false); err != nil {
 		return []error{fmt.Errorf("put jobs: %w", err)}
 	}

@@ -314,6 +314,7 @@ func (s *Scheduler) stepRequests(ctx context.Context, acts []*request) (sent []*
 	if err != nil {
 		return nil, nil, err
 	}
+	sent, ops = make([]*request, 0, len(acts)), make([]Op, 0, len(acts))
 	seen, days := make(map[string]bool, len(acts)), s.newCalendars(ctx)
 	for i, x := range acts {
 		recs[i].Key, recs[i].Stripe = keys[i], StripeOf(keys[i], int(s.stripes.Load()))

@@ -1,0 +1,32 @@
+package core_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+)
+
+// BenchmarkPut stores 1,000 new jobs in memory, where nearly all of the work is the client's.
+func BenchmarkPut(b *testing.B) {
+	all := make([]core.Job, 1000)
+	for i := range all {
+		all[i] = core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: core.Every(time.Second)}
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		store := memory.New()
+		s, err := core.New(store, nil)
+		if err != nil {
+			b.Fatal(err)
+		}
+		if err := s.Put(b.Context(), all...); err != nil {
+			b.Fatal(err)
+		}
+		if err := store.Close(); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
