@@ -61,8 +61,8 @@ func (c *clock) now() moment {
 
 // storeTime is now().store for half the cost, where the store has a clock: the wall clock is not read.
 func (c *clock) storeTime() micros {
-	if t := c.at(time.Since(c.start)); t != 0 {
-		return t
+	if c.told() {
+		return c.at(time.Since(c.start))
 	}
 	return c.now().store
 }
