@@ -3,7 +3,6 @@ package core_test
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,21 +69,6 @@ func TestShareOfADeadPodIsFoundAtOnce(t *testing.T) {
 	}
 }
 
-// A pageCounter counts the pages of due entries that are not empty.
-type pageCounter struct {
-	core.Store
-
-	pages atomic.Int64
-}
-
-func (s *pageCounter) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	recs, err := s.Store.Due(ctx, q)
-	if len(recs) > 0 {
-		s.pages.Add(1)
-	}
-	return recs, err
-}
-
 // A backlog that the pod can do nothing about stays, and must not be read whole three times a second.
 func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 	for name, handler := range map[string]string{"no slot": "work", "no handler": "unknown"} {
@@ -92,7 +76,7 @@ func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				fire := c.putHourly(2000, handler)
-				store := &pageCounter{Store: c.store.Connect()}
+				store := &counted{Store: c.store.Connect()}
 				c.startWith(store, core.Options{Name: "pod", Concurrency: 1}, func(context.Context, core.Run) error {
 					time.Sleep(time.Second)
 					return nil

@@ -16,13 +16,18 @@ import (
 type counted struct {
 	core.Store
 
-	deaf bool
-	dues atomic.Int64
+	deaf  bool
+	dues  atomic.Int64
+	pages atomic.Int64 // looks that found something
 }
 
 func (s *counted) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
 	s.dues.Add(1)
-	return s.Store.Due(ctx, q)
+	recs, err := s.Store.Due(ctx, q)
+	if len(recs) > 0 {
+		s.pages.Add(1)
+	}
+	return recs, err
 }
 
 func (s *counted) Watch(ctx context.Context, fn func(core.Change)) error {
