@@ -13,6 +13,7 @@ import (
 // not, more frequent ones cost next to nothing and keep its memory small.
 const (
 	mostGarbage  = 400     // percent of what is in use
+	leastShare   = 50      // percent of it: a collection visits all that is in use, which is much where the store is in the pod
 	leastGarbage = 8 << 20 // bytes that may gather before a collection
 	apart        = 4       // seconds between two of them, as far as mostGarbage allows
 )
@@ -82,5 +83,5 @@ func garbageFor(live uint64, perSecond float64) int {
 	if live == 0 {
 		return mostGarbage
 	}
-	return int(min(mostGarbage, 100*max(leastGarbage, apart*perSecond)/float64(live)))
+	return max(leastShare, int(min(mostGarbage, 100*max(leastGarbage, apart*perSecond)/float64(live))))
 }

@@ -21,6 +21,8 @@ func TestGarbageFor(t *testing.T) {
 		{"many jobs, calm", 16 * mb, 1 * mb, 50},
 		{"many jobs, busy", 16 * mb, 8 * mb, 200},
 		{"many jobs, at the limit", 16 * mb, 100 * mb, 400},
+		{"the store in the pod, calm", 200 * mb, 2 * mb, 50},
+		{"a large store in the pod, idle", 1000 * mb, 0.01 * mb, 50},
 	} {
 		if got := garbageFor(c.live, c.perSecond); got != c.want {
 			t.Errorf("%s: %d%%, want %d%%", c.name, got, c.want)
