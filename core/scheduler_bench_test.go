@@ -1,9 +1,7 @@
 package core_test
 
 import (
-	"fmt"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
@@ -11,10 +9,7 @@ import (
 
 // BenchmarkPut stores 1,000 new jobs in memory, where nearly all of the work is the client's.
 func BenchmarkPut(b *testing.B) {
-	all := make([]core.Job, 1000)
-	for i := range all {
-		all[i] = core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: core.Every(time.Second)}
-	}
+	all := jobs(1000, false)
 	b.ReportAllocs()
 	for b.Loop() {
 		store := memory.New()
