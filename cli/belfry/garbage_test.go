@@ -18,6 +18,7 @@ func TestGarbageFor(t *testing.T) {
 	}{
 		{"a new process", 0, 0, 400},
 		{"few jobs, idle", 1 * mb, 0.01 * mb, 400},
+		{"some jobs, calm", 8 * mb, 1 * mb, 100},
 		{"many jobs, calm", 16 * mb, 1 * mb, 50},
 		{"many jobs, busy", 16 * mb, 8 * mb, 200},
 		{"many jobs, at the limit", 16 * mb, 100 * mb, 400},
