@@ -22,13 +22,14 @@ const maxActor = 100 // bytes
 
 // WithActor returns a copy of ctx that carries the name of an actor, such as a user or a program.
 // If you use the returned context to change a job, the change is recorded in the job's audit log
-// under the actor's name. Changes made without an actor are not recorded. The audit log
-// ([JobStatus.Acts]) keeps the eight most recent entries.
+// under the actor's name. Changes made without an actor are not recorded. [JobStatus.Acts]
+// holds the eight most recent entries, and [Scheduler.Audit] returns the full log.
 func WithActor(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, actorKey{}, firstBytes(strings.Join(strings.Fields(name), " "), maxActor))
 }
 
-func actorOf(ctx context.Context) string {
+// ActorOf returns the name that [WithActor] has added to ctx, or "".
+func ActorOf(ctx context.Context) string {
 	name, _ := ctx.Value(actorKey{}).(string)
 	return name
 }

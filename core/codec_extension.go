@@ -11,15 +11,16 @@ import (
 // The extension is therefore stored in its own top-level field, "ext", and refers to runs by fire
 // time. Few jobs have an extension.
 type extension struct {
-	Names    jobNames         `json:"names,omitempty"`
-	Retired  []retiredRun     `json:"retired,omitempty"`
-	Targets  map[micros][]int `json:"to,omitempty"` // remaining downstream jobs, keyed by outbox entry ID
-	Sent     micros           `json:"sent,omitempty"`
-	Floor    micros           `json:"floor,omitempty"`
-	Rollouts []storedRollout  `json:"rollouts,omitempty"`
-	Failure  *podFailure      `json:"failure,omitempty"`
-	Skips    *skips           `json:"skips,omitempty"`
-	Success  micros           `json:"success,omitempty"`
+	Names     jobNames         `json:"names,omitempty"`
+	Retired   []retiredRun     `json:"retired,omitempty"`
+	Targets   map[micros][]int `json:"to,omitempty"` // remaining downstream jobs, keyed by outbox entry ID
+	Sent      micros           `json:"sent,omitempty"`
+	Floor     micros           `json:"floor,omitempty"`
+	Rollouts  []storedRollout  `json:"rollouts,omitempty"`
+	Failure   *podFailure      `json:"failure,omitempty"`
+	Skips     *skips           `json:"skips,omitempty"`
+	Success   micros           `json:"success,omitempty"`
+	Uncounted map[micros]int   `json:"uncounted,omitempty"` // run.Uncounted, keyed by fire time
 }
 
 // A storedRollout is the stored form of a rollout. It includes the upstream run that triggered the
@@ -72,7 +73,7 @@ func (st *state) extended() bool {
 		return true
 	}
 	for i := range st.Runs {
-		if st.Runs[i].Retired != nil {
+		if st.Runs[i].Retired != nil || st.Runs[i].Uncounted != 0 {
 			return true
 		}
 	}
@@ -87,6 +88,9 @@ func encodeExtension(st *state) []byte {
 		x.Rollouts = append(x.Rollouts, storedRollout{o, a.job, a.fire, a.depth, a.entry})
 	}
 	for i := range st.Runs {
+		if r := &st.Runs[i]; r.Uncounted != 0 {
+			x.Uncounted = withEntry(x.Uncounted, r.Fire, r.Uncounted)
+		}
 		if r := st.Runs[i].Retired; r != nil {
 			to := [3][]int{x.Names.indexes(r.links.success), x.Names.indexes(r.links.failure), x.Names.indexes(r.links.end)}
 			x.Retired = append(x.Retired, retiredRun{Fire: st.Runs[i].Fire, Reason: r.reason, Links: to})
@@ -127,6 +131,9 @@ func (d *decoder) mergeExtension(st *state) {
 		for i := range f.Outbox {
 			f.Outbox[i].To = d.jobIDs(x.Targets[f.Outbox[i].ID])
 		}
+	}
+	for i := range st.Runs {
+		st.Runs[i].Uncounted = x.Uncounted[st.Runs[i].Fire]
 	}
 	for _, v := range x.Retired {
 		if r := st.find(v.Fire); r != nil {

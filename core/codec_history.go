@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -71,7 +72,7 @@ func recordOp(rec Record, sp *spec, ef *effects, pod func(session string) string
 	if ef.Remove {
 		return op
 	}
-	op.New.Queue, op.New.Due = sp.queue(), ef.Due.time()
+	op.New.Queue, op.New.Due = cmp.Or(ef.Queue, sp.queue()), ef.Due.time()
 	op.History = historyOf(sp, ef.Ended, pod)
 	return op
 }

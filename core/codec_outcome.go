@@ -135,6 +135,7 @@ func attemptsFromJSON(list []attemptJSON) ([]Attempt, error) {
 			Error: t.Error, Output: t.Output, Retry: at.read("retry", t.Retry),
 		}
 		err = errors.Join(err, a.Kind.UnmarshalText([]byte(t.Kind)))
+		a.Snoozed = a.Kind == snoozed
 		out = append(out, a)
 	}
 	return out, errors.Join(err, at.err)

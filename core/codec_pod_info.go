@@ -30,7 +30,13 @@ type podInfo struct {
 	ClaimsUntil       micros            `json:"until,omitempty"` // when a draining pod stops claiming; version 0.1.0 ignores this and takes over at once
 	Full              bool              `json:"full,omitempty"`
 	ClockOff          bool              `json:"off,omitempty"` // not claiming: the store has no clock, and the pod's clock is wrong or unchecked
+	Migrates          bool              `json:"mv,omitempty"`  // the pod follows the rules of migrations (R33) and of maintenance (R36)
+	Held              []string          `json:"held,omitempty"`
+	Finishing         []string          `json:"fin,omitempty"`
+	Cordoned          bool              `json:"cordon,omitempty"`
+	ArchivesAudit     bool              `json:"aa,omitempty"` // see [Scheduler.ArchiveAudit]
 	Sticky            stickyPeriod      `json:"sticky,omitzero"`
+	Sets              map[string]string `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see [Scheduler.Sync]
 }
 
 // heartbeatTime returns the time of the heartbeat, according to the pod's estimate of the store's

@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
-// decodeRecord decodes a job's record. The returned spec is nil if the record does not exist.
+// decodeRecord decodes a job's record. The returned spec is nil if the record does not exist or
+// has moved to another store.
 //
 // A record is unreadable if it is corrupt, has a newer format, or names a time zone that this
 // machine does not know. In that case decodeRecord returns the parts that it can read, and stores
 // the error in the spec's problem field.
 func decodeRecord(r *Record) (state, *spec) {
-	if r.Version == 0 {
+	if r.Version == 0 || isSealed(r.State) {
 		return state{}, nil
 	}
 	st, stateErr := decodeState(r.State)
@@ -41,9 +41,8 @@ func salvageSpec(r *Record, rev uint64) *spec {
 		_ = json.Unmarshal(marshalPlain(map[string]json.RawMessage{name: value}), &v)
 	}
 	_ = v.unhide()
-	job := Job(v.plainJob)
+	job := v.job()
 	job.ID = strings.TrimPrefix(r.Key, jobPrefix)
-	job.Timeout, job.Jitter = time.Duration(v.Timeout), time.Duration(v.Jitter)
 	var text string
 	_ = json.Unmarshal(fields["schedule"], &text)
 	job.Schedule = Schedule{kind: scheduleUnsupported, expr: text}.withError(fmt.Sprintf("%q cannot be evaluated on this machine", timetext.Clip(text)), scheduleSyntaxHint)

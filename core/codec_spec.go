@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"time"
 
 	"github.com/belfry-io/belfry/internal/fastjson"
 )
@@ -30,6 +29,9 @@ type specJSON struct {
 // rejects.
 func encodeSpec(s *spec) ([]byte, error) {
 	v := specJSON{Rev: s.Rev, Source: s.Source, RemovedAt: s.RemovedAt, Expires: s.expires && s.Schedule.fixed() != 0, ExcludedDates: s.Schedule.excluded.texts(), jobJSON: s.toJSON()}
+	if s.retention() > oneOffRetention {
+		v.Expires = false // older pods would remove the job after a week
+	}
 	if s.Schedule == Manual() {
 		v.Expires = false
 		v.Schedule = Schedule{kind: scheduleUnsupported, expr: "at " + formatInstant(maxFireMs)} // syntax that older pods can parse
@@ -37,7 +39,7 @@ func encodeSpec(s *spec) ([]byte, error) {
 	if s.needsNewerPod() {
 		v.hideFromOldPods()
 	}
-	if s.usesHTTPOptions() {
+	if s.needsCurrentPod() {
 		v.hideFromOldPods()
 	}
 	b, err := marshal(v)
@@ -63,8 +65,7 @@ func decodeSpec(b []byte) (*spec, error) {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", err)
 	}
 	hidden := v.unhide()
-	job := Job(v.plainJob)
-	job.Timeout, job.Jitter = time.Duration(v.Timeout), time.Duration(v.Jitter)
+	job := v.job()
 	if hidden != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, hidden)
 	}
@@ -78,7 +79,7 @@ func decodeSpec(b []byte) (*spec, error) {
 	job.Schedule = job.Schedule.Kept().excluding(excluded)
 	s := newSpec(job, v.Rev)
 	s.Source, s.RemovedAt = v.Source, v.RemovedAt
-	s.expires = v.Expires
+	s.expires = v.Expires || job.Retention != 0 && s.oneOff() != 0
 	if err := s.sched.Err(); err != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, err)
 	}

@@ -22,8 +22,11 @@ const newerHandler = "newer pods only"
 // Old clients can still write the job's state. For example, their resume command sets the cursor
 // without regard to excluded dates.
 func (j *Job) needsNewerPod() bool {
-	return j.Group != "" || len(j.DaysOff) > 0 || j.EveryPod != "" || j.hasDownstream() || j.usesSecrets() || j.usesHTTPOptions()
+	return j.Group != "" || len(j.DaysOff) > 0 || j.EveryPod != "" || j.hasDownstream() || j.usesSecrets() || j.needsCurrentPod()
 }
+
+// needsCurrentPod reports whether the job uses a feature that version 0.2.0 lacks too.
+func (j *Job) needsCurrentPod() bool { return j.mayPark() || j.usesHTTPOptions() }
 
 // usesSecrets reports whether the payload of an exec or http job refers to secrets. The handlers of
 // version 0.1.0 would reject such a payload and fail the run permanently.

@@ -48,6 +48,7 @@ func appendState(b []byte, st *state) []byte {
 	b = fastjson.AppendNumber(b, `,"t":`, st.Token)
 	b = fastjson.AppendNumber(b, `,"cl":`, st.Claimed)
 	b = fastjson.AppendNumber(b, `,"s":`, st.Seq)
+	b = fastjson.AppendInt(b, `,"ls":`, int64(st.SuccessFire))
 	b = fastjson.AppendText(b, `,"h":`, st.Holder)
 	b = fastjson.AppendList(b, `,"runs":`, st.Runs, appendRun)
 	b = appendPastAttempts(b, `,"tr":`, st.Runs)
@@ -57,8 +58,14 @@ func appendState(b []byte, st *state) []byte {
 	b = fastjson.AppendList(b, `,"by":`, st.Audit, appendAuditEntry)
 	b = appendRecents(b, `,"o":`, st.Recent)
 	b = appendCounts(append(b, `,"n":`...), &st.Counts)
+	if st.Checkpoint != nil {
+		b = append(append(b, `,"cp":`...), marshalPlain(st.Checkpoint)...)
+	}
 	if st.Chain != nil {
 		b = append(append(b, `,"fo":`...), marshalPlain(st.Chain)...)
+	}
+	if st.Transit != nil {
+		b = appendTransit(append(b, `,"mv":`...), st.Transit)
 	}
 	if st.extended() {
 		b = append(append(b, `,"ext":`...), encodeExtension(st)...)
@@ -89,6 +96,19 @@ func appendBackfill(b []byte, f *backfillRange) []byte {
 	b = strconv.AppendInt(append(b, `,"to":`...), int64(f.To), 10)
 	b = fastjson.AppendText(b, `,"s":`, f.Schedule)
 	return append(b, '}')
+}
+
+func appendTransit(b []byte, t *transit) []byte {
+	b = strconv.AppendInt(append(b, `{"in":`...), int64(t.Arrived), 10)
+	if t.Local {
+		b = append(b, `,"own":true`...)
+	}
+	if t.Waiting {
+		b = append(b, `,"wait":true`...)
+	}
+	b = fastjson.AppendInt(b, `,"hold":`, int64(t.Hold))
+	b = fastjson.AppendInt(b, `,"from":`, int64(t.From))
+	return append(fastjson.AppendInt(b, `,"to":`, int64(t.To)), '}')
 }
 
 func appendRequestID(b []byte, id *string) []byte { return fastjson.AppendString(b, *id) }

@@ -105,6 +105,10 @@ func (d *decoder) stateField(st *state, name []byte) { //nolint:funlen // one ca
 		st.Claimed = d.Uint(math.MaxUint64)
 	case "s":
 		st.Seq = d.Uint(math.MaxUint64)
+	case "ls":
+		st.SuccessFire = d.instant()
+	case "cp":
+		st.Checkpoint = decodeJSON[checkpoint](d)
 	case "h":
 		st.Holder = d.session()
 	case "runs":
@@ -115,6 +119,8 @@ func (d *decoder) stateField(st *state, name []byte) { //nolint:funlen // one ca
 		d.origins = decodeList(d, storedRuns, 0, (*decoder).origin)
 	case "fo":
 		st.Chain = decodeJSON[chainState](d)
+	case "mv":
+		st.Transit = decodeJSON[transit](d)
 	case "ext":
 		d.ext = decodeJSON[extension](d)
 	case "bf":
@@ -149,7 +155,7 @@ func (d *decoder) runField(r *run, name []byte) {
 	case "n":
 		r.Nominal = d.instant()
 	case "a":
-		r.Attempt = d.Int(1 << 30)
+		r.Attempt = d.Int(maxAttempt)
 	case "k":
 		r.Takeovers = d.Int(1 << 30)
 	case "c":

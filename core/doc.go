@@ -44,12 +44,21 @@
 // job files and the command line. A [Calendar] excludes dates, such as public holidays, from a
 // schedule.
 //
+// # Tasks
+//
+// A [Task] calls a handler once, now or at a given time, and runs at least once by default. Store
+// it with [Kind.Enqueue] or [Scheduler.Enqueue]. [Scheduler.RescheduleTask] and
+// [Scheduler.CancelTask] change a waiting task. [Scheduler.FailedTasks] lists the tasks that have
+// failed, and [Scheduler.RetryTask] runs such a task again.
+//
 // # Handlers and retries
 //
 // A [Handler] is a function registered under a name with [Scheduler.Handle]. Use [Kind] for
 // handlers with typed payloads, and [Middleware] to wrap every handler. When a handler returns an
 // error, the job's [Retry] policy decides whether the run is retried. The handler can prevent the
-// retry with [Permanent] or delay it with [RetryAfter].
+// retry with [Permanent] or delay it with [RetryAfter]. [Snooze] postpones a run without using a
+// retry. [Run.LastSuccess] and [Run.SaveCheckpoint] let a handler continue the work of earlier
+// attempts and runs.
 //
 // # Policies
 //
@@ -60,13 +69,14 @@
 //   - [Recover] applies when a pod dies during a run.
 //   - [Disconnect] applies when a pod cannot reach the store during a run.
 //
-// [Job.Group] limits the concurrent runs of several jobs across the cluster. [Job.OnSuccess],
-// [Job.OnFailure] and [Job.OnEnd] chain jobs together. [Job.EveryPod] runs a job on all pods
-// instead of one.
+// [Job.Group] limits the concurrent runs of several jobs across the cluster, and [Job.GroupRate]
+// limits how often they start. [Job.OnSuccess], [Job.OnFailure] and [Job.OnEnd] chain jobs
+// together. [Job.EveryPod] runs a job on all pods instead of one.
 //
 // # Managing and monitoring jobs
 //
 // [Scheduler.Put] creates or updates jobs. It is idempotent, so every pod can call it at startup.
+// [Scheduler.Sync] declares a complete list of jobs, and also deletes the jobs that left the list.
 // [Scheduler.Pause], [Scheduler.Skip], [Scheduler.RunNow], [Scheduler.Backfill] and
 // [Scheduler.Cancel] control a job without changing its definition.
 //
@@ -85,9 +95,9 @@
 //
 // # Limitations
 //
-// The package does not provide general workflows, stored return values, progress reporting for
-// runs, deduplication by payload, rate limits or leader election. Schedules cannot be implemented
-// in Go, because every pod must be able to read them from the store.
+// The package does not provide general workflows, stored return values, deduplication by payload or
+// leader election. Schedules cannot be implemented in Go, because every pod must be able to read
+// them from the store.
 //
 // # Writing a backend
 //

@@ -84,6 +84,16 @@ var (
 	// Other operations still work. A pod that receives this error stores less handler output.
 	ErrFull = errors.New("store full")
 
+	// ErrForbidden indicates that the [Access] of the context does not allow the operation.
+	ErrForbidden = errors.New("access denied")
+
+	// ErrMigrated indicates that the jobs are moving or have moved to another store. Repeat the
+	// operation on that store.
+	ErrMigrated = errors.New("the jobs have moved to another backend")
+
+	// ErrMigrating indicates that the operation must wait for an unfinished migration or restore.
+	ErrMigrating = errors.New("the backend is waiting for a migration or restore")
+
 	// ErrClosed is returned by every method of a store after Close.
 	ErrClosed = errors.New("store closed")
 )

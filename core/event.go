@@ -39,7 +39,7 @@ type EventKind uint8
 const (
 	EventClaimed    EventKind = iota + 1 // this pod claimed a trigger
 	EventStarted                         // a handler is starting
-	EventRetry                           // an attempt failed or was lost, and the run will be retried
+	EventRetry                           // an attempt failed, was lost or snoozed, and the run will get another attempt
 	EventEnded                           // a run ended and has an outcome
 	EventSkipped                         // fire times were skipped by a policy
 	EventConflict                        // another pod claimed the trigger first; this is harmless
@@ -65,7 +65,12 @@ func (e *Event) level() slog.Level {
 	switch e.Kind {
 	case EventClaimed, EventStarted, EventConflict:
 		return slog.LevelDebug
-	case EventRetry, EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable:
+	case EventRetry:
+		if e.Tried.Snoozed {
+			return slog.LevelDebug
+		}
+		return slog.LevelWarn
+	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable:
 		return slog.LevelWarn
 	case EventSession, EventStore:
 		if e.Err != nil {
@@ -91,6 +96,9 @@ func (e *Event) message() string {
 	case EventStarted:
 		return "run started"
 	case EventRetry:
+		if e.Tried.Snoozed {
+			return "run was snoozed by its handler"
+		}
 		return "run did not succeed and will be retried"
 	case EventEnded, EventSkipped:
 		return e.Outcome.Kind.message()

@@ -14,7 +14,8 @@ import (
 //     counts as nil.
 //   - If the handler returns an error or panics, the attempt fails and the job's [Retry] policy
 //     applies.
-//   - As an exception, an error that wraps [ErrInterrupted] is neither a success nor a failure.
+//   - As an exception, the result of [Snooze] and an error that wraps [ErrInterrupted] are neither
+//     a success nor a failure.
 //
 // The ctx argument carries the values of the context passed to [Scheduler.Run], but does not
 // inherit that context's cancellation. The scheduler cancels ctx when the handler must stop.
@@ -44,6 +45,18 @@ func RetryAfter(err error, d time.Duration) error {
 	return &retryHintError{err: err, after: d}
 }
 
+// Snooze returns an error that postpones the run by d. A handler returns this error when it cannot
+// do its work yet, for example because another service is busy. The run then gets another attempt,
+// which does not count towards [Retry.Max]. A run can snooze any number of times.
+func Snooze(d time.Duration) error {
+	d = max(0, min(d, maxDuration))
+	return &retryHintError{err: fmt.Errorf("%w for %v", ErrSnoozed, d), after: d, snooze: true}
+}
+
+// ErrSnoozed lets [Middleware] recognize the result of [Snooze] with [errors.Is]. Returning
+// ErrSnoozed itself does not postpone a run.
+var ErrSnoozed = errors.New("snoozed")
+
 // isNil reports whether err is nil or holds a nil pointer.
 func isNil(err error) bool {
 	if err == nil {
@@ -66,6 +79,7 @@ func withoutTypedNil(h Handler) Handler {
 type retryHintError struct {
 	err       error
 	permanent bool
+	snooze    bool
 	after     time.Duration
 }
 
@@ -78,6 +92,7 @@ type failure struct {
 	text        string
 	permanent   bool
 	interrupted bool
+	snooze      bool
 	after       time.Duration
 }
 
@@ -89,7 +104,7 @@ func failureOf(err error) *failure {
 	}
 	f := &failure{text: err.Error(), interrupted: errors.Is(err, ErrInterrupted)}
 	if v, ok := errors.AsType[*retryHintError](err); ok {
-		f.permanent, f.after = v.permanent, v.after
+		f.permanent, f.snooze, f.after = v.permanent, v.snooze, v.after
 	}
 	return f
 }

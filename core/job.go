@@ -15,7 +15,8 @@ import (
 // safely call Put at every startup.
 type Job struct {
 	// ID uniquely identifies the job. It is at most 200 bytes long and may contain Unicode letters
-	// and digits, interior spaces, and the characters ". _ / : @ + -".
+	// and digits, interior spaces, and the characters ". _ / : @ + - | = # $ % & ! ? * ' ( )". The
+	// character "~" is reserved for tasks (see [TaskID]).
 	ID string `json:"id"`
 
 	// Handler is the name of the handler to run, and defaults to ID. Only pods that have registered
@@ -50,6 +51,14 @@ type Job struct {
 	// Pods that run belfry 0.1.0 do not run jobs that belong to a group.
 	Group      string `json:"group,omitempty"`
 	GroupLimit int    `json:"group_limit,omitempty"`
+
+	// GroupRate is a cluster-wide rate limit for the group. It limits how many attempts start in
+	// any time window, including retries. Runs over the limit wait. If GroupRate is set, the
+	// default of GroupLimit is 200.
+	//
+	// Only the jobs that set GroupRate count towards the limit, so set the same rate on all jobs in
+	// the group. Pods that run belfry 0.2.0 or earlier do not run these jobs.
+	GroupRate Rate `json:"group_rate,omitzero"`
 
 	// OnSuccess, OnFailure and OnEnd list the downstream jobs to trigger when a run of this job
 	// ends. Each list can name up to 8 jobs. The run's result determines which lists apply:
@@ -110,6 +119,14 @@ type Job struct {
 	//   - 20 otherwise.
 	Keep int `json:"keep,omitempty"`
 
+	// Retention is how long a one-off job stays in the store after it has finished. The minimum is
+	// one minute, and the default is one week. A job that failed stays for at least a week, so that
+	// it can be inspected and retried.
+	//
+	// A job with any other schedule never expires. Its Retention applies to the runs that
+	// [Scheduler.RunWith] creates from it.
+	Retention time.Duration `json:"retention,omitempty"`
+
 	Queue  string            `json:"queue,omitempty"`  // only pods with this queue in [Options.Queues] run the job; empty means "default"
 	Labels map[string]string `json:"labels,omitempty"` // up to 32 labels, for filtering and multi-tenancy
 }
@@ -144,14 +161,21 @@ type plainJob Job
 // fields shadow the embedded fields.
 type jobJSON struct {
 	plainJob
-	Timeout durationText `json:"timeout,omitempty"`
-	Jitter  durationText `json:"jitter,omitempty"`
+	Timeout   durationText `json:"timeout,omitempty"`
+	Jitter    durationText `json:"jitter,omitempty"`
+	Retention durationText `json:"retention,omitempty"`
+}
+
+func (v *jobJSON) job() Job {
+	j := Job(v.plainJob)
+	j.Timeout, j.Jitter, j.Retention = time.Duration(v.Timeout), time.Duration(v.Jitter), time.Duration(v.Retention)
+	return j
 }
 
 func (j *Job) toJSON() jobJSON {
 	plain := plainJob(*j)
 	plain.Schedule = plain.Schedule.forStore(j.ID)
-	return jobJSON{plainJob: plain, Timeout: durationText(j.Timeout), Jitter: durationText(j.Jitter)}
+	return jobJSON{plainJob: plain, Timeout: durationText(j.Timeout), Jitter: durationText(j.Jitter), Retention: durationText(j.Retention)}
 }
 
 // MarshalJSON encodes the job in the job file format. It omits fields that have their default
@@ -164,8 +188,7 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &v); err != nil {
 		return err //nolint:wrapcheck // the caller adds the job ID
 	}
-	*j = Job(v.plainJob)
-	j.Timeout, j.Jitter = time.Duration(v.Timeout), time.Duration(v.Jitter)
+	*j = v.job()
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 // automatically.
 func (j Job) Validate() error {
 	var c validator
-	c.id("id", j.ID)
+	c.jobID(&j)
 	if j.Handler != "" {
 		c.id("handler", j.Handler)
 	}
@@ -32,7 +32,11 @@ func (j Job) Validate() error {
 	c.within("priority", j.Priority, -100, 100)
 	c.within("max_runs", j.MaxRuns, 0, 1<<40)
 	c.within("keep", j.Keep, -1, MaxSlots)
+	if j.Retention != 0 {
+		c.between("retention", j.Retention, lateOneOff.duration(), maxDuration)
+	}
 	c.group(j)
+	c.rate(&j)
 	c.calendars(&j)
 	c.everyPod(&j)
 	c.downstreamJobs("on_success", j.OnSuccess, j.ID)
@@ -97,7 +101,7 @@ func (c *validator) policies(j Job) {
 
 func (c *validator) group(j Job) {
 	if j.Group != "" {
-		c.name("group", j.Group, maxName)
+		c.idOf("group", j.Group, maxName, idPunctuation)
 	} else if j.GroupLimit != 0 {
 		c.field("group_limit", "a limit is set, but the job has no group", "set group as well")
 	}
@@ -141,17 +145,36 @@ func (c *validator) field(name, problem, remedy string) {
 	*c = append(*c, &FieldError{Field: name, Problem: problem, Remedy: remedy})
 }
 
-// name validates the name of a queue, label, group, calendar or lock.
+// name validates the name of a queue, label, calendar or lock.
 func (c *validator) name(field, v string, limit int) {
 	c.chars(field, v, limit, "letters, digits and ._/:@-", func(r rune) bool {
 		return r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r)) || strings.ContainsRune("._/:@-", r)
 	})
 }
 
-// id validates a job ID or a handler name.
-func (c *validator) id(field, v string) {
-	c.chars(field, v, maxID, "letters, digits, spaces and ._/:@+-", func(r rune) bool {
-		return unicode.IsLetter(r) || unicode.IsMark(r) || unicode.IsDigit(r) || strings.ContainsRune("._/:@+- ", r)
+// idPunctuation lists the characters besides letters, digits and spaces that an ID may contain.
+const idPunctuation = "._/:@+-|=#$%&!?*'()"
+
+// jobID validates the ID of a job or a task.
+func (c *validator) jobID(j *Job) {
+	switch {
+	case !strings.Contains(j.ID, taskMark):
+		c.id("id", j.ID)
+	case j.Schedule.fixed() == 0 && j.Schedule.problem == "" || j.Schedule == Manual():
+		c.field("id", fmt.Sprintf("%q contains %q, which is reserved for tasks", j.ID, taskMark), "use another character, or give the job a one-off schedule")
+	case len(j.DaysOff) > 0:
+		c.field("days_off", "a task cannot use a calendar", "remove days_off")
+	default:
+		c.idOf("id", j.ID, maxTaskID, idPunctuation+taskMark)
+	}
+}
+
+// id validates a handler name, or the ID of a job that is not a task.
+func (c *validator) id(field, v string) { c.idOf(field, v, maxID, idPunctuation) }
+
+func (c *validator) idOf(field, v string, limit int, punctuation string) {
+	c.chars(field, v, limit, "letters, digits, spaces and "+idPunctuation, func(r rune) bool {
+		return unicode.IsLetter(r) || unicode.IsDigit(r) || r == ' ' || strings.ContainsRune(punctuation, r) || unicode.IsMark(r)
 	})
 	if v != strings.TrimSpace(v) {
 		c.field(field, fmt.Sprintf("%q has a leading or trailing space", v), "remove it")

@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"slices"
@@ -20,6 +21,17 @@ type Options struct {
 	Drain       time.Duration // how long Run waits for handlers at shutdown; default: 30s; negative means no wait
 
 	Labels map[string]string // up to 32 pod labels, which [Job.EveryPod] can select
+
+	// Standby prepares a store without jobs for a migration or a restore. Jobs that are stored in the
+	// meantime do not run until their counterparts have arrived, so they cannot run in two stores at
+	// once. Standby has no effect on a store that has jobs or has taken part in a migration.
+	Standby bool
+
+	// OpenOutput is an optional function that returns a writer for the whole output of an attempt.
+	// The pod calls it when the handler first writes to [Run.Output], and closes the writer when the
+	// handler returns. The writer must not block, and its errors are ignored. Package archive
+	// provides an implementation.
+	OpenOutput func(Run) io.WriteCloser
 
 	Middleware []Middleware
 	Logger     *slog.Logger     // default: slog.Default()

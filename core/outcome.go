@@ -60,6 +60,9 @@ var outcomeNames = []string{"", "succeeded", "failed", "timed-out", "cancelled",
 // String returns the kind's name.
 func (k OutcomeKind) String() string { return enumString("outcome", outcomeNames, uint8(k)) }
 
+// isFailure reports whether the run failed, timed out or was lost.
+func (k OutcomeKind) isFailure() bool { return k == Failed || k == TimedOut || k == Lost }
+
 // MarshalText returns the kind's name.
 func (k OutcomeKind) MarshalText() ([]byte, error) {
 	return enumText("outcome", outcomeNames, uint8(k))
@@ -100,7 +103,8 @@ func (c *Counts) outcomes() uint64 {
 // scheduled.
 type Attempt struct {
 	Number  int         `json:"number"`
-	Kind    OutcomeKind `json:"kind"` // Failed, TimedOut or Lost
+	Kind    OutcomeKind `json:"kind"`             // Failed, TimedOut or Lost; Cancelled if Snoozed is true
+	Snoozed bool        `json:"snoozed,omitzero"` // the handler postponed the run with [Snooze]
 	Pod     string      `json:"pod,omitempty"`
 	Session string      `json:"session,omitempty"`
 	Started time.Time   `json:"started,omitzero"` // zero if the start time is unknown because the pod died

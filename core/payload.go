@@ -107,6 +107,9 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 
 // isBase64Object reports whether b is an object whose only key is base64Key.
 func isBase64Object(b []byte) bool {
+	if !bytes.Contains(b, []byte(base64Key)) && !bytes.Contains(b, []byte(`\u`)) {
+		return false // avoids parsing most payloads
+	}
 	var coded map[string]json.RawMessage
 	return json.Unmarshal(b, &coded) == nil && len(coded) == 1 && coded[base64Key] != nil
 }

@@ -36,12 +36,14 @@ func newPod(ctx context.Context, opts *Options, store Store, clock *clock, handl
 		},
 		fleet:  fleet{unserved: map[string]micros{}, assigner: assigner{stripes: stripes, assignments: map[assignmentKey]*assignment{}}},
 		jobs:   jobTable{byKey: map[string]*heldJob{}},
-		claims: claimPlanner{ahead: jobQueue{bursts: map[micros]burstCount{}}},
+		claims: newClaimPlanner(opts.Queues),
 		runs:   heldRuns{byClaim: map[string]*heldRun{}, adopted: adoptedRuns{}},
-		groups: heldGroups{pod: newID(), byName: map[string]*heldGroup{}},
+		groups: heldGroups{pod: newID(), byName: map[string]*heldGroup{}, lines: map[line]*heldLine{}},
 	}
-	g.inbox.wake = make(chan struct{}, 1)
-	g.env = stepEnv{TTL: toMicros(opts.SessionTTL), Alive: g.fleet.alive, Pods: g.eligiblePods, Held: g.runs.holds, NextClaim: g.session.nextClaim}
+	g.inbox.wake, g.census.wake = make(chan struct{}, 1), make(chan struct{}, 1)
+	g.controlChanged, g.auditAdded = make(chan struct{}, 1), make(chan struct{}, 1)
+	g.shared.queues = newQueueStates(opts.Queues)
+	g.env = stepEnv{TTL: toMicros(opts.SessionTTL), Alive: g.fleet.alive, Pods: g.eligiblePods, Held: g.runs.holds, Cordoned: g.isCordoned, NextClaim: g.session.nextClaim}
 	p := &pod{engine: g, stopLoop: make(chan struct{}), stopNotifier: make(chan struct{}), stopDispatcher: make(chan struct{}), fatal: make(chan error, 1)}
 	p.workers = &workerPool{run: g.run, idle: func() { g.inbox.flush(clock.now().mono) }, limit: opts.Concurrency}
 	g.runs.dispatcher = &dispatcher{clock: clock, workers: p.workers, wake: make(chan struct{}, 1), groups: map[micros][]*heldRun{}}
@@ -67,11 +69,13 @@ func newPod(ctx context.Context, opts *Options, store Store, clock *clock, handl
 			out := podInfo{
 				Started: started, Version: opts.Version, Queues: opts.Queues, Handlers: names, Labels: opts.Labels, Slots: opts.Concurrency,
 				Free: opts.Concurrency, Format: formatVersion, AssignmentVersion: assignmentVersion, ReadLead: g.shared.requiredLead(), Sticky: g.shared.stickyRequest(),
+				Migrates: true, ArchivesAudit: g.client.archiveAudit != nil,
 			}
 			if info != nil {
 				out.Running, out.Free, out.Full, out.ClockOff = info.busy, opts.Concurrency-info.busy, info.full, info.clockOff
-				out.Draining, out.ClaimsUntil = info.claimsUntil != 0, info.claimsUntil
+				out.Draining, out.ClaimsUntil, out.Finishing = info.claimsUntil != 0, info.claimsUntil, info.finishing
 			}
+			g.addMaintenance(&out)
 			return out
 		},
 	}
@@ -100,11 +104,7 @@ func (p *pod) run(ctx context.Context) error {
 			p.fatal <- err
 		}
 	})
-	for _, read := range []func(*dueReader, context.Context){(*dueReader).prefetch, (*dueReader).sweep, (*dueReader).watch} {
-		reader := &dueReader{g: p.engine, load: map[string]int{}, assigner: assigner{stripes: p.stripes, assignments: map[assignmentKey]*assignment{}}}
-		p.readers.Go(func() { read(reader, readCtx) })
-	}
-	p.readers.Go(func() { p.publisher().run(readCtx) })
+	p.startReaders(readCtx)
 
 	var err error
 	select {
@@ -137,6 +137,21 @@ func (p *pod) run(ctx context.Context) error {
 	close(p.stopNotifier)
 	p.notifierWG.Wait()
 	return err
+}
+
+// startReaders starts the goroutines that poll the store until ctx ends.
+func (p *pod) startReaders(ctx context.Context) {
+	for _, read := range []func(*dueReader, context.Context){
+		(*dueReader).sweep, (*dueReader).watch, (*dueReader).discoverLines, (*dueReader).expireFailed, (*dueReader).keepCensus,
+		(*dueReader).followControl, (*dueReader).trimAudit,
+	} {
+		p.readers.Go(func() { read(p.newReader(), ctx) })
+	}
+	for i := range p.shared.queues {
+		p.readers.Go(func() { p.newReader().prefetch(ctx, &p.shared.queues[i]) })
+		p.readers.Go(func() { p.newReader().readBacklogs(ctx, &p.shared.queues[i]) })
+	}
+	p.readers.Go(func() { p.publisher().run(ctx) })
 }
 
 // publisher returns the outputPublisher for this pod's runs.

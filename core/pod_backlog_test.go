@@ -121,3 +121,32 @@ func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 		})
 	}
 }
+
+// A burst is larger than a pod may hold, on time and after an outage. A job on another queue must
+// not wait for it, although the store takes time for each call.
+func TestLargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
+	for name, after := range map[string]time.Duration{"on time": -3 * time.Second, "outage": 30 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const n = 25_000
+				c := newCluster(t)
+				fire := c.putHourly(n, "work")
+				time.Sleep(time.Until(fire) + after)
+				c.startWith(&distantStore{Store: c.store.Connect()}, core.Options{Queues: []string{core.DefaultQueue, "other"}}, nil)
+				c.put(core.Job{ID: "probe", Queue: "other", Handler: "work", Schedule: core.Every(200 * time.Millisecond), NotBefore: time.Now().Add(time.Second)})
+				time.Sleep(8 * time.Second)
+				c.stopAll()
+				c.checkOnce()
+				probes := c.ran("probe")
+				if got := len(c.ran("")) - len(probes); got != n || len(probes) < 30 {
+					t.Errorf("%d jobs and %d probes ran", got, len(probes))
+				}
+				for _, r := range probes {
+					if late := r.at.Sub(r.Fire); late > 100*time.Millisecond {
+						t.Fatalf("%v started %v late", r.Trigger, late)
+					}
+				}
+			})
+		})
+	}
+}

@@ -124,6 +124,7 @@ func (g *engine) deliver(ctx context.Context, server, id string, d *delivery, a 
 	switch f := x.next.Chain; {
 	case errors.Is(err, ErrNotFound):
 		g.dropUndeliverable(id, d, a, err)
+	case errors.Is(err, ErrMigrating): // the downstream job has not arrived yet
 	case err != nil:
 		if x.spec != nil && x.spec.problem != nil {
 			g.reportUnreadable(jobPrefix+id, x.spec.problem) // another pod may be able to read it

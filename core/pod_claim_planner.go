@@ -1,13 +1,18 @@
 package core
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A claimPlanner queues the due-index entries that the pod holds and decides when to claim them
 // (R17).
 type claimPlanner struct {
-	ahead jobQueue // entries that may be claimed before they are due
-	atDue jobQueue // entries that may be claimed only once they are due
-	rate  podRates
+	ahead  jobQueue   // entries that may be claimed before they are due
+	atDue  []jobQueue // entries that may be claimed only once they are due; parallel to queues
+	queues []string   // the pod's job queues, followed by "" for all other queues
+	turn   int        // the element of atDue that supplied the previous entry
+	rate   podRates
 
 	claimed    micros // when a trigger was last claimed ahead of its due time
 	lastSpread micros // when the queued due times last exceeded spreadThreshold
@@ -31,7 +36,41 @@ const (
 // overdue reports whether any queued entry is more than 20 ms past its due time.
 func (p *claimPlanner) overdue(now micros) bool {
 	limit := now - 20*millisecond
-	return len(p.ahead.heap) > 0 && p.ahead.heap[0].when < limit || len(p.atDue.heap) > 0 && p.atDue.heap[0].when < limit
+	first := p.earliest()
+	return len(p.ahead.heap) > 0 && p.ahead.heap[0].when < limit || first != nil && first.when < limit
+}
+
+func newClaimPlanner(queues []string) claimPlanner {
+	queues = append(slices.Clone(queues), "")
+	return claimPlanner{ahead: jobQueue{bursts: map[micros]burstCount{}}, atDue: make([]jobQueue, len(queues)), queues: queues}
+}
+
+// earliest returns the first entry of all atDue queues, or nil if they are empty.
+func (p *claimPlanner) earliest() (first *queueItem) {
+	for i := range p.atDue {
+		if h := p.atDue[i].heap; len(h) > 0 && (first == nil || h[0].before(first)) {
+			first = &h[0]
+		}
+	}
+	return first
+}
+
+// nextDue returns the due job to claim next, or nil. If inTurns is true, the job queues take turns,
+// so that a burst in one queue does not delay the others.
+func (p *claimPlanner) nextDue(now micros, inTurns bool) *heldJob { //nolint:revive // the flag describes the pod's load
+	if !inTurns {
+		if first := p.earliest(); first != nil && first.when <= now {
+			return first.job
+		}
+		return nil
+	}
+	for range p.atDue {
+		p.turn = (p.turn + 1) % len(p.atDue)
+		if h := p.atDue[p.turn].heap; len(h) > 0 && h[0].when <= now {
+			return h[0].job
+		}
+	}
+	return nil
 }
 
 // minGrace is the grace period while commits are fast.
@@ -45,8 +84,8 @@ func (p *claimPlanner) grace() micros {
 // nextClaims returns the time at which the next queued entries should be claimed.
 func (p *claimPlanner) nextClaims(now micros) micros {
 	next := now + toMicros(maxLoopSleep)
-	if len(p.atDue.heap) > 0 {
-		next = min(next, p.atDue.heap[0].when)
+	if first := p.earliest(); first != nil {
+		next = min(next, first.when)
 	}
 	if len(p.ahead.heap) > 0 {
 		next = min(next, p.claimTime())
@@ -130,7 +169,11 @@ func (p *claimPlanner) hold(j *heldJob) {
 		p.ahead.push(j, j.due)
 		return
 	}
-	p.atDue.push(j, j.due)
+	i := slices.Index(p.queues, j.rec.Queue)
+	if i < 0 {
+		i = len(p.queues) - 1
+	}
+	p.atDue[i].push(j, j.due)
 }
 
 // eventTime returns the deadline for writing a job's pending events. This is the end of the batch

@@ -161,7 +161,11 @@ func (m *sessionManager) compareClocks(now clockReading) []Event {
 	}
 	bounds := all.medianBounds()
 	m.clock.bounds.Store(bounds)
-	if compared || m.reachable > m.interval()*5/2 { // every live pod has sent a heartbeat by then
+	// A live pod has normally sent a heartbeat after 2.5 intervals. If heartbeats are late, the
+	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits for
+	// the heartbeats, or for one TTL, after which the silent pods no longer count.
+	unconfirmed := bounds != nil && own <= bounds.high && own-bounds.low > toMicros(m.opts.SessionTTL+maxClockSkew)
+	if compared || m.reachable > m.interval()*5/2 && !unconfirmed {
 		m.clock.compared.Store(true)
 	}
 	return m.flagWrongClocks(clocks, bounds, now.mono)

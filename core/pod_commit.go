@@ -33,13 +33,16 @@ func (b *batch) encode(st *state) []byte {
 }
 
 // commitReady builds and sends batches until nothing is ready or maxCommits batches are in flight.
-// Claims take priority over pending events.
+// Claims take priority over pending events, but overdue events get half of each batch.
 func (g *engine) commitReady(now clockReading) {
 	for g.server.known && g.commits.inFlight < maxCommits {
 		b := takeSpare(&g.commits.spareBatches)
 		b.created = now.mono
+		if g.writeTime() < now.store-maxWriteDeferral {
+			g.addEvents(b, maxBatchOps/2, now)
+		}
 		g.addClaims(b, now)
-		g.addEvents(b, now)
+		g.addEvents(b, maxBatchOps, now)
 		if len(b.ops) == 0 {
 			g.commits.recycle(b)
 			return
@@ -51,20 +54,35 @@ func (g *engine) commitReady(now clockReading) {
 // addClaims adds the queued entries that are ready to be claimed to b.
 func (g *engine) addClaims(b *batch, now clockReading) {
 	budget := g.claimBudget(now)
-	for budget > 0 && len(b.ops) < maxBatchOps && len(g.claims.atDue.heap) > 0 && g.claims.atDue.heap[0].when <= now.store {
-		budget -= g.add(b, g.claims.atDue.heap[0].job, budget, 0, now)
+	inTurns := budget > maxBatchOps // the size of the batch is the limit, not the worker slots
+	if inTurns && len(g.claims.ahead.heap) > 0 && g.claims.claimTime() <= now.store {
+		budget -= g.addAhead(b, (len(b.ops)+maxBatchOps)/2, budget, now)
+	}
+	for budget > 0 && len(b.ops) < maxBatchOps {
+		j := g.claims.nextDue(now.store, inTurns)
+		if j == nil {
+			break
+		}
+		budget -= g.add(b, j, budget, 0, now)
 	}
 	if len(g.claims.ahead.heap) > 0 && (len(b.ops) > 0 || g.writeTime() <= now.store || g.claims.claimTime() <= now.store) { // claim early if a batch is being sent anyway
-		lead := g.claims.lead()
-		for budget > 0 && len(b.ops) < maxBatchOps && len(g.claims.ahead.heap) > 0 && g.claims.ahead.heap[0].when <= now.store+lead {
-			budget -= g.add(b, g.claims.ahead.heap[0].job, budget, lead, now)
-			g.claims.claimed = now.store
-		}
+		budget -= g.addAhead(b, maxBatchOps, budget, now)
 	}
 	g.inbox.awaitingCompletions.Store(budget <= 0)
 	// The pod counts as full only if it has overdue entries. Briefly waiting for short runs to
 	// finish does not count.
 	g.setFull(budget <= 0 && g.session.id != "" && !g.self.clockOff && g.claims.overdue(now.store))
+}
+
+// addAhead adds the entries that may be claimed ahead of time, until b has size operations. It
+// returns the number of claims.
+func (g *engine) addAhead(b *batch, size, budget int, now clockReading) (claims int) {
+	lead, ahead := g.claims.lead(), &g.claims.ahead
+	for claims < budget && len(b.ops) < size && len(ahead.heap) > 0 && ahead.heap[0].when <= now.store+lead {
+		claims += g.add(b, ahead.heap[0].job, budget-claims, lead, now)
+		g.claims.claimed = now.store
+	}
+	return claims
 }
 
 // maxWriteDeferral is the longest time that writes are deferred while runs are waiting for a CPU.
@@ -82,9 +100,9 @@ func (g *engine) writeTime() micros {
 }
 
 // addEvents adds pending writes to b: events whose batch window has ended, changes that must be
-// resent, and claim renewals.
-func (g *engine) addEvents(b *batch, now clockReading) {
-	for len(b.ops) < maxBatchOps && len(g.jobs.timed.heap) > 0 {
+// resent, and claim renewals. It stops when b has size operations.
+func (g *engine) addEvents(b *batch, size int, now clockReading) {
+	for len(b.ops) < size && len(g.jobs.timed.heap) > 0 {
 		j := g.jobs.timed.heap[0].job
 		if g.writeTime() > now.store && (len(b.ops) == 0 || !j.awaitsBatch(now.store+g.claims.completionBatchWindow())) {
 			break
@@ -101,9 +119,7 @@ func (g *engine) addEvents(b *batch, now clockReading) {
 // returns the number of triggers that the change claims.
 func (g *engine) add(b *batch, j *heldJob, budget int, lead micros, now clockReading) int {
 	j.unqueue()
-	if j.spec.Rev != j.st.SpecRev { // a conflict returned a state for a different definition, so read that first
-		g.fetch([]string{j.rec.Key})
-		g.jobs.timed.push(j, now.store+250*millisecond) // or earlier, when the read returns
+	if g.awaitDefinition(j, now) {
 		return 0
 	}
 	g.queueClaimRenewals(j, now)
@@ -125,32 +141,62 @@ func (g *engine) add(b *batch, j *heldJob, budget int, lead micros, now clockRea
 		return 0
 	case g.awaitOutputs(j, ef.Recovered):
 		return 0
-	case !ef.Changed && !ef.Remove && (ef.Due == j.due || j.due != 0 && j.due <= ef.Due && ef.Due <= now.store):
+	case g.keepsWaiting(j, &e, &ef):
+		g.requeue(j, now)
+		return 0
+	case !ef.Changed && !ef.Remove && ef.Queue != waitingQueue && (ef.Due == j.due || j.due != 0 && j.due <= ef.Due && ef.Due <= now.store):
 		g.reportRefused(j, &ef, now)
 		j.events, j.writeBy = nil, 0
 		g.reconcileRuns(j, now)
 		g.release(j, now)
 		return 0
 	}
+	g.addChange(b, j, &st, &ef, &e, now)
+	return len(ef.Start)
+}
+
+// awaitDefinition reports whether a conflict has returned a state for a definition that the pod has not
+// read yet. If so, it starts the read. That read ignores a sealed or deleted record, so the pod checks
+// for those after a second.
+func (g *engine) awaitDefinition(j *heldJob, now clockReading) bool {
+	switch {
+	case j.spec.Rev == j.st.SpecRev:
+		j.definitionReads = 0
+		return false
+	case j.definitionReads == maxDefinitionReads:
+		j.definitionReads = 0
+		g.reread(j, now)
+	default:
+		j.definitionReads++
+		g.fetch([]string{j.rec.Key})
+		g.jobs.timed.push(j, now.store+second/maxDefinitionReads) // or earlier, when the read returns
+	}
+	return true
+}
+
+// maxDefinitionReads is how often awaitDefinition reads a definition in one second.
+const maxDefinitionReads = 4
+
+// addChange makes the result of a state transition the job's pending change, and adds it to b.
+func (g *engine) addChange(b *batch, j *heldJob, st *state, ef *effects, e *stepEnv, now clockReading) {
 	if len(ef.Start) > 0 {
 		g.claims.late, g.claims.lateAt = now.store-j.due, now.store
 	}
 	c := takeSpare(&g.commits.spareChanges)
-	c.st, c.ef, c.events, c.session, c.claims = st, ef, len(j.events)-len(ef.Remaining), g.session.id, len(ef.Start)
-	if c.handoff = g.shouldHandOff(j, ef.Due, now); !c.handoff && (e.GroupWait != 0 || g.keepsAfterChange(c, now.store)) {
+	c.st, c.ef, c.events, c.session, c.claims = *st, *ef, len(j.events)-len(ef.Remaining), g.session.id, len(ef.Start)
+	if c.handoff = ef.Queue == "" && g.shouldHandOff(j, ef.Due, now); ef.Queue == "" && !c.handoff && (e.GroupWait != 0 || g.keepsAfterChange(c, now.store)) {
 		c.st.Holder = g.session.id
 	}
 	op := g.opOf(b, j, c)
 	g.commits.pendingClaims += c.claims
 	j.change, j.inFlight = c, true
 	b.jobs, b.ops = append(b.jobs, j), append(b.ops, op)
-	return len(ef.Start)
 }
 
 // envFor returns the environment for a state transition of the job.
 func (g *engine) envFor(j *heldJob, budget int, lead micros, now clockReading) stepEnv {
 	e := g.env
-	e.Outputs = j.outputs
+	e.Outputs, e.Move = j.outputs, g.shared.move.Load()
 	e.Now, e.Lead, e.Epoch, e.Self, e.Free, e.CanRun = now.store, lead, g.server.epoch, g.session.id, max(budget, 0), g.canRun(j.spec)
 	e.TTL += g.clock.jump() // claims must also look valid to pods that follow the store's clock
 	return e

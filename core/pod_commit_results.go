@@ -119,7 +119,8 @@ func (g *engine) handleResult(j *heldJob, r *Result, now clockReading) {
 func (g *engine) handleCommitted(j *heldJob, version uint64, now clockReading) {
 	c := j.change
 	g.commits.dropChange(j)
-	j.outputs = nil
+	j.outputs, j.handedBack = nil, false
+	unparked := j.rec.Queue == waitingQueue
 	j.rec.Version, j.rec.Queue, j.rec.Due = version, c.op.New.Queue, c.op.New.Due
 	j.st, j.due, j.lost = c.st, microsOf(c.op.New.Due), c.handoff || c.st.Holder == "" && len(c.st.Runs) == 0 && !g.shared.wasRead(microsOf(c.op.New.Due), now.store)
 	for i := range c.ef.Start {
@@ -131,9 +132,12 @@ func (g *engine) handleCommitted(j *heldJob, version uint64, now clockReading) {
 		g.reportRefused(j, &c.ef, now)
 	}
 	g.reconcileRuns(j, now)
-	if c.ef.Remove {
+	switch {
+	case c.ef.Remove:
 		g.forget(j)
-	} else {
+	case unparked && j.line != nil:
+		g.jobs.timed.push(j, now.store) // request the slot
+	default:
 		g.requeue(j, now)
 	}
 	*c = change{}
@@ -179,6 +183,10 @@ func (g *engine) handleConflict(j *heldJob, cur *Record, now clockReading) {
 		g.handleDeleted(j, now)
 		return
 	}
+	if sl, original := unseal(cur); sl != nil {
+		g.handleSealed(j, &original, c, now)
+		return
+	}
 	st, err := decodeState(cur.State)
 	if err != nil {
 		g.reportUnreadable(cur.Key, err)
@@ -194,6 +202,10 @@ func (g *engine) handleConflict(j *heldJob, cur *Record, now clockReading) {
 	j.events = slices.DeleteFunc(j.events, func(e event) bool { return e.typ == evClaimRenewed }) // renewals are recomputed
 	g.reconcileRuns(j, now)
 	g.requeue(j, now)
+	if j.handedBack {
+		j.handedBack = false
+		g.inbox.hint(Change{Key: j.rec.Key, Version: j.rec.Version, Queue: j.rec.Queue, Due: j.rec.Due})
+	}
 }
 
 // resolveClaims determines after a conflict whether the change was applied. If so, it starts the
@@ -317,6 +329,7 @@ func (g *engine) handleRecord(read *heldJob, now clockReading) {
 	}
 	switch {
 	case j.inFlight || j.change != nil:
+		j.handedBack = j.handedBack || read.rec.Version > j.rec.Version
 		return
 	case read.rec.Version == 0:
 		g.handleMissing(j, now)
@@ -324,12 +337,13 @@ func (g *engine) handleRecord(read *heldJob, now clockReading) {
 	case read.rec.Version < j.rec.Version:
 		return
 	}
-	if read.rec.Version > j.rec.Version || j.spec.Rev != read.spec.Rev {
+	newer := read.rec.Version > j.rec.Version
+	if newer || j.spec.Rev != read.spec.Rev {
 		j.rec, j.st, j.spec, j.due = read.rec, read.st, read.spec, read.due
 		g.reconcileRuns(j, now)
 	}
 	j.lost = j.spec.Group != "" && g.heldElsewhere(j, now.store)
-	if j.queue == nil || j.due < j.when || read.rec.Version > j.rec.Version {
+	if j.queue == nil || j.due < j.when || newer && len(j.runs) > 0 { // a run that was just assigned must be accepted in time
 		g.requeue(j, now)
 	}
 }

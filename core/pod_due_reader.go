@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,7 +20,10 @@ type dueReader struct {
 	g        *engine
 	assigner assigner
 	view     *clusterView
-	load     map[string]int // number of entries in the last prefetched bucket, by queue
+}
+
+func (g *engine) newReader() *dueReader {
+	return &dueReader{g: g, assigner: assigner{stripes: g.stripes, assignments: map[assignmentKey]*assignment{}}}
 }
 
 // decode decodes records and fetches the definitions that are not cached. It reports and skips
@@ -32,6 +36,9 @@ func (r *dueReader) decode(ctx context.Context, recs []Record) []*heldJob {
 		if rec.Version == 0 {
 			out = append(out, &heldJob{rec: *rec})
 			continue
+		}
+		if isSealed(rec.State) {
+			continue // a pod that holds the job finds the seal with its next write
 		}
 		st, err := decodeState(rec.State)
 		if err != nil {
@@ -121,81 +128,6 @@ func (r *dueReader) refreshView() bool {
 	return true
 }
 
-// prefetch reads the entries assigned to this pod in each bucket, shortly before the bucket starts.
-// It runs until ctx ends.
-func (r *dueReader) prefetch(ctx context.Context) {
-	next := int64(0) // next bucket to read
-	for ctx.Err() == nil {
-		if r.g.shared.idle.sleep(ctx, r.g.clock.now(), bucketLength+maxReadLead, idleMaxSleep) {
-			next = bucketOf(r.g.clock.now().store+r.g.shared.readLead()) + 1 // earlier entries are announced or found by a sweep
-			continue
-		}
-		now := r.g.clock.now().store
-		if b := bucketOf(now + r.g.shared.readLead()); next < b || next > b+2 { // the store's clock may have stepped back
-			next = b
-		}
-		if wait := bucketStart(next) - r.g.shared.readLead() - now; wait > 0 {
-			sleep(ctx, min(wait.duration(), maxLoopSleep))
-			continue
-		}
-		if r.refreshView() && !r.g.shared.idle.covers(bucketStart(next+1)) {
-			began := r.g.clock.now().mono
-			r.readBucket(ctx, next)
-			took := toMicros(r.g.clock.now().mono - began)
-			r.g.shared.bucketReadTime.Store(int64(max(took, micros(r.g.shared.bucketReadTime.Load())*3/4)))
-			if r.g.shared.requiredLead() > r.g.shared.readLead()+50*millisecond {
-				r.g.fleet.sessions.requestHeartbeat()
-			}
-		}
-		next++
-	}
-}
-
-// readBucket reads the entries of bucket b that are assigned to this pod. Each query covers as many
-// stripes as are expected to fill half a page, so that the store reads no entry twice.
-func (r *dueReader) readBucket(ctx context.Context, b int64) {
-	all := 0
-	for _, queue := range r.g.opts.Queues {
-		stripes := r.assigner.forBucket(queue, b).primaryStripes(r.g.fleet.sessions.session().ID)
-		if len(stripes) == 0 {
-			continue
-		}
-		each := r.load[queue]/len(stripes) + 1
-		r.load[queue] = 0
-		for some := range slices.Chunk(stripes, max(1, prefetchPageSize/2/each)) {
-			n, ok := r.readStripes(ctx, queue, some, b)
-			if !ok {
-				return
-			}
-			r.load[queue] += n
-		}
-		all += r.load[queue]
-	}
-	if all >= stickyThreshold {
-		r.g.shared.requestSticky(b)
-	}
-}
-
-// readStripes reads the entries of the given stripes in bucket b and returns their number.
-func (r *dueReader) readStripes(ctx context.Context, queue string, stripes []int, b int64) (n int, ok bool) {
-	q := DueQuery{Queue: queue, Stripes: stripes, From: bucketStart(b).time(), To: bucketStart(b + 1).time(), Limit: prefetchPageSize}
-	for ctx.Err() == nil {
-		recs, err := r.g.store.Due(ctx, q)
-		if err != nil {
-			r.reportError(err)
-			return n, false
-		}
-		if len(recs) == 0 {
-			break
-		}
-		r.g.inbox.read(r.decode(ctx, recs))
-		n += len(recs)
-		last := recs[len(recs)-1]
-		q.From, q.AfterKey = last.Due, last.Key
-	}
-	return n, true
-}
-
 // watchSetup is the time allowed for a watch to subscribe. A Store does not report when it has.
 const watchSetup = 200 * time.Millisecond
 
@@ -204,14 +136,26 @@ const watchSetup = 200 * time.Millisecond
 // different views of the membership can leave a stripe unassigned until the next heartbeat.
 func (r *dueReader) watch(ctx context.Context) {
 	for ctx.Err() == nil {
-		reread := time.AfterFunc(watchSetup, r.g.fleet.sessions.refresh)
+		reread := time.AfterFunc(watchSetup, func() {
+			r.g.fleet.sessions.refresh()
+			trySignal(r.g.controlChanged)
+		})
 		err := r.g.store.Watch(ctx, func(c Change) {
 			if c.Key == "" {
 				r.g.fleet.sessions.refresh()
 				return
 			}
+			switch {
+			case c.Key == metaKey, c.Key == maintenanceKey:
+				trySignal(r.g.controlChanged)
+				return
+			case strings.HasPrefix(c.Key, auditPrefix):
+				trySignal(r.g.auditAdded)
+				return
+			}
 			r.g.shared.idle.end(r.g.clock.now().mono)
 			r.g.inbox.hint(c)
+			r.g.census.note(c.Key)
 		})
 		reread.Stop()
 		if err != nil {
@@ -267,7 +211,7 @@ func (g *engine) fetchWhere(keys []string, wanted func(*Record) bool) {
 		reader := dueReader{g: g}
 		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL)
 		defer cancel()
-		recs, err := g.store.Get(ctx, GetQuery{Keys: keys})
+		recs, err := g.store.Get(ctx, GetQuery{Keys: keys, Spec: strings.Contains(keys[0], taskMark)}) // a new task's definition is never cached
 		if err != nil {
 			reader.reportError(err)
 			return

@@ -15,8 +15,13 @@ import (
 type engine struct {
 	engineConfig
 
-	inbox  inbox
-	shared sharedState
+	inbox   inbox
+	shared  sharedState
+	clients sharedAssigner
+	census  censusInbox
+
+	controlChanged chan struct{} // signals a change of the metadata record or the maintenance record
+	auditAdded     chan struct{}
 
 	session    ownSession // the session under which the pod claims triggers
 	server     serverState
@@ -46,6 +51,7 @@ type engineConfig struct {
 	specs    *specCache
 	rollouts sync.Map // ids of the jobs that watchRollouts polls
 	lanes    *lanes
+	client   *Scheduler
 	request  func(context.Context, *request) error // updates a job through the same code path as a client
 	tasks    sync.WaitGroup                        // background store calls started by the event loop
 }
@@ -172,7 +178,8 @@ type selfReport struct {
 type podStatus struct {
 	busy           int
 	full, clockOff bool
-	claimsUntil    micros // 0 if the pod is not draining
+	claimsUntil    micros   // 0 if the pod is not draining
+	finishing      []string // see Pod.Finishing
 }
 
 // adoptedRuns records the runs that other pods assigned to this pod and that it has already

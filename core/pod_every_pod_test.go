@@ -51,7 +51,7 @@ func TestEveryPodRuns(t *testing.T) {
 					ran[r.Nominal] = append(ran[r.Nominal], r.Pod)
 				}
 				if len(ran) != 5 {
-					t.Errorf("%d times ran, want four and one by hand: %v", len(ran), ran)
+					t.Errorf("%d times ran, want four and one manual run: %v", len(ran), ran)
 				}
 				for at, pods := range ran {
 					if slices.Sort(pods); !slices.Equal(pods, []string{"a", "b", "c"}) {

@@ -18,9 +18,15 @@ const (
 
 // requestGroupSlot limits a state transition to the concurrency group slots that the pod holds
 // (R23). It sets e.Free to allow one claim if a slot is reserved for the job, and none if the group
-// is full. It returns false while the slot request is pending.
+// is full. It returns false if the transition should wait for the response to the slot request. The
+// job's pending events never wait, because another pod repeats a run whose outcome or claim renewal
+// is not stored in time.
 func (g *engine) requestGroupSlot(j *heldJob, e *stepEnv) bool {
 	e.Free = min(e.Free, 1)
+	if j.rec.Queue == waitingQueue { // become the job's holder first, so that only one pod requests its slot
+		e.Free, e.GroupWait = 0, groupWait
+		return true
+	}
 	_, ef := step(j.spec, j.st, j.events, *e)
 	if len(ef.Start) == 0 {
 		g.groups.withdraw(j)
@@ -31,27 +37,45 @@ func (g *engine) requestGroupSlot(j *heldJob, e *stepEnv) bool {
 		hg = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
 		g.groups.byName[j.spec.Group] = hg
 	}
-	limit := j.spec.groupLimit()
-	if slot := hg.reservedSlot(j); slot != nil && slot.request.limit == limit {
+	want := slotRequest{j.spec.ID, j.spec.groupLimit(), j.spec.runDueAt(&ef.Start[0]), j.spec.GroupRate}
+	if slot := hg.reservedSlot(j); slot != nil && slot.request.sameLimits(&want) {
 		return true
 	}
-	if req := hg.requests[j]; req != nil && req.limit == limit {
-		e.Free, e.GroupWait = 0, groupWait
-		return req.refused
+	e.Free = 0
+	if j.lost { // another pod holds the job and requests the slot
+		return true
 	}
-	g.groups.withdraw(j) // any earlier slot or request used a different limit
-	hg.requests[j], hg.stale = &pendingSlotRequest{slotRequest: slotRequest{j.spec.ID, limit, j.spec.runDueAt(&ef.Start[0])}}, true
-	return false
+	e.GroupWait = groupWait
+	if e.Park = g.groups.shouldPark(j, hg); e.Park {
+		if _, ef := step(j.spec, j.st, j.events, *e); ef.Queue == waitingQueue {
+			g.groups.withdraw(j)
+			return true
+		}
+	}
+	if req := hg.requests[j]; req != nil && req.sameLimits(&want) {
+		return req.refused || len(j.events) > 0
+	}
+	g.groups.withdraw(j) // any earlier slot or request used different limits
+	hg.requests[j], hg.stale = &pendingSlotRequest{slotRequest: want}, true
+	return len(j.events) > 0
+}
+
+// keepsWaiting reports whether a job that waits for a slot needs no write, because its record
+// already names this pod as the holder until a later time.
+func (g *engine) keepsWaiting(j *heldJob, e *stepEnv, ef *effects) bool {
+	return e.GroupWait != 0 && !ef.Changed && ef.Queue == "" && len(j.events)+len(j.runs) == 0 && j.st.Holder == g.session.id &&
+		j.due > e.Now+groupWait/2 && j.due <= ef.Due
 }
 
 // syncGroups releases the group slots that the pod has finished with and sends pending slot
 // requests.
 func (g *engine) syncGroups(now clockReading) {
-	if len(g.groups.byName) == 0 || g.session.id == "" || !g.server.known || g.server.blocked {
+	if len(g.groups.byName)+len(g.groups.lines) == 0 || g.session.id == "" || !g.server.known || g.server.blocked {
 		return
 	}
+	g.refillFromLines(now)
 	for name, hg := range g.groups.byName {
-		hg.slots = slices.DeleteFunc(hg.slots, func(slot *groupSlot) bool { return !g.slotInUse(slot, now) })
+		hg.releaseSlots(func(slot *groupSlot) bool { return !g.slotInUse(slot, now) })
 		for j := range hg.requests {
 			if g.jobs.byKey[j.rec.Key] != j || j.lost || j.spec.Group != name {
 				delete(hg.requests, j)
@@ -63,7 +87,7 @@ func (g *engine) syncGroups(now clockReading) {
 		me, requests := g.desiredGroupEntry(hg, now)
 		pollDue := now.mono >= hg.next
 		switch {
-		case !slices.Equal(me.Jobs, hg.stored.Jobs), len(me.Jobs) > 0 && me.Session != hg.stored.Session, len(requests) == 0 && len(hg.stored.Waits) > 0:
+		case !slices.Equal(me.Jobs, hg.stored.Jobs), me.Pending != hg.stored.Pending, len(me.Jobs) > 0 && me.Session != hg.stored.Session, len(requests) == 0 && len(hg.stored.Waits) > 0:
 		case hg.uncertain && pollDue, len(requests) > 0 && (hg.stale || pollDue):
 		case len(me.Jobs)+len(hg.requests) == 0 && !hg.uncertain:
 			delete(g.groups.byName, name)
@@ -78,6 +102,29 @@ func (g *engine) syncGroups(now clockReading) {
 	}
 }
 
+// startPoll is how often a pod checks whether the handlers that hold rate-limited slots have started.
+const startPoll = 10 * time.Millisecond
+
+// nextSync returns how long the event loop may sleep before syncGroups has work that no message
+// announces.
+func (h *heldGroups) nextSync(now time.Duration) time.Duration {
+	wait := maxLoopSleep
+	until := func(t time.Duration) {
+		if t > now {
+			wait = min(wait, t-now)
+		}
+	}
+	for _, hg := range h.byName {
+		if until(hg.next); hg.stored.Pending > 0 {
+			until(now + startPoll)
+		}
+	}
+	for _, hl := range h.lines {
+		until(hl.next)
+	}
+	return wait
+}
+
 // slotInUse reports whether a run is using the slot or is about to use it.
 func (g *engine) slotInUse(slot *groupSlot, now clockReading) bool {
 	if slot.claim == "" {
@@ -90,9 +137,12 @@ func (g *engine) slotInUse(slot *groupSlot, now clockReading) bool {
 // desiredGroupEntry returns the slots that the pod holds in a group and its slot requests, oldest
 // first. The requests are limited to the pod's claim budget.
 func (g *engine) desiredGroupEntry(hg *heldGroup, now clockReading) (groupMember, []slotRequest) {
-	me := groupMember{Pod: g.groups.pod, Session: g.session.id}
+	me := groupMember{Pod: g.groups.pod, Session: g.session.id, Unused: hg.unused}
 	for _, slot := range hg.slots {
 		me.Jobs, me.Limit = append(me.Jobs, slot.request.job), lowerLimit(slot.request.limit, me.Limit)
+		if !slot.request.rate.IsZero() && (slot.claim == "" || !g.runs.byClaim[slot.claim].begun()) {
+			me.Pending++
+		}
 	}
 	slices.Sort(me.Jobs)
 	var requests []slotRequest
@@ -111,47 +161,54 @@ func (g *engine) syncGroup(name string, hg *heldGroup, me groupMember, requests 
 		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
 		defer cancel()
 		stored, granted, err := g.writeGroup(ctx, name, me, requests, skipUnchanged)
-		g.inbox.call(func(now clockReading) { g.handleGroupSync(hg, stored, requests, granted, err, now) })
+		g.inbox.call(func(now clockReading) { g.handleGroupSync(hg, &stored, requests, granted, err, now) })
 	})
 }
 
 // writeGroup updates the pod's entry in a group's record and retries on conflicts. It returns the
-// stored entry and the jobs that were granted a slot. If skipUnchanged is true, it omits a write
+// stored state and the jobs that were granted a slot. If skipUnchanged is true, it omits a write
 // that would change nothing.
-func (g *engine) writeGroup(ctx context.Context, name string, me groupMember, requests []slotRequest, skipUnchanged bool) (groupMember, []string, error) { //nolint:revive // the flag is state that the caller tracks
+func (g *engine) writeGroup(ctx context.Context, name string, me groupMember, requests []slotRequest, skipUnchanged bool) (groupState, []string, error) { //nolint:revive // the flag is state that the caller tracks
 	alive := func(session string) liveness { return g.fleet.sessions.livenessIn(g.shared.view.Load(), session) }
 	key := groupPrefix + name
 	var old Record // after a conflict, the record returned with it, which is fresher than a read
+	var mv *move
 	for read := true; ; {
 		server := g.shared.serverName()
 		if read {
-			recs, err := g.store.Get(ctx, GetQuery{Keys: []string{key}})
-			if err != nil {
-				return me, nil, err
+			var err error
+			if old, mv, err = readWithMove(ctx, g.store, key, g.stripes); err != nil {
+				return groupState{}, nil, err
 			}
-			old = recs[0]
 		}
 		old.Key, old.Stripe = key, StripeOf(key, g.stripes)
 		gs, err := decodeGroup(&old)
 		if err != nil {
-			return me, nil, err
+			return groupState{}, nil, err
 		}
-		next, granted := gs.grant(me, requests, alive)
-		stored := next.member(me.Pod)
-		if skipUnchanged && reflect.DeepEqual(gs.Pods, next.Pods) {
-			return stored, granted, nil
+		gs.endMove(mv)
+		asked, wanted := requests, gs.awaited(mv) && mv.incoming() && len(requests) > 0 && old.Due.IsZero()
+		if gs.Closed != 0 || gs.awaited(mv) {
+			asked = nil
+		}
+		next, granted := gs.grant(me, asked, g.clock.storeTime(), alive)
+		if skipUnchanged && !wanted && reflect.DeepEqual(gs.Pods, next.Pods) && len(granted) == 0 && next.Starts.Window <= gs.Starts.Window {
+			return next, granted, nil
 		}
 		op := Op{Old: old, New: old, Server: server, Announce: next.slotsInUse() < gs.slotsInUse()}
+		if wanted {
+			op.New.Queue, op.New.Due = incomingQueue, g.clock.storeTime().time()
+		}
 		op.Old.State = nil
 		if op.New.State, err = json.Marshal(next); err != nil {
-			return me, nil, err
+			return groupState{}, nil, err
 		}
 		r, err := applyOne(ctx, g.store, op)
 		switch err = errors.Join(err, r.Err); {
 		case err == nil:
-			return stored, granted, nil
+			return next, granted, nil
 		case !errors.Is(err, ErrConflict) && !errors.Is(err, ErrMoved), ctx.Err() != nil:
-			return me, nil, err
+			return groupState{}, nil, err
 		}
 		old, read = r.Current, !errors.Is(err, ErrConflict)
 	}
@@ -159,13 +216,18 @@ func (g *engine) writeGroup(ctx context.Context, name string, me groupMember, re
 
 // handleGroupSync processes the result of writeGroup and requeues the jobs whose requests were
 // granted or refused.
-func (g *engine) handleGroupSync(hg *heldGroup, stored groupMember, requests []slotRequest, granted []string, err error, now clockReading) {
+func (g *engine) handleGroupSync(hg *heldGroup, stored *groupState, requests []slotRequest, granted []string, err error, now clockReading) {
 	hg.busy, hg.next = false, now.mono+groupPoll
 	if hg.uncertain = err != nil; hg.uncertain {
 		hg.next = now.mono + groupPoll/4
 		return
 	}
-	hg.stored = stored
+	hg.stored = stored.member(g.groups.pod)
+	if len(granted) < len(requests) { // requests are granted in order
+		if at := stored.Starts.retryAt(requests[len(granted)].rate, now.store); at != 0 {
+			hg.next = min(hg.next, now.mono+max((at-now.store).duration(), startPoll))
+		}
+	}
 	for j, req := range hg.requests {
 		switch {
 		case slices.Contains(granted, req.job):
@@ -185,12 +247,14 @@ func (g *engine) handleGroupSync(hg *heldGroup, stored groupMember, requests []s
 type heldGroups struct {
 	pod    string // identifies this pod in group records, across sessions
 	byName map[string]*heldGroup
+	lines  map[line]*heldLine
 }
 
 type heldGroup struct {
 	slots     []*groupSlot
 	requests  map[*heldJob]*pendingSlotRequest
 	stored    groupMember   // this pod's entry in the group's record
+	unused    int           // see groupMember.Unused
 	busy      bool          // a syncGroup call is in progress
 	stale     bool          // the record has changed, or the pod has a new request
 	uncertain bool          // stored may be wrong, after a lost response or a failover
@@ -211,6 +275,17 @@ type pendingSlotRequest struct {
 	refused bool
 }
 
+// releaseSlots releases the selected slots.
+func (g *heldGroup) releaseSlots(selected func(*groupSlot) bool) {
+	g.slots = slices.DeleteFunc(g.slots, func(slot *groupSlot) bool {
+		release := selected(slot)
+		if release && slot.claim == "" && !slot.request.rate.IsZero() {
+			g.unused++
+		}
+		return release
+	})
+}
+
 // reservedSlot returns the slot reserved for the job's next run, or nil if there is none.
 func (g *heldGroup) reservedSlot(j *heldJob) *groupSlot {
 	for _, slot := range g.slots {
@@ -229,6 +304,7 @@ func (h *heldGroups) hasReservedSlot(j *heldJob) bool {
 
 // bindSlot binds the job's reserved slot to a claimed run.
 func (h *heldGroups) bindSlot(j *heldJob, claim string, now time.Duration) {
+	j.line = nil
 	if hg := h.byName[j.spec.Group]; hg != nil {
 		if slot := hg.reservedSlot(j); slot != nil {
 			slot.claim, slot.since = claim, now
@@ -241,7 +317,7 @@ func (h *heldGroups) withdraw(j *heldJob) {
 	if hg := h.byName[j.spec.Group]; hg != nil {
 		delete(hg.requests, j)
 		if slot := hg.reservedSlot(j); slot != nil {
-			hg.slots = slices.DeleteFunc(hg.slots, func(o *groupSlot) bool { return o == slot })
+			hg.releaseSlots(func(o *groupSlot) bool { return o == slot })
 		}
 	}
 }

@@ -9,17 +9,21 @@ import (
 // A heldJob is a job that the pod keeps in memory, either to claim its due-index entry or because
 // it has runs of the job.
 type heldJob struct {
-	rec      Record // last known record, without Spec and State
-	st       state
-	spec     *spec
-	due      micros
-	events   []event // events that have not been stored yet
-	writeBy  micros  // deadline for writing events
-	runs     []*heldRun
-	outputs  map[uint64]Output // output published by runs that are about to be recovered, by fencing token
-	change   *change           // change that is in flight or whose result is unknown
-	inFlight bool              // a store request for this job is in flight
-	lost     bool              // another pod holds the entry; reset if this pod reads the entry again
+	rec        Record // last known record, without Spec and State
+	st         state
+	spec       *spec
+	due        micros
+	events     []event // events that have not been stored yet
+	writeBy    micros  // deadline for writing events
+	runs       []*heldRun
+	outputs    map[uint64]Output // output published by runs that are about to be recovered, by fencing token
+	change     *change           // change that is in flight or whose result is unknown
+	inFlight   bool              // a store request for this job is in flight
+	line       *heldLine         // the line from which this pod took the job; nil once a run is claimed
+	handedBack bool              // a newer record was read during a write; another pod may have handed the entry to this pod
+	lost       bool              // another pod holds the entry; reset if this pod reads the entry again
+
+	definitionReads uint8 // see awaitDefinition
 
 	queue *jobQueue // the queue that contains the job, or nil
 	when  micros    // the job's sort key in queue
@@ -38,6 +42,8 @@ type heldRun struct {
 	lost            bool   // recorded as lost; the claim is not renewed, but the outcome can still count
 	brief           bool   // expected to finish at once, so it can share a goroutine with other runs
 	durationUnknown bool   // the job has no recent run to estimate the duration from
+	lastSuccess     micros // see Run.LastSuccess
+	checkpoint      *checkpoint
 	out             tailBuffer
 
 	// These fields are precomputed from the definition. When thousands of runs start at once,

@@ -157,7 +157,7 @@ func (m *sessionManager) buildView(now clockReading) *clusterView {
 		v.all = append(v.all, p)
 		v.readLead = max(v.readLead, p.info.ReadLead)
 		wrong := p.info.ClockOff || m.wrongClocks[process{p.Pod, p.info.Started}]
-		if !wrong && !p.info.Draining {
+		if !wrong && !p.info.Draining && !p.info.Cordoned {
 			v.eligible = append(v.eligible, p)
 		}
 		bypassed := wrong || p.info.Full || p.info.Draining && p.info.ClaimsUntil == 0 || p.ID != m.sess.ID && now.mono-p.seen > m.suspectAfter()
@@ -201,6 +201,6 @@ func (m *sessionManager) track(id string) {
 func (m *sessionManager) refresh() { trySignal(m.refreshSignal) }
 
 func hasHandler(info *podInfo, handler string) bool {
-	p := Pod{Queues: []string{""}, Handlers: info.Handlers, handlersTruncated: info.Truncated}
+	p := Pod{Queues: []string{""}, Handlers: info.Handlers, HandlersTruncated: info.Truncated}
 	return p.Serves("", handler)
 }

@@ -23,6 +23,9 @@ func (g *engine) loop(stop <-chan struct{}) {
 		g.checkRuns(now)
 		g.commitReady(now)
 		g.shared.behind.Store(g.claims.overdue(now.store))
+		for i := range g.shared.queues {
+			g.shared.queues[i].waiting.Store(int64(len(g.claims.atDue[i].heap) + len(g.claims.ahead.heap)))
+		}
 		g.syncGroups(now)
 		wait := g.sleepTime(now)
 		window := g.claims.completionBatchWindow().duration()
@@ -182,7 +185,7 @@ func (g *engine) sleepTime(now clockReading) time.Duration {
 	if g.runs.busy > g.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.store+toMicros(stallThreshold))
 	}
-	wait := (next - now.store).duration()
+	wait := min((next - now.store).duration(), g.groups.nextSync(now.mono))
 	if g.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, g.fleet.sessions.trustRemaining(now))
 	}

@@ -231,7 +231,8 @@ func readOutputs(ctx context.Context, store Store, job string, tokens []uint64) 
 }
 
 // awaitOutputs reports whether a step that recovers runs must be repeated with their published
-// output. If so, it starts the read.
+// output. If so, it starts the read. If the read fails and the job has pending events, the runs are
+// recovered without their output, because the events must be stored in time.
 func (g *engine) awaitOutputs(j *heldJob, tokens []uint64) bool {
 	missing := false
 	for _, token := range tokens {
@@ -249,7 +250,12 @@ func (g *engine) awaitOutputs(j *heldJob, tokens []uint64) bool {
 		outputs, err := readOutputs(ctx, g.store, id, tokens)
 		g.inbox.call(func(now clockReading) {
 			j.inFlight, j.outputs = false, outputs
-			if err != nil {
+			switch {
+			case err != nil && len(j.events) > 0:
+				for _, token := range tokens {
+					j.outputs = withEntry(j.outputs, token, Output{})
+				}
+			case err != nil:
 				now.store += ownerRecheckInterval
 			}
 			g.jobs.timed.push(j, now.store)

@@ -104,5 +104,5 @@ func (g *engine) setFull(full bool) { //nolint:revive // the parameter is the va
 }
 
 func (g *engine) publishStatus() {
-	g.self.published.Store(&podStatus{busy: g.runs.busy, full: g.self.full, claimsUntil: g.drainState.at, clockOff: g.self.clockOff})
+	g.self.published.Store(&podStatus{busy: g.runs.busy, full: g.self.full, claimsUntil: g.drainState.at, clockOff: g.self.clockOff, finishing: g.finishingQueues()})
 }

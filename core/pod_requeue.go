@@ -14,6 +14,10 @@ func (g *engine) requeue(j *heldJob, now clockReading) {
 		g.jobs.timed.push(j, now.store)
 		return
 	}
+	if j.rec.Queue == waitingQueue { // the due time is a position in a line
+		j.lost, j.line = true, nil
+		g.groups.noteLine(lineAt(j.due), now.mono)
+	}
 	if j.spec.Group != "" && !j.lost && g.groups.hasReservedSlot(j) {
 		g.jobs.timed.push(j, now.store)
 		return
@@ -99,7 +103,7 @@ func (g *engine) renewalTime(h *heldRun) micros {
 func (g *engine) release(j *heldJob, now clockReading) {
 	j.unqueue()
 	next := g.nextRenewal(j)
-	if j.due > now.store && !j.lost && g.keepsEntry(j.due, now.store) && (next == 0 || j.due < next) {
+	if j.due > now.store && !j.lost && j.rec.Queue != waitingQueue && g.keepsEntry(j.due, now.store) && (next == 0 || j.due < next) {
 		next = j.due
 	}
 	if next != 0 {
@@ -143,9 +147,10 @@ func (g *engine) heldElsewhere(j *heldJob, now micros) bool {
 	return false
 }
 
-// canRun reports whether this pod has the handler, queue and labels that a job requires.
+// canRun reports whether this pod has the handler, queue and labels that a job requires, and
+// whether the queue is not on hold.
 func (g *engine) canRun(sp *spec) bool {
-	return g.handlers[sp.handler()] != nil && slices.Contains(g.opts.Queues, sp.queue()) && sp.matchesPod(g.opts.Labels)
+	return g.handlers[sp.handler()] != nil && slices.Contains(g.opts.Queues, sp.queue()) && sp.matchesPod(g.opts.Labels) && !g.onHold(sp.queue())
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -21,7 +22,7 @@ func (g *engine) start(j *heldJob, r run, session string, now clockReading) {
 		return
 	}
 	h := &heldRun{run: r, spec: j.spec, job: j, session: session, owner: session, renewedUntil: r.Due, unaccepted: isUnaccepted(r.Claim)}
-	h.ready = readyAt(j, &r)
+	h.ready, h.lastSuccess, h.checkpoint = readyAt(j, &r), j.st.lastSuccessFire(j.spec), j.st.Checkpoint
 	h.brief, h.durationUnknown = j.lastRunBrief(), len(j.st.Recent) == 0
 	h.due, h.handler, h.priority = j.spec.runDueAt(&r), g.handlers[j.spec.handler()], j.spec.Priority
 	period := j.spec.sched.period()
@@ -199,6 +200,11 @@ func (g *engine) call(h *heldRun) (failed *failure) {
 			failed = failureOf(panicError(p, debug.Stack()))
 		}
 	}()
+	if open := g.opts.OpenOutput; open != nil {
+		run := g.runOf(h)
+		h.out.whole = &outputCopy{open: func() io.WriteCloser { return open(run) }}
+		defer h.out.whole.close()
+	}
 	return failureOf(h.handler(h.ctx, g.runOf(h)))
 }
 
@@ -209,7 +215,7 @@ func (g *engine) runOf(h *heldRun) Run {
 		Attempt: h.run.Attempt, Token: h.run.Token, Cause: h.run.Cause, After: h.run.Origin.trigger(),
 		Handler: h.spec.handler(), Payload: h.spec.Payload, Queue: h.spec.queue(), Labels: h.spec.Labels, Timeout: h.spec.Timeout,
 		Pod: g.opts.Name, Session: h.session, Claimed: h.run.At.time(), log: g.opts.Logger, out: &h.out,
-		Disconnect: h.spec.Disconnect,
+		Disconnect: h.spec.Disconnect, LastSuccess: h.lastSuccess.time(), Checkpoint: h.checkpoint.payload(), request: g.request,
 	}
 }
 
@@ -228,8 +234,10 @@ func (h *heldRun) completion(failed *failure, at micros) completion {
 		c.kind = TimedOut
 	case errors.Is(cause, ErrCancelled):
 		c.kind = Cancelled
+	case failed.snooze:
+		c.kind, c.uncounted = snoozed, true
 	case errors.Is(cause, ErrSessionLost), errors.Is(cause, ErrDrained), failed.interrupted:
-		c.typ = evReleased
+		c.typ, c.uncounted = evReleased, errors.Is(cause, ErrDrained)
 	}
 	return c
 }

@@ -10,17 +10,19 @@ import (
 
 // sharedState is the state that the event loop shares with the pod's other goroutines.
 type sharedState struct {
-	view           atomic.Pointer[clusterView]
-	bucketReadTime atomic.Int64 // time needed to prefetch a bucket, in microseconds
-	late           atomic.Int64 // lateness of the pod's most recent claim, in microseconds
-	grace          atomic.Int64 // current grace period, in microseconds
-	leads          readLeads
-	idle           idlePeriod
-	sticky         atomic.Pointer[stickyPeriod] // this pod's request for sticky assignment; nil if it never made one
-	notClaiming    atomic.Bool                  // claims are suspended by a drain, a lost session, a rollback or a wrong clock
-	behind         atomic.Bool                  // the pod holds overdue entries
-	storeDown      atomic.Bool                  // the store is unavailable
-	unreadable     unreadableJobs
+	maintenance atomic.Pointer[Maintenance] // nil until it has been read
+	move        atomic.Pointer[move]        // the store's latest migration; nil if there was none
+	view        atomic.Pointer[clusterView]
+	late        atomic.Int64 // lateness of the pod's most recent claim, in microseconds
+	grace       atomic.Int64 // current grace period, in microseconds
+	leads       readLeads
+	idle        idlePeriod
+	sticky      atomic.Pointer[stickyPeriod] // this pod's request for sticky assignment; nil if it never made one
+	notClaiming atomic.Bool                  // claims are suspended by a drain, a lost session, a rollback or a wrong clock
+	behind      atomic.Bool                  // the pod holds overdue entries
+	storeDown   atomic.Bool                  // the store is unavailable
+	unreadable  unreadableJobs
+	queues      []queueState // parallel to Options.Queues
 
 	server atomic.Pointer[string]
 	epoch  atomic.Pointer[string]
@@ -106,7 +108,11 @@ func (s *sharedState) clampLead(reported *atomic.Int64) micros {
 
 // requiredLead returns the read lead that this pod needs, based on its measured read time.
 func (s *sharedState) requiredLead() micros {
-	return max(minReadLead, min(maxReadLead, 200*millisecond+2*micros(s.bucketReadTime.Load())))
+	slowest := int64(0)
+	for i := range s.queues {
+		slowest = max(slowest, s.queues[i].readTime.Load())
+	}
+	return max(minReadLead, min(maxReadLead, 200*millisecond+2*micros(slowest)))
 }
 
 // wasRead reports whether the bucket that contains due may already have been prefetched at time

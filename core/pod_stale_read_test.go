@@ -30,6 +30,34 @@ func (s *staleReadStore) Get(ctx context.Context, q core.GetQuery) ([]core.Recor
 	return out, nil
 }
 
+// A stale read does not show the claim of an attempt that saves a checkpoint. The attempt must not
+// be fenced.
+func TestStaleReadDoesNotFenceCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		store := &staleReadStore{Store: c.store.Connect()}
+		c.startWith(store, core.Options{Name: "p1"}, func(ctx context.Context, run core.Run) error {
+			store.blind.Store(true)
+			time.AfterFunc(900*time.Millisecond, func() { store.blind.Store(false) })
+			return run.SaveCheckpoint(ctx, core.Bytes([]byte("saved")))
+		})
+		c.put(core.Job{ID: "j", Handler: "work", Schedule: core.Manual()})
+		for range 2 {
+			if _, err := c.client().RunNow(t.Context(), "j"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		c.stopAll()
+		if got := c.job("j").Counts; got.Succeeded != 2 {
+			t.Fatalf("a checkpoint was refused: %+v", got)
+		}
+		if got := string(c.runs[1].Checkpoint.Bytes()); got != "saved" {
+			t.Errorf("the second run received the checkpoint %q", got)
+		}
+	})
+}
+
 // A stale read does not find a running job's record. The run must continue, and its outcome must be
 // stored.
 func TestStaleReadDoesNotStopRun(t *testing.T) {

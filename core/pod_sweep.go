@@ -18,6 +18,10 @@ const (
 	backlogTime  = sweepInterval / 2
 	backlogPages = 40
 
+	// A sweep that finds work in this many pages of entries older than backlogAge calls readBacklogs.
+	largeBacklogPages = 4
+	backlogAge        = 2 * second
+
 	// sweepOverlap is how far a scan overlaps the previous one, to allow for clock skew.
 	sweepOverlap = 2 * second
 
@@ -39,10 +43,12 @@ const (
 // where the previous one ended, and full scans cover a few stripes at a time.
 type sweeper struct {
 	reader *dueReader
-	queue  string
+	queue  *queueState
 	epoch  *string // the store epoch to which the other fields apply
 
 	page        DueQuery // query for the next page; nil Stripes starts a new scan
+	recent      DueQuery // query for the next page of recent entries; see readRecent
+	oldPages    int      // consecutive pages of a backlog that had work for this pod
 	foundWork   bool     // the last page had work for this pod
 	began       micros   // when the current scan started
 	clearedUpTo micros   // the last complete scan left no entries due before this time
@@ -62,8 +68,8 @@ type sweeper struct {
 // sweep scans each queue every sweepInterval until ctx ends. It pauses during idle periods.
 func (r *dueReader) sweep(ctx context.Context) {
 	sweeps := make([]*sweeper, len(r.g.opts.Queues))
-	for i, queue := range r.g.opts.Queues {
-		sweeps[i] = &sweeper{reader: r, queue: queue}
+	for i := range sweeps {
+		sweeps[i] = &sweeper{reader: r, queue: &r.g.shared.queues[i]}
 	}
 	for nextIdleCheck := time.Duration(0); ctx.Err() == nil; {
 		now := r.g.clock.now()
@@ -84,7 +90,9 @@ func (r *dueReader) sweep(ctx context.Context) {
 			continue
 		}
 		for _, s := range sweeps {
-			s.round(ctx)
+			if !r.g.onHold(s.queue.name) {
+				s.round(ctx)
+			}
 		}
 	}
 }
@@ -105,10 +113,40 @@ func (s *sweeper) round(ctx context.Context) {
 	g := s.reader.g
 	behind, end := g.shared.behind.Load(), g.clock.now().mono+backlogTime
 	for range backlogPages {
-		if s.scan(ctx); behind || !s.foundWork || s.page.Stripes == nil || g.clock.now().mono >= end {
-			return
+		if s.scan(ctx); s.foundLargeBacklog() || behind || !s.foundWork || s.page.Stripes == nil || g.clock.now().mono >= end {
+			break
 		}
 	}
+	if !behind && !s.foundWork && s.page.Stripes != nil {
+		s.readRecent(ctx)
+	}
+}
+
+// foundLargeBacklog reports whether the last pages were all old and had work for this pod. If so,
+// it asks readBacklogs to read the rest.
+func (s *sweeper) foundLargeBacklog() bool {
+	if s.oldPages++; !s.foundWork || s.page.Stripes == nil || microsOf(s.page.From) > s.reader.g.clock.storeTime()-backlogAge {
+		s.oldPages = 0
+	}
+	if s.oldPages < largeBacklogPages {
+		return false
+	}
+	trySignal(s.queue.backlog)
+	return true
+}
+
+// readRecent reads one page of the entries that became due recently, if the scan is still far from
+// them. A long backlog that this pod cannot run, such as tasks without a handler, would otherwise
+// delay the recovery of other jobs.
+func (s *sweeper) readRecent(ctx context.Context) {
+	from := (s.reader.g.clock.now().store - sweepOverlap).time()
+	if s.page.From.After(from) {
+		return
+	}
+	if s.recent.Stripes == nil {
+		s.recent = DueQuery{Stripes: s.page.Stripes, From: from}
+	}
+	s.read(ctx, &s.recent)
 }
 
 // scan reads one page of due entries. If full scans are cheap, each scan starts at the beginning of
@@ -194,7 +232,7 @@ func (s *sweeper) rewind(now time.Duration) {
 func (s *sweeper) read(ctx context.Context, q *DueQuery) bool {
 	r := s.reader
 	now := r.g.clock.now().store
-	q.Queue, q.Limit, q.To = s.queue, pageSize, (now + 1).time()
+	q.Queue, q.Limit, q.To = s.queue.name, pageSize, (now + 1).time()
 	recs, err := r.g.store.Due(ctx, *q)
 	if err != nil {
 		r.reportError(err)

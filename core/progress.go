@@ -14,7 +14,7 @@ import (
 type Progress struct {
 	Runs  int       `json:"runs,omitempty"`  // scheduled runs that count towards Job.MaxRuns
 	Fired time.Time `json:"fired,omitzero"`  // a one-off's fire time, once it has started or was skipped
-	Due   time.Time `json:"due,omitzero"`    // a one-off's fire time, while it is overdue and has not started
+	Due   time.Time `json:"due,omitzero"`    // a one-off's fire time, while it is overdue and has not started; for a task, until it has finished
 	Skips []Skip    `json:"skips,omitempty"` // skip requests that reach into the future
 }
 
@@ -60,12 +60,23 @@ func progressOf(sp *spec, st *state, now micros) Progress {
 	at := sp.oneOff()
 	switch {
 	case at == 0 || len(p.Skips) > 0:
-	case queued > 0 || st.Cursor == at && at <= now:
+	case queued > 0 || st.Cursor == at && at <= now, sp.IsTask() && st.taskStillDue(sp):
 		p.Due = at.time()
 	case at <= st.Last || st.Mode == modeEnabled && st.Cursor == 0 && at <= now:
 		p.Fired = at.time()
 	}
 	return p
+}
+
+// taskStillDue reports whether a copy of the task in another store must run, however late that copy
+// is created. A started attempt is repeated only if the task's recovery policy allows that.
+func (st *state) taskStillDue(sp *spec) bool {
+	if len(st.Runs) == 0 {
+		return st.Cursor != 0
+	}
+	return sp.EveryPod == "" && slices.ContainsFunc(st.Runs, func(r run) bool {
+		return r.Cancel == "" && r.Retired == nil && (r.Claim == "" || sp.Recover == RecoverRerun)
+	})
 }
 
 // restoreProgress gives a newly created job the progress that it had in another store.

@@ -19,6 +19,15 @@ const (
 	breakBackpressure = false // R24: drop runs when a downstream job's queue is full
 	breakReceipts     = false // R24: evict receipts before they are acknowledged
 	breakOldEpoch     = false // R19: keep using cached state after a rollback
+	breakTaskRollback = false // R19: skip an at-least-once task after a rollback
+	breakRate         = false // R23: forget a start as soon as its slot is released
+	breakLines        = false // R28: never look for lines that other pods created
+	breakSnooze       = false // R9: count a snooze as a retry
+	breakCheckpoint   = false // R30: accept a checkpoint from any attempt
+	breakSeal         = false // R33: leave a job claimable in the source after it has moved
+	breakWaiting      = false // R33: run a job that is created in the target before its counterpart arrives
+	breakGroupMove    = false // R33: ignore the slots that the other fleet holds
+	breakLockMove     = false // R33: acquire a lock that is in the other store
 )
 
 // stickyThreshold is the number of entries in one bucket at which a pod requests sticky assignment.
@@ -27,7 +36,8 @@ const stickyThreshold = 500
 
 // The simulation can lower these caps.
 const (
-	maxLiveRuns = storedRuns
-	maxOutbox   = storedOutbox
-	maxReceipts = storedReceipts
+	maxLiveRuns    = storedRuns
+	maxOutbox      = storedOutbox
+	maxReceipts    = storedReceipts
+	maxHeldWaiters = defaultHeldWaiters
 )

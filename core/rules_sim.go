@@ -14,21 +14,27 @@ import (
 var breakReadBack, breakNoLast, breakEager, breakNoRenewal, breakAnyPod, breakAbsentDead, breakCrossServers, breakOwnClock, breakOldEpoch bool
 
 //nolint:gochecknoglobals // exists only in simulation builds
-var breakRetire, breakOneOffWaits, breakBackpressure, breakReceipts bool
+var breakRetire, breakOneOffWaits, breakBackpressure, breakReceipts, breakTaskRollback, breakRate, breakLines, breakSnooze, breakCheckpoint bool
+
+//nolint:gochecknoglobals // exists only in simulation builds
+var breakSeal, breakWaiting, breakGroupMove, breakLockMove bool
 
 //nolint:gochecknoglobals // variable only in simulation builds
-var maxLiveRuns, maxOutbox, maxReceipts = storedRuns, storedOutbox, storedReceipts
+var maxLiveRuns, maxOutbox, maxReceipts, maxHeldWaiters = storedRuns, storedOutbox, storedReceipts, defaultHeldWaiters
 
-// SimLowCaps lowers three per-job limits so that the simulation can reach them:
+// SimLowCaps lowers four limits so that the simulation can reach them:
 //   - The number of active runs.
 //   - The number of triggers waiting to be sent to downstream jobs.
 //   - The number of receipts, which record the triggers received from upstream jobs.
+//   - The number of jobs that a pod holds while they wait for a slot in one group.
 //
 // The change affects the whole process. To undo it, call the returned function. Do not call either
 // function while pods are running.
 func SimLowCaps() (restore func()) {
-	maxLiveRuns, maxOutbox, maxReceipts = 4, 2, 2
-	return func() { maxLiveRuns, maxOutbox, maxReceipts = storedRuns, storedOutbox, storedReceipts }
+	maxLiveRuns, maxOutbox, maxReceipts, maxHeldWaiters = 4, 2, 2, 2
+	return func() {
+		maxLiveRuns, maxOutbox, maxReceipts, maxHeldWaiters = storedRuns, storedOutbox, storedReceipts, defaultHeldWaiters
+	}
 }
 
 const stickyThreshold = 4
@@ -44,7 +50,9 @@ func BreakRule(names string) error {
 		"readback": &breakReadBack, "nolast": &breakNoLast, "eager": &breakEager, "norenew": &breakNoRenewal,
 		"anypod": &breakAnyPod, "absentdead": &breakAbsentDead, "cross": &breakCrossServers, "ownclock": &breakOwnClock,
 		"oldlife": &breakOldEpoch, "noretire": &breakRetire, "skiponce": &breakOneOffWaits,
-		"dropfull": &breakBackpressure, "forgetreceipts": &breakReceipts,
+		"dropfull": &breakBackpressure, "forgetreceipts": &breakReceipts, "skiptasks": &breakTaskRollback,
+		"forgetstarts": &breakRate, "nolines": &breakLines, "countsnooze": &breakSnooze, "anycheckpoint": &breakCheckpoint,
+		"noseal": &breakSeal, "nowait": &breakWaiting, "twogroups": &breakGroupMove, "twolocks": &breakLockMove,
 	})
 }
 
@@ -85,6 +93,7 @@ type SimState struct {
 	Waiting      []string  // sessions whose every_pod runs wait in a rollout
 	Recent       []Outcome // the latest Job.Keep outcomes, oldest first
 	Counts       Counts
+	Checkpoint   string
 }
 
 // A SimRun is a run that is queued or in progress.
@@ -96,6 +105,7 @@ type SimRun struct {
 	Token          uint64
 	At, Due        time.Time
 	Cancel         string
+	Retired        bool // the job was re-created or rescheduled during this attempt
 }
 
 // SimDecode decodes the [Record.State] of a job.
@@ -107,12 +117,13 @@ func SimDecode(b []byte) (SimState, error) {
 	out := SimState{
 		Rev: st.SpecRev, Mode: []string{"enabled", "paused", "deleted"}[st.Mode], Cursor: st.Cursor.time(), Last: st.Last.time(), Until: st.Until.time(),
 		Token: st.Token, Claimed: st.Claimed, Seq: st.Seq, Fills: len(st.Backfills), Counts: st.Counts.public(len(st.Runs)),
+		Checkpoint: string(st.Checkpoint.payload().data),
 	}
 	for i := range st.Runs {
 		r := &st.Runs[i]
 		out.Runs = append(out.Runs, SimRun{
 			Fire: r.Fire.time(), Nominal: r.Nominal.time(), Attempt: r.Attempt, Moves: r.Takeovers, Cause: r.Cause, Claim: r.Claim,
-			Owner: r.owner(), Token: r.Token, At: r.At.time(), Due: r.Due.time(), Cancel: r.Cancel,
+			Owner: r.owner(), Token: r.Token, At: r.At.time(), Due: r.Due.time(), Cancel: r.Cancel, Retired: r.Retired != nil,
 		})
 	}
 	for _, o := range st.Rollouts {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"time"
@@ -27,6 +28,15 @@ type Run struct {
 	Cause   Cause     `json:"cause"`
 	After   Trigger   `json:"after,omitzero"` // the upstream run that triggered this run (see [Job.OnSuccess])
 
+	// LastSuccess is the latest fire time whose run succeeded, however many runs have failed since.
+	// A handler can use it to process everything that has happened since its last success. It is
+	// zero if no run has succeeded. Backfills and runs created by [Scheduler.RunWith] do not count.
+	LastSuccess time.Time `json:"last_success,omitzero"`
+
+	// Checkpoint is the value that a handler of this job last passed to [Run.SaveCheckpoint], as of
+	// the time when this attempt was claimed.
+	Checkpoint Payload `json:"-"`
+
 	Handler string            `json:"handler"`
 	Payload Payload           `json:"payload,omitzero"`
 	Queue   string            `json:"queue,omitempty"`
@@ -44,8 +54,9 @@ type Run struct {
 	Session string    `json:"session"`
 	Claimed time.Time `json:"claimed"` // by the backend's clock
 
-	log *slog.Logger
-	out *tailBuffer
+	log     *slog.Logger
+	out     *tailBuffer
+	request func(context.Context, *request) error
 }
 
 // Logger returns a logger that adds the attributes "job", "fire", "attempt" and "token" to each
@@ -72,8 +83,8 @@ func (r Run) OutputLogger() *slog.Logger {
 }
 
 // Output returns a writer for the run's output. The last 16 KiB of output are stored with the run's
-// outcome. To read the output during the run, call [Scheduler.Output]. The writer is safe for
-// concurrent use and never returns an error.
+// outcome, and [Options.OpenOutput] receives all of it. To read the output during the run, call
+// [Scheduler.Output]. The writer is safe for concurrent use and never returns an error.
 func (r Run) Output() io.Writer {
 	if r.out == nil {
 		return io.Discard

@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"io"
 	"sync"
 	"time"
 )
@@ -33,10 +34,50 @@ const (
 type tailBuffer struct {
 	mu    sync.Mutex
 	buf   []byte
-	wrote int64 // total bytes written
+	wrote int64       // total bytes written
+	whole *outputCopy // nil without Options.OpenOutput; set before the handler starts
+}
+
+// An outputCopy passes an attempt's output to the writer of [Options.OpenOutput].
+type outputCopy struct {
+	open func() io.WriteCloser
+
+	mu sync.Mutex     // not the buffer's mutex, which the event loop also takes
+	to io.WriteCloser // nil until the first write
+}
+
+// write copies p and adds it to tail, so that both receive concurrent writes in the same order.
+func (c *outputCopy) write(p []byte, tail *tailBuffer) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	tail.add(p)
+	if c.open != nil {
+		c.to, c.open = c.open(), nil
+	}
+	if c.to != nil {
+		_, _ = c.to.Write(p) // a failed copy must not fail the run
+	}
+}
+
+func (c *outputCopy) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.to != nil {
+		_ = c.to.Close() // a failed copy must not fail the run
+	}
+	c.to, c.open = nil, nil
 }
 
 func (t *tailBuffer) Write(p []byte) (int, error) {
+	if t.whole != nil && len(p) > 0 {
+		t.whole.write(p, t)
+	} else {
+		t.add(p)
+	}
+	return len(p), nil
+}
+
+func (t *tailBuffer) add(p []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.wrote += int64(len(p))
@@ -44,7 +85,6 @@ func (t *tailBuffer) Write(p []byte) (int, error) {
 	if len(t.buf) > 2*maxOutput { // trim rarely, so that many small writes stay cheap
 		t.buf = append(t.buf[:0], t.buf[len(t.buf)-maxOutput:]...)
 	}
-	return len(p), nil
 }
 
 // kept returns the output to store with the outcome, and the total number of bytes written.

@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,8 +20,17 @@ type Scheduler struct {
 	store          Store
 	opts           Options
 	clock          *clock
+	calls          *storeCalls
+	templates      *specCache // definitions that RunWith has read
 	stripes        atomic.Int64
 	clocksPolledAt atomic.Int64 // monotonic time at which a client last polled the pods' clocks
+	move           atomic.Pointer[knownMove]
+	sets           jobSets
+	tokens         tokenCache
+	lastAudit      atomic.Int64 // time of the latest audit entry
+	archiveAudit   func(context.Context, []AuditEntry) error
+	queues         taskQueues
+	fewJobs        atomic.Bool // the last survey could read all jobs
 
 	mu       sync.Mutex
 	handlers map[string]Handler
@@ -46,7 +54,8 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("new scheduler: %w", err)
 	}
-	return &Scheduler{store: store, opts: o, clock: newClock(o.Now), handlers: map[string]Handler{}}, nil
+	clock := newClock(o.Now)
+	return &Scheduler{store: store, opts: o, clock: clock, calls: newStoreCalls(store, clock), templates: newSpecCache(), handlers: map[string]Handler{}}, nil
 }
 
 // Handle registers h as the handler with the given name. It panics if name is empty or already
@@ -69,6 +78,9 @@ func (s *Scheduler) Handle(name string, h Handler) {
 	}
 	s.handlers[name] = h
 }
+
+// Store returns the store that was passed to [New].
+func (s *Scheduler) Store() Store { return s.store }
 
 // Handlers returns the sorted names that were registered with [Scheduler.Handle].
 func (s *Scheduler) Handlers() []string {
@@ -138,9 +150,11 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		return err
 	}
 	p := newPod(ctx, &s.opts, s.store, s.clock, s.handlers, stripes)
-	p.request, p.lanes = s.request, newLanes()
+	p.client, p.request, p.lanes = s, s.request, newLanes()
+	_ = p.readControl(ctx) // followControl retries
 	s.engine.Store(p.engine)
 	defer s.engine.Store(nil)
+	defer s.sets.maintain(ctx, p)()
 	return p.run(ctx)
 }
 
@@ -178,53 +192,6 @@ func (k Kind[P]) Handle(s *Scheduler, h func(ctx context.Context, run Run, args 
 		}
 		return h(ctx, run, args)
 	})
-}
-
-// stripeCount returns the store's number of stripes. In a new store, it first creates the metadata
-// record that fixes this number.
-func (s *Scheduler) stripeCount(ctx context.Context) (int, error) {
-	if n := s.stripes.Load(); n > 0 {
-		return int(n), nil
-	}
-	for {
-		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{metaKey}})
-		if err != nil {
-			return 0, fmt.Errorf("cannot read the store's metadata record: %w", err)
-		}
-		if recs[0].Version != 0 {
-			return s.readMeta(recs[0].State)
-		}
-		state, err := json.Marshal(meta{Format: formatVersion, Stripes: DefaultStripes})
-		if err != nil {
-			return 0, err
-		}
-		old := Record{Key: metaKey}
-		a, err := s.store.Apply(ctx, []Op{{Old: old, New: Record{State: state}}})
-		if err != nil {
-			return 0, fmt.Errorf("cannot write the store's metadata record: %w", err)
-		}
-		if err := a.Results[0].Err; err != nil && !errors.Is(err, ErrConflict) && !errors.Is(err, ErrUncertain) {
-			return 0, fmt.Errorf("cannot write the store's metadata record: %w", err)
-		}
-		if ctx.Err() != nil {
-			return 0, ctx.Err()
-		}
-	}
-}
-
-func (s *Scheduler) readMeta(b []byte) (int, error) {
-	var m meta
-	if err := json.Unmarshal(b, &m); err != nil {
-		return 0, fmt.Errorf("cannot read the store's metadata record: %w", err)
-	}
-	if m.Format > formatVersion {
-		return 0, fmt.Errorf("the store has format version %d, but this program supports only version %d and earlier: %w", m.Format, formatVersion, ErrFormat)
-	}
-	if m.Stripes < 1 || m.Stripes > 4096 {
-		return 0, fmt.Errorf("the store's metadata record is corrupt: it specifies %d index shards (valid range: 1 to 4096)", m.Stripes)
-	}
-	s.stripes.Store(int64(m.Stripes))
-	return m.Stripes, nil
 }
 
 var errNotRunning = errors.New("the scheduler is not running")

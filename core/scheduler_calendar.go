@@ -1,13 +1,14 @@
 package core
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Each job definition stores a copy of its calendars' dates. All pods therefore use the same dates,
@@ -23,6 +24,9 @@ import (
 func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err error) {
 	fail := func(err error) (int, error) { return jobs, fmt.Errorf("put calendar %q: %w", c.Name, err) }
 	if err := c.Validate(); err != nil {
+		return fail(err)
+	}
+	if ctx, err = s.authorizeCalendar(ctx, c.Name); err != nil {
 		return fail(err)
 	}
 	c.Days = c.sorted()
@@ -81,17 +85,19 @@ func (s *Scheduler) Calendars(ctx context.Context) ([]Calendar, error) {
 // [ErrInvalid] if any job still uses it.
 func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 	fail := func(err error) error { return fmt.Errorf("delete calendar %q: %w", name, err) }
+	ctx, err := s.authorizeCalendar(ctx, name)
+	if err != nil {
+		return fail(err)
+	}
+	if mv, err := s.currentMove(ctx); err != nil || mv.incoming() {
+		return fail(cmp.Or(err, fmt.Errorf("%w, and jobs that use the calendar may still arrive; try again when it has finished", ErrMigrating)))
+	}
 	ids, err := s.jobsUsingCalendar(ctx, name)
 	if err != nil {
 		return fail(err)
 	}
 	if len(ids) > 0 {
-		const most = 5
-		list := strings.Join(ids[:min(len(ids), most)], ", ")
-		if len(ids) > most {
-			list += fmt.Sprintf(" and %d others", len(ids)-most)
-		}
-		return fail(&FieldError{Field: "name", Problem: "the calendar is used by these jobs: " + list, Remedy: "remove the calendar from each job's \"days_off\" field, then try again"})
+		return fail(&FieldError{Field: "name", Problem: "the calendar is used by these jobs: " + abbreviate(ids), Remedy: "remove the calendar from each job's \"days_off\" field, then try again"})
 	}
 	if err := s.writeCalendar(ctx, name, nil); err != nil {
 		return fail(err)
@@ -114,7 +120,7 @@ func (s *Scheduler) Resolve(ctx context.Context, job Job) (Job, error) {
 // jobsUsingCalendar returns the IDs of the jobs that use the named calendar.
 func (s *Scheduler) jobsUsingCalendar(ctx context.Context, name string) ([]string, error) {
 	var ids []string
-	for job, err := range s.Jobs(ctx, JobQuery{}) {
+	for job, err := range s.Jobs(ctx, JobQuery{SkipTasks: true}) {
 		if err != nil {
 			return nil, err
 		}
@@ -133,12 +139,16 @@ func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte)
 	}
 	key := calendarPrefix + name
 	for {
-		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{key}})
+		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{key}, Spec: true})
 		if err != nil {
 			return err
 		}
+		if err := s.checkShared(ctx, &recs[0]); err != nil {
+			return err
+		}
 		old := recs[0]
-		old.Key, old.Stripe, old.State = key, StripeOf(key, stripes), nil
+		did, detail := describeCalendarChange(old.Spec, text)
+		old.Key, old.Stripe, old.State, old.Spec = key, StripeOf(key, stripes), nil, nil
 		if text == nil && old.Version == 0 {
 			return ErrNotFound
 		}
@@ -148,10 +158,39 @@ func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte)
 		switch {
 		case err != nil:
 			return err
+		case r.Err == nil && did != "":
+			return errors.Join(s.confirmCreation(ctx), s.auditOther(ctx, AuditCalendar, name, did, detail))
 		case !errors.Is(r.Err, ErrConflict):
 			return r.Err
 		}
 	}
+}
+
+// describeCalendarChange compares two stored calendars for the audit log. did is empty if they are equal.
+func describeCalendarChange(old, next []byte) (did, detail string) {
+	before, _ := decodeCalendar(&Record{Spec: old})
+	after, _ := decodeCalendar(&Record{Spec: next})
+	only := func(a, b []DayOff) (days []string) {
+		in := make(map[DayOff]bool, len(b))
+		for _, d := range b {
+			in[d] = true
+		}
+		for _, d := range a {
+			if !in[d] {
+				days = append(days, d.Day.String())
+			}
+		}
+		return days
+	}
+	switch {
+	case bytes.Equal(old, next):
+		return "", ""
+	case len(old) == 0:
+		return "created", ""
+	case next == nil:
+		return "deleted", ""
+	}
+	return "edited", fmt.Sprintf("added: %s; removed: %s", cmp.Or(abbreviate(only(after.Days, before.Days)), "none"), cmp.Or(abbreviate(only(before.Days, after.Days)), "none"))
 }
 
 func decodeCalendar(r *Record) (Calendar, error) {

@@ -10,18 +10,25 @@ import (
 type GroupStatus struct {
 	Name    string       `json:"name"`
 	Places  []GroupPlace `json:"places"`  // occupied slots
-	Waiting int          `json:"waiting"` // runs that are waiting only for a slot; at most 20 per pod are counted
+	Waiting int          `json:"waiting"` // runs that are waiting only for a slot; see [Scheduler.Group]
+
+	// Starts is the number of attempts that count towards the group's rate limit at present. See
+	// [Job.GroupRate].
+	Starts int `json:"starts,omitempty"`
 }
 
 // A GroupPlace describes one occupied slot of a concurrency group and the run that holds the slot.
 type GroupPlace struct {
-	Job     string `json:"job"`
+	Job     string `json:"job"` // empty if the job is outside the reader's [Access]
 	Pod     string `json:"pod,omitempty"`
 	Session string `json:"session"`
 }
 
 // Group returns the status of the named concurrency group. A group that has never been used has an
 // empty status.
+//
+// The number of waiting runs is a lower bound. It includes at most 20 runs that each pod holds, and
+// at most 10,000 other runs.
 func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error) {
 	fail := func(err error) (GroupStatus, error) { return GroupStatus{}, fmt.Errorf("read group %q: %w", name, err) }
 	liveness, err := s.liveness(ctx)
@@ -41,14 +48,54 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		return fail(err)
 	}
 	status := GroupStatus{Name: name, Places: []GroupPlace{}}
+	visible := s.newVisibility(ctx)
 	for _, m := range gs.Pods {
 		if liveness(m.Session) == dead {
 			continue
 		}
 		for _, job := range m.Jobs {
+			if ok, err := visible.of(ctx, job); err != nil || !ok {
+				job = ""
+			}
 			status.Places = append(status.Places, GroupPlace{Job: job, Pod: names[m.Session], Session: m.Session})
 		}
-		status.Waiting += len(m.Waits)
+		status.Waiting, status.Starts = status.Waiting+len(m.Waits), status.Starts+m.Pending
 	}
+	starts, _ := gs.Starts.within(Rate{Per: gs.Starts.Window.duration()}, s.clock.storeTime())
+	parked, err := s.countParked(ctx, name)
+	if err != nil {
+		return fail(err)
+	}
+	status.Waiting, status.Starts = status.Waiting+parked, status.Starts+starts
 	return status, nil
+}
+
+// maxParkedCount is the number of parked jobs at which Group stops counting.
+const maxParkedCount = 10_000
+
+// countParked counts the jobs that wait in the lines of a group.
+func (s *Scheduler) countParked(ctx context.Context, group string) (int, error) {
+	stripes, err := s.stripeCount(ctx)
+	if err != nil {
+		return 0, err
+	}
+	total := 0
+	for head, err := range lineHeads(ctx, s.store, stripes) {
+		if err != nil {
+			return 0, err
+		}
+		rec, err := s.calls.get(ctx, head.Key)
+		if err != nil {
+			return 0, err
+		}
+		if _, sp := decodeRecord(&rec); sp == nil || sp.Group != group || total == maxParkedCount {
+			continue
+		}
+		n, err := s.countIndexed(ctx, lineAt(microsOf(head.Due)).query(0), maxParkedCount-total)
+		if err != nil {
+			return 0, err
+		}
+		total += n
+	}
+	return total, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -22,9 +23,13 @@ func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outc
 		all = s.history(ctx, q.Job)
 	}
 	return func(yield func(Outcome, error) bool) {
-		left := q.Limit
+		left, visible := q.Limit, s.newVisibility(ctx)
 		for o, err := range all {
-			if err == nil && !q.selects(&o) {
+			selected := err != nil || q.selects(&o)
+			if err == nil && selected && q.Job == "" {
+				selected, err = visible.of(ctx, o.Job)
+			}
+			if err == nil && !selected {
 				continue
 			}
 			if !yield(o, err) || err != nil {
@@ -40,6 +45,8 @@ func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outc
 func (q *OutcomeQuery) selects(o *Outcome) bool {
 	switch {
 	case len(q.Kinds) > 0 && !slices.Contains(q.Kinds, o.Kind):
+		return false
+	case q.SkipTasks && strings.Contains(o.Job, taskMark):
 		return false
 	case !q.Since.IsZero() && o.Ended.Before(q.Since):
 		return false

@@ -56,8 +56,9 @@ type PutResult struct {
 // writes the jobs in batches and yields one result per job, in input order. Nothing is written
 // until the caller ranges over the iterator.
 //
-// PutAll treats each job as [Scheduler.Put] does, with one exception. If a one-off job's fire time
-// is more than a minute in the past, PutAll marks the job as finished.
+// PutAll treats each job as [Scheduler.Put] does, with two exceptions. If a one-off job's fire time
+// is more than a minute in the past, PutAll marks the job as finished. PutAll never changes a task
+// that the store already has.
 //
 // A rejected job does not affect the other jobs. The reason for the rejection is in
 // [PutResult.Err]. If the store fails, the iterator yields an empty result together with the error,
@@ -79,7 +80,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 				return
 			}
 			for i, x := range requests {
-				if x.err != nil && !errors.Is(x.err, ErrInvalid) && !errors.Is(x.err, ErrFormat) {
+				if x.err != nil && !errors.Is(x.err, ErrInvalid) && !errors.Is(x.err, ErrFormat) && !errors.Is(x.err, ErrForbidden) {
 					yield(PutResult{}, x.err)
 					return
 				}
@@ -149,6 +150,8 @@ func (x *request) result(j *Job) PutResult {
 	switch {
 	case x.err != nil:
 		r.Kind = PutRefused
+		return r
+	case r.Old == nil && x.spec != nil && !x.ef.Changed: // a cancelled task
 		return r
 	case r.Old == nil:
 		r.Kind = PutCreated

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -21,10 +20,10 @@ import (
 // age of that fire time:
 //
 //   - Up to a minute old: the job runs immediately.
-//   - Between a minute and a week old: Put rejects the job.
-//   - Over a week old, for an existing job: Put rejects the change.
-//   - Over a week old, for a new job: Put stores nothing and emits [EventSkipped]. The job may have
-//     already run and then expired from the store.
+//   - Older, but within [Job.Retention] (a week by default): Put rejects the job.
+//   - Beyond the retention, for an existing job: Put rejects the change.
+//   - Beyond the retention, for a new job: Put stores nothing and emits [EventSkipped]. The job may
+//     have already run and then expired from the store.
 //
 // Each job is written independently. Put returns one joined error that names every job that failed.
 // An invalid definition causes a [*FieldError], which wraps [ErrInvalid].
@@ -55,7 +54,7 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 func (s *Scheduler) reportExpiredOneOff(x *request) {
 	if at := x.ef.Past.time(); !at.IsZero() {
 		s.notify(Event{Kind: EventSkipped, Time: s.clock.now().store.time(), Pod: s.opts.Name, Trigger: Trigger{Job: x.id, Fire: at}, Outcome: Outcome{
-			Trigger: Trigger{Job: x.id, Fire: at}, Kind: SkippedMisfire, Count: 1, Reason: "the one-off time is more than a week in the past, so the job is treated as done and not stored",
+			Trigger: Trigger{Job: x.id, Fire: at}, Kind: SkippedMisfire, Count: 1, Reason: "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
 		}})
 	}
 }
@@ -306,69 +305,4 @@ func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]in
 		}
 	}
 	return deleted, errors.Join(errs...)
-}
-
-// LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
-// the original job.
-const LabelRunOf = "run-of"
-
-// runOfInfix separates the original job's ID from the random suffix in the ID of a job created by
-// RunWith.
-const runOfInfix = ":run:"
-
-// RunWith runs the job once with the given payload and returns the run's trigger. The run starts
-// immediately, even if the job is paused or already running. The run uses the job's handler, queue,
-// timeout, retry policy and recovery policy.
-//
-// RunWith stores the run as a separate one-off job, so that pods on older belfry versions can read
-// the payload. The new job's ID has the form "<original ID>:run:<random suffix>". The new job has
-// the label [LabelRunOf] and expires like any other one-off job. The run also appears in the
-// original job's status (see [Scheduler.Job]).
-//
-// RunWith returns [ErrNotFound] if the job does not exist, and [ErrInvalid] if the payload is
-// invalid.
-func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Trigger, error) {
-	if err := payload.check(); err != nil {
-		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
-	}
-	recs, err := s.store.Get(ctx, GetQuery{Keys: []string{jobPrefix + id}, Spec: true})
-	if err != nil {
-		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
-	}
-	st, of := decodeRecord(&recs[0])
-	switch {
-	case of == nil || st.Mode == modeDeleted:
-		err = ErrNotFound
-	case of.problem != nil:
-		err = of.problem
-	}
-	if err != nil {
-		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
-	}
-	once := oneOffWithPayload(&of.Job, payload)
-	x := newRequest("run", once.ID, event{typ: evPut, job: once, create: true, once: true})
-	if err := s.request(ctx, x); err != nil {
-		return Trigger{}, err
-	}
-	return Trigger{Job: x.id, Fire: x.fire.time()}, nil
-}
-
-// oneOffWithPayload returns the definition of the one-off job that RunWith creates. Its schedule is
-// set when it is put.
-func oneOffWithPayload(of *Job, payload Payload) *Job {
-	origin := of.ID
-	if o := of.Labels[LabelRunOf]; o != "" && strings.HasPrefix(of.ID, o+runOfInfix) {
-		origin = o // the source job was itself created by RunWith
-	}
-	j := Job{
-		ID: origin + runOfInfix + newID()[:8], Handler: of.handler(), Payload: payload, Recover: of.Recover, Disconnect: of.Disconnect, Retry: of.Retry,
-		Timeout: of.Timeout, Priority: of.Priority, Queue: of.Queue, Labels: maps.Clone(of.Labels),
-		Group: of.Group, GroupLimit: of.GroupLimit, OnSuccess: of.OnSuccess, OnFailure: of.OnFailure, OnEnd: of.OnEnd,
-		EveryPod: of.EveryPod,
-	}
-	if j.Labels == nil {
-		j.Labels = map[string]string{}
-	}
-	j.Labels[LabelRunOf] = origin
-	return &j
 }

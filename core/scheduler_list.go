@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 )
 
 // Jobs returns an iterator over the jobs that match q, ordered by ID. It reads the store page by
@@ -13,29 +14,30 @@ import (
 // and output. Use [Scheduler.Job] to read those details.
 func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, error] {
 	return func(yield func(JobStatus, error) bool) {
-		names, err := s.podNames(ctx)
+		var names map[string]string
+		mv, err := s.currentMove(ctx)
+		if mv.gone() {
+			err = mv.errMigrated()
+		} else if err == nil {
+			names, err = s.podNames(ctx)
+		}
 		if err != nil {
 			yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
 			return
 		}
-		list := ListQuery{Prefix: jobPrefix + q.Prefix, Limit: listPage, Spec: true}
-		if q.After != "" {
-			list.After = jobPrefix + q.After
-		}
-		for left := q.Limit; ; {
-			recs, err := s.store.List(ctx, list)
+		left, access := q.Limit, accessOf(ctx)
+		for recs, err := range visiblePages(ctx, s.store, access, q) {
 			if err != nil {
 				yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
 				return
 			}
-			if len(recs) == 0 {
-				return
-			}
 			now := s.clock.now().store
 			for i := range recs {
-				list.After = recs[i].Key
+				if q.SkipTasks && strings.Contains(recs[i].Key, taskMark) {
+					continue
+				}
 				st, sp := decodeRecord(&recs[i])
-				if st.Mode == modeDeleted && (!q.Deleted || len(st.Runs) == 0) || sp == nil || !q.selects(sp) {
+				if st.Mode == modeDeleted && (!q.Deleted || len(st.Runs) == 0) || sp == nil || !q.selects(sp) || !access.AllowsJob(RoleViewer, &sp.Job) {
 					continue
 				}
 				status := statusOf(recs[i].Version, sp, &st, now)
@@ -51,7 +53,31 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 	}
 }
 
+// jobPages returns an iterator over the pages of a listing of jobs, with their definitions. The
+// first page is small unless q.Limit is set, and later pages grow. If skipTasks is true, a page that
+// ends with a task is followed by the first record after all tasks with the same prefix.
+func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) iter.Seq2[[]Record, error] { //nolint:revive // the flag is part of the query
+	return func(yield func([]Record, error) bool) {
+		for q.Spec, q.Limit = true, cmp.Or(q.Limit, listPage); ; q.Limit = min(2*q.Limit, MaxBatch) {
+			if family, _, ok := strings.Cut(q.After, taskMark); ok && skipTasks {
+				q.After, q.Limit = family+afterTaskMark, listPage
+			}
+			recs, err := store.List(ctx, q)
+			if err == nil && len(recs) == 0 || !yield(recs, err) || err != nil {
+				return
+			}
+			q.After = recs[len(recs)-1].Key
+		}
+	}
+}
+
+// afterTaskMark is the character that follows taskMark. No ID contains it.
+const afterTaskMark = "\x7f"
+
 func (q *JobQuery) selects(sp *spec) bool {
+	if q.SkipTasks && sp.IsTask() {
+		return false
+	}
 	if q.Queue != "" && q.Queue != sp.queue() {
 		return false
 	}
@@ -83,7 +109,8 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 		pods = append(pods, Pod{
 			Name: x.Pod, Session: x.ID, Started: info.Started.time(), Version: info.Version, Queues: info.Queues,
 			Handlers: handlers, Running: info.Running, Slots: info.Slots, Skew: info.Skew.duration(), Beat: info.heartbeatTime().time(), Draining: info.Draining,
-			ClockOff: info.ClockOff, Labels: info.Labels, handlersTruncated: info.Truncated,
+			ClockOff: info.ClockOff, Labels: info.Labels, HandlersTruncated: info.Truncated, ttl: x.TTL,
+			Held: info.Held, Finishing: info.Finishing, Cordoned: info.Cordoned, Outdated: !info.Migrates,
 		})
 	}
 	slices.SortFunc(pods, func(a, b Pod) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Session, b.Session)) })

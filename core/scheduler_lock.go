@@ -31,7 +31,17 @@ type lockState struct {
 	Claim  string `json:"id,omitempty"` // claim ID of the holder; empty if the lock is free
 	Pod    string `json:"pod,omitempty"`
 	Token  uint64 `json:"t"`
-	Since  micros `json:"at,omitempty"`
+	Since  micros `json:"at,omitempty"` // when the lock was acquired, or when it arrived from another store
+
+	// During a migration, the lock is in one of the two stores at a time (R33).
+	Away  micros `json:"away,omitempty"`  // ID of the move that took the lock to the other store
+	Turn  uint64 `json:"turn,omitempty"`  // increases with each handover
+	Yield micros `json:"yield,omitempty"` // the other store wants the lock, so nobody acquires it before this time
+}
+
+// away reports whether the lock may be held through another store.
+func (ls *lockState) away(mv *move) bool {
+	return (ls.Away > mv.id() || mv.twoFleets() && (ls.Away != 0 || ls.Format == 0)) && !breakLockMove
 }
 
 func decodeLock(b []byte) (lockState, error) {
@@ -93,15 +103,21 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 
 // take records l as the holder in the lock's record.
 func (l *Lock) take(ctx context.Context, g *engine) error {
-	for ctx.Err() == nil {
+	for began := g.clock.now().mono; ctx.Err() == nil; {
 		server := g.shared.serverName()
-		rec, ls, err := l.s.readLock(ctx, l.name)
+		rec, ls, mv, err := l.s.readLock(ctx, l.name)
 		if err != nil {
 			return err
 		}
 		if ls.Claim == l.claim { // an earlier write succeeded, although resending it returned a conflict
 			l.token = ls.Token
 			return nil
+		}
+		if ls.away(mv) || ls.Claim == "" && g.clock.storeTime() < ls.Yield {
+			if err := l.awaitHandover(ctx, rec, &ls, mv, g.clock.now().mono-began); err != nil {
+				return err
+			}
+			continue
 		}
 		if owner := claimOwner(ls.Claim); owner != "" && !l.s.orphaned(ls.Claim, claimOwner(l.claim)) {
 			switch g.shared.view.Load().liveness(owner) {
@@ -114,17 +130,41 @@ func (l *Lock) take(ctx context.Context, g *engine) error {
 			}
 		}
 		now := g.clock.now()
-		ls = lockState{Format: formatVersion, Claim: l.claim, Pod: l.s.opts.Name, Token: max(ls.Token+1, uint64(now.store)), Since: now.store} //nolint:gosec // positive
+		ls = lockState{Format: formatVersion, Claim: l.claim, Pod: l.s.opts.Name, Token: max(ls.Token+1, uint64(now.store)), Since: now.store, Turn: ls.Turn} //nolint:gosec // positive
 		ok, err := l.s.writeLock(ctx, rec, &ls, server)
 		if err != nil {
 			return err
 		}
 		if ok {
-			l.token = ls.Token
+			if l.token = ls.Token; rec.Version == 0 {
+				return l.s.confirmCreation(ctx)
+			}
 			return nil
 		}
 	}
 	return context.Cause(ctx)
+}
+
+const (
+	lockHandoverWait = 2 * time.Second // how long TryLock waits for a lock that is in another store
+	lockHandoverPoll = 25 * time.Millisecond
+)
+
+// awaitHandover asks the migration for a lock that is in the other store, and waits briefly.
+func (l *Lock) awaitHandover(ctx context.Context, rec Record, ls *lockState, mv *move, waited time.Duration) error {
+	switch {
+	case mv.gone():
+		return mv.errMigrated()
+	case waited > lockHandoverWait:
+		return fmt.Errorf("%w by the other backend of a migration", ErrLocked)
+	case ls.away(mv) && rec.Due.IsZero():
+		ls.Format, ls.Away = formatVersion, max(ls.Away, mv.id())
+		if _, err := l.s.writeLock(ctx, rec, ls, ""); err != nil {
+			return err
+		}
+	}
+	sleep(ctx, lockHandoverPoll)
+	return nil
 }
 
 // trackLock records that this pod holds or is acquiring the lock with the given claim ID.
@@ -157,7 +197,7 @@ func (s *Scheduler) orphaned(claim, session string) bool {
 func (l *Lock) Unlock(ctx context.Context) error {
 	for ctx.Err() == nil {
 		server := l.s.server()
-		rec, ls, err := l.s.readLock(ctx, l.name)
+		rec, ls, _, err := l.s.readLock(ctx, l.name)
 		if err != nil {
 			return fmt.Errorf("unlock %q: %w", l.name, err)
 		}
@@ -180,21 +220,17 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	return fmt.Errorf("unlock %q: %w", l.name, context.Cause(ctx))
 }
 
-func (s *Scheduler) readLock(ctx context.Context, name string) (Record, lockState, error) {
-	key := lockPrefix + name
-	recs, err := s.store.Get(ctx, GetQuery{Keys: []string{key}})
-	if err != nil {
-		return Record{}, lockState{}, err
+// readLock returns a lock's record and state, and the store's move. The state is zero if the record
+// does not exist.
+func (s *Scheduler) readLock(ctx context.Context, name string) (rec Record, ls lockState, mv *move, err error) {
+	n, err := s.stripeCount(ctx)
+	if err == nil {
+		rec, mv, err = readWithMove(ctx, s.store, lockPrefix+name, n)
 	}
-	rec := recs[0]
-	rec.Key = key
-	if rec.Version == 0 {
-		n, err := s.stripeCount(ctx)
-		rec.Stripe = StripeOf(key, n)
-		return rec, lockState{}, err
+	if err == nil && rec.Version != 0 {
+		ls, err = decodeLock(rec.State)
 	}
-	ls, err := decodeLock(rec.State)
-	return rec, ls, err
+	return rec, ls, mv, err
 }
 
 // server returns the name of the store server that the pod is using. It returns "" if the pod is
@@ -214,9 +250,11 @@ func (s *Scheduler) writeLock(ctx context.Context, rec Record, ls *lockState, se
 		return false, fmt.Errorf("encode lock: %w", err)
 	}
 	rec.State = nil
-	next := rec
-	next.State = b
-	r, err := applyOne(ctx, s.store, Op{Old: rec, New: next, Announce: true, Server: server})
+	next := Record{State: b}
+	if ls.Away != 0 { // a pod writes such a state only to ask for the lock
+		next.Queue, next.Due = incomingQueue, s.clock.storeTime().time()
+	}
+	r, err := applyOne(ctx, s.store, Op{Old: rec, New: next, Announce: ls.Away == 0, Server: server})
 	switch {
 	case err != nil:
 		return false, err
@@ -251,7 +289,7 @@ func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
 			if err != nil {
 				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
 			}
-			if ls.Claim == "" || liveness(claimOwner(ls.Claim)) == dead {
+			if ls.Claim == "" || liveness(claimOwner(ls.Claim)) == dead || !accessOf(ctx).allowsName(RoleViewer, strings.TrimPrefix(recs[i].Key, lockPrefix)) {
 				continue
 			}
 			locks = append(locks, LockInfo{

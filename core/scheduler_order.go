@@ -13,7 +13,7 @@ type Turn struct {
 	Pod     string `json:"pod"`
 	Session string `json:"session"`
 	Able    bool   `json:"able"`          // whether the pod has the job's handler; if not, it leaves the fire time to the next pod
-	Idle    string `json:"idle,omitzero"` // why the pod is not claiming: "draining", "full", "silent" or "clock off"; empty if it is claiming
+	Idle    string `json:"idle,omitzero"` // why the pod is not claiming: "draining", "cordoned", "full", "silent" or "clock off"; empty if it is claiming
 }
 
 // Now returns the current time according to the backend's clock.
@@ -99,6 +99,8 @@ func idleReason(s *Session, info *podInfo, at micros) string {
 		return "silent"
 	case latest && info.Draining && at >= info.ClaimsUntil:
 		return "draining"
+	case latest && info.Cordoned:
+		return "cordoned"
 	case latest && info.Full:
 		return "full"
 	case latest && info.ClockOff:

@@ -12,6 +12,9 @@ import (
 // seconds of the run. The result is also empty after the run has ended. For a finished run, read
 // [Outcome.Output] instead.
 func (s *Scheduler) Output(ctx context.Context, run Run) (Output, error) {
+	if err := s.CheckVisible(ctx, run.Job); err != nil {
+		return Output{}, err
+	}
 	recs, err := s.store.Get(ctx, GetQuery{Keys: []string{outputKey(run.Job, run.Token)}, Spec: true})
 	if err != nil {
 		return Output{}, fmt.Errorf("cannot read the output of run %s: %w", run, err)

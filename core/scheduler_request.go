@@ -16,16 +16,19 @@ type request struct {
 	server    string // store server whose data the request is based on and that must apply it; empty means any
 	events    []event
 	makeEvent func(*spec) (event, error) // if set, builds the event from the current definition on every attempt
+	creates   bool                       // makeEvent may create the job
 	calendars *calendarCache             // calendars of the jobs that the request puts
 	assumed   []Calendar                 // calendars that a dry run would have created
 
 	rec           Record
+	seal          *seal // set if the record is sealed; spec is then nil
 	st            state
 	spec          *spec
 	next          state
 	ef            effects
-	fire          micros // fire time of the trigger that the request created
-	backfills     []Fill // the backfills that were ended
+	fire          micros      // fire time of the trigger that the request created
+	backfills     []Fill      // the backfills that were ended
+	audit         *AuditEntry // entry for the change that was sent last, unless that change was rejected
 	err           error
 	needsSessions bool // the state transition needs to know which sessions are alive
 	done          bool
@@ -33,9 +36,6 @@ type request struct {
 
 	unconfirmed *unconfirmed
 }
-
-// errResent marks the rejection of a change whose earlier transmission may have been applied.
-var errResent = errors.New("sent more than once")
 
 // unconfirmed describes the record on which a request may or may not have been applied.
 type unconfirmed struct {
@@ -83,6 +83,7 @@ func (x *request) wrap(err error) error {
 func (x *request) read(rec *Record) error {
 	x.rec = *rec
 	x.st, x.spec = decodeRecord(rec)
+	x.seal, _ = unseal(rec)
 	if x.spec != nil && x.spec.problem != nil && (x.spec.newer || !x.replaces()) {
 		return x.wrap(x.spec.problem)
 	}
@@ -117,13 +118,16 @@ func (x *request) prepare() error {
 // there is nothing to write.
 func (x *request) step(e stepEnv) (Op, bool) {
 	x.needsSessions = false
-	if err := x.prepare(); err != nil {
+	if err := x.admit(&e); err != nil {
 		x.err = x.wrap(err)
 		return Op{}, false
 	}
 	x.next, x.ef = step(x.spec, x.st, x.events, e)
 	if x.backfills = nil; len(x.next.Backfills) == 0 {
 		x.backfills = backfillsOf(x.spec, x.st.Backfills)
+	}
+	if x.ef.Fire != 0 {
+		x.fire = x.ef.Fire
 	}
 	switch {
 	case x.ef.NeedsSessions:
@@ -135,9 +139,6 @@ func (x *request) step(e stepEnv) (Op, bool) {
 	case !x.ef.Changed && !x.ef.Remove:
 		return Op{}, false
 	}
-	if x.ef.Fire != 0 {
-		x.fire = x.ef.Fire
-	}
 	sp := x.spec
 	if x.ef.Spec != nil {
 		sp = x.ef.Spec
@@ -147,7 +148,7 @@ func (x *request) step(e stepEnv) (Op, bool) {
 		op.New.State = encodeState(&x.next)
 		op.History = x.eraseOutputs(x.spec, op.History)
 	}
-	op.Announce = true
+	op.Announce, x.audit = !x.quiet(e.Now), x.auditEntry(&e)
 	if x.ef.Spec != nil && !op.Delete {
 		b, err := encodeSpec(x.ef.Spec)
 		if err != nil {
@@ -159,26 +160,55 @@ func (x *request) step(e stepEnv) (Op, bool) {
 	return op, true
 }
 
+// admit prepares the request's events, and checks that the store's move and the caller's access allow them.
+func (x *request) admit(e *stepEnv) error {
+	err := x.checkMove(e.Move)
+	if err == nil && x.makeEvent != nil { // makeEvent must not see a job outside the scope
+		x.events = []event{{}}
+		err = x.authorize(e.Access)
+	}
+	if err == nil {
+		err = x.prepare()
+	}
+	if err != nil {
+		return err
+	}
+	return x.authorize(e.Access)
+}
+
+// quiet reports whether the request's change needs no notification. That is the case for a new one-off
+// job that is due later than any pod reads ahead (see nextDue).
+func (x *request) quiet(now micros) bool {
+	return x.rec.Version == 0 && x.ef.Due > now+toMicros(maxSessionTTL)+minute && x.ef.Spec.oneOff() != 0
+}
+
 // clientEnv returns the name of the responding server and the environment for a client's state
 // transition. The environment has the store's time and no capacity to claim runs.
 func (s *Scheduler) clientEnv(ctx context.Context) (server string, e stepEnv, err error) {
-	sent := s.clock.now().mono
-	a, err := s.store.Apply(ctx, nil)
+	stamp, err := s.calls.ping(ctx)
 	if err != nil {
 		return "", stepEnv{}, err
 	}
-	now := s.clock.now()
-	s.clock.observe(a.Now, sent, now.mono)
-	if a.Now.IsZero() {
+	e, err = s.envAt(ctx, stamp)
+	return stamp.server, e, err
+}
+
+// envAt returns a client's environment for the server and epoch in stamp.
+func (s *Scheduler) envAt(ctx context.Context, stamp *storeStamp) (stepEnv, error) {
+	if !stamp.hasClock {
 		if err := s.pollPodClocks(ctx); err != nil {
-			return "", stepEnv{}, err
+			return stepEnv{}, err
 		}
 	}
-	t := s.clock.now().store
-	return a.Server, stepEnv{
-		Now: t, Since: t, TTL: toMicros(maxSessionTTL), Epoch: a.Epoch, // a client cannot know how long the store was unreachable
+	mv, err := s.currentMove(ctx)
+	if err != nil {
+		return stepEnv{}, err
+	}
+	t := s.clock.storeTime()
+	return stepEnv{
+		Now: t, Since: t, TTL: toMicros(maxSessionTTL), Epoch: stamp.epoch, // a client cannot know how long the store was unreachable
 		Alive: func(string) liveness { return unknown }, Held: func(string) bool { return false }, NextClaim: func() string { return "" },
-		Actor: actorOf(ctx),
+		Actor: ActorOf(ctx), Move: mv, Access: accessOf(ctx),
 	}, nil
 }
 
@@ -190,6 +220,14 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 	if err != nil {
 		return x.wrap(err)
 	}
+	if x.probablyNew() {
+		if err := s.createUnread(ctx, x, n); err != nil {
+			return err
+		}
+		if x.done {
+			return s.finishRequests(ctx, x)
+		}
+	}
 	for wait := time.Millisecond; ; wait = min(2*wait, time.Second) {
 		if err := s.attempt(ctx, x, n); err != nil {
 			return err
@@ -198,7 +236,7 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 		case x.err != nil:
 			return x.err
 		case x.done:
-			return s.recheckCalendars(ctx, x)
+			return s.finishRequests(ctx, x)
 		case ctx.Err() != nil:
 			return x.wrap(ctx.Err())
 		}
@@ -216,16 +254,16 @@ func (s *Scheduler) attempt(ctx context.Context, x *request, stripes int) error 
 		return x.wrap(ErrMoved)
 	}
 	key := jobPrefix + x.id
-	recs, err := s.store.Get(ctx, GetQuery{Keys: []string{key}, Spec: true})
+	rec, err := s.calls.get(ctx, key)
 	if err != nil {
 		return x.wrap(err)
 	}
-	recs[0].Key, recs[0].Stripe = key, StripeOf(key, stripes)
-	if err := x.read(&recs[0]); err != nil {
+	rec.Key, rec.Stripe = key, StripeOf(key, stripes)
+	if err := x.read(&rec); err != nil {
 		return err
 	}
 	x.calendars = s.newCalendars(ctx)
-	if slices.Contains(x.st.RequestIDs, x.requestID) {
+	if slices.Contains(x.st.RequestIDs, x.requestID) || x.appliedBeforeSeal() {
 		x.done = true
 		return nil
 	}
@@ -244,15 +282,87 @@ func (s *Scheduler) attempt(ctx context.Context, x *request, stripes int) error 
 		return nil
 	}
 	op.Server = server
-	r, err := applyOne(ctx, s.store, op)
+	return s.write(ctx, x, &op)
+}
+
+// appliedBeforeSeal reports whether the request was applied just before its job moved to another
+// store.
+func (x *request) appliedBeforeSeal() bool {
+	if x.seal == nil {
+		return false
+	}
+	_, original := unseal(&x.rec)
+	st, err := decodeState(original.State)
+	return err == nil && slices.Contains(st.RequestIDs, x.requestID)
+}
+
+// probablyNew reports whether the request creates a job that is unlikely to exist. A recurring job
+// does not qualify, because programs put their recurring jobs again at every start.
+func (x *request) probablyNew() bool {
+	if x.makeEvent != nil || x.server != "" || x.responseLost || x.rec.Key != "" || x.events[0].typ != evPut {
+		return false
+	}
+	e := &x.events[0]
+	return e.create || e.source == (putSource{}) && e.job.Schedule.fixed() != 0 && e.job.Schedule != Manual()
+}
+
+// createUnread tries to create a job without reading its record first. If the record exists, the
+// store rejects the write, and the request stays unfinished.
+func (s *Scheduler) createUnread(ctx context.Context, x *request, stripes int) error {
+	stamp := s.calls.recentStamp()
+	if epoch := s.Epoch(); stamp == nil || epoch != "" && epoch != stamp.epoch {
+		var err error
+		if stamp, err = s.calls.ping(ctx); err != nil {
+			return x.wrap(err)
+		}
+	}
+	e, err := s.envAt(ctx, stamp)
+	if err != nil {
+		return x.wrap(err)
+	}
+	key := jobPrefix + x.id
+	x.rec, x.calendars = Record{Key: key, Stripe: StripeOf(key, stripes)}, s.newCalendars(ctx)
+	op, ok := x.step(e)
+	if !ok {
+		x.err = nil // the result may be different for an existing job
+		return nil
+	}
+	op.Server = stamp.server
+	return s.write(ctx, x, &op)
+}
+
+// write sends the request's operation and records the result in x.
+func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
+	var tooLate func() bool
+	if op.Old.Version == 0 && x.ef.Spec.Retention != 0 {
+		until := s.clock.now().mono + x.ef.Spec.Retention/2 // later, the job may have run and expired, and a resend would run it again
+		tooLate = func() bool { return s.clock.now().mono > until }
+	}
+	own := s.ownPodFor(x, op)
+	op.Announce = op.Announce && own == nil
+	r, err := applyFunc(s.calls.apply).resolve(ctx, op, tooLate)
 	switch {
 	case err != nil:
 		return x.wrap(err)
 	case r.Err == nil:
 		x.done = len(x.ef.Remaining) == 0
+		if own != nil {
+			own.offer(x, op, r.Version)
+		}
+		if op.Old.Version == 0 {
+			return x.wrap(s.confirmCreation(ctx))
+		}
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
+		if !errors.Is(r.Err, errResent) && !x.responseLost {
+			x.audit = nil
+		}
+		if errors.Is(r.Err, errResent) && op.Old.Version == 0 { // an earlier transmission may have created the job
+			if err := s.confirmCreation(ctx); err != nil {
+				return x.wrap(err)
+			}
+		}
 		if errors.Is(r.Err, errResent) && x.requestID != "" {
-			x.unconfirmed = &unconfirmed{server, x.rec.Version, x.st.RequestIDs}
+			x.unconfirmed = &unconfirmed{op.Server, x.rec.Version, x.st.RequestIDs}
 		}
 	default:
 		return x.wrap(r.Err)
@@ -277,32 +387,6 @@ func (s *Scheduler) stepRequest(ctx context.Context, x *request, e *stepEnv) (op
 		op, write = x.step(*e)
 	}
 	return op, write, nil
-}
-
-// applyOne sends one operation and resends it until the result is definite or ctx is done.
-func applyOne(ctx context.Context, store Store, op Op) (Result, error) {
-	var lost error // set if a response was lost, so the operation may still be applied
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		a, err := store.Apply(ctx, []Op{op})
-		switch {
-		case err == nil && !errors.Is(a.Results[0].Err, ErrUncertain):
-			if r := &a.Results[0]; op.Delete && lost != nil && errors.Is(r.Err, ErrConflict) && r.Current.Version == 0 {
-				return Result{}, nil // an earlier attempt deleted the record
-			}
-			if r := &a.Results[0]; lost != nil && r.Err != nil {
-				r.Err = fmt.Errorf("%w (%w)", r.Err, errResent)
-			}
-			return a.Results[0], nil
-		case err == nil:
-			lost = a.Results[0].Err
-		case lost == nil || errors.Is(err, ErrClosed):
-			return Result{}, errors.Join(lost, err)
-		}
-		if ctx.Err() != nil {
-			return Result{Err: errors.Join(lost, ctx.Err())}, nil //nolint:nilerr // the error is returned in the result
-		}
-		sleep(ctx, wait)
-	}
 }
 
 // liveness reads the sessions and returns a function that reports their liveness. An unknown
@@ -336,12 +420,8 @@ func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry boo
 		if err != nil || dry {
 			return err
 		}
-		if len(ops) > 0 {
-			a, err := s.store.Apply(ctx, ops)
-			for i, x := range sent {
-				x.done = err == nil && a.Results[i].Err == nil && len(x.ef.Remaining) == 0
-				x.responseLost = !x.done && (err != nil || errors.Is(a.Results[i].Err, ErrUncertain))
-			}
+		if err := s.writeAll(ctx, sent, ops); err != nil {
+			return err
 		}
 	}
 	for _, x := range requests {
@@ -354,7 +434,31 @@ func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry boo
 	if dry || len(requests) < 2 {
 		return nil
 	}
-	return s.recheckCalendars(ctx, requests...)
+	return s.finishRequests(ctx, requests...)
+}
+
+// finishRequests does the work that follows the changes of some requests.
+func (s *Scheduler) finishRequests(ctx context.Context, requests ...*request) error {
+	return errors.Join(s.auditRequests(ctx, requests...), s.recheckCalendars(ctx, requests...))
+}
+
+// writeAll sends the operations of several requests once, and marks the finished requests as done.
+func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) error {
+	if len(ops) == 0 {
+		return nil
+	}
+	a, err := s.store.Apply(ctx, ops)
+	for i, x := range sent {
+		x.done = err == nil && a.Results[i].Err == nil && len(x.ef.Remaining) == 0
+		x.responseLost = !x.done && (err != nil || errors.Is(a.Results[i].Err, ErrUncertain))
+		if !x.done && !x.responseLost {
+			x.audit = nil
+		}
+	}
+	if slices.ContainsFunc(sent, func(x *request) bool { return x.rec.Version == 0 && (x.done || x.responseLost) }) {
+		return s.confirmCreation(ctx)
+	}
+	return nil
 }
 
 // stepRequests reads the records of all requests in one call and computes their state transitions.

@@ -29,7 +29,13 @@ func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
 	}
 	st, sp := decodeRecord(&recs[0])
-	if sp == nil || st.Mode == modeDeleted && len(st.Runs)+len(st.Recent) == 0 {
+	if a := accessOf(ctx); !a.admitsID(RoleViewer, id) || sp != nil && (st.Mode != modeDeleted || len(st.Runs)+len(st.Recent) > 0) && !a.AllowsJob(RoleViewer, &sp.Job) {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, forbidden(ctx, RoleViewer, "this job"))
+	}
+	if sp == nil {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, s.missingJob(ctx, &recs[0]))
+	}
+	if st.Mode == modeDeleted && len(st.Runs)+len(st.Recent) == 0 {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, ErrNotFound)
 	}
 	status := statusOf(recs[0].Version, sp, &st, s.clock.now().store)
@@ -109,82 +115,4 @@ func (s *Scheduler) podNames(ctx context.Context) (map[string]string, error) {
 		names[all[i].ID] = all[i].Pod
 	}
 	return names, nil
-}
-
-// maxRunsWith is the number of most recent finished RunWith runs included in a job's status.
-const maxRunsWith = 20
-
-// addRunsWith adds the runs created by RunWith to the status of the original job.
-func (s *Scheduler) addRunsWith(ctx context.Context, js *JobStatus) error {
-	keys, err := s.runsWith(ctx, js.ID)
-	if err != nil || len(keys) == 0 {
-		return err
-	}
-	recs, err := s.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
-	if err != nil {
-		return err
-	}
-	for i := range recs {
-		st, sp := decodeRecord(&recs[i])
-		if sp == nil || sp.problem != nil || st.Mode == modeDeleted || sp.Labels[LabelRunOf] != js.ID {
-			continue // an unreadable job reports its problem in its own listing entry
-		}
-		once := statusOf(recs[i].Version, sp, &st, s.clock.now().store)
-		if err := s.addDetails(ctx, &once, &st, sp); err != nil {
-			return err
-		}
-		js.Pending = append(js.Pending, once.Pending...)
-		js.Recent = append(js.Recent, once.Recent...)
-		for _, a := range once.Acts {
-			switch { // link the audit entry to the run that it started
-			case !a.Fire.IsZero():
-			case len(once.Pending) > 0:
-				a.Fire = once.Pending[0].Fire
-			case len(once.Recent) > 0:
-				a.Fire = once.Recent[0].Fire
-			}
-			js.Acts = append(js.Acts, a)
-		}
-	}
-	slices.SortStableFunc(js.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
-	slices.SortStableFunc(js.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
-	js.Acts = js.Acts[:min(len(js.Acts), maxAuditEntries)]
-	return nil
-}
-
-// runsWith returns the keys of the jobs that RunWith may have created for a job. It includes the
-// jobs with active runs and the most recently finished jobs.
-func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
-	type finished struct {
-		key string
-		at  micros
-	}
-	var live []string
-	var over []finished
-	for q := (ListQuery{Prefix: jobPrefix + id + runOfInfix, Limit: listPage}); ; {
-		recs, err := s.store.List(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		if len(recs) == 0 {
-			break
-		}
-		for i := range recs {
-			q.After = recs[i].Key
-			st, err := decodeState(recs[i].State)
-			switch {
-			case err != nil || st.Mode == modeDeleted:
-			case len(st.Runs) > 0:
-				live = append(live, recs[i].Key)
-			case len(st.Recent) > 0:
-				over = append(over, finished{recs[i].Key, st.Recent[len(st.Recent)-1].End})
-			}
-		}
-	}
-	slices.SortFunc(over, func(a, b finished) int { return cmp.Compare(b.at, a.at) })
-	keys := live[:min(len(live), MaxBatch-maxRunsWith)]
-	for _, f := range over[:min(len(over), maxRunsWith)] {
-		keys = append(keys, f.key)
-	}
-	return keys, nil
 }

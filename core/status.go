@@ -35,6 +35,9 @@ type JobStatus struct {
 	Behind int     `json:"behind,omitempty"`
 	Source *Source `json:"source,omitempty"` // the file from which [Scheduler.PutAll] loaded the job, if any
 
+	// AwaitsMigration is true if the job starts no runs until a migration or a restore has processed it.
+	AwaitsMigration bool `json:"awaits_migration,omitzero"`
+
 	Acts []Act `json:"acts,omitempty"` // the latest eight audit entries, newest first
 
 	// Downstream describes the triggers that this job has yet to deliver to its downstream jobs. A
@@ -196,6 +199,10 @@ type JobQuery struct {
 	Limit  int               // maximum number of jobs; 0 means no limit
 
 	Deleted bool // also return deleted jobs that still have live runs
+
+	// SkipTasks omits the tasks (see [Job.IsTask]). The cost of the query then does not depend on
+	// the number of tasks.
+	SkipTasks bool
 }
 
 // An OutcomeQuery filters the outcomes returned by [Scheduler.Outcomes]. Empty fields apply no
@@ -211,6 +218,8 @@ type OutcomeQuery struct {
 	// Otherwise, the full error message and the output are read from the job's history when
 	// available. Brief has no effect if [OutcomeQuery.Job] is set.
 	Brief bool
+
+	SkipTasks bool // omit the outcomes of tasks, except for runs that RunWith created in version 0.2.0
 }
 
 // A Pod describes a running [Scheduler] as of its latest heartbeat.
@@ -229,7 +238,14 @@ type Pod struct {
 	Draining bool              `json:"draining,omitzero"`
 	ClockOff bool              `json:"clock_off,omitzero"` // the pod is not claiming because its clock disagrees with its peers or is not yet verified; only for backends without a clock
 
-	handlersTruncated bool // the pod has more handlers than fit in a heartbeat
+	Held      []string `json:"held,omitempty"`      // the pod's queues that are on [Hold]
+	Finishing []string `json:"finishing,omitempty"` // the queues with a hold of their own in which the pod still has runs
+	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
+	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
+
+	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
+
+	ttl time.Duration
 }
 
 // Serves reports whether the pod serves the given queue and has the given handler.
@@ -237,7 +253,7 @@ type Pod struct {
 // The pod lists its handlers in its heartbeat, which has room for only a few hundred names. If that
 // list was truncated, the pod is assumed to have every handler.
 func (p *Pod) Serves(queue, handler string) bool {
-	return slices.Contains(p.Queues, queue) && (p.handlersTruncated || slices.Contains(p.Handlers, handler))
+	return slices.Contains(p.Queues, queue) && (p.HandlersTruncated || slices.Contains(p.Handlers, handler))
 }
 
 // CanRun reports whether the pod can run the job. The pod must serve the job's queue and have the

@@ -15,6 +15,7 @@ type stepper struct {
 	budget   int      // how many more fire times may be decided individually
 	free     int      // how many more triggers may be claimed
 	podCache []string // cached result of env.Pods
+	timed    bool     // the record has a future due time, apart from a recheck of its group
 	behind   bool     // a run ended in this step, and its overlaps must wait behind older backlog
 }
 
@@ -48,10 +49,13 @@ func step(sp *spec, st state, events []event, e stepEnv) (state, effects) {
 		s.claimAll()
 		s.applySkips()
 	}
+	s.unpauseFinishedTask()
 	s.reannounceUnaccepted()
 	s.sendOutbox()
+	s.endTransit()
 	s.st.fit()
 	s.ef.Due = s.nextDue(done)
+	s.chooseQueue()
 	if err := s.st.check(); err != nil && s.spec != nil {
 		return st, effects{Err: fmt.Errorf("step %s: %w", s.spec.ID, err)}
 	}
@@ -72,7 +76,7 @@ func (s *stepper) catchUp() bool {
 		s.resetCursor(s.st.Cursor)
 	}
 	if s.env.Epoch != "" && s.st.Epoch != s.env.Epoch {
-		if s.st.Epoch != "" && !s.skipRolledBack() {
+		if s.st.Epoch != "" && !s.spec.atLeastOnceTask() && !s.skipRolledBack() {
 			return false
 		}
 		s.st.Epoch = s.env.Epoch
@@ -112,26 +116,30 @@ func (s *stepper) applyEvent(e *event) bool {
 	switch e.typ {
 	case evFinished:
 		s.finish(e)
-		return true
 	case evClaimRenewed:
 		s.renewClaim(e.claim)
-		return true
 	case evReleased:
 		if i := s.claimIndex(e.claim); i >= 0 {
 			s.recover(i, "its pod stopped", &e.runResult)
 		}
-		return true
 	case evReturned:
 		s.returnRun(e.claim)
-		return true
 	case evWake:
 		s.ef.Changed = s.ef.Changed || len(s.st.Rollouts) > 0 && s.claimedRuns() == 0
-		return true
 	case evDeliveryAck:
 		s.acknowledge(e.ack)
-		return true
+	case evSkipPassed:
+		return s.skipPassed(e)
+	case evCheckpoint:
+		s.saveCheckpoint(e)
 	case evPut, evPause, evResume, evDelete, evRunNow, evBackfill, evEndBackfills, evCancel, evRemovedFromSource, evSkip, evUnskip, evDelivery:
+		return s.applyOnce(e)
 	}
+	return true
+}
+
+// applyOnce applies an administrative request, unless the state shows that it was already applied.
+func (s *stepper) applyOnce(e *event) bool {
 	if slices.Contains(s.st.RequestIDs, e.requestID) {
 		return true // a retry of a request that was already applied
 	}
@@ -141,6 +149,9 @@ func (s *stepper) applyEvent(e *event) bool {
 	}
 	if e.typ == evDelete && e.source.name != "" && s.spec.Source != e.source.name {
 		s.ef.Err = ErrNotFound // the job does not belong to that job file
+		return true
+	}
+	if s.ef.Err = cmp.Or(s.ef.Err, s.checkTaskRequest(e)); s.ef.Err != nil {
 		return true
 	}
 	if !s.applyAndAudit(e) {
@@ -182,6 +193,9 @@ func (s *stepper) applyRequest(e *event) bool {
 	case evResume:
 		s.resumeAt(s.env.Now)
 	case evDelete:
+		if e.task {
+			s.cancelClaimed("cancelled")
+		}
 		return s.remove()
 	case evRunNow:
 		s.runNow()
@@ -199,7 +213,7 @@ func (s *stepper) applyRequest(e *event) bool {
 		s.unskip()
 	case evDelivery:
 		s.accept(e.delivery)
-	case evFinished, evClaimRenewed, evReleased, evReturned, evDeliveryAck, evWake:
+	case evFinished, evClaimRenewed, evReleased, evReturned, evDeliveryAck, evWake, evCheckpoint, evSkipPassed:
 	}
 	return true
 }
@@ -216,6 +230,7 @@ func (s *stepper) nextDue(done bool) micros { //nolint:revive // done is input d
 	}
 	due := micros(0)
 	soonest := func(t micros) {
+		s.timed = s.timed || t > s.env.Now
 		if t != 0 && t <= s.env.Now && s.env.GroupWait != 0 {
 			t = s.env.Now + s.env.GroupWait
 		}
@@ -246,10 +261,26 @@ func (s *stepper) nextDue(done bool) micros { //nolint:revive // done is input d
 		soonest(s.st.Chain.RedeliverAt)
 	}
 	if t := s.removalTime(); t != 0 {
+		if t <= s.env.Now && s.inTransit() {
+			t = s.env.Now + transitRecheck
+		}
 		s.ef.Remove = s.env.Now >= t
 		soonest(t)
 	}
 	return s.broadcastDue(due)
+}
+
+// chooseQueue moves the record to an internal queue of the due index if it belongs there.
+func (s *stepper) chooseQueue() {
+	switch {
+	case s.st.Transit.waits():
+		s.ef.Queue, s.ef.Due = incomingQueue, s.env.Now
+	case s.spec == nil || s.ef.Due == 0:
+	case s.st.endedInFailure() && s.spec.IsTask():
+		s.ef.Queue = failedQueue
+	case s.env.Park && s.onlyWaitsForSlot():
+		s.ef.Queue, s.ef.Due = waitingQueue, lineOf(s.spec).position(s.spec.runDueAt(&s.st.Runs[0]))
+	}
 }
 
 // ownerRecheckInterval is how often an expired claim is checked while its owner is not known to be

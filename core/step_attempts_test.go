@@ -19,7 +19,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 			for n := range 15 {
 				for i := range runs {
 					s.st.Runs[i].Claim = "s1.1"
-					s.scheduleRetry(i, pastAttempt{Kind: Failed, Start: 1, End: micros(n*runs + i + 1), Error: "first " + text, Output: text + " last"}, 2)
+					s.scheduleRetry(i, pastAttempt{Kind: Failed, Start: 1, End: micros(n*runs + i + 1), Error: "first " + text, Output: text + " last"}, 2, &runResult{})
 				}
 			}
 			name := fmt.Sprintf("%d runs, text of %d", runs, len(text))
@@ -54,7 +54,7 @@ func TestAttemptsKnowTheirPods(t *testing.T) {
 	for n := range 3 {
 		for i := range s.st.Runs {
 			s.st.Runs[i].Claim = fmt.Sprintf("0123456789abcd%02d.1", i)
-			s.scheduleRetry(i, pastAttempt{Kind: Failed, Start: day, End: day + micros(n), Error: long, Output: long}, day)
+			s.scheduleRetry(i, pastAttempt{Kind: Failed, Start: day, End: day + micros(n), Error: long, Output: long}, day, &runResult{})
 		}
 	}
 	for i := range s.st.Runs {

@@ -32,7 +32,7 @@ func (s *stepper) auditAction(e *event) string {
 		return "backfills ended"
 	case evCancel:
 		return "run cancelled"
-	case evFinished, evClaimRenewed, evReleased, evReturned, evRemovedFromSource, evDelivery, evDeliveryAck, evWake:
+	case evFinished, evClaimRenewed, evReleased, evReturned, evRemovedFromSource, evDelivery, evDeliveryAck, evWake, evCheckpoint, evSkipPassed:
 	}
 	return ""
 }
@@ -43,6 +43,7 @@ func (s *stepper) audit(e *event, action string) {
 	if s.env.Actor == "" || action == "" {
 		return
 	}
+	s.ef.Action = action
 	entries := s.st.Audit
 	if len(entries) >= maxAuditEntries {
 		entries = entries[len(entries)-maxAuditEntries+1:]

@@ -5,8 +5,11 @@ import "slices"
 // claimAll claims every run that can start. Runs that already wait go first, followed by scheduled
 // fire times, manual triggers and backfills.
 func (s *stepper) claimAll() {
-	if s.st.outboxFull(s.spec) {
+	if s.st.outboxFull(s.spec) || s.st.Transit.waits() {
 		return
+	}
+	if s.held() && s.spec.EveryPod == "" { // the retries of an every_pod job cannot move to other pods
+		s.env.CanRun = false
 	}
 	s.continueRollouts()
 	s.claimWaiting(false)
@@ -43,7 +46,7 @@ func (s *stepper) claimDue() {
 			}
 			cause = CauseMisfire
 		}
-		if s.free <= 0 && s.env.GroupWait == 0 || !s.env.CanRun {
+		if s.free <= 0 && s.env.GroupWait == 0 || !s.env.CanRun || s.held() {
 			return
 		}
 		s.claimCursor(cause, due)

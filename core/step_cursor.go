@@ -112,6 +112,7 @@ func (s *stepper) end(i int, o endedRun) {
 		s.st.RemoveAt = max(s.st.RemoveAt, s.env.Now+outcomeRetention)
 	}
 	s.trackFailure(&o) // must precede record, because the failure determines which successes count
+	s.trackSuccess(&o)
 	s.record(o)
 	s.addToOutbox(&o, 0)
 }

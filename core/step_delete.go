@@ -1,9 +1,12 @@
 package core
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
-	// oneOffRetention is how long a one-off job is kept after it has finished.
+	// oneOffRetention is the default of [Job.Retention], and its minimum for a job that failed.
 	oneOffRetention = 7 * day
 
 	// outcomeRetention is the minimum time for which the last outcome of a deleted job stays
@@ -33,7 +36,7 @@ func (s *stepper) remove() bool {
 	}
 	if len(s.st.Runs) == 0 && !s.st.hasOutbox() { // drop the definition, which can be large
 		rest := newSpec(Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: At(time.Unix(1, 0))}, s.st.SpecRev)
-		s.spec, s.ef.Spec, s.st.Recent, s.st.OldSuccess = rest, rest, nil, 0
+		s.spec, s.ef.Spec, s.st.Recent, s.st.OldSuccess, s.st.Checkpoint = rest, rest, nil, 0, nil
 	}
 	s.ef.Changed = true
 	return true
@@ -57,7 +60,13 @@ func (s *stepper) removalTime() micros {
 		if n := len(s.st.Recent); n > 0 {
 			last = max(last, s.st.Recent[n-1].End)
 		}
-		return last + oneOffRetention
+		if s.st.endedInFailure() {
+			return last + max(s.spec.retention(), oneOffRetention)
+		}
+		return last + s.spec.retention()
 	}
 	return 0
 }
+
+// retention returns how long the job is kept after it has finished, if it is a one-off job.
+func (s *spec) retention() micros { return cmp.Or(toMicros(s.Retention), oneOffRetention) }

@@ -11,6 +11,13 @@ func (s *stepper) put(e *event) bool {
 	if e.once {
 		j.Schedule = At((s.env.Now - s.env.Now%millisecond).time())
 	}
+	if e.task {
+		s.ef.Fire = s.taskFire(j.Schedule.fixed())
+		j.Schedule = At(s.ef.Fire.time())
+	}
+	if e.source.past && s.spec != nil && j.IsTask() {
+		return true // an import must not undo a cancellation or a new start time
+	}
 	exists := s.exists()
 	if j.Schedule = j.Schedule.forStore(j.ID); j.Schedule.legacy && (!exists || s.spec.Schedule.withoutExclusions() != j.Schedule.Kept().withoutExclusions()) {
 		s.ef.Err = j.Schedule.Err()
@@ -75,9 +82,10 @@ func (s *stepper) define(next *spec, e *event) bool {
 	case !exists:
 		s.retire("deleted", anyRun)
 		s.resetCounters()
+		s.awaitMigration(e)
 		s.restoreProgress(next, e.source.progress)
 	case rescheduled && (s.spec.oneOff() != 0 || next.oneOff() != 0):
-		s.retire("rescheduled", func(r *run) bool { return !r.manual() })
+		s.retire("rescheduled", func(r *run) bool { return !r.manual() || e.task })
 	}
 	if moved {
 		s.pinBackfills()
@@ -102,7 +110,7 @@ func (s *stepper) runAsScheduled(at micros) {
 // resetCounters clears the counters and history left by a deleted job with the same ID.
 func (s *stepper) resetCounters() {
 	s.st.Mode, s.st.RemoveAt, s.st.Claimed, s.st.BusySince, s.st.OverlapUntil = modeEnabled, 0, 0, 0, 0
-	s.st.Failure, s.st.Skips, s.st.OldSuccess = nil, nil, 0
+	s.st.Failure, s.st.Skips, s.st.OldSuccess, s.st.SuccessFire, s.st.Checkpoint = nil, nil, 0, 0, nil
 	s.st.Counts, s.st.Recent = counts{Fires: uint64(len(s.st.Runs))}, nil // runs of the deleted job may still be live
 }
 

@@ -13,14 +13,18 @@ type stepEnv struct {
 	Self      string            // the pod's session ID; "" for a client
 	Free      int               // how many triggers the pod may claim; 0 for clients and full pods
 	Actor     string            // who made the request, for the audit entry; "" if unknown
+	Access    Access            // what the client may do; not used by a step
 	CanRun    bool              // whether the pod serves the job's queue and has its handler
 	GroupWait micros            // recheck delay while the job's concurrency group is full; otherwise 0
+	Park      bool              // move the job to the waitingQueue if it only waits for a group slot
+	Move      *move             // the store's latest migration; nil if there was none
 	Outputs   map[uint64]Output // published output of the runs in effects.Recovered, by token
 
 	Alive     func(session string) liveness
-	Pods      func(*spec) []string    // returns the sessions of all live pods that can run the job, including this pod
-	Held      func(claim string) bool // reports whether this pod still holds one of its own claims
-	NextClaim func() string           // returns a new claim ID
+	Pods      func(*spec) []string      // returns the sessions of all live pods that can run the job, including this pod
+	Held      func(claim string) bool   // reports whether this pod still holds one of its own claims
+	Cordoned  func(session string) bool // may be nil
+	NextClaim func() string             // returns a new claim ID
 }
 
 // liveness is the status of a session as seen by one pod.
@@ -44,9 +48,12 @@ type event struct {
 	run      *run // evFinished: the run as it was claimed
 	delivery *delivery
 	ack      *deliveryAck
-	job      *Job // evPut: the new definition
-	create   bool // evPut: fail if the job already exists
-	once     bool // evPut: run the job once, immediately, ignoring its schedule
+	job      *Job        // evPut: the new definition
+	create   bool        // evPut: fail if the job already exists
+	uniqueID bool        // evPut: the ID was generated, so no other store has it
+	once     bool        // evPut: run the job once, immediately, ignoring its schedule
+	task     bool        // evPut: move a past fire time to the present; evDelete: also cancel the running attempt
+	saved    *checkpoint // evCheckpoint: the new checkpoint
 	source   putSource
 	fire     micros
 	until    micros
@@ -59,6 +66,7 @@ type runResult struct {
 	claim     string
 	kind      OutcomeKind // Succeeded, Failed, TimedOut or Cancelled
 	permanent bool        // the failure must not be retried
+	uncounted bool        // the handler snoozed, or a shutdown interrupted it; see run.Uncounted
 	after     time.Duration
 	started   micros
 	at        micros // when the handler returned
@@ -88,7 +96,9 @@ const (
 	evUnskip
 	evDelivery    // an upstream job delivers runs
 	evDeliveryAck // downstream jobs acknowledge a delivery
-	evWake        // an older pod may have left a rollout without a due time
+	evWake        // the record may need a step although no due-index entry says so
+	evCheckpoint  // a handler saves a checkpoint
+	evSkipPassed  // overdue fire times may have run in another store
 )
 
 // putSource holds the options of a put that are not part of the definition.
@@ -103,6 +113,7 @@ type putSource struct {
 type effects struct {
 	Changed       bool        // the state changed and must be written
 	Due           micros      // when the record needs its next step; 0 means never
+	Queue         string      // internal queue of the due index that must list the record; "" for the job's own queue
 	Start         []run       // runs that this pod starts after the commit
 	Ended         []endedRun  // new outcomes, in order
 	Retries       []run       // runs that this step scheduled for another attempt
@@ -117,6 +128,7 @@ type effects struct {
 	Past          micros      // fire time of a one-off job that was not stored because it is too old
 	Rollout       bool        // a new every_pod trigger has pods that wait
 	Recovered     []uint64    // tokens of runs taken from other pods; step again with env.Outputs to keep their output
+	Action        string      // the audited action that the step has carried out, if any
 	Announce      bool        // other pods must be notified of the change
 }
 

@@ -51,7 +51,18 @@ func (s *stepper) claimRetryOnSamePod(i int) {
 		s.end(i, endedRun{Kind: last.Kind, Session: last.Session, Start: last.Start, End: last.End, Error: last.Error, Output: last.Output, Reason: "its pod has gone, and no other tries again"})
 		return
 	}
+	if s.cordoned(last.Session) {
+		s.st.Runs[i].Due, s.ef.Changed = s.env.Now+cordonRecheck, true
+		return
+	}
 	s.claimFor(i, last.Session)
+}
+
+// cordonRecheck is how often a retry checks whether its pod is still cordoned.
+const cordonRecheck = 5 * second
+
+func (s *stepper) cordoned(session string) bool {
+	return s.env.Cordoned != nil && s.env.Cordoned(session)
 }
 
 // reannounceUnaccepted requests another announcement if an assigned run has not been accepted

@@ -34,7 +34,7 @@ func (s *stepper) trackFailure(o *endedRun) {
 	case s.spec.EveryPod == "" && (o.Kind == Succeeded || s.spec.historySize() >= shortHistory):
 		s.st.Failure = nil
 	case o.Run.Retired != nil:
-	case o.Kind == Failed || o.Kind == TimedOut || o.Kind == Lost:
+	case o.Kind.isFailure():
 		f := &podFailure{
 			Fire: o.Run.Fire, Kind: o.Kind, Attempt: o.Run.Attempt, Session: o.Session, End: o.End, Error: firstBytes(o.Error, maxBriefText),
 			Since: trigger, Triggers: 1, Runs: 1, Succeeded: s.st.Counts.Succeeded,

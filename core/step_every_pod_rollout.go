@@ -143,6 +143,8 @@ func (s *stepper) continueRollouts() {
 			return false
 		case s.env.Alive(pod) == dead:
 			s.end(s.addRun(r), endedRun{Kind: Lost, Session: pod, End: s.env.Now, Reason: "its pod stopped before the run could start"})
+		case s.cordoned(pod):
+			s.end(s.addRun(r), endedRun{Kind: Cancelled, Session: pod, End: s.env.Now, Reason: "its pod was cordoned before the run could start"})
 		default:
 			s.claimFor(s.addRun(r), pod)
 		}

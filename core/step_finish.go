@@ -23,6 +23,9 @@ func (s *stepper) finish(e *event) {
 		reason = "the job was " + r.Retired.reason + " during this attempt"
 	}
 	s.ef.Changed = true
+	if e.uncounted && r.Cancel == "" && s.snooze(i, e) {
+		return
+	}
 	if (kind == Failed || kind == TimedOut) && s.retry(i, e) {
 		return
 	}
@@ -34,23 +37,42 @@ func (s *stepper) finish(e *event) {
 // reports whether it did.
 func (s *stepper) retry(i int, e *event) bool {
 	r := &s.st.Runs[i]
-	n := r.Attempt - r.Takeovers // number of the next retry; takeovers do not count
+	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
 	if s.lastAttempt(r) != "" || e.permanent || n > s.spec.Retry.Max {
 		return false
 	}
 	wait := max(s.spec.backoff(r.Fire, n), toMicros(e.after))
-	s.scheduleRetry(i, pastAttempt{Kind: e.kind, Start: e.started, End: e.at, Error: e.text, Output: e.output}, e.at+wait)
+	s.scheduleRetry(i, pastAttempt{Kind: e.kind, Start: e.started, End: e.at, Error: e.text, Output: e.output}, e.at+wait, &e.runResult)
 	return true
 }
 
+// maxAttempt is the highest attempt number that a state can store.
+const maxAttempt = 1 << 30
+
+// snooze queues the run at index i again without using a retry, and reports whether it did.
+func (s *stepper) snooze(i int, e *event) bool {
+	if r := &s.st.Runs[i]; s.lastAttempt(r) != "" || r.Attempt >= maxAttempt/2 {
+		return false
+	}
+	s.scheduleRetry(i, pastAttempt{Kind: snoozed, Start: e.started, End: e.at, Error: e.text, Output: e.output}, e.at+toMicros(e.after), &e.runResult)
+	return true
+}
+
+// snoozed is the kind of an attempt that ended with [Snooze]. It reuses Cancelled, because older
+// pods cannot decode a new kind. This is unambiguous, because a cancelled attempt is never retried.
+const snoozed = Cancelled
+
 // scheduleRetry records the ended attempt t, and queues the run at index i for another attempt at
 // due.
-func (s *stepper) scheduleRetry(i int, t pastAttempt, due micros) {
+func (s *stepper) scheduleRetry(i int, t pastAttempt, due micros, result *runResult) {
 	r := &s.st.Runs[i]
 	t.Attempt, t.Session, t.Next = r.Attempt, r.owner(), due
 	t.shorten(latestAttemptBytes)
-	next := run{Fire: r.Fire, Nominal: r.Nominal, Attempt: r.Attempt + 1, Takeovers: r.Takeovers, Cause: r.Cause, Due: due, Origin: r.Origin}
-	if t.Kind == Lost {
+	next := run{Fire: r.Fire, Nominal: r.Nominal, Attempt: r.Attempt + 1, Takeovers: r.Takeovers, Uncounted: r.Uncounted, Cause: r.Cause, Due: due, Origin: r.Origin}
+	switch {
+	case result.uncounted && !breakSnooze:
+		next.Uncounted++
+	case t.Kind == Lost:
 		next.Takeovers++
 	}
 	next.PastAttempts = append(slices.Clone(r.PastAttempts[max(0, len(r.PastAttempts)+1-maxPastAttempts):]), t) // copy, because the input state shares the slice
@@ -127,6 +149,7 @@ func (s *stepper) correctLostOutcome(e *event) bool {
 	s.ef.Ended = append(s.ef.Ended, o)
 	s.ef.Changed = true
 	s.withdrawFailure(&o)
+	s.trackSuccess(&o)
 	s.addToOutbox(&o, Lost)
 	return true
 }

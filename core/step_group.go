@@ -13,6 +13,35 @@ import (
 type groupState struct {
 	Format int           `json:"f"`
 	Pods   []groupMember `json:"pods,omitempty"`
+	Starts startLog      `json:"starts,omitzero"` // recent starts of jobs that have a rate limit
+
+	// The remaining fields belong to a migration (R33). Closed and Opened are move IDs.
+	Closed micros      `json:"closed,omitempty"` // the group has moved away, and grants no slots here
+	Opened micros      `json:"opened,omitempty"` // the group has arrived
+	Other  *otherFleet `json:"other,omitempty"`  // nil if the source's pods hold no slots
+}
+
+// An otherFleet counts the slots that the pods of a migration's source still hold.
+type otherFleet struct {
+	Slots   int `json:"slots"`
+	Limit   int `json:"n,omitempty"`
+	Pending int `json:"p,omitempty"`
+}
+
+// awaited reports whether this store must not grant slots, because the group may be in use in the other
+// store. That also applies to a source, if its previous move ended before the group had arrived.
+func (gs *groupState) awaited(mv *move) bool {
+	if mv.outgoing() {
+		return mv.Follows && gs.Opened < mv.Previous
+	}
+	return mv.twoFleets() && gs.Opened < mv.ID && !breakGroupMove
+}
+
+// endMove drops the fields of a migration that has ended.
+func (gs *groupState) endMove(mv *move) {
+	if !mv.twoFleets() && max(gs.Closed, gs.Opened) <= mv.id() {
+		gs.Closed, gs.Opened, gs.Other = 0, 0, nil
+	}
 }
 
 // A groupMember is one pod's entry in a concurrency group.
@@ -23,6 +52,8 @@ type groupMember struct {
 	Limit     int      `json:"n,omitempty"` // lowest group limit among Jobs
 	Waits     []micros `json:"w,omitempty"` // due times of the runs that wait for a slot, oldest first
 	WaitLimit int      `json:"l,omitempty"` // lowest group limit among the waiting runs
+	Pending   int      `json:"p,omitempty"` // slots of rate-limited jobs whose start is not in Starts yet
+	Unused    int      `json:"u,omitempty"` // running total of those slots that the pod released without a claim
 }
 
 const (
@@ -35,7 +66,10 @@ type slotRequest struct {
 	job   string
 	limit int
 	since micros // when the run was due
+	rate  Rate
 }
+
+func (r *slotRequest) sameLimits(o *slotRequest) bool { return r.limit == o.limit && r.rate == o.rate }
 
 // grant hands out free slots to a pod's requests, oldest first. me holds the slots that the pod
 // already has. It returns the new group state and the jobs that received a slot. Slots held by dead
@@ -44,19 +78,36 @@ type slotRequest struct {
 // Jobs in one group can specify different limits. A request is granted only if it respects its own
 // limit, the limit of every job that holds a slot, and the limit of every run that has waited
 // longer. The last condition prevents starvation of jobs with a lower limit.
-func (gs *groupState) grant(me groupMember, requests []slotRequest, alive func(session string) liveness) (next groupState, granted []string) {
-	next.Format = formatVersion
+//
+// A request with a rate limit must also fit into that rate. A slot counts towards the rate from the
+// moment it is granted. It is logged as a start only when its pod reports that the handler has
+// started or never will, so a delay between the grant and the start cannot break the limit.
+func (gs *groupState) grant(me groupMember, requests []slotRequest, now micros, alive func(session string) liveness) (next groupState, granted []string) {
+	next = groupState{Format: formatVersion, Closed: gs.Closed, Opened: gs.Opened, Other: gs.Other}
 	taken, most := len(me.Jobs), lowerLimit(maxGroupSlots, me.Limit)
+	pending, started := me.Pending, 0
+	if o := gs.Other; o != nil && !breakGroupMove {
+		taken, most, pending = taken+o.Slots, lowerLimit(most, o.Limit), pending+o.Pending
+	}
 	for _, m := range gs.Pods {
-		if m.Pod != me.Pod && alive(m.Session) != dead {
+		switch {
+		case m.Pod == me.Pod:
+			started += max(0, m.Pending-me.Pending-max(0, me.Unused-m.Unused))
+		case alive(m.Session) == dead:
+			started += m.Pending
+		default:
 			next.Pods = append(next.Pods, m)
-			taken, most = taken+len(m.Jobs), lowerLimit(most, m.Limit)
+			taken, most, pending = taken+len(m.Jobs), lowerLimit(most, m.Limit), pending+m.Pending
 		}
 	}
+	next.Starts = gs.Starts.advance(now, started, pending, requests)
 	me.Jobs, me.Waits, me.WaitLimit = slices.Clone(me.Jobs), nil, 0
 	for _, w := range requests {
 		before, limit := next.waitersBefore(w.since, me.Pod)
-		if len(me.Waits) == 0 && taken+before < min(w.limit, limit, most) {
+		if len(me.Waits) == 0 && taken+before < min(w.limit, limit, most) && next.Starts.admits(w.rate, now, pending+before) {
+			if !w.rate.IsZero() {
+				me.Pending, pending = me.Pending+1, pending+1
+			}
 			me.Limit, most = lowerLimit(w.limit, me.Limit), min(w.limit, most)
 			me.Jobs, granted = append(me.Jobs, w.job), append(granted, w.job)
 			slices.Sort(me.Jobs)
@@ -130,5 +181,11 @@ func decodeGroup(r *Record) (groupState, error) {
 	return gs, nil
 }
 
-// groupLimit returns the job's limit on concurrent runs in its group. The default is 1.
-func (j *Job) groupLimit() int { return max(j.GroupLimit, 1) }
+// groupLimit returns the job's limit on concurrent runs in its group. The default is 1, unless the
+// job has a rate limit.
+func (j *Job) groupLimit() int {
+	if j.GroupLimit == 0 && !j.GroupRate.IsZero() {
+		return maxGroupSlots
+	}
+	return max(j.GroupLimit, 1)
+}

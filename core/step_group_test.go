@@ -21,19 +21,19 @@ func TestGroupGrants(t *testing.T) {
 		requests []slotRequest
 		want     []string
 	}{
-		{"all slots are free", nil, pod("a", 0), []slotRequest{{"x", 2, 1}, {"y", 2, 2}, {"z", 2, 3}}, []string{"x", "y"}},
-		{"this pod and another each hold a slot", []groupMember{pod("b", 3, "p")}, pod("a", 3, "q"), []slotRequest{{"x", 3, 1}, {"y", 3, 2}}, []string{"x"}},
-		{"slots of a dead pod are free", []groupMember{pod("c", 1, "p")}, pod("a", 0), []slotRequest{{"x", 1, 1}}, []string{"x"}},
-		{"an earlier waiter goes first", []groupMember{waiting("b", 1, 4)}, pod("a", 0), []slotRequest{{"x", 1, 5}}, nil},
-		{"slots that an earlier waiter does not need are granted", []groupMember{waiting("b", 2, 4)}, pod("a", 0), []slotRequest{{"x", 2, 5}}, []string{"x"}},
-		{"a later waiter does not go first", []groupMember{waiting("b", 1, 6)}, pod("a", 0), []slotRequest{{"x", 1, 5}}, []string{"x"}},
-		{"a remote waiter with limit 1 is not overtaken", []groupMember{pod("b", 3, "p"), waiting("d", 1, 4)}, pod("a", 0), []slotRequest{{"x", 3, 5}}, nil},
-		{"a local waiter with limit 1 is not overtaken", []groupMember{pod("b", 3, "p")}, pod("a", 0), []slotRequest{{"x", 1, 4}, {"y", 3, 5}}, nil},
-		{"a holder with limit 1 blocks all other runs", []groupMember{pod("b", 1, "p")}, pod("a", 0), []slotRequest{{"x", 3, 5}}, nil},
+		{"all slots are free", nil, pod("a", 0), []slotRequest{{job: "x", limit: 2, since: 1}, {job: "y", limit: 2, since: 2}, {job: "z", limit: 2, since: 3}}, []string{"x", "y"}},
+		{"this pod and another each hold a slot", []groupMember{pod("b", 3, "p")}, pod("a", 3, "q"), []slotRequest{{job: "x", limit: 3, since: 1}, {job: "y", limit: 3, since: 2}}, []string{"x"}},
+		{"slots of a dead pod are free", []groupMember{pod("c", 1, "p")}, pod("a", 0), []slotRequest{{job: "x", limit: 1, since: 1}}, []string{"x"}},
+		{"an earlier waiter goes first", []groupMember{waiting("b", 1, 4)}, pod("a", 0), []slotRequest{{job: "x", limit: 1, since: 5}}, nil},
+		{"slots that an earlier waiter does not need are granted", []groupMember{waiting("b", 2, 4)}, pod("a", 0), []slotRequest{{job: "x", limit: 2, since: 5}}, []string{"x"}},
+		{"a later waiter does not go first", []groupMember{waiting("b", 1, 6)}, pod("a", 0), []slotRequest{{job: "x", limit: 1, since: 5}}, []string{"x"}},
+		{"a remote waiter with limit 1 is not overtaken", []groupMember{pod("b", 3, "p"), waiting("d", 1, 4)}, pod("a", 0), []slotRequest{{job: "x", limit: 3, since: 5}}, nil},
+		{"a local waiter with limit 1 is not overtaken", []groupMember{pod("b", 3, "p")}, pod("a", 0), []slotRequest{{job: "x", limit: 1, since: 4}, {job: "y", limit: 3, since: 5}}, nil},
+		{"a holder with limit 1 blocks all other runs", []groupMember{pod("b", 1, "p")}, pod("a", 0), []slotRequest{{job: "x", limit: 3, since: 5}}, nil},
 	}
 	for _, c := range cases {
 		gs := groupState{Pods: c.others}
-		next, granted := gs.grant(c.me, c.requests, live)
+		next, granted := gs.grant(c.me, c.requests, 0, live)
 		if !slices.Equal(granted, c.want) {
 			t.Errorf("%s: granted %q, want %q", c.name, granted, c.want)
 		}

@@ -39,3 +39,32 @@ func (st *state) setHistory(dropped, kept []recentOutcome) {
 
 // dropOldest removes the n oldest outcomes from the history.
 func (st *state) dropOldest(n int) { st.setHistory(st.Recent[:n], slices.Clone(st.Recent[n:])) }
+
+// trackSuccess updates SuccessFire for a run that has ended. A backfill does not count, because its
+// run covers an earlier time than its fire time.
+func (s *stepper) trackSuccess(o *endedRun) {
+	fire := o.Run.Fire
+	switch {
+	case o.Kind != Succeeded || o.Run.Cause == CauseBackfill || o.Run.Retired != nil || s.spec.enqueued():
+		return
+	case s.spec.EveryPod == "":
+	case s.st.triggerIsLive(triggerOf(fire)) || s.st.Failure != nil && fire >= s.st.Failure.Since:
+		return
+	default:
+		fire = triggerOf(fire)
+	}
+	s.st.SuccessFire = max(s.st.SuccessFire, fire)
+}
+
+// lastSuccessFire returns the value of [Run.LastSuccess].
+func (st *state) lastSuccessFire(sp *spec) micros {
+	if st.Counts.Succeeded == 0 {
+		return 0 // an older pod may have re-created the job and kept the field
+	}
+	for i := len(st.Recent) - 1; i >= 0 && sp.EveryPod == ""; i-- { // older pods do not update SuccessFire; an earlier run may be that of a deleted job
+		if o := &st.Recent[i]; o.Kind == Succeeded && o.Fire%millisecond == 0 && uint64(o.Fire) > sp.Rev { //nolint:gosec // a positive time
+			return max(st.SuccessFire, o.Fire)
+		}
+	}
+	return st.SuccessFire
+}

@@ -76,6 +76,9 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 			d.runs = append(d.runs, downstreamRun{id: f.env.Now + i, origin: origin{job: d.from, fire: f.env.Now}})
 		}
 		f.step(event{typ: evDelivery, delivery: d})
+		if round == 20 { // the queue is already full
+			f.st.Checkpoint = &checkpoint{Token: f.st.Token, Data: make([]byte, MaxCheckpoint)}
+		}
 		f.finishAll(func(r *run) OutcomeKind { return []OutcomeKind{Failed, Succeeded}[r.Attempt-1] })
 		if round%4 == 0 {
 			f.step(event{typ: evDeliveryAck, ack: done})

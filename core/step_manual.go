@@ -65,7 +65,7 @@ func (s *stepper) endBackfills() {
 // claimBackfill creates and claims runs for the oldest backfill. It starts one run at a time,
 // unless the overlap policy is "allow".
 func (s *stepper) claimBackfill() {
-	for len(s.st.Backfills) > 0 && s.free > 0 && s.env.CanRun && s.budget > 0 && s.hasRoom() {
+	for len(s.st.Backfills) > 0 && s.free > 0 && s.env.CanRun && !s.held() && s.budget > 0 && s.hasRoom() {
 		s.budget--
 		g := s.st.Backfills[0]
 		s.st.Runs = append(s.st.Runs, run{Fire: s.manualFire(), Nominal: g.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
@@ -108,4 +108,13 @@ func (s *stepper) cancel(fire micros, reason string) {
 		return
 	}
 	s.ef.Err = fmt.Errorf("no pending run has fire time %s: %w", fire.time().Format(timeLayout), ErrNotFound)
+}
+
+// cancelClaimed marks all claimed runs, so that their pods cancel the handlers.
+func (s *stepper) cancelClaimed(reason string) {
+	for i := range s.st.Runs {
+		if r := &s.st.Runs[i]; r.Claim != "" && r.Cancel == "" {
+			r.Cancel = reason
+		}
+	}
 }

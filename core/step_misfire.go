@@ -5,10 +5,10 @@ import "time"
 // isMisfire reports whether fire time f is late enough to be a misfire. due is f plus its jitter.
 func (s *stepper) isMisfire(f, due micros) bool {
 	late := s.env.Now - due
-	if s.spec.Misfire.After == 0 && late <= minMisfireAfter {
+	if s.spec.Misfire.After == 0 && late <= minMisfireAfter || s.st.Transit.excuses(due) {
 		return false // fast path that avoids evaluating the schedule
 	}
-	return late > s.spec.misfireAfter(f)
+	return late > s.spec.misfireAfter(f) && (s.spec.Misfire != Misfire{} || !s.spec.IsTask()) // an imported RunWith run never expires
 }
 
 // misfire applies the job's misfire policy when the fire time at the cursor is a misfire. With the

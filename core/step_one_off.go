@@ -32,7 +32,7 @@ func (s *stepper) admitOneOff(next *spec, e *event) (store, runs bool) {
 			Problem: "the time " + at.time().Format(timeLayout) + " is not later than the job's previous fire time (" + s.st.Last.time().Format(timeLayout) + ")",
 			Remedy:  "specify a later time, or use a different job ID",
 		}
-	case !exists && !e.create && s.env.Now-at >= oneOffRetention:
+	case !exists && !e.create && s.env.Now-at >= next.retention():
 		s.ef.Past = at // not an error: programs put their jobs on every start, and this job may have run and expired
 	default:
 		s.ef.Err = &FieldError{Field: "schedule", Problem: at.time().Format(timeLayout) + " is in the past", Remedy: "specify a later time, or run the job now"}

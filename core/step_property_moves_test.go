@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// A move is one action in a simulation. The first byte selects the action, and the other two are
+// A testMove is one action in a simulation. The first byte selects the action, and the other two are
 // its arguments.
-type move [3]byte
+type testMove [3]byte
 
-func movesOf(b []byte) []move {
-	var list []move
-	for ; len(b) >= len(move{}); b = b[len(move{}):] {
-		list = append(list, move(b))
+func movesOf(b []byte) []testMove {
+	var list []testMove
+	for ; len(b) >= len(testMove{}); b = b[len(testMove{}):] {
+		list = append(list, testMove(b))
 	}
 	return list
 }
 
 // play applies the moves to a new cluster, within budget of simulated time. It then checks that all
 // remaining runs end.
-func play(moves []move, budget micros) (trace []string, err error) {
+func play(moves []testMove, budget micros) (trace []string, err error) {
 	c := newCluster(budget)
 	for i, m := range moves {
 		if err = c.move(m); err != nil {
@@ -32,7 +32,7 @@ func play(moves []move, budget micros) (trace []string, err error) {
 	return c.trace, nil
 }
 
-func (c *cluster) move(m move) error {
+func (c *cluster) move(m testMove) error {
 	a, b := int(m[1]), int(m[2])
 	i := a % testPods
 	if c.sp == nil {

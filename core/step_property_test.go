@@ -42,17 +42,17 @@ func tryMoves(seed uint64) error {
 // fire times than one step can decide.
 const gameTime = 40 * day
 
-func randomMoves(seed uint64) []move {
+func randomMoves(seed uint64) []testMove {
 	r := rand.New(rand.NewPCG(seed, 17)) //nolint:gosec // the sequences must be reproducible
-	moves := make([]move, 20+r.IntN(300))
+	moves := make([]testMove, 20+r.IntN(300))
 	for i := range moves {
-		moves[i] = move{byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}
+		moves[i] = testMove{byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}
 	}
 	return moves
 }
 
 // shorten shrinks a failing sequence by removing moves for as long as it still fails.
-func shorten(moves []move) []move {
+func shorten(moves []testMove) []testMove {
 	for size := len(moves) / 2; size > 0; size /= 2 {
 		for i := 0; i+size <= len(moves); {
 			less := slices.Delete(slices.Clone(moves), i, i+size)

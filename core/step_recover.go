@@ -3,7 +3,8 @@ package core
 import "cmp"
 
 // maxTakeovers is the maximum number of times that a run is taken over from a dead pod. The limit
-// stops a job that crashes its pod from crashing every pod in turn.
+// stops a job that crashes its pod from crashing every pod in turn. A graceful shutdown does not
+// count.
 const maxTakeovers = 3
 
 // takeOver recovers the claimed runs that have been abandoned by their pods.
@@ -77,9 +78,9 @@ func (s *stepper) recover(i int, why string, known *runResult) {
 	switch {
 	case r.Cancel != "":
 		o.Kind, o.Reason, ranUntil = Cancelled, r.Cancel, s.env.Now
-	case s.spec.Recover == RecoverRerun && s.lastAttempt(r) == "" && r.Takeovers < maxTakeovers:
+	case s.spec.Recover == RecoverRerun && s.lastAttempt(r) == "" && (r.Takeovers < maxTakeovers || known.uncounted):
 		s.noHandlerRan(ranUntil, s.env.Now)
-		s.scheduleRetry(i, pastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.output}, s.env.Now)
+		s.scheduleRetry(i, pastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.output}, s.env.Now, known)
 		return
 	case s.spec.Recover == RecoverRerun && r.Takeovers >= maxTakeovers:
 		o.Reason = "its pods died too often"

@@ -42,6 +42,7 @@ type state struct {
 	Token        uint64 `json:"t,omitempty"`  // latest fencing token
 	Claimed      uint64 `json:"cl,omitempty"` // scheduled triggers claimed or queued since creation; limited by MaxRuns
 	Seq          uint64 `json:"s,omitempty"`  // number of outcomes recorded; a skipped range counts once
+	SuccessFire  micros `json:"ls,omitempty"` // latest fire time whose run succeeded
 	Holder       string `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
 
 	Runs       []run           `json:"runs,omitempty"` // live runs, at most maxLiveRuns
@@ -51,7 +52,9 @@ type state struct {
 	Recent     []recentOutcome `json:"o,omitempty"`    // recent outcomes, oldest first
 	Counts     counts          `json:"n"`
 
-	Chain *chainState `json:"fo,omitempty"` // nil unless the job has upstream or downstream jobs
+	Checkpoint *checkpoint `json:"cp,omitempty"` // nil unless a handler has saved a checkpoint; immutable
+	Chain      *chainState `json:"fo,omitempty"` // nil unless the job has upstream or downstream jobs
+	Transit    *transit    `json:"mv,omitempty"` // nil except around a migration or a restore
 
 	// The following fields have no JSON keys of their own. They are stored together under the "ext"
 	// key of the encoded state (see the extension type). To change one of these fields, assign a
@@ -90,6 +93,7 @@ type run struct {
 	Due       micros `json:"d"`            // earliest start of a waiting run, or expiry of the claim
 	Cancel    string `json:"x,omitempty"`  // reason for a requested cancellation; "" if none
 
+	Uncounted    int           // attempts that used neither a retry nor a takeover; stored in the extension
 	Retired      *retirement   // nil unless the run belongs to a replaced definition; stored in the extension
 	Origin       *origin       // upstream run that triggered this run; stored by appendOrigins
 	PastAttempts []pastAttempt // most recent earlier attempts; stored by appendPastAttempts

@@ -44,7 +44,7 @@ func statusOf(version uint64, sp *spec, st *state, now micros) JobStatus {
 		}
 	}
 	js.PodFailure, js.Progress = podFailureOf(sp, st), progressOf(sp, st, now)
-	js.LastSuccess = st.lastSuccess().time()
+	js.LastSuccess, js.AwaitsMigration = st.lastSuccess().time(), st.Transit.waits() || st.Transit.holds(now)
 	js.Fills, js.Downstream = backfillsOf(sp, st.Backfills), backlogOf(sp, st)
 	for _, h := range slices.Backward(st.Audit) {
 		js.Acts = append(js.Acts, Act{Time: h.At.time(), By: h.Actor, Did: h.Action, Fire: h.Fire.time()})
@@ -110,7 +110,7 @@ func attemptsOf(r *run, pod func(session string) string) []Attempt {
 
 func (t *pastAttempt) public(pod func(session string) string) Attempt {
 	return Attempt{
-		Number: t.Attempt, Kind: t.Kind, Pod: pod(t.Session), Session: t.Session, Started: t.Start.time(), Ended: t.End.time(),
+		Number: t.Attempt, Kind: t.Kind, Snoozed: t.Kind == snoozed, Pod: pod(t.Session), Session: t.Session, Started: t.Start.time(), Ended: t.End.time(),
 		Error: t.Error, Output: t.Output, Retry: t.Next.time(),
 	}
 }

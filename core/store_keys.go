@@ -15,13 +15,10 @@ const (
 	groupPrefix = "group/"
 
 	calendarPrefix = "calendar/"
+	queuePrefix    = "queue/"
+	tokenPrefix    = "token/"
+	maintenanceKey = "maintenance"
 )
-
-// meta is the store's metadata record. It holds permanent settings that all pods must agree on.
-type meta struct {
-	Format  int `json:"format"`
-	Stripes int `json:"stripes"`
-}
 
 // DefaultStripes is the number of stripes (shards of the due index) in a new store. The actual
 // number is recorded in the store's metadata record. It is the same for all pods and never changes.

@@ -19,7 +19,7 @@ func enumValue(kind string, names []string, text []byte) (uint8, error) {
 			return uint8(i), nil
 		}
 	}
-	return 0, &FieldError{Field: kind, Problem: fmt.Sprintf("%q is not a valid value", text), Remedy: "use one of " + strings.Join(names, ", ")}
+	return 0, &FieldError{Field: kind, Problem: fmt.Sprintf("%q is not a valid value", text), Remedy: "use one of " + strings.TrimPrefix(strings.Join(names, ", "), ", ")}
 }
 
 func enumString(kind string, names []string, v uint8) string {

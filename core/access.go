@@ -1,0 +1,167 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A Role is a level of access. Each role includes the roles before it.
+type Role uint8
+
+// Roles.
+const (
+	RoleViewer   Role = iota + 1 // reads jobs, runs and output
+	RoleOperator                 // also pauses, skips, runs, cancels and retries, without changing what runs
+	RoleEditor                   // also creates, changes and deletes jobs, tasks and calendars
+	RoleAdmin                    // also manages tokens and maintenance
+)
+
+//nolint:gochecknoglobals // constant table
+var roleNames = []string{"", "viewer", "operator", "editor", "admin"}
+
+// String returns the role's name.
+func (r Role) String() string { return enumString("role", roleNames, uint8(r)) }
+
+// MarshalText returns the role's name.
+func (r Role) MarshalText() ([]byte, error) { return enumText("role", roleNames, uint8(r)) }
+
+// UnmarshalText parses the name of a role.
+func (r *Role) UnmarshalText(b []byte) error {
+	v, err := enumValue("role", roleNames, b)
+	*r = Role(v)
+	return err
+}
+
+// A Grant gives a role for the jobs in a scope. A job is in the scope if it matches each list that is
+// not empty.
+//
+// Groups, calendars and locks have no queue or handler. They are in a limited scope only if their names
+// start with one of its Prefixes.
+type Grant struct {
+	Role     Role     `json:"role"`
+	Prefixes []string `json:"prefixes,omitempty"` // prefixes of job IDs
+	Queues   []string `json:"queues,omitempty"`
+	Handlers []string `json:"handlers,omitempty"`
+}
+
+func (g *Grant) unlimited() bool { return len(g.Prefixes)+len(g.Queues)+len(g.Handlers) == 0 }
+
+func (g *Grant) hasPrefixOf(name string) bool {
+	return slices.ContainsFunc(g.Prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
+// admitsID reports whether the scope can include a job with the given ID.
+func (g *Grant) admitsID(id string) bool { return len(g.Prefixes) == 0 || g.hasPrefixOf(id) }
+
+func (g *Grant) covers(j *Job) bool {
+	listed := func(list []string, name string) bool { return len(list) == 0 || slices.Contains(list, name) }
+	return g.admitsID(j.ID) && listed(g.Queues, j.queue()) && listed(g.Handlers, j.handler())
+}
+
+// An Access is the union of some grants. An empty Access allows nothing.
+type Access []Grant
+
+func (a Access) some(role Role, ok func(*Grant) bool) bool {
+	return slices.ContainsFunc(a, func(g Grant) bool { return g.Role >= role && ok(&g) })
+}
+
+// Allows reports whether a has the role for at least some jobs.
+func (a Access) Allows(role Role) bool { return a.some(role, func(*Grant) bool { return true }) }
+
+// AllowsAll reports whether a has the role without a limit on the scope.
+func (a Access) AllowsAll(role Role) bool { return a.some(role, (*Grant).unlimited) }
+
+// AllowsJob reports whether a has the role for the job.
+func (a Access) AllowsJob(role Role, j *Job) bool {
+	return a.some(role, func(g *Grant) bool { return g.covers(j) })
+}
+
+// allowsName reports whether a has the role for a group, a calendar or a lock.
+func (a Access) allowsName(role Role, name string) bool {
+	return a.some(role, func(g *Grant) bool { return g.unlimited() || g.hasPrefixOf(name) })
+}
+
+// allowsAnyJob reports whether a has the role for every job that could have the given ID.
+func (a Access) allowsAnyJob(role Role, id string) bool {
+	return a.some(role, func(g *Grant) bool { return g.admitsID(id) && len(g.Queues)+len(g.Handlers) == 0 })
+}
+
+// admitsID reports whether a has the role for some job that could have the given ID.
+func (a Access) admitsID(role Role, id string) bool {
+	return a.some(role, func(g *Grant) bool { return g.admitsID(id) })
+}
+
+// prefixes returns sorted, disjoint prefixes that cover the visible job IDs with the given prefix.
+func (a Access) prefixes(within string) []string {
+	var all []string
+	for _, g := range a {
+		if g.admitsID(within) {
+			return []string{within}
+		}
+		for _, p := range g.Prefixes {
+			if strings.HasPrefix(p, within) {
+				all = append(all, p)
+			}
+		}
+	}
+	slices.Sort(all)
+	var disjoint []string
+	for _, p := range all {
+		if n := len(disjoint); n == 0 || !strings.HasPrefix(p, disjoint[n-1]) {
+			disjoint = append(disjoint, p)
+		}
+	}
+	return disjoint
+}
+
+type accessKey struct{}
+
+// WithAccess returns a copy of ctx that limits the methods of a [Scheduler] to the given access (R34).
+// Lists, counts and surveys then omit the jobs outside the scope. Other operations on such jobs return
+// [ErrForbidden]. A context without an Access may do everything.
+func WithAccess(ctx context.Context, a Access) context.Context {
+	return context.WithValue(ctx, accessKey{}, a)
+}
+
+//nolint:gochecknoglobals // never modified
+var fullAccess = Access{{Role: RoleAdmin}}
+
+func accessOf(ctx context.Context) Access {
+	if a, ok := ctx.Value(accessKey{}).(Access); ok {
+		return a
+	}
+	return fullAccess
+}
+
+// deny returns an [ErrForbidden] that names the missing permission and the permissions of a.
+func (a Access) deny(role Role, format string, args ...any) error {
+	var has []string
+	for _, g := range a {
+		parts := []string{g.Role.String()}
+		for i, list := range [][]string{g.Prefixes, g.Queues, g.Handlers} {
+			if len(list) > 0 {
+				parts = append(parts, [...]string{"prefix ", "queue ", "handler "}[i]+strings.Join(list, " or "))
+			}
+		}
+		has = append(has, "("+strings.Join(parts, ", ")+")")
+	}
+	problem := "this needs the %s role for %s"
+	if a.Allows(role) {
+		problem = "the token's scope does not include %[2]s"
+	}
+	return fmt.Errorf("%w: %s; the token has %s", ErrForbidden, fmt.Sprintf(problem, role, fmt.Sprintf(format, args...)), strings.Join(has, " and "))
+}
+
+func forbidden(ctx context.Context, role Role, format string, args ...any) error {
+	return accessOf(ctx).deny(role, format, args...)
+}
+
+// requireAdmin returns an error unless ctx may administer the whole cluster.
+func requireAdmin(ctx context.Context) error {
+	if !accessOf(ctx).AllowsAll(RoleAdmin) {
+		return forbidden(ctx, RoleAdmin, "the whole cluster")
+	}
+	return nil
+}

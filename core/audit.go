@@ -1,0 +1,185 @@
+package core
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Values of [AuditEntry.Kind].
+const (
+	AuditJob         = "job"
+	AuditCalendar    = "calendar"
+	AuditToken       = "token"
+	AuditMaintenance = "maintenance"
+	AuditPod         = "pod"
+)
+
+// An AuditEntry records one change, and who made it. See [Scheduler.Audit].
+type AuditEntry struct {
+	ID     string    `json:"id"`
+	Time   time.Time `json:"time"`
+	By     string    `json:"by"`
+	Kind   string    `json:"kind"`
+	Name   string    `json:"name"`             // job ID, or name of the calendar, token, queue or pod
+	Did    string    `json:"did"`              // for a job, one of the values of [Act.Did]
+	Detail string    `json:"detail,omitempty"` // for example, the reason for a pause
+
+	// The queue and the handler of a job after the change, or before its deletion.
+	Queue   string `json:"queue,omitempty"`
+	Handler string `json:"handler,omitempty"`
+
+	Paused *Paused `json:"paused,omitempty"` // the pause of a deleted job
+
+	// Before and After hold the definitions in JSON if a job was created, edited or deleted. After is
+	// omitted if the two definitions exceed 1 MiB together.
+	Before json.RawMessage `json:"before,omitempty"`
+	After  json.RawMessage `json:"after,omitempty"`
+
+	Changes []FieldChange `json:"changes,omitempty"` // the difference between Before and After, if both are set
+}
+
+// A FieldChange is one difference between two job definitions. The values are JSON, or empty if the field
+// is not set.
+type FieldChange struct {
+	Field string `json:"field"` // such as "schedule" or "retry.max"
+	Old   string `json:"old"`
+	New   string `json:"new"`
+}
+
+// Each entry is a record (R35). Its key starts with the subject, so that one job's entries are adjacent.
+// It is also in the auditQueue of the due index, where newer entries have earlier times.
+const (
+	auditPrefix = "audit/"
+	auditMark   = "\x01" // ends the subject, and sorts before every character of an ID
+	auditEpoch  = micros(1) << 52
+
+	auditRetention  = 90 * day
+	maxAuditEdits   = 50  // edits that are kept for each job; the same number of other operations is kept
+	maxAuditCreated = 100 // a batch that creates more jobs gets one entry for all of them
+)
+
+func auditSubject(kind, name string) string {
+	if kind != AuditJob {
+		name = taskMark + kind + "/" + name
+	}
+	return auditPrefix + name + auditMark
+}
+
+func (e *AuditEntry) isEdit() bool { return e.Before != nil || e.After != nil }
+
+// record returns the stored form of e.
+func (e *AuditEntry) record(stripes int) Record {
+	class := "o"
+	if e.isEdit() {
+		class = "e"
+	}
+	rec := Record{Key: auditSubject(e.Kind, e.Name) + class + e.ID, Queue: auditQueue, Due: (auditEpoch - microsOf(e.Time)).time()}
+	rec.Stripe = StripeOf(rec.Key, stripes)
+	if e.isEdit() {
+		if rec.Spec = slices.Concat(e.Before, []byte{'\n'}, e.After); len(rec.Spec) > MaxSpec {
+			rec.Spec = e.Before
+		}
+	}
+	head := *e
+	head.Before, head.After = nil, nil
+	rec.State = marshalPlain(&versioned[AuditEntry]{formatVersion, head})
+	return rec
+}
+
+// decodeAudit is the inverse of record. The entry has no ID if the record does not exist.
+func decodeAudit(rec *Record, mv *move) (AuditEntry, error) {
+	e, err := decodeShared[AuditEntry](rec, mv)
+	before, after, _ := bytes.Cut(rec.Spec, []byte{'\n'})
+	if len(before) > 0 {
+		e.Before = before
+	}
+	if len(after) > 0 {
+		e.After = after
+	}
+	if e.Before != nil && e.After != nil {
+		e.Changes = diffJSON("", e.Before, e.After)
+	}
+	return e, err
+}
+
+// diffJSON compares two JSON values, and descends into objects.
+func diffJSON(field string, a, b json.RawMessage) (changes []FieldChange) {
+	if bytes.Equal(a, b) {
+		return nil
+	}
+	objects := [2]map[string]json.RawMessage{{}, {}}
+	for i, v := range []json.RawMessage{a, b} {
+		if v != nil && (v[0] != '{' || json.Unmarshal(v, &objects[i]) != nil) {
+			return []FieldChange{{field, string(a), string(b)}}
+		}
+	}
+	names := maps.Clone(objects[0])
+	maps.Copy(names, objects[1])
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		changes = append(changes, diffJSON(strings.TrimPrefix(field+"."+name, "."), objects[0][name], objects[1][name])...)
+	}
+	if changes == nil { // only the order of the members differs, or an object is empty
+		return []FieldChange{{field, string(a), string(b)}}
+	}
+	return changes
+}
+
+// Visible reports whether the [Access] of ctx may read the entry.
+func (e *AuditEntry) Visible(ctx context.Context) bool {
+	switch a := accessOf(ctx); {
+	case e.Kind == AuditToken:
+		return a.AllowsAll(RoleAdmin)
+	case e.Kind != AuditJob || a.AllowsAll(RoleViewer):
+		return a.Allows(RoleViewer)
+	case e.Before != nil:
+		if old := factsOf(&Record{Key: e.Name, Spec: e.Before}); !a.AllowsJob(RoleViewer, &Job{ID: e.Name, Queue: old.Queue, Handler: old.Handler}) {
+			return false
+		}
+	}
+	return accessOf(ctx).AllowsJob(RoleViewer, &Job{ID: e.Name, Queue: e.Queue, Handler: e.Handler})
+}
+
+// auditEntry returns the entry for the request's latest state transition, or nil if it needs none. Tasks
+// are not audited, so that they cost no further write.
+func (x *request) auditEntry(e *stepEnv) *AuditEntry {
+	if x.ef.Action == "" {
+		return nil
+	}
+	ev, sp := &x.events[0], x.ef.specOr(x.spec)
+	entry := &AuditEntry{Time: e.Now.time(), By: e.Actor, Kind: AuditJob, Name: x.id, Did: x.ef.Action, Detail: ev.reason}
+	existed := x.spec != nil && x.st.Mode != modeDeleted
+	switch {
+	case ev.once:
+		entry.Name, entry.Detail = sp.Labels[LabelRunOf], "with another payload"
+	case sp.IsTask():
+		return nil
+	case ev.typ == evDelete:
+		if sp = x.spec; x.st.Mode == modePaused && (x.st.Until == 0 || x.st.Until > e.Now) {
+			entry.Paused = &Paused{Reason: x.st.PauseReason}
+			if x.st.Until != 0 {
+				entry.Paused.Until = x.st.Until.time()
+			}
+		}
+		entry.Before, _ = marshal(sp.Job) // an unreadable job has no definition to restore
+	case ev.typ == evPut:
+		if entry.After, _ = marshal(sp.Job); existed {
+			entry.Before, _ = marshal(x.spec.Job)
+		}
+	case x.ef.Fire != 0 || ev.fire != 0:
+		entry.Detail = strings.TrimSuffix(fmt.Sprint(max(x.ef.Fire, ev.fire).time().Format(timeLayout), ": ", ev.reason), ": ")
+	}
+	if ev.typ == evPut && existed && bytes.Equal(entry.Before, entry.After) {
+		if x.next.Mode == x.st.Mode {
+			return nil
+		}
+		entry.Did, entry.Before, entry.After = "paused", nil, nil
+	}
+	entry.Queue, entry.Handler = sp.queue(), sp.handler()
+	return entry
+}

@@ -1,0 +1,77 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// MaxCheckpoint is the maximum size of a checkpoint in bytes. See [Run.SaveCheckpoint].
+const MaxCheckpoint = 1 << 10
+
+// A checkpoint is the progress that a handler has saved in its job's state.
+type checkpoint struct {
+	Token uint64 `json:"t"` // fencing token of the attempt that saved it
+	Data  []byte `json:"d,omitempty"`
+}
+
+func (c *checkpoint) payload() Payload {
+	if c == nil {
+		return Payload{}
+	}
+	return Payload{data: c.Data}
+}
+
+// SaveCheckpoint stores the handler's progress, such as the last row that it has processed. The
+// next attempt and all later runs of the job receive the value in [Run.Checkpoint], until a handler
+// saves another value. An empty payload clears the checkpoint. SaveCheckpoint returns when the
+// store has committed the value.
+//
+// SaveCheckpoint returns [ErrFenced] if this attempt has ended or was taken over, or if a newer
+// attempt has saved a checkpoint. The handler should then stop. SaveCheckpoint returns [ErrInvalid]
+// if the payload is larger than [MaxCheckpoint].
+//
+// A job has one checkpoint. Concurrent runs of a job, including the runs of [Job.EveryPod], share it.
+//
+// For a Run that a test has constructed, SaveCheckpoint only validates the payload.
+func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
+	var c validator
+	if c.add(p.check()); len(c) == 0 && p.Len() > MaxCheckpoint {
+		c.field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()), fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
+	}
+	x := &request{verb: "save a checkpoint of", id: r.Job, events: []event{{typ: evCheckpoint, saved: &checkpoint{Token: r.Token, Data: p.data}}}}
+	switch {
+	case len(c) > 0:
+		return x.wrap(c[0])
+	case r.request == nil:
+		return nil
+	}
+	again := *x
+	err := r.request(ctx, x)
+	if errors.Is(err, ErrFenced) && x.st.Token < r.Token {
+		// The record is older than the claim. A read can miss a claim that another pod wrote for
+		// this pod, as it does for an every_pod job.
+		sleep(ctx, maxStaleness)
+		return r.request(ctx, &again)
+	}
+	return err
+}
+
+// maxStaleness is the age of the oldest commit that a read may miss (see [Store]).
+const maxStaleness = time.Second
+
+// saveCheckpoint stores a checkpoint if its attempt still holds a claim and no newer attempt has
+// saved one (R30).
+func (s *stepper) saveCheckpoint(e *event) {
+	live := false
+	for i := range s.st.Runs {
+		r := &s.st.Runs[i]
+		live = live || r.Claim != "" && r.Token == e.saved.Token && r.Retired == nil
+	}
+	if old := s.st.Checkpoint; s.spec == nil || (!live || old != nil && old.Token > e.saved.Token) && !breakCheckpoint {
+		s.ef.Err = ErrFenced
+		return
+	}
+	s.st.Checkpoint, s.ef.Changed = e.saved, true
+}

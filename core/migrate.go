@@ -1,0 +1,312 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// MigrateOptions configures [Scheduler.MigrateTo].
+type MigrateOptions struct {
+	// SourceName and TargetName identify the stores in messages. They are saved in the stores, so they
+	// must not contain passwords.
+	SourceName, TargetName string
+
+	// AllowUnserved starts the migration even if no pod of the target can run some of the jobs.
+	AllowUnserved bool
+
+	// Confirm is called once the checks have passed. If it returns an error, MigrateTo changes nothing
+	// and returns that error.
+	Confirm func(*MigrationPlan) error
+
+	// Progress is called about twice a second.
+	Progress func(*Migration)
+}
+
+// MigrateTo moves everything in the store of s to the store of target, while the pods of both stores
+// keep running. Each fire time is claimed in only one of the stores. A job moves when none of its
+// runs is in progress, so MigrateTo waits for long runs and for held locks.
+//
+// MigrateTo first checks both stores. If a check fails, it changes nothing and returns the plan
+// together with an error that wraps [ErrRefused].
+//
+// MigrateTo can be interrupted at any point and called again. To reverse a finished or unfinished
+// migration, call it with the stores swapped. Afterwards, writes to the old store return
+// [ErrMigrated].
+func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
+	m := &migrator{opts: o, plan: &MigrationPlan{}}
+	err := m.check(ctx, s, target)
+	if err == nil && o.Confirm != nil {
+		if err := o.Confirm(m.plan); err != nil {
+			return m.plan, err
+		}
+	}
+	if err == nil {
+		err = m.run(ctx)
+	}
+	return m.plan, err
+}
+
+// A migrator carries out one call of MigrateTo (R33). Everything that it needs to continue is in the
+// two stores, and every step is a compare-and-set. Several migrators can therefore run at once.
+type migrator struct {
+	opts     MigrateOptions
+	plan     *MigrationPlan
+	from, to *endpoint
+	old      [2]*move // the moves of the source and the target during the checks
+	queues   []string // job queues of the source
+
+	*receiver // writes to the target
+
+	stopping       bool // the migrator is winding up the move
+	moved          atomic.Int64
+	incidentsRead  atomic.Int64 // when the source's incident log was last read
+	sessions       sessionWatch // of the source
+	targetSessions sessionWatch
+
+	mu      sync.Mutex
+	pending map[string]string // keys to try again, each with a description if something must end first
+	groups  map[string]bool   // keys of groups that have been handed over
+}
+
+const (
+	transferWorkers  = 3 // batches in flight during a scan
+	migrationRound   = 100 * time.Millisecond
+	progressInterval = 2 * second // how often the progress is stored
+
+	// migrationHorizon is how long before their due time jobs are moved ahead of the scan.
+	migrationHorizon = 3 * second
+)
+
+func (m *migrator) run(ctx context.Context) error {
+	mv := m.old[0]
+	if m.plan.Action == MigrateNothing {
+		return m.finish(ctx, mv)
+	}
+	if m.plan.Action != MigrateResume || mv.Stopping {
+		var err error
+		if mv, err = m.start(ctx); err != nil {
+			return err
+		}
+	}
+	if err := m.attach(ctx, mv); err != nil {
+		return err
+	}
+	if err := m.moveShared(ctx); err != nil {
+		return err
+	}
+	if err := m.moveJobs(ctx); err != nil {
+		return err
+	}
+	return m.finish(ctx, mv)
+}
+
+// attach prepares the migrator to work on a move.
+func (m *migrator) attach(ctx context.Context, mv *move) (err error) {
+	m.pending, m.groups = map[string]string{}, map[string]bool{}
+	m.moved.Store(int64(max(0, mv.Total-m.plan.jobs())))
+	if m.receiver, err = newReceiver(ctx, m.to, mv, m.prepare); err != nil {
+		return err
+	}
+	m.incidentsRead.Store(int64(m.from.now()))
+	return m.incidents.read(ctx, m.from, 0)
+}
+
+// moveShared moves the records that are not jobs, such as calendars and the notification state.
+func (m *migrator) moveShared(ctx context.Context) error {
+	if m.move.Shared != 0 {
+		return nil
+	}
+	sleep(ctx, moveSettle)
+	for page, err := range m.from.sharedPages(ctx) {
+		if err != nil {
+			return err
+		}
+		page = slices.DeleteFunc(page, func(r Record) bool { return isLockOrGroup(r.Key) })
+		if _, err := m.handOver(ctx, page); err != nil {
+			return err
+		}
+	}
+	for keys := m.takePending(); len(keys) > 0; keys = m.takePending() {
+		if err := m.handOverKeys(ctx, keys); err != nil {
+			return err
+		}
+	}
+	recs, err := m.from.get(ctx, GetQuery{Keys: []string{maintenanceKey}})
+	if err == nil {
+		err = m.to.receiveMaintenance(ctx, &recs[0])
+	}
+	if err != nil {
+		return err
+	}
+	next := *m.move
+	next.Shared = m.from.now()
+	m.move = &next
+	// The target comes first, because a migrator that resumes the move reads the source's record.
+	return editMoves(ctx, next.ID, func(mv *move) { mv.Shared = cmp.Or(mv.Shared, next.Shared) }, m.to, m.from)
+}
+
+// moveJobs moves the jobs, the groups and the locks. A scan moves all records in key order. Meanwhile,
+// short rounds move whatever cannot wait for the scan.
+func (m *migrator) moveJobs(ctx context.Context) error {
+	r := &rounds{migrator: m}
+	if err := r.resumeSealed(ctx); err != nil {
+		return err
+	}
+	if err := r.round(ctx); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { stop(r.run(ctx)) })
+	err := m.scanAndClose(ctx, r)
+	stop(err)
+	background.Wait()
+	if err != nil {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+func (m *migrator) scanAndClose(ctx context.Context, r *rounds) error {
+	if _, err := m.scan(ctx, ListQuery{Prefix: jobPrefix, Spec: true}, m.handOver); err != nil {
+		return err
+	}
+	if err := r.awaitPending(ctx); err != nil {
+		return err
+	}
+	return m.close(ctx, r)
+}
+
+// close verifies that the source has nothing left. It repeats its scans until they find every record
+// sealed and present in the target.
+//
+// The wait before a scan has two purposes. A client that creates a record later notices Closing. And
+// a pod that missed a job in the target before the job arrived does not yet see the move as finished.
+func (m *migrator) close(ctx context.Context, r *rounds) error {
+	if err := m.editBoth(ctx, m.move.ID, func(mv *move) { mv.Closing = true }); err != nil {
+		return err
+	}
+	for found := 1; found > 0; {
+		sleep(ctx, moveSettle)
+		var err error
+		if found, err = m.scan(ctx, ListQuery{Prefix: jobPrefix}, m.verify); err != nil {
+			return err
+		}
+		if err := errors.Join(r.awaitPending(ctx), m.collisionError()); err != nil {
+			return err
+		}
+	}
+	r.final.Store(true)
+	for page, err := range m.from.sharedPages(ctx) {
+		if err == nil {
+			_, err = m.handOver(ctx, page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := r.awaitPending(ctx); err != nil {
+		return err
+	}
+	if err := m.incidents.read(ctx, m.from, micros(m.incidentsRead.Load())-incidentOverlap); err != nil {
+		return err
+	}
+	return m.incidents.flush(ctx, m.to)
+}
+
+// scan passes the listed records to handle, and returns how many had not arrived in the target.
+func (m *migrator) scan(ctx context.Context, q ListQuery, handle func(context.Context, []Record) (int, error)) (int, error) {
+	var found atomic.Int64
+	err := inParallel(ctx, transferWorkers, m.from.pages(ctx, q), func(ctx context.Context, page []Record) error {
+		n, err := handle(ctx, page)
+		found.Add(int64(n))
+		return err
+	})
+	return int(found.Load()), err
+}
+
+// finish marks the move as finished, first in the source.
+func (m *migrator) finish(ctx context.Context, mv *move) error {
+	err := m.from.editMove(ctx, mv.ID, func(mv *move) error {
+		if mv.Stopping && mv.active() || !mv.outgoing() {
+			return errSuperseded
+		}
+		if mv.Finished == 0 {
+			mv.Finished, mv.Moved, mv.Waiting = m.from.now(), max(mv.Total, int(m.moved.Load())), nil
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	calendars := map[string][]byte{}
+	for page, err := range m.from.pages(ctx, ListQuery{Prefix: calendarPrefix, Spec: true}) {
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			calendars[page[i].Key] = page[i].Spec
+		}
+	}
+	return m.to.finish(ctx, mv.ID, calendars)
+}
+
+func (m *migrator) editBoth(ctx context.Context, id micros, edit func(*move)) error {
+	return editMoves(ctx, id, edit, m.from, m.to)
+}
+
+// editMoves changes a move in each of the stores, in the given order.
+func editMoves(ctx context.Context, id micros, edit func(*move), stores ...*endpoint) error {
+	for _, e := range stores {
+		if err := e.editMove(ctx, id, func(mv *move) error { edit(mv); return nil }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirm returns an error unless the migrator's move is still current in both stores.
+func (m *migrator) confirm(ctx context.Context) error {
+	for _, e := range []*endpoint{m.from, m.to} {
+		mv, err := query(ctx, e, e.moveWithin, moveRecheck)
+		switch {
+		case err != nil:
+			return err
+		case mv.id() != m.move.ID || mv.Stopping != m.stopping || mv.outgoing() != (e == m.from):
+			return errSuperseded
+		case !mv.active():
+			return errors.New("another command has finished or abandoned this migration; run the command again to check the result")
+		}
+	}
+	return nil
+}
+
+// collisionError reports the jobs that could not be delivered.
+func (r *receiver) collisionError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.collisions) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: the target has its own jobs with these IDs: %s; delete those jobs from the target, then run the command again",
+		ErrRefused, abbreviate(slices.Sorted(maps.Keys(r.collisions))))
+}
+
+// maxNamed is the number of items that a message lists.
+const maxNamed = 5
+
+func abbreviate(names []string) string {
+	text := strings.Join(names[:min(len(names), maxNamed)], ", ")
+	if len(names) > maxNamed {
+		text += fmt.Sprintf(" and %d others", len(names)-maxNamed)
+	}
+	return text
+}

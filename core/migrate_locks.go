@@ -1,0 +1,106 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"strings"
+)
+
+// During a migration, each lock is in at most one of the two stores, and the pods of the other store
+// ask for it. A handover has two steps. The store that has the lock marks it as away and increases its
+// turn. The store with the lower turn then receives the lock and takes over that turn.
+
+const (
+	lockYield = second            // how long a held lock stays reserved for the other store
+	lockStay  = 200 * millisecond // how long a lock stays for the pod that has asked for it
+)
+
+func isLockOrGroup(key string) bool {
+	return strings.HasPrefix(key, lockPrefix) || strings.HasPrefix(key, groupPrefix)
+}
+
+// handOverLocks passes locks to the target, and adds the held locks to the pending keys.
+func (m *migrator) handOverLocks(ctx context.Context, keys []string) error {
+	held, err := m.passLocks(ctx, m.from, m.to, keys)
+	for key, pod := range held {
+		m.retryLater(key, fmt.Sprintf("lock %s on pod %s", strings.TrimPrefix(key, lockPrefix), pod))
+	}
+	return err
+}
+
+// passLocks passes the free locks among keys from one store to the other. It returns the other keys,
+// each with the name of the pod that holds the lock.
+func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []string) (held map[string]string, err error) {
+	if len(keys) == 0 {
+		return nil, nil //nolint:nilnil // an empty map
+	}
+	sessions := &m.sessions
+	if from == m.to {
+		sessions = &m.targetSessions
+		if err := sessions.refresh(ctx, from); err != nil {
+			return nil, err
+		}
+	}
+	there, err := to.get(ctx, GetQuery{Keys: keys})
+	if err != nil {
+		return nil, err
+	}
+	given := make([]lockState, len(keys))
+	held = map[string]string{}
+	err = from.updateKeys(ctx, keys, func(i int, rec *Record) (*Op, error) {
+		ls, other, err := m.decodeLocks(rec, &there[i])
+		delete(held, keys[i])
+		now := from.now()
+		switch given[i] = ls; {
+		case err != nil:
+			return nil, err
+		case ls.away(m.move) && (!other.away(m.move) || ls.Turn > other.Turn):
+			return noWrite()
+		case !ls.away(m.move) && ls.inUse(sessions, now):
+			if held[keys[i]] = ls.Pod; ls.Claim == "" || ls.Yield > now+lockYield/2 {
+				return noWrite()
+			}
+			ls.Yield = now + lockYield
+			return &Op{New: Record{State: marshalPlain(&ls)}}, nil
+		}
+		given[i] = lockState{Format: formatVersion, Token: max(ls.Token, other.Token), Away: m.move.ID, Turn: max(ls.Turn, other.Turn) + 1}
+		return &Op{New: Record{State: marshalPlain(&given[i])}}, m.confirm(ctx)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return held, to.update(ctx, there, func(i int, rec *Record) (*Op, error) {
+		ls, _, err := m.decodeLocks(rec, &Record{})
+		if err != nil || !ls.away(m.move) || given[i].Away == 0 || given[i].Turn <= ls.Turn {
+			return nil, err
+		}
+		ls = lockState{Format: formatVersion, Token: max(ls.Token, given[i].Token), Turn: given[i].Turn}
+		if !rec.Due.IsZero() {
+			ls.Since = to.now()
+		}
+		return &Op{New: Record{State: marshalPlain(&ls)}}, nil
+	})
+}
+
+// inUse reports whether a live pod holds the lock or is about to acquire it.
+func (ls *lockState) inUse(sessions *sessionWatch, now micros) bool {
+	if ls.Claim == "" {
+		return now < ls.Since+lockStay
+	}
+	_, live := sessions.pod(claimOwner(ls.Claim))
+	return live
+}
+
+// decodeLocks decodes the records of one lock in both stores.
+func (m *migrator) decodeLocks(a, b *Record) (first, second lockState, err error) {
+	if a.Version != 0 {
+		first, err = decodeLock(a.State)
+	}
+	if b.Version != 0 && err == nil {
+		second, err = decodeLock(b.State)
+	}
+	if err == nil && max(first.Away, second.Away) > m.move.ID {
+		err = errSuperseded
+	}
+	return first, second, err
+}

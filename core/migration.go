@@ -1,0 +1,120 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Values of [Migration.Role].
+const (
+	MigrationStandby = "standby" // the store waits for a migration or a restore; see [Options.Standby]
+	MigrationTarget  = "target"  // jobs are moving into the store
+	MigrationSource  = "source"  // jobs are moving or have moved out of the store
+	MigrationRestore = "restore" // a backup is being restored into the store
+)
+
+// A Migration describes a store's part in a migration between two stores, or in a restore.
+type Migration struct {
+	Role     string    `json:"role"`
+	Peer     string    `json:"peer,omitempty"` // name of the other store or of the backup
+	Started  time.Time `json:"started"`
+	Updated  time.Time `json:"updated,omitzero"`  // when the migrating process last reported progress
+	Finished time.Time `json:"finished,omitzero"` // zero until all jobs have moved
+	Reverses bool      `json:"reverses,omitzero"` // the migration reverses an unfinished one
+
+	Moved   int      `json:"moved"`             // jobs and tasks that have moved
+	Total   int      `json:"total"`             // jobs and tasks at the start
+	Waiting []string `json:"waiting,omitempty"` // the first few runs and locks that must end first
+}
+
+// Migration returns the store's migration status. It returns nil for a store in normal operation,
+// which includes a store that has received all of its jobs.
+func (s *Scheduler) Migration(ctx context.Context) (*Migration, error) {
+	mv, err := s.currentMove(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the migration status: %w", err)
+	}
+	return mv.public(), nil
+}
+
+// A move is the part of the metadata record that describes the latest migration or restore (R33).
+// It is immutable, and its methods accept nil. The JSON names are part of the stored format.
+type move struct {
+	ID       micros `json:"id"` // the start time; equal in both stores, and higher than any earlier ID
+	Role     string `json:"role"`
+	Peer     string `json:"peer,omitempty"`
+	Previous micros `json:"prev,omitempty"`    // ID of the source's previous move
+	Replaced micros `json:"was,omitempty"`     // ID of this store's previous move
+	Epoch    string `json:"epoch,omitempty"`   // the source's epoch, which identifies a source without a previous move
+	Follows  bool   `json:"follows,omitempty"` // the source's previous move did not finish
+	Reverses bool   `json:"back,omitempty"`    // the target has sealed jobs for an unfinished move
+	Origin   micros `json:"origin,omitempty"`  // ID of the first move that these jobs have made
+
+	Shared    micros `json:"shared,omitempty"`   // when the records that are not jobs had moved
+	Closing   bool   `json:"closing,omitempty"`  // the last scan of the source may have begun
+	Stopping  bool   `json:"stopping,omitempty"` // the move will be replaced and cannot be resumed
+	Finished  micros `json:"finished,omitempty"`
+	Abandoned micros `json:"abandoned,omitempty"`
+	OldSeals  bool   `json:"seals,omitempty"` // the target holds seals from an earlier move
+	Tidied    bool   `json:"tidied,omitempty"`
+
+	Updated micros   `json:"seen,omitempty"`
+	Moved   int      `json:"moved,omitempty"`
+	Total   int      `json:"total,omitempty"`
+	Waiting []string `json:"waiting,omitempty"`
+}
+
+func (m *move) id() micros {
+	if m == nil {
+		return 0
+	}
+	return m.ID
+}
+
+func (m *move) origin() micros {
+	if m == nil {
+		return 0
+	}
+	return m.Origin
+}
+
+func (m *move) active() bool   { return m != nil && m.Finished == 0 }
+func (m *move) outgoing() bool { return m != nil && m.Role == MigrationSource }
+func (m *move) incoming() bool { return m.active() && m.Role != MigrationSource }
+func (m *move) gone() bool     { return m.outgoing() && m.Finished != 0 }
+
+// twoFleets reports whether the pods of another store may use the same locks and groups.
+func (m *move) twoFleets() bool { return m.outgoing() || m.active() && m.Role != MigrationRestore }
+
+// obsolete reports whether a seal only takes up space, because its job has certainly arrived in the
+// other store.
+func (m *move) obsolete(s *seal) bool {
+	return s.Move == 0 || s.Move < m.id() || s.Move == m.id() && !m.active()
+}
+
+// settled reports whether no process can still deliver a job for the move with the given ID.
+func (m *move) settled(id, now micros) bool {
+	return id == 0 || id < m.id() && now > m.ID+tombstoneRetention || id <= m.id() && !m.active() && now > m.Finished+tombstoneRetention
+}
+
+func (m *move) public() *Migration {
+	if !m.active() && !m.outgoing() {
+		return nil
+	}
+	return &Migration{
+		Role: m.Role, Peer: m.Peer, Started: m.ID.time(), Updated: m.Updated.time(), Finished: m.Finished.time(), Reverses: m.Reverses,
+		Moved: m.Moved, Total: m.Total, Waiting: slices.Clone(m.Waiting),
+	}
+}
+
+// errMigrated returns [ErrMigrated] with the name of the new store, if that is known.
+func (m *move) errMigrated() error {
+	if !m.outgoing() || m.Peer == "" {
+		return fmt.Errorf("%w; use the new backend", ErrMigrated)
+	}
+	return fmt.Errorf("%w; use %s", ErrMigrated, m.Peer)
+}
+
+var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend yet; try again later, or check the progress with belfry doctor", ErrMigrating)

@@ -1,0 +1,232 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	censusRound   = 2 * time.Second  // interval between the rounds of the pod that maintains the census
+	censusSave    = 10 * second      // longest interval between two writes of the census
+	censusStandby = 20 * time.Second // how often the other pods check that the holder is alive
+	censusAbsent  = 10 * time.Minute // how often a pod looks for a census if there is none, in case a notification was lost
+
+	// A pass uses these shares of the time, including the time spent waiting for the store.
+	censusIdleShare  = 0.007
+	censusHurryShare = 0.3
+
+	censusHints   = 2 * MaxBatch // changed jobs that are read in one round; further ones only speed up the pass
+	censusRecheck = 100          // listed jobs that are read again in one round
+)
+
+// censusInbox collects change notifications for the census.
+type censusInbox struct {
+	wake chan struct{}
+
+	mu      sync.Mutex
+	changed map[string]bool // keys of jobs; nil unless this pod maintains the census
+	dropped int
+}
+
+// note processes the key of a change notification.
+func (in *censusInbox) note(key string) {
+	if key == censusKey {
+		trySignal(in.wake)
+		return
+	}
+	if !strings.HasPrefix(key, jobPrefix) || strings.Contains(key, taskMark) {
+		return
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	switch {
+	case in.changed == nil:
+	case len(in.changed) < censusHints:
+		in.changed[key] = true
+	case !in.changed[key]:
+		in.dropped++
+	}
+}
+
+// swap replaces the set of changed keys with next, and returns the previous set.
+func (in *censusInbox) swap(next map[string]bool) (changed map[string]bool, dropped int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	changed, dropped, in.changed, in.dropped = in.changed, in.dropped, next, 0
+	return changed, dropped
+}
+
+// keepCensus maintains the census whenever it exists and no other live pod maintains it (R32). It
+// runs until ctx ends.
+func (r *dueReader) keepCensus(ctx context.Context) {
+	timer := time.NewTimer(heartbeatInterval)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-r.g.census.wake:
+		}
+		timer.Reset(r.takeCensus(ctx))
+	}
+}
+
+// takeCensus maintains the census for as long as this pod may. It returns when to try again.
+func (r *dueReader) takeCensus(ctx context.Context) time.Duration {
+	g := r.g
+	if !r.refreshView() {
+		return heartbeatInterval
+	}
+	recs, err := g.store.Get(ctx, GetQuery{Keys: []string{censusKey}, Spec: true})
+	if err != nil {
+		r.reportError(err)
+		return censusRound
+	}
+	c, err := decodeCensus(&recs[0])
+	if c == nil || err != nil {
+		return censusAbsent
+	}
+	session, now := g.fleet.sessions.session().ID, g.clock.storeTime()
+	if c.Holder != session && r.view.liveness(c.Holder) == alive && now-c.Saved < minute {
+		return censusStandby
+	}
+	t := &censusTaker{g: g, census: c, incidents: c.Saved - incidentOverlap}
+	if c.Holder == "" {
+		t.incidents = 0
+	}
+	c.Holder, c.Pass.Began, t.dirty = session, max(c.Pass.Began, 1), true
+	g.census.swap(map[string]bool{})
+	defer g.census.swap(nil)
+	for err = t.save(ctx); err == nil && r.refreshView() && g.fleet.sessions.session().ID == session; {
+		err = t.round(ctx)
+	}
+	return censusRound
+}
+
+// A censusTaker is the state of the pod that maintains the census.
+type censusTaker struct {
+	*census
+
+	g         *engine
+	dirty     bool          // the result has changed since it was saved
+	incidents micros        // incidents from this time on have not been processed
+	credit    time.Duration // time that the pass may still use
+	rechecked int           // position among the listed jobs
+}
+
+// errCensusEnded means that the store is small enough to need no census.
+var errCensusEnded = errors.New("the census is not needed")
+
+// round updates the lists, continues the pass and waits for the next round.
+func (t *censusTaker) round(ctx context.Context) error {
+	began := t.g.clock.now().mono
+	if err := t.follow(ctx); err != nil {
+		return err
+	}
+	share := censusIdleShare
+	if t.Done == nil || t.Hurry || t.manyChanges() {
+		share = censusHurryShare
+	}
+	t.credit = min(t.credit, 0) + time.Duration(share*float64(censusRound))
+	if err := t.advance(ctx); err != nil {
+		return err
+	}
+	if t.dirty || t.g.clock.storeTime()-t.Saved >= censusSave {
+		if err := t.save(ctx); err != nil {
+			return err
+		}
+	}
+	sleep(ctx, censusRound-(t.g.clock.now().mono-began))
+	return ctx.Err()
+}
+
+// follow classifies the jobs that clients have changed or that had an incident. It also classifies
+// a few listed jobs, because a recovery is not announced.
+func (t *censusTaker) follow(ctx context.Context) error {
+	keys, dropped := t.g.census.swap(map[string]bool{})
+	announced := maps.Clone(keys)
+	failed, newest, more, err := incidentKeys(ctx, t.g.store, t.incidents)
+	if err != nil {
+		return err
+	}
+	t.incidents = max(t.incidents, min(newest+1, t.g.clock.storeTime()-incidentOverlap))
+	if t.Changes += dropped; more {
+		t.Changes += len(failed)
+	}
+	for _, key := range slices.Concat(failed, t.nextListed()) {
+		keys[key] = true
+	}
+	for page := range slices.Chunk(slices.Sorted(maps.Keys(keys)), MaxBatch) {
+		recs, err := t.g.store.Get(ctx, GetQuery{Keys: page, Spec: true})
+		if err != nil {
+			return err
+		}
+		for i := range recs {
+			st, sp := decodeRecord(&recs[i])
+			t.dirty = t.classify(strings.TrimPrefix(page[i], jobPrefix), sp, &st) || t.dirty
+			if announced[page[i]] && (sp == nil || st.Mode != modeEnabled || sp.Rev > uint64(t.Pass.Began)) { //nolint:gosec // a positive time
+				t.Changes++ // pods also announce changes that do not affect the counts
+			}
+		}
+	}
+	return nil
+}
+
+// nextListed returns the keys of the next few listed jobs, in rotation.
+func (t *censusTaker) nextListed() []string {
+	var ids, keys []string
+	for k := range t.Lists {
+		ids = append(ids, t.Lists[k].IDs...)
+	}
+	for range min(len(ids), censusRecheck) {
+		t.rechecked = (t.rechecked + 1) % len(ids)
+		keys = append(keys, jobPrefix+ids[t.rechecked])
+	}
+	return keys
+}
+
+// censusPageTime is the least time that a page costs, so that a fast store also spreads its pass.
+const censusPageTime = 5 * time.Millisecond
+
+// advance continues the pass until its credit is used up. Claims take priority.
+func (t *censusTaker) advance(ctx context.Context) error {
+	if t.credit <= 0 || t.g.shared.behind.Load() {
+		return nil
+	}
+	from := t.g.clock.now().mono
+	for page, err := range jobPages(ctx, t.g.store, ListQuery{Prefix: jobPrefix, After: t.After, Limit: MaxBatch}, true) {
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			_, _, changed := t.count(&page[i])
+			t.dirty = t.dirty || changed
+		}
+		now := t.g.clock.now().mono
+		t.After, t.credit, from = page[len(page)-1].Key, t.credit-max(now-from, censusPageTime), now
+		if t.credit <= 0 {
+			return nil
+		}
+	}
+	t.finishPass(t.g.clock.storeTime())
+	if t.dirty = true; t.Done.Jobs > MaxSurvey {
+		return nil
+	}
+	_, err := applyOne(ctx, t.g.store, Op{Old: t.rec, Delete: true})
+	return errors.Join(err, errCensusEnded)
+}
+
+// save writes the census. It fails if another pod has written the census in the meantime.
+func (t *censusTaker) save(ctx context.Context) error {
+	r, err := applyOne(ctx, t.g.store, t.op(t.g.clock.storeTime(), t.g.stripes, t.dirty))
+	if err = errors.Join(err, r.Err); err == nil {
+		t.rec.Version, t.dirty = r.Version, false
+	}
+	return err
+}

@@ -1,0 +1,189 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// checkRate fails the test if more handlers started in any window than the rate allows.
+func (c *cluster) checkRate(rate core.Rate) {
+	c.t.Helper()
+	ran := c.ran("")
+	slices.SortStableFunc(ran, func(a, b execution) int { return a.at.Compare(b.at) })
+	for i := rate.Starts; i < len(ran); i++ {
+		if d := ran[i].at.Sub(ran[i-rate.Starts].at); d < rate.Per {
+			c.t.Fatalf("%d handlers started within %v; the limit is %v", rate.Starts+1, d, rate)
+		}
+	}
+}
+
+func (c *cluster) enqueueMany(n int, task core.Task) {
+	c.t.Helper()
+	s := c.client()
+	for i := range n {
+		_, err := work.Enqueue(c.t.Context(), s, i, task)
+		c.must(err)
+	}
+}
+
+func TestGroupRateIsReachedAndNeverExceeded(t *testing.T) {
+	for _, test := range []struct {
+		rate core.Rate
+		took time.Duration
+	}{
+		{core.Rate{Starts: 1, Per: time.Second}, 0},
+		{core.Rate{Starts: 10, Per: time.Second}, 5 * time.Second},
+		{core.Rate{Starts: 100, Per: time.Minute}, 0},
+		{core.Rate{Starts: 300, Per: time.Second}, 100 * time.Millisecond},
+	} {
+		t.Run(fmt.Sprint(test.rate.Starts), func(t *testing.T) {
+			withPods(t, 3, new(gauge).during(test.took), func(t *testing.T, c *cluster) {
+				const windows = 8
+				n := windows * test.rate.Starts
+				c.enqueueMany(n, core.Task{Group: "api", GroupRate: test.rate})
+				time.Sleep(test.rate.Per * 9 / 10)
+				if first := len(c.ran("")); first != test.rate.Starts {
+					t.Errorf("%d tasks started in the first window", first)
+				}
+				time.Sleep((windows - 1) * test.rate.Per * 11 / 10)
+				if len(c.ran("")) != n {
+					t.Errorf("%d of %d tasks ran", len(c.ran("")), n)
+				}
+				c.checkRate(test.rate)
+				c.checkOnce()
+			})
+		})
+	}
+}
+
+func TestGroupRateCoversRecurringJobsAndRetries(t *testing.T) {
+	withPods(t, 2, func(_ context.Context, run core.Run) error {
+		if run.Attempt == 1 {
+			return core.Snooze(time.Second)
+		}
+		return nil
+	}, func(t *testing.T, c *cluster) {
+		rate := core.Rate{Starts: 50, Per: 10 * time.Second}
+		jobs := grouped(300, 0, core.Every(5*time.Minute))
+		for i := range jobs {
+			jobs[i].GroupRate = rate
+		}
+		c.put(jobs...)
+		time.Sleep(14 * time.Minute)
+		for _, j := range jobs {
+			if n := c.job(j.ID).Counts; n.Succeeded != 2 || n.Fires != 2 {
+				t.Fatalf("%s: %+v", j.ID, n)
+			}
+		}
+		c.checkRate(rate)
+	})
+}
+
+// A writeMeter counts write operations.
+type writeMeter struct {
+	core.Store
+
+	ops *atomic.Int64
+}
+
+func (s writeMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	s.ops.Add(int64(len(ops)))
+	return s.Store.Apply(ctx, ops)
+}
+
+// The tasks in a long line cost nothing while they wait, start in order, and outlive their pods.
+func TestLongLineOfWaitingTasks(t *testing.T) {
+	for name, limit := range map[string]core.Task{
+		"rate":        {Group: "api", GroupRate: core.Rate{Starts: 100, Per: time.Minute}},
+		"concurrency": {Group: "api", GroupLimit: 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				defer c.stopAll()
+				var writes atomic.Int64
+				var g gauge
+				start := func() {
+					for range 2 {
+						c.startWith(writeMeter{c.store.Connect(), &writes}, core.Options{}, g.during(3*time.Second))
+					}
+				}
+				start()
+				const batches, each = 10, 300
+				for range batches {
+					c.enqueueMany(each, limit)
+					time.Sleep(2 * time.Second)
+				}
+				time.Sleep(time.Minute)
+				writes.Store(0)
+				if time.Sleep(time.Minute); writes.Load() > batches*each {
+					t.Errorf("%d writes in a minute", writes.Load())
+				}
+				status, err := c.client().Group(t.Context(), "api")
+				if left := batches*each - len(c.ran("")); err != nil || status.Waiting > left || status.Waiting < left-128 {
+					t.Errorf("%d of %d waiting tasks are counted: %v", status.Waiting, left, err)
+				}
+				writes.Store(0)
+				if c.stopAll(); writes.Load() > each {
+					t.Errorf("the draining pods made %d writes", writes.Load())
+				}
+				start()
+				time.Sleep(31 * time.Minute)
+				ran := c.ran("")
+				if len(ran) != batches*each {
+					t.Fatalf("%d tasks ran", len(ran))
+				}
+				for i := each; i < len(ran); i++ {
+					if ran[i].Fire.Before(ran[i-each].Fire) {
+						t.Fatalf("task %d was overtaken by more than %d later tasks", i, each)
+					}
+				}
+				if c.checkOnce(); limit.GroupRate.IsZero() && g.peak() != limit.GroupLimit {
+					t.Errorf("%d tasks ran at once", g.peak())
+				} else if !limit.GroupRate.IsZero() {
+					c.checkRate(limit.GroupRate)
+				}
+			})
+		})
+	}
+}
+
+func TestParkedTaskCanBeCancelledAndRescheduled(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		task := core.Task{Group: "api", GroupRate: core.Rate{Starts: 100, Per: time.Minute}}
+		c.enqueueMany(400, task)
+		time.Sleep(2 * time.Second)
+		cancelled, moved := c.enqueue(task).Job, c.enqueue(task).Job
+		time.Sleep(2 * time.Second)
+		c.must(c.client().CancelTask(t.Context(), cancelled))
+		at := time.Now().Add(10 * time.Minute)
+		_, err := c.client().RescheduleTask(t.Context(), moved, at)
+		c.must(err)
+		time.Sleep(11 * time.Minute)
+		if ran := c.ran(moved); len(c.ran("")) != 401 || len(ran) != 1 || ran[0].at.Before(at) {
+			t.Errorf("%d tasks ran; the rescheduled one: %+v", len(c.ran("")), ran)
+		}
+	})
+}
+
+func FuzzRate(f *testing.F) {
+	for _, text := range []string{"100/1m", "5/s", "1 / day", "0/1s", "1/0s", "-1/h", "100", "/", "1/1h30m"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var r, again core.Rate
+		if r.UnmarshalText([]byte(text)) != nil {
+			return
+		}
+		if err := again.UnmarshalText([]byte(r.String())); err != nil || again != r {
+			t.Errorf("%q is %v, which reads back as %v: %v", text, r, again, err)
+		}
+	})
+}

@@ -1,0 +1,228 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// LoadOptions configures [Scheduler.Load].
+type LoadOptions struct {
+	// Name identifies the dump. An interrupted Load continues if it is repeated with the same Name.
+	Name string
+
+	// Total is the number of jobs in the dump, for [Migration.Total].
+	Total int
+
+	// Merge allows a store that already has jobs. Those jobs stay unchanged, and Load adds the others.
+	Merge bool
+
+	// RunMissed leaves the fire times that have passed since the dump to each job's misfire policy.
+	// By default they are recorded as skipped, because they may have run already.
+	RunMissed bool
+
+	// OldTime is the current time on the clock of the dumped store, as far as it is known. New
+	// fencing tokens will exceed those that the dumped store has issued until then.
+	OldTime time.Time
+}
+
+// Loaded is the result of [Scheduler.Load].
+type Loaded struct {
+	Jobs int `json:"jobs"` // jobs and tasks in the dump
+	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
+}
+
+// Load writes the items of a [Scheduler.Dump] to the store. Jobs can run as soon as they are
+// written, so the caller must verify the items first. Package transfer does that for a backup file.
+//
+// Load returns [ErrExists] if the store already has jobs, unless o.Merge is set. A run that was in
+// progress during the dump is handled as if its pod had died. Locks and group slots are free.
+func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
+	r := &restorer{opts: o, calendars: map[string][]byte{}}
+	if err := r.run(ctx, s, items); err != nil {
+		return Loaded{}, err
+	}
+	return Loaded{Jobs: int(r.jobs.Load()), Kept: len(r.collisions)}, nil
+}
+
+// A restorer carries out one call of Load. It treats the dump as the source of a move (R33).
+type restorer struct {
+	*receiver
+
+	opts      LoadOptions
+	calendars map[string][]byte
+	jobs      atomic.Int64
+	reported  atomic.Int64 // when the progress was last stored
+}
+
+func (r *restorer) run(ctx context.Context, s *Scheduler, items iter.Seq2[Item, error]) error {
+	e, err := newEndpoint(ctx, s)
+	if err != nil {
+		return err
+	}
+	mv, err := r.begin(ctx, e)
+	if err != nil {
+		return err
+	}
+	if r.receiver, err = newReceiver(ctx, e, mv, r.prepare); err != nil {
+		return err
+	}
+	if err := inParallel(ctx, transferWorkers, r.jobBatches(ctx, items), r.write); err != nil {
+		return err
+	}
+	if err := r.incidents.flush(ctx, e); err != nil {
+		return err
+	}
+	sleep(ctx, moveSettle) // see migrator.close
+	return e.finish(ctx, mv.ID, r.calendars)
+}
+
+// begin checks the store and records the restore in it.
+func (r *restorer) begin(ctx context.Context, e *endpoint) (*move, error) {
+	old, err := e.readMove(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case old != nil && old.Role == MigrationRestore && old.Peer == r.opts.Name && !old.Tidied:
+		return old, nil
+	case old.active() && (old.outgoing() || old.Peer == abandonedPeer):
+		return nil, fmt.Errorf("%w: it is %s; finish that, or run belfry migrate --abandon", ErrMigrating, old.describe())
+	case old.active() && old.Role != MigrationStandby && !r.opts.Merge:
+		return nil, fmt.Errorf("%w: it is %s; finish that, or use --merge to add the missing jobs from this backup instead", ErrMigrating, old.describe())
+	case old.gone() && !r.opts.Merge:
+		return nil, fmt.Errorf("%w, and this backend holds their sealed copies; empty it first, or use --merge to replace the copies", old.errMigrated())
+	}
+	for page, err := range e.pages(ctx, ListQuery{Prefix: jobPrefix}) {
+		if err != nil {
+			return nil, err
+		}
+		if r.opts.Merge {
+			break
+		}
+		if i := slices.IndexFunc(page, func(rec Record) bool { return isOwnJob(&rec) }); i >= 0 {
+			return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", strings.TrimPrefix(page[i].Key, jobPrefix), ErrExists)
+		}
+	}
+	mv := &move{ID: max(e.now(), old.id()+1), Role: MigrationRestore, Peer: r.opts.Name, Total: r.opts.Total, Updated: e.now(), OldSeals: old.hasSeals()}
+	if !old.outgoing() {
+		mv.Origin = old.origin()
+	}
+	if err := e.startMove(ctx, old.id(), mv); err != nil {
+		return nil, err
+	}
+	sleep(ctx, moveSettle) // pods must know that a missing downstream job may still arrive
+	return mv, ctx.Err()
+}
+
+// hasSeals reports whether the store may hold seals.
+func (m *move) hasSeals() bool { return m != nil && (m.Role == MigrationSource || m.OldSeals) }
+
+// isOwnJob reports whether a record is a job that exists in its store regardless of any move.
+func isOwnJob(rec *Record) bool {
+	p := newParcel(rec)
+	return p.seal == nil && !p.deleted() && !p.st.Transit.waits()
+}
+
+// jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so that
+// they are in the store before the jobs that follow them.
+func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error]) iter.Seq2[[]*parcel, error] {
+	return func(yield func([]*parcel, error) bool) {
+		var batch []*parcel
+		size := 0
+		flush := func() bool {
+			full := batch
+			if batch, size = nil, 0; len(full) == 0 || full[0].isJob() {
+				return yield(full, nil)
+			}
+			return yield(nil, r.receive(ctx, full))
+		}
+		for it, err := range items {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if it.Record.Key == "" {
+				r.incidents.add(it.History)
+				continue
+			}
+			p := r.parcelOf(&it)
+			if p.rec.Key == maintenanceKey {
+				if err := r.receiveMaintenance(ctx, &p.rec); err != nil {
+					yield(nil, err)
+					return
+				}
+				continue
+			}
+			if len(batch) > 0 && (len(batch) == transferBatch || size > transferBatchBytes || p.isJob() != batch[0].isJob()) && !flush() {
+				return
+			}
+			batch, size = append(batch, p), size+(&Op{New: p.rec, History: p.history}).size()
+		}
+		flush()
+	}
+}
+
+// parcelOf returns the parcel for an item. It frees the locks and group slots of the old pods.
+func (r *restorer) parcelOf(it *Item) *parcel {
+	p := newParcel(&it.Record)
+	p.history, p.rec.Version = it.History, 1
+	switch key := p.rec.Key; {
+	case strings.HasPrefix(key, calendarPrefix):
+		r.calendars[key] = p.rec.Spec
+	case strings.HasPrefix(key, lockPrefix):
+		if ls, err := decodeLock(p.rec.State); err == nil {
+			p.rec = Record{Key: key, Stripe: p.rec.Stripe, State: marshalPlain(&lockState{Format: formatVersion, Token: max(ls.Token, r.tokenFloor())})}
+		}
+	case strings.HasPrefix(key, groupPrefix):
+		if gs, err := decodeGroup(&p.rec); err == nil {
+			p.rec = Record{Key: key, Stripe: p.rec.Stripe, State: marshalPlain(&groupState{Format: formatVersion, Starts: gs.Starts})}
+		}
+	}
+	return p
+}
+
+// tokenFloor returns the highest fencing token that the dumped store can have issued. It returns 0
+// if this store's clock, from which new tokens are derived, is ahead of that.
+func (r *restorer) tokenFloor() uint64 {
+	if old := microsOf(r.opts.OldTime); old > r.now() {
+		return uint64(old) //nolint:gosec // the value is positive
+	}
+	return 0
+}
+
+func (r *restorer) write(ctx context.Context, jobs []*parcel) error {
+	if err := r.receive(ctx, jobs); err != nil {
+		return err
+	}
+	done := r.jobs.Add(int64(len(slices.DeleteFunc(jobs, (*parcel).deleted))))
+	now := r.now()
+	if last := r.reported.Load(); now-micros(last) < progressInterval || !r.reported.CompareAndSwap(last, int64(now)) {
+		return nil
+	}
+	return r.editMove(ctx, r.move.ID, func(mv *move) error {
+		mv.Updated, mv.Moved = now, int(done)
+		return nil
+	})
+}
+
+// prepare ends the runs of the old pods, and skips the fire times that have passed.
+func (r *restorer) prepare(a *arrival) error {
+	a.st.Token, a.st.Epoch = max(a.st.Token, r.tokenFloor()), r.epoch
+	var events []event
+	if !r.opts.RunMissed && a.st.Cursor != 0 && a.st.Cursor <= r.now() || a.st.Mode == modePaused && a.st.Until != 0 && !r.opts.RunMissed {
+		events = []event{{typ: evSkipPassed, until: r.now(), reason: "restored from a backup"}}
+	}
+	if events == nil && !slices.ContainsFunc(a.st.Runs, func(r run) bool { return r.Claim != "" }) {
+		return nil
+	}
+	if before := *a; r.advance(a, dead, events...) != nil { // a pod may be able to read the definition
+		if *a = before; events != nil {
+			a.st.Epoch = "backup" // the pod then skips the fire times, as after a rollback
+		}
+	}
+	return nil
+}

@@ -1,0 +1,398 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+const work core.Kind[int] = "work"
+
+func (c *cluster) enqueue(task core.Task) core.Enqueued {
+	c.t.Helper()
+	e, err := work.Enqueue(c.t.Context(), c.client(), 1, task)
+	c.must(err)
+	return e
+}
+
+// hasRecord reports whether the store has a record for the job.
+func (c *cluster) hasRecord(id string) bool {
+	recs, err := c.store.Get(c.t.Context(), core.GetQuery{Keys: []string{"job/" + id}})
+	c.must(err)
+	return recs[0].Version != 0
+}
+
+func (c *cluster) failedTasks() (list []core.JobStatus) {
+	for js, err := range c.client().FailedTasks(c.t.Context()) {
+		c.must(err)
+		list = append(list, js)
+	}
+	return list
+}
+
+func untilCancelled(ctx context.Context, _ core.Run) error {
+	<-ctx.Done()
+	return context.Cause(ctx)
+}
+
+func TestEnqueueRunsOnceAtItsTime(t *testing.T) {
+	withPods(t, 3, nil, func(t *testing.T, c *cluster) {
+		now := time.Now()
+		want := map[string]time.Time{
+			c.enqueue(core.Task{}).Job:                              now,
+			c.enqueue(core.Task{At: now.AddDate(-60, 0, 0)}).Job:    now,
+			c.enqueue(core.Task{At: now.Add(time.Second)}).Job:      now.Add(time.Second),
+			c.enqueue(core.Task{At: now.Add(12 * time.Minute)}).Job: now.Add(12 * time.Minute), // not announced
+		}
+		own, err := work.Enqueue(t.Context(), c.pods[0].Scheduler, 1, core.Task{ID: "auth0|123"})
+		if c.must(err); own.Job != work.TaskID("auth0|123") {
+			t.Errorf("the job ID is %q", own.Job)
+		}
+		want[own.Job] = now
+		time.Sleep(13 * time.Minute)
+		for id, at := range want {
+			if ran := c.ran(id); len(ran) != 1 || ran[0].at.Sub(at).Abs() > 5*time.Millisecond {
+				t.Errorf("%s ran %+v, want once at %v", id, ran, at)
+			}
+		}
+	})
+}
+
+func TestEnqueueIsIdempotentUntilTheTaskExpires(t *testing.T) {
+	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+		task := core.Task{ID: "order-1", Retention: 2 * time.Minute}
+		var created atomic.Int64
+		var wg sync.WaitGroup
+		shared := c.client()
+		for range 20 {
+			wg.Go(func() {
+				if e, err := work.Enqueue(t.Context(), shared, 1, task); err != nil || e.Fire.IsZero() {
+					t.Error(e, err)
+				} else if !e.Duplicate {
+					created.Add(1)
+				}
+			})
+		}
+		wg.Wait()
+		time.Sleep(119 * time.Second)
+		if e := c.enqueue(task); !e.Duplicate || created.Load() != 1 || len(c.ran("")) != 1 {
+			t.Errorf("within the retention: %+v, created %d times, ran %d times", e, created.Load(), len(c.ran("")))
+		}
+		if time.Sleep(3 * time.Second); c.hasRecord(work.TaskID("order-1")) {
+			t.Error("the task outlived its retention")
+		}
+		e := c.enqueue(task)
+		if time.Sleep(time.Second); e.Duplicate || len(c.ran("")) != 2 {
+			t.Errorf("after the retention: %+v, ran %d times", e, len(c.ran("")))
+		}
+	})
+}
+
+func TestInvalidTasks(t *testing.T) {
+	s := newCluster(t).client()
+	for field, task := range map[string]core.Task{
+		"handler":      {},
+		"id":           {Handler: "work", ID: strings.Repeat("x", 196)},
+		"retention":    {Handler: "work", Retention: time.Minute - 1},
+		"at_most_once": {Handler: "work", AtMostOnce: true, Retry: core.Retry{Max: 1}},
+		"retry.max":    {Handler: "work", Retry: core.Retry{Max: -2}},
+		"group_rate":   {Handler: "work", GroupRate: core.Rate{Starts: 1, Per: time.Second}},
+		"schedule":     {Handler: "work", At: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)},
+	} {
+		_, err := s.Enqueue(t.Context(), task)
+		if e, ok := errors.AsType[*core.FieldError](err); !ok || e.Field != field {
+			t.Errorf("%s: %v", field, err)
+		}
+	}
+	for _, task := range []core.Task{{Handler: "work", ID: strings.Repeat("x", 195)}, {Handler: strings.Repeat("x", 200)}} {
+		if _, err := s.Enqueue(t.Context(), task); err != nil {
+			t.Errorf("the longest ID: %v", err)
+		}
+	}
+	if err := s.Put(t.Context(), core.Job{ID: "a~b", Schedule: core.Every(time.Hour)}); !errors.Is(err, core.ErrInvalid) {
+		t.Errorf("a recurring job with a task's ID: %v", err)
+	}
+}
+
+func TestTaskSurvivesDeploysACrashAndAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		id := c.enqueue(core.Task{Retry: core.Retry{Max: -1}}).Job
+		time.Sleep(30 * 24 * time.Hour)
+		const deploys = 6 // more than the limit on takeovers
+		for range deploys {
+			p := c.start(core.Options{Drain: time.Second}, untilCancelled)
+			time.Sleep(3 * time.Second)
+			p.stop()
+			if err := p.wait(); !errors.Is(err, core.ErrDrained) {
+				t.Fatal(err)
+			}
+		}
+		p := c.start(core.Options{}, untilCancelled)
+		time.Sleep(3 * time.Second)
+		p.kill()
+		c.start(core.Options{}, nil)
+		time.Sleep(30 * time.Second)
+		if js := c.job(id); js.Counts.Succeeded != 1 || js.Counts.Fires != 1 || len(c.ran(id)) != deploys+2 {
+			t.Errorf("%d attempts ran: %+v", len(c.ran(id)), js.Counts)
+		}
+	})
+}
+
+func TestRescheduleAndCancelTask(t *testing.T) {
+	withPods(t, 2, func(ctx context.Context, run core.Run) error {
+		if run.Job == work.TaskID("long") {
+			return untilCancelled(ctx, run)
+		}
+		return nil
+	}, func(t *testing.T, c *cluster) {
+		s, ctx, now := c.client(), t.Context(), time.Now()
+		later := c.enqueue(core.Task{ID: "later", At: now.Add(time.Minute)}).Job
+		sooner := c.enqueue(core.Task{ID: "sooner", At: now.Add(time.Hour)}).Job
+		never := c.enqueue(core.Task{ID: "never", At: now.Add(time.Minute)}).Job
+		long := c.enqueue(core.Task{ID: "long"}).Job
+		for id, at := range map[string]time.Time{later: now.Add(2 * time.Minute), sooner: now} {
+			if trigger, err := s.RescheduleTask(ctx, id, at); err != nil || !trigger.Fire.Equal(at) {
+				t.Fatal(trigger, err)
+			}
+		}
+		c.must(s.CancelTask(ctx, never))
+		time.Sleep(time.Second)
+		if _, err := s.RescheduleTask(ctx, long, now.Add(time.Minute)); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("rescheduling a running task: %v", err)
+		}
+		c.must(s.CancelTask(ctx, long))
+		time.Sleep(3 * time.Minute)
+		if ran := c.ran(later); len(ran) != 1 || ran[0].at.Sub(now) != 2*time.Minute {
+			t.Errorf("the postponed task ran %+v", ran)
+		}
+		if len(c.ran(sooner)) != 1 || len(c.ran(never)) != 0 || len(c.ran(long)) != 1 || len(c.failedTasks()) != 0 {
+			t.Errorf("runs: %+v", c.ran(""))
+		}
+		if !c.saw(core.EventEnded, func(e core.Event) bool { return e.Trigger.Job == long && e.Outcome.Kind == core.Cancelled }) {
+			t.Error("the running task was not cancelled")
+		}
+		for _, id := range []string{sooner, never, "work~unknown"} {
+			if _, err := s.RescheduleTask(ctx, id, now); !errors.Is(err, core.ErrNotFound) || !errors.Is(s.CancelTask(ctx, id), core.ErrNotFound) {
+				t.Errorf("%s is not pending: %v", id, err)
+			}
+		}
+		if e := c.enqueue(core.Task{ID: "never"}); e.Duplicate {
+			t.Error("a cancelled task cannot be enqueued again")
+		}
+		if time.Sleep(time.Second); len(c.ran(never)) != 1 {
+			t.Errorf("the task that was enqueued again ran %d times", len(c.ran(never)))
+		}
+		c.put(manual("job"))
+		if err := s.CancelTask(ctx, "job"); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("cancelling a job as a task: %v", err)
+		}
+	})
+}
+
+func TestFailedTasksAreListedRetriedAndExpire(t *testing.T) {
+	var fixed atomic.Bool
+	withPods(t, 1, func(context.Context, core.Run) error {
+		if fixed.Load() {
+			return nil
+		}
+		return errors.New("no route")
+	}, func(t *testing.T, c *cluster) {
+		const n = 250 // more than two pages
+		s, ctx := c.client(), t.Context()
+		for range n - 1 {
+			c.enqueue(core.Task{Retry: core.Retry{Max: 1, Delay: time.Second}, Retention: time.Minute})
+		}
+		c.put(manual("template"))
+		_, err := s.RunWith(ctx, "template", core.JSON(1))
+		c.must(err)
+		time.Sleep(5 * time.Minute)
+		failed := c.failedTasks()
+		if count, err := s.CountFailedTasks(ctx, 1000); len(failed) != n || count != n || err != nil || failed[0].Recent[0].Error != "no route" {
+			t.Fatalf("%d failed tasks are listed and %d counted: %v", len(failed), count, err)
+		}
+		fixed.Store(true)
+		for _, js := range failed[1:] {
+			_, err := s.RetryTask(ctx, js.ID)
+			c.must(err)
+			if _, err := s.RetryTask(ctx, js.ID); !errors.Is(err, core.ErrInvalid) {
+				t.Fatalf("a second retry: %v", err)
+			}
+		}
+		time.Sleep(2 * time.Minute)
+		if left := c.failedTasks(); len(left) != 1 || len(c.ran(failed[1].ID)) != 3 || c.hasRecord(failed[1].ID) {
+			t.Errorf("%d tasks are still listed; a retried task ran %d times", len(left), len(c.ran(failed[1].ID)))
+		}
+		c.stopAll()
+		time.Sleep(7*24*time.Hour - 10*time.Minute)
+		c.start(core.Options{}, nil)
+		if time.Sleep(2 * time.Minute); !c.hasRecord(failed[0].ID) {
+			t.Error("a failed task expired within a week")
+		}
+		if time.Sleep(3 * time.Minute); c.hasRecord(failed[0].ID) {
+			t.Error("a failed task outlived a week")
+		}
+	})
+}
+
+// A meteredStore counts the records that reads return.
+type meteredStore struct {
+	core.Store
+
+	records atomic.Int64
+}
+
+func (s *meteredStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	s.records.Add(int64(len(q.Keys)))
+	return s.Store.Get(ctx, q)
+}
+
+func (s *meteredStore) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
+	recs, err := s.Store.List(ctx, q)
+	s.records.Add(int64(len(recs)))
+	return recs, err
+}
+
+func TestReadsDoNotGrowWithTasks(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		ctx, s := t.Context(), c.client()
+		ids := []string{"report", "report:run:by-hand", "work", "workz", "work한", "zzz"} // neighbours of the tasks
+		for _, id := range ids {
+			c.put(manual(id))
+		}
+		var last core.Trigger
+		for i := range 2000 {
+			var err error
+			last, err = s.RunWith(ctx, "report", core.JSON(i))
+			c.must(err)
+			_, err = work.Enqueue(ctx, s, i, core.Task{})
+			c.must(err)
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		store := &meteredStore{Store: c.store.Connect()}
+		metered, err := core.New(store, nil)
+		c.must(err)
+		js, err := metered.Job(ctx, "report")
+		if c.must(err); store.records.Load() > 150 || len(js.Recent) != 20 || js.Recent[0].Trigger != last {
+			t.Errorf("read %d records for %d outcomes", store.records.Load(), len(js.Recent))
+		}
+		store.records.Store(0)
+		var listed []string
+		for js, err := range metered.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
+			c.must(err)
+			listed = append(listed, js.ID)
+		}
+		if fmt.Sprint(listed) != fmt.Sprint(ids) || store.records.Load() > 3*200 {
+			t.Errorf("read %d records to list %q", store.records.Load(), listed)
+		}
+	})
+}
+
+func TestRetentionOfOneOffJobs(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		job := core.Job{ID: "once", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Retention: time.Minute}
+		template := manual("template")
+		template.Retention = time.Minute
+		c.put(job, template)
+		child, err := c.client().RunWith(t.Context(), "template", core.JSON(1))
+		c.must(err)
+		for range 30 { // the program restarts and puts its jobs again
+			time.Sleep(5 * time.Second)
+			c.must(c.pods[0].Put(t.Context(), job))
+		}
+		if c.hasRecord("once") || c.hasRecord(child.Job) || !c.hasRecord("template") || len(c.ran("once")) != 1 {
+			t.Errorf("the job ran %d times, or the wrong records are stored", len(c.ran("once")))
+		}
+	})
+}
+
+func TestUnservedTasksDoNotDelayRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		s := c.client()
+		for range 25_000 { // a scan of these takes half a minute
+			_, err := s.Enqueue(t.Context(), core.Task{Handler: "typo"})
+			c.must(err)
+		}
+		first := c.start(core.Options{SessionTTL: 2 * time.Second}, untilCancelled)
+		time.Sleep(3 * time.Second)
+		id := c.enqueue(core.Task{}).Job
+		time.Sleep(time.Second)
+		first.kill()
+		c.start(core.Options{SessionTTL: 2 * time.Second}, nil)
+		if time.Sleep(5 * time.Second); len(c.ran(id)) != 2 {
+			t.Errorf("the interrupted task ran %d times", len(c.ran(id)))
+		}
+	})
+}
+
+func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
+	withPods(t, 1, func(_ context.Context, run core.Run) error {
+		time.Sleep(2 * time.Second)
+		if run.Job == work.TaskID("fails") {
+			return core.Permanent(errors.New("broken"))
+		}
+		return nil
+	}, func(t *testing.T, c *cluster) {
+		s, ctx := c.client(), t.Context()
+		later := c.enqueue(core.Task{At: time.Now().Add(time.Minute), Group: "auth0|123"}).Job
+		fails, works := c.enqueue(core.Task{ID: "fails"}).Job, c.enqueue(core.Task{Retention: time.Minute}).Job
+		time.Sleep(time.Second)
+		c.must(errors.Join(s.Pause(ctx, fails, "", time.Time{}), s.Pause(ctx, works, "", time.Time{})))
+		time.Sleep(5 * time.Second)
+		for _, id := range []string{later, works} {
+			_, run := s.RunNow(ctx, id)
+			_, backfill := s.Backfill(ctx, id, time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
+			_, skip := s.Skip(ctx, id, "", time.Time{})
+			if !errors.Is(run, core.ErrInvalid) || !errors.Is(backfill, core.ErrInvalid) || !errors.Is(skip, core.ErrInvalid) {
+				t.Errorf("%s: %v; %v; %v", id, run, backfill, skip)
+			}
+		}
+		time.Sleep(2 * time.Minute)
+		if failed := c.failedTasks(); len(failed) != 1 || failed[0].ID != fails || c.hasRecord(works) || len(c.ran("")) != 3 {
+			t.Errorf("%d runs; failed tasks: %+v", len(c.ran("")), failed)
+		}
+	})
+}
+
+func TestImportKeepsLaterChangesOfTasks(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		s, ctx, at := c.client(), t.Context(), time.Now().Add(time.Minute)
+		cancelled, moved := c.enqueue(core.Task{At: at}).Job, c.enqueue(core.Task{At: at}).Job
+		exported := []core.Job{c.job(cancelled).Job, c.job(moved).Job}
+		c.must(s.CancelTask(ctx, cancelled))
+		_, err := s.RescheduleTask(ctx, moved, at.Add(time.Hour))
+		c.must(err)
+		for r, err := range s.PutAll(ctx, exported, core.PutOptions{}) {
+			if c.must(err); r.Kind != core.PutSame {
+				t.Errorf("%+v", r)
+			}
+		}
+		if time.Sleep(2 * time.Minute); len(c.ran("")) != 0 {
+			t.Errorf("runs: %+v", c.ran(""))
+		}
+	})
+}
+
+func TestReplacementOfACancelledTaskHasNoLastSuccess(t *testing.T) {
+	withPods(t, 1, func(context.Context, core.Run) error { time.Sleep(2 * time.Second); return nil }, func(t *testing.T, c *cluster) {
+		id := c.enqueue(core.Task{ID: "a"}).Job
+		time.Sleep(time.Second)
+		c.must(c.client().CancelTask(t.Context(), id))
+		c.enqueue(core.Task{ID: "a"})
+		if time.Sleep(10 * time.Second); len(c.ran(id)) != 2 || !c.ran(id)[1].LastSuccess.IsZero() {
+			t.Errorf("runs: %+v", c.ran(id))
+		}
+	})
+}

@@ -1,0 +1,110 @@
+package core
+
+import "time"
+
+// MaxSurvey is the largest number of jobs for which a [Survey] holds every job.
+const MaxSurvey = 10_000
+
+// A SurveyQuery adds jobs to a [Survey].
+type SurveyQuery struct {
+	Include []string // IDs of jobs to include in any case, if they exist
+	Deleted bool     // also include deleted jobs that still have live runs
+
+	// CensusOnly limits the survey to Now, Pods and Census, so that it reads no job. Census.Others
+	// then counts all jobs. Census is nil if the store has no current census. In that case the store
+	// is either small or has not been surveyed yet.
+	CensusOnly bool
+}
+
+// A Survey is an overview of a cluster whose cost does not depend on the number of jobs.
+//
+// If the store has at most [MaxSurvey] jobs, the survey holds all of them and Census is nil.
+// Otherwise it holds only the notable jobs, and Census counts the rest. These jobs are notable, up
+// to about 1,000 of each sort:
+//   - jobs that are failing, paused, overdue or running
+//   - jobs with another unusual state, such as a pending retry or an unreadable definition
+//   - jobs with downstream jobs
+//   - the jobs that are due next
+//
+// The status of every job in a survey is current. Only the counts in Census can be out of date.
+type Survey struct {
+	Now  time.Time // the store's time
+	Pods []Pod
+	Jobs []JobStatus // sorted by ID, in the form that [Scheduler.Jobs] returns; without tasks
+
+	// OverdueTasks describes the tasks that have been due for more than five seconds and that no
+	// pod has claimed. Tasks that wait for a group's limit are not overdue.
+	OverdueTasks []OverdueTasks
+
+	Census *Census
+
+	// Migration is not nil if some or all jobs may be in another store. See [Scheduler.Migration].
+	Migration *Migration
+
+	Maintenance *Maintenance // nil if there is no hold and no cordon
+}
+
+// OverdueTasks summarizes overdue tasks that have the same queue and the same handler or original
+// job.
+type OverdueTasks struct {
+	Oldest JobStatus
+	Count  int // a lower bound, because a survey reads at most 1,000 overdue entries
+}
+
+// A Census holds the counts of a cluster with more than [MaxSurvey] jobs. One pod counts the jobs
+// continuously in the background. The pod counts faster after many jobs have changed.
+type Census struct {
+	// Jobs is the number of jobs, including those in [Survey.Jobs].
+	Jobs int `json:"jobs"`
+
+	// Counted is the time at which the count began. It is zero until the first count has finished.
+	// Until then, all counts are lower bounds, and notable jobs may be missing from the survey.
+	Counted time.Time `json:"counted,omitzero"`
+
+	// Counting is false if no pod is keeping the census up to date.
+	Counting bool `json:"counting"`
+
+	// Truncated names the sorts of notable jobs that the survey does not hold completely. The
+	// values are "failing", "paused", "overdue", "running", "unusual" and "upstream".
+	Truncated []string `json:"truncated,omitempty"`
+
+	// Others counts the jobs that are not in [Survey.Jobs].
+	Others []JobCount `json:"-"`
+
+	// Groups and Calendars count all jobs that use each group and calendar. Each map has at most 50
+	// entries.
+	Groups    map[string]GroupCount `json:"-"`
+	Calendars map[string]int        `json:"-"`
+}
+
+// A JobCount counts jobs that need the same kind of pod. If there are many different handlers,
+// further jobs are counted together, with an empty Handler.
+type JobCount struct {
+	Queue    string `json:"q,omitempty"`
+	Handler  string `json:"h,omitempty"`
+	EveryPod string `json:"e,omitempty"`
+
+	Failing  int `json:"failing,omitempty"`
+	Paused   int `json:"paused,omitempty"`
+	Finished int `json:"finished,omitempty"`
+	Manual   int `json:"manual,omitempty"`  // jobs that run only on request
+	Waiting  int `json:"waiting,omitempty"` // all other jobs
+}
+
+// Total returns the sum of the counts.
+func (c *JobCount) Total() int { return c.Failing + c.Paused + c.Finished + c.Manual + c.Waiting }
+
+// A GroupCount describes the jobs of one group.
+type GroupCount struct {
+	Jobs  int  `json:"jobs"`
+	Limit int  `json:"limit"`         // lowest concurrency limit among the jobs
+	Rate  Rate `json:"rate,omitzero"` // lowest rate limit among the jobs
+}
+
+// Add counts a job of the group.
+func (c *GroupCount) Add(j *Job) {
+	c.Jobs, c.Limit = c.Jobs+1, lowerLimit(j.groupLimit(), c.Limit)
+	if r := j.GroupRate; !r.IsZero() && (c.Rate.IsZero() || float64(r.Starts)*c.Rate.Per.Seconds() < float64(c.Rate.Starts)*r.Per.Seconds()) {
+		c.Rate = r
+	}
+}

@@ -1,0 +1,89 @@
+package core
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// pendingIncidents holds the incidents that the target of a migration or a restore does not have
+// yet. A store adds an incident only together with a write of its record, so each incident is
+// written when its job arrives.
+type pendingIncidents struct {
+	mu    sync.Mutex
+	byKey map[string][]Entry
+	known map[incidentID]bool // incidents that are pending or in the target
+}
+
+type incidentID struct {
+	key  string
+	slot int
+	time micros
+}
+
+// newPendingIncidents notes the incidents that the target has, so that a repeated move does not add
+// them again.
+func newPendingIncidents(ctx context.Context, target *endpoint) (*pendingIncidents, error) {
+	p := &pendingIncidents{byKey: map[string][]Entry{}, known: map[incidentID]bool{}}
+	for page, err := range target.logPages(ctx, LogQuery{Limit: MaxBatch}) {
+		if err != nil {
+			return nil, err
+		}
+		p.add(page)
+	}
+	clear(p.byKey)
+	return p, nil
+}
+
+func (p *pendingIncidents) add(entries []Entry) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, e := range entries {
+		if id := (incidentID{e.Key, e.Slot, microsOf(e.Time)}); !p.known[id] {
+			e.Incident, p.known[id] = true, true
+			p.byKey[e.Key] = append(p.byKey[e.Key], e)
+		}
+	}
+}
+
+// read adds the source's incidents from the given time on.
+func (p *pendingIncidents) read(ctx context.Context, source *endpoint, since micros) error {
+	for page, err := range source.logPages(ctx, LogQuery{Limit: listPage}) {
+		if err != nil {
+			return err
+		}
+		if p.add(page); microsOf(page[len(page)-1].Time) < since {
+			break
+		}
+	}
+	return nil
+}
+
+// take removes and returns the incidents of a record.
+func (p *pendingIncidents) take(key string) []Entry {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	entries := p.byKey[key]
+	delete(p.byKey, key)
+	return entries
+}
+
+// flush writes the incidents of the jobs that no longer exist. It uses a placeholder record for each
+// job and deletes that record again.
+func (p *pendingIncidents) flush(ctx context.Context, target *endpoint) error {
+	keys := slices.Sorted(maps.Keys(p.byKey))
+	parcels := make([]*parcel, len(keys))
+	for i, key := range keys {
+		parcels[i] = &parcel{rec: Record{Key: key}, history: p.take(key)}
+	}
+	if err := target.stage(ctx, parcels, 0, func(rec *Record) bool { return rec.Version == 0 || isSealed(rec.State) }); err != nil {
+		return err
+	}
+	return target.updateKeys(ctx, keys, func(_ int, rec *Record) (*Op, error) {
+		if sl, _ := unseal(rec); sl != nil && sl.Move == 0 {
+			return &Op{Delete: true}, nil
+		}
+		return noWrite()
+	})
+}

@@ -1,0 +1,49 @@
+package core
+
+import (
+	"context"
+	"slices"
+)
+
+// receiveMaintenance adds the holds and cordons in rec to those of the store, and waits until the live pods
+// obey them. It must return before any job arrives (R36).
+func (e *endpoint) receiveMaintenance(ctx context.Context, rec *Record) error {
+	_, original := unseal(rec)
+	arrived, err := decodeShared[Maintenance](&original, nil)
+	if arrived.dropEnded(e.now()); err != nil || len(arrived.Holds)+len(arrived.Cordons) == 0 {
+		return err
+	}
+	err = e.updateKeys(ctx, []string{maintenanceKey}, func(_ int, cur *Record) (*Op, error) {
+		var m Maintenance
+		if !isSealed(cur.State) {
+			if m, err = decodeShared[Maintenance](cur, nil); err != nil {
+				return nil, err
+			}
+		}
+		m.dropEnded(e.now())
+		for _, h := range arrived.Holds {
+			m.Holds = append(slices.DeleteFunc(m.Holds, func(own Hold) bool { return own.Queue == h.Queue }), h)
+		}
+		for _, c := range arrived.Cordons {
+			m.Cordons = append(slices.DeleteFunc(m.Cordons, func(own Cordon) bool { return own.Pod == c.Pod }), c)
+		}
+		return &Op{New: Record{State: marshalPlain(&versioned[Maintenance]{formatVersion, m})}, Announce: true}, nil
+	})
+	// A pod that has not confirmed within two polls is not reading the store, so it claims nothing either.
+	for end := e.now() + 2*toMicros(controlPoll); err == nil && e.now() < end; sleep(ctx, migrationRound) {
+		var pods []Pod
+		err = e.retry(ctx, func(ctx context.Context) (err error) {
+			pods, err = e.Pods(ctx)
+			return err
+		})
+		if !slices.ContainsFunc(pods, func(p Pod) bool { return !p.Outdated && !arrived.obeyedBy(&p, e.now()) }) {
+			break
+		}
+	}
+	return err
+}
+
+func (m *Maintenance) obeyedBy(p *Pod, now micros) bool {
+	return (p.Cordoned || !m.cordons(p.Name)) &&
+		!slices.ContainsFunc(p.Queues, func(queue string) bool { return m.holds(queue, now) && !slices.Contains(p.Held, queue) })
+}
