@@ -40,10 +40,17 @@ func (s *Store) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) 
 	if err := table.CheckBatch(ops); err != nil {
 		return core.Applied{}, fmt.Errorf("apply: %w", err)
 	}
-	if err := s.checkEpochs(ctx, len(ops) > 0); err != nil {
+	due, err := s.checkEpochs(ctx, len(ops) > 0)
+	if err != nil {
 		return core.Applied{}, fmt.Errorf("apply: %w", err)
 	}
 	a, err := s.apply(ctx, ops)
+	if due && s.begin() == nil { // a check during the write could report an adoption a second time
+		go func() {
+			defer s.calls.Done()
+			s.checkEpochsInBackground(ctx)
+		}()
+	}
 	if err != nil {
 		return core.Applied{}, fmt.Errorf("apply: %w", err)
 	}

@@ -23,6 +23,9 @@ type bufferedArg []byte
 // MarshalBinary is called by go-redis while it writes the command.
 func (t *bufferedArg) MarshalBinary() ([]byte, error) { return *t, nil }
 
+// String returns the argument as text, for hooks that print commands.
+func (t *bufferedArg) String() string { return string(*t) }
+
 // argsPerOp is the maximum number of buffered arguments per operation: header, body and due time.
 const argsPerOp = 3
 

@@ -4,17 +4,15 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
 	goredis "github.com/redis/go-redis/v9"
 )
 
-// clientLog forwards the log output of go-redis to slog. go-redis has a single logger for the whole
-// process, which writes to standard error by default.
+// clientLog forwards the log output of go-redis to slog. go-redis uses a clientLog only after the
+// program has called [Quiet].
 type clientLog struct {
-	once sync.Once
-	to   atomic.Pointer[slog.Logger]
+	to atomic.Pointer[slog.Logger] // logger of the most recently opened store
 }
 
 //nolint:gochecknoglobals // the go-redis logger is global
@@ -28,15 +26,13 @@ func (l *clientLog) Printf(ctx context.Context, format string, v ...any) {
 	}
 }
 
-// logTo sends go-redis log output to the given logger. New calls it, so the most recently opened
-// store receives the output. The first call replaces any logger that the program set with
-// goredis.SetLogger. If the program calls SetLogger afterwards, its logger stays in effect.
-func logTo(to *slog.Logger) {
-	globalClientLog.to.Store(to)
-	globalClientLog.once.Do(func() { goredis.SetLogger(&globalClientLog) })
+// Quiet replaces the logger of the go-redis library, which writes to standard error by default.
+// go-redis messages are discarded until a store is opened. After that, they go to the logger of the
+// most recently opened store at debug level.
+//
+// go-redis has one logger for the whole process, so call Quiet only from a main function, before
+// any Redis client is in use. Opening a store does not change the go-redis logger.
+func Quiet() {
+	globalClientLog.to.Store(slog.New(slog.DiscardHandler))
+	goredis.SetLogger(&globalClientLog)
 }
-
-// Quiet turns off the log output of the go-redis library until a store is opened. Once a store is
-// open, go-redis messages go to the store's logger at debug level. Calling Quiet affects the whole
-// process, because go-redis has one global logger.
-func Quiet() { logTo(slog.New(slog.DiscardHandler)) }

@@ -126,12 +126,12 @@ type epochCheck struct {
 }
 
 // checkEpochs returns an error if any partition has rejected this client's epoch, even one that the
-// current batch does not touch. While the client is writing, it checks all partitions in the
-// background once a second. After a rejection, it checks them before every write. With a single
-// partition it does nothing, because each write checks the epoch itself.
-func (s *Store) checkEpochs(ctx context.Context, change bool) error {
+// current batch does not touch. While the client is writing, it asks the caller once a second to start
+// a background check of all partitions. After a rejection, it checks them before every write. With a
+// single partition it does nothing, because each write checks the epoch itself.
+func (s *Store) checkEpochs(ctx context.Context, change bool) (startCheck bool, err error) {
 	if s.layout.partitions() == 1 {
-		return nil
+		return false, nil
 	}
 	s.mu.Lock()
 	pending, failing, due := s.epochCheck.pending, s.epochCheck.failing, time.Since(s.epochCheck.lastCheck) >= epochCheckInterval
@@ -142,18 +142,12 @@ func (s *Store) checkEpochs(ctx context.Context, change bool) error {
 	s.mu.Unlock()
 	switch {
 	case pending != nil:
-		return pending
-	case !change:
-	case failing:
+		return false, pending
+	case change && failing:
 		_, err := s.apply(ctx, nil)
-		return err
-	case due && s.begin() == nil:
-		go func() {
-			defer s.calls.Done()
-			s.checkEpochsInBackground(ctx)
-		}()
+		return false, err
 	}
-	return nil
+	return change && due, nil
 }
 
 // checkEpochsInBackground checks all partitions and saves any epoch error for the next caller.

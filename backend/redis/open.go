@@ -80,7 +80,7 @@ func New(ctx context.Context, settings Settings) (*Store, error) {
 	if err := settings.complete(); err != nil {
 		return nil, fmt.Errorf("cannot open redis: %w", err)
 	}
-	logTo(backend.Logger(ctx))
+	globalClientLog.to.Store(backend.Logger(ctx)) // has no effect unless the program calls Quiet
 	settings.Sentinel = settings.Sentinel.clone()
 	s := &Store{
 		settings: settings, scripts: newApplyScripts(), rangesScript: goredis.NewScript(rangesText), pageScript: goredis.NewScript(pageText), scanSessionsScript: goredis.NewScript(scanSessionsText), rereadSessionsScript: goredis.NewScript(rereadSessionsText),

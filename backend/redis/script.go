@@ -97,6 +97,9 @@ func (s *sendGuard) MarshalBinary() ([]byte, error) {
 	return []byte{'.'}, nil
 }
 
+// String lets a hook print the command without marking the command as sent.
+func (*sendGuard) String() string { return "." }
+
 // withdraw prevents the command from being sent, and reports whether it had already been sent.
 func (s *sendGuard) withdraw() (sent bool) {
 	return !s.state.CompareAndSwap(guardUnsent, guardWithdrawn) && s.state.Load() == guardSent

@@ -22,6 +22,9 @@ type Sentinel struct {
 	Password  string
 	TLS       *tls.Config // TLS configuration for the sentinels; nil disables TLS
 
+	// dial connects to the sentinels and the primary. If dial is nil, the go-redis default is used.
+	dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
 	dialled  atomic.Pointer[string] // address of the most recently dialed primary
 	replaced atomic.Pointer[string] // address of the primary that the last failover replaced
 
@@ -45,13 +48,16 @@ func (s *Sentinel) clone() *Sentinel {
 	if s == nil {
 		return nil
 	}
-	return &Sentinel{Master: s.Master, Addresses: s.Addresses, Username: s.Username, Password: s.Password, TLS: s.TLS}
+	return &Sentinel{Master: s.Master, Addresses: s.Addresses, Username: s.Username, Password: s.Password, TLS: s.TLS, dial: s.dial}
 }
 
 // dialer returns a dial function that gets the primary's address from the sentinels for every new
 // connection. A change of primary is detected through the run_id, like any other change of server.
 func (s *Sentinel) dialer(o *goredis.Options) func(ctx context.Context, network, addr string) (net.Conn, error) {
-	direct := goredis.NewDialer(&goredis.Options{DialTimeout: o.DialTimeout, TLSConfig: o.TLSConfig})
+	direct := s.dial
+	if direct == nil {
+		direct = goredis.NewDialer(&goredis.Options{DialTimeout: o.DialTimeout, TLSConfig: o.TLSConfig})
+	}
 	return func(ctx context.Context, _, _ string) (net.Conn, error) {
 		addr, err := s.primary(ctx, o)
 		if err != nil {
@@ -108,7 +114,7 @@ func (s *Sentinel) primary(ctx context.Context, o *goredis.Options) (string, err
 // client returns a client for one sentinel. The client connects on first use.
 func (s *Sentinel) client(sentinel string, o *goredis.Options) *goredis.SentinelClient {
 	return goredis.NewSentinelClient(&goredis.Options{
-		Addr: sentinel, Username: s.Username, Password: s.Password, TLSConfig: s.TLS, Protocol: 2, DisableIdentity: true,
+		Addr: sentinel, Dialer: s.dial, Username: s.Username, Password: s.Password, TLSConfig: s.TLS, Protocol: 2, DisableIdentity: true,
 		DialTimeout: o.DialTimeout, DialerRetries: 1, ReadTimeout: o.DialTimeout, WriteTimeout: o.DialTimeout,
 		MaxRetries: -1, PoolSize: 1, ContextTimeoutEnabled: true,
 	})

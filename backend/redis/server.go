@@ -83,7 +83,11 @@ func (s *Store) newNodePool(addr string, srv server) *nodePool {
 		}
 		return nil
 	}
-	return &nodePool{client: goredis.NewClient(o), addr: addr, server: srv}
+	client := goredis.NewClient(o)
+	if s.settings.Instrument != nil {
+		s.settings.Instrument(client)
+	}
+	return &nodePool{client: client, addr: addr, server: srv}
 }
 
 // checkNewConnection rejects a server that the sentinels still report as primary but that is a

@@ -17,7 +17,8 @@ import (
 	"github.com/belfry-io/belfry/internal/textfile"
 )
 
-// Settings is the configuration for [New]. [ParseURL] builds it from a URL.
+// Settings is the configuration for [New]. [ParseURL] builds it from a URL, and [FromClient] builds
+// it from a go-redis client.
 type Settings struct {
 	// Server specifies how to connect and authenticate to Redis. [New] uses a copy of these
 	// options, with the following changes:
@@ -35,6 +36,13 @@ type Settings struct {
 	// nodes are discovered. If Cluster is set, the options in Server apply to every node, and
 	// Server.Addr is ignored. Leave Cluster empty for a single server.
 	Cluster []string
+
+	// Instrument, if set, adds go-redis hooks such as tracing to the store's connection pools. The
+	// store calls Instrument before it uses a new pool, which happens for each server and again
+	// after a restart or failover. Instrument must return quickly, and must not send commands or
+	// close the client. A hook must not change a command or keep its arguments, because the store
+	// reuses their memory. If a hook repeats a write, the store blocks the second attempt.
+	Instrument func(*goredis.Client)
 
 	Prefix     string        // prefix of all keys and the channel; may contain letters, digits and :._-/; empty means "belfry"
 	Timeout    time.Duration // timeout for one command, from 100 ms to 1 min; 0 means 3 s

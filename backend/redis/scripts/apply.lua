@@ -77,17 +77,28 @@ end
 
 -- Compare each record with its expected header: version, due time, stripe and queue.
 local shards, greatest = tonumber(A[5]), tonumber(A[6])
-local out, works, any = {}, {}, false
+local out, works, creates, any = {}, {}, {}, false
 local listed = e[5] ~= e[2] -- the last writer was version 0.1.0, which adds sessions without updating 'list'
 local function say(...)
   for i = 1, 4 do out[#out + 1] = select(i, ...) or '' end
 end
 local stamp, behind = nows .. ' ', now <= greatest
 local p, op = 12, 0
-for s = 1, shards do
-  local m = tonumber(A[p])
-  local main = A[p + 1]
-  p = p + 2
+
+-- plainCreate handles a shard whose only operation creates a job and adds no history. Most shards of
+-- a batch of new tasks look like this, and the general code would spend most of its time on tables.
+local function plainCreate(state, main)
+  local key, x = A[p], ex[op + 1]
+  if A[p + 1] ~= '' or not x or not x.spec or x.log or x.index or A[p + 3] == '' or sub(key, 1, 4) ~= 'job/' then return false end
+  local base = sub(state, 1, -6)
+  if call('HEXISTS', state, key) == 1 or tonumber(call('GET', base .. 'floor') or '0') >= now then return false end
+  op, p, any = op + 1, p + 4, true
+  creates[#creates + 1] = {op, p - 4, state, base, KEYS[tonumber(main)]}
+  return true
+end
+
+-- compare checks the m operations of shard s, and records their writes in works.
+local function compare(s, m, main)
   local names = {}
   for i = 1, m do names[i] = A[p + (i - 1) * 4] end
   local state = KEYS[2 + s]
@@ -135,6 +146,12 @@ for s = 1, shards do
       floor = floor and tonumber(call('GET', base .. 'floor') or '0'),
     }
   end
+end
+
+for s = 1, shards do
+  local m, main = tonumber(A[p]), A[p + 1]
+  p = p + 2
+  if m > 1 or not plainCreate(KEYS[2 + s], main) then compare(s, m, main) end
 end
 
 if any then n = n + 1 end
@@ -197,7 +214,7 @@ local function commit(s)
         sets[#sets + 1] = v .. ' ' .. body
         if v ~= nows then say(o, 'version', v) end
         if expect == '' then
-          adds[#adds + 1] = 0
+          adds[#adds + 1] = '0'
           adds[#adds + 1] = key
         end
         local zi, score = x and x.index and x.index[1] or w.main, A[q + 3]
@@ -251,7 +268,17 @@ local function commit(s)
   for i = 1, #news do try('PUBLISH', A[4], news[i]) end
 end
 
+-- create writes a record that plainCreate has checked, in the same order as commit.
+local function create(o, q, state, base, due)
+  local key, x = A[q], ex[o]
+  local err = try('ZADD', due, A[q + 3], key) or try('ZADD', base .. 'keys', '0', key)
+    or try('HSET', base .. 'spec', key, x.spec[1]) or try('HSET', state, key, stamp .. A[q + 2], '', note)
+  if err then return say(o, 'error', err) end
+  if x.announce then try('PUBLISH', A[4], key .. '\0' .. nows .. '\0' .. x.announce[1]) end
+end
+
 if any then
+  for i = 1, #creates do create(unpack(creates[i])) end
   for s = 1, shards do
     if works[s] then commit(s) end
   end
