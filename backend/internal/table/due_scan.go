@@ -42,7 +42,11 @@ func (s *dueScan) walk(p *partition, at int) {
 		return
 	}
 	if i := p.ids[at]; due >= s.from {
-		s.add(dueRecord{due, s.records.key(i), i})
+		e := dueRecord{due, s.records.key(i), i}
+		if p.keyed && s.bounded && e.compare(s.bound) > 0 {
+			return
+		}
+		s.add(e)
 	}
 	for c := at*arity + 1; c <= at*arity+arity; c++ {
 		s.walk(p, c)

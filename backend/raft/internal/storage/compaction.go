@@ -39,7 +39,9 @@ func (d *Disk) RunCompaction(ctx context.Context, r *hraft.Raft) {
 		if !d.logSize.snapshotDue() {
 			continue
 		}
+		d.logSize.background.Store(true)
 		err := TakeSnapshot(ctx, r)
+		d.logSize.background.Store(false)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, hraft.ErrRaftShutdown) {
 			d.log.Warn("could not take a snapshot; the Raft log keeps growing", slog.Any("error", err))
 		}

@@ -3,6 +3,7 @@ package storage
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -24,6 +25,8 @@ const (
 type logSizeTracker struct {
 	threshold, trailingBytes int64         // set before use
 	checkInterval            time.Duration // how often to check whether a snapshot is due; set before use
+
+	background atomic.Bool // RunCompaction is taking a snapshot, which nothing waits for
 
 	mu                 sync.Mutex
 	first              uint64   // index of sizes[0]
@@ -229,7 +232,7 @@ func (s *sizedSnapshotStore) Create(version hraft.SnapshotVersion, index, term u
 	if err != nil {
 		return nil, err //nolint:wrapcheck // passed through to Raft
 	}
-	return &sizedSink{SnapshotSink: sink, logSize: s.logSize, index: index}, nil
+	return &sizedSink{SnapshotSink: sink, logSize: s.logSize, index: index, resumed: time.Now()}, nil
 }
 
 type sizedSink struct {
@@ -238,11 +241,23 @@ type sizedSink struct {
 	logSize *logSizeTracker
 	index   uint64
 	size    int64
+	resumed time.Time // when the last pause ended
 }
+
+// A background snapshot pauses after each snapshotBurst of work, so that it uses a quarter of the
+// time. At full speed, it takes CPU time and disk bandwidth away from commits.
+const (
+	snapshotBurst    = 20 * time.Millisecond
+	maxSnapshotPause = 250 * time.Millisecond
+)
 
 func (s *sizedSink) Write(b []byte) (int, error) {
 	n, err := s.SnapshotSink.Write(b)
 	s.size += int64(n)
+	if worked := time.Since(s.resumed); worked >= snapshotBurst && s.size > snapshotSyncBytes && s.logSize.background.Load() {
+		time.Sleep(min(3*worked, maxSnapshotPause))
+		s.resumed = time.Now()
+	}
 	return n, err //nolint:wrapcheck // passed through to Raft
 }
 

@@ -68,6 +68,7 @@ func compactUnderLoad(t *testing.T, d *Disk) {
 	}
 	cancel()
 	compactor.Wait()
+	s.stop(t) // Raft truncates the log after the snapshot has been recorded; shutdown waits for that
 	total, entries := logBytes(t, d)
 	if limit := d.logSize.threshold + d.logSize.trailingBytes; total > limit || total < d.logSize.trailingBytes/2 {
 		t.Errorf("%d bytes in %d entries are kept, not %d to %d", total, entries, d.logSize.trailingBytes/2, limit)
@@ -78,7 +79,6 @@ func compactUnderLoad(t *testing.T, d *Disk) {
 	if count, _ := m.get(); count != 60*64 {
 		t.Errorf("%d entries were applied", count)
 	}
-	s.stop(t)
 }
 
 // The entry sizes are restored after a restart.
