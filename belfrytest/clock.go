@@ -1,7 +1,6 @@
 package belfrytest
 
 import (
-	"math"
 	"slices"
 	"testing/synctest"
 	"time"
@@ -40,54 +39,30 @@ func (c *Cluster) AdvanceTo(end time.Time) {
 // work is due.
 func (c *Cluster) step(left time.Duration) {
 	c.t.Helper()
-	switch idle := c.idle(); {
-	case c.stop == nil && idle > startAhead:
-		time.Sleep(min(idle-startAhead, left))
-	case c.stop != nil && min(idle, left) > maxIdle:
+	idle, err := c.store.idle(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	switch running := len(c.cancels) > 0; {
+	case !running && idle > startAhead:
+		sleep(min(idle-startAhead, left), c.store.written)
+	case running && min(idle, left) > maxIdle:
 		c.stopPods()
 	default:
-		c.start()
-		time.Sleep(min(left, pollInterval))
+		c.startPods()
+		sleep(min(left, pollInterval), c.store.newQueue)
 		c.check()
 	}
 }
 
-// idle returns the time until any job needs a pod.
-func (c *Cluster) idle() time.Duration {
-	c.t.Helper()
-	idle := time.Duration(math.MaxInt64)
-	for job, err := range c.Scheduler.Jobs(c.t.Context(), core.JobQuery{}) {
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		if job.Queue != "" && !slices.Contains(c.queues, job.Queue) {
-			c.stopPods() // pods read their list of queues only at startup
-			c.queues = append(c.queues, job.Queue)
-		}
-		idle = min(idle, idleOf(&job))
+// sleep waits for d, or until wake is signalled.
+func sleep(d time.Duration, wake <-chan struct{}) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-wake:
 	}
-	return idle
-}
-
-// idleOf returns the time until job needs a pod.
-func idleOf(job *core.JobStatus) time.Duration {
-	idle := time.Duration(math.MaxInt64)
-	if len(job.Fills) > 0 || job.Behind > 0 {
-		return 0
-	}
-	for _, run := range job.Pending {
-		if run.State != core.RunWaiting {
-			return 0
-		}
-		idle = min(idle, time.Until(run.At))
-	}
-	switch {
-	case job.Paused == nil && !job.Next.IsZero():
-		idle = min(idle, time.Until(job.Next))
-	case job.Paused != nil && !job.Paused.Until.IsZero():
-		idle = min(idle, time.Until(job.Paused.Until))
-	}
-	return idle
 }
 
 // Scheduled returns the triggers that will become due within the given duration. The result is

@@ -3,13 +3,11 @@ package belfrytest
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -21,37 +19,42 @@ type Cluster struct {
 	Scheduler *core.Scheduler
 
 	t         *testing.T
-	store     *memory.Store
+	store     *watchedStore
 	register  func(*core.Scheduler)
-	queues    []string // queues of all jobs seen so far; the pods serve all of them
-	onceCalls int      // number of calls to Once
+	onceCalls int // number of calls to Once
 
-	stop func() // stops the pods; nil while no pods are running
+	cancels []context.CancelFunc // one for each running pod
+	running sync.WaitGroup
+	served  int // number of job queues that the running pods serve
 
-	mu       sync.Mutex
-	outcomes []core.Outcome
-	unserved error // error for a job whose handler is not registered on any pod
+	mu        sync.Mutex
+	outcomes  []core.Outcome
+	cancelled map[core.Trigger]bool // runs that have a cancellation in outcomes
+	unserved  error                 // error for a job whose handler is not registered on any pod
 }
-
-// pods is the number of pods in a cluster. There are two so that work can move between pods, as it
-// does in production.
-const pods = 2
 
 // Run creates a cluster and passes it to the test function.
 //
-// The "register" argument is a function that must add your handlers to a scheduler. Each time a pod
-// starts or restarts, Run calls that function with the pod's scheduler.
+// The "register" argument is a function that must add your handlers to a scheduler. The function
+// may also put jobs and enqueue tasks, as your program does at startup. Before the test begins, Run
+// calls the function once for each of the two pods.
+//
+// The cluster stops its pods during idle periods, and calls the function again whenever a pod
+// starts. The cluster discards the writes of those later calls, because production pods would not
+// have restarted.
 func Run(t *testing.T, register func(*core.Scheduler), test func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	defer oneProcessor()()
 	synctest.Test(t, func(t *testing.T) {
-		store := memory.New()
+		store := newWatchedStore()
 		client, err := core.New(store, &core.Options{Name: "test", OnEvent: func(core.Event) {}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := &Cluster{Scheduler: client, t: t, store: store, register: register, queues: []string{core.DefaultQueue}}
+		c := &Cluster{Scheduler: client, t: t, store: store, register: register, cancelled: map[core.Trigger]bool{}}
+		store.onCancel = c.recordCancellations
 		defer c.stopPods() // synctest waits for all goroutines in the bubble to exit
+		c.deploy()
 		test(t, c)
 	})
 }
@@ -64,21 +67,6 @@ func (c *Cluster) Put(jobs ...core.Job) {
 			c.t.Fatal(err)
 		}
 	}
-}
-
-// Outcomes returns the outcomes that have been reported for a job so far, ordered by completion
-// time.
-func (c *Cluster) Outcomes(job string) []core.Outcome {
-	synctest.Wait() // let the pods deliver pending events
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var outcomes []core.Outcome
-	for _, o := range c.outcomes {
-		if o.Job == job {
-			outcomes = append(outcomes, o)
-		}
-	}
-	return outcomes
 }
 
 // Once runs a job a single time and returns the outcome. It uses the job's payload, timeout and
@@ -105,53 +93,6 @@ func (c *Cluster) Once(job core.Job) core.Outcome {
 	}
 	c.t.Fatalf("handler %s did not finish within a year of simulated time", job.Handler)
 	return core.Outcome{}
-}
-
-// start starts the pods unless they are already running.
-func (c *Cluster) start() {
-	if c.stop != nil {
-		return
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	for i := range pods {
-		s, err := core.New(c.store, &core.Options{
-			Name: fmt.Sprintf("pod-%d", i+1), Queues: c.queues, OnEvent: c.onEvent, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)),
-		})
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		c.register(s)
-		running.Go(func() {
-			if err := s.Run(ctx); err != nil && ctx.Err() == nil {
-				c.t.Errorf("%v", err)
-			}
-		})
-	}
-	c.stop = func() {
-		cancel()
-		running.Wait()
-	}
-}
-
-// stopPods stops the pods and waits for them to exit.
-func (c *Cluster) stopPods() {
-	if c.stop != nil {
-		c.stop()
-		c.stop = nil
-	}
-}
-
-// onEvent records outcomes, and the error for any job that no pod can run.
-func (c *Cluster) onEvent(e core.Event) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch e.Kind { //nolint:exhaustive // other events are not needed here
-	case core.EventEnded, core.EventSkipped:
-		c.outcomes = append(c.outcomes, e.Outcome)
-	case core.EventUnserved:
-		c.unserved = e.Err
-	}
 }
 
 // check fails the test if a job needs a handler that no pod has, because that job would wait

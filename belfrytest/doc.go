@@ -6,9 +6,12 @@
 // results, and [Cluster.Scheduled] lists upcoming fire times. [Cluster.Once] runs a single handler
 // with a job's payload, timeout and retry policy.
 //
-// Running pods poll for work constantly, so the cluster starts them only around fire times. Idle
+// Running pods poll for work constantly, so the cluster starts them only when work is due. Idle
 // periods therefore cost almost nothing, but long runs do: two simulated hours of a run take about
-// one second of real time.
+// one second of real time. The pods also keep running while runs wait for a group's limit.
+//
+// During an idle period, [core.Scheduler.Pods] lists no pods and no locks are held. Move the clock
+// with [Cluster.Advance], because [time.Sleep] does not start the pods.
 //
 // The cluster runs in a [testing/synctest] bubble. The clock starts at midnight UTC on 1 January
 // 2000, and advances only while all goroutines are blocked. Handlers must not wait for the network

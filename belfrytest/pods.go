@@ -1,0 +1,66 @@
+package belfrytest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// pods is the number of pods that serve each queue. There are two so that work can move between
+// pods, as it does in production.
+const pods = 2
+
+// deploy calls the register function once for each pod, as a program does at startup. Only these
+// calls of the function can change the store.
+func (c *Cluster) deploy() {
+	for i := range pods {
+		c.register(c.newPod(c.store, i, nil))
+	}
+}
+
+func (c *Cluster) newPod(store core.Store, i int, queues []string) *core.Scheduler {
+	s, err := core.New(store, &core.Options{
+		Name: fmt.Sprintf("pod-%d", i+1), Queues: queues, OnEvent: c.onEvent, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)),
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return s
+}
+
+// startPods starts pods for the queues that no running pod serves. A pod reads its list of queues
+// only at startup, and restarting a pod would interrupt its runs.
+func (c *Cluster) startPods() {
+	queues := c.store.jobQueues()[c.served:]
+	if len(queues) == 0 {
+		return
+	}
+	c.served += len(queues)
+	for range pods {
+		// A production pod does not restart after an idle period. The writes of the register
+		// function must therefore not restore a deleted job or enqueue a task again.
+		store := &podStore{watchedStore: c.store}
+		s := c.newPod(store, len(c.cancels), queues)
+		store.discard.Store(true)
+		c.register(s)
+		store.discard.Store(false)
+		ctx, cancel := context.WithCancel(context.Background())
+		c.cancels = append(c.cancels, cancel)
+		c.running.Go(func() {
+			if err := s.Run(ctx); err != nil && ctx.Err() == nil {
+				c.t.Errorf("%v", err)
+			}
+		})
+	}
+}
+
+// stopPods stops the pods and waits for them to exit.
+func (c *Cluster) stopPods() {
+	for _, cancel := range c.cancels {
+		cancel()
+	}
+	c.running.Wait()
+	c.cancels, c.served = nil, 0
+}
