@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-io/belfry/internal/textfile"
 )
 
-// MaxLength is the maximum size of a job file in bytes. It allows for 100,000 jobs of 600 bytes
-// each.
+// MaxLength is the maximum size of a job file that [Read] accepts, in bytes. It allows for 100,000
+// jobs of 600 bytes each. [OpenStream] reads larger files.
 const MaxLength = 64 << 20
 
 // MaxSize is the maximum size in bytes of a job file that version 0.1.0 accepts.
@@ -84,6 +84,14 @@ func Read(name string, r io.Reader) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the job file %s: %w", name, err)
 	}
+	var open openExports
+	for line := range bytes.Lines(data) {
+		open.read(line)
+	}
+	if open > 0 {
+		d.add(0, "", "%s", incompleteExport)
+		return nil, d.err()
+	}
 	d.read.Jobs = d.file(data)
 	if err := d.err(); err != nil {
 		return nil, err
@@ -97,15 +105,19 @@ type decoder struct {
 	read       File
 	idLines    map[string]int // line on which each job ID is defined
 	hasContent bool           // the file has a job or a job list, even an empty list
+
+	checksID func(id string) bool // if set, selects the IDs that are recorded in idLines
 }
 
 func (d *decoder) file(data []byte) []core.Job {
 	docs, errs := parse(d.problems.file, data)
-	for _, err := range errs {
-		if at, ok := errors.AsType[*lineError](err); ok {
-			d.add(at.line, "", "%s", at.problem)
-		}
-	}
+	d.addParseErrors(errs)
+	jobs := d.documents(docs)
+	d.requireContent()
+	return jobs
+}
+
+func (d *decoder) documents(docs []*node) []core.Job {
 	var jobs []core.Job
 	for _, doc := range docs {
 		list := d.entries(doc)
@@ -117,10 +129,13 @@ func (d *decoder) file(data []byte) []core.Job {
 			list[i] = nil // free the node early; nodes dominate memory use for large files
 		}
 	}
+	return jobs
+}
+
+func (d *decoder) requireContent() {
 	if !d.hasContent && len(d.list) == 0 {
 		d.add(0, "", `the file contains no jobs; write "jobs:" followed by a list of jobs`)
 	}
-	return jobs
 }
 
 // jsonStart matches the typical start of a JSON file. Hand-written YAML rarely starts this way, so

@@ -233,7 +233,7 @@ func (e *entry) lineOf(path string) int {
 
 // checkUniqueID reports an error if an earlier job in the file has the same ID.
 func (e *entry) checkUniqueID(id string) {
-	if id == "" {
+	if id == "" || e.checksID != nil && !e.checksID(id) {
 		return
 	}
 	if first, ok := e.idLines[id]; ok {

@@ -30,6 +30,7 @@ func everyField() core.Job {
 		Misfire: core.Misfire{Mode: core.MisfireAll, After: 90 * time.Second, Until: time.Hour, Limit: 7},
 		Retry:   core.Retry{Max: 3, Delay: 10 * time.Second, Cap: time.Minute, Jitter: 0.5},
 		Timeout: 90 * time.Minute, Jitter: 250 * time.Millisecond, Priority: -5, Group: "db", GroupLimit: 3,
+		GroupRate: core.Rate{Starts: 100, Per: time.Minute}, Retention: 36 * time.Hour,
 		OnSuccess: []string{"report"}, OnFailure: []string{"alarm", "mend"}, OnEnd: []string{"sweep up"}, DaysOff: []string{"de", "firm"},
 		NotBefore: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), NotAfter: time.Date(2027, 1, 2, 3, 4, 5, 6_000_000, time.UTC),
 		MaxRuns: 9, Revision: 12, Keep: -1, Queue: "gpu", Labels: map[string]string{"team": "web", "env": "yes"},
@@ -67,6 +68,8 @@ jobs:
     priority: -5
     group: db
     group_limit: 3
+    group_rate: 100/minute
+    retention: 36h
     on_success: [report]
     on_failure: [alarm, mend]
     on_end: [sweep up]

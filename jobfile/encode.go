@@ -64,7 +64,7 @@ func (f *File) Write(w io.Writer, format Format) error {
 // yamlPages encodes the jobs as YAML in batches. Batching limits memory use, because YAML nodes
 // take about a hundred times as much memory as the text they represent.
 func (f *File) yamlPages() ([]byte, error) {
-	const page = 500
+	const page = 25
 	first, err := f.root(f.Jobs[:min(page, len(f.Jobs))])
 	if err != nil {
 		return nil, err

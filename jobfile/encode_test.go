@@ -85,6 +85,7 @@ func TestEncodeText(t *testing.T) {
     priority: -5
     group: db
     group_limit: 3
+    group_rate: "100/1m"
     on_success:
       - report
     on_failure:
@@ -100,6 +101,7 @@ func TestEncodeText(t *testing.T) {
     max_runs: 9
     revision: 12
     keep: -1
+    retention: 36h0m0s
     queue: gpu
     labels:
       env: "yes"
@@ -202,3 +204,33 @@ func TestEncodeErrors(t *testing.T) {
 type brokenWriter struct{}
 
 func (brokenWriter) Write([]byte) (int, error) { return 0, errBroken }
+
+func TestIDsWithPunctuationRoundTrip(t *testing.T) {
+	t.Parallel()
+	var jobs []core.Job
+	for _, c := range "|=#$%&!?*'()" {
+		for _, form := range []string{"C", "Ca", "aC", "aCb", "a Cb", "C a", "a: C"} {
+			id := strings.ReplaceAll(form, "C", string(c))
+			jobs = append(jobs, core.Job{ID: id, Schedule: core.Every(time.Hour), OnEnd: []string{id + "2"}})
+		}
+	}
+	for _, id := range []string{"~", "mail~auth0|1", "a:run:~1"} {
+		jobs = append(jobs, core.Job{ID: id, Handler: "mail", Schedule: core.At(time.Unix(2e9, 0))})
+	}
+	roundTrip(t, jobs)
+}
+
+func TestInvalidGroupRate(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]string{
+		"100":         `group_rate: the value cannot be 100 (a number); write a rate such as "100/1m"`,
+		"{starts: 1}": `write a rate such as "100/1m"`,
+		"100/week":    `group_rate: "100/week" is not a valid rate`,
+		"0/1m":        "group_rate: 0 starts is out of range",
+	} {
+		_, err := Decode("jobs", strings.NewReader("{id: a, schedule: every 1s, group: g, group_rate: "+value+"}"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", value, err, want)
+		}
+	}
+}

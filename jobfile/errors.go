@@ -59,6 +59,15 @@ func (p *problems) add(line int, job, format string, args ...any) {
 	p.list = append(p.list, &Error{File: p.file, Line: line, Job: shorten(job), Problem: fmt.Sprintf(format, args...)})
 }
 
+// addParseErrors records errors of type *lineError.
+func (p *problems) addParseErrors(errs []error) {
+	for _, err := range errs {
+		if at, ok := errors.AsType[*lineError](err); ok {
+			p.add(at.line, "", "%s", at.problem)
+		}
+	}
+}
+
 // addParts records a problem whose field, description and remedy are known separately.
 func (p *problems) addParts(line int, job string, parts *core.FieldError) {
 	p.add(line, job, "%s", strings.TrimPrefix(parts.Error(), ": "))

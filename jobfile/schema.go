@@ -61,6 +61,8 @@ func expectedSyntax(t reflect.Type) string {
 		return `a time such as "2026-01-02T03:04:05Z"`
 	case reflect.TypeFor[core.Schedule]():
 		return `a schedule such as "every 5s" or "cron 0 9 * * MON-FRI Asia/Seoul"`
+	case reflect.TypeFor[core.Rate]():
+		return `a rate such as "100/1m"`
 	case reflect.TypeFor[core.Payload]():
 		return `any value, or bytes as {"$base64": "..."}`
 	}
