@@ -7,6 +7,7 @@ package tracing
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/otel"
@@ -18,6 +19,9 @@ import (
 )
 
 const scope = "github.com/belfry-io/belfry/tracing"
+
+// snoozed is the outcome of an attempt that ended with [core.Snooze]. It is not an error.
+const snoozed = "snoozed"
 
 // Middleware returns a [core.Middleware] that creates an OpenTelemetry span for each attempt of a
 // run. If the provider argument is nil, the spans come from the global tracer provider (see
@@ -44,7 +48,7 @@ func Middleware(provider trace.TracerProvider) core.Middleware {
 			outcome, text := core.Failed.String(), "the handler panicked"
 			defer func() {
 				span.SetAttributes(attribute.String("belfry.outcome", outcome))
-				if outcome != core.Succeeded.String() {
+				if outcome != core.Succeeded.String() && outcome != snoozed {
 					span.SetStatus(codes.Error, text)
 				}
 			}()
@@ -57,11 +61,14 @@ func Middleware(provider trace.TracerProvider) core.Middleware {
 	}
 }
 
-// nameOf returns the span name, which is the job's ID. A run with a custom payload has a single-use
-// ID, so its span is named after the original job.
+// nameOf returns the span name, which is the job's ID. A task has a single-use ID, so its span is
+// named after its handler, or after the original job for a run with a custom payload.
 func nameOf(run *core.Run) string {
 	if of := run.Labels[core.LabelRunOf]; of != "" {
 		return of
+	}
+	if strings.HasPrefix(run.Job, core.TaskID(run.Handler, "")) {
+		return run.Handler
 	}
 	return run.Job
 }
@@ -79,6 +86,8 @@ func outcomeOf(ctx context.Context, err error) string {
 		return core.TimedOut.String()
 	case errors.Is(cause, core.ErrCancelled):
 		return core.Cancelled.String()
+	case errors.Is(err, core.ErrSnoozed):
+		return snoozed
 	}
 	return core.Failed.String()
 }

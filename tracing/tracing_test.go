@@ -65,3 +65,16 @@ func TestOutcomes(t *testing.T) {
 		}
 	}
 }
+
+// TestSnoozedTask checks that a snooze is not an error, and that a span's name has no task ID.
+func TestSnoozedTask(t *testing.T) {
+	t.Parallel()
+	spans := tracetest.NewSpanRecorder()
+	handler := tracing.Middleware(trace.NewTracerProvider(trace.WithSpanProcessor(spans)))(func(context.Context, core.Run) error { return core.Snooze(0) })
+	if err := handler(t.Context(), core.Run{Trigger: core.Trigger{Job: "mail~7"}, Handler: "mail"}); !errors.Is(err, core.ErrSnoozed) {
+		t.Errorf("the handler returned %v", err)
+	}
+	if got := spans.Ended(); len(got) != 1 || got[0].Name() != "mail" || got[0].Status().Code == codes.Error {
+		t.Errorf("got %+v", got)
+	}
+}

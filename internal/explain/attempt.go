@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -13,6 +14,7 @@ import (
 type Attempt struct {
 	Number         int
 	Kind           core.OutcomeKind
+	Snoozed        bool // the handler postponed the run; Kind then has no meaning
 	Pod            string
 	Started, Ended time.Time
 	Why            string // why the attempt was cancelled or abandoned
@@ -23,15 +25,32 @@ type Attempt struct {
 
 // AttemptOf converts an earlier attempt from a run's history to an [Attempt].
 func AttemptOf(a *core.Attempt) Attempt {
-	return Attempt{
-		Number: a.Number, Kind: a.Kind, Pod: a.Pod, Started: a.Started, Ended: a.Ended, Error: a.Error, Output: a.Output, Retry: a.Retry,
+	t := Attempt{
+		Number: a.Number, Kind: a.Kind, Snoozed: a.Snoozed, Pod: a.Pod, Started: a.Started, Ended: a.Ended, Error: a.Error, Output: a.Output, Retry: a.Retry,
 	}
+	if a.Snoozed && strings.HasPrefix(a.Error, "snoozed for ") {
+		t.Error = "" // the text of an unwrapped core.Snooze only repeats Result and Retry
+	}
+	return t
+}
+
+// Result returns one word for how the attempt ended, such as "failed" or "snoozed".
+func (a *Attempt) Result() string {
+	if a.Snoozed {
+		return "snoozed"
+	}
+	return a.Kind.String()
+}
+
+// snoozed reports whether the attempt before the run's current one ended with [core.Snooze].
+func snoozed(r *core.RunStatus) bool {
+	return len(r.Attempts) > 0 && r.Attempts[len(r.Attempts)-1].Snoozed
 }
 
 // String describes how the attempt ended, for example "failed after 12ms on worker: exec /bin/sh:
 // exit status 3".
 func (a *Attempt) String() string {
-	text := a.Kind.String()
+	text := a.Result()
 	if !a.Started.IsZero() {
 		text += fmt.Sprintf(" after %v", Round(max(0, a.Ended.Sub(a.Started))))
 	}
@@ -46,7 +65,16 @@ func (a *Attempt) Next(now time.Time) string {
 	if left := a.Retry.Sub(now); left > 0 {
 		return fmt.Sprintf("attempt %d starts in %v, at %s", a.Number+1, left.Round(100*time.Millisecond), UTC(a.Retry))
 	}
-	return fmt.Sprintf("attempt %d started at or after %s", a.Number+1, UTC(a.Retry))
+	return fmt.Sprintf("attempt %d was due at %s", a.Number+1, UTC(a.Retry))
+}
+
+// CutNote is like the function [CutNote]. The store does not have the size of an earlier attempt's output,
+// so output that fills one of the limits in [core.Attempt] counts as cut.
+func (a *Attempt) CutNote() string {
+	if n := len(a.Output); a.Wrote == 0 && (n > 256-utf8.UTFMax && n <= 256 || n > 1024-utf8.UTFMax && n <= 1024) {
+		return fmt.Sprintf("last %d bytes of the output", n)
+	}
+	return CutNote(a.Output, a.Wrote)
 }
 
 // Details returns the last lines of the attempt's output, including the stack trace of a panic. If

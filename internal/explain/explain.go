@@ -45,6 +45,7 @@ const (
 	verdictDayOff   = "day off"
 	verdictNotYet   = "not yet"
 	verdictOverdue  = "overdue"
+	verdictHeld     = "held"
 	verdictPaused   = "paused"
 	verdictFinished = "finished"
 	verdictWaits    = "waits for a run"
@@ -66,13 +67,20 @@ func (e *Explanation) add(about, text string, args ...any) {
 // attempt adds an earlier attempt, with its output and the time of its retry.
 func (e *Explanation) attempt(a Attempt) {
 	e.add(fmt.Sprintf("attempt %d", a.Number), "%s", a.String())
-	e.output(a.Output)
-	if !a.Retry.IsZero() {
+	e.output(a.Output, a.CutNote())
+	switch {
+	case a.Retry.IsZero():
+	case a.Snoozed:
+		e.add("snooze", "the handler postponed the run; %s", a.Next(e.Now))
+	default:
 		e.add("retry", "%s", a.Next(e.Now))
 	}
 }
 
-func (e *Explanation) output(text string) {
+func (e *Explanation) output(text, cut string) {
+	if cut != "" {
+		e.add("cut", "the store has only the %s; belfry job logs --full reads the archive", cut)
+	}
 	if lines, _ := OutputLines(text, AllLines); len(lines) > 0 {
 		e.add("output", "%s", strings.Join(lines, "\n"))
 	}
@@ -127,6 +135,9 @@ func (f *Facts) Explain() *Explanation {
 
 // explainJob adds the conditions that affect the whole job, whichever fire time was asked for.
 func (f *Facts) explainJob(e *Explanation) {
+	if f.job.IsTask() && !f.job.Deleted {
+		e.add("task", "%s", TaskSummary(&f.job))
+	}
 	if f.job.Deleted {
 		e.add("deleted", "the job was deleted; its live runs continue until they end or are cancelled")
 	}
@@ -145,7 +156,7 @@ func (f *Facts) explainIdle(e *Explanation) {
 		f.explainPause(e)
 	case f.job.Schedule == core.Manual():
 		e.Verdict = verdictNone
-		e.add("job", "the job has no schedule; start it with belfry job run %s", f.job.ID)
+		e.add("job", "the job has no schedule; start it with belfry job run %s", ShellQuote(f.job.ID))
 	case f.job.MaxRuns > 0 && f.job.Finished:
 		e.Verdict = verdictFinished
 		e.add("job", "the job has reached its max_runs limit of %d", f.job.MaxRuns)
@@ -165,7 +176,7 @@ func (f *Facts) explainPause(e *Explanation) {
 	e.add("job", "%s; a paused job does not fire", text)
 	switch {
 	case p.Until.IsZero():
-		e.add("then", "run belfry job resume %s to continue from the next fire time", f.job.ID)
+		e.add("then", "run belfry job resume %s to continue from the next fire time", ShellQuote(f.job.ID))
 	case !f.fire.IsZero() && !f.fire.Before(p.Until):
 		e.Verdict = verdictNotYet
 		e.add("then", "the pause ends automatically at %s, before this fire time", UTC(p.Until))
@@ -178,6 +189,8 @@ func (f *Facts) explainSchedule(e *Explanation) {
 	switch {
 	case f.manual() && (f.run != nil || f.outcome != nil):
 		e.add("schedule", "%s", f.origin())
+	case f.scheduled && f.job.IsTask():
+		e.add("schedule", "this is the task's start time")
 	case f.scheduled:
 		e.add("schedule", "%s matches this time", f.job.Schedule)
 	case f.dayOff != "" && (f.run != nil || f.outcome != nil):
@@ -234,6 +247,8 @@ func (f *Facts) explainPods(e *Explanation) {
 	}
 	if problem := UnservedJob(f.pods, &f.job.Job, f.now); problem != "" {
 		e.add("nobody", "%s", problem)
+	} else if held := Held(f.pods, &f.job.Job, f.now); held != "" {
+		e.add("maintenance", "%s", held)
 	}
 }
 
@@ -255,12 +270,18 @@ func (f *Facts) explainUndecided(e *Explanation) {
 	case late < 0:
 		e.Verdict = verdictNotYet
 		e.add("not yet", "due in %v", Round(-late))
+	case f.job.AwaitsMigration:
+		e.Verdict = verdictHeld
+		e.add("waits", "%s", awaitsMigration)
 	case f.backpressure() != "":
 		e.Verdict = verdictWaits
 		e.add("waits", "%s; the misfire policy then applies to this fire time", f.backpressure())
 	case blocking != nil:
 		e.Verdict = verdictWaits
 		e.add("waits", "for the run of %s (%s) to end; the overlap policy (%s) then applies to this fire time", Instant(blocking.Fire), describeRun(blocking), f.job.Overlap)
+	case Held(f.pods, &f.job.Job, f.now) != "":
+		e.Verdict = verdictHeld
+		e.add("waits", "for the end of the hold; the misfire policy then applies to this fire time")
 	default:
 		e.Verdict = verdictOverdue
 		e.add("overdue", "no pod has claimed this fire time for %v", Round(late))
@@ -303,6 +324,12 @@ func (f *Facts) waitReason() string {
 	if problem := UnservedJob(f.pods, &f.job.Job, f.now); problem != "" {
 		return problem
 	}
+	if held := Held(f.pods, &f.job.Job, f.now); held != "" {
+		return "for the end of a hold: " + held
+	}
+	if f.job.AwaitsMigration {
+		return awaitsMigration
+	}
 	if limit := f.backpressure(); limit != "" {
 		return limit
 	}
@@ -311,6 +338,9 @@ func (f *Facts) waitReason() string {
 	}
 	if full := f.fullPods(); full != "" {
 		return "for a slot; " + full
+	}
+	if !f.job.GroupRate.IsZero() {
+		return fmt.Sprintf("for the rate limit (%s) or a slot in group %s", f.job.GroupRate, f.job.Group)
 	}
 	if f.job.Group != "" {
 		return "for a slot in concurrency group " + f.job.Group
@@ -322,6 +352,9 @@ func (f *Facts) waitReason() string {
 func (f *Facts) blocking() *core.RunStatus { return blockingRun(&f.job, f.run) }
 
 func describeRun(r *core.RunStatus) string {
+	if IsWaiting(r) && snoozed(r) {
+		return "snoozed"
+	}
 	if r.Session == "" {
 		return r.State.String()
 	}

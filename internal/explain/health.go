@@ -21,6 +21,7 @@ const (
 	StateSkipping   = "skipping"
 	StateRunning    = "running"
 	StatePaused     = "paused"
+	StateHeld       = "held"
 	StateFinished   = "finished"
 	StateWaiting    = "waiting"
 )
@@ -29,7 +30,7 @@ const (
 func JobStates() []string {
 	return []string{
 		StateUnreadable, StateUnserved, StateOverdue, StateFailing, StateStuck, StateRetrying, StateSkipping, StateRunning, StatePaused,
-		StateFinished, StateWaiting,
+		StateHeld, StateFinished, StateWaiting,
 	}
 }
 
@@ -84,7 +85,19 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 	if blocked(j) && l.State != StateStuck {
 		l.Problem, l.Remedy, l.Since = "the job is waiting "+Backpressure(j), BacklogRemedy, j.Downstream.Since
 	}
+	if held := Held(x.Pods, &j.Job, x.Now); held != "" && x.waitsToStart(j) {
+		l.State = StateHeld
+		l.Problem, l.Remedy, _ = strings.Cut(held, "; ")
+	}
 	return l
+}
+
+// waitsToStart reports whether the job has due work and no run in progress.
+func (x *Judge) waitsToStart(j *core.JobStatus) bool {
+	if slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) }) {
+		return false
+	}
+	return len(j.Pending) > 0 || !j.Next.IsZero() && x.Now.After(j.Due(j.Next))
 }
 
 // stalled reports whether the job is unserved, paused or overdue. If so, it stores the state and
@@ -94,15 +107,21 @@ func (x *Judge) stalled(j *core.JobStatus, l *Health) bool {
 	if !j.Next.IsZero() || len(j.Pending) > 0 {
 		missing = UnservedJob(x.Pods, &j.Job, x.Now)
 	}
+	overdue := !j.Next.IsZero() && x.Now.Sub(j.Due(j.Next)) > overdueAfter
 	switch {
 	case missing != "":
 		l.State = StateUnserved
 		l.Problem, l.Remedy, _ = strings.Cut(missing, "; ")
 	case j.Paused != nil:
 		l.State, l.Problem, l.Since = StatePaused, j.Paused.Reason, j.Paused.Since
-	case blocked(j) && !j.Next.IsZero() && x.Now.Sub(j.Due(j.Next)) > overdueAfter:
+	case Held(x.Pods, &j.Job, x.Now) != "":
+		return false
+	case overdue && j.AwaitsMigration:
+		l.State, l.Since = StateOverdue, j.Due(j.Next)
+		l.Problem, l.Remedy, _ = strings.Cut("the job is waiting "+awaitsMigration, "; ")
+	case overdue && blocked(j):
 		l.State, l.Problem, l.Remedy, l.Since = StateOverdue, "the job is waiting "+Backpressure(j), BacklogRemedy, j.Due(j.Next)
-	case !j.Next.IsZero() && len(j.Pending) == 0 && x.Now.Sub(j.Due(j.Next)) > overdueAfter:
+	case overdue && len(j.Pending) == 0:
 		l.State, l.Problem, l.Since = StateOverdue, "a suitable pod is running, but no pod has claimed the trigger", j.Due(j.Next)
 	default:
 		return false
@@ -187,14 +206,14 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 		}
 	}
 	switch {
-	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Attempt > 1 }):
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Attempt > 1 && !snoozed(&r) }):
 		l.State, l.Problem = StateRetrying, "the last attempt failed"
 	case skipped > 0 && len(j.Recent) > 1:
 		l.State, l.Remedy = StateSkipping, "schedule the job less often, or allow its runs to overlap"
 		l.Problem = fmt.Sprintf("%d of the last %d fire times were skipped because the previous run had not finished", skipped, all)
-	case len(j.Pending) > 0:
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) || !snoozed(&r) }):
 		l.State = StateRunning
-	case j.Finished:
+	case j.Finished && len(j.Pending) == 0:
 		l.State = StateFinished
 	}
 }

@@ -18,6 +18,7 @@ func TestHealthNamesTheCause(t *testing.T) {
 		state, problem string
 	}{
 		{core.JobStatus{Downstream: backlog, Next: now.Add(-time.Minute)}, StateOverdue, "load (32 waiting)"},
+		{core.JobStatus{AwaitsMigration: true, Next: now.Add(-time.Minute)}, StateOverdue, "waiting for a migration"},
 		{core.JobStatus{Downstream: backlog}, StateWaiting, "load (32 waiting)"},
 		{core.JobStatus{PodFailure: &core.PodFailure{Latest: core.Outcome{Kind: core.TimedOut, Pod: "b"}}}, StateFailing, "on pod b: the run timed out"},
 	} {

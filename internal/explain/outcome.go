@@ -32,7 +32,7 @@ func (f *Facts) explainOutcome(e *Explanation) {
 	}
 	f.explainStart(e)
 	e.add("outcome", "%s", f.outcomeText())
-	e.output(o.Output)
+	e.output(o.Output, CutNote(o.Output, o.Wrote))
 	if o.Kind == core.Lost {
 		e.add("recover", "the pod died during the run; the job's recover policy is %s", f.job.Recover)
 	}

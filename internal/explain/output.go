@@ -15,10 +15,12 @@ type RunLog struct {
 	core.Trigger
 
 	Attempt int    `json:"attempt"`
-	State   string `json:"state"`  // state of a live run, or outcome of a finished run
-	Live    bool   `json:"live"`   // whether the run is still in progress
-	Output  string `json:"output"` // tail of the output
-	Wrote   int64  `json:"wrote"`  // total bytes written
+	State   string `json:"state"`         // state of a live run, or outcome of a finished run
+	Live    bool   `json:"live"`          // whether the run is still in progress
+	Output  string `json:"output"`        // tail of the output
+	Wrote   int64  `json:"wrote"`         // total bytes written
+	Cut     string `json:"cut,omitempty"` // set if Output is not the whole output, such as "last 16 KiB of 4.9 MB"
+	Pod     string `json:"pod,omitempty"`
 }
 
 // ReadLog reads the output of a run. If asked has no fire time, ReadLog uses the job's latest live
@@ -32,11 +34,36 @@ func ReadLog(ctx context.Context, s *core.Scheduler, asked core.Trigger) (*RunLo
 	switch {
 	case run != nil:
 		live, err := s.Output(ctx, run.Run)
-		return &RunLog{run.Trigger, run.Attempt, run.State.String(), true, live.Text, live.Wrote}, err
+		return &RunLog{run.Trigger, run.Attempt, run.State.String(), true, live.Text, live.Wrote, CutNote(live.Text, live.Wrote), run.Pod}, err
 	case o != nil:
-		return &RunLog{o.Trigger, o.Attempt, o.Kind.String(), false, o.Output, max(o.Wrote, int64(len(o.Output)))}, nil
+		return &RunLog{o.Trigger, o.Attempt, o.Kind.String(), false, o.Output, max(o.Wrote, int64(len(o.Output))), CutNote(o.Output, o.Wrote), o.Pod}, nil
 	}
 	return nil, fmt.Errorf("cannot read the output of job %q: %w", job.ID, ErrNoRun)
+}
+
+// CutNote returns a text such as "last 16 KiB of 4.9 MB" if kept is only the end of an output of
+// wrote bytes. Otherwise it returns "".
+func CutNote(kept string, wrote int64) string {
+	n := int64(len(kept))
+	switch {
+	case wrote <= n:
+		return ""
+	case n < 1000:
+		return fmt.Sprintf("last %d bytes of %s", n, byteSize(wrote))
+	}
+	return fmt.Sprintf("last %d KiB of %s", (n+512)>>10, byteSize(wrote))
+}
+
+func byteSize(n int64) string {
+	switch {
+	case n < 1000:
+		return fmt.Sprintf("%d bytes", n)
+	case n < 999_950:
+		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
+	case n < 999_950_000:
+		return fmt.Sprintf("%.1f MB", float64(n)/1e6)
+	}
+	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
 }
 
 func latestRun(s *core.JobStatus, asked core.Trigger) (run *core.RunStatus, outcome *core.Outcome) {

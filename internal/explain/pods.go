@@ -14,14 +14,16 @@ import (
 // scheduling.
 const Silence = 5 * time.Second
 
-// PodState returns a pod's state for display: "serving", "full", "draining", "clock off" or "silent
-// for DURATION".
+// PodState returns a pod's state for display: "serving", "full", "draining", "cordoned", "clock off" or
+// "silent for DURATION".
 func PodState(pod *core.Pod, now time.Time) string {
 	switch quiet := now.Sub(pod.Beat); {
 	case quiet > Silence:
 		return "silent for " + quiet.Round(time.Second).String()
 	case pod.Draining:
 		return "draining"
+	case pod.Cordoned:
+		return "cordoned"
 	case pod.ClockOff:
 		return "clock off"
 	case pod.Running >= pod.Slots:
@@ -64,8 +66,12 @@ func Unserved(pods []core.Pod, queue, handler string, now time.Time) string {
 		return "no pod is running; start a pod with belfry pod"
 	case !serves(func(*core.Pod) bool { return true }):
 		return "no pod is alive: all registered pods have stopped sending heartbeats; start a pod with belfry pod"
-	case serves(func(p *core.Pod) bool { return p.Serves(queue, handler) }):
+	case serves(func(p *core.Pod) bool {
+		return p.Serves(queue, handler) && (!p.Cordoned || slices.Contains(p.Held, queue))
+	}):
 		return ""
+	case serves(func(p *core.Pod) bool { return p.Serves(queue, handler) }):
+		return "every pod on the queue " + queue + " that has the handler " + handler + " is cordoned; run belfry maintenance uncordon POD, or start another pod"
 	case !serves(func(p *core.Pod) bool { return slices.Contains(p.Queues, queue) }):
 		return "no live pod serves the queue " + queue + "; start a pod with --queues " + queue
 	}

@@ -10,6 +10,11 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+// IsWaiting reports whether a run is queued or is waiting for another attempt.
+func IsWaiting(r *core.RunStatus) bool {
+	return r.State == core.RunQueued || r.State == core.RunWaiting
+}
+
 // explainRun explains a run that has not ended.
 func (f *Facts) explainRun(e *Explanation) {
 	r := f.run
@@ -33,17 +38,24 @@ func (f *Facts) explainRun(e *Explanation) {
 
 func (f *Facts) explainWait(e *Explanation) {
 	r := f.run
-	if r.Attempt > 1 {
+	if r.Attempt > 1 && !snoozed(r) {
 		e.add("retry", "attempt %d follows an attempt that did not succeed", r.Attempt)
 	}
 	blocking := f.blocking()
 	switch {
 	case r.At.After(f.now):
 		e.add("waits", "until %s (%v from now)", UTC(r.At), Round(r.At.Sub(f.now)))
+	case f.job.AwaitsMigration:
+		e.add("waits", "since %s %s", UTC(r.At), awaitsMigration)
+	case Held(f.pods, &f.job.Job, f.now) != "":
+		e.add("waits", "since %s for the end of the hold", UTC(r.At))
 	case f.backpressure() != "":
 		e.add("waits", "%s", f.backpressure())
 	case blocking != nil:
 		e.add("waits", "for the run of %s (%s) to end; this run is number %d in the queue", Instant(blocking.Fire), describeRun(blocking), f.queuePosition())
+	case f.rateLimited():
+		e.add("waits", "since %s for the rate limit of group %s (%s); starts in the current window: %d; waiting runs: at least %d",
+			UTC(r.At), f.group.Name, f.job.GroupRate, f.group.Starts, max(f.group.Waiting, 1))
 	case len(f.group.Places) > 0:
 		e.add("waits", "since %s for a slot in concurrency group %s; %s", UTC(r.At), f.group.Name, f.slotHolders())
 	default:
@@ -52,18 +64,32 @@ func (f *Facts) explainWait(e *Explanation) {
 	}
 }
 
+// groupLimit returns the job's group_limit, or the engine's default.
+func (f *Facts) groupLimit() int {
+	var count core.GroupCount
+	count.Add(&f.job.Job)
+	return count.Limit
+}
+
+// rateLimited reports whether the group's rate limit delays the run, and not its concurrency limit.
+// While runs wait, the count of starts can briefly be below the limit.
+func (f *Facts) rateLimited() bool {
+	rate := f.job.GroupRate
+	return !rate.IsZero() && (f.group.Starts >= rate.Starts || f.group.Waiting > 0 && len(f.group.Places) < f.groupLimit())
+}
+
 // slotHolders lists the runs that hold the slots of the job's concurrency group.
 func (f *Facts) slotHolders() string {
 	const shown = 5
 	var list []string
 	for _, p := range f.group.Places[:min(len(f.group.Places), shown)] {
-		list = append(list, p.Job+" on "+cmp.Or(p.Pod, p.Session))
+		list = append(list, cmp.Or(p.Job, "a job outside your scope")+" on "+cmp.Or(p.Pod, p.Session))
 	}
 	text := strings.Join(list, ", ")
 	if more := len(f.group.Places) - shown; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("%d of %d slots are in use, by %s", len(f.group.Places), max(f.job.GroupLimit, 1), text)
+	return fmt.Sprintf("%d of %d slots are in use, by %s", len(f.group.Places), f.groupLimit(), text)
 }
 
 // queuePosition returns the run's position, starting at 1, among the job's waiting runs. They start
@@ -72,7 +98,7 @@ func (f *Facts) queuePosition() int {
 	n := 0
 	for i := range f.job.Pending {
 		r := &f.job.Pending[i]
-		if r.State == core.RunQueued || r.State == core.RunWaiting {
+		if IsWaiting(r) {
 			n++
 		}
 		if r == f.run {

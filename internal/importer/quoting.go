@@ -1,23 +1,18 @@
 package importer
 
 import (
-	"cmp"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
-
-var shellSafe = regexp.MustCompile(`^[\w./:=@%+,-]*$`)
-
-// shellQuote quotes one argument for a shell.
-func shellQuote(arg string) string { return cmp.Or(quotePart(arg), "''") }
 
 // quotePart quotes part of an argument. An empty part stays empty.
 func quotePart(text string) string {
-	if shellSafe.MatchString(text) {
-		return text
+	if text == "" {
+		return ""
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return explain.ShellQuote(text)
 }
 
 // A token is a word of a systemd directive, before and after unquoting.

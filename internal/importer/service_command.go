@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A command is one program that a service starts.
@@ -15,7 +17,7 @@ type command struct {
 }
 
 func (c *command) add(arg string) {
-	c.argv, c.script = append(c.argv, arg), append(c.script, shellQuote(arg))
+	c.argv, c.script = append(c.argv, arg), append(c.script, explain.ShellQuote(arg))
 }
 
 // program combines commands into one payload. For a single command that needs no shell, it returns

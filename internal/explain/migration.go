@@ -1,0 +1,54 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// migrationStalled is how long a migration or a restore may report no progress before it counts as
+// interrupted.
+const migrationStalled = 15 * time.Second
+
+// awaitsMigration completes "the job is waiting" for a job with [core.JobStatus.AwaitsMigration].
+const awaitsMigration = "for a migration or a restore; belfry doctor shows its progress"
+
+// Migration describes a store's migration status as a finding. The finding is severe unless a command
+// is working on the migration.
+func Migration(m *core.Migration, now time.Time) core.Finding {
+	f := core.Finding{Setting: "migration"}
+	peer, command := cmp.Or(m.Peer, "another backend"), "belfry migrate"
+	switch m.Role {
+	case core.MigrationStandby:
+		f.Severe, f.Problem = true, "the backend is on standby, so its jobs do not run"
+		f.Remedy = "run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon"
+		return f
+	case core.MigrationSource:
+		if f.Problem = "the jobs are moving to " + peer; !m.Finished.IsZero() {
+			f.Severe, f.Problem, f.Remedy = true, "the jobs have moved to "+peer, "use that backend, and stop the pods of this one"
+			return f
+		}
+	case core.MigrationRestore:
+		f.Problem, command = "the jobs are being restored from "+peer, "belfry restore"
+	default:
+		f.Problem = "the jobs are arriving from " + peer
+	}
+	f.Problem += "; " + MigrationProgress(m)
+	f.Remedy = "if " + command + " is not running, run the same command again; until then, some jobs may not run"
+	if silent := now.Sub(m.Updated); silent > migrationStalled {
+		f.Severe, f.Problem = true, fmt.Sprintf("%s; the command has reported no progress for %v", f.Problem, silent.Round(time.Second))
+	}
+	return f
+}
+
+// MigrationProgress describes how far an unfinished migration has come.
+func MigrationProgress(m *core.Migration) string {
+	text := fmt.Sprintf("at least %d of %d jobs are done", m.Moved, m.Total)
+	if len(m.Waiting) > 0 {
+		text += "; waiting for " + strings.Join(m.Waiting, ", ")
+	}
+	return text
+}
