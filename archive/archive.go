@@ -1,0 +1,118 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Options configures access to an archive. A directory needs no options.
+type Options struct {
+	AccessKey, SecretKey, SessionToken string // S3 credentials
+
+	// MetadataCredentials permits requests for S3 credentials to the cloud's metadata service. It
+	// applies only if AccessKey is empty.
+	MetadataCredentials bool
+
+	Timeout time.Duration // maximum duration of one S3 request; default: 30s
+}
+
+// An Archive is a directory, or a prefix in an S3 bucket. It implements [Reader], is safe for
+// concurrent use and does not need to be closed.
+type Archive struct {
+	url     string
+	objects objectStore
+	encoder func() *zstd.Encoder
+	decoder func() *zstd.Decoder
+}
+
+// An objectStore holds immutable objects under keys that are separated by slashes.
+type objectStore interface {
+	// put stores an object atomically.
+	put(ctx context.Context, key string, data []byte) error
+	// get returns an error that wraps [fs.ErrNotExist] if the object is missing.
+	get(ctx context.Context, key string) ([]byte, error)
+	// remove succeeds if the object is missing.
+	remove(ctx context.Context, key string) error
+	// walk lists all objects below a folder, in key order.
+	walk(ctx context.Context, folder string) iter.Seq2[object, error]
+	// folders returns the sorted names of the folders directly below a folder.
+	folders(ctx context.Context, folder string) ([]string, error)
+}
+
+type object struct {
+	key      string
+	size     int64
+	modified time.Time
+}
+
+// Open returns the archive at location, which is a directory or a URL of the form
+// s3://bucket/prefix?endpoint=https://host&region=name. Both parameters are optional. Open does not
+// access the archive, so an error always wraps [core.ErrInvalid]. The opts argument may be nil.
+func Open(location string, opts *Options) (*Archive, error) {
+	switch {
+	case strings.HasPrefix(location, s3Scheme):
+		return openS3(location, cmp.Or(opts, &Options{}))
+	case location == "", strings.Contains(location, "://"):
+		return nil, invalid("archive", "the location is neither a directory nor an S3 URL", "use DIR or s3://bucket/prefix")
+	}
+	root, err := filepath.Abs(location)
+	if err != nil {
+		return nil, invalid("archive", err.Error(), "use an absolute path")
+	}
+	return newArchive(root, directory(root)), nil
+}
+
+// String returns the archive's absolute path or its URL. The result contains no credentials.
+func (a *Archive) String() string { return a.url }
+
+func invalid(field, problem, remedy string) error {
+	return &core.FieldError{Field: field, Problem: problem, Remedy: remedy}
+}
+
+// maxObject limits the size of an object before and after compression.
+const maxObject = 64 << 20
+
+func newArchive(url string, objects objectStore) *Archive {
+	return &Archive{
+		url: url, objects: objects,
+		encoder: sync.OnceValue(func() *zstd.Encoder {
+			return must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2),
+				zstd.WithWindowSize(chunkSize), zstd.WithLowerEncoderMem(true), zstd.WithZeroFrames(true)))
+		}),
+		decoder: sync.OnceValue(func() *zstd.Decoder { return must(zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxObject))) }),
+	}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err) // unreachable: the codecs' options are constants
+	}
+	return v
+}
+
+// load reads and decompresses an object.
+func (a *Archive) load(ctx context.Context, key string) ([]byte, error) {
+	packed, err := a.objects.get(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	data, err := a.decoder().DecodeAll(packed, nil)
+	if err != nil {
+		return nil, a.corrupt(key, err)
+	}
+	return data, nil
+}
+
+func (a *Archive) corrupt(key string, err error) error {
+	return fmt.Errorf("the object %s in the archive %s is corrupt (%w); delete it to read the rest", key, a, err)
+}

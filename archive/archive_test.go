@@ -1,0 +1,287 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+)
+
+// A faulty is a directory that can reject writes and counts reads.
+type faulty struct {
+	directory
+
+	down atomic.Bool
+	gets atomic.Int64
+}
+
+func (f *faulty) put(ctx context.Context, key string, data []byte) error {
+	if f.down.Load() {
+		return errors.New("the disk is full")
+	}
+	return f.directory.put(ctx, key, data)
+}
+
+func (f *faulty) get(ctx context.Context, key string) ([]byte, error) {
+	f.gets.Add(1)
+	return f.directory.get(ctx, key)
+}
+
+type fixture struct {
+	*Archive
+
+	disk  *faulty
+	w     *Writer
+	s     *core.Scheduler
+	store core.Store
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func collect[T any](t *testing.T, seq iter.Seq2[T, error]) (all []T) {
+	t.Helper()
+	for v, err := range seq {
+		check(t, err)
+		all = append(all, v)
+	}
+	return all
+}
+
+// startPod runs a pod with the handlers "print" and "quiet" until the test ends.
+func startPod(t *testing.T, o WriterOptions) *fixture {
+	t.Helper()
+	f := &fixture{disk: &faulty{directory: directory(t.TempDir())}, store: memory.New()}
+	f.Archive, o.Logger, o.SpoolDir = newArchive(string(f.disk.directory), f.disk), slog.New(slog.DiscardHandler), t.TempDir()
+	f.w = NewWriter(f.Archive, &o)
+	opts := core.Options{Name: "p", Logger: o.Logger}
+	f.w.Attach(&opts)
+	f.s = must(core.New(f.store, &opts))
+	f.s.Handle("quiet", func(context.Context, core.Run) error { return nil })
+	f.s.Handle("print", func(_ context.Context, run core.Run) error {
+		_, err := run.Output().Write(numbered(1_000_000))
+		return err
+	})
+	ctx, stop := context.WithCancel(t.Context())
+	f.w.Start(ctx, f.s, f.store)
+	ended := make(chan error)
+	go func() { ended <- f.s.Run(ctx) }()
+	t.Cleanup(func() {
+		stop()
+		check(t, errors.Join(<-ended, f.w.Close(context.WithoutCancel(ctx)), f.store.Close()))
+	})
+	return f
+}
+
+func numbered(lines int) (text []byte) {
+	for i := range lines {
+		text = fmt.Appendf(text, "Line %07d\n", i+1)
+	}
+	return text
+}
+
+func (f *fixture) run(t *testing.T, job string) {
+	t.Helper()
+	check(t, f.s.Put(t.Context(), core.Job{ID: job, Schedule: core.Every(1000 * time.Hour)}))
+	must(f.s.RunNow(t.Context(), job))
+}
+
+func TestLogReadsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		f.run(t, "print")
+		f.run(t, "quiet")
+		time.Sleep(time.Minute)
+		r := NewFinder(f.store, nil)
+		l := must(r.Log(t.Context(), LogQuery{Job: "print"}))
+		if got := bytes.Join(collect(t, Pages(t.Context(), r, &l)), nil); !bytes.Equal(got, numbered(1_000_000)) || l.Lines != 1_000_000 || l.Notes() != nil {
+			t.Errorf("read %d bytes of %+v", len(got), l)
+		}
+		split := int64(chunkSize/13 + 1) // this line spans two chunks
+		want := []Line{{Number: split, Text: fmt.Sprintf("Line %07d", split)}}
+		for _, q := range []LinesQuery{{From: split, Limit: 1}, {Search: strings.ToUpper(want[0].Text)}} {
+			q.LogQuery = l.Query()
+			if page := must(r.Lines(t.Context(), q)); !slices.Equal(page.Lines, want) {
+				t.Errorf("%+v: %+v", q, page)
+			}
+		}
+		if _, err := r.Log(t.Context(), LogQuery{Job: "quiet"}); !errors.Is(err, ErrNoLog) {
+			t.Errorf("an empty output has a log: %v", err)
+		}
+	})
+}
+
+func TestOutageLeavesAGapAndFailsNoRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{SpoolSize: 2 << 20})
+		f.disk.down.Store(true)
+		f.run(t, "print")
+		time.Sleep(time.Minute)
+		if job := must(f.s.Job(t.Context(), "print")); job.Counts.Succeeded != 1 {
+			t.Errorf("during the outage: %+v", job.Counts)
+		}
+		lost := core.Outcome{Trigger: core.Trigger{Job: "x"}, Kind: core.Failed, Ended: time.Now(), Error: strings.Repeat("x", outcomeMemory)}
+		f.w.addOutcome(&lost)
+		f.disk.down.Store(false)
+		time.Sleep(time.Minute)
+		l := must(f.Log(t.Context(), LogQuery{Job: "print"}))
+		if len(l.Gaps) != 1 || !l.Complete || l.Size != 13_000_000 || l.Lines != 1_000_000 {
+			t.Fatalf("%+v", l)
+		}
+		if text := bytes.Join(collect(t, Pages(t.Context(), f, &l)), nil); !bytes.Contains(text, fmt.Appendf(nil, "%d bytes are missing here", l.Gaps[0].Size)) {
+			t.Error("the gap is not marked")
+		}
+		q := OutcomeQuery{Job: "print"}
+		if got, notes := collect(t, f.Outcomes(t.Context(), q)), must(f.Missing(t.Context(), q)); len(got) != 1 || len(notes) != 1 {
+			t.Errorf("outcomes %v, notes %v", got, notes)
+		}
+	})
+}
+
+func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		fmt.Fprint(f.w.openLog(core.Run{Trigger: core.Trigger{Job: "a", Fire: time.Now()}, Attempt: 1}), "one\n"+strings.Repeat("x", 3<<20)+"needle")
+		time.Sleep(flushInterval + time.Second)
+		page := must(f.Lines(t.Context(), LinesQuery{LogQuery: LogQuery{Job: "a"}, Search: "needle"}))
+		if page.Log.Complete || page.Log.Lines != 2 || !slices.Equal(page.Lines, []Line{{2, strings.Repeat("x", maxLine), true}}) {
+			t.Errorf("%+v with %d lines", page.Log, len(page.Lines))
+		}
+	})
+}
+
+func TestHistoryIsCompactedAndExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{MaxAge: 5 * time.Hour})
+		check(t, f.s.Put(t.Context(), core.Job{ID: "quiet", Schedule: core.Every(time.Minute)}))
+		skipped := must(f.s.Skip(t.Context(), "quiet", "by a client", time.Time{}))
+		time.Sleep(2*time.Hour + 30*time.Second)
+		f.disk.gets.Store(0)
+		got := collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "quiet"}))
+		if want := must(f.s.Job(t.Context(), "quiet")).Counts.Fires; uint64(len(got)) != want || got[len(got)-1].Reason != skipped.Reason || f.disk.gets.Load() > 6 {
+			t.Errorf("%d of %d outcomes in %d objects", len(got), want, f.disk.gets.Load())
+		}
+		if !slices.IsSortedFunc(got, func(a, b core.Outcome) int { return b.Ended.Compare(a.Ended) }) {
+			t.Error("the outcomes are not sorted")
+		}
+		f.disk.gets.Store(0)
+		if other := collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "other"})); len(other) > 0 || f.disk.gets.Load() > 0 {
+			t.Errorf("another job has %d outcomes after %d reads", len(other), f.disk.gets.Load())
+		}
+		check(t, f.s.Delete(t.Context(), "quiet"))
+		time.Sleep(7 * time.Hour)
+		if got := collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "quiet"})); len(got) > 0 {
+			t.Errorf("%d outcomes have not expired", len(got))
+		}
+	})
+}
+
+func TestSizeLimitSparesHistoryAndForeignFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		f.run(t, "print")
+		time.Sleep(time.Minute)
+		foreign := filepath.Join(f.url, logsFolder, "syslog")
+		check(t, os.WriteFile(foreign, numbered(10_000), 0o600))
+		check(t, f.expire(t.Context(), time.Time{}, 50_000))
+		size := int64(0)
+		for _, o := range collect(t, f.own(t.Context(), []string{logsFolder, outcomesFolder})) {
+			size += o.size
+		}
+		if _, err := os.Stat(foreign); err != nil || size > 50_000 || len(collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "print"}))) != 1 {
+			t.Errorf("%d bytes remain; the foreign file: %v", size, err)
+		}
+	})
+}
+
+func TestFinderNamesTheHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{Host: "db-7"})
+		f.run(t, "print")
+		time.Sleep(10 * time.Second)
+		r, q := NewFinder(f.store, nil), LogQuery{Job: "print", Pod: "p"}
+		must(r.Log(t.Context(), q)) // the marker identifies a shared directory
+		check(t, os.RemoveAll(filepath.Join(f.url, markerFolder)))
+		if _, err := r.Log(t.Context(), q); !errors.Is(err, ErrNoLog) || !strings.Contains(err.Error(), "the log is on the disk of db-7") {
+			t.Error(err)
+		}
+	})
+}
+
+func TestStream(t *testing.T) {
+	a, day := must(Open(t.TempDir(), nil)), time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
+	entry := func(id string, at time.Duration) Entry { return Entry{id, day.Add(at), []byte(id)} }
+	check(t, a.Append(t.Context(), "audit", []Entry{entry("d", 3), entry("a", -time.Hour), entry("b", 0)}))
+	check(t, a.Append(t.Context(), "audit", []Entry{entry("b", 0), entry("c", 2), entry("e", time.Hour)}))
+	for want, span := range map[string][2]time.Time{"edcba": {}, "dcb": {day, day.Add(time.Hour)}} {
+		var got []byte
+		for _, e := range collect(t, a.Entries(t.Context(), "audit", span[0], span[1])) {
+			got = append(got, e.Data...)
+		}
+		if string(got) != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	if err := a.Append(t.Context(), "../x", nil); !errors.Is(err, core.ErrInvalid) {
+		t.Errorf("a bad stream name: %v", err)
+	}
+}
+
+func FuzzParsers(f *testing.F) {
+	records := []record{{Entry{"id", time.Unix(5, 0), []byte("data")}, 7}}
+	b, c := batchOf(records), chunk{1, 2, 3, 4, 5, 1, flagFinal}
+	for _, seed := range []string{b.name(), c.name(), string(encodeRecords(records)), "s3://logs/a?endpoint=http://127.0.0.1:1", "s3://k:s@logs"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if c, ok := parseChunk(text); ok && (c.offset < 0 || c.end() < c.offset) {
+			t.Errorf("chunk %+v", c)
+		}
+		if b, ok := parseBatch(text); ok && (b.oldest < 0 || b.newest < 0) {
+			t.Errorf("batch %+v", b)
+		}
+		if records, err := decodeRecords([]byte(text)); err == nil && string(encodeRecords(records)) != text {
+			t.Errorf("records %v", records)
+		}
+		if l, err := parseS3(text); err == nil && (l.endpoint.User != nil || strings.Contains("/"+l.prefix, "/../")) {
+			t.Errorf("location %+v", l)
+		}
+	})
+}
+
+// FuzzLineScanner checks that the lines found do not depend on where a chunk ends.
+func FuzzLineScanner(f *testing.F) {
+	f.Add("one\nTwo\n\nthree two", "two", uint8(5))
+	f.Fuzz(func(t *testing.T, text, search string, at uint8) {
+		s := &lineScanner{from: 1, number: 1, limit: len(text) + 1, search: appendLower(nil, []byte(search))}
+		cut := min(int(at), len(text))
+		s.scan([]byte(text[:cut]))
+		s.scan([]byte(text[cut:] + "\n"))
+		var want []int64
+		for i, line := range strings.Split(text, "\n") {
+			if bytes.Contains(appendLower(nil, []byte(line)), s.search) {
+				want = append(want, int64(i+1))
+			}
+		}
+		if !slices.EqualFunc(s.found, want, func(l Line, n int64) bool { return l.Number == n }) {
+			t.Errorf("found %v, want %v", s.found, want)
+		}
+	})
+}

@@ -1,0 +1,111 @@
+package archive
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+const auditStream = "audit"
+
+// KeepAudit stores entries of the audit log. Pass it to [core.Scheduler.ArchiveAudit].
+func (w *Writer) KeepAudit(ctx context.Context, entries []core.AuditEntry) error {
+	list := make([]Entry, len(entries))
+	for i := range entries {
+		data, err := json.Marshal(&entries[i])
+		if err != nil {
+			return fmt.Errorf("encode an audit entry: %w", err)
+		}
+		list[i] = Entry{ID: entries[i].ID, Time: entries[i].Time, Data: data}
+	}
+	return w.archive.Append(ctx, auditStream, list)
+}
+
+// Audit is like [core.Scheduler.Audit], but it also returns the entries in the archives of r. The argument r
+// must be an [Archive], a [Finder] or nil. If an archive cannot be read, the last item is an error.
+func Audit(ctx context.Context, s *core.Scheduler, r Reader, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
+	return func(yield func(core.AuditEntry, error) bool) {
+		archives, missing := archivesOf(ctx, r)
+		all := s.Audit(ctx, q)
+		for _, a := range archives {
+			all = mergeAudit(all, a.audit(ctx, q))
+		}
+		var at time.Time
+		seen, left := map[string]bool{}, q.Limit // an entry is in both places until the store has removed it
+		for e, err := range all {
+			if !e.Time.Equal(at) {
+				at = e.Time
+				clear(seen)
+			}
+			if err == nil && seen[e.ID] {
+				continue
+			}
+			seen[e.ID] = true
+			if left--; !yield(e, err) || err != nil || left == 0 {
+				return
+			}
+		}
+		if missing != nil {
+			yield(core.AuditEntry{}, missing)
+		}
+	}
+}
+
+// archivesOf returns the readable archives of r, and an error if there are others.
+func archivesOf(ctx context.Context, r Reader) ([]*Archive, error) {
+	switch r := r.(type) {
+	case *Archive:
+		return []*Archive{r}, nil
+	case *Finder:
+		found, err := r.find(ctx)
+		if errors.Is(err, ErrNoArchive) {
+			return nil, nil
+		}
+		if hosts, _ := found.hosts(""); hosts != "" {
+			err = fmt.Errorf("older entries may be in the archives on %s; run the command there, or give all pods one shared archive", hosts)
+		}
+		return found.near, errors.Join(err, found.unopened)
+	}
+	return nil, nil
+}
+
+func (a *Archive) audit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
+	return func(yield func(core.AuditEntry, error) bool) {
+		for stored, err := range a.Entries(ctx, auditStream, q.Since, q.Until) {
+			var e core.AuditEntry
+			if err == nil {
+				err = json.Unmarshal(stored.Data, &e)
+			}
+			if (err != nil || q.Matches(&e) && e.Visible(ctx)) && !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
+// mergeAudit merges two lists that are ordered newest first. It passes on an error at once.
+func mergeAudit(a, b iter.Seq2[core.AuditEntry, error]) iter.Seq2[core.AuditEntry, error] {
+	return func(yield func(core.AuditEntry, error) bool) {
+		next, stop := iter.Pull2(b)
+		defer stop()
+		other, otherErr, more := next()
+		for e, err := range a {
+			for ; err == nil && more && (otherErr != nil || other.Time.After(e.Time)); other, otherErr, more = next() {
+				if !yield(other, otherErr) {
+					return
+				}
+			}
+			if !yield(e, err) {
+				return
+			}
+		}
+		for more && yield(other, otherErr) {
+			other, otherErr, more = next()
+		}
+	}
+}

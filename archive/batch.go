@@ -1,0 +1,110 @@
+package archive
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const dayLayout = "2006-01-02"
+
+// A record is an entry in a batch. The shard of an outcome is derived from its job.
+type record struct {
+	Entry
+
+	shard byte
+}
+
+// weight estimates the memory that the record occupies.
+func (r *record) weight() int { return len(r.ID) + len(r.Data) + 100 }
+
+func shardOf(job string) byte { return sha256.Sum256([]byte(job))[0] }
+
+// A batch describes an object that holds records of one day.
+type batch struct {
+	merged         bool     // compaction wrote the batch
+	newest, oldest int64    // Unix microseconds
+	shards         [32]byte // bitmap that lets a reader skip the batches without a given job
+	random         string
+}
+
+func batchOf(records []record) batch {
+	b := batch{newest: records[0].Time.UnixMicro(), oldest: records[0].Time.UnixMicro(), random: rand.Text()[:16]}
+	for i := range records {
+		r := &records[i]
+		b.newest, b.oldest = max(b.newest, r.Time.UnixMicro()), min(b.oldest, r.Time.UnixMicro())
+		b.shards[r.shard/8] |= 1 << (r.shard % 8)
+	}
+	return b
+}
+
+func (b *batch) has(shard byte) bool { return b.shards[shard/8]&(1<<(shard%8)) != 0 }
+
+// name returns the object's name. Merged batches sort last. A listing that misses a batch because
+// compaction has deleted it therefore still finds the replacement.
+func (b *batch) name() string {
+	kind := "b"
+	if b.merged {
+		kind = "m"
+	}
+	return fmt.Sprintf("%s-%d-%d-%x-%s%s", kind, b.newest, b.oldest, b.shards, b.random, suffix)
+}
+
+// parseBatch is the inverse of [batch.name].
+func parseBatch(name string) (b batch, ok bool) {
+	parts := strings.Split(strings.TrimSuffix(name, suffix), "-")
+	if len(parts) != 5 {
+		return b, false
+	}
+	// The comparison with name rejects every malformed part.
+	b.merged, b.random = parts[0] == "m", parts[4]
+	b.newest, _ = strconv.ParseInt(parts[1], 10, 64)
+	b.oldest, _ = strconv.ParseInt(parts[2], 10, 64)
+	shards, _ := hex.DecodeString(parts[3])
+	copy(b.shards[:], shards)
+	return b, b.name() == name
+}
+
+// encodeRecords encodes each record as its shard, its time in Unix nanoseconds, and its ID and data
+// with their lengths. Integers are big-endian.
+func encodeRecords(records []record) []byte {
+	var data []byte
+	for i := range records {
+		r := &records[i]
+		data = binary.BigEndian.AppendUint64(append(data, r.shard), uint64(r.Time.UnixNano()))
+		data = append(binary.BigEndian.AppendUint32(data, uint32(len(r.ID))), r.ID...)     //nolint:gosec // maxEntry limits the length
+		data = append(binary.BigEndian.AppendUint32(data, uint32(len(r.Data))), r.Data...) //nolint:gosec // maxEntry limits the length
+	}
+	return data
+}
+
+var errTruncated = errors.New("a record is truncated")
+
+func decodeRecords(data []byte) ([]record, error) {
+	var records []record
+	for len(data) > 0 {
+		if len(data) < 9 {
+			return nil, errTruncated
+		}
+		r := record{shard: data[0]}
+		r.Time = time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC() //nolint:gosec // see encodeRecords
+		data = data[9:]
+		var fields [2][]byte
+		for i := range fields {
+			if len(data) < 4 || int64(binary.BigEndian.Uint32(data)) > int64(len(data)-4) {
+				return nil, errTruncated
+			}
+			end := 4 + int(binary.BigEndian.Uint32(data))
+			fields[i], data = data[4:end:end], data[end:]
+		}
+		r.ID, r.Data = string(fields[0]), fields[1]
+		records = append(records, r)
+	}
+	return records, nil
+}

@@ -1,0 +1,155 @@
+package archive
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+const (
+	locationPrefix = "archive/"          // of the keys in the store
+	markerFolder   = "belfry-archive-id" // has one file for each host that writes to a directory
+	maxPodNames    = 64
+)
+
+// A location is the record in which pods publish their archive.
+type location struct {
+	URL     string    `json:"url"`
+	Host    string    `json:"host,omitempty"`   // only for a directory
+	Marker  string    `json:"marker,omitempty"` // content of the host's marker file, which identifies a shared directory
+	Pods    []string  `json:"pods,omitempty"`   // names of the latest pods that wrote to a directory
+	Expires time.Time `json:"expires"`          // when the last data expires, unless a pod renews the record
+
+	record core.Record
+}
+
+func (l *location) isDirectory() bool { return !strings.HasPrefix(l.URL, s3Scheme) }
+
+func (l *location) key() string {
+	sum := sha256.Sum256([]byte(l.Host + "\n" + l.URL))
+	return fmt.Sprintf("%s%x", locationPrefix, sum[:12])
+}
+
+func (l *location) markerKey() string {
+	return markerFolder + "/" + strings.TrimPrefix(l.key(), locationPrefix)
+}
+
+// visibleFrom reports whether this process sees the published archive.
+func (l *location) visibleFrom(ctx context.Context, host string) bool {
+	if !l.isDirectory() {
+		return true
+	}
+	if _, err := os.Stat(l.URL); l.Host == host {
+		return !errors.Is(err, fs.ErrNotExist) // a reader reports other errors itself
+	}
+	marker, err := directory(l.URL).get(ctx, l.markerKey())
+	return err == nil && string(marker) == l.Marker
+}
+
+func locations(ctx context.Context, store core.Store) ([]location, error) {
+	var all []location
+	for q := (core.ListQuery{Prefix: locationPrefix, Limit: core.MaxBatch}); ; {
+		page, err := store.List(ctx, q)
+		if err != nil {
+			return nil, fmt.Errorf("look up the archive in the store: %w", err)
+		}
+		if len(page) == 0 {
+			return all, nil
+		}
+		for _, rec := range page {
+			if l := (location{record: rec}); json.Unmarshal(rec.State, &l) == nil && l.URL != "" {
+				all = append(all, l)
+			}
+		}
+		q.After = page[len(page)-1].Key
+	}
+}
+
+// keepPublished publishes the archive until ctx ends. It repeats the check each minute, because the
+// store may be emptied.
+func (w *Writer) keepPublished(ctx context.Context, store core.Store) {
+	for failures := 0; ; {
+		attempt, cancel := context.WithTimeout(ctx, time.Minute)
+		err := w.publish(attempt, store)
+		cancel()
+		wait := time.Minute
+		if failures++; err == nil {
+			failures = 0
+		} else if wait = min(wait, time.Duration(failures)*time.Second); failures == 5 {
+			w.opts.Logger.WarnContext(ctx, "cannot publish the archive's location, so commands need --archive; retrying", slog.Any("error", err))
+		}
+		if !sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
+// publish creates or renews the archive's record, and deletes the records of expired archives.
+func (w *Writer) publish(ctx context.Context, store core.Store) error {
+	l, now := location{URL: w.archive.url}, time.Now()
+	if l.isDirectory() {
+		l.Host = w.opts.Host
+	}
+	recs, err := store.Get(ctx, core.GetQuery{Keys: []string{l.key()}})
+	if err != nil {
+		return fmt.Errorf("read the archive's record: %w", err)
+	}
+	old := recs[0]
+	old.Key = l.key()
+	var stored location
+	_ = json.Unmarshal(old.State, &stored) // a missing or corrupt record is replaced
+	if l.isDirectory() {
+		l.Marker, l.Pods = w.marker(ctx, &l), stored.Pods
+		if !slices.Contains(l.Pods, w.pod) {
+			l.Pods = append(slices.Clone(l.Pods[max(0, len(l.Pods)-maxPodNames+1):]), w.pod)
+		}
+	}
+	if l.Marker == stored.Marker && slices.Equal(l.Pods, stored.Pods) && stored.Expires.After(now.Add(w.opts.MaxAge)) {
+		return nil
+	}
+	l.Expires = now.Add(w.opts.MaxAge).Add(time.Hour).UTC()
+	state, err := json.Marshal(&l)
+	if err != nil {
+		return err
+	}
+	all, err := locations(ctx, store)
+	if err != nil {
+		return err
+	}
+	ops := []core.Op{{Old: old, New: core.Record{State: state}}}
+	for _, other := range all {
+		if other.record.Key != old.Key && other.Expires.Before(now) && len(ops) < core.MaxBatch {
+			ops = append(ops, core.Op{Old: other.record, Delete: true})
+		}
+	}
+	applied, err := store.Apply(ctx, ops)
+	if err != nil {
+		return fmt.Errorf("write the archive's record: %w", err)
+	}
+	return applied.Results[0].Err
+}
+
+// marker returns the content of the host's marker file, which it creates if necessary. It returns
+// "" if the directory is not writable.
+func (w *Writer) marker(ctx context.Context, l *location) string {
+	data, err := w.archive.objects.get(ctx, l.markerKey())
+	if err != nil {
+		data = []byte(rand.Text())
+		if err = w.archive.objects.put(ctx, l.markerKey(), data); err != nil {
+			data = nil
+		}
+		w.noteResult(ctx, err)
+	}
+	return string(data)
+}
