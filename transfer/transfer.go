@@ -1,0 +1,169 @@
+package transfer
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Info describes a backup.
+type Info struct {
+	ID        string    `json:"id"`
+	Time      time.Time `json:"time"`      // when the backup began, on the store's clock
+	Jobs      int       `json:"jobs"`      // jobs and tasks
+	Records   int       `json:"records"`   // all records, including the jobs
+	Incidents int       `json:"incidents"` // entries of the incident log
+}
+
+func (i *Info) count(it *core.Item, progress func(jobs int)) {
+	if it.Record.Key == "" {
+		i.Incidents += len(it.History)
+		return
+	}
+	if i.Records++; it.IsJob() {
+		if i.Jobs++; progress != nil {
+			progress(i.Jobs)
+		}
+	}
+}
+
+// BackupOptions configures [Backup].
+type BackupOptions struct {
+	Progress func(jobs int) // called with the number of jobs written so far
+}
+
+// Backup writes everything durable in the store to w. Pods may keep running; see
+// [core.Scheduler.Dump] for what is consistent. After an error, the data in w cannot be restored.
+func Backup(ctx context.Context, store core.Store, w io.Writer, o BackupOptions) (Info, error) {
+	s, err := client(store)
+	if err != nil {
+		return Info{}, err
+	}
+	now, err := s.Now(ctx)
+	if err != nil {
+		return Info{}, err
+	}
+	info := Info{ID: strings.ToLower(rand.Text()[:16]), Time: now}
+	out, err := newWriter(w, header{ID: info.ID, Time: now, Skew: time.Until(now).Microseconds()})
+	if err != nil {
+		return Info{}, err
+	}
+	defer out.release()
+	for it, err := range s.Dump(ctx) {
+		if err == nil {
+			err = out.write(&it)
+		}
+		if err != nil {
+			return Info{}, err
+		}
+		info.count(&it, o.Progress)
+	}
+	return info, out.finish()
+}
+
+// Verify reads a whole backup and checks its format and checksum. The error for a truncated or corrupt
+// backup wraps [core.ErrInvalid].
+func Verify(ctx context.Context, r io.Reader) (Info, error) {
+	info, _, err := verify(ctx, r)
+	return info, err
+}
+
+func verify(ctx context.Context, r io.Reader) (Info, header, error) {
+	in, err := newReader(r)
+	if err != nil {
+		return Info{}, header{}, err
+	}
+	defer in.release()
+	info := Info{ID: in.header.ID, Time: in.header.Time}
+	for it, err := range in.items {
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			return Info{}, header{}, err
+		}
+		info.count(&it, nil)
+	}
+	return info, in.header, nil
+}
+
+// RestoreOptions configures [Restore].
+type RestoreOptions struct {
+	Merge     bool // see [core.LoadOptions.Merge]
+	RunMissed bool // see [core.LoadOptions.RunMissed]
+
+	Progress func(jobs, total int) // called with the number of jobs read so far
+}
+
+// Restored is the result of [Restore].
+type Restored struct {
+	Info
+
+	Kept int `json:"kept"` // jobs that the store already had
+}
+
+// Restore writes a backup to the store. It reads r twice from its current position, because it
+// verifies the whole backup before it changes anything. An interrupted Restore continues when it is
+// called again with the same backup. See [core.Scheduler.Load] for the other rules.
+func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOptions) (Restored, error) {
+	start, err := r.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return Restored{}, fmt.Errorf("read the backup: %w", err)
+	}
+	info, head, err := verify(ctx, r)
+	if err != nil {
+		return Restored{}, err
+	}
+	if _, err := r.Seek(start, io.SeekStart); err != nil {
+		return Restored{}, fmt.Errorf("read the backup: %w", err)
+	}
+	in, err := newReader(r)
+	if err != nil {
+		return Restored{}, err
+	}
+	defer in.release()
+	s, err := client(store)
+	if err != nil {
+		return Restored{}, err
+	}
+	items := func(yield func(core.Item, error) bool) {
+		var read Info
+		for it, err := range in.items {
+			if err == nil && o.Progress != nil {
+				read.count(&it, func(jobs int) { o.Progress(jobs, info.Jobs) })
+			}
+			if !yield(it, err) {
+				return
+			}
+		}
+	}
+	loaded, err := s.Load(ctx, items, core.LoadOptions{
+		Name: "backup " + info.ID, Total: info.Jobs, Merge: o.Merge, RunMissed: o.RunMissed,
+		OldTime: time.Now().Add(time.Duration(head.Skew) * time.Microsecond),
+	})
+	return Restored{Info: info, Kept: loaded.Kept}, err
+}
+
+// Migrate moves everything from one store to another while the pods of both keep running. See
+// [core.Scheduler.MigrateTo].
+func Migrate(ctx context.Context, from, to core.Store, o core.MigrateOptions) (*core.MigrationPlan, error) {
+	source, err := client(from)
+	if err != nil {
+		return nil, err
+	}
+	target, err := client(to)
+	if err != nil {
+		return nil, err
+	}
+	return source.MigrateTo(ctx, target, o)
+}
+
+func client(store core.Store) (*core.Scheduler, error) {
+	return core.New(store, &core.Options{Name: "transfer", Logger: slog.New(slog.DiscardHandler)})
+}
