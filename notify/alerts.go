@@ -29,13 +29,6 @@ const (
 	staleFailureAge  = 24 * time.Hour // the very first check does not report failures older than this
 )
 
-// A snapshot holds the jobs and pods that one check has read.
-type snapshot struct {
-	now  time.Time
-	pods []core.Pod
-	jobs []core.JobStatus
-}
-
 // A condition is one problem that a job currently has.
 type condition struct {
 	kind, problem, remedy string
@@ -56,17 +49,26 @@ type alertState struct {
 	Receivers []string `json:"r,omitzero"`
 }
 
+// open reports whether the job has a problem, as far as the state knows. c may be nil.
+func (c *alertState) open() bool { return c != nil && len(c.Seen)+len(c.Reported) > 0 }
+
+// needed reports whether the state must keep c.
+func (c *alertState) needed(now time.Time) bool {
+	return c.open() || now.Sub(c.RecoveredAt) < flapWindow
+}
+
 // A success records the last success of a job that has the [LabelWithin] label.
 type success struct {
 	At    time.Time `json:"t"` // time of the last success, or when the job was first seen if it has had none
 	Count uint64    `json:"n"`
+
+	Limit time.Duration `json:"l,omitempty"` // value of the label; set only in a large store
 }
 
 // evaluate updates the state from a snapshot and returns the new notices.
 func (m *state) evaluate(x *snapshot) []Notice {
 	judge := explain.Judge{Now: x.now, Pods: x.pods}
-	before, successes := m.Alerts, m.Successes
-	m.Alerts, m.Successes = map[string]*alertState{}, map[string]success{}
+	before, successes := m.takeRead(x)
 	var notices []Notice
 	for i := range x.jobs {
 		j := &x.jobs[i]
@@ -77,21 +79,61 @@ func (m *state) evaluate(x *snapshot) []Notice {
 			continue
 		}
 		health := judge.Health(j)
-		found := slices.Concat(conditionsOf(j, &health), m.checkSuccessWithin(j, successes, x.now))
+		found := slices.Concat(conditionsOf(j, &health), m.checkSuccessWithin(j, successes, x))
+		alerts := len(m.Alerts) + len(before)
+		if x.subset != nil && !c.open() && len(found) > 0 {
+			if found = x.subset.admit(j, found, alerts, &m.Scan); len(found) == 0 {
+				if c.needed(x.now) {
+					m.Alerts[j.ID] = c
+				}
+				continue
+			}
+		}
 		if j.Paused != nil {
 			c.Seen = nil
 		} else {
 			notices = append(notices, c.evaluate(j, found, m.LastCheck, x.now)...)
 		}
-		if len(c.Seen)+len(c.Reported) > 0 || x.now.Sub(c.RecoveredAt) < flapWindow {
+		if c.open() || c.needed(x.now) && (x.subset == nil || alerts < maxTracked) {
 			m.Alerts[j.ID] = c
 		}
+	}
+	if x.partial {
+		maps.Copy(m.Alerts, before)
+		maps.Copy(successes, m.Successes)
+		maps.Copy(m.Successes, successes)
+		clear(before)
 	}
 	for _, id := range slices.Sorted(maps.Keys(before)) {
 		notices = append(notices, before[id].abandon(id, "the job was deleted", x.now)...)
 	}
 	m.LastCheck = x.now
 	return notices
+}
+
+// takeRead removes the alerts and timers of the jobs that a check has read from the state, and
+// returns them. A job that the check has not read is neither deleted nor recovered.
+func (m *state) takeRead(x *snapshot) (map[string]*alertState, map[string]success) {
+	alerts, successes := m.Alerts, m.Successes
+	m.Alerts, m.Successes = map[string]*alertState{}, map[string]success{}
+	if x.subset == nil {
+		return alerts, successes
+	}
+	for id, c := range alerts {
+		if x.subset.read[id] {
+			continue
+		}
+		if delete(alerts, id); c.needed(x.now) {
+			m.Alerts[id] = c
+		}
+	}
+	for id, s := range successes {
+		if !x.subset.read[id] {
+			m.Successes[id] = s
+			delete(successes, id)
+		}
+	}
+	return alerts, successes
 }
 
 // abandon resolves the alert of a job that was deleted or had its notifications turned off. The
@@ -108,7 +150,7 @@ func (c *alertState) abandon(job, reason string, now time.Time) []Notice {
 
 // checkSuccessWithin returns a [Silent] condition if the job has not succeeded within the duration
 // in its [LabelWithin] label.
-func (m *state) checkSuccessWithin(j *core.JobStatus, before map[string]success, now time.Time) []condition {
+func (m *state) checkSuccessWithin(j *core.JobStatus, before map[string]success, x *snapshot) []condition {
 	limit, err := within(j.Labels)
 	if err != nil { // report an invalid label, or the job would go unmonitored without anyone noticing
 		return []condition{{kind: Silent, problem: err.Error()}}
@@ -117,15 +159,41 @@ func (m *state) checkSuccessWithin(j *core.JobStatus, before map[string]success,
 		return nil
 	}
 	s, known := before[j.ID]
-	s = s.next(j, known, now)
-	m.Successes[j.ID] = s
-	if now.Sub(s.At) <= limit {
+	delete(before, j.ID)
+	if x.subset == nil {
+		s = s.next(j, known, explain.LastSuccess(j), x.now)
+		m.Successes[j.ID] = s
+	} else {
+		latest := recordedStart(j)
+		s = s.next(j, known, latest, x.now)
+		s.Limit = limit
+		// A timer that the job's record can restore only speeds up detection, so it gets less room.
+		switch timers, restorable := len(m.Successes)+len(before), s.At.Equal(latest); {
+		case timers < maxTracked/2, !restorable && (known || timers < maxTracked):
+			m.Successes[j.ID] = s
+		case !restorable && j.Paused == nil:
+			x.subset.refuse(j.ID, &m.Scan)
+		}
+	}
+	if x.now.Sub(s.At) <= limit {
 		return nil
 	}
 	return []condition{{
 		kind: Silent, since: s.At,
 		problem: fmt.Sprintf("no successful run since %s; expected one within %s", explain.UTC(s.At.Truncate(time.Second)), timetext.Short(limit)),
 	}}
+}
+
+// recordedStart returns when the job's success-within timer last started according to the job's own
+// record, or zero if the record does not show that.
+func recordedStart(j *core.JobStatus) time.Time {
+	start := explain.Later(explain.LastSuccess(j), j.LastSuccess)
+	for i := range j.Acts {
+		if a := &j.Acts[i]; a.Did == "resumed" {
+			start = explain.Later(start, a.Time)
+		}
+	}
+	return start
 }
 
 // conditionsOf derives a job's conditions from its health, so that notifications agree with the
@@ -213,10 +281,9 @@ func (c *alertState) close(j *core.JobStatus, lastCheck, now time.Time) []Notice
 	return []Notice{notice}
 }
 
-// next returns the job's last success as of the current check. The timer restarts while the job is
-// paused.
-func (s success) next(j *core.JobStatus, known bool, now time.Time) success {
-	latest := explain.LastSuccess(j)
+// next returns the job's last success as of the current check. The argument latest is the last
+// success that the job's record shows. The timer restarts while the job is paused.
+func (s success) next(j *core.JobStatus, known bool, latest, now time.Time) success {
 	switch {
 	case j.Paused != nil:
 		s.At = now

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -42,12 +43,28 @@ func (n *Notifier) readChunks(ctx context.Context, m *state) error {
 			return err
 		}
 		if recs[0].Version == 0 {
-			return fmt.Errorf("the notification state changed while it was being read (chunk %s is missing): %w", k, core.ErrConflict)
+			return fmt.Errorf("%w (chunk %s is missing): %w", errChunkMissing, k, core.ErrConflict)
 		}
 		data = append(data, recs[0].Spec...)
 	}
 	m.Chunks = nil
 	return m.decode(data)
+}
+
+var errChunkMissing = errors.New("the notification state changed while it was being read")
+
+// chunksLost reports whether the state record still lists chunks that do not exist. A backup can hold
+// such a record, because it reads the record and its chunks at different times. The notifier then
+// starts with an empty state and reports the current problems again.
+func (n *Notifier) chunksLost(ctx context.Context, m *state) bool {
+	const staleReads = 2 * time.Second // see core.Store
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(staleReads):
+	}
+	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{key}})
+	return err == nil && recs[0].Version == m.record.Version && errors.Is(n.readChunks(ctx, &state{Chunks: m.Chunks}), errChunkMissing)
 }
 
 // pruneChunks deletes unused chunks after version base of the state record was replaced. Chunks of

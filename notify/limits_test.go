@@ -36,6 +36,12 @@ func newRig(t *testing.T, receivers ...Receiver) *rig {
 	t.Helper()
 	r := &rig{t: t, store: memory.New(), got: map[string][]Notice{}}
 	r.s = startPod(t, r.store, func() bool { return true }, func(s *core.Scheduler) {
+		s.Handle("report", func(_ context.Context, run core.Run) error {
+			if string(run.Payload.Bytes()) == "0" {
+				return errors.New("no such customer")
+			}
+			return nil
+		})
 		s.Handle("page", func(_ context.Context, run core.Run) error {
 			var m Message
 			err := json.Unmarshal(run.Payload.Bytes(), &m)

@@ -36,6 +36,11 @@ type Notice struct {
 	Labels  map[string]string `json:"labels,omitempty"`
 	Link    string            `json:"link,omitempty"` // URL of the job's dashboard page, if Config.Dashboard is set
 
+	// Tasks is the number of newly failed or overdue tasks, if the notice is about the tasks of one
+	// handler. Job then begins with a pattern of their IDs, such as "mail~*". Labels belongs to the
+	// latest failed task or to the oldest overdue task.
+	Tasks int `json:"tasks,omitempty"`
+
 	// Detected is the time at which the notice was created. For a reminder, it is the time of the
 	// reminder, not of the original notice.
 	Detected time.Time `json:"detected,omitzero"`

@@ -1,10 +1,12 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -57,9 +59,13 @@ func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error)
 	return n, nil
 }
 
-// Run is the handler for the notification job (see [Job]). It checks all jobs and queues a notice
+// Run is the handler for the notification job (see [Job]). It checks the jobs and queues a notice
 // for each new problem or recovery. It then sends all queued notices.
 func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
+	migration, err := n.s.Migration(ctx)
+	if err != nil || migration != nil && migration.Role == core.MigrationSource { // the state moves first, and this job follows within seconds
+		return err
+	}
 	m, err := n.load(ctx)
 	if err != nil {
 		return err
@@ -67,36 +73,27 @@ func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
 	if err := n.checkQueueLimit(m); err != nil {
 		return errors.Join(err, n.deliver(ctx, m))
 	}
-	x, err := n.readSnapshot(ctx)
+	x, err := n.readSnapshot(ctx, m)
 	if err != nil {
 		return err
 	}
-	n.enqueue(m, n.addDetails(ctx, m.evaluate(x)))
+	if x.partial = migration != nil; !x.partial {
+		failed, err := n.readTasks(ctx, m, x)
+		if err != nil {
+			return err
+		}
+		n.reportTasks(ctx, m, failed, x.now)
+	}
+	notices := n.addDetails(ctx, m.evaluate(x))
+	if !x.partial {
+		n.reportSummaries(m, slices.Concat(x.overdueTasks(), x.subset.summaries(&m.Scan)), x.now)
+	}
+	n.enqueue(m, notices)
 	// Store the notices before sending them, so that they are not lost if this pod dies.
 	if err := n.save(ctx, m); err != nil {
 		return err
 	}
 	return n.deliver(ctx, m)
-}
-
-// readSnapshot reads all pods and jobs.
-func (n *Notifier) readSnapshot(ctx context.Context) (*snapshot, error) {
-	now, err := n.s.Now(ctx)
-	if err != nil {
-		return nil, err
-	}
-	pods, err := n.s.Pods(ctx)
-	if err != nil {
-		return nil, err
-	}
-	x := &snapshot{now: now, pods: pods}
-	for j, err := range n.s.Jobs(ctx, core.JobQuery{}) {
-		if err != nil {
-			return nil, err
-		}
-		x.jobs = append(x.jobs, j)
-	}
-	return x, nil
 }
 
 // addDetails adds a dashboard link to each notice. It also adds the cause of each failure, which
@@ -105,24 +102,38 @@ func (n *Notifier) addDetails(ctx context.Context, notices []Notice) []Notice {
 	deadline := time.Now().Add(phaseTime)
 	for i := range notices {
 		notice := &notices[i]
-		if n.config.Dashboard != "" {
-			notice.Link = strings.TrimSuffix(n.config.Dashboard, "/") + "/#/jobs/" + strings.ReplaceAll(notice.Job, "/", "~")
-		}
+		notice.Link = n.link("jobs/" + url.PathEscape(strings.NewReplacer("/", "~", taskMark, ",").Replace(notice.Job)))
 		if notice.Kind != Failing || time.Now().After(deadline) {
 			continue
 		}
-		j, err := n.s.Job(ctx, notice.Job)
-		if err != nil {
-			continue // send the notice without the cause
-		}
-		if o := explain.LastFailure(&j); o != nil && explain.CauseOf(o) != "" {
-			notice.Problem = explain.CauseOf(o)
-			if j.EveryPod != "" {
-				notice.Problem = explain.OnPod(o, notice.Problem)
-			}
-		}
+		notice.Problem = cmp.Or(n.causeOf(ctx, notice.Job), notice.Problem)
 	}
 	return notices
+}
+
+// link returns the URL of a dashboard page, or "" if no dashboard is configured.
+func (n *Notifier) link(page string) string {
+	if n.config.Dashboard == "" {
+		return ""
+	}
+	return strings.TrimSuffix(n.config.Dashboard, "/") + "/#/" + page
+}
+
+// causeOf reads the cause of a job's latest failure. It returns "" if the cause cannot be read, so
+// that the notice is still sent.
+func (n *Notifier) causeOf(ctx context.Context, id string) string {
+	j, err := n.s.Job(ctx, id)
+	if err != nil {
+		return ""
+	}
+	o := explain.LastFailure(&j)
+	switch {
+	case o == nil || explain.CauseOf(o) == "":
+		return ""
+	case j.EveryPod != "":
+		return explain.OnPod(o, explain.CauseOf(o))
+	}
+	return explain.CauseOf(o)
 }
 
 // A Reply is a receiver's response to a test message.

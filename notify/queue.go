@@ -78,13 +78,18 @@ func (n *Notifier) enqueue(m *state, notices []Notice) {
 		var selected []Notice
 		for k := range notices {
 			notice := &notices[k]
-			if hasLabels(notice.Labels, r.Labels) || notice.broadcast || slices.Contains(notice.receivers, r.Name) {
+			if r.selects(notice) {
 				selected = append(selected, *notice)
 				m.subscribe(r.Name, notice)
 			}
 		}
 		m.push(r.Name, selected)
 	}
+}
+
+// selects reports whether the receiver gets the notice.
+func (r *Receiver) selects(notice *Notice) bool {
+	return hasLabels(notice.Labels, r.Labels) || notice.broadcast || slices.Contains(notice.receivers, r.Name)
 }
 
 // subscribe records that the receiver was sent this notice, so that it also gets the recovery

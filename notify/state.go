@@ -5,6 +5,7 @@ import (
 	"compress/flate"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -25,12 +26,16 @@ const (
 
 // A state is the notification state that all pods share through the store.
 type state struct {
-	Format    int                    `json:"v"`
-	LastCheck time.Time              `json:"looked,omitzero"`
-	Alerts    map[string]*alertState `json:"cases,omitempty"`     // by job
-	Successes map[string]success     `json:"successes,omitempty"` // by job
-	Pending   map[string]*pending    `json:"pending,omitempty"`   // by receiver
-	Chunks    []string               `json:"chunks,omitempty"`    // keys of the chunks; set only in formatChunked
+	Format    int                      `json:"v"`
+	LastCheck time.Time                `json:"looked,omitzero"`
+	Alerts    map[string]*alertState   `json:"cases,omitempty"`     // by job
+	Successes map[string]success       `json:"successes,omitempty"` // by job
+	Tasks     taskAlerts               `json:"tasks,omitempty"`
+	Summaries map[string]*summaryAlert `json:"summaries,omitempty"` // by name
+	Scan      scanState                `json:"scan,omitzero"`
+	TaskPass  *taskPass                `json:"task_pass,omitempty"` // set while the failed tasks take several checks to read
+	Pending   map[string]*pending      `json:"pending,omitempty"`   // by receiver
+	Chunks    []string                 `json:"chunks,omitempty"`    // keys of the chunks; set only in formatChunked
 
 	mu        sync.Mutex  // guards Pending and the fields below during delivery
 	record    core.Record // key and version
@@ -55,6 +60,9 @@ func (n *Notifier) load(ctx context.Context) (*state, error) {
 	err = m.decode(recs[0].Spec)
 	if err == nil && m.Format == formatChunked {
 		err = n.readChunks(ctx, m)
+	}
+	if errors.Is(err, errChunkMissing) && n.chunksLost(ctx, m) {
+		return &state{Format: formatInline, record: m.record}, nil
 	}
 	if err == nil && len(recs[0].State) > 0 {
 		err = json.Unmarshal(recs[0].State, &m.delivered)

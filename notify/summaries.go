@@ -1,0 +1,63 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// A summary is one problem that many jobs or tasks share.
+type summary struct {
+	Notice // Job holds the name of the summary
+
+	delay   time.Duration // how long the problem must last before it is reported
+	example string        // ID of the oldest task, if the summary is about tasks
+}
+
+// A summaryAlert tracks a summary. Earlier versions of belfry ignore these alerts.
+type summaryAlert struct {
+	Seen      time.Time         `json:"s"`
+	Kinds     []string          `json:"k,omitempty"` // kinds that were reported
+	Receivers []string          `json:"r,omitempty"` // receivers to notify of the recovery
+	Labels    map[string]string `json:"l,omitempty"`
+	Link      string            `json:"u,omitempty"`
+	Example   string            `json:"e,omitempty"`
+}
+
+// reportSummaries queues a notice for each summary that is new or has ended.
+func (n *Notifier) reportSummaries(m *state, found []summary, now time.Time) {
+	before := m.Summaries
+	m.Summaries = map[string]*summaryAlert{}
+	var notices []Notice
+	for i := range found {
+		s := &found[i]
+		if m.Summaries[s.Job] != nil {
+			continue
+		}
+		a := cmp.Or(before[s.Job], &summaryAlert{Seen: now})
+		delete(before, s.Job)
+		m.Summaries[s.Job], a.Example = a, s.example
+		if slices.Contains(a.Kinds, s.Kind) || now.Sub(a.Seen) < s.delay {
+			continue
+		}
+		s.Since, s.Detected, s.Link = cmp.Or(s.Since, a.Seen).UTC(), now.UTC(), n.link(s.Link)
+		a.Kinds, a.Labels, a.Link = append(a.Kinds, s.Kind), s.Labels, s.Link
+		for k := range n.config.Receivers {
+			if r := &n.config.Receivers[k]; r.selects(&s.Notice) && !slices.Contains(a.Receivers, r.Name) {
+				a.Receivers = append(a.Receivers, r.Name)
+			}
+		}
+		notices = append(notices, s.Notice)
+	}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if a := before[name]; len(a.Kinds) > 0 {
+			notice := Notice{Job: name, Kind: Recovered, Since: now.UTC(), Detected: now.UTC(), Labels: a.Labels, Link: a.Link, receivers: a.Receivers}
+			if a.Example == "" {
+				notice.Problem = "any jobs that still have the problem are reported one by one"
+			}
+			notices = append(notices, notice)
+		}
+	}
+	n.enqueue(m, notices)
+}

@@ -1,0 +1,188 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+const (
+	taskMark   = "~"     // appears in the job ID of every task; see [core.TaskID]
+	runOfInfix = ":run:" // appears in the job ID of every run with a custom payload
+
+	lateIncident = time.Minute // how long after its end time an incident may be written
+
+	failedTaskPages = 3   // pages of [core.MaxBatch] failed tasks that one check reads
+	maxNewFailures  = 200 // newly failed tasks that a check reads while a pass is unfinished
+	maxNewPerGroup  = 10
+)
+
+// A taskGroup summarizes the failed tasks of one handler that one receiver selects. The runs with a
+// custom payload form one group for each original job instead.
+type taskGroup struct {
+	Total int `json:"n"`
+	Fresh int `json:"new,omitempty"` // failures since the last notice
+
+	// These fields describe the latest failure.
+	ID     string            `json:"id"`
+	Ended  time.Time         `json:"t"`
+	Labels map[string]string `json:"l,omitempty"`
+
+	partial bool // the counts are lower bounds
+}
+
+// taskGroups holds groups by receiver and by the pattern of their IDs.
+type taskGroups map[string]map[string]*taskGroup
+
+// patternOf returns the name of a task's group.
+func patternOf(j *core.JobStatus) string {
+	if of := j.Labels[core.LabelRunOf]; of != "" {
+		return core.TaskID(of+runOfInfix, "*")
+	}
+	return core.TaskID(j.Handler, "*")
+}
+
+// A taskPass is one read of all failed tasks. It spans several checks if there are many.
+type taskPass struct {
+	Began  time.Time  `json:"began"`
+	After  string     `json:"after,omitempty"` // cursor of the next page; empty once the pass has finished
+	Groups taskGroups `json:"groups"`
+
+	news taskGroups // the latest failures, if the pass spans several checks
+}
+
+// readTasks continues to read and group the failed tasks. It reads a bounded number of records.
+//
+// Pods that run belfry 0.2.0 treat tasks as ordinary jobs. They report each failed task separately,
+// and they do not add the tasks that they run to the list of failed tasks. readTasks adds such
+// tasks to the snapshot's jobs, so that they are neither missed nor reported twice.
+func (n *Notifier) readTasks(ctx context.Context, m *state, x *snapshot) (*taskPass, error) {
+	unlisted := map[string]bool{}
+	for _, id := range x.failed {
+		if mayBeTask(id) {
+			unlisted[id] = true
+		}
+	}
+	pass := cmp.Or(m.TaskPass, &taskPass{Began: x.now, Groups: taskGroups{}})
+	for range failedTaskPages {
+		tasks, next, err := n.s.FailedTaskPage(ctx, core.FailedTaskQuery{After: pass.After, Limit: core.MaxBatch, Brief: true})
+		if err != nil {
+			return nil, err
+		}
+		for i := range tasks {
+			delete(unlisted, tasks[i].ID)
+			pass.Groups.add(&tasks[i], n.config.Receivers, m)
+		}
+		if pass.After = next; next == "" {
+			break
+		}
+	}
+	if m.TaskPass != nil || pass.After != "" {
+		clear(unlisted) // another part of the list may hold them
+		if err := n.readNewFailures(ctx, m, x, pass); err != nil {
+			return nil, err
+		}
+	}
+	if m.TaskPass = pass; pass.After == "" {
+		m.TaskPass = nil
+	}
+	return pass, n.addSingleTasks(ctx, m, x, unlisted)
+}
+
+// readNewFailures groups a few of the latest failures of each handler, so that a handler's first
+// failure does not wait for the end of a long pass.
+func (n *Notifier) readNewFailures(ctx context.Context, m *state, x *snapshot, pass *taskPass) error {
+	pass.news = taskGroups{}
+	read, perGroup := 0, map[string]int{}
+	for _, id := range x.failed {
+		group, _, _ := strings.Cut(id, taskMark)
+		if perGroup[group]++; !mayBeTask(id) || perGroup[group] > maxNewPerGroup || read == maxNewFailures {
+			continue
+		}
+		read++
+		switch j, err := n.s.Job(ctx, id); {
+		case errors.Is(err, core.ErrNotFound):
+		case err != nil:
+			return err
+		case j.IsTask() && explain.TaskFailed(&j):
+			pass.news.add(&j, n.config.Receivers, m)
+		}
+	}
+	return nil
+}
+
+// addSingleTasks adds the unlisted tasks that have failed, and the tasks that have their own alert,
+// to the snapshot's jobs.
+func (n *Notifier) addSingleTasks(ctx context.Context, m *state, x *snapshot, unlisted map[string]bool) error {
+	for id := range m.Alerts {
+		if mayBeTask(id) {
+			unlisted[id] = true
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(unlisted)) {
+		if x.subset != nil && x.subset.read[id] {
+			continue // an ordinary job whose ID resembles that of a task
+		}
+		switch j, err := n.s.Job(ctx, id); {
+		case errors.Is(err, core.ErrNotFound):
+		case err != nil:
+			return err
+		case j.IsTask() && (m.Alerts[id] != nil || unlistedFailure(&j, x.now)), !j.IsTask() && x.subset != nil:
+			x.jobs = append(x.jobs, j)
+		}
+		if x.subset != nil {
+			x.subset.read[id] = true
+		}
+	}
+	return nil
+}
+
+func mayBeTask(id string) bool {
+	return strings.Contains(id, taskMark) || strings.Contains(id, runOfInfix)
+}
+
+// unlistedFailure reports whether a task that was missing from the list of failed tasks has failed.
+// A task that is being retried has not. A failure after the start of the check is left to the next
+// check.
+func unlistedFailure(j *core.JobStatus, now time.Time) bool {
+	return len(j.Pending) == 0 && j.Next.IsZero() && len(j.Recent) > 0 && explain.Bad(j.Recent[0].Kind) && j.Recent[0].Ended.Before(now)
+}
+
+// add counts a failed task for each receiver that selects it.
+func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state) {
+	if m.Alerts[j.ID] != nil || j.Labels[LabelNotify] == off {
+		return
+	}
+	var ended time.Time
+	if o := explain.TaskOutcome(j); o != nil {
+		ended = o.Ended
+	}
+	pattern := patternOf(j)
+	for i := range receivers {
+		name := receivers[i].Name
+		if !hasLabels(j.Labels, receivers[i].Labels) {
+			continue
+		}
+		if all[name] == nil {
+			all[name] = map[string]*taskGroup{}
+		}
+		g := all[name][pattern]
+		if g == nil {
+			g = &taskGroup{}
+			all[name][pattern] = g
+		}
+		if g.Total++; ended.After(m.Tasks[name][pattern].Latest) {
+			g.Fresh++
+		}
+		if !ended.Before(g.Ended) {
+			g.ID, g.Ended, g.Labels = j.ID, ended, j.Labels
+		}
+	}
+}
