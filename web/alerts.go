@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -16,12 +17,15 @@ const (
 	notice = "notice"
 
 	alertPod = "pod" // alert kind for pods; alerts about jobs use the job's state
+
+	alertTasks     = "tasks"
+	alertMigration = "migration"
 )
 
 // An alert is a problem that needs an operator's attention.
 type alert struct {
 	Severity string    `json:"severity"` // "severe" or "notice"
-	Kind     string    `json:"kind"`     // "store", "pod" or a job state
+	Kind     string    `json:"kind"`     // "store", "pod", "tasks", "migration" or a job state
 	Title    string    `json:"title"`
 	Detail   string    `json:"detail,omitempty"`
 	Remedy   string    `json:"remedy,omitempty"`
@@ -36,7 +40,7 @@ type alert struct {
 const namedJobs = 5
 
 func alertOrder() []string {
-	return []string{explain.StateUnreadable, explain.StateUnserved, explain.StateOverdue, explain.StateFailing, explain.StateSkipping, alertPod, "store"}
+	return []string{alertMigration, explain.StateUnreadable, explain.StateUnserved, explain.StateOverdue, explain.StateFailing, alertTasks, explain.StateSkipping, alertPod, "store"}
 }
 
 // alerts returns the cluster's problems, grouped by cause and sorted by severity. Within a
@@ -47,7 +51,16 @@ func (x *snapshot) alerts() []alert {
 	for _, f := range x.findings {
 		list = append(list, alert{Severity: severity(f.Severe), Kind: "store", Title: "Store: " + f.Problem, Remedy: f.Remedy})
 	}
+	if x.migration != nil {
+		f := explain.Migration(x.migration, x.now)
+		title, detail, _ := strings.Cut(f.Problem, "; ")
+		list = append(list, alert{Severity: severity(f.Severe), Kind: alertMigration, Title: "Migration: " + title, Detail: detail, Remedy: f.Remedy, Since: x.migration.Started})
+	}
 	list = append(list, x.podAlerts()...)
+	if x.failedTasks > 0 {
+		list = append(list, failedTasksAlert(x.failedTasks))
+	}
+	list = append(list, x.overdueTaskAlerts()...)
 	rank := alertOrder()
 	list = append(list, x.jobAlerts()...)
 	slices.SortStableFunc(list, func(a, b alert) int {
@@ -79,6 +92,7 @@ func (x *snapshot) jobAlerts() []alert {
 		}
 		x.addToAlert(&groups[at], i)
 	}
+	groups = x.addCountedJobs(groups)
 	for i := range groups {
 		groups[i].Title = groups[i].title()
 	}
@@ -152,9 +166,11 @@ func severity(isSevere bool) string { //nolint:revive // converts Finding.Severe
 }
 
 func (g *alert) title() string {
-	who, many := g.Jobs[0], g.Count > 1
+	who, many := "1 job", g.Count > 1
 	if many {
 		who = fmt.Sprintf("%d jobs", g.Count)
+	} else if len(g.Jobs) > 0 {
+		who = g.Jobs[0]
 	}
 	pick := func(one, more string) string {
 		if many {
@@ -171,6 +187,9 @@ func (g *alert) title() string {
 		return pick("is overdue", "are overdue")
 	case explain.StateSkipping:
 		return pick("cannot keep up with its schedule", "cannot keep up with their schedules")
+	}
+	if len(g.Jobs) == 0 {
+		return pick("also failed", "also failed")
 	}
 	if g.Times > 1 {
 		return fmt.Sprintf("%s failed %d times in a row", who, g.Times)

@@ -2,17 +2,43 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
 )
 
 // A user is the authenticated client of a request.
 type user struct {
-	name  string // empty if unknown
-	write bool
+	name      string // empty if unknown
+	access    core.Access
+	revocable bool // the access comes from named tokens
+}
+
+// everything returns the access of a client without a scope.
+func everything(write bool) core.Access { //nolint:revive // mirrors Options.User
+	if write {
+		return core.Access{{Role: core.RoleAdmin}}
+	}
+	return core.Access{{Role: core.RoleViewer}}
+}
+
+// authorize returns an error unless the user has the role for at least some jobs. The Scheduler checks
+// the scope. No user has the zero role.
+func (u *user) authorize(role core.Role) error {
+	switch {
+	case role != 0 && u.access.Allows(role):
+		return nil
+	case role != 0 && !u.revocable:
+		return errReadOnly
+	}
+	return fmt.Errorf("%w: this needs the %s role; use a token that has it", core.ErrForbidden, role)
 }
 
 type userKey struct{}
@@ -42,14 +68,39 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		u, ok := a.identify(r)
-		if !ok {
-			w.Header().Set("WWW-Authenticate", "Bearer")
-			writeError(w, errNoToken)
+		u, err := a.identify(r)
+		if err != nil {
+			if errors.Is(err, errNoToken) {
+				w.Header().Set("WWW-Authenticate", "Bearer")
+			}
+			writeError(w, err)
 			return
 		}
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, u)))
+		ctx, cancel := context.WithCancelCause(core.WithAccess(context.WithValue(r.Context(), userKey{}, u), u.access))
+		defer cancel(nil)
+		if u.revocable {
+			go a.watchAccess(r.Clone(ctx), u.access, cancel)
+		}
+		next.ServeHTTP(w, r.WithContext(ctx))
 	})
+}
+
+// watchAccess cancels a long request, such as a stream, when its credentials lose their access. It
+// returns when the request's context ends.
+func (a *api) watchAccess(r *http.Request, access core.Access, cancel context.CancelCauseFunc) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-r.Context().Done():
+			return
+		case <-tick.C:
+		}
+		// While the store is down, the request cannot read anything new either.
+		if u, err := a.identify(r); errors.Is(err, errNoToken) || errors.Is(err, core.ErrForbidden) || err == nil && !reflect.DeepEqual(u.access, access) {
+			cancel(fmt.Errorf("%w: the token has been revoked or has expired", core.ErrForbidden))
+		}
+	}
 }
 
 // requiresAuth reports whether a path exposes or changes job data. The session endpoint is exempt,
@@ -58,21 +109,51 @@ func requiresAuth(path string) bool {
 	return path == "/metrics" || strings.HasPrefix(path, "/api/") && path != "/api/v1/session"
 }
 
-// identify returns the user of a request and reports whether the request is authenticated.
-func (a *api) identify(r *http.Request) (user, bool) {
+// identify returns the user of a request. It returns errNoToken if the request is not authenticated.
+func (a *api) identify(r *http.Request) (user, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	u, err := a.credentials(ctx, r)
+	if a.opts.ReadOnly {
+		u.access = slices.Clone(u.access)
+		for i := range u.access {
+			u.access[i].Role = core.RoleViewer
+		}
+	}
+	return u, err
+}
+
+func (a *api) credentials(ctx context.Context, r *http.Request) (user, error) {
 	o := &a.opts
-	if o.User != nil {
-		name, write := o.User(r)
-		return user{sanitizeName(name), write && !o.ReadOnly}, true
-	}
-	if o.Token == "" && o.ReadToken == "" {
-		return user{write: !o.ReadOnly}, true
-	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if strings.EqualFold(scheme, "Bearer") { // RFC 9110 makes the scheme case-insensitive and allows extra spaces
-		return a.byToken(strings.TrimLeft(token, " "))
+	bearer := strings.EqualFold(scheme, "Bearer") // RFC 9110 makes the scheme case-insensitive and allows extra spaces
+	switch token = strings.TrimLeft(token, " "); {
+	case bearer && strings.HasPrefix(token, core.TokenPrefix):
+		return a.byToken(ctx, token)
+	case o.Identity != nil:
+		return a.byIdentity(ctx, r)
+	case o.User != nil:
+		name, write := o.User(r)
+		return user{name: sanitizeName(name), access: everything(write)}, nil
+	case o.Token == "" && o.ReadToken == "" && !o.RequireToken:
+		return user{access: everything(true)}, nil
+	case bearer:
+		return a.byToken(ctx, token)
 	}
-	return a.byCookie(r)
+	return a.byCookie(ctx, r)
+}
+
+// byIdentity returns the user that a reverse proxy has authenticated.
+func (a *api) byIdentity(ctx context.Context, r *http.Request) (user, error) {
+	name, groups := a.opts.Identity(r)
+	if name == "" {
+		return user{}, errNoToken
+	}
+	access, err := a.s.AccessOf(ctx, name, groups)
+	if err == nil && len(access) == 0 {
+		err = fmt.Errorf("%w: no token names the user %q or one of the user's groups; an administrator can add one with belfry token create --user or --group", core.ErrForbidden, sanitizeName(name))
+	}
+	return user{name: sanitizeName(name), access: access, revocable: true}, err
 }
 
 // maxUserName is the maximum length of a user name, in runes. The name is stored as part of a
@@ -92,7 +173,7 @@ func sanitizeName(name string) string {
 func (a *api) hostAllowed(r *http.Request) bool {
 	if len(a.opts.Hosts) == 0 {
 		local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-		if a.opts.User != nil || !ok || !IsLoopback(local.String()) {
+		if a.opts.User != nil || a.opts.Identity != nil || !ok || !IsLoopback(local.String()) {
 			return true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -114,7 +115,9 @@ func TestHeaders(t *testing.T) {
 		for _, file := range files {
 			name := strings.TrimSuffix(file.Name(), "index.html")
 			w := b.send("GET", "/"+name, "")
-			size += w.Body.Len()
+			if !slices.Contains([]string{"calendars.js", "log.js", "history.js", "audit.js", "admin.js"}, name) { // these pages load on first use
+				size += w.Body.Len()
+			}
 			text := strings.NewReplacer("http://www.w3.org/", "", "https://example.com/", "").Replace(w.Body.String())
 			if w.Code != 200 || !strings.Contains(w.Header().Get("Content-Security-Policy"), "default-src 'none'") || strings.Contains(text, "http://") || strings.Contains(text, "https://") {
 				t.Errorf("%s: %d %v", name, w.Code, w.Header())
@@ -124,7 +127,7 @@ func TestHeaders(t *testing.T) {
 			}
 		}
 		if size > 100_000 {
-			t.Errorf("the dashboard has %d bytes", size)
+			t.Errorf("the first visit downloads %d bytes", size)
 		}
 	})
 }

@@ -2,6 +2,8 @@ package web
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -16,6 +18,8 @@ import (
 // A calendarList holds all calendars, sorted by name.
 type calendarList struct {
 	Calendars []calendarRow `json:"calendars"`
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 // A calendarRow summarizes a calendar for the list.
@@ -46,6 +50,9 @@ func rowOfCalendar(c *core.Calendar, x *snapshot) calendarRow {
 			r.Jobs++
 		}
 	}
+	if x.census != nil {
+		r.Jobs = max(r.Jobs, x.census.Calendars[c.Name])
+	}
 	return r
 }
 
@@ -54,11 +61,14 @@ func (q *request) calendars() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	x, err := q.snapshot()
+	x, err := q.quickSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	list := &calendarList{Calendars: []calendarRow{}}
+	list := &calendarList{Calendars: []calendarRow{}, Census: x.censusNote()}
+	if x.census != nil && len(x.census.Calendars) >= maxCensusNames {
+		list.Census.Truncated = append(list.Census.Truncated, "calendars")
+	}
 	for i := range all {
 		list.Calendars = append(list.Calendars, rowOfCalendar(&all[i], x))
 	}
@@ -88,7 +98,7 @@ func (q *request) calendar() (any, error) {
 	return a, err
 }
 
-// name returns the calendar name from the path. As in job IDs, "~" stands for a slash.
+// name returns the name of a calendar or a group from the path. As in job IDs, "~" stands for a slash.
 func (q *request) name() string { return strings.ReplaceAll(q.PathValue("name"), "~", "/") }
 
 // stored returns the calendar named in the path, or nil if it does not exist.
@@ -121,6 +131,8 @@ type calendarPut struct {
 
 	Filtered int      `json:"filtered,omitempty"` // number of events or rows that the filter removed
 	Warnings []string `json:"warnings,omitempty"` // warnings about input that was skipped or was ambiguous
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 func (a *calendarPut) tag() string { return a.ETag }
@@ -143,7 +155,7 @@ func (q *request) putCalendar() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	x, err := q.snapshot()
+	x, err := q.quickSnapshot()
 	if err != nil {
 		return nil, err
 	}
@@ -164,10 +176,10 @@ func (q *request) putCalendar() (any, error) {
 	}
 	a := &calendarPut{calendarRow: rowOfCalendar(&c, x), Created: old == nil && !dry, Hours: file.Hours, Events: file.Names}
 	a.Filtered, a.Warnings = file.Filtered, file.Warnings
-	if !dry {
-		if a.Jobs, err = q.api.s.PutCalendar(q.Context(), c); err != nil {
-			return nil, err
-		}
+	if dry {
+		a.Census = x.censusNote()
+	} else if a.Jobs, err = q.api.s.PutCalendar(q.Context(), c); err != nil {
+		return nil, q.scanError(err, "the calendar may have been stored, but some jobs that use it may still have the old dates", "put NAME FILE")
 	}
 	a.ETag, err = etag(&c)
 	return a, err
@@ -243,7 +255,20 @@ func (q *request) removeCalendar() (any, error) {
 			return nil, err
 		}
 	}
-	return nil, q.api.s.DeleteCalendar(q.Context(), q.name())
+	err := q.api.s.DeleteCalendar(q.Context(), q.name())
+	return nil, q.scanError(err, "the calendar has probably not been deleted", "delete NAME")
+}
+
+// scanError explains the error of a calendar change that ran out of time while it read all jobs.
+// It returns any other error unchanged.
+func (q *request) scanError(err error, effect, command string) error {
+	if err == nil || !errors.Is(q.Context().Err(), context.DeadlineExceeded) || errors.Is(err, core.ErrUncertain) || !responds(q.Context(), q.api.s) {
+		return err
+	}
+	return &unfinishedError{
+		detail: fmt.Sprintf("the store is responding, but the request could not check all jobs within %v; %s", requestTimeout, effect),
+		remedy: `run "belfry calendar ` + command + `", which has no overall time limit`,
+	}
 }
 
 // fileProblem reports an error in a calendar file as a problem with the field "body", including the

@@ -11,8 +11,8 @@ import (
 
 // An eventResponse is one event in the cluster's event stream.
 type eventResponse struct {
-	// Kind is the type of the event: started, retry, ended, skipped, added, deleted, paused,
-	// resumed, pod-started or pod-ended.
+	// Kind is the type of the event: started, retry, snoozed, ended, skipped, added, deleted,
+	// paused, resumed, pod-started or pod-ended.
 	Kind    string            `json:"kind"`
 	Time    time.Time         `json:"time"`
 	Job     string            `json:"job,omitempty"`
@@ -29,9 +29,14 @@ type eventResponse struct {
 func (a *api) sendEvents(w http.ResponseWriter, r *http.Request, s *stream, seen *snapshot) (*snapshot, error) {
 	q, cancel := a.request(w, r)
 	defer cancel()
-	now, err := a.snapshots.get(q.Context())
+	now, err := a.snapshots.of(q.Context()).get(q.Context())
 	if err != nil {
 		return seen, s.send("problem", problemOf(err))
+	}
+	if now.census != nil && (seen == nil || seen.census == nil) {
+		if err := s.send("partial", map[string]any{"now": now.now, "census": now.censusNote()}); err != nil {
+			return seen, err
+		}
 	}
 	if seen != nil && seen != now {
 		for _, ev := range now.events.get(seen.number, func() []eventResponse { return eventsBetween(seen, now) }) {
@@ -48,12 +53,17 @@ func (a *api) sendEvents(w http.ResponseWriter, r *http.Request, s *stream, seen
 
 // eventsBetween returns the events between two snapshots, in time order. A run that both started
 // and ended in between produces only an ended event. Every ended run is reported.
+//
+// In a large cluster, jobs enter and leave the snapshots without being added or deleted. Only the
+// events of the jobs in the later snapshot are known.
 func eventsBetween(old, now *snapshot) []eventResponse {
 	var list []eventResponse
 	for i := range now.jobs {
 		j := &now.jobs[i]
 		at, known := old.find(j.ID)
 		switch {
+		case !known && old.census != nil:
+			list = append(list, eventsOf(statusAt(j, old.now), j, now)...)
 		case !known || old.jobs[at].Counts.Fires > j.Counts.Fires: // lower counts mean that the job was deleted and added again
 			list = append(list, eventResponse{Kind: "added", Time: old.now, Job: j.ID}) // use the earlier time, because the job may have run since
 			list = append(list, eventsOf(&core.JobStatus{}, j, now)...)
@@ -62,7 +72,7 @@ func eventsBetween(old, now *snapshot) []eventResponse {
 		}
 	}
 	for i := range old.jobs {
-		if _, ok := now.find(old.jobs[i].ID); !ok {
+		if _, ok := now.find(old.jobs[i].ID); !ok && now.census == nil {
 			list = append(list, eventResponse{Kind: "deleted", Time: now.now, Job: old.jobs[i].ID})
 		}
 	}
@@ -78,6 +88,20 @@ func eventsBetween(old, now *snapshot) []eventResponse {
 	}
 	slices.SortStableFunc(list, func(a, b eventResponse) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Job, b.Job)) })
 	return list
+}
+
+// censusLag is how long after its pause a job may first appear in the snapshot of a large cluster.
+const censusLag = 5 * time.Second
+
+// statusAt returns j without the outcomes, started runs and pause that began after t.
+func statusAt(j *core.JobStatus, t time.Time) *core.JobStatus {
+	was := *j
+	was.Recent = slices.DeleteFunc(slices.Clone(j.Recent), func(o core.Outcome) bool { return o.Ended.After(t) })
+	was.Pending = slices.DeleteFunc(slices.Clone(j.Pending), func(r core.RunStatus) bool { return r.Claimed.After(t) })
+	if j.Paused != nil && j.Paused.Since.After(t.Add(-censusLag)) {
+		was.Paused = nil
+	}
+	return &was
 }
 
 // eventsOf returns the events that explain the difference between two states of one job.
@@ -102,7 +126,11 @@ func eventsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 		case core.RunStarted:
 			list = append(list, eventResponse{Kind: "started", Time: r.Claimed, Job: r.Job, Fire: r.Fire, Pod: r.Pod, Attempt: r.Attempt})
 		case core.RunWaiting:
-			list = append(list, eventResponse{Kind: "retry", Time: x.now, Job: r.Job, Fire: r.Fire, Attempt: r.Attempt})
+			kind := "retry"
+			if n := len(r.Attempts); n > 0 && r.Attempts[n-1].Snoozed {
+				kind = "snoozed"
+			}
+			list = append(list, eventResponse{Kind: kind, Time: x.now, Job: r.Job, Fire: r.Fire, Attempt: r.Attempt})
 		case core.RunQueued, core.RunClaimed:
 		}
 	}

@@ -14,6 +14,7 @@ import (
 type filter struct {
 	parts, queues, handlers, states []string
 	labels                          [][2]string // name and value; the value "*" matches any value
+	word                            string      // the first of parts, in its original case
 }
 
 func parseFilter(text string) (*filter, error) {
@@ -40,7 +41,7 @@ func parseFilter(text string) (*filter, error) {
 			}
 			f.labels = append(f.labels, [2]string{name, want})
 		default:
-			f.parts = append(f.parts, strings.ToLower(word))
+			f.parts, f.word = append(f.parts, strings.ToLower(word)), cmp.Or(f.word, word)
 		}
 	}
 	return f, nil

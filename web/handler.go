@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -16,6 +17,15 @@ type Options struct {
 	ReadToken string   // bearer token for read-only access; default none
 	ReadOnly  bool     // reject all changes
 	Hosts     []string // allowed Host names besides localhost; by default any name, except on a loopback listener without User
+
+	// RequireToken rejects clients without a token even if Token and ReadToken are empty. The named
+	// tokens of [core.Scheduler.CreateToken] are accepted with any options.
+	RequireToken bool
+
+	// Identity is an optional function that returns the authenticated user of a request and the user's
+	// groups. The user gets the access of the tokens that name the user or a group (see [core.Token]).
+	// A request without a user is rejected. Identity replaces User and the shared tokens.
+	Identity func(*http.Request) (name string, groups []string)
 
 	// User is an optional function that replaces token authentication. It returns the name of the
 	// user who sent the request, and reports whether that user may change jobs.
@@ -43,6 +53,14 @@ type Options struct {
 	// handlers.Check.
 	CheckJob func(*core.Job) error
 
+	// TrustCLI exempts requests of the belfry command from CheckJob. The command runs handlers.Check
+	// itself, and for an import it only warns.
+	TrustCLI bool
+
+	// Archive is an optional source of whole logs and old outcomes. Use [archive.NewFinder] to read
+	// the archives of all pods.
+	Archive archive.Reader
+
 	Metrics *Metrics     // served at /metrics; by default only the cluster-wide gauges have values
 	Logger  *slog.Logger // logs each change and the user who made it; default slog.Default()
 }
@@ -54,7 +72,7 @@ var dashboard embed.FS
 type api struct {
 	s         *core.Scheduler
 	opts      Options
-	snapshots *snapshotCache
+	snapshots *scopedSnapshots
 	streams   chan struct{} // semaphore that limits the open streams
 }
 
@@ -77,11 +95,11 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	if a.opts.Logger == nil {
 		a.opts.Logger = slog.Default()
 	}
-	a.snapshots = newSnapshotCache(s, a.opts.Check)
+	a.snapshots = &scopedSnapshots{all: newSnapshotCache(s, a.opts.Check)}
 	if a.opts.Metrics == nil {
 		a.opts.Metrics = NewMetrics()
 	}
-	a.opts.Metrics.snapshots.CompareAndSwap(nil, a.snapshots)
+	a.opts.Metrics.snapshots.CompareAndSwap(nil, a.snapshots.all)
 	files, err := fs.Sub(dashboard, "dashboard")
 	if err != nil {
 		panic(err) // unreachable: the directory name is a constant
@@ -90,7 +108,7 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	a.routes(mux)
 	mux.HandleFunc("GET /healthz", healthy)
 	mux.HandleFunc("GET /readyz", a.ready)
-	mux.Handle("GET /metrics", a.opts.Metrics.handler())
+	mux.Handle("GET /metrics", unscopedOnly(a.opts.Metrics.handler()))
 	mux.Handle("/", static(files))
 	return a.authenticate(mux)
 }
@@ -112,5 +130,6 @@ func (a *api) routes(mux *http.ServeMux) {
 			writeError(w, &methodError{q.Method, methods})
 		})
 	}
+	mux.HandleFunc("POST /api/v1/rpc/{method}", a.call)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, q *http.Request) { writeError(w, &pathError{q.URL.Path}) })
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/belfry-io/belfry/core"
 )
 
 // requestTimeout limits how long an API request waits for the store.
@@ -23,4 +25,13 @@ func (a *api) ready(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	fmt.Fprintln(w, "ready")
+}
+
+// responds reports whether the store answers a small read within a second, even if ctx has ended.
+// It tells a long operation from an outage.
+func responds(ctx context.Context, s *core.Scheduler) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_, err := s.Pods(ctx)
+	return err == nil
 }

@@ -37,6 +37,9 @@ type jobResponse struct {
 	Downstream *core.DownstreamBacklog `json:"downstream,omitempty"`
 	PodFailure *core.PodFailure        `json:"pod_failure,omitempty"`
 	Upstream   []upstreamJob           `json:"upstream,omitempty"`
+	Group      *core.GroupStatus       `json:"group_status,omitempty"`
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 // An upstreamJob starts another job when one of its runs ends.
@@ -73,7 +76,7 @@ func (q *request) job() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	x, err := q.api.snapshots.get(q.Context())
+	x, err := q.quickSnapshot()
 	if err != nil {
 		return nil, err
 	}
@@ -81,14 +84,27 @@ func (q *request) job() (any, error) {
 		ID: j.ID, Words: wordsOf(&j), Caution: j.Schedule.Caution(), Zone: zoneOf(j.Schedule), Health: x.judge(&j),
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
 		Ahead: aheadOf(&j, x.now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
-		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID],
+		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)
 		return a, nil
 	}
+	if j.Group != "" {
+		group, err := q.api.s.Group(q.Context(), j.Group)
+		if err != nil {
+			return nil, err
+		}
+		a.Group = &group
+	}
 	if len(a.Ahead) > 0 {
-		a.Off = excludedAmong(&j.Job, x.calendars, x.now, a.Ahead)
+		calendars := x.calendars
+		if x.census != nil && len(j.DaysOff) > 0 { // the snapshot may hold no job with a calendar
+			if calendars, err = q.api.s.Calendars(q.Context()); err != nil {
+				return nil, err
+			}
+		}
+		a.Off = excludedAmong(&j.Job, calendars, x.now, a.Ahead)
 	}
 	a.Definition = &j.Job
 	a.ETag, err = etag(&j.Job)

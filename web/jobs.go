@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -14,6 +15,8 @@ type jobList struct {
 	Total  int            `json:"total"`  // number of matching jobs on all pages
 	States map[string]int `json:"states"` // number of jobs in each state, ignoring the filter's "is:" terms
 	After  string         `json:"after"`  // cursor for the next page; empty on the last page
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 // A jobRow summarizes a job for the list.
@@ -42,7 +45,7 @@ type outcomeSummary struct {
 
 // jobs serves one page of jobs, sorted by ID.
 func (q *request) jobs() (any, error) {
-	x, err := q.snapshot()
+	x, err := q.quickSnapshot()
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +57,19 @@ func (q *request) jobs() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, after := &jobList{Jobs: []jobRow{}, States: map[string]int{}}, q.query.Get("after")
+	after := q.query.Get("after")
+	if x.census != nil {
+		return q.searchJobs(x, f, limit, after)
+	}
+	if strings.HasPrefix(after, phaseMark) {
+		return nil, &core.FieldError{Field: "after", Problem: "the cursor has expired, because the number of jobs has fallen", Remedy: "repeat the search without the parameter"}
+	}
+	return x.page(f, limit, after), nil
+}
+
+// page returns one page of the snapshot's jobs.
+func (x *snapshot) page(f *filter, limit int, after string) *jobList {
+	list := &jobList{Jobs: []jobRow{}, States: map[string]int{}}
 	for i := range x.jobs {
 		j, l := &x.jobs[i], &x.health[i]
 		if !f.matches(j) {
@@ -73,7 +88,7 @@ func (q *request) jobs() (any, error) {
 		}
 		list.Jobs = append(list.Jobs, rowOf(j, l))
 	}
-	return list, nil
+	return list
 }
 
 func rowOf(j *core.JobStatus, l *explain.Health) jobRow {

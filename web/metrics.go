@@ -2,7 +2,9 @@ package web
 
 import (
 	"context"
+	"math"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,8 +18,8 @@ import (
 )
 
 // Metrics is a [prometheus.Collector] for a pod and its cluster. The collector needs the pod's
-// events. To deliver them, set [core.Options.OnEvent] to [Metrics.Observe], or call Observe from
-// your own OnEvent function.
+// events. To deliver them, call [Metrics.Observe] from [core.Options.OnEvent]. OnEvent replaces
+// the default logging, so call [core.Event.Log] as well.
 //
 // All pods report the same values for the cluster-wide gauges. Aggregate these gauges with the
 // PromQL operator "max" rather than "sum".
@@ -26,12 +28,16 @@ import (
 // register the collector with Prometheus yourself:
 //
 //	m := web.NewMetrics()
-//	s, err := core.New(store, &core.Options{OnEvent: m.Observe})
+//	s, err := core.New(store, &core.Options{Logger: logger, OnEvent: func(ev core.Event) {
+//		m.Observe(ev)
+//		ev.Log(logger)
+//	}})
 //	prometheus.MustRegister(m.Of(s))
 type Metrics struct {
 	// If JobLabel is true, the collector reports per-job metrics, whose names start with
 	// "belfry_job_". Each job adds at most three time series, so do not set JobLabel if there are
-	// many thousands of jobs.
+	// many thousands of jobs. With more than [core.MaxSurvey] jobs, only the jobs in a
+	// [core.Survey] have these series.
 	//
 	// The label that holds the job ID is named "belfry_job", because Prometheus reserves the name
 	// "job".
@@ -49,7 +55,7 @@ type Metrics struct {
 	delay    prometheus.Histogram
 	dispatch prometheus.Histogram
 
-	jobs, pods, running, slots, up, success, failing, failures *prometheus.Desc
+	jobs, pods, running, slots, up, success, failing, failures, failedTasks, overdueTasks, censusAge *prometheus.Desc
 }
 
 // maxHandlers limits the cardinality of the handler label. Further handlers share the value
@@ -92,6 +98,10 @@ func NewMetrics() *Metrics {
 		success:  desc("job_last_success_timestamp_seconds", "Unix time of the job's last successful run.", "belfry_job"),
 		failing:  desc("job_failing", "Whether the job is failing (1) or not (0). Aggregate across pods with max.", "belfry_job"),
 		failures: desc("job_failures_total", "Number of the job's runs that failed or timed out. Aggregate across pods with max.", "belfry_job"),
+
+		failedTasks:  desc("failed_tasks", "Number of failed tasks in the cluster, up to 10,000. Aggregate across pods with max."),
+		overdueTasks: desc("overdue_tasks", "Number of tasks that are due and that no pod has claimed, up to about 1,000. Aggregate across pods with max."),
+		censusAge:    desc("census_age_seconds", "Age of the counts in belfry_jobs, in seconds. It is 0 with at most 10,000 jobs, and +Inf until the first count has finished."),
 	}
 }
 
@@ -103,8 +113,8 @@ func (m *Metrics) Of(s *core.Scheduler) *Metrics {
 	return m
 }
 
-// Observe updates the pod's counters and histograms from an event. Use it as
-// [core.Options.OnEvent].
+// Observe updates the pod's counters and histograms from an event. Call it from
+// [core.Options.OnEvent]. Observe does not log the event; see [Metrics] for how to do both.
 func (m *Metrics) Observe(ev core.Event) {
 	switch ev.Kind { //nolint:exhaustive // other events have no metrics
 	case core.EventEnded, core.EventSkipped:
@@ -114,7 +124,9 @@ func (m *Metrics) Observe(ev core.Event) {
 			m.took.WithLabelValues(handler).Observe(ev.Took.Seconds())
 		}
 	case core.EventRetry:
-		m.retries.WithLabelValues(m.label(ev.Handler)).Inc()
+		if !ev.Tried.Snoozed {
+			m.retries.WithLabelValues(m.label(ev.Handler)).Inc()
+		}
 	case core.EventStarted:
 		m.delay.Observe(max(0, ev.Late.Seconds()))
 		m.dispatch.Observe(max(0, (ev.Late - ev.Waited).Seconds()))
@@ -123,6 +135,7 @@ func (m *Metrics) Observe(ev core.Event) {
 
 // label returns a handler's label value, and creates all series of a new value.
 func (m *Metrics) label(handler string) string {
+	handler, _, _ = strings.Cut(handler, taskMark) // the events of a deleted task may carry its ID instead of its handler
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -152,7 +165,7 @@ func (m *Metrics) Describe(c chan<- *prometheus.Desc) {
 	for _, v := range m.local() {
 		v.Describe(c)
 	}
-	for _, d := range []*prometheus.Desc{m.jobs, m.pods, m.running, m.slots, m.up, m.success, m.failing, m.failures} {
+	for _, d := range []*prometheus.Desc{m.jobs, m.pods, m.running, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge} {
 		c <- d
 	}
 }
@@ -192,7 +205,11 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 	defer cancel()
 	x, err := f.get(ctx)
 	if err != nil {
-		sendGauge(c, m.up, 0)
+		up := 0.0
+		if ctx.Err() != nil && responds(ctx, f.s) { // the survey was only slow
+			up = 1
+		}
+		sendGauge(c, m.up, up)
 		return
 	}
 	sendGauge(c, m.up, 1)
@@ -205,10 +222,7 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 }
 
 func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
-	jobs, pods, running, slots := map[string]int{}, map[string]int{}, 0, 0
-	for i := range x.health {
-		jobs[x.health[i].State]++
-	}
+	jobs, pods, running, slots := x.states(), map[string]int{}, 0, 0
 	for _, p := range podResponses(x) {
 		if pods[p.State]++; p.State != podSilent {
 			running, slots = running+p.Running, slots+p.Slots
@@ -222,18 +236,29 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	}
 	sendGauge(c, m.running, float64(running))
 	sendGauge(c, m.slots, float64(slots))
+	sendGauge(c, m.failedTasks, float64(x.failedTasks))
+	sendGauge(c, m.overdueTasks, float64(x.overdueTaskCount()))
+	sendGauge(c, m.censusAge, x.censusAge())
 	if m.JobLabel {
 		m.collectJobs(x, c)
 	}
+}
+
+// censusAge returns the age of the job counts in seconds.
+func (x *snapshot) censusAge() float64 {
+	switch {
+	case x.census == nil:
+		return 0
+	case x.census.Counted.IsZero():
+		return math.Inf(1)
+	}
+	return x.now.Sub(x.census.Counted).Seconds()
 }
 
 // collectJobs reports the per-job series. They come from the store, so they survive pod restarts.
 func (m *Metrics) collectJobs(x *snapshot, c chan<- prometheus.Metric) {
 	for i := range x.jobs {
 		j := &x.jobs[i]
-		if j.Labels[core.LabelRunOf] != "" {
-			continue // a run with a custom payload has a single-use job ID
-		}
 		failing := 0.0
 		if x.health[i].State == explain.StateFailing {
 			failing = 1

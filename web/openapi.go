@@ -28,13 +28,16 @@ func openapi() object {
 		responses := r.responses(s)
 		responses["default"] = refused
 		o := object{"summary": r.summary, "operationId": r.name(), "responses": responses}
+		if !r.public {
+			o["description"] = "Needs the " + r.role.String() + " role."
+		}
 		if p := r.parameters(); len(p) > 0 {
 			o["parameters"] = p
 		}
 		if r.in != nil {
 			body := described("", "application/json", r.body(s))
 			delete(body, "description")
-			body["required"] = r.method == http.MethodPut && r.path != pathJob+"/pause"
+			body["required"] = r.method == http.MethodPut && r.path != pathJob+"/pause" && r.path != pathCordon || strings.HasPrefix(r.path, pathTasks) || r.path == pathTokens
 			if r.path == pathCal {
 				for _, file := range []string{"text/calendar", "text/plain"} {
 					body["content"].(object)[file] = object{"schema": object{"type": "string"}} //nolint:forcetypeassert // described created this value
@@ -49,7 +52,8 @@ func openapi() object {
 		"info": object{
 			"title": "belfry", "version": "1", "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
 			"description": "Send any GET request with Accept: text/event-stream to receive updates as server-sent events. " +
-				"A state event contains the full response. A change event contains only the top-level members that changed.",
+				"A state event contains the full response. A change event contains only the top-level members that changed. " +
+				"With more than 10,000 jobs, a response that is incomplete or has older counts has the member census. Its counted member gives the time of the counts.",
 		},
 		"servers": []object{{"url": "."}}, "paths": paths,
 		"components": object{"schemas": s, "securitySchemes": object{"token": object{"type": "http", "scheme": "bearer"}}},
@@ -70,15 +74,17 @@ func (r *route) parameters() []object {
 	var list []object
 	for _, m := range pathParts.FindAllStringSubmatch(r.path, -1) {
 		says := map[string]string{
-			"id": "The job ID, with each / written as ~.", "run": "The run, as JOB@TIME with each / written as ~. Omit @TIME to select the job's latest run.", "at": "An RFC 3339 timestamp.",
-			"name": "The calendar name, with each / written as ~.",
+			"id":   "The job ID, with each / written as ~. The ~ in a task's job ID is written as a comma.",
+			"run":  "The run, as JOB@TIME, where JOB is written like a job ID in a path. Omit @TIME to select the job's latest run.",
+			"at":   "An RFC 3339 timestamp.",
+			"name": "The name, with each / written as ~.",
 		}
 		list = append(list, object{"name": m[1], "in": "path", "required": true, "description": says[m[1]], "schema": object{"type": "string"}})
 	}
 	for _, name := range r.query {
 		p := object{"name": name, "in": "query", "schema": object{"type": "string"}}
 		switch name {
-		case "limit":
+		case "limit", "line", "attempt":
 			p["schema"] = object{"type": "integer", "minimum": 1}
 		case "dry_run", "allow_empty":
 			p["schema"] = object{"type": "boolean"}
@@ -110,9 +116,9 @@ func (r *route) body(s schemas) object {
 // statuses returns the route's success status codes.
 func (r *route) statuses() []int {
 	switch {
-	case r.method == http.MethodPut && (r.path == pathJob || r.path == pathCal):
+	case r.method == http.MethodPut && (r.path == pathJob || r.path == pathCal), r.method == http.MethodPost && r.path == pathTasks:
 		return []int{http.StatusOK, http.StatusCreated}
-	case r.method == http.MethodPost && r.path == pathJob+"/runs":
+	case r.method == http.MethodPost && (r.path == pathJob+"/runs" || r.path == pathTask+"/retry"):
 		return []int{http.StatusAccepted}
 	case r.method == http.MethodGet || r.out != nil:
 		return []int{http.StatusOK}
@@ -128,6 +134,8 @@ func (r *route) responses(s schemas) object {
 		case r.path == "/events":
 			s.of(reflect.TypeOf(r.out), false) // register the schema of each event's data
 			a["content"] = object{"text/event-stream": object{"schema": object{"type": "string"}}}
+		case r.path == pathDownload:
+			a["content"] = object{"text/plain": object{"schema": object{"type": "string"}}}
 		case r.out != nil:
 			body := s.of(reflect.TypeOf(r.out), false)
 			if r.method == http.MethodGet {

@@ -22,6 +22,10 @@ type overviewResponse struct {
 	Next           []upcoming     `json:"next"`
 	Recovered      []recovered    `json:"recovered"`
 	RecoveredCount int            `json:"recovered_count"`
+	FailedTasks    int            `json:"failed_tasks"`            // at most maxFailedCount
+	OverdueTasks   int            `json:"overdue_tasks,omitempty"` // a lower bound
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 // A liveRun is a run that a pod has claimed or started.
@@ -38,7 +42,7 @@ type upcoming struct {
 	Count int       `json:"count"`
 }
 
-// A recovered is a job that failed in the last 24 hours but is not failing at present.
+// A recovered is a job that failed in the last 24 hours and has succeeded since.
 type recovered struct {
 	Job   string       `json:"job"`
 	Count int          `json:"count"`
@@ -60,10 +64,10 @@ func (q *request) overview() (any, error) {
 }
 
 func (x *snapshot) summary() *overviewResponse {
-	o := &overviewResponse{Needs: x.alerts(), Jobs: len(x.jobs), States: map[string]int{}, Pods: podResponses(x), Running: []liveRun{}}
+	o := &overviewResponse{Needs: x.alerts(), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
+	o.FailedTasks, o.OverdueTasks = x.failedTasks, x.overdueTaskCount()
 	o.Day = x.timeline(dayStart(x.now), shownLane)
 	for i := range x.jobs {
-		o.States[x.health[i].State]++
 		for k := range x.jobs[i].Pending {
 			if r := &x.jobs[i].Pending[k]; r.State == core.RunStarted || r.State == core.RunClaimed {
 				o.Running = append(o.Running, liveRun{*r, x.health[i].Usually})
@@ -112,6 +116,9 @@ func (x *snapshot) recovered() []recovered {
 		i, ok := x.find(id)
 		if !ok || x.health[i].State == explain.StateFailing {
 			continue
+		}
+		if last := explain.LastFailure(&x.jobs[i]); last != nil && x.jobs[i].LastSuccess.Before(last.Ended) && !explain.LastSuccess(&x.jobs[i]).After(last.Fire) {
+			continue // another state, such as paused, hides the failure
 		}
 		r := recovered{Job: id}
 		for _, o := range all {

@@ -10,7 +10,9 @@ import (
 
 const podSilent = "silent"
 
-func podStates() []string { return []string{"serving", "full", "draining", "clock-off", podSilent} }
+func podStates() []string {
+	return []string{"serving", "full", "draining", "cordoned", "clock-off", podSilent}
+}
 
 // A podResponse is the API's representation of a pod.
 type podResponse struct {

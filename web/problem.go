@@ -35,6 +35,11 @@ func (e *pathError) Error() string {
 	return e.path + " does not exist; see api/v1/openapi.json for the available paths"
 }
 
+// An unfinishedError reports a change that needs more time than a request has.
+type unfinishedError struct{ detail, remedy string }
+
+func (e *unfinishedError) Error() string { return e.detail }
+
 // A problem is an RFC 9457 error response, extended with a list of field errors.
 type problem struct {
 	Type   string         `json:"type"`
@@ -70,14 +75,17 @@ func problemKinds() []struct {
 	}{
 		{errHost, http.StatusMisdirectedRequest, "other-host", "Host name not allowed", "use localhost, or add the name to --http-hosts (in Go: web.Options.Hosts)"},
 		{errOrigin, http.StatusForbidden, "other-origin", "Cross-origin request rejected", "use the dashboard's own pages; a reverse proxy must forward Host with its port (nginx: proxy_set_header Host $http_host)"},
-		{errNoToken, http.StatusUnauthorized, "no-token", "Authentication required", "use the token that the server was configured with"},
+		{errNoToken, http.StatusUnauthorized, "no-token", "Authentication required", "use a valid named token, or the token that the server was configured with"},
 		{errReadOnly, http.StatusForbidden, "read-only", "Read-only access", "ask an administrator for read-write access"},
+		{core.ErrForbidden, http.StatusForbidden, "forbidden", "Access denied", ""},
 		{errBusy, http.StatusServiceUnavailable, "busy", "Too many open streams", "close some dashboard tabs, or connect to another pod"},
 		{errChanged, http.StatusPreconditionFailed, "changed", "The resource has changed", "read it again, then repeat your change"},
 		{core.ErrExists, http.StatusPreconditionFailed, "exists", "The name is already in use", "choose another name, or edit the existing job or calendar"},
 		{core.ErrNotFound, http.StatusNotFound, "not-found", "Not found", ""},
 		{core.ErrInvalid, http.StatusUnprocessableEntity, "invalid", "Invalid request", ""},
 		{core.ErrUncertain, http.StatusServiceUnavailable, "uncertain", "The result of the operation is unknown", "check whether the change was applied before you retry"},
+		{core.ErrMigrated, http.StatusConflict, "migrated", "The jobs have moved to another backend", "send the request to a pod of the new backend"},
+		{core.ErrMigrating, http.StatusServiceUnavailable, "migrating", "A migration or restore is in progress", "try again"},
 		{core.ErrFull, http.StatusInsufficientStorage, "full", "The store is full", "increase the store's capacity, or delete jobs"},
 		{core.ErrRefused, http.StatusServiceUnavailable, "refused", "The store rejected the operation", ""},
 		{core.ErrEpoch, http.StatusServiceUnavailable, "epoch", "The store was emptied or rolled back", "run belfry adopt to resume all pods with the current data"},
@@ -97,6 +105,11 @@ func problemOf(err error) *problem {
 	}
 	if _, ok := errors.AsType[*pathError](err); ok {
 		set("not-found", "Path not found", http.StatusNotFound)
+		return p
+	}
+	if e, ok := errors.AsType[*unfinishedError](err); ok {
+		set("unfinished", "The change did not finish in time", http.StatusServiceUnavailable)
+		p.Remedy = e.remedy
 		return p
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {

@@ -7,8 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"reflect"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,30 +25,45 @@ import (
 type request struct {
 	*http.Request
 
-	w     http.ResponseWriter
-	api   *api
-	user  user
-	query url.Values
-	dry   bool      // whether the request was a dry run
-	seen  *snapshot // snapshot from which the response is built; nil means the latest
+	w         http.ResponseWriter
+	api       *api
+	user      user
+	query     url.Values
+	task      string    // job ID of the task that the request has enqueued
+	dry       bool      // whether the request was a dry run
+	streaming bool      // whether a stream has already sent this response, so that the client is not waiting
+	seen      *snapshot // snapshot from which the response is built; nil means the latest
 }
 
-// id returns the job ID from the path. Slashes in the ID are written as "~", which IDs cannot
-// contain. The ID is therefore a single path segment that proxies do not split.
-func (q *request) id() string { return strings.ReplaceAll(q.PathValue("id"), "~", "/") }
+// id returns the job ID from the path.
+func (q *request) id() string { return fromPath(q.PathValue("id")) }
 
-func inPath(id string) string { return url.PathEscape(strings.ReplaceAll(id, "/", "~")) }
+// inPath encodes a job ID as a single path segment that proxies do not split. A slash is written as
+// "~". The "~" in a task's ID is written as ",", which IDs cannot contain. Percent-encoding would
+// not work for these two characters, because proxies may decode them.
+func inPath(id string) string {
+	return strings.ReplaceAll(url.PathEscape(strings.NewReplacer("/", "~", taskMark, ",").Replace(id)), "%2C", ",")
+}
+
+// runWithSuffix matches the end of an ID that RunWith has generated.
+var runWithSuffix = regexp.MustCompile(`:run:~([0-9a-v]{24})$`)
+
+// fromPath is the inverse of inPath for an unescaped segment. It also accepts the unchanged "~" in
+// the ID of a run with a custom payload, because clients of version 0.2.0 encode only slashes.
+func fromPath(segment string) string {
+	return strings.NewReplacer("~", "/", ",", taskMark).Replace(runWithSuffix.ReplaceAllString(segment, ":run:,$1"))
+}
 
 // trigger parses the run in the path, which has the form JOB@TIME. Without a valid time, the whole
 // text is the job ID and refers to the job's latest run. A job ID may itself contain "@".
 func (q *request) trigger() core.Trigger {
-	text := strings.ReplaceAll(q.PathValue("run"), "~", "/")
+	text := q.PathValue("run")
 	if at := strings.LastIndexByte(text, '@'); at >= 0 {
 		if fire, err := time.Parse(time.RFC3339Nano, text[at+1:]); err == nil {
-			return core.Trigger{Job: text[:at], Fire: fire.UTC()}
+			return core.Trigger{Job: fromPath(text[:at]), Fire: fire.UTC()}
 		}
 	}
-	return core.Trigger{Job: text}
+	return core.Trigger{Job: fromPath(text)}
 }
 
 // instant parses a timestamp query parameter. It returns the zero time if the parameter is missing.
@@ -142,9 +161,32 @@ func decode(data []byte, v any) error {
 		return &core.FieldError{Field: "body", Problem: wrong.Value + " is not a valid timestamp", Remedy: "use RFC 3339 format, such as 2026-01-02T03:04:05Z"}
 	}
 	if _, name, ok := strings.Cut(err.Error(), "unknown field "); ok {
-		return &core.FieldError{Field: strings.Trim(name, `"`), Problem: "this is not a known field", Remedy: "remove it"}
+		return unknownField(strings.Trim(name, `"`))
 	}
 	return &core.FieldError{Field: "body", Problem: err.Error()}
+}
+
+func unknownField(name string) error {
+	return &core.FieldError{Field: name, Problem: "this is not a known field", Remedy: "remove it"}
+}
+
+// checkFields rejects the members of a JSON object that the struct type t does not have. The
+// function decode cannot do that for a type that has its own UnmarshalJSON method.
+func checkFields(data []byte, t reflect.Type, prefix string) error {
+	var all map[string]json.RawMessage
+	_ = json.Unmarshal(data, &all) // decode reports a value that is not an object
+	var errs []error
+	for _, f := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if f.Type == reflect.TypeFor[core.Retry]() {
+			errs = append(errs, checkFields(all[name], f.Type, prefix+name+"."))
+		}
+		delete(all, name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		errs = append(errs, unknownField(prefix+name))
+	}
+	return errors.Join(errs...)
 }
 
 // actor returns the name to record in the job's audit entries. It is the user's name or, if that is

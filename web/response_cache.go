@@ -48,8 +48,15 @@ func (a *api) read(q *request, to *route) readResult {
 		return q.readBy(to)
 	}
 	var err error
-	if q.seen, err = a.snapshots.get(q.Context()); err != nil {
+	get := q.snapshot
+	if to.quick {
+		get = q.quickSnapshot
+	}
+	if q.seen, err = get(); err != nil {
 		return readResult{err: err}
+	}
+	if to.quick && q.seen.census != nil {
+		return q.readBy(to)
 	}
 	return q.seen.responses.get(q.URL.RequestURI(), func() readResult { return q.readBy(to) })
 }
@@ -72,7 +79,16 @@ func (q *request) snapshot() (*snapshot, error) {
 	if q.seen != nil {
 		return q.seen, nil
 	}
-	return q.api.snapshots.get(q.Context())
+	return q.api.snapshots.of(q.Context()).get(q.Context())
+}
+
+// quickSnapshot is like snapshot, but in a large cluster the result may hold no jobs. Only the
+// updates of a stream wait for a survey.
+func (q *request) quickSnapshot() (*snapshot, error) {
+	if q.seen != nil || q.streaming {
+		return q.snapshot()
+	}
+	return q.api.snapshots.of(q.Context()).quick(q.Context())
 }
 
 // clock estimates the store's current time without querying the store.

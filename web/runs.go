@@ -1,9 +1,7 @@
 package web
 
 import (
-	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -41,60 +39,12 @@ func (q *request) runs() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !at.ended.IsZero() {
-		want.Until = at.ended.Add(time.Microsecond)
-	}
-	want.Limit = at.returned + limit + 1
-	list := &runList{Runs: []core.Outcome{}}
-	skip, next := at.returned, at
-	for o, err := range explain.Outcomes(q.Context(), q.api.s, want) {
-		switch {
-		case err != nil:
-			return nil, err
-		case skip > 0 && o.Ended.Equal(at.ended):
-			skip--
-			continue
-		case len(list.Runs) == limit:
-			list.After = next.String()
-			return list, nil
-		}
-		next.pass(o.Ended)
-		list.Runs = append(list.Runs, o)
-	}
-	return list, nil
+	want.Until, want.Limit = at.until(), at.returned+limit+1
+	runs, after, err := pageAfter(at, limit, explain.Outcomes(q.Context(), q.api.s, want), endTime)
+	return &runList{Runs: runs, After: after}, err
 }
 
-// A cursor marks the position after the last outcome that was returned. Several outcomes can share
-// an end time, so the cursor also counts how many with that time were returned.
-type cursor struct {
-	ended    time.Time
-	returned int
-}
-
-func (c *cursor) pass(ended time.Time) {
-	if !ended.Equal(c.ended) {
-		*c = cursor{ended: ended}
-	}
-	c.returned++
-}
-
-func (c cursor) String() string { return fmt.Sprintf("%d-%d", c.ended.UnixMicro(), c.returned) }
-
-func parseCursor(text string) (cursor, error) {
-	if text == "" {
-		return cursor{}, nil
-	}
-	at, reported, _ := strings.Cut(text, "-")
-	micros, err := strconv.ParseInt(at, 10, 64)
-	n, err2 := strconv.ParseUint(reported, 10, 16)
-	if err != nil || err2 != nil || micros <= 0 {
-		return cursor{}, &core.FieldError{
-			Field: "after", Problem: strconv.Quote(text) + " is not a valid cursor",
-			Remedy: `use the "after" value from the previous response, or omit the parameter`,
-		}
-	}
-	return cursor{time.UnixMicro(micros).UTC(), int(n)}, nil
-}
+func endTime(o *core.Outcome) time.Time { return o.Ended }
 
 // output serves the output of a run.
 func (q *request) output() (any, error) { return explain.ReadLog(q.Context(), q.api.s, q.trigger()) }

@@ -24,7 +24,7 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 	switch t {
 	case reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
-	case reflect.TypeFor[core.Payload]():
+	case reflect.TypeFor[core.Payload](), reflect.TypeFor[json.RawMessage]():
 		return object{"description": "Any JSON value."}
 	case reflect.TypeFor[core.Attempts]():
 		return object{"type": "array", "items": s.of(reflect.TypeFor[core.Attempt](), durations)}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -24,8 +25,18 @@ type tagged interface{ tag() string }
 func (a *api) serve(w http.ResponseWriter, r *http.Request, to *route) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
+	if u := userOf(r.Context()); !to.public {
+		if err := u.authorize(to.role); err != nil {
+			writeError(w, err)
+			return
+		}
+	}
 	if to.method != http.MethodGet {
 		a.change(w, r, to)
+		return
+	}
+	if to.path == pathDownload {
+		a.download(w, r, to)
 		return
 	}
 	h.Set("Vary", "Accept")
@@ -61,13 +72,11 @@ func (a *api) change(w http.ResponseWriter, r *http.Request, to *route) {
 	defer cancel()
 	q.Request = q.WithContext(core.WithActor(q.Context(), q.actor()))
 	q.restoreETag()
-	if !q.user.write && !to.noJobChange {
-		writeError(w, errReadOnly)
-		return
-	}
 	resp, err := to.handle(q)
-	if !to.noJobChange && !q.dry {
-		a.snapshots.invalidate()
+	if !to.public && !q.dry {
+		if !q.aboutTask(to) { // the snapshot holds no tasks
+			a.snapshots.invalidate(cmp.Or(q.id(), q.trigger().Job))
+		}
 		a.audit(q, to, err)
 	}
 	if err != nil {
@@ -105,11 +114,13 @@ func (q *request) restoreETag() {
 
 func (a *api) audit(q *request, to *route, err error) {
 	attrs := []slog.Attr{
-		slog.String("did", to.method+" "+to.path), slog.String("job", q.id()+q.PathValue("run")), slog.String("user", q.user.name),
+		slog.String("did", to.method+" "+to.path), slog.String("job", q.id()+q.PathValue("run")+q.task), slog.String("user", q.user.name),
 		slog.String("from", q.RemoteAddr),
 	}
 	if name := q.name(); name != "" {
-		attrs[1] = slog.String("calendar", name)
+		if attrs[1] = slog.String("name", name); to.path == pathCal {
+			attrs[1].Key = "calendar"
+		}
 	}
 	if err != nil {
 		attrs = append(attrs, slog.Any("error", err))
@@ -130,7 +141,7 @@ func (a *api) addNow(q *request, to map[string]json.RawMessage) {
 	if err == nil {
 		to["now"], _ = json.Marshal(now.UTC()) //nolint:errchkjson // the current time always encodes
 	}
-	if !q.user.write {
+	if !q.user.access.Allows(core.RoleOperator) {
 		to["read_only"] = json.RawMessage("true")
 	}
 }

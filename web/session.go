@@ -1,15 +1,19 @@
 package web
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core"
 )
 
 // sessionLife is how long a browser stays signed in.
@@ -20,14 +24,20 @@ type signIn struct {
 	Token string `json:"token"`
 }
 
-func (a *api) byToken(given string) (user, bool) {
+func (a *api) byToken(ctx context.Context, given string) (user, error) {
 	switch {
 	case secretsEqual(given, a.opts.Token):
-		return user{write: !a.opts.ReadOnly}, true
+		return user{access: everything(true)}, nil
 	case secretsEqual(given, a.opts.ReadToken):
-		return user{}, true
+		return user{access: everything(false)}, nil
+	case !strings.HasPrefix(given, core.TokenPrefix):
+		return user{}, errNoToken
 	}
-	return user{}, false
+	t, err := a.s.Authenticate(ctx, given)
+	if errors.Is(err, core.ErrNotFound) {
+		err = errNoToken
+	}
+	return user{name: t.Name, access: core.Access{t.Grant}, revocable: true}, err
 }
 
 // secretsEqual compares two secrets in constant time. An empty secret matches nothing.
@@ -54,7 +64,11 @@ func cookieName(token string) string {
 	return "belfry-" + hex.EncodeToString(sum[:4])
 }
 
-func (a *api) byCookie(r *http.Request) (user, bool) {
+// namedCookie holds the secret of a named token. The servers know only its hash, so they have no key
+// for an HMAC.
+const namedCookie = "belfry-token"
+
+func (a *api) byCookie(ctx context.Context, r *http.Request) (user, error) {
 	for _, token := range []string{a.opts.Token, a.opts.ReadToken} {
 		if token == "" {
 			continue
@@ -67,10 +81,13 @@ func (a *api) byCookie(r *http.Request) (user, bool) {
 		end, _, _ := strings.Cut(text, "-")
 		until, err := strconv.ParseInt(end, 10, 64)
 		if err == nil && secretsEqual(c.Value, signCookie(token, text)) && time.Now().Unix() < until {
-			return a.byToken(token)
+			return a.byToken(ctx, token)
 		}
 	}
-	return user{}, false
+	if c, err := r.Cookie(namedCookie); err == nil && strings.HasPrefix(c.Value, core.TokenPrefix) {
+		return a.byToken(ctx, c.Value)
+	}
+	return user{}, errNoToken
 }
 
 // login exchanges a token for a session cookie. The cookie has no explicit path, so browsers scope
@@ -80,27 +97,40 @@ func (q *request) login() (any, error) {
 	if err := q.decode(&in); err != nil {
 		return nil, err
 	}
-	if _, ok := q.api.byToken(in.Token); !ok {
-		return nil, errNoToken
+	u, err := q.api.byToken(q.Context(), in.Token)
+	if err != nil {
+		return nil, err
+	}
+	if u.revocable {
+		q.clearSharedCookies()
+		q.setCookie(namedCookie, in.Token, int(sessionLife.Seconds()))
+		return nil, nil //nolint:nilnil // a nil response means 204 No Content
 	}
 	text := strconv.FormatInt(time.Now().Add(sessionLife).Unix(), 10) + "-" + rand.Text()
-	q.setCookie(in.Token, signCookie(in.Token, text), int(sessionLife.Seconds()))
+	q.setCookie(cookieName(in.Token), signCookie(in.Token, text), int(sessionLife.Seconds()))
 	return nil, nil //nolint:nilnil // a nil response means 204 No Content
 }
 
 // logout clears the session cookies.
 func (q *request) logout() (any, error) {
-	for _, token := range []string{q.api.opts.Token, q.api.opts.ReadToken} {
-		if token != "" {
-			q.setCookie(token, "", -1)
-		}
+	q.clearSharedCookies()
+	if _, err := q.Cookie(namedCookie); err == nil {
+		q.setCookie(namedCookie, "", -1)
 	}
 	return nil, nil //nolint:nilnil // a nil response means 204 No Content
 }
 
-func (q *request) setCookie(token, value string, seconds int) {
+func (q *request) clearSharedCookies() {
+	for _, token := range []string{q.api.opts.Token, q.api.opts.ReadToken} {
+		if token != "" {
+			q.setCookie(cookieName(token), "", -1)
+		}
+	}
+}
+
+func (q *request) setCookie(name, value string, seconds int) {
 	http.SetCookie(q.w, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
-		Name: cookieName(token), Value: value, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Name: name, Value: value, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: q.TLS != nil || q.Header.Get("X-Forwarded-Proto") == "https",
 	})
 }

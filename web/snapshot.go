@@ -14,15 +14,21 @@ import (
 // A snapshot is an immutable view of the cluster at one moment.
 type snapshot struct {
 	now       time.Time
-	jobs      []core.JobStatus // sorted by ID
+	jobs      []core.JobStatus // sorted by ID; without tasks; only the notable jobs if census is set
+	census    *core.Census     // nil if jobs holds all jobs
 	health    []explain.Health // parallel to jobs
 	pods      []core.Pod
 	incidents []core.Outcome // from the last 24 hours, newest first
+	logEnd    time.Time      // end time of the newest incident, which may belong to a task
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
 	findings  []core.Finding
+	migration *core.Migration
 	calendars []core.Calendar          // read only if a job uses a calendar
 	overview  func() *overviewResponse // computed once
+
+	failedTasks  int // at most maxFailedCount
+	overdueTasks []core.OverdueTasks
 
 	number    int       // sequence number
 	read      time.Time // local time at which now was read
@@ -37,6 +43,7 @@ const (
 	lateWrite      = 10 * time.Second       // how much later than a newer incident an older one may be written
 	checkEvery     = time.Minute            // the store's settings rarely change
 	checkTimeout   = 3 * time.Second
+	maxFailedCount = 10_000 // the snapshot stops counting failed tasks at this number
 )
 
 // A snapshotCache reads snapshots on demand and shares them between requests.
@@ -51,6 +58,7 @@ type snapshotCache struct {
 	took    time.Duration // how long reading last took
 	stale   bool          // whether this handler has changed a job since then
 	changes chan struct{} // closed on the next change
+	changed []string      // IDs of the last jobs that this handler has changed
 
 	findings []core.Finding // guarded by readLock
 	checked  time.Time
@@ -69,10 +77,11 @@ func (f *snapshotCache) nextChange() <-chan struct{} {
 
 // invalidate marks the snapshot as stale and wakes all streams, so that a change made through this
 // handler is visible immediately.
-func (f *snapshotCache) invalidate() {
+func (f *snapshotCache) invalidate(job string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stale = true
+	f.changed = append(f.changed[max(0, len(f.changed)-maxChanged+1):], job)
 	close(f.changes)
 	f.changes = make(chan struct{})
 }
@@ -124,30 +133,29 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 	if old != nil {
 		x.number = old.number + 1
 	}
-	var err error
-	if x.now, err = f.s.Now(ctx); err != nil {
+	include, err := f.included(ctx, old)
+	if err != nil {
 		return nil, err
 	}
 	x.read = time.Now()
-	if x.pods, err = f.s.Pods(ctx); err != nil {
+	v, err := f.s.Survey(ctx, core.SurveyQuery{Include: include})
+	if err != nil {
 		return nil, err
 	}
-	for j, err := range f.s.Jobs(ctx, core.JobQuery{}) {
-		if err != nil {
-			return nil, err
-		}
-		x.jobs = append(x.jobs, j)
-	}
+	x.now, x.pods, x.jobs, x.overdueTasks, x.census = v.Now, v.Pods, v.Jobs, v.OverdueTasks, v.Census
 	if slices.ContainsFunc(x.jobs, func(j core.JobStatus) bool { return len(j.DaysOff) > 0 }) {
 		if x.calendars, err = f.s.Calendars(ctx); err != nil {
 			return nil, err
 		}
 	}
+	if x.failedTasks, err = f.s.CountFailedTasks(ctx, maxFailedCount); err != nil {
+		return nil, err
+	}
 	if err := f.readIncidents(ctx, x, old); err != nil {
 		return nil, err
 	}
 	x.upstream = upstreamJobs(x.jobs)
-	x.findings = f.checkStore(ctx)
+	x.findings, x.migration = f.checkStore(ctx), v.Migration
 	x.health = make([]explain.Health, len(x.jobs))
 	for i := range x.jobs {
 		x.health[i] = x.judge(&x.jobs[i])
@@ -160,8 +168,14 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 // the ones already known.
 func (f *snapshotCache) readIncidents(ctx context.Context, x, old *snapshot) error {
 	since, kept := x.now.Add(-incidentWindow), []core.Outcome(nil)
-	if old != nil && len(old.incidents) > 0 {
-		if from := old.incidents[0].Ended.Add(-lateWrite); from.After(since) {
+	for o, err := range f.s.Outcomes(ctx, core.OutcomeQuery{Since: since, Limit: 1, Brief: true}) {
+		if err != nil {
+			return err
+		}
+		x.logEnd = o.Ended
+	}
+	if old != nil {
+		if from := old.logEnd.Add(-lateWrite); from.After(since) {
 			for i := range old.incidents {
 				if o := &old.incidents[i]; o.Ended.Before(from) && !o.Ended.Before(since) {
 					kept = append(kept, *o)
@@ -198,6 +212,7 @@ func (f *snapshotCache) incidents(ctx context.Context, since time.Time) ([]core.
 	var list []core.Outcome
 	known := map[core.Trigger]bool{}
 	read := func(q core.OutcomeQuery) error {
+		q.SkipTasks = true
 		for o, err := range f.s.Outcomes(ctx, q) {
 			if err != nil {
 				return err
@@ -252,7 +267,7 @@ func (x *snapshot) textOf(o *core.Outcome) string {
 
 func (x *snapshot) pod(session string) *core.Pod { return explain.PodOf(x.pods, session) }
 
-// find returns the index of a job in the snapshot, and whether the job exists.
+// find returns the index of a job in the snapshot, and whether the snapshot holds the job.
 func (x *snapshot) find(id string) (int, bool) {
 	return slices.BinarySearchFunc(x.jobs, id, func(j core.JobStatus, id string) int { return strings.Compare(j.ID, id) })
 }

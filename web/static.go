@@ -17,9 +17,10 @@ import (
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// commentLine matches a script line that holds only a comment. Such lines are served empty, which
-// shrinks the download and keeps line numbers. Scripts must not have them inside template literals.
-var commentLine = regexp.MustCompile(`(?m)^\t*// .*$`)
+// padding matches a script line's indentation, and the rest of the line if that is only a comment.
+// Scripts are served without it, which shrinks the download and keeps line numbers. A template
+// literal must therefore not span lines.
+var padding = regexp.MustCompile(`(?m)^\t*(// .*$)?`)
 
 // static serves the dashboard's files. Browsers may cache them but must revalidate them on every
 // use.
@@ -38,7 +39,7 @@ func static(files fs.FS) http.Handler {
 		h.Set("ETag", tag)
 		if name := strings.TrimPrefix(r.URL.Path, "/"); strings.HasSuffix(name, ".js") {
 			if script, err := fs.ReadFile(files, name); err == nil {
-				http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(commentLine.ReplaceAll(script, nil)))
+				http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(padding.ReplaceAll(script, nil)))
 				return
 			}
 		}

@@ -53,7 +53,7 @@ func (a *api) follow(w http.ResponseWriter, r *http.Request, to *route) {
 	defer end.Stop()
 	var seen *snapshot // snapshot up to which events have been sent
 	for {
-		changed, begin := a.snapshots.nextChange(), time.Now()
+		changed, begin := a.snapshots.of(r.Context()).nextChange(), time.Now()
 		var err error
 		if to.path == "/events" {
 			seen, err = a.sendEvents(w, r, s, seen)
@@ -82,6 +82,7 @@ func (a *api) follow(w http.ResponseWriter, r *http.Request, to *route) {
 func (a *api) sendChanges(w http.ResponseWriter, r *http.Request, s *stream, to *route) error {
 	q, cancel := a.request(w, r)
 	defer cancel()
+	q.streaming = s.last != nil && !s.bad
 	resp := a.read(q, to)
 	now, err := resp.members, resp.err
 	if err != nil {

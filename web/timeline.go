@@ -32,6 +32,8 @@ type dayResponse struct {
 	Off    []commonDayOff `json:"off"`  // excluded dates that affect at least one job
 	Bins   []int          `json:"bins"` // number of fire times in each ten-minute bin
 	Bad    map[string]int `json:"bad"`  // number of failures, by bin index
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 // A lane is one job's row in the timeline.
@@ -77,6 +79,8 @@ func (p period) has(t time.Time) bool { return !t.Before(p.from) && t.Before(p.t
 func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 	p := period{from, from.Add(daySpan)}
 	d := &dayResponse{From: p.from, To: p.to, Gaps: x.gaps(p), Off: []commonDayOff{}, Bins: x.bins(p), Bad: x.badBins(p)}
+	d.Census, d.Hidden = x.censusNote(), x.unlistedFailures(p)
+	d.Wrong = d.Hidden
 	var all []lane
 	off := excludedBetween(x.calendars, p.from, p.to)
 	for i := range x.jobs {
@@ -95,7 +99,7 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 		limit = min(limit, max(shownLane, n+4))
 	}
 	limit = min(limit, len(all))
-	d.Others = len(x.jobs) - limit
+	d.Others = x.jobCount() - limit
 	for _, l := range all[limit:] {
 		if l.rank >= rankLate {
 			d.Hidden++

@@ -116,6 +116,8 @@ type binResponse struct {
 	To    time.Time `json:"to"`
 	Fires []binFire `json:"fires"` // at most shownFires jobs
 	Total int       `json:"total"`
+
+	Census *censusResponse `json:"census,omitempty"`
 }
 
 // A binFire summarizes one job's fire times in a bin.
@@ -153,7 +155,7 @@ func (q *request) bin() (any, error) {
 		return cmp.Or(cmp.Compare(slices.Index(rank, a.Kind), slices.Index(rank, b.Kind)), cmp.Compare(a.Count, b.Count),
 			a.Fire.Compare(b.Fire))
 	})
-	return &binResponse{p.from, p.to, list[:min(shownFires, len(list))], len(list)}, nil
+	return &binResponse{p.from, p.to, list[:min(shownFires, len(list))], len(list), x.censusNote()}, nil
 }
 
 func (x *snapshot) binFire(j *core.JobStatus, p period) binFire {

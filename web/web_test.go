@@ -31,9 +31,10 @@ type fixture struct {
 	s       *core.Scheduler
 	handler http.Handler
 	logged  *strings.Builder
+	store   core.Store
 }
 
-// newFixture runs a pod with the handlers work, bad, chatty and slow until the test ends.
+// newFixture runs a pod with the handlers work, bad, chatty, later and slow until the test ends.
 func newFixture(t *testing.T, opts Options) *fixture {
 	t.Helper()
 	store := memory.New()
@@ -55,6 +56,7 @@ func newFixture(t *testing.T, opts Options) *fixture {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
+	s.Handle("later", func(context.Context, core.Run) error { return core.Snooze(time.Minute) })
 	s.Handle("slow", func(ctx context.Context, _ core.Run) error { <-ctx.Done(); return context.Cause(ctx) })
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -75,7 +77,7 @@ func newFixture(t *testing.T, opts Options) *fixture {
 	if opts.Metrics == nil {
 		opts.Metrics = metrics
 	}
-	return &fixture{t, s, Handler(s, &opts), logged}
+	return &fixture{t, s, Handler(s, &opts), logged, store}
 }
 
 // put adds jobs.

@@ -1,24 +1,26 @@
 // The application shell: routing, the current page's event stream, job search, keyboard shortcuts
 // and actions on jobs.
-import { h, morph, api, json, follow, path, now, at, hm, span, zone, mark, link, sentence, days, plural, both, city, instant, local } from './lib.js';
+import { h, morph, api, json, follow, path, now, rel, at, hm, span, zone, mark, link, sentence, days, plural, both, city, instant, local } from './lib.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as jobPage } from './job.js';
 import { page as dayPage } from './day.js';
 import { page as editPage } from './edit.js';
-import { page as calendarsPage } from './calendars.js';
+import { page as tasksPage } from './tasks.js';
 import { ask, field, toast } from './dialog.js';
 
 const $ = id => document.getElementById(id);
 const main = $('main');
-let page, id, source, data, seen, failed;
+let page, id, source, data, seen, failed, asked = 0;
+const lazy = { calendars: null, log: null, history: null, audit: null, admin: null }; // pages that load on first use
 
 // go shows the page for the URL fragment, such as #/jobs/billing~invoices?fire=...
 function go() {
 	document.querySelector('dialog')?.close();
 	const [place, text] = location.hash.slice(2).split('?'), [first, rest = ''] = place.split('/'), query = new URLSearchParams(text);
-	const name = decodeURIComponent(rest).replaceAll('~', '/');
-	const to = { jobs: name ? jobPage : jobsPage, day: dayPage, edit: editPage, new: editPage, calendars: calendarsPage }[first] || nowPage;
+	const name = decodeURIComponent(rest).replaceAll('~', '/').replaceAll(',', '~');
+	if (lazy[first] === null) return import(`./${first}.js`).then(m => { lazy[first] = m.page; go(); }, showError);
+	const to = { ...lazy, jobs: name ? jobPage : jobsPage, tasks: tasksPage, day: dayPage, edit: editPage, new: editPage }[first] || nowPage;
 	const same = to === page && name === id, url = to.url?.(name, query);
 	[page, id, page.query] = [to, name, query];
 	$('zone').textContent = zone.utc ? 'UTC' : `${city(zone.name)} time`;
@@ -37,7 +39,7 @@ function go() {
 		if (!url && !(p.status < 500)) setTimeout(() => { if (failed === p) go(); }, 3000);
 	});
 	for (const a of document.querySelectorAll('header nav a')) {
-		if (a.hash === (to === nowPage ? '#/' : to === dayPage || to === calendarsPage ? '#/day' : '#/jobs')) a.setAttribute('aria-current', 'page');
+		if (a.hash === (to === nowPage ? '#/' : to === dayPage || to === lazy.calendars ? '#/day' : to === tasksPage || name.includes('~') ? '#/tasks' : '#/jobs')) a.setAttribute('aria-current', 'page');
 		else a.removeAttribute('aria-current');
 	}
 	document.body.className = first === 'jobs' && !name ? 'has-filter' : '';
@@ -57,7 +59,7 @@ function listen() {
 		change(d) { this.state({ ...data, ...d }); },
 		// During a store outage, keep showing the last data.
 		problem(p) { if (data && p.status >= 500) showStatus(`store unreachable since ${hm(seen)}`); else showError(p); },
-		alive(fine) { if (fine) { seen = now(); showStatus(data?.read_only ? 'live, read only' : 'live'); } },
+		alive(fine) { if (fine) { seen = now(); banner(); showStatus(data?.read_only ? 'live, read only' : 'live'); } },
 		async lost() {
 			showStatus(seen ? `disconnected since ${hm(seen)}` : 'disconnected');
 			if (!data) api('GET', page.followed).catch(showError);
@@ -65,6 +67,14 @@ function listen() {
 	});
 }
 document.addEventListener('visibilitychange', listen);
+
+// banner shows the holds on every page.
+async function banner() {
+	if (page !== lazy.admin && Date.now() - asked < 3000) return;
+	asked = Date.now();
+	const m = page === lazy.admin ? data : await api('GET', 'maintenance').catch(() => {});
+	if (m) morph($('banner'), h('div', { id: 'banner', role: 'status' }, m.holds.map(x => h('p', h('a', { href: '#/admin' }, `${x.queue ? 'Queue ' + x.queue : 'The fleet'} is on hold`), x.until && ` until ${at(x.until)}`, `: ${x.reason}`)), m.warnings.map(w => h('p', sentence(w)))));
+}
 
 const showStatus = text => {
 	if ($('live').textContent !== text) $('live').textContent = text;
@@ -82,10 +92,19 @@ function showError(p) {
 	data = undefined;
 }
 
+// notice says what a page omits in a cluster with more than 10,000 jobs.
+function notice(c) {
+	const cut = (c.truncated || []).filter(s => (s === 'upstream') === (page === jobPage));
+	if (page === editPage || page === jobPage && !cut.includes('upstream')) return [];
+	return [h('p.soft', { id: 'census' }, page !== jobPage && [c.counted ? ['Jobs were counted ', rel(c.counted, true), ' ago. '] : 'Jobs are still being counted, so some are missing. ',
+		!c.counting && 'No pod is counting. ', (page === nowPage || page === dayPage) && 'This page shows only unusual, running and upcoming jobs. '], cut.length > 0 && `Incomplete: ${cut.join(', ')}.`)];
+}
+
 function draw() {
-	if (!data && page !== editPage) return;
+	if (!data && page !== editPage && page !== lazy.log && page !== lazy.history) return;
 	const next = main.cloneNode(false), first = !main.querySelector('h1');
 	next.append(...page.render(data, id, page.query, draw).flat(9).filter(Boolean));
+	if (data?.census) next.firstChild.after(...notice(data.census));
 	if (data?.read_only) for (const e of next.querySelectorAll('[data-do]:not([data-do=more]), [href^="#/new"], [href^="#/edit"]')) e.remove();
 	if (first) main.replaceChildren(...next.childNodes);
 	else morph(main, next);
@@ -93,7 +112,7 @@ function draw() {
 	if (first && page === jobPage) $('axis')?.querySelector('[aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' });
 }
 
-const login = () => ask('Sign in', [h('p', 'Enter the HTTP token of the pod that serves this page.'), field('Token', 'token', { type: 'password', required: true, autocomplete: 'current-password' })], 'Sign in', async v => {
+const login = () => ask('Sign in', [h('p', 'Enter a named token, or the HTTP token of this server.'), field('Token', 'token', { type: 'password', required: true, autocomplete: 'current-password' })], 'Sign in', async v => {
 	await api('PUT', 'session', v);
 	location.reload();
 }, null, '');
@@ -216,7 +235,7 @@ const actions = {
 		toast('Backfill stopped');
 	},
 	delete(d) {
-		ask(`Delete ${d.id}?`, [h('p', 'This permanently deletes the definition, history and counters of the job. A run that has started continues unless you stop it with belfry job cancel. To keep the history, pause the job instead.')], 'Delete', async () => {
+		ask(`Delete ${d.id}?`, [h('p', 'This deletes the job with its history and counters. The audit log can restore the definition. A run that has started continues unless you stop it with belfry job cancel. To keep the history, pause the job instead.')], 'Delete', async () => {
 			await api('DELETE', 'jobs/' + path(d.id));
 			location.hash = '#/jobs';
 			toast(`${d.id} deleted`);
@@ -266,9 +285,10 @@ let found = [], chosenAt = 0, wanted = 0;
 const search = $('search');
 async function find() {
 	const text = search.value.trim(), n = ++wanted;
-	const got = text ? (await api('GET', 'jobs?limit=8&q=' + encodeURIComponent(text)).catch(() => ({ jobs: [] }))).jobs : [];
+	const got = text && await api('GET', 'jobs?limit=8&q=' + encodeURIComponent(text)).catch(() => {});
 	if (n !== wanted) return;
-	[found, chosenAt] = [got, 0];
+	[found, chosenAt] = [got?.jobs || [], 0];
+	if (got?.census?.stopped_early) found.push({ rest: text });
 	list();
 }
 
@@ -277,13 +297,13 @@ function list() {
 	$('found').hidden = !open;
 	search.setAttribute('aria-expanded', open);
 	search.setAttribute('aria-activedescendant', open && found.length ? 'o' + chosenAt : '');
-	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, mark(j.health.state), j.id, h('span', j.words))),
+	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, j.rest ? 'Search more jobs…' : [mark(j.health.state), j.id, h('span', j.words)])),
 		...found.length ? [] : [h('li', 'No matching jobs')]);
 }
 
 function choose(i) {
 	if (!found[i]) return;
-	location.hash = link(found[i].id);
+	location.hash = found[i].rest ? where('', found[i].rest) : link(found[i].id);
 	search.value = '';
 	search.blur();
 }

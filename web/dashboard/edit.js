@@ -210,7 +210,7 @@ const onPods = all => Object.entries(all).map(([name, n]) => [name, `on ${plural
 const offers = {
 	zone: () => ['UTC', ...Intl.supportedValuesOf('timeZone')].map(z => [z]),
 	handler: () => onPods(pods.handlers), queue: () => onPods(pods.queues), every_pod: () => [['all', 'every pod that serves the job'], ...onPods(pods.labels)],
-	group: () => groups.map(g => [g.name, `${plural(g.limit, 'run')} at once, ${plural(g.jobs, 'job')}`]),
+	group: () => groups.map(g => [g.name, `${plural(g.limit, 'run')} at once, ${g.rate ? g.rate + ', ' : ''}${plural(g.jobs, 'job')}`]),
 	days_off: () => calendars.map(c => [c.name, c.next[0] ? `next ${c.next[0].day} ${c.next[0].name || ''}` : 'no future dates']),
 	on_failure: otherJobs, on_success: otherJobs, on_end: otherJobs,
 };

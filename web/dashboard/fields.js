@@ -26,7 +26,8 @@ export const rare = {
 		['queue', 'Queue', 'text', 'Only pods that serve this queue run the job. Default: "default".'],
 		['every_pod', 'Run on every pod', 'text', 'Enter "all", or pod labels such as disk=ssd. By default, one pod runs each fire time.'],
 		['group', 'Concurrency group', 'text', 'Jobs in a group share a cluster-wide limit on concurrent runs.'],
-		['group_limit', 'Group limit', 'number', 'Default: 1. If jobs in the group set different limits, the lowest applies.'],
+		['group_limit', 'Group limit', 'number', 'Default: 1, or 200 with a rate limit. If jobs in the group set different limits, the lowest applies.'],
+		['group_rate', 'Group rate limit', 'text', 'Starts per duration in the whole cluster, such as 100/1m. Default: none.'],
 		['priority', 'Priority', 'number', '-100 to 100. When a pod is full, runs with a higher priority start first.'],
 	],
 	'Timing': [
@@ -52,6 +53,7 @@ export const rare = {
 	'Metadata and history': [
 		['labels', 'Labels', 'labels', 'For example, team=sales, tier=2.'],
 		['keep', 'Outcomes to keep', 'number', 'At most 200, or -1 for none. Default: 20 (5 if the job fires more than once a minute, 200 if it runs on every pod).'],
+		['retention', 'Retention', 'text', 'How long a finished one-off job or a run with a custom payload is kept. Default: 168h.'],
 		['revision', 'Revision', 'number', 'A definition with a lower revision never replaces one with a higher revision.'],
 	],
 };

@@ -1,6 +1,6 @@
 // The job page. It shows the job's past and future fire times in a row and explains the selected
 // one.
-import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now } from './lib.js';
+import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now, cutNote, logLink } from './lib.js';
 import { choices } from './fields.js';
 import { does } from './edit.js';
 
@@ -19,7 +19,7 @@ export const page = {
 function render(d, id, query, again) {
 	const ended = d.recent.map(o => ({ ...o, kind: kindOf(o), ms: o.started ? Date.parse(o.ended) - Date.parse(o.started) : 0 })).reverse();
 	const every = d.definition?.every_pod, isLate = o => o.started && scheduled(o) && !d.definition?.jitter && Date.parse(o.started) - Date.parse(o.fire) > 6e4;
-	const live = d.pending.map(r => ({ ...r, kind: r.state === 'waiting' ? 'retrying' : r.state, live: true }));
+	const live = d.pending.map(r => ({ ...r, kind: stateOf(r), live: true }));
 	const soon = d.ahead.slice(0, 7), off = d.off.filter(f => !soon.length || Date.parse(f.utc) < Date.parse(soon.at(-1).utc));
 	const ahead = [...soon.map(f => ({ fire: f.utc, kind: 'ahead' })), ...off.map(f => ({ fire: f.utc, kind: 'off' }))].filter(f => !live.some(r => r.fire === f.fire || r.nominal === f.fire)).sort((a, b) => Date.parse(a.fire) - Date.parse(b.fire));
 	const [past, begun] = [ended, live].map(runs => every ? together(runs) : runs), first = past.length + begun.length, all = [...past, ...begun, ...ahead], top = Math.max(...ended.map(o => o.ms), 1);
@@ -34,7 +34,7 @@ function render(d, id, query, again) {
 	return [
 		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words)), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
 			h('p.acts', button('Run now', 'run', { 'data-id': id }, 'r'), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
-				button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/edit/' + path(id), 'data-write': true }, 'Edit'))),
+				button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Archive'), h('a.button', { href: '#/edit/' + path(id), 'data-write': true }, 'Edit'))),
 		state(d),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;
@@ -58,6 +58,7 @@ function together(runs) {
 	}
 	return [...groups.values()].map(g => ({ ...g.toSorted(worse)[0], ms: Math.max(...g.map(o => o.ms || 0)), runs: g }));
 }
+const stateOf = r => r.state !== 'waiting' ? r.state : r.attempts?.at(-1).snoozed ? 'snoozed' : 'retrying';
 const scheduled = o => !o.nominal || o.cause === 'schedule' || o.cause === 'misfire';
 
 const second = t => t.slice(16, 19).replace(':00', '');
@@ -109,8 +110,8 @@ async function read(run, again) {
 		// Ignore errors here, because the page's event stream reports them.
 		const got = !document.hidden && await api('GET', `runs/${which}/output`).catch(() => null);
 		if (which !== reading) return;
-		if (got?.live && got.output !== log) {
-			log = got.output;
+		if (got?.live && got.wrote !== log?.wrote) {
+			log = got;
 			again();
 		}
 		await new Promise(done => setTimeout(done, 2000));
@@ -118,9 +119,12 @@ async function read(run, again) {
 	if (which === reading) reading = null;
 }
 
+// whole says how much of the output is shown, and links to the archived log.
+const whole = (run, shown) => h('p.soft', cutNote(shown.output, shown.wrote), h('a', { href: logLink(run.job, { fire: run.fire, attempt: run.attempt }) }, 'Full log'));
+
 function explain(d, fire, runs) {
 	if (!why) return h('section.why', h('p.soft', 'Loading…'));
-	const o = why.outcome, run = why.run, kind = o ? kindOf(o) : run?.state || (d.off.some(x => x.utc === fire) ? 'off' : 'ahead'), when = why.fire || fire;
+	const o = why.outcome, run = why.run, kind = o ? kindOf(o) : run ? stateOf(run) : (d.off.some(x => x.utc === fire) ? 'off' : 'ahead'), when = why.fire || fire;
 	const free = d.off.find(x => x.utc === fire)?.note, note = d.ahead.find(x => x.utc === fire)?.note, late = o?.started ? Date.parse(o.started) - Date.parse(why.due) : 0, known = o || run;
 	const since = run?.claimed && run.state !== 'queued' && run.state !== 'waiting' && [rel(run.claimed, true), d.health.usually_ms > 5e3 && ` of about ${span(d.health.usually_ms)}`, ' '];
 	const took = o?.started ? span(Date.parse(o.ended) - Date.parse(o.started)) : '', where = known?.pod ? `on ${known.pod}` : '', zoned = when && d.zone && hm(when, d.zone) !== hm(when) ? `${hm(when, d.zone)} in ${city(d.zone)}` : '';
@@ -131,20 +135,20 @@ function explain(d, fire, runs) {
 		(o?.error || o?.reason) && h(kind === 'succeeded' ? 'p.soft' : 'p.error', o.error || o.reason),
 		runs?.length > 1 && h('ul.list', { 'aria-label': 'On each pod' }, runs.toSorted((a, b) => worse(a, b) || (a.pod || '').localeCompare(b.pod || '')).map(r =>
 			h('li', { 'data-k': r.fire }, mark(r.kind), h('a', { href: link(d.id, r.fire), 'aria-current': r.fire === fire && 'true' }, r.pod || 'no pod yet'), h('span', r.ms ? span(r.ms) : word(r.kind))))),
-		o?.output && [h('h3', 'Output'), h('pre', { tabindex: 0 }, o.output)],
-		run && log && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, log)],
+		o?.output && [h('h3', 'Output'), h('pre', { tabindex: 0 }, o.output), whole(o, o)],
+		run && log?.output && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, log.output), whole(run, log)],
 		run && h('p.redo', button('Cancel this run', 'cancel', { 'data-id': run.job, 'data-fire': run.fire })),
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
 		o && o.kind !== 'succeeded' && o.job === d.id && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
 		note && h('p.late', note),
-		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => l.about !== (o ? 'outcome' : 'runs') && !(l.about === 'output' && o?.output?.trim().endsWith(l.text.trim().slice(-20)))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
+		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(l.about === 'output' && o?.output?.trim().endsWith(l.text.trim().slice(-20)))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
 }
 
 // Labels for the fields of the job's definition.
 const names = { schedule: 'Schedule', handler: 'Handler', command: 'Command', url: 'URL', message: 'Message', payload: 'Payload', queue: 'Queue', days_off: 'Excluded dates', timeout: 'Timeout', retry: 'Retries', overlap: 'If still running', misfire: 'If missed', recover: 'If its pod dies', every_pod: 'On every pod', on_success: 'After success', on_failure: 'After a failure', on_end: 'After each run', labels: 'Labels' };
 
 function definition(d, id) {
-	const all = { handler: id, queue: 'default', ...d.definition }, c = d.counts, k = does[all.handler], rest = Object.keys(all.payload || {}).some(x => x !== k?.key && x !== 'shell'), said = k && !rest && k.read(all.payload || {});
+	const all = { handler: id, queue: 'default', ...d.definition }, c = d.counts, g = d.group_status, k = does[all.handler], rest = Object.keys(all.payload || {}).some(x => x !== k?.key && x !== 'shell'), said = k && !rest && k.read(all.payload || {});
 	// Show the built-in handler's field, as in the form, instead of the raw payload.
 	if (said) {
 		delete all.payload;
@@ -152,8 +156,9 @@ function definition(d, id) {
 	}
 	return h('aside', h('h2', 'Definition'), d.source && h('p.soft', `From the job file ${d.source.name}`, d.source.left && ', which no longer contains this job', '.'),
 		h('dl.facts', [...new Set([...Object.keys(names), ...Object.keys(all)])].filter(k => k !== 'id' && all[k] !== undefined).map(k => [h('dt', names[k] || cap(k.replace('_', ' '))), h('dd', show(k, all[k]))])), !d.definition && h('p.soft', 'This pod cannot read the definition.'),
+		g && [h('h2', `Group ${g.name}`), h('p', `${g.places.length} running, ${g.waiting.toLocaleString('en')} waiting.`, all.group_rate && ` Rate limit ${all.group_rate}: ${plural(g.starts || 0, 'start')} in the current window.`)],
 		c.fires > 0 && [h('h2', 'Totals'), h('p', `${plural(c.fires, 'fire time')}: ${counted(d).join(', ')}.`)],
-		d.acts?.length > 0 && [h('h2', 'Audit log'), h('dl.facts', d.acts.map(a => [h('dt', at(a.time)), h('dd', `${cap(a.did)} by ${a.by}`)]))],
+		d.acts?.length > 0 && [h('h2', 'Audit log', h('a', { href: '#/audit/' + path(d.id) }, 'History and rollback')), h('dl.facts', d.acts.map(a => [h('dt', at(a.time)), h('dd', `${cap(a.did)} by ${a.by}`)]))],
 		h('p.delete', button('Delete this job', 'delete', { 'data-id': id })));
 }
 
@@ -181,7 +186,7 @@ const among = (q, text) => h('a', { href: '#/jobs?q=' + encodeURIComponent(q) },
 
 function show(k, v) {
 	switch (k) {
-	case 'schedule': case 'command': case 'url': return h('code', v);
+	case 'schedule': case 'group_rate': case 'command': case 'url': return h('code', v);
 	case 'handler': case 'queue': return among(`${k}:${v}`, v);
 	case 'on_success': case 'on_failure': case 'on_end': return v.map((x, i) => [i ? ', ' : '', h('a', { href: link(x) }, x)]);
 	case 'days_off': return v.map((x, i) => [i ? ', ' : '', h('a', { href: '#/calendars' }, x)]);

@@ -15,9 +15,16 @@ export const page = {
 	enter() { chosen.clear(); more = []; },
 	render,
 	do: {
+		// A search in a large cluster can return empty pages. One click reads up to 20 of them.
 		async more(_, again) {
-			more.push(await api('GET', page.url('', page.query) + '&after=' + encodeURIComponent((more.at(-1) || page.data).after)));
-			again();
+			const list = more, cursor = () => (list.at(-1) || page.data)?.after;
+			for (let n = 0, after; n < 20 && (after = cursor()); n++) {
+				const got = await api('GET', page.url('', page.query) + '&after=' + encodeURIComponent(after));
+				if (list !== more || after !== cursor()) return;
+				list.push(got);
+				again();
+				if (got.jobs.length) return;
+			}
 		},
 		all(_, again) {
 			for (const e of document.querySelectorAll('a.row')) chosen.add(e.dataset.id);
@@ -36,18 +43,20 @@ export const page = {
 
 function render(d, _, query) {
 	const q = query.get('q') || '', jobs = [d, ...more].flatMap(p => p.jobs), last = more.at(-1) || d, [plain, is] = split(q);
+	const open = d.census?.lower_bounds, early = last.census?.stopped_early;
 	const all = Object.values(d.states).reduce((a, b) => a + b, 0), to = s => '#/jobs?q=' + encodeURIComponent([...plain, s && 'is:' + s].filter(Boolean).join(' '));
 	return [
-		h('div.head', h('h1', plural(d.total, 'job')), h('a.button', { href: '#/new' }, 'New job')),
+		h('div.head', h('h1', plural(open ? jobs.length : d.total, 'job'), open && last.after && ' so far'), h('a.button', { href: '#/new' }, 'New job')),
 		(all > 0 || q) && [
 			h('form', { 'data-submit': 'query' }, h('input', { id: 'q', type: 'search', value: plain.join(' '), 'aria-label': 'Filter by name, queue:, handler: or label:', placeholder: 'Filter by name, queue:media, handler:http, label:team=sales', spellcheck: 'false', autocomplete: 'off', enterkeyhint: 'search' })),
 			h('nav.chips', { 'aria-label': 'By state' }, [['', all], ...states.map(s => [s, d.states[s]])].filter(([s, n]) => n || !s || is === 'is:' + s).map(([s, n = 0]) =>
-				h('a', { href: to(s), 'data-k': 's-' + s, 'aria-current': (s ? is === 'is:' + s : !is) && 'true' }, s && mark(s, true), s ? word(s) : 'all', ' ', h('b', n.toLocaleString('en')))))],
+				h('a', { href: to(s), 'data-k': 's-' + s, 'aria-current': (s ? is === 'is:' + s : !is) && 'true' }, s && mark(s, true), s ? word(s) : 'all', ' ', !open && h('b', n.toLocaleString('en')))))],
 		chosen.size > 0 && h('div.bulk', { role: 'toolbar', 'aria-label': 'Selected jobs' }, h('b', `${plural(chosen.size, 'job')} selected`),
 			button('Run now', 'run', { 'data-id': '*' }, 'r'), button('Pause', 'pause', { 'data-id': '*' }, 'p'), button('Resume', 'resume', { 'data-id': '*' }), button('Select all shown', 'all'), button('Clear selection', 'none')),
 		h('ul.jobs', jobs.map(row)),
-		last.after && h('p.center', button(`Show more (${(d.total - jobs.length).toLocaleString('en')} left)`, 'more')),
-		jobs.length === 0 && h('p.empty', q ? 'No matching jobs. ' : 'No jobs yet. ', h('a', { href: q ? '#/jobs' : '#/new' }, q ? 'Show all' : 'Add a job')),
+		last.after && h('p.center', early && `Not all jobs have been searched${last.after.replace(/^(,.)?(.*)/, (_, p, id) => id && ` (up to ${id})`)}. `,
+			button(early ? 'Continue search' : d.census ? 'Show more' : `Show more (${(d.total - jobs.length).toLocaleString('en')} left)`, 'more')),
+		jobs.length === 0 && !last.after && h('p.empty', q ? 'No matching jobs. ' : 'No jobs yet. ', h('a', { href: q ? '#/jobs' : '#/new' }, q ? 'Show all' : 'Add a job')),
 	];
 }
 

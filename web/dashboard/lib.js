@@ -54,9 +54,9 @@ export function morph(a, b) {
 	}
 }
 
-// path encodes an ID as one URL path segment, with ~ for each slash. All API URLs are relative, so
-// the dashboard works under any prefix.
-export const path = id => encodeURIComponent(id.replaceAll('/', '~')).replaceAll('%3A', ':').replaceAll('%40', '@');
+// path encodes an ID as one URL path segment, with ~ for each slash and a comma for the ~ of a
+// task. All API URLs are relative, so the dashboard works under any prefix.
+export const path = id => encodeURIComponent(id.replaceAll('~', ',').replaceAll('/', '~')).replace(/%(3A|40|2C)/g, decodeURIComponent);
 
 export class Problem extends Error {
 	constructor(p) {
@@ -197,7 +197,7 @@ const states = {
 	ahead: ['ok', ring, 'upcoming'], off: ['ok', 'M4 8h8', 'excluded date'], waiting: ['ok', 'M8 8v.1', 'waiting'], paused: ['ok', 'M5.5 3v10M10.5 3v10', 'paused'], finished: ['ok', tick, 'finished'],
 	retrying: ['late', again, 'retrying'], late: ['late', clockFace, 'late'], skipping: ['late', skip, 'cannot keep up'], stuck: ['bad', clockFace, 'stuck'], overdue: ['bad', clockFace, 'overdue'], unserved: ['bad', warn, 'no pod can run it'],
 };
-Object.assign(states, { running: states.started, failing: ['bad', cross, 'failing'], unreadable: ['bad', warn, 'unreadable'], pod: states.unserved, store: states.unserved });
+Object.assign(states, { running: states.started, held: ['late', states.paused[1], 'on hold'], snoozed: ['ok', clockFace, 'snoozed'], tasks: states.failed, failing: ['bad', cross, 'failing'], unreadable: ['bad', warn, 'unreadable'], pod: states.unserved, store: states.unserved });
 const state = kind => states[kind] || states.waiting;
 export const tone = kind => state(kind)[0];
 export const word = kind => state(kind)[2];
@@ -211,3 +211,14 @@ export const link = (id, fire) => `#/jobs/${path(id)}` + (fire ? `?fire=${fire}`
 export const named = id => { const cut = id.lastIndexOf('/') + 1; return [cut > 0 && h('span.dir', id.slice(0, cut)), h('span.leaf', id.slice(cut))]; };
 export const jobLink = (id, fire) => h('a.job', { href: link(id, fire), title: id }, named(id));
 export const button = (text, what, data, key) => h('button', { type: 'button', 'data-do': what, ...data, 'aria-keyshortcuts': key }, text);
+
+export const search = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
+export const logLink = (id, values) => `#/log/${path(id)}?${search(values)}`;
+
+export const size = n => n < 1e3 ? `${n} bytes` : n < 999950 ? `${(n / 1e3).toFixed(1)} kB` : n < 99995e4 ? `${(n / 1e6).toFixed(1)} MB` : `${(n / 1e9).toFixed(1)} GB`;
+
+// cutNote describes an output of which only the end is shown.
+export function cutNote(text, wrote) {
+	const n = new Blob([text]).size;
+	return wrote > n && `Showing the last ${n < 1e3 ? size(n) : `${Math.round(n / 1024)} KiB`} of ${size(wrote)}. `;
+}

@@ -1,0 +1,100 @@
+package remote
+
+import (
+	"context"
+	"iter"
+
+	"github.com/belfry-io/belfry/archive"
+	"github.com/belfry-io/belfry/core"
+)
+
+// Archive is the source of whole logs and old outcomes.
+type Archive = archive.Reader
+
+// archiveFor returns the archive if ctx may read the job's data.
+func (l *Local) archiveFor(ctx context.Context, job string) (Archive, error) {
+	if err := l.CheckVisible(ctx, job); err != nil {
+		return nil, err
+	}
+	if l.Archive == nil {
+		return nil, archive.ErrNoArchive
+	}
+	return l.Archive, nil
+}
+
+func fromArchive[Q, R any](ctx context.Context, l *Local, job string, q Q, read func(Archive, context.Context, Q) (R, error)) (r R, err error) {
+	a, err := l.archiveFor(ctx, job)
+	if err != nil {
+		return r, err
+	}
+	return read(a, ctx, q)
+}
+
+// ArchiveLog calls [archive.Reader.Log] for a visible job.
+func (l *Local) ArchiveLog(ctx context.Context, q archive.LogQuery) (archive.Log, error) {
+	return fromArchive(ctx, l, q.Job, q, Archive.Log)
+}
+
+// ArchiveBytes calls [archive.Reader.Bytes] for a visible job.
+func (l *Local) ArchiveBytes(ctx context.Context, q archive.BytesQuery) (archive.BytesPage, error) {
+	return fromArchive(ctx, l, q.Job, q, Archive.Bytes)
+}
+
+// ArchiveLines calls [archive.Reader.Lines] for a visible job.
+func (l *Local) ArchiveLines(ctx context.Context, q archive.LinesQuery) (archive.LinesPage, error) {
+	return fromArchive(ctx, l, q.Job, q, Archive.Lines)
+}
+
+// ArchiveMissing calls [archive.Reader.Missing] for a visible job.
+func (l *Local) ArchiveMissing(ctx context.Context, q archive.OutcomeQuery) ([]string, error) {
+	return fromArchive(ctx, l, q.Job, q, Archive.Missing)
+}
+
+// ArchiveOutcomes calls [archive.Reader.Outcomes] for a visible job.
+func (l *Local) ArchiveOutcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
+	a, err := l.archiveFor(ctx, q.Job)
+	if err != nil {
+		return func(yield func(core.Outcome, error) bool) { yield(core.Outcome{}, err) }
+	}
+	return a.Outcomes(ctx, q)
+}
+
+// An ArchiveClient has the archive methods of [Local] and [Client].
+type ArchiveClient interface {
+	ArchiveLog(ctx context.Context, q archive.LogQuery) (archive.Log, error)
+	ArchiveBytes(ctx context.Context, q archive.BytesQuery) (archive.BytesPage, error)
+	ArchiveLines(ctx context.Context, q archive.LinesQuery) (archive.LinesPage, error)
+	ArchiveMissing(ctx context.Context, q archive.OutcomeQuery) ([]string, error)
+	ArchiveOutcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error]
+}
+
+// Reader returns an [archive.Reader] that reads through c.
+func Reader(c ArchiveClient) archive.Reader { return reader{c} }
+
+type reader struct{ c ArchiveClient }
+
+func (r reader) Log(ctx context.Context, q archive.LogQuery) (archive.Log, error) {
+	return r.c.ArchiveLog(ctx, q)
+}
+
+func (r reader) Bytes(ctx context.Context, q archive.BytesQuery) (archive.BytesPage, error) {
+	return r.c.ArchiveBytes(ctx, q)
+}
+
+func (r reader) Lines(ctx context.Context, q archive.LinesQuery) (archive.LinesPage, error) {
+	return r.c.ArchiveLines(ctx, q)
+}
+
+func (r reader) Missing(ctx context.Context, q archive.OutcomeQuery) ([]string, error) {
+	return r.c.ArchiveMissing(ctx, q)
+}
+
+func (r reader) Outcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
+	return r.c.ArchiveOutcomes(ctx, q)
+}
+
+// FullAudit is like Audit, but it also returns the entries that pods have moved to the archive. The
+// result is ordered newest first.
+func (l *Local) FullAudit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
+	return archive.Audit(ctx, l.Scheduler, l.Archive, q)
+}

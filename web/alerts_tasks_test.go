@@ -1,0 +1,51 @@
+package web
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// wantMetrics checks that /metrics has the given lines.
+func (b *fixture) wantMetrics(lines ...string) {
+	b.t.Helper()
+	text := b.send("GET", "/metrics", "").Body.String()
+	for _, line := range lines {
+		if !strings.Contains(text, "\n"+line+"\n") {
+			b.t.Errorf("the metrics lack %q", line)
+		}
+	}
+}
+
+func TestOverdueTasksRaiseAnAlert(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		b.enqueue(3, core.Task{Handler: "missing"})
+		b.enqueue(2, core.Task{Handler: "work"})
+		b.enqueue(2, core.Task{Handler: "slow", Group: "one", GroupLimit: 1})
+		b.enqueue(1, core.Task{Handler: "missing", At: time.Now().Add(time.Hour)})
+		time.Sleep(4 * time.Second)
+		b.want(http.StatusOK, `"needs":[]`, "GET", "overview", "")
+		b.wantMetrics("belfry_overdue_tasks 0")
+		time.Sleep(time.Minute)
+		b.want(http.StatusOK, `"title":"At least 3 tasks are unserved","detail":"no live pod on the queue default has the handler missing"`, "GET", "overview", "")
+		b.wantMetrics("belfry_overdue_tasks 3")
+	})
+}
+
+func TestOverdueTasksWithASuitablePod(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	x := &snapshot{
+		now: now, pods: []core.Pod{{Beat: now, Slots: 1, Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}},
+		overdueTasks: []core.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute)}, Count: 1}},
+	}
+	if got := x.alerts(); len(got) != 1 || got[0].Title != "At least 1 task is overdue" || got[0].Severity != severe {
+		t.Errorf("alerts: %+v", got)
+	}
+}

@@ -1,0 +1,45 @@
+package web
+
+import (
+	"errors"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// An auditList is one page of the audit log.
+type auditList struct {
+	Entries []core.AuditEntry `json:"entries"`
+	After   string            `json:"after,omitempty"` // cursor of the next page
+}
+
+func (q *request) auditLog() (any, error) {
+	limit, badLimit := q.limit(50, 200)
+	since, badSince := q.instant("since")
+	at, err := parseCursor(q.query.Get("after"))
+	if err := errors.Join(badLimit, badSince, err); err != nil {
+		return nil, err
+	}
+	want := core.AuditQuery{Job: q.query.Get("job"), By: q.query.Get("by"), Since: since, Until: at.until()}
+	entries, after, err := pageAfter(at, limit, q.api.s.Audit(q.Context(), want), func(e *core.AuditEntry) time.Time { return e.Time })
+	return &auditList{Entries: entries, After: after}, err
+}
+
+// A rollbackBody selects the edit to undo.
+type rollbackBody struct {
+	Entry string `json:"entry,omitempty"` // ID of an entry in the audit log; if absent, the latest edit
+}
+
+// A rollbackResponse holds the restored definition.
+type rollbackResponse struct {
+	Definition core.Job `json:"definition"`
+}
+
+func (q *request) rollback() (any, error) {
+	var in rollbackBody
+	if err := q.decode(&in); err != nil {
+		return nil, err
+	}
+	job, err := q.api.s.Rollback(q.Context(), q.id(), in.Entry)
+	return &rollbackResponse{job}, err
+}

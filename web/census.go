@@ -1,0 +1,137 @@
+package web
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// A censusResponse marks a response as incomplete, and gives the age of its counts. Only a cluster
+// with more than [core.MaxSurvey] jobs has one.
+type censusResponse struct {
+	Jobs      int       `json:"jobs"`
+	Counted   time.Time `json:"counted,omitzero"`    // when the count began; absent until the first count has finished
+	Counting  bool      `json:"counting"`            // whether a pod keeps the counts up to date
+	Truncated []string  `json:"truncated,omitempty"` // what the response does not cover completely
+
+	LowerBounds  bool `json:"lower_bounds,omitempty"`  // a job list counts only the jobs that the request has read
+	StoppedEarly bool `json:"stopped_early,omitempty"` // a search has not read all jobs, although its page has room
+}
+
+// These sorts of notable jobs appear in [core.Census.Truncated], besides the names of job states.
+const (
+	sortUnusual  = "unusual"
+	sortUpstream = "upstream"
+)
+
+// maxCensusNames mirrors package core's limit on the groups and the calendars in a census.
+const maxCensusNames = 50
+
+// censusNote returns nil if the snapshot holds all jobs.
+func (x *snapshot) censusNote() *censusResponse {
+	c := x.census
+	if c == nil {
+		return nil
+	}
+	return &censusResponse{Jobs: c.Jobs, Counted: c.Counted, Counting: c.Counting, Truncated: slices.Clone(c.Truncated)}
+}
+
+// jobCount returns the number of jobs in the cluster.
+func (x *snapshot) jobCount() int {
+	if x.census != nil {
+		return x.census.Jobs
+	}
+	return len(x.jobs)
+}
+
+// others counts the jobs that the snapshot does not hold.
+func (x *snapshot) others() []core.JobCount {
+	if x.census == nil {
+		return nil
+	}
+	return x.census.Others
+}
+
+// unserved explains why no pod can run the counted jobs, as "problem; remedy". It returns "" if a
+// pod can run them, if none of them will fire, or if their handlers are unknown.
+func (x *snapshot) unserved(c *core.JobCount) string {
+	if c.Handler == "" || c.Waiting+c.Failing == 0 {
+		return ""
+	}
+	return explain.UnservedJob(x.pods, &core.Job{Queue: c.Queue, Handler: c.Handler, EveryPod: c.EveryPod}, x.now)
+}
+
+// states returns the number of jobs in each state that has any.
+func (x *snapshot) states() map[string]int {
+	n := map[string]int{}
+	for i := range x.health {
+		n[x.health[i].State]++
+	}
+	for _, c := range x.others() {
+		n[explain.StatePaused] += c.Paused
+		n[explain.StateFinished] += c.Finished
+		n[explain.StateWaiting] += c.Manual
+		if x.unserved(&c) != "" {
+			n[explain.StateUnserved] += c.Waiting + c.Failing
+			continue
+		}
+		n[explain.StateFailing] += c.Failing
+		n[explain.StateWaiting] += c.Waiting
+	}
+	maps.DeleteFunc(n, func(_ string, count int) bool { return count == 0 })
+	return n
+}
+
+// holdsAll reports whether the snapshot of a large cluster holds every job in a notable state.
+func (x *snapshot) holdsAll(state string) bool {
+	if x.census.Counted.IsZero() {
+		return false // the first count has not reached every job yet
+	}
+	sorts := []string{explain.StateRunning, sortUnusual}
+	switch state {
+	case explain.StateUnserved:
+		return !slices.ContainsFunc(x.others(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.unserved(&c) != "" })
+	case explain.StateFailing, explain.StatePaused, explain.StateOverdue:
+		sorts = []string{state}
+	case explain.StateUnreadable, explain.StateSkipping:
+		sorts = []string{sortUnusual}
+	}
+	return !slices.ContainsFunc(sorts, func(s string) bool { return slices.Contains(x.census.Truncated, s) })
+}
+
+// addCountedJobs adds the unserved and failing jobs that the snapshot does not hold to the alerts.
+func (x *snapshot) addCountedJobs(list []alert) []alert {
+	add := func(a alert) {
+		if i := slices.IndexFunc(list, func(b alert) bool { return b.Kind == a.Kind && b.Detail == a.Detail }); i >= 0 {
+			list[i].Count += a.Count
+		} else if a.Count > 0 {
+			list = append(list, a)
+		}
+	}
+	for _, c := range x.others() {
+		if problem, remedy, _ := strings.Cut(x.unserved(&c), "; "); problem != "" {
+			add(alert{Severity: severe, Kind: explain.StateUnserved, Detail: problem, Remedy: remedy, Count: c.Waiting + c.Failing})
+		} else {
+			add(alert{Severity: severe, Kind: explain.StateFailing, Detail: "Too many jobs are failing to group all of them by error.", Count: c.Failing})
+		}
+	}
+	return list
+}
+
+// unlistedFailures counts the jobs that failed in the period and that the snapshot of a large
+// cluster does not hold.
+func (x *snapshot) unlistedFailures(p period) (n int) {
+	if x.census == nil {
+		return 0
+	}
+	for id, all := range x.byJob {
+		if _, ok := x.find(id); !ok && slices.ContainsFunc(all, func(o *core.Outcome) bool { return explain.Bad(o.Kind) && (p.has(o.Fire) || p.has(o.Ended)) }) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,48 @@
+package web
+
+import (
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// A maintenanceResponse lists the holds and cordons that are in effect.
+type maintenanceResponse struct {
+	core.Maintenance
+
+	Effect   string   `json:"effect"`   // what happens to the work that becomes due during a hold
+	Warnings []string `json:"warnings"` // one for each pod that is too old to obey
+}
+
+func (q *request) maintenance() (any, error) {
+	m, err := q.api.s.Maintenance(q.Context())
+	var pods []core.Pod
+	if err == nil && len(m.Holds)+len(m.Cordons) > 0 {
+		pods, err = q.api.s.Pods(q.Context())
+	}
+	return &maintenanceResponse{m, explain.HoldEffect, explain.MaintenanceWarnings(&m, pods)}, err
+}
+
+func (q *request) hold() (any, error) {
+	var in core.Hold
+	if err := q.decode(&in); err != nil {
+		return nil, err
+	}
+	if err := q.api.s.Hold(q.Context(), in); err != nil {
+		return nil, err
+	}
+	return q.maintenance()
+}
+
+func (q *request) endHold() (any, error) {
+	return nil, q.api.s.EndHold(q.Context(), q.query.Get("queue"))
+}
+
+func (q *request) cordon() (any, error) {
+	var in cancelBody
+	if err := q.decode(&in); err != nil {
+		return nil, err
+	}
+	return nil, q.api.s.Cordon(q.Context(), q.name(), in.Reason)
+}
+
+func (q *request) uncordon() (any, error) { return nil, q.api.s.Uncordon(q.Context(), q.name()) }

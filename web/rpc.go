@@ -1,0 +1,92 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/remote"
+)
+
+// maxEditorCall is the size limit of a call that can hold many jobs.
+const maxEditorCall = 32 << 20
+
+// call serves a request of the belfry command. See package remote. Such a request has no time limit,
+// because it may list any number of jobs.
+func (a *api) call(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	q := &request{Request: r, w: w, api: a, user: userOf(r.Context())}
+	method := r.PathValue("method")
+	role := remote.Methods()[method]
+	call, err := q.decodeCall(method, role)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	claimed, _ := url.QueryUnescape(r.Header.Get(remote.ActorHeader))
+	actor := cmp.Or(q.user.name, claimed, q.actor())
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's read timeout would cancel a long call
+	err = call.Serve(core.WithActor(r.Context(), actor), w)
+	if role > core.RoleViewer && len(call.Args) > 0 { // Tokens has no arguments and changes nothing
+		a.logCall(r.Context(), call, method, []slog.Attr{slog.String("user", actor), slog.String("from", r.RemoteAddr), slog.Any("error", err)})
+	}
+}
+
+func (a *api) logCall(ctx context.Context, call *remote.Call, method string, attrs []slog.Attr) {
+	subject, _ := call.Args[0].(string)
+	a.snapshots.invalidate(subject)
+	attrs = append([]slog.Attr{slog.String("did", method), slog.String("name", subject)}, attrs...)
+	a.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "change requested through the HTTP API", attrs...)
+}
+
+func (q *request) decodeCall(method string, role core.Role) (*remote.Call, error) {
+	if role == 0 {
+		return nil, &pathError{q.URL.Path}
+	}
+	if err := q.user.authorize(role); err != nil {
+		return nil, err
+	}
+	limit := int64(maxBody)
+	if role == core.RoleEditor {
+		limit = maxEditorCall
+	}
+	local := &remote.Local{Scheduler: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
+	call, err := local.Decode(method, http.MaxBytesReader(q.w, q.Body, limit))
+	if err != nil || role != core.RoleEditor || q.api.opts.CheckJob == nil || q.api.opts.TrustCLI {
+		return call, err
+	}
+	return call, q.checkArguments(call.Args)
+}
+
+// checkArguments applies [Options.CheckJob] to the jobs that a call would store.
+func (q *request) checkArguments(args []any) error {
+	var jobs []core.Job
+	for _, arg := range args {
+		switch arg := arg.(type) {
+		case core.Job:
+			jobs = append(jobs, arg)
+		case []core.Job:
+			jobs = append(jobs, arg...)
+		case core.Task:
+			jobs = append(jobs, *jobOfTask(&arg))
+		case core.Payload: // RunWith
+			id, _ := args[0].(string)
+			j, err := q.api.s.Job(q.Context(), id)
+			if err != nil {
+				return err
+			}
+			j.Payload = arg
+			jobs = append(jobs, j.Job)
+		}
+	}
+	for i := range jobs {
+		if err := q.api.check(&jobs[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}

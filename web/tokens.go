@@ -1,0 +1,32 @@
+package web
+
+import (
+	"github.com/belfry-io/belfry/core"
+)
+
+// A tokenList holds all named tokens, including the revoked and expired ones.
+type tokenList struct {
+	Tokens []core.Token `json:"tokens"`
+}
+
+// A tokenResponse holds the secret of a new token. No later response contains it.
+type tokenResponse struct {
+	Name   string `json:"name"`
+	Secret string `json:"secret,omitempty"` // absent if the token is for the users of a reverse proxy
+}
+
+func (q *request) tokens() (any, error) {
+	all, err := q.api.s.Tokens(q.Context())
+	return &tokenList{orEmpty(all)}, err
+}
+
+func (q *request) createToken() (any, error) {
+	var in core.Token
+	if err := q.decode(&in); err != nil {
+		return nil, err
+	}
+	secret, err := q.api.s.CreateToken(q.Context(), in)
+	return &tokenResponse{in.Name, secret}, err
+}
+
+func (q *request) revokeToken() (any, error) { return nil, q.api.s.RevokeToken(q.Context(), q.name()) }
