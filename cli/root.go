@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/adoptcmd"
 	"github.com/belfry-io/belfry/cli/internal/analyzecmd"
+	"github.com/belfry-io/belfry/cli/internal/auditcmd"
 	"github.com/belfry-io/belfry/cli/internal/benchcmd"
 	"github.com/belfry-io/belfry/cli/internal/calendarcmd"
 	"github.com/belfry-io/belfry/cli/internal/cmdline"
@@ -15,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/importcmd"
 	"github.com/belfry-io/belfry/cli/internal/jobcmd"
 	"github.com/belfry-io/belfry/cli/internal/lockscmd"
+	"github.com/belfry-io/belfry/cli/internal/maintenancecmd"
 	"github.com/belfry-io/belfry/cli/internal/nextcmd"
 	"github.com/belfry-io/belfry/cli/internal/notifycmd"
 	"github.com/belfry-io/belfry/cli/internal/podcmd"
@@ -22,6 +24,9 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/raftcmd"
 	"github.com/belfry-io/belfry/cli/internal/runscmd"
 	"github.com/belfry-io/belfry/cli/internal/servecmd"
+	"github.com/belfry-io/belfry/cli/internal/taskcmd"
+	"github.com/belfry-io/belfry/cli/internal/tokencmd"
+	"github.com/belfry-io/belfry/cli/internal/transfercmd"
 )
 
 func newApp(env *cmdutil.Env) *cli.App {
@@ -39,12 +44,19 @@ func newApp(env *cmdutil.Env) *cli.App {
 			podcmd.New(env),
 			servecmd.New(env),
 			jobcmd.New(env),
+			taskcmd.New(env),
 			runscmd.New(env),
 			runscmd.NewWhy(env),
 			podscmd.New(env),
 			lockscmd.New(env),
 			doctorcmd.New(env),
+			auditcmd.New(env),
+			maintenancecmd.New(env),
+			tokencmd.New(env),
 			adoptcmd.New(env),
+			transfercmd.NewBackup(env),
+			transfercmd.NewRestore(env),
+			transfercmd.NewMigrate(env),
 			notifycmd.New(env),
 			calendarcmd.New(env),
 			raftcmd.New(env),

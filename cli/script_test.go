@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -83,6 +86,65 @@ func TestEtcdScripts(t *testing.T) {
 	runScripts(t, server.URL("prefix="), scripts(t, anyStore, onEtcd))
 }
 
+// TestRaftScripts runs the scripts for teams and the archive on Raft. Each script has its own member,
+// which serves none of the script's queues.
+func TestRaftScripts(t *testing.T) {
+	t.Parallel()
+	runScripts(t, "", []string{"testdata/store_teams.txtar", "testdata/store_archive.txtar"}, func(env *testscript.Env) error {
+		url := "raft://" + proctest.QuietAddr(t)
+		env.Setenv(cmdutil.EnvBackend, url)
+		return startUntil(env, "session opened", exec.CommandContext(t.Context(), binary(t), "pod", "--name", "member", "--queues", "unused", "--backend", url+"?dir="+t.TempDir()))
+	})
+}
+
+// startUntil starts a server for the duration of a script, and waits until its log contains a text.
+func startUntil(env *testscript.Env, text string, server *exec.Cmd) error {
+	log, err := server.StderrPipe()
+	if err := errors.Join(err, server.Start()); err != nil {
+		return err
+	}
+	env.Defer(func() { _ = server.Process.Kill(); _ = server.Wait() })
+	for lines := bufio.NewScanner(log); !strings.Contains(lines.Text(), text); {
+		if !lines.Scan() {
+			return fmt.Errorf("%v has exited", server)
+		}
+	}
+	go func() { _, _ = io.Copy(io.Discard, log) }()
+	return nil
+}
+
+// TestScriptsOverHTTP runs the store scripts again. The management commands then reach Redis through the
+// HTTP API of a server.
+func TestScriptsOverHTTP(t *testing.T) {
+	t.Parallel()
+	server := proctest.StartRedis(t)
+	runScripts(t, server.URL("prefix="), scripts(t, anyStore), func(env *testscript.Env) error { return useHTTP(t, env) })
+}
+
+// httpWrapper replaces the script's store with the API for the commands that support both.
+const httpWrapper = `#!/bin/sh
+case $1 in job | task | runs | why | pods | locks | calendar | doctor | audit | token | maintenance)
+	if [ "$BELFRY_BACKEND" = %q ]; then export BELFRY_BACKEND=http://%s BELFRY_TOKEN=%s; fi
+esac
+exec %q "$@"
+`
+
+func useHTTP(t *testing.T, env *testscript.Env) error {
+	t.Helper()
+	const token = "the-token-of-the-scripts"
+	bin, store, dir := binary(t), env.Getenv(cmdutil.EnvBackend), filepath.Join(env.WorkDir, ".bin")
+	address := proctest.QuietAddr(t)
+	serve := exec.CommandContext(t.Context(), bin, "serve", "--backend", store, "--http", address)
+	serve.Env = append(os.Environ(), "BELFRY_HTTP_TOKEN="+token)
+	if err := errors.Join(startUntil(env, "serving the dashboard", serve), os.Mkdir(dir, 0o700)); err != nil {
+		return err
+	}
+	env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))
+	syscall.ForkLock.RLock() // a child process that inherits the open file would make it busy
+	defer syscall.ForkLock.RUnlock()
+	return os.WriteFile(filepath.Join(dir, "belfry"), fmt.Appendf(nil, httpWrapper, store, address, token, bin), 0o700) //nolint:gosec // a program
+}
+
 // File name prefixes that specify which server a script needs. Other scripts need none.
 const (
 	anyStore = "store_"
@@ -116,7 +178,7 @@ func need(file string) string {
 
 // runScripts runs the scripts in files. store is a backend URL to which each script appends its key
 // prefix, or "" for no backend.
-func runScripts(t *testing.T, store string, files []string) {
+func runScripts(t *testing.T, store string, files []string, setups ...func(*testscript.Env) error) {
 	t.Helper()
 	bin := filepath.Dir(binary(t))
 	testscript.Run(t, testscript.Params{
@@ -137,6 +199,11 @@ func runScripts(t *testing.T, store string, files []string) {
 					return -1
 				}, filepath.Base(env.WorkDir))
 				env.Setenv(cmdutil.EnvBackend, store+prefix)
+			}
+			for _, setup := range setups {
+				if err := setup(env); err != nil {
+					return err
+				}
 			}
 			return nil
 		},

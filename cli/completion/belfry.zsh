@@ -3,8 +3,9 @@
 
 _belfry() {
 	local line word
-	local -a found
-	for line in "${(@f)$("${words[1]}" __complete "${(@)words[2,CURRENT]}" 2>/dev/null)}"; do
+	local -a found typed=("${(@Q)words[2,CURRENT]}") # without their quoting
+	[[ -z ${compstate[quote]-} ]] || typed[-1]=$PREFIX # the last word has an open quote
+	for line in "${(@f)$("${words[1]}" __complete "${typed[@]}" 2>/dev/null)}"; do
 		[[ -n $line ]] || continue
 		word=${line%%$'\t'*}
 		word=${word//:/\\:} # escape colons, which _describe treats as the start of the description

@@ -82,6 +82,7 @@ const defaultGrace = 3 * time.Second
 //   - BELFRY_JOB, BELFRY_FIRE, BELFRY_NOMINAL, BELFRY_ATTEMPT, BELFRY_TOKEN and BELFRY_TRIGGER
 //     describe the run.
 //   - BELFRY_AFTER is set if another job triggered the run.
+//   - BELFRY_LAST_SUCCESS is the fire time of the last successful run, if there is one.
 //   - TRACEPARENT is set if the run is part of a trace.
 //
 // Three events can stop the program early:
@@ -230,6 +231,9 @@ func (e *Exec) environ(run core.Run, extra map[string]string) []string {
 	}
 	if run.After.Job != "" {
 		env = append(env, "BELFRY_AFTER="+run.After.String())
+	}
+	if !run.LastSuccess.IsZero() {
+		env = append(env, "BELFRY_LAST_SUCCESS="+run.LastSuccess.UTC().Format(time.RFC3339Nano))
 	}
 	return append(env,
 		"BELFRY_JOB="+run.Job,

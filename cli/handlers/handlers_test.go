@@ -47,6 +47,30 @@ func TestBackfilledRunsKnowTheirTime(t *testing.T) {
 	}
 }
 
+func TestRunsKnowTheirLastSuccess(t *testing.T) {
+	t.Parallel()
+	for want, at := range map[string]time.Time{"": {}, "2025-12-01T03:00:00Z": time.Date(2025, 12, 1, 4, 0, 0, 0, time.FixedZone("", 3600))} {
+		run := aRun("")
+		run.LastSuccess = at
+		got, set := "", false
+		for _, kv := range (&Exec{Environ: []string{"BELFRY_LAST_SUCCESS=inherited"}}).environ(run, nil) {
+			if v, ok := strings.CutPrefix(kv, "BELFRY_LAST_SUCCESS="); ok {
+				got, set = v, true
+			}
+		}
+		if got != want || set != (want != "") {
+			t.Errorf("exec: BELFRY_LAST_SUCCESS is %q (set: %v), want %q", got, set, want)
+		}
+		req, err := (&HTTP{}).request(t.Context(), run, &HTTPPayload{URL: "http://h"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := req.Header.Values("Last-Success-Time"); !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("http: Last-Success-Time is %q, want %q", got, want)
+		}
+	}
+}
+
 // isPermanent reports whether err wraps a FieldError, as the errors from payloadError do.
 func isPermanent(t *testing.T, err error) bool {
 	t.Helper()

@@ -91,6 +91,7 @@ const (
 //   - Idempotency-Key identifies the trigger and does not change between retries.
 //   - Fencing-Token is the run's fencing token.
 //   - Nominal-Time is the time for which the run was scheduled.
+//   - Last-Success-Time is the fire time of the last successful run. It is omitted if there is none.
 func (h *HTTP) Run(ctx context.Context, run core.Run) error {
 	var p HTTPPayload
 	if err := decode(run, &p); err != nil {
@@ -154,7 +155,11 @@ func readBody(out *redactor, body io.Reader) error {
 	if _, err := io.Copy(out, io.LimitReader(body, maxBody)); err != nil {
 		return err //nolint:wrapcheck // the caller adds the method and URL
 	}
-	if rest, err := io.Copy(io.Discard, body); err != nil || rest > 0 {
+	rest, err := io.Copy(io.Discard, body)
+	if rest > 0 {
+		fmt.Fprintf(out.to, "\n[belfry: first %d KiB of a response body of %d bytes]\n", maxBody>>10, maxBody+rest)
+	}
+	if err != nil || rest > 0 {
 		return err //nolint:wrapcheck // the caller adds the method and URL
 	}
 	return out.Close()
@@ -217,6 +222,9 @@ func (h *HTTP) request(ctx context.Context, run core.Run, p *HTTPPayload) (*http
 	req.Header.Set("Idempotency-Key", run.String())
 	req.Header.Set("Fencing-Token", strconv.FormatUint(run.Token, 10))
 	req.Header.Set("Nominal-Time", nominal(&run))
+	if !run.LastSuccess.IsZero() {
+		req.Header.Set("Last-Success-Time", run.LastSuccess.UTC().Format(time.RFC3339Nano))
+	}
 	return req, checkHeader(req.Header)
 }
 

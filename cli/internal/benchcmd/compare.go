@@ -31,15 +31,19 @@ these flags has several values, each value is measured while the other flags kee
 values. --jobs measures each listed number of jobs at a constant rate of runs, and also measures
 resource use while no job is due.
 
+--tasks also measures one-off tasks: the throughput of scheduling them for later, the throughput of
+running them now, and the delay from submit to start at the first --rate.
+
 --peers adds other Go schedulers to the comparison, using a program built from bench/peers.
 --against adds another build of belfry, which shows the effect of an upgrade or a code change.
 
-The exit code is 1 if a benchmark failed or belfry executed a trigger twice. Benchmarks that were
-skipped because of --within do not count as failures.
+The exit code is 1 if a benchmark failed, or if belfry executed a trigger twice or lost a task.
+Benchmarks that were skipped because of --within do not count as failures.
 
   belfry bench compare
   belfry bench compare --start --backends redis,redis-aof,raft:3 --rate 1000,4000,16000 --dir bin/bench
-  belfry bench compare --start --find-ceiling --take-over --stall 2s --jobs 1000,100000 --dir bin/bench`,
+  belfry bench compare --start --find-ceiling --take-over --stall 2s --jobs 1000,100000 --dir bin/bench
+  belfry bench compare --start --backends redis --tasks 50000 --repeat 0 --limits 0s`,
 		Flags:  compareFlags(),
 		Action: env.Action(runCompare),
 	}
@@ -62,9 +66,10 @@ func compareFlags() []cli.Flag {
 		&cli.IntFlag{Name: "concurrency", Value: 256, Usage: "maximum `NUMBER` of handlers that each pod runs concurrently"},
 		&cli.DurationFlag{Name: "for", Value: 5 * time.Second, Usage: "`DURATION` of each measurement"},
 		&cli.DurationFlag{Name: "warmup", Value: 2 * time.Second, Usage: "`DURATION` of the warm-up period, in which jobs run but are not measured"},
-		&cli.IntFlag{Name: "repeat", Value: 3, Usage: "`NUMBER` of times to run the main benchmark on each backend"},
+		&cli.IntFlag{Name: "repeat", Value: 3, Usage: "`NUMBER` of times to run the main benchmark on each backend; 0 is allowed if --tasks is set"},
 		&cli.StringFlag{Name: "sweep-arrival", Usage: "`PATTERN` of the fire times in a parameter sweep: \"boundary\", \"spread\" or \"both\". A sweep measures each value of a flag that lists several values. The default is the first pattern of the main benchmark (see --arrival)"},
-		&cli.IntFlag{Name: "sweep-repeat", Value: 1, Usage: "`NUMBER` of times to measure each value when a flag lists several values, as in \"--rate 1000,4000\""},
+		&cli.IntFlag{Name: "sweep-repeat", Value: 1, Usage: "`NUMBER` of times to measure each value when a flag lists several values, as in \"--rate 1000,4000\". Also sets the number of runs for --tasks"},
+		&cli.IntFlag{Name: "tasks", Usage: "also benchmark one-off tasks, using this `NUMBER` of tasks for each throughput measurement (up to 1000000)"},
 		&cli.BoolFlag{Name: "find-ceiling", Usage: "search for the maximum throughput of each backend"},
 		&cli.DurationFlag{Name: "limits", Value: time.Second, Usage: "`DURATION` of each storage benchmark. These benchmarks measure the backend alone, without pods. Use \"0s\" to skip them"},
 		&cli.BoolFlag{Name: "take-over", Usage: "kill one pod on each backend and measure the failover time"},
@@ -103,12 +108,13 @@ func runCompare(env *cmdutil.Env, c *cli.Context) error {
 }
 
 // allRunsValid reports whether every benchmark produced a result and belfry executed no trigger
-// twice. Missed triggers are allowed, because some benchmarks kill a pod on purpose. Duplicates by
-// another scheduler are a result, not a failure.
+// twice and lost no task. Missed triggers are allowed, because some benchmarks kill a pod on
+// purpose. Duplicates and losses by another scheduler are a result, not a failure.
 func allRunsValid(file *figure.File) bool {
 	for _, f := range file.Figures {
 		twice := f.Measures[figure.Duplicates] > 0 || f.Measures[figure.Unexpected] > 0
-		if f.Failed != "" || twice && f.Subject.Name == figure.Belfry {
+		lost := f.Part == figure.Tasks && f.Measures[figure.Missing] > 0
+		if f.Failed != "" || (twice || lost) && f.Subject.Name == figure.Belfry {
 			return false
 		}
 	}
@@ -138,7 +144,7 @@ func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) 
 			Warmup: c.Duration("warmup"), Window: c.Duration("for"), Concurrency: c.Int("concurrency"),
 		},
 		Rates: sweepValues(rates), Pods: sweepValues(pods), Handlers: sweepValues(handlers), Payloads: sweepValues(payloads), Jobs: jobs, Idle: c.Duration("idle"),
-		Limits: c.Duration("limits"), Ceiling: c.Bool("find-ceiling"), TakeOver: c.Bool("take-over"), Stall: c.Duration("stall"),
+		Tasks: c.Int("tasks"), Limits: c.Duration("limits"), Ceiling: c.Bool("find-ceiling"), TakeOver: c.Bool("take-over"), Stall: c.Duration("stall"),
 		Budget: c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
 	}
 	var err error

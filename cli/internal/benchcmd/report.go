@@ -80,6 +80,9 @@ func printProgress(env *cmdutil.Env, x bench.Progress) {
 }
 
 func runText(x bench.Progress) string {
+	if x.Part == figure.Tasks {
+		return fmt.Sprintf("%s, %d tasks, repeat %d", x.Entrant, x.Workload.Tasks, x.Repeat)
+	}
 	arrival := bench.Boundary
 	if x.Workload.Spread {
 		arrival = bench.Evenly

@@ -50,10 +50,10 @@ func ReadAll(ctx context.Context, s client.Client) (all []core.Calendar, today c
 	return all, core.DayOf(now.In(time.UTC).Date()), err
 }
 
-// calendarUsers returns the number of jobs that use each calendar.
+// calendarUsers reads every job, and returns the number of jobs that use each calendar.
 func calendarUsers(ctx context.Context, s client.Client) (map[string]int, error) {
 	users := map[string]int{}
-	for job, err := range s.Jobs(ctx, core.JobQuery{}) {
+	for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
 		if err != nil {
 			return nil, err
 		}

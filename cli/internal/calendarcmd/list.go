@@ -2,6 +2,8 @@ package calendarcmd
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 
 	"github.com/urfave/cli/v2"
@@ -12,26 +14,32 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/daysoff"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 func listCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "list",
 		Usage: "list the calendars, showing their upcoming dates and how many jobs use each calendar",
-		Flags: cmdutil.GlobalFlags(),
+		Description: `With more than 10,000 jobs, the numbers of jobs come from a background census. A note on standard
+error then says how old they are.`,
+		Flags: cmdutil.JoinFlags([]cli.Flag{
+			&cli.BoolFlag{Name: "all", Usage: "count the jobs by reading every job, even if there are more than 10,000"},
+		}, cmdutil.GlobalFlags()),
 		Action: func(c *cli.Context) error {
 			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 				all, today, err := ReadAll(ctx, s)
 				if err != nil {
 					return err
 				}
-				users, err := calendarUsers(ctx, s)
+				users, census, err := listUsers(ctx, env, c, s)
 				if err != nil {
 					return err
 				}
 				lines := []calendarLine{}
 				for i := range all {
 					lines = append(lines, lineOf(&all[i], today, users[all[i].Name]))
+					lines[i].Census = census
 				}
 				return env.Print(c, lines, func(w io.Writer) {
 					output.Row(w, "NAME", "JOBS", "NEXT", "DAYS")
@@ -48,17 +56,49 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 	}
 }
 
+// maxCensusCalendars is the size limit of [core.Census.Calendars].
+const maxCensusCalendars = 50
+
+// listUsers returns the number of jobs that use each calendar. If the numbers come from the census,
+// it also returns the census and prints a note.
+func listUsers(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client) (map[string]int, *core.Census, error) {
+	if c.Bool("all") {
+		users, err := calendarUsers(ctx, s)
+		return users, nil, err
+	}
+	v, err := s.Survey(ctx, core.SurveyQuery{})
+	if err != nil {
+		return nil, nil, err
+	}
+	if v.Census == nil {
+		users := map[string]int{}
+		for i := range v.Jobs {
+			CountUses(users, &v.Jobs[i].Job)
+		}
+		return users, nil, nil
+	}
+	note := explain.CensusAge(v.Census, v.Now)
+	if len(v.Census.Calendars) >= maxCensusCalendars {
+		note += fmt.Sprintf("; only %d calendars are counted, and the others show 0 jobs", maxCensusCalendars)
+	}
+	env.PrintError([]string{"calendar", "list"}, errors.New("the numbers of jobs are estimates: "+note+"; add --all for exact numbers"))
+	return v.Census.Calendars, v.Census, nil
+}
+
 // A calendarLine is one row of "belfry calendar list".
 type calendarLine struct {
-	Name string        `json:"name"`
-	Days int           `json:"days"` // number of distinct dates that remain
-	Next *core.DayOff  `json:"next,omitempty"`
-	Last core.Day      `json:"last,omitzero"`
-	Jobs int           `json:"jobs"` // number of jobs that use the calendar
+	Name string       `json:"name"`
+	Days int          `json:"days"` // number of distinct dates that remain
+	Next *core.DayOff `json:"next,omitempty"`
+	Last core.Day     `json:"last,omitzero"`
+	Jobs int          `json:"jobs"` // number of jobs that use the calendar
+
+	Census *core.Census `json:"census,omitempty"` // set if Jobs is an estimate from the census
+
 	left daysoff.Ahead // summary of the remaining dates, for the table
 }
 
 func lineOf(c *core.Calendar, today core.Day, jobs int) calendarLine {
 	left := daysoff.Since(c.Days, today)
-	return calendarLine{c.Name, left.Days, left.Next, left.Last, jobs, left}
+	return calendarLine{Name: c.Name, Days: left.Days, Next: left.Next, Last: left.Last, Jobs: jobs, left: left}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/remote"
 )
 
 // Client is the set of operations that commands use to manage jobs. A method that has the name of a
@@ -17,8 +18,18 @@ type Client interface {
 	ScheduleController
 	RunController
 	RunReader
+	TaskManager
 	CalendarManager
+	Administrator
+}
+
+// Administrator has the operations that concern the whole cluster.
+type Administrator interface {
 	ClusterReader
+	StoreInspector
+	AuditLog
+	TokenManager
+	MaintenanceController
 }
 
 // JobReader reads jobs and their status.
@@ -35,6 +46,7 @@ type JobWriter interface {
 	Put(ctx context.Context, jobs ...core.Job) error
 	PutAll(ctx context.Context, jobs []core.Job, o core.PutOptions) iter.Seq2[core.PutResult, error]
 	Edit(ctx context.Context, id string, change func(*core.Job) error) error
+	Delete(ctx context.Context, id string) error
 	DeleteAll(ctx context.Context, ids ...string) (map[string]int, error)
 	Prune(ctx context.Context, source string, ids []string) (int, error)
 	MarkLeft(ctx context.Context, source string, ids []string) error
@@ -59,6 +71,8 @@ type RunController interface {
 
 // RunReader reads the outcomes and the output of runs.
 type RunReader interface {
+	remote.ArchiveClient
+
 	Outcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
 	Output(ctx context.Context, run core.Run) (core.Output, error)
 
@@ -72,6 +86,16 @@ type RunReader interface {
 	Explain(ctx context.Context, t core.Trigger) (*explain.Explanation, error)
 }
 
+// TaskManager enqueues and changes tasks, and finds the failed ones.
+type TaskManager interface {
+	Enqueue(ctx context.Context, task core.Task) (core.Enqueued, error)
+	RescheduleTask(ctx context.Context, id string, at time.Time) (core.Trigger, error)
+	RetryTask(ctx context.Context, id string) (core.Trigger, error)
+	CancelTask(ctx context.Context, id string) error
+	FailedTasks(ctx context.Context) iter.Seq2[core.JobStatus, error]
+	CountFailedTasks(ctx context.Context, limit int) (int, error)
+}
+
 // CalendarManager reads and changes calendars of excluded dates.
 type CalendarManager interface {
 	Calendars(ctx context.Context) ([]core.Calendar, error)
@@ -82,6 +106,40 @@ type CalendarManager interface {
 // ClusterReader reads the cluster's time, its pods and the locks that they hold.
 type ClusterReader interface {
 	Now(ctx context.Context) (time.Time, error)
+	Migration(ctx context.Context) (*core.Migration, error)
 	Pods(ctx context.Context) ([]core.Pod, error)
+	Survey(ctx context.Context, q core.SurveyQuery) (*core.Survey, error)
 	Locks(ctx context.Context) ([]core.LockInfo, error)
+}
+
+// StoreInspector checks the store itself. See the methods of [remote.Local].
+type StoreInspector interface {
+	Ping(ctx context.Context) (remote.Pong, error)
+	StoreRollback(ctx context.Context) (string, error)
+	CheckStore(ctx context.Context) ([]core.Finding, error)
+}
+
+// AuditLog reads the audit log and undoes its entries.
+type AuditLog interface {
+	Rollback(ctx context.Context, id, entry string) (core.Job, error)
+	Audit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error]
+
+	// FullAudit is like Audit, but it includes the entries in the archive.
+	FullAudit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error]
+}
+
+// TokenManager manages the named tokens of the HTTP API.
+type TokenManager interface {
+	CreateToken(ctx context.Context, t core.Token) (secret string, err error)
+	RevokeToken(ctx context.Context, name string) error
+	Tokens(ctx context.Context) ([]core.Token, error)
+}
+
+// MaintenanceController holds queues and cordons pods.
+type MaintenanceController interface {
+	Maintenance(ctx context.Context) (core.Maintenance, error)
+	Hold(ctx context.Context, h core.Hold) error
+	EndHold(ctx context.Context, queue string) error
+	Cordon(ctx context.Context, pod, reason string) error
+	Uncordon(ctx context.Context, pod string) error
 }

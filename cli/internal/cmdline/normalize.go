@@ -146,8 +146,8 @@ func takeFlag(flags []cli.Flag, args []string) (g flagArg, used int, err error) 
 	return flagArg{f.Names()[0], args[:2]}, 2, nil
 }
 
-// isPodChoice reports whether arg is a value for --every-pod. No job ID or flag has the form of a
-// label selector.
+// isPodChoice reports whether arg is a value for --every-pod. A job ID that contains "=" looks like
+// a label selector, so such an ID must not directly follow the flag.
 func isPodChoice(arg string) bool {
 	return arg == "" || arg == core.AllPods || arg[0] != '-' && strings.Contains(arg, "=")
 }

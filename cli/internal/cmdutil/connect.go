@@ -3,14 +3,18 @@ package cmdutil
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/remote"
 )
 
 // BackendURL returns --backend or its environment variable.
@@ -45,46 +49,67 @@ func (env *Env) connect(ctx context.Context, c *cli.Context) (s client.Client, d
 
 // ConnectURL returns a client for the backend at url. The caller must call done to close the connection.
 func (env *Env) ConnectURL(ctx context.Context, url string) (s client.Client, done func(), err error) {
+	if IsHTTP(url) {
+		return env.connectHTTP(url)
+	}
 	store, err := env.OpenAsClient(ctx, url)
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err = env.NewClient(store)
+	local, err := env.NewClient(store)
 	if err != nil {
 		return nil, nil, errors.Join(err, store.Close())
 	}
-	return s, func() { _ = store.Close() }, nil // every write has been acknowledged
+	local.Archive = archive.NewFinder(local.Store(), env.ArchiveOptions())
+	return local, func() { _ = store.Close() }, nil // every write has been acknowledged
 }
 
 // NewClient returns a client for a store that is already open.
-func (env *Env) NewClient(store core.Store) (client.Client, error) {
+func (env *Env) NewClient(store core.Store) (*remote.Local, error) {
 	s, err := env.NewScheduler(store)
 	if err != nil {
 		return nil, err
 	}
-	return client.FromScheduler(s), nil
+	return &remote.Local{Scheduler: s, Backend: store}, nil
 }
 
 // NewScheduler returns a Scheduler that manages the jobs in store and does not run them.
 func (env *Env) NewScheduler(store core.Store) (*core.Scheduler, error) {
-	return core.New(store, &core.Options{Name: "cli", Version: env.Version, Logger: slog.New(slog.DiscardHandler)})
+	return core.New(watchedStore{store}, &core.Options{Name: "cli", Version: env.Version, Logger: slog.New(slog.DiscardHandler)})
 }
 
-// WithClient connects to the backend and calls act, with --wait as the overall timeout.
+// WithClient connects to the backend and calls act. --wait bounds the connection and then each call
+// to the store, so act may take any length of time.
 func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s client.Client) error) error {
-	ctx, cancel := WaitContext(c)
+	connecting, cancel := WaitContext(c)
 	defer cancel()
-	s, done, err := env.connect(ctx, c)
+	s, done, err := env.connect(connecting, c)
 	if err != nil {
 		return err
 	}
 	defer done()
-	return act(env.withActor(ctx, c), s)
+	ctx, stop := newWaitContext(c.Context, c.Duration(FlagWait))
+	defer stop()
+	if err := act(env.withActor(ctx, c), s); err != nil {
+		return ctx.explain(err)
+	}
+	env.warnOfMigration(ctx, s)
+	return nil
+}
+
+// warnOfMigration prints a warning if a command may have seen only some of the jobs.
+func (env *Env) warnOfMigration(ctx context.Context, s client.Client) {
+	if m, err := s.Migration(ctx); err == nil && m != nil {
+		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(explain.Migration(m, m.Updated).Problem))
+	}
 }
 
 // OpenStore opens the store at url. It wraps every error in an [UnreachableError], except for an
 // invalid URL and a rejection by the backend.
 func (env *Env) OpenStore(ctx context.Context, url string) (core.Store, error) {
+	if IsHTTP(url) {
+		return nil, Usagef("this command needs the store itself and cannot work through the HTTP API; use a redis://, etcd:// or raft:// URL")
+	}
 	store, err := env.Backends.Open(ctx, url)
 	switch {
 	case err == nil:
@@ -128,20 +153,4 @@ func OpenWithRetry(
 		case <-tick.C:
 		}
 	}
-}
-
-// WithIdleTimeout is like [Env.WithClient], but for work of unbounded length. The timeout restarts
-// each time act calls progressed, and expires after the --wait duration.
-func (env *Env) WithIdleTimeout(c *cli.Context, act func(ctx context.Context, s client.Client, progressed func()) error) error {
-	if _, err := env.BackendURL(c); err != nil { // BackendURL also validates --wait
-		return err
-	}
-	ctx, progressed, end := IdleTimeout(c.Context, c.Duration(FlagWait))
-	s, done, err := env.connect(ctx, c)
-	if err != nil {
-		return end(err)
-	}
-	defer done()
-	progressed()
-	return end(act(env.withActor(ctx, c), s, progressed))
 }

@@ -29,8 +29,8 @@ func GlobalFlags() []cli.Flag { return append(backendFlags(), OutputFlag()) }
 
 func backendFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: FlagBackend, Usage: "`URL` of the backend, such as redis://host:6379/0, etcd://host:2379 or raft://a:7000,b:7000. The short forms \"redis\", \"etcd\" and \"raft\" use the backend's default local address [$" + EnvBackend + "]"},
-		&cli.DurationFlag{Name: FlagWait, Value: 10 * time.Second, Usage: "maximum `DURATION` to wait for the backend"},
+		&cli.StringFlag{Name: FlagBackend, Usage: "`URL` of the backend, such as redis://host:6379/0, etcd://host:2379 or raft://a:7000,b:7000. The short forms \"redis\", \"etcd\" and \"raft\" use the backend's default local address. https://host uses a server's API with the token in " + EnvToken + " [$" + EnvBackend + "]"},
+		&cli.DurationFlag{Name: FlagWait, Value: 10 * time.Second, Usage: "maximum `DURATION` to wait for each response from the backend"},
 	}
 }
 

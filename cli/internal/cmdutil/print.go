@@ -1,9 +1,6 @@
 package cmdutil
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
 	"io"
 
 	"github.com/urfave/cli/v2"
@@ -30,19 +27,9 @@ func (env *Env) Print(c *cli.Context, v any, table func(w io.Writer)) error {
 	if f == output.FormatTable {
 		return output.WriteTable(env.Stdout, table)
 	}
-	compact, err := output.Marshal(v)
+	data, err := output.Encode(v, f)
 	if err != nil {
 		return err
-	}
-	var indented bytes.Buffer
-	if err := json.Indent(&indented, compact, "", "  "); err != nil {
-		return fmt.Errorf("encode the output: %w", err)
-	}
-	data := append(indented.Bytes(), '\n')
-	if f == output.FormatYAML {
-		if data, err = output.ToYAML(data); err != nil {
-			return fmt.Errorf("encode the output: %w", err)
-		}
 	}
 	_, err = env.Stdout.Write(data)
 	return output.WrapWriteError(err)

@@ -8,14 +8,16 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// WaitContext returns c's context, bounded by --wait.
+// WaitContext returns c's context, bounded by --wait. It suits a single request, such as opening a
+// store. [PollContext] suits any number of calls to a client.
 func WaitContext(c *cli.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(c.Context, c.Duration(FlagWait))
 }
 
-// PollContext returns a context that limits one poll of a long-running command to --wait.
+// PollContext returns a context that ends if a client's call to the store takes longer than --wait.
+// A long-running command uses a new context for each poll, so that it can continue after a timeout.
 func PollContext(ctx context.Context, c *cli.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, c.Duration(FlagWait))
+	return newWaitContext(ctx, c.Duration(FlagWait))
 }
 
 // ForContext returns c's context, bounded by --for if that is given.

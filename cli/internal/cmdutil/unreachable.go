@@ -13,6 +13,8 @@ import (
 type UnreachableError struct {
 	url string // with secrets redacted
 	err error
+
+	Setting string // where the user has set the URL
 }
 
 func (u *UnreachableError) Error() string { return u.url + " cannot be reached: " + u.reason() }
@@ -20,7 +22,7 @@ func (u *UnreachableError) Unwrap() error { return u.err }
 
 // NewUnreachableError returns an [UnreachableError] for url, with its secrets redacted.
 func NewUnreachableError(url string, err error) error {
-	return &UnreachableError{backend.Redact(url), err}
+	return &UnreachableError{backend.Redact(url), err, "--" + FlagBackend + " or " + EnvBackend}
 }
 
 // reason returns the cause and a remedy. For common network errors it omits the chain of wrapped
@@ -29,11 +31,11 @@ func (u *UnreachableError) reason() string {
 	dns, named := errors.AsType[*net.DNSError](u.err)
 	switch {
 	case errors.Is(u.err, syscall.ECONNREFUSED) && IsRaft(u.url):
-		return "connection refused; start a local pod with belfry pod --backend raft, or set another address in --backend or " + EnvBackend
+		return "connection refused; start a local pod with belfry pod --backend raft, or set another address in " + u.Setting
 	case errors.Is(u.err, syscall.ECONNREFUSED):
-		return "connection refused; start the server, or set another address in --backend or " + EnvBackend
+		return "connection refused; start the server, or set another address in " + u.Setting
 	case named && dns.IsNotFound:
-		return "unknown host " + dns.Name + "; correct the host name in --backend or " + EnvBackend
+		return "unknown host " + dns.Name + "; correct the host name in " + u.Setting
 	case errors.Is(u.err, context.DeadlineExceeded), errors.Is(u.err, syscall.ETIMEDOUT):
 		return u.err.Error() + "; check the address and any firewalls, or increase --" + FlagWait
 	}

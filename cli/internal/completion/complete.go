@@ -92,7 +92,8 @@ func candidates(ctx context.Context, env *cmdutil.Env, commands []*cli.Command, 
 		return flagNames(flags)
 	case len(commands) > 0 && arguments == 0:
 		return commandNames(commands)
-	case command != nil && takesJob(command, path) && (arguments == 0 || strings.HasSuffix(command.ArgsUsage, "...")):
+	case command != nil && takesJob(command, path) && (arguments == 0 || strings.HasSuffix(command.ArgsUsage, "...")),
+		command != nil && takesTask(command) && (&core.Job{ID: word}).IsTask():
 		return queryBackend(ctx, env, backend, func(ctx context.Context, s client.Client) [][2]string { return jobIDs(ctx, s, word) })
 	case command != nil && takesCalendar(path) && arguments == 0:
 		return queryBackend(ctx, env, backend, calendarNames)
@@ -180,6 +181,9 @@ func takesJob(c *cli.Command, path []string) bool {
 	return first == "JOB" || first == "ID" && !slices.Equal(path, []string{"job", "add"})
 }
 
+// takesTask reports whether a command's arguments are the IDs of tasks.
+func takesTask(c *cli.Command) bool { return strings.Trim(c.ArgsUsage, "[].") == "TASK" }
+
 // takesCalendar reports whether a command's first argument is a calendar name.
 func takesCalendar(path []string) bool { return len(path) == 2 && path[0] == "calendar" }
 
@@ -247,10 +251,11 @@ func calendarNames(ctx context.Context, s client.Client) [][2]string {
 	return names
 }
 
-// jobIDs returns the job IDs that start with prefix, described by their schedules.
+// jobIDs returns the job IDs that start with prefix, described by their schedules. It includes
+// tasks only if prefix is already part of a task's ID, because there may be millions of tasks.
 func jobIDs(ctx context.Context, s client.Client, prefix string) [][2]string {
 	var ids [][2]string
-	for job, err := range s.Jobs(ctx, core.JobQuery{Prefix: prefix, Limit: maxCandidate}) {
+	for job, err := range s.Jobs(ctx, core.JobQuery{Prefix: prefix, Limit: maxCandidate, SkipTasks: !(&core.Job{ID: prefix}).IsTask()}) {
 		if err != nil {
 			break
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -21,12 +20,12 @@ const (
 )
 
 // measure records the round-trip time to the backend and the skew of this machine's clock.
-func (d *diagnosis) measure(ctx context.Context, store core.Store) error {
+func (d *diagnosis) measure(ctx context.Context, s client.Client) error {
 	var took []time.Duration
 	var skew time.Duration
 	for range roundTrips {
 		sent := time.Now()
-		a, err := store.Apply(ctx, nil)
+		a, err := s.Ping(ctx)
 		if err != nil {
 			return err
 		}
@@ -89,12 +88,8 @@ func (d *diagnosis) checkLatencyAndSkew() {
 
 // checkRollback reports a rollback that blocks pods. Blocked pods cannot send heartbeats, so the
 // other checks then leave out silent pods and unserved jobs, whose remedies would be misleading.
-func (d *diagnosis) checkRollback(ctx context.Context, store core.Store) error {
-	reporter, ok := store.(core.RollbackReporter)
-	if !ok {
-		return nil
-	}
-	problem, err := reporter.Rollback(ctx)
+func (d *diagnosis) checkRollback(ctx context.Context, s client.Client) error {
+	problem, err := s.StoreRollback(ctx)
 	if problem != "" {
 		d.rolledBack = true
 		d.add(severe, "rollback", "the store was rolled back or emptied, and the pods that noticed have stopped claiming: "+problem,
@@ -105,7 +100,7 @@ func (d *diagnosis) checkRollback(ctx context.Context, store core.Store) error {
 
 // checkEmpty reports running pods with no jobs, which may mean that the store was emptied.
 func (d *diagnosis) checkEmpty() {
-	if d.Jobs == 0 && d.Pods > 0 && !d.rolledBack {
+	if d.empty && d.Pods > 0 && !d.rolledBack {
 		d.add(notice, "jobs", fmt.Sprintf("the store has %s but no jobs; if it had jobs, it was emptied and then adopted (its current epoch is %s)", output.Plural(d.Pods, "pod"), d.Epoch),
 			"run belfry job import FILE, or restart the pod that has --leader --jobs-file")
 	}

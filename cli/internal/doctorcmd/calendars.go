@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/calendarcmd"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
+	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/internal/daysoff"
 )
 
@@ -20,7 +21,7 @@ func (d *diagnosis) checkCalendars(ctx context.Context, s client.Client) error {
 	for i := range all {
 		name := all[i].Name
 		if daysoff.Since(all[i].Days, today).Next == nil && d.calendarUses[name] > 0 {
-			d.add(notice, "calendars", fmt.Sprintf("calendar %s has no future dates, but %s it", name, jobtext.JobsUse(d.calendarUses[name])), "add the dates for the coming years with belfry calendar put "+name+" FILE")
+			d.add(notice, "calendars", fmt.Sprintf("calendar %s has no future dates, but %s it", name, jobtext.JobsUse(d.calendarUses[name])), "add the dates for the coming years with belfry calendar put "+output.ShellWord(name)+" FILE")
 		}
 	}
 	return nil

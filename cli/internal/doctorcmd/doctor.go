@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // New returns the "doctor" command.
@@ -22,12 +23,18 @@ func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "doctor",
 		Usage: "diagnose problems with the backend, pods and jobs, and suggest fixes",
-		Description: `Checks the following, without changing anything:
+		Description: `Checks the following, without changing any job:
 
 - The backend: latency, clock, settings, and whether it was rolled back or emptied.
+- An unfinished migration or restore, and holds for maintenance.
 - Pods that send no heartbeats, have no free handler slots, are shutting down or have a wrong clock.
 - Jobs that no pod can run, and jobs that are overdue, stuck or failing.
+- Tasks that have failed, and due tasks that no pod can run or that are overdue.
 - Calendars that have no future dates.
+
+With more than 10,000 jobs, the command checks only the jobs that are likely to have a problem, and
+takes the counts from a background census. The output then says how old the counts are. Use --all
+to check every job.
 
 The exit code is 0 if nothing severe was found, 1 if there is a severe problem, and 3 if the backend
 is unreachable.
@@ -35,7 +42,9 @@ is unreachable.
   belfry doctor
   belfry doctor --backend redis://localhost:6379/0 --output json
   belfry doctor --backend etcd`,
-		Flags:  cmdutil.GlobalFlags(),
+		Flags: cmdutil.JoinFlags([]cli.Flag{
+			&cli.BoolFlag{Name: "all", Usage: "check every job, even if there are more than 10,000; --wait then limits each read"},
+		}, cmdutil.GlobalFlags()),
 		Action: env.Action(runDoctor),
 	}
 }
@@ -68,7 +77,15 @@ type diagnosis struct {
 	Jobs      int       `json:"jobs"`
 	Findings  []finding `json:"findings"`
 
+	FailedTasks int `json:"failed_tasks,omitempty"` // at most maxFailedTasks
+
+	Incomplete *incomplete `json:"incomplete,omitempty"` // nil if every job was checked
+
+	all        bool   // --all
+	progressed func() // called for each job that --all reads
+
 	rolledBack bool // pods are blocked until the store is adopted
+	empty      bool // the store has neither jobs nor tasks
 
 	tripTime     time.Duration
 	skew         time.Duration
@@ -77,6 +94,14 @@ type diagnosis struct {
 
 func (d *diagnosis) add(severity, about, problem, remedy string) {
 	d.Findings = append(d.Findings, finding{Severity: severity, About: about, Problem: problem, Remedy: remedy})
+}
+
+func (d *diagnosis) addFinding(f core.Finding) {
+	severity := notice
+	if f.Severe {
+		severity = severe
+	}
+	d.add(severity, f.Setting, f.Problem, f.Remedy)
 }
 
 // addJobs adds a finding about a list of jobs.
@@ -101,8 +126,12 @@ func runDoctor(env *cmdutil.Env, c *cli.Context) error {
 	}
 	ctx, cancel := cmdutil.WaitContext(c)
 	defer cancel()
-	d := &diagnosis{Backend: backend.Redact(url), Findings: []finding{}}
-	switch err := runChecks(ctx, env, url, d); {
+	d := &diagnosis{Backend: backend.Redact(url), Findings: []finding{}, all: c.Bool("all")}
+	end := func(err error) error { return err }
+	if d.all {
+		ctx, d.progressed, end = cmdutil.IdleTimeout(c.Context, c.Duration(cmdutil.FlagWait))
+	}
+	switch err := end(runChecks(ctx, env, url, d)); {
 	case errors.Is(err, core.ErrRefused): // report the rejection as a finding; no further checks are possible
 		d.add(severe, "backend", err.Error(), "")
 	case err != nil:
@@ -143,46 +172,48 @@ func (d *diagnosis) table(w io.Writer) {
 
 // runChecks runs all checks and records their findings in d.
 func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) error {
-	store, err := env.OpenAsClient(ctx, url)
+	s, done, err := env.ConnectURL(ctx, url)
 	if err != nil {
 		return err
 	}
-	defer store.Close() //nolint:errcheck // no writes are pending
-	if err := d.measure(ctx, store); err != nil {
+	defer done()
+	if err := d.measure(ctx, s); err != nil {
 		return err
 	}
-	if err := d.checkRollback(ctx, store); err != nil {
+	if err := d.checkRollback(ctx, s); err != nil {
 		return err
 	}
-	if checker, ok := store.(core.Checker); ok {
-		found, err := checker.Check(ctx)
-		if err != nil {
-			return err
-		}
-		for _, f := range found {
-			severity := notice
-			if f.Severe {
-				severity = severe
-			}
-			d.add(severity, f.Setting, f.Problem, f.Remedy)
-		}
-	}
-	s, err := env.NewClient(store)
+	found, err := s.CheckStore(ctx)
 	if err != nil {
 		return err
+	}
+	for _, f := range found {
+		d.addFinding(f)
 	}
 	if err := d.useClusterTime(ctx, s); err != nil {
 		return err
 	}
-	pods, err := s.Pods(ctx)
+	survey, err := s.Survey(ctx, core.SurveyQuery{})
 	if err != nil {
 		return err
 	}
+	if m := survey.Migration; m != nil {
+		if d.addFinding(explain.Migration(m, survey.Now)); !m.Finished.IsZero() {
+			d.Pods = len(survey.Pods)
+			return nil
+		}
+	}
+	pods := survey.Pods
 	d.checkBackendClock(pods)
 	d.checkLatencyAndSkew()
 	d.checkPods(pods)
+	d.checkMaintenance(survey.Maintenance, pods)
 	d.checkClocks(pods)
-	if err := d.checkJobs(ctx, s, pods); err != nil {
+	if err := d.checkJobs(ctx, s, survey); err != nil {
+		return err
+	}
+	d.checkOverdueTasks(survey)
+	if err := d.checkTasks(ctx, s); err != nil {
 		return err
 	}
 	return d.checkCalendars(ctx, s)

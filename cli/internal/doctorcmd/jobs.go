@@ -21,16 +21,37 @@ import (
 const overdueAfter = 5 * time.Second
 
 // checkJobs reports jobs that are unserved, overdue or failing, or whose counters are inconsistent.
-func (d *diagnosis) checkJobs(ctx context.Context, s client.Client, pods []core.Pod) error {
+func (d *diagnosis) checkJobs(ctx context.Context, s client.Client, survey *core.Survey) error {
 	d.calendarUses = map[string]int{}
 	t := jobProblems{unserved: map[string]*output.NameList{}, late: map[string]time.Duration{}}
-	for job, err := range s.Jobs(ctx, core.JobQuery{}) {
-		if err != nil {
-			return err
-		}
+	check := func(job *core.JobStatus) {
 		d.Jobs++
 		calendarcmd.CountUses(d.calendarUses, &job.Job)
-		t.check(d, &job, pods)
+		t.check(d, job, survey.Pods)
+	}
+	if survey.Census == nil || !d.all {
+		for i := range survey.Jobs {
+			check(&survey.Jobs[i])
+		}
+	} else {
+		for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
+			if err != nil {
+				return err
+			}
+			d.progressed()
+			check(&job)
+		}
+	}
+	if survey.Census != nil && !d.all {
+		d.useCensus(survey)
+	}
+	if d.empty = d.Jobs == 0; d.empty {
+		for _, err := range s.Jobs(ctx, core.JobQuery{Limit: 1}) {
+			if err != nil {
+				return err
+			}
+			d.empty = false
+		}
 	}
 	t.report(d)
 	return nil
@@ -86,7 +107,7 @@ func (t *jobProblems) check(d *diagnosis, job *core.JobStatus, pods []core.Pod) 
 		t.unserved[problem].Add(job.ID, job.ID)
 		return
 	}
-	if by := overdue(job, d.Time); by > overdueAfter && limit == "" {
+	if by := overdue(job, d.Time); by > overdueAfter && limit == "" && explain.Held(pods, &job.Job, d.Time) == "" {
 		t.late[job.ID] = by
 	}
 }
@@ -124,9 +145,9 @@ func (d *diagnosis) missing(job *core.JobStatus, pods []core.Pod) string {
 }
 
 // overdue returns how long a job's next fire time has been waiting for a pod. It returns 0 if the
-// job is waiting for its own previous run.
+// job is waiting for its own previous run or for a migration.
 func overdue(job *core.JobStatus, now time.Time) time.Duration {
-	if job.Next.IsZero() || len(job.Pending) > 0 && job.Overlap != core.OverlapAllow {
+	if job.Next.IsZero() || job.AwaitsMigration || len(job.Pending) > 0 && job.Overlap != core.OverlapAllow {
 		return 0
 	}
 	return now.Sub(job.Due(job.Next))

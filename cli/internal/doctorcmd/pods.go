@@ -2,6 +2,7 @@ package doctorcmd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -24,6 +25,8 @@ func (d *diagnosis) checkPods(pods []core.Pod) {
 		case "serving":
 		case "draining":
 			d.add(notice, name, "it is draining: it hands its jobs over to the other pods, and exits when its runs have ended", "")
+		case "cordoned":
+			d.add(notice, name, "it is cordoned, so it starts no runs", "belfry maintenance uncordon "+explain.ShellQuote(p.Name))
 		case "clock off":
 			if p.Skew.Abs() <= maxSkew {
 				d.add(notice, name, "it is comparing its clock with the other pods before it claims runs, which takes about a second", "")
@@ -36,5 +39,23 @@ func (d *diagnosis) checkPods(pods []core.Pod) {
 			}
 			d.add(notice, name, "it has been "+state+": it has crashed, is stalled, or cannot reach the backend", "check the pod's log; when its session expires, the other pods remove it and recover its runs")
 		}
+	}
+}
+
+// checkMaintenance reports the holds, and the pods that do not obey them.
+func (d *diagnosis) checkMaintenance(m *core.Maintenance, pods []core.Pod) {
+	if m == nil {
+		return
+	}
+	for i := range m.Holds {
+		remedy := "belfry maintenance resume"
+		if queue := m.Holds[i].Queue; queue != "" {
+			remedy += " --queue " + explain.ShellQuote(queue)
+		}
+		d.add(notice, "maintenance", explain.HoldText(&m.Holds[i]), "to end the hold, run "+remedy)
+	}
+	for _, warning := range explain.MaintenanceWarnings(m, pods) {
+		problem, remedy, _ := strings.Cut(warning, "; ")
+		d.add(severe, "maintenance", problem, remedy)
 	}
 }

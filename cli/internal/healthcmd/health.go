@@ -2,6 +2,7 @@ package healthcmd
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -56,6 +57,9 @@ func runHealth(env *cmdutil.Env, c *cli.Context) error {
 	defer cancel()
 	address := net.JoinHostPort(host, port)
 	status, text, err := get(ctx, "http://"+address+path)
+	if status == http.StatusBadRequest { // the response of an HTTPS server to plain HTTP
+		status, text, err = get(ctx, "https://"+address+path)
+	}
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED) && c.Bool("allow-none"):
 		fmt.Fprintln(env.Stdout, "nothing is listening on "+address)
@@ -79,7 +83,10 @@ func get(ctx context.Context, address string) (status int, text string, err erro
 	}
 	// Ignore the proxy settings, because a proxy would resolve a loopback address to its own
 	// machine.
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // the request has no secret, and a certificate rarely names the loopback address
+	}}
 	resp, err := client.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return 0, "", failed.Err // drop the URL, because the caller adds the address

@@ -35,17 +35,30 @@ func readToken(env *cmdutil.Env, c *cli.Context, flag, variable string) (string,
 
 // checkAuth validates the authentication flags. A non-loopback listener requires either a token or
 // --http-guarded.
-func (w *Server) checkAuth(guarded bool, host string) error {
-	o := &w.options
+func (w *Server) checkAuth(c *cli.Context, host string) error {
+	o, guarded := &w.options, c.Bool(flagGuarded)
+	user, groups := c.String(flagUserHeader), c.String(flagGroupsHeader)
 	switch {
-	case guarded && o.Token+o.ReadToken != "":
+	case guarded && w.needsToken():
 		return cmdutil.Usagef("--%s cannot be combined with a token for HTTP authentication; remove either the flag or the token", flagGuarded)
+	case groups != "" && user == "":
+		return cmdutil.Usagef("--%s requires --%s; add the name of the header that holds the user", flagGroupsHeader, flagUserHeader)
+	case user != "" && !guarded:
+		return cmdutil.Usagef("--%s requires --%s, because any client can send a header; add the flag if only your reverse proxy can reach this server", flagUserHeader, flagGuarded)
+	case user != "":
+		o.Identity = func(r *http.Request) (string, []string) {
+			return r.Header.Get(user), cmdutil.ParseList(strings.Join(r.Header.Values(groups), ","))
+		}
 	case guarded:
 		o.User = forwardedUser
-	case !web.IsLoopback(host) && o.Token == "" && o.ReadToken == "":
-		return cmdutil.Usagef("--http: the server would listen on %s without authentication, so anyone who can connect could change jobs; add \"--%s FILE\" to require a token, or add \"--%s\" if a reverse proxy or firewall controls access", host, flagToken, flagGuarded)
+	case !web.IsLoopback(host) && !w.needsToken():
+		return cmdutil.Usagef("--http: the server would listen on %s without authentication, so anyone who can connect could change jobs; add \"--%s FILE\" to require a token, or add \"--%s\" if a reverse proxy or firewall controls access; for named tokens only, add --%s", host, flagToken, flagGuarded, flagRequireToken)
 	}
 	return nil
+}
+
+func (w *Server) needsToken() bool {
+	return w.options.Token+w.options.ReadToken != "" || w.options.RequireToken
 }
 
 // forwardedUser returns the user name that an authenticating reverse proxy put in the request

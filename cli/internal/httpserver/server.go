@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
@@ -21,6 +22,7 @@ import (
 // A Server serves the dashboard, the API and metrics. A nil *Server means that HTTP is disabled.
 type Server struct {
 	listener net.Listener
+	cert     *certificate // nil without HTTPS
 	options  web.Options
 	cancel   context.CancelFunc // closes the event streams; nil before Start
 	server   *http.Server
@@ -36,7 +38,7 @@ type Server struct {
 func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 	address := c.String(FlagHTTP)
 	if address == "" {
-		for _, f := range []string{flagToken, flagReadToken, "http-read-only", flagGuarded, flagHosts, flagJobMetrics} {
+		for _, f := range []string{flagToken, flagReadToken, "http-read-only", flagGuarded, flagHosts, flagJobMetrics, flagRequireToken, flagUserHeader, flagGroupsHeader, flagCert, flagKey} {
 			if c.IsSet(f) {
 				return nil, cmdutil.Usagef("--%s requires --http; add --http :8080", f)
 			}
@@ -44,6 +46,7 @@ func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 		return nil, nil //nolint:nilnil // a nil Server means that HTTP is disabled
 	}
 	w := &Server{options: web.Options{ReadOnly: c.Bool("http-read-only"), Hosts: cmdutil.ParseList(c.String(flagHosts)), Metrics: web.NewMetrics(), CheckJob: handlers.Check}}
+	w.options.RequireToken, w.options.TrustCLI = c.Bool(flagRequireToken), true
 	w.options.Metrics.JobLabel = c.Bool(flagJobMetrics)
 	var err error
 	if w.options.Token, err = readToken(env, c, flagToken, envToken); err != nil {
@@ -56,7 +59,10 @@ func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := w.checkAuth(c.Bool(flagGuarded), host); err != nil {
+	if err := w.checkAuth(c, host); err != nil {
+		return nil, err
+	}
+	if w.cert, err = loadCertificate(c.String(flagCert), c.String(flagKey)); err != nil {
 		return nil, err
 	}
 	if w.listener, err = new(net.ListenConfig).Listen(c.Context, "tcp", net.JoinHostPort(host, port)); err != nil {
@@ -79,6 +85,13 @@ func (w *Server) WithMetrics(listener func(core.Event), log *slog.Logger) func(c
 	}
 }
 
+// SetArchive sets the source of whole logs and old outcomes. It must be called before Start.
+func (w *Server) SetArchive(r archive.Reader) {
+	if w != nil {
+		w.options.Archive = r
+	}
+}
+
 // Start serves requests in the background until [Server.Close] is called.
 func (w *Server) Start(s *core.Scheduler, store core.Store, log *slog.Logger) {
 	if w == nil {
@@ -90,14 +103,21 @@ func (w *Server) Start(s *core.Scheduler, store core.Store, log *slog.Logger) {
 	w.options.Logger = log
 	var ctx context.Context
 	ctx, w.cancel = context.WithCancel(context.Background()) // not the command's context, so that the dashboard stays up while a pod drains
-	w.server = &http.Server{
+	server := &http.Server{
 		Handler: w.countStreams(web.Handler(s, &w.options)), BaseContext: func(net.Listener) context.Context { return ctx },
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
-	w.ended = make(chan error, 1)
-	go func() { w.ended <- w.server.Serve(w.listener) }()
-	log.Info("serving the dashboard", slog.String("url", w.URL()), slog.Bool("token", w.options.Token+w.options.ReadToken != ""))
+	w.server, w.ended = server, make(chan error, 1)
+	go func() {
+		if w.cert == nil {
+			w.ended <- server.Serve(w.listener)
+			return
+		}
+		server.TLSConfig = w.cert.config(log)
+		w.ended <- server.ServeTLS(w.listener, "", "")
+	}()
+	log.Info("serving the dashboard", slog.String("url", w.URL()), slog.Bool("token", w.needsToken()))
 }
 
 // countStreams wraps next to count the open event streams.
@@ -125,7 +145,12 @@ func (w *Server) TitleSuffix() string {
 }
 
 // URL returns the base URL of the server.
-func (w *Server) URL() string { return "http://" + w.listener.Addr().String() + "/" }
+func (w *Server) URL() string {
+	if w.cert != nil {
+		return "https://" + w.listener.Addr().String() + "/"
+	}
+	return "http://" + w.listener.Addr().String() + "/"
+}
 
 // shutdownTimeout is how long Close waits for requests in progress.
 const shutdownTimeout = 2 * time.Second

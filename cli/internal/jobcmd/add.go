@@ -53,7 +53,7 @@ func runAdd(env *cmdutil.Env, c *cli.Context) error {
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		if err := storeJob(ctx, s, &job, c.Bool("replace")); err != nil {
-			return withFlagNames(c, err)
+			return cmdutil.WithFlagNames(c, err)
 		}
 		return printDefinition(ctx, env, c, s, &result)
 	})
@@ -86,7 +86,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) (err error) {
 		if *job, err = s.Resolve(ctx, *job); err != nil {
-			return withFlagNames(c, err)
+			return cmdutil.WithFlagNames(c, err)
 		}
 		switch status, err := s.Job(ctx, job.ID); {
 		case errors.Is(err, core.ErrNotFound):
@@ -116,15 +116,18 @@ func newJob(env *cmdutil.Env, c *cli.Context) (core.Job, error) {
 	if job.Schedule == (core.Schedule{}) {
 		return job, cmdutil.Usagef("the schedule is missing; add --every, --cron or --at, or use \"--schedule manual\" for a job that runs only on request")
 	}
+	if job.IsTask() {
+		return job, cmdutil.Usagef("the ID %q is reserved for tasks; choose an ID without \"~\", or use \"belfry task enqueue\"", id)
+	}
 	known := job
 	if c.Bool("replace") {
 		known.Schedule = job.Schedule.Kept() // validate leniently, because the stored job may already have this schedule
 	}
 	if err := known.Validate(); err != nil {
-		return job, withFlagNames(c, err)
+		return job, cmdutil.WithFlagNames(c, err)
 	}
 	invalid := handlers.Check(&job)
-	return job, withFlagNames(c, invalid)
+	return job, cmdutil.WithFlagNames(c, invalid)
 }
 
 // parseJobArgs returns the job ID and a function that applies the command line to a job, including

@@ -157,8 +157,8 @@ func (b *backfill) table(w io.Writer) {
 	}
 	jobtext.TimeRows(w, b.Last)
 	if b.Change == "backfilled" {
-		fmt.Fprintf(w, "to see progress: belfry job get %s\n", b.Job)
-		fmt.Fprintf(w, "to see outcomes: belfry runs %s\n", b.Job)
-		fmt.Fprintf(w, "to stop it:      belfry job cancel %s --backfills (or --all to also cancel its current runs)\n", b.Job)
+		fmt.Fprintf(w, "to see progress: belfry job get %s\n", output.ShellWord(b.Job))
+		fmt.Fprintf(w, "to see outcomes: belfry runs %s\n", output.ShellWord(b.Job))
+		fmt.Fprintf(w, "to stop it:      belfry job cancel %s --backfills (or --all to also cancel its current runs)\n", output.ShellWord(b.Job))
 	}
 }

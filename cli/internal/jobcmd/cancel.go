@@ -121,7 +121,7 @@ func (x *canceller) requireCancelled(reason string) error {
 	if len(x.list) > 0 {
 		return nil
 	}
-	return fmt.Errorf("there is nothing to cancel for job %q, because %s; use \"belfry runs %s\" to see finished runs", x.job, reason, x.job)
+	return fmt.Errorf("there is nothing to cancel for job %q, because %s; use \"belfry runs %s\" to see finished runs", x.job, reason, output.ShellWord(x.job))
 }
 
 func (x *canceller) endBackfills(ctx context.Context) error {
@@ -181,18 +181,18 @@ func (x *canceller) notLive(status *core.JobStatus, t time.Time) error {
 			return fmt.Errorf("the run of job %q with fire time %s already ended at %s; its outcome was %q", x.job, explain.UTC(t), explain.UTC(o.Ended), o.Kind)
 		}
 	}
-	return fmt.Errorf("cannot cancel the run of job %q with fire time %s: %w; use \"belfry job get %s\" to see the job's runs", x.job, explain.UTC(t), core.ErrNotFound, x.job)
+	return fmt.Errorf("cannot cancel the run of job %q with fire time %s: %w; use \"belfry job get %s\" to see the job's runs", x.job, explain.UTC(t), core.ErrNotFound, output.ShellWord(x.job))
 }
 
 // run cancels one run, which may have ended since it was read.
 func (x *canceller) run(ctx context.Context, r *core.RunStatus) error {
 	err := x.s.Cancel(ctx, r.Trigger, x.reason)
-	switch waits := r.State == core.RunQueued || r.State == core.RunWaiting; {
+	switch {
 	case errors.Is(err, core.ErrNotFound):
 		x.add("over", r.Fire, "it had already ended")
 	case err != nil:
 		return err
-	case waits:
+	case explain.IsWaiting(r):
 		x.add("cancelled", r.Fire, "it was waiting")
 	default:
 		x.add("cancelling", r.Fire, "it is running on "+cmp.Or(r.Pod, "a pod")+", which was asked to cancel it")

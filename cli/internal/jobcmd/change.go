@@ -42,7 +42,7 @@ func forEachJob(env *cmdutil.Env, c *cli.Context, done string, act func(ctx cont
 		for _, id := range ids {
 			ch := change{Job: id, Change: done}
 			if err := act(ctx, s, &ch); err != nil {
-				errs = append(errs, cmdutil.WithNotFoundHint(withFlagNames(c, err)))
+				errs = append(errs, cmdutil.WithNotFoundHint(cmdutil.WithFlagNames(c, err)))
 				continue
 			}
 			changes = append(changes, ch)
@@ -61,11 +61,11 @@ func printChanges(env *cmdutil.Env, c *cli.Context, changes []change) error {
 			}
 			if ch.Waiting > 0 {
 				fmt.Fprintf(w, "  %s triggered before the pause will still start; to cancel: belfry job cancel %s --all\n",
-					output.Plural(ch.Waiting, "run"), output.Cell(ch.Job))
+					output.Plural(ch.Waiting, "run"), output.ShellWord(ch.Job))
 			}
 			if ch.Runs > 0 {
 				fmt.Fprintf(w, "  %s will continue until the handler returns; to cancel: belfry job cancel %s --all\n",
-					output.Plural(ch.Runs, "run"), output.Cell(ch.Job))
+					output.Plural(ch.Runs, "run"), output.ShellWord(ch.Job))
 			}
 		}
 	})

@@ -19,10 +19,19 @@ func deleteCommand(env *cmdutil.Env) *cli.Command {
 deleted job are not retried. The commands "runs", "why", "job logs" and "job cancel" still work for
 those runs.
 
+` + bulkHelp + `
+
   belfry job delete backup
-  belfry job delete job-0 job-1`,
-		Flags: changeFlags(),
+  belfry job delete job-0 job-1
+  belfry job delete --prefix trial/ --dry-run`,
+		Flags: cmdutil.JoinFlags(bulkFlags(), changeFlags()),
 		Action: func(c *cli.Context) error {
+			if isBulk(c) {
+				return (&bulkChange{
+					verb: "delete", done: "deleted",
+					apply: func(ctx context.Context, s client.Client, id string) error { return s.Delete(ctx, id) },
+				}).run(env, c)
+			}
 			return runDelete(env, c)
 		},
 	}
@@ -45,7 +54,7 @@ func runDelete(env *cmdutil.Env, c *cli.Context) error {
 		}
 		var errs []error
 		for _, err := range splitErrors(err) {
-			errs = append(errs, cmdutil.WithNotFoundHint(withFlagNames(c, err)))
+			errs = append(errs, cmdutil.WithNotFoundHint(cmdutil.WithFlagNames(c, err)))
 		}
 		return errors.Join(append(errs, printChanges(env, c, changes))...)
 	})

@@ -31,7 +31,7 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 	a.Next = explain.FirstTimes(job.FireTimes(from), dryTimes, job.Schedule.Location())
 	a.nextTimes = nextTimes{a.Next[:min(len(a.Next), shownTimes)]}
 	if once, ok := strings.CutPrefix(job.Schedule.String(), "at "); ok && scheduled && job.Schedule.Next(from).IsZero() {
-		return withFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + once + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
+		return cmdutil.WithFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + once + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
 	}
 	if a.Change == "would be updated" && len(a.Fields) == 0 {
 		a.Change = "would be unchanged"

@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -11,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -23,49 +25,94 @@ calendars. It also records the progress of one-off jobs and of jobs with max_run
 stay finished after an import. History and unfinished runs are not exported. If a job has waiting
 runs, a warning on standard error names the job.
 
+The file includes unfinished tasks, and an import runs each of them once. Finished tasks are omitted.
+
   belfry job export > jobs.yaml
   belfry job export --label team=sales --output json`,
-		Flags: cmdutil.JoinFlags(selectFlags(), cmdutil.GlobalFlags()),
-		Action: func(c *cli.Context) error {
-			query, err := jobQuery(c)
-			if err != nil {
-				return err
-			}
-			file := jobfile.File{Paused: make(map[string]core.Paused), Progress: make(map[string]core.Progress)}
-			err = env.WithIdleTimeout(c, func(ctx context.Context, s client.Client, progressed func()) error {
-				for job, err := range s.Jobs(ctx, query) {
-					if err != nil {
-						return err
-					}
-					progressed()
-					file.Jobs = append(file.Jobs, job.Job)
-					file.Progress[job.ID] = job.Progress
-					if hasUnexportedWork(&job) {
-						fmt.Fprintf(env.Stderr, "warning: %s has queued runs, retries, backfills or downstream runs that the export omits; "+
-							"let them finish before you switch to the imported job\n", output.Cell(job.ID))
-					}
-					if job.Paused != nil {
-						file.Paused[job.ID] = *job.Paused
-					}
-				}
-				file.Calendars, err = s.Calendars(ctx)
-				if query.Prefix != "" || query.Queue != "" || len(query.Labels) > 0 {
-					file.Calendars = slices.DeleteFunc(file.Calendars, func(cal core.Calendar) bool {
-						return !slices.ContainsFunc(file.Jobs, func(j core.Job) bool { return slices.Contains(j.DaysOff, cal.Name) })
-					})
-				}
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			format := jobfile.YAML
-			if c.String(cmdutil.FlagOutput) == output.FormatJSON {
-				format = jobfile.JSON
-			}
-			return file.Write(env.Stdout, format)
-		},
+		Flags:  cmdutil.JoinFlags(selectFlags(), cmdutil.GlobalFlags()),
+		Action: env.Action(runExport),
 	}
+}
+
+func runExport(env *cmdutil.Env, c *cli.Context) error {
+	query, err := jobQuery(c)
+	if err != nil {
+		return err
+	}
+	format := jobfile.YAML
+	if c.String(cmdutil.FlagOutput) == output.FormatJSON {
+		format = jobfile.JSON
+	}
+	progress := env.NewProgress("exported", 0)
+	defer progress.Clear()
+	x := &exporter{file: jobfile.NewWriter(progress.Clearing(env.Stdout), format), warnings: progress.Clearing(env.Stderr), progress: progress}
+	if err := env.WithClient(c, func(ctx context.Context, s client.Client) error { return x.export(ctx, s, query) }); err != nil {
+		x.file.Abort()
+		return err
+	}
+	return nil
+}
+
+// An exporter writes jobs to a job file.
+type exporter struct {
+	file      *jobfile.Writer
+	warnings  io.Writer
+	progress  *cmdutil.Progress
+	collector cmdutil.Collector
+}
+
+// export writes the jobs and tasks that match query, and completes the file.
+func (x *exporter) export(ctx context.Context, s client.Client, query core.JobQuery) error {
+	left := query.Limit // omitted tasks do not count
+	query.Limit, query.SkipTasks = 0, false
+	failed, usedCalendars := 0, map[string]bool{}
+	for job, err := range s.Jobs(ctx, query) {
+		if err != nil {
+			return err
+		}
+		if !x.admit(&job) {
+			if explain.TaskFailed(&job) {
+				failed++
+			}
+			continue
+		}
+		if err := x.file.Add(&job); err != nil {
+			return err
+		}
+		for _, name := range job.DaysOff {
+			usedCalendars[name] = true
+		}
+		x.progress.Add(1)
+		x.collector.Add(1)
+		if left--; left == 0 {
+			break
+		}
+	}
+	calendars, err := s.Calendars(ctx)
+	if err != nil {
+		return err
+	}
+	if query.Prefix != "" || query.Queue != "" || len(query.Labels) > 0 {
+		calendars = slices.DeleteFunc(calendars, func(cal core.Calendar) bool { return !usedCalendars[cal.Name] })
+	}
+	if failed > 0 {
+		fmt.Fprintf(x.warnings, "warning: the export omits %s; see belfry task list --failed\n", output.Plural(failed, "failed task"))
+	}
+	return x.file.Close(calendars)
+}
+
+// admit warns about any work of a job that the file cannot hold. It returns false for a task that
+// must not run again.
+func (x *exporter) admit(job *core.JobStatus) bool {
+	omit := job.IsTask() && !job.Progress.Fired.IsZero()
+	switch {
+	case omit && len(job.Pending) > 0:
+		fmt.Fprintf(x.warnings, "warning: the export omits task %s, which has started and must not run twice; let it finish\n", output.Cell(job.ID))
+	case hasUnexportedWork(job):
+		fmt.Fprintf(x.warnings, "warning: %s has queued runs, retries, backfills or downstream runs that the export omits; "+
+			"let them finish before you switch to the imported job\n", output.Cell(job.ID))
+	}
+	return !omit
 }
 
 // hasUnexportedWork reports whether a job has accepted work that an import would never start.

@@ -2,14 +2,11 @@ package jobcmd
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -107,42 +104,4 @@ func policies(job *core.Job) (string, error) {
 		return "all default", nil
 	}
 	return strings.Join(list, ", "), nil
-}
-
-// withFlagNames replaces the field name in each [core.FieldError] with the flag that set the field.
-func withFlagNames(c *cli.Context, err error) error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		var errs []error
-		for _, e := range joined.Unwrap() {
-			errs = append(errs, withFlagNames(c, e))
-		}
-		return errors.Join(errs...)
-	}
-	fieldErr, ok := errors.AsType[*core.FieldError](err)
-	if !ok {
-		return err
-	}
-	if name := flagOf(c, fieldErr.Field); name != "" {
-		return &core.FieldError{Field: name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
-	}
-	return err
-}
-
-// flagOf returns the flag on the command line that sets a field, or "".
-func flagOf(c *cli.Context, field string) string {
-	names := []string{strings.NewReplacer(".", "-", "_", "-").Replace(field)}
-	switch top, _, _ := strings.Cut(field, "."); {
-	case field == "schedule":
-		names = []string{"schedule", "every", "cron", "at"}
-	case field == "misfire.mode":
-		names = []string{"misfire"}
-	case top == "labels":
-		names = []string{"label"}
-	}
-	for _, name := range names {
-		if c.IsSet(name) {
-			return "--" + name
-		}
-	}
-	return ""
 }

@@ -1,7 +1,6 @@
 package jobcmd
 
 import (
-	"encoding"
 	"errors"
 	"maps"
 	"slices"
@@ -23,6 +22,7 @@ func definitionFlags() []cli.Flag {
 		&cli.StringFlag{Name: "queue", Usage: "`QUEUE` of the job; only pods that serve this queue run the job; defaults to the queue named \"default\""},
 		&cli.StringSliceFlag{Name: "label", Usage: "add a label in the form `KEY=VALUE`, for filtering jobs. To remove a label, write its key followed by a hyphen, such as \"team-\". May be repeated"},
 		&cli.IntFlag{Name: "keep", Usage: "`NUMBER` of outcomes to keep in the job's history (maximum: 200); -1 disables the history. The default is 20 for most jobs, 5 for jobs that fire more than once a minute, and 200 for jobs that run on every pod"},
+		&cli.DurationFlag{Name: "retention", Usage: "`DURATION` for which a finished one-off job, or a run started with \"belfry job run --payload\", stays in the store; default 168h (one week)"},
 		&cli.Uint64Flag{Name: "revision", Usage: "revision `NUMBER` of the job definition; if the stored job has a higher revision, belfry keeps the stored definition"},
 	})
 }
@@ -58,7 +58,8 @@ func policyFlags() []cli.Flag {
 		&cli.Float64Flag{Name: "retry-jitter", Usage: "maximum random variation of each retry delay, as a `FRACTION` of the delay (range: 0 to 1); if the flag is omitted or 0, the fraction is 0.1"},
 		&cli.DurationFlag{Name: "timeout", Usage: "maximum `DURATION` of one attempt; by default there is no limit"},
 		&cli.StringFlag{Name: "group", Usage: "`NAME` of a concurrency group; the jobs in a group share a cluster-wide limit on concurrent runs (see --group-limit)"},
-		&cli.IntFlag{Name: "group-limit", Usage: "maximum `NUMBER` of concurrent runs in the job's concurrency group; default 1"},
+		&cli.IntFlag{Name: "group-limit", Usage: "maximum `NUMBER` of concurrent runs in the job's concurrency group; default 1, or 200 with --group-rate"},
+		&cli.StringFlag{Name: "group-rate", Usage: "maximum `RATE` at which attempts start in the job's group, across the cluster, such as \"100/1m\"; an empty value removes the limit"},
 		&cli.StringSliceFlag{Name: "on-success", Usage: "`ID` of a downstream job to run after each successful run; may be repeated"},
 		&cli.StringSliceFlag{Name: "on-failure", Usage: "`ID` of a downstream job to run after each failed run. A run has failed if its last attempt returned an error, timed out or was lost. This flag may be repeated"},
 		&cli.StringSliceFlag{Name: "on-end", Usage: "`ID` of a downstream job to run after each run, whatever its outcome; may be repeated"},
@@ -74,7 +75,7 @@ func parseDefinition(env *cmdutil.Env, c *cli.Context) (func(*core.Job) error, e
 	var payload core.Payload
 	if c.String("payload") != "" { // an empty value removes the payload
 		var err error
-		if payload, err = readPayload(env, c.String("payload")); err != nil {
+		if payload, err = env.ReadPayload(c.String("payload")); err != nil {
 			return nil, err
 		}
 	}
@@ -93,6 +94,7 @@ func defineWork(c *cli.Context, job *core.Job) error {
 	setIfGiven(c, "handler", c.String, &job.Handler)
 	setIfGiven(c, "queue", c.String, &job.Queue)
 	setIfGiven(c, "keep", c.Int, &job.Keep)
+	setIfGiven(c, "retention", c.Duration, &job.Retention)
 	setIfGiven(c, "revision", c.Uint64, &job.Revision)
 	return defineLabels(c, job)
 }
@@ -141,11 +143,12 @@ func definePolicies(c *cli.Context, job *core.Job) error {
 	setIfGiven(c, "group", c.String, &job.Group)
 	setIfGiven(c, "group-limit", c.Int, &job.GroupLimit)
 	return errors.Join(
-		setText(c, "overlap", &job.Overlap),
-		setText(c, "misfire", &job.Misfire.Mode),
-		setText(c, "recover", &job.Recover),
-		setText(c, "disconnect", &job.Disconnect),
-		setText(c, "claim", &job.Claim),
+		cmdutil.SetText(c, "group-rate", &job.GroupRate),
+		cmdutil.SetText(c, "overlap", &job.Overlap),
+		cmdutil.SetText(c, "misfire", &job.Misfire.Mode),
+		cmdutil.SetText(c, "recover", &job.Recover),
+		cmdutil.SetText(c, "disconnect", &job.Disconnect),
+		cmdutil.SetText(c, "claim", &job.Claim),
 	)
 }
 
@@ -161,15 +164,4 @@ func setIfGiven[T any](c *cli.Context, flag string, value func(string) T, field 
 	if c.IsSet(flag) {
 		*field = value(flag)
 	}
-}
-
-func setText(c *cli.Context, flag string, field encoding.TextUnmarshaler) error {
-	if !c.IsSet(flag) {
-		return nil
-	}
-	err := field.UnmarshalText([]byte(c.String(flag)))
-	if fieldErr, ok := errors.AsType[*core.FieldError](err); ok {
-		return &core.FieldError{Field: "--" + flag, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
-	}
-	return err //nolint:wrapcheck // err is nil here, because these fields return only a FieldError
 }

@@ -59,7 +59,7 @@ func defineSchedule(c *cli.Context, job *core.Job, now time.Time) error {
 	case "schedule":
 		schedule, err := core.ParseSchedule(c.String("schedule"))
 		if err != nil {
-			return withFlagNames(c, err)
+			return cmdutil.WithFlagNames(c, err)
 		}
 		job.Schedule = schedule
 		return noZone(c)

@@ -61,14 +61,14 @@ func followRun(env *cmdutil.Env, c *cli.Context, s client.Client, trigger core.T
 	case err != nil:
 		return err
 	case open != nil && c.Err() != nil:
-		return fmt.Errorf("the command was interrupted before run %s ended: %w; check the run with \"belfry runs %s\"", open.trigger, c.Err(), trigger.Job)
+		return fmt.Errorf("the command was interrupted before run %s ended: %w; check the run with \"belfry runs %s\"", open.trigger, c.Err(), output.ShellWord(trigger.Job))
 	case open != nil:
 		if format != output.FormatTable && open.run != nil {
 			if err := env.Print(c, open.run, nil); err != nil {
 				return err
 			}
 		}
-		return fmt.Errorf("the command stopped waiting because the \"--for\" time limit expired: %w; check the run with \"belfry runs %s\"", cmdutil.ErrRunUnfinished, trigger.Job)
+		return fmt.Errorf("the command stopped waiting because the \"--for\" time limit expired: %w; check the run with \"belfry runs %s\"", cmdutil.ErrRunUnfinished, output.ShellWord(trigger.Job))
 	case format != output.FormatTable:
 		var result any = outcomes[0]
 		if f.pods != nil {
@@ -241,7 +241,9 @@ func (f *runFollower) printAttempt(a *explain.Attempt, now time.Time) {
 		return
 	}
 	f.printed = a.Number
-	if f.live.attempt == a.Number {
+	if cut := a.CutNote(); cut != "" && (f.live.attempt != a.Number || f.live.wrote == 0) {
+		a.Output = "... " + cut + "\n" + a.Output
+	} else if f.live.attempt == a.Number {
 		a.Output = f.live.rest(a.Output, a.Wrote)
 	}
 	fmt.Fprintf(f.w, "attempt %d %s\n", a.Number, output.Cell(a.String()))

@@ -120,7 +120,7 @@ func jobTable(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	}
 	conditionRows(w, s)
 	for _, act := range s.Acts {
-		output.Row(w, "by hand", explain.UTC(act.Time), act.Did, "by "+act.By)
+		output.Row(w, "audit", explain.UTC(act.Time), act.Did, "by "+act.By)
 	}
 	output.Row(w, "fires", formatCounts(s.Counts))
 	if s.Behind > 0 {
@@ -166,6 +166,9 @@ func conditionRows(w io.Writer, s *core.JobStatus) {
 // definitionRows writes the rows for the job's definition.
 func definitionRows(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	output.Row(w, "id", s.ID)
+	if s.IsTask() {
+		output.Row(w, "task", explain.TaskSummary(s))
+	}
 	if s.Problem != "" {
 		output.Row(w, "problem", "this machine cannot interpret the job's definition: "+s.Problem)
 	}
@@ -291,6 +294,9 @@ func liveRows(ctx context.Context, s client.Client, status *core.JobStatus) (map
 				return nil, err
 			}
 			rows[i], _ = explain.OutputLines(o.Text, jobtext.MaxOutputLines)
+			if cut := explain.CutNote(o.Text, o.Wrote); cut != "" {
+				rows[i] = slices.Insert(rows[i], 0, "... the store has the "+cut)
+			}
 		}
 	}
 	return rows, nil
@@ -304,6 +310,9 @@ func attemptRows(w io.Writer, list []explain.Attempt, now time.Time) {
 	for i := range list {
 		a := &list[i]
 		output.Row(w, fmt.Sprintf("attempt %d", a.Number), a)
+		if cut := a.CutNote(); cut != "" {
+			output.Row(w, " ", "... the store has the "+cut)
+		}
 		for _, line := range a.Details(jobtext.MaxOutputLines) {
 			output.Row(w, " ", line)
 		}

@@ -2,10 +2,7 @@ package jobcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -46,141 +43,87 @@ this file and are no longer listed in the file. --prune deletes those jobs and n
 }
 
 func runImport(env *cmdutil.Env, c *cli.Context) error {
-	file, err := jobsync.Read(env, c.Args().First())
+	file, err := jobsync.Open(c.Context, env, c.Args().First())
 	if err != nil {
 		return err
 	}
+	defer file.Close()
 	if c.Bool("prune") && file.Source == "" {
 		return cmdutil.Usagef("--prune needs a name for the input, to find the jobs that were imported from it earlier; add a top-level \"name\" field to the input")
 	}
-	report := importReport{dry: c.Bool("dry-run"), changes: []jobfile.Change{}} // encode an empty list as [] and not as null
-	removed, err := confirmPrune(env, c, file, c.Args().First())
-	if err != nil {
-		return err
-	}
-	err = env.WithIdleTimeout(c, func(ctx context.Context, s client.Client, progressed func()) error {
-		if removed == nil {
-			if removed, _, err = file.RemovedJobs(ctx, s, progressed); err != nil {
-				return err
-			}
+	report := newImportReport(env.Stdout, c.String(cmdutil.FlagOutput), cmdutil.DisplayName(c.Args().First()))
+	return report.end(env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		var removed cmdutil.IDList
+		defer removed.Close()
+		if err := findRemoved(ctx, env, c, s, file, &removed); err != nil {
+			return err
 		}
 		calendars, err := file.CalendarChanges(ctx, s)
 		if err != nil {
 			return err
 		}
-		bar := newProgressLine(env, len(file.Jobs))
-		defer bar.end()
-		err = file.Put(ctx, s, report.dry, func(ch jobfile.Change, err error) {
-			progressed()
-			bar.step()
-			report.add(ch, err)
+		progress := env.NewProgress("imported", file.Len)
+		if c.Bool("dry-run") {
+			progress = env.NewProgress("previewed", file.Len)
+		}
+		defer progress.Clear()
+		report.list.BeforeWrite = progress.Clear
+		err = file.Put(ctx, s, c.Bool("dry-run"), func(ch jobfile.Change, err error) error {
+			progress.Add(1)
+			return report.add(ch, err)
 		})
 		if err != nil {
-			return fmt.Errorf("the import stopped after %d of %d jobs: %w; import the file again to process the remaining jobs", len(report.changes)+len(report.errs), len(file.Jobs), err)
+			return fmt.Errorf("the import stopped after %d of %d jobs: %w; import the file again to process the remaining jobs", report.changes+report.rejected, file.Len, err)
 		}
-		report.changes = append(report.changes, calendars...)
-		return report.handleRemoved(ctx, s, file, removed, c.Bool("prune"))
-	})
-	if err != nil {
+		for _, ch := range calendars {
+			if err := report.add(ch, nil); err != nil {
+				return err
+			}
+		}
+		return handleRemoved(ctx, c, s, file.Source, &removed, report)
+	}))
+}
+
+// findRemoved adds the jobs that were removed from the file to removed. It asks for confirmation if
+// --prune will delete them.
+func findRemoved(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, file *jobsync.Stream, removed *cmdutil.IDList) error {
+	progress := env.NewProgress("scanned", 0)
+	err := file.RemovedJobs(ctx, s, removed, func() { progress.Add(1) })
+	if progress.Clear(); err != nil || removed.Len == 0 || !c.Bool("prune") || c.Bool("dry-run") || c.Bool("yes") {
 		return err
 	}
-	err = env.Print(c, report.changes, func(w io.Writer) { report.write(w, cmdutil.DisplayName(c.Args().First())) })
-	return errors.Join(err, report.err())
-}
-
-// confirmPrune asks the user to confirm the deletions of --prune, and returns the IDs to delete. It
-// returns nil if no confirmation is needed.
-func confirmPrune(env *cmdutil.Env, c *cli.Context, file *jobsync.File, name string) (removed []string, err error) {
-	if !c.Bool("prune") || c.Bool("dry-run") || c.Bool("yes") {
-		return nil, nil
-	}
-	err = env.WithIdleTimeout(c, func(ctx context.Context, s client.Client, progressed func()) error {
-		removed, _, err = file.RemovedJobs(ctx, s, progressed)
-		return err
-	})
-	if err != nil || len(removed) == 0 {
-		return nil, err
-	}
-	question := fmt.Sprintf("%s no longer contains %s: %s. Delete %s?", cmdutil.DisplayName(name), output.Plural(len(removed), "job"), output.Abbreviate(removed), pronoun(len(removed)))
-	return removed, env.Confirm(c.Context, question, "preview with --dry-run, then add --yes")
-}
-
-// An importReport holds the changes and errors of an import or its dry run.
-type importReport struct {
-	dry     bool
-	changes []jobfile.Change
-	errs    []error
-}
-
-func (r *importReport) add(ch jobfile.Change, err error) {
-	if err != nil {
-		r.errs = append(r.errs, err)
-		return
-	}
-	r.changes = append(r.changes, ch)
+	question := fmt.Sprintf("%s no longer contains %s: %s. Delete %s?", cmdutil.DisplayName(c.Args().First()), output.Plural(removed.Len, "job"), removed, pronoun(removed.Len))
+	return env.Confirm(ctx, question, "preview with --dry-run, then add --yes")
 }
 
 // handleRemoved reports the jobs that were removed from the file. Unless this is a dry run, it
-// deletes them if prune is true and marks them as removed otherwise.
-func (r *importReport) handleRemoved(ctx context.Context, s client.Client, file *jobsync.File, removed []string, prune bool) error { //nolint:revive // prune mirrors --prune
+// deletes them with --prune and marks them as removed otherwise.
+func handleRemoved(ctx context.Context, c *cli.Context, s client.Client, source string, removed *cmdutil.IDList, report *importReport) error {
 	kind, note := jobfile.OnlyThere, "removed from the file but still scheduled; delete it with --prune or belfry job delete"
-	if prune {
+	if c.Bool("prune") {
 		kind, note = jobfile.Delete, "removed from the file"
 	}
-	for _, id := range removed {
-		r.changes = append(r.changes, jobfile.Change{ID: id, Kind: kind, Note: note})
-	}
-	switch {
-	case r.dry || len(removed) == 0:
-		return nil
-	case prune:
-		_, err := s.Prune(ctx, file.Source, removed)
-		return err
-	}
-	return s.MarkLeft(ctx, file.Source, removed)
-}
-
-func (r *importReport) write(w io.Writer, file string) {
-	if len(r.changes) == 0 && len(r.errs) == 0 {
-		fmt.Fprintf(w, "there are no jobs in %s, so nothing changes\n", output.Cell(file))
-		return
-	}
-	count := map[jobfile.ChangeKind]int{}
-	for i := range r.changes {
-		ch := &r.changes[i]
-		count[ch.Kind]++
-		routine := ch.Note == "" && (ch.Kind == jobfile.Same || ch.Kind == jobfile.Create)
-		if len(r.changes) > output.MaxRows && (routine || count[ch.Kind] > output.MaxRows) {
-			continue
+	done := 0
+	for ids, err := range removed.Pages(core.MaxBatch) {
+		switch {
+		case err != nil, c.Bool("dry-run"):
+		case c.Bool("prune"):
+			var n int
+			if n, err = s.Prune(ctx, source, ids); err != nil {
+				return fmt.Errorf("%w; the file's jobs are stored, and at least %d removed jobs were deleted; run the command again to finish", err, done+n)
+			}
+			done += n
+		default:
+			err = s.MarkLeft(ctx, source, ids)
 		}
-		what := strings.Join(ch.Fields, ", ")
-		if ch.Kind == jobfile.Older {
-			what = "not changed: its revision is lower than the stored revision"
+		for i := 0; i < len(ids) && err == nil; i++ {
+			err = report.add(jobfile.Change{ID: ids[i], Kind: kind, Note: note}, nil)
 		}
-		if ch.Note != "" {
-			what = strings.TrimPrefix(what+"; "+ch.Note, "; ")
-		}
-		output.Row(w, ch.Kind, ch.ID, what)
-	}
-	if len(r.changes) <= output.MaxRows {
-		return
-	}
-	for _, kind := range []jobfile.ChangeKind{jobfile.Create, jobfile.Update, jobfile.Same, jobfile.Older, jobfile.OnlyThere, jobfile.Delete} {
-		if count[kind] > 0 {
-			output.Row(w, kind, output.Plural(count[kind], "job"), "")
+		if err != nil {
+			return err
 		}
 	}
-}
-
-// maxErrors is the maximum number of rejected jobs that are reported individually.
-const maxErrors = 10
-
-func (r *importReport) err() error {
-	errs := r.errs
-	if n := len(errs) - maxErrors; n > 0 {
-		errs = append(errs[:maxErrors:maxErrors], fmt.Errorf("%d more jobs in the file were rejected, but their errors are not shown: %w", n, core.ErrInvalid))
-	}
-	return errors.Join(errs...)
+	return nil
 }
 
 func pronoun(n int) string {

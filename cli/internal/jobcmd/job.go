@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/cli/internal/auditcmd"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 )
 
@@ -18,6 +19,7 @@ Changing the definition keeps the state.`,
 			addCommand(env), updateCommand(env), getCommand(env), listCommand(env), deleteCommand(env),
 			pauseCommand(env), resumeCommand(env), skipCommand(env), unskipCommand(env),
 			runCommand(env), logsCommand(env), backfillCommand(env), cancelCommand(env), importCommand(env), exportCommand(env),
+			auditcmd.NewHistory(env), auditcmd.NewRollback(env),
 		},
 	}
 }

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -24,18 +27,26 @@ func logsCommand(env *cmdutil.Env) *cli.Command {
 most recent run. --run selects another run by its fire time, as shown by belfry job get.
 
 The last 4 KiB of output are available once a run has lasted two seconds. The last 16 KiB are
-available after it has ended.
+available after it has ended. A note on standard error says if the output is cut.
+
+--full prints the whole output of one attempt from the archive (see belfry pod --archive). Control
+characters are escaped only on a terminal. If a part of the output is missing, the command prints
+the rest and exits with code 1.
 
 --follow prints each attempt and its output until the run ends. It has the same exit codes as belfry
 job run --follow.
 
   belfry job logs backup
   belfry job logs backup --follow
+  belfry job logs backup --full --attempt 1
   belfry job logs backup --run 2026-01-02T03:00:00Z`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing output until the run ends"},
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to keep printing output; requires --follow"},
 			&cli.StringFlag{Name: "run", Usage: "show the run that was scheduled for `TIME`; by default, the latest run is shown"},
+			&cli.BoolFlag{Name: "full", Usage: "print the whole output from the archive"},
+			&cli.IntFlag{Name: "attempt", Usage: "with --full, show the attempt with this `NUMBER`; by default, the latest attempt is shown"},
+			cmdutil.ArchiveFlag(),
 		}, cmdutil.GlobalFlags()),
 		Action: env.Action(runLogs),
 	}
@@ -52,16 +63,31 @@ func runLogs(env *cmdutil.Env, c *cli.Context) error {
 			return cmdutil.Usagef("--run: %q is not a fire time; use an RFC 3339 timestamp such as 2026-01-02T15:04:05Z", text)
 		}
 	}
+	switch full := c.Bool("full"); {
+	case !full && (c.IsSet("attempt") || c.IsSet(cmdutil.FlagArchive)):
+		return cmdutil.Usagef("--attempt and --archive require --full; add --full")
+	case c.IsSet("attempt") && c.Int("attempt") < 1:
+		return cmdutil.Usagef("--attempt: %d is not an attempt number; the first attempt is 1", c.Int("attempt"))
+	case full && (c.Bool("follow") || c.String(cmdutil.FlagOutput) != output.FormatTable):
+		return cmdutil.Usagef("--full prints the log as it is and cannot be combined with --follow or --output; remove one of the flags")
+	case full:
+		return env.WithArchive(c, func(ctx context.Context, s client.Client, r archive.Reader) error {
+			return printFullLog(ctx, env, s, r, archive.LogQuery{Job: c.Args().First(), Fire: fire, Attempt: c.Int("attempt")})
+		})
+	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		log, err := s.ReadLog(ctx, core.Trigger{Job: c.Args().First(), Fire: fire})
 		switch {
 		case errors.Is(err, explain.ErrNoRun):
-			return fmt.Errorf("%w; use \"belfry runs %s\" to see the job's runs", err, c.Args().First())
+			return fmt.Errorf("%w; use \"belfry runs %s\" to see the job's runs", err, output.ShellWord(c.Args().First()))
 		case err != nil:
 			return cmdutil.WithNotFoundHint(err)
 		}
 		if log.Live && c.Bool("follow") {
 			return followRun(env, c, s, log.Trigger)
+		}
+		if log.Cut != "" && c.String(cmdutil.FlagOutput) == output.FormatTable {
+			defer fmt.Fprintf(env.Stderr, "note: %s; --full reads the whole output if the pod has an archive\n", log.Cut)
 		}
 		return env.Print(c, log, func(out io.Writer) {
 			for _, line := range linesOf(log.Output) {
@@ -69,4 +95,65 @@ func runLogs(env *cmdutil.Env, c *cli.Context) error {
 			}
 		})
 	})
+}
+
+// printFullLog prints the archived output of an attempt.
+func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r archive.Reader, q archive.LogQuery) error {
+	tail, err := s.ReadLog(ctx, core.Trigger{Job: q.Job, Fire: q.Fire})
+	switch {
+	case errors.Is(err, core.ErrNotFound): // the archive outlives the job and its history
+		tail = &explain.RunLog{Attempt: -1}
+	case err != nil:
+		return err
+	default:
+		if q.Fire = tail.Fire; q.Attempt == 0 && (!tail.Live || tail.State == core.RunStarted.String()) {
+			q.Attempt = tail.Attempt
+		}
+	}
+	ended := q.Attempt == tail.Attempt && !tail.Live && tail.State != core.Lost.String()
+	if q.Attempt == tail.Attempt {
+		q.Pod = tail.Pod
+	}
+	log, err := r.Log(ctx, q)
+	for i := 0; i < 10 && ended && tail.Wrote > 0 && (errors.Is(err, archive.ErrNoLog) || err == nil && len(log.Notes()) > 0); i++ {
+		cmdutil.Sleep(ctx, 200*time.Millisecond) // the outcome can reach the store before the last chunk reaches the archive
+		log, err = r.Log(ctx, q)
+	}
+	switch {
+	case err != nil && ended && tail.Cut == "" && tail.Wrote < 16_000: // the store has the whole output; older pods do not record a cut
+		return writeLog(env.Stdout, []byte(tail.Output))
+	case errors.Is(err, archive.ErrNoArchive):
+		return fmt.Errorf("%w; start the pods with --archive, or omit --full to see the end of the output", err)
+	case err == archive.ErrNoLog: //nolint:errorlint // an error that wraps it has its own remedy
+		return fmt.Errorf("%w: the attempt does not exist, printed nothing or ran without an archive, or its log has expired", err)
+	case err != nil:
+		return err
+	}
+	for page, err := range archive.Pages(ctx, r, &log) {
+		if err == nil {
+			err = writeLog(env.Stdout, page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if tail.Live && q.Attempt == tail.Attempt && len(log.Gaps) == 0 {
+		fmt.Fprintln(env.Stderr, "note: the attempt is still running, so the log is incomplete")
+	} else if notes := log.Notes(); len(notes) > 0 {
+		return errors.New(strings.Join(notes, "\n"))
+	}
+	return nil
+}
+
+// writeLog writes output unchanged, except that it escapes control characters for a terminal.
+func writeLog(w io.Writer, data []byte) error {
+	if output.IsTerminal(w) {
+		lines := strings.Split(string(data), "\n")
+		for i, line := range lines {
+			lines[i] = explain.Printable(strings.TrimSuffix(line, "\r"))
+		}
+		data = []byte(strings.Join(lines, "\n"))
+	}
+	_, err := w.Write(data)
+	return output.WrapWriteError(err)
 }

@@ -24,21 +24,38 @@ started, are queued or are waiting for a retry. Replacing or importing the job d
 If the job already has a longer pause, that pause and its reason are kept. To shorten a pause,
 resume the job first.
 
+` + bulkHelp + `
+
   belfry job pause backup --reason "disk is being replaced"
-  belfry job pause backup --until +2h`,
+  belfry job pause backup --until +2h
+  belfry job pause --label team=sales --dry-run`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` to show as the reason for the pause"},
 			&cli.StringFlag{Name: "until", Usage: "resume automatically at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
-		}, changeFlags()),
+		}, bulkFlags(), changeFlags()),
 		Action: func(c *cli.Context) error {
 			until, err := cmdutil.ParseTime("until", c.String("until"), time.Now())
 			if err != nil {
 				return err
 			}
+			if isBulk(c) {
+				return bulkPause(c.String("reason"), until).run(env, c)
+			}
 			return forEachJob(env, c, "paused", func(ctx context.Context, s client.Client, ch *change) error {
 				return pauseJob(ctx, s, ch, c.String("reason"), until)
 			})
 		},
+	}
+}
+
+// bulkPause pauses the jobs that are not already paused for at least as long.
+func bulkPause(reason string, until time.Time) *bulkChange {
+	return &bulkChange{
+		verb: "pause", done: "paused",
+		needed: func(j *core.JobStatus) bool {
+			return j.Paused == nil || !j.Paused.Until.IsZero() && (until.IsZero() || j.Paused.Until.Before(until))
+		},
+		apply: func(ctx context.Context, s client.Client, id string) error { return s.Pause(ctx, id, reason, until) },
 	}
 }
 
@@ -71,8 +88,19 @@ func resumeCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "resume",
 		Usage:     "resume paused jobs; each job runs again at its next scheduled time",
 		ArgsUsage: "ID...",
-		Flags:     changeFlags(),
+		Description: bulkHelp + `
+
+  belfry job resume backup
+  belfry job resume --prefix billing/ --yes`,
+		Flags: cmdutil.JoinFlags(bulkFlags(), changeFlags()),
 		Action: func(c *cli.Context) error {
+			if isBulk(c) {
+				return (&bulkChange{
+					verb: "resume", done: "resumed",
+					needed: func(j *core.JobStatus) bool { return j.Paused != nil },
+					apply:  func(ctx context.Context, s client.Client, id string) error { return s.Resume(ctx, id) },
+				}).run(env, c)
+			}
 			return forEachJob(env, c, "resumed", func(ctx context.Context, s client.Client, ch *change) error {
 				return s.Resume(ctx, ch.Job)
 			})
@@ -84,7 +112,7 @@ func resumeCommand(env *cmdutil.Env) *cli.Command {
 func waitingRuns(j *core.JobStatus) int {
 	n := 0
 	for i := range j.Pending {
-		if state := j.Pending[i].State; state == core.RunQueued || state == core.RunWaiting {
+		if explain.IsWaiting(&j.Pending[i]) {
 			n++
 		}
 	}

@@ -26,8 +26,8 @@ If the job is already running, the new run waits unless the job's overlap policy
 each retry. With --output json it prints only the final outcome. Ctrl-C stops following but does not
 cancel the run.
 
---payload runs the job with a different payload. That run is stored as a separate one-off job, so it
-does not wait for the job's other runs.
+--payload runs the job with a different payload. That run is stored as a task, so it does not
+wait for the job's other runs.
 
 With --follow, the exit code is 0 if the run succeeded, 4 if it failed, timed out, was cancelled or
 was lost, and 5 if it had not ended when --for elapsed. Exit codes 1, 2 and 3 have their usual
@@ -55,7 +55,7 @@ func runNow(env *cmdutil.Env, c *cli.Context) error {
 		return s.RunNow(ctx, c.Args().First())
 	}
 	if c.IsSet("payload") {
-		payload, err := readPayload(env, c.String("payload"))
+		payload, err := env.ReadPayload(c.String("payload"))
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func runNow(env *cmdutil.Env, c *cli.Context) error {
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		trigger, err := start(ctx, s)
 		if err != nil {
-			return cmdutil.WithNotFoundHint(withFlagNames(c, err))
+			return cmdutil.WithNotFoundHint(cmdutil.WithFlagNames(c, err))
 		}
 		if follow {
 			if c.String(cmdutil.FlagOutput) == output.FormatTable {
@@ -83,7 +83,7 @@ func runNow(env *cmdutil.Env, c *cli.Context) error {
 			return followRun(env, c, s, trigger)
 		}
 		err = env.Print(c, trigger, func(w io.Writer) { fmt.Fprintln(w, "triggered", output.Cell(trigger.String())) })
-		env.Hint("check the outcome with belfry runs %s, or use --follow to wait for it", trigger.Job)
+		env.Hint("check the outcome with belfry runs %s, or use --follow to wait for it", output.ShellWord(trigger.Job))
 		return err
 	})
 }

@@ -82,12 +82,12 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 		if job.Revision < old.Revision {
 			return cmdutil.Usagef("--revision: %d is lower than the stored revision %d, so the update would be ignored; use a higher revision, or omit the flag", job.Revision, old.Revision)
 		}
-		if err := withFlagNames(c, job.Validate()); err != nil {
+		if err := cmdutil.WithFlagNames(c, job.Validate()); err != nil {
 			return err
 		}
 		if job.Handler != old.Handler || !bytes.Equal(job.Payload.Bytes(), old.Payload.Bytes()) {
 			if err := handlers.Check(job); err != nil {
-				return withFlagNames(c, err)
+				return cmdutil.WithFlagNames(c, err)
 			}
 		}
 		result.Fields, err = changesOf(&old, job)
@@ -103,12 +103,12 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 				return err
 			}
 			if status.Job, err = s.Resolve(ctx, status.Job); err != nil {
-				return withFlagNames(c, err)
+				return cmdutil.WithFlagNames(c, err)
 			}
 			return printDryRun(env, c, &result, &status.Job)
 		}
 		if err := s.Edit(ctx, id, edit); err != nil {
-			return cmdutil.WithNotFoundHint(withFlagNames(c, err))
+			return cmdutil.WithNotFoundHint(cmdutil.WithFlagNames(c, err))
 		}
 		return printDefinition(ctx, env, c, s, &result)
 	})
@@ -202,7 +202,7 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		if a.Unserved != "" {
 			fmt.Fprintln(w, "  unserved:", output.Cell(a.Unserved))
 			if status.Handler == "" && status.Payload.IsZero() {
-				fmt.Fprintf(w, "  to make the job run a program: belfry job update %s -- PROGRAM ARGUMENTS...\n", output.Cell(a.Job))
+				fmt.Fprintf(w, "  to make the job run a program: belfry job update %s -- PROGRAM ARGUMENTS...\n", output.ShellWord(a.Job))
 			}
 		}
 		for _, id := range a.Missing {

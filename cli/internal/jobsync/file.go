@@ -2,6 +2,7 @@ package jobsync
 
 import (
 	"context"
+	"iter"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -29,9 +30,9 @@ type File struct {
 func Read(env *cmdutil.Env, name string) (*File, error) {
 	in := env.Stdin
 	if name != "-" {
-		f, err := os.Open(name)
+		f, err := openFile(name)
 		if err != nil {
-			return nil, cmdutil.Usagef("cannot read the jobs: %w; give a job file, or \"-\" for standard input", err)
+			return nil, err
 		}
 		defer f.Close() //nolint:errcheck // the file is only read
 		in = f
@@ -40,48 +41,55 @@ func Read(env *cmdutil.Env, name string) (*File, error) {
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
-	source := file.Name
-	if source == "" && name != "-" {
-		if source, err = filepath.Abs(name); err != nil {
-			return nil, cmdutil.Usagef("cannot read the jobs: %w", err)
-		}
-		source = source[max(0, len(source)-maxSource):]
+	source, err := sourceOf(file.Name, name)
+	if err != nil {
+		return nil, err
 	}
 	return &File{file, source}, nil
+}
+
+func openFile(name string) (*os.File, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, cmdutil.Usagef("cannot read the jobs: %w; give a job file, or \"-\" for standard input", err)
+	}
+	return f, nil
+}
+
+// sourceOf returns the source of the file at path, whose name field has the given value.
+func sourceOf(name, path string) (string, error) {
+	if name != "" || path == "-" {
+		return name, nil
+	}
+	source, err := filepath.Abs(path)
+	if err != nil {
+		return "", cmdutil.Usagef("cannot read the jobs: %w", err)
+	}
+	return source[max(0, len(source)-maxSource):], nil
 }
 
 // maxSource is the maximum number of bytes of a path that is stored as a job's source.
 const maxSource = 200
 
-// Put stores the file's jobs and calls report with the result for each job. If dry is true, it only
-// computes the results.
-func (f *File) Put(ctx context.Context, s client.JobWriter, dry bool, report func(jobfile.Change, error)) error {
-	o := core.PutOptions{Source: f.Source, Paused: f.Paused, Progress: f.Progress, Calendars: f.Calendars, DryRun: dry}
-	for r, err := range s.PutAll(ctx, f.Jobs, o) {
-		if err != nil {
-			return err
-		}
-		if lapsed := f.Lapsed[r.Job.ID]; r.Err != nil && lapsed != nil {
-			r.Err = lapsed // this error includes the line number
-		}
-		ch, err := changeOf(&r)
-		if len(f.Progress[r.Job.ID].Skips) > 0 && ch.Kind == jobfile.Create && ch.Note == "" {
-			ch.Note = "with its skips"
-		}
-		if err == nil && ch.Note == "" && len(f.Jobs) <= output.MaxRows && (ch.Kind == jobfile.Create || slices.Contains(ch.Fields, "schedule")) {
-			now := time.Now()
-			ch.Note = jobtext.DescribeSchedule(r.Job, r.Job.Schedule.For(r.Job.ID).Next(now), now)
-		}
-		if ch.Kind == jobfile.Update && r.OldSource != "" && r.OldSource != f.Source {
-			ch.Note = strings.TrimPrefix(ch.Note+"; warning: replaces the job from "+r.OldSource+"; to keep both, rename one", "; ")
-		}
-		// An invalid payload is only a warning, so that it cannot block the file's other jobs.
-		if invalid := handlers.Check(r.Job); invalid != nil {
-			ch.Note = strings.TrimSuffix("warning: "+invalid.Error()+"; "+ch.Note, "; ")
-		}
-		report(ch, err)
+// describe is like [File.ChangeOf] but adds notes for the user. total is the number of jobs in the
+// import.
+func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
+	ch, err := f.ChangeOf(r)
+	if len(f.Progress[r.Job.ID].Skips) > 0 && ch.Kind == jobfile.Create && ch.Note == "" {
+		ch.Note = "with its skips"
 	}
-	return nil
+	if err == nil && ch.Note == "" && total <= output.MaxRows && (ch.Kind == jobfile.Create || slices.Contains(ch.Fields, "schedule")) {
+		now := time.Now()
+		ch.Note = jobtext.DescribeSchedule(r.Job, r.Job.Schedule.For(r.Job.ID).Next(now), now)
+	}
+	if ch.Kind == jobfile.Update && r.OldSource != "" && r.OldSource != f.Source {
+		ch.Note = strings.TrimPrefix(ch.Note+"; warning: replaces the job from "+r.OldSource+"; to keep both, rename one", "; ")
+	}
+	// An invalid payload is only a warning, so that it cannot block the file's other jobs.
+	if invalid := handlers.Check(r.Job); invalid != nil {
+		ch.Note = strings.TrimSuffix("warning: "+invalid.Error()+"; "+ch.Note, "; ")
+	}
+	return ch, err
 }
 
 // LogInvalidPayloads warns about each job whose payload a built-in handler would refuse.
@@ -93,7 +101,7 @@ func (f *File) LogInvalidPayloads(log *slog.Logger) {
 	}
 }
 
-// CalendarChanges lists the file's calendars that [File.Put] will create, and those that differ
+// CalendarChanges lists the file's calendars that an import will create, and those that differ
 // from the stored ones.
 func (f *File) CalendarChanges(ctx context.Context, s client.CalendarManager) ([]jobfile.Change, error) {
 	if len(f.Calendars) == 0 {
@@ -117,9 +125,12 @@ func (f *File) CalendarChanges(ctx context.Context, s client.CalendarManager) ([
 	return changes, nil
 }
 
-// changeOf converts the result of storing a job to a [jobfile.Change].
-func changeOf(r *core.PutResult) (jobfile.Change, error) {
+// ChangeOf converts the result of storing a job to a [jobfile.Change].
+func (f *File) ChangeOf(r *core.PutResult) (jobfile.Change, error) {
 	ch := jobfile.Change{ID: r.Job.ID, Kind: jobfile.Create}
+	if lapsed := f.Lapsed[r.Job.ID]; r.Err != nil && lapsed != nil {
+		return ch, lapsed // this error includes the line number
+	}
 	if r.Err != nil {
 		return ch, r.Err
 	}
@@ -148,25 +159,35 @@ func changeOf(r *core.PutResult) (jobfile.Change, error) {
 // RemovedJobs returns the IDs of the stored jobs that came from this file but have been removed
 // from it. kept is the number of stored jobs that came from the file and are still in it.
 func (f *File) RemovedJobs(ctx context.Context, s client.JobReader, progressed func()) (removed []string, kept int, err error) {
-	if f.Source == "" {
-		return nil, 0, nil
-	}
 	has := make(map[string]bool, len(f.Jobs))
 	for i := range f.Jobs {
 		has[f.Jobs[i].ID] = true
 	}
-	for job, err := range s.Jobs(ctx, core.JobQuery{}) {
-		if err != nil {
-			return nil, 0, err
-		}
-		progressed()
+	for id, err := range jobsFrom(ctx, s, f.Source, progressed) {
 		switch {
-		case job.Source == nil || job.Source.Name != f.Source:
-		case has[job.ID]:
+		case err != nil:
+			return nil, 0, err
+		case has[id]:
 			kept++
 		default:
-			removed = append(removed, job.ID)
+			removed = append(removed, id)
 		}
 	}
 	return removed, kept, nil
+}
+
+// jobsFrom returns an iterator over the IDs of the stored jobs that came from source. It calls
+// progressed for every stored job.
+func jobsFrom(ctx context.Context, s client.JobReader, source string, progressed func()) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		if source == "" {
+			return
+		}
+		for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
+			progressed()
+			if (err != nil || job.Source != nil && job.Source.Name == source) && !yield(job.ID, err) {
+				return
+			}
+		}
+	}
 }

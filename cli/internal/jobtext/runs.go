@@ -21,8 +21,8 @@ func LiveRemark(r *core.RunStatus) string {
 		text = append(text, "until "+explain.UTC(r.At))
 	}
 	if n := len(r.Attempts); n > 0 {
-		a := &r.Attempts[n-1]
-		text = append(text, fmt.Sprintf("attempt %d %s", a.Number, WithCause(a.Kind.String(), a.Error, a.Output)))
+		a := explain.AttemptOf(&r.Attempts[n-1])
+		text = append(text, fmt.Sprintf("attempt %d %s", a.Number, WithCause(a.Result(), a.Error, a.Output)))
 	}
 	return strings.Join(text, "; ")
 }

@@ -38,6 +38,25 @@ func Marshal(v any) ([]byte, error) {
 	return escapeControls(ReadableJSON(data)), nil
 }
 
+// Encode returns v as indented JSON or as YAML.
+func Encode(v any, format string) ([]byte, error) {
+	compact, err := Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	var indented bytes.Buffer
+	if err := json.Indent(&indented, compact, "", "  "); err != nil {
+		return nil, fmt.Errorf("encode the output: %w", err)
+	}
+	data := append(indented.Bytes(), '\n')
+	if format == FormatYAML {
+		if data, err = ToYAML(data); err != nil {
+			return nil, fmt.Errorf("encode the output: %w", err)
+		}
+	}
+	return data, nil
+}
+
 // escapeControls escapes the terminal control characters that JSON allows unescaped. They can occur
 // only inside strings.
 func escapeControls(data []byte) []byte {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // Plural formats a count with its noun, as in "1 member" or "2 members".
@@ -14,30 +16,37 @@ func Plural(n int, one string) string {
 	return fmt.Sprintf("%d %ss", n, one)
 }
 
+// ShellWord formats text as an argument of a suggested command, so that the user can paste it.
+func ShellWord(text string) string { return explain.ShellQuote(Cell(text)) }
+
 // MaxRows is the number of jobs above which an import prints only the notable changes and the
 // totals.
 const MaxRows = 1000
 
-// maxNamed is the maximum number of jobs that a NameList shows by name.
-const maxNamed = 5
+// MaxNamed is the maximum number of jobs that a NameList shows by name.
+const MaxNamed = 5
 
 // A NameList is a list of job IDs that prints only its first few entries.
 type NameList struct {
 	IDs   []string
-	named []string // display text of the first maxNamed entries
+	named []string // display text of the first MaxNamed entries
 }
 
 // Add appends id to the list. For the first few entries, String prints the text argument.
 func (c *NameList) Add(id, text string) {
-	if c.IDs = append(c.IDs, id); len(c.IDs) <= maxNamed {
+	if c.IDs = append(c.IDs, id); len(c.IDs) <= MaxNamed {
 		c.named = append(c.named, text)
 	}
 }
 
-func (c *NameList) String() string {
-	text := strings.Join(c.named, ", ")
-	if n := len(c.IDs); n > maxNamed {
-		text += fmt.Sprintf(" and %d more", n-maxNamed)
+func (c *NameList) String() string { return FirstOf(c.named, len(c.IDs)) }
+
+// FirstOf joins the first names of a list that has total entries, and appends the number of omitted
+// entries.
+func FirstOf(first []string, total int) string {
+	text := strings.Join(first, ", ")
+	if total > len(first) {
+		text += fmt.Sprintf(" and %d more", total-len(first))
 	}
 	return text
 }

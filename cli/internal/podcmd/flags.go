@@ -34,6 +34,7 @@ func podFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "leader", Usage: "import the jobs from --jobs-file at startup; this flag does not affect Raft leader election"},
 		&cli.StringFlag{Name: "jobs-file", Usage: "job `FILE` to import at startup, or \"-\" for standard input; requires --leader"},
 		&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from the job file; to preview the deletions, run \"belfry job import --prune --dry-run\""},
+		&cli.BoolFlag{Name: "reload", Usage: "import --jobs-file again whenever the file changes, including a file in a Kubernetes ConfigMap volume"},
 		&cli.StringFlag{Name: "evidence", Usage: "enable the \"record\" handler, which writes an execution log to `DIR`; check the log with \"belfry analyze\""},
 		&cli.DurationFlag{Name: "for", Usage: "run for `DURATION`, then exit after the grace period set by --settle; by default, the pod runs until it receives a signal"},
 		&cli.DurationFlag{Name: "settle", Value: defaultSettle, Usage: "`DURATION` of the grace period in which late runs can finish after the \"--for\" time limit expires"},
@@ -44,6 +45,7 @@ func podFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "session-ttl", Value: 10 * time.Second, Usage: "if this pod sends no heartbeat for `DURATION`, other pods take over its runs (range: 1s to 10m)"},
 		&cli.DurationFlag{Name: "drain", Value: 30 * time.Second, Usage: "maximum `DURATION` to wait for running handlers at shutdown before cancelling them; 0 or less cancels them immediately"},
 		&cli.StringFlag{Name: "on-rollback", Value: RollbackStop, Usage: "`ACTION` to take if the store was emptied or rolled back: \"stop\" (pause scheduling until you run \"belfry adopt\") or \"adopt\" (accept the store's current data and resume all pods automatically)"},
+		&cli.BoolFlag{Name: "standby", Usage: "prepare a new backend for \"belfry migrate\" or \"belfry restore\": jobs that are stored in the meantime do not run until then; has no effect on a backend that has jobs"},
 		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "minimum `LEVEL` to log: debug, info, warn or error"},
 		&cli.StringFlag{Name: "log-format", Value: "text", Usage: "`FORMAT` of the log on standard error: text or json"},
 		&cli.StringFlag{Name: cmdutil.FlagBackend, Usage: "`URL` of the backend, such as redis://host:6379/0, etcd://host:2379 or raft://a:7000,b:7000 [$" + cmdutil.EnvBackend + "]"},
@@ -61,7 +63,7 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 		prune: c.Bool("prune"), wait: c.Duration(cmdutil.FlagWait), evidence: c.String("evidence"), length: c.Duration("for"), settle: c.Duration("settle"),
 		options: core.Options{
 			Name: podName(env, c), Version: env.Version, Concurrency: c.Int("concurrency"), Queues: cmdutil.ParseList(c.String("queues")),
-			SessionTTL: c.Duration("session-ttl"), Drain: drainTimeout(c), Adopt: c.String("on-rollback") == RollbackAdopt, Logger: log,
+			SessionTTL: c.Duration("session-ttl"), Drain: drainTimeout(c), Adopt: c.String("on-rollback") == RollbackAdopt, Standby: c.Bool("standby"), Logger: log,
 		},
 	}
 	if plan.options.Labels, err = podLabels(env, c); err != nil {
@@ -82,7 +84,7 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 	if err := plan.restrictExec(c); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(plan.readFile(env, c), plan.readNotify(env, c)); err != nil {
+	if err := errors.Join(plan.readFile(env, c), plan.readNotify(env, c), plan.openArchive(env, c)); err != nil {
 		return nil, err
 	}
 	plan.web, err = httpserver.Listen(env, c) // last, so that no error path leaks the listener
@@ -93,6 +95,11 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
 	if !c.Bool("leader") {
 		return nil
+	}
+	if c.Bool("reload") {
+		if plan.watcher, err = newFileWatcher(env, c.String("jobs-file")); err != nil {
+			return err
+		}
 	}
 	if plan.file, err = jobsync.Read(env, c.String("jobs-file")); err != nil {
 		return err
@@ -133,6 +140,10 @@ func (plan *podPlan) check(c *cli.Context) error {
 		return cmdutil.Usagef("--prune cannot be used when the jobs come from standard input; pass a file name to --jobs-file")
 	case c.Bool("prune") && c.IsSet("for"):
 		return cmdutil.Usagef("--prune cannot be combined with --for; remove one of them")
+	case c.Bool("reload") && (!leader || file == "-"):
+		return cmdutil.Usagef("--reload requires the name of a job file; add \"--leader --jobs-file FILE\"")
+	case c.Bool("reload") && c.IsSet("for"):
+		return cmdutil.Usagef("--reload cannot be combined with --for; remove one of them")
 	}
 	return nil
 }

@@ -2,14 +2,17 @@ package podcmd
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/execlog"
+	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
@@ -20,8 +23,7 @@ import (
 // they fire.
 func (plan *podPlan) importJobs(ctx context.Context, s *core.Scheduler) (time.Time, error) {
 	if plan.length == 0 {
-		ctx, progressed, end := cmdutil.IdleTimeout(ctx, plan.wait)
-		return time.Time{}, end(plan.putFile(ctx, s, progressed))
+		return time.Time{}, plan.declareFile(withGrace(ctx), s)
 	}
 	ctx, cancel := context.WithTimeout(ctx, plan.wait)
 	defer cancel()
@@ -37,58 +39,140 @@ func (plan *podPlan) importJobs(ctx context.Context, s *core.Scheduler) (time.Ti
 	return w.To, nil
 }
 
-// putFile stores the jobs of --jobs-file. It logs the changes, because a pod with an outdated file
-// can overwrite newer definitions. A rejected job does not prevent the pod from starting.
-func (plan *podPlan) putFile(ctx context.Context, s *core.Scheduler, progressed func()) error {
-	const maxLogged = 20 // maximum number of jobs to log individually, per kind of change
+// importGrace is how long an import at startup may continue after a signal, so that it does not stop halfway.
+const importGrace = 2 * time.Second
+
+// withGrace returns a context that ends importGrace after ctx.
+func withGrace(ctx context.Context) context.Context {
+	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, func() { time.AfterFunc(importGrace, cancel) })
+	return late
+}
+
+// declareFile declares the jobs of --jobs-file at startup.
+func (plan *podPlan) declareFile(ctx context.Context, s *core.Scheduler) error {
+	if plan.set == "" {
+		ctx, progressed, end := cmdutil.IdleTimeout(ctx, plan.wait)
+		if err := end(plan.chooseSet(ctx, s, progressed)); err != nil {
+			return fmt.Errorf("store the jobs: %w", err)
+		}
+	}
+	return plan.sync(ctx, s, plan.file, plan.syncOptions(plan.file))
+}
+
+// chooseSet chooses the name under which the jobs are declared, which is normally the file's
+// source. The source does not identify unnamed standard input, or an unnamed file whose path is
+// shared with an unrelated file. Such jobs get a name derived from their IDs and are never deleted.
+func (plan *podPlan) chooseSet(ctx context.Context, s *core.Scheduler, progressed func()) error {
+	file := plan.file
+	identified := file.Source != ""
+	if file.Name == "" {
+		removed, kept, err := file.RemovedJobs(ctx, s, progressed)
+		if err != nil {
+			return err
+		}
+		if len(removed) > 0 && kept == 0 {
+			plan.options.Logger.Warn("jobs from a different jobs file with the same path were left unchanged; add a top-level \"name: TEXT\" to each file to distinguish them",
+				slog.String("path", file.Source), slog.String("ids", output.Abbreviate(removed)))
+			identified = false
+		}
+	}
+	if identified {
+		plan.set = file.Source
+		return nil
+	}
+	ids := make([]string, len(file.Jobs))
+	for i := range file.Jobs {
+		ids[i] = file.Jobs[i].ID
+	}
+	slices.Sort(ids)
+	sum := sha256.Sum256([]byte(strings.Join(ids, "\n")))
+	plan.set, plan.prune = fmt.Sprintf("unnamed job file %x", sum[:6]), false
+	return nil
+}
+
+func (plan *podPlan) syncOptions(file *jobsync.File) *core.SyncOptions {
+	o := &core.SyncOptions{KeepRemoved: !plan.prune, Paused: file.Paused, Progress: file.Progress, Calendars: file.Calendars, Timeout: max(plan.wait, 0)}
+	o.Report = func(r core.SyncResult, err error) { plan.logSync(file, o, &r, err) }
+	return o
+}
+
+// sync declares the jobs of a file. A rejected job is logged and is not an error, so that it cannot
+// prevent the pod from starting.
+func (plan *podPlan) sync(ctx context.Context, s *core.Scheduler, file *jobsync.File, o *core.SyncOptions) error {
 	log := plan.options.Logger
-	removed, kept, err := plan.file.RemovedJobs(ctx, s, progressed)
-	if err != nil {
+	if r, err := s.Sync(ctx, plan.set, file.Jobs, o); err != nil && r.Jobs == nil {
 		return fmt.Errorf("store the jobs: %w", err)
 	}
-	if len(removed) > 0 && kept == 0 && plan.file.Name == "" {
-		log.Warn("jobs from a different jobs file with the same path were left unchanged; add a top-level \"name: TEXT\" to each file to distinguish them",
-			slog.String("path", plan.file.Source), slog.String("ids", output.Abbreviate(removed)))
-		removed, plan.file.Source = nil, ""
-	}
-	calendars, err := plan.file.CalendarChanges(ctx, s)
+	file.LogInvalidPayloads(log)
+	ctx, cancel := context.WithTimeout(ctx, plan.wait)
+	defer cancel()
+	calendars, err := file.CalendarChanges(ctx, s)
 	if err != nil {
-		return fmt.Errorf("store the jobs: %w", err)
+		return fmt.Errorf("compare the calendars: %w", err)
 	}
 	for _, ch := range calendars {
 		if ch.Note != "" {
 			log.Warn("calendar in the jobs file not applied", slog.String("id", ch.ID), slog.String("reason", ch.Note))
 		}
 	}
-	plan.file.LogInvalidPayloads(log)
-	count := map[jobfile.ChangeKind]int{}
-	err = plan.file.Put(ctx, s, false, func(ch jobfile.Change, err error) {
-		progressed()
+	return nil
+}
+
+// logSync logs the result of an attempt to apply the file.
+func (plan *podPlan) logSync(file *jobsync.File, o *core.SyncOptions, r *core.SyncResult, err error) {
+	log := plan.options.Logger
+	switch {
+	case r.Superseded:
+		log.Warn("the jobs file is not in effect, because another pod imported a newer version; this version is imported once no pod has had a newer one for a minute",
+			slog.String("source", plan.set))
+		return
+	case r.Jobs == nil:
+		log.Warn("cannot check whether the jobs file is in effect; retrying", slog.Any("error", err))
+		return
+	case r.Restored:
+		log.Warn("the store was emptied or rolled back; the jobs file was imported again, but other jobs may be lost", slog.Int("jobs", len(r.Jobs)))
+	}
+	plan.logChanges(file, r.Jobs)
+	count, ids := slog.Int("jobs", len(r.Removed)), slog.String("ids", output.Abbreviate(r.Removed))
+	switch {
+	case err != nil:
+		log.Warn("jobs that were removed from the jobs file stay scheduled until every job in the file can be imported")
+	case len(r.Removed) == 0:
+	case !o.KeepRemoved:
+		log.Info("deleted jobs that were removed from the jobs file", count, ids)
+	case plan.prune:
+		log.Warn("jobs were removed from the jobs file but are still scheduled, because a file that is written in place may be incomplete; to delete them, replace the file by renaming or restart the pod", count, ids)
+	default:
+		log.Warn("jobs were removed from the jobs file but are still scheduled; delete them with --prune or belfry job delete", count, ids)
+	}
+}
+
+// logChanges logs the jobs that were rejected or changed, followed by the totals.
+func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
+	const maxLogged = 20 // maximum number of jobs to log individually, per kind of change
+	log := plan.options.Logger
+	count, taken := map[jobfile.ChangeKind]int{}, 0
+	for i := range results {
+		r := &results[i]
+		ch, err := file.ChangeOf(r)
+		if err != nil {
+			log.Error("cannot import job", slog.String("job", ch.ID), slog.Any("error", err))
+			continue
+		}
 		count[ch.Kind]++
 		switch {
-		case err != nil:
-			log.Error("cannot import job", slog.String("job", ch.ID), slog.Any("error", err))
 		case ch.Kind == jobfile.Update && count[ch.Kind] <= maxLogged:
 			log.Info("job updated from the jobs file", slog.String("job", ch.ID), slog.String("fields", strings.Join(ch.Fields, ", ")))
 		case ch.Kind == jobfile.Older && count[ch.Kind] <= maxLogged:
 			log.Warn("job not updated: its revision in the jobs file is lower than the stored revision", slog.String("job", ch.ID))
 		}
-	})
-	if err != nil {
-		return fmt.Errorf("store the jobs: %w", err)
+		if ch.Kind != jobfile.Older && r.OldSource != "" && r.OldSource != plan.set && taken < maxLogged {
+			taken++
+			log.Warn("job taken over from another source; declare each job in one place only", slog.String("job", ch.ID), slog.String("source", r.OldSource))
+		}
 	}
 	log.Info("jobs imported", slog.Int("created", count[jobfile.Create]), slog.Int("changed", count[jobfile.Update]), slog.Int("same", count[jobfile.Same]))
-	if len(removed) == 0 {
-		return nil
-	}
-	if plan.prune {
-		n, err := s.Prune(ctx, plan.file.Source, removed)
-		log.Info("deleted jobs that were removed from the jobs file", slog.Int("jobs", n), slog.String("ids", output.Abbreviate(removed)))
-		return err
-	}
-	log.Warn("jobs were removed from the jobs file but are still scheduled; delete them with --prune or belfry job delete",
-		slog.Int("jobs", len(removed)), slog.String("ids", output.Abbreviate(removed)))
-	return s.MarkLeft(ctx, plan.file.Source, removed)
 }
 
 // importJobsWithRetry calls importJobs once a second until it succeeds or --wait elapses. A
@@ -99,6 +183,10 @@ func (plan *podPlan) importJobsWithRetry(ctx context.Context, s *core.Scheduler)
 	defer tick.Stop()
 	for attempt := 1; ; attempt++ {
 		last, err := plan.importJobs(ctx, s)
+		if errors.Is(err, core.ErrMigrated) { // the pod may be needed to move the jobs back
+			plan.options.Logger.Warn("the jobs file was not imported", slog.Any("error", err))
+			return last, nil
+		}
 		if err == nil || errors.Is(err, core.ErrInvalid) || errors.Is(err, core.ErrEpoch) || errors.Is(err, core.ErrFormat) || cmdutil.IsType[*cmdutil.UsageError](err) {
 			return last, err
 		}
@@ -112,34 +200,5 @@ func (plan *podPlan) importJobsWithRetry(ctx context.Context, s *core.Scheduler)
 			return last, err
 		case <-tick.C:
 		}
-	}
-}
-
-// reimportOnNewEpoch imports the jobs again whenever the pod adopts a store that was emptied or
-// rolled back. It returns when ctx ends.
-func (plan *podPlan) reimportOnNewEpoch(ctx context.Context, s *core.Scheduler) {
-	if plan.file == nil || len(plan.file.Jobs) == 0 || plan.length > 0 {
-		return
-	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for known := ""; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		epoch := s.Epoch()
-		if epoch == "" || epoch == known {
-			continue
-		}
-		if known != "" {
-			if _, err := plan.importJobs(ctx, s); err != nil {
-				plan.options.Logger.Warn("the store has a new epoch, but the jobs could not be imported again; retrying", slog.Any("error", err))
-				continue
-			}
-			plan.options.Logger.Warn("the store was emptied or rolled back; the jobs file was imported again, but other jobs may be lost", slog.Int("jobs", len(plan.file.Jobs)), slog.String("epoch", epoch))
-		}
-		known = epoch
 	}
 }

@@ -55,7 +55,7 @@ func (plan *podPlan) ensureNotifyJob(ctx context.Context, s *core.Scheduler) {
 		case <-time.After(wait):
 		}
 		wait = checkInterval
-		if err := s.Create(ctx, notify.Job()); err != nil && !errors.Is(err, core.ErrExists) && ctx.Err() == nil {
+		if err := s.Create(ctx, notify.Job()); err != nil && !errors.Is(err, core.ErrExists) && !errors.Is(err, core.ErrMigrated) && ctx.Err() == nil {
 			plan.options.Logger.Warn("cannot create the notification job, so notifications may not be sent; retrying", slog.Any("error", err))
 			wait = retryInterval
 		}

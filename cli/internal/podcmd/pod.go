@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/execlog"
@@ -43,9 +44,15 @@ With --http, the pod also serves the dashboard, the HTTP API and metrics (see be
 With --notify-file, it sends a webhook or email when a job fails or recovers (see belfry notify test
 --help).
 
+With --archive, the pod keeps the whole output of each attempt, and all outcomes, in a directory or
+an S3 bucket. Set BELFRY_ARCHIVE_ACCESS_KEY and BELFRY_ARCHIVE_SECRET_KEY for S3. A slow or
+unavailable archive never fails a run.
+
 With --leader, the pod imports --jobs-file at startup. Jobs that already match the file are not
 modified, so restarting is safe. Jobs that were removed from the file stay scheduled and are listed
-in the log. --prune deletes them.
+in the log. --prune deletes them. During a rolling deploy, a pod with an older version of the file
+changes nothing while a pod with a newer version is running. With --reload, the pod also imports the
+file whenever it changes.
 
 With --for, the pod runs for the given duration plus the --settle time, then drains and exits. If
 --leader is also set, the imported jobs fire only for that duration, starting two seconds after
@@ -60,7 +67,7 @@ raft://a:7000,b:7000,c:7000?dir=PATH.
   belfry pod --backend raft --http :8080
   belfry pod --backend redis --queues mail,default --concurrency 32 --log-format json
   belfry pod --backend redis --leader --jobs-file jobs.yaml --evidence /tmp/evidence --for 30s`,
-		Flags:  cmdutil.JoinFlags(podFlags(), execFlags(), httpserver.Flags(""), []cli.Flag{notifycmd.FileFlag()}),
+		Flags:  cmdutil.JoinFlags(podFlags(), execFlags(), archiveFlags(), httpserver.Flags(""), []cli.Flag{notifycmd.FileFlag()}),
 		Action: env.Action(runPod),
 	}
 }
@@ -75,9 +82,12 @@ type podPlan struct {
 	inherit  []string // patterns of the variables that programs inherit; nil means all
 	secrets  []string // variables and files that payloads may reference as secrets
 	evidence string
+	archive  *archive.Writer    // nil without --archive
 	web      *httpserver.Server // nil without --http
 	notify   *notify.Config     // notification receivers; nil without --notify-file
 	file     *jobsync.File      // jobs to import at startup; nil without --leader
+	watcher  *fileWatcher       // nil without --reload
+	set      string             // name under which the file's jobs are declared; see chooseSet
 	prune    bool
 	length   time.Duration
 	settle   time.Duration
@@ -106,6 +116,9 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 		plan.options.OnEvent = execlog.EventRecorder(writer, log)
 	}
 	plan.options.OnEvent = plan.web.WithMetrics(plan.options.OnEvent, log)
+	if plan.archive != nil {
+		plan.archive.Attach(&plan.options)
+	}
 	flushTraces := startTracing(c.Context, env, &plan.options)
 	defer flushTraces()
 	s, err := core.New(store, &plan.options)
@@ -122,8 +135,10 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 		log.Info("draining: handing jobs over and waiting for running handlers; a second signal stops the pod immediately",
 			slog.String("pod", plan.options.Name), slog.Duration("drain", plan.options.Drain))
 	})
+	closeArchive := plan.startArchive(c.Context, env, s, store)
 	plan.web.Start(s, store, log)
 	err = plan.serve(c.Context, s)
+	closeArchive()
 	stopDrainLog()
 	plan.web.Close()
 	log.Info("pod stopped", slog.String("pod", plan.options.Name))
@@ -150,7 +165,7 @@ func (plan *podPlan) serve(ctx context.Context, s *core.Scheduler) error {
 	}
 	var background sync.WaitGroup
 	defer background.Wait()
-	background.Go(func() { plan.reimportOnNewEpoch(ctx, s) })
+	background.Go(func() { plan.reloadOnChange(ctx, s) })
 	background.Go(func() { plan.ensureNotifyJob(ctx, s) })
 	err := s.Run(ctx)
 	cancel()

@@ -3,11 +3,8 @@ package raftcmd
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -55,41 +52,11 @@ func runSnapshot(env *cmdutil.Env, c *cli.Context) error {
 			}
 			return output.WrapWriteError(out.Flush())
 		}
-		size, err := saveFile(name, func(w io.Writer) error { return r.SaveSnapshot(ctx, w) })
+		size, err := cmdutil.SaveFile(name, func(w io.Writer) error { return r.SaveSnapshot(ctx, w) })
 		if err != nil {
 			return err
 		}
 		result := &savedSnapshot{File: name, Bytes: size}
 		return env.Print(c, result, func(w io.Writer) { output.Row(w, "saved", name, fmt.Sprintf("%d bytes", size)) })
 	})
-}
-
-// saveFile atomically replaces the named file with the data from write. The new file is synced to
-// disk and is readable only by its owner.
-func saveFile(name string, write func(io.Writer) error) (size int64, err error) {
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*")
-	if err != nil {
-		return 0, fmt.Errorf("cannot create a temporary file for %s: %w", name, err)
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	buffer := bufio.NewWriterSize(f, 64<<10)
-	err = write(buffer)
-	if err == nil {
-		err = buffer.Flush()
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	info, statErr := f.Stat()
-	if err = errors.Join(err, statErr, f.Close()); err != nil {
-		return 0, fmt.Errorf("save %s: %w", name, err)
-	}
-	if err := os.Rename(f.Name(), name); err != nil {
-		return 0, fmt.Errorf("save: %w", err)
-	}
-	return info.Size(), nil
 }

@@ -32,10 +32,14 @@ func followRuns(env *cmdutil.Env, c *cli.Context, s client.Client, q *runQuery) 
 	ctx, cancel := cmdutil.ForContext(c)
 	defer cancel()
 	f := &follower{query: *q, out: &stream{w: env.Stdout, format: format}}
-	unreachable := false
+	unreachable, warned := false, false
 	for ctx.Err() == nil {
 		begin := time.Now()
 		err := f.poll(ctx, c, s)
+		if !warned && f.incomplete != "" {
+			warned = true
+			warnIncomplete(env, f.incomplete)
+		}
 		switch {
 		case err == nil && unreachable:
 			unreachable = false
@@ -63,6 +67,8 @@ type follower struct {
 	ended  map[string]time.Time     // end times of printed outcomes that a later poll may return again
 	totals map[string]uint64        // number of finished fire times per job at the last poll
 	newest time.Time
+
+	incomplete string // see runsPage
 }
 
 // poll prints the changes since the previous poll.
@@ -90,6 +96,7 @@ func (f *follower) poll(ctx context.Context, c *cli.Context, s client.Client) er
 			}
 		}
 	}
+	f.incomplete = found.incomplete
 	lines := f.fresh(found)
 	gaps := f.missed(found, lines)
 	for i := range lines {

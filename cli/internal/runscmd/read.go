@@ -3,8 +3,10 @@ package runscmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
@@ -18,6 +20,17 @@ type runsPage struct {
 	lines []runLine         // live runs, then outcomes, newest first; never nil
 	more  bool              // whether the limit cut off further outcomes
 	ended map[string]uint64 // number of finished fire times for each job that was read
+
+	incomplete string   // describes the jobs that were read, if those were not all
+	missing    []string // reasons why archived outcomes may be missing
+}
+
+// warnIncomplete prints a note about an incomplete page, unless why is empty.
+func warnIncomplete(env *cmdutil.Env, why string) {
+	if why != "" {
+		env.PrintError([]string{"runs"}, errors.New("the list is incomplete: "+why+
+			"; for a complete list, give a JOB, a --prefix that matches at most 10,000 jobs, or --all"))
+	}
 }
 
 // read executes the query once.
@@ -27,7 +40,13 @@ func (q *runQuery) read(ctx context.Context, s client.Client) (*runsPage, error)
 		return nil, err
 	}
 	g := &collector{query: q, outcomes: map[string]*core.Outcome{}, found: runsPage{now: now, lines: []runLine{}, ended: map[string]uint64{}}}
-	if err := g.all(ctx, s); err != nil {
+	err = g.all(ctx, s)
+	if q.archive != nil && (err == nil || errors.Is(err, core.ErrNotFound)) {
+		if g.archived(ctx); len(g.outcomes) > 0 {
+			err = nil // the job may have been deleted
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	return g.done(), nil
@@ -54,15 +73,10 @@ func (g *collector) all(ctx context.Context, s client.Client) error {
 		}
 		return nil
 	}
-	chosen := q.jobs.Queue != "" || len(q.jobs.Labels) > 0
+	chosen := q.filtersJobs()
 	if chosen || !q.onlyIncidents() {
-		jobs := q.jobs
-		jobs.Deleted = true
-		for job, err := range s.Jobs(ctx, jobs) {
-			if err != nil {
-				return err
-			}
-			g.take(&job)
+		if err := g.readJobs(ctx, s); err != nil {
+			return err
 		}
 	}
 	if q.live {
@@ -108,10 +122,7 @@ func (g *collector) add(o *core.Outcome) {
 // once the limit is exceeded.
 func (g *collector) incidents(ctx context.Context, s client.Client, chosen bool) error { //nolint:revive // chosen restricts the result to the jobs that were read
 	q := g.query
-	requested := core.OutcomeQuery{Kinds: q.outcomes, Since: q.since, Until: q.until}
-	if b := q.before.ended; !b.IsZero() && (q.until.IsZero() || b.Before(q.until)) {
-		requested.Until = b.Add(time.Microsecond) // other outcomes may have ended in the same microsecond
-	}
+	requested := core.OutcomeQuery{Kinds: q.outcomes, Since: q.since, Until: q.end()}
 	n := 0
 	var last time.Time
 	for o, err := range s.EffectiveOutcomes(ctx, requested) {
@@ -121,13 +132,21 @@ func (g *collector) incidents(ctx context.Context, s client.Client, chosen bool)
 		if q.limit > 0 && n > q.limit && o.Ended.Before(last) {
 			return nil
 		}
-		if _, known := g.found.ended[o.Job]; chosen && !known || !q.selects(&o) {
+		if _, known := g.found.ended[o.Job]; chosen && !known || !strings.HasPrefix(o.Job, q.jobs.Prefix) || !q.selects(&o) {
 			continue
 		}
 		g.add(&o)
 		n, last = n+1, o.Ended
 	}
 	return nil
+}
+
+// end returns the time before which all selected outcomes have ended, or zero if there is none.
+func (q *runQuery) end() time.Time {
+	if b := q.before.ended; !b.IsZero() && (q.until.IsZero() || b.Before(q.until)) {
+		return b.Add(time.Microsecond) // other outcomes may have ended in the same microsecond
+	}
+	return q.until
 }
 
 func (g *collector) newest() []*core.Outcome {
@@ -142,14 +161,14 @@ func (g *collector) done() *runsPage {
 		return cmp.Or(b.Fire.Compare(a.Fire), cmp.Compare(a.Job, b.Job))
 	})
 	for i := range g.live {
-		f.lines = append(f.lines, runLine{RunStatus: &g.live[i]})
+		f.lines = append(f.lines, runLine{RunStatus: &g.live[i], incomplete: f.incomplete != ""})
 	}
 	all := g.newest()
 	if n := g.query.limit; n > 0 && len(all) > n {
 		all, f.more = all[:n], true
 	}
 	for _, o := range all {
-		f.lines = append(f.lines, runLine{Outcome: o})
+		f.lines = append(f.lines, runLine{Outcome: o, incomplete: f.incomplete != ""})
 	}
 	return f
 }

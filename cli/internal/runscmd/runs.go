@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
@@ -30,12 +31,24 @@ func New(env *cmdutil.Env) *cli.Command {
 history and from the incident log, which holds the latest 10,000 unsuccessful outcomes of all jobs.
 --failed reads only the incident log, so it is fast even with many jobs.
 
+Tasks appear only with their unsuccessful outcomes, and not at all with --queue or --label. To see
+a task's runs, give its ID as JOB. To find the ID, use belfry task list.
+
+With more than 10,000 jobs, the command reads only the jobs that are running, failing or due soon,
+and the incident log. Most successful runs are then missing. A note on standard error says so, and
+each JSON object has "incomplete": true. For a complete list, give a JOB, a --prefix that matches at
+most 10,000 jobs, or --all.
+
+With a JOB and --since, --until or --before, the command also reads the archive if the pods have one
+(see belfry pod --archive). The archive keeps the outcomes of deleted jobs too.
+
 If there are more outcomes than --limit, the last line shows how to get the next page.
 
 --follow prints new runs and outcomes, oldest first, until you press Ctrl-C. With --output json it
 prints one object per line.
 
   belfry runs backup
+  belfry runs backup --since -90d
   belfry runs --failed --since -24h
   belfry runs --live --queue mail
   belfry runs --follow --label team=sales --output json`,
@@ -43,6 +56,8 @@ prints one object per line.
 			&cli.BoolFlag{Name: "failed", Usage: "show only failed, timed-out and lost runs"},
 			&cli.BoolFlag{Name: "live", Usage: "show only running and waiting runs"},
 			&cli.StringSliceFlag{Name: "outcome", Usage: "show only runs with this `OUTCOME`: succeeded, failed, timed-out, cancelled, lost, skipped-misfire or skipped-overlap; may be repeated"},
+			&cli.StringFlag{Name: "prefix", Usage: "show only runs of jobs whose ID starts with `PREFIX`"},
+			&cli.BoolFlag{Name: "all", Usage: "read every job, even if there are more than 10,000; --wait then limits each read"},
 			&cli.StringFlag{Name: "queue", Usage: "show only runs of jobs in `QUEUE`"},
 			&cli.StringSliceFlag{Name: "label", Usage: "show only runs of jobs with the label `KEY=VALUE`; if repeated, all labels must match"},
 			&cli.StringFlag{Name: "since", Usage: "hide runs that ended before `TIME` (an RFC 3339 timestamp, or a relative time such as -2h)"},
@@ -51,6 +66,7 @@ prints one object per line.
 			&cli.StringFlag{Name: "before", Usage: "show the next page of runs; copy `CURSOR` from the last line of the previous page"},
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing new runs and outcomes until Ctrl-C"},
 			&cli.DurationFlag{Name: "for", Usage: "with --follow, stop following after `DURATION`"},
+			cmdutil.ArchiveFlag(),
 		}, cmdutil.GlobalFlags()),
 		Action: env.Action(listRuns),
 	}
@@ -61,7 +77,7 @@ func listRuns(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+	list := func(ctx context.Context, s client.Client) error {
 		if c.Bool("follow") {
 			return followRuns(env, c, s, q)
 		}
@@ -69,15 +85,24 @@ func listRuns(env *cmdutil.Env, c *cli.Context) error {
 		if err != nil {
 			return err
 		}
+		defer warnIncomplete(env, found.incomplete)
+		defer warnMissing(env, found.missing)
 		return env.Print(c, found.lines, func(w io.Writer) {
 			output.Row(w, runsHeader()...)
 			for i := range found.lines {
 				output.Row(w, found.lines[i].cells(found.now)...)
 			}
 			if found.more {
-				fmt.Fprintf(w, "(for the next page, add --before %s)\n", output.Cell(cursorOf(found.lines[len(found.lines)-1].Outcome).String()))
+				fmt.Fprintf(w, "(for the next page, add --before %s)\n", output.ShellWord(cursorOf(found.lines[len(found.lines)-1].Outcome).String()))
 			}
 		})
+	}
+	if q.job == "" || q.live || c.Bool("follow") || q.since.IsZero() && q.end().IsZero() && !c.IsSet(cmdutil.FlagArchive) {
+		return env.WithClient(c, list)
+	}
+	return env.WithArchive(c, func(ctx context.Context, s client.Client, r archive.Reader) error {
+		q.archive = r
+		return list(ctx, s)
 	})
 }
 
@@ -90,11 +115,14 @@ type runQuery struct {
 	since    time.Time
 	until    time.Time
 	before   cursor
-	limit    int // maximum number of outcomes; 0 means no limit
+	limit    int  // maximum number of outcomes; 0 means no limit
+	all      bool // read every job, however many there are
+
+	archive archive.Reader // nil if only the store is read
 }
 
 func runsQuery(c *cli.Context, now time.Time) (*runQuery, error) {
-	q := &runQuery{live: c.Bool("live"), limit: c.Int("limit")}
+	q := &runQuery{live: c.Bool("live"), limit: c.Int("limit"), all: c.Bool("all")}
 	var err error
 	if q.job, err = optionalJob(c); err != nil {
 		return nil, err
@@ -105,7 +133,7 @@ func runsQuery(c *cli.Context, now time.Time) (*runQuery, error) {
 	if q.outcomes, err = parseOutcomes(c); err != nil {
 		return nil, err
 	}
-	q.jobs.Queue = c.String("queue")
+	q.jobs.Queue, q.jobs.Prefix = c.String("queue"), c.String("prefix")
 	if q.jobs.Labels, err = cmdutil.ParseLabels(c.StringSlice("label")); err != nil {
 		return nil, err
 	}
@@ -167,6 +195,12 @@ func (q *runQuery) check(c *cli.Context) error {
 		return cmdutil.Usagef("--live cannot be combined with --since, --until or --before, because live runs have no end time")
 	case q.job != "" && (q.jobs.Queue != "" || len(q.jobs.Labels) > 0):
 		return cmdutil.Usagef("--queue and --label cannot be combined with the job ID %q; remove either those flags or the job ID", q.job)
+	case q.job != "" && q.jobs.Prefix != "":
+		return cmdutil.Usagef("--prefix cannot be combined with the job ID %q; remove one of them", q.job)
+	case c.IsSet(cmdutil.FlagArchive) && (q.job == "" || q.live || follow):
+		return cmdutil.Usagef("--archive requires a JOB and cannot be combined with --live or --follow")
+	case q.all && follow:
+		return cmdutil.Usagef("--all cannot be combined with --follow, because each poll would read every job; use --prefix")
 	case c.IsSet("for") && (!follow || length <= 0):
 		return cmdutil.Usagef("--for requires --follow and a positive duration; for example, use \"--follow --for 30s\"")
 	case follow && ends:

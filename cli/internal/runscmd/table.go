@@ -1,6 +1,7 @@
 package runscmd
 
 import (
+	"bytes"
 	"strconv"
 	"time"
 
@@ -15,14 +16,21 @@ import (
 type runLine struct {
 	*core.RunStatus
 	*core.Outcome
+
+	incomplete bool // the list omits the runs of some jobs
 }
 
 // MarshalJSON implements json.Marshaler.
 func (l runLine) MarshalJSON() ([]byte, error) {
+	var v any = l.RunStatus
 	if l.Outcome != nil {
-		return output.Marshal(l.Outcome)
+		v = l.Outcome
 	}
-	return output.Marshal(l.RunStatus)
+	data, err := output.Marshal(v)
+	if err != nil || !l.incomplete {
+		return data, err
+	}
+	return append(data[:bytes.LastIndexByte(data, '}')], `,"incomplete":true}`...), nil
 }
 
 // cells returns the table cells of the row.

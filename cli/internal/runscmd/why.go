@@ -24,7 +24,7 @@ claim it and in what order, which pod claimed it, what it is waiting for, and it
 
 TIME is a fire time as shown by belfry runs. The form JOB@TIME is also accepted. Without TIME, the
 command explains an overdue fire time. If none is overdue, the command uses the most recently
-processed fire time, or else the next fire time.
+processed fire time, or else the next fire time. JOB can also be the ID of a task.
 
   belfry why backup
   belfry why backup 2026-01-02T03:00:00Z
@@ -70,7 +70,7 @@ func whyArguments(c *cli.Context, now time.Time) (core.Trigger, error) {
 	}
 	t, err := cmdutil.ParseTime("TIME", args[1], now)
 	if err != nil || t.IsZero() {
-		return core.Trigger{}, cmdutil.Usagef("the TIME argument %q is not a valid time; copy a fire time from the output of \"belfry runs %s\"", args[1], args[0])
+		return core.Trigger{}, cmdutil.Usagef("the TIME argument %q is not a valid time; copy a fire time from the output of \"belfry runs %s\"", args[1], output.ShellWord(args[0]))
 	}
 	return core.Trigger{Job: args[0], Fire: t}, nil
 }

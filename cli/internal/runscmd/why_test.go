@@ -3,6 +3,7 @@ package runscmd
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -172,6 +174,83 @@ func TestWhyClaimedByLatePod(t *testing.T) {
 			stop()
 		})
 	}
+}
+
+// TestWhySnoozed checks that a snooze is never described as a failure, a retry or a cancellation.
+func TestWhySnoozed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, stop := clitest.StartPod(t, memory.New(), "p", func(_ context.Context, run core.Run) error {
+			if run.Attempt == 1 {
+				return core.Snooze(time.Hour)
+			}
+			return nil
+		})
+		defer stop()
+		task, err := s.Enqueue(t.Context(), core.Task{Handler: "work", ID: "a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []struct{ verdict, health, task string }{{"waiting", "waiting", "snoozed"}, {"succeeded", "finished", "succeeded"}} {
+			time.Sleep(40 * time.Minute)
+			job, err := s.Job(t.Context(), task.Job)
+			if err != nil {
+				t.Fatal(err)
+			}
+			pods, err := s.Pods(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			e, health := whyOf(t, s, task.Job, time.Time{}), (&explain.Judge{Now: time.Now(), Pods: pods}).Health(&job)
+			text := chainText(e) + health.Problem
+			for i := range job.Pending {
+				text += jobtext.LiveRemark(&job.Pending[i])
+			}
+			if e.Verdict != want.verdict || health.State != want.health {
+				t.Errorf("the verdict is %q and the health is %q, want %+v", e.Verdict, health.State, want)
+			}
+			if !regexp.MustCompile(`attempt 1: snoozed after 0s on p\nsnooze: the handler postponed the run; attempt 2 (starts in|was due at)`).MatchString(text) ||
+				!strings.Contains(text, "task: "+want.task+";") || regexp.MustCompile(`fail|retr|cancelled|did not succeed`).MatchString(text) {
+				t.Errorf("wrong explanation of a %s task:\n%s", want.task, text)
+			}
+		}
+	})
+}
+
+// TestWhyRateLimited checks runs that wait for a rate limit, including those that no pod holds.
+func TestWhyRateLimited(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, stop := clitest.StartPod(t, memory.New(), "p", func(ctx context.Context, _ core.Run) error { return sleepFor(ctx, time.Minute) })
+		defer stop()
+		var ids []string
+		enqueue := func(n int, group string, limit int, rate core.Rate) {
+			for range n {
+				task, err := s.Enqueue(t.Context(), core.Task{Handler: "work", Group: group, GroupLimit: limit, GroupRate: rate})
+				if err != nil {
+					t.Fatal(err)
+				}
+				ids = append(ids, task.Job)
+			}
+		}
+		enqueue(100, "slow", 0, core.Rate{Starts: 2, Per: time.Hour})
+		enqueue(3, "narrow", 1, core.Rate{Starts: 100, Per: time.Hour})
+		time.Sleep(30 * time.Second)
+		var text strings.Builder
+		for _, id := range ids {
+			text.WriteString(chainText(whyOf(t, s, id, time.Time{})))
+		}
+		for part, want := range map[string]int{
+			"for the rate limit of group slow (2/1h); starts in the current window: 2;": 98,
+			"for a slot in concurrency group narrow; 1 of 1 slots are in use":           2,
+			"task: running;": 3,
+		} {
+			if got := strings.Count(text.String(), part); got != want {
+				t.Errorf("%d explanations contain %q, want %d", got, part, want)
+			}
+		}
+		time.Sleep(5 * time.Minute) // let the handlers return
+	})
 }
 
 func whyOf(t *testing.T, s *core.Scheduler, job string, fire time.Time) *explain.Explanation {

@@ -20,13 +20,14 @@ func New(env *cmdutil.Env) *cli.Command {
 runs jobs, use belfry pod --http.
 
 By default the server listens only on loopback. Any other --http address requires either a token
-(--http-token-file or BELFRY_HTTP_TOKEN), or --http-guarded if a reverse proxy or firewall controls
-access.
+(--http-token-file, BELFRY_HTTP_TOKEN, or --http-require-token for the tokens of belfry token), or
+--http-guarded if a reverse proxy or firewall controls access. --http-cert-file turns on HTTPS.
 
   belfry serve --backend redis
   belfry serve --backend redis --http 0.0.0.0:8080 --http-token-file /etc/belfry/token
   belfry serve --backend redis --http :9000 --http-read-only`,
 		Flags: cmdutil.JoinFlags(httpserver.Flags(":8080"), []cli.Flag{
+			cmdutil.ArchiveFlag(),
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "minimum `LEVEL` to log: debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "`FORMAT` of the log on standard error: text or json"},
 			&cli.StringFlag{Name: cmdutil.FlagBackend, Usage: "`URL` of the backend, such as redis://host:6379/0, etcd://host:2379 or raft://a:7000,b:7000 [$" + cmdutil.EnvBackend + "]"},
@@ -52,6 +53,10 @@ func runServe(env *cmdutil.Env, c *cli.Context) error {
 	if cmdutil.IsMemory(url) {
 		return cmdutil.Usagef("--backend: the memory backend is private to one process, so a separate server cannot read the stored jobs; run \"belfry pod --backend memory --http :8080\" instead")
 	}
+	chosen, err := env.OpenArchive(c)
+	if err != nil {
+		return err
+	}
 	server, err := httpserver.Listen(env, c)
 	if err != nil {
 		return err
@@ -68,6 +73,7 @@ func runServe(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}
+	server.SetArchive(env.ArchiveReader(c, chosen, store))
 	server.Start(s, store, log)
 	return errors.Join(server.ServeUntil(c.Context), store.Close())
 }

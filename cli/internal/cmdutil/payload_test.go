@@ -1,4 +1,4 @@
-package jobcmd
+package cmdutil
 
 import (
 	"bytes"
@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 )
 
 func TestPayloadSources(t *testing.T) {
@@ -22,13 +20,13 @@ func TestPayloadSources(t *testing.T) {
 		"@" + file:      `{"a":1}`,
 		"-":             `{"in":true}`,
 	} {
-		env := &cmdutil.Env{Stdin: strings.NewReader(` {"in": true}`)}
-		got, err := readPayload(env, text)
+		env := &Env{Stdin: strings.NewReader(` {"in": true}`)}
+		got, err := env.ReadPayload(text)
 		if err != nil || string(got.Bytes()) != want {
 			t.Errorf("%s: got %s, %v, want %s", text, got.Bytes(), err, want)
 		}
 	}
-	env := &cmdutil.Env{Stdin: bytes.NewReader(make([]byte, maxPayloadFile+1))}
+	env := &Env{Stdin: bytes.NewReader(make([]byte, maxPayloadFile+1))}
 	for text, want := range map[string]string{
 		"hello":       "--payload: invalid JSON",
 		"{}{}":        "--payload: invalid JSON",
@@ -39,7 +37,7 @@ func TestPayloadSources(t *testing.T) {
 		"@":           "--payload: the file name after \"@\" is missing",
 		"{\"a\":NaN}": "--payload: invalid JSON",
 	} {
-		if _, err := readPayload(env, text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := env.ReadPayload(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}

@@ -1,11 +1,10 @@
-package jobcmd
+package cmdutil
 
 import (
 	"bytes"
 	"encoding/json"
 	"strings"
 
-	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -13,8 +12,8 @@ import (
 // limit later.
 const maxPayloadFile = 1 << 20
 
-// readPayload parses the value of --payload, which is literal JSON, @FILE, or - for standard input.
-func readPayload(env *cmdutil.Env, text string) (core.Payload, error) {
+// ReadPayload parses the value of --payload, which is literal JSON, @FILE, or - for standard input.
+func (env *Env) ReadPayload(text string) (core.Payload, error) {
 	data := []byte(text)
 	name, isFile := strings.CutPrefix(text, "@")
 	if isFile || text == "-" {
@@ -22,17 +21,17 @@ func readPayload(env *cmdutil.Env, text string) (core.Payload, error) {
 		case text == "-":
 			name = text
 		case name == "":
-			return core.Payload{}, cmdutil.Usagef("--payload: the file name after \"@\" is missing; use @payload.json, or \"-\" for standard input")
+			return core.Payload{}, Usagef("--payload: the file name after \"@\" is missing; use @payload.json, or \"-\" for standard input")
 		}
 		read, err := env.ReadInput(name, maxPayloadFile)
 		if err != nil {
-			return core.Payload{}, cmdutil.Usagef("--payload: %w", err)
+			return core.Payload{}, Usagef("--payload: %w", err)
 		}
 		data = read
 	}
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, data); err != nil {
-		return core.Payload{}, cmdutil.Usagef("--payload: invalid JSON: %w; use '{\"key\":\"value\"}', @FILE, or \"-\" for standard input", err)
+		return core.Payload{}, Usagef("--payload: invalid JSON: %w; use '{\"key\":\"value\"}', @FILE, or \"-\" for standard input", err)
 	}
 	return core.Bytes(compact.Bytes()), nil
 }

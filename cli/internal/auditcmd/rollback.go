@@ -1,0 +1,70 @@
+package auditcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
+)
+
+// NewRollback returns the "job rollback" command.
+func NewRollback(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:      "rollback",
+		Usage:     "undo the latest edit of a job, or restore a deleted job",
+		ArgsUsage: "ID",
+		Description: `Restores the definition that the job had before its latest edit or its deletion. --entry undoes an
+earlier edit and all edits after it. belfry job history lists the entries.
+
+A rollback is itself an edit, so a second rollback undoes the first. A restored job keeps its pause
+and loses its counts and outcomes. If the job comes from a job file, the next import replaces the
+definition again.
+
+  belfry job rollback backup
+  belfry job rollback backup --entry v6e7ubt214aacn0i5gmf5vkl`,
+		Flags: cmdutil.JoinFlags([]cli.Flag{
+			&cli.StringFlag{Name: "entry", Usage: "undo the edit with this `ID` and all later edits"},
+			cmdutil.ActorFlag(),
+		}, cmdutil.GlobalFlags()),
+		Action: func(c *cli.Context) error {
+			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+				job, err := s.Rollback(ctx, c.Args().First(), c.String("entry"))
+				if err != nil {
+					return cmdutil.WithFlagNames(c, err)
+				}
+				result := struct {
+					Job        string    `json:"job"`
+					Change     string    `json:"change"`
+					Definition *core.Job `json:"definition"`
+				}{job.ID, "rolled back", &job}
+				return env.Print(c, result, func(w io.Writer) {
+					fmt.Fprintln(w, "rolled back", output.Cell(job.ID))
+					describeRollback(ctx, w, s, job.ID)
+				})
+			})
+		},
+	}
+}
+
+// describeRollback writes what the job's latest edit has changed. The rollback has succeeded, so an error
+// only omits the description.
+func describeRollback(ctx context.Context, w io.Writer, s client.Client, id string) {
+	for e, err := range s.Audit(ctx, core.AuditQuery{Job: id, Edits: true, Limit: 1}) {
+		if err != nil || !strings.HasPrefix(e.Detail, "rollback of") {
+			return
+		}
+		if e.Before == nil {
+			fmt.Fprintln(w, "  the deleted job is restored; its counts start at zero, also for max_runs")
+		}
+		for _, change := range changesOf(&e) {
+			fmt.Fprintln(w, " ", output.Cell(change))
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package cmdutil
+
+import (
+	"encoding"
+	"errors"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// SetText parses a flag's value into a job field, if the flag was given.
+func SetText(c *cli.Context, flag string, field encoding.TextUnmarshaler) error {
+	if !c.IsSet(flag) {
+		return nil
+	}
+	err := field.UnmarshalText([]byte(c.String(flag)))
+	if fieldErr, ok := errors.AsType[*core.FieldError](err); ok {
+		return &core.FieldError{Field: "--" + flag, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
+	}
+	return err //nolint:wrapcheck // err is nil here, because these fields return only a FieldError
+}
+
+// WithFlagNames replaces the field name in each [core.FieldError] with the flag that set the field.
+func WithFlagNames(c *cli.Context, err error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var errs []error
+		for _, e := range joined.Unwrap() {
+			errs = append(errs, WithFlagNames(c, e))
+		}
+		return errors.Join(errs...)
+	}
+	fieldErr, ok := errors.AsType[*core.FieldError](err)
+	if !ok {
+		return err
+	}
+	if name := flagOf(c, fieldErr.Field); name != "" {
+		return &core.FieldError{Field: name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
+	}
+	return err
+}
+
+// flagOf returns the flag on the command line that sets a field, or "".
+func flagOf(c *cli.Context, field string) string {
+	names := []string{strings.NewReplacer(".", "-", "_", "-").Replace(field)}
+	switch top, _, _ := strings.Cut(field, "."); {
+	case field == "schedule":
+		names = []string{"schedule", "every", "cron", "at"}
+	case field == "misfire.mode":
+		names = []string{"misfire"}
+	case top == "labels":
+		names = []string{"label"}
+	}
+	for _, name := range names {
+		if c.IsSet(name) {
+			return "--" + name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,131 @@
+package jobsync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/jobfile"
+)
+
+// A Stream is like a [File] of any size, whose jobs are not held in memory.
+type Stream struct {
+	*jobfile.Stream
+
+	Source string // see [File.Source]
+
+	file  *os.File
+	spool cmdutil.Spool // a copy of input that can be read only once
+}
+
+// Open validates the named job file, or standard input if name is "-". The caller must call Close.
+func Open(ctx context.Context, env *cmdutil.Env, name string) (*Stream, error) {
+	f := &Stream{}
+	if err := f.open(ctx, env, name); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+func (f *Stream) open(ctx context.Context, env *cmdutil.Env, name string) error {
+	in, err := f.input(env, name)
+	if err != nil {
+		return err
+	}
+	progress := env.NewProgress("checked", 0)
+	defer progress.Clear()
+	var collector cmdutil.Collector
+	f.Stream, err = jobfile.OpenStream(cmdutil.DisplayName(name), in, func(jobs int) error {
+		progress.Add(jobs)
+		collector.Add(cmp.Or(jobs, cmdutil.CollectEvery)) // the search for duplicate IDs reports no jobs
+		return ctx.Err()
+	})
+	if err != nil {
+		return &cmdutil.UsageError{Err: err}
+	}
+	f.Source, err = sourceOf(f.Name, name)
+	return err
+}
+
+// input returns the named input in a form that can be read several times.
+func (f *Stream) input(env *cmdutil.Env, name string) (_ io.ReadSeeker, err error) {
+	in := env.Stdin
+	if name != "-" {
+		if f.file, err = openFile(name); err != nil {
+			return nil, err
+		}
+		if info, err := f.file.Stat(); err == nil && info.Mode().IsRegular() {
+			return f.file, nil
+		}
+		in = f.file
+	}
+	if _, err := io.Copy(&f.spool, io.LimitReader(in, maxSpooled+1)); err != nil {
+		return nil, cmdutil.Usagef("cannot read the job file %s: %w", cmdutil.DisplayName(name), err)
+	}
+	if f.spool.Len() > maxSpooled {
+		return nil, cmdutil.Usagef("%s is larger than %d GiB; save the jobs to a regular file and import that file", cmdutil.DisplayName(name), maxSpooled>>30)
+	}
+	return f.spool.Reader()
+}
+
+// maxSpooled keeps endless input from filling the disk.
+const maxSpooled = 4 << 30
+
+// Close releases the input.
+func (f *Stream) Close() {
+	if f.spool.Close(); f.file != nil {
+		_ = f.file.Close() // the file is only read
+	}
+}
+
+// Put stores the file's jobs and calls report with the result for each job. If dry is true, it only
+// computes the results. It stops if report returns an error.
+func (f *Stream) Put(ctx context.Context, s client.JobWriter, dry bool, report func(jobfile.Change, error) error) error {
+	calendars := f.Calendars
+	var collector cmdutil.Collector
+	for page, err := range f.Pages() {
+		if err != nil {
+			return fmt.Errorf("read the jobs: %w", err)
+		}
+		file := &File{page, f.Source}
+		o := core.PutOptions{Source: f.Source, Paused: page.Paused, Progress: page.Progress, Calendars: calendars, DryRun: dry}
+		for r, err := range s.PutAll(ctx, page.Jobs, o) {
+			if err == nil {
+				collector.Add(1)
+				err = report(file.describe(&r, f.Len))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if !o.DryRun {
+			calendars = nil // they exist now
+		}
+	}
+	return nil
+}
+
+// RemovedJobs adds to ids the stored jobs that came from this file but have been removed from it.
+func (f *Stream) RemovedJobs(ctx context.Context, s client.JobReader, ids *cmdutil.IDList, progressed func()) error {
+	var collector cmdutil.Collector
+	for id, err := range jobsFrom(ctx, s, f.Source, func() { progressed(); collector.Add(1) }) {
+		if err == nil && !f.MayContain(id) { // a hash collision keeps a job and never deletes one
+			err = ids.Add(id)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CalendarChanges is like [File.CalendarChanges].
+func (f *Stream) CalendarChanges(ctx context.Context, s client.CalendarManager) ([]jobfile.Change, error) {
+	return (&File{File: &jobfile.File{Calendars: f.Calendars}}).CalendarChanges(ctx, s)
+}

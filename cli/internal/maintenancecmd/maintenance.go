@@ -1,0 +1,123 @@
+package maintenancecmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/core"
+)
+
+// New returns the "maintenance" command.
+func New(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:  "maintenance",
+		Usage: "hold all new starts, or cordon a pod",
+		Description: `A hold stops all new starts in the fleet or in one queue. A cordon stops one pod from starting runs,
+and the other pods take over its share. Neither changes a job's own pause.`,
+		Subcommands: []*cli.Command{holdCommand(env), resumeCommand(env), statusCommand(env), cordonCommand(env), uncordonCommand(env)},
+	}
+}
+
+func changeFlags(flags ...cli.Flag) []cli.Flag {
+	return cmdutil.JoinFlags(flags, cmdutil.GlobalFlags(), []cli.Flag{cmdutil.ActorFlag()})
+}
+
+const drainHelp = `--drain waits until the runs in progress have ended. The exit code is 1 if a pod is too old to obey
+or stops responding, or if runs are still in progress when --for has elapsed.`
+
+func drainFlags(reason string) []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "reason", Usage: reason},
+		&cli.BoolFlag{Name: "drain", Usage: "wait until the runs in progress have ended"},
+		&cli.DurationFlag{Name: "for", Usage: "with --drain, the maximum `DURATION` to wait"},
+	}
+}
+
+func holdCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:  "hold",
+		Usage: "stop all new starts in the fleet or in a queue",
+		Description: `Runs in progress continue. Retries, manual runs, downstream runs and tasks wait. When the hold ends,
+each job's misfire policy applies to the fire times that have passed. The command returns when all
+pods have confirmed the hold.
+
+` + drainHelp + `
+
+  belfry maintenance hold --reason "database upgrade" --until +2h
+  belfry maintenance hold --queue billing --reason "schema change" --drain`,
+		Flags: changeFlags(append(drainFlags("`TEXT` to show in the dashboard's banner; required"),
+			&cli.StringFlag{Name: "queue", Usage: "hold only the queue `NAME`"},
+			&cli.StringFlag{Name: "until", Usage: "end the hold at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
+		)...),
+		Action: func(c *cli.Context) (err error) {
+			h := core.Hold{Queue: c.String("queue"), Reason: c.String("reason")}
+			if h.Until, err = cmdutil.ParseTime("until", c.String("until"), time.Now()); err != nil {
+				return err
+			}
+			if h.Reason == "" {
+				return cmdutil.Usagef("--reason is missing; add a text such as --reason \"database upgrade\"")
+			}
+			return change(env, c, &target{hold: &h}, func(ctx context.Context, s client.Client) error { return s.Hold(ctx, h) })
+		},
+	}
+}
+
+func resumeCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:        "resume",
+		Usage:       "end the hold on the fleet or on a queue",
+		Description: "  belfry maintenance resume\n  belfry maintenance resume --queue billing",
+		Flags:       changeFlags(&cli.StringFlag{Name: "queue", Usage: "end the hold on the queue `NAME`"}),
+		Action: func(c *cli.Context) error {
+			return undo(env, c, "the hold has ended", func(ctx context.Context, s client.Client) error { return s.EndHold(ctx, c.String("queue")) })
+		},
+	}
+}
+
+func statusCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:        "status",
+		Usage:       "list the holds and cordons",
+		Description: "  belfry maintenance status",
+		Flags:       cmdutil.GlobalFlags(),
+		Action: func(c *cli.Context) error {
+			return env.WithClient(c, func(ctx context.Context, s client.Client) error { return printStatus(ctx, env, c, s) })
+		},
+	}
+}
+
+func cordonCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:      "cordon",
+		Usage:     "stop a pod from starting runs",
+		ArgsUsage: "POD",
+		Description: `The other pods take over the pod's share. The cordon applies to the pod's name, so it outlasts a
+restart.
+
+` + drainHelp + `
+
+  belfry maintenance cordon worker-2 --reason "kernel update" --drain`,
+		Flags: changeFlags(drainFlags("`TEXT` to show as the reason")...),
+		Action: func(c *cli.Context) error {
+			pod := c.Args().First()
+			return change(env, c, &target{pod: pod}, func(ctx context.Context, s client.Client) error { return s.Cordon(ctx, pod, c.String("reason")) })
+		},
+	}
+}
+
+func uncordonCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:        "uncordon",
+		Usage:       "let a cordoned pod start runs again",
+		ArgsUsage:   "POD",
+		Description: "  belfry maintenance uncordon worker-2",
+		Flags:       changeFlags(),
+		Action: func(c *cli.Context) error {
+			return undo(env, c, "the pod starts runs again", func(ctx context.Context, s client.Client) error { return s.Uncordon(ctx, c.Args().First()) })
+		},
+	}
+}

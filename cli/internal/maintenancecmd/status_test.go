@@ -1,0 +1,24 @@
+package maintenancecmd
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A pod that disappears during a drain may have left its programs running, unless it was idle or shut
+// down gracefully.
+func TestDrainNoticesLostPods(t *testing.T) {
+	t.Parallel()
+	queues, x := []string{"q"}, &target{hold: &core.Hold{}}
+	waiting, _, _ := x.classify([]core.Pod{
+		{Name: "busy", Session: "1", Queues: queues, Held: queues, Running: 1},
+		{Name: "stalled", Session: "2", Queues: queues},
+		{Name: "idle", Session: "3", Queues: queues, Held: queues},
+		{Name: "stopping", Session: "4", Queues: queues, Held: queues, Running: 1, Draining: true},
+	}, true)
+	if _, _, gone := x.classify(nil, true); len(waiting) != 3 || !slices.Equal(gone, []string{"busy", "stalled"}) {
+		t.Errorf("waiting for %v, and then lost %v", waiting, gone)
+	}
+}

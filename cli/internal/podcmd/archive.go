@@ -1,0 +1,90 @@
+package podcmd
+
+import (
+	"context"
+	"log/slog"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/archive"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
+)
+
+// Environment variables that provide the defaults for the archive's flags.
+const (
+	envMaxAge  = cmdutil.EnvArchive + "_MAX_AGE"
+	envMaxSize = cmdutil.EnvArchive + "_MAX_SIZE"
+	envSpool   = cmdutil.EnvArchive + "_SPOOL"
+)
+
+// archiveDrain is how long a stopping pod waits for its last uploads.
+const archiveDrain = 10 * time.Second
+
+func archiveFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: cmdutil.FlagArchive, Usage: "keep whole logs and all outcomes at `LOCATION`: a directory, or s3://bucket/prefix with the optional parameters endpoint and region [$" + cmdutil.EnvArchive + "]"},
+		&cli.StringFlag{Name: "archive-max-age", Value: "90d", Usage: "delete archived data after `DURATION` [$" + envMaxAge + "]"},
+		&cli.StringFlag{Name: "archive-max-size", Value: "10GB", Usage: "delete the oldest archived data if the compressed archive exceeds `SIZE` [$" + envMaxSize + "]"},
+		&cli.StringFlag{Name: "archive-spool", Usage: "`DIR` for up to 1 GiB of output that waits for the archive; the default is the temporary directory [$" + envSpool + "]"},
+	}
+}
+
+// openArchive parses the archive's flags. It does not access the archive, because an unavailable
+// archive must not keep the pod from running jobs.
+func (plan *podPlan) openArchive(env *cmdutil.Env, c *cli.Context) error {
+	a, err := env.OpenArchive(c)
+	if err != nil {
+		return err
+	}
+	if a == nil {
+		if c.IsSet("archive-max-age") || c.IsSet("archive-max-size") || c.IsSet("archive-spool") {
+			return cmdutil.Usagef("--archive-max-age, --archive-max-size and --archive-spool require an archive; add \"--archive DIR\"")
+		}
+		return nil
+	}
+	o := &archive.WriterOptions{SpoolDir: env.Setting(c, "archive-spool", envSpool), Logger: plan.options.Logger}
+	age, size := env.Setting(c, "archive-max-age", envMaxAge), env.Setting(c, "archive-max-size", envMaxSize)
+	if o.MaxAge, _ = timetext.Duration(age); o.MaxAge < time.Minute {
+		return cmdutil.Usagef("--archive-max-age: %q is not a duration of at least 1m; use a value such as 90d", age)
+	}
+	if o.MaxSize = parseSize(size); o.MaxSize < 1e6 {
+		return cmdutil.Usagef("--archive-max-size: %q is not a size of at least 1MB; use a value such as 500MB or 10GiB", size)
+	}
+	plan.archive = archive.NewWriter(a, o)
+	return nil
+}
+
+var sizeSyntax = regexp.MustCompile(`^(\d{1,6}(?:\.\d+)?) ?([MGT]i?B)$`)
+
+// parseSize returns the number of bytes in a size such as 1.5GB, or 0 if text is not a size.
+func parseSize(text string) int64 {
+	m := sizeSyntax.FindStringSubmatch(text)
+	if m == nil {
+		return 0
+	}
+	n, _ := strconv.ParseFloat(m[1], 64) // the pattern matches only numbers
+	return int64(n * map[string]float64{"MB": 1e6, "GB": 1e9, "TB": 1e12, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}[m[2]])
+}
+
+// startArchive starts the uploads, and gives the dashboard access to the archives of all pods. The
+// caller must call stop after the pod has stopped.
+func (plan *podPlan) startArchive(ctx context.Context, env *cmdutil.Env, s *core.Scheduler, store core.Store) (stop func()) {
+	plan.web.SetArchive(archive.NewFinder(store, env.ArchiveOptions()))
+	if plan.archive == nil {
+		return func() {}
+	}
+	s.ArchiveAudit(plan.archive.KeepAudit)
+	plan.archive.Start(ctx, s, store)
+	return func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveDrain)
+		defer cancel()
+		if err := plan.archive.Close(ctx); err != nil {
+			plan.options.Logger.Warn("the archive is incomplete", slog.Any("error", err))
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package taskcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+func retryCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:      "retry",
+		Usage:     "run failed tasks again",
+		ArgsUsage: "[TASK]...",
+		Description: `Each task starts again with all of its retries. A task that has not failed is refused, so repeating
+the command cannot run a task twice.
+
+  belfry task retry 'email~welcome-42'
+  belfry task retry --failed --handler email`,
+		Flags: changeFlags(
+			&cli.BoolFlag{Name: "failed", Usage: "retry all failed tasks"},
+			&cli.StringFlag{Name: "handler", Usage: "with --failed, retry only tasks that were enqueued for the handler `NAME`"},
+		),
+		Action: env.Action(runRetry),
+	}
+}
+
+func runRetry(env *cmdutil.Env, c *cli.Context) error {
+	ids := c.Args().Slice()
+	switch all := c.Bool("failed"); {
+	case all == (len(ids) > 0):
+		return cmdutil.Usagef("give either task IDs or --failed; see %s --help", c.Command.HelpName)
+	case c.IsSet("handler") && !all:
+		return cmdutil.Usagef("--handler requires --failed; remove --handler, or replace the task IDs with --failed")
+	case all: // read the whole list first, so that a task that fails again is not retried twice
+		err := env.WithClient(c, func(ctx context.Context, s client.Client) error {
+			for task, err := range selected(ctx, c, s) {
+				if err != nil {
+					return err
+				}
+				ids = append(ids, task.ID)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return changeAll(env, c, ids, "retried", func(ctx context.Context, s client.Client, id string) (core.Trigger, error) {
+		return s.RetryTask(ctx, id)
+	})
+}
+
+func rescheduleCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:      "reschedule",
+		Usage:     "change the start time of waiting tasks",
+		ArgsUsage: "TASK...",
+		Description: `A task that was waiting for a retry starts again with its first attempt. A task that is running or
+has finished is refused.
+
+  belfry task reschedule 'email~welcome-42' --at +2h`,
+		Flags: changeFlags(&cli.StringFlag{Name: "at", Usage: "new start `TIME`, as an RFC 3339 timestamp or an offset from now such as +2h; a past time means now; required"}),
+		Action: func(c *cli.Context) error {
+			if c.String("at") == "" {
+				return cmdutil.Usagef("--at is missing; give the new start time, or use \"--at +0s\" to start now")
+			}
+			at, err := cmdutil.ParseTime("at", c.String("at"), time.Now())
+			if err != nil {
+				return err
+			}
+			return changeNamed(env, c, "rescheduled", func(ctx context.Context, s client.Client, id string) (core.Trigger, error) {
+				return s.RescheduleTask(ctx, id, at)
+			})
+		},
+	}
+}
+
+func cancelCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:      "cancel",
+		Usage:     "cancel and delete unfinished tasks",
+		ArgsUsage: "TASK...",
+		Description: `A waiting task never runs. For a running task, the pod cancels the handler's context and does not
+retry the attempt. To remove a finished task before its retention ends, use belfry job delete.
+
+  belfry task cancel 'email~welcome-42'`,
+		Flags: changeFlags(),
+		Action: func(c *cli.Context) error {
+			return changeNamed(env, c, "cancelled", func(ctx context.Context, s client.Client, id string) (core.Trigger, error) {
+				return core.Trigger{}, s.CancelTask(ctx, id)
+			})
+		},
+	}
+}
+
+// A change is the output of a command that modifies a task.
+type change struct {
+	Job    string    `json:"job"`
+	Change string    `json:"change"`        // retried, rescheduled or cancelled
+	Fire   time.Time `json:"fire,omitzero"` // the new start time
+}
+
+// An operation modifies one task. It returns the task's new trigger, if there is one.
+type operation func(ctx context.Context, s client.Client, id string) (core.Trigger, error)
+
+// changeNamed applies act to the tasks on the command line.
+func changeNamed(env *cmdutil.Env, c *cli.Context, done string, act operation) error {
+	if c.NArg() == 0 {
+		return cmdutil.Usagef("TASK is missing; see %s --help", c.Command.HelpName)
+	}
+	return changeAll(env, c, c.Args().Slice(), done, act)
+}
+
+// changeAll applies act to each task and prints the changes. It continues after a task is refused,
+// and stops after any other error.
+func changeAll(env *cmdutil.Env, c *cli.Context, ids []string, done string, act operation) error {
+	if _, err := cmdutil.OutputFormat(c); err != nil {
+		return err
+	}
+	changes := []change{}
+	var refused []error
+	err := env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		for i, id := range ids {
+			switch trigger, err := act(ctx, s, id); {
+			case err == nil:
+				changes = append(changes, change{id, done, trigger.Fire})
+			case errors.Is(err, core.ErrNotFound):
+				refused = append(refused, fmt.Errorf("%w; use \"belfry task list\" to see the tasks", err))
+			case errors.Is(err, core.ErrInvalid):
+				refused = append(refused, err)
+			default:
+				return fmt.Errorf("the command stopped after %d of %d tasks: %w", i, len(ids), err)
+			}
+		}
+		return nil
+	})
+	if err != nil && len(changes) == 0 {
+		return errors.Join(append(refused, err)...)
+	}
+	return errors.Join(append(refused, err, env.Print(c, changes, func(w io.Writer) {
+		if len(ids) == 0 {
+			fmt.Fprintln(w, "no tasks match, so nothing changes")
+		}
+		for _, ch := range changes {
+			if ch.Fire.IsZero() {
+				fmt.Fprintln(w, ch.Change, output.Cell(ch.Job))
+			} else {
+				fmt.Fprintln(w, ch.Change, output.Cell(ch.Job), "for", explain.UTC(ch.Fire))
+			}
+		}
+	}))...)
+}

@@ -1,0 +1,2 @@
+// Package taskcmd implements "belfry task".
+package taskcmd

@@ -1,0 +1,23 @@
+package taskcmd
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+)
+
+// New returns the "task" command.
+func New(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:  "task",
+		Usage: "enqueue, list, retry, reschedule and cancel one-off tasks",
+		Description: `A task calls a handler once, now or at a given time. A task's full ID has the form HANDLER~ID. The
+commands "job get", "job logs", "job delete", "runs" and "why" accept that ID too.`,
+		Subcommands: []*cli.Command{enqueueCommand(env), listCommand(env), retryCommand(env), rescheduleCommand(env), cancelCommand(env)},
+	}
+}
+
+// changeFlags returns the given flags and the flags of every command that modifies tasks.
+func changeFlags(own ...cli.Flag) []cli.Flag {
+	return append(cmdutil.JoinFlags(own, cmdutil.GlobalFlags()), cmdutil.ActorFlag())
+}

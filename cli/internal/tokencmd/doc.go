@@ -1,0 +1,2 @@
+// Package tokencmd implements "belfry token", which manages the named tokens of the HTTP API.
+package tokencmd

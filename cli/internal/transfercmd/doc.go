@@ -1,0 +1,2 @@
+// Package transfercmd implements "belfry backup", "belfry restore" and "belfry migrate".
+package transfercmd
