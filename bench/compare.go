@@ -20,7 +20,7 @@ type Comparison struct {
 	Entrants []Entrant
 	Workload Workload // base workload; Arrivals and Idle below replace its Spread and Idle
 	Arrivals []Arrival
-	Repeats  int // runs of the base workload, 1 to 100; each round covers all systems before the next starts
+	Repeats  int // runs of the base workload, 1 to 100, or 0 if Tasks is set; each round covers all systems before the next starts
 
 	// The following fields configure sweeps. A sweep varies one parameter of the base workload and
 	// runs the workload for each listed value. A value that the base workload already uses is not
@@ -33,6 +33,7 @@ type Comparison struct {
 	Payloads      []int           // payload sizes in bytes
 	Idle          time.Duration   // duration of the idle measurement in the Jobs sweep
 
+	Tasks    int           // one-off tasks in each throughput phase of [RunTasks]; 0 disables that benchmark
 	Limits   time.Duration // duration of each load in the store-only benchmark; 0 disables it
 	Ceiling  bool          // search for the maximum throughput; searches for all but the first of Arrivals run last
 	TakeOver bool          // measure recovery after a pod is killed
@@ -77,7 +78,7 @@ func (c *Comparison) Validate() error {
 		}
 	}
 	refuse(len(c.Entrants) == 0, "backends", "the list is empty", "specify at least one backend")
-	refuse(c.Repeats < 1 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d", maxRepeats))
+	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d", maxRepeats))
 	refuse(c.Others < 0 || c.Others > maxRepeats, "sweep-repeat", fmt.Sprintf("%d is out of range", c.Others), fmt.Sprintf("use 1 to %d", maxRepeats))
 	for _, a := range slices.Concat(c.Arrivals, c.SweepArrivals) {
 		refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")

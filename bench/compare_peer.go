@@ -24,6 +24,9 @@ func (v *comparisonRun) peer(ctx context.Context, t task) (figure.Figure, error)
 		end := comparisonSearchEnd()
 		args = append(args, "-find-ceiling", "-within", fmt.Sprint(end.Within), "-trials", strconv.Itoa(end.Trials), "-jobs", strconv.Itoa(v.initialJobs(t)))
 	}
+	if t.part == figure.Tasks {
+		args = append(args, "-tasks", strconv.Itoa(t.workload.Tasks))
+	}
 	var out, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, t.system.Program, args...) //nolint:gosec // the user chose this program
 	cmd.Stdout, cmd.Stderr = &out, &stderr

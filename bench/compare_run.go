@@ -170,6 +170,8 @@ func (v *comparisonRun) measure(ctx context.Context, c Config, t task) (figure.M
 		return v.limit(ctx, c, t)
 	case figure.Ceiling:
 		return v.maxThroughput(ctx, c, t)
+	case figure.Tasks:
+		return v.oneOffTasks(ctx, c, t)
 	case figure.TakeOver:
 		rep, err = RunFault(ctx, c, t.workload, Fault{})
 	case figure.Stall:
@@ -193,6 +195,15 @@ func (v *comparisonRun) measure(ctx context.Context, c Config, t task) (figure.M
 		m[back] = x.BackMS
 	}
 	return m, notes, nil
+}
+
+func (v *comparisonRun) oneOffTasks(ctx context.Context, c Config, t task) (figure.Measures, []string, error) {
+	rep, err := RunTasks(ctx, c, t.workload)
+	if err != nil {
+		return nil, nil, err
+	}
+	v.facts[t.system.Name] = rep.Facts
+	return rep.Measures, rep.Notes, nil
 }
 
 func (v *comparisonRun) limit(ctx context.Context, c Config, t task) (figure.Measures, []string, error) {

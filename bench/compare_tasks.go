@@ -41,6 +41,11 @@ const (
 func (c *Comparison) tasks() []task {
 	others := max(c.Others, 1)
 	all := c.repeated(figure.Base, c.Repeats, c.arriving(c.Workload, c.arrivals())...)
+	if c.Tasks != 0 {
+		w := c.Workload
+		w.Tasks, w.Spread, w.Handler, w.Payload = c.Tasks, true, 0, 0
+		all = append(all, c.repeated(figure.Tasks, others, w)...)
+	}
 	if c.Limits > 0 {
 		all = append(all, c.repeated(figure.Limit, others, c.Workload)...)
 	}
@@ -101,14 +106,14 @@ func (c *Comparison) repeated(part figure.Part, repeats int, points ...Workload)
 // supports reports whether the system can run the given part with that many pods.
 func (e Entrant) supports(part figure.Part, pods int) bool {
 	if e.Program != "" {
-		return part == figure.Base || part == figure.Ceiling
+		return part == figure.Base || part == figure.Ceiling || part == figure.Tasks
 	}
 	switch part {
 	case figure.TakeOver:
 		return !e.inProcess() && pods > 1
 	case figure.Stall:
 		return e.canFreeze()
-	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload, figure.Ceiling, figure.Limit:
+	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload, figure.Ceiling, figure.Limit, figure.Tasks:
 	}
 	return e.fits(pods)
 }
@@ -121,6 +126,8 @@ func (c *Comparison) expectedDuration(part figure.Part, w Workload) time.Duratio
 		return time.Duration(1+len(loadShapes()))*c.Limits + runOverhead/2
 	case figure.Ceiling:
 		return ceilingTrials * run
+	case figure.Tasks:
+		return run + time.Duration(w.Tasks)*taskTime
 	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload, figure.TakeOver, figure.Stall:
 	}
 	return run

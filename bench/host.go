@@ -103,6 +103,7 @@ type host struct {
 // A pod is one scheduler instance and the executions that its handler has recorded.
 type pod struct {
 	session  func() string // returns "" until the pod is ready
+	submit   SubmitTask    // nil except in the task benchmark
 	recorder recorder
 	late     atomic.Pointer[lateWatch] // nil unless late starts are being counted
 	err      error                     // set when the scheduler has stopped
@@ -148,6 +149,11 @@ func (h *host) handle(ctx context.Context, o *request) (response, error) {
 	case o.Limit != nil:
 		a, err := h.limit(ctx, *o.Limit)
 		return response{Limit: a}, err
+	case o.Submit != nil:
+		submitted, err := h.pods[0].submitAll(ctx, *o.Submit)
+		return response{Submitted: submitted}, err
+	case o.Executions:
+		return response{Executions: h.executions()}, nil
 	case o.Weigh:
 		return response{Weight: residentMemory()}, nil
 	case o.Stop:
@@ -201,7 +207,11 @@ func (h *host) run(ctx context.Context, n int) error {
 			return err
 		}
 	}
-	s.Handle(handlerName, p.handler(w.Handler))
+	if w.Tasks > 0 {
+		p.serveTasks(s, h.config.Run)
+	} else {
+		s.Handle(handlerName, p.handler(w.Handler))
+	}
 	if h.config.Web && n == h.config.Pods[0] {
 		if h.web, err = h.serveWeb(ctx, s); err != nil {
 			return err
@@ -267,7 +277,7 @@ func (h *host) ready(ctx context.Context) (*readyResponse, error) {
 				return nil, fmt.Errorf("stopped waiting for %s to open a session: %w", podName(h.config.Pods[i]), err)
 			}
 		}
-		a.Sessions = append(a.Sessions, p.session())
+		a.Sessions, a.Tasks = append(a.Sessions, p.session()), p.submit != nil
 	}
 	return a, nil
 }

@@ -22,6 +22,9 @@ type request struct {
 	Stop    bool          `json:"stop,omitempty"`    // drain the pods and write their execution records
 	Count   bool          `json:"count,omitempty"`   // report the outcome totals of all jobs
 	Missing fireTimes     `json:"missing,omitempty"` // with Count: the triggers to classify
+
+	Submit     *taskPhase `json:"submit,omitempty"`     // submit one-off tasks from the host's first pod
+	Executions bool       `json:"executions,omitempty"` // report the number of executions so far
 }
 
 // startRequest is the first request to a host. The address is sent here rather than in an argument
@@ -52,13 +55,17 @@ type response struct {
 	Counts  *core.Counts    `json:"counts,omitempty"`
 	Causes  *MissingByCause `json:"causes,omitempty"`
 	Error   string          `json:"error,omitempty"`
+
+	Submitted  span `json:"submitted,omitzero"` // period in which the tasks were submitted
+	Executions int  `json:"executions,omitempty"`
 }
 
 // readyResponse reports that the pods are running.
 type readyResponse struct {
-	Sessions []string `json:"sessions"`      // in the order of startRequest.Pods
-	GOGC     uint64   `json:"gogc"`          // percent
-	Web      string   `json:"web,omitempty"` // dashboard URL
+	Sessions []string `json:"sessions"`        // in the order of startRequest.Pods
+	GOGC     uint64   `json:"gogc"`            // percent
+	Web      string   `json:"web,omitempty"`   // dashboard URL
+	Tasks    bool     `json:"tasks,omitempty"` // the pods can submit one-off tasks
 }
 
 // stopResponse reports that the pods have stopped and their records are on disk.

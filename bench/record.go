@@ -50,6 +50,17 @@ func (r *recorder) add(x record) {
 	r.chunks[last] = append(r.chunks[last], x)
 }
 
+// buffered returns the number of records in memory.
+func (r *recorder) buffered() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	total := 0
+	for _, chunk := range r.chunks {
+		total += len(chunk)
+	}
+	return total
+}
+
 const (
 	// recordsMagic is the header of a records file. Its last byte is the format version.
 	recordsMagic = "belfryb\x01"

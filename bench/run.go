@@ -88,6 +88,7 @@ func newRun(c Config, w Workload) *run {
 	if c.Progress == nil {
 		c.Progress = func(string, ...any) {}
 	}
+	w.Tasks = 0 // only RunTasks runs tasks
 	return &run{Config: c, w: w, name: "bench-" + strings.ToLower(rand.Text()[:6])}
 }
 
@@ -240,7 +241,7 @@ func (r *run) startRequests() []startRequest {
 
 // maxLifetime returns an upper bound on the duration of the run.
 func (r *run) maxLifetime() time.Duration {
-	return 2*r.putTime() + r.w.Idle + r.w.Warmup + r.w.Window + r.w.Handler + r.Wait + slack + time.Minute
+	return 2*r.putTime() + r.w.Idle + r.w.Warmup + r.w.Window + r.w.Handler + r.Wait + slack + time.Minute + 20*taskTime*time.Duration(r.w.Tasks)
 }
 
 // putTime returns the planned time for storing the jobs.

@@ -20,6 +20,8 @@ type Workload struct {
 	Payload     int  `json:"payload"`     // payload bytes per job, 0 to 256 KiB
 	Concurrency int  `json:"concurrency"` // maximum concurrent handlers per pod, 1 to 100,000
 
+	Tasks int `json:"tasks,omitempty"` // one-off tasks in each throughput phase of [RunTasks], up to 1,000,000; 0 for other benchmarks
+
 	Every   time.Duration `json:"every"`   // interval between a job's fire times; whole milliseconds, at least 10 ms
 	Handler time.Duration `json:"handler"` // how long each handler runs; less than Every
 	Warmup  time.Duration `json:"warmup"`  // how long jobs fire before the window; 0 to 24 h
@@ -51,6 +53,9 @@ func (w *Workload) Validate() error {
 	}
 	within("pods", w.Pods, 1, MaxPods)
 	within("jobs", w.Jobs, 1, MaxJobs)
+	within("tasks", w.Tasks, 0, MaxJobs)
+	refuse(w.Tasks > 0 && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
+		fmt.Sprintf("the steady phase of the task benchmark would have more than %d tasks", MaxJobs), "use a lower rate or a shorter time")
 	within("payload", w.Payload, 0, maxPayload)
 	within("concurrency", w.Concurrency, 1, maxSlots)
 	if e, ok := errors.AsType[*core.FieldError](w.every().Err()); ok {

@@ -116,11 +116,12 @@ const (
 	TakeOver Part = "take-over"    // a pod is killed
 	Stall    Part = "stall"        // the store is frozen
 	Limit    Part = "limit"        // throughput of the store without a scheduler
+	Tasks    Part = "tasks"        // one-off tasks instead of recurring jobs
 )
 
 // Parts returns all benchmark experiments, in the order in which reports show them.
 func Parts() []Part {
-	return []Part{Base, Rate, Jobs, Pods, Handler, Payload, Ceiling, TakeOver, Stall, Limit}
+	return []Part{Base, Rate, Jobs, Pods, Handler, Payload, Ceiling, Tasks, TakeOver, Stall, Limit}
 }
 
 // Machine describes the machine on which the pods ran.
@@ -147,6 +148,7 @@ type Workload struct {
 	WarmupSeconds  float64 `json:"warmup_seconds"` // how long jobs fire before measurement starts
 	WindowSeconds  float64 `json:"window_seconds"`
 	IdleSeconds    float64 `json:"idle_seconds,omitempty"` // duration of the measurement with jobs stored but none due
+	Tasks          int     `json:"tasks,omitempty"`        // one-off tasks in each throughput phase; if set, Rate is the rate of the steady phase
 }
 
 // Rate returns the number of triggers that become due each second.
@@ -159,6 +161,9 @@ func (w Workload) Rate() float64 {
 
 // String returns a one-line description of the workload.
 func (w Workload) String() string {
+	if w.Tasks > 0 {
+		return fmt.Sprintf("%d pods, %d tasks for each throughput, delay measured at %.0f tasks per second for %s after %s of warm-up", w.Pods, w.Tasks, w.Rate(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
+	}
 	where := "all firing together"
 	if w.Spread {
 		where = "spread evenly"

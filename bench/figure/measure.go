@@ -78,6 +78,16 @@ const (
 	CommitP99   Measure = "commit_p99_ms"            // 99th percentile of that latency
 )
 
+// Throughput and latency of one-off tasks. The [Tasks] part also uses [Expected], [Executions],
+// [Missing] and [Duplicates] for the tasks that were due. [Unexpected] counts executions of tasks
+// that were not due.
+const (
+	TasksLater   Measure = "tasks_later_per_second" // tasks scheduled for a later time
+	TasksNow     Measure = "tasks_now_per_second"   // tasks submitted and run, from the first submit to the last start
+	TaskDelayP50 Measure = "task_delay_p50_ms"      // median time from submit to the start of the handler, at a steady rate
+	TaskDelayP99 Measure = "task_delay_p99_ms"      // 99th percentile of that time
+)
+
 // MuchOfCore is the percentage of the machine's CPU that other programs may use before a report
 // marks a run as unreliable.
 const MuchOfCore = 20
@@ -140,6 +150,10 @@ func Infos() []Info {
 		{LimitCPU, "CPU of 2,000 such changes", "s", false},
 		{CommitP50, "commit p50", "ms", false},
 		{CommitP99, "commit p99", "ms", false},
+		{TasksLater, "scheduled for later", "1/s", true},
+		{TasksNow, "submitted and run", "1/s", true},
+		{TaskDelayP50, "submit to start p50", "ms", false},
+		{TaskDelayP99, "submit to start p99", "ms", false},
 	}
 }
 

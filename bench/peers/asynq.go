@@ -25,6 +25,7 @@ func asynqPeer() peer {
 		check:    checkAsynq,
 		notes:    []string{"a single pod enqueues all tasks; if that pod fails, no other pod takes over"},
 		run:      func(ctx context.Context, p *bench.PeerPod, ready func()) error { return runAsynq(ctx, p, ready, 1) },
+		runTasks: runAsynqTasks, taskSettings: asynqTaskSettings,
 	}
 }
 
@@ -74,12 +75,16 @@ type asynqJobs []*asynq.PeriodicTaskConfig
 // GetConfigs implements [asynq.PeriodicTaskConfigProvider].
 func (j asynqJobs) GetConfigs() ([]*asynq.PeriodicTaskConfig, error) { return j, nil }
 
+func asynqServer(p *bench.PeerPod) *asynq.Server {
+	return asynq.NewServer(asynq.RedisClientOpt{Addr: redisAddr(p)}, asynq.Config{
+		Concurrency: p.Workload.Concurrency, TaskCheckInterval: asynqCheck, LogLevel: asynq.FatalLevel, ShutdownTimeout: p.Workload.Handler + drainFor,
+	})
+}
+
 // runAsynq runs one asynq pod. Pods whose number is less than managers also run a
 // PeriodicTaskManager.
 func runAsynq(ctx context.Context, p *bench.PeerPod, ready func(), managers int, options ...asynq.Option) error {
-	server := asynq.NewServer(asynq.RedisClientOpt{Addr: redisAddr(p)}, asynq.Config{
-		Concurrency: p.Workload.Concurrency, TaskCheckInterval: asynqCheck, LogLevel: asynq.FatalLevel, ShutdownTimeout: p.Workload.Handler + drainFor,
-	})
+	server := asynqServer(p)
 	err := server.Start(asynq.HandlerFunc(func(ctx context.Context, t *asynq.Task) error {
 		n, err := strconv.Atoi(string(t.Payload()))
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/belfry-io/belfry/bench"
@@ -20,6 +21,10 @@ import (
 
 // hostCommand is the argument that makes this program host a pod.
 const hostCommand = "host"
+
+// taskGCPercent is the GC target (GOGC) in the task benchmark. The belfry binary uses the same
+// target under load.
+const taskGCPercent = 400
 
 func main() {
 	os.Exit(run(os.Args[1:]))
@@ -57,7 +62,13 @@ func runPod(ctx context.Context, p *bench.PeerPod, ready func()) error {
 	if err != nil {
 		return err
 	}
-	return chosen[0].run(ctx, p, ready)
+	if p.Workload.Tasks == 0 {
+		return chosen[0].run(ctx, p, ready)
+	}
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(taskGCPercent)
+	}
+	return chosen[0].runTasks(ctx, p, ready)
 }
 
 func exitCode(err error) int {

@@ -47,8 +47,12 @@ type task struct {
 }
 
 // tasks returns the tasks for p. For each arrival pattern, these are either a throughput search or
-// the base workload followed by the sweep over job counts.
+// the base workload followed by the sweep over job counts. The benchmark of one-off tasks has no
+// arrival patterns.
 func (o *options) tasks(p *peer) []task {
+	if o.workload.Tasks > 0 {
+		return []task{{figure.Tasks, o.workload}}
+	}
 	var tasks []task
 	for _, spread := range o.spread {
 		w := o.workload
@@ -92,6 +96,13 @@ func (o *options) run(ctx context.Context, p *peer, t task, repeat int, say func
 		}
 	}
 	c := p.config()
+	if t.part == figure.Tasks {
+		rep, err := bench.RunTasks(ctx, c, t.workload)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		return rep.Measures, rep.Facts, rep.Notes, nil
+	}
 	if t.part == figure.Ceiling {
 		c.Search = o.end
 		rep, err := bench.Ceiling(ctx, c, t.workload, func(t bench.Trial) { say("%s: %s", p.name, strings.TrimSpace(t.Line())) })

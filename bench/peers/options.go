@@ -43,6 +43,7 @@ func parse(args []string, help io.Writer) (*options, error) {
 	f.DurationVar(&o.workload.Warmup, "warmup", 3*time.Second, "how long jobs fire before measurement starts")
 	f.DurationVar(&o.workload.Handler, "handler-time", 0, "how long each handler runs")
 	f.IntVar(&o.workload.Concurrency, "concurrency", 256, "maximum concurrent handlers per pod, if the scheduler has such a limit")
+	f.IntVar(&o.workload.Tasks, "tasks", 0, "benchmark one-off tasks instead of jobs, with this many tasks for each throughput; the steady rate is -jobs per -every")
 	f.BoolVar(&o.ceiling, "find-ceiling", false, "find the maximum throughput with p99 lateness under 50 ms and no missing or duplicate executions")
 	f.Float64Var(&o.end.Within, "within", 0.05, "with -find-ceiling, the precision of the search as a fraction of the rate")
 	f.IntVar(&o.end.Trials, "trials", 0, "with -find-ceiling, stop after this many trials if one has passed; default no limit")
@@ -104,8 +105,16 @@ func (o *options) check(names, output string) error {
 			return err
 		}
 	}
+	if o.workload.Tasks > 0 && (o.ceiling || o.evidence != "" || len(o.jobs) > 1) {
+		return errors.New("tasks: cannot be combined with -find-ceiling, -evidence or several values of -jobs; run a separate benchmark")
+	}
 	var err error
 	o.peers, err = choose(names)
+	if o.workload.Tasks > 0 {
+		for i := range o.peers {
+			o.peers[i] = o.peers[i].forTasks()
+		}
+	}
 	return err
 }
 

@@ -27,6 +27,9 @@ type peer struct {
 	open    func(ctx context.Context) (bench.PeerStore, error) // starts the store; if nil, package bench starts it
 	settled func(ctx context.Context, address string) error    // waits for coordination such as a leader election; may be nil
 	run     bench.PeerRun
+
+	runTasks     bench.PeerRun // runs a pod of the task benchmark; nil if the peer does not take part in it
+	taskSettings func(w *bench.Workload) []figure.Fact
 }
 
 // A cannotError means that a peer does not support the workload. The run is skipped rather than
@@ -48,6 +51,18 @@ const (
 // peers returns all peers in the order in which they run.
 func peers() []peer {
 	return append([]peer{gocronPeer(), gocronReleasedPeer(), asynqPeer(), asynqUniquePeer(), riverPeer(), quartzPeer()}, temporalPeers()...)
+}
+
+// forTasks returns p as it is configured for the task benchmark.
+func (p *peer) forTasks() peer {
+	t := *p
+	t.notes, t.check = nil, nil
+	if p.runTasks == nil {
+		t.check = func(*bench.Workload) error { return cannotError("the task benchmark has no setup for " + p.name) }
+	} else {
+		t.settings = p.taskSettings
+	}
+	return t
 }
 
 // config returns the benchmark configuration for p.

@@ -59,6 +59,29 @@ func TestPeers(t *testing.T) {
 	}
 }
 
+// TestOneOffTasks runs the task benchmark on asynq and River. The other peers must be left out.
+func TestOneOffTasks(t *testing.T) {
+	for _, p := range peers() {
+		t.Run(p.name, func(t *testing.T) {
+			takesPart := p.name == "asynq" || p.name == "river"
+			if takesPart {
+				if testing.Short() {
+					t.Skip("starts a server")
+				}
+				require(t, p.store)
+			}
+			x := measured(t, "-peer", p.name, "-pods", "2", "-jobs", "50", "-for", "1s", "-warmup", "0s", "-tasks", "200").Figures[0]
+			m := x.Measures
+			switch {
+			case x.Part != figure.Tasks || x.Failed != "" || (x.LeftOut == "") != takesPart:
+				t.Errorf("got %+v", x)
+			case takesPart && (m[figure.Executions] != 250 || m[figure.Missing]+m[figure.Unexpected] != 0 || m[figure.TasksLater] == 0 || m[figure.TasksNow] == 0):
+				t.Errorf("measures: %v", m)
+			}
+		})
+	}
+}
+
 // require skips the test if its server is not installed. It fails the test instead if
 // BELFRY_REQUIRE lists the server.
 func require(t *testing.T, k storeKind) {
@@ -118,14 +141,16 @@ func TestUnsupportedWorkload(t *testing.T) {
 
 func TestParseRefuses(t *testing.T) {
 	for args, want := range map[string]string{
-		"-peer chronos": `peer: "chronos" is not known`,
-		"-output xml":   `output: "xml" is not known`,
-		"-repeat 0":     "repeat: 0 is out of range",
-		"-pods 0":       "pods: 0 is out of range",
-		"-jobs 1000,0":  "jobs: 0 is out of range",
-		"-jobs many":    `jobs: "many" is not a number`,
-		"-arrival late": `arrival: "late" is not known`,
-		"gocron":        `unexpected argument "gocron"`,
+		"-peer chronos":          `peer: "chronos" is not known`,
+		"-output xml":            `output: "xml" is not known`,
+		"-repeat 0":              "repeat: 0 is out of range",
+		"-pods 0":                "pods: 0 is out of range",
+		"-jobs 1000,0":           "jobs: 0 is out of range",
+		"-jobs many":             `jobs: "many" is not a number`,
+		"-arrival late":          `arrival: "late" is not known`,
+		"-tasks -1":              "tasks: -1 is out of range",
+		"-tasks 9 -find-ceiling": "tasks: cannot be combined",
+		"gocron":                 `unexpected argument "gocron"`,
 	} {
 		if _, err := parse(strings.Fields(args), t.Output()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)

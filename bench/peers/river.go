@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
@@ -34,10 +35,11 @@ func riverPeer() peer {
 		settings: func(w *bench.Workload) []figure.Fact {
 			return facts("FetchCooldown", riverCooldown.String(), "MaxWorkers", strconv.Itoa(w.Concurrency), "MaxAttempts", "1", "pool_max_conns", strconv.Itoa(riverPool))
 		},
-		notes:   []string{"River's documentation recommends intervals of at least a second, and preferably a minute or more"},
-		open:    openRiver,
-		settled: awaitRiverLeader,
-		run:     runRiver,
+		notes:    []string{"River's documentation recommends intervals of at least a second, and preferably a minute or more"},
+		open:     openRiver,
+		settled:  awaitRiverLeader,
+		run:      runRiver,
+		runTasks: runRiverTasks, taskSettings: riverTaskSettings,
 	}
 }
 
@@ -71,12 +73,12 @@ type riverSchedule struct {
 // Next implements [river.PeriodicSchedule].
 func (s riverSchedule) Next(after time.Time) time.Time { return s.pod.Next(s.job, after) }
 
-func riverClientPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
+func riverClientPool(ctx context.Context, address string, size int32) (*pgxpool.Pool, error) {
 	c, err := pgxpool.ParseConfig(address)
 	if err != nil {
 		return nil, fmt.Errorf("parse the address: %w", err)
 	}
-	c.MaxConns = riverPool
+	c.MaxConns = size
 	pool, err := pgxpool.NewWithConfig(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
@@ -97,7 +99,7 @@ func openRiver(ctx context.Context) (bench.PeerStore, error) {
 }
 
 func migrateRiver(ctx context.Context, address string) error {
-	pool, err := riverClientPool(ctx, address)
+	pool, err := riverClientPool(ctx, address, riverPool)
 	if err != nil {
 		return err
 	}
@@ -115,7 +117,7 @@ func migrateRiver(ctx context.Context, address string) error {
 // awaitRiverLeader waits until River has elected a leader, so that the election is not part of the
 // measurement.
 func awaitRiverLeader(ctx context.Context, address string) error {
-	pool, err := riverClientPool(ctx, address)
+	pool, err := riverClientPool(ctx, address, riverPool)
 	if err != nil {
 		return err
 	}
@@ -137,12 +139,6 @@ func awaitRiverLeader(ctx context.Context, address string) error {
 }
 
 func runRiver(ctx context.Context, p *bench.PeerPod, ready func()) error {
-	lasting := context.WithoutCancel(ctx) // the client is stopped explicitly so that running jobs can finish
-	pool, err := riverClientPool(lasting, p.Address)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
 	workers := river.NewWorkers()
 	if err := river.AddWorkerSafely(workers, &riverWorker{pod: p}); err != nil {
 		return fmt.Errorf("add the worker: %w", err)
@@ -153,17 +149,30 @@ func runRiver(ctx context.Context, p *bench.PeerPod, ready func()) error {
 			return riverArgs{Job: n}, &river.InsertOpts{MaxAttempts: 1}
 		}, nil))
 	}
-	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
-		Queues:  map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: p.Workload.Concurrency}},
-		Workers: workers, PeriodicJobs: jobs, FetchCooldown: riverCooldown, Logger: slog.New(slog.DiscardHandler), ID: p.Name,
-	})
+	return runRiverClient(ctx, p, riverPool, &river.Config{Workers: workers, PeriodicJobs: jobs}, func(*riverClient) { ready() })
+}
+
+type riverClient = river.Client[pgx.Tx]
+
+// runRiverClient adds the common settings to config and runs a client until ctx is cancelled. It
+// calls ready when the client has started.
+func runRiverClient(ctx context.Context, p *bench.PeerPod, poolSize int32, config *river.Config, ready func(*riverClient)) error {
+	lasting := context.WithoutCancel(ctx) // the client is stopped explicitly so that running jobs can finish
+	pool, err := riverClientPool(lasting, p.Address, poolSize)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	config.Queues = map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: p.Workload.Concurrency}}
+	config.FetchCooldown, config.Logger, config.ID = riverCooldown, slog.New(slog.DiscardHandler), p.Name
+	client, err := river.NewClient(riverpgxv5.New(pool), config)
 	if err != nil {
 		return fmt.Errorf("create a client: %w", err)
 	}
 	if err := client.Start(lasting); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	ready()
+	ready(client)
 	<-ctx.Done()
 	stopping, cancel := context.WithTimeout(lasting, p.Workload.Handler+drainFor)
 	defer cancel()

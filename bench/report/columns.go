@@ -24,6 +24,10 @@ func columns(p figure.Part) []figure.Measure {
 		}
 	case figure.Ceiling:
 		return []figure.Measure{figure.CeilingRate, figure.LimitShare, figure.LateP50, figure.LateP99, figure.PodsCPU, figure.StoreCPU, figure.Changes}
+	case figure.Tasks:
+		return []figure.Measure{
+			figure.TasksLater, figure.TasksNow, figure.TaskDelayP50, figure.TaskDelayP99, figure.Executions, figure.Missing, figure.Duplicates, figure.Unexpected,
+		}
 	case figure.TakeOver:
 		return append([]figure.Measure{figure.TakeOverMS, figure.Expected}, faultCosts()...)
 	case figure.Stall:
@@ -123,6 +127,8 @@ func partTitle(p figure.Part) string {
 		return "Varying the payload size"
 	case figure.Ceiling:
 		return "Maximum throughput"
+	case figure.Tasks:
+		return "One-off tasks"
 	case figure.TakeOver:
 		return "Recovery from a killed pod"
 	case figure.Stall:

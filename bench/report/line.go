@@ -38,6 +38,8 @@ func keyMeasures(p figure.Part) []figure.Measure {
 		return []figure.Measure{figure.LimitRate, figure.CommitP50}
 	case figure.Ceiling:
 		return []figure.Measure{figure.CeilingRate, figure.LimitShare}
+	case figure.Tasks:
+		return []figure.Measure{figure.TasksLater, figure.TasksNow, figure.TaskDelayP50, figure.TaskDelayP99, figure.Missing, figure.Duplicates, figure.Unexpected}
 	case figure.TakeOver, figure.Stall:
 		return append([]figure.Measure{figure.TakeOverMS, figure.RecoveryMS}, faultCosts()...)
 	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:

@@ -179,6 +179,10 @@ func (d *Data) plots(p figure.Part) []chart.Plot {
 		for _, a := range arrivals(all) {
 			plots = append(plots, d.throughputPlot(a))
 		}
+	case figure.Tasks:
+		plots = append(plots, d.bars("Tasks scheduled for later", "tasks per second", all, nil, figure.TasksLater),
+			d.bars("Tasks submitted and run", "tasks per second", all, nil, figure.TasksNow),
+			d.bars("Delay from submit to start", "p99, ms", all, nil, figure.TaskDelayP99))
 	case figure.TakeOver:
 		plots = append(plots, d.bars("Recovery time", "ms from the SIGKILL to the last late start", all, nil, figure.TakeOverMS),
 			d.bars("Longest gap between handler starts", "ms", all, nil, figure.GapMS))

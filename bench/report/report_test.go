@@ -63,7 +63,7 @@ func TestText(t *testing.T) {
 		"\nnote: belfry, etcd, base: failed: no server\n",
 		"\nnote: belfry, redis, base: a <note>\n",
 		"\nnote: belfry, etcd, jobs: skipped: no time\n",
-		"\nnote: in 61 of 82 runs other programs used more than 20% of the machine's CPU (up to 50%), ",
+		"\nnote: in 67 of 90 runs other programs used more than 20% of the machine's CPU (up to 50%), ",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, &text)

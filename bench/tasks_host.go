@@ -1,0 +1,109 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// TaskArgs is the payload of a task in [RunTasks]. Every scheduler stores it as JSON.
+type TaskArgs struct {
+	Number    uint32 `json:"n"`
+	Submitted int64  `json:"at"` // Unix nanoseconds
+}
+
+// A SubmitTask function stores one task and returns after the store has accepted it. The task is
+// due at the given time, or immediately if the time is zero.
+type SubmitTask func(ctx context.Context, args TaskArgs, at time.Time) error
+
+// HandleTask records the execution of a task. A third-party scheduler must call HandleTask at the
+// start of every execution in [RunTasks].
+func (p *PeerPod) HandleTask(args TaskArgs) { p.pod.handleTask(args) }
+
+// SubmitWith sets the function with which [RunTasks] submits tasks to a third-party scheduler. Call
+// SubmitWith before the ready callback.
+func (p *PeerPod) SubmitWith(submit SubmitTask) { p.pod.submit = submit }
+
+func (p *pod) handleTask(args TaskArgs) {
+	now := time.Now().UnixNano()
+	p.recorder.add(record{job: args.Number, fire: args.Submitted, start: now, end: now})
+}
+
+// serveTasks makes a belfry pod submit and run the tasks of the given queue.
+func (p *pod) serveTasks(s *core.Scheduler, queue string) {
+	s.Handle(handlerName, func(_ context.Context, run core.Run) error {
+		var args TaskArgs
+		if err := run.Payload.Decode(&args); err != nil {
+			return err
+		}
+		p.handleTask(args)
+		return nil
+	})
+	p.submit = func(ctx context.Context, args TaskArgs, at time.Time) error {
+		_, err := s.Enqueue(ctx, core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at})
+		return err
+	}
+}
+
+// submitAll submits the tasks of a phase and returns the period from the first call to the last
+// response. It stops at the first error.
+func (p *pod) submitAll(ctx context.Context, phase taskPhase) (span, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var (
+		wg    sync.WaitGroup
+		taken atomic.Int64
+	)
+	begun := time.Now()
+	for range taskProducers {
+		wg.Go(func() {
+			for ctx.Err() == nil {
+				i := int(taken.Add(1)) - 1
+				if i >= phase.size() {
+					return
+				}
+				if err := p.submitOne(ctx, phase, i, begun); err != nil {
+					fail(fmt.Errorf("submit a task: %w", err))
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return span{From: begun, To: time.Now()}, context.Cause(ctx)
+}
+
+// submitOne submits task i of a phase. At a steady rate, it first waits for the task's planned
+// time. If all producers were busy at that time, the task's delay counts from the planned time.
+// Otherwise a stalled scheduler would hide its stall by holding up the producers.
+func (p *pod) submitOne(ctx context.Context, phase taskPhase, i int, begun time.Time) error {
+	submitted := time.Now()
+	if phase.Rate > 0 {
+		planned := begun.Add(time.Duration(float64(i) / phase.Rate * float64(time.Second)))
+		if err := wait(ctx, planned.Sub(submitted)); err != nil {
+			return err
+		}
+		if planned.After(submitted) {
+			submitted = time.Now()
+		} else {
+			submitted = planned
+		}
+	}
+	var at time.Time
+	if phase.Later {
+		at = submitted.Add(farFuture)
+	}
+	return p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano()}, at) //nolint:gosec // Workload.Validate limits the number of tasks
+}
+
+// executions returns the number of executions that the host's pods have recorded.
+func (h *host) executions() int {
+	total := 0
+	for _, p := range h.pods {
+		total += p.recorder.buffered()
+	}
+	return total
+}
