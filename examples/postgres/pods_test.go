@@ -36,6 +36,13 @@ type fleet struct {
 // run starts the pods and creates jobs that fire for the given number of seconds.
 func run(t *testing.T, address string, seconds int) *fleet {
 	t.Helper()
+	f := startPods(t, address)
+	f.schedule(t, seconds)
+	return f
+}
+
+func startPods(t *testing.T, address string) *fleet {
+	t.Helper()
 	f := &fleet{executed: map[string]int{}, pods: map[string]int{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
@@ -60,6 +67,15 @@ func run(t *testing.T, address string, seconds int) *fleet {
 		f.client = s
 	}
 	t.Cleanup(f.stop) // before the stores are closed
+	for f.client.Session() == "" {
+		<-time.After(10 * time.Millisecond)
+	}
+	return f
+}
+
+// schedule creates jobs that fire for the given number of seconds.
+func (f *fleet) schedule(t *testing.T, seconds int) {
+	t.Helper()
 	from := time.Now().Add(3 * time.Second).Truncate(time.Second)
 	f.until = from.Add(time.Duration(seconds) * time.Second)
 	var all []core.Job
@@ -74,7 +90,6 @@ func run(t *testing.T, address string, seconds int) *fleet {
 		t.Fatal(err)
 	}
 	f.least = fires(from, f.until, time.Now())
-	return f
 }
 
 // fires returns the total number of fire times if all jobs were created at time put. A job has no

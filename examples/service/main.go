@@ -1,0 +1,81 @@
+// Service is an example of a web service that sends emails, reminders and daily digests. Any number
+// of copies can share one Redis server. See README.md for its routes.
+//
+//	REDIS_URL=redis://localhost:6379/0 go run ./examples/service
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+	_ "time/tzdata" // for the users' time zones in a container image without a zone database
+
+	"github.com/belfry-io/belfry/backend/redis"
+	"github.com/belfry-io/belfry/core"
+)
+
+// drain is the time limit for a graceful shutdown. Kubernetes allows 30 seconds by default.
+const drain = 25 * time.Second
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx)
+	stop()
+	if err != nil {
+		slog.Error("stopped", "error", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context) error {
+	address := os.Getenv("REDIS_URL")
+	if address == "" {
+		return errors.New("REDIS_URL is not set; set REDIS_URL=redis://localhost:6379/0")
+	}
+	store, err := redis.Open(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	s, err := core.New(store, &core.Options{Version: os.Getenv("VERSION"), Drain: drain})
+	if err != nil {
+		return err
+	}
+	svc := &service{scheduler: s, mailer: logMailer{}, db: demoDatabase{}}
+	if url := os.Getenv("MAIL_URL"); url != "" {
+		svc.mailer = httpMailer(url)
+	}
+	if err := svc.register(ctx); err != nil {
+		return err
+	}
+	return serve(ctx, s, &http.Server{
+		Addr:              cmp.Or(os.Getenv("HTTP_ADDR"), "127.0.0.1:8000"),
+		Handler:           svc.routes(),
+		ReadHeaderTimeout: 10 * time.Second,
+	})
+}
+
+// serve runs the scheduler and the HTTP server until ctx is done or either of them fails. It returns
+// after both have drained, so the caller can close the store.
+func serve(ctx context.Context, s *core.Scheduler, server *http.Server) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	ran, served := make(chan error, 1), make(chan error, 1)
+	go func() { ran <- s.Run(ctx); stop() }()
+	go func() { served <- server.ListenAndServe(); stop() }()
+	<-ctx.Done()
+
+	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), drain)
+	defer cancel()
+	err := errors.Join(server.Shutdown(grace), <-ran)
+	if failure := <-served; !errors.Is(failure, http.ErrServerClosed) {
+		return errors.Join(failure, err)
+	}
+	return err
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Each Kind binds a handler name to its payload type.
+const (
+	Email    core.Kind[Message]    = "email"
+	Reminder core.Kind[Message]    = "reminder"
+	Digest   core.Kind[DigestArgs] = "digest"
+)
+
+// A service holds the dependencies of the handlers and the HTTP routes.
+type service struct {
+	scheduler *core.Scheduler
+	mailer    Mailer
+	db        Database
+}
+
+// register adds the handlers and declares the service's own jobs. If you remove a job from the list,
+// the next deploy deletes the job. Tasks and the users' digests are not affected.
+func (svc *service) register(ctx context.Context) error {
+	s := svc.scheduler
+	Email.Handle(s, svc.send)
+	Reminder.Handle(s, svc.send)
+	Digest.Handle(s, svc.digest)
+	s.Handle("purge-events", svc.purgeEvents)
+	s.Handle("check-failed-tasks", svc.checkFailedTasks)
+
+	_, err := s.Sync(ctx, "service", []core.Job{
+		{ID: "purge-events", Schedule: core.Cron("30 3 * * *", "UTC"), Timeout: 10 * time.Minute},
+		{ID: "check-failed-tasks", Schedule: core.Every(time.Hour), Timeout: time.Minute},
+	}, nil)
+	return err
+}
+
+func (svc *service) purgeEvents(ctx context.Context, run core.Run) error {
+	return svc.db.Purge(ctx, run.Fire.AddDate(0, 0, -90))
+}
+
+// checkFailedTasks fails while any task has failed, so that the dashboard shows a failing job.
+func (svc *service) checkFailedTasks(ctx context.Context, _ core.Run) error {
+	n, err := svc.scheduler.CountFailedTasks(ctx, 1000)
+	if err == nil && n > 0 {
+		return fmt.Errorf("at least %d tasks have failed; retry or delete them", n)
+	}
+	return err
+}
