@@ -92,6 +92,14 @@ func requests(s *Shape) {
 	s.Requests, s.LowCaps = true, true
 }
 
+// tasksWith configures a simulation of tasks with one kind of fault in the pods.
+func tasksWith(fault string) func(*Shape) {
+	return func(s *Shape) {
+		tasks(s)
+		s.Weak, s.Nemesis = false, []string{fault}
+	}
+}
+
 func brokenRules() []brokenRule {
 	return []brokenRule{
 		{name: "R1 read back", rule: "readback,norenew", shape: uncertain, checks: []string{"needless", "stuck", "no claim", "two at once"}},
@@ -111,7 +119,12 @@ func brokenRules() []brokenRule {
 		{name: "R24 forget receipts", rule: "forgetreceipts", shape: requests, checks: []string{"followed twice"}},
 		{name: "R27 retry with the new payload", rule: "noretire", shape: requests, checks: []string{"wrong payload"}},
 		{name: "R27 skip a one-off", rule: "skiponce", shape: requests, checks: []string{"never ran"}},
-		{name: "R15 absent is dead", rule: "absentdead", shape: busy, checks: []string{"taken"}},
+		{name: "R19 skip tasks", rule: "skiptasks", shape: func(s *Shape) { weak(s); tasks(s); s.Nemesis = []string{"restore"} }, checks: []string{"task lost"}},
+		{name: "R23 forget starts", rule: "forgetstarts", shape: tasksWith("kill"), checks: []string{"rate"}},
+		{name: "R28 no line discovery", rule: "nolines", shape: tasksWith("kill"), checks: []string{"task lost"}},
+		{name: "R9 count snoozes and shutdowns", rule: "countsnooze", shape: tasksWith("drain"), checks: []string{"uncounted"}},
+		{name: "R30 any checkpoint", rule: "anycheckpoint", shape: tasksWith("freeze"), checks: []string{"checkpoint"}},
+		{name: "R15 absent is dead", rule: "absentdead", shape: busy, checks: []string{"taken", "needless"}},
 	}
 }
 

@@ -27,6 +27,9 @@ type checker struct {
 	since     time.Time // start of the lateness measurement; zero before it starts
 	late      []time.Duration
 	began     map[string]bool // probe triggers that have started during the measurement
+	tasks     []*taskWatch
+	metered   []time.Time // starts in the rate-limited group
+	lostAt    time.Time   // when the store last lost commits
 }
 
 // A jobWatch is the checker's model of one job.
@@ -47,6 +50,12 @@ type jobWatch struct {
 	good     map[attempt]bool           // whether the handler returned nil on a live pod
 	after    map[core.Trigger]time.Time // fire time of the downstream run, by upstream trigger
 	queued   map[attempt]time.Time      // when the trigger last changed state
+
+	saves     map[string]*save    // calls of SaveCheckpoint, by value
+	progress  map[uint64]progress // progress at the time of each claim, by token
+	success   time.Time           // latest fire time whose success was committed
+	succeeded map[int64]bool      // fire times whose handlers succeeded, without backfills
+	everyPod  bool                // the job has been an every-pod job
 }
 
 // An attempt identifies one attempt of a trigger.
@@ -67,6 +76,10 @@ type activeRun struct {
 	ctx     context.Context //nolint:containedctx // shows whether the handler has been cancelled
 	watch   *jobWatch
 	ignored bool // the pod was already dead when the handler started
+
+	result result // empty while the handler runs
+	cause  error  // why the context had ended when the handler returned
+	taken  bool   // the claim of a task was taken over or given up
 }
 
 // A sessionWatch is the checker's model of one session.
@@ -112,6 +125,7 @@ func (c *checker) watch(id string) *jobWatch {
 		j = &jobWatch{
 			id: id, decided: map[int64]struct{}{}, claims: map[attempt]string{}, policies: map[uint64]core.Job{}, lives: map[int64]*interval{},
 			running: map[*activeRun]struct{}{}, starts: map[attempt]int{}, good: map[attempt]bool{}, after: map[core.Trigger]time.Time{}, queued: map[attempt]time.Time{},
+			saves: map[string]*save{}, progress: map[uint64]progress{}, succeeded: map[int64]bool{},
 		}
 		c.watched[id] = j
 	}
@@ -210,6 +224,8 @@ func (c *checker) started(ctx context.Context, p *pod, run *core.Run) *activeRun
 	c.tot.Starts++
 	c.w.note(run.Job, "%s starts %s attempt %d token %d session %s", p.name, run.Trigger, run.Attempt, run.Token, run.Session)
 	c.checkStart(x, now)
+	c.checkTaskStart(x)
+	c.checkRate(x)
 	c.w.ledger.started(run)
 	j.running[x] = struct{}{}
 	if !c.since.IsZero() && run.Labels["probe"] != "" && !run.Fire.Before(c.since) {
@@ -240,6 +256,7 @@ func (c *checker) checkStart(x *activeRun, now time.Time) {
 	}
 	c.checkGroup(x)
 	c.checkFollows(x)
+	c.checkProgressSeen(x)
 	if j.policies[run.Token].Overlap == core.OverlapAllow || j.job.Overlap == core.OverlapAllow {
 		return // overlap is allowed by the claimed or the current definition
 	}
@@ -269,7 +286,7 @@ func (w *world) skewBound() time.Duration {
 }
 
 // ended records and checks the end of a handler.
-func (c *checker) ended(x *activeRun, ok bool) {
+func (c *checker) ended(x *activeRun, r result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(x.watch.running, x)
@@ -277,8 +294,15 @@ func (c *checker) ended(x *activeRun, ok bool) {
 		return
 	}
 	c.checkClaimRenewed(x)
-	x.watch.good[attempt{x.run.Fire.UnixMicro(), x.run.Attempt}] = ok
-	c.w.note(x.run.Job, "%s: the handler of %s attempt %d returns, good %v, its context: %v", x.pod.name, x.run.Trigger, x.run.Attempt, ok, context.Cause(x.ctx))
+	x.watch.good[attempt{x.run.Fire.UnixMicro(), x.run.Attempt}] = r == resultSucceeded
+	x.result, x.cause = r, context.Cause(x.ctx)
+	switch {
+	case r == resultSnoozed:
+		c.tot.Snoozes++
+	case r == resultSucceeded && x.run.Cause != core.CauseBackfill:
+		x.watch.succeeded[x.run.Fire.UnixMicro()] = true
+	}
+	c.w.note(x.run.Job, "%s: the handler of %s attempt %d returns %q, its context: %v", x.pod.name, x.run.Trigger, x.run.Attempt, r, x.cause)
 }
 
 // locked checks that a pod acquired the lock exclusively and with a higher token (guarantee 3).

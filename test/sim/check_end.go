@@ -57,13 +57,13 @@ func (c *checker) lateness() {
 	}
 }
 
-// jobs returns the sorted IDs of the jobs that exist.
+// jobs returns the sorted IDs of the jobs that exist, without the tasks.
 func (c *checker) jobs() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var ids []string
 	for id, j := range c.watched {
-		if j.version != 0 && j.state.Mode != "deleted" {
+		if j.version != 0 && j.state.Mode != "deleted" && !j.job.IsTask() {
 			ids = append(ids, id)
 		}
 	}

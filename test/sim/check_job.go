@@ -43,6 +43,7 @@ func (c *checker) jobCommit(ch *change) {
 		if len(s.old.Runs) > 0 {
 			s.fail("removed", "the record was removed with %d live runs", len(s.old.Runs))
 		}
+		s.checkTaskRemoved()
 		j.state, j.version = core.SimState{}, 0
 		return
 	}
@@ -61,15 +62,21 @@ func (c *checker) jobCommit(ch *change) {
 	for i := range s.ends {
 		c.w.ledger.ended(j.id, &s.ends[i])
 	}
-	s.takeBackSkips()
+	if !j.job.IsTask() { // a task has no plan, because the engine chooses its fire time
+		s.takeBackSkips()
+	}
 	s.checkSum()
 	s.checkCursor()
-	s.checkDecided()
+	if !j.job.IsTask() {
+		s.checkDecided()
+	}
 	s.checkClaims()
 	s.checkEveryPod()
 	s.checkGone()
 	s.checkOverlaps()
 	s.checkRevision()
+	s.checkProgress()
+	s.checkTask()
 }
 
 func decode(b []byte) core.SimState {
@@ -105,8 +112,8 @@ func (s *transition) note() {
 	if d := time.Since(s.sent); d > 20*time.Millisecond {
 		late = " (sent " + d.String() + " ago)"
 	}
-	s.c.w.note(s.j.id, "commit by %s: %s v%d rev %d %s last %s cursor %s due %s%s%s", s.conn.name, s.j.id, s.now.Version%1e9, s.new.Rev, s.new.Mode,
-		stamp(s.new.Last), stamp(s.new.Cursor), stamp(s.now.Due), b.String(), late)
+	s.c.w.note(s.j.id, "commit by %s: %s v%d rev %d %s last %s cursor %s due %s in %s%s%s", s.conn.name, s.j.id, s.now.Version%1e9, s.new.Rev, s.new.Mode,
+		stamp(s.new.Last), stamp(s.new.Cursor), stamp(s.now.Due), s.now.Queue, b.String(), late)
 }
 
 func stamp(t time.Time) string {
@@ -200,6 +207,7 @@ func (s *transition) takeBackSkips() {
 		}
 	}
 	if n <= 0 {
+		s.reapplySkips()
 		return
 	}
 	ahead := s.plan.fires(&s.oldJob, s.sent.Add(-s.c.w.slack()), s.old.Last)
@@ -221,6 +229,15 @@ func (s *transition) takeBackSkips() {
 		s.old.Cursor, s.old.Last, s.oldJob = s.ends[i].Fire, s.ends[i].Fire.Add(-time.Millisecond), s.j.job
 	} else if s.old.Mode == "enabled" {
 		s.old.Cursor = time.UnixMilli(undone[0])
+	}
+}
+
+// reapplySkips handles a client's commit that removes excluded dates and skips fire times on those
+// dates again. It moves the old cursor back to the first of those fire times.
+func (s *transition) reapplySkips() {
+	i := slices.IndexFunc(s.ends, func(o core.Outcome) bool { return o.Kind == core.SkippedMisfire })
+	if i >= 0 && s.new.Rev != s.old.Rev && s.ends[i].Fire.Before(s.old.Cursor) && core.SimDayOff(&s.oldJob, s.ends[i].Fire) {
+		s.old.Cursor, s.oldJob = s.ends[i].Fire, s.j.job
 	}
 }
 

@@ -168,6 +168,7 @@ func (s *transition) checkCompleted(r *core.SimRun, what string) {
 // checkTaken checks that no run is taken from a live pod that keeps renewing its claim, and that a
 // live pod does not give up its own runs.
 func (s *transition) checkTaken(r *core.SimRun, what string) {
+	s.taskTaken(r)
 	o := s.c.sessions[r.Owner]
 	switch {
 	case o == nil:
@@ -255,9 +256,14 @@ func (s *transition) liveAt(fire, came time.Time, tol time.Duration) bool {
 	return false
 }
 
+// clockError returns the error of a pod's estimate of the store's time while responses are prompt.
+func (w *world) clockError() time.Duration {
+	return 4*w.faults.OneWay + 5*time.Millisecond + w.skewBound()
+}
+
 // tolerance returns how far a pod's estimate of the store's time may lag behind.
 func (w *world) tolerance() time.Duration {
-	d := 4*w.faults.OneWay + 5*time.Millisecond + w.skewBound()
+	d := w.clockError()
 	if w.raft != nil || w.faults.Slow > 0 || w.Rate > 0 || slices.Contains(w.Nemesis, "stall") {
 		d += time.Second
 	}

@@ -217,7 +217,7 @@ func (c *conn) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) 
 	return read(ctx, c, "get", 0.1, func(at time.Time) []core.Record {
 		out := make([]core.Record, len(q.Keys))
 		for i, k := range q.Keys {
-			out[i] = c.w.server.view(k, at, c.known())
+			out[i] = c.w.server.view(k, at, c.knownAt(at))
 			out[i].Key = k
 			if !q.Spec {
 				out[i].Spec = nil
@@ -229,13 +229,13 @@ func (c *conn) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) 
 
 // Due implements [core.Store].
 func (c *conn) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	return read(ctx, c, "due", 0.1, func(at time.Time) []core.Record { return c.w.server.due(&q, at, c.known()) })
+	return read(ctx, c, "due", 0.1, func(at time.Time) []core.Record { return c.w.server.due(&q, at, c.knownAt(at)) })
 }
 
 // List implements [core.Store].
 func (c *conn) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
 	return read(ctx, c, "list", 0.1, func(at time.Time) []core.Record {
-		out := c.w.server.scan(q.Prefix, q.After, at, c.known())
+		out := c.w.server.scan(q.Prefix, q.After, at, c.knownAt(at))
 		out = slices.Clone(out[:min(len(out), q.Limit)])
 		for i := range out {
 			if !q.Spec {
@@ -270,6 +270,14 @@ func (c *conn) trusts() bool {
 // directly.
 func (c *conn) Log(ctx context.Context, _ core.LogQuery) ([]core.Entry, error) {
 	return nil, c.enter(ctx, "log")
+}
+
+// knownAt is like known for a read of the data at the given time. A current read needs no copy.
+func (c *conn) knownAt(at time.Time) map[string]uint64 {
+	if !at.Before(time.Now()) {
+		return nil
+	}
+	return c.known()
 }
 
 // known returns a copy of c.seen that the server can read without holding the client's lock.

@@ -36,6 +36,19 @@
 // compares its requests with the runs that the handlers executed. Two of every three seeds lower
 // the engine's limits to 4 live runs, 2 outbox entries and 2 receipts.
 //
+// # Tasks
+//
+// TestTasks replaces most jobs with tasks. Users enqueue them in concurrent bursts, repeat their
+// IDs, and cancel, reschedule and retry them. Some calls time out while they are in flight. Half of
+// the tasks wait in a group with a concurrency limit or a rate limit, and a pod parks all but two
+// of them in a line. The checks compare the calls with the attempts that handlers executed.
+//
+// At the end, every pod is killed while tasks are waiting. Eight days later, a new pod must run
+// those tasks and remove the expired ones. This phase is omitted on Raft.
+//
+// In every simulation, handlers snooze and save checkpoints. The checks verify the checkpoint and
+// the last success that each attempt receives.
+//
 // # Recovery
 //
 // After the faults end, the cluster has 2 TTLs + 12 s to recover. The simulation then measures the
@@ -46,7 +59,8 @@
 //
 // With Shape.Weak, the store loses acknowledged commits, so a trigger can be claimed twice. The
 // checks of uniqueness, of the conditions at a handler's start, of sessions and of locks are then
-// disabled. Counters, tokens, takeovers and recovery are still checked.
+// disabled. Counters, tokens, takeovers and recovery are still checked. A task must still run if the
+// store keeps its record. A rate limit is checked only for windows in which no commit was lost.
 //
 // The checks allow a frozen pod 1.1 s after it resumes to notice that it has lost its session.
 // While a job catches up with a backlog, the gaps between its runs count as busy.

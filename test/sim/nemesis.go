@@ -102,6 +102,9 @@ func (n *nemesis) failover(commits int) {
 	outage := 40*time.Millisecond + time.Duration(n.r.Int64N(int64(time.Second)))
 	offset := time.Duration(n.r.IntN(2*int(maxOffset)) - int(maxOffset))
 	lost := n.w.server.failover(commits, outage, offset)
+	if lost > 0 {
+		n.w.check.lostCommits()
+	}
 	n.w.count.failovers.Add(1)
 	n.w.count.lost.Add(uint64(lost))
 	n.w.noteFault("failover to %s after %v: %d commits are lost and its clock is off by %v", n.w.server.named(), outage, lost, offset)

@@ -172,6 +172,13 @@ func (p *pod) thaw() {
 	}
 }
 
+// justThawed reports whether the pod has resumed from a freeze at this instant.
+func (p *pod) justThawed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.thawed.Equal(time.Now())
+}
+
 // kill ends the process, as SIGKILL does. Requests that it has already sent may still arrive.
 func (p *pod) kill() {
 	p.mu.Lock()

@@ -30,6 +30,10 @@ func (w *world) putJobs(ctx context.Context) {
 		requester := &user{w: w, c: c, r: w.fork()}
 		w.life.Go(func() { requester.request(ctx) })
 	}
+	if w.Tasks {
+		producer := &user{w: w, c: c, r: w.fork()}
+		w.life.Go(func() { producer.enqueueTasks(ctx) })
+	}
 	var probes []core.Job
 	for i := range w.Probes {
 		probes = append(probes, w.probe(i))
@@ -123,6 +127,9 @@ func (p *user) draw(id string) core.Job {
 	if (pl.Every == 0 || pl.Every >= time.Second.Milliseconds()) && r.IntN(5) == 0 {
 		j.EveryPod, j.Handler, j.Group, j.GroupLimit, j.Recover = "all", "h0", "", 0, core.RecoverAbandon
 		j.Overlap = min(j.Overlap, core.OverlapAllow)
+	}
+	if p.w.Tasks && j.EveryPod == "" && r.IntN(2) == 0 {
+		j.Group, j.GroupLimit, j.GroupRate = rateGroup, 0, p.w.groupRate()
 	}
 	return j
 }

@@ -39,6 +39,7 @@ type Shape struct {
 	UserInterval   time.Duration // mean time between user operations
 	Locks          bool
 	Requests       bool    // a user asks for one-offs, manual runs and downstream runs; ignored if Weak
+	Tasks          bool    // users enqueue, cancel, reschedule and retry tasks
 	LowCaps        bool    // lowers the engine's limits
 	Rate           float64 // the server's capacity in operations per second
 	Counter        bool    // record versions are plain counters, which breaks rule R2
@@ -66,6 +67,7 @@ type world struct {
 	count  counters
 	tasks  sync.WaitGroup // requests in flight
 	life   sync.WaitGroup // goroutines of the pods, the users and the nemesis
+	owners sync.WaitGroup // users who have enqueued a task
 	start  time.Time
 	stop   chan struct{} // closed when a check has failed, or at the end
 	once   sync.Once
@@ -90,24 +92,20 @@ type event struct {
 
 // A Violation describes a failed check and the history that led to it.
 type Violation struct { //nolint:errname // it is mainly a test result and only incidentally an error
-	Seed    uint64
-	Check   string // the name of the check that found it
-	Members bool   // whether the simulation ran Raft members
-	Text    string
-	Job     string
-	At      time.Duration
-	tail    []event
+	Seed  uint64
+	Check string // the name of the check that found it
+	Rerun string // the test and the flag that run one seed of this kind
+	Text  string
+	Job   string
+	At    time.Duration
+	tail  []event
 }
 
 // Error returns the violation, the command that reruns its seed and the end of the history.
 func (v *Violation) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d, at %v: %s: %s\n", v.Seed, v.At.Round(time.Microsecond), v.Check, v.Text)
-	test := "'TestSim$' -seeds=1"
-	if v.Members {
-		test = "'TestRaft$' -raft=1"
-	}
-	fmt.Fprintf(&b, "again: go test -C test -tags belfrysim ./sim -run %s -from=%d -v\n", test, v.Seed)
+	fmt.Fprintf(&b, "again: go test -C test -tags belfrysim ./sim -run %s -from=%d -v\n", v.Rerun, v.Seed)
 	for _, e := range v.tail {
 		fmt.Fprintf(&b, "  %10.6f %s\n", e.at.Seconds(), e.text)
 	}
@@ -145,9 +143,19 @@ func (w *world) fail(check, job, format string, args ...any) {
 	if w.bad != nil {
 		return
 	}
-	w.bad = &Violation{Seed: w.opts.Seed, Members: w.Members > 0, Check: check, Job: job, Text: fmt.Sprintf(format, args...), At: time.Since(w.start)}
+	w.bad = &Violation{Seed: w.opts.Seed, Rerun: w.rerun(), Check: check, Job: job, Text: fmt.Sprintf(format, args...), At: time.Since(w.start)}
 	w.bad.tail = w.tail(job)
 	close(w.failed)
+}
+
+func (w *world) rerun() string {
+	switch {
+	case w.Tasks:
+		return "'TestTasks$' -seeds=1"
+	case w.Members > 0:
+		return "'TestRaft$' -raft=1"
+	}
+	return "'TestSim$' -seeds=1"
 }
 
 // tail returns the latest events of a job, or of all jobs if job is empty. It also includes the
@@ -282,6 +290,7 @@ func (w *world) run(ctx context.Context) {
 		w.raft.close()
 	}
 	w.life.Wait()
+	w.owners.Wait()
 }
 
 const measuring = 5 * time.Second
@@ -290,21 +299,27 @@ const measuring = 5 * time.Second
 // return.
 func (w *world) settling() time.Duration { return 2*w.TTL + 12*time.Second }
 
-// finish pauses all jobs, waits, and checks that no runs remain.
+// finish waits for the tasks, pauses all jobs, waits again, and checks that no runs remain.
 func (w *world) finish(ctx context.Context) {
 	c, err := core.New(w.connect("closer", func() {}).front, &core.Options{Name: "closer", SessionTTL: w.TTL})
 	if err != nil {
 		panic(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	if w.Tasks {
+		w.verifyTasks(ctx, c)
+	}
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for _, id := range w.check.jobs() {
-		if err := c.Pause(ctx, id, "the end", time.Time{}); err != nil && !isNotFound(err) {
+		if err := c.Pause(limited, id, "the end", time.Time{}); err != nil && !isNotFound(err) {
 			w.fail("pause", id, "at the end: %v", err)
 		}
 	}
 	if w.pause(3*w.TTL + 15*time.Second) {
 		w.check.nothingLeft()
-		w.verify(ctx)
+		w.verify(limited)
+	}
+	if w.Tasks && w.raft == nil && !w.violated() {
+		w.outlastOutage(ctx, c)
 	}
 }
