@@ -59,7 +59,7 @@ func findBrowser(t *testing.T) string {
 }
 
 // startPod runs a pod on store until the test ends. Its handlers are work (succeeds), bad (fails),
-// long (runs until cancelled) and flaky (fails once).
+// long (runs until cancelled), later (snoozes) and flaky (fails once).
 func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	t.Helper()
 	s, err := core.New(store, &core.Options{Name: "p", OnEvent: func(core.Event) {}})
@@ -83,6 +83,7 @@ func startPod(t *testing.T, store core.Store) *core.Scheduler {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
+	s.Handle("later", func(context.Context, core.Run) error { return core.Snooze(time.Hour) })
 	s.Handle("bad", func(context.Context, core.Run) error { return errors.New("no luck") })
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -329,6 +330,7 @@ func TestDashboardOnPhone(t *testing.T) {
 		{"phone-now", "#/", "4 jobs"},
 		{"phone-jobs", "#/jobs", "orphan"},
 		{"phone-job", "#/jobs/" + strings.ReplaceAll(long, "/", "~"), "Definition"},
+		{"phone-tasks", "#/tasks", "No failed tasks"},
 		{"phone-day", "#/day", "Current time"},
 		{"phone-new", "#/new", "Schedule"},
 		{"phone-edit", "#/edit/bad", "Save"},

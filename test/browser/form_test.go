@@ -16,6 +16,7 @@ import (
 // any preview response can arrive.
 func (v *visitor) fillAndSubmit(fields ...string) {
 	v.t.Helper()
+	v.do("the form is shown", wait(fmt.Sprintf(`!!document.getElementById("f-" + %q)`, fields[0])))
 	var script strings.Builder
 	for i := 0; i < len(fields); i += 2 {
 		fmt.Fprintf(&script, `{ const e = document.getElementById("f-" + %q); e.value = %q; e.dispatchEvent(new Event("input", {bubbles: true})); }`, fields[i], fields[i+1])
@@ -44,7 +45,7 @@ func TestFormSendsWhatIsTyped(t *testing.T) {
 	}
 	v.do("edit it", click(`[href^="#/edit"]`), see("At 05:00"))
 	v.fillAndSubmit("schedule", "0 6 * * *")
-	v.do("it is saved", see("Saved nightly"))
+	v.do("it is saved", see("Saved nightly"), see("Definition"))
 	if got, _, _ := v.stored("nightly"); got != "cron 0 6 * * * Europe/Paris" {
 		t.Errorf("saved: %s", got)
 	}

@@ -38,6 +38,10 @@ func TestRelease(t *testing.T) {
 		"http":            {testHTTP, later},
 		"stored-features": {testStoredFeatures, later},
 		"mixed-features":  {testMixedFeatures, later},
+		"tasks":           {testTasks, all},
+		"maintenance":     {testMaintenance, all},
+		"migration":       {testMigration, all},
+		"progress":        {testProgress, all},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

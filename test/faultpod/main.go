@@ -7,7 +7,8 @@
 //
 // Its "record" handler writes to the execution log when a run starts, whereas the belfry binary's
 // handler writes when a run ends. A killed run therefore leaves a line, and a trigger that started
-// twice leaves two. The handler ignores cancellation.
+// twice leaves two. The handler ignores cancellation. With -task-log, the pod also has a "task"
+// handler, which writes to a more compact log (see taskLog).
 package main
 
 import (
@@ -46,6 +47,7 @@ func main() {
 type config struct {
 	backend  string
 	evidence string
+	taskLog  string
 	adopt    string
 	options  core.Options
 	faults   faults
@@ -78,6 +80,7 @@ func parse(args []string) (*config, error) {
 	f := flag.NewFlagSet("faultpod", flag.ContinueOnError)
 	f.StringVar(&p.backend, "backend", "", "URL of the store")
 	f.StringVar(&p.evidence, "evidence", "", "directory for the execution log")
+	f.StringVar(&p.taskLog, "task-log", "", "file to which the task handler appends")
 	f.StringVar(&p.options.Name, "name", "", "the pod's name")
 	f.DurationVar(&p.options.SessionTTL, "session-ttl", 10*time.Second, "time without a heartbeat after which other pods take over")
 	f.StringVar(&p.adopt, "on-rollback", "stop", "stop or adopt")
@@ -130,6 +133,14 @@ func run(ctx context.Context, args []string) error {
 	}
 	p.options.Logger = slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	slog.SetDefault(p.options.Logger) // also used by stores that log
+	var tasks taskLog
+	if p.taskLog != "" {
+		if tasks.file, err = os.OpenFile(p.taskLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err != nil {
+			return err
+		}
+		defer tasks.file.Close() //nolint:errcheck // every write is unbuffered and checked
+		p.options.OnEvent = p.onEvent(tasks)
+	}
 	store, err := all.Openers().Open(ctx, p.backend)
 	if err != nil {
 		return err
@@ -142,6 +153,9 @@ func run(ctx context.Context, args []string) error {
 	}
 	writer := evidence.NewWriter(p.evidence)
 	s.Handle("record", p.handler(writer))
+	if p.taskLog != "" {
+		s.Handle("task", p.taskHandler(tasks))
+	}
 	stop := p.faults.listen()
 	err = s.Run(ctx)
 	stop()
@@ -197,12 +211,17 @@ func (p *config) handler(w *evidence.Writer) core.Handler {
 		if err != nil {
 			return err
 		}
-		half := p.handlerDuration(run.Job) / 2
-		<-time.After(half)
-		p.faults.at(midRun, run.Job)
-		<-time.After(half)
+		p.work(run.Job)
 		return nil
 	}
+}
+
+// work waits for the job's handler duration. The mid-run fault point is halfway through.
+func (p *config) work(job string) {
+	half := p.handlerDuration(job) / 2
+	<-time.After(half)
+	p.faults.at(midRun, job)
+	<-time.After(half)
 }
 
 // handlerDuration returns a duration between the configured minimum and maximum. It is derived from

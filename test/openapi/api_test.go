@@ -75,6 +75,9 @@ func pod(t *testing.T) (*core.Scheduler, http.Handler) {
 			t.Fatal(err)
 		}
 	}
+	if _, err := s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "1", AtMostOnce: true}); err != nil {
+		t.Fatal(err)
+	}
 	return s, web.Handler(s, nil)
 }
 
@@ -120,6 +123,8 @@ func TestResponsesMatchDocument(t *testing.T) {
 			{"GET", "runs/" + run + "/output", ""},
 			{"GET", "runs/bad/output", ""},
 			{"GET", "runs/new/output", ""},
+			{"GET", "runs/bad/log", ""},
+			{"GET", "jobs/bad/archived-runs", ""},
 			{"POST", "runs/" + run + "/cancel", `{"reason": "x"}`},
 			{"GET", "pods", ""},
 			{"PUT", "calendars/de", `{"days": [{"day": "2000-01-01", "name": "New Year"}, {"day": "2000-01-03", "last": "2000-01-05"}]}`},
@@ -130,11 +135,30 @@ func TestResponsesMatchDocument(t *testing.T) {
 			{"GET", "jobs/night", ""},
 			{"GET", "day", ""},
 			{"GET", "groups", ""},
+			{"GET", "groups/x", ""},
+			{"POST", "tasks", `{"handler": "work", "id": "1", "at": "2001-01-01T00:00:00Z", "retention": "2h", "group": "x", "group_rate": "5/s"}`},
+			{"POST", "tasks", `{"handler": "work", "id": "1", "retry": {"max": 2, "delay": "5s"}}`},
+			{"GET", "jobs/work,1", ""},
+			{"PATCH", "tasks/work,1", `{"at": "2002-01-01T00:00:00Z"}`},
+			{"GET", "tasks?limit=1", ""},
+			{"DELETE", "tasks/work,1", ""},
+			{"GET", "failed-tasks", ""},
+			{"POST", "tasks/bad,1/retry", ""},
 			{"GET", "schedules/preview?text=@daily&days_off=de", ""},
 			{"DELETE", "jobs/night", ""},
 			{"DELETE", "calendars/de", ""},
 			{"DELETE", "calendars/none", ""},
 			{"GET", "schedules/preview?text=@daily", ""},
+			{"POST", "jobs/new/rollback", `{}`},
+			{"POST", "tokens", `{"name": "ci", "role": "editor", "prefixes": ["a/"]}`},
+			{"DELETE", "tokens/ci", ""},
+			{"GET", "tokens", ""},
+			{"PUT", "maintenance/hold", `{"reason": "x", "queue": "other"}`},
+			{"PUT", "pods/p/cordon", `{"reason": "x"}`},
+			{"GET", "maintenance", ""},
+			{"DELETE", "pods/p/cordon", ""},
+			{"DELETE", "maintenance/hold?queue=other", ""},
+			{"GET", "audit", ""},
 			{"GET", "openapi.json", ""},
 			{"GET", "jobs/none", ""},
 			{"GET", "jobs?limit=0x", ""},

@@ -1,0 +1,138 @@
+// Package archive tests the archive with real pods, on a directory and on a local S3 server.
+package archive
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/belfry-io/belfry/archive"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+)
+
+var size = flag.Int64("bytes", 20_000_000, "size of the output in TestLargeLog")
+
+// startS3 starts an S3 server, sets fixed keys and returns the URL of an archive.
+func startS3(t *testing.T) string {
+	t.Helper()
+	objects := s3mem.New()
+	if err := objects.CreateBucket("logs"); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(gofakes3.New(objects).Server())
+	t.Cleanup(server.Close)
+	t.Setenv("BELFRY_ARCHIVE_ACCESS_KEY", "test-key")
+	t.Setenv("BELFRY_ARCHIVE_SECRET_KEY", "test-secret")
+	return "s3://logs/belfry?region=us-east-1&endpoint=" + server.URL
+}
+
+type cluster struct {
+	t        *testing.T
+	bin, url string
+	pod      *proctest.Pod
+}
+
+func start(t *testing.T, bin, location string) *cluster {
+	t.Helper()
+	c := &cluster{t: t, bin: bin, url: proctest.StartRedis(t).URL("")}
+	c.pod = proctest.StartPod(t, bin, "worker", "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir())
+	c.await("worker", "pods")
+	return c
+}
+
+func (c *cluster) command(args ...string) *exec.Cmd {
+	return exec.Command(c.bin, append([]string{"--backend", c.url}, args...)...)
+}
+
+// await repeats a command until it prints text.
+func (c *cluster) await(text string, args ...string) {
+	c.t.Helper()
+	proctest.Eventually(c.t, 2*time.Minute, fmt.Sprint(text, " from ", args), func() bool {
+		out, _ := c.command(args...).CombinedOutput()
+		return strings.Contains(string(out), text)
+	})
+}
+
+func (c *cluster) run(job, script string, flags ...string) {
+	c.t.Helper()
+	for _, args := range [][]string{{"job", "add", job, "--at", "2100-01-01T00:00:00Z", "--", "sh", "-c", script}, append([]string{"job", "run", job}, flags...)} {
+		if out, err := c.command(args...).CombinedOutput(); err != nil {
+			c.t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+	}
+}
+
+// memory returns a field of the pod's /proc status in bytes.
+func (c *cluster) memory(field string) (n int64) {
+	c.t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.pod.Pid()))
+	_, value, _ := strings.Cut(string(status), field+":")
+	if _, bad := fmt.Sscan(value, &n); err != nil || bad != nil {
+		c.t.Fatal(err, bad)
+	}
+	return n << 10
+}
+
+func digest(t *testing.T, cmd *exec.Cmd) []byte {
+	t.Helper()
+	sum, stderr := sha256.New(), &strings.Builder{}
+	cmd.Stdout, cmd.Stderr = sum, stderr
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd.Args, err, stderr)
+	}
+	return sum.Sum(nil)
+}
+
+func TestLargeLog(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("NOT TESTED: the test reads the pod's memory from /proc")
+	}
+	bin, script := proctest.BuildBelfry(t), fmt.Sprintf("seq 100000000000 | head -c %d", *size)
+	want := digest(t, exec.Command("sh", "-c", script))
+	for name, location := range map[string]string{"directory": t.TempDir(), "s3": startS3(t)} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, bin, location)
+			reader, err := archive.Open(location, &archive.Options{AccessKey: "test-key", SecretKey: "test-secret"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			before, begin := c.memory("VmRSS"), time.Now()
+			c.run("large", script, "--follow")
+			ran := time.Since(begin)
+			proctest.Eventually(t, 10*time.Minute, "the upload ends", func() bool {
+				log, err := reader.Log(t.Context(), archive.LogQuery{Job: "large"})
+				return err == nil && len(log.Notes()) == 0
+			})
+			grown, uploaded := c.memory("VmHWM")-before, time.Now()
+			got := digest(t, c.command("job", "logs", "large", "--full"))
+			t.Logf("%d bytes: the run took %v, archived after %v, read in %v; the pod's peak RSS grew by %.1f MB",
+				*size, ran, uploaded.Sub(begin), time.Since(uploaded), float64(grown)/1e6)
+			if !bytes.Equal(got, want) || grown >= 50e6 {
+				t.Errorf("the log has the digest %x, want %x; the pod grew by %d bytes", got, want, grown)
+			}
+		})
+	}
+}
+
+func TestKilledPodLeavesAnIncompleteLogOnS3(t *testing.T) {
+	c := start(t, proctest.BuildBelfry(t), startS3(t))
+	c.run("short", "echo done", "--follow")
+	c.await("deleted", "job", "delete", "short")
+	c.await(" succeeded ", "runs", "short", "--since", "-90d")
+	c.run("long", "for i in $(seq 600); do echo working || exit; sleep 0.2; done")
+	c.await("working", "job", "logs", "long", "--full")
+	c.pod.Kill()
+	c.await("the log is incomplete", "job", "logs", "long", "--full")
+	c.await("working", "job", "logs", "long", "--full")
+}

@@ -1,0 +1,58 @@
+package browser
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/belfry-io/belfry/archive"
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/web"
+)
+
+// TestLogPage pages through a 5 MB log, goes to a line, searches the log and downloads it.
+func TestLogPage(t *testing.T) {
+	store := memory.New()
+	v := visit(t, store, web.Options{Archive: archive.NewFinder(store, nil)})
+	a, err := archive.Open(t.TempDir(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, opts := archive.NewWriter(a, nil), core.Options{Name: "archiving", Queues: []string{"big"}, OnEvent: func(core.Event) {}}
+	w.Attach(&opts)
+	s, err := core.New(store, &opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	s.Handle("print", func(_ context.Context, run core.Run) error {
+		defer stop()
+		for i := range 100_000 {
+			fmt.Fprintf(run.Output(), "<b>row</b> %06d %031d\n", i+1, 0)
+		}
+		return nil
+	})
+	job := hourly("team/export", "print")
+	job.Queue = "big"
+	v.put(job)
+	w.Start(ctx, s, store)
+	_, err = s.RunNow(ctx, job.ID)
+	if err = errors.Join(err, s.Run(ctx), w.Close(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	v.do("the tail", desktop(), chromedp.Navigate(v.base+"#/jobs/team~export"), see("last 16 KiB of 5.0 MB"), click(`a[href^="#/log/"]`))
+	v.do("the first page", see("100,000 lines, 5.0 MB"), see("<b>row</b> 000200"), click(`a.button[href$="line=201"]`), see("row</b> 000400"))
+	v.do("go to a line", typeIn("#seek [name=line]", "1200"), click("#seek button"), wait(`document.querySelector(".log div")?.textContent.startsWith("1200<b>row</b> 001200")`))
+	v.shot("log")
+	v.do("search", typeIn("#seek [name=q]", "ROW</b> 07777"), click("#seek button"), see("077779"), wait(`document.querySelectorAll(".log div").length === 10`))
+	if size := evaluate[int](v, `fetch(document.querySelector("a[download]").href).then(r => r.text()).then(text => text.length)`); size != 5_000_000 {
+		t.Errorf("the download has %d bytes", size)
+	}
+	v.do("the archived runs", click("h1 a"), click(`a[href^="#/history/"]`), see("Archived runs of team/export"), click(`.needs a[href^="#/log/"]`), see("100,000 lines"))
+	v.checkScriptErrors()
+}

@@ -1,0 +1,133 @@
+// Package example_test checks that the example service works as a module of its own.
+package example_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+)
+
+// waitLimit limits each wait. It is reached only if the test fails.
+const waitLimit = time.Minute
+
+func TestServiceRunsOutsideTheCheckout(t *testing.T) {
+	redis := proctest.StartRedis(t, "--maxmemory-policy", "noeviction")
+	texts := make(chan string, 100)
+	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var m struct {
+			Text string `json:"text"`
+		}
+		if err := json.NewDecoder(r.Body).Decode(&m); err != nil || r.Header.Get("Idempotency-Key") == "" {
+			t.Errorf("message with headers %v: %v", r.Header, err)
+		}
+		texts <- m.Text
+	}))
+	defer provider.Close()
+
+	addr := proctest.QuietAddr(t)
+	cmd := exec.CommandContext(t.Context(), build(t))
+	cmd.Env = []string{"REDIS_URL=" + redis.URL(""), "MAIL_URL=" + provider.URL, "HTTP_ADDR=" + addr}
+	cmd.Stderr = t.Output()
+	service := proctest.NewProcess(t, "service")
+	if err := service.Begin(cmd); err != nil {
+		t.Fatal(err)
+	}
+	defer service.Kill()
+	waitForListener(t, addr, &service)
+
+	tomorrow := time.Now().Add(24 * time.Hour).Format(time.RFC3339)
+	call(t, "POST", addr+"/reminders/42", fmt.Sprintf(`{"to":"ann","text":"Dentist","at":%q}`, tomorrow))
+	call(t, "PATCH", addr+"/reminders/42", fmt.Sprintf(`{"at":%q}`, time.Now().Add(time.Second).Format(time.RFC3339)))
+	call(t, "POST", addr+"/emails", `{"to":"ann","text":"Welcome"}`)
+	var got []string
+	for len(got) < 2 {
+		select {
+		case text := <-texts:
+			got = append(got, text)
+		case <-time.After(waitLimit):
+			t.Fatalf("the provider received only %q", got)
+		}
+	}
+
+	service.End(syscall.SIGTERM)
+	if !cmd.ProcessState.Success() {
+		t.Errorf("after SIGTERM: %v", cmd.ProcessState)
+	}
+	if slices.Sort(got); !slices.Equal(got, []string{"Dentist", "Welcome"}) || len(texts) > 0 {
+		t.Errorf("the provider received %q and %d more messages", got, len(texts))
+	}
+}
+
+// build copies the example into a new module and returns the path of its binary. The build uses only
+// the module cache.
+func build(t *testing.T) string {
+	t.Helper()
+	checkout, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(checkout, "examples", "service"))); err != nil {
+		t.Fatal(err)
+	}
+	const belfry = "github.com/belfry-io/belfry"
+	for _, args := range [][]string{
+		{"mod", "init", "example.com/service"},
+		{"mod", "edit", "-require", belfry + "@v0.0.0", "-replace", belfry + "=" + checkout},
+		{"build", "-mod=mod", "-o", "service", "."},
+	} {
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOPROXY=off", "GOSUMDB=off", "GOWORK=off")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", cmd, err, out)
+		}
+	}
+	return filepath.Join(dir, "service")
+}
+
+func waitForListener(t *testing.T, addr string, service *proctest.Process) {
+	t.Helper()
+	timeout := time.After(waitLimit)
+	for {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
+		if err == nil {
+			_ = conn.Close()
+			return
+		}
+		select {
+		case <-service.Done():
+			t.Fatal("the service exited")
+		case <-timeout:
+			t.Fatal(err)
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+func call(t *testing.T, method, target, body string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+target, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s %s: %s", method, target, resp.Status)
+	}
+}
