@@ -41,3 +41,14 @@ func TestUnitAllowsChromiumCalls(t *testing.T) {
 		}
 	}
 }
+
+// ProtectSystem=strict would make the archive and its spool read-only.
+func TestUnitHasAWritableArchive(t *testing.T) {
+	t.Parallel()
+	if env := unitSetting(t, "Environment"); !slices.Contains(env, "BELFRY_ARCHIVE=/var/lib/belfry/archive") {
+		t.Errorf("the environment is %v", env)
+	}
+	if slices.Contains(unitSetting(t, "ProtectSystem"), "strict") {
+		t.Error("the sandbox makes /var read-only")
+	}
+}

@@ -62,6 +62,22 @@ groups:
           summary: "{{ $value }} jobs are failing"
           description: The latest run of these jobs did not succeed, and no retries remain. Search the dashboard for is:failing to list them.
 
+      - alert: BelfryTasksOverdue
+        expr: max(belfry_overdue_tasks) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "At least {{ $value }} tasks are overdue and have not been claimed"
+          description: No live pod has the handler of these tasks, or the pods cannot keep up. The dashboard's Now page shows the cause.
+
+      - alert: BelfryTasksFailed
+        expr: max(belfry_failed_tasks) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} tasks have failed"
+          description: These tasks have no retries left. Retry or delete them on the dashboard's Tasks page.
+
       # The dispatch delay excludes waits for a group slot, a retry or the previous run.
       - alert: BelfryLate
         expr: histogram_quantile(0.99, sum by (le) (rate(belfry_dispatch_delay_seconds_bucket[10m]))) > 10

@@ -54,6 +54,24 @@ tests:
       - {expr: *firing, eval_time: 14m, exp_samples: []}
       - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="BelfryJobsFailing"}', value: 1}]}
 
+  - name: BelfryTasksOverdue
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_overdue_tasks', values: '3x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="BelfryTasksOverdue"}', value: 1}]}
+
+  - name: BelfryTasksFailed
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_failed_tasks', values: '3x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="BelfryTasksFailed"}', value: 1}]}
+
   - name: BelfryLate
     interval: 1m
     input_series:
