@@ -14,7 +14,7 @@ import (
 func TestDocsQuoteExamples(t *testing.T) {
 	t.Parallel()
 	var examples []string
-	for _, name := range glob(t, "examples/*/*.go", "*/example*_test.go") {
+	for _, name := range glob(t, "examples/*/*.go", "*/example*_test.go", "backend/*/example*_test.go") {
 		examples = append(examples, read(t, name))
 	}
 	blocks := 0
