@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 30m # CI runs the linters at the lowest priority
   build-tags: [belfrysim]
 
 linters:

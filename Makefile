@@ -70,7 +70,7 @@ RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -paral
 
 # These packages of the test module judge real processes by wall-clock time. They run one at a time.
 # They do not use the race detector, because the processes that they start do not have it either.
-TIMED := ./faults ./compat
+TIMED := ./faults ./compat ./scale ./migration
 
 .PHONY: short
 short: ## unit tests and step scripts; starts no server
@@ -140,6 +140,7 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 .PHONY: simulate
 simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clusters, and check that broken rules are caught
 	go test -C test -tags belfrysim -timeout 30m ./sim -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+	go test -C test -tags belfrysim -timeout 30m ./migration -run '^Test(Simulation|BrokenRules)$$' -seeds=$(SEEDS)
 
 .PHONY: soak
 soak: ## simulate 1,000 clusters of each kind with long faults; takes about two hours
@@ -150,6 +151,12 @@ SOAK ?= 10m
 .PHONY: soak-pods
 soak-pods: ## check two pods for leaks during SOAK (10m), with jobs that fail, hang and fork; needs root
 	go test -C test -count=1 -timeout 3h -v ./faults -run '^TestSoakPods$$' -args -soak $(SOAK)
+
+SOAK_TASKS ?= 1000000
+
+.PHONY: soak-tasks
+soak-tasks: ## pass SOAK_TASKS (1000000) tasks through four pods on Redis while pods are killed, and check that the store shrinks
+	go test -C test -count=1 -timeout 1h -v ./faults -run '^TestSoakTasks$$' -args -tasks $(SOAK_TASKS)
 
 FAULTS ?= .
 
@@ -165,6 +172,7 @@ PEERS := bin/belfry-peers
 BENCH_BACKENDS ?= redis,etcd,raft:3,memory
 BENCH_PEERS ?= gocron,asynq,river,go-quartz
 COMPARE_FLAGS ?= --jobs 100000 --for 3s --limits 500ms --find-ceiling --take-over --stall 2s
+BENCH_TASKS ?= 25000
 
 # Time limit of the benchmark in seconds. Installing and building count towards it.
 BENCH_SECONDS ?= 1140
@@ -173,7 +181,29 @@ BENCH_SECONDS ?= 1140
 bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench within 20 minutes
 	@$(MAKE) --no-print-directory bench-tools; \
 	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start --backends $(BENCH_BACKENDS) --peers "$(BENCH_PEERS)" \
-		$(COMPARE_FLAGS) --within $$(($(BENCH_SECONDS) - SECONDS))s --dir bin/bench
+		--tasks $(BENCH_TASKS) $(COMPARE_FLAGS) --within $$(($(BENCH_SECONDS) - SECONDS))s --dir bin/bench
+
+TASKS_BACKENDS ?= redis,etcd,raft:3
+TASKS_FLAGS ?= --for 3s
+
+.PHONY: bench-tasks
+bench-tasks: bench-tools ## compare one-off tasks on TASKS_BACKENDS, asynq and River; writes a report to bin/bench-tasks in about 2 minutes
+	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start --backends $(TASKS_BACKENDS) --peers asynq,river \
+		--repeat 0 --limits 0s --tasks $(BENCH_TASKS) $(TASKS_FLAGS) --dir bin/bench-tasks
+
+SCALE_BACKEND ?= redis
+SCALE_JOBS ?= 1000000
+SCALE_PHASES ?= load,requests,outage,burst
+SCALE_FLAGS ?=
+
+.PHONY: bench-scale
+bench-scale: ## measure SCALE_PHASES with SCALE_JOBS (1000000) jobs on SCALE_BACKEND (redis; redis-cluster, raft, etcd); writes a report to bin/bench-scale
+	BELFRY_REQUIRE=redis,etcd go test -C test -vet=off -count=1 -timeout 2h -v ./scale -run '^TestScale$$' \
+		-args -backend $(SCALE_BACKEND) -jobs $(SCALE_JOBS) -phases $(SCALE_PHASES) $(SCALE_FLAGS)
+
+.PHONY: bench-archive
+bench-archive: ## check that a job can print 1 GB, that the pod grows by under 50 MB, and that the log reads back exactly
+	BELFRY_REQUIRE=redis go test -C test -vet=off -count=1 -timeout 30m -v ./archive -run '^TestLargeLog$$' -args -bytes 1000000000
 
 AGAINST ?= HEAD
 
@@ -237,3 +267,7 @@ compose-raft: ## the four-pod test on embedded Raft, in containers
 .PHONY: compose-redis
 compose-redis: ## the four-pod test on Redis, in containers
 	compose/test.sh redis
+
+.PHONY: compose-migration
+compose-migration: ## move the four-pod workload from Raft to Redis, to etcd and back, in containers
+	compose/migration/test.sh

@@ -74,13 +74,16 @@ func rules() []rule {
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
+		{dir: "archive", own: []string{"core"}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", textfile, "internal/spelling", timetext}, external: []string{yaml}},
-		{dir: "web", own: []string{"core", "internal/daysoff", explain, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
+		{dir: "internal/remote", own: []string{"archive", "core", explain}},
+		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", explain, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
+		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core"}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
 		{dir: "cli/handlers", own: []string{"core", "evidence", textfile}, external: []string{otel}},
 		{
@@ -110,12 +113,13 @@ func rules() []rule {
 		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", external: []string{goRedis}, harness: true},
+		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/etcdtest", external: []string{etcd, zap}, harness: true},
 		{
 			dir: "test", own: []string{anything}, harness: true,
 			tests: []string{
 				goRedis, etcd, zap, robfig, "github.com/adhocore/gronx", "github.com/netresearch/go-cron",
-				"github.com/chromedp", "github.com/pb33f", "golang.org/x/exp",
+				"github.com/chromedp", "github.com/pb33f", "golang.org/x/exp", "github.com/johannesboyne/gofakes3",
 			},
 		},
 	}

@@ -21,7 +21,7 @@ func sleeps(f *ast.File) []token.Pos {
 			return true
 		}
 		switch types.ExprString(call.Fun) {
-		case "synctest.Test", "withPods", "withFleet": // the last two wrap synctest.Test
+		case "synctest.Test", "withPods", "withFleet", "withSlowClient": // the others wrap synctest.Test
 			for _, arg := range call.Args {
 				if lit, ok := arg.(*ast.FuncLit); ok {
 					bubbles = append(bubbles, lit)
@@ -38,12 +38,13 @@ func sleeps(f *ast.File) []token.Pos {
 }
 
 // TestNoSleepOutsideBubbles allows time.Sleep only on the fake clock of testing/synctest. The fault
-// tests are exempt because they run real processes for a fixed time.
+// tests, the migration tests and the scale benchmark are exempt because they run a workload on real
+// servers for a fixed time.
 func TestNoSleepOutsideBubbles(t *testing.T) {
 	t.Parallel()
 	files, fset := sources(t)
 	for _, s := range files {
-		if !s.test || s.pkg == "test/faults" {
+		if !s.test || s.pkg == "test/faults" || s.pkg == "test/scale" || s.pkg == "test/migration" {
 			continue
 		}
 		for _, pos := range sleeps(s.file) {
