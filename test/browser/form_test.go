@@ -114,3 +114,39 @@ func TestFailedRunIsRerun(t *testing.T) {
 	v.do("all is well", chromedp.Navigate(v.base+"#/"), see("No problems"), see("recovered"), wait(`!!document.querySelector(".lane .says[title^=failed]")`))
 	v.checkScriptErrors()
 }
+
+// TestFormIgnoresLateResponse opens the form of job a and then the form of job b. The response for a
+// arrives last, and must not replace the form of b.
+func TestFormIgnoresLateResponse(t *testing.T) {
+	for name, deleted := range map[string]bool{"definition": false, "error": true} {
+		t.Run(name, func(t *testing.T) {
+			v := newVisitor(t, web.Options{})
+			v.put(hourly("b", "work"))
+			if !deleted {
+				v.put(hourly("a", "work"))
+			}
+			v.do("the first page", desktop(), chromedp.Navigate(v.base+"#/jobs"), see("every hour"))
+			evaluate[bool](v, `{
+				const send = fetch;
+				window.fetch = async (url, options) => {
+					const response = await send(url, options);
+					if (url.endsWith("jobs/a") && !window.deliver) await new Promise(resolve => { window.deliver = resolve; });
+					return response;
+				};
+			} true`)
+			v.do("edit a", chromedp.Navigate(v.base+"#/edit/a"), wait(`!!window.deliver`))
+			v.do("edit b", chromedp.Navigate(v.base+"#/edit/b"), see("Edit b"))
+			// The round trips give the page time to process the late response.
+			evaluate[bool](v, `(async () => { deliver(); for (let i = 0; i < 10; i++) await fetch("api/v1/pods"); return true; })()`)
+			if !evaluate[bool](v, `!!document.querySelector("form.edit")`) {
+				t.Fatal("the late response has removed the form")
+			}
+			v.fillAndSubmit("handler", "bad")
+			v.do("it is saved", see("Saved "), see("Definition"))
+			if _, handler, _ := v.stored("b"); handler != "bad" {
+				t.Errorf("the form of b did not change b, whose handler is %s", handler)
+			}
+			v.checkScriptErrors()
+		})
+	}
+}

@@ -5,8 +5,8 @@ import { ask, field, toast } from './dialog.js';
 let pods = [], tokens, denied;
 
 // load reads the lists that the page's stream does not contain.
-async function load(draw) {
-	[{ pods }, { tokens }] = await Promise.all([api('GET', 'pods'), api('GET', 'tokens').catch(p => { denied = p.text; return {}; })]);
+async function load(draw, get = url => api('GET', url)) {
+	[{ pods }, { tokens }] = await Promise.all([get('pods'), get('tokens').catch(p => { denied = p.text; return {}; })]);
 	draw();
 }
 
@@ -18,10 +18,10 @@ const scope = t => [t.role, ...Object.keys(lists).filter(k => t[k]).map(k => `${
 
 export const page = {
 	url: () => 'maintenance',
-	enter(_, __, draw) {
+	enter(_, __, draw, get) {
 		clearInterval(page.timer);
 		page.timer = setInterval(() => location.hash !== '#/admin' ? clearInterval(page.timer) : document.hidden || load(draw).catch(() => {}), 2000);
-		return load(draw);
+		return load(draw, get);
 	},
 	render(d) {
 		const cordoned = d.cordons.map(c => c.pod), names = [...new Set([...pods.map(p => p.name), ...cordoned])];

@@ -11,7 +11,7 @@ import { ask, field, toast } from './dialog.js';
 
 const $ = id => document.getElementById(id);
 const main = $('main');
-let page, id, source, data, seen, failed, asked = 0;
+let page, id, source, data, seen, failed, asked = 0, visits = 0;
 const lazy = { calendars: null, log: null, history: null, audit: null, admin: null }; // pages that load on first use
 
 // go shows the page for the URL fragment, such as #/jobs/billing~invoices?fire=...
@@ -33,7 +33,9 @@ function go() {
 	}
 	data = page.data = undefined;
 	failed = null;
-	Promise.resolve(page.enter?.(name, query, draw)).catch(p => {
+	// get never settles after the user has left, so that a late response cannot replace the next page.
+	const visit = ++visits, get = url => api('GET', url).finally(() => visit === visits || new Promise(() => {}));
+	Promise.resolve(page.enter?.(name, query, draw, get)).catch(p => {
 		showError(failed = p);
 		// Retry after a server error. A page with a stream reconnects automatically.
 		if (!url && !(p.status < 500)) setTimeout(() => { if (failed === p) go(); }, 3000);

@@ -68,12 +68,14 @@ let job, first, before, preview, problems, timer;
 let pods, groups, calendars, jobs;
 
 export const page = {
-	async enter(id, _, again) {
+	async enter(id, _, again, get) {
 		job = preview = before = null;
 		problems = {};
-		const d = id && await api('GET', 'jobs/' + path(id));
+		clearTimeout(timer);
+		previews++;
+		const d = id && await get('jobs/' + path(id));
 		if (d && !d.definition) throw new Problem({ title: `This pod cannot read ${id}`, detail: d.health.problem, remedy: d.health.remedy });
-		[pods, { groups }, { calendars }, { jobs }] = await Promise.all(['pods', 'groups', 'calendars', 'jobs?limit=20'].map(url => api('GET', url)));
+		[pods, { groups }, { calendars }, { jobs }] = await Promise.all(['pods', 'groups', 'calendars', 'jobs?limit=20'].map(get));
 		job = d ? typed(d.definition) : { zone: here };
 		before = d;
 		const [, cron, zone] = job.schedule?.match(/^cron (.*) (\S+)$/) || [];

@@ -1,12 +1,12 @@
 // A job's outcomes from the archive.
-import { h, api, path, link, at, mark, word, kindOf, sentence, logLink } from './lib.js';
+import { h, path, link, at, mark, word, kindOf, sentence, logLink } from './lib.js';
 
 let got;
 
 export const page = {
-	async enter(id, query, draw) {
+	async enter(id, query, draw, get) {
 		got = null;
-		got = await api('GET', `jobs/${path(id)}/archived-runs?limit=50&${query}`).catch(error => ({ error }));
+		got = await get(`jobs/${path(id)}/archived-runs?limit=50&${query}`).catch(error => ({ error }));
 		draw();
 	},
 	render: (_, id) => [

@@ -91,13 +91,9 @@ async function ask(id, fire, d, again) {
 	const state = JSON.stringify([id, fire, d.recent.find(o => o.fire === fire)?.kind, d.pending.map(r => r.state + r.attempt), d.paused]);
 	if (state === askedFor) return;
 	askedFor = state;
-	try {
-		const answer = await api('GET', `runs/${path(id)}${fire ? '@' + fire : ''}`);
-		if (askedFor !== state) return;
-		why = answer;
-	} catch (e) {
-		why = { verdict: 'could not be loaded', fire, chain: [{ about: 'problem', text: e.text }] };
-	}
+	const answer = await api('GET', `runs/${path(id)}${fire ? '@' + fire : ''}`).catch(e => ({ verdict: 'could not be loaded', fire, chain: [{ about: 'problem', text: e.text }] }));
+	if (askedFor !== state) return;
+	why = answer;
 	again();
 }
 
