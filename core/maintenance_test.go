@@ -90,7 +90,10 @@ func teamJob(id string, schedule core.Schedule, does string) core.Job {
 
 // TestHoldStopsEveryKindOfStart also checks that each waiting run starts exactly once after the hold.
 func TestHoldStopsEveryKindOfStart(t *testing.T) {
+	// The queue's hold is shorter, because the other queue keeps running and makes virtual time expensive.
+	lengths := map[string]time.Duration{"fleet": 3 * time.Hour, "queue": 20 * time.Minute, "timed": 3 * time.Hour}
 	for _, h := range []core.Hold{{Reason: "fleet"}, {Reason: "queue", Queue: core.DefaultQueue}, {Reason: "timed"}} {
+		length := lengths[h.Reason]
 		t.Run(h.Reason, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, ctx := startTeamFleet(t, nil), t.Context()
@@ -106,14 +109,14 @@ func TestHoldStopsEveryKindOfStart(t *testing.T) {
 					<-time.After(time.Second)
 				}
 				if h.Reason == "timed" {
-					h.Until = time.Now().Add(20*time.Minute + 2*time.Second + time.Millisecond)
+					h.Until = time.Now().Add(length + 2*time.Second + time.Millisecond)
 				}
 				f.check(f.Hold(ctx, h))
 				<-time.After(2 * time.Second)
 				_, manual := f.RunNow(ctx, "manual")
 				task, err := f.Enqueue(ctx, core.Task{Handler: "work"})
 				f.check(manual, err)
-				held := countByJob(f.during(20 * time.Minute))
+				held := countByJob(f.during(length))
 				if (held["other"] > 1000) != (h.Queue != "") || len(held) != min(1, len(h.Queue)) {
 					t.Errorf("starts during the hold: %v", held)
 				}
@@ -126,7 +129,7 @@ func TestHoldStopsEveryKindOfStart(t *testing.T) {
 						t.Errorf("%s started %d times after the hold", id, after[id])
 					}
 				}
-				if j, _ := f.Job(ctx, "tick"); after["paused"]+after["up"] > 0 || after["tick"] < 18 || after["everywhere"] < 36 || !j.Counts.Balanced() || j.Counts.Fires < 20*60 {
+				if j, _ := f.Job(ctx, "tick"); after["paused"]+after["up"] > 0 || after["tick"] < 18 || after["everywhere"] < 36 || !j.Counts.Balanced() || j.Counts.Fires < uint64(length.Seconds()) {
 					t.Errorf("starts after the hold: %v; counts: %+v", after, j.Counts)
 				}
 			})
