@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -14,8 +15,10 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestLogPage pages through a 5 MB log, goes to a line, searches the log and downloads it.
-func TestLogPage(t *testing.T) {
+// visitArchive archives the given number of runs of the job team/export, and starts a browser. Each
+// run prints the given number of lines of 50 bytes.
+func visitArchive(t *testing.T, runs, lines int) *visitor {
+	t.Helper()
 	store := memory.New()
 	v := visit(t, store, web.Options{Archive: archive.NewFinder(store, nil)})
 	a, err := archive.Open(t.TempDir(), nil)
@@ -30,21 +33,43 @@ func TestLogPage(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	s.Handle("print", func(_ context.Context, run core.Run) error {
-		defer stop()
-		for i := range 100_000 {
+	var left atomic.Int64
+	left.Store(int64(runs))
+	s.Handle("print", func(ctx context.Context, run core.Run) error {
+		for i := range lines {
 			fmt.Fprintf(run.Output(), "<b>row</b> %06d %031d\n", i+1, 0)
 		}
-		return nil
+		if left.Add(-1) == 0 {
+			stop()
+			return nil
+		}
+		_, err := s.RunNow(ctx, run.Job)
+		return err
 	})
-	job := hourly("team/export", "print")
-	job.Queue = "big"
+	job := core.Job{ID: "team/export", Handler: "print", Schedule: core.Manual(), Queue: "big", Overlap: core.OverlapQueue}
 	v.put(job)
 	w.Start(ctx, s, store)
 	_, err = s.RunNow(ctx, job.ID)
 	if err = errors.Join(err, s.Run(ctx), w.Close(t.Context())); err != nil {
 		t.Fatal(err)
 	}
+	return v
+}
+
+// TestArchivedRunsHavePages follows the link to the next page, and then the browser's Back button.
+func TestArchivedRunsHavePages(t *testing.T) {
+	v := visitArchive(t, 57, 1)
+	rows := func(n int) step { return wait(fmt.Sprintf(`document.querySelectorAll(".needs li").length === %d`, n)) }
+	v.do("the first page", desktop(), chromedp.Navigate(v.base+"#/history/team~export"), rows(50))
+	v.do("the second page", click(`a[href*="after="]`), rows(7))
+	evaluate[bool](v, `history.back(); true`)
+	v.do("the first page again", rows(50))
+	v.checkScriptErrors()
+}
+
+// TestLogPage pages through a 5 MB log, goes to a line, searches the log and downloads it.
+func TestLogPage(t *testing.T) {
+	v := visitArchive(t, 1, 100_000)
 	v.do("the tail", desktop(), chromedp.Navigate(v.base+"#/jobs/team~export"), see("last 16 KiB of 5.0 MB"), click(`a[href^="#/log/"]`))
 	v.do("the first page", see("100,000 lines, 5.0 MB"), see("<b>row</b> 000200"), click(`a.button[href$="line=201"]`), see("row</b> 000400"))
 	v.do("go to a line", typeIn("#seek [name=line]", "1200"), click("#seek button"), wait(`document.querySelector(".log div")?.textContent.startsWith("1200<b>row</b> 001200")`))

@@ -25,7 +25,7 @@ function go() {
 	[page, id, page.query] = [to, name, query];
 	$('zone').textContent = zone.utc ? 'UTC' : `${city(zone.name)} time`;
 	$('zone').setAttribute('aria-label', `Times in ${zone.name}; change`);
-	if (same && to !== editPage && url === page.followed) return draw();
+	if (same && url && url === page.followed) return draw();
 	if (!same) {
 		main.replaceChildren(h('p.soft', 'Loading…'));
 		scrollTo(0, 0);
