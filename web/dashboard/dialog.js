@@ -17,13 +17,18 @@ export function ask(title, fields, verb, submit, change, leave = 'Cancel') {
 	const box = h('dialog', { 'aria-label': title }, form), values = () => Object.fromEntries(new FormData(form));
 	form.querySelector('.acts [type=button]').addEventListener('click', () => box.close());
 	form.addEventListener('input', () => change?.(values(), note, form));
+	// A double click must not start a run or a backfill twice.
+	let busy;
 	form.addEventListener('submit', async e => {
 		e.preventDefault();
+		if (busy) return;
+		busy = true;
 		try {
 			await submit(values());
 			box.close();
 		} catch (p) {
 			wrong.textContent = p.text || p.message;
+			busy = false;
 		}
 	});
 	box.addEventListener('close', () => box.remove());
