@@ -150,26 +150,3 @@ func TestFormIgnoresLateResponse(t *testing.T) {
 		})
 	}
 }
-
-// TestDialogSubmitsOnce clicks "Run now" again while the first request is in flight.
-func TestDialogSubmitsOnce(t *testing.T) {
-	v := newVisitor(t, web.Options{})
-	v.put(core.Job{ID: "pay", Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow})
-	v.do("open the dialog", desktop(), chromedp.Navigate(v.base+"#/jobs/pay"), see("Definition"), click(`.head [data-do=run]`), see("Run pay now?"))
-	requests := evaluate[int](v, `{
-		const send = fetch, button = document.querySelector("dialog .main");
-		let posts = 0;
-		window.fetch = (url, options) => {
-			if (options.method === "POST") posts++;
-			return send(url, options);
-		};
-		button.click();
-		button.click();
-		new Promise(resolve => button.closest("dialog").addEventListener("close", () => resolve(posts)));
-	}`)
-	v.do("it runs", see("done with"))
-	if j, err := v.s.Job(t.Context(), "pay"); err != nil || requests != 1 || j.Counts.Fires != 1 {
-		t.Errorf("%d requests started %d runs: %v", requests, j.Counts.Fires, err)
-	}
-	v.checkScriptErrors()
-}

@@ -145,12 +145,16 @@ async function endPauses(pauses) {
 const actions = {
 	async run(d) {
 		const list = ids(d), own = list.length === 1 && (await api('GET', 'jobs/' + path(list[0]))).definition.payload, old = own === undefined ? '' : JSON.stringify(own, null, 2);
+		// If the request fails for some jobs, the next click starts only those.
+		const started = new Map();
 		ask(`Run ${named(list)} now?`, list.length === 1 && h('details', h('summary', 'Use a different payload'), field('Payload for this run only', 'payload', { rows: 5, spellcheck: 'false' }, 'textarea', old)), 'Run now', async v => {
 			let body = {};
 			if (v.payload && v.payload !== old) body = { payload: json(v.payload) };
-			const got = await each(list, job => api('POST', jobURL(job, 'runs'), body));
+			let wrong;
+			await each(list, job => started.has(job) || api('POST', jobURL(job, 'runs'), body).then(run => started.set(job, run), e => { wrong = e; }));
+			if (wrong) throw started.size ? Error(`${named([...started.keys()])} started and will not start again. ${wrong.text}`) : wrong;
 			toast(`${named(list)} started`);
-			if (page === jobPage) location.hash = link(got[0].job, got[0].fire);
+			if (page === jobPage) location.hash = link(started.get(list[0]).job, started.get(list[0]).fire);
 		});
 	},
 	pause(d) {
