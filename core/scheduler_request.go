@@ -44,6 +44,17 @@ type unconfirmed struct {
 	requestIDs []string
 }
 
+var errUnconfirmed = fmt.Errorf("the store's response was lost, so the request may or may not have been applied; check the job before you repeat the request: %w", ErrUncertain)
+
+// interrupted returns the error of a request that has stopped because of err. The error matches
+// [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a run.
+func (x *request) interrupted(err error) error {
+	if errors.Is(err, ErrUncertain) || x.unconfirmed == nil && !errors.Is(err, errResent) {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, errUnconfirmed)
+}
+
 // unverifiable reports whether the record can no longer show that an unconfirmed request was not
 // applied. The record keeps only the latest request ids, and repeating the request could repeat a run.
 func (x *request) unverifiable() bool {
@@ -222,7 +233,7 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 	}
 	if x.probablyNew() {
 		if err := s.createUnread(ctx, x, n); err != nil {
-			return err
+			return x.interrupted(err)
 		}
 		if x.done {
 			return s.finishRequests(ctx, x)
@@ -230,7 +241,7 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 	}
 	for wait := time.Millisecond; ; wait = min(2*wait, time.Second) {
 		if err := s.attempt(ctx, x, n); err != nil {
-			return err
+			return x.interrupted(err)
 		}
 		switch {
 		case x.err != nil:
@@ -238,7 +249,7 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 		case x.done:
 			return s.finishRequests(ctx, x)
 		case ctx.Err() != nil:
-			return x.wrap(ctx.Err())
+			return x.interrupted(x.wrap(ctx.Err()))
 		}
 		sleep(ctx, wait)
 	}
@@ -271,7 +282,7 @@ func (s *Scheduler) attempt(ctx context.Context, x *request, stripes int) error 
 		return nil // a stale read; another step would replace the result of the request that may have been applied
 	}
 	if x.unverifiable() {
-		return x.wrap(fmt.Errorf("the store's response was lost, so the request may or may not have been applied; check the job before you repeat the request: %w", ErrUncertain))
+		return x.wrap(errUnconfirmed)
 	}
 	op, ok, err := s.stepRequest(ctx, x, &e)
 	if err != nil {
