@@ -64,6 +64,8 @@ func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, e
 			yield(Outcome{}, err)
 			return
 		}
+		// Concurrent runs can be stored in a different order than they ended, and callers page by end time.
+		slices.SortStableFunc(js.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
 		for _, o := range js.Recent {
 			if !yield(o, nil) {
 				return

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -101,4 +103,43 @@ func TestShortIncident(t *testing.T) {
 			t.Errorf("%.100s became %.100s", same, got)
 		}
 	}
+}
+
+// TestOutcomesAreOrderedByEndTime lets the run that ends first reach the store last.
+func TestOutcomesAreOrderedByEndTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, store := &teamFleet{t: t}, memory.New()
+		ctx, cancel := context.WithCancel(t.Context())
+		var pods sync.WaitGroup
+		defer func() { cancel(); pods.Wait() }()
+		end := time.Now().Add(10 * time.Second)
+		for name, delay := range map[string]time.Duration{"distant": 0, "near": 50 * time.Millisecond} {
+			s, err := core.New(&hookedStore{Store: store, apply: func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+				if name == "distant" {
+					<-time.After(200 * time.Millisecond)
+				}
+				return send()
+			}}, &core.Options{Name: name, OnEvent: func(core.Event) {}})
+			f.check(err)
+			s.Handle("work", func(context.Context, core.Run) error {
+				<-time.After(time.Until(end) + delay)
+				return nil
+			})
+			f.Scheduler = s
+			pods.Go(func() { _ = s.Run(ctx) })
+		}
+		<-time.After(3 * time.Second)
+		f.check(f.Put(ctx, core.Job{ID: "a", Handler: "work", Schedule: core.Manual(), EveryPod: "all"}))
+		_, err := f.RunNow(ctx, "a")
+		f.check(err)
+		<-time.After(time.Minute)
+		var got []string
+		for o, err := range f.Outcomes(ctx, core.OutcomeQuery{Job: "a"}) {
+			f.check(err)
+			got = append(got, o.Pod)
+		}
+		if len(got) != 2 || got[0] != "near" {
+			t.Errorf("the outcomes are from %v, want near and then distant", got)
+		}
+	})
 }
