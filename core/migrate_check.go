@@ -65,14 +65,33 @@ func (m *migrator) check(ctx context.Context, source, target *Scheduler) (err er
 	if same, err := m.sameStore(ctx, pods); err != nil || same {
 		return errors.Join(err, &FieldError{Field: "to", Problem: "the source and the target are the same store", Remedy: "use two different backends, or two different key prefixes"})
 	}
-	if skew := (m.to.now() - m.from.now()).duration(); skew.Abs() > maxStoreSkew {
-		m.plan.problemf("the clocks of the two backends differ by %v, and at most %v is allowed; synchronize them with NTP", skew.Abs().Round(time.Millisecond), maxStoreSkew)
-	}
-	if err := errors.Join(m.checkJobs(ctx, pods), m.checkCollisions(ctx)); err != nil {
+	if err := errors.Join(m.checkClocks(ctx), m.checkJobs(ctx, pods), m.checkCollisions(ctx)); err != nil {
 		return err
 	}
 	if m.chooseAction(); len(m.plan.Problems) > 0 {
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(m.plan.Problems, "\n"))
+	}
+	return nil
+}
+
+// checkClocks adds a problem if the stores' clocks differ. A slow response makes a store's clock look
+// late, so the check takes several samples before it reports a difference.
+func (m *migrator) checkClocks(ctx context.Context) error {
+	const samples = 5
+	skew := func() time.Duration { return (m.to.now() - m.from.now()).duration().Abs() }
+	for i := 1; i < samples && skew() > maxStoreSkew; i++ {
+		for _, e := range []*endpoint{m.from, m.to} {
+			err := e.retry(ctx, func(ctx context.Context) error {
+				_, err := e.calls.ping(ctx)
+				return err
+			})
+			if err != nil {
+				return fmt.Errorf("compare the clocks: %w", err)
+			}
+		}
+	}
+	if d := skew(); d > maxStoreSkew {
+		m.plan.problemf("the clocks of the two backends differ by %v, and at most %v is allowed; synchronize them with NTP", d.Round(time.Millisecond), maxStoreSkew)
 	}
 	return nil
 }

@@ -353,3 +353,28 @@ func TestStandbyCopiesRepeatNothing(t *testing.T) {
 		})
 	}
 }
+
+// A coldStore delays its responses during its first two seconds.
+type coldStore struct {
+	core.Store
+
+	warm time.Time
+}
+
+func (s coldStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	a, err := s.Store.Apply(ctx, ops)
+	if time.Now().Before(s.warm) {
+		<-time.After(time.Second)
+	}
+	return a, err
+}
+
+func TestSlowResponseIsNotClockSkew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
+		a.put(job("a", core.Manual(), ""))
+		_, err := transfer.Migrate(t.Context(), a.store, coldStore{b.store, time.Now().Add(2 * time.Second)}, core.MigrateOptions{AllowUnserved: true})
+		must(t, err)
+		b.job("a")
+	})
+}
