@@ -225,6 +225,27 @@ func TestFinderNamesTheHost(t *testing.T) {
 	})
 }
 
+// A slowStore takes a second to read records.
+type slowStore struct{ core.Store }
+
+func (s slowStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	sleep(ctx, time.Second)
+	return s.Store.Get(ctx, q)
+}
+
+func TestShortLivedWriterPublishesItsArchive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memory.New()
+		defer store.Close()
+		w := NewWriter(must(Open(t.TempDir(), nil)), nil)
+		w.Start(t.Context(), must(core.New(store, nil)), slowStore{store})
+		check(t, w.Close(t.Context()))
+		if found := must(NewFinder(store, nil).Archives(t.Context())); len(found) != 1 {
+			t.Errorf("found %d archives", len(found))
+		}
+	})
+}
+
 func TestStream(t *testing.T) {
 	a, day := must(Open(t.TempDir(), nil)), time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	entry := func(id string, at time.Duration) Entry { return Entry{id, day.Add(at), []byte(id)} }

@@ -76,22 +76,35 @@ func locations(ctx context.Context, store core.Store) ([]location, error) {
 	}
 }
 
-// keepPublished publishes the archive until ctx ends. It repeats the check each minute, because the
-// store may be emptied.
-func (w *Writer) keepPublished(ctx context.Context, store core.Store) {
+// lastPublishTimeout limits how long a closing Writer tries to publish the archive.
+const lastPublishTimeout = 3 * time.Second
+
+// keepPublished publishes the archive until upkeep ends. It repeats the check each minute, because the
+// store may be emptied. If no attempt has succeeded by then, it makes a last one, so that commands find
+// the logs of a short-lived pod.
+func (w *Writer) keepPublished(ctx, upkeep context.Context, store core.Store) {
+	published := false
 	for failures := 0; ; {
-		attempt, cancel := context.WithTimeout(ctx, time.Minute)
+		attempt, cancel := context.WithTimeout(upkeep, time.Minute)
 		err := w.publish(attempt, store)
 		cancel()
 		wait := time.Minute
 		if failures++; err == nil {
-			failures = 0
+			failures, published = 0, true
 		} else if wait = min(wait, time.Duration(failures)*time.Second); failures == 5 {
 			w.opts.Logger.WarnContext(ctx, "cannot publish the archive's location, so commands need --archive; retrying", slog.Any("error", err))
 		}
-		if !sleep(ctx, wait) {
-			return
+		if !sleep(upkeep, wait) {
+			break
 		}
+	}
+	if published {
+		return
+	}
+	last, cancel := context.WithTimeout(ctx, lastPublishTimeout)
+	defer cancel()
+	if err := w.publish(last, store); err != nil {
+		w.opts.Logger.WarnContext(ctx, "the archive's location was not published, so commands need --archive", slog.Any("error", err))
 	}
 }
 

@@ -123,7 +123,7 @@ func (w *Writer) Start(ctx context.Context, s *core.Scheduler, store core.Store)
 		w.copyIncidents(upkeep, s)
 	})
 	w.running.Go(func() { w.uploadOutcomes(ctx, copied) })
-	w.running.Go(func() { w.keepPublished(upkeep, store) })
+	w.running.Go(func() { w.keepPublished(ctx, upkeep, store) })
 	w.running.Go(func() { w.keepSmall(upkeep) })
 }
 
