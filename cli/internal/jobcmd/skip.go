@@ -36,17 +36,22 @@ Use belfry job unskip to undo skips.
 				return err
 			}
 			return forEachJob(env, c, "skipped", func(ctx context.Context, s client.Client, ch *change) error {
-				o, err := s.Skip(ctx, ch.Job, c.String("reason"), until)
-				if err != nil {
-					return err
-				}
-				j, err := s.Job(ctx, ch.Job)
-				ch.Skipped = &skipped{Fire: o.Fire, Through: o.Through, Count: o.Count, Next: j.Next}
-				ch.detail = ch.Skipped.String()
-				return err
+				return skipJob(ctx, s, ch, c.String("reason"), until)
 			})
 		},
 	}
+}
+
+func skipJob(ctx context.Context, s client.Client, ch *change, reason string, until time.Time) error {
+	o, err := s.Skip(ctx, ch.Job, reason, until)
+	if err != nil {
+		return err
+	}
+	// A failed read must not fail the command, because a retry would skip another fire time.
+	j, err := s.Job(ctx, ch.Job)
+	ch.Skipped = &skipped{Fire: o.Fire, Through: o.Through, Count: o.Count, Next: j.Next, NextUnknown: err != nil}
+	ch.detail = ch.Skipped.String()
+	return nil
 }
 
 func unskipCommand(env *cmdutil.Env) *cli.Command {
@@ -91,12 +96,17 @@ type skipped struct {
 	Through time.Time `json:"through,omitzero"` // last skipped fire time, if there are several
 	Count   int       `json:"count"`
 	Next    time.Time `json:"next,omitzero"`
+
+	NextUnknown bool `json:"next_unknown,omitempty"` // the job could not be read after the skip
 }
 
 func (s *skipped) String() string {
 	text := explain.UTC(s.Fire)
 	if s.Count > 1 {
 		text = fmt.Sprintf("%s to %s", output.Plural(s.Count, "fire time")+", "+text, explain.UTC(s.Through))
+	}
+	if s.NextUnknown {
+		return text + "; the next fire time could not be read"
 	}
 	if s.Next.IsZero() {
 		return text + "; no fire time is left"
