@@ -66,12 +66,14 @@ func byteSize(n int64) string {
 	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
 }
 
+// HasBegun reports whether any attempt of the run has started.
+func HasBegun(r core.RunStatus) bool { return r.State == core.RunStarted || len(r.Attempts) > 0 }
+
 func latestRun(s *core.JobStatus, asked core.Trigger) (run *core.RunStatus, outcome *core.Outcome) {
 	latest := asked.Fire.IsZero()
 	for i := range s.Pending {
 		r := &s.Pending[i]
-		begun := r.State == core.RunStarted || len(r.Attempts) > 0
-		if r.Fire.Equal(asked.Fire) || latest && begun && (run == nil || r.Fire.After(run.Fire)) {
+		if r.Fire.Equal(asked.Fire) || latest && HasBegun(*r) && (run == nil || r.Fire.After(run.Fire)) {
 			run = r
 		}
 	}

@@ -59,7 +59,7 @@ func followRun(env *cmdutil.Env, c *cli.Context, s client.Client, trigger core.T
 	outcomes, open, err := watchAll(ctx, env, c, f)
 	switch {
 	case err != nil:
-		return err
+		return fmt.Errorf("cannot follow run %s: %w", trigger, err)
 	case open != nil && c.Err() != nil:
 		return fmt.Errorf("the command was interrupted before run %s ended: %w; check the run with \"belfry runs %s\"", open.trigger, c.Err(), output.ShellWord(trigger.Job))
 	case open != nil:

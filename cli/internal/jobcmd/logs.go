@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,8 +34,9 @@ available after it has ended. A note on standard error says if the output is cut
 characters are escaped only on a terminal. If a part of the output is missing, the command prints
 the rest and exits with code 1.
 
---follow prints each attempt and its output until the run ends. It has the same exit codes as belfry
-job run --follow.
+--follow prints each attempt and its output until the run ends. If the job is not running but a run is
+waiting to start, --follow waits for that run. It has the same exit codes as belfry job run --follow,
+also for a run that has already ended.
 
   belfry job logs backup
   belfry job logs backup --follow
@@ -76,25 +78,43 @@ func runLogs(env *cmdutil.Env, c *cli.Context) error {
 		})
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		log, err := s.ReadLog(ctx, core.Trigger{Job: c.Args().First(), Fire: fire})
-		switch {
-		case errors.Is(err, explain.ErrNoRun):
-			return fmt.Errorf("%w; use \"belfry runs %s\" to see the job's runs", err, output.ShellWord(c.Args().First()))
-		case err != nil:
+		return printLog(ctx, env, c, s, core.Trigger{Job: c.Args().First(), Fire: fire})
+	})
+}
+
+// printLog prints the output that the store has for a run, or follows the run.
+func printLog(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, asked core.Trigger) error {
+	follow := c.Bool("follow")
+	if follow && asked.Fire.IsZero() {
+		job, err := s.Inspect(ctx, asked.Job)
+		if err != nil {
 			return cmdutil.WithNotFoundHint(err)
 		}
-		if log.Live && c.Bool("follow") {
-			return followRun(env, c, s, log.Trigger)
+		if len(job.Pending) > 0 && !slices.ContainsFunc(job.Pending, explain.HasBegun) {
+			return followRun(env, c, s, job.Pending[0].Trigger)
 		}
-		if log.Cut != "" && c.String(cmdutil.FlagOutput) == output.FormatTable {
-			defer fmt.Fprintf(env.Stderr, "note: %s; --full reads the whole output if the pod has an archive\n", log.Cut)
+	}
+	log, err := s.ReadLog(ctx, asked)
+	switch {
+	case errors.Is(err, explain.ErrNoRun):
+		return fmt.Errorf("%w; use \"belfry runs %s\" to see the job's runs", err, output.ShellWord(asked.Job))
+	case err != nil:
+		return cmdutil.WithNotFoundHint(err)
+	case log.Live && follow:
+		return followRun(env, c, s, log.Trigger)
+	}
+	if log.Cut != "" && c.String(cmdutil.FlagOutput) == output.FormatTable {
+		defer fmt.Fprintf(env.Stderr, "note: %s; --full reads the whole output if the pod has an archive\n", log.Cut)
+	}
+	err = env.Print(c, log, func(out io.Writer) {
+		for _, line := range linesOf(log.Output) {
+			fmt.Fprintln(out, line)
 		}
-		return env.Print(c, log, func(out io.Writer) {
-			for _, line := range linesOf(log.Output) {
-				fmt.Fprintln(out, line)
-			}
-		})
 	})
+	if err == nil && follow && log.State != core.Succeeded.String() {
+		return fmt.Errorf("%w: the outcome of %s is %s", cmdutil.ErrRunFailed, log.Trigger, log.State)
+	}
+	return err
 }
 
 // printFullLog prints the archived output of an attempt.
