@@ -87,14 +87,20 @@ func listRuns(env *cmdutil.Env, c *cli.Context) error {
 		}
 		defer warnIncomplete(env, found.incomplete)
 		defer warnMissing(env, found.missing)
+		nextPage := func(w io.Writer) {
+			if found.more {
+				fmt.Fprintf(w, "(for the next page, add --before %s)\n", output.ShellWord(cursorOf(found.lines[len(found.lines)-1].Outcome).String()))
+			}
+		}
+		if c.String(cmdutil.FlagOutput) != output.FormatTable {
+			defer nextPage(env.Stderr)
+		}
 		return env.Print(c, found.lines, func(w io.Writer) {
 			output.Row(w, runsHeader()...)
 			for i := range found.lines {
 				output.Row(w, found.lines[i].cells(found.now)...)
 			}
-			if found.more {
-				fmt.Fprintf(w, "(for the next page, add --before %s)\n", output.ShellWord(cursorOf(found.lines[len(found.lines)-1].Outcome).String()))
-			}
+			nextPage(w)
 		})
 	}
 	if q.job == "" || q.live || c.Bool("follow") || q.since.IsZero() && q.end().IsZero() && !c.IsSet(cmdutil.FlagArchive) {
