@@ -19,6 +19,22 @@ type definitionResponse struct {
 	ETag    string   `json:"etag"`
 	Created bool     `json:"created,omitempty"`
 	Changed []string `json:"changed,omitempty"` // fields that a PATCH changed
+	Ignored string   `json:"ignored,omitempty"` // why the definition was not stored
+}
+
+// describe records the result of storing j in place of old, which is nil if the job does not exist.
+func (a *definitionResponse) describe(old, j *core.Job) (err error) {
+	stored := *j
+	switch a.Ignored = ""; {
+	case old == nil:
+	case j.Revision == 0:
+		stored.Revision = old.Revision
+	case j.Revision < old.Revision:
+		stored, a.Changed = *old, nil
+		a.Ignored = fmt.Sprintf("revision %d is lower than the stored revision %d", j.Revision, old.Revision)
+	}
+	a.ETag, err = etag(&stored)
+	return err
 }
 
 func (a *definitionResponse) tag() string { return a.ETag }
@@ -75,7 +91,7 @@ func (q *request) put() (any, error) {
 		}
 	}
 	a := &definitionResponse{ID: j.ID}
-	if a.ETag, err = etag(j); err != nil {
+	if err := a.describe(nil, j); err != nil {
 		return nil, err
 	}
 	s := q.api.s
@@ -86,16 +102,32 @@ func (q *request) put() (any, error) {
 	}
 	if match != "" {
 		return a, s.Edit(q.Context(), j.ID, func(old *core.Job) error {
-			if err := unchanged(match, old); err != nil {
+			if err := errors.Join(unchanged(match, old), a.describe(old, j)); err != nil {
 				return err
 			}
 			*old = *j
 			return nil
 		})
 	}
-	_, err = s.Job(q.Context(), j.ID)
-	a.Created = errors.Is(err, core.ErrNotFound)
-	return a, s.Put(q.Context(), *j)
+	return a, q.replace(j, a)
+}
+
+// replace stores a definition without a condition, and records the result in a.
+func (q *request) replace(j *core.Job, a *definitionResponse) error {
+	s := q.api.s
+	old, err := s.Job(q.Context(), j.ID)
+	if a.Created = errors.Is(err, core.ErrNotFound); err == nil && old.Problem == "" {
+		if err := a.describe(&old.Job, j); err != nil {
+			return err
+		}
+	}
+	if err := s.Put(q.Context(), *j); err != nil || !a.Created {
+		return err
+	}
+	if _, err := s.Job(q.Context(), j.ID); errors.Is(err, core.ErrNotFound) {
+		a.Created, a.Ignored = false, "the one-off time is older than the job's retention, so the job is treated as done"
+	}
+	return nil
 }
 
 // check validates the job using [Options.CheckJob], if it is set.
@@ -151,8 +183,8 @@ func (q *request) patch() (any, error) {
 				return err
 			}
 		}
+		err = a.describe(j, now)
 		*j = *now
-		a.ETag, err = etag(now)
 		return err
 	})
 	return a, err
