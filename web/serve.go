@@ -72,6 +72,10 @@ func (a *api) change(w http.ResponseWriter, r *http.Request, to *route) {
 	defer cancel()
 	q.Request = q.WithContext(core.WithActor(q.Context(), q.actor()))
 	q.restoreETag()
+	if err := q.checkPlacement(to); err != nil {
+		writeError(w, err)
+		return
+	}
 	resp, err := to.handle(q)
 	if !to.public && !q.dry {
 		if !q.aboutTask(to) { // the snapshot holds no tasks
