@@ -34,6 +34,6 @@ func TestTasksPage(t *testing.T) {
 	v.put(hourly(odd, "work"))
 	v.do("a job", click(`header a[href="#/jobs"]`), see("1 job"), click("a.row"), see("Definition"), click(`[href^="#/edit"]`), see("Edit "+odd))
 	v.do("edit it", typeIn("#f-payload", "7"), click("form.edit .main"), see("Saved "+odd), see("Definition"))
-	v.do("run it", click(`.head [data-do=run]`), see("Run "+odd+" now?"), click("dialog .main"), see("done with 7"))
+	v.do("run it", click(`.head [data-do=run]`), see("Run "+odd+" now?"), click("dialog .main"), see("done with 7"), closed)
 	v.checkScriptErrors()
 }

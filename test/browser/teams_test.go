@@ -25,17 +25,17 @@ func TestTeamPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.do("sign in", desktop(), chromedp.Navigate(v.base+"#/jobs/team~report"), see("Sign in"), typeIn("dialog [name=token]", secret), click("dialog .main"), see("Edited by bob"))
-	v.do("roll back", click(`a[href^="#/audit/"]`), see(`timeout: unset → "1s"`), click("[data-do=rollback]"), click("dialog .main"), see("edited by root"))
+	v.do("roll back", click(`a[href^="#/audit/"]`), see(`timeout: unset → "1s"`), click("[data-do=rollback]"), click("dialog .main"), see("edited by root"), closed)
 	v.shot("audit")
 	if j, err := v.s.Job(t.Context(), job.ID); err != nil || j.Timeout != 0 {
 		t.Errorf("after the rollback: %v, %v", j.Timeout, err)
 	}
-	v.do("hold", chromedp.Navigate(v.base+"#/admin"), click("[data-do=hold]"), typeIn("dialog [name=reason]", "disk swap"), click("dialog .main"), see("The fleet is on hold: disk swap"))
-	v.do("cordon", click("[data-do=cordon]"), click("dialog .main"), see("cordoned, 0 runs"))
-	v.do("a token", click("[data-do=token]"), typeIn("dialog [name=name]", "ci"), typeIn("dialog [name=prefixes]", "team/"), click("dialog .main"), see("belfry_ci_"))
-	v.do("close the secret", click("dialog .main"), see("viewer, prefixes team/"))
+	v.do("hold", chromedp.Navigate(v.base+"#/admin"), click("[data-do=hold]"), typeIn("dialog [name=reason]", "disk swap"), click("dialog .main"), see("The fleet is on hold: disk swap"), closed)
+	v.do("cordon", click("[data-do=cordon]"), click("dialog .main"), see("cordoned, 0 runs"), closed)
+	v.do("a token", click("[data-do=token]"), typeIn("dialog [name=name]", "ci"), typeIn("dialog [name=prefixes]", "team/"), click("dialog .main"), see("belfry_ci_"), wait(`document.querySelectorAll("dialog").length === 1`))
+	v.do("close the secret", click("dialog .main"), see("viewer, prefixes team/"), closed)
 	v.shot("admin")
-	v.do("revoke it", click(`[data-do=revoke][data-name=ci]`), click("dialog .main"), see("team/, revoked"))
+	v.do("revoke it", click(`[data-do=revoke][data-name=ci]`), click("dialog .main"), see("team/, revoked"), closed)
 	v.do("the banner is on every page", click(`header a[href="#/jobs"]`), see("1 job"), see("The fleet is on hold"), click("#banner a"))
 	v.do("resume", click("[data-do=endHold]"), wait(`document.getElementById("banner").textContent === ""`), click("[data-do=uncordon]"), wait(`!document.body.innerText.includes("cordoned")`))
 	v.do("sign out", click("[data-signout]"), see("Sign in"))

@@ -45,6 +45,8 @@ func TestDirections(t *testing.T) {
 		t.Run(a+" and "+b, func(t *testing.T) {
 			connect := []func() core.Store{startStore(t, a), startStore(t, b)}
 			l := newLedger(*ticks, 9*time.Second)
+			l.reported = map[string]time.Time{}
+			l.from = l.from.Add(3 * time.Second) // all jobs must be stored before their first fire time, also on a busy machine
 			fleets := []*fleet{startFleet(t, l, a, false, connect[0]), startFleet(t, l, b, true, connect[1])}
 			time.Sleep(time.Until(l.from) + 1500*time.Millisecond)
 			for from, name := range []string{a + " to " + b, b + " to " + a} {

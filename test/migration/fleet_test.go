@@ -29,6 +29,7 @@ func startFleet(t *testing.T, l *ledger, name string, standby bool, connect func
 	for i := range 2 {
 		s, err := core.New(connect(), &core.Options{
 			Name: fmt.Sprint(name, "-", i), Standby: standby, Concurrency: 2000, Drain: 2 * time.Second, Logger: slog.New(slog.DiscardHandler),
+			OnEvent: l.observe,
 		})
 		must(t, err)
 		l.register(s, name)

@@ -31,7 +31,8 @@ type ledger struct {
 	accepted map[string]time.Time // when the Enqueue of each task succeeded
 	tokens   map[string]uint64    // latest fencing token of each job and of the lock
 	fleets   map[time.Time]string // fleet that ran each fire time of the every-pod job
-	starts   []time.Time          // of the rate-limited tasks
+	starts   map[string]time.Time // when the handler of each rate-limited task began, by trigger
+	reported map[string]time.Time // when a pod reported the start of each task; nil in virtual time
 	inGroup  int
 	inLock   int
 	worst    time.Duration // lateness of the plain jobs
@@ -41,6 +42,7 @@ func newLedger(ticks int, longRun time.Duration) *ledger {
 	return &ledger{
 		ticks: ticks, longRun: longRun, from: time.Now().Add(4 * time.Second).Truncate(time.Second),
 		attempts: map[string]bool{}, done: map[string][]string{}, accepted: map[string]time.Time{}, tokens: map[string]uint64{}, fleets: map[time.Time]string{},
+		starts: map[string]time.Time{},
 	}
 }
 
@@ -126,7 +128,7 @@ func (l *ledger) register(s *core.Scheduler, fleet string) {
 	})
 	handle("task", func(_ context.Context, r core.Run) (name string, err error) {
 		if r.Labels["rated"] != "" {
-			l.locked(func() { l.starts = append(l.starts, time.Now()) })
+			l.locked(func() { l.starts[r.Trigger.String()] = time.Now() })
 		}
 		err = r.Payload.Decode(&name)
 		return name, err
@@ -144,6 +146,36 @@ func (l *ledger) register(s *core.Scheduler, fleet string) {
 		})
 		return nil
 	})
+}
+
+// observe records when a pod started a task.
+func (l *ledger) observe(ev core.Event) {
+	if l.reported != nil && ev.Kind == core.EventStarted && ev.Handler == "task" {
+		l.locked(func() { l.reported[ev.Trigger.String()] = ev.Time })
+	}
+}
+
+// checkRate checks every window of the rate limit. In real time it uses the start times that the pods
+// reported, because a descheduled handler would read the clock late and shorten the next window.
+func (l *ledger) checkRate() {
+	var starts []time.Time
+	for trigger, at := range l.starts {
+		if l.reported != nil {
+			at = l.reported[trigger]
+		}
+		if !at.IsZero() { // the event of the latest start may not have arrived yet
+			starts = append(starts, at)
+		}
+	}
+	slices.SortFunc(starts, time.Time.Compare)
+	if len(starts) < len(l.starts)-rateStarts {
+		l.failf("rate: the pods reported only %d of %d starts", len(starts), len(l.starts))
+	}
+	for i := rateStarts; i < len(starts); i++ {
+		if gap := starts[i].Sub(starts[i-rateStarts]); gap < 990*time.Millisecond {
+			l.failf("rate: %d starts within %v at %v", rateStarts+1, gap, starts[i].Format("15:04:05.000"))
+		}
+	}
 }
 
 func (l *ledger) begin(r *core.Run) {
@@ -269,10 +301,8 @@ func (l *ledger) check(patience time.Duration) error {
 			l.failf("twice: %s was done by %s", name, strings.Join(executions, " and "))
 		}
 	}
-	for i := rateStarts; i < len(l.starts) && !l.reruns; i++ {
-		if gap := l.starts[i].Sub(l.starts[i-rateStarts]); gap < 990*time.Millisecond {
-			l.failf("rate: %d starts within %v at %v", rateStarts+1, gap, l.starts[i].Format("15:04:05.000"))
-		}
+	if !l.reruns {
+		l.checkRate()
 	}
 	if len(l.problems) > 0 {
 		return errors.New(strings.Join(l.problems[:min(len(l.problems), 10)], "\n"))
