@@ -300,6 +300,12 @@ func (m *sessionManager) end(ctx context.Context) error {
 		return nil
 	}
 	err := m.store.EndSession(ctx, s.ID, s.Beat)
+	// The store may have applied a heartbeat that the shutdown interrupted. A renewal returns the current number.
+	for try := 0; try < sessionAttempts && errors.Is(err, ErrConflict); try++ {
+		if s, err = m.store.RenewSession(ctx, s); err == nil {
+			err = m.store.EndSession(ctx, s.ID, s.Beat)
+		}
+	}
 	m.mu.Lock()
 	m.sess = Session{}
 	m.mu.Unlock()
