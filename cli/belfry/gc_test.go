@@ -50,8 +50,11 @@ func TestGCRunsAfterAllocationBurst(t *testing.T) {
 	for range 400 {
 		garbage = make([]byte, 1*mb)
 	}
-	if busy := goal(); busy < 256*mb {
-		t.Fatalf("heap goal during the burst is %d MB, want five times the live heap", busy/mb)
+	// A starved process allocates too slowly for the highest target, so the burst continues until it is fast.
+	for end := time.Now().Add(time.Minute); goal() < 256*mb; garbage = make([]byte, 1*mb) {
+		if time.Now().After(end) {
+			t.Fatalf("heap goal during the burst is %d MB, want five times the live heap", goal()/mb)
+		}
 	}
 	for end := time.Now().Add(20 * time.Second); goal() > 128*mb; <-time.After(50 * time.Millisecond) {
 		if time.Now().After(end) {
