@@ -18,7 +18,7 @@ const dryRunParameter = "dry_run"
 // for. Other unknown query parameters are ignored, because proxies and clients add their own.
 func (q *request) checkPlacement(to *route) error {
 	var errs []error
-	check := func(name string, accepted []string, other []string, place string) {
+	check := func(name string, accepted, other []string, place string) {
 		switch {
 		case slices.Contains(accepted, name):
 		case slices.Contains(other, name):
