@@ -128,7 +128,7 @@ func (l *ledger) register(s *core.Scheduler, fleet string) {
 	})
 	handle("task", func(_ context.Context, r core.Run) (name string, err error) {
 		if r.Labels["rated"] != "" {
-			l.locked(func() { l.starts[r.Trigger.String()] = time.Now() })
+			l.locked(func() { l.starts[r.String()] = time.Now() })
 		}
 		err = r.Payload.Decode(&name)
 		return name, err
