@@ -50,7 +50,7 @@ func newPod(ctx context.Context, opts *Options, store Store, clock *clock, handl
 	started := micros(0)
 	names := append(slices.Sorted(maps.Keys(handlers)), capabilities(handlers)...)
 	g.fleet.sessions = &sessionManager{
-		store: store, clock: clock, opts: opts, onEvent: g.notifier.emit, onStoreError: g.markStoreDown, peers: map[string]*peer{},
+		store: store, clock: clock, opts: opts, onEvent: g.emitSessionEvent, onStoreError: g.markStoreDown, peers: map[string]*peer{},
 		clocks: newPeerClocks(), wrongClocks: map[process]bool{},
 		heartbeatSignal: make(chan struct{}, 1), refreshSignal: make(chan struct{}, 1),
 		onView:   func(v *clusterView) { g.inbox.call(func(now clockReading) { g.setView(v, now.mono) }) },

@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -198,5 +199,27 @@ func TestSessionIsUsableOnceReported(t *testing.T) {
 		}
 		stop()
 		c.wg.Wait()
+	})
+}
+
+// The event listener and the event loop run concurrently, so the test starts many pods.
+func TestSessionIsUsableInItsEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		for i := range 50 {
+			ctx, stop := context.WithCancel(t.Context())
+			var s *core.Scheduler
+			s, err := core.New(c.store.Connect(), &core.Options{Drain: -1, OnEvent: func(ev core.Event) {
+				if ev.Kind != core.EventSession || ctx.Err() != nil {
+					return
+				}
+				if _, err := s.TryLock(ctx, strconv.Itoa(i)); err != nil {
+					t.Errorf("lock in the event of session %d: %v", i, err)
+				}
+				stop()
+			}})
+			c.must(err)
+			c.must(s.Run(ctx))
+		}
 	})
 }
