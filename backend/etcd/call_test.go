@@ -129,7 +129,8 @@ func TestUnanswered(t *testing.T) {
 			}
 			p.Set(d.requests, d.replies)
 			err := put(t.Context(), s, "k", "2")
-			unsent := d.requests == proctest.Cut && err != nil // the client may notice the cut before it sends
+			// A control frame in either direction can trigger the cut before the client sends the write.
+			unsent := (d.requests == proctest.Cut || d.replies == proctest.Cut) && err != nil && !errors.Is(err, core.ErrUncertain)
 			if !errors.Is(err, core.ErrUncertain) && !unsent || errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("put: %v, want uncertain, and not the caller's deadline", err)
 			}
@@ -140,6 +141,9 @@ func TestUnanswered(t *testing.T) {
 				got, err = get(t.Context(), s, "k")
 				return err == nil
 			})
+			if unsent && got != "1" {
+				t.Errorf("the put was reported as not applied, but %q is stored", got)
+			}
 			if !strings.Contains(d.want, got) {
 				t.Errorf("%q is stored, want %s", got, d.want)
 			}
