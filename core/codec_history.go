@@ -15,7 +15,8 @@ const (
 // An unsuccessful outcome with long details is written twice. The full form goes into the job's own
 // history. A brief form goes into the incident list, which must hold 10,000 incidents however much
 // output handlers produce. Both entries use the same slot and the later write wins, so the brief
-// entry comes first. If an Op has no room for both entries, only the brief one is written.
+// entry comes first. If an Op has no room for all entries, the oldest outcomes get only the brief one,
+// because the history keeps the newest.
 func historyOf(sp *spec, outcomes []endedRun, pod func(session string) string) []Entry {
 	keep := sp.historySize()
 	if len(outcomes) > MaxEntries { // first drop the details of runs that never started
@@ -23,8 +24,8 @@ func historyOf(sp *spec, outcomes []endedRun, pod func(session string) string) [
 	}
 	outcomes = outcomes[max(0, len(outcomes)-MaxEntries):]
 	room := MaxEntries - len(outcomes)
-	var entries []Entry
-	for i := range outcomes {
+	var entries []Entry // in reverse order
+	for i := range slices.Backward(outcomes) {
 		o := &outcomes[i]
 		if !o.hasDetails() || keep == 0 && o.Kind == Succeeded {
 			continue // no history entry is needed
@@ -32,17 +33,17 @@ func historyOf(sp *spec, outcomes []endedRun, pod func(session string) string) [
 		out := outcomeOf(sp, o, pod)
 		entry := Entry{Slot: slotOf(o.Seq, max(keep, 1)), Time: o.End.time(), Incident: o.Kind != Succeeded}
 		if brief, truncated := out.brief(); truncated && entry.Incident {
-			entry.Data = encodeBrief(&brief)
-			entries = append(entries, entry)
-			if room == 0 || keep == 0 {
-				continue
+			if room > 0 && keep > 0 {
+				room--
+				entries = append(entries, Entry{Slot: entry.Slot, Time: entry.Time, Data: encodeOutcome(out)})
 			}
-			room--
-			entry.Incident = false
+			entry.Data = encodeBrief(&brief)
+		} else {
+			entry.Data = encodeOutcome(out)
 		}
-		entry.Data = encodeOutcome(out)
 		entries = append(entries, entry)
 	}
+	slices.Reverse(entries)
 	return entries
 }
 

@@ -143,3 +143,37 @@ func TestOutcomesAreOrderedByEndTime(t *testing.T) {
 		}
 	})
 }
+
+// TestSimultaneousFailuresKeepTheNewestOutput ends more runs at once than one write has room for.
+func TestSimultaneousFailuresKeepTheNewestOutput(t *testing.T) {
+	const runs, keep = 50, 5
+	synctest.Test(t, func(t *testing.T) {
+		f := &teamFleet{t: t}
+		store := &distantStore{Store: memory.New()} // results accumulate while a write is in flight
+		s, err := core.New(store, &core.Options{OnEvent: func(core.Event) {}})
+		f.check(err)
+		end := time.Now().Add(20 * time.Second)
+		s.Handle("loud", func(_ context.Context, run core.Run) error {
+			_, err := run.Output().Write([]byte("no space left"))
+			<-time.After(time.Until(end))
+			return errors.Join(err, errors.New("failed"))
+		})
+		f.check(s.Put(t.Context(), core.Job{ID: "loud", Schedule: core.Manual(), Keep: keep, Overlap: core.OverlapAllow}))
+		for range runs {
+			_, err := s.RunNow(t.Context(), "loud")
+			f.check(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		f.check(s.Run(ctx))
+		j, err := s.Inspect(t.Context(), "loud")
+		if f.check(err); j.Counts.Failed != runs || len(j.Recent) != keep {
+			t.Fatalf("%d outcomes, and the counts %+v", len(j.Recent), j.Counts)
+		}
+		for _, o := range j.Recent {
+			if o.Output != "no space left" {
+				t.Errorf("%v has the output %q", o.Trigger, o.Output)
+			}
+		}
+	})
+}

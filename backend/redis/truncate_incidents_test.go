@@ -44,13 +44,19 @@ func TestFailureOutputIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	day := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	if n, err := s.Backfill(t.Context(), "loud", day, day.Add(fires*time.Minute)); err != nil || n != fires {
-		t.Fatalf("%d fire times: %v", n, err)
+	// The last runs fail separately, because a write with 64 failures has no room for their output.
+	for _, count := range []int{fires - keep, keep} {
+		if n, err := s.Backfill(t.Context(), "loud", day, day.Add(time.Duration(count)*time.Minute)); err != nil || n != count {
+			t.Fatalf("%d fire times: %v", n, err)
+		}
+		proctest.Eventually(t, 60*time.Second, "all have failed", func() bool {
+			js, err := s.Job(t.Context(), "loud")
+			return err == nil && js.Counts.Pending == 0 && len(js.Fills) == 0
+		})
 	}
-	proctest.Eventually(t, 60*time.Second, "all have failed", func() bool {
-		js, err := s.Job(t.Context(), "loud")
-		return err == nil && js.Counts.Failed >= fires
-	})
+	if js, err := s.Job(t.Context(), "loud"); err != nil || js.Counts.Failed < fires {
+		t.Fatalf("the counts are %+v: %v", js.Counts, err)
+	}
 	log := fmt.Sprintf("belfry:{%d}:log:job/loud", shardOf("job/loud"))
 	if n := size(t, r, "belfry:{meta}:incidents"); n > fires<<10 {
 		t.Errorf("%d failures take %d bytes", fires, n)
