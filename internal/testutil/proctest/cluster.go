@@ -79,7 +79,7 @@ func startCluster(t testing.TB, replicas int, args []string) *Cluster {
 // cluster bus, because the default (the client port plus 10,000) may be in use or out of range.
 func startNode(t testing.TB, args []string) *Redis {
 	t.Helper()
-	_, bus, err := net.SplitHostPort(freeAddr(t))
+	_, bus, err := net.SplitHostPort(QuietAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Begin starts cmd. It may be called again after the process has exited.
 func (p *Process) Begin(cmd *exec.Cmd) error {
+	ResetChildSignals()
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,19 +32,12 @@ type Redis struct {
 func StartRedis(t testing.TB, args ...string) *Redis {
 	t.Helper()
 	binary := Find(t, "redis", "redis-server")
-	r := &Redis{Dir: t.TempDir(), Process: Process{t: t, what: "redis-server"}, args: append([]string{binary}, args...)}
+	r := &Redis{Addr: QuietAddr(t), Dir: t.TempDir(), Process: Process{t: t, what: "redis-server"}, args: append([]string{binary}, args...)}
 	t.Cleanup(r.Kill)
-	// Retry, because another process may take the port before Redis binds it.
-	for try := 1; ; try++ {
-		r.Addr = freeAddr(t)
-		err := r.start()
-		if err == nil {
-			return r
-		}
-		if try == 3 {
-			t.Fatalf("start redis-server: %v\n%s", err, Tail(r.logFile()))
-		}
+	if err := r.start(); err != nil {
+		t.Fatalf("start redis-server: %v\n%s", err, Tail(r.logFile()))
 	}
+	return r
 }
 
 // Start starts the server again after Kill or Stop, at the same address and with the same data.
@@ -109,15 +101,3 @@ func (r *Redis) ready() error {
 }
 
 func (r *Redis) logFile() string { return filepath.Join(r.Dir, "redis.log") }
-
-// freeAddr returns an unused loopback address.
-func freeAddr(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatalf("find a free port: %v", err)
-	}
-	defer l.Close()
-	port := l.Addr().(*net.TCPAddr).Port //nolint:forcetypeassert // the listener uses TCP
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-}

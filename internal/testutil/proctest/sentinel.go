@@ -123,7 +123,7 @@ func StartSentinels(t testing.TB, replicas int, args ...string) *Sentinels {
 func startSentinel(t testing.TB, primary string) string {
 	t.Helper()
 	binary := Find(t, "redis", "redis-server")
-	dir, addr := t.TempDir(), freeAddr(t)
+	dir, addr := t.TempDir(), QuietAddr(t)
 	host, port, err := net.SplitHostPort(primary)
 	if err != nil {
 		t.Fatal(err)

@@ -107,7 +107,7 @@ func (a *Authority) write(name, kind string, der []byte) string {
 func StartTLSRedis(t testing.TB, a *Authority, c Certificate, args ...string) (r *Redis, addr string) {
 	t.Helper()
 	requireTLS(t)
-	addr = freeAddr(t)
+	addr = QuietAddr(t)
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		t.Fatalf("address %q: %v", addr, err)
