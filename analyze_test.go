@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -16,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // isolatedStore is a correct store that hides other pods' sessions. Every pod then tries to claim
@@ -82,7 +82,7 @@ func TestAnalyzeSeesBrokenStores(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				writer := evidence.NewWriter(dir)
 				shared := memory.New()
 				stop := startPods(t, shared, writer, c.wrap)

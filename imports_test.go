@@ -113,6 +113,9 @@ func rules() []rule {
 		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", external: []string{goRedis}, harness: true},
+		{dir: "internal/testutil/bubble", harness: true},
+		{dir: "internal/testutil/timing", harness: true},
+		{dir: "internal/testutil/waitfor", harness: true},
 		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/etcdtest", external: []string{etcd, zap}, harness: true},
 		{

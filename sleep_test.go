@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// sleeps returns the positions of time.Sleep calls outside functions passed to synctest.Test.
+// sleeps returns the positions of time.Sleep calls outside functions passed to bubble.Test.
 func sleeps(f *ast.File) []token.Pos {
 	var (
 		found   []token.Pos
@@ -21,7 +21,7 @@ func sleeps(f *ast.File) []token.Pos {
 			return true
 		}
 		switch types.ExprString(call.Fun) {
-		case "synctest.Test", "withPods", "withFleet", "withSlowClient": // the others wrap synctest.Test
+		case "bubble.Test", "withPods", "withFleet", "withSlowClient": // the others wrap bubble.Test
 			for _, arg := range call.Args {
 				if lit, ok := arg.(*ast.FuncLit); ok {
 					bubbles = append(bubbles, lit)
@@ -48,7 +48,7 @@ func TestNoSleepOutsideBubbles(t *testing.T) {
 			continue
 		}
 		for _, pos := range sleeps(s.file) {
-			t.Errorf("%v: time.Sleep outside a function passed to synctest.Test", fset.Position(pos))
+			t.Errorf("%v: time.Sleep outside a function passed to bubble.Test", fset.Position(pos))
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestSleepsAreFound(t *testing.T) {
 	t.Parallel()
 	const text = `package x
 func TestA(t *testing.T) { time.Sleep(1) }
-func TestB(t *testing.T) { synctest.Test(t, func(t *testing.T) { go func() { time.Sleep(2) }() }); time.Sleep(3) }
+func TestB(t *testing.T) { bubble.Test(t, func(t *testing.T) { go func() { time.Sleep(2) }() }); time.Sleep(3) }
 func TestC(t *testing.T) { f := func() { time.Sleep(4) }; f() }
 `
 	fset := token.NewFileSet()

@@ -13,11 +13,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A faulty is a directory that can reject writes and counts reads.
@@ -104,7 +104,7 @@ func (f *fixture) run(t *testing.T, job string) {
 }
 
 func TestLogReadsBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
 		f.run(t, "print")
 		f.run(t, "quiet")
@@ -129,7 +129,7 @@ func TestLogReadsBack(t *testing.T) {
 }
 
 func TestOutageLeavesAGapAndFailsNoRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{SpoolSize: 2 << 20})
 		f.disk.down.Store(true)
 		f.run(t, "print")
@@ -156,7 +156,7 @@ func TestOutageLeavesAGapAndFailsNoRun(t *testing.T) {
 }
 
 func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
 		fmt.Fprint(f.w.openLog(core.Run{Trigger: core.Trigger{Job: "a", Fire: time.Now()}, Attempt: 1}), "one\n"+strings.Repeat("x", 3<<20)+"needle")
 		time.Sleep(flushInterval + time.Second)
@@ -168,7 +168,7 @@ func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
 }
 
 func TestHistoryIsCompactedAndExpires(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{MaxAge: 5 * time.Hour})
 		check(t, f.s.Put(t.Context(), core.Job{ID: "quiet", Schedule: core.Every(time.Minute)}))
 		skipped := must(f.s.Skip(t.Context(), "quiet", "by a client", time.Time{}))
@@ -194,7 +194,7 @@ func TestHistoryIsCompactedAndExpires(t *testing.T) {
 }
 
 func TestSizeLimitSparesHistoryAndForeignFiles(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
 		f.run(t, "print")
 		time.Sleep(time.Minute)
@@ -212,7 +212,7 @@ func TestSizeLimitSparesHistoryAndForeignFiles(t *testing.T) {
 }
 
 func TestFinderNamesTheHost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{Host: "db-7"})
 		f.run(t, "print")
 		time.Sleep(10 * time.Second)
@@ -234,7 +234,7 @@ func (s slowStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, err
 }
 
 func TestShortLivedWriterPublishesItsArchive(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()
 		defer store.Close()
 		w := NewWriter(must(Open(t.TempDir(), nil)), nil)

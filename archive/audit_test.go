@@ -3,16 +3,16 @@ package archive
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestAuditCombinesStoreAndArchive archives some entries that the store has, and some that it lacks.
 func TestAuditCombinesStoreAndArchive(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
 		var only []core.AuditEntry
 		for i := range 10 {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A Cluster is a group of pods that share an in-memory store for the duration of one test. Its
@@ -44,8 +44,7 @@ type Cluster struct {
 // have restarted.
 func Run(t *testing.T, register func(*core.Scheduler), test func(t *testing.T, c *Cluster)) {
 	t.Helper()
-	defer oneProcessor()()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := newWatchedStore()
 		client, err := core.New(store, &core.Options{Name: "test", OnEvent: func(core.Event) {}})
 		if err != nil {

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
@@ -46,7 +46,7 @@ func TestTaskMeasures(t *testing.T) {
 // TestStallCountsAsDelay checks that tasks keep their planned submit times while a stalled
 // scheduler blocks all producers.
 func TestStallCountsAsDelay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		begun := time.Now()
 		var mu sync.Mutex
 		got := map[uint32]time.Duration{}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend"
@@ -15,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A virtualFleet runs commands against in-memory pods in virtual time.
@@ -25,7 +25,7 @@ type virtualFleet struct {
 
 func withFleet(t *testing.T, pods int, work core.Handler, test func(*virtualFleet)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := &virtualFleet{t, memory.New()}
 		for i := range pods {
 			_, stop := clitest.StartPod(t, f.store, fmt.Sprintf("p%03d", i), work)

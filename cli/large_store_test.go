@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -17,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/readcount"
 )
 
@@ -30,7 +30,7 @@ type largeStore struct {
 
 func withLargeStore(t *testing.T, test func(*largeStore)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := &largeStore{t: t, store: memory.New()}
 		s, stop := clitest.StartPod(t, l.store, "pod", func(ctx context.Context, run core.Run) error {
 			if run.Job == "new" { // runs until it is cancelled

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestAuditEntriesAreKept checks that a job keeps its latest audit entries. Anonymous requests and
 // requests that change nothing are not recorded.
 func TestAuditEntriesAreKept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		s, ann := c.client(), core.WithActor(t.Context(), " ann\n@desk ")
 		job := core.Job{ID: "a", Handler: "work", Schedule: core.Every(time.Hour)}

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func (f *teamFleet) audit(q core.AuditQuery) (all []core.AuditEntry) {
@@ -23,7 +23,7 @@ func (f *teamFleet) audit(q core.AuditQuery) (all []core.AuditEntry) {
 }
 
 func TestAuditAndRollback(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startTeamFleet(t, nil)
 		as := func(name string) context.Context {
 			<-time.After(time.Second)
@@ -63,7 +63,7 @@ func TestAuditAndRollback(t *testing.T) {
 
 // TestAuditKeepsEntriesUntilTheyAreArchived makes ten times as many edits as the store keeps.
 func TestAuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		kept, up := map[string]bool{}, time.Now().Add(30*time.Minute)
 		f := startTeamFleet(t, func(s *core.Scheduler) {
@@ -97,7 +97,7 @@ func TestAuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
 }
 
 func TestRestoredJobKeepsItsPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f, ctx := startTeamFleet(t, nil), core.WithActor(t.Context(), "ann")
 		f.check(f.Put(ctx, teamJob("x", core.Every(time.Minute), "")), f.Pause(ctx, "x", "dangerous", time.Time{}), f.Delete(ctx, "x"))
 		_, err := f.Rollback(ctx, "x", "")

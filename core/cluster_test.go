@@ -6,11 +6,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A cluster is a set of pods that share a memory store in a synctest bubble. It records their runs
@@ -202,7 +202,7 @@ func jobs(n int, spread bool) []core.Job {
 // withPods runs a test in simulated time, once n pods have started and know each other.
 func withPods(t *testing.T, n int, work core.Handler, test func(*testing.T, *cluster)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		for i := range n {

@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestInterruptedIsNotFailed checks that an interrupted run is handled by the Recover policy, not
 // the Retry policy.
 func TestInterruptedIsNotFailed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(_ context.Context, run core.Run) error {
 			if run.Attempt == 1 {
@@ -41,7 +41,7 @@ func TestInterruptedIsNotFailed(t *testing.T) {
 // TestFireTimesBehindARun checks that fire times that pass during a run are counted in Behind, and
 // move to Counts when the run ends.
 func TestFireTimesBehindARun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		end := make(chan struct{})
 		p := c.start(core.Options{}, func(context.Context, core.Run) error {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestSnoozeUsesNoRetry(t *testing.T) {
@@ -117,7 +117,7 @@ func TestCheckpointReachesTheNextAttemptAndRun(t *testing.T) {
 }
 
 func TestCheckpointIsFenced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		c.start(core.Options{}, untilCancelled)

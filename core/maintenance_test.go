@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A teamFleet is two pods whose handler records each start. A job's label "does" selects its behavior.
@@ -95,7 +95,7 @@ func TestHoldStopsEveryKindOfStart(t *testing.T) {
 	for _, h := range []core.Hold{{Reason: "fleet"}, {Reason: "queue", Queue: core.DefaultQueue}, {Reason: "timed"}} {
 		length := lengths[h.Reason]
 		t.Run(h.Reason, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				f, ctx := startTeamFleet(t, nil), t.Context()
 				retry, up, other := teamJob("retry", core.Manual(), "fail once"), teamJob("up", core.Manual(), "wait"), teamJob("other", core.Every(time.Second), "")
 				retry.Retry, up.OnSuccess, other.Queue = core.Retry{Max: 1, Delay: 30 * time.Second}, []string{"down"}, "other"
@@ -138,7 +138,7 @@ func TestHoldStopsEveryKindOfStart(t *testing.T) {
 }
 
 func TestCordonMovesThePodsShare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f, ctx := startTeamFleet(t, nil), t.Context()
 		for i := range 50 {
 			f.check(f.Put(ctx, teamJob(fmt.Sprint("job-", i), core.Every(time.Second), "")))
@@ -163,7 +163,7 @@ func TestCordonMovesThePodsShare(t *testing.T) {
 
 // TestCordonStopsEveryPodRuns covers the runs that one pod assigns to another.
 func TestCordonStopsEveryPodRuns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f, ctx := startTeamFleet(t, nil), t.Context()
 		job := teamJob("x", core.Manual(), "fail once")
 		job.EveryPod, job.Retry = "all", core.Retry{Max: 1, Delay: 20 * time.Second}

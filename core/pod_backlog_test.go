@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // putHourly stores n jobs that fire on the hour and returns their next fire time.
@@ -36,7 +37,7 @@ func (c *cluster) checkStarted(n int, from time.Time, most time.Duration) {
 }
 
 func TestBacklogIsFoundAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		time.Sleep(time.Until(c.putHourly(5000, "work")) + 5*time.Second)
 		back := time.Now()
@@ -61,7 +62,7 @@ func (unwatchedStore) Watch(ctx context.Context, _ func(core.Change)) error {
 // without a pod. That depends on the random session IDs, so the test tries several clusters.
 func TestBacklogIsFoundAfterMissedJoin(t *testing.T) {
 	for range 20 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			time.Sleep(time.Until(c.putHourly(200, "work")) + 5*time.Second)
 			back := time.Now()
@@ -80,7 +81,7 @@ func TestBacklogIsFoundAfterMissedJoin(t *testing.T) {
 func TestShareOfADeadPodIsFoundAtOnce(t *testing.T) {
 	for _, phase := range []time.Duration{0, 100 * time.Millisecond, 200 * time.Millisecond} { // offset relative to the sweeps
 		t.Run(phase.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				fire := c.putHourly(5000, "work")
 				time.Sleep(phase)
@@ -102,7 +103,7 @@ func TestShareOfADeadPodIsFoundAtOnce(t *testing.T) {
 func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 	for name, handler := range map[string]string{"no slot": "work", "no handler": "unknown"} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				fire := c.putHourly(2000, handler)
 				store := &dueCountingStore{Store: c.store.Connect()}
@@ -127,7 +128,7 @@ func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 func TestLargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
 	for name, after := range map[string]time.Duration{"on time": -3 * time.Second, "outage": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				const n = 25_000
 				c := newCluster(t)
 				fire := c.putHourly(n, "work")

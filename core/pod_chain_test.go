@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // wantDownstreamRuns checks that a job ran exactly once for each of n upstream runs.
@@ -175,7 +175,7 @@ func downstreamJob(id string) core.Job {
 }
 
 func TestDownstreamJobsRunOnceAfterEachRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		work := func(_ context.Context, run core.Run) error {
 			if run.Job == "first" && run.Fire.Second()%3 == 0 {
@@ -218,7 +218,7 @@ func TestDownstreamJobsRunOnceAfterEachRun(t *testing.T) {
 // Pods are killed at arbitrary moments, including between an upstream outcome and its downstream
 // run.
 func TestDownstreamRunsSurviveDeadPods(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.start(core.Options{Name: "stays"}, nil)
 		time.Sleep(2 * time.Second)
@@ -243,7 +243,7 @@ func TestDownstreamRunsSurviveDeadPods(t *testing.T) {
 }
 
 func TestDownstreamCycleEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.start(core.Options{Name: "pod"}, nil)
 		time.Sleep(2 * time.Second)
@@ -287,7 +287,7 @@ func (s *failoverStore) Apply(ctx context.Context, ops []core.Op) (core.Applied,
 // A failover may lose an outcome that the old server stored. Downstream runs must therefore be
 // triggered only from the new server's record.
 func TestDownstreamDeliveryUsesCurrentServerRecord(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		store := &failoverStore{Store: c.store.Connect()}
 		c.startWith(store, core.Options{Name: "pod"}, func(context.Context, core.Run) error {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A slowStore delays and counts batches.
@@ -52,7 +52,7 @@ func (s *slowStore) set(takes time.Duration) int {
 func TestSlowCommitsKeepClaimsBatched(t *testing.T) {
 	for _, stall := range []time.Duration{5 * time.Millisecond, 60 * time.Millisecond, 95 * time.Millisecond, 300 * time.Millisecond, 1200 * time.Millisecond} {
 		t.Run(stall.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { slowOnce(t, stall) })
+			bubble.Test(t, func(t *testing.T) { slowOnce(t, stall) })
 		})
 	}
 }
@@ -106,7 +106,7 @@ func (c *cluster) checkInTime(from time.Time, span time.Duration, n int) {
 
 // A large burst needs several commits, so its lead time must be longer than a single commit.
 func TestBurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		store := &slowStore{Store: c.store.Connect(), takes: 5 * time.Millisecond, each: 40 * time.Microsecond, disk: make(chan struct{}, 1)}
 		stop := c.startOn(store)
@@ -127,7 +127,7 @@ func advanceTime(d time.Duration) { <-time.After(d) }
 // The claims of a burst are sent without pauses, so the safety margin is still intact when the last
 // one commits.
 func TestBurstClaimsAreNotDelayed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n, each = 3000, 20 * time.Microsecond
 		c := newCluster(t)
 		c.startWith(&slowStore{Store: c.store.Connect(), each: each, disk: make(chan struct{}, 1)}, core.Options{Name: "pod", Concurrency: n}, nil)

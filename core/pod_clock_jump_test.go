@@ -6,11 +6,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A jumpingClockStore is a store whose clock the test can set.
@@ -43,7 +43,7 @@ func (j *jumpingClockStore) RenewSession(ctx context.Context, s core.Session) (c
 // The store's clock jumps an hour ahead and is corrected 30 seconds later. Jobs must keep running
 // on time, and no pod may take over another pod's active run.
 func TestStoreClockJumpsForward(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var (
 			ahead  atomic.Int64
 			mu     sync.Mutex

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A heartbeatLog records the time of each heartbeat.
@@ -241,7 +241,7 @@ func clusterWithSkewedPod(t *testing.T, reported bool, off time.Duration) (*cloc
 func TestWrongClockClaimsNothing(t *testing.T) {
 	for _, reported := range []bool{true, false} {
 		for _, off := range []time.Duration{24 * time.Hour, -24 * time.Hour, 4 * time.Second, -4 * time.Second} {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w, wrong := clusterWithSkewedPod(t, reported, off)
 				time.Sleep(3 * time.Second) // a new pod's share is delayed by one grace period
 				var all []time.Duration
@@ -274,7 +274,7 @@ func TestWrongClockClaimsNothing(t *testing.T) {
 // The pods' clocks are skewed by less than the limit. No run may start earlier than the tolerance
 // allows.
 func TestSlightlySkewedClocksUseMedian(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newClockCluster(t, true)
 		w.put()
 		w.start("right", 0, nil)
@@ -302,7 +302,7 @@ func TestSlightlySkewedClocksUseMedian(t *testing.T) {
 func TestClockNotComparedIsNotWrong(t *testing.T) {
 	for _, reported := range []bool{true, false} {
 		for _, off := range []time.Duration{1500 * time.Millisecond, -1500 * time.Millisecond} {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w, p := clusterWithSkewedPod(t, reported, off)
 				time.Sleep(23 * time.Second)
 				if n := len(p.takeStartDelays()); n < 4 {
@@ -317,7 +317,7 @@ func TestClockNotComparedIsNotWrong(t *testing.T) {
 // When two pods disagree about the time, there is no majority. The pod whose clock is ahead stops
 // claiming.
 func TestTwoClocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newClockCluster(t, true)
 		w.put()
 		slow := w.start("slow", 0, nil)
@@ -334,7 +334,7 @@ func TestTwoClocks(t *testing.T) {
 
 // A single pod uses its own clock, however wrong that clock is.
 func TestSinglePodUsesOwnClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const off = -time.Hour
 		w := newClockCluster(t, true)
 		p := w.start("lonely", off, nil)
@@ -353,7 +353,7 @@ func TestSinglePodUsesOwnClock(t *testing.T) {
 // A pod's clock is set wrong during a run and later corrected. The run must continue, and the pod
 // must start no other run in between.
 func TestClockJumps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newClockCluster(t, true)
 		for _, name := range []string{"one", "two"} {
 			w.start(name, 0, nil)
@@ -403,7 +403,7 @@ func TestClockJumps(t *testing.T) {
 // A client with a wrong clock derives the time from the pods' clocks.
 func TestClientUsesPodClocks(t *testing.T) {
 	for _, reported := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newClockCluster(t, reported)
 			ask := func(off, want, tolerance time.Duration) {
 				t.Helper()

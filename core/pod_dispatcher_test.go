@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // Brief runs with the same fire time execute on the dispatcher's goroutine, highest priority first.
@@ -16,7 +18,7 @@ func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
 	for name, ends := range map[string]bool{"ends the goroutine": true, "is long": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				var mu sync.Mutex
 				var ran []int
 				clock, stop := newClock(nil), make(chan struct{})
@@ -78,7 +80,7 @@ func TestDispatcherRunsBriefRunsInline(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				clock, stop := newClock(nil), make(chan struct{})
 				work := &workerPool{limit: 8, idle: func() {}, run: func(*heldRun) {}}
 				s := &dispatcher{clock: clock, workers: work, wake: make(chan struct{}, 1), groups: map[micros][]*heldRun{}}

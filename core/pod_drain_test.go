@@ -3,10 +3,10 @@ package core_test
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A drain delays no run. The draining pod keeps claiming until the handoff time, at which the other
@@ -15,7 +15,7 @@ func TestDrainDelaysNothing(t *testing.T) {
 	for i := range 5 {
 		after := time.Duration(i) * 200 * time.Millisecond // offset within the one-second bucket
 		t.Run(after.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				var pods []*pod
 				for i := range 4 {

@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // An indexCountingStore counts the writes that change a record's due-index entry.
@@ -58,7 +58,7 @@ func TestShortRunsMoveTheIndexOnce(t *testing.T) {
 		{"next fire time after the claim expires", 20 * time.Millisecond, 20 * time.Second, 2, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				k := newCluster(t)
 				store := &indexCountingStore{Store: k.store.Connect()}
 				s, err := core.New(store, &core.Options{Logger: slog.New(slog.DiscardHandler)})
@@ -86,7 +86,7 @@ func TestShortRunsMoveTheIndexOnce(t *testing.T) {
 // A job with short runs has one run that lasts past the next fire time. That run must continue
 // undisturbed. The entry is read at the fire time and its due time is corrected.
 func TestRunLongerThanExpectedIsNotTakenOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		k := newCluster(t)
 		var (
 			mu    sync.Mutex

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A noWatchStore delivers no change notifications.
@@ -25,7 +25,7 @@ func (noWatchStore) Watch(ctx context.Context, _ func(core.Change)) error {
 func TestEveryPodRuns(t *testing.T) {
 	for _, heard := range []bool{true, false} {
 		t.Run(fmt.Sprintf("heard=%t", heard), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				defer c.stopAll()
 				for _, name := range []string{"a", "b", "c", "d"} {
@@ -70,7 +70,7 @@ func TestEveryPodRuns(t *testing.T) {
 // The runs of an every-pod job are independent. A failed run is retried on its own pod, a busy pod
 // skips the fire time, and a dead pod's run is recorded as lost.
 func TestEveryPodRunsAreIndependent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		var mu sync.Mutex

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // checkRate fails the test if more handlers started in any window than the rate allows.
@@ -105,7 +105,7 @@ func TestLongLineOfWaitingTasks(t *testing.T) {
 		"concurrency": {Group: "api", GroupLimit: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				defer c.stopAll()
 				var writes atomic.Int64

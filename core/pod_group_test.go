@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A gauge counts concurrent runs.
@@ -55,7 +55,7 @@ func grouped(n, limit int, schedule core.Schedule) []core.Job {
 }
 
 func TestGroupLimitsRunsOfTheCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var g gauge
 		for i := range 3 {
@@ -79,7 +79,7 @@ func TestGroupLimitsRunsOfTheCluster(t *testing.T) {
 }
 
 func TestGroupSlotOfADeadPodIsFree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var g gauge
 		first := c.start(core.Options{Name: "first"}, g.during(time.Hour))
@@ -106,7 +106,7 @@ func TestGroupSlotOfADeadPodIsFree(t *testing.T) {
 
 // Runs that wait for a group slot do not occupy worker slots.
 func TestGroupWaitersUseNoWorkers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		hold := func(ctx context.Context, run core.Run) error {
 			if run.Job == "export-0" {
@@ -137,7 +137,7 @@ func TestGroupWaitersUseNoWorkers(t *testing.T) {
 
 // A job with a lower group limit than the other jobs is not starved.
 func TestGroupWithTwoLimits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var g gauge
 		c.start(core.Options{Name: "one"}, g.during(1500*time.Millisecond))
@@ -162,7 +162,7 @@ func TestGroupWithTwoLimits(t *testing.T) {
 
 // A lowered limit also applies to runs that are already waiting for a slot.
 func TestGroupLimitIsLoweredWhileRunsWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.start(core.Options{}, func(context.Context, core.Run) error { time.Sleep(4 * time.Second); return nil })
 		time.Sleep(2 * time.Second)

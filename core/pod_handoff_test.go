@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // Jobs that fire every second complete just as the pods prefetch the next bucket. Exactly one pod
 // must hold each entry. Two holders would cause a conflict, and no holder would make the run late.
 func TestOnePodHasEachEntry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var stops []context.CancelFunc
 		for range 4 {
@@ -41,7 +41,7 @@ func TestOnePodHasEachEntry(t *testing.T) {
 // When many jobs fire every second, they stay evenly assigned to the same pods. A pod that was late
 // once hands back the extra jobs that it kept.
 func TestManyJobsStayWithTheirPods(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n = 2400
 		c := newCluster(t)
 		var stops []context.CancelFunc
@@ -90,7 +90,7 @@ func TestManyJobsStayWithTheirPods(t *testing.T) {
 // A job whose runs take most of its period always completes after the next bucket was prefetched.
 // It must still be able to move to another pod.
 func TestLongRunsSpreadToNewPods(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		work := func(context.Context, core.Run) error { time.Sleep(800 * time.Millisecond); return nil }
 		c.start(core.Options{Name: "first"}, work)

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A dueCountingStore counts reads of the due index. If noWatch is set, it also delivers no change
@@ -44,7 +44,7 @@ func (s *dueCountingStore) Watch(ctx context.Context, fn func(core.Change)) erro
 func TestIdlePeriod(t *testing.T) {
 	for name, noWatch := range map[string]bool{"with notifications": false, "announcements are lost": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				var pods []*pod
 				var stores []*dueCountingStore
@@ -114,7 +114,7 @@ func TestIdlePeriod(t *testing.T) {
 // A pod with high store latency also detects idle periods, because the round-trip time does not
 // count as scan cost.
 func TestIdlePeriodWithStoreLatency(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		s := &dueCountingStore{Store: &highLatencyStore{Store: c.store.Connect(), roundTrip: 30 * time.Millisecond}}
 		c.startWith(s, core.Options{}, nil)

@@ -2,17 +2,17 @@ package core_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // Under the default misfire policy, a job runs once after an outage, regardless of its period and
 // the length of the outage. The other missed fire times are recorded as skipped.
 func TestOneRunAfterAnOutage(t *testing.T) {
 	for _, away := range []time.Duration{15 * time.Second, 45 * time.Second, 75 * time.Second, 2 * time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			c.put(
 				core.Job{ID: "every", Handler: "work", Schedule: core.Every(time.Second)},

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // outputs returns the output records in the store.
@@ -42,7 +42,7 @@ func (c *cluster) output(id string) core.Output {
 // Another client can read what a running handler writes and logs. The output record is deleted when
 // the run ends.
 func TestOutputIsSeenWhileARunGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{Name: "a", Logger: slog.New(slog.DiscardHandler)}, func(ctx context.Context, run core.Run) error {
 			for i := range 10 {
@@ -83,7 +83,7 @@ func TestOutputIsSeenWhileARunGoesOn(t *testing.T) {
 // A pod publishes a bounded amount of output however much its runs print, and every run gets a
 // turn.
 func TestOutputIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const runs = 100
 		c := newCluster(t)
 		store := &outputMeter{Store: c.store.Connect()}
@@ -145,7 +145,7 @@ func (m *outputMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, e
 // If the store has no space for output, the output is visible only after the run ends. The run
 // itself is not affected.
 func TestFullStoreHarmsNoRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.startWith(&outputMeter{Store: c.store.Connect(), full: true}, core.Options{}, func(_ context.Context, run core.Run) error {
 			_, err := io.WriteString(run.Output(), "done\n")
@@ -167,7 +167,7 @@ func TestFullStoreHarmsNoRun(t *testing.T) {
 
 // Another pod deletes a dead pod's output record but keeps the records of active runs.
 func TestOutputOfADeadPodIsSwept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		long := func(ctx context.Context, run core.Run) error {
 			_, _ = io.WriteString(run.Output(), "here I am\n")

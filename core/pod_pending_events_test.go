@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // The tests in this file check that nothing keeps a healthy pod from storing its outcomes and claim
@@ -34,7 +34,7 @@ func (s *partialOutage) Get(ctx context.Context, q core.GetQuery) ([]core.Record
 // A job's next run waits for a slot request that gets no response.
 func TestSlotRequestDoesNotDelayOutcomesOrRenewals(t *testing.T) {
 	for _, length := range []time.Duration{3 * time.Second, time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			defer c.stopAll()
 			var g gauge
@@ -64,7 +64,7 @@ func TestSlotRequestDoesNotDelayOutcomesOrRenewals(t *testing.T) {
 
 // One pod finishes a run while another pod holds the job and waits for a slot for the next run.
 func TestGroupRunEndsWhileAnotherPodHoldsTheJob(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		var g gauge
@@ -90,7 +90,7 @@ func TestGroupRunEndsWhileAnotherPodHoldsTheJob(t *testing.T) {
 
 // One run of a job is on a dead pod, and its published output cannot be read.
 func TestOutputReadDoesNotDelayRenewals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		var g gauge
@@ -116,7 +116,7 @@ func TestOutputReadDoesNotDelayRenewals(t *testing.T) {
 // A pod holds the entry of an every-pod job when its only slot fills up. Another pod then assigns it a run.
 func TestFullPodAcceptsItsAssignedRun(t *testing.T) {
 	for offset := range 4 { // the pod that holds the entry depends on the second
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			defer c.stopAll()
 			work := func(ctx context.Context, r core.Run) error {
@@ -140,7 +140,7 @@ func TestFullPodAcceptsItsAssignedRun(t *testing.T) {
 
 // A job is edited during a run, and its record disappears before the pod has read the new definition.
 func TestMissingDefinitionDoesNotBlockADrain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		var g gauge

@@ -5,16 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestEveryAttemptIsReported: a run that fails and is tried again says so at once, with the cause, and keeps what became of each
 // attempt, while it waits and after it has ended.
 func TestEveryAttemptIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{Name: "p1"}, func(_ context.Context, run core.Run) error {
 			fmt.Fprintf(run.Output(), "disk %d is full\n", run.Attempt)
@@ -75,7 +75,7 @@ func TestEveryAttemptIsReported(t *testing.T) {
 
 // TestLostAttemptIsReported: a run that is taken over from a dead pod names that pod and says why.
 func TestLostAttemptIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.put(core.Job{ID: "digest", Handler: "work", Schedule: core.At(time.Now().Add(5 * time.Second)), Recover: core.RecoverRerun})
 		first := c.start(core.Options{Name: "p1"}, func(ctx context.Context, _ core.Run) error {

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A rolledBackStore rejects some batches as if it had been rolled back.
@@ -32,7 +32,7 @@ func (s *rolledBackStore) Apply(ctx context.Context, ops []core.Op) (core.Applie
 func TestSingleStaleEpochResponse(t *testing.T) {
 	for refused, believed := range map[int64]bool{1: false, 1000: true} {
 		t.Run(fmt.Sprint(refused), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				store := &rolledBackStore{Store: c.store.Connect()}
 				s, err := core.New(store, &core.Options{OnEvent: c.note})
@@ -71,7 +71,7 @@ func TestSingleStaleEpochResponse(t *testing.T) {
 
 // The backup holds a group slot that its pod released before the restore.
 func TestRestoredGroupSlotIsReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		store := &restoreState{}
 		store.records.Store(c.store)
@@ -109,7 +109,7 @@ func TestRestoredGroupSlotIsReleased(t *testing.T) {
 func TestNewPodAdoptsForBlockedPods(t *testing.T) {
 	for name, delay := range map[string]time.Duration{"before the report": 0, "after the report": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				c.startWith(c.store.Connect(), core.Options{Name: "old"}, nil)
 				time.Sleep(5500 * time.Millisecond)
@@ -130,7 +130,7 @@ func TestNewPodAdoptsForBlockedPods(t *testing.T) {
 
 // An adoption skips only the fire times that were overdue when the pods resumed.
 func TestFireTimesAfterAnAdoptionRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.startWith(c.store.Connect(), core.Options{}, nil)
 		c.put(core.Job{ID: "tick", Schedule: core.Every(time.Second), Handler: "work"},
@@ -217,7 +217,7 @@ func backup(t *testing.T, from *memory.Store) *memory.Store {
 func TestPodsContinueAfterStoreRestore(t *testing.T) {
 	for _, way := range []time.Duration{time.Millisecond, 20 * time.Millisecond} {
 		t.Run(way.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				const n = 100
 				c := newCluster(t)
 				store := &restoreState{}

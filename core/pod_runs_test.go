@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestTimeoutRetryAndPanic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(ctx context.Context, run core.Run) error {
 			switch run.Job {
@@ -75,7 +75,7 @@ func TestTimeoutRetryAndPanic(t *testing.T) {
 }
 
 func TestHandlerThatIgnoresItsContextIsAbandoned(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(context.Context, core.Run) error {
 			time.Sleep(20 * time.Second)
@@ -92,7 +92,7 @@ func TestHandlerThatIgnoresItsContextIsAbandoned(t *testing.T) {
 }
 
 func TestCancelReachesTheHandler(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(ctx context.Context, _ core.Run) error {
 			<-ctx.Done()

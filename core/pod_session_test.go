@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // sessionRecord waits for a session's heartbeat and returns the session's record.
@@ -57,7 +57,7 @@ func onlySession(t *testing.T, s core.Store) string {
 // A session is revoked just after a heartbeat. Its pod must learn of that from the change
 // notification, without waiting for the next heartbeat.
 func TestRevokedSessionIsLearnedAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var cancelled atomic.Pointer[time.Time]
 		p := c.start(core.Options{}, func(ctx context.Context, _ core.Run) error {
@@ -111,7 +111,7 @@ func (s *noSessionsStore) Sessions(ctx context.Context) ([]core.Session, error) 
 func TestMissingSessionExpiresAfterFullTTL(t *testing.T) {
 	for name, outage := range map[string]time.Duration{"just after a heartbeat": 0, "after unseen heartbeats": 15 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { vanish(t, outage) })
+			bubble.Test(t, func(t *testing.T) { vanish(t, outage) })
 		})
 	}
 }
@@ -183,7 +183,7 @@ func (s *slowClockStore) Apply(ctx context.Context, ops []core.Op) (core.Applied
 
 // A session can be used as soon as its EventSession is emitted.
 func TestSessionIsUsableOnceReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		s, err := core.New(&slowClockStore{Store: c.store.Connect()}, &core.Options{OnEvent: c.note})
 		if err != nil {
@@ -204,7 +204,7 @@ func TestSessionIsUsableOnceReported(t *testing.T) {
 
 // The event listener and the event loop run concurrently, so the test starts many pods.
 func TestSessionIsUsableInItsEvent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		for i := range 50 {
 			ctx, stop := context.WithCancel(t.Context())

@@ -3,11 +3,11 @@ package core_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A slowHeartbeatStore applies each heartbeat at once, and delays the response.
@@ -26,7 +26,7 @@ func (s slowHeartbeatStore) RenewSession(ctx context.Context, session core.Sessi
 // TestShutdownDuringHeartbeatEndsTheSession stops a pod at several offsets from its heartbeats.
 func TestShutdownDuringHeartbeatEndsTheSession(t *testing.T) {
 	for after := 3 * time.Second; after < 5*time.Second; after += 170 * time.Millisecond {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			store := memory.New()
 			defer store.Close()
 			s, err := core.New(slowHeartbeatStore{store}, &core.Options{OnEvent: func(core.Event) {}})

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A staleReadStore can serve reads from a snapshot taken before any record existed.
@@ -33,7 +33,7 @@ func (s *staleReadStore) Get(ctx context.Context, q core.GetQuery) ([]core.Recor
 // A stale read does not show the claim of an attempt that saves a checkpoint. The attempt must not
 // be fenced.
 func TestStaleReadDoesNotFenceCheckpoint(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		store := &staleReadStore{Store: c.store.Connect()}
 		c.startWith(store, core.Options{Name: "p1"}, func(ctx context.Context, run core.Run) error {
@@ -61,7 +61,7 @@ func TestStaleReadDoesNotFenceCheckpoint(t *testing.T) {
 // A stale read does not find a running job's record. The run must continue, and its outcome must be
 // stored.
 func TestStaleReadDoesNotStopRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		store := &staleReadStore{Store: c.store.Connect()}
 		c.startWith(store, core.Options{Name: "p1"}, func(ctx context.Context, _ core.Run) error {

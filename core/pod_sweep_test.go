@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A highLatencyStore delays every request and can simulate an outage. During the outage, writes
@@ -61,7 +61,7 @@ func (s *highLatencyStore) Get(ctx context.Context, q core.GetQuery) ([]core.Rec
 // Entries that became due during a store outage are found soon after it ends. This must hold even
 // if they fill more than one page and reads were slow to fail.
 func TestOverdueIsFoundAfterAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n = 2000
 		c := newCluster(t)
 		from := time.Now().Truncate(time.Second).Add(20 * time.Second)
@@ -97,7 +97,7 @@ func TestOverdueIsFoundAfterAnOutage(t *testing.T) {
 // A pod whose slots are all occupied by long runs must not claim work that other pods have capacity
 // for, even if it has just finished many short runs.
 func TestLongRunsHoldUpFewOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var pods []*pod
 		for i := range 4 {
@@ -137,7 +137,7 @@ func TestLongRunsHoldUpFewOthers(t *testing.T) {
 // Runs that are queued behind unexpectedly long runs move to a pod with free slots. They do not
 // wait for the long runs to end.
 func TestFullPodLeavesRunsToOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var pods []*pod
 		for i := range 2 {

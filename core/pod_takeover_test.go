@@ -3,16 +3,16 @@ package core_test
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // Store latency stretches the interval between two sweeps. The pod that is next in line for a dead
 // pod's fire time must not miss its turn because of that.
 func TestTakeOverWithStoreLatency(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n, spacing = 1500, 2 * time.Millisecond
 		c := newCluster(t)
 		first := time.Now().Add(5 * time.Second)

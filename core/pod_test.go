@@ -7,15 +7,15 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestFourPodsShareTheWork(t *testing.T) {
 	for _, spread := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			pods := map[string]int{}
 			var running []*pod
@@ -54,7 +54,7 @@ func TestFourPodsShareTheWork(t *testing.T) {
 }
 
 func TestKilledPodDelaysTheOthersLittle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var running []*pod
 		for i := range 4 {
@@ -96,7 +96,7 @@ func TestKilledPodDelaysTheOthersLittle(t *testing.T) {
 
 func TestDeadPodsRunIsTakenOver(t *testing.T) {
 	for policy, attempts := range map[core.Recover]int{core.RecoverAbandon: 1, core.RecoverRerun: 2} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			hang := func(ctx context.Context, run core.Run) error {
 				if run.Attempt > 1 {
@@ -126,7 +126,7 @@ func TestDeadPodsRunIsTakenOver(t *testing.T) {
 }
 
 func TestDrainWaitsForHandlers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(ctx context.Context, _ core.Run) error {
 			select {
@@ -149,7 +149,7 @@ func TestDrainWaitsForHandlers(t *testing.T) {
 }
 
 func TestDrainLimitCancels(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{Drain: 2 * time.Second}, func(ctx context.Context, _ core.Run) error {
 			<-ctx.Done()
@@ -171,7 +171,7 @@ func TestDrainLimitCancels(t *testing.T) {
 }
 
 func TestWrongClockIsReportedAndHarmless(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		wrong := func() time.Time { return time.Now().Add(24 * time.Hour) }
 		a, b := c.start(core.Options{Name: "right"}, nil), c.start(core.Options{Name: "wrong", Now: wrong}, nil)
@@ -198,7 +198,7 @@ func TestWrongClockIsReportedAndHarmless(t *testing.T) {
 }
 
 func TestNobodyServesAJob(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, nil)
 		c.put(core.Job{ID: "orphan", Handler: "nobody-has-it", Schedule: core.Every(time.Second)},
@@ -216,7 +216,7 @@ func TestNobodyServesAJob(t *testing.T) {
 }
 
 func TestSlotsBoundHandlersAndPriorityOrdersThem(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		running, most := 0, 0
 		var mu sync.Mutex

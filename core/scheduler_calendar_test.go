@@ -5,15 +5,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestCalendars checks that jobs exclude the current dates of their calendars.
 func TestCalendars(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		cl, ctx := c.client(), t.Context()
 		today := core.DayOf(time.Now().Date())
@@ -71,7 +71,7 @@ func TestCalendars(t *testing.T) {
 // TestCalendarChangesMeanwhile checks that a job ends up with the calendar's latest dates when Put
 // races with PutCalendar.
 func TestCalendarChangesMeanwhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		ctx := t.Context()
 		today := core.DayOf(time.Now().Date())

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 const week = 7 * 24 * time.Hour
@@ -34,7 +34,7 @@ func (c *cluster) recordUsage() (records, size int) {
 // TestFinishedOneOffsExpire checks that a one-off job is removed a week after it finishes, and that
 // its program can still put it at every startup. A one-off job stored by version 0.1.0 is kept.
 func TestFinishedOneOffsExpire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		serve := func(from, to time.Duration) { // run a pod only briefly, because simulating a week of idling is slow
 			time.Sleep(from)
@@ -90,7 +90,7 @@ func TestFinishedOneOffsExpire(t *testing.T) {
 // Their storage is freed immediately if they have no recent activity, and otherwise within minutes.
 func TestManyJobsAreDeletedAtOnce(t *testing.T) {
 	const many = 3000
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		payload := core.Bytes(make([]byte, 1000))
 		list, ids := make([]core.Job, many), make([]string, many)

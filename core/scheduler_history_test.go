@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // stored returns the number and total size of a job's history entries. If id is empty, it measures
@@ -41,7 +41,7 @@ func TestFailureOutputIsBounded(t *testing.T) {
 	const fires, keep = 40, 5
 	output := strings.Repeat("the disk is full\n", 2000)
 	message := strings.Repeat("no room at all. ", 50)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(_ context.Context, run core.Run) error {
 			_, _ = run.Output().Write([]byte(output))
@@ -107,7 +107,7 @@ func TestShortIncident(t *testing.T) {
 
 // TestOutcomesAreOrderedByEndTime lets the run that ends first reach the store last.
 func TestOutcomesAreOrderedByEndTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f, store := &teamFleet{t: t}, memory.New()
 		ctx, cancel := context.WithCancel(t.Context())
 		var pods sync.WaitGroup
@@ -147,7 +147,7 @@ func TestOutcomesAreOrderedByEndTime(t *testing.T) {
 // TestSimultaneousFailuresKeepTheNewestOutput ends more runs at once than one write has room for.
 func TestSimultaneousFailuresKeepTheNewestOutput(t *testing.T) {
 	const runs, keep = 50, 5
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := &teamFleet{t: t}
 		store := &distantStore{Store: memory.New()} // results accumulate while a write is in flight
 		s, err := core.New(store, &core.Options{OnEvent: func(core.Event) {}})

@@ -3,16 +3,16 @@ package core_test
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestOrderMatchesPastRuns checks that Order for a past time matches the pods that ran the jobs,
 // even after pods have died or stopped.
 func TestOrderMatchesPastRuns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var running []*pod
 		for i := range 4 {
@@ -52,7 +52,7 @@ func TestOrderMatchesPastRuns(t *testing.T) {
 // TestOrderOfTheFuture checks that Order for a future time lists the pods that currently serve the
 // queue and marks the pods that would not claim.
 func TestOrderOfTheFuture(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		dead := c.start(core.Options{Name: "dead"}, nil)
 		alive := []*pod{c.start(core.Options{Name: "well"}, nil), c.start(core.Options{Name: "elsewhere", Queues: []string{"other"}}, nil)}
@@ -89,7 +89,7 @@ func TestOrderOfTheFuture(t *testing.T) {
 // TestLockOfADeadPodIsFree checks that a dead pod's lock is released without Unlock and is not
 // listed.
 func TestLockOfADeadPodIsFree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{Name: "p"}, nil)
 		other := c.start(core.Options{Name: "other"}, nil)

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestRunWithAnotherPayload checks that each RunWith call runs the job once, immediately, with the
 // given payload. The job keeps its own payload, schedule and pause, and its status includes the
 // runs.
 func TestRunWithAnotherPayload(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, func(_ context.Context, run core.Run) error {
 			if string(run.Payload.Bytes()) == `"bad"` && run.Attempt == 1 {
@@ -78,7 +78,7 @@ func TestRunWithAnotherPayload(t *testing.T) {
 // TestRunWithOnEveryPod checks that RunWith runs an every_pod job on exactly the pods that have the
 // required label.
 func TestRunWithOnEveryPod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		for range 2 {

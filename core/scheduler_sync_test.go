@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // declared returns one job for each word in ids.
@@ -399,7 +400,7 @@ func TestSyncCost(t *testing.T) {
 }
 
 func TestSyncLimits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		s := c.syncer(c.store.Connect())
 		var many strings.Builder

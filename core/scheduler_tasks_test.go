@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 const work core.Kind[int] = "work"
@@ -123,7 +123,7 @@ func TestInvalidTasks(t *testing.T) {
 }
 
 func TestTaskSurvivesDeploysACrashAndAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		id := c.enqueue(core.Task{Retry: core.Retry{Max: -1}}).Job
@@ -317,7 +317,7 @@ func TestRetentionOfOneOffJobs(t *testing.T) {
 }
 
 func TestUnservedTasksDoNotDelayRecovery(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		s := c.client()

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestJobsAreManagedFromAnywhere(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		p := c.start(core.Options{}, nil)
 		cl, ctx := c.client(), t.Context()
@@ -73,7 +73,7 @@ func TestJobsAreManagedFromAnywhere(t *testing.T) {
 }
 
 func TestLockIsHeldByOnePod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		a, b := c.start(core.Options{Name: "a"}, nil), c.start(core.Options{Name: "b"}, nil)
 		time.Sleep(time.Second)

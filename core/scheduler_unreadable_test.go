@@ -4,10 +4,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // record reads a job's record from the store.
@@ -51,7 +51,7 @@ func TestUnreadableJobsAreLeftAlone(t *testing.T) {
 		"a state that is damaged":      {func(r *core.Record) { r.State = []byte("\x00\x01") }, "cannot decode the job's state", "cron 0 0 * * * Europe/Paris"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				ill := core.Job{ID: "ill", Handler: "work", Schedule: core.Cron("0 0 * * *", "Europe/Paris"), Overlap: core.OverlapQueue, Labels: map[string]string{"team": "ops"}}
 				c.put(ill, core.Job{ID: "well", Handler: "work", Schedule: core.Every(time.Second)})

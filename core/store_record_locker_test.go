@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A flakyStore can lose the responses to writes, or hold writes back.
@@ -172,7 +172,7 @@ func (o contendedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied,
 
 func TestEndedSessionsAreForgottenAfterADay(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l, f := locker()
 		s := opened(t, l)
 		if err := l.EndSession(t.Context(), "s", s.Beat); err != nil {
@@ -209,7 +209,7 @@ func TestEndedSessionsAreForgottenAfterADay(t *testing.T) {
 // at every heartbeat, so the sessions from a day of restarts must not accumulate.
 func TestManyEndedSessions(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l, f := locker()
 		const n, stay = 500, 200
 		for i := range n {

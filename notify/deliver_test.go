@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
@@ -20,7 +20,7 @@ const pagerTemplate = `each: true, body: '{{with index .Notices 0}}{"routing_key
 func simulate(t *testing.T, receivers string, test func(*fakes, *rig)) {
 	t.Helper()
 	f := startFakes(t)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		test(f, f.rig(t, receivers))
 	})
 }

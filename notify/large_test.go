@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/readcount"
 )
 
@@ -78,7 +78,7 @@ func (r *rig) startFlaky() *atomic.Bool {
 
 func TestLargeStore(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
 		broken := r.startFlaky()
 		r.putUsers(0, core.MaxSurvey+1, core.Job{Handler: "flaky"})
@@ -102,7 +102,7 @@ func TestLargeStore(t *testing.T) {
 
 func TestMoreFailuresThanASurveyHolds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n = 2*includeJobs + 1
 		r := newRig(t, Receiver{URL: "http://all"})
 		broken := r.startFlaky()
@@ -147,7 +147,7 @@ func TestFullStateIsReported(t *testing.T) {
 
 func TestCheckReadsDoNotGrow(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
 		store := &readcount.Store{Store: r.store}
 		s, err := core.New(store, nil)
@@ -169,7 +169,7 @@ func TestCheckReadsDoNotGrow(t *testing.T) {
 
 func TestFailedTasksAreReadInPasses(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n = failedTaskPages*core.MaxBatch + 1
 		r := newRig(t, Receiver{URL: "http://all"})
 		r.failTasks(n, nil)

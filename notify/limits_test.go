@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A rig connects a notifier to in-process webhooks, so that it can run in simulated time.
@@ -133,7 +133,7 @@ func down(name string) func(string, *Message) error {
 
 func TestThousandsOfJobsFailAtOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://batch"}, Receiver{URL: "http://each", Each: true})
 		r.fail(5000, 0)
 		r.respond = down("batch")
@@ -148,7 +148,7 @@ func TestThousandsOfJobsFailAtOnce(t *testing.T) {
 
 func TestNoticesExceedRecordAndPayload(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://hook"}, Receiver{Handler: "page"})
 		r.fail(350, 32)
 		r.respond = down("hook")
@@ -166,7 +166,7 @@ func TestNoticesExceedRecordAndPayload(t *testing.T) {
 
 func TestSlowReceiverOutlastsTheTimeout(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://slow", Each: true}, Receiver{URL: "http://fast"})
 		r.fail(50, 0)
 		r.respond = func(host string, _ *Message) error {
@@ -185,7 +185,7 @@ func TestSlowReceiverOutlastsTheTimeout(t *testing.T) {
 
 func TestCancelledRunRepeatsNothing(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://each", Each: true})
 		r.fail(5, 0)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -203,7 +203,7 @@ func TestCancelledRunRepeatsNothing(t *testing.T) {
 // only if the message ID is unchanged.
 func TestRetriedMessageKeepsItsID(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://hook"})
 		ids := map[string]bool{}
 		r.respond = func(_ string, m *Message) error { ids[m.ID] = true; return errors.New("no response") }
@@ -222,7 +222,7 @@ func TestRetriedMessageKeepsItsID(t *testing.T) {
 
 func TestSuccessorRepeatsOnlyTheMessageInFlight(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://each", Each: true})
 		r.fail(5, 0)
 		r.n.store = r.store.Connect()
@@ -241,7 +241,7 @@ func TestSuccessorRepeatsOnlyTheMessageInFlight(t *testing.T) {
 
 func TestFullQueuePausesChecks(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://healthy"}, Receiver{URL: "http://dead"})
 		m, err := r.n.load(t.Context())
 		if err != nil {

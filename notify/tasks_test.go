@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // failTasks enqueues n tasks and waits until they fail.
@@ -45,7 +45,7 @@ func (r *rig) check(want ...string) []Notice {
 
 func TestFailedTasksAreSummarized(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		sales := map[string]string{"team": "sales"}
 		r := newRig(t, Receiver{URL: "http://all"}, Receiver{URL: "http://sales", Labels: sales})
 		r.check()
@@ -76,7 +76,7 @@ func TestFailedTasksAreSummarized(t *testing.T) {
 
 func TestCorrectedRunRecovers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
 		if err := r.s.Put(t.Context(), core.Job{ID: "report", Schedule: core.Manual()}); err != nil {
 			t.Fatal(err)
@@ -98,7 +98,7 @@ func TestCorrectedRunRecovers(t *testing.T) {
 // reported again nor resolved while it is still failed.
 func TestTaskAlertOfOlderPod(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{Name: "all", URL: "http://all"})
 		r.failTasks(1, nil)
 		m, err := r.n.load(t.Context())
@@ -127,7 +127,7 @@ func (unindexedStore) Due(context.Context, core.DueQuery) ([]core.Record, error)
 
 func TestTaskThatFailedOnOlderPod(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
 		var err error
 		if r.s, err = core.New(unindexedStore{r.store}, nil); err != nil {
@@ -152,7 +152,7 @@ func TestLateTaskFailureIsCounted(t *testing.T) {
 
 func TestUnservedTasksAreReported(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"}, Receiver{URL: "http://sales", Labels: map[string]string{"team": "sales"}})
 		for _, task := range []core.Task{
 			{Handler: "mail", ID: "1"},

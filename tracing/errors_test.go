@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.opentelemetry.io/otel/codes"
@@ -14,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/tracing"
 	"github.com/belfry-io/belfry/web"
 )
@@ -32,7 +32,7 @@ func TestUnusualErrors(t *testing.T) {
 				t.Errorf("belfrytest: got %v, want %v", got, want)
 			}
 		})
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			spans := tracetest.NewSpanRecorder()
 			traced := tracing.Middleware(trace.NewTracerProvider(trace.WithSpanProcessor(spans)))
 			s, err := core.New(memory.New(), &core.Options{Middleware: []core.Middleware{traced}, OnEvent: web.NewMetrics().Observe})

@@ -8,16 +8,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
 
 // The migration is killed at each write of either store. It is then resumed or reversed.
 func TestMigrateKeepsEverything(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		original := newSite(t, core.Options{}).start()
 		original.fill()
 		file, want := original.backup(), original.contents()
@@ -40,7 +40,7 @@ func TestMigrateKeepsEverything(t *testing.T) {
 }
 
 func TestOldBackendRejectsWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, a, b := t.Context(), newSite(t, core.Options{}).start(), newSite(t, core.Options{}).start()
 		a.put(job("a", core.Manual(), ""))
 		must(t, a.migrateTo(b))
@@ -75,7 +75,7 @@ func (s *stalledStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 
 // A client stalls between its check and its write for longer than the migration takes.
 func TestLateWriteIsReportedAndCollected(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
 		a.put(job("a", core.Manual(), ""))
 		client, err := core.New(&stalledStore{Store: a.store}, nil)
@@ -93,7 +93,7 @@ func TestLateWriteIsReportedAndCollected(t *testing.T) {
 
 // Jobs that were deleted in the new backend do not come back with the move back.
 func TestMoveBackKeepsDeletions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{}).start()
 		a.put(job("kept", core.Every(time.Minute), ""), job("deleted", core.Every(time.Minute), ""))
 		must(t, a.migrateTo(b))
@@ -110,7 +110,7 @@ func TestMoveBackKeepsDeletions(t *testing.T) {
 }
 
 func TestChecks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{Queues: []string{"other"}}).start()
 		a.put(job("a", core.Every(time.Hour), ""))
 		check := func(to core.Store, kind error, text string) {
@@ -142,7 +142,7 @@ func (s aheadStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, err
 
 // The standby pods declare a newer list of jobs and a newer calendar than the old pods.
 func TestStandbyChangesApplyToArrivingJobs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, a, b := t.Context(), newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true})
 		noon := job("noon", core.Cron("0 12 * * *", "UTC"), "")
 		noon.DaysOff = []string{"c"}
@@ -176,7 +176,7 @@ func TestStandbyChangesApplyToArrivingJobs(t *testing.T) {
 // A long run keeps the migration unfinished. Then one of the two backends is lost.
 func TestAbandon(t *testing.T) {
 	for _, keepOld := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			a, b := newSite(t, core.Options{Name: "p"}).start(), newSite(t, core.Options{}).start()
 			a.put(job("long", core.At(time.Now().Add(time.Second)), "hang"), job("short", core.Every(time.Second), ""))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -215,7 +215,7 @@ func TestAbandon(t *testing.T) {
 
 // The old pods were killed, so no pod is left to declare them dead.
 func TestMigrateFromDeadPods(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}), newSite(t, core.Options{}).start()
 		store := a.store
 		a.store = store.Connect()
@@ -265,7 +265,7 @@ func (s *partitionedStore) OpenSession(ctx context.Context, session core.Session
 func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 	for name, cancelled := range map[string]bool{"the handler returns": false, "the pod stops": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				a, b := newSite(t, core.Options{}), newSite(t, core.Options{}).start()
 				store, done := &partitionedStore{Store: a.store.Connect()}, make(chan struct{})
 				var ended, refused atomic.Bool
@@ -307,7 +307,7 @@ func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 
 // A backend that the jobs have left keeps the only other copy of them.
 func TestSealedCopiesAreProtected(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b, c, empty := newSite(t, core.Options{}), newSite(t, core.Options{}), newSite(t, core.Options{}), newSite(t, core.Options{})
 		a.put(job("a", core.Manual(), ""))
 		must(t, a.migrateTo(b))
@@ -338,7 +338,7 @@ func TestStandbyCopiesRepeatNothing(t *testing.T) {
 			return err
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()
 			often, once := job("often", core.Every(time.Second), ""), job("once", core.At(time.Now().Add(time.Second)), "")
 			often.Misfire.Mode = core.MisfireAll
@@ -370,7 +370,7 @@ func (s coldStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, erro
 }
 
 func TestSlowResponseIsNotClockSkew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
 		a.put(job("a", core.Manual(), ""))
 		_, err := transfer.Migrate(t.Context(), a.store, coldStore{b.store, time.Now().Add(2 * time.Second)}, core.MigrateOptions{AllowUnserved: true})

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -61,7 +61,7 @@ func TestStalledMigratorLosesNothing(t *testing.T) {
 			t.Run(fmt.Sprintf("earlier=%d,directions=%02b", earlier, directions), func(t *testing.T) {
 				for n := range int64(stalls * kills) {
 					stallAt, killAt := 1+n/kills, 2+n%kills
-					synctest.Test(t, func(t *testing.T) {
+					bubble.Test(t, func(t *testing.T) {
 						p := pair{newSite(t, core.Options{}), newSite(t, core.Options{})}
 						p[0].put(job("a", core.Manual(), ""))
 						p[1].put(job("b", core.Manual(), ""))
@@ -83,7 +83,7 @@ func TestStalledMigratorLosesNothing(t *testing.T) {
 // Two migrators in the same direction stall. The second has seen the first half of the first one's start.
 func TestSecondStartDoesNotReplaceALiveMove(t *testing.T) {
 	for killAt := range int64(9) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			p := pair{newSite(t, core.Options{}), newSite(t, core.Options{})}
 			p[0].put(job("a", core.Manual(), ""))
 			p[1].put(job("b", core.Manual(), ""))
@@ -103,7 +103,7 @@ func TestSecondStartDoesNotReplaceALiveMove(t *testing.T) {
 
 // A move is reversed before a group has left the first store, where a run holds the group's only slot.
 func TestReversalKeepsGroupLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
 		long := job("long", core.At(time.Now().Add(time.Second)), "hang")
 		long.Group = "pool"
@@ -131,7 +131,7 @@ func TestAbandonTakesBackTheJobsOfEarlierMoves(t *testing.T) {
 		"reversed":  func(p pair) { p.migrate(0, 5, 0, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{}).start()}
 				p[0].put(job("long", core.At(time.Now().Add(time.Second)), "hang"), job("moved", core.Manual(), ""))
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -157,7 +157,7 @@ func TestAbandonTakesBackTheJobsOfEarlierMoves(t *testing.T) {
 
 // The first command is killed during its start, and the second has a wrong source.
 func TestAnotherStoreCannotCompleteAStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := pair{newSite(t, core.Options{}), newSite(t, core.Options{Standby: true}).start()}
 		p[0].put(job("a", core.Manual(), ""))
 		p.migrate(1, 3, 0, nil)

@@ -7,17 +7,17 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
 
 // A restore that is killed at any write gives the same result when it is repeated.
 func TestRestoreKeepsEverything(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		old := newSite(t, core.Options{}).start()
 		old.fill()
 		file, want := old.backup(), old.contents()
@@ -35,7 +35,7 @@ func TestRestoreKeepsEverything(t *testing.T) {
 
 func TestRestoreAndMissedFireTimes(t *testing.T) {
 	for runMissed, want := range map[bool]int{false: 0, true: 1} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			old := newSite(t, core.Options{}).start()
 			rerun := job("rerun", core.At(time.Now().Add(time.Second)), "hang")
 			rerun.Recover = core.RecoverRerun
@@ -64,7 +64,7 @@ func TestRestoreAndMissedFireTimes(t *testing.T) {
 }
 
 func TestRestoreRefusesJobsUnlessMerging(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSite(t, core.Options{}).start()
 		s.put(job("kept", core.Every(time.Second), "old"), job("deleted", core.Every(time.Second), ""))
 		time.Sleep(5 * time.Second)
@@ -88,7 +88,7 @@ func TestRestoreRefusesJobsUnlessMerging(t *testing.T) {
 
 // The new store's clock is behind the old one's, but fencing tokens still grow.
 func TestLoadRaisesTokens(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		old, s := newSite(t, core.Options{}), newSite(t, core.Options{}).start()
 		old.put(job("a", core.Every(time.Second), ""))
 		oldTime := time.Now().Add(time.Hour)
@@ -101,7 +101,7 @@ func TestLoadRaisesTokens(t *testing.T) {
 }
 
 func TestBadFilesChangeNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		old := newSite(t, core.Options{})
 		old.put(job("a", core.Every(time.Second), ""), job("b", core.Manual(), ""))
 		file := old.backup()
@@ -140,7 +140,7 @@ func TestFormat1(t *testing.T) {
 	must(t, err)
 	want, err := os.ReadFile("testdata/format1.txt")
 	must(t, err)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSite(t, core.Options{})
 		time.Sleep(16 * time.Minute)
 		_, err = s.restore(file, transfer.RestoreOptions{})
@@ -151,7 +151,7 @@ func TestFormat1(t *testing.T) {
 
 // The backup has more jobs than one batch, and records of the largest size.
 func TestRestoreLargeRecords(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		old, s := newSite(t, core.Options{}), newSite(t, core.Options{})
 		var jobs []core.Job
 		for i := range 2501 {

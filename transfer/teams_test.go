@@ -2,17 +2,17 @@ package transfer_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
 
 func TestTransferCarriesTokensAuditAndMaintenance(t *testing.T) {
 	for _, how := range []string{"restore", "migrate"} {
 		t.Run(how, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				ctx := core.WithActor(t.Context(), "ann")
 				a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{}).start()
 				must(t, a.Hold(ctx, core.Hold{Reason: "upgrade"}))

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // The team "zebra" is outside every scope in these tests. Its name must appear in no response.
@@ -101,7 +101,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 		if !r.public {
 			t.Run(r.name(), func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { checkRoute(t, &r) })
+				bubble.Test(t, func(t *testing.T) { checkRoute(t, &r) })
 			})
 		}
 	}
@@ -190,7 +190,7 @@ func fill(v reflect.Value) bool {
 // TestEveryCallWithEveryRole aims each method of the CLI's protocol at another team's job.
 func TestEveryCallWithEveryRole(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
 		before, _ := b.s.Job(t.Context(), otherTeam+"/job")
 		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
@@ -264,7 +264,7 @@ func callWith(ctx context.Context, method reflect.Value, aimed bool) (text strin
 // TestIndirectAccess tries to affect another team through a job that is in the scope.
 func TestIndirectAccess(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
 		scope := core.Grant{Prefixes: []string{"ours/"}, Queues: []string{core.DefaultQueue}}
 		editor, operator := b.as("editor", core.RoleEditor, scope), b.as("operator", core.RoleOperator, scope)
@@ -305,7 +305,7 @@ func TestIndirectAccess(t *testing.T) {
 // TestRevocationEndsStreams revokes a token through another server.
 func TestRevocationEndsStreams(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Token: "shared"})
 		header := b.as("ci", core.RoleViewer, core.Grant{})
 		cookie := b.send("PUT", "/api/v1/session", `{"token": "`+strings.TrimPrefix(header[1], "Bearer ")+`"}`).Result().Cookies()
@@ -338,7 +338,7 @@ func TestRevocationEndsStreams(t *testing.T) {
 
 func TestProxyIdentity(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Identity: func(r *http.Request) (string, []string) { return r.Header.Get("U"), strings.Fields(r.Header.Get("G")) }})
 		b.put(hourly("a/job", "work"), hourly("b/job", "work"))
 		for _, token := range []core.Token{
@@ -370,7 +370,7 @@ func TestProxyIdentity(t *testing.T) {
 // TestCheckJobAppliesToCalls checks that the CLI's protocol cannot bypass a host program's validation.
 func TestCheckJobAppliesToCalls(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{CheckJob: func(*core.Job) error { return &core.FieldError{Field: "handler", Problem: "not allowed"} }})
 		b.put(hourly(otherTeam+"/job", "work"))
 		c := reflect.ValueOf(b.remote([]string{"", ""}))

@@ -5,16 +5,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestFailedChainStepNeedsAttention(t *testing.T) {
 	t.Parallel()
 	for period, want := range map[time.Duration]string{24 * time.Hour: severe, 5 * time.Minute: notice} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			b := newFixture(t, Options{})
 			b.put(core.Job{ID: "load", Handler: "bad", Schedule: core.Manual()},
 				core.Job{ID: "clean", Handler: "work", Schedule: core.Manual(), OnEnd: []string{"load"}},

@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // wantMetrics checks that /metrics has the given lines.
@@ -23,7 +23,7 @@ func (b *fixture) wantMetrics(lines ...string) {
 
 func TestOverdueTasksRaiseAnAlert(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.enqueue(3, core.Task{Handler: "missing"})
 		b.enqueue(2, core.Task{Handler: "work"})

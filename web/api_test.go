@@ -6,18 +6,18 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestDefinitions checks that two users who edit the same job cannot overwrite each other's
 // changes.
 func TestDefinitions(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		const job = "/api/v1/jobs/team~backup"
 		body := `{"schedule": "cron 0 2 * * * Europe/Berlin", "handler": "work", "payload": {"a": null, "big": 12345678901234567890}}`
@@ -63,7 +63,7 @@ func TestDefinitions(t *testing.T) {
 // TestRuns runs a job with a custom payload and checks the explanation of the run.
 func TestRuns(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{User: func(*http.Request) (string, bool) { return "ann", true }})
 		b.put(hourly("a/b", "work"), hourly("fails", "bad"), hourly("hangs", "slow"))
 		time.Sleep(time.Second)
@@ -108,7 +108,7 @@ func TestRuns(t *testing.T) {
 // TestBackfill checks that a dry run lists the fire times without starting any runs.
 func TestBackfill(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"))
 		const ask = `{"from": "1999-12-31T00:00:00Z", "to": "2000-01-01T00:00:00Z", "dry_run": `
@@ -134,7 +134,7 @@ func TestBackfill(t *testing.T) {
 // time.
 func TestPagination(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		for i := range 17 {
 			b.put(hourly(fmt.Sprintf("job-%02d", i), "bad"))
@@ -171,7 +171,7 @@ func TestPagination(t *testing.T) {
 // TestErrorResponses checks that every error response names the problem and its remedy.
 func TestErrorResponses(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"))
 		const v1 = "/api/v1"
@@ -225,7 +225,7 @@ func TestErrorResponses(t *testing.T) {
 // payload does not block changes to other fields.
 func TestCheckJob(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{CheckJob: func(j *core.Job) error {
 			if string(j.Payload.Bytes()) == `"bad"` {
 				return core.Permanent(&core.FieldError{Field: "payload.argv", Problem: "is empty", Remedy: "write it"})
@@ -256,7 +256,7 @@ func TestCheckJob(t *testing.T) {
 // TestJobsComeFirst checks that alerts about jobs are listed before alerts about the store.
 func TestJobsComeFirst(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Check: func(context.Context) ([]core.Finding, error) {
 			return []core.Finding{{Severe: true, Problem: "only one machine keeps the jobs"}}, nil
 		}})
@@ -273,7 +273,7 @@ func TestJobsComeFirst(t *testing.T) {
 // TestPreview checks that the API interprets schedules in the same way as the command line.
 func TestPreview(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		for text, want := range map[string]string{
 			"0+9+*+*+MON-FRI&zone=Asia/Seoul": "at 09:00, Monday to Friday, Asia/Seoul",
@@ -292,7 +292,7 @@ func TestPreview(t *testing.T) {
 // TestFilter checks the search syntax of the job list.
 func TestFilter(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		media := hourly("media/Encode", "work")
 		media.Labels = map[string]string{"team": "tv"}
@@ -329,7 +329,7 @@ func TestUnreadableJob(t *testing.T) {
 // it.
 func TestOutputOfLiveRun(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a/b", "chatty"), hourly("new", "work"))
 		run := b.read("POST", "/api/v1/jobs/a~b/runs", "")["run"].(string)

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // contextOf returns a BaseContext function that ends a server's streams when ctx is done, which a
@@ -24,7 +24,7 @@ func contextOf(ctx context.Context) func(net.Listener) context.Context {
 // TestAuthentication checks bearer tokens, session cookies and custom authentication.
 func TestAuthentication(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Token: "write-token", ReadToken: "read-token"})
 		b.put(hourly("a", "work"))
 		cookie := func(token string) string {
@@ -71,7 +71,7 @@ func TestAuthentication(t *testing.T) {
 // rebinding.
 func TestCrossOriginAndHostChecks(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		named := Handler(b.s, &Options{Hosts: []string{"belfry.example"}, User: func(*http.Request) (string, bool) { return "", true }})
 		b.put(hourly("a", "work"))
@@ -105,7 +105,7 @@ func TestCrossOriginAndHostChecks(t *testing.T) {
 // may contain no external URLs other than examples.
 func TestHeaders(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		size := 0
 		files, err := dashboard.ReadDir("dashboard")
@@ -136,7 +136,7 @@ func TestHeaders(t *testing.T) {
 // handler label values is limited.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"), hourly("b", "bad"))
 		time.Sleep(time.Hour + time.Minute)

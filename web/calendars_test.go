@@ -6,17 +6,17 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestCalendars checks that a calendar can be created from a file or from JSON, that its dates
 // apply to its jobs, and that concurrent edits do not overwrite each other.
 func TestCalendars(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{User: func(r *http.Request) (string, bool) { return "ann", r.Header.Get("X") != "reader" }})
 		const de = "/api/v1/calendars/team~de"
 		list := "\ufeff2000-01-03 Bank holiday\r\n2000-01-05..2000-01-07 Closed\r\n1999-12-25\r\n"
@@ -67,7 +67,7 @@ func TestCalendars(t *testing.T) {
 
 func TestCalendarFilterAndEmptyInput(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		const table = "Date,Name,Type\n2000-05-01,May Day,Public\n2000-10-31,Halloween,Observance\n"
 		b.shows("PUT", "calendars/us", table, "look like observances", true)
@@ -97,7 +97,7 @@ func TestBackfillPreviewStopsWithItsRequest(t *testing.T) {
 // TestCalendarErrors checks that every error names the field or the line of the file.
 func TestCalendarErrors(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		many := strings.Repeat("2000-01-01\n", maxBody/11+1)
 		for _, c := range []struct {
@@ -137,7 +137,7 @@ func TestCalendarErrors(t *testing.T) {
 // schedule preview and in the timeline.
 func TestExcludedDatesAreShown(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.read("PUT", "/api/v1/calendars/de", "2000-01-01 New Year\n2000-01-03 Monday")
 		night, steady := hourly("night", "work"), hourly("steady", "work")

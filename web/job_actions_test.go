@@ -5,8 +5,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // shows checks whether a successful response contains text.
@@ -18,7 +19,7 @@ func (b *fixture) shows(method, path, body, text string, want bool) {
 }
 
 func TestUndoneSkipIsHidden(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"))
 		b.shows("POST", "jobs/a/skips", "{}", "count:1", true)
@@ -34,7 +35,7 @@ func TestUndoneSkipIsHidden(t *testing.T) {
 }
 
 func TestLateOneOffIsCancelledAfterDelete(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const fire = "1999-12-31T23:59:30Z"
 		b := newFixture(t, Options{})
 		b.shows("GET", "schedules/preview?text=at+"+fire, "", "utc:"+fire, true)

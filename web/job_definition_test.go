@@ -4,13 +4,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestResponseDescribesTheStoredDefinition covers the definitions that the scheduler ignores or completes.
 func TestResponseDescribesTheStoredDefinition(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		const path = "/api/v1/jobs/a"
 		b.read("PUT", path, `{"schedule": "every 1h", "revision": 2}`)

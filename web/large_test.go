@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A meteredStore counts reads, and can slow down the reads of jobs.
@@ -169,8 +170,8 @@ func readsOfRoutes(t *testing.T, jobs int) map[string][2]int64 {
 func TestReadsDoNotGrowWithTheJobs(t *testing.T) {
 	t.Parallel()
 	var few, many map[string][2]int64
-	synctest.Test(t, func(t *testing.T) { few = readsOfRoutes(t, 11_000) })
-	synctest.Test(t, func(t *testing.T) { many = readsOfRoutes(t, 16_000) })
+	bubble.Test(t, func(t *testing.T) { few = readsOfRoutes(t, 11_000) })
+	bubble.Test(t, func(t *testing.T) { many = readsOfRoutes(t, 16_000) })
 	for route, n := range many {
 		if n[0] > few[route][0] || n[1] > few[route][1] {
 			t.Errorf("%s: the calls and records grew from %v to %v", route, few[route], n)
@@ -204,7 +205,7 @@ func (b *fixture) search(q string) (ids []string, first jobList) {
 
 func TestLargeCluster(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(core.Job{ID: "a/user-010900", Handler: "work", Schedule: core.Manual(), OnSuccess: []string{userID(7000)}})
 		b.put(hourly(userID(7000), "work"))
@@ -276,7 +277,7 @@ func (b *fixture) checkLargeSearches() {
 
 func TestSlowSurveyIsNoOutage(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c, store := newFixture(t, Options{}).client()
 		store.delay = scrapeTimeout + time.Millisecond
 		c.wantMetrics("belfry_store_up 1")
@@ -287,7 +288,7 @@ func TestSlowSurveyIsNoOutage(t *testing.T) {
 
 func TestMoreFailuresThanASurveyHolds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const failing = 1500
 		b := newFixture(t, Options{})
 		b.putUsers(11_000, func(i int, j *core.Job) {
@@ -307,7 +308,7 @@ func TestMoreFailuresThanASurveyHolds(t *testing.T) {
 
 func TestStateFilterIsCompleteBeforeTheFirstCount(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		jobs := make([]core.Job, 12_000)
 		for i := range jobs {
@@ -327,7 +328,7 @@ func TestStateFilterIsCompleteBeforeTheFirstCount(t *testing.T) {
 // A new failure is on the first page, even before the first census has reached the job.
 func TestFailureBeforeFirstCensus(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.putUsers(11_000, func(i int, j *core.Job) {
 			if i == 10_900 {

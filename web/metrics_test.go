@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // sample scrapes the value of one series.
@@ -28,7 +28,7 @@ func (b *fixture) sample(series string) float64 {
 }
 
 func TestCountersStartAtZero(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		for _, series := range []string{
 			`belfry_fire_times_total{handler="bad",outcome="failed"}`, `belfry_fire_times_total{handler="work",outcome="lost"}`,
@@ -42,7 +42,7 @@ func TestCountersStartAtZero(t *testing.T) {
 }
 
 func TestLastSuccessSeriesSurvivesFailures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b, start := newFixture(t, Options{}), time.Now()
 		b.put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second)})
 		time.Sleep(1200 * time.Millisecond)
@@ -78,7 +78,7 @@ func TestLateAlertIgnoresPolicyWaits(t *testing.T) {
 		"full pod":              {core.Job{MaxRuns: 1, Misfire: core.Misfire{After: time.Minute}}, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				b := runTwoSlowJobs(t, c.job, c.slots)
 				over10s := func(metric string) float64 { return b.sample(metric+"_count") - b.sample(metric+`_bucket{le="10"}`) }
 				if waited, late := over10s("belfry_start_delay_seconds"), over10s(alerted); waited == 0 || late != c.late {

@@ -3,13 +3,14 @@ package web
 import (
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestPausedJobHasNotRecovered(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("broken", "bad"))
 		b.read("POST", "/api/v1/jobs/broken/runs", "")

@@ -4,14 +4,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestMisplacedParametersChangeNothing(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"))
 		if err := b.s.Hold(t.Context(), core.Hold{Reason: "fleet"}); err != nil {

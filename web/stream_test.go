@@ -8,10 +8,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // follow opens an event stream for path and calls on for each event until on returns true.
@@ -99,7 +99,7 @@ func TestStreams(t *testing.T) {
 // reported as a count.
 func TestEventsMissNoEnd(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second), Keep: 3})
 		f := newSnapshotCache(b.s, nil)

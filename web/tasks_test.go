@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // want sends a request below /api/v1 and checks the status and a part of the response.
@@ -52,7 +52,7 @@ func (b *fixture) taskPage(path, after string) (ids []string, next string) {
 
 func TestTaskLifecycle(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		const task = `{"handler": "work", "id": "auth0|1/a", "at": "2001-01-01T00:00:00Z", "payload": %d, "timeout": "5m"}`
 		job := b.want(201, `"duplicate":false`, "POST", "tasks", fmt.Sprintf(task, 1)).Get("Location")
@@ -88,7 +88,7 @@ func TestTaskLifecycle(t *testing.T) {
 
 func TestTaskRequestsAreChecked(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{CheckJob: func(j *core.Job) error {
 			if j.Handler == "work" && string(j.Payload.Bytes()) == "13" {
 				return &core.FieldError{Field: "payload", Problem: "unlucky"}
@@ -126,7 +126,7 @@ func TestTaskRequestsAreChecked(t *testing.T) {
 // TestTaskPages checks that the pages hold each task once, even if a cursor's task is deleted.
 func TestTaskPages(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"), hourly("z", "work"))
 		b.enqueue(6, core.Task{Handler: "bad", AtMostOnce: true})
@@ -197,7 +197,7 @@ func TestListingsAreBounded(t *testing.T) {
 
 func TestOverviewOnlyCountsFailedTasks(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		metrics := NewMetrics()
 		metrics.JobLabel = true
 		b := newFixture(t, Options{Metrics: metrics})
@@ -227,7 +227,7 @@ func TestOverviewOnlyCountsFailedTasks(t *testing.T) {
 
 func TestSnoozeIsNotARetryEvent(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "later"))
 		time.Sleep(10 * time.Second)
@@ -245,7 +245,7 @@ func TestSnoozeIsNotARetryEvent(t *testing.T) {
 
 func TestGroupRate(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		rate := core.Rate{Starts: 2, Per: time.Hour}
 		b.put(core.Job{ID: "a", Handler: "work", Schedule: core.Manual(), Group: "smtp", GroupRate: rate})
@@ -261,7 +261,7 @@ func TestGroupRate(t *testing.T) {
 // punctuation mark.
 func TestPunctuationInIDs(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		const id = "auth0|1 ._/:@+-=#$%2F%&!?*'()"
 		job := "jobs/" + strings.TrimPrefix(b.want(201, "", "PUT", "jobs/"+inPath(id), `{"schedule": "every 1h", "handler": "work"}`).Get("Location"), "./")

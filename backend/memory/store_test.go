@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,7 +57,7 @@ func TestCheckSaysThatDataIsLost(t *testing.T) {
 
 func TestClockIsThatOfTheBubble(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := memory.New()
 		before := time.Now()
 		time.Sleep(time.Hour)
@@ -69,7 +70,7 @@ func TestClockIsThatOfTheBubble(t *testing.T) {
 
 func TestWatchMissesAndNeverBlocks(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := memory.New()
 		ctx, cancel := context.WithCancel(t.Context())
 		release := make(chan struct{})
@@ -103,7 +104,7 @@ func TestWatchMissesAndNeverBlocks(t *testing.T) {
 
 func TestFnMayUseTheStore(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := memory.New()
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup

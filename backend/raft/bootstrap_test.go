@@ -4,11 +4,11 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/storage"
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestBootstrapResumes starts members that crashed after saving the cluster ID but before Raft
@@ -17,7 +17,7 @@ import (
 func TestBootstrapResumes(t *testing.T) {
 	hosts := []string{"127.0.0.1:7946", "127.0.0.1:7947"}
 	for _, n := range []int{1, 2} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
 			network := testutil.NewPipeNetwork()

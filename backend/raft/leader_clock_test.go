@@ -4,8 +4,9 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestLeaderClock(t *testing.T) {
@@ -87,7 +88,7 @@ func TestLeaderClockLosesNoFractions(t *testing.T) {
 }
 
 func TestLeaderClockBeginAndStamp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var l leaderClock
 		now := time.Now()
 		if got := l.stamp(now); got != now.UnixMicro() {
@@ -135,7 +136,7 @@ func TestResponseClockFollowsCommit(t *testing.T) {
 // A new leader whose clock is behind never reports an earlier time than the old leader did, however
 // long the last commit took.
 func TestNewLeaderClockIsMonotonic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		for _, took := range []time.Duration{0, time.Millisecond, maxClockLead, time.Hour} {
 			logged := time.Now().Add(time.Minute).UnixMicro()
 			reported := responseClock(logged, logged+took.Microseconds())

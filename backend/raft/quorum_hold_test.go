@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/storage"
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // An embeddedFleet is three members and a client on an in-memory network. Each runs a scheduler
@@ -112,7 +112,7 @@ func TestStoppingAllMembersKeepsOutcomes(t *testing.T) {
 		"leave, staggered":   {false, clientPod, 3 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				f := startEmbedded(t, c.stay, slowWork)
 				f.runOn(c.busy)
 				f.stopAll(c.gap)
@@ -132,7 +132,7 @@ func TestStoppingAllMembersKeepsOutcomes(t *testing.T) {
 // The first member stops without waiting. The second waits for the running job, and then stops
 // although the other pods keep serving.
 func TestOnlyAPivotalMemberWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := startEmbedded(t, true, slowWork)
 		f.runOn(2)
 		start := time.Now()

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestStatusWithoutLeader checks that, without a leader, the reachability of other members is
@@ -44,7 +44,7 @@ func TestStatusWithoutLeader(t *testing.T) {
 // pod, instead of an error for each port.
 func TestNoLocalPod(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := New(ctx, Settings{Hosts: backend.LocalRaft(), network: testutil.NewPipeNetwork()})

@@ -6,12 +6,14 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestWorkerPool checks that sequential calls reuse one goroutine and concurrent calls each get
 // their own. Only a few idle goroutines may remain until the store is closed.
 func TestWorkerPool(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		closed := make(chan struct{})
 		c := newWorkerPool(closed)
 		var mu sync.Mutex

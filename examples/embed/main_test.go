@@ -3,12 +3,13 @@ package main
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestRunEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
 		defer cancel()
 		if err := run(ctx); err != nil {

@@ -13,11 +13,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -47,7 +47,7 @@ func (s *simulation) connect(i int, p *process) core.Store {
 // simulate runs one seed and returns the violations that the ledger has found.
 func simulate(t *testing.T, seed uint64) (steps int, err error) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &simulation{
 			t: t, net: &network{rand: rand.New(rand.NewPCG(seed, 39)), loss: []float64{0, 0.01, 0.04}[seed%3]},
 			stores: [2]*memory.Store{memory.New(), memory.New()}, freezes: 0.3, maxSteps: 160,
@@ -184,7 +184,7 @@ func TestBrokenRules(t *testing.T) {
 			must(t, core.BreakRule(rule))
 			defer func() { _ = core.BreakRule("") }()
 			var found error
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				s := &simulation{net: &network{rand: rand.New(rand.NewPCG(1, 1))}, stores: [2]*memory.Store{memory.New(), memory.New()}}
 				l := newLedger(5, 12*time.Second)
 				for i, name := range []string{"old", "new"} {

@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/pb33f/libopenapi"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -82,7 +82,7 @@ func pod(t *testing.T) (*core.Scheduler, http.Handler) {
 }
 
 func TestResponsesMatchDocument(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, h := pod(t)
 		time.Sleep(age)
 		v := newValidator(t, h)
@@ -183,7 +183,7 @@ func TestResponsesMatchDocument(t *testing.T) {
 
 // TestValidatorRejectsWrongResponse checks that a response from a different path fails validation.
 func TestValidatorRejectsWrongResponse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		_, h := pod(t)
 		time.Sleep(age)
 		req := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/jobs/slow", http.NoBody)

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"testing"
 	"testing/cryptotest"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 var (
@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 func simulate(t *testing.T, o Options) (tot Totals, err error) {
 	t.Helper()
 	cryptotest.SetGlobalRandom(t, o.Seed)
-	synctest.Test(t, func(t *testing.T) { tot, err = Run(t.Context(), o) })
+	bubble.Test(t, func(t *testing.T) { tot, err = Run(t.Context(), o) })
 	return tot, err
 }
 

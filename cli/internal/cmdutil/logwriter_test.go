@@ -9,13 +9,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestLogIsWrittenImmediately checks that Write is synchronous while the log is being read, so that
 // a crash does not lose the last line.
 func TestLogIsWrittenImmediately(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		w := newLogWriter(&out)
 		fmt.Fprintln(w, "one")
@@ -29,7 +31,7 @@ func TestLogIsWrittenImmediately(t *testing.T) {
 // TestLogWithoutReader overflows the buffer while the reader is stalled, and then resumes reading.
 func TestLogWithoutReader(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, pipe := io.Pipe()
 		env := &Env{Stderr: pipe}
 		env.UseNonBlockingLog()
@@ -67,7 +69,7 @@ func TestLogWithoutReader(t *testing.T) {
 // TestStalledLogDoesNotBlockClose checks that close times out if the reader is stalled.
 func TestStalledLogDoesNotBlockClose(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, pipe := io.Pipe()
 		w := newLogWriter(pipe)
 		fmt.Fprintln(w, "unread")

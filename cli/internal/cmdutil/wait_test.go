@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // slowStore delays reads, and loses the response to every write if lossy is true.
@@ -37,7 +37,7 @@ func TestWaitBoundsEachCall(t *testing.T) {
 	for name, broken := range map[string]slowStore{"slow read": {delay: wait + 1}, "endless resends": {lossy: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				store := &slowStore{Store: memory.New(), delay: wait - 1}
 				defer store.Close()
 				s, err := new(Env).NewClient(store)

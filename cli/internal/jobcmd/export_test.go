@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -16,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -23,7 +23,7 @@ import (
 // another store after all start times have long passed.
 func TestImportRunsUnfinishedTasksOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		exported, warnings := exportTasks(t, func() { time.Sleep(time.Minute) })
 		if want := "warning: the export omits task work~running-once, which has started and must not run twice; let it finish\n" +
 			"warning: the export omits 1 failed task; see belfry task list --failed\n"; warnings != want {

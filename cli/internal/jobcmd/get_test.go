@@ -7,20 +7,20 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestWhyBackfilled checks that a backfill run can be looked up by its nominal fire time. Users
 // know that time, but not the time at which the trigger was created.
 func TestWhyBackfilled(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()
 		s, stop := clitest.StartPod(t, store, "p", func(_ context.Context, run core.Run) error {
 			switch run.Job {

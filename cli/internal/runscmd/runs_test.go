@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -15,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestRunsPageByPage checks that paging with any limit returns the same outcomes as an unlimited
@@ -22,7 +22,7 @@ import (
 // tie-breaking.
 func TestRunsPageByPage(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()
 		s, stop := clitest.StartPod(t, store, "p", func(_ context.Context, run core.Run) error {
 			if run.Job > "job-5" {

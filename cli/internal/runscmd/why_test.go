@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -15,13 +14,14 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestWhy checks the explanation for each kind of verdict. Virtual time starts at
 // 2000-01-01T00:00:00Z.
 func TestWhy(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()
 		s, stop := clitest.StartPod(t, store, "p", func(ctx context.Context, run core.Run) error {
 			switch run.Job {
@@ -107,7 +107,7 @@ func TestWhy(t *testing.T) {
 // running, or dropped by a pause.
 func TestWhyMisfire(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()
 		client, err := core.New(store.Connect(), nil)
 		if err != nil {
@@ -151,7 +151,7 @@ func TestWhyMisfire(t *testing.T) {
 func TestWhyClaimedByLatePod(t *testing.T) {
 	t.Parallel()
 	for _, late := range []time.Duration{100 * time.Millisecond, 700 * time.Millisecond, 900 * time.Millisecond, 1500 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			store := memory.New()
 			client, err := core.New(store.Connect(), nil)
 			if err != nil {
@@ -179,7 +179,7 @@ func TestWhyClaimedByLatePod(t *testing.T) {
 // TestWhySnoozed checks that a snooze is never described as a failure, a retry or a cancellation.
 func TestWhySnoozed(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, stop := clitest.StartPod(t, memory.New(), "p", func(_ context.Context, run core.Run) error {
 			if run.Attempt == 1 {
 				return core.Snooze(time.Hour)
@@ -220,7 +220,7 @@ func TestWhySnoozed(t *testing.T) {
 // TestWhyRateLimited checks runs that wait for a rate limit, including those that no pod holds.
 func TestWhyRateLimited(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, stop := clitest.StartPod(t, memory.New(), "p", func(ctx context.Context, _ core.Run) error { return sleepFor(ctx, time.Minute) })
 		defer stop()
 		var ids []string

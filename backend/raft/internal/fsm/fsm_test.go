@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/pack"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A logBuilder builds a Raft log for an FSM to apply.
@@ -332,7 +333,7 @@ func haltedAt(t *testing.T, f *fixture, results []any, index uint64) {
 }
 
 func TestWaitApplied(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		if err := f.WaitApplied(t.Context(), 2); err != nil {
 			t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // startWatch starts a watch in a synctest bubble and returns a function that stops it. Call
@@ -30,7 +31,7 @@ func startWatch(t *testing.T, m *FSM, fn func(core.Change)) (end func()) {
 }
 
 func TestWatchersReceiveAnnouncedChanges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		var one, two []core.Change
 		endOne := startWatch(t, f.FSM, func(c core.Change) { one = append(one, c) })
@@ -58,7 +59,7 @@ func TestWatchersReceiveAnnouncedChanges(t *testing.T) {
 }
 
 func TestWatchedChangeIsReadable(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		received := 0
 		end := startWatch(t, f.FSM, func(c core.Change) {
@@ -80,7 +81,7 @@ func TestWatchedChangeIsReadable(t *testing.T) {
 }
 
 func TestSlowWatcherDoesNotBlock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		slow, fast := 0, 0
 		block := make(chan struct{})
@@ -105,7 +106,7 @@ func TestSlowWatcherDoesNotBlock(t *testing.T) {
 }
 
 func TestWatchStopsDespiteBacklog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		received := 0

@@ -4,10 +4,11 @@ import (
 	"errors"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A testCluster runs real Raft nodes in a synctest bubble, to verify the assumptions that
@@ -144,7 +145,7 @@ func (c *testCluster) voters(leader *testNode) string {
 // is removed first, the cluster keeps it.
 func TestDeadVoterIsRemovedFirst(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, []string{"a", "b", "c"}, []string{"d"})
 		defer c.close()
 		a := c.nodes["a"]
@@ -158,7 +159,7 @@ func TestDeadVoterIsRemovedFirst(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, []string{"a", "b", "c"}, []string{"d"})
 		defer c.close()
 		a := c.nodes["a"]
@@ -181,7 +182,7 @@ func TestDeadVoterIsRemovedFirst(t *testing.T) {
 // voter has gone. The leader alone is a majority of the new configuration.
 func TestRemoveDepartedVoterOfTwo(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, []string{"a", "b"}, nil)
 		defer c.close()
 		a := c.nodes["a"]
@@ -198,7 +199,7 @@ func TestRemoveDepartedVoterOfTwo(t *testing.T) {
 // back.
 func TestGrowingAndShrinking(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, []string{"a"}, []string{"b", "c", "d", "e", "f"})
 		defer c.close()
 		a := c.nodes["a"]

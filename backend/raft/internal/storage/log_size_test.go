@@ -5,12 +5,12 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // logBytes reads all entries of d and returns their total size and their number.
@@ -42,7 +42,7 @@ func TestCompactionUnderLoad(t *testing.T) {
 }
 
 func TestCompactionUnderLoadInMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		d := NewMemory("m1")
 		d.logSize.threshold, d.logSize.trailingBytes, d.logSize.checkInterval = 1<<20, 512<<10, 5*time.Millisecond
 		compactUnderLoad(t, d)

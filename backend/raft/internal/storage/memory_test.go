@@ -3,16 +3,16 @@ package storage
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // An in-memory disk keeps its contents after Close, and the old stores stop working.
 func TestMemoryDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		d, m := NewMemory("m1"), &countingFSM{}
 		if fresh, err := d.IsEmpty(); !fresh || err != nil {
 			t.Errorf("fresh is %v, %v", fresh, err)

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // awaitFatal waits for the watchdog to report a fatal error.
@@ -244,7 +244,7 @@ func TestWatchdogFrozenPod(t *testing.T) {
 
 // Successive operations in the same slot are timed separately.
 func TestWatchdogBusy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWatchdog("dir", time.Second, func(err error) { t.Errorf("fatal: %v", err) })
 		for range 100 {
 			slots := make([]int, watchdogSlots+5)
@@ -258,7 +258,7 @@ func TestWatchdogBusy(t *testing.T) {
 		}
 		w.close()
 	})
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		fatals := make(chan error, 1)
 		w := newWatchdog("dir", time.Second, func(err error) { fatals <- err })
 		w.begin(opReadLog)

@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // startHTTP serves h behind a mux on loopback.
@@ -292,7 +293,7 @@ func TestClientUnreachable(t *testing.T) {
 // written does not.
 func TestClientContexts(t *testing.T) {
 	secret := securityOf(t, SecurityConfig{Secret: testSecret})
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		for _, tc := range []struct {
 			name    string
@@ -369,7 +370,7 @@ func TestClientIdleConnClosed(t *testing.T) {
 // A request whose idle connection closes just before use is retried once, although net/http would
 // not retry a POST.
 func TestClientRetries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		l, err := n.Listen("a:1")
 		if err != nil {

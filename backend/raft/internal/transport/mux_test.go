@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
@@ -105,7 +106,7 @@ func TestMuxRefuses(t *testing.T) {
 }
 
 func TestLogLimiter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var r LogLimiter
 		for i, tc := range []struct {
 			after  time.Duration
@@ -123,7 +124,7 @@ func TestLogLimiter(t *testing.T) {
 // A peer that sends nothing is disconnected when the deadline expires.
 func TestMuxDeadlines(t *testing.T) {
 	secret := securityOf(t, SecurityConfig{Secret: testSecret})
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		for _, tc := range []struct {
 			name string
@@ -152,7 +153,7 @@ func TestMuxDeadlines(t *testing.T) {
 
 // When too many connections are pending, the oldest is closed to make room.
 func TestMuxTooManyPending(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		l, err := n.Listen("a:1")
 		if err != nil {
@@ -195,7 +196,7 @@ func TestMuxTooManyPending(t *testing.T) {
 // When one accept queue is full, further connections for it are closed. The other queue is not
 // affected.
 func TestMuxAcceptQueueFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		l, err := n.Listen("a:1")
 		if err != nil {
@@ -250,7 +251,7 @@ func reads(c net.Conn, b []byte) bool {
 // Accept errors, such as a lack of file descriptors, are retried with backoff. Close does not wait
 // for the backoff.
 func TestMuxAcceptFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		l, err := n.Listen("a:1")
 		if err != nil {

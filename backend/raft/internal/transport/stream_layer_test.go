@@ -11,13 +11,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
@@ -130,7 +130,7 @@ func TestTransport(t *testing.T) {
 			exchange(t, a, b)
 		})
 		t.Run(name+" in a bubble", func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				n := testutil.NewPipeNetwork()
 				in := s
 				if s.files != nil { // the certificates use real time, but the bubble has a fake clock
@@ -233,7 +233,7 @@ func TestStreamVersion(t *testing.T) {
 
 // An incomplete preamble and a missing reply both time out.
 func TestStreamDeadlines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := testutil.NewPipeNetwork()
 		a := startTestNode(t, n, Security{}, "a", "c", "a:1")
 		defer a.close(t)

@@ -1,5 +1,5 @@
 //go:build !race
 
-package belfrytest
+package bubble
 
 func oneProcessor() (end func()) { return func() {} }

@@ -1,6 +1,6 @@
 //go:build race
 
-package belfrytest
+package bubble
 
 import (
 	"runtime"
@@ -14,8 +14,7 @@ var bubbles struct {
 	processors int // GOMAXPROCS before the first bubble started
 }
 
-// oneProcessor sets GOMAXPROCS to 1 until the returned function is called. The race detector
-// crashes if two processors run timers of the same bubble; see https://go.dev/issue/78156.
+// oneProcessor sets GOMAXPROCS to 1 until every caller has called the returned function.
 func oneProcessor() (end func()) {
 	bubbles.mu.Lock()
 	defer bubbles.mu.Unlock()
