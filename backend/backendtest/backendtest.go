@@ -9,6 +9,9 @@
 //		})
 //	}
 //
+// A slow or stalled machine does not make a case fail, provided that the store's own calls do not
+// time out. Give the store under test a request timeout of a minute or so.
+//
 // The suite never skips a case. Cases return errors instead of failing a test directly, so that the
 // suite itself can be tested (see [Case.Check]).
 package backendtest
@@ -20,7 +23,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -49,9 +51,6 @@ type Case struct {
 
 	run func(*env) error
 }
-
-// caseTimeout is the time limit for one case. On a working store, no case needs a tenth of it.
-const caseTimeout = 2 * time.Minute
 
 // Run runs every case as a subtest. It calls fresh to create an empty Place for each case.
 func Run(t *testing.T, fresh func(t *testing.T) Place) {
@@ -130,30 +129,4 @@ func (e *env) close() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// eventually retries fn until it returns nil or d has elapsed. It returns the last error from fn.
-func (e *env) eventually(d time.Duration, fn func() error) error {
-	end := time.Now().Add(d)
-	for {
-		err := fn()
-		if err == nil || time.Now().After(end) {
-			return err
-		}
-		if over := e.wait(20 * time.Millisecond); over != nil {
-			return fmt.Errorf("%w; %w", err, over)
-		}
-	}
-}
-
-// wait sleeps for d. It returns an error if the case times out first.
-func (e *env) wait(d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-e.ctx.Done():
-		return fmt.Errorf("the case timed out: %w", e.ctx.Err())
-	}
 }

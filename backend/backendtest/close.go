@@ -35,8 +35,12 @@ func callsAfterClose(e *env) error {
 	}
 	after := append(calls(s),
 		call{"watch", func(ctx context.Context, s core.Store) error {
-			ctx, cancel := context.WithTimeout(ctx, returnTimeout)
+			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
+			go func() {
+				closesPromptly(ctx.Done())
+				cancel() // ends a watch that ignores Close
+			}()
 			return s.Watch(ctx, func(core.Change) {})
 		}},
 		call{"close", func(_ context.Context, s core.Store) error { return s.Close() }},
@@ -59,9 +63,7 @@ func closeEndsWatch(e *env) error {
 	if err := e.store.Close(); err != nil {
 		return fmt.Errorf("close: %w", err)
 	}
-	select {
-	case <-f.done:
-	case <-time.After(returnTimeout):
+	if !closesPromptly(f.done) {
 		return fmt.Errorf("watch has not returned %v after close", returnTimeout)
 	}
 	if !errors.Is(f.err, core.ErrClosed) {

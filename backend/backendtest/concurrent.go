@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -50,7 +51,7 @@ func linearizable(e *env) error {
 		history []porcupine.Operation
 		failure error
 		wg      sync.WaitGroup
-		begin   = time.Now()
+		clock   atomic.Int64 // a logical clock that orders calls and returns
 	)
 	stores := []core.Store{e.store}
 	for range 2 {
@@ -62,7 +63,7 @@ func linearizable(e *env) error {
 	}
 	for id := range clients {
 		wg.Go(func() {
-			ops, err := e.runClient(id, stores[id%len(stores)], begin)
+			ops, err := e.runClient(id, stores[id%len(stores)], &clock)
 			mu.Lock()
 			defer mu.Unlock()
 			history = append(history, ops...)
@@ -73,7 +74,7 @@ func linearizable(e *env) error {
 	if failure != nil {
 		return failure
 	}
-	switch porcupine.CheckOperationsTimeout(registerModel(), history, 30*time.Second) {
+	switch porcupine.CheckOperationsTimeout(registerModel(), history, caseTimeout) {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Illegal:
@@ -84,7 +85,7 @@ func linearizable(e *env) error {
 }
 
 // runClient writes the contended keys in batches, using the last version that it saw for each key.
-func (e *env) runClient(id int, s core.Store, begin time.Time) ([]porcupine.Operation, error) {
+func (e *env) runClient(id int, s core.Store, clock *atomic.Int64) ([]porcupine.Operation, error) {
 	var history []porcupine.Operation
 	known := make(map[string]uint64)
 	for round := range rounds {
@@ -94,12 +95,12 @@ func (e *env) runClient(id int, s core.Store, begin time.Time) ([]porcupine.Oper
 				ops = append(ops, hotOp(known, id, round, k))
 			}
 		}
-		call := time.Since(begin).Nanoseconds()
+		call := clock.Add(1)
 		results, err := e.applyUntilDefinite(s, ops)
 		if err != nil {
 			return nil, err
 		}
-		end := time.Since(begin).Nanoseconds()
+		end := clock.Add(1)
 		for i, res := range results {
 			c := newCASChange(ops[i], res)
 			known[c.key] = c.version

@@ -9,9 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// returnTimeout is how long a method may take to return after its context is done.
-const returnTimeout = 5 * time.Second
-
 func contextCases() []Case {
 	return []Case{
 		{"context has ended", []string{
@@ -102,10 +99,9 @@ func contextEnded(e *env) error {
 
 // checkReturnsPromptly checks that a call returns promptly with its context's error.
 func (e *env) checkReturnsPromptly(ctx context.Context, c call) error {
-	begin := time.Now()
-	err := c.do(ctx, e.store)
-	if took := time.Since(begin); took > returnTimeout {
-		return fmt.Errorf("%s with a done context took %v", c.method, took)
+	var err error
+	if !returnsPromptly(func() { err = c.do(ctx, e.store) }) {
+		return fmt.Errorf("%s with a done context took more than %v", c.method, returnTimeout)
 	}
 	if !errors.Is(err, ctx.Err()) {
 		return fmt.Errorf("%s with a done context: got %v, want %w", c.method, err, ctx.Err())
@@ -117,19 +113,23 @@ func (e *env) checkReturnsPromptly(ctx context.Context, c call) error {
 // each operation.
 func contextEndsDuringApply(e *env) error {
 	for round := range 60 {
-		ctx, cancel := context.WithTimeout(e.ctx, time.Duration(round)*50*time.Microsecond)
+		timeout := time.Duration(round) * 50 * time.Microsecond
+		ctx, cancel := context.WithTimeout(e.ctx, timeout)
 		var ops []core.Op
 		for i := range 20 {
 			op := create(dueRecord(fmt.Sprintf("key-%d-%d", round, i), time.Second))
 			op.Old.Stripe = i
 			ops = append(ops, op)
 		}
-		begin := time.Now()
-		a, err := e.store.Apply(ctx, ops)
+		var (
+			a   core.Applied
+			err error
+		)
+		prompt := returnsPromptly(func() { a, err = e.store.Apply(ctx, ops) })
 		ended := ctx.Err()
 		cancel()
-		if took := time.Since(begin); took > returnTimeout {
-			return fmt.Errorf("round %d: apply took %v, although its context expired after %v", round, took, time.Duration(round)*50*time.Microsecond)
+		if !prompt {
+			return fmt.Errorf("round %d: apply took more than %v, although its context expired after %v", round, returnTimeout, timeout)
 		}
 		if err != nil {
 			err = e.checkNothingChanged(ops, err, ended)

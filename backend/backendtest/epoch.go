@@ -3,6 +3,7 @@ package backendtest
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -175,6 +176,7 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 	if _, ok := other.(core.RollbackReporter); !ok {
 		return nil
 	}
+	refused := time.Now()
 	if err := firstError(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
 		return err
 	}
@@ -186,8 +188,8 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 	if !ok {
 		return errors.New("only some connections report rollbacks")
 	}
-	if problem, err := reporter.Rollback(e.ctx); err != nil || problem == "" {
-		return firstError(err, errors.New("a client was refused, but no rollback is reported"))
+	if err := e.wantRollbackReported(reporter, other, refused); err != nil {
+		return err
 	}
 	if err := e.checkFollowsAdoption(reporter, other); err != nil {
 		return fmt.Errorf("adoption by a new client: %w", err)
@@ -196,6 +198,24 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 		return firstError(err, fmt.Errorf("rollback %q is still reported after the adoption", problem))
 	}
 	return nil
+}
+
+// wantRollbackReported checks that reporter knows of other, which was refused no earlier than the
+// given time. If the report may have expired since then, it has other refused again.
+func (e *env) wantRollbackReported(reporter core.RollbackReporter, other core.Store, refused time.Time) error {
+	for {
+		problem, err := reporter.Rollback(e.ctx)
+		if err != nil || problem != "" {
+			return err
+		}
+		if time.Since(refused) < core.RollbackReportTTL/2 { // a store need not record every refusal
+			return errors.New("a client was refused, but no rollback is reported")
+		}
+		refused = time.Now()
+		if err := e.wantErrEpoch(other); err != nil {
+			return err
+		}
+	}
 }
 
 // checkFollowsAdoption adopts the store and checks that the other connection switches to the new

@@ -3,10 +3,10 @@ package backendtest
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A mutant wraps a working store so that it violates the contract in one way.
@@ -59,13 +59,13 @@ func TestMutantsAreCaught(t *testing.T) {
 			if !ok {
 				t.Fatalf("no case is named %q", m.caught)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // some mutants hang
-			defer cancel()
-			err := c.Check(ctx, placeOf(m.broken))
-			if err == nil {
-				t.Fatalf("case %q did not detect the mutant", m.caught)
-			}
-			t.Logf("caught: %v", err)
+			bubble.Test(t, func(t *testing.T) { // some mutants hang until the case times out
+				err := c.Check(t.Context(), placeOf(m.broken))
+				if err == nil {
+					t.Fatalf("case %q did not detect the mutant", m.caught)
+				}
+				t.Logf("caught: %v", err)
+			})
 		})
 	}
 }

@@ -3,7 +3,6 @@ package backendtest
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -190,9 +189,7 @@ func nonAtomicCAS(s *memory.Store, sh *shared) core.Store {
 				return s.Apply(ctx, ops)
 			}
 		}
-		for range 100 { // widen the race window
-			runtime.Gosched()
-		}
+		<-time.After(time.Millisecond) // in simulated time, every other client runs first
 		return blind.Apply(ctx, ops)
 	}}
 }

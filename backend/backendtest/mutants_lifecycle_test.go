@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -53,6 +54,7 @@ func watchMutants() []mutant {
 			return nil
 		})},
 		{"watch holds up writers", "watch never holds up a writer", blocksWriters},
+		{"watch slows down writers", "watch never holds up a writer", slowsWriters},
 		{"watch reports sessions with a key", "watch sessions", onWatch(func(ctx context.Context, s *memory.Store, fn func(core.Change)) error {
 			return s.Watch(ctx, func(c core.Change) {
 				if c.Key == "" {
@@ -91,6 +93,28 @@ func blocksWriters(s *memory.Store, _ *shared) core.Store {
 					return nil
 				}
 			}
+		},
+	}
+}
+
+// slowsWriters delays each batch by a second while the watcher's callback is running.
+func slowsWriters(s *memory.Store, _ *shared) core.Store {
+	var inCallback atomic.Bool
+	return &wrapper{
+		Store: s,
+		apply: func(ctx context.Context, ops []core.Op) (core.Applied, error) {
+			<-time.After(time.Millisecond) // lets the watcher catch up
+			if inCallback.Load() {
+				<-time.After(time.Second)
+			}
+			return s.Apply(ctx, ops)
+		},
+		watch: func(ctx context.Context, fn func(core.Change)) error {
+			return s.Watch(ctx, func(c core.Change) {
+				inCallback.Store(true)
+				defer inCallback.Store(false)
+				fn(c)
+			})
 		},
 	}
 }
@@ -316,6 +340,12 @@ func lifecycleMutants() []mutant {
 		{"context ignored", "context has ended", func(s *memory.Store, _ *shared) core.Store {
 			return &wrapper{Store: s, get: func(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
 				return s.Get(context.WithoutCancel(ctx), q)
+			}}
+		}},
+		{"context noticed late", "context has ended", func(s *memory.Store, _ *shared) core.Store {
+			return &wrapper{Store: s, get: func(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+				<-time.After(returnTimeout + time.Second)
+				return s.Get(ctx, q)
 			}}
 		}},
 		{"context's error not wrapped", "context has ended", func(s *memory.Store, _ *shared) core.Store {

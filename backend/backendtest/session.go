@@ -54,9 +54,12 @@ func sessionCases() []Case {
 	}
 }
 
+// sessionTTL is longer than any case, because a store may drop a session whose TTL has elapsed.
+const sessionTTL = 2 * caseTimeout
+
 // session returns a new session that has not been opened.
 func session(id string) core.Session {
-	return core.Session{ID: id, Pod: "pod of " + id, TTL: 10 * time.Second, Info: []byte("info of " + id)}
+	return core.Session{ID: id, Pod: "pod of " + id, TTL: sessionTTL, Info: []byte("info of " + id)}
 }
 
 // open opens a session.
@@ -272,25 +275,41 @@ func sessionRenewAgain(e *env) error {
 // sessionSilent sends no heartbeat for longer than the session's TTL. The store may drop the
 // session, but must not mark it as ended.
 func sessionSilent(e *env) error {
-	s := session("one")
-	s.TTL = time.Second
-	s, err := e.store.OpenSession(e.ctx, s)
+	s, err := e.openShortSession()
 	if err != nil {
-		return fmt.Errorf("open session: %w", err)
-	}
-	if err := e.wait(2 * time.Second); err != nil {
 		return err
 	}
-	got, ok, err := e.findSession(e.store, "one")
+	if err := e.wait(2 * s.TTL); err != nil {
+		return err
+	}
+	got, ok, err := e.findSession(e.store, s.ID)
 	if err != nil {
 		return err
 	}
 	if ok && got.Ended {
 		return errors.New("the store ended a session on its own after two TTLs without a heartbeat")
 	}
-	if err := e.store.EndSession(e.ctx, "one", s.Beat); err != nil {
+	if err := e.store.EndSession(e.ctx, s.ID, s.Beat); err != nil {
 		return fmt.Errorf("end a silent session: %w", err)
 	}
 	s.Ended = true
 	return e.wantListed(e.store, s)
+}
+
+// openShortSession opens a session with a TTL of one second. A call that takes longer than the TTL
+// may fail because the session's lease has already expired. Only in that case, openShortSession
+// tries again with a new ID and twice the TTL.
+func (e *env) openShortSession() (core.Session, error) {
+	for seconds := 1; ; seconds *= 2 {
+		s := session(fmt.Sprint("short", seconds))
+		s.TTL = time.Duration(seconds) * time.Second
+		begin := time.Now()
+		opened, err := e.store.OpenSession(e.ctx, s)
+		if err == nil {
+			return opened, nil
+		}
+		if time.Since(begin) < s.TTL {
+			return core.Session{}, fmt.Errorf("open session: %w", err)
+		}
+	}
 }

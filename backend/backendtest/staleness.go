@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// maxStaleness is the staleness that the contract allows, plus a margin for busy machines.
+// maxStaleness is the staleness that the contract allows, plus a margin. A read violates the
+// contract only if it starts later than this after the commit.
 const maxStaleness = time.Second + 500*time.Millisecond
 
 func stalenessCases() []Case {

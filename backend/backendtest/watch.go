@@ -78,9 +78,7 @@ func (f *watcher) seen() []core.Change {
 // stop cancels the watch. It returns an error unless Watch promptly returns nil.
 func (f *watcher) stop() error {
 	f.cancel()
-	select {
-	case <-f.done:
-	case <-time.After(returnTimeout):
+	if !closesPromptly(f.done) {
 		return fmt.Errorf("watch has not returned %v after its context ended", returnTimeout)
 	}
 	if f.err != nil {
@@ -90,13 +88,15 @@ func (f *watcher) stop() error {
 }
 
 // retryUntilNotified repeats act until the received changes satisfy want. It has to retry because
-// any single notification may be missed.
+// any single notification may be missed. Each attempt waits longer, in case notifications are slow.
 func (e *env) retryUntilNotified(f *watcher, what string, act func() error, want func([]core.Change) bool) error {
-	return e.eventually(15*time.Second, func() error {
+	var timeout time.Duration
+	return e.eventually(caseTimeout/2, func() error {
 		if err := act(); err != nil {
 			return err
 		}
-		return e.eventually(200*time.Millisecond, func() error {
+		timeout += 50 * time.Millisecond
+		return e.eventually(timeout, func() error {
 			seen := f.seen()
 			if want(seen) {
 				return nil
@@ -240,30 +240,49 @@ func watchEnds(e *env) error {
 	return nil
 }
 
-// watchSlow checks that a blocked watcher does not slow down writers.
+// watchSlow checks that a blocked watcher does not slow down writers. Slow writes count against the
+// store only if they become fast once the watcher is released, because the machine may be busy.
 func watchSlow(e *env) (err error) {
-	release := make(chan struct{})
-	f := e.watch(e.store, func(core.Change) { <-release })
+	released := make(chan struct{})
+	release := sync.OnceFunc(func() { close(released) })
+	f := e.watch(e.store, func(core.Change) { <-released })
 	defer func() {
-		close(release)
+		release()
 		err = firstError(err, f.stop())
 	}()
-	begin := time.Now()
-	for i := range 40 {
+	if _, err := e.announceBatches("backlog", 30); err != nil {
+		return err
+	}
+	blocked, err := e.announceBatches("blocked", 10)
+	if err != nil || blocked < 500*time.Millisecond {
+		return err
+	}
+	release()
+	free, err := e.announceBatches("free", 10)
+	if err == nil && blocked > 10*free {
+		return fmt.Errorf("100 announced changes took at least %v while a watcher was blocked, and %v afterwards", blocked, free)
+	}
+	return err
+}
+
+// announceBatches writes n batches of 100 announced changes and returns the duration of the fastest
+// batch.
+func (e *env) announceBatches(prefix string, n int) (time.Duration, error) {
+	fastest := caseTimeout
+	for i := range n {
 		var ops []core.Op
 		for j := range 100 {
-			op := create(record(fmt.Sprintf("key-%d-%d", i, j)))
+			op := create(record(fmt.Sprintf("%s-%d-%d", prefix, i, j)))
 			op.Announce = true
 			ops = append(ops, op)
 		}
+		begin := time.Now()
 		if _, err := e.mustApplyAll(e.store, ops); err != nil {
-			return err
+			return 0, err
 		}
+		fastest = min(fastest, time.Since(begin))
 	}
-	if took := time.Since(begin); took > 20*time.Second {
-		return fmt.Errorf("4,000 announced changes took %v while a watcher was blocked", took)
-	}
-	return nil
+	return fastest, nil
 }
 
 // watchSessions checks that a watcher is notified when another connection opens or ends a session.

@@ -1,0 +1,65 @@
+package backendtest
+
+import (
+	"fmt"
+	"time"
+)
+
+// caseTimeout is the time limit for one case. It only turns a hang into a failure.
+const caseTimeout = 5 * time.Minute
+
+// eventually retries fn until it returns nil. It gives up when an attempt that started after d has
+// failed, and returns that attempt's error. An attempt that started earlier proves nothing, however
+// late it returns, because the machine may have stalled in between.
+func (e *env) eventually(d time.Duration, fn func() error) error {
+	end := time.Now().Add(d)
+	for {
+		last := time.Now().After(end)
+		err := fn()
+		if err == nil || last {
+			return err
+		}
+		if over := e.wait(20 * time.Millisecond); over != nil {
+			return fmt.Errorf("%w; %w", err, over)
+		}
+	}
+}
+
+// wait sleeps for d. It returns an error if the case times out first.
+func (e *env) wait(d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-e.ctx.Done():
+		return fmt.Errorf("the case timed out: %w", e.ctx.Err())
+	}
+}
+
+// returnTimeout is how long a method may take to return after its context is done or its store is
+// closed. Time during which this process was stalled does not count.
+const returnTimeout = 5 * time.Second
+
+// closesPromptly reports whether done is closed within returnTimeout. It counts short sleeps
+// instead of reading the clock, so a stall of any length uses up only one of them.
+func closesPromptly(done <-chan struct{}) bool {
+	const sleep = 50 * time.Millisecond
+	for range returnTimeout / sleep {
+		select {
+		case <-done:
+			return true
+		case <-time.After(sleep):
+		}
+	}
+	return false
+}
+
+// returnsPromptly calls fn and reports whether it returned within returnTimeout.
+func returnsPromptly(fn func()) bool {
+	done, prompt := make(chan struct{}), make(chan bool, 1)
+	go func() { prompt <- closesPromptly(done) }()
+	fn()
+	close(done)
+	return <-prompt
+}
