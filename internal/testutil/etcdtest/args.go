@@ -32,11 +32,15 @@ func (m *Member) assignAddrs() {
 func (m *Member) args() []string {
 	e := m.cluster
 	client, peer := e.scheme("http")+m.Addr, e.scheme("http")+m.PeerAddr
+	election := "1000" // in milliseconds
+	if e.o.Steady {
+		election = "6000"
+	}
 	args := []string{
 		"--name", m.Name, "--data-dir", m.data(), "--logger", "zap", "--log-outputs", "stderr",
 		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
 		"--initial-advertise-peer-urls", peer, "--initial-cluster", e.initial(), "--initial-cluster-token", etcdToken,
-		"--heartbeat-interval", "100", "--election-timeout", "1000",
+		"--heartbeat-interval", "100", "--election-timeout", election,
 	}
 	args = append(args, e.tlsArgs(m)...)
 	if e.o.NoFsync {

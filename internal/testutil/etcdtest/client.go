@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // Client returns a client for all members. It logs in as root if authentication is enabled, and is
@@ -41,7 +42,7 @@ func (e *Cluster) client(t testing.TB, endpoints ...string) *clientv3.Client {
 
 // connect connects as the given user, or anonymously if password is empty.
 func (e *Cluster) connect(user, password string, endpoints ...string) (*clientv3.Client, error) {
-	c := clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()}
+	c := clientv3.Config{Endpoints: endpoints, DialTimeout: waitfor.Limit, Logger: zap.NewNop()}
 	if password != "" {
 		c.Username, c.Password = user, password
 	}
@@ -66,7 +67,7 @@ func (e *Cluster) Ask(f func(context.Context, *clientv3.Client) error) error {
 	if err != nil {
 		return err
 	}
-	return within(etcdTimeout, c, f)
+	return within(waitfor.Limit, c, f)
 }
 
 // ask calls f with an anonymous client for this member.
@@ -89,22 +90,22 @@ func within(limit time.Duration, c *clientv3.Client, f func(context.Context, *cl
 // error if that takes longer than limit.
 func (m *Member) Ready(limit time.Duration) error {
 	err := m.ask(limit, func(ctx context.Context, c *clientv3.Client) error {
-		for {
-			try, cancel := context.WithTimeout(ctx, 2*time.Second)
-			_, err := c.Get(try, "health")
-			cancel()
-			if err == nil || errors.Is(err, rpctypes.ErrUserEmpty) || errors.Is(err, rpctypes.ErrPermissionDenied) { // etcd checks permissions after the read has succeeded
+		return waitfor.Poll(ctx, func() error {
+			if !m.Running() {
 				return nil
 			}
-			select {
-			case <-ctx.Done():
-				return fmt.Errorf("no response within %v: %w", limit, err)
-			case <-m.Done():
-				return errors.New("the process exited unexpectedly")
-			case <-time.After(50 * time.Millisecond):
+			try, cancel := context.WithTimeout(ctx, 2*time.Second)
+			defer cancel()
+			_, err := c.Get(try, "health")
+			if errors.Is(err, rpctypes.ErrUserEmpty) || errors.Is(err, rpctypes.ErrPermissionDenied) { // etcd checks permissions after the read has succeeded
+				return nil
 			}
-		}
+			return err
+		})
 	})
+	if !m.Running() {
+		err = errors.New("the process exited unexpectedly")
+	}
 	if err != nil {
 		return fmt.Errorf("member %s at %s: %w\n%s", m.Name, m.Addr, err, proctest.Tail(m.logFile()))
 	}
@@ -125,7 +126,7 @@ func (m *Member) status() (s *clientv3.StatusResponse, err error) {
 func (e *Cluster) Users(root string, others ...User) {
 	e.t.Helper()
 	c := e.Client(e.t)
-	ctx, cancel := context.WithTimeout(e.t.Context(), etcdTimeout)
+	ctx, cancel := context.WithTimeout(e.t.Context(), waitfor.Limit)
 	defer cancel()
 	for _, u := range append([]User{{Name: "root", Password: root}}, others...) {
 		_, err := c.RoleAdd(ctx, u.Name)

@@ -2,17 +2,12 @@ package etcdtest
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// etcdTimeout is the timeout for cluster operations. It is long enough to start a cluster on a busy
-// machine.
-const etcdTimeout = 60 * time.Second
 
 // etcdToken is the default value of --initial-cluster-token, from which etcd derives its IDs.
 const etcdToken = "belfry"
@@ -23,6 +18,7 @@ type Options struct {
 	Line    Version  // server version; the zero value is Newest
 	Args    []string // extra etcd flags for every member, appended to the defaults
 	NoFsync bool     // disables fsync for speed; data still survives a crash of the process
+	Steady  bool     // lengthens the election timeout, so that a stall of a few seconds causes no election
 
 	// Network, if not nil, runs the members on its first hosts. Otherwise the members listen on
 	// loopback.
@@ -59,26 +55,12 @@ func Start(t testing.TB, o Options) *Cluster {
 		}
 		e.Members = append(e.Members, m)
 		t.Cleanup(m.cleanup)
+		m.assignAddrs()
 	}
-	// Retry, because another process may take a port before etcd binds it.
-	for try := 1; ; try++ {
-		for _, m := range e.Members {
-			m.assignAddrs()
-		}
-		err := e.startAll()
-		if err == nil {
-			return e
-		}
-		if try == 3 {
-			t.Fatalf("start etcd: %v", err)
-		}
-		for _, m := range e.Members {
-			m.Kill()
-			if err := os.RemoveAll(m.data()); err != nil {
-				t.Fatal(err)
-			}
-		}
+	if err := e.startAll(); err != nil {
+		t.Fatalf("start etcd: %v", err)
 	}
+	return e
 }
 
 func (e *Cluster) member(name string, line Version, binary string) *Member {
@@ -131,7 +113,7 @@ func (e *Cluster) healthy() error {
 		if !m.Running() || m.Paused {
 			continue
 		}
-		if err := m.Ready(etcdTimeout); err != nil {
+		if err := m.Ready(waitfor.Limit); err != nil {
 			return err
 		}
 	}
@@ -152,7 +134,7 @@ func (e *Cluster) URL(query string) string {
 func (e *Cluster) Leader() int {
 	e.t.Helper()
 	leader := -1
-	proctest.Eventually(e.t, etcdTimeout, "etcd has a leader", func() bool {
+	waitfor.Condition(e.t, "etcd has a leader", func() bool {
 		leader = e.leader()
 		return leader >= 0
 	})

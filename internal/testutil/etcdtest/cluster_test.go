@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"os"
 	"testing"
 	"time"
 
@@ -13,10 +14,11 @@ import (
 
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestEtcdMembers kills, stops, freezes and restarts members while a client uses the cluster.
-func TestEtcdMembers(t *testing.T) {
+// TestRelease_EtcdMembers kills, stops, freezes and restarts members while a client uses the cluster.
+func TestRelease_EtcdMembers(t *testing.T) {
 	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3})
 	c := e.Client(t)
@@ -50,8 +52,8 @@ func TestEtcdMembers(t *testing.T) {
 	}
 }
 
-// TestEtcdLines starts the oldest etcd version and checks the reported version after each upgrade.
-func TestEtcdLines(t *testing.T) {
+// TestRelease_EtcdLines starts the oldest etcd version and checks the reported version after each upgrade.
+func TestRelease_EtcdLines(t *testing.T) {
 	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Line: etcdtest.Oldest, NoFsync: true})
 	m := e.Members[0]
@@ -69,10 +71,10 @@ func TestEtcdLines(t *testing.T) {
 	}
 }
 
-// TestEtcdRestore restores a snapshot, first with the same cluster ID and then with a new ID.
-func TestEtcdRestore(t *testing.T) {
+// TestRelease_EtcdRestore restores a snapshot, first with the same cluster ID and then with a new ID.
+func TestRelease_EtcdRestore(t *testing.T) {
 	t.Parallel()
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
 	id := func() (cluster uint64, revision int64) {
 		t.Helper()
 		r, err := e.Client(t).Get(t.Context(), "k")
@@ -99,19 +101,20 @@ func TestEtcdRestore(t *testing.T) {
 	}
 }
 
-// TestEtcdTLS checks that a cluster with TLS rejects clients without a certificate, and that it
+// TestRelease_EtcdTLS checks that a cluster with TLS rejects clients without a certificate, and that it
 // also works with authentication.
-func TestEtcdTLS(t *testing.T) {
+func TestRelease_EtcdTLS(t *testing.T) {
+	t.Parallel()
 	a := proctest.NewAuthority(t)
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Authority: a, ClientCerts: true})
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true, Authority: a, ClientCerts: true})
 	etcdPut(t, e.Client(t), "a")
 	dial := &tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the test checks client certificates, not the server's
 	if c, err := dial.DialContext(t.Context(), "tcp", e.Members[0].Addr); err == nil {
 		defer c.Close()
-		if err := c.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(waitfor.Limit)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) {
+		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("a client without a certificate was accepted: %v", err)
 		}
 	}
@@ -149,14 +152,14 @@ func TestEtcdUsers(t *testing.T) {
 	}
 }
 
-// TestEtcdNetwork partitions the leader and checks that the other members keep serving.
-func TestEtcdNetwork(t *testing.T) {
+// TestRelease_EtcdNetwork partitions the leader and checks that the other members keep serving.
+func TestRelease_EtcdNetwork(t *testing.T) {
 	t.Parallel()
 	w := proctest.StartNetwork(t, 3)
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Network: w})
 	first := e.Leader()
 	w.Cut(proctest.BothWays, first)
-	proctest.Eventually(t, 60*time.Second, "another member leads", func() bool { return e.Leader() != first })
+	waitfor.Condition(t, "another member leads", func() bool { return e.Leader() != first })
 	etcdPut(t, e.Client(t), "a")
 	w.Heal()
 	e.Healthy()
@@ -168,7 +171,7 @@ func TestEtcdNetwork(t *testing.T) {
 // etcdPut writes a value, retrying while the cluster is unavailable.
 func etcdPut(t *testing.T, c *clientv3.Client, value string) {
 	t.Helper()
-	proctest.Eventually(t, 60*time.Second, "a value is put", func() bool {
+	waitfor.Condition(t, "a value is put", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := c.Put(ctx, "k", value)
@@ -179,12 +182,13 @@ func etcdPut(t *testing.T, c *clientv3.Client, value string) {
 // etcdGet returns the value that etcdPut wrote last.
 func etcdGet(t *testing.T, c *clientv3.Client) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-	defer cancel()
-	got, err := c.Get(ctx, "k")
-	if err != nil {
-		t.Fatal(err)
-	}
+	var got *clientv3.GetResponse
+	waitfor.Success(t, "the value is read", func() (err error) { // a read fails if the leader changes
+		ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+		defer cancel()
+		got, err = c.Get(ctx, "k")
+		return err
+	})
 	if len(got.Kvs) == 0 {
 		return ""
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // AddLearner adds a non-voting learner and returns when it has received data from the leader. The
@@ -13,7 +13,7 @@ func (e *Cluster) AddLearner() *Member {
 	e.t.Helper()
 	m := e.member("learner", e.Members[0].line, e.Members[0].binary)
 	m.assignAddrs()
-	ctx, cancel := context.WithTimeout(e.t.Context(), etcdTimeout)
+	ctx, cancel := context.WithTimeout(e.t.Context(), waitfor.Limit)
 	defer cancel()
 	peer := e.scheme("http") + m.PeerAddr
 	_, err := e.Client(e.t).MemberAddAsLearner(ctx, []string{peer})
@@ -21,7 +21,7 @@ func (e *Cluster) AddLearner() *Member {
 	m.joins = []string{"--initial-cluster", fmt.Sprintf("%s,%s=%s", e.initial(), m.Name, peer), "--initial-cluster-state", "existing"}
 	e.t.Cleanup(m.cleanup)
 	m.Launch()
-	proctest.Eventually(e.t, etcdTimeout, "the learner has caught up", func() bool {
+	waitfor.Condition(e.t, "the learner has caught up", func() bool {
 		s, err := m.status()
 		return err == nil && s.IsLearner && s.Leader != 0 && s.Header.GetRevision() > 0
 	})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A Member is one etcd process in a [Cluster]. Its methods fail the test on errors and must be
@@ -35,7 +36,7 @@ type Member struct {
 func (m *Member) Start() {
 	m.t.Helper()
 	m.Launch()
-	if err := m.Ready(etcdTimeout); err != nil {
+	if err := m.Ready(waitfor.Limit); err != nil {
 		m.t.Fatalf("restart etcd: %v", err)
 	}
 }

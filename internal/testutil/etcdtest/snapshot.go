@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // Snapshot saves a snapshot of the cluster to a temporary file and returns the file's path.
@@ -24,7 +26,7 @@ func (e *Cluster) Snapshot() string {
 }
 
 func (m *Member) save(name string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), etcdTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), waitfor.Limit)
 	defer cancel()
 	s, err := m.Client(m.t).Snapshot(ctx)
 	if err != nil {

@@ -11,18 +11,22 @@ import (
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const (
-	clusterSlots     = 16384
-	clusterNodes     = 3                // number of primaries
-	clusterOpTimeout = 60 * time.Second // timeout for cluster operations
-	clusterTimeout   = 3 * time.Second  // value of cluster-node-timeout, after which a silent node counts as failed
+	clusterSlots   = 16384
+	clusterNodes   = 3               // number of primaries
+	clusterTimeout = 3 * time.Second // value of cluster-node-timeout while the cluster detects failures
 )
 
 // A Cluster is a Redis Cluster for one test. It has three primaries with a third of the slots each,
 // and optionally one replica per primary. Its methods fail the test on errors and must be called
 // from the test's goroutine.
+//
+// The nodes ignore failures until [Cluster.DetectFailures] or [Cluster.Promoted] is called, so that
+// a stalled machine does not take the cluster down or cause a failover.
 type Cluster struct {
 	Primaries []*Redis
 	Replicas  []*Redis // Replicas[i] replicates Primaries[i]; empty without replicas
@@ -54,6 +58,9 @@ func startCluster(t testing.TB, replicas int, args []string) *Cluster {
 	for range replicas {
 		c.Replicas = append(c.Replicas, startNode(t, args))
 	}
+	if replicas > 0 {
+		c.DetectFailures() // a short timeout also makes the nodes gossip more often
+	}
 	for i, r := range c.nodes() {
 		c.do(r, "cluster", "set-config-epoch", i+1)
 		host, port, bus := address(t, c.Primaries[0])
@@ -72,6 +79,9 @@ func startCluster(t testing.TB, replicas int, args []string) *Cluster {
 	}
 	c.InSync()
 	c.waitForReplicas()
+	if replicas > 0 {
+		c.ignoreFailures()
+	}
 	return c
 }
 
@@ -85,7 +95,7 @@ func startNode(t testing.TB, args []string) *Redis {
 	}
 	return StartRedis(t, append([]string{
 		"--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-config-file", "nodes.conf",
-		"--cluster-node-timeout", strconv.FormatInt(clusterTimeout.Milliseconds(), 10),
+		"--cluster-node-timeout", strconv.FormatInt(steadyTimeout.Milliseconds(), 10), "--cluster-replica-no-failover", "yes",
 		"--cluster-replica-validity-factor", "0", "--repl-diskless-sync-delay", "0",
 		"--repl-ping-replica-period", "1", // nodes advertise a replica only after it has received data
 	}, args...)...)
@@ -107,7 +117,8 @@ func (c *Cluster) URL(query string) string {
 // Up waits until every running node reports that all slots are served.
 func (c *Cluster) Up() {
 	c.t.Helper()
-	c.until("the cluster is up", func(ctx context.Context) error {
+	ctx := c.t.Context()
+	waitfor.Success(c.t, "the cluster is up", func() error {
 		for _, r := range c.nodes() {
 			if !r.Running() {
 				continue
@@ -127,7 +138,8 @@ func (c *Cluster) Up() {
 // InSync waits until every replica has caught up with its primary.
 func (c *Cluster) InSync() {
 	c.t.Helper()
-	c.until("the replicas are in sync", func(ctx context.Context) error {
+	ctx := c.t.Context()
+	waitfor.Success(c.t, "the replicas are in sync", func() error {
 		for i, r := range c.Replicas {
 			text, err := ask(ctx, r, "info", "replication").Text()
 			if err != nil {
@@ -152,7 +164,8 @@ func (c *Cluster) InSync() {
 // gossip, which takes a second or two.
 func (c *Cluster) waitForReplicas() {
 	c.t.Helper()
-	c.until("every node knows the replicas", func(ctx context.Context) error {
+	ctx := c.t.Context()
+	waitfor.Success(c.t, "every node knows the replicas", func() error {
 		for _, r := range c.nodes() {
 			known, err := replicasKnown(ctx, r)
 			if err != nil {
@@ -188,17 +201,43 @@ func offset(info string) string {
 	return "no offset"
 }
 
-// Promoted waits until replica n has become a primary and the cluster is up again.
+// DetectFailures makes the running nodes consider a node failed after a few seconds of silence.
+func (c *Cluster) DetectFailures() {
+	c.t.Helper()
+	c.setNodeTimeout(clusterTimeout)
+}
+
+// ignoreFailures waits until the cluster is up and then undoes DetectFailures.
+func (c *Cluster) ignoreFailures() {
+	c.t.Helper()
+	c.Up()
+	c.setNodeTimeout(steadyTimeout)
+}
+
+func (c *Cluster) setNodeTimeout(d time.Duration) {
+	c.t.Helper()
+	for _, r := range c.nodes() {
+		if r.Running() && !r.Paused {
+			c.do(r, "config", "set", "cluster-node-timeout", d.Milliseconds())
+		}
+	}
+}
+
+// Promoted lets replica n replace its failed primary. It waits until the replica has become a
+// primary and the cluster is up again.
 func (c *Cluster) Promoted(n int) {
 	c.t.Helper()
-	c.until("the replica is promoted", func(ctx context.Context) error {
+	c.do(c.Replicas[n], "config", "set", "cluster-replica-no-failover", "no")
+	c.DetectFailures()
+	ctx := c.t.Context()
+	waitfor.Success(c.t, "the replica is promoted", func() error {
 		text, err := ask(ctx, c.Replicas[n], "info", "replication").Text()
 		if err == nil && !strings.Contains(text, "role:master") {
 			err = errors.New(text)
 		}
 		return err
 	})
-	c.Up()
+	c.ignoreFailures()
 }
 
 // Migrate moves a slot from one node to another, key by key, as redis-cli --cluster reshard does.
@@ -224,7 +263,7 @@ func (c *Cluster) Migrate(slot int, from, to *Redis, between func()) {
 			break
 		}
 		for _, key := range keys {
-			step(from, "migrate", host, port, key, 0, 5000)
+			step(from, "migrate", host, port, key, 0, waitfor.Limit.Milliseconds())
 		}
 	}
 	for _, r := range []*Redis{to, from} {
@@ -239,7 +278,7 @@ func (c *Cluster) MigrateFirst(slot int, from, to *Redis, key string, then func(
 	host, port, _ := address(c.t, to)
 	c.do(to, "cluster", "setslot", slot, "importing", c.id(from))
 	c.do(from, "cluster", "setslot", slot, "migrating", c.id(to))
-	c.do(from, "migrate", host, port, key, 0, 5000)
+	c.do(from, "migrate", host, port, key, 0, waitfor.Limit.Milliseconds())
 	then()
 	c.Migrate(slot, from, to, nil)
 }
@@ -265,26 +304,6 @@ func (c *Cluster) do(r *Redis, args ...any) {
 	}
 }
 
-// until retries fn until it succeeds. It fails the test after clusterOpTimeout.
-func (c *Cluster) until(what string, fn func(context.Context) error) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), clusterOpTimeout)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := fn(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			c.t.Fatalf("wait until %s: not within %v: %v", what, clusterOpTimeout, err)
-		case <-tick.C:
-		}
-	}
-}
-
 // ask runs one command on a new connection.
 func ask(ctx context.Context, r *Redis, args ...any) *goredis.Cmd {
 	client := connect(r)
@@ -293,7 +312,9 @@ func ask(ctx context.Context, r *Redis, args ...any) *goredis.Cmd {
 }
 
 func connect(r *Redis) *goredis.Client {
-	return goredis.NewClient(&goredis.Options{Addr: r.Addr, DisableIdentity: true, Protocol: 2, MaxRetries: -1})
+	return goredis.NewClient(&goredis.Options{
+		Addr: r.Addr, DisableIdentity: true, Protocol: 2, MaxRetries: -1, DialTimeout: waitfor.Limit, ReadTimeout: waitfor.Limit,
+	})
 }
 
 // address returns a node's host, client port and cluster bus port.

@@ -8,11 +8,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-)
 
-// freezeTimeout is how long a process may take to stop on a busy machine.
-const freezeTimeout = 30 * time.Second
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
+)
 
 // freeze sends SIGSTOP to a process and waits until all its threads have stopped. The wait is
 // necessary because a thread stops only when the kernel next handles it, so on a busy machine the
@@ -22,7 +20,7 @@ func freeze(t testing.TB, p *os.Process, name string) {
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatalf("signal %s (%d): %v", name, p.Pid, err)
 	}
-	Eventually(t, freezeTimeout, name+" is frozen", func() bool {
+	waitfor.Condition(t, name+" is frozen", func() bool {
 		frozen, err := isFrozen(p.Pid)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)

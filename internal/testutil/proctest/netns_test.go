@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // chatterEnv is the environment variable that makes the test binary run chatter. It lists the
@@ -145,8 +146,8 @@ func talk(t *testing.T, w *proctest.Network) []*listener {
 	return all
 }
 
-// TestNetwork applies several partitions and checks which hosts can still reach each other.
-func TestNetwork(t *testing.T) { //nolint:tparallel // the subtests must run in order
+// TestRelease_Network applies several partitions and checks which hosts can still reach each other.
+func TestRelease_Network(t *testing.T) { //nolint:tparallel // the subtests must run in order
 	t.Parallel()
 	w, other := proctest.StartNetwork(t, 4), proctest.StartNetwork(t, 2)
 	hosts := append(talk(t, w), talk(t, other)...)
@@ -167,7 +168,7 @@ func TestNetwork(t *testing.T) { //nolint:tparallel // the subtests must run in 
 		t.Run(step.name, func(t *testing.T) {
 			step.do()
 			var got []string
-			eventually(t, 20*time.Second, func() error {
+			waitfor.Success(t, "the partition is in effect", func() error {
 				got = got[:0]
 				for _, l := range hosts {
 					got = append(got, l.lately(400*time.Millisecond))
@@ -178,7 +179,7 @@ func TestNetwork(t *testing.T) { //nolint:tparallel // the subtests must run in 
 				return nil
 			})
 			for _, h := range slices.Concat(w.Hosts, other.Hosts) {
-				c, err := net.DialTimeout("tcp4", h.Addr+chatterPort, 5*time.Second)
+				c, err := net.DialTimeout("tcp4", h.Addr+chatterPort, waitfor.Limit)
 				if err != nil {
 					t.Errorf("the test does not reach %s: %v", h.Addr, err)
 					continue
@@ -189,8 +190,8 @@ func TestNetwork(t *testing.T) { //nolint:tparallel // the subtests must run in 
 	}
 }
 
-// TestNetworkIsRemoved checks that a network leaves no interface behind.
-func TestNetworkIsRemoved(t *testing.T) {
+// TestRelease_NetworkIsRemoved checks that a network leaves no interface behind.
+func TestRelease_NetworkIsRemoved(t *testing.T) {
 	var host string
 	t.Run("network", func(t *testing.T) {
 		host = proctest.StartNetwork(t, 2).Hosts[0].Addr
@@ -198,7 +199,7 @@ func TestNetworkIsRemoved(t *testing.T) {
 			t.Errorf("no local interface is in the subnet of %s", host)
 		}
 	})
-	eventually(t, 20*time.Second, func() error {
+	waitfor.Success(t, "the interface is removed", func() error {
 		if reaches(t, host) {
 			return fmt.Errorf("a local interface is still in the subnet of %s", host)
 		}
@@ -217,20 +218,4 @@ func reaches(t *testing.T, addr string) bool {
 		own, ok := a.(*net.IPNet)
 		return ok && own.Contains(net.ParseIP(addr))
 	})
-}
-
-// eventually retries done until it succeeds. It fails the test after limit.
-func eventually(t *testing.T, limit time.Duration, done func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(limit); ; <-tick.C {
-		err := done()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %v", limit, err)
-		}
-	}
 }

@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // StartPodAsInit is like [StartPod] but runs the pod as PID 1 of a new PID namespace, as in a
@@ -25,7 +26,7 @@ func StartPodAsInit(t testing.TB, bin, name string, args ...string) *Pod {
 	}
 	cmd := exec.Command(unshare, append([]string{"--pid", "--fork", "--mount-proc", "--kill-child=KILL", "--", bin}, podArgs(name, args)...)...)
 	p := startPod(t, name, cmd)
-	Eventually(t, 10*time.Second, "the namespace has its first process", func() bool {
+	waitfor.Condition(t, "the namespace has its first process", func() bool {
 		pids := children(cmd.Process.Pid)
 		if len(pids) == 0 && p.Running() {
 			return false

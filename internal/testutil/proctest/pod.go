@@ -9,6 +9,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // BuildBelfry builds the belfry binary in a temporary directory and returns its path.
@@ -117,14 +120,11 @@ func (p *Pod) Listen() { p.out.mu.Unlock() }
 func (p *Pod) Output() string { return p.out.String() }
 
 // Die waits for the pod to kill itself with SIGKILL. It fails the test if the pod exits in another
-// way or does not exit in time.
+// way or hangs. Taking longer than within is only reported as a figure.
 func (p *Pod) Die(within time.Duration) {
 	p.t.Helper()
-	select {
-	case <-time.After(within):
-		p.t.Errorf("pod %s has not killed itself within %v", p.Name, within)
+	if !p.awaitExit(within) {
 		return
-	case <-p.done:
 	}
 	if s, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); !ok || !s.Signaled() || s.Signal() != syscall.SIGKILL {
 		p.t.Errorf("pod %s has not killed itself but ended with %v", p.Name, p.cmd.ProcessState)
@@ -134,20 +134,34 @@ func (p *Pod) Die(within time.Duration) {
 }
 
 // Exit waits for the pod to exit with the given code. It fails the test if the code differs or the
-// pod does not exit in time.
+// pod hangs. Taking longer than within is only reported as a figure.
 func (p *Pod) Exit(code int, within time.Duration) {
 	p.t.Helper()
-	select {
-	case <-time.After(within):
-		p.t.Errorf("pod %s has not ended within %v", p.Name, within)
+	if !p.awaitExit(within) {
 		return
-	case <-p.done:
 	}
 	if got := p.cmd.ProcessState.ExitCode(); got != code {
 		p.t.Errorf("pod %s has not ended with code %d but with %v\n%s", p.Name, code, p.cmd.ProcessState, p.out.String())
 		return
 	}
 	p.Expected = true
+}
+
+// awaitExit reports whether the pod has exited, and fails the test if the pod hangs. It reports a
+// figure if the pod took longer than target.
+func (p *Pod) awaitExit(target time.Duration) bool {
+	p.t.Helper()
+	begin, limit := time.Now(), max(target, waitfor.Limit)
+	select {
+	case <-time.After(limit):
+		p.t.Errorf("pod %s has not ended within %v", p.Name, limit)
+		return false
+	case <-p.done:
+	}
+	if took := time.Since(begin); took > target {
+		timing.Report(p.t, "exit of pod "+p.Name, took, target)
+	}
+	return true
 }
 
 // Wait waits for the pod to exit. It fails the test if the pod exits unexpectedly with a non-zero

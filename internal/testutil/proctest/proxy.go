@@ -3,6 +3,7 @@ package proctest
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -25,6 +26,7 @@ type Proxy struct {
 
 	listener net.Listener
 	workers  sync.WaitGroup
+	dropped  atomic.Bool
 
 	mu       sync.Mutex
 	target   string
@@ -56,6 +58,10 @@ func (p *Proxy) Set(requests, replies Fate) {
 	close(p.changed)
 	p.changed = make(chan struct{})
 }
+
+// HasDropped reports whether the proxy has ever applied Lose or Cut to any data. A test can wait for
+// this before it ends a fault, because data that the proxy has not read yet would still pass.
+func (p *Proxy) HasDropped() bool { return p.dropped.Load() }
 
 // Retarget sends new connections to another server and closes the existing connections.
 func (p *Proxy) Retarget(target string) {
@@ -152,8 +158,10 @@ func (p *Proxy) pump(to, from net.Conn, direction *Fate) {
 		}
 		switch f := p.decide(direction); {
 		case f == Cut:
+			p.dropped.Store(true)
 			return
 		case f == Lose || lost:
+			p.dropped.Store(true)
 			lost = true
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestProxyHoldsAndDelivers checks that held data is delivered after the partition heals, even if
@@ -53,13 +54,8 @@ func TestProxyHoldsAndDelivers(t *testing.T) {
 		if want == "passed" {
 			send(want)
 		}
-		select {
-		case text := <-arrived:
-			if text != want {
-				t.Errorf("%q arrived, not %q", text, want)
-			}
-		case <-time.After(10 * time.Second):
-			t.Fatalf("%q did not arrive", want)
+		if text := waitfor.Value(t, want+" arrives", arrived); text != want {
+			t.Errorf("%q arrived, not %q", text, want)
 		}
 	}
 	p.Set(proctest.Hold, proctest.Hold) // the proxy must be able to close while it holds data

@@ -1,6 +1,7 @@
 package proctest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,11 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-)
 
-// readyTimeout is how long a server may take to load its data and respond.
-const readyTimeout = 20 * time.Second
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
+)
 
 // Redis is a redis-server process for one test, with a free loopback port and a temporary
 // directory. Its methods fail the test on errors and must be called from the test's goroutine.
@@ -81,23 +80,20 @@ func (r *Redis) start() error {
 
 // ready waits until the server has loaded its data and responds to PING.
 func (r *Redis) ready() error {
-	deadline := time.Now().Add(readyTimeout)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	err := waitfor.Poll(context.Background(), func() error {
+		if !r.Running() {
+			return nil
+		}
 		answer := r.Command("PING")
 		if strings.HasPrefix(answer, "+PONG") || strings.HasPrefix(answer, "-NOAUTH") { // a server that requires a password is also ready
 			return nil
 		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("not ready within %v; the last reply was %q", readyTimeout, answer)
-		}
-		select {
-		case <-r.done:
-			return errors.New("the server exited during startup")
-		case <-tick.C:
-		}
+		return fmt.Errorf("the reply to PING is %q", answer)
+	})
+	if !r.Running() {
+		return errors.New("the server exited during startup")
 	}
+	return err
 }
 
 func (r *Redis) logFile() string { return filepath.Join(r.Dir, "redis.log") }

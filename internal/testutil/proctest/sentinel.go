@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // StartReplica starts a replica of the server at the address primary, which may be a [Proxy]. It
@@ -32,22 +34,23 @@ func (r *Redis) Follow(primary string) {
 	if got := r.Command("REPLICAOF " + host + " " + port); !strings.HasPrefix(got, "+OK") {
 		r.t.Fatalf("REPLICAOF %s %s: %q", host, port, got)
 	}
-	Eventually(r.t, readyTimeout, "the replica is in sync", func() bool {
+	waitfor.Condition(r.t, "the replica is in sync", func() bool {
 		return strings.Contains(r.Command("INFO replication"), "master_link_status:up")
 	})
 }
 
-// Command sends one inline command and returns the raw reply, or "" if there was no reply.
+// Command sends one inline command and returns the raw reply, or "" if the server is down. The
+// server must not be paused.
 func (r *Redis) Command(line string) string { return command(r.Addr, line) }
 
 // command sends an inline command without using a client library.
 func command(addr, line string) string {
-	c, err := net.DialTimeout("tcp", addr, time.Second)
+	c, err := net.DialTimeout("tcp", addr, waitfor.Limit)
 	if err != nil {
 		return ""
 	}
 	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(2 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(waitfor.Limit)); err != nil {
 		return ""
 	}
 	if _, err := fmt.Fprintf(c, "%s\r\n", line); err != nil {
@@ -87,8 +90,7 @@ func Eventually(t testing.TB, limit time.Duration, what string, ok func() bool) 
 	}
 }
 
-// Sentinels is a Redis Sentinel deployment with a primary, its replicas and three sentinels. The
-// sentinels consider a server down after half a second without a reply.
+// Sentinels is a Redis Sentinel deployment with a primary, its replicas and three sentinels.
 type Sentinels struct {
 	Primary  *Redis // the initial primary
 	Replicas []*Redis
@@ -100,9 +102,22 @@ type Sentinels struct {
 // sentinelMaster is the master name in the sentinels' configuration.
 const sentinelMaster = "bells"
 
+// steadyTimeout is a failure detection timeout that no test reaches.
+const steadyTimeout = time.Hour
+
 // StartSentinels starts a primary, the given number of replicas and three sentinels. The args are
-// passed to the primary and the replicas.
+// passed to the primary and the replicas. The sentinels detect failures as described for
+// [Sentinels.DetectFailures].
 func StartSentinels(t testing.TB, replicas int, args ...string) *Sentinels {
+	t.Helper()
+	s := StartSteadySentinels(t, replicas, args...)
+	s.DetectFailures()
+	return s
+}
+
+// StartSteadySentinels is like [StartSentinels], but the sentinels ignore failures, so that a
+// stalled machine does not cause a failover.
+func StartSteadySentinels(t testing.TB, replicas int, args ...string) *Sentinels {
 	t.Helper()
 	s := &Sentinels{t: t, Primary: StartRedis(t, args...)}
 	for range replicas {
@@ -112,7 +127,7 @@ func StartSentinels(t testing.TB, replicas int, args ...string) *Sentinels {
 		s.Addrs = append(s.Addrs, startSentinel(t, s.Primary.Addr))
 	}
 	for _, a := range s.Addrs {
-		Eventually(t, readyTimeout, "the sentinels know one another and the replicas", func() bool {
+		waitfor.Condition(t, "the sentinels know one another and the replicas", func() bool {
 			info := command(a, "INFO sentinel")
 			return strings.Contains(info, fmt.Sprintf("slaves=%d,sentinels=3", replicas)) && strings.Contains(info, "status=ok")
 		})
@@ -134,8 +149,8 @@ func startSentinel(t testing.TB, primary string) string {
 	}
 	conf := filepath.Join(dir, "sentinel.conf")
 	text := fmt.Sprintf("port %s\nbind 127.0.0.1\ndir %s\nlogfile %s\n"+
-		"sentinel monitor %[4]s %[5]s %[6]s 2\nsentinel down-after-milliseconds %[4]s 500\nsentinel failover-timeout %[4]s 3000\n",
-		own, dir, filepath.Join(dir, "sentinel.log"), sentinelMaster, host, port)
+		"sentinel monitor %[4]s %[5]s %[6]s 2\nsentinel down-after-milliseconds %[4]s %[7]d\nsentinel failover-timeout %[4]s %[7]d\n",
+		own, dir, filepath.Join(dir, "sentinel.log"), sentinelMaster, host, port, steadyTimeout.Milliseconds())
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +162,7 @@ func startSentinel(t testing.TB, primary string) string {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
-	Eventually(t, readyTimeout, "the sentinel answers", func() bool { return strings.HasPrefix(command(addr, "PING"), "+PONG") })
+	waitfor.Condition(t, "the sentinel answers", func() bool { return strings.HasPrefix(command(addr, "PING"), "+PONG") })
 	return addr
 }
 
@@ -171,10 +186,36 @@ func (s *Sentinels) Current() string {
 	return ""
 }
 
-// Failover asks the sentinels to promote a replica.
+// DetectFailures makes the sentinels consider a server down after half a second without a reply.
+func (s *Sentinels) DetectFailures() {
+	s.t.Helper()
+	s.setTimeouts(500*time.Millisecond, 3*time.Second)
+}
+
+// IgnoreFailures prevents further automatic failovers.
+func (s *Sentinels) IgnoreFailures() {
+	s.t.Helper()
+	s.setTimeouts(steadyTimeout, steadyTimeout)
+}
+
+func (s *Sentinels) setTimeouts(down, failover time.Duration) {
+	s.t.Helper()
+	line := fmt.Sprintf("SENTINEL SET %s down-after-milliseconds %d failover-timeout %d", sentinelMaster, down.Milliseconds(), failover.Milliseconds())
+	for _, addr := range s.Addrs {
+		if got := command(addr, line); !strings.HasPrefix(got, "+OK") {
+			s.t.Fatalf("%s: %q", line, got)
+		}
+	}
+}
+
+// Failover asks the sentinels to promote a replica. A sentinel refuses until it has recently heard
+// from a replica.
 func (s *Sentinels) Failover() {
 	s.t.Helper()
-	if got := command(s.Addrs[0], "SENTINEL FAILOVER "+sentinelMaster); !strings.HasPrefix(got, "+OK") {
-		s.t.Fatalf("SENTINEL FAILOVER: %q", got)
-	}
+	waitfor.Success(s.t, "a sentinel starts a failover", func() error {
+		if got := command(s.Addrs[0], "SENTINEL FAILOVER "+sentinelMaster); !strings.HasPrefix(got, "+OK") {
+			return fmt.Errorf("the reply is %q", got)
+		}
+		return nil
+	})
 }

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // An Authority is a certificate authority for one test.
@@ -122,7 +124,7 @@ func StartTLSRedis(t testing.TB, a *Authority, c Certificate, args ...string) (r
 // shows whether TLS support or only the certificate is missing.
 func requireTLS(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), readyTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, Find(t, "redis", "redis-server"), "--port", "0", "--tls-port", "1", "--save", "")
 	cmd.Dir = t.TempDir()
