@@ -13,9 +13,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// TestContractOverTLSWithLeastPrivileges runs the store contract over mutual TLS, as a user with
+// TestRelease_ContractOverTLSWithLeastPrivileges runs the store contract over mutual TLS, as a user with
 // the minimum permissions.
-func TestContractOverTLSWithLeastPrivileges(t *testing.T) {
+func TestRelease_ContractOverTLSWithLeastPrivileges(t *testing.T) {
 	t.Parallel()
 	ca := proctest.NewAuthority(t)
 	r, addr := proctest.StartTLSRedis(t, ca, ca.Sign("127.0.0.1", tomorrow()))
@@ -30,7 +30,7 @@ func TestContractOverTLSWithLeastPrivileges(t *testing.T) {
 		q := url.Values{"prefix": {prefix}, "tls_ca": {ca.File}, "tls_cert": {mine.Cert}, "tls_key": {mine.Key}}
 		return backendtest.Place{
 			Connect: func(ctx context.Context) (core.Store, error) {
-				return Open(ctx, "rediss://"+prefix+":secret@"+addr+"?"+q.Encode())
+				return tryOpen(ctx, "rediss://"+prefix+":secret@"+addr+"?"+q.Encode())
 			},
 			Empty: func(ctx context.Context) error { return erase(ctx, r, prefix) },
 		}
@@ -52,30 +52,45 @@ func TestContractOverTLSWithLeastPrivileges(t *testing.T) {
 // TestExtraPrivileges checks that Open names the missing permission when a setting needs more than
 // the base ACL rule.
 func TestExtraPrivileges(t *testing.T) {
-	r := proctest.StartRedis(t)
-	proctest.StartReplica(t, r.Addr)
-	admin := raw(t, r)
-	for _, tc := range []struct {
-		name, query string
-		more        []string // additional ACL rules
-		want        []string // expected substrings of the error; nil means success
-	}{
+	checkPrivileges(t, proctest.StartRedis(t), []privilegeCase{
 		{"nothing", "", nil, nil},
 		{"settings are not told", "", []string{"-config|get"}, nil},
 		{"settings are not told, and demanded", "?durability=rdb", []string{"-config|get"}, []string{"CONFIG GET"}},
-		{"no wait", "?confirm=replicas:1", nil, []string{"WAIT", "+wait"}},
-		{"wait", "?confirm=replicas:1", []string{"+wait"}, nil},
 		{"no keys", "", []string{"resetkeys"}, []string{"docs/operations/redis.md"}},
 		{"another database", "/1", nil, []string{"NOPERM", "select"}},
 		{"another database, allowed", "/1", []string{"+select"}, nil},
 		{"a name", "?client_name=pod", nil, []string{"NOPERM", "client"}},
 		{"a name, allowed", "?client_name=pod", []string{"+client|setname"}, nil},
-	} {
+	})
+}
+
+// TestRelease_PrivilegeToWait is like TestExtraPrivileges, for the setting that needs a replica.
+func TestRelease_PrivilegeToWait(t *testing.T) {
+	t.Parallel()
+	r := proctest.StartRedis(t)
+	proctest.StartReplica(t, r.Addr)
+	checkPrivileges(t, r, []privilegeCase{
+		{"no wait", "?confirm=replicas:1/10s", nil, []string{"WAIT", "+wait"}},
+		{"wait", "?confirm=replicas:1/10s", []string{"+wait"}, nil},
+	})
+}
+
+// A privilegeCase opens a store as a user with the base ACL rule and some changes to it.
+type privilegeCase struct {
+	name, query string
+	more        []string // additional ACL rules
+	want        []string // expected substrings of the error; nil means success
+}
+
+func checkPrivileges(t *testing.T, r *proctest.Redis, cases []privilegeCase) {
+	t.Helper()
+	admin := raw(t, r)
+	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			if err := admin.ACLSetUser(t.Context(), "pod", append(aclRule("belfry"), tc.more...)...).Err(); err != nil {
 				t.Fatal(err)
 			}
-			s, err := Open(t.Context(), "redis://pod:secret@"+r.Addr+tc.query)
+			s, err := tryOpen(t.Context(), "redis://pod:secret@"+r.Addr+tc.query)
 			if err == nil {
 				apply(t, s, create(tc.name, epochDay, "one"))
 				_ = s.Close()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func passwordFile(t *testing.T, password string) string {
@@ -38,7 +39,7 @@ func TestTLSRefusals(t *testing.T) {
 	_, expired := proctest.StartTLSRedis(t, ca, ca.Sign("127.0.0.1", time.Now().Add(-time.Hour)))
 	_, named := proctest.StartTLSRedis(t, ca, ca.Sign("redis.example", tomorrow()))
 	with := func(pairs ...string) string {
-		q := url.Values{"dial_timeout": {"1s"}}
+		q := url.Values{}
 		for i := 0; i < len(pairs); i += 2 {
 			q.Set(pairs[i], pairs[i+1])
 		}
@@ -56,7 +57,7 @@ func TestTLSRefusals(t *testing.T) {
 		{"wrong name", "rediss://" + named + with(full...), []string{"cannot validate certificate for 127.0.0.1", "tls_server_name="}},
 		{"name given", "rediss://" + named + with(append(full, "tls_server_name", "redis.example")...), nil},
 		{"plain text on the TLS port", "redis://" + addr, []string{"rediss://"}},
-		{"TLS on the plain port", "rediss://" + good.Addr + with(full...), []string{"does not use TLS", "redis://"}},
+		{"TLS on the plain port", "rediss://" + good.Addr + with(append(full, "dial_timeout", "300ms")...), []string{"does not use TLS", "redis://"}},
 		{"no client certificate", "rediss://" + addr + with("tls_ca", ca.File), []string{"client certificate", "tls_cert="}},
 		{
 			"a stranger's client certificate", "rediss://" + addr + with("tls_ca", ca.File, "tls_cert", foreign.Cert, "tls_key", foreign.Key),
@@ -69,7 +70,7 @@ func TestTLSRefusals(t *testing.T) {
 		{"certificates without TLS", "redis://" + addr + with("tls_ca", ca.File), []string{"tls_ca", "rediss://"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s, err := Open(t.Context(), tc.url)
+			s, err := tryOpen(t.Context(), tc.url)
 			if err == nil {
 				apply(t, s)
 				_ = s.Close()
@@ -101,7 +102,7 @@ func TestPasswords(t *testing.T) {
 		{"two", ":s3cret@", "password_file=" + file, "specify only one of them"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s, err := Open(t.Context(), "redis://"+tc.user+locked.Addr+"?"+tc.query)
+			s, err := tryOpen(t.Context(), "redis://"+tc.user+locked.Addr+"?"+tc.query)
 			if err == nil {
 				apply(t, s)
 				_ = s.Close()
@@ -121,7 +122,7 @@ func TestPasswords(t *testing.T) {
 func refusedFor(t *testing.T, s *Store, reason string) {
 	t.Helper()
 	n := 0
-	retryUntilOK(t, "a change is refused with "+reason, func() error {
+	waitfor.Success(t, "a change is refused with "+reason, func() error {
 		n++
 		a, err := s.Apply(t.Context(), []core.Op{create(fmt.Sprint("refused", n), epochDay, "x")})
 		if err == nil && a.Results[0].Err == nil {

@@ -47,7 +47,7 @@ func TestOpenRefusesUnsafeServers(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			_, err := Open(t.Context(), r.URL(tc.query))
+			_, err := tryOpen(t.Context(), r.URL(tc.query))
 			if err == nil || !strings.Contains(err.Error(), tc.refused) {
 				t.Errorf("open: %v, want an error with %q", err, tc.refused)
 			}
@@ -103,13 +103,13 @@ func TestDeniedChecksAreReported(t *testing.T) {
 	if err != nil || !slices.Contains(settingsOf(found), "CONFIG GET") {
 		t.Errorf("findings are %+v, %v", found, err)
 	}
-	if _, err := Open(t.Context(), url+"?durability=rdb"); err == nil || !strings.Contains(err.Error(), "unknown because the server does not allow CONFIG GET") {
+	if _, err := tryOpen(t.Context(), url+"?durability=rdb"); err == nil || !strings.Contains(err.Error(), "unknown because the server does not allow CONFIG GET") {
 		t.Errorf("demanded and not to be checked: %v", err)
 	}
 	if err := admin.ACLSetUser(t.Context(), "pod", "-info").Err(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(t.Context(), url); err == nil || !strings.Contains(err.Error(), "unsafe=run_id") {
+	if _, err := tryOpen(t.Context(), url); err == nil || !strings.Contains(err.Error(), "unsafe=run_id") {
 		t.Errorf("a server that does not tell its run_id: %v", err)
 	}
 	s = open(t, url+"?unsafe=run_id")
@@ -117,7 +117,7 @@ func TestDeniedChecksAreReported(t *testing.T) {
 	if found, err := s.Check(t.Context()); err != nil || !slices.Contains(settingsOf(found), "INFO") {
 		t.Errorf("findings are %+v, %v", found, err)
 	}
-	if _, err := Open(t.Context(), "redis://pod:wrong@"+r.Addr); err == nil || strings.Contains(err.Error(), "wrong@") {
+	if _, err := tryOpen(t.Context(), "redis://pod:wrong@"+r.Addr); err == nil || strings.Contains(err.Error(), "wrong@") {
 		t.Errorf("wrong password: %v", err)
 	}
 }

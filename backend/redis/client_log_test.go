@@ -38,7 +38,7 @@ func TestClientLog(t *testing.T) {
 	// storeLog opens a store, makes go-redis log the line, and returns the store's log.
 	storeLog := func(level slog.Level) string {
 		var out bytes.Buffer
-		s, err := Open(backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: level}))), url)
+		s, err := tryOpen(backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: level}))), url)
 		if err != nil {
 			t.Fatal(err)
 		}

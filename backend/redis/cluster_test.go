@@ -18,16 +18,17 @@ import (
 	"github.com/belfry-io/belfry/backend/backendtest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-func TestClusterContract(t *testing.T) {
+func TestRelease_ClusterContract(t *testing.T) {
 	t.Parallel()
 	c := proctest.StartCluster(t)
 	var count atomic.Int64
 	backendtest.Run(t, func(*testing.T) backendtest.Place {
 		prefix := fmt.Sprintf("place%d", count.Add(1))
 		return backendtest.Place{
-			Connect: func(ctx context.Context) (core.Store, error) { return Open(ctx, c.URL("prefix="+prefix)) },
+			Connect: func(ctx context.Context) (core.Store, error) { return tryOpen(ctx, c.URL("prefix="+prefix)) },
 			Empty: func(ctx context.Context) error {
 				for _, r := range c.Primaries {
 					if err := erase(ctx, r, prefix); err != nil {
@@ -71,6 +72,15 @@ func createAll(t testing.TB, s *Store) core.Applied {
 	return apply(t, s, ops...)
 }
 
+// suspendEpochChecks waits for the store's background checks of the epochs and prevents new ones,
+// because they run at times that the test does not control. The store must have no running Watch.
+func suspendEpochChecks(s *Store) {
+	s.mu.Lock()
+	s.epochCheck.lastCheck = time.Now().Add(time.Hour)
+	s.mu.Unlock()
+	s.calls.Wait()
+}
+
 // clusterContents returns the sorted contents of all nodes under the store's prefix.
 func clusterContents(t *testing.T, s *Store) []string {
 	t.Helper()
@@ -86,7 +96,8 @@ func clusterContents(t *testing.T, s *Store) []string {
 	return all
 }
 
-func TestClusterLayout(t *testing.T) {
+func TestRelease_ClusterLayout(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	s := open(t, c.URL("prefix=bells"))
 	if got := len(s.current().nodes); got != len(c.Primaries) {
@@ -145,11 +156,13 @@ func TestClusterLayout(t *testing.T) {
 	}
 }
 
-// TestClusterNodeEmptied empties one node of a cluster. A client that knew the lost data is
+// TestRelease_ClusterNodeEmptied empties one node of a cluster. A client that knew the lost data is
 // rejected at its first write to that node, or shortly afterwards if it only writes to other nodes.
-func TestClusterNodeEmptied(t *testing.T) {
+func TestRelease_ClusterNodeEmptied(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	s, other := open(t, c.URL("")), open(t, c.URL(""))
+	suspendEpochChecks(s)
 	before := createAll(t, s)
 	apply(t, other)
 	keys := keyPerShard()
@@ -178,7 +191,7 @@ func TestClusterNodeEmptied(t *testing.T) {
 			t.Errorf("%d changes elsewhere after a refusal: %v", len(ops), err)
 		}
 	}
-	retryUntilOK(t, "a client that changes other nodes only is refused", func() error {
+	waitfor.Success(t, "a client that changes other nodes only is refused", func() error {
 		a, err := other.Apply(t.Context(), []core.Op{update(get(t, other, kept[1]), epochDay, "again")})
 		if errors.Is(err, core.ErrEpoch) {
 			return nil
@@ -186,6 +199,8 @@ func TestClusterNodeEmptied(t *testing.T) {
 		return fmt.Errorf("it is answered: %+v, %v", a.Results, err) //nolint:errorlint // err may be nil
 	})
 	fresh := open(t, c.URL(""))
+	suspendEpochChecks(fresh)
+	suspendEpochChecks(other)
 	if a := apply(t, fresh); a.Epoch == before.Epoch || a.Epoch == "" {
 		t.Errorf("a new client is told of epoch %q, before it was %q", a.Epoch, before.Epoch)
 	}
@@ -209,11 +224,14 @@ func TestClusterNodeEmptied(t *testing.T) {
 	}
 }
 
-// TestClusterAdoptionIsReported checks that every other client gets ErrEpoch once after an
+// TestRelease_ClusterAdoptionIsReported checks that every other client gets ErrEpoch once after an
 // adoption, even if its background check saw the new epoch first.
-func TestClusterAdoptionIsReported(t *testing.T) {
+func TestRelease_ClusterAdoptionIsReported(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	s, other := open(t, c.URL("")), open(t, c.URL(""))
+	suspendEpochChecks(s)
+	suspendEpochChecks(other)
 	createAll(t, s)
 	rec := get(t, other, keyPerShard()[5])
 	apply(t, other)
@@ -233,25 +251,8 @@ func TestClusterAdoptionIsReported(t *testing.T) {
 	}
 }
 
-// retryUntilOK calls fn until it succeeds, and fails the test if that takes too long.
-func retryUntilOK(t testing.TB, what string, fn func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(30 * time.Second); ; {
-		err := fn()
-		if err == nil {
-			return
-		}
-		select {
-		case <-deadline:
-			t.Fatalf("wait until %s: %v", what, err)
-		case <-tick.C:
-		}
-	}
-}
-
-func TestClusterNodeRestarted(t *testing.T) {
+func TestRelease_ClusterNodeRestarted(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t, "--appendonly", "yes", "--appendfsync", "always")
 	s := open(t, c.URL("durability=always"))
 	before := createAll(t, s)
@@ -286,7 +287,7 @@ func TestClusterNodeRestarted(t *testing.T) {
 	apply(t, s, op)
 }
 
-func TestClusterReplicaPromoted(t *testing.T) {
+func TestRelease_ClusterReplicaPromoted(t *testing.T) {
 	t.Parallel()
 	c := proctest.StartReplicatedCluster(t)
 	s := open(t, c.URL(""))
@@ -306,7 +307,7 @@ func TestClusterReplicaPromoted(t *testing.T) {
 	}
 	c.Promoted(n)
 	var a core.Applied
-	retryUntilOK(t, "the replica answers", func() (err error) {
+	waitfor.Success(t, "the replica answers", func() (err error) {
 		a, err = s.Apply(t.Context(), []core.Op{op})
 		return err
 	})
@@ -327,9 +328,9 @@ func TestClusterReplicaPromoted(t *testing.T) {
 	}
 }
 
-// TestClusterReplicaBehind checks that promoting a replica that lacks the latest writes is detected
+// TestRelease_ClusterReplicaBehind checks that promoting a replica that lacks the latest writes is detected
 // as a rollback.
-func TestClusterReplicaBehind(t *testing.T) {
+func TestRelease_ClusterReplicaBehind(t *testing.T) {
 	t.Parallel()
 	c := proctest.StartReplicatedCluster(t)
 	s := open(t, c.URL(""))
@@ -345,7 +346,7 @@ func TestClusterReplicaBehind(t *testing.T) {
 	c.Primaries[n].Kill()
 	c.Replicas[n].Resume()
 	c.Promoted(n)
-	retryUntilOK(t, "the lost change is noticed", func() error {
+	waitfor.Success(t, "the lost change is noticed", func() error {
 		_, err := s.Apply(t.Context(), nil)
 		if errors.Is(err, core.ErrEpoch) {
 			return nil
@@ -354,10 +355,11 @@ func TestClusterReplicaBehind(t *testing.T) {
 	})
 }
 
-// TestClusterSlotMigrates moves a slot back and forth while writers update records in that slot and
+// TestRelease_ClusterSlotMigrates moves a slot back and forth while writers update records in that slot and
 // in others. Each successful write must be applied exactly once, and each rejected write must not
 // be applied.
-func TestClusterSlotMigrates(t *testing.T) {
+func TestRelease_ClusterSlotMigrates(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	first := open(t, c.URL(""))
 	createAll(t, first)
@@ -398,7 +400,7 @@ func TestClusterSlotMigrates(t *testing.T) {
 	for range 2 {
 		c.Migrate(slotOf(migrating), from, to, func() {
 			before := progress()
-			retryUntilOK(t, "the writers go on", func() error {
+			waitfor.Success(t, "the writers go on", func() error {
 				if progress() == before {
 					return errors.New("no change is carried out")
 				}
@@ -406,7 +408,7 @@ func TestClusterSlotMigrates(t *testing.T) {
 			})
 		})
 		from, to = to, from
-		retryUntilOK(t, "the shard can be changed", func() error {
+		waitfor.Success(t, "the shard can be changed", func() error {
 			a, err := first.Apply(t.Context(), []core.Op{update(get(t, first, keyPerShard()[migrating]), epochDay, "again")})
 			if err != nil {
 				return err
@@ -439,9 +441,10 @@ func TestClusterSlotMigrates(t *testing.T) {
 	}
 }
 
-// TestClusterDeleteWhileSlotMigrates checks that a deletion during a slot migration removes either
+// TestRelease_ClusterDeleteWhileSlotMigrates checks that a deletion during a slot migration removes either
 // the record with its whole history, or nothing.
-func TestClusterDeleteWhileSlotMigrates(t *testing.T) {
+func TestRelease_ClusterDeleteWhileSlotMigrates(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	s := open(t, c.URL(""))
 	v := s.current()
@@ -471,7 +474,7 @@ func TestClusterDeleteWhileSlotMigrates(t *testing.T) {
 		if got := get(t, s, "a"); !same(got, rec) {
 			t.Errorf("record is %+v, was %+v", got, rec)
 		}
-		retryUntilOK(t, "the record is deleted", func() error {
+		waitfor.Success(t, "the record is deleted", func() error {
 			a, err := s.Apply(t.Context(), []core.Op{{Old: rec, Delete: true}})
 			if err != nil {
 				return err
@@ -540,10 +543,13 @@ func (w *writer) change(r core.Record) {
 	}
 }
 
-// TestClusterNodeHangs checks that a hung node makes only the writes to that node uncertain.
-func TestClusterNodeHangs(t *testing.T) {
+// TestRelease_ClusterNodeHangs checks that a hung node makes only the writes to that node uncertain.
+func TestRelease_ClusterNodeHangs(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
-	s := open(t, c.URL("timeout=500ms"))
+	var short shortTimeout
+	s := openWithDeadlines(t, c.URL(""), short.replace)
+	suspendEpochChecks(s) // a background check could take the only connection
 	createAll(t, s)
 	v := s.current()
 	r := c.Primaries[slices.IndexFunc(c.Primaries, func(r *proctest.Redis) bool { return r.Addr == v.of(0).addr })]
@@ -552,7 +558,9 @@ func TestClusterNodeHangs(t *testing.T) {
 		ops = append(ops, update(get(t, s, key), epochDay, "two"))
 	}
 	r.Pause()
+	short.enable(r.Addr)
 	a, err := s.Apply(t.Context(), ops)
+	short.disable()
 	r.Resume()
 	if err != nil {
 		t.Fatal(err)
@@ -569,7 +577,7 @@ func TestClusterNodeHangs(t *testing.T) {
 		t.Errorf("the batch was answered at %v by %s, epoch %s", a.Now, a.Server, a.Epoch)
 	}
 	c.Up()
-	retryUntilOK(t, "the uncertain change has a definite answer", func() error {
+	waitfor.Success(t, "the uncertain change has a definite answer", func() error {
 		a, err := s.Apply(t.Context(), ops[:1])
 		if err != nil {
 			return err
@@ -581,7 +589,8 @@ func TestClusterNodeHangs(t *testing.T) {
 	})
 }
 
-func TestClusterScriptIsLoadedAgain(t *testing.T) {
+func TestRelease_ClusterScriptIsLoadedAgain(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	s := open(t, c.URL(""))
 	createAll(t, s)
@@ -600,17 +609,19 @@ func TestClusterScriptIsLoadedAgain(t *testing.T) {
 	}
 }
 
-// TestClusterCheck checks the findings for individual nodes, which must include the node's address,
+// TestRelease_ClusterCheck checks the findings for individual nodes, which must include the node's address,
 // and for the whole cluster.
-func TestClusterCheck(t *testing.T) {
+func TestRelease_ClusterCheck(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartReplicatedCluster(t, "--appendonly", "yes", "--appendfsync", "always")
 	s := open(t, c.URL(""))
 	find := func(setting, node string) bool {
 		t.Helper()
-		found, err := s.Check(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		var found []core.Finding
+		waitfor.Success(t, "the cluster can be checked", func() (err error) {
+			found, err = s.Check(t.Context())
+			return err
+		})
 		return slices.ContainsFunc(found, func(f core.Finding) bool {
 			return f.Setting == setting && strings.HasPrefix(f.Problem, node+": ")
 		})
@@ -631,14 +642,10 @@ func TestClusterCheck(t *testing.T) {
 		if err := raw(t, tc.node).ConfigSet(t.Context(), tc.setting, tc.value).Err(); err != nil {
 			t.Fatal(err)
 		}
-		retryUntilOK(t, tc.finding+" of "+tc.node.Addr+" is found", func() error { // the cluster takes a moment to list a new replica
-			if !find(tc.finding, tc.node.Addr) {
-				return errors.New("it is not")
-			}
-			return nil
-		})
+		// The cluster takes a moment to list a new replica.
+		waitfor.Condition(t, tc.finding+" of "+tc.node.Addr+" is found", func() bool { return find(tc.finding, tc.node.Addr) })
 	}
-	if _, err := Open(t.Context(), c.URL("")); err == nil || !strings.Contains(err.Error(), "node "+primary.Addr+": maxmemory-policy") {
+	if _, err := tryOpen(t.Context(), c.URL("")); err == nil || !strings.Contains(err.Error(), "node "+primary.Addr+": maxmemory-policy") {
 		t.Errorf("open with a node that evicts: %v", err)
 	}
 	if find("replicas", primary.Addr) {
@@ -652,13 +659,14 @@ func TestClusterCheck(t *testing.T) {
 	if !find("replica", down.Addr) {
 		t.Error("a replica that is down is not told of")
 	}
-	retryUntilOK(t, "a primary without replicas is told of", func() error {
+	c.DetectFailures()
+	waitfor.Success(t, "a primary without replicas is told of", func() error {
 		if !find("replicas", primary.Addr) {
 			return errors.New("it is not")
 		}
 		return nil
 	})
-	retryUntilOK(t, "all nodes have given the replica up", func() error {
+	waitfor.Success(t, "all nodes have given the replica up", func() error {
 		for _, r := range c.Primaries {
 			text, err := raw(t, r).ClusterNodes(t.Context()).Result()
 			if err != nil {
@@ -674,7 +682,7 @@ func TestClusterCheck(t *testing.T) {
 		t.Error("a replica that is down for long is told of no more")
 	}
 	down.Start()
-	retryUntilOK(t, "the replica is told of no more", func() error {
+	waitfor.Success(t, "the replica is told of no more", func() error {
 		if find("replica", down.Addr) || find("replicas", primary.Addr) {
 			return errors.New("it is")
 		}
@@ -694,13 +702,14 @@ func TestParseFailedNodes(t *testing.T) {
 	}
 }
 
-func TestClusterOpenRefuses(t *testing.T) {
+func TestRelease_ClusterOpenRefuses(t *testing.T) {
+	t.Parallel()
 	c, single := proctest.StartCluster(t), proctest.StartRedis(t)
 	for _, tc := range []struct{ url, want string }{
 		{c.Primaries[0].URL(""), "use redis+cluster://"},
 		{"redis+cluster://" + single.Addr, "use redis://"},
 	} {
-		if _, err := Open(t.Context(), tc.url); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if _, err := tryOpen(t.Context(), tc.url); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("open %s: %v, want %q", tc.url, err, tc.want)
 		}
 	}
@@ -711,14 +720,15 @@ func TestClusterOpenRefuses(t *testing.T) {
 		t.Errorf("%d nodes are found", got)
 	}
 	c.Primaries[1].Kill()
-	if _, err := Open(t.Context(), c.URL("timeout=500ms")); err == nil || !strings.Contains(err.Error(), c.Primaries[1].Addr) {
+	if _, err := tryOpen(t.Context(), c.URL("")); err == nil || !strings.Contains(err.Error(), c.Primaries[1].Addr) {
 		t.Errorf("open with a node that is down: %v", err)
 	}
 }
 
-// TestClusterLeastPrivileges checks that the documented ACL rule covers every store operation,
+// TestRelease_ClusterLeastPrivileges checks that the documented ACL rule covers every store operation,
 // including during a slot migration.
-func TestClusterLeastPrivileges(t *testing.T) {
+func TestRelease_ClusterLeastPrivileges(t *testing.T) {
+	t.Parallel()
 	c := proctest.StartCluster(t)
 	rule := append(aclRule("belfry"), "+cluster|slots", "+cluster|info", "+cluster|nodes", "+asking")
 	for _, r := range c.Primaries {

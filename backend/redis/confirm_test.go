@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // lagging starts a primary and a replica that replicates through a proxy, so that the test can cut
@@ -29,9 +30,10 @@ func failOver(t *testing.T, primary, replica *proctest.Redis) {
 	}
 }
 
-// TestFailoverLosesUnconfirmedClaims shows that without confirm, a failover loses unreplicated
-// claims and they can be granted again. It is the control for TestConfirmedClaimsOutliveFailover.
-func TestFailoverLosesUnconfirmedClaims(t *testing.T) {
+// TestRelease_FailoverLosesUnconfirmedClaims shows that without confirm, a failover loses unreplicated
+// claims and they can be granted again. It is the control for TestRelease_ConfirmedClaimsOutliveFailover.
+func TestRelease_FailoverLosesUnconfirmedClaims(t *testing.T) {
+	t.Parallel()
 	primary, replica, link := lagging(t)
 	s := open(t, primary.URL(""))
 	apply(t, s, create("a", epochDay, "due"))
@@ -49,19 +51,21 @@ func TestFailoverLosesUnconfirmedClaims(t *testing.T) {
 	apply(t, again, update(rec, epochDay.Add(time.Second), "claimed by another"))
 }
 
-func TestConfirmedClaimsOutliveFailover(t *testing.T) {
+func TestRelease_ConfirmedClaimsOutliveFailover(t *testing.T) {
+	t.Parallel()
 	primary, replica, link := lagging(t)
-	s := open(t, primary.URL("confirm=replicas:1/200ms"))
+	s := open(t, primary.URL("confirm=replicas:1/10s"))
+	hasty := open(t, primary.URL("confirm=replicas:1/200ms")) // for writes that cannot be confirmed
 	apply(t, s, create("a", epochDay, "due"), create("b", epochDay, "due"))
 	a, b := get(t, s, "a"), get(t, s, "b")
 	apply(t, s, update(a, epochDay.Add(time.Second), "claimed")) // confirmed
 
 	link.Set(proctest.Lose, proctest.Lose)
 	claim := update(b, epochDay.Add(time.Second), "claimed by one")
-	unconfirmed(t, s, claim)
+	unconfirmed(t, hasty, claim)
 	// The primary has the write, so repeating it causes a conflict. The conflict is also
 	// unconfirmed.
-	unconfirmed(t, s, claim)
+	unconfirmed(t, hasty, claim)
 	failOver(t, primary, replica)
 
 	after := open(t, replica.URL(""))
@@ -75,19 +79,20 @@ func TestConfirmedClaimsOutliveFailover(t *testing.T) {
 	apply(t, after, update(r, epochDay.Add(time.Second), "claimed by another")) // the only claim that is granted
 }
 
-// TestUnconfirmedClaimIsSettled checks that resending an uncertain write gives a definite result
+// TestRelease_UnconfirmedClaimIsSettled checks that resending an uncertain write gives a definite result
 // once replication has recovered.
-func TestUnconfirmedClaimIsSettled(t *testing.T) {
+func TestRelease_UnconfirmedClaimIsSettled(t *testing.T) {
+	t.Parallel()
 	primary, _, link := lagging(t)
-	s := open(t, primary.URL("confirm=replicas:1/2s"))
-	apply(t, s, create("a", epochDay, "due"))
+	apply(t, open(t, primary.URL("confirm=replicas:1/10s")), create("a", epochDay, "due"))
+	s := open(t, primary.URL("confirm=replicas:1/200ms"))
 	rec := get(t, s, "a")
 	link.Set(proctest.Lose, proctest.Lose)
 	claim := update(rec, epochDay.Add(time.Second), "claimed")
 	unconfirmed(t, s, claim)
 	link.Set(proctest.Pass, proctest.Pass)
 	link.Break()
-	proctest.Eventually(t, 20*time.Second, "the claim is settled", func() bool {
+	waitfor.Condition(t, "the claim is settled", func() bool {
 		got, err := s.Apply(t.Context(), []core.Op{claim})
 		if err != nil {
 			t.Fatal(err)
@@ -117,7 +122,7 @@ func unconfirmed(t *testing.T, s *Store, op core.Op) {
 // waitForReplica waits until the replica has caught up with the primary.
 func waitForReplica(t *testing.T, primary *proctest.Redis) {
 	t.Helper()
-	proctest.Eventually(t, 10*time.Second, "the replica is in step", func() bool {
+	waitfor.Condition(t, "the replica is in step", func() bool {
 		info := primary.Command("INFO replication")
 		_, rest, _ := strings.Cut(info, "master_repl_offset:")
 		offset, _, _ := strings.Cut(rest, "\r")
@@ -127,7 +132,7 @@ func waitForReplica(t *testing.T, primary *proctest.Redis) {
 
 func TestConfirmIsRefusedWithoutReplicas(t *testing.T) {
 	r := proctest.StartRedis(t)
-	_, err := Open(t.Context(), r.URL("confirm=replicas:2"))
+	_, err := tryOpen(t.Context(), r.URL("confirm=replicas:2"))
 	if err == nil || !strings.Contains(err.Error(), "replicas:2\", but the number of connected replicas is only 0") {
 		t.Errorf("open: %v", err)
 	}

@@ -12,14 +12,15 @@ import (
 	"github.com/belfry-io/belfry/backend/backendtest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestContractThroughSentinel runs the store contract through Redis Sentinel, with writes that wait
+// TestRelease_ContractThroughSentinel runs the store contract through Redis Sentinel, with writes that wait
 // for a replica.
-func TestContractThroughSentinel(t *testing.T) {
+func TestRelease_ContractThroughSentinel(t *testing.T) {
 	t.Parallel()
-	s := proctest.StartSentinels(t, 1)
-	contract(t, s.Primary, func(prefix string) string { return s.URL("confirm=replicas:1&prefix=" + prefix) })
+	s := proctest.StartSteadySentinels(t, 1)
+	contract(t, s.Primary, func(prefix string) string { return s.URL("confirm=replicas:1/10s&prefix=" + prefix) })
 }
 
 func TestContract(t *testing.T) {
@@ -37,7 +38,7 @@ func contract(t *testing.T, r *proctest.Redis, url func(prefix string) string) {
 	backendtest.Run(t, func(*testing.T) backendtest.Place {
 		prefix := fmt.Sprintf("place%d", count.Add(1))
 		return backendtest.Place{
-			Connect: func(ctx context.Context) (core.Store, error) { return Open(ctx, url(prefix)) },
+			Connect: func(ctx context.Context) (core.Store, error) { return tryOpen(ctx, url(prefix)) },
 			Empty:   func(ctx context.Context) error { return erase(ctx, r, prefix) },
 		}
 	})
@@ -45,7 +46,7 @@ func contract(t *testing.T, r *proctest.Redis, url func(prefix string) string) {
 
 // erase deletes all keys with the prefix from a server.
 func erase(ctx context.Context, r *proctest.Redis, prefix string) error {
-	c := goredis.NewClient(&goredis.Options{Addr: r.Addr, DisableIdentity: true, Protocol: 2})
+	c := goredis.NewClient(&goredis.Options{Addr: r.Addr, DisableIdentity: true, Protocol: 2, DialTimeout: waitfor.Limit, ReadTimeout: waitfor.Limit})
 	defer c.Close()
 	keys, err := c.Keys(ctx, prefix+":*").Result()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// TestEndpointsOfNodes uses a cluster whose nodes advertise IPv6 addresses, and then only ports.
-func TestEndpointsOfNodes(t *testing.T) {
+// TestRelease_EndpointsOfNodes uses a cluster whose nodes advertise IPv6 addresses, and then only ports.
+func TestRelease_EndpointsOfNodes(t *testing.T) {
 	t.Parallel()
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		t.Skip("NOT TESTED: this machine has no IPv6 loopback")

@@ -38,7 +38,9 @@ func (s *Store) followSentinels(ctx context.Context) {
 func (s *Store) followSentinel(ctx context.Context, n int) {
 	sentinels := s.settings.Sentinel
 	c := sentinels.client(sentinels.Addresses[n], s.settings.clientOptions())
-	sub := c.Subscribe(ctx, "+switch-master")
+	subscription, cancel := subscriptionContext(ctx)
+	defer cancel()
+	sub := c.Subscribe(subscription, "+switch-master")
 	closed := context.AfterFunc(ctx, func() { _ = errors.Join(sub.Close(), c.Close()) }) // go-redis ignores ctx during a read
 	defer func() {
 		if closed() {
@@ -46,7 +48,7 @@ func (s *Store) followSentinel(ctx context.Context, n int) {
 		}
 	}()
 	for ctx.Err() == nil {
-		m, err := sub.ReceiveTimeout(ctx, sentinelPollInterval)
+		m, err := sub.ReceiveTimeout(subscription, sentinelPollInterval)
 		var network net.Error
 		switch {
 		case err == nil:

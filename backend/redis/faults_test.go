@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestScriptIsLoadedAgain(t *testing.T) {
@@ -267,14 +269,18 @@ func TestLostAnswersAreUncertain(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			r := proctest.StartRedis(t)
 			p := proctest.StartProxy(t, r.Addr)
-			s := open(t, "redis://"+p.Addr+"?timeout=300ms")
+			var short shortTimeout
+			s := openWithDeadlines(t, "redis://"+p.Addr, short.replace)
 			apply(t, s, create("a", epochDay, "one"))
 			op := update(get(t, s, "a"), epochDay, "two")
 			p.Set(tc.requests, tc.replies)
+			short.enable(p.Addr)
 			a, err := s.Apply(t.Context(), []core.Op{op})
+			short.disable()
 			if err != nil || !errors.Is(a.Results[0].Err, core.ErrUncertain) {
 				t.Fatalf("%v, %+v", err, a.Results)
 			}
+			waitfor.Condition(t, "the proxy drops the message", p.HasDropped)
 			p.Set(proctest.Pass, proctest.Pass)
 			a, err = s.Apply(t.Context(), []core.Op{op})
 			if err != nil {
@@ -297,7 +303,7 @@ func TestLostAnswersAreUncertain(t *testing.T) {
 // error, not with ErrUncertain.
 func TestUnreachableServerIsDefinite(t *testing.T) {
 	r := proctest.StartRedis(t)
-	s := open(t, r.URL("timeout=300ms"))
+	s := open(t, r.URL(""))
 	r.Kill()
 	_, err := s.Apply(t.Context(), []core.Op{create("a", epochDay, "one")})
 	if err == nil || errors.Is(err, core.ErrUncertain) {
@@ -310,11 +316,14 @@ func TestUnreachableServerIsDefinite(t *testing.T) {
 
 func TestHangingServer(t *testing.T) {
 	r := proctest.StartRedis(t)
-	s := open(t, r.URL("timeout=300ms"))
+	var short shortTimeout
+	s := openWithDeadlines(t, r.URL(""), short.replace)
 	apply(t, s, create("a", epochDay, "one"))
 	op := update(get(t, s, "a"), epochDay, "two")
 	r.Pause()
+	short.enable(r.Addr)
 	a, err := s.Apply(t.Context(), []core.Op{op})
+	short.disable()
 	r.Resume()
 	if err != nil || !errors.Is(a.Results[0].Err, core.ErrUncertain) {
 		t.Fatalf("%v, %+v", err, a.Results)
@@ -408,7 +417,17 @@ func getWithoutSpec(t *testing.T, s core.Store, key string) core.Record {
 func TestFaultsHealWithoutHelp(t *testing.T) {
 	r := proctest.StartRedis(t, "--appendonly", "yes", "--appendfsync", "always")
 	p := proctest.StartProxy(t, r.Addr)
-	s := open(t, "redis://"+p.Addr+"?timeout=500ms&durability=always")
+	var short shortTimeout
+	s := openWithDeadlines(t, "redis://"+p.Addr+"?durability=always", short.replace)
+	loseReplies := func() {
+		p.Set(proctest.Pass, proctest.Lose)
+		short.enable(p.Addr)
+	}
+	passReplies := func() {
+		waitfor.Condition(t, "the proxy drops the reply", p.HasDropped)
+		p.Set(proctest.Pass, proctest.Pass)
+		short.disable()
+	}
 	do := func(line string) func() {
 		return func() {
 			if got := r.Command(line); !strings.HasPrefix(got, "+OK") {
@@ -424,7 +443,7 @@ func TestFaultsHealWithoutHelp(t *testing.T) {
 		{"SCRIPT FLUSH", do("SCRIPT FLUSH"), func() {}},
 		{"restart", r.Kill, r.Start},
 		{"connections break", p.Break, func() {}},
-		{"replies are lost", func() { p.Set(proctest.Pass, proctest.Lose) }, func() { p.Set(proctest.Pass, proctest.Pass) }},
+		{"replies are lost", loseReplies, passReplies},
 		{"out of memory", do("CONFIG SET maxmemory 1"), do("CONFIG SET maxmemory 0")},
 		{"too few replicas", do("CONFIG SET min-replicas-to-write 1"), do("CONFIG SET min-replicas-to-write 0")},
 	} {
@@ -439,7 +458,7 @@ func TestFaultsHealWithoutHelp(t *testing.T) {
 			t.Errorf("%s: %v", fault.name, a.Results[0].Err)
 		}
 		fault.end()
-		retryUntilOK(t, "the op is carried out once: "+fault.name, func() error {
+		waitfor.Success(t, "the op is carried out once: "+fault.name, func() error {
 			a, err := s.Apply(t.Context(), []core.Op{op})
 			if err == nil && !errors.Is(a.Results[0].Err, core.ErrConflict) {
 				err = a.Results[0].Err
@@ -531,7 +550,7 @@ func TestLeastPrivileges(t *testing.T) {
 	op.New.Spec, op.Announce = []byte("s"), true
 	op.History = []core.Entry{{Time: epochDay, Data: []byte("d"), Incident: true}}
 	apply(t, s, op)
-	<-heard
+	next(t, heard)
 	due := dueAll(t, s, epochDay, epochDay.Add(time.Second), 1)
 	if len(due) != 1 || len(listAll(t, s, core.ListQuery{Limit: 1})) != 1 {
 		t.Error("the record is not found")
@@ -577,25 +596,20 @@ func watch(t *testing.T, s *Store) <-chan core.Change {
 	return ch
 }
 
-// listening publishes until a message arrives on ch, and then drains ch.
+// ringPrefix starts the keys of the messages that listening publishes.
+const ringPrefix = "ring-"
+
+// listening publishes a new key until it arrives on ch. More copies of the message may arrive later.
 func listening(t *testing.T, s *Store, ch <-chan core.Change) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(15 * time.Second); ; {
-		select {
-		case <-ch:
-			for {
-				select {
-				case <-ch:
-				default:
-					return
-				}
+	key := ringPrefix + rand.Text()
+	waitfor.Condition(t, "the watch delivers a message", func() bool {
+		_ = s.current().nodes[0].client.Publish(t.Context(), s.layout.feed(), key+"\x001\x00-\x00").Err()
+		for len(ch) > 0 {
+			if c := <-ch; c.Key == key {
+				return true
 			}
-		case <-tick.C:
-			_ = s.current().nodes[0].client.Publish(t.Context(), s.layout.feed(), "ring\x001\x00-\x00").Err()
-		case <-deadline:
-			t.Fatal("nothing is heard")
 		}
-	}
+		return false
+	})
 }

@@ -75,6 +75,8 @@ func wait(ctx context.Context, d time.Duration) {
 // listen passes changes to fn until the connection breaks or ctx is done. The result heard reports
 // whether anything was received from the server.
 func (s *Store) listen(ctx context.Context, pool *nodePool, fn func(core.Change)) (heard bool, err error) {
+	ctx, cancel := subscriptionContext(ctx)
+	defer cancel()
 	sub := pool.client.Subscribe(ctx)
 	closed := context.AfterFunc(ctx, func() { _ = sub.Close() }) // go-redis ignores ctx during a read
 	defer func() {

@@ -1,11 +1,15 @@
 package redis
 
 import (
+	"context"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestWatchDeliversAnnouncedChanges(t *testing.T) {
@@ -32,14 +36,13 @@ func TestWatchDeliversAnnouncedChanges(t *testing.T) {
 	}
 }
 
+// next returns the next change that listening did not publish.
 func next(t *testing.T, ch <-chan core.Change) core.Change {
 	t.Helper()
-	select {
-	case c := <-ch:
-		return c
-	case <-time.After(5 * time.Second):
-		t.Fatal("nothing is heard")
-		return core.Change{}
+	for {
+		if c := waitfor.Value(t, "a change is delivered", ch); !strings.HasPrefix(c.Key, ringPrefix) {
+			return c
+		}
 	}
 }
 
@@ -55,5 +58,29 @@ func TestWatchReconnects(t *testing.T) {
 	listening(t, open(t, next.URL("")), ch)
 	if got := s.current().name; got == "" {
 		t.Error("the server is not known")
+	}
+}
+
+// TestWatchEndsDuringHandshake ends a subscription whose new connection is waiting for a frozen server.
+func TestWatchEndsDuringHandshake(t *testing.T) {
+	r := proctest.StartRedis(t)
+	var waiting atomic.Bool
+	s := openWithDeadlines(t, r.URL(""), func(addr string, deadline time.Time) time.Time {
+		waiting.Store(true)
+		return withoutTimeout(addr, deadline)
+	})
+	r.Pause()
+	defer r.Resume()
+	waiting.Store(false)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() {
+		_, err := s.listen(ctx, s.current().nodes[0], func(core.Change) {})
+		done <- err
+	}()
+	waitfor.Condition(t, "the handshake has started", waiting.Load)
+	cancel()
+	if err := waitfor.Value(t, "the subscription ends", done); err == nil {
+		t.Error("a subscription to a frozen server succeeded")
 	}
 }

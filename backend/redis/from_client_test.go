@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A processHook is a go-redis hook for single commands.
@@ -38,7 +39,7 @@ func (d *dialLog) dial(ctx context.Context, network, addr string) (net.Conn, err
 
 func (d *dialLog) require(t *testing.T, addr string) {
 	t.Helper()
-	proctest.Eventually(t, probeTimeout*5, "the program's dialer connects to "+addr, func() bool {
+	waitfor.Condition(t, "the program's dialer connects to "+addr, func() bool {
 		_, ok := d.Load(addr)
 		return ok
 	})
@@ -47,6 +48,7 @@ func (d *dialLog) require(t *testing.T, addr string) {
 // openWith opens a store and checks that it can write and read a record.
 func openWith(t *testing.T, settings Settings) *Store {
 	t.Helper()
+	settings.Timeout, settings.Server.DialTimeout = longTimeout, longTimeout
 	s, err := New(t.Context(), settings)
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +68,7 @@ func TestFromClient(t *testing.T) {
 	var connects atomic.Int32
 	var dials dialLog
 	client := goredis.NewClient(&goredis.Options{
-		Addr: r.Addr, DB: 3, ClientName: "shop", MaxRetries: 9, PoolSize: 1, Dialer: dials.dial,
+		Addr: r.Addr, DB: 3, ClientName: "shop", MaxRetries: 9, PoolSize: 1, Dialer: dials.dial, ReadTimeout: waitfor.Limit,
 		CredentialsProvider: func() (string, string) { return "app", "secret" },
 		OnConnect:           func(context.Context, *goredis.Conn) error { connects.Add(1); return nil },
 	})
@@ -104,7 +106,7 @@ func TestFromClient(t *testing.T) {
 	}
 }
 
-func TestFromClusterClient(t *testing.T) {
+func TestRelease_FromClusterClient(t *testing.T) {
 	t.Parallel()
 	c := proctest.StartCluster(t)
 	var dials dialLog
@@ -125,9 +127,9 @@ func TestFromClusterClient(t *testing.T) {
 	}
 }
 
-func TestFromFailoverOptions(t *testing.T) {
+func TestRelease_FromFailoverOptions(t *testing.T) {
 	t.Parallel()
-	s := proctest.StartSentinels(t, 0)
+	s := proctest.StartSteadySentinels(t, 0)
 	var dials dialLog
 	settings, err := FromFailoverOptions(&goredis.FailoverOptions{MasterName: "bells", SentinelAddrs: s.Addrs, ReplicaOnly: true, Dialer: dials.dial})
 	if err != nil {
@@ -176,10 +178,7 @@ func TestFromClientRefusals(t *testing.T) {
 func TestHookCannotRepeatAWrite(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
-	settings, err := ParseURL(r.URL(""))
-	if err != nil {
-		t.Fatal(err)
-	}
+	settings := parse(t, r.URL(""))
 	var repeat atomic.Bool
 	var printed atomic.Value
 	settings.Instrument = func(c *goredis.Client) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // findingFor returns the finding for a setting, if there is one.
@@ -68,11 +69,8 @@ func TestGrowingAppendOnlyFile(t *testing.T) {
 	if f, reported := findingFor(found, "auto-aof-rewrite-percentage"); !reported || f.Severe || !strings.Contains(f.Problem, "MiB") {
 		t.Errorf("findings are %+v", found)
 	}
-	for name, value := range map[string]string{"auto-aof-rewrite-percentage": "100", "maxclients": "3"} {
-		if err := raw(t, r).ConfigSet(t.Context(), name, value).Err(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	config(t, r, "auto-aof-rewrite-percentage", "100")
+	config(t, r, "maxclients", "3") // the store and the two calls of config each have a connection
 	if got := settingsOf(check(t, s)); !slices.Equal(got, []string{"maxclients"}) {
 		t.Errorf("findings are %v", got)
 	}
@@ -116,7 +114,15 @@ func TestAuthFindings(t *testing.T) {
 	}
 	reachable := net.JoinHostPort(ownAddress(t), port)
 	s := open(t, "redis://"+reachable)
-	if f, reported := findingFor(check(t, s), "requirepass"); !reported || f.Severe || !strings.Contains(f.Problem, reachable) {
+	// The check omits the finding if its anonymous connection gets no reply within probeTimeout.
+	awaitFinding := func(s *Store) (f core.Finding) {
+		waitfor.Condition(t, "the missing password is reported", func() (reported bool) {
+			f, reported = findingFor(check(t, s), "requirepass")
+			return reported
+		})
+		return f
+	}
+	if f := awaitFinding(s); f.Severe || !strings.Contains(f.Problem, reachable) {
 		t.Errorf("findings are %+v", f)
 	}
 	admin := raw(t, r)
@@ -124,9 +130,7 @@ func TestAuthFindings(t *testing.T) {
 		t.Fatal(err)
 	}
 	named := open(t, "redis://pod:secret@"+reachable)
-	if _, reported := findingFor(check(t, named), "requirepass"); !reported {
-		t.Error("a password that the pod shows, and that nobody has to show, is taken for safety")
-	}
+	awaitFinding(named) // the pod sends a password, but the server does not require one
 	if err := admin.ACLSetUser(t.Context(), "default", "off").Err(); err != nil {
 		t.Fatal(err)
 	}

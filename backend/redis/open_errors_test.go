@@ -40,7 +40,7 @@ func TestRefusedDiffersFromUnreachable(t *testing.T) {
 		{"no sentinel", "redis+sentinel://" + r.Addr + "/0?master=m", "not a sentinel|26379"},
 		{"too little durable", r.URL("durability=always"), `requires "durability=always"|change the server's settings`},
 	} {
-		_, err := Open(t.Context(), c.url)
+		_, err := tryOpen(t.Context(), c.url)
 		if !errors.Is(err, core.ErrRefused) {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -56,11 +56,11 @@ func TestRefusedDiffersFromUnreachable(t *testing.T) {
 	}
 	// A plaintext server treats the TLS handshake as an incomplete command and waits, so it looks
 	// unreachable.
-	if _, err := Open(t.Context(), "rediss://"+r.Addr+"?dial_timeout=500ms"); err == nil || !strings.Contains(err.Error(), "use redis://") {
+	if _, err := tryOpen(t.Context(), "rediss://"+r.Addr+"?dial_timeout=500ms"); err == nil || !strings.Contains(err.Error(), "use redis://") {
 		t.Errorf("no TLS: %v", err)
 	}
 	r.Kill()
-	if _, err := Open(t.Context(), r.URL("")); err == nil || errors.Is(err, core.ErrRefused) {
+	if _, err := tryOpen(t.Context(), r.URL("")); err == nil || errors.Is(err, core.ErrRefused) {
 		t.Errorf("a server that is not there: %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // config changes a setting of a running server.
@@ -101,7 +102,7 @@ func TestServerRejectsWrites(t *testing.T) {
 		t.Errorf("without replicas: %v", err)
 	}
 	// Opening a new store needs a write, so it fails with an error that can be retried.
-	if _, err := Open(t.Context(), r.URL("prefix=new")); err == nil || errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "NOREPLICAS") {
+	if _, err := tryOpen(t.Context(), r.URL("prefix=new")); err == nil || errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "NOREPLICAS") {
 		t.Errorf("a new store without replicas: %v", err)
 	}
 }
@@ -161,7 +162,7 @@ func TestUnavailableCommands(t *testing.T) {
 		t.Errorf("finding is %+v", f)
 	}
 	r = proctest.StartRedis(t, "--rename-command", "INFO", "TELL")
-	if _, err := Open(t.Context(), r.URL("")); !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "unsafe=run_id") {
+	if _, err := tryOpen(t.Context(), r.URL("")); !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "unsafe=run_id") {
 		t.Errorf("without INFO: %v", err)
 	}
 	apply(t, open(t, r.URL("unsafe=run_id")), create("a", epochDay, "one"))
@@ -175,9 +176,18 @@ func TestTooManyClients(t *testing.T) {
 	if err := holder.ConfigSet(t.Context(), "maxclients", "1").Err(); err != nil {
 		t.Fatal(err)
 	}
-	for range 5 {
-		if _, err := Open(t.Context(), r.URL("")); err == nil || errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "CONFIG SET maxclients") {
-			t.Errorf("one client too many: %v", err)
+	explained := 0
+	waitfor.Condition(t, "five clients get the remedy", func() bool {
+		begin := time.Now()
+		_, err := tryOpen(t.Context(), r.URL(""))
+		switch {
+		case err == nil || errors.Is(err, core.ErrRefused):
+			t.Fatalf("one client too many: %v", err)
+		case strings.Contains(err.Error(), "CONFIG SET maxclients"):
+			explained++
+		case time.Since(begin) < probeTimeout/4: // the store waits only that long for the server's explanation
+			t.Fatalf("one client too many, without the remedy: %v", err)
 		}
-	}
+		return explained == 5
+	})
 }

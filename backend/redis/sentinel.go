@@ -113,11 +113,13 @@ func (s *Sentinel) primary(ctx context.Context, o *goredis.Options) (string, err
 
 // client returns a client for one sentinel. The client connects on first use.
 func (s *Sentinel) client(sentinel string, o *goredis.Options) *goredis.SentinelClient {
-	return goredis.NewSentinelClient(&goredis.Options{
+	options := &goredis.Options{
 		Addr: sentinel, Dialer: s.dial, Username: s.Username, Password: s.Password, TLSConfig: s.TLS, Protocol: 2, DisableIdentity: true,
 		DialTimeout: o.DialTimeout, DialerRetries: 1, ReadTimeout: o.DialTimeout, WriteTimeout: o.DialTimeout,
 		MaxRetries: -1, PoolSize: 1, ContextTimeoutEnabled: true,
-	})
+	}
+	options.Dialer = subscriptionDialer(options)
+	return goredis.NewSentinelClient(options)
 }
 
 func (s *Sentinel) ask(ctx context.Context, c *goredis.SentinelClient) (string, error) {

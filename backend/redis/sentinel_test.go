@@ -1,41 +1,44 @@
 package redis
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestSentinelFailover kills the primary while the store is in use. The store must find the
+// TestRelease_SentinelFailover kills the primary while the store is in use. The store must find the
 // promoted replica automatically, and must not send it writes that were computed from the old
 // primary's records.
-func TestSentinelFailover(t *testing.T) {
+func TestRelease_SentinelFailover(t *testing.T) {
 	t.Parallel()
-	s := proctest.StartSentinels(t, 2)
+	s := proctest.StartSteadySentinels(t, 2)
 	store := open(t, s.URL(""))
 	heard := watch(t, store)
 	before := apply(t, store, create("a", epochDay, "one"))
 	rec := get(t, store, "a")
 	stale := update(rec, epochDay, "from the former primary")
 	stale.Server = before.Server
-	proctest.Eventually(t, 10*time.Second, "both replicas have the record", func() bool {
+	waitfor.Condition(t, "both replicas have the record", func() bool {
 		return strings.HasPrefix(s.Primary.Command("WAIT 2 100"), ":2")
 	})
 	s.Primary.Kill()
+	s.DetectFailures()
 
 	var after core.Applied
-	proctest.Eventually(t, 30*time.Second, "changes are taken again", func() bool {
+	waitfor.Condition(t, "changes are taken again", func() bool {
 		var err error
 		after, err = store.Apply(t.Context(), []core.Op{create("b", epochDay, "two")})
 		return err == nil && (after.Results[0].Err == nil || errors.Is(after.Results[0].Err, core.ErrConflict))
 	})
+	s.IgnoreFailures()
 	if after.Server == before.Server || after.Epoch != before.Epoch {
 		t.Errorf("server %s then %s, epoch %s then %s", before.Server, after.Server, before.Epoch, after.Epoch)
 	}
@@ -50,7 +53,7 @@ func TestSentinelFailover(t *testing.T) {
 	// The old primary restarts. It must not receive writes before the sentinels demote it to a
 	// replica.
 	s.Primary.Start()
-	proctest.Eventually(t, 30*time.Second, "the former primary is a replica", func() bool {
+	waitfor.Condition(t, "the former primary is a replica", func() bool {
 		return strings.Contains(s.Primary.Command("INFO replication"), "role:slave")
 	})
 	// On a busy machine, the sentinels may have failed over a second time.
@@ -74,14 +77,16 @@ func TestSentinelURL(t *testing.T) {
 	}
 }
 
-func TestSentinelErrorsNameThem(t *testing.T) {
-	s := proctest.StartSentinels(t, 0)
+func TestRelease_SentinelErrorsNameThem(t *testing.T) {
+	t.Parallel()
+	s := proctest.StartSteadySentinels(t, 0)
 	other := strings.Replace(s.URL(""), "master=bells", "master=chimes", 1)
+	first, second := proctest.QuietAddr(t), proctest.QuietAddr(t)
 	for url, want := range map[string]string{
 		other: `does not monitor a primary named "chimes"`,
-		"redis+sentinel://127.0.0.1:1,127.0.0.1:2?master=bells": "127.0.0.1:2",
+		"redis+sentinel://" + first + "," + second + "?master=bells": second,
 	} {
-		store, err := Open(t.Context(), url)
+		store, err := tryOpen(t.Context(), url)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("open %s: %v, want %q", url, err, want)
 		}
@@ -91,35 +96,39 @@ func TestSentinelErrorsNameThem(t *testing.T) {
 	}
 }
 
-// TestSilentSentinelDoesNotBlock lists a sentinel first in the URL that accepts connections but
+// TestRelease_SilentSentinelDoesNotBlock lists a sentinel first in the URL that accepts connections but
 // never responds.
-func TestSilentSentinelDoesNotBlock(t *testing.T) {
+func TestRelease_SilentSentinelDoesNotBlock(t *testing.T) {
 	t.Parallel()
-	s := proctest.StartSentinels(t, 0)
+	s := proctest.StartSteadySentinels(t, 0)
 	silent := proctest.StartProxy(t, s.Addrs[0])
 	silent.Set(proctest.Lose, proctest.Lose)
 	s.Addrs[0] = silent.Addr
-	began := time.Now()
-	store := open(t, s.URL("dial_timeout=20s"))
-	apply(t, store, create("a", epochDay, "one"))
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %v to open the store", took)
+	settings := parse(t, s.URL(""))
+	settings.Sentinel.dial = deadlineDialer(withoutTimeout) // a store that waits for that sentinel hangs
+	ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
+	defer cancel()
+	store, err := New(ctx, settings)
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer store.Close()
+	apply(t, store, create("a", epochDay, "one"))
 }
 
-// TestFormerPrimaryIsLeft promotes another server while the old primary keeps serving requests,
+// TestRelease_FormerPrimaryIsLeft promotes another server while the old primary keeps serving requests,
 // unaware of the failover.
-func TestFormerPrimaryIsLeft(t *testing.T) {
+func TestRelease_FormerPrimaryIsLeft(t *testing.T) {
 	t.Parallel()
-	s := proctest.StartSentinels(t, 1)
+	s := proctest.StartSteadySentinels(t, 1)
 	store := open(t, s.URL(""))
 	before := apply(t, store, create("a", epochDay, "one"))
 	if got := s.Primary.Command("ACL SETUSER default -slaveof -replicaof -client|kill"); !strings.HasPrefix(got, "+OK") {
 		t.Fatalf("the primary answers %q", got)
 	}
-	proctest.Eventually(t, 10*time.Second, "the replica has the record", func() bool { return strings.HasPrefix(s.Primary.Command("WAIT 1 100"), ":1") })
+	waitfor.Condition(t, "the replica has the record", func() bool { return strings.HasPrefix(s.Primary.Command("WAIT 1 100"), ":1") })
 	s.Failover()
-	proctest.Eventually(t, 30*time.Second, "the new primary is used", func() bool {
+	waitfor.Condition(t, "the new primary is used", func() bool {
 		a, err := store.Apply(t.Context(), nil)
 		return err == nil && a.Server != before.Server
 	})
@@ -132,14 +141,14 @@ func TestFormerPrimaryIsLeft(t *testing.T) {
 	}
 }
 
-// TestSentinelUser checks that the documented sentinel permissions are enough to find the primary
+// TestRelease_SentinelUser checks that the documented sentinel permissions are enough to find the primary
 // and to detect a failover.
-func TestSentinelUser(t *testing.T) {
+func TestRelease_SentinelUser(t *testing.T) {
 	t.Parallel()
-	s := proctest.StartSentinels(t, 1)
+	s := proctest.StartSteadySentinels(t, 1)
 	rule := "finder on >password resetchannels &+switch-master +subscribe +sentinel|get-master-addr-by-name"
 	for _, addr := range s.Addrs {
-		c := goredis.NewClient(&goredis.Options{Addr: addr, DisableIdentity: true, Protocol: 2})
+		c := goredis.NewClient(&goredis.Options{Addr: addr, DisableIdentity: true, Protocol: 2, DialTimeout: waitfor.Limit, ReadTimeout: waitfor.Limit})
 		args := []any{"acl", "setuser"}
 		for word := range strings.FieldsSeq(rule) {
 			args = append(args, word)

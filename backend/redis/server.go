@@ -83,6 +83,7 @@ func (s *Store) newNodePool(addr string, srv server) *nodePool {
 		}
 		return nil
 	}
+	o.Dialer = subscriptionDialer(o)
 	client := goredis.NewClient(o)
 	if s.settings.Instrument != nil {
 		s.settings.Instrument(client)

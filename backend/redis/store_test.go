@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -25,7 +27,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // open opens a store that is closed when the test ends.
 func open(t testing.TB, url string) *Store {
 	t.Helper()
-	s, err := Open(t.Context(), url)
+	s, err := tryOpen(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +42,7 @@ func open(t testing.TB, url string) *Store {
 // raw returns a direct client for the server.
 func raw(t testing.TB, r *proctest.Redis) *goredis.Client {
 	t.Helper()
-	c := goredis.NewClient(&goredis.Options{Addr: r.Addr, DisableIdentity: true, Protocol: 2})
+	c := goredis.NewClient(&goredis.Options{Addr: r.Addr, DisableIdentity: true, Protocol: 2, DialTimeout: waitfor.Limit, ReadTimeout: waitfor.Limit})
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -518,6 +520,7 @@ func TestIncidentsAreBoundedAndPaged(t *testing.T) {
 	}
 }
 
+// TestContextEndsACall ends the context of a call that is waiting for a frozen server.
 func TestContextEndsACall(t *testing.T) {
 	r := proctest.StartRedis(t)
 	change := func(ctx context.Context, s *Store) error {
@@ -543,21 +546,13 @@ func TestContextEndsACall(t *testing.T) {
 		}, nil},
 	} {
 		for _, want := range []error{context.Canceled, context.DeadlineExceeded} {
-			s := open(t, r.URL(""))
-			r.Pause()
-			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-			if errors.Is(want, context.Canceled) {
-				cancel()
-				ctx, cancel = context.WithCancel(t.Context())
-				time.AfterFunc(50*time.Millisecond, cancel)
-			}
-			start := time.Now()
-			err := tc.call(ctx, s)
-			cancel()
-			r.Resume()
-			if took := time.Since(start); took > time.Second {
-				t.Errorf("%s returned after %v", tc.name, took)
-			}
+			var err error
+			timeout := 25 * time.Millisecond
+			waitfor.Condition(t, "the context ends after the request was sent", func() (sent bool) {
+				timeout *= 2
+				sent, err = interruptCall(t, r, want, timeout, tc.call)
+				return sent
+			})
 			if !errors.Is(err, want) || tc.also != nil && !errors.Is(err, tc.also) {
 				t.Errorf("%s: %v, want %v and %v", tc.name, err, want, tc.also)
 			}
@@ -571,9 +566,39 @@ func TestContextEndsACall(t *testing.T) {
 	}
 }
 
+// interruptCall makes a call to a frozen server and ends its context with the given cause. It cancels
+// the context once the request is sent, but a deadline may expire before that.
+func interruptCall(t *testing.T, r *proctest.Redis, cause error, timeout time.Duration, call func(context.Context, *Store) error) (sent bool, err error) {
+	t.Helper()
+	var frozen, waiting atomic.Bool
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s := openWithDeadlines(t, r.URL(""), func(addr string, deadline time.Time) time.Time {
+		if frozen.Load() {
+			waiting.Store(true)
+			if errors.Is(cause, context.Canceled) {
+				cancel()
+			}
+		}
+		return withoutTimeout(addr, deadline)
+	})
+	r.Pause()
+	defer r.Resume()
+	frozen.Store(true)
+	if errors.Is(cause, context.DeadlineExceeded) {
+		var stop context.CancelFunc
+		ctx, stop = context.WithTimeout(ctx, timeout)
+		defer stop()
+	}
+	done := make(chan error, 1)
+	go func() { done <- call(ctx, s) }()
+	err = waitfor.Value(t, "the call returns", done)
+	return waiting.Load(), err
+}
+
 func TestCloseEndsCalls(t *testing.T) {
 	r := proctest.StartRedis(t)
-	s := open(t, r.URL(""))
+	s := openWithDeadlines(t, r.URL(""), withoutTimeout)
 	r.Pause()
 	defer r.Resume()
 	done := make(chan error, 2)
@@ -582,17 +607,15 @@ func TestCloseEndsCalls(t *testing.T) {
 		_, err := s.Get(context.WithoutCancel(t.Context()), core.GetQuery{Keys: []string{"a"}})
 		done <- err
 	}()
-	start := time.Now()
-	if err := s.Close(); err != nil {
+	closed := make(chan error, 1)
+	go func() { closed <- s.Close() }()
+	if err := waitfor.Value(t, "Close returns", closed); err != nil {
 		t.Error(err)
 	}
 	for range 2 {
-		if err := <-done; !errors.Is(err, core.ErrClosed) {
+		if err := waitfor.Value(t, "a call returns", done); !errors.Is(err, core.ErrClosed) {
 			t.Errorf("call cut off by Close: %v", err)
 		}
-	}
-	if took := time.Since(start); took > 4*time.Second {
-		t.Errorf("Close took %v", took)
 	}
 	if _, err := s.Apply(t.Context(), nil); !errors.Is(err, core.ErrClosed) {
 		t.Errorf("apply after Close: %v", err)

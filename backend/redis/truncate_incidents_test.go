@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // size returns the number of bytes that a key uses on the server.
@@ -28,7 +30,7 @@ func TestFailureOutputIsBounded(t *testing.T) {
 	t.Parallel()
 	const fires, keep = 200, 5
 	r := proctest.StartRedis(t)
-	s, err := core.New(open(t, r.URL("")), &core.Options{Name: "pod", OnEvent: func(core.Event) {}})
+	s, err := core.New(open(t, r.URL("")), &core.Options{Name: "pod", SessionTTL: 10 * time.Minute, OnEvent: func(core.Event) {}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +51,7 @@ func TestFailureOutputIsBounded(t *testing.T) {
 		if n, err := s.Backfill(t.Context(), "loud", day, day.Add(time.Duration(count)*time.Minute)); err != nil || n != count {
 			t.Fatalf("%d fire times: %v", n, err)
 		}
-		proctest.Eventually(t, 60*time.Second, "all have failed", func() bool {
+		waitfor.Condition(t, "all have failed", func() bool {
 			js, err := s.Job(t.Context(), "loud")
 			return err == nil && js.Counts.Pending == 0 && len(js.Fills) == 0
 		})
@@ -71,7 +73,7 @@ func TestFailureOutputIsBounded(t *testing.T) {
 	if n, err := s.Backfill(t.Context(), "loud", day, day.Add(more*time.Minute)); err != nil || n != more {
 		t.Fatalf("%d fire times: %v", n, err)
 	}
-	proctest.Eventually(t, 60*time.Second, "all have failed on a full server", func() bool {
+	waitfor.Condition(t, "all have failed on a full server", func() bool {
 		js, err := s.Job(t.Context(), "loud")
 		return err == nil && js.Counts.Failed >= fires+more && len(js.Recent[0].Output) == 1<<10
 	})
@@ -106,8 +108,17 @@ func TestLongIncidentsAreTruncated(t *testing.T) {
 	before := size(t, r, "belfry:{meta}:incidents")
 	config(t, r, "maxmemory", "1")
 	watch(t, s)
-	proctest.Eventually(t, 30*time.Second, "the incidents are short", func() bool { return size(t, r, "belfry:{meta}:incidents") < n<<10 })
-	entries, err := s.Log(t.Context(), core.LogQuery{Limit: 2 * n})
+	var (
+		entries []core.Entry
+		err     error
+	)
+	waitfor.Condition(t, "the incidents are short", func() bool {
+		if size(t, r, "belfry:{meta}:incidents") >= n<<10 {
+			return false
+		}
+		entries, err = s.Log(t.Context(), core.LogQuery{Limit: 2 * n})
+		return err != nil || !slices.ContainsFunc(entries, func(e core.Entry) bool { return len(e.Data) > 16<<10 })
+	})
 	if err != nil || len(entries) != n || before < n*16<<10 {
 		t.Fatalf("%d incidents, %v; they had %d bytes", len(entries), err, before)
 	}
