@@ -14,12 +14,8 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// longTimeout is the URL parameter for tests that do not test timeouts. Responses can be slow on a
-// busy machine.
-const longTimeout = "timeout=30s"
 
 // openUnchecked connects to a cluster that Open would reject.
 func openUnchecked(t *testing.T, url string) *Store {
@@ -108,8 +104,9 @@ func requireRecords(t *testing.T, s *Store, want []core.Record) {
 // TestConflictIsOneMoment checks that a conflict returns a matching State and Spec while other
 // clients write both.
 func TestConflictIsOneMoment(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, writer := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, writer := open(t, e.URL("")), open(t, e.URL(""))
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	var written atomic.Int64
@@ -128,8 +125,9 @@ func TestConflictIsOneMoment(t *testing.T) {
 	})
 	defer wg.Wait()
 	defer cancel()
-	proctest.Eventually(t, waitTimeout, "something is written", func() bool { return written.Load() > 0 || t.Failed() })
-	for range 200 {
+	waitfor.Condition(t, "something is written", func() bool { return written.Load() > 0 || t.Failed() })
+	before := written.Load()
+	for i := 0; (i < 200 || written.Load() < before+2) && !t.Failed(); i++ {
 		a, err := s.Apply(t.Context(), []core.Op{{Old: core.Record{Key: "a", Version: 1 << 62}, New: core.Record{Spec: []byte("x")}}})
 		if err != nil || !errors.Is(a.Results[0].Err, core.ErrConflict) {
 			t.Fatalf("%v, %+v", err, a.Results)
@@ -138,15 +136,13 @@ func TestConflictIsOneMoment(t *testing.T) {
 			t.Fatalf("the conflict has State %q and Spec %q", cur.State, cur.Spec)
 		}
 	}
-	if written.Load() < 2 {
-		t.Error("nothing was written meanwhile")
-	}
 }
 
 // TestIndexStays checks that a write does not rewrite an unchanged due index entry.
 func TestIndexStays(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, e.URL(""))
 	_, recs := apply(t, s, creations("a", 1, 10))
 	at, begun := s.keys.due("q", 0, recs[0].Due, recs[0].Key), recs[0].Due
 	for _, step := range []struct {

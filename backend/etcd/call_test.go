@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,11 +14,13 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestMemberFailover kills or freezes the current member. The store must switch to the next member
+// TestRelease_MemberFailover kills or freezes the current member. The store must switch to the next member
 // and stay there.
-func TestMemberFailover(t *testing.T) {
+func TestRelease_MemberFailover(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
 	for name, fault := range map[string]func(*etcdtest.Member) (repair func()){
 		"killed": func(m *etcdtest.Member) func() { m.Kill(); return m.Start },
@@ -25,39 +28,43 @@ func TestMemberFailover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, e.URL("prefix="+name))
-			if err := put(t.Context(), s, "k", "1"); err != nil {
-				t.Fatal(err)
-			}
+			awaitPut(t, s, "1")
+			setTimeout(s, failoverTimeout)
 			m := using(t, s, e)
 			repair := fault(m)
 			defer repair()
-			proctest.Eventually(t, waitTimeout, "the next member answers a read", func() bool {
+			waitfor.Condition(t, "the next member answers a read", func() bool {
 				got, err := get(t.Context(), s, "k")
 				return err == nil && got == "1"
 			})
-			next := using(t, s, e)
-			if next == m {
+			if using(t, s, e) == m {
 				t.Fatalf("%s is still in use", m.Name)
 			}
-			if err := put(t.Context(), s, "k", "2"); err != nil {
-				t.Fatal(err)
-			}
-			if using(t, s, e) != next {
-				t.Errorf("%s answers and is not in use any more", next.Name)
-			}
+			// An election or a timeout is a reason to switch again, so any one write may do that.
+			waitfor.Success(t, "a write keeps the member in use", func() error {
+				next := using(t, s, e)
+				if err := put(t.Context(), s, "k", "2"); err != nil {
+					return err
+				}
+				if using(t, s, e) != next {
+					return fmt.Errorf("%s responds but is no longer in use", next.Name)
+				}
+				return nil
+			})
 		})
 	}
 }
 
-// TestUnsentChangeFailsOver makes the current member refuse connections. The write was never sent,
+// TestRelease_UnsentChangeFailsOver makes the current member refuse connections. The write was never sent,
 // so it must go to the next member.
-func TestUnsentChangeFailsOver(t *testing.T) {
+func TestRelease_UnsentChangeFailsOver(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
 	s := open(t, e.URL(""))
 	m := using(t, s, e)
 	m.Kill()
-	proctest.Eventually(t, waitTimeout, "the connection ends", func() bool { return s.memberOrder()[0].lastDialError() != nil })
-	proctest.Eventually(t, waitTimeout, "a change is carried out", func() bool {
+	waitfor.Condition(t, "the connection ends", func() bool { return s.memberOrder()[0].lastDialError() != nil })
+	waitfor.Condition(t, "a change is carried out", func() bool {
 		err := put(t.Context(), s, "k", "1")
 		if errors.Is(err, core.ErrUncertain) && strings.Contains(err.Error(), m.Addr) {
 			t.Errorf("uncertain, though nothing was sent to %s: %v", m.Addr, err)
@@ -66,18 +73,21 @@ func TestUnsentChangeFailsOver(t *testing.T) {
 	})
 }
 
-// TestAllMembersUnreachable checks that an unsent write is not uncertain, and that the error lists
+// TestRelease_AllMembersUnreachable checks that an unsent write is not uncertain, and that the error lists
 // every member that was tried.
-func TestAllMembersUnreachable(t *testing.T) {
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
-	s := open(t, e.URL("timeout=30s"))
+func TestRelease_AllMembersUnreachable(t *testing.T) {
+	t.Parallel()
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
+	s := open(t, e.URL(""))
 	e.Kill()
-	proctest.Eventually(t, waitTimeout, "every connection ends", func() bool {
+	waitfor.Condition(t, "every connection ends", func() bool {
 		_, err := get(t.Context(), s, "k")
 		return err != nil && strings.Count(err.Error(), "connection refused") == 3
 	})
-	begin := time.Now()
-	err := put(t.Context(), s, "k", "1")
+	setTimeout(s, time.Hour) // the call must fail without waiting for the timeout
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+	defer cancel()
+	err := put(ctx, s, "k", "1")
 	if err == nil || errors.Is(err, core.ErrUncertain) || errors.Is(err, core.ErrRefused) {
 		t.Errorf("put: %v, want one that is neither uncertain nor refused", err)
 	}
@@ -86,14 +96,15 @@ func TestAllMembersUnreachable(t *testing.T) {
 			t.Errorf("put: %v, want what became of %s", err, m.Addr)
 		}
 	}
-	if took := time.Since(begin); took > 20*time.Second { // the store's timeout is 30 s
-		t.Errorf("it took %v to find nobody", took)
+	if ctx.Err() != nil {
+		t.Errorf("the call waited for the unreachable members: %v", err)
 	}
 }
 
 // TestMemberComesBack checks that a restarted member is used again despite gRPC's reconnect
 // backoff.
 func TestMemberComesBack(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, e.URL(""))
 	for range 3 {
@@ -102,86 +113,100 @@ func TestMemberComesBack(t *testing.T) {
 			t.Fatal("put: no error from nobody")
 		}
 		e.Start()
-		proctest.Eventually(t, waitTimeout, "the member is used again", func() bool { return put(t.Context(), s, "k", "2") == nil })
+		waitfor.Condition(t, "the member is used again", func() bool { return put(t.Context(), s, "k", "2") == nil })
 	}
 }
 
 // TestUnanswered drops requests or replies. In both cases the write must be uncertain and must not
 // be resent.
-func TestUnanswered(t *testing.T) {
+func TestUnanswered(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	c := e.Client(t)
-	for _, d := range []struct {
-		name              string
-		requests, replies proctest.Fate
-		want              string // allowed final values; the server may drop a request whose connection closes first
-	}{
-		{"requests lost", proctest.Lose, proctest.Pass, "1"},
-		{"replies lost", proctest.Pass, proctest.Lose, "2"},
-		{"requests cut", proctest.Cut, proctest.Pass, "1"},
-		{"replies cut", proctest.Pass, proctest.Cut, "1 or 2"},
+	for name, d := range map[string]drop{
+		"requests lost": {proctest.Lose, proctest.Pass, "1"},
+		"replies lost":  {proctest.Pass, proctest.Lose, "2"},
+		"requests cut":  {proctest.Cut, proctest.Pass, "1"},
+		"replies cut":   {proctest.Pass, proctest.Cut, "1 or 2"},
 	} {
-		t.Run(d.name, func(t *testing.T) {
-			p := proctest.StartProxy(t, e.Members[0].Addr)
-			s := open(t, "etcd://"+p.Addr+"?timeout=1s&prefix="+strings.ReplaceAll(d.name, " ", "-"))
-			if err := put(t.Context(), s, "k", "1"); err != nil {
-				t.Fatal(err)
-			}
-			p.Set(d.requests, d.replies)
-			err := put(t.Context(), s, "k", "2")
-			// A control frame in either direction can trigger the cut before the client sends the write.
-			unsent := (d.requests == proctest.Cut || d.replies == proctest.Cut) && err != nil && !errors.Is(err, core.ErrUncertain)
-			if !errors.Is(err, core.ErrUncertain) && !unsent || errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("put: %v, want uncertain, and not the caller's deadline", err)
-			}
-			p.Set(proctest.Pass, proctest.Pass)
-			p.Break()
-			var got string
-			proctest.Eventually(t, waitTimeout, "the store reads again", func() (ok bool) {
-				got, err = get(t.Context(), s, "k")
-				return err == nil
+		t.Run(name, func(t *testing.T) {
+			withGrowingTimeout(t, "the write gets as far as the fault allows", func(timeout time.Duration) error {
+				return d.check(t, e, timeout)
 			})
-			if unsent && got != "1" {
-				t.Errorf("the put was reported as not applied, but %q is stored", got)
-			}
-			if !strings.Contains(d.want, got) {
-				t.Errorf("%q is stored, want %s", got, d.want)
-			}
-			r, err := c.Get(t.Context(), s.keys.record("k"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if n := strconv.FormatInt(r.Kvs[0].GetVersion(), 10); n != string(r.Kvs[0].GetValue()) {
-				t.Errorf("put %s times, and %s is stored", n, r.Kvs[0].GetValue())
-			}
 		})
 	}
 }
 
+// A drop is a fault between the store and its server that affects one write.
+type drop struct {
+	requests, replies proctest.Fate
+	want              string // allowed final values; the server may drop a request whose connection closes first
+}
+
+// check replaces the value "1" with "2" during the fault, and fails the test on an unsafe result. It
+// returns an error for a result that is safe, but is right only if the timeout expired too early.
+func (d drop) check(t *testing.T, e *etcdtest.Cluster, timeout time.Duration) error {
+	t.Helper()
+	p := proctest.StartProxy(t, e.Members[0].Addr)
+	s := open(t, fmt.Sprintf("etcd://%s?prefix=p%d", p.Addr, time.Now().UnixNano()))
+	if err := put(t.Context(), s, "k", "1"); err != nil {
+		t.Fatal(err)
+	}
+	setTimeout(s, timeout)
+	p.Set(d.requests, d.replies)
+	err := put(t.Context(), s, "k", "2")
+	if err == nil || errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("put: %v, want an error other than the caller's deadline", err)
+	}
+	p.Break() // discards the data that the proxy has not read yet
+	p.Set(proctest.Pass, proctest.Pass)
+	p.Break()
+	setTimeout(s, time.Minute)
+	awaitReconnect(t, s)
+
+	kv := keyOf(t, e.Client(t), s.keys.record("k"))
+	got, unsent := string(kv.GetValue()), !errors.Is(err, core.ErrUncertain)
+	switch {
+	case strconv.FormatInt(kv.GetVersion(), 10) != got:
+		t.Fatalf("put %d times, and %s is stored", kv.GetVersion(), got)
+	case got != "1" && (unsent || d.want == "1"):
+		t.Fatalf("%q is stored after the error %v", got, err)
+	case unsent && d.requests != proctest.Cut && d.replies != proctest.Cut: // a control frame can trigger a cut before the write is sent
+		return fmt.Errorf("the write is not uncertain: %w", err)
+	case !strings.Contains(d.want, got):
+		return fmt.Errorf("%q is stored, want %s", got, d.want)
+	}
+	return nil
+}
+
 // TestEndsWithContext checks that calls without a response return when their context is done.
 func TestEndsWithContext(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL("timeout=1m"))
+	s := open(t, e.URL(""))
 	e.Members[0].Pause()
 	defer e.Members[0].Resume()
-	for name, end := range map[string]func(context.Context) (context.Context, context.CancelFunc){
-		"deadline": func(ctx context.Context) (context.Context, context.CancelFunc) {
-			return context.WithTimeout(ctx, 50*time.Millisecond)
-		},
-		"cancelled": func(ctx context.Context) (context.Context, context.CancelFunc) {
+	for name, end := range map[string]func(context.Context, time.Duration) (context.Context, context.CancelFunc){
+		"deadline": context.WithTimeout,
+		"cancelled": func(ctx context.Context, after time.Duration) (context.Context, context.CancelFunc) {
 			ctx, cancel := context.WithCancel(ctx)
-			time.AfterFunc(50*time.Millisecond, cancel)
+			time.AfterFunc(after, cancel)
 			return ctx, cancel
 		},
 	} {
-		ctx, cancel := end(t.Context())
-		err := put(ctx, s, "k", "1")
-		if !errors.Is(err, ctx.Err()) || !errors.Is(err, core.ErrUncertain) {
-			t.Errorf("%s: put: %v, want the context's and uncertain", name, err)
-		}
-		cancel()
-		ctx, cancel = end(t.Context())
-		_, err = get(ctx, s, "k")
+		withGrowingTimeout(t, name+": a write that was sent is uncertain", func(timeout time.Duration) error {
+			ctx, cancel := end(t.Context(), timeout)
+			defer cancel()
+			err := put(ctx, s, "k", "1")
+			if err == nil || !errors.Is(err, ctx.Err()) {
+				t.Fatalf("%s: put: %v, want the context's error", name, err)
+			}
+			if !errors.Is(err, core.ErrUncertain) {
+				return err
+			}
+			return nil
+		})
+		ctx, cancel := end(t.Context(), 50*time.Millisecond)
+		_, err := get(ctx, s, "k")
 		if !errors.Is(err, ctx.Err()) || errors.Is(err, core.ErrUncertain) {
 			t.Errorf("%s: get: %v, want the context's", name, err)
 		}
@@ -193,17 +218,23 @@ func TestEndsWithContext(t *testing.T) {
 	}
 }
 
-// TestShortCallerDeadlines uses deadlines shorter than the store's timeout. Two calls without a
+// TestRelease_ShortCallerDeadlines uses deadlines shorter than the store's timeout. Two calls without a
 // response must make the store switch members.
-func TestShortCallerDeadlines(t *testing.T) {
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
-	s := open(t, e.URL("timeout=1m"))
+func TestRelease_ShortCallerDeadlines(t *testing.T) {
+	t.Parallel()
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
+	s := open(t, e.URL(""))
 	m := using(t, s, e)
 	m.Pause()
 	defer m.Resume()
-	for range 2 {
+	for calls := 0; calls < 2; { // a call does not count if its deadline passes before it starts
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		if _, err := get(ctx, s, "k"); !errors.Is(err, context.DeadlineExceeded) {
+		err := s.read(ctx, func(ctx context.Context, c *clientv3.Client) error {
+			calls++
+			_, err := c.Get(ctx, "k")
+			return err
+		})
+		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("get: %v, want the deadline", err)
 		}
 		cancel()
@@ -215,8 +246,9 @@ func TestShortCallerDeadlines(t *testing.T) {
 
 // TestCloseDuringCalls closes a store while calls are waiting for a response.
 func TestCloseDuringCalls(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL("timeout=1m"))
+	s := open(t, e.URL(""))
 	e.Members[0].Pause()
 	defer e.Members[0].Resume()
 	began, puts, gets := make(chan struct{}, 2), make(chan error, 1), make(chan error, 1)
@@ -254,9 +286,10 @@ func TestCloseDuringCalls(t *testing.T) {
 	}
 }
 
-// TestLiveClient checks that liveClient returns another member after the current member dies.
-func TestLiveClient(t *testing.T) {
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
+// TestRelease_LiveClient checks that liveClient returns another member after the current member dies.
+func TestRelease_LiveClient(t *testing.T) {
+	t.Parallel()
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
 	s := open(t, e.URL(""))
 	c, switched, err := s.liveClient(t.Context())
 	if err != nil {
@@ -272,7 +305,7 @@ func TestLiveClient(t *testing.T) {
 	default:
 	}
 	m.Kill()
-	proctest.Eventually(t, waitTimeout, "the member is left", func() bool {
+	waitfor.Condition(t, "the member is left", func() bool {
 		_, _ = get(t.Context(), s, "k")
 		select {
 		case <-switched:
@@ -281,7 +314,11 @@ func TestLiveClient(t *testing.T) {
 			return false
 		}
 	})
-	if c, _, err = s.liveClient(t.Context()); err != nil || c.Endpoints()[0] == m.Addr {
-		t.Errorf("now the client is of %v (%v), want another than %s", c.Endpoints(), err, m.Addr)
+	waitfor.Success(t, "another member responds", func() (err error) {
+		c, _, err = s.liveClient(t.Context())
+		return err
+	})
+	if c.Endpoints()[0] == m.Addr {
+		t.Errorf("the client is still for %s", m.Addr)
 	}
 }

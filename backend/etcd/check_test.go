@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // found returns the finding for a setting whose problem contains the given text.
@@ -43,9 +44,10 @@ func mustFind(t *testing.T, s *Store, setting, problem string) core.Finding {
 	return f
 }
 
-// TestCheckGood checks that a healthy cluster has no findings.
-func TestCheckGood(t *testing.T) {
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
+// TestRelease_CheckGood checks that a healthy cluster has no findings.
+func TestRelease_CheckGood(t *testing.T) {
+	t.Parallel()
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
 	e.Users("secret", pod())
 	s := open(t, as("pod:one", e.URL("")))
 	all, err := s.Check(t.Context())
@@ -54,9 +56,10 @@ func TestCheckGood(t *testing.T) {
 	}
 }
 
-// TestCheckMembers checks the findings for a single member, a learner, a member that never started,
+// TestRelease_CheckMembers checks the findings for a single member, a learner, a member that never started,
 // and members missing from the URL.
-func TestCheckMembers(t *testing.T) {
+func TestRelease_CheckMembers(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, e.URL(""))
 	mustFind(t, s, "members", "has only one member")
@@ -67,11 +70,11 @@ func TestCheckMembers(t *testing.T) {
 	}
 	mustFind(t, open(t, e.URL("")+","+learner.Addr), "members", "is a learner")
 
-	e = etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
+	e = etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
 	mustFind(t, open(t, "etcd://"+e.Members[0].Addr), "endpoints", "does not list member m")
-	c := e.Client(t)
-	proctest.Eventually(t, waitTimeout, "the cluster takes another member", func() bool { // etcd rejects new members right after startup
-		_, err := c.MemberAdd(t.Context(), []string{"http://127.0.0.1:1"})
+	c, absent := e.Client(t), proctest.QuietAddr(t)
+	waitfor.Condition(t, "the cluster takes another member", func() bool { // etcd rejects new members right after startup
+		_, err := c.MemberAdd(t.Context(), []string{"http://" + absent})
 		return err == nil
 	})
 	s = open(t, e.URL(""))
@@ -80,21 +83,23 @@ func TestCheckMembers(t *testing.T) {
 	mustFind(t, s, "endpoints", "does not list member ")
 }
 
-// TestCheckUnreachable checks the findings for a dead member and a frozen member.
-func TestCheckUnreachable(t *testing.T) {
+// TestRelease_CheckUnreachable checks the findings for a dead member and a frozen member.
+func TestRelease_CheckUnreachable(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
 	s := open(t, e.URL(""))
+	setTimeout(s, failoverTimeout)
 	dead := e.Members[0]
 	dead.Kill()
 	e.Leader()
-	proctest.Eventually(t, waitTimeout, "the check names the dead member", func() bool {
+	waitfor.Condition(t, "the check names the dead member", func() bool {
 		_, ok := foundIfAny(t, s, "endpoints", dead.Addr+" is unreachable: etcd at "+dead.Addr+": dial tcp")
 		return ok
 	})
 	dead.Start()
 	e.Members[1].Pause()
 	defer e.Members[1].Resume()
-	proctest.Eventually(t, waitTimeout, "the check names the frozen member", func() bool {
+	waitfor.Condition(t, "the check names the frozen member", func() bool {
 		_, ok := foundIfAny(t, s, "endpoints", e.Members[1].Addr+" is unreachable: etcd at "+e.Members[1].Addr+": no response within 2s")
 		return ok
 	})
@@ -121,6 +126,7 @@ func foundIfAny(t *testing.T, s *Store, setting, problem string) (core.Finding, 
 // TestCheckAlarms raises the NOSPACE and CORRUPT alarms. Open must fail while the CORRUPT alarm is
 // active.
 func TestCheckAlarms(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, e.URL(""))
 	setAlarm(t, e, pb.AlarmType_NOSPACE, pb.AlarmRequest_ACTIVATE)
@@ -144,6 +150,7 @@ func TestCheckAlarms(t *testing.T) {
 
 // TestCheckSpace fills a database almost to its quota, and then frees most of the space.
 func TestCheckSpace(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--quota-backend-bytes", "16777216"}})
 	s, c := open(t, e.URL("")), e.Client(t)
 	if st, err := statusOf(t.Context(), c); err != nil || st.GetDbSizeQuota() == 0 {
@@ -159,7 +166,7 @@ func TestCheckSpace(t *testing.T) {
 		}
 	}
 	var revision int64
-	proctest.Eventually(t, waitTimeout, "the database is found to be nearly full", func() bool {
+	waitfor.Condition(t, "the database is found to be nearly full", func() bool {
 		r, err := c.Put(t.Context(), "k", strings.Repeat("x", 100<<10))
 		if err != nil {
 			t.Fatal(err)
@@ -171,7 +178,7 @@ func TestCheckSpace(t *testing.T) {
 	if _, err := c.Compact(t.Context(), revision, clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
-	proctest.Eventually(t, waitTimeout, "the database is found to be nearly empty within", func() bool {
+	waitfor.Condition(t, "the database is found to be nearly empty within", func() bool {
 		spare-- // etcd updates its statistics on a write, and may only accept deletions
 		if _, err := c.Delete(t.Context(), fmt.Sprint("spare", spare)); err != nil {
 			t.Fatal(err)
@@ -181,8 +188,9 @@ func TestCheckSpace(t *testing.T) {
 	})
 }
 
-// TestCheckHistory creates enough revisions to trigger the compaction finding.
-func TestCheckHistory(t *testing.T) {
+// TestRelease_CheckHistory creates enough revisions to trigger the compaction finding.
+func TestRelease_CheckHistory(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s, c := open(t, e.URL("")), e.Client(t)
 	if _, ok := found(t, s, "auto-compaction-retention", ""); ok {
@@ -212,6 +220,7 @@ func TestCheckHistory(t *testing.T) {
 
 // TestCheckCluster uses a URL that lists members of two clusters.
 func TestCheckCluster(t *testing.T) {
+	t.Parallel()
 	a := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	b := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	f := startFake(t, "4.0.0") // fake the version instead of upgrading a server
@@ -225,8 +234,9 @@ func TestCheckCluster(t *testing.T) {
 	mustFind(t, s, "version", "4.0 at "+f.addr)
 }
 
-// TestCheckAccess checks the authentication and TLS findings for servers on non-loopback addresses.
-func TestCheckAccess(t *testing.T) {
+// TestRelease_CheckAccess checks the authentication and TLS findings for servers on non-loopback addresses.
+func TestRelease_CheckAccess(t *testing.T) {
+	t.Parallel()
 	w := proctest.StartNetwork(t, 1)
 	a := proctest.NewAuthority(t)
 	plain := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Network: w})

@@ -18,11 +18,11 @@ func TestContract(t *testing.T) {
 	backendtest.Run(t, places(t, etcdtest.Options{NoFsync: true}))
 }
 
-// TestContractMembers runs the store contract on three members, with each client using a random
+// TestRelease_ContractMembers runs the store contract on three members, with each client using a random
 // member.
-func TestContractMembers(t *testing.T) {
+func TestRelease_ContractMembers(t *testing.T) {
 	t.Parallel()
-	backendtest.Run(t, places(t, etcdtest.Options{NoFsync: true, Members: 3}))
+	backendtest.Run(t, places(t, etcdtest.Options{NoFsync: true, Members: 3, Steady: true}))
 }
 
 // places returns the store factory for the contract suite. The stores log in as the
@@ -39,7 +39,7 @@ func places(t *testing.T, o etcdtest.Options) func(*testing.T) backendtest.Place
 		prefix := fmt.Sprintf("belfry/place%d", count.Add(1))
 		return backendtest.Place{
 			Connect: func(ctx context.Context) (core.Store, error) {
-				return Open(ctx, as("pod:one", e.URL(longTimeout+"&prefix="+prefix)))
+				return tryOpen(ctx, as("pod:one", e.URL("prefix="+prefix)))
 			},
 			Empty: func(ctx context.Context) error {
 				_, err := c.Delete(ctx, prefix+"/", clientv3.WithPrefix())

@@ -51,14 +51,16 @@ func follows(t *testing.T, adopter, other *Store) {
 // TestRestored restores a backup while two clients are connected. A third client then writes until
 // the revision exceeds every revision that the first two have seen.
 func TestRestored(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, other := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, other := open(t, e.URL("")), open(t, e.URL(""))
 	apply(t, s, creations("a", 1, 1))
 	saved := e.Snapshot()
 	apply(t, s, creations("b", 1, 1))
 	apply(t, other, creations("c", 1, 1))
 	e.Restore(saved)
-	late := open(t, e.URL(longTimeout))
+	awaitReconnect(t, s, other)
+	late := open(t, e.URL(""))
 	for range 10 {
 		_, recs := apply(t, late, creations("d", 1, 1))
 		apply(t, late, []core.Op{{Old: recs[0], Delete: true}})
@@ -73,8 +75,9 @@ func TestRestored(t *testing.T) {
 // TestRestoredRevision checks that a client that has only read detects a restore from the lower
 // revision.
 func TestRestoredRevision(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, writer := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, writer := open(t, e.URL("")), open(t, e.URL(""))
 	_, recs := apply(t, writer, creations("a", 1, 1))
 	if _, err := s.Apply(t.Context(), nil); err != nil {
 		t.Fatal(err)
@@ -83,6 +86,7 @@ func TestRestoredRevision(t *testing.T) {
 	apply(t, writer, creations("b", 1, 1))
 	requireRecords(t, s, recs)
 	e.Restore(saved)
+	awaitReconnect(t, s)
 	if a, err := s.Apply(t.Context(), nil); err != nil { // this client has no mark, so this call only observes the revision
 		t.Fatalf("the batch that notices: %+v, %v", a, err)
 	}
@@ -92,13 +96,15 @@ func TestRestoredRevision(t *testing.T) {
 // TestRestoredAhead restores a backup with a bumped revision, as etcd recommends for clusters with
 // watchers.
 func TestRestoredAhead(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, late := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, late := open(t, e.URL("")), open(t, e.URL(""))
 	apply(t, s, creations("a", 1, 1))
 	saved := e.Snapshot()
 	apply(t, s, creations("b", 1, 1))
 	apply(t, late, creations("c", 1, 1)) // this client's mark is not in the snapshot
 	e.Restore(saved, "--bump-revision", "1000000", "--mark-compacted")
+	awaitReconnect(t, s, late)
 	refusedFor(t, s, "gone back")
 	refusedFor(t, late, "gone back")
 	follows(t, s, late)
@@ -106,8 +112,9 @@ func TestRestoredAhead(t *testing.T) {
 
 // TestRestoredAsAnother restores a backup with a different cluster ID.
 func TestRestoredAsAnother(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, other := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, other := open(t, e.URL("")), open(t, e.URL(""))
 	apply(t, s, creations("a", 1, 1))
 	apply(t, other, creations("b", 1, 1))
 	saved := e.Snapshot()
@@ -117,6 +124,7 @@ func TestRestoredAsAnother(t *testing.T) {
 	}
 	apply(t, s, creations("c", 1, 1))
 	e.Restore(saved, "--initial-cluster-token", "another")
+	awaitReconnect(t, s, other)
 	if _, err := s.Get(t.Context(), core.GetQuery{Keys: []string{"a"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -136,9 +144,10 @@ func TestRestoredAsAnother(t *testing.T) {
 // TestEmptied deletes either all keys or only the epoch key. A new client starts a new epoch, and
 // existing clients are rejected until the store is adopted.
 func TestEmptied(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	for name, from := range map[string]string{"all": "all/", "the epoch": "the epoch/e"} {
-		url := e.URL(longTimeout + "&prefix=" + strings.ReplaceAll(name, " ", "."))
+		url := e.URL("prefix=" + strings.ReplaceAll(name, " ", "."))
 		from := strings.ReplaceAll(from, " ", ".")
 		s, other := open(t, url), open(t, url)
 		apply(t, s, creations("a", 1, 1))
@@ -156,8 +165,9 @@ func TestEmptied(t *testing.T) {
 // TestMuchDeleted checks that deleting and compacting everything a client wrote is not mistaken for
 // a rollback.
 func TestMuchDeleted(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, other := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, other := open(t, e.URL("")), open(t, e.URL(""))
 	for range 3 {
 		_, recs := apply(t, s, creations("a", 20, 1))
 		for i := range recs {
@@ -172,11 +182,12 @@ func TestMuchDeleted(t *testing.T) {
 
 // TestConcurrentInit checks that clients that open a new store concurrently agree on the epoch.
 func TestConcurrentInit(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	const clients = 10
 	ids := make(chan string, clients)
 	for range clients {
-		s := open(t, e.URL(longTimeout))
+		s := open(t, e.URL(""))
 		go func() {
 			a, err := s.Apply(t.Context(), creations(s.markName(), 1, 1))
 			if err != nil {
@@ -195,8 +206,9 @@ func TestConcurrentInit(t *testing.T) {
 
 // TestNewerStore opens a store that has a newer format version.
 func TestNewerStore(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, e.URL(""))
 	write(t, e.Client(t), s.keys.format(), "2")
 	if _, err := s.Apply(t.Context(), creations("a", 1, 1)); !errors.Is(err, core.ErrFormat) {
 		t.Errorf("a store of format 2: %v", err)
@@ -208,8 +220,9 @@ func TestNewerStore(t *testing.T) {
 
 // TestReplacedEpochs checks the limit on the number of replaced epochs that an epoch lists.
 func TestReplacedEpochs(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, other := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, other := open(t, e.URL("")), open(t, e.URL(""))
 	apply(t, other, creations("a", 1, 1))
 	apply(t, s, creations("b", 1, 1))
 	for range maxReplacedEpochs {
@@ -231,8 +244,9 @@ func TestReplacedEpochs(t *testing.T) {
 
 // TestSharedMark makes two clients that share a mark write concurrently.
 func TestSharedMark(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, other := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, other := open(t, e.URL("")), open(t, e.URL(""))
 	other.tracker.slot = s.tracker.slot
 	done := make(chan struct{})
 	write := func(s *Store, prefix string) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -67,17 +68,25 @@ func TestSentOnce(t *testing.T) {
 // one member.
 func TestTryOtherMember(t *testing.T) {
 	f := startFake(t, "3.6.0")
-	s := open(t, "etcd://"+f.addr+"?timeout=300ms")
+	s := open(t, "etcd://"+f.addr)
 	for _, answer := range []error{
 		rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCNotSupportedForLearner, status.Error(codes.Unknown, "raft proposal dropped"),
 		rpctypes.ErrGRPCRequestTooManyRequests, status.Error(codes.Unknown, "etcdserver: too many requests"), // the form that real servers send
 	} {
-		f.puts.Store(0)
 		f.answer.Store(&answer)
-		err := put(t.Context(), s, "k", "v")
-		if err == nil || errors.Is(err, core.ErrUncertain) || f.puts.Load() < 2 {
-			t.Errorf("%v: %v after %d attempts, want another error than uncertain after some", answer, err, f.puts.Load())
-		}
+		// The call is uncertain if one of its requests takes longer than the timeout.
+		withGrowingTimeout(t, answer.Error()+" causes retries and then a definite error", func(timeout time.Duration) error {
+			setTimeout(s, timeout)
+			f.puts.Store(0)
+			err := put(t.Context(), s, "k", "v")
+			if err == nil {
+				t.Fatalf("%v: the write succeeded", answer)
+			}
+			if errors.Is(err, core.ErrUncertain) || f.puts.Load() < 2 {
+				return fmt.Errorf("after %d attempts: %w", f.puts.Load(), err)
+			}
+			return nil
+		})
 	}
 }
 
@@ -114,6 +123,7 @@ func TestFailures(t *testing.T) {
 // TestOwnErrors checks that an error created by the caller's function is returned unchanged, even
 // after a successful request.
 func TestOwnErrors(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, e.URL(""))
 	fn := func(ctx context.Context, c *clientv3.Client) error {
@@ -143,7 +153,8 @@ func TestOwnErrors(t *testing.T) {
 
 // TestRefusals provokes the errors that are classified as definite, and checks that the write was
 // not applied.
-func TestRefusals(t *testing.T) {
+func TestRefusals(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--max-txn-ops", "20", "--max-request-bytes", "300000"}})
 	s := open(t, e.URL("max_txn_ops=20"))
 	c := e.Client(t)
@@ -199,6 +210,7 @@ func TestRefusals(t *testing.T) {
 // TestAlarms raises both alarms. A write definitely fails under CORRUPT, but is uncertain under
 // NOSPACE.
 func TestAlarms(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, e.URL(""))
 	for _, tc := range []struct {
@@ -227,8 +239,9 @@ func TestAlarms(t *testing.T) {
 // TestFullIsAnAnswer checks that a full database does not make the store switch members, which
 // would restart its watches.
 func TestFullIsAnAnswer(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, e.URL(""))
 	_, switched, err := s.liveClient(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -264,6 +277,7 @@ func setAlarm(t *testing.T, e *etcdtest.Cluster, kind pb.AlarmType, action pb.Al
 // that are in flight when the database fills up, but returns an error for them. That error must
 // therefore be uncertain.
 func TestNoSpaceIsUncertain(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--quota-backend-bytes", "16777216"}})
 	s, c := open(t, e.URL("")), e.Client(t)
 	const writers, large = 32, 64 << 10

@@ -4,17 +4,20 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A listener collects the changes from a running Watch.
 type listener struct {
 	cancel context.CancelFunc
 	done   chan error
+	hints  atomic.Int64 // number of session notifications
 
 	mu   sync.Mutex
 	told map[string]core.Change // latest change for each key
@@ -26,6 +29,9 @@ func listenTo(t *testing.T, s *Store) *listener {
 	l := &listener{cancel: cancel, done: make(chan error, 1), told: make(map[string]core.Change)}
 	go func() {
 		l.done <- s.Watch(ctx, func(c core.Change) {
+			if c.Key == "" {
+				l.hints.Add(1)
+			}
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.told[c.Key] = c
@@ -53,7 +59,7 @@ func (l *listener) of(key string) (core.Change, bool) {
 func awaitChange(t *testing.T, l *listener, writer *Store, prefix string) {
 	t.Helper()
 	n := 0
-	proctest.Eventually(t, waitTimeout, "a change is told: "+prefix, func() bool {
+	waitfor.Condition(t, "a change is told: "+prefix, func() bool {
 		op := creations(fmt.Sprint(prefix, n), 1, 1)
 		op[0].Announce = true
 		n++
@@ -73,8 +79,9 @@ func awaitChange(t *testing.T, l *listener, writer *Store, prefix string) {
 // TestWatchSurvivesRestart checks that a watch continues after a server restart and after a restore
 // from backup.
 func TestWatchSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, writer := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, writer := open(t, e.URL("")), open(t, e.URL(""))
 	l := listenTo(t, s)
 	awaitChange(t, l, writer, "first")
 	e.Kill()
@@ -86,6 +93,7 @@ func TestWatchSurvivesRestart(t *testing.T) {
 		apply(t, writer, creations(fmt.Sprint("lost", i), 1, 1))
 	}
 	e.Restore(saved)
+	awaitReconnect(t, writer)
 	if _, err := writer.Adopt(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -95,9 +103,10 @@ func TestWatchSurvivesRestart(t *testing.T) {
 // TestWatchMissesCompacted disconnects the watcher while other clients announce changes and compact
 // them.
 func TestWatchMissesCompacted(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	p := proctest.StartProxy(t, e.Members[0].Addr)
-	s, writer := open(t, "etcd://"+p.Addr+"?"+longTimeout), open(t, e.URL(longTimeout))
+	s, writer := open(t, "etcd://"+p.Addr), open(t, e.URL(""))
 	l := listenTo(t, s)
 	awaitChange(t, l, writer, "first")
 	p.Set(proctest.Cut, proctest.Cut)
@@ -118,10 +127,11 @@ func TestWatchMissesCompacted(t *testing.T) {
 	}
 }
 
-// TestWatchMovesOn freezes the member of a store that only watches, and then kills the next member.
-func TestWatchMovesOn(t *testing.T) {
+// TestRelease_WatchMovesOn freezes the member of a store that only watches, and then kills the next member.
+func TestRelease_WatchMovesOn(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
-	s, writer := open(t, e.URL("timeout=1s")), open(t, e.URL("timeout=1s"))
+	s, writer := awaitOpen(t, e.URL("timeout=1s")), awaitOpen(t, e.URL("timeout=1s"))
 	l := listenTo(t, s)
 	awaitChange(t, l, writer, "first")
 	m := using(t, s, e)
@@ -136,23 +146,34 @@ func TestWatchMovesOn(t *testing.T) {
 // TestWatchBehind blocks the watcher's callback. The watcher must later receive some of the
 // buffered changes, and then new changes.
 func TestWatchBehind(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, writer := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout))
+	s, writer := open(t, e.URL("")), open(t, e.URL(""))
 	l := listenTo(t, s)
 	awaitChange(t, l, writer, "first")
-	l.mu.Lock()
-	for i := range 3 {
-		ops := creations(fmt.Sprint("many", i), core.MaxBatch, 1)
-		for k := range ops {
-			ops[k].Announce = true
+	// A change that reaches the client only after the callback has resumed is not dropped. On a busy
+	// machine, that can be true of most changes in a round.
+	round := 0
+	waitfor.Success(t, "a blocked watcher misses changes", func() error {
+		round++
+		func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			clear(l.told)
+			for i := range 3 {
+				ops := creations(fmt.Sprint("many", round, "-", i), core.MaxBatch, 1)
+				for k := range ops {
+					ops[k].Announce = true
+				}
+				apply(t, writer, ops)
+			}
+		}()
+		awaitChange(t, l, writer, fmt.Sprint("last", round, "-"))
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if n := len(l.told); n > 2*backlog {
+			return fmt.Errorf("it received %d of 3,000 changes", n)
 		}
-		apply(t, writer, ops)
-	}
-	l.mu.Unlock()
-	awaitChange(t, l, writer, "last")
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n := len(l.told); n > 2*backlog {
-		t.Errorf("%d changes were told to a watcher that slept through 3,000", n)
-	}
+		return nil
+	})
 }

@@ -15,7 +15,7 @@ import (
 func BenchmarkLayoutsAhead(b *testing.B) {
 	const jobs, stripes = 1000, 32
 	e := etcdtest.Start(b, etcdtest.Options{})
-	s, err := Open(b.Context(), e.URL(longTimeout))
+	s, err := tryOpen(b.Context(), e.URL(""))
 	if err != nil {
 		b.Fatal(err)
 	}

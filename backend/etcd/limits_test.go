@@ -14,9 +14,10 @@ import (
 // TestBatchIsOneTransaction checks that the largest batch fits in one transaction with the server's
 // default limits.
 func TestBatchIsOneTransaction(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--max-txn-ops", "4096"}})
 	for _, allowed := range []string{"128", "4096"} {
-		s := open(t, e.URL(longTimeout+"&prefix=at"+allowed+"&max_txn_ops="+allowed))
+		s := open(t, e.URL("prefix=at"+allowed+"&max_txn_ops="+allowed))
 		txns, recs := apply(t, s, creations("a", core.MaxBatch, 100))
 		if txns != 1 {
 			t.Errorf("%d operations took %d transactions at %s", core.MaxBatch, txns, allowed)
@@ -38,7 +39,8 @@ func TestBatchIsOneTransaction(t *testing.T) {
 
 // TestSmallServer uses servers with lower limits than the store's settings. Rejected batches and
 // reads must be halved, and later requests must use the lower limit from the start.
-func TestSmallServer(t *testing.T) {
+func TestSmallServer(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	for name, c := range map[string]struct {
 		args []string
 		most limit
@@ -68,6 +70,7 @@ func TestSmallServer(t *testing.T) {
 
 // TestTooLarge sends a batch in which some operations are too large for any request.
 func TestTooLarge(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	ops := creations("a", 3, 10)
 	for i := range core.MaxEntries {
@@ -77,7 +80,7 @@ func TestTooLarge(t *testing.T) {
 		"settings":           "prefix=a",
 		"the server refuses": "prefix=b&max_request_bytes=67108864",
 	} {
-		a, err := open(t, e.URL(longTimeout+"&"+url)).Apply(t.Context(), ops)
+		a, err := open(t, e.URL(url)).Apply(t.Context(), ops)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -94,7 +97,7 @@ func TestTooLarge(t *testing.T) {
 func TestSizes(t *testing.T) {
 	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--max-request-bytes", "262144"}})
-	s := open(t, e.URL(longTimeout+"&max_request_bytes=262144"))
+	s := open(t, e.URL("max_request_bytes=262144"))
 	for _, state := range []int{0, 100, 30_000} {
 		ops := creations(fmt.Sprint("s", state), 500, state)
 		for i := range ops {

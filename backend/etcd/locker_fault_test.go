@@ -11,40 +11,51 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestSessionWithoutAnswer drops the responses to applied session writes. Every call except
 // OpenSession must be safe to repeat.
 func TestSessionWithoutAnswer(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	p := proctest.StartProxy(t, e.Members[0].Addr)
 	s, raw := open(t, "etcd://"+p.Addr), e.Client(t)
-	unanswered := func(what string, call func() error) {
+	// unanswered breaks the connection once the server has applied the call.
+	unanswered := func(what string, applied func() bool, call func() error) {
 		t.Helper()
 		p.Set(proctest.Pass, proctest.Lose)
-		if err := call(); !errors.Is(err, core.ErrUncertain) {
+		done := make(chan error, 1)
+		go func() { done <- call() }()
+		waitfor.Condition(t, "the server applies "+what, applied)
+		p.Break()
+		if err := waitfor.Value(t, what+" returns", done); !errors.Is(err, core.ErrUncertain) {
 			t.Errorf("%s without an answer: %v, want %v", what, err, core.ErrUncertain)
 		}
 		p.Set(proctest.Pass, proctest.Pass)
 		p.Break()
-		proctest.Eventually(t, waitTimeout, "the server answers again", func() bool {
+		waitfor.Condition(t, "the server answers again", func() bool {
 			_, err := s.Sessions(t.Context())
 			return err == nil
 		})
 	}
-	unanswered("open", func() error {
+	granted := func() bool {
+		r, err := raw.Leases(t.Context())
+		return err == nil && len(r.Leases) > 0
+	}
+	unanswered("open", granted, func() error {
 		_, err := s.OpenSession(t.Context(), core.Session{ID: "lost", Pod: "pod", TTL: time.Hour})
 		return err
 	})
 	n := openSession(t, s, "one", time.Hour)
-	unanswered("renew", func() error {
-		_, err := s.RenewSession(t.Context(), n)
-		return err
-	})
 	var carried uint64
-	proctest.Eventually(t, waitTimeout, "the heartbeat is stored", func() bool {
+	renewed := func() bool {
 		carried = uint64(keyOf(t, raw, s.keys.session("one")).GetModRevision()) //nolint:gosec // revisions are positive
 		return carried > n.Beat
+	}
+	unanswered("renew", renewed, func() error {
+		_, err := s.RenewSession(t.Context(), n)
+		return err
 	})
 	if again := renewSession(t, s, n); again.Beat <= carried {
 		t.Errorf("renewed again it has beat %d; the beat without an answer was %d", again.Beat, carried)
@@ -58,7 +69,8 @@ func TestSessionWithoutAnswer(t *testing.T) {
 	if _, err := s.endedLease(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	unanswered("end", func() error {
+	ended := func() bool { return keyOf(t, raw, s.keys.ended("one")) != nil }
+	unanswered("end", ended, func() error {
 		_, _, err := s.tryEndSession(t.Context(), "one", n.Beat, was)
 		return err
 	})
@@ -74,19 +86,23 @@ func TestSessionWithoutAnswer(t *testing.T) {
 // TestKeepAliveIsNotWaitedFor leaves a keep-alive without a response. A later heartbeat must retry
 // on another member before the lease expires, even if the store's timeout is long.
 func TestKeepAliveIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	p := proctest.StartProxy(t, e.Members[0].Addr)
-	s := open(t, "etcd://"+p.Addr+"?timeout=1m")
-	n := openSession(t, s, "one", time.Second)
+	s := open(t, "etcd://"+p.Addr)
+	setTimeout(s, time.Hour)
+	n := openSession(t, s, "one", time.Hour)
+	n.TTL = time.Second // sets the timeout of the keep-alive
 	s.leases.recordKeepAlive(n.ID, time.Now().Add(-time.Hour))
 	p.Set(proctest.Lose, proctest.Pass)
 	s.keepLease(t.Context(), n, 1)
-	proctest.Eventually(t, waitTimeout/4, "the lease can be kept alive again", func() bool { return s.leases.startKeepAlive(n.ID, 0) })
+	waitfor.Condition(t, "the lease can be kept alive again", func() bool { return s.leases.startKeepAlive(n.ID, 0) })
 }
 
 // TestEndedForADay checks that sessions that end within an hour share one lease, and that a revoked
 // lease is replaced.
 func TestEndedForADay(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s, raw := open(t, e.URL("")), e.Client(t)
 	end := func(id string) (n core.Session, lease int64) {
@@ -130,15 +146,17 @@ func TestEndedForADay(t *testing.T) {
 	}
 }
 
-// TestHeard checks the recorded arrival times of heartbeats, before and after the observer's member
+// TestRelease_Heard checks the recorded arrival times of heartbeats, before and after the observer's member
 // is frozen.
-func TestHeard(t *testing.T) {
+func TestRelease_Heard(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
-	owner, peer := open(t, e.URL("")), open(t, e.URL(""))
-	n := openSession(t, owner, "one", time.Hour)
+	url := e.URL("timeout=" + failoverTimeout.String())
+	owner, peer := awaitOpen(t, url), awaitOpen(t, url)
+	n := awaitSession(t, owner, time.Hour)
 	hears := func(when string) {
 		t.Helper()
-		proctest.Eventually(t, waitTimeout, when+" a heartbeat is observed", func() bool {
+		waitfor.Condition(t, when+" a heartbeat is observed", func() bool {
 			before := time.Now()
 			next, err := owner.RenewSession(t.Context(), n)
 			if err != nil {
@@ -146,10 +164,11 @@ func TestHeard(t *testing.T) {
 			}
 			n = next
 			all, err := peer.Sessions(t.Context())
-			if err != nil || len(all) != 1 || all[0].Heard.IsZero() {
+			i := slices.IndexFunc(all, func(o core.Session) bool { return o.ID == n.ID })
+			if err != nil || i < 0 || all[i].Heard.IsZero() || all[i].Beat > n.Beat { // a renewal that timed out may be applied late
 				return false
 			}
-			if got := all[0]; got.Beat != n.Beat || got.Heard.Before(before) || got.Heard.After(time.Now()) {
+			if got := all[i]; got.Beat != n.Beat || got.Heard.Before(before) || got.Heard.After(time.Now()) {
 				t.Errorf("%s beat %d was heard of at %v; beat %d was made after %v", when, got.Beat, got.Heard, n.Beat, before)
 			}
 			return true
@@ -170,6 +189,7 @@ func TestHeard(t *testing.T) {
 
 // TestManySessions lists more than one page of open sessions and of ended sessions.
 func TestManySessions(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s, raw := open(t, e.URL("")), e.Client(t)
 	const open, ended = 2*sessionPage + 1, sessionPage
@@ -207,6 +227,7 @@ func TestManySessions(t *testing.T) {
 
 // TestNoSession lists sessions when a session key has a malformed value.
 func TestNoSession(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s, raw := open(t, e.URL("")), e.Client(t)
 	for _, value := range []string{"", "{}", "no JSON\n", `{"ttl":"soon"}` + "\n"} {
@@ -222,6 +243,7 @@ func TestNoSession(t *testing.T) {
 // TestEndedCache checks that the cache of ended sessions reflects every change in the store by the
 // next listing.
 func TestEndedCache(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	owner, peer, raw := open(t, e.URL("")), open(t, e.URL("")), e.Client(t)
 	end := func(id string) {
@@ -246,7 +268,7 @@ func TestEndedCache(t *testing.T) {
 	}
 	known := func() {
 		t.Helper()
-		proctest.Eventually(t, waitTimeout, "the ended sessions are known", func() bool {
+		waitfor.Condition(t, "the ended sessions are known", func() bool {
 			if _, err := peer.Sessions(t.Context()); err != nil {
 				return false // the server is down
 			}
@@ -277,7 +299,7 @@ func TestEndedCache(t *testing.T) {
 	known()
 	end("g")
 	revokeKey(t, raw, peer.keys.ended("b")) // the count stays the same, so only the watch reveals the change
-	proctest.Eventually(t, waitTimeout, "the watch has told", func() bool { return lists("c", "d", "e", "f", "g") })
+	waitfor.Condition(t, "the watch has told", func() bool { return lists("c", "d", "e", "f", "g") })
 }
 
 // revokeKey deletes a key, as the expiry of its lease would.

@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -15,7 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // openSession opens a session and fails the test on an error.
@@ -88,42 +87,25 @@ func revokeLease(t *testing.T, c *clientv3.Client, key string) {
 // with no key.
 func watchSessions(t *testing.T, s, other *Store) *atomic.Int64 {
 	t.Helper()
-	var events atomic.Int64
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = s.Watch(ctx, func(c core.Change) {
-			if c.Key == "" {
-				events.Add(1)
-			}
-		})
-	}()
-	t.Cleanup(func() { cancel(); <-done })
-	n := 0
-	proctest.Eventually(t, waitTimeout, "a session that opens is told", func() bool {
-		n++
-		openSession(t, other, fmt.Sprintf("watch%d", n), time.Hour)
-		return events.Load() > 0
+	l := listenTo(t, s)
+	awaitChange(t, l, other, "first")
+	waitfor.Condition(t, "the session watch is running", func() bool {
+		_, err := s.Sessions(t.Context())
+		return err == nil && s.leases.watched.hasEndedCache()
 	})
-	settled := int64(-1) // previous count; wait until the count stops changing
-	proctest.Eventually(t, waitTimeout, "all that has opened is told", func() bool {
-		was := settled
-		settled = events.Load()
-		return was == settled
-	})
-	events.Store(0)
-	return &events
+	l.hints.Store(0)
+	return &l.hints
 }
 
 // TestRevokedLease checks that revoking a lease makes its session disappear. The session ends,
 // permanently, only when a peer ends it.
 func TestRevokedLease(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	owner, peer, raw := open(t, e.URL("")), open(t, e.URL("")), e.Client(t)
 	events := watchSessions(t, peer, owner)
-	n := openSession(t, owner, "one", 10*time.Second)
-	proctest.Eventually(t, waitTimeout, "the opening is told", func() bool { return events.Load() > 0 })
+	n := openSession(t, owner, "one", time.Hour)
+	waitfor.Condition(t, "the opening is told", func() bool { return events.Load() > 0 })
 	n = renewSession(t, owner, n)
 	if got, ok := listed(t, peer, "one"); !ok || got.Beat != n.Beat || got.Pod != "pod" || got.TTL != n.TTL || string(got.Info) != "info" {
 		t.Errorf("a peer sees %+v, %t; want %+v", got, ok, n)
@@ -131,7 +113,7 @@ func TestRevokedLease(t *testing.T) {
 
 	events.Store(0)
 	revokeLease(t, raw, peer.keys.session("one"))
-	proctest.Eventually(t, waitTimeout, "the loss is told", func() bool { return events.Load() > 0 })
+	waitfor.Condition(t, "the loss is told", func() bool { return events.Load() > 0 })
 	wantLost(t, owner, n)
 	if got, ok := listed(t, peer, "one"); ok {
 		t.Errorf("a vanished session is listed: %+v", got)
@@ -153,62 +135,100 @@ func TestRevokedLease(t *testing.T) {
 // TestExpiredLease checks that without heartbeats the lease expires and the server deletes the
 // session.
 func TestExpiredLease(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	owner, peer := open(t, e.URL("")), open(t, e.URL(""))
 	events := watchSessions(t, peer, owner)
-	n := openSession(t, owner, "one", time.Second)
-	proctest.Eventually(t, waitTimeout, "the session vanishes", func() bool {
-		_, ok := listed(t, peer, "one")
+	// Notifications are merged, so the loss has its own only if it follows the notification of the
+	// opening.
+	var (
+		n      core.Session
+		before int64
+	)
+	ttl := time.Second / 2
+	waitfor.Condition(t, "a session outlasts the notification of its opening", func() bool {
+		ttl *= 2
+		events.Store(0)
+		n = awaitSession(t, owner, ttl)
+		waitfor.Condition(t, "the opening is notified", func() bool { return events.Load() > 0 })
+		before = events.Load()
+		_, ok := listed(t, peer, n.ID)
+		return ok
+	})
+	waitfor.Condition(t, "the session vanishes", func() bool {
+		_, ok := listed(t, peer, n.ID)
 		return !ok
 	})
-	proctest.Eventually(t, waitTimeout, "opening and loss are told", func() bool { return events.Load() > 1 })
+	waitfor.Condition(t, "the loss is notified", func() bool { return events.Load() > before })
 	wantLost(t, owner, n)
 }
 
 // timeLeft returns the remaining TTL of a lease in whole seconds.
-func timeLeft(t *testing.T, c *clientv3.Client, id int64) int64 {
+func timeLeft(t *testing.T, c *clientv3.Client, id int64) (seconds int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	r, err := c.TimeToLive(ctx, clientv3.LeaseID(id))
-	if err != nil {
-		t.Logf("how long a lease has: %v", err) // expected while there is no leader
-		return 0
-	}
-	return r.TTL
+	waitfor.Success(t, "the leader reports the TTL of a lease", func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+		defer cancel()
+		r, err := c.TimeToLive(ctx, clientv3.LeaseID(id))
+		if err != nil {
+			return err
+		}
+		if seconds = r.TTL; seconds > 2*r.GrantedTTL {
+			return errors.New("the member does not track the expiry of leases yet")
+		}
+		return nil
+	})
+	return seconds
 }
 
-// TestLeaseIsKeptAlive checks that a heartbeat renews the lease after a third of its TTL, or
-// immediately if another client created the lease. A newly elected leader resets the TTL of every
-// lease.
-func TestLeaseIsKeptAlive(t *testing.T) {
+// wantExtended waits until a lease has aged, calls extend, and then waits until the lease expires
+// later than before. It compares bounds of the expiry time, which a stall cannot invalidate.
+func wantExtended(t *testing.T, c *clientv3.Client, id int64, by string, extend func()) {
+	t.Helper()
+	left := time.Duration(timeLeft(t, c, id)) * time.Second
+	latest := time.Now().Add(left + time.Second) // the server rounds down
+	<-time.After(2500 * time.Millisecond)        // more than the rounding errors of two reads
+	extend()
+	waitfor.Condition(t, by+" extends the lease", func() bool {
+		earliest := time.Now()
+		return earliest.Add(time.Duration(timeLeft(t, c, id)) * time.Second).After(latest)
+	})
+}
+
+// TestRelease_LeaseIsKeptAlive checks that a heartbeat does not renew a new lease, unless
+// another client created the lease. A newly elected leader resets the TTL of every lease.
+func TestRelease_LeaseIsKeptAlive(t *testing.T) {
 	t.Parallel()
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
+	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
 	owner, other, raw := open(t, e.URL("")), open(t, e.URL("")), e.Client(t)
-	n := openSession(t, owner, "one", 20*time.Second)
+	begin := time.Now()
+	n := openSession(t, owner, "one", time.Hour)
 	id := keyOf(t, raw, owner.keys.session("one")).GetLease()
+	granted := ownLeaseOf(owner, n.ID)
 	n = renewSession(t, owner, n)
-	if o := owner.leases.own["one"]; o.busy {
+	if ownLeaseOf(owner, n.ID) != granted {
 		t.Error("a new lease is kept alive")
 	}
-	const lease, aged = 40, 33 // seconds; the remaining TTL stays above aged for 7 s after a renewal
-	if remaining := timeLeft(t, raw, id); remaining > lease || remaining < aged {
-		t.Errorf("the lease has %d s", remaining)
+	const lease = leaseTTLs * time.Hour
+	if left := time.Duration(timeLeft(t, raw, id)) * time.Second; left > lease+time.Minute || left < lease-time.Since(begin)-time.Second {
+		t.Errorf("the lease has %v left", left)
 	}
-	proctest.Eventually(t, waitTimeout, "the lease has aged", func() bool { return timeLeft(t, raw, id) < aged })
-	n = renewSession(t, other, n)
-	proctest.Eventually(t, waitTimeout, "the lease is kept alive", func() bool { return timeLeft(t, raw, id) >= aged })
-
-	proctest.Eventually(t, waitTimeout, "the lease has aged again", func() bool { return timeLeft(t, raw, id) < aged })
-	e.Members[e.Leader()].Kill()
-	proctest.Eventually(t, waitTimeout, "the next leader extends the lease", func() bool { return timeLeft(t, raw, id) >= aged })
-	proctest.Eventually(t, waitTimeout, "the session is renewed", func() bool {
+	wantExtended(t, raw, id, "another client", func() { n = renewSession(t, other, n) })
+	wantExtended(t, raw, id, "the next leader", func() { e.Members[e.Leader()].Kill() })
+	waitfor.Condition(t, "the session is renewed", func() bool {
 		got, err := owner.RenewSession(t.Context(), n)
 		if errors.Is(err, core.ErrSessionLost) {
 			t.Fatalf("after an election: %v", err)
 		}
 		return err == nil && got.Beat > n.Beat
 	})
+}
+
+// ownLeaseOf returns the store's state for the lease of a session.
+func ownLeaseOf(s *Store, id string) ownLease {
+	s.leases.mu.Lock()
+	defer s.leases.mu.Unlock()
+	return s.leases.own[id]
 }
 
 // TestLeaseSeconds checks that for any TTL, the lease lasts longer than the pod trusts its session.

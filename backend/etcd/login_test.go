@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // pod returns the etcd user for these tests.
@@ -28,6 +29,7 @@ func as(login, url string) string { return strings.Replace(url, "://", "://"+log
 
 // TestUsers opens a store with valid and invalid credentials.
 func TestUsers(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	e.Users("secret", pod())
 	if err := put(t.Context(), open(t, as("pod:one", e.URL(""))), "k", "v"); err != nil {
@@ -40,7 +42,7 @@ func TestUsers(t *testing.T) {
 		as("pod:one", e.URL("prefix=other")):     "user pod needs access to the key prefix; run \"etcdctl role grant-permission ROLE --prefix=true readwrite other/\"",
 		as("pod:one", e.URL("prefix=belfry-er")): "--prefix=true readwrite belfry-er/",
 	} {
-		_, err := Open(t.Context(), url)
+		_, err := tryOpen(t.Context(), url)
 		if !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want refused and %q", url, err, want)
 		}
@@ -50,28 +52,37 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-// TestTokenEnds checks that calls keep working after the auth token expires.
-func TestTokenEnds(t *testing.T) {
+// TestRelease_TokenEnds checks that calls keep working after the auth token expires.
+func TestRelease_TokenEnds(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	key := proctest.NewAuthority(t).Sign("tokens", time.Now().Add(time.Hour)).Key
 	for name, args := range map[string][]string{
-		"simple": {"--auth-token-ttl", "1"},
-		"jwt":    {"--auth-token", "jwt,sign-method=ES256,ttl=1s,priv-key=" + key},
+		"simple": {"--auth-token-ttl", "2"},
+		"jwt":    {"--auth-token", "jwt,sign-method=ES256,ttl=3s,priv-key=" + key},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: args})
 			e.Users("secret", pod())
-			s := open(t, as("pod:one", e.URL("")))
-			first := s.memberOrder()[0].currentToken()
-			if first == "" {
-				t.Fatal("nobody has logged in")
-			}
-			awaitEnd(t, e, first)
-			if err := put(t.Context(), s, "k", "v"); err != nil {
-				t.Error(err)
-			}
-			if s.memberOrder()[0].currentToken() == first {
-				t.Error("the token is the same")
-			}
+			const lifetime = 2 * time.Second // at least; the expiry of a JWT is rounded down to a second
+			s := awaitOpen(t, as("pod:one", e.URL("")))
+			waitfor.Success(t, "a write takes less time than a token lasts", func() error {
+				first := s.memberOrder()[0].currentToken()
+				if first == "" {
+					t.Fatal("nobody has logged in")
+				}
+				awaitEnd(t, e, first)
+				begin := time.Now()
+				err := put(t.Context(), s, "k", "v")
+				switch {
+				case err != nil && time.Since(begin) >= lifetime:
+					return err // the new token may have expired too
+				case err != nil:
+					t.Error(err)
+				case s.memberOrder()[0].currentToken() == first:
+					t.Error("the token is the same")
+				}
+				return nil
+			})
 		})
 	}
 }
@@ -85,18 +96,16 @@ func awaitEnd(t *testing.T, e *etcdtest.Cluster, token string) {
 		t.Fatal(err)
 	}
 	defer c.Close() //nolint:errcheck // no calls are in progress
-	tick := time.NewTicker(4 * time.Second)
-	defer tick.Stop()
-	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); <-tick.C {
-		if _, err := c.Get(withTokenMetadata(t.Context(), token), "belfry/k"); errors.Is(err, rpctypes.ErrInvalidAuthToken) {
-			return
-		}
-	}
-	t.Fatalf("the token is still good after %v", waitTimeout)
+	waitfor.Condition(t, "the token has expired", func() bool {
+		<-time.After(4 * time.Second)
+		_, err := c.Get(withTokenMetadata(t.Context(), token), "belfry/k")
+		return errors.Is(err, rpctypes.ErrInvalidAuthToken)
+	})
 }
 
 // TestTokenForgotten invalidates the auth token by restarting the server and by changing its users.
 func TestTokenForgotten(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	e.Users("secret", pod())
 	s := open(t, as("pod:one", e.URL("")))
@@ -108,7 +117,7 @@ func TestTokenForgotten(t *testing.T) {
 		if err := change(); err != nil {
 			t.Fatal(err)
 		}
-		proctest.Eventually(t, waitTimeout, "after "+name+" a change is carried out", func() bool {
+		waitfor.Condition(t, "after "+name+" a change is carried out", func() bool {
 			err := put(t.Context(), s, "k", "v")
 			if errors.Is(err, core.ErrRefused) {
 				t.Errorf("%s: %v", name, err)
@@ -120,6 +129,7 @@ func TestTokenForgotten(t *testing.T) {
 
 // TestUsersComeLater configures credentials before the server enables authentication.
 func TestUsersComeLater(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, as("pod:one", e.URL("")))
 	nobody := open(t, e.URL(""))
@@ -146,6 +156,7 @@ func TestUsersComeLater(t *testing.T) {
 // TestNewPassword rotates the password of a running store, first on the server and then in the
 // password file.
 func TestNewPassword(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	e.Users("secret", pod())
 	file := filepath.Join(t.TempDir(), "password")
@@ -178,6 +189,7 @@ func TestNewPassword(t *testing.T) {
 
 // TestPermissionTaken revokes a running store's access to its keys, and then restores it.
 func TestPermissionTaken(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	e.Users("secret", pod())
 	s := open(t, as("pod:one", e.URL("")))
@@ -203,9 +215,10 @@ func TestPermissionTaken(t *testing.T) {
 // TestStreamLogsIn checks that the store logs in when its first request is a stream, as for a
 // watch.
 func TestStreamLogsIn(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	e.Users("secret", pod())
-	settings, err := ParseURL(as("pod:one", e.URL("")))
+	settings, err := ParseURL(as("pod:one", e.URL(longTimeout)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -215,7 +228,7 @@ func TestStreamLogsIn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer cancel()
 	watch := c.Watch(ctx, "belfry/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 	if r := <-watch; r.Err() != nil || !r.Created {

@@ -3,23 +3,20 @@ package etcd
 import (
 	"context"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/goleak"
 
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// waitTimeout is how long tests wait for events that take well under a second on an idle machine.
-const waitTimeout = 60 * time.Second
-
 // open opens a store that is closed when the test ends.
 func open(t *testing.T, url string) *Store {
 	t.Helper()
-	s, err := Open(t.Context(), url)
+	s, err := tryOpen(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,10 +57,10 @@ func get(ctx context.Context, s *Store, key string) (value string, err error) {
 	return value, err
 }
 
-// stored reads a key with a direct client, waiting for up to waitTimeout.
+// stored reads a key with a direct client.
 func stored(t *testing.T, c *clientv3.Client, s *Store, key string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer cancel()
 	r, err := c.Get(ctx, s.keys.record(key))
 	if err != nil {

@@ -86,8 +86,9 @@ func pageThrough(all []string, prefix string, limit int) (got []string, visited,
 // TestBacklog reads due records page by page, like a pod that is catching up. Processed records
 // leave the index while new records become due.
 func TestBacklog(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, e.URL(""))
 	q := core.DueQuery{Queue: "q", Stripes: allStripes(64), To: time.UnixMicro(1 << 60), Limit: 50}
 	due := make(map[string]core.Record)
 	add := func(prefix string, gap int64) {

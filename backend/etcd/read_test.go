@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // allStripes returns the stripes 0 to n-1.
@@ -54,7 +54,7 @@ func wholeDue(t *testing.T, s *Store, q core.DueQuery) (all []core.Record) {
 func TestDuePages(t *testing.T) {
 	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, e.URL(""))
 	var ops []core.Op
 	for i, op := range creations("a", core.MaxBatch, 50) {
 		if op.Old.Stripe = i * 4 % 4096; i%3 == 0 {
@@ -81,8 +81,9 @@ func TestDuePages(t *testing.T) {
 // TestStrayEntries checks that Due skips stale index entries and a corrupt record, and returns the
 // records after them.
 func TestStrayEntries(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, c := open(t, e.URL(longTimeout)), e.Client(t)
+	s, c := open(t, e.URL("")), e.Client(t)
 	ops := creations("z", 1, 10)
 	ops = append(ops, creations("newer", 1, 10)...)
 	_, recs := apply(t, s, ops)
@@ -112,8 +113,9 @@ func write(t *testing.T, c *clientv3.Client, key, value string) {
 
 // TestDueAmidCompaction reads while every revision is compacted immediately.
 func TestDueAmidCompaction(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, writer, c := open(t, e.URL(longTimeout)), open(t, e.URL(longTimeout)), e.Client(t)
+	s, writer, c := open(t, e.URL("")), open(t, e.URL("")), e.Client(t)
 	_, recs := apply(t, s, creations("a", 200, 10))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -149,18 +151,22 @@ func TestDueAmidCompaction(t *testing.T) {
 // TestSlowPage checks that List requests fewer records after a large page times out.
 func TestSlowPage(t *testing.T) {
 	f := startFake(t, "3.6.0")
-	s := open(t, "etcd://"+f.addr+"?timeout=300ms")
-	f.most.Store(table.PageBytes / core.MaxSpec)
-	if _, err := s.List(t.Context(), core.ListQuery{Limit: 200, Spec: true}); err != nil {
-		t.Error(err)
-	}
+	withGrowingTimeout(t, "a new store lists a page", func(timeout time.Duration) error {
+		f.most.Store(0)
+		s := open(t, "etcd://"+f.addr)
+		setTimeout(s, timeout)
+		f.most.Store(table.PageBytes / core.MaxSpec)
+		_, err := s.List(t.Context(), core.ListQuery{Limit: 200, Spec: true})
+		return err
+	})
 }
 
 // TestTrim exceeds the incident limit. The oldest incidents must be deleted and the newest 10,000
 // kept.
 func TestTrim(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s, c := open(t, e.URL(longTimeout)), e.Client(t)
+	s, c := open(t, e.URL("")), e.Client(t)
 	count := func() int64 {
 		r, err := c.Get(t.Context(), s.keys.incidents(), clientv3.WithPrefix(), clientv3.WithCountOnly())
 		if err != nil {
@@ -178,8 +184,9 @@ func TestTrim(t *testing.T) {
 			}
 		}
 		apply(t, s, ops)
+		s.calls.Wait() // the store starts no trim while an earlier trim is running
 	}
-	proctest.Eventually(t, waitTimeout, "the oldest incidents are removed", func() bool { return count() < trimThreshold+20*core.MaxEntries })
+	waitfor.Condition(t, "the oldest incidents are removed", func() bool { return count() < trimThreshold+20*core.MaxEntries })
 	if n := count(); n < 10_000 {
 		t.Errorf("%d incidents are left", n)
 	}

@@ -24,8 +24,9 @@ func movesOf(recs []core.Record, by time.Duration) []core.Op {
 // TestSharedTransactions checks that a conflict in a shared transaction does not prevent the other
 // updates from being applied.
 func TestSharedTransactions(t *testing.T) {
+	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, e.URL(""))
 	const n = 3*maxShared + 1
 	_, recs := apply(t, s, creations("a", n, 10))
 	if txns, moved := apply(t, s, movesOf(recs, time.Second)); txns != 1 {
@@ -71,7 +72,7 @@ func stripes(n int) []int {
 // time.
 func BenchmarkMoves(b *testing.B) {
 	e := etcdtest.Start(b, etcdtest.Options{})
-	s, err := Open(b.Context(), e.URL(longTimeout))
+	s, err := tryOpen(b.Context(), e.URL(""))
 	if err != nil {
 		b.Fatal(err)
 	}

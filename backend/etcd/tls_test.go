@@ -16,6 +16,7 @@ import (
 
 // TestTLS opens a store with a correct TLS configuration and with several incorrect ones.
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	a, other := proctest.NewAuthority(t), proctest.NewAuthority(t)
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Authority: a, ClientCerts: true})
 	own, wrong := a.Sign("pod", time.Now().Add(time.Hour)), other.Sign("pod", time.Now().Add(time.Hour))
@@ -41,7 +42,7 @@ func TestTLS(t *testing.T) {
 		e.URL("tls_ca=" + a.File + certificate(wrong)):       "tls_cert=",
 		strings.Replace(e.URL(""), "etcds://", "etcd://", 1): "etcds://",
 	} {
-		if _, err := Open(t.Context(), url); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := tryOpen(t.Context(), url); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", url, err, want)
 		}
 	}
@@ -50,7 +51,7 @@ func TestTLS(t *testing.T) {
 // refusedAt opens a store that must fail with ErrRefused, and returns the error.
 func refusedAt(t *testing.T, url string) error {
 	t.Helper()
-	s, err := Open(t.Context(), url)
+	s, err := tryOpen(t.Context(), url)
 	if err == nil {
 		_ = s.Close()
 		t.Fatalf("%s: no error", url)
@@ -63,6 +64,7 @@ func refusedAt(t *testing.T, url string) error {
 
 // TestServerCertificates presents invalid server certificates to the client.
 func TestServerCertificates(t *testing.T) {
+	t.Parallel()
 	a := proctest.NewAuthority(t)
 	late := a.Sign("127.0.0.1", time.Now().Add(-time.Minute))
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Authority: a, Certificate: late})
@@ -81,6 +83,7 @@ func TestServerCertificates(t *testing.T) {
 
 // TestCertificateIsUser authenticates as the user named in the client certificate.
 func TestCertificateIsUser(t *testing.T) {
+	t.Parallel()
 	a := proctest.NewAuthority(t)
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Authority: a, ClientCerts: true})
 	e.Users("secret", pod())
@@ -102,7 +105,8 @@ func TestCertificateIsUser(t *testing.T) {
 }
 
 // TestNoEtcd opens endpoints that are not a usable etcd server.
-func TestNoEtcd(t *testing.T) {
+func TestNoEtcd(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -111,21 +115,21 @@ func TestNoEtcd(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	etcd := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	closed := proctest.StartProxy(t, "127.0.0.1:1") // nothing listens at the proxy's target
+	closed := proctest.StartProxy(t, proctest.QuietAddr(t)) // nothing listens at the proxy's target
 	for name, tc := range map[string]struct{ url, want string }{
 		"silent":   {"etcd://" + silent.Addr().String() + "?timeout=300ms", "could not connect within 300ms"},
 		"web":      {"etcd://" + web.Listener.Addr().String(), "the server either requires TLS or is not etcd"},
 		"plain":    {"etcds://" + etcd.Members[0].Addr, `use "etcd://"`},
 		"closed":   {"etcd://" + closed.Addr, "use etcds://"},
-		"nobody":   {"etcd://127.0.0.1:1", "connection refused"},
-		"no name":  {"etcd://nowhere.invalid", "no such host"},
+		"nobody":   {"etcd://" + proctest.QuietAddr(t), "connection refused"},
+		"no name":  {"etcd://nowhere..invalid", "no such host"}, // the empty label prevents a DNS query
 		"fake 3.4": {"etcd://" + startFake(t, "3.4.34").addr, "etcd 3.4.34 is too old; upgrade it to 3.5"},
 		"fake 2":   {"etcd://" + startFake(t, "2.3.8").addr, "too old"},
 		"fake":     {"etcd://" + startFake(t, "unknown").addr, "may not be etcd"},
 		"no limit": {"etcd://" + etcd.Members[0].Addr + "?max_txn_ops=129", "--max-txn-ops=129"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, err := Open(t.Context(), tc.url)
+			s, err := tryOpen(t.Context(), tc.url)
 			if err == nil {
 				_ = s.Close()
 				t.Fatal("no error")

@@ -14,24 +14,14 @@ import (
 	"github.com/belfry-io/belfry/backend/backendtest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // onOlderLines runs a test on every etcd minor version except the newest, and on a release that
 // reports its status only to root.
 func onOlderLines(t *testing.T, test func(t *testing.T, line etcdtest.Version)) {
 	t.Helper()
-	onLines(t, []etcdtest.Version{etcdtest.Previous, etcdtest.Oldest, etcdtest.Guarded}, test)
-}
-
-// onEachLine is like onOlderLines, but includes the newest minor version.
-func onEachLine(t *testing.T, test func(t *testing.T, line etcdtest.Version)) {
-	t.Helper()
-	onLines(t, []etcdtest.Version{etcdtest.Newest, etcdtest.Previous, etcdtest.Oldest, etcdtest.Guarded}, test)
-}
-
-func onLines(t *testing.T, lines []etcdtest.Version, test func(t *testing.T, line etcdtest.Version)) {
-	t.Helper()
-	for _, line := range lines {
+	for _, line := range []etcdtest.Version{etcdtest.Previous, etcdtest.Oldest, etcdtest.Guarded} {
 		t.Run(line.String(), func(t *testing.T) {
 			t.Parallel()
 			test(t, line)
@@ -39,9 +29,9 @@ func onLines(t *testing.T, lines []etcdtest.Version, test func(t *testing.T, lin
 	}
 }
 
-// TestContractLines runs the contract cases that depend on differences between etcd minor versions.
+// TestRelease_ContractLines runs the contract cases that depend on differences between etcd minor versions.
 // TestContract runs all cases.
-func TestContractLines(t *testing.T) {
+func TestRelease_ContractLines(t *testing.T) {
 	t.Parallel()
 	chosen := func(c backendtest.Case) bool {
 		return strings.Contains(c.Name, "session") || strings.Contains(c.Name, "watch") ||
@@ -60,42 +50,63 @@ func TestContractLines(t *testing.T) {
 	})
 }
 
-// TestSessionOutlivesLease sends heartbeats for much longer than the lease TTL, as the user from
-// docs/operations/etcd.md.
 func TestSessionOutlivesLease(t *testing.T) {
 	t.Parallel()
-	onEachLine(t, func(t *testing.T, line etcdtest.Version) {
-		e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Line: line, Args: []string{"--bcrypt-cost", "4"}})
-		e.Users("secret", pod())
-		s := open(t, as("pod:one", e.URL(longTimeout)))
-		n := openSession(t, s, "one", time.Second)
-		heartbeat := time.NewTicker(200 * time.Millisecond)
-		defer heartbeat.Stop()
-		for end := time.Now().Add(3 * leaseTTLs * n.TTL); time.Now().Before(end); <-heartbeat.C {
-			n = renewSession(t, s, n)
-		}
-	})
+	checkHeartbeatsExtendLease(t, etcdtest.Newest)
 }
 
-// TestCheckLines checks the findings that an unprivileged user gets for a healthy server. A server
-// that hides its status must be reported.
-func TestCheckLines(t *testing.T) {
+func TestRelease_SessionOutlivesLeaseOnOlderLines(t *testing.T) {
 	t.Parallel()
-	onEachLine(t, func(t *testing.T, line etcdtest.Version) {
-		e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Line: line, Args: []string{"--bcrypt-cost", "4"}})
-		e.Users("secret", pod())
-		s := open(t, as("pod:one", e.URL(longTimeout)))
-		_, hidden := found(t, s, "version", "only to the root user")
-		if hidden != (line == etcdtest.Guarded) {
-			t.Errorf("that the version is hidden is found: %t", hidden)
+	onOlderLines(t, checkHeartbeatsExtendLease)
+}
+
+// checkHeartbeatsExtendLease checks that a heartbeat extends the session's lease each time a third
+// of the lease has passed, as the user from docs/operations/etcd.md. It backdates the last renewal,
+// because a lease that is short enough to wait for could expire during a stall.
+func checkHeartbeatsExtendLease(t *testing.T, line etcdtest.Version) {
+	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Line: line, Args: []string{"--bcrypt-cost", "4"}})
+	e.Users("secret", pod())
+	s, raw := open(t, as("pod:one", e.URL(""))), e.Client(t)
+	n := openSession(t, s, "one", time.Hour)
+	id := keyOf(t, raw, s.keys.session(n.ID)).GetLease()
+	for range 2 {
+		wantExtended(t, raw, id, "a heartbeat", func() {
+			s.leases.recordKeepAlive(n.ID, ownLeaseOf(s, n.ID).renewedAt.Add(-leaseTTLs*n.TTL/3))
+			n = renewSession(t, s, n)
+		})
+		waitfor.Condition(t, "the keep-alive has returned", func() bool { return !ownLeaseOf(s, n.ID).busy })
+	}
+	if got := keyOf(t, raw, s.keys.session(n.ID)).GetLease(); got != id {
+		t.Errorf("the session moved from lease %x to %x", id, got)
+	}
+}
+
+func TestCheckAsUser(t *testing.T) {
+	t.Parallel()
+	checkFindingsAsUser(t, etcdtest.Newest)
+}
+
+func TestRelease_CheckAsUserOnOlderLines(t *testing.T) {
+	t.Parallel()
+	onOlderLines(t, checkFindingsAsUser)
+}
+
+// checkFindingsAsUser checks the findings that an unprivileged user gets for a healthy server. A
+// server that hides its status must be reported.
+func checkFindingsAsUser(t *testing.T, line etcdtest.Version) {
+	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Line: line, Args: []string{"--bcrypt-cost", "4"}})
+	e.Users("secret", pod())
+	s := open(t, as("pod:one", e.URL("")))
+	_, hidden := found(t, s, "version", "only to the root user")
+	if hidden != (line == etcdtest.Guarded) {
+		t.Errorf("that the version is hidden is found: %t", hidden)
+	}
+	all, err := s.Check(t.Context())
+	for _, f := range all {
+		if f.Setting != "version" && f.Setting != "members" { // the cluster has only one member
+			t.Errorf("found %+v, %v", f, err)
 		}
-		all, err := s.Check(t.Context())
-		for _, f := range all {
-			if f.Setting != "version" && f.Setting != "members" { // the cluster has only one member
-				t.Errorf("found %+v, %v", f, err)
-			}
-		}
-	})
+	}
 }
 
 // TestUnsafeVersion checks that Open warns about releases that can corrupt data, and not about
@@ -105,7 +116,7 @@ func TestUnsafeVersion(t *testing.T) {
 	for version, wantWarning := range map[string]bool{"3.5.0": true, "3.5.5": true, "3.5.6": false, "3.6.0": false} {
 		var log bytes.Buffer
 		ctx := backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
-		s, err := Open(ctx, "etcd://"+startFake(t, version).addr)
+		s, err := tryOpen(ctx, "etcd://"+startFake(t, version).addr)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,9 @@
 package etcd
 
 import (
+	"bytes"
+	"errors"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -8,31 +11,30 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestWatchBeginsAnywhere makes a member accept a watch request and never respond, while the store
 // switches to another member. The store must not wait for that watch.
 func TestWatchBeginsAnywhere(t *testing.T) {
 	f := startFake(t, "3.6.0")
-	s := open(t, "etcd://"+f.addr+"?timeout=200ms")
+	s := open(t, "etcd://"+f.addr)
+	setTimeout(s, 200*time.Millisecond)
 	ended := make(chan error, 2)
 	go func() { ended <- s.watchOnce(t.Context(), make(chan core.Change, 1)) }()
 	go func() { s.watchSessions(t.Context()); ended <- nil }()
 	for range 2 {
-		select {
-		case <-ended:
-		case <-time.After(waitTimeout / 4):
-			t.Fatal("it waits for a watch that does not begin")
-		}
+		_ = waitfor.Value(t, "the store gives up a watch that does not begin", ended)
 	}
 }
 
-// TestWatchesLogIn starts a second watch after the token of a running watch has expired.
-func TestWatchesLogIn(t *testing.T) {
+// TestRelease_WatchesLogIn starts a second watch after the token of a running watch has expired.
+func TestRelease_WatchesLogIn(t *testing.T) {
+	t.Parallel()
 	key := proctest.NewAuthority(t).Sign("tokens", time.Now().Add(time.Hour)).Key
-	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--auth-token", "jwt,sign-method=ES256,ttl=2s,priv-key=" + key}})
+	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--auth-token", "jwt,sign-method=ES256,ttl=3s,priv-key=" + key}})
 	e.Users("secret", pod())
-	s := open(t, as("pod:one", e.URL(longTimeout)))
+	s := awaitOpen(t, as("pod:one", e.URL("")))
 	awaitChange(t, listenTo(t, s), s, "first")
 	awaitEnd(t, e, s.memberOrder()[0].currentToken())
 	awaitChange(t, listenTo(t, s), s, "second")
@@ -41,14 +43,16 @@ func TestWatchesLogIn(t *testing.T) {
 // TestLiveClientIsInUse makes another call switch members while a watch is about to query the
 // current member.
 func TestLiveClientIsInUse(t *testing.T) {
-	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true})
-	s := open(t, e.URL(longTimeout))
+	s := open(t, "etcd://"+startFake(t, "3.6.0").addr+","+startFake(t, "3.6.0").addr)
 	m := s.memberOrder()[0]
 	m.mu.Lock()
-	time.AfterFunc(200*time.Millisecond, func() { // liveClient must be waiting for the member's client by then, or the test proves nothing
+	go func() {
+		defer m.mu.Unlock()
+		if err := waitfor.Poll(t.Context(), blockedOnClient); err != nil {
+			t.Error(err)
+		}
 		s.switchMember(m)
-		m.mu.Unlock()
-	})
+	}()
 	c, switched, err := s.liveClient(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -60,6 +64,16 @@ func TestLiveClientIsInUse(t *testing.T) {
 			t.Errorf("%s is to be watched until the store leaves %s", at, s.memberOrder()[0].addr)
 		}
 	}
+}
+
+// blockedOnClient returns an error unless a goroutine is inside member.client. Its test must not
+// run in parallel with other tests.
+func blockedOnClient() error {
+	stacks := make([]byte, 1<<20)
+	if !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("(*member).client(")) {
+		return errors.New("no call is waiting for a member's client")
+	}
+	return nil
 }
 
 // TestSessionsOnly checks that the session watch's range contains no keys that Apply writes.
