@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -24,7 +25,7 @@ var accessScript string
 // accessibility tree.
 func (v *visitor) unnamedControls() []string {
 	v.t.Helper()
-	ctx, cancel := context.WithTimeout(v.ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(v.ctx, waitfor.Limit)
 	defer cancel()
 	tree, err := chromedp.Call(ctx, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{})
 	if err != nil {
@@ -60,11 +61,13 @@ func (v *visitor) accessibilityProblems() []string {
 // TestDashboardAccessibility checks accessible names, text contrast and focus indicators on every
 // page. Contrast and focus are checked in both light and dark mode.
 func TestDashboardAccessibility(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{Check: func(context.Context) ([]core.Finding, error) {
 		return []core.Finding{{Problem: "it could be better", Remedy: "fix it"}}, nil
 	}})
-	v.put(hourly("team/work", "work"), hourly("bad", "bad"), hourly("orphan", "nowhere"), hourly("paused", "work"),
-		core.Job{ID: "tries", Handler: "bad", Schedule: core.Every(time.Hour), Retry: core.Retry{Max: 3, Delay: time.Hour}},
+	tries := hourly("tries", "bad")
+	tries.Retry = core.Retry{Max: 3, Delay: time.Hour}
+	v.put(hourly("team/work", "work"), hourly("bad", "bad"), hourly("orphan", "nowhere"), hourly("paused", "work"), tries,
 		core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second)})
 	if err := v.s.Pause(t.Context(), "paused", "a reason", time.Time{}); err != nil {
 		t.Fatal(err)
@@ -74,7 +77,7 @@ func TestDashboardAccessibility(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	v.do("wait for the runs", desktop(), emulateFocus, chromedp.Navigate(v.base+"#/jobs"), see("retrying"), see("no luck"))
+	v.do("wait for the runs", desktop(), navigate(v.base+"#/jobs"), see("retrying"), see("no luck"))
 	for _, p := range []struct{ name, hash, text string }{
 		{"now", "#/", "24-hour timeline"},
 		{"jobs", "#/jobs", "no pod can run it"},
@@ -86,7 +89,7 @@ func TestDashboardAccessibility(t *testing.T) {
 		{"calendars", "#/calendars", "No calendars yet"},
 		{"no job", "#/jobs/none", "Job none not found"},
 	} {
-		v.do(p.name, chromedp.Navigate("about:blank"), light, chromedp.Navigate(v.base+p.hash), see(p.text))
+		v.do(p.name, navigate("about:blank"), light, navigate(v.base+p.hash), see(p.text))
 		evaluate[int](v, `[...document.querySelectorAll("details")].map(d => d.open = true).length`) // which sections are collapsed depends on the time of day
 		for _, b := range v.accessibilityProblems() {
 			t.Errorf("%s: %s", p.name, b)
@@ -96,7 +99,7 @@ func TestDashboardAccessibility(t *testing.T) {
 			t.Errorf("%s, dark mode: %s", p.name, b)
 		}
 	}
-	v.do("a dialog", chromedp.Navigate(v.base+"#/jobs/bad"), see("Explanation"), click(`.head [data-do=pause]`), see("Reason (visible to all users)"))
+	v.do("a dialog", navigate(v.base+"#/jobs/bad"), see("Explanation"), click(`.head [data-do=pause]`), see("Reason (visible to all users)"))
 	for _, b := range v.accessibilityProblems() {
 		t.Errorf("dialog: %s", b)
 	}
@@ -106,8 +109,9 @@ func TestDashboardAccessibility(t *testing.T) {
 // TestAccessibilityChecksFindProblems checks that the accessibility checks detect deliberately
 // inserted problems.
 func TestAccessibilityChecksFindProblems(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	v.do("an empty page", desktop(), emulateFocus, chromedp.Navigate(v.base+"#/new"), see("Schedule"))
+	v.do("an empty page", desktop(), navigate(v.base+"#/new"), see("Schedule"))
 	if found := v.accessibilityProblems(); len(found) > 0 {
 		t.Errorf("problems on the unmodified page: %v", found)
 	}

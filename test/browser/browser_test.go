@@ -11,16 +11,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -28,6 +25,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -42,27 +40,11 @@ type visitor struct {
 	errors []string // script errors and Content-Security-Policy violations
 }
 
-// findBrowser returns the path of Chromium. If Chromium is missing, it skips the test, or fails it
-// if BELFRY_REQUIRE includes "browser".
-func findBrowser(t *testing.T) string {
-	t.Helper()
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	if slices.Contains(strings.Split(os.Getenv("BELFRY_REQUIRE"), ","), "browser") {
-		t.Fatal("Chromium is required (BELFRY_REQUIRE) and not on the PATH: ./setup.sh installs it")
-	}
-	t.Skip("NOT TESTED: no Chromium (BELFRY_REQUIRE=browser makes this a failure)")
-	return ""
-}
-
 // startPod runs a pod on store until the test ends. Its handlers are work (succeeds), bad (fails),
 // long (runs until cancelled), later (snoozes) and flaky (fails once).
 func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	t.Helper()
-	s, err := core.New(store, &core.Options{Name: "p", OnEvent: func(core.Event) {}})
+	s, err := core.New(store, &core.Options{Name: "p", SessionTTL: waitfor.Limit, OnEvent: func(core.Event) {}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,9 +79,15 @@ func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	return s
 }
 
+// hourly returns a job whose first fire time is long after the test has ended.
 func hourly(id, handler string) core.Job {
-	return core.Job{ID: id, Handler: handler, Schedule: core.Every(time.Hour)}
+	first := time.Now().Add(50 * time.Minute).Truncate(time.Minute)
+	return core.Job{ID: id, Handler: handler, Schedule: core.Every(time.Hour).From(first)}
 }
+
+// distantHour returns the hour of the day, in a zone, that is furthest from now. A cron job at that
+// hour does not fire during the test.
+func distantHour(zone *time.Location) int { return time.Now().Add(12 * time.Hour).In(zone).Hour() }
 
 func (v *visitor) put(jobs ...core.Job) {
 	v.t.Helper()
@@ -113,10 +101,10 @@ func newVisitor(t *testing.T, opts web.Options) *visitor {
 	return visit(t, memory.New(), opts)
 }
 
-// visit starts a pod on store and a browser. It closes the store when the test ends.
+// visit starts a pod on store and opens a browser window. It closes the store when the test ends.
 func visit(t *testing.T, store core.Store, opts web.Options) *visitor {
 	t.Helper()
-	path := findBrowser(t)
+	findBrowser(t)
 	v := &visitor{t: t, s: startPod(t, store)}
 	opts.Logger = slog.New(slog.DiscardHandler)
 	streams, stop := context.WithCancel(t.Context())
@@ -125,16 +113,9 @@ func visit(t *testing.T, store core.Store, opts web.Options) *visitor {
 	server.Start()
 	t.Cleanup(func() { stop(); server.Close() })
 	v.base = server.URL + "/belfry/"
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
-		chromedp.WSURLReadTimeout(2*time.Minute), chromedp.Env("LANGUAGE=en_GB", "LC_ALL=en_GB.UTF-8", "TZ=UTC"),
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")) // blocks requests to any other host
-	allocated, free := chromedp.NewExecAllocator(t.Context(), options...)
-	t.Cleanup(free)
-	ctx, closeTab := chromedp.NewContext(allocated)
-	t.Cleanup(closeTab)
-	v.ctx = ctx
-	v.do("start the browser")
-	err := chromedp.Listen(ctx, func(ev any) {
+	v.ctx = newWindow(t)
+	v.do("prepare the window", addPageScript, emulateFocus)
+	err := chromedp.Listen(v.ctx, func(ev any) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		switch ev := ev.(type) {
@@ -156,30 +137,25 @@ func visit(t *testing.T, store core.Store, opts web.Options) *visitor {
 	return v
 }
 
-type step = chromedp.Action[chromedp.Void]
-
-// do runs browser steps and fails the test on an error. The timeout is generous for busy machines,
-// because steps wait for page content and never sleep.
+// do runs browser steps and fails the test on an error. Steps wait for page content and never sleep.
 func (v *visitor) do(what string, steps ...step) {
 	v.t.Helper()
-	ctx, cancel := context.WithTimeout(v.ctx, 2*time.Minute)
+	ctx, cancel := context.WithTimeout(v.ctx, waitfor.Limit)
 	defer cancel()
-	if len(steps) == 0 { // this call starts the browser, which would exit when a shorter context ends
-		ctx = v.ctx
-	}
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		last, stop := context.WithTimeout(v.ctx, 10*time.Second)
+		last, stop := context.WithTimeout(v.ctx, waitfor.Limit)
 		defer stop()
 		v.shot("failed")
+		v.checkScriptErrors()
 		text, _ := chromedp.Run(last, chromedp.Evaluate[string](`document.body.innerText`)) // the page may not exist
-		v.t.Fatalf("%s: %v; the page has:\n%s\n%v", what, err, text, v.errors)
+		v.t.Fatalf("%s: %v; the page has:\n%s", what, err, text)
 	}
 }
 
 // evaluate evaluates a JavaScript expression on the page.
 func evaluate[T any](v *visitor, expression string) T {
 	v.t.Helper()
-	ctx, cancel := context.WithTimeout(v.ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(v.ctx, waitfor.Limit)
 	defer cancel()
 	result, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	if err != nil {
@@ -187,33 +163,6 @@ func evaluate[T any](v *visitor, expression string) T {
 	}
 	return result
 }
-
-// wait waits until a JavaScript expression is true.
-func wait(expression string) step {
-	return func(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
-		poll := chromedp.Poll[bool](expression, chromedp.WithPollingInterval(100*time.Millisecond), chromedp.WithPollingTimeout(0))
-		for {
-			_, err := poll(ctx, t)
-			if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), "-32000") { // error -32000 means that a page load interrupted the poll, so retry
-				return chromedp.Void{}, err
-			}
-		}
-	}
-}
-
-// see waits until the page contains text.
-func see(text string) step { return wait(fmt.Sprintf(`document.body.innerText.includes(%q)`, text)) }
-
-// closed waits until no dialog is open. An open dialog would capture keystrokes.
-func closed(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
-	return wait(`!document.querySelector("dialog")`)(ctx, t)
-}
-
-func click(selector string) step { return chromedp.Click(selector) }
-
-// typeIn sets a field's value in one step, because simulated keys do not reach a field while its
-// suggestion list is open.
-func typeIn(selector, text string) step { return chromedp.SetValue(selector, text) }
 
 // shot saves a screenshot if BELFRY_SHOTS is set to a directory.
 func (v *visitor) shot(name string) {
@@ -230,38 +179,17 @@ func (v *visitor) shot(name string) {
 	}
 }
 
-// dark emulates a device in dark mode.
-func dark(ctx context.Context, _ *chromedp.Target) (chromedp.Void, error) { return scheme(ctx, "dark") }
-
-func light(ctx context.Context, _ *chromedp.Target) (chromedp.Void, error) {
-	return scheme(ctx, "light")
-}
-
-func scheme(ctx context.Context, name string) (chromedp.Void, error) {
-	_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: name}},
-	})
-	return chromedp.Void{}, err
-}
-
-// emulateFocus makes the page behave as if its window were active, which it needs in order to show
-// focus indicators.
-func emulateFocus(ctx context.Context, _ *chromedp.Target) (chromedp.Void, error) {
-	_, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
-	return chromedp.Void{}, err
-}
-
-func desktop() step { return chromedp.EmulateViewport(1280, 900) }
-
 // TestDashboard adds a job, edits it concurrently with another client, and then runs, pauses,
 // resumes and skips it.
 func TestDashboard(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	v.do("the first page", desktop(), chromedp.Navigate(v.base), see("No jobs yet"), click(`a.button.main`))
+	v.do("the first page", desktop(), navigate(v.base), see("No jobs yet"), click(`a.button.main`))
 	const evil = `<img src=x onerror=alert(1)>`
+	hour := distantHour(time.FixedZone("Asia/Seoul", 9*60*60))
 	v.do("add a job",
-		see("New job"), typeIn("#f-id", "team/backup"), typeIn("#f-schedule", "0 9 * * MON-FRI"), typeIn("#f-zone", "Asia/Seoul"), see("At 09:00, Monday to Friday"),
-		typeIn("#f-handler", "work"), typeIn("#f-payload", fmt.Sprintf(`{"x": %q}`, evil)))
+		see("New job"), typeIn("#f-id", "team/backup"), typeIn("#f-schedule", fmt.Sprintf("0 %d * * MON-FRI", hour)), typeIn("#f-zone", "Asia/Seoul"),
+		see(fmt.Sprintf("At %02d:00, Monday to Friday", hour)), typeIn("#f-handler", "work"), typeIn("#f-payload", fmt.Sprintf(`{"x": %q}`, evil)))
 	v.shot("new")
 	v.do("save it", click("form.edit .main"), see("Added team/backup"), see("Next run"), see(evil))
 	v.do("edit it", click(`[href^="#/edit"]`), see("Edit team/backup"))
@@ -281,9 +209,10 @@ func TestDashboard(t *testing.T) {
 // TestDashboardShowsLiveOutput checks that the job page shows a run's output while it runs, and
 // afterwards shows who cancelled the run.
 func TestDashboardShowsLiveOutput(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{User: func(*http.Request) (string, bool) { return "ann", true }})
 	v.put(hourly("copy", "long"))
-	v.do("run it", desktop(), chromedp.Navigate(v.base+"#/jobs/copy"), see("Definition"), click(`.head [data-do=run]`), see("Run copy now?"), click("dialog .main"), closed)
+	v.do("run it", desktop(), navigate(v.base+"#/jobs/copy"), see("Definition"), click(`.head [data-do=run]`), see("Run copy now?"), click("dialog .main"), closed)
 	v.do("watch the output", see("Output so far"), see("copied <b>half</b> of it"))
 	v.shot("live")
 	v.do("cancel it", click(`[data-do=cancel]`), see("Cancel the run of copy?"), click("dialog .main"), closed, see("Run cancelled by ann"))
@@ -292,10 +221,11 @@ func TestDashboardShowsLiveOutput(t *testing.T) {
 
 // TestDashboardKeyboardShortcuts operates the dashboard without a mouse.
 func TestDashboardKeyboardShortcuts(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("mail/digest", "work"), hourly("mail/bounces", "bad"))
-	v.do("find a job", desktop(), chromedp.Navigate(v.base+"#/"), see("2 jobs on 1 pod"), chromedp.KeyEvent("/"), chromedp.KeyEvent("boun"),
-		see("every hour"), chromedp.KeyEvent(kb.Enter), see("Definition"))
+	v.do("find a job", desktop(), navigate(v.base+"#/"), see("2 jobs on 1 pod"), chromedp.KeyEvent("/"), chromedp.KeyEvent("boun"),
+		firstResult("mail/bounces"), see("every hour"), chromedp.KeyEvent(kb.Enter), see("Definition"))
 	v.do("run it", chromedp.KeyEvent("r"), see("Run mail/bounces now?"), chromedp.KeyEvent(kb.Enter), see("no luck"), closed)
 	v.do("pause it", chromedp.KeyEvent("p"), see("Pause mail/bounces"), chromedp.KeyEvent("why not"), chromedp.KeyEvent(kb.Enter), see("why not"), closed)
 	v.do("read the keys", chromedp.KeyEvent("?"), see("next job or fire time"), chromedp.KeyEvent(kb.Escape), closed)
@@ -305,9 +235,10 @@ func TestDashboardKeyboardShortcuts(t *testing.T) {
 // TestDashboardAsksForTheToken checks the sign-in dialog, and that a read-only user sees no action
 // buttons.
 func TestDashboardAsksForTheToken(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{Token: "a-long-token", ReadToken: "a-token-to-read"})
 	v.put(hourly("a", "work"))
-	v.do("come without a token", desktop(), chromedp.Navigate(v.base+"#/jobs/a"), see("Sign in"))
+	v.do("come without a token", desktop(), navigate(v.base+"#/jobs/a"), see("Sign in"))
 	v.do("guess", typeIn("dialog [name=token]", "x"), click("dialog .main"), see("The token is missing or wrong"))
 	v.do("read", typeIn("dialog [name=token]", "a-token-to-read"), click("dialog .main"), see("Definition"), see("read only"))
 	if evaluate[bool](v, `!!document.querySelector("[data-do=run], [href^='#/edit']")`) {
@@ -319,6 +250,7 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 // TestDashboardOnPhone checks that no page scrolls horizontally on a phone, and that every page
 // supports dark mode.
 func TestDashboardOnPhone(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	long := "a-folder-with-a-long-name/and-another-one/" + strings.Repeat("backup-", 8) + "x"
 	v.put(hourly(long, "work"), hourly("orphan", "nowhere"), hourly("bad", "bad"), core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second)})
@@ -335,7 +267,7 @@ func TestDashboardOnPhone(t *testing.T) {
 		{"phone-new", "#/new", "Schedule"},
 		{"phone-edit", "#/edit/bad", "Save"},
 	} {
-		v.do(p.name, chromedp.Navigate("about:blank"), chromedp.Navigate(v.base+p.hash), see(p.text))
+		v.do(p.name, navigate("about:blank"), navigate(v.base+p.hash), see(p.text))
 		if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
 			t.Errorf("%s is %d pixels wide", p.name, width)
 		}

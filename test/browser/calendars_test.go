@@ -17,12 +17,13 @@ const holidays = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\nBEGIN:VEVENT\r\n
 
 // TestCalendarImport creates a calendar from a file and then adds dates manually.
 func TestCalendarImport(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	file := filepath.Join(t.TempDir(), "holidays.ics")
 	if err := os.WriteFile(file, []byte(holidays), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	v.do("a new calendar", desktop(), chromedp.Navigate(v.base+"#/calendars"), see("No calendars yet"), click("[data-do=calendar]"), see("Or enter dates, one per line"))
+	v.do("a new calendar", desktop(), navigate(v.base+"#/calendars"), see("No calendars yet"), click("[data-do=calendar]"), see("Or enter dates, one per line"))
 	v.do("its file", typeIn("dialog [name=name]", "de"), chromedp.SetUploadFiles("dialog [name=file]", []string{file}), see("Next: Fri 25 Dec 2189 Christmas"))
 	v.do("save it", click("dialog .main"), closed, see("Saved de"), see("not used by any job"))
 	v.do("change it", click("[data-do=calendar][data-name=de]"), typeIn("dialog [name=text]", "2189-12-25 Christmas\n2189-12-28..2189-12-31 closed"), see("closed"), click("dialog .main"), closed)

@@ -4,17 +4,16 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/web"
 )
 
 // TestDialogSubmitsOnce clicks "Run now" again while the first request is in flight.
 func TestDialogSubmitsOnce(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "pay", Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow})
-	v.do("open the dialog", desktop(), chromedp.Navigate(v.base+"#/jobs/pay"), see("Definition"), click(`.head [data-do=run]`), see("Run pay now?"))
+	v.do("open the dialog", desktop(), navigate(v.base+"#/jobs/pay"), see("Definition"), click(`.head [data-do=run]`), see("Run pay now?"))
 	requests := evaluate[int](v, `{
 		const send = fetch, button = document.querySelector("dialog .main");
 		let posts = 0;
@@ -35,10 +34,11 @@ func TestDialogSubmitsOnce(t *testing.T) {
 
 // TestBulkRunRetriesOnlyFailedJobs submits a bulk "Run now" again after it has failed for one job.
 func TestBulkRunRetriesOnlyFailedJobs(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	a, b := core.Job{ID: "a", Handler: "work", Schedule: core.Manual()}, core.Job{ID: "b", Handler: "work", Schedule: core.Manual()}
 	v.put(a, b)
-	v.do("select both", desktop(), chromedp.Navigate(v.base+"#/jobs"), see("2 jobs"), click(`[data-do=choose][data-id=a]`), see("1 job selected"),
+	v.do("select both", desktop(), navigate(v.base+"#/jobs"), see("2 jobs"), click(`[data-do=choose][data-id=a]`), see("1 job selected"),
 		click(`.bulk [data-do=all]`), see("2 jobs selected"), click(`.bulk [data-do=run]`), see("Run 2 jobs now?"))
 	if err := v.s.Delete(t.Context(), "b"); err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestBulkRunRetriesOnlyFailedJobs(t *testing.T) {
 	v.put(b)
 	v.do("try again", click("dialog .main"), closed)
 	for _, id := range []string{"a", "b"} {
-		v.do("it runs", chromedp.Navigate(v.base+"#/jobs/"+id), wait(fmt.Sprintf(`document.querySelector("h1")?.textContent === %q`, id)), see("done with"))
+		v.do("it runs", navigate(v.base+"#/jobs/"+id), wait(fmt.Sprintf(`document.querySelector("h1")?.textContent === %q`, id)), see("done with"))
 		if j, err := v.s.Job(t.Context(), id); err != nil || j.Counts.Fires != 1 {
 			t.Errorf("%s has %d runs: %v", id, j.Counts.Fires, err)
 		}

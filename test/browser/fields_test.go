@@ -62,13 +62,14 @@ func (v *visitor) definition(id string) string {
 // TestFormHasEveryField checks that the form has an input for every job field, and that saving
 // changes only the edited fields.
 func TestFormHasEveryField(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.PutCalendar(t.Context(), core.Calendar{Name: "de", Days: []core.DayOff{{Day: core.DayOf(2190, time.January, 1)}}}); err != nil {
 		t.Fatal(err)
 	}
 	v.put(full(t), hourly("b", "work"), hourly("c c", "work"))
 	before := v.definition("all")
-	v.do("edit it", desktop(), chromedp.Navigate(v.base+"#/edit/all"), see("At 02:00"))
+	v.do("edit it", desktop(), navigate(v.base+"#/edit/all"), see("At 02:00"))
 	for _, name := range fieldsOf(reflect.TypeFor[core.Job](), "") {
 		if name == "id" {
 			continue // the ID cannot be edited
@@ -84,7 +85,7 @@ func TestFormHasEveryField(t *testing.T) {
 	if now := v.definition("all"); now != before {
 		t.Errorf("nothing was changed, but\n%s\nbecame\n%s", before, now)
 	}
-	v.do("edit it again", chromedp.Navigate(v.base+"#/edit/all"), see("At 02:00"))
+	v.do("edit it again", navigate(v.base+"#/edit/all"), see("At 02:00"))
 	v.fillAndSubmit("retry.max", "3", "on_end", " b , c c,", "labels", "tier=1", "on_success", "", "not_after", "2180-01-01T00:00")
 	v.do("it is saved", see("Saved all"), see("Definition"))
 	want := strings.NewReplacer(`"max":2`, `"max":3`, `"on_end":["c c"]`, `"on_end":["b","c c"]`, `"on_success":["b"],`, ``, `2190-01-01`, `2180-01-01`,
@@ -98,6 +99,7 @@ func TestFormHasEveryField(t *testing.T) {
 // TestFormCompletesNames checks the suggestions for jobs, groups and calendars, including after a
 // comma.
 func TestFormCompletesNames(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.PutCalendar(t.Context(), core.Calendar{Name: "de", Days: []core.DayOff{{Day: core.DayOf(2190, time.January, 1)}}}); err != nil {
 		t.Fatal(err)
@@ -105,7 +107,7 @@ func TestFormCompletesNames(t *testing.T) {
 	limited := hourly("mail/digest", "work")
 	limited.Group, limited.GroupLimit = "smtp", 3
 	v.put(limited, hourly("mail/bounces", "work"))
-	v.do("a new job on a phone", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), chromedp.Navigate(v.base+"#/new"), see("Action"))
+	v.do("a new job on a phone", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), navigate(v.base+"#/new"), see("Action"))
 	offers := func(field string) string {
 		return fmt.Sprintf(`[...document.getElementById("f-%s").list.options].map(o => o.value).join("|")`, field)
 	}

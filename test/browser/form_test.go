@@ -36,8 +36,9 @@ func (v *visitor) stored(id string) (schedule, handler, payload string) {
 // TestFormSendsWhatIsTyped checks that the form saves the current schedule, not the one that was
 // last previewed.
 func TestFormSendsWhatIsTyped(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	v.do("a new job", desktop(), chromedp.Navigate(v.base+"#/new"), see("Action"))
+	v.do("a new job", desktop(), navigate(v.base+"#/new"), see("Action"))
 	v.fillAndSubmit("schedule", "0 5 * * *", "zone", "Europe/Paris", "id", "nightly", "handler", "work")
 	v.do("it is added", see("Added nightly"), see("Definition"))
 	if got, _, _ := v.stored("nightly"); got != "cron 0 5 * * * Europe/Paris" {
@@ -49,19 +50,20 @@ func TestFormSendsWhatIsTyped(t *testing.T) {
 	if got, _, _ := v.stored("nightly"); got != "cron 0 6 * * * Europe/Paris" {
 		t.Errorf("saved: %s", got)
 	}
-	v.do("edit it again", chromedp.Navigate(v.base+"#/edit/nightly"), see("At 06:00"))
+	v.do("edit it again", navigate(v.base+"#/edit/nightly"), see("At 06:00"))
 	v.fillAndSubmit("zone", "Asia/Seoul", "payload", `{“a”: "“b”"}`)
 	v.do("it is saved again", see("Asia/Seoul"), see("Definition"))
 	if got, _, payload := v.stored("nightly"); got != "cron 0 6 * * * Asia/Seoul" || payload != `{"a":"“b”"}` {
 		t.Errorf("saved again: %s %s", got, payload)
 	}
-	v.do("a schedule in English", chromedp.Navigate(v.base+"#/edit/nightly"), see("At 06:00"), typeIn("#f-schedule", "every night at 2:00"), see(`Write "0 2 * * *"`))
+	v.do("a schedule in English", navigate(v.base+"#/edit/nightly"), see("At 06:00"), typeIn("#f-schedule", "every night at 2:00"), see(`Write "0 2 * * *"`))
 	v.checkScriptErrors()
 }
 
 // TestFormBuiltInHandlers checks that the command, URL and message fields are converted to the
 // correct payloads.
 func TestFormBuiltInHandlers(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{CheckJob: func(j *core.Job) error {
 		if strings.Contains(string(j.Payload.Bytes()), "nonsense") {
 			return &core.FieldError{Field: "payload.argv", Problem: "makes no sense; at all", Remedy: "write another"}
@@ -77,7 +79,7 @@ func TestFormBuiltInHandlers(t *testing.T) {
 		{"log", "message", `it's ok`, `{"message":"it's ok"}`},
 	} {
 		id := fmt.Sprintf("job-%d", i)
-		v.do("a new job", chromedp.Navigate("about:blank"), chromedp.Navigate(v.base+"#/new"), see("Action"), typeIn("#f-id", id),
+		v.do("a new job", navigate("about:blank"), navigate(v.base+"#/new"), see("Action"), typeIn("#f-id", id),
 			typeIn("#f-schedule", "0 2 * * *"), see("At 02:00"), typeIn("#f-does", c.does), typeIn("#f-"+c.field, c.text))
 		if bottom := evaluate[float64](v, fmt.Sprintf(`document.getElementById("f-%s").getBoundingClientRect().bottom + scrollY`, c.field)); bottom > 844 {
 			t.Errorf("the %s field ends %v pixels from the top, below the screen", c.field, bottom)
@@ -88,7 +90,7 @@ func TestFormBuiltInHandlers(t *testing.T) {
 			t.Errorf("%s: %s %s, want %s", c.text, handler, payload, c.payload)
 		}
 	}
-	v.do("it is shown as it was written", chromedp.Navigate(v.base+"#/edit/job-1"), wait(`document.getElementById("f-command")?.value === "ls | wc -l"`))
+	v.do("it is shown as it was written", navigate(v.base+"#/edit/job-1"), wait(`document.getElementById("f-command")?.value === "ls | wc -l"`))
 	v.do("an error is shown at its field", typeIn("#f-command", "nonsense"), click("form.edit .main"), see("Makes no sense; at all. Write another."))
 	if at := evaluate[string](v, `document.querySelector("[aria-invalid]").id`); at != "f-command" {
 		t.Errorf("the error is shown at %s", at)
@@ -99,33 +101,36 @@ func TestFormBuiltInHandlers(t *testing.T) {
 // TestFailedRunIsRerun edits a failed job and reruns it, and checks that the page switches to the
 // new run.
 func TestFailedRunIsRerun(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	now, err := v.s.Now(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	v.put(core.Job{ID: "once", Handler: "flaky", Schedule: core.At(now.Add(time.Second))})
-	v.do("it fails", desktop(), chromedp.Navigate(v.base+"#/"), see("once failed"), click(`.needs [href="#/edit/once"]`), see("Edit once"))
+	v.do("it fails", desktop(), navigate(v.base+"#/"), see("once failed"), click(`.needs [href="#/edit/once"]`), see("Edit once"))
 	v.do("change it", typeIn("#f-payload", `{"a": 1}`), click("form.edit .main"), see("no luck yet"), see("edited after this run"))
 	v.do("run it again", click("[data-do=again]"), see("The handler receives the original fire time"), click("dialog .main"), closed, see("luck at last"))
 	if evaluate[bool](v, `document.body.innerText.includes("edited after this run")`) {
 		t.Error("the page claims that the job was edited after the new run")
 	}
-	v.do("all is well", chromedp.Navigate(v.base+"#/"), see("No problems"), see("recovered"), wait(`!!document.querySelector(".lane .says[title^=failed]")`))
+	v.do("all is well", navigate(v.base+"#/"), see("No problems"), see("recovered"), wait(`!!document.querySelector(".lane .says[title^=failed]")`))
 	v.checkScriptErrors()
 }
 
 // TestFormIgnoresLateResponse opens the form of job a and then the form of job b. The response for a
 // arrives last, and must not replace the form of b.
 func TestFormIgnoresLateResponse(t *testing.T) {
+	t.Parallel()
 	for name, deleted := range map[string]bool{"definition": false, "error": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			v := newVisitor(t, web.Options{})
 			v.put(hourly("b", "work"))
 			if !deleted {
 				v.put(hourly("a", "work"))
 			}
-			v.do("the first page", desktop(), chromedp.Navigate(v.base+"#/jobs"), see("every hour"))
+			v.do("the first page", desktop(), navigate(v.base+"#/jobs"), see("every hour"))
 			evaluate[bool](v, `{
 				const send = fetch;
 				window.fetch = async (url, options) => {
@@ -134,8 +139,8 @@ func TestFormIgnoresLateResponse(t *testing.T) {
 					return response;
 				};
 			} true`)
-			v.do("edit a", chromedp.Navigate(v.base+"#/edit/a"), wait(`!!window.deliver`))
-			v.do("edit b", chromedp.Navigate(v.base+"#/edit/b"), see("Edit b"))
+			v.do("edit a", navigate(v.base+"#/edit/a"), wait(`!!window.deliver`))
+			v.do("edit b", navigate(v.base+"#/edit/b"), see("Edit b"))
 			// The round trips give the page time to process the late response.
 			evaluate[bool](v, `(async () => { deliver(); for (let i = 0; i < 10; i++) await fetch("api/v1/pods"); return true; })()`)
 			if !evaluate[bool](v, `!!document.querySelector("form.edit")`) {

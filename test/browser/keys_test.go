@@ -29,8 +29,9 @@ func tabTo(selector string) step {
 
 // TestCreateJobWithKeyboard creates and runs a job using only Tab, Enter and typed text.
 func TestCreateJobWithKeyboard(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	v.do("the first page", desktop(), chromedp.Navigate(v.base), see("No jobs yet"), tabTo(`[href="#/new"]`), chromedp.KeyEvent(kb.Enter), see("Action"))
+	v.do("the first page", desktop(), navigate(v.base), see("No jobs yet"), tabTo(`[href="#/new"]`), chromedp.KeyEvent(kb.Enter), see("Action"))
 	v.do("the form", tabTo("#f-id"), chromedp.KeyEvent("nightly"), tabTo("#f-schedule"), chromedp.KeyEvent("0 2 * * *"), see("At 02:00"),
 		tabTo("#f-handler"), chromedp.KeyEvent("work"), chromedp.KeyEvent(kb.Escape), tabTo("form.edit .main"), chromedp.KeyEvent(kb.Enter), see("Added nightly"), see("Definition"))
 	v.do("ask to run it", tabTo(".head [data-do=run]"), chromedp.KeyEvent(kb.Enter), see("Run nightly now?"))

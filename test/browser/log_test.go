@@ -7,11 +7,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -25,7 +24,7 @@ func visitArchive(t *testing.T, runs, lines int) *visitor {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, opts := archive.NewWriter(a, nil), core.Options{Name: "archiving", Queues: []string{"big"}, OnEvent: func(core.Event) {}}
+	w, opts := archive.NewWriter(a, nil), core.Options{Name: "archiving", Queues: []string{"big"}, SessionTTL: waitfor.Limit, OnEvent: func(core.Event) {}}
 	w.Attach(&opts)
 	s, err := core.New(store, &opts)
 	if err != nil {
@@ -58,9 +57,10 @@ func visitArchive(t *testing.T, runs, lines int) *visitor {
 
 // TestArchivedRunsHavePages follows the link to the next page, and then the browser's Back button.
 func TestArchivedRunsHavePages(t *testing.T) {
+	t.Parallel()
 	v := visitArchive(t, 57, 1)
 	rows := func(n int) step { return wait(fmt.Sprintf(`document.querySelectorAll(".needs li").length === %d`, n)) }
-	v.do("the first page", desktop(), chromedp.Navigate(v.base+"#/history/team~export"), rows(50))
+	v.do("the first page", desktop(), navigate(v.base+"#/history/team~export"), rows(50))
 	v.do("the second page", click(`a[href*="after="]`), rows(7))
 	evaluate[bool](v, `history.back(); true`)
 	v.do("the first page again", rows(50))
@@ -69,8 +69,9 @@ func TestArchivedRunsHavePages(t *testing.T) {
 
 // TestLogPage pages through a 5 MB log, goes to a line, searches the log and downloads it.
 func TestLogPage(t *testing.T) {
+	t.Parallel()
 	v := visitArchive(t, 1, 100_000)
-	v.do("the tail", desktop(), chromedp.Navigate(v.base+"#/jobs/team~export"), see("last 16 KiB of 5.0 MB"), click(`a[href^="#/log/"]`))
+	v.do("the tail", desktop(), navigate(v.base+"#/jobs/team~export"), see("last 16 KiB of 5.0 MB"), click(`a[href^="#/log/"]`))
 	v.do("the first page", see("100,000 lines, 5.0 MB"), see("<b>row</b> 000200"), click(`a.button[href$="line=201"]`), see("row</b> 000400"))
 	v.do("go to a line", typeIn("#seek [name=line]", "1200"), click("#seek button"), wait(`document.querySelector(".log div")?.textContent.startsWith("1200<b>row</b> 001200")`))
 	v.shot("log")

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -24,11 +26,15 @@ const (
 // That many real pods would overload a small machine.
 func fakePods(t *testing.T, store core.Store) {
 	t.Helper()
-	ctx, stop := context.WithCancel(t.Context())
+	awaitFirstPod(t, store)
+	ctx := t.Context()
 	sessions := make([]core.Session, manyPods-1)
+	info, err := firstPodInfo(ctx, store)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i := range sessions {
-		var err error
-		sessions[i], err = store.OpenSession(ctx, core.Session{ID: fmt.Sprintf("s%03d", i), Pod: fmt.Sprintf("pod-%03d", i), TTL: 10 * time.Minute, Info: infoOf(t, store)})
+		sessions[i], err = store.OpenSession(ctx, core.Session{ID: fmt.Sprintf("s%03d", i), Pod: fmt.Sprintf("pod-%03d", i), TTL: 10 * time.Minute, Info: info})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,45 +49,56 @@ func fakePods(t *testing.T, store core.Store) {
 				return
 			case <-tick.C:
 			}
-			info := infoOf(t, store)
-			for i := range sessions {
-				sessions[i].Info = info
-				s, err := store.RenewSession(ctx, sessions[i])
-				if err != nil {
-					if ctx.Err() == nil {
-						t.Error(err)
-					}
-					return
-				}
-				sessions[i] = s
+			if err := renewAll(ctx, store, sessions); err != nil && ctx.Err() == nil {
+				t.Error(err)
+				return
 			}
 		}
 	}()
-	t.Cleanup(func() { stop(); <-ended })
+	t.Cleanup(func() { <-ended })
 }
 
-// infoOf waits until the real pod has a session and returns the session's info.
-func infoOf(t *testing.T, store core.Store) []byte {
-	t.Helper()
-	for t.Context().Err() == nil {
-		all, err := store.Sessions(t.Context())
-		if err != nil {
-			t.Error(err)
-			return nil
+// renewAll renews the sessions with the real pod's current info.
+func renewAll(ctx context.Context, store core.Store, sessions []core.Session) error {
+	info, err := firstPodInfo(ctx, store)
+	if err != nil {
+		return err
+	}
+	for i := range sessions {
+		sessions[i].Info = info
+		if sessions[i], err = store.RenewSession(ctx, sessions[i]); err != nil {
+			return err
 		}
-		for i := range all {
-			if all[i].Pod == "p" && len(all[i].Info) > 0 {
-				return all[i].Info
-			}
-		}
-		<-time.After(10 * time.Millisecond)
 	}
 	return nil
+}
+
+// firstPodInfo returns the info in the session of the pod that startPod runs.
+func firstPodInfo(ctx context.Context, store core.Store) ([]byte, error) {
+	all, err := store.Sessions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i := range all {
+		if all[i].Pod == "p" && len(all[i].Info) > 0 {
+			return all[i].Info, nil
+		}
+	}
+	return nil, errors.New("the pod has no session")
+}
+
+func awaitFirstPod(t *testing.T, store core.Store) {
+	t.Helper()
+	waitfor.Success(t, "the first pod has a session", func() error {
+		_, err := firstPodInfo(t.Context(), store)
+		return err
+	})
 }
 
 // TestManyJobsAndPods checks that lists, search and paging work with 10,000 jobs and 200 pods, and
 // that page sizes stay bounded.
 func TestManyJobsAndPods(t *testing.T) {
+	t.Parallel()
 	store := memory.New()
 	v := visit(t, store, web.Options{})
 	fakePods(t, store)
@@ -90,13 +107,13 @@ func TestManyJobsAndPods(t *testing.T) {
 		jobs[i] = hourly(fmt.Sprintf("team-%d/job-%04d", i%10, i), "work")
 	}
 	v.put(jobs...)
-	v.do("now", desktop(), chromedp.Navigate(v.base+"#/"), see("10,000 jobs on"), see("200 pods, "))
+	v.do("now", desktop(), navigate(v.base+"#/"), see("10,000 jobs on"), see("200 pods, "))
 	v.bounded("now")
-	v.do("the list", chromedp.Navigate(v.base+"#/jobs"), see("10,000 jobs"), see("Show more (9,900 left)"))
+	v.do("the list", navigate(v.base+"#/jobs"), see("10,000 jobs"), see("Show more (9,900 left)"))
 	v.bounded("the list")
 	v.do("its next page", click("[data-do=more]"), see("Show more (9,800 left)"), wait(`document.querySelectorAll("a.row").length === 200`))
 	v.do("a filter", typeIn("#q", "job-77"), see("100 jobs"), typeIn("#q", "team-7/job-7777"), see("1 job"))
-	v.do("a search", chromedp.Navigate(v.base+"#/day"), see("Current time"), click("#search"), chromedp.KeyEvent("job-4242"), see("team-2/job-4242"))
+	v.do("a search", navigate(v.base+"#/day"), see("Current time"), click("#search"), chromedp.KeyEvent("job-4242"), firstResult("team-2/job-4242"))
 	v.bounded("day")
 	v.do("a job", click("#found li"), see("Definition"), see("team-2/job-4242"))
 	v.bounded("a job")

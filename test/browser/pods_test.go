@@ -2,20 +2,20 @@ package browser
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
 // startSecondPod runs a second pod, q, until the test ends. Its handler "bad" succeeds.
 func startSecondPod(t *testing.T, store core.Store) {
 	t.Helper()
-	s, err := core.New(store, &core.Options{Name: "q", OnEvent: func(core.Event) {}})
+	s, err := core.New(store, &core.Options{Name: "q", SessionTTL: waitfor.Limit, OnEvent: func(core.Event) {}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,21 +29,19 @@ func startSecondPod(t *testing.T, store core.Store) {
 			t.Error(err)
 		}
 	})
-	for pods := 0; pods < 2 && t.Context().Err() == nil; <-time.After(10 * time.Millisecond) {
+	waitfor.Condition(t, "both pods have a session", func() bool {
 		all, err := s.Pods(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		pods = len(all)
-	}
+		return err == nil && len(all) == 2
+	})
 }
 
 // TestEachPodIsShown checks that the per-pod runs of one fire time are grouped and list their pods,
 // and that an excluded date appears among the next fire times.
 func TestEachPodIsShown(t *testing.T) {
+	t.Parallel()
 	store := memory.New()
 	v := visit(t, store, web.Options{})
-	infoOf(t, store) // wait for the first pod
+	awaitFirstPod(t, store)
 	startSecondPod(t, store)
 	now, err := v.s.Now(t.Context())
 	if err != nil {
@@ -53,11 +51,12 @@ func TestEachPodIsShown(t *testing.T) {
 	if _, err := v.s.PutCalendar(t.Context(), core.Calendar{Name: "de", Days: []core.DayOff{{Day: tomorrow, Name: "Feast"}}}); err != nil {
 		t.Fatal(err)
 	}
-	v.put(core.Job{ID: "trim", Handler: "bad", Schedule: core.Cron("0 12 * * *", "UTC"), EveryPod: "all", DaysOff: []string{"de"}})
+	daily := core.Cron(fmt.Sprintf("0 %d * * *", distantHour(time.UTC)), "UTC")
+	v.put(core.Job{ID: "trim", Handler: "bad", Schedule: daily, EveryPod: "all", DaysOff: []string{"de"}})
 	if _, err := v.s.RunNow(t.Context(), "trim"); err != nil {
 		t.Fatal(err)
 	}
-	v.do("the job", desktop(), chromedp.Navigate(v.base+"#/jobs/trim"), see("no luck"), see("2 fire times: 1 done, 1 failed"))
+	v.do("the job", desktop(), navigate(v.base+"#/jobs/trim"), see("no luck"), see("2 fire times: 1 done, 1 failed"))
 	v.shot("each-pod")
 	if pods := evaluate[string](v, `[...document.querySelectorAll(".why .list a")].map(a => a.textContent).join()`); pods != "p,q" {
 		t.Errorf("the pods of the run are %q", pods)
@@ -68,7 +67,7 @@ func TestEachPodIsShown(t *testing.T) {
 	v.do("the other pod", click(".why .list li:last-child a"), see("on q"))
 	v.do("the excluded date", wait(`!!document.querySelector('#axis [title$="excluded date"]')`), click(`#axis [title$="excluded date"]`), see("is on an excluded date: Feast"))
 	v.shot("day-off")
-	v.do("the day", chromedp.Navigate(v.base+"#/day?from="+tomorrow.In(time.UTC).Format(time.RFC3339)), see("is an excluded date for 1 job: Feast"))
+	v.do("the day", navigate(v.base+"#/day?from="+tomorrow.In(time.UTC).Format(time.RFC3339)), see("is an excluded date for 1 job: Feast"))
 	v.shot("day-off-day")
 	v.checkScriptErrors()
 }

@@ -14,6 +14,7 @@ import (
 // TestTasksPage goes from the overview to a failed task, retries it and finds it again. It then
 // opens and edits a job. The IDs contain every allowed punctuation mark.
 func TestTasksPage(t *testing.T) {
+	t.Parallel()
 	const odd = "auth0|1/=#$%2F%&!?*'()"
 	v := newVisitor(t, web.Options{})
 	for _, task := range []core.Task{
@@ -25,11 +26,11 @@ func TestTasksPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	v.do("the overview", desktop(), chromedp.Navigate(v.base), see("2 tasks have failed"), click(`.needs a[href="#/tasks"]`), see("no luck yet"), see("flaky~"+odd))
+	v.do("the overview", desktop(), navigate(v.base), see("2 tasks have failed"), click(`.needs a[href="#/tasks"]`), see("no luck yet"), see("flaky~"+odd))
 	v.shot("tasks")
 	v.do("retry", click(`[data-do=retry][data-id^=flaky]`), see("will run again"), wait(`document.querySelectorAll("[data-do=retry]").length === 1`))
-	v.do("find it", chromedp.Focus("#task"), typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("finished"), click(".needs .title a"), see("luck at last"))
-	v.do("a snoozed task", chromedp.Navigate(v.base+"#/jobs/later,1"), see("snoozed"), see("Rate limit 5/1h: 1 start in the current window"))
+	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("finished"), click(".needs .title a"), see("luck at last"))
+	v.do("a snoozed task", navigate(v.base+"#/jobs/later,1"), see("snoozed"), see("Rate limit 5/1h: 1 start in the current window"))
 	v.shot("task")
 	v.put(hourly(odd, "work"))
 	v.do("a job", click(`header a[href="#/jobs"]`), see("1 job"), click("a.row"), see("Definition"), click(`[href^="#/edit"]`), see("Edit "+odd))

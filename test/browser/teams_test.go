@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/web"
 )
@@ -13,6 +11,7 @@ import (
 // TestTeamPages signs in with a named token, rolls back an edit, holds the fleet, cordons a pod and
 // creates a token.
 func TestTeamPages(t *testing.T) {
+	t.Parallel()
 	v := newVisitor(t, web.Options{RequireToken: true})
 	secret, err := v.s.CreateToken(t.Context(), core.Token{Name: "root", Grant: core.Grant{Role: core.RoleAdmin}})
 	if err != nil {
@@ -24,13 +23,13 @@ func TestTeamPages(t *testing.T) {
 	if err := v.s.Put(core.WithActor(t.Context(), "bob"), job); err != nil {
 		t.Fatal(err)
 	}
-	v.do("sign in", desktop(), chromedp.Navigate(v.base+"#/jobs/team~report"), see("Sign in"), typeIn("dialog [name=token]", secret), click("dialog .main"), see("Edited by bob"))
+	v.do("sign in", desktop(), navigate(v.base+"#/jobs/team~report"), see("Sign in"), typeIn("dialog [name=token]", secret), click("dialog .main"), see("Edited by bob"))
 	v.do("roll back", click(`a[href^="#/audit/"]`), see(`timeout: unset → "1s"`), click("[data-do=rollback]"), click("dialog .main"), see("edited by root"), closed)
 	v.shot("audit")
 	if j, err := v.s.Job(t.Context(), job.ID); err != nil || j.Timeout != 0 {
 		t.Errorf("after the rollback: %v, %v", j.Timeout, err)
 	}
-	v.do("hold", chromedp.Navigate(v.base+"#/admin"), click("[data-do=hold]"), typeIn("dialog [name=reason]", "disk swap"), click("dialog .main"), see("The fleet is on hold: disk swap"), closed)
+	v.do("hold", navigate(v.base+"#/admin"), click("[data-do=hold]"), typeIn("dialog [name=reason]", "disk swap"), click("dialog .main"), see("The fleet is on hold: disk swap"), closed)
 	v.do("cordon", click("[data-do=cordon]"), click("dialog .main"), see("cordoned, 0 runs"), closed)
 	v.do("a token", click("[data-do=token]"), typeIn("dialog [name=name]", "ci"), typeIn("dialog [name=prefixes]", "team/"), click("dialog .main"), see("belfry_ci_"), wait(`document.querySelectorAll("dialog").length === 1`))
 	v.do("close the secret", click("dialog .main"), see("viewer, prefixes team/"), closed)
