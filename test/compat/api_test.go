@@ -20,19 +20,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// TestAPI checks that programs written against any release still compile with the current source.
-func TestAPI(t *testing.T) {
-	t.Parallel()
-	for _, commit := range proctest.Releases() {
-		t.Run(commit[:7], func(t *testing.T) {
-			t.Parallel()
-			compareAPI(t, packages(t, proctest.ReleasedSource(t, commit)), packages(t, "../.."))
-		})
-	}
-}
-
-func compareAPI(t *testing.T, before, after map[string]*types.Package) {
-	t.Helper()
+// testAPI checks that programs written against a release still compile with the current source.
+func testAPI(t *testing.T, commit string) {
+	before, after := packages(t, proctest.ReleasedSource(t, commit)), packages(t, "../..")
 	if len(before) < 8 {
 		t.Fatalf("only %d packages in the release", len(before))
 	}

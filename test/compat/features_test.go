@@ -6,98 +6,14 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// holidays returns a calendar file that excludes the days around today.
-func holidays() string {
-	day := func(n int) string { return time.Now().AddDate(0, 0, n).Format(time.DateOnly) }
-	return day(-2) + ".." + day(3) + " shutdown\n"
-}
-
-// startServing starts a pod and waits until the store lists it. The name must be new.
-func startServing(t *testing.T, bin string, s store, name string, args ...string) *proctest.Pod {
-	t.Helper()
-	p := proctest.StartPod(t, bin, name, append([]string{"--backend", s.pod(0)}, args...)...)
-	eventually(t, name+" serves", func() bool {
-		return slices.ContainsFunc(list(t, bin, s, "pods"), func(pod map[string]any) bool { return pod["name"] == name })
-	})
-	return p
-}
-
-// A scenario runs commands against a store and records which programs the pods execute.
-type scenario struct {
-	t   *testing.T
-	s   store
-	dir string
-}
-
-// program is a shell script that logs each execution. With the argument "hold", it then blocks
-// while a file of that name exists.
-const program = `cd "$(dirname "$0")"
-echo "$BELFRY_JOB" >>executions
-while [ "$1" = hold ] && [ -e hold ]; do sleep 0.2; done
-`
-
-func newScenario(t *testing.T, s store) *scenario {
-	t.Helper()
-	x := &scenario{t, s, t.TempDir()}
-	for name, text := range map[string]string{"program": program, "executions": "", "hold": "", "days.txt": holidays()} {
-		write(t, filepath.Join(x.dir, name), text)
-	}
-	return x
-}
-
-// do runs command lines that must succeed. DIR stands for the scenario's directory.
-func (x *scenario) do(bin, script string) {
-	x.t.Helper()
-	for line := range strings.Lines(strings.TrimSpace(script)) {
-		must(x.t, bin, x.s, strings.ReplaceAll(strings.TrimSpace(line), "DIR", x.dir))
-	}
-}
-
-// unblock lets the programs that were started with "hold" exit.
-func (x *scenario) unblock() {
-	x.t.Helper()
-	if err := os.Remove(filepath.Join(x.dir, "hold")); err != nil {
-		x.t.Fatal(err)
-	}
-}
-
-// expect waits for the given number of executions of each job, and fails if there were others.
-func (x *scenario) expect(want map[string]int) {
-	x.t.Helper()
-	got := map[string]int{}
-	for job, n := range want {
-		eventually(x.t, fmt.Sprintf("%s has run %d times", job, n), func() bool {
-			text, err := os.ReadFile(filepath.Join(x.dir, "executions"))
-			clear(got)
-			for id := range strings.FieldsSeq(string(text)) {
-				got[id]++
-			}
-			return err == nil && got[job] >= n
-		})
-	}
-	if !maps.Equal(got, want) {
-		x.t.Fatalf("executions: got %v, want %v", got, want)
-	}
-}
-
-// pending waits until each of the jobs has n live runs.
-func (x *scenario) pending(bin string, n int, jobs ...string) {
-	x.t.Helper()
-	for _, job := range jobs {
-		eventually(x.t, fmt.Sprintf("%s has %d live runs", job, n), func() bool { return countField(x.t, x.s, bin, job, "pending") == n })
-	}
-}
 
 // A webhook is a notification receiver that counts the notices it accepts, by job.
 type webhook struct {
@@ -119,15 +35,15 @@ func (h *webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.accepted[job]++
 }
 
-// recoverAfterRefusal waits for a refused notice, calls stop, and accepts everything afterwards.
-func (h *webhook) recoverAfterRefusal(t *testing.T, stop func()) {
+// recoverAfterRefusal waits for a refused notice, calls kill, and accepts everything afterwards.
+func (h *webhook) recoverAfterRefusal(t *testing.T, kill func()) {
 	t.Helper()
-	eventually(t, "a notice is refused", func() bool {
+	waitfor.Condition(t, "a notice is refused", func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		return h.refused
 	})
-	stop()
+	kill()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.refuse = ""
@@ -169,43 +85,37 @@ job run reported
 // testStoredFeatures kills a pod of the release that has unfinished work in concurrency groups, job
 // chains and notifications. The current version must read the same state and finish the work
 // exactly once. The release must then be able to continue.
-func testStoredFeatures(t *testing.T, released, current string) {
-	for name, start := range stores(1) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			x, hook := newScenario(t, start(t)), &webhook{refuse: "unreported", accepted: map[string]int{}}
-			server := httptest.NewServer(hook)
-			t.Cleanup(server.Close)
-			file := filepath.Join(x.dir, "notify.yaml")
-			write(t, file, `receivers: [{url: "`+server.URL+`", each: true, labels: {page: "yes"}, body: "{{json (index .Notices 0).Job}}"}]`)
-			pod := func(bin, name, queues string) *proctest.Pod {
-				return startServing(t, bin, x.s, name, "--queues", queues, "--label", "zone=a", "--notify-file", file, "--session-ttl", "5s")
-			}
+func testStoredFeatures(t *testing.T, s store, released, current string) {
+	x, hook := newScenario(t, s), &webhook{refuse: "unreported", accepted: map[string]int{}}
+	server := httptest.NewServer(hook)
+	t.Cleanup(server.Close)
+	file := filepath.Join(x.dir, "notify.yaml")
+	write(t, file, `receivers: [{url: "`+server.URL+`", each: true, labels: {page: "yes"}, body: "{{json (index .Notices 0).Job}}"}]`)
+	pod := func(bin, name string, args ...string) *proctest.Pod {
+		return startServing(t, bin, x.s, name, append(args, "--label", "zone=a", "--notify-file", file)...)
+	}
 
-			p := pod(released, "before", "default")
-			want := x.leaveWork(released)
-			hook.recoverAfterRefusal(t, p.Kill)
-			x.unblock()
-			x.compareState(released, current)
+	p := pod(released, "before")
+	want := x.leaveWork(released)
+	hook.recoverAfterRefusal(t, p.Kill)
+	x.unblock()
+	x.compareState(released, current)
 
-			want["down"], want["waiter"], want["cleanup"] = 2, 1, 1
-			for i, bin := range []string{current, released} {
-				p = pod(bin, fmt.Sprint("after-", i), "default,later")
-				x.expect(want)
-				for _, job := range []string{"up", "waiter", "everywhere"} {
-					x.do(bin, "job run "+job)
-					want[job]++
-				}
-				want["down"]++
-				x.do(bin, "job run belfry:notify")
-				x.expect(want)
-				x.pending(bin, 0, "up", "down", "cleanup", "holder", "waiter", "everywhere", "belfry:notify")
-				p.Interrupt()
-				p.Wait()
-				x.expect(want)
-				hook.expect(t, map[string]int{"reported": 1, "unreported": 1})
-			}
-		})
+	want["down"], want["waiter"], want["cleanup"] = 2, 1, 1
+	for i, bin := range []string{current, released} {
+		p = pod(bin, fmt.Sprint("after-", i), "--queues", "default,later")
+		x.expect(want)
+		for _, job := range []string{"up", "waiter", "everywhere"} {
+			x.do(bin, "job run "+job)
+			want[job]++
+		}
+		want["down"]++
+		x.do(bin, "job run belfry:notify")
+		x.expect(want)
+		x.pending(bin, 0, "up", "down", "cleanup", "holder", "waiter", "everywhere", "belfry:notify")
+		stop(p)
+		x.expect(want)
+		hook.expect(t, map[string]int{"reported": 1, "unreported": 1})
 	}
 }
 
@@ -219,11 +129,11 @@ func (x *scenario) leaveWork(bin string) map[string]int {
 	x.do(bin, "job run waiter\njob run unreported")
 	x.pending(bin, 2, "down")
 	x.pending(bin, 0, "unreported")
-	eventually(x.t, "a run waits for its retry", func() bool {
+	waitfor.Condition(x.t, "a run waits for its retry", func() bool {
 		return strings.Contains(must(x.t, bin, x.s, "job get retrying -o json").out, `"waiting"`)
 	})
 	x.do(bin, "job run belfry:notify")
-	eventually(x.t, "the notifier has stored its state after the refusal", func() bool {
+	waitfor.Condition(x.t, "the notifier has stored its state after the refusal", func() bool {
 		return strings.Contains(must(x.t, bin, x.s, "job get belfry:notify -o json").out, `"waiting"`)
 	})
 	x.expect(want)
@@ -241,20 +151,16 @@ func (x *scenario) compareState(released, current string) {
 	for _, line := range []string{"job list", "calendar list", "calendar get holidays", "runs skipped", "runs everywhere"} {
 		before[line] = must(x.t, released, x.s, line+" -o json").json(x.t)
 	}
-	p.Interrupt()
-	p.Wait()
+	stop(p)
 	p = startServing(x.t, current, x.s, "idle-current", "--queues", "none")
 	for line, old := range before {
 		for _, what := range lacks("$", old, must(x.t, current, x.s, line+" -o json").json(x.t), true, "behind") {
-			// etcd forgets the killed pod's name when its lease expires. Its session is still compared.
-			if strings.HasPrefix(x.s.pod(0), "etcd:") && strings.Contains(what, ".pod is ") {
-				continue
+			if !x.s.forgets(what) {
+				x.t.Errorf("belfry %s: %s", line, what)
 			}
-			x.t.Errorf("belfry %s: %s", line, what)
 		}
 	}
-	p.Interrupt()
-	p.Wait()
+	stop(p)
 }
 
 const mixedFeatures = `
@@ -269,7 +175,7 @@ job run holder
 
 // testMixedFeatures runs a chain, a group and an every_pod job across pods of both versions.
 func testMixedFeatures(t *testing.T, released, current string) {
-	x := newScenario(t, stores(2)["redis"](t))
+	x := newScenario(t, redisStore(t))
 	startServing(t, released, x.s, "old", "--queues", "default,old", "--label", "zone=a")
 	startServing(t, current, x.s, "new", "--queues", "default,new", "--label", "zone=a")
 	x.do(current, mixedFeatures)

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -48,8 +49,35 @@ const requests = `
 404 GET /jobs/nobody
 `
 
-// testHTTP compares the OpenAPI description, real responses and the metrics.
-func testHTTP(t *testing.T, released, current string) {
+// operationRequests use the routes that version 0.3.0 added.
+const operationRequests = `201 POST /tasks {"handler":"log","id":"a","queue":"none","at":"2099-01-01T00:00:00Z"}
+200 GET /tasks
+200 GET /jobs/log,a
+200 PATCH /tasks/log,a {"at":"2099-02-01T00:00:00Z"}
+422 POST /tasks/log,a/retry {}
+204 DELETE /tasks/log,a
+200 GET /failed-tasks
+200 GET /groups/db
+200 PATCH /jobs/works {"timeout":"1m"}
+200 POST /jobs/works/rollback {}
+200 GET /audit
+200 POST /tokens {"name":"ci","role":"editor","prefixes":["billing/"]}
+200 GET /tokens
+204 DELETE /tokens/ci
+200 PUT /maintenance/hold {"reason":"upgrade","queue":"none"}
+204 PUT /pods/pod/cordon {"reason":"kernel"}
+200 GET /maintenance
+204 DELETE /maintenance/hold?queue=none
+204 DELETE /pods/pod/cordon
+`
+
+// testHTTP returns a check that compares the OpenAPI description, the metrics and the responses to
+// the requests in script.
+func testHTTP(script string) check {
+	return func(t *testing.T, released, current string) { compareHTTP(t, released, current, script) }
+}
+
+func compareHTTP(t *testing.T, released, current, script string) {
 	old, now := startAPI(t, released), startAPI(t, current)
 	checkKept(t, "OpenAPI", 500, old.contract(t), now.contract(t))
 	checkKept(t, "metrics", 40, old.metrics(t), now.metrics(t))
@@ -58,7 +86,7 @@ func testHTTP(t *testing.T, released, current string) {
 			t.Errorf("GET %s: status %d", path, a.code)
 		}
 	}
-	for line := range strings.Lines(strings.TrimSpace(requests)) {
+	for line := range strings.Lines(strings.TrimSpace(script)) {
 		f := append(strings.SplitN(strings.TrimSpace(line), " ", 4), "")
 		status, method, path, body := f[0], f[1], "/api/v1"+f[2], f[3]
 		a, b := old.request(t, method, path, body), now.request(t, method, path, body)
@@ -71,8 +99,8 @@ func testHTTP(t *testing.T, released, current string) {
 	}
 }
 
-// TestPerJobMetric checks the per-job metric using the library. The binary does not expose that
-// metric, so testHTTP cannot compare it.
+// TestPerJobMetric checks the per-job metric using the library. The binary of version 0.2.0 does
+// not expose that metric, so testHTTP cannot compare it.
 func TestPerJobMetric(t *testing.T) {
 	t.Parallel()
 	s, err := core.New(memory.New(), nil)
@@ -91,7 +119,7 @@ func TestPerJobMetric(t *testing.T) {
 	server := httptest.NewServer(web.Handler(s, &web.Options{Metrics: metrics}))
 	t.Cleanup(server.Close)
 	const series = `belfry_job_last_success_timestamp_seconds{belfry_job="a"}`
-	eventually(t, "the metrics have "+series, func() bool { return slices.Contains(api(server.URL).metrics(t), series) })
+	waitfor.Condition(t, "the metrics have "+series, func() bool { return slices.Contains(api(server.URL).metrics(t), series) })
 }
 
 // checkKept checks that every item in before is also in after. To catch an empty comparison, it
@@ -114,7 +142,7 @@ type api string
 // startAPI starts a pod on which a job has failed after a retry, so that every metric has a sample.
 func startAPI(t *testing.T, bin string) api {
 	t.Helper()
-	x, addr := newScenario(t, stores(1)["redis"](t)), proctest.QuietAddr(t)
+	x, addr := newScenario(t, redisStore(t)), proctest.QuietAddr(t)
 	startServing(t, bin, x.s, "pod", "--http", addr)
 	x.do(bin, `job add fails --schedule manual --group db --retry-max 1 --retry-delay 100ms -- sh -c "echo broken; exit 3"
 		job add works --schedule manual --handler log
@@ -123,7 +151,7 @@ func startAPI(t *testing.T, bin string) api {
 	x.pending(bin, 0, "fails", "works")
 	a := api("http://" + addr)
 	for _, sample := range []string{`outcome="failed"} 1`, `outcome="succeeded"} 1`, `belfry_jobs{state="failing"} 1`, "belfry_running 0"} {
-		eventually(t, "the metrics have "+sample, func() bool {
+		waitfor.Condition(t, "the metrics have "+sample, func() bool {
 			return strings.Contains(a.request(t, http.MethodGet, "/metrics", "").out, sample)
 		})
 	}
@@ -132,11 +160,20 @@ func startAPI(t *testing.T, bin string) api {
 
 func (a api) request(t *testing.T, method, path, body string) result {
 	t.Helper()
+	return a.requestAs(t, "", method, path, body)
+}
+
+// requestAs sends a request with a bearer token, unless the token is empty.
+func (a api) requestAs(t *testing.T, token, method, path, body string) result {
+	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, string(a)+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)

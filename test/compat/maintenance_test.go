@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// testMaintenance checks that a hold names a pod of the release, and that the release works with a store
-// that has a hold, a token and audit entries.
-func testMaintenance(t *testing.T, released, current string) {
-	s := stores(1)["redis"](t)
+// testUnknownMaintenance checks that a hold names a pod of the release, and that the release works
+// with a store that has a hold, a token and audit entries.
+func testUnknownMaintenance(t *testing.T, released, current string) {
+	s := redisStore(t)
 	startServing(t, released, s, "ancient")
 	must(t, current, s, "job add tick --every 1s --handler log")
 	must(t, current, s, "token create ci --role viewer")

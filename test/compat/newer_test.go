@@ -5,18 +5,18 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // testNewer checks that pods of the release do not run a job that needs a newer version. The
 // release's commands must still be able to list, pause, resume and delete that job.
 func testNewer(t *testing.T, released, current string) {
-	url := proctest.StartRedis(t).URL("")
-	s := store{client: url, pod: func(int) string { return url }}
+	s := redisStore(t)
 	must(t, current, s, "job add newer --every 1s --handler log --keep 50 --group some")
 	must(t, current, s, "job add plain --every 1s --handler log --keep 50")
 
-	proctest.StartPod(t, released, "released", "--backend", url)
-	eventually(t, "the released pod runs the job that it supports", func() bool { return countField(t, s, released, "plain", "recent") > 3 })
+	proctest.StartPod(t, released, "released", "--backend", s.client)
+	waitfor.Condition(t, "the released pod runs the job that it supports", func() bool { return countField(t, s, released, "plain", "recent") > 3 })
 	for _, bin := range []string{released, current} {
 		if n := countField(t, s, bin, "newer", "recent") + countField(t, s, bin, "newer", "pending"); n != 0 {
 			t.Errorf("the released pod has decided %d fire times of a job that it must not run", n)
@@ -33,8 +33,8 @@ func testNewer(t *testing.T, released, current string) {
 		t.Errorf("importing the release's incomplete export of the job did not fail with a handler error: %+v", a)
 	}
 
-	proctest.StartPod(t, current, "current", "--backend", url)
-	eventually(t, "the current pod runs it", func() bool { return countField(t, s, current, "newer", "recent") > 3 })
+	proctest.StartPod(t, current, "current", "--backend", s.client)
+	waitfor.Condition(t, "the current pod runs it", func() bool { return countField(t, s, current, "newer", "recent") > 3 })
 	job, _ := must(t, current, s, "job get newer -o json").json(t).(map[string]any)
 	if job["handler"] != "log" {
 		t.Errorf("its handler is %v", job["handler"])

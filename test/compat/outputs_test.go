@@ -1,20 +1,18 @@
 package compat_test
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"os"
-	"os/exec"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // commandLines lists the commands that both versions run, in order. The current JSON output must
-// contain every field of the release's output.
+// contain every field of the release's output. A FINISH line runs a pod until the named jobs have
+// finished their runs. A START line starts an idle pod with the given name.
 const commandLines = `
 version
 version -o json
@@ -40,7 +38,7 @@ job resume hello -o json
 job run hello -o json
 job run fails -o json
 job run nobody
-pod --for 2s --settle 1s --name one
+FINISH hello fails
 job get hello -o json
 job get fails -o json
 job get nobody
@@ -81,7 +79,7 @@ calendar delete holidays
 job skip up --reason maintenance -o json
 job skip nobody
 job run up -o json
-pod --for 2s --settle 1s --name two
+FINISH up down
 job get up -o json
 job get down -o json
 job logs up -o json
@@ -92,30 +90,90 @@ calendar delete holidays -o json
 notify test
 `
 
+// operationLines lists commands that use the features added in version 0.3.0.
+const operationLines = `task enqueue log --id later --at +24h --group api --group-rate 100/1m -o json
+task enqueue log --id later -o json
+task enqueue --id fails --retry-max 0 -o json -- false
+task enqueue
+FINISH exec~fails
+task list -o json
+task list --failed -o json
+task reschedule log~later --at +48h -o json
+task retry log~later
+task retry exec~fails -o json
+task cancel log~later -o json
+task cancel log~nobody
+job update down --timeout 1m --as alice -o json
+job history down -o json
+job rollback down -o json
+job rollback up
+job rollback nobody
+job skip a -o json
+job unskip a -o json
+job pause --prefix a --dry-run -o json
+job run fails --payload {"argv":["true"]} -o json
+token create ci --role editor --prefix billing/ --expires +90d -o json
+token create bad --role king
+token list -o json
+token revoke ci -o json
+token revoke nobody
+maintenance hold --queue billing --reason upgrade --until +2h -o json
+maintenance hold
+START spare
+maintenance cordon spare --reason kernel -o json
+maintenance status -o json
+maintenance resume --queue billing -o json
+maintenance uncordon spare -o json
+audit -o json
+backup belfry.backup -o json
+restore belfry.backup --dry-run -o json
+restore belfry.backup
+restore jobs.yaml --dry-run
+migrate --abandon
+migrate
+`
+
+// A client runs the lines of a script on a store of its own.
+type client struct {
+	name     string
+	bin, url string // the binary that runs the commands, and their --backend
+	store    store
+	pods     string // the binary that runs the jobs
+}
+
 // testOutputs returns a check that each command in script keeps the release's exit code and JSON
 // fields.
 func testOutputs(script string) check {
-	return func(t *testing.T, released, current string) { compareOutputs(t, released, current, script) }
+	return func(t *testing.T, released, current string) {
+		direct := func(name, bin string) client {
+			s := redisStore(t)
+			return client{name: name, bin: bin, url: s.client, store: s, pods: bin}
+		}
+		compareOutputs(t, slices.Collect(strings.Lines(strings.TrimSpace(script))), direct("release", released), direct("current version", current))
+	}
 }
 
-func compareOutputs(t *testing.T, released, current, script string) {
-	server := proctest.StartRedis(t)
+// compareOutputs checks that the other clients get the baseline's exit codes and JSON fields.
+func compareOutputs(t *testing.T, lines []string, baseline client, others ...client) {
+	t.Helper()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "jobs.yaml"), "jobs:\n  - {id: a, schedule: every 1h, handler: log}\n  - {id: b, schedule: cron 0 3 * * * UTC, handler: log}\n")
 	write(t, filepath.Join(dir, "bad.yaml"), "jobs:\n  - {id: a, schedule: every 1h, handler: log, overlap: maybe}\n")
 	write(t, filepath.Join(dir, "days.txt"), holidays())
 	codes := map[int]int{}
-	for line := range strings.Lines(strings.TrimSpace(script)) {
+	for _, line := range lines {
 		line = strings.TrimSpace(line)
-		old := call(t, released, dir, server.URL("prefix=old"), line)
-		now := call(t, current, dir, server.URL("prefix=now"), line)
-		codes[old.code]++
-		if old.code != now.code {
-			t.Errorf("belfry %s: exit code %d, not %d\n%s", line, now.code, old.code, now.errors)
+		if directive, ok := directives[words(line)[0]]; ok {
+			for _, c := range append([]client{baseline}, others...) {
+				directive(c, t, words(line)[1:])
+			}
+			continue
 		}
-		if strings.HasSuffix(line, "-o json") || strings.Contains(line, "-o json --") {
-			for _, what := range lacks("$", old.json(t), now.json(t), false) {
-				t.Errorf("belfry %s: %s", line, what)
+		old := call(t, baseline.bin, dir, baseline.url, line)
+		codes[old.code]++
+		for _, c := range others {
+			for _, what := range differences(t, old, call(t, c.bin, dir, c.url, line)) {
+				t.Errorf("%s: belfry %s: %s", c.name, line, what)
 			}
 		}
 	}
@@ -124,61 +182,38 @@ func compareOutputs(t *testing.T, released, current, script string) {
 	}
 }
 
-// A result is the output and status of a command or an HTTP request.
-type result struct {
-	line        string
-	out, errors string
-	code        int
-}
-
-func (a result) json(t *testing.T) any {
+// differences compares the exit codes of two commands, and their fields if they print JSON.
+func differences(t *testing.T, old, now result) []string {
 	t.Helper()
-	var v any
-	if err := json.Unmarshal([]byte(a.out), &v); err != nil && a.out != "" {
-		t.Errorf("belfry %s: %v\n%s%s", a.line, err, a.out, a.errors)
+	if old.code != now.code {
+		return []string{fmt.Sprintf("exit code %d, not %d\n%s%s", now.code, old.code, now.errors, old.errors)}
 	}
-	return v
+	if !strings.HasSuffix(old.line, "-o json") && !strings.Contains(old.line, "-o json --") {
+		return nil
+	}
+	return lacks("$", old.json(t), now.json(t), false)
 }
 
-// call runs a belfry command line. Arguments may be enclosed in double quotes.
-func call(t *testing.T, bin, dir, backend, line string) result {
+// directives are the lines of a script that are not commands.
+var directives = map[string]func(client, *testing.T, []string){"START": client.start, "FINISH": client.finish}
+
+// start starts pods that run no jobs.
+func (c client) start(t *testing.T, names []string) {
 	t.Helper()
-	cmd := exec.Command(bin, words(line)...)
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "BELFRY_BACKEND="+backend)
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := cmd.Run()
-	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
-		t.Fatal(err)
+	for _, name := range names {
+		startServing(t, c.pods, c.store, name, "--queues", "none")
 	}
-	return result{line, out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 }
 
-// words splits a line at spaces outside double quotes. A word that starts with a brace is JSON and
-// keeps its quotes.
-func words(line string) []string {
-	var all []string
-	quoted, word := false, ""
-	for _, r := range line + " " {
-		switch {
-		case r == '"' && !strings.HasPrefix(word, "{"):
-			quoted = !quoted
-		case r == ' ' && !quoted:
-			if word != "" {
-				all = append(all, word)
-			}
-			word = ""
-		default:
-			word += string(r)
-		}
-	}
-	return all
-}
-
-func write(t *testing.T, path, text string) {
+// finish runs a pod until each job has an outcome and no work left.
+func (c client) finish(t *testing.T, jobs []string) {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+	p := startServing(t, c.pods, c.store, "worker")
+	for _, id := range jobs {
+		waitfor.Condition(t, id+" has finished", func() bool {
+			job, _ := must(t, c.pods, c.store, "job get "+id+" -o json").json(t).(map[string]any)
+			return job["recent"] != nil && job["pending"] == nil && job["downstream"] == nil
+		})
 	}
+	stop(p)
 }

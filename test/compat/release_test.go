@@ -1,61 +1,100 @@
 package compat_test
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
+// TestLatestRelease tests the current source against the last entry of [proctest.Releases].
+func TestLatestRelease(t *testing.T) {
+	t.Parallel()
+	all := proctest.Releases()
+	testReleases(t, all[len(all)-1:])
+}
+
+// TestRelease_OlderReleases tests the current source against all other releases.
+func TestRelease_OlderReleases(t *testing.T) {
+	t.Parallel()
+	all := proctest.Releases()
+	testReleases(t, all[:len(all)-1])
+}
+
+func testReleases(t *testing.T, commits []string) {
+	t.Helper()
+	current := proctest.BuildBelfry(t)
+	for _, commit := range commits {
+		t.Run(commit[:7], func(t *testing.T) {
+			t.Parallel()
+			released := proctest.BuildReleased(t, commit)
+			for name, c := range checksFor(commit) {
+				t.Run(name, func(t *testing.T) {
+					t.Parallel()
+					c(t, released, current)
+				})
+			}
+		})
+	}
+}
+
 // A check compares the binary of a release with the binary built from the current source.
 type check func(t *testing.T, released, current string)
 
-// run runs the check against each release, in parallel subtests.
-func (c check) run(t *testing.T, current string, releases []string) {
-	t.Helper()
-	for _, commit := range releases {
-		t.Run(commit[:7], func(t *testing.T) {
-			t.Parallel()
-			c(t, proctest.BuildReleased(t, commit), current)
+// checksFor returns the checks that apply to a release, by name. A new release gets all checks of
+// the release before it.
+func checksFor(commit string) map[string]check {
+	backends := []string{"redis", "etcd", "raft"}
+	checks := map[string]check{
+		"api":             func(t *testing.T, _, _ string) { testAPI(t, commit) },
+		"commands":        testCommands,
+		"outputs":         testOutputs(commandLines),
+		"stored":          storeCheck(testStored).on(commit, 1, backends...),
+		"progress":        testProgress,
+		"mixed-fleet":     storeCheck(testFleet).on(commit, fleetPods, backends...),
+		"rolling-upgrade": storeCheck(testUpgrade).on(commit, upgradePods, "redis", "raft"),
+	}
+	if since(commit, proctest.SecondRelease) {
+		maps.Copy(checks, map[string]check{
+			"outputs":         testOutputs(commandLines + featureLines),
+			"http":            testHTTP(requests),
+			"stored-features": storeCheck(testStoredFeatures).on(commit, 1, backends...),
+			"mixed-features":  testMixedFeatures,
+		})
+	} else {
+		maps.Copy(checks, map[string]check{
+			"newer":           testNewer,
+			"lapsed-schedule": testLapsedSchedule,
 		})
 	}
-}
-
-// TestRelease compares interfaces and stored data. CI never retries it.
-func TestRelease(t *testing.T) {
-	t.Parallel()
-	current, all := proctest.BuildBelfry(t), proctest.Releases()
-	first, later := all[:1], all[1:]
-	for name, c := range map[string]struct {
-		check    check
-		releases []string
-	}{
-		"commands":        {testCommands, all},
-		"outputs":         {testOutputs(commandLines), first},
-		"feature-outputs": {testOutputs(commandLines + featureLines), later},
-		"stored":          {testStored, all},
-		"newer":           {testNewer, first},
-		"lapsed-schedule": {testLapsedSchedule, first},
-		"http":            {testHTTP, later},
-		"stored-features": {testStoredFeatures, later},
-		"mixed-features":  {testMixedFeatures, later},
-		"tasks":           {testTasks, all},
-		"maintenance":     {testMaintenance, all},
-		"migration":       {testMigration, all},
-		"progress":        {testProgress, all},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c.check.run(t, current, c.releases)
+	if since(commit, proctest.ThirdRelease) {
+		maps.Copy(checks, map[string]check{
+			"outputs":             testOutputs(commandLines + featureLines + operationLines),
+			"http":                testHTTP(requests + operationRequests),
+			"remote-outputs":      testRemoteOutputs(commandLines + featureLines + operationLines),
+			"remote-values":       testRemoteValues,
+			"stored-operations":   storeCheck(testStoredOperations).on(commit, 1, backends...),
+			"mixed-operations":    testMixedOperations,
+			"backup":              testBackup,
+			"resumed-migration":   testResumedMigration,
+			"abandoned-migration": testAbandonedMigration,
+			"archive":             testArchive,
+			"archived-audit":      testArchivedAudit(commit),
+			"declarations":        testDeclarations,
+			"split-notifications": testSplitNotifications,
+		})
+	} else {
+		maps.Copy(checks, map[string]check{
+			"unknown-tasks":       testUnknownTasks,
+			"unknown-maintenance": testUnknownMaintenance,
+			"unknown-migration":   testUnknownMigration,
 		})
 	}
+	return checks
 }
 
-func TestMixedFleet(t *testing.T) {
-	t.Parallel()
-	check(testFleet).run(t, proctest.BuildBelfry(t), proctest.Releases())
-}
-
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	check(testUpgrade).run(t, proctest.BuildBelfry(t), proctest.Releases())
+// since reports whether commit is the release first or a later release.
+func since(commit, first string) bool {
+	return slices.Index(proctest.Releases(), commit) >= slices.Index(proctest.Releases(), first)
 }

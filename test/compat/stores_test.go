@@ -13,24 +13,35 @@ import (
 
 // A store is a backend that pods of both versions share.
 type store struct {
+	kind   string             // redis, etcd or raft
 	client string             // backend URL for commands
 	pod    func(n int) string // returns the backend URL for pod n
 }
 
-// stores returns, by backend name, functions that start a store for the given number of pods.
-func stores(pods int) map[string]func(t *testing.T) store {
-	shared := func(url string) store {
-		return store{client: url, pod: func(int) string { return url }}
+// forgets reports whether a difference from [lacks] is the name of a killed pod, which etcd forgets
+// when the pod's lease expires. The pod's session is still compared.
+func (s store) forgets(difference string) bool {
+	return s.kind == "etcd" && strings.Contains(difference, ".pod is ")
+}
+
+func serverStore(kind, url string) store {
+	return store{kind: kind, client: url, pod: func(int) string { return url }}
+}
+
+func redisStore(t *testing.T) store {
+	t.Helper()
+	return serverStore("redis", proctest.StartRedis(t).URL(""))
+}
+
+// etcdStore starts an etcd server that the release supports. Newer servers do not tell the pods of
+// the first two releases which session owns a key.
+func etcdStore(t *testing.T, commit string) store {
+	t.Helper()
+	version := etcdtest.Oldest
+	if since(commit, proctest.ThirdRelease) {
+		version = etcdtest.Newest
 	}
-	return map[string]func(t *testing.T) store{
-		"redis": func(t *testing.T) store { return shared(proctest.StartRedis(t).URL("")) },
-		// Use the oldest etcd, because newer servers do not tell the released pods which session
-		// owns a key.
-		"etcd": func(t *testing.T) store {
-			return shared(etcdtest.Start(t, etcdtest.Options{Line: etcdtest.Oldest, NoFsync: true}).URL(""))
-		},
-		"raft": func(t *testing.T) store { return raftStore(t, pods) },
-	}
+	return serverStore("etcd", etcdtest.Start(t, etcdtest.Options{Line: version, NoFsync: true}).URL(""))
 }
 
 // raftStore returns a Raft cluster that the pods form among themselves. A pod reuses the data
@@ -42,8 +53,29 @@ func raftStore(t *testing.T, pods int) store {
 		addrs = append(addrs, proctest.QuietAddr(t))
 	}
 	client := "raft://:" + url.PathEscape("a secret of at least thirty-two bytes") + "@" + strings.Join(addrs, ",")
-	return store{client: client, pod: func(n int) string {
+	return store{kind: "raft", client: client, pod: func(n int) string {
 		q := url.Values{"dir": {filepath.Join(dir, fmt.Sprint(n))}, "listen": {addrs[n]}, "advertise": {addrs[n]}, "leave": {"false"}}
 		return client + "?" + q.Encode()
 	}}
+}
+
+// A storeCheck is a [check] that works with any backend.
+type storeCheck func(t *testing.T, s store, released, current string)
+
+// on returns a check that runs c on each kind of backend, in parallel subtests. The stores suit
+// the release with the given commit and the given number of pods.
+func (c storeCheck) on(commit string, pods int, kinds ...string) check {
+	start := map[string]func(t *testing.T) store{
+		"redis": redisStore,
+		"etcd":  func(t *testing.T) store { return etcdStore(t, commit) },
+		"raft":  func(t *testing.T) store { return raftStore(t, pods) },
+	}
+	return func(t *testing.T, released, current string) {
+		for _, kind := range kinds {
+			t.Run(kind, func(t *testing.T) {
+				t.Parallel()
+				c(t, start[kind](t), released, current)
+			})
+		}
+	}
 }

@@ -6,27 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// scheduler returns a Scheduler of the current version for the scenario's store.
-func (x *scenario) scheduler() *core.Scheduler {
-	x.t.Helper()
-	store, err := redis.Open(x.t.Context(), x.s.client)
-	x.check(err)
-	x.t.Cleanup(func() { _ = store.Close() })
-	s, err := core.New(store, &core.Options{Name: "embedded"})
-	x.check(err)
-	return s
-}
-
-func (x *scenario) check(err error) {
-	x.t.Helper()
-	if err != nil {
-		x.t.Fatal(err)
-	}
-}
 
 // expectListed checks that the binary lists and shows each of the jobs.
 func (x *scenario) expectListed(bin string, ids ...string) {
@@ -40,10 +22,10 @@ func (x *scenario) expectListed(bin string, ids ...string) {
 	}
 }
 
-// testTasks checks that a pod of the release runs the jobs that RunWith creates, but leaves tasks
-// and rate-limited jobs to a current pod.
-func testTasks(t *testing.T, released, current string) {
-	x := newScenario(t, stores(2)["redis"](t))
+// testUnknownTasks checks that a pod of the release runs the jobs that RunWith creates, but
+// leaves tasks and rate-limited jobs to a current pod.
+func testUnknownTasks(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
 	ctx, s := t.Context(), x.scheduler()
 	startServing(t, released, x.s, "old")
 	x.do(current, "job add template --schedule manual -- sh DIR/program")
@@ -96,11 +78,11 @@ func testTasks(t *testing.T, released, current string) {
 // that the first call received.
 func (x *scenario) runEmbedded(handler core.Handler) core.Run {
 	x.t.Helper()
-	ctx, stop := context.WithTimeout(x.t.Context(), time.Minute)
-	defer stop()
+	ctx, cancel := context.WithTimeout(x.t.Context(), waitfor.Limit)
+	defer cancel()
 	s, first := x.scheduler(), make(chan core.Run, 1)
 	s.Handle("exec", func(ctx context.Context, run core.Run) error {
-		defer stop()
+		defer cancel()
 		select {
 		case first <- run:
 		default:
@@ -109,7 +91,7 @@ func (x *scenario) runEmbedded(handler core.Handler) core.Run {
 	})
 	x.check(s.Run(ctx))
 	if len(first) == 0 {
-		x.t.Fatal("the handler was not called within a minute")
+		x.t.Fatal("the handler was not called")
 	}
 	return <-first
 }
@@ -117,7 +99,7 @@ func (x *scenario) runEmbedded(handler core.Handler) core.Run {
 // testProgress checks that a pod of the release finishes a snoozed run and keeps the job's
 // checkpoint. The next run on a current pod must see the checkpoint and the success.
 func testProgress(t *testing.T, released, current string) {
-	x := newScenario(t, stores(1)["redis"](t))
+	x := newScenario(t, redisStore(t))
 	x.do(current, "job add progress --schedule manual -- sh DIR/program")
 	x.check(x.scheduler().Edit(t.Context(), "progress", func(job *core.Job) error {
 		job.Schedule = core.At(time.Now())
@@ -135,8 +117,7 @@ func testProgress(t *testing.T, released, current string) {
 	x.expect(map[string]int{"progress": 1})
 	x.pending(released, 0, "progress")
 	x.expectListed(released, "progress")
-	old.Interrupt()
-	old.Wait()
+	stop(old)
 
 	x.do(released, "job run progress")
 	next := x.runEmbedded(func(context.Context, core.Run) error { return nil })

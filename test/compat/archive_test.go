@@ -1,0 +1,109 @@
+package compat_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+)
+
+// logLines makes a log that is larger than one archive object.
+const logLines = 200_000
+
+// printer prints a header and numbered lines. Its first attempt fails.
+var printer = fmt.Sprintf(`echo "attempt $BELFRY_ATTEMPT"; seq %d; [ "$BELFRY_ATTEMPT" = 2 ]`, logLines)
+
+// testArchive checks that the current version finds the release's archive through the store, and reads
+// all logs and outcomes. After a current pod has added to the archive, the release must still read it.
+func testArchive(t *testing.T, released, current string) {
+	const runs = 3 // of the job "short", by each version
+	x := newScenario(t, redisStore(t))
+	write(t, filepath.Join(x.dir, "printer"), printer)
+	x.do(released, `job add short --schedule manual --keep 1 -- sh DIR/program
+		job add long --schedule manual --retry-max 1 --retry-delay 100ms -- sh DIR/printer`)
+	for i, c := range []struct{ writer, reader string }{{released, current}, {current, released}} {
+		p := startServing(t, c.writer, x.s, fmt.Sprint("pod-", i), "--archive", filepath.Join(x.dir, "archive"), "--archive-spool", t.TempDir())
+		for _, job := range []string{"long", "short", "short", "short"} {
+			x.do(c.writer, "job run "+job)
+			x.pending(c.writer, 0, job)
+		}
+		stop(p)
+
+		x.expectLog(c.reader, 1)
+		x.expectLog(c.reader, 2)
+		const line = "runs short --since -1h -o json" // the store keeps only the last outcome
+		written := must(t, c.writer, x.s, line)
+		if n := strings.Count(written.out, `"succeeded"`); n != (i+1)*runs {
+			t.Errorf("the archive has %d outcomes, want %d\n%s", n, (i+1)*runs, written.out)
+		}
+		for _, what := range lacks("$", written.json(t), must(t, c.reader, x.s, line).json(t), true) {
+			t.Errorf("belfry %s: %s", line, what)
+		}
+	}
+}
+
+// expectLog checks the whole output of an attempt of the printer's latest run.
+func (x *scenario) expectLog(bin string, attempt int) {
+	x.t.Helper()
+	want := fmt.Appendf(nil, "attempt %d\n", attempt)
+	for line := 1; line <= logLines; line++ {
+		want = fmt.Appendln(want, line)
+	}
+	if got := must(x.t, bin, x.s, fmt.Sprint("job logs long --full --attempt ", attempt)).out; got != string(want) {
+		x.t.Errorf("the log of attempt %d differs: %d bytes that start with %.30q, want %d bytes", attempt, len(got), got, len(want))
+	}
+}
+
+// testArchivedAudit returns a check that the current version reads audit entries that are only in the
+// release's archive. A pod waits a minute before it archives entries, so a program writes them.
+func testArchivedAudit(commit string) check {
+	return func(t *testing.T, released, current string) {
+		x := newScenario(t, redisStore(t))
+		dir := filepath.Join(x.dir, "archive")
+		stop(startServing(t, released, x.s, "pod", "--archive", dir)) // publishes the location
+		if out, err := exec.Command(buildAgainst(t, commit, "testdata/archiveaudit/main.go"), dir).CombinedOutput(); err != nil {
+			t.Fatalf("archive audit entries: %v\n%s", err, out)
+		}
+		const line = "job history report --full -o json"
+		old := must(t, released, x.s, line)
+		if !strings.Contains(old.out, `"created"`) || !strings.Contains(old.out, `"edited"`) {
+			t.Fatalf("the release does not show the archived entries: %s", old.out)
+		}
+		for _, what := range lacks("$", old.json(t), must(t, current, x.s, line).json(t), true) {
+			t.Errorf("belfry %s: %s", line, what)
+		}
+	}
+}
+
+// buildAgainst builds a one-file program with the packages of a release, once per machine.
+func buildAgainst(t *testing.T, commit, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := proctest.ReleasedSource(t, commit)
+	name := fmt.Sprintf("program-%.6x-%s", sha256.Sum256(text), runtime.Version())
+	bin, err := proctest.MakeOnce("released-"+commit[:7], name, func(path string) error {
+		program, err := filepath.Abs(file)
+		if err != nil {
+			return err
+		}
+		cmd := exec.Command("go", "build", "-C", source, "-o", path, program)
+		cmd.Env = append(os.Environ(), "GOWORK=off")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w\n%s", file, err, out)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bin
+}
