@@ -23,8 +23,15 @@ const (
 	// demoAbandoned is how long after its last fire time a demo job is considered abandoned.
 	demoAbandoned = 30 * time.Second
 
-	// finishTimeout is how long the pods may take to finish their runs after the last fire time.
-	finishTimeout = 10 * time.Second
+	// finishTimeout is how long the pods may take to finish their runs after the last fire time. It
+	// leaves time to recover the runs of a pod whose session has expired on a busy machine.
+	finishTimeout = 30 * time.Second
+
+	// finishPoll is the interval at which the demo checks whether its jobs have finished.
+	finishPoll = 200 * time.Millisecond
+
+	// maxWindows is how many windows the demo tries if each has passed before the jobs are stored.
+	maxWindows = 3
 )
 
 // A demo runs several pods in one process.
@@ -123,8 +130,7 @@ func (d *demo) runJobs(ctx context.Context) error {
 		return err
 	}
 	defer d.deleteJobs(ctx, jobs)
-	w := execlog.NewWindow(time.Now(), d.plan.length)
-	run, err := w.Put(ctx, d.pods[0], jobs, len(d.pods))
+	w, run, err := d.storeJobs(ctx, jobs)
 	if err != nil {
 		return err
 	}
@@ -133,6 +139,18 @@ func (d *demo) runJobs(ctx context.Context) error {
 	}
 	d.show.window(w)
 	return d.awaitEnd(ctx, jobs, w)
+}
+
+// storeJobs stores the jobs, limited to a window that starts shortly. It chooses a new window if the
+// machine or the backend has stalled for the whole window.
+func (d *demo) storeJobs(ctx context.Context, jobs []core.Job) (execlog.Window, evidence.Run, error) {
+	for attempt := 1; ; attempt++ {
+		w := execlog.NewWindow(time.Now(), d.plan.length)
+		run, err := w.Put(ctx, d.pods[0], jobs, len(d.pods))
+		if attempt == maxWindows || !cmdutil.IsType[*execlog.MissedWindowError](err) {
+			return w, run, err
+		}
+	}
 }
 
 func (d *demo) awaitPods(ctx context.Context) error {
@@ -195,9 +213,13 @@ func (d *demo) awaitEnd(ctx context.Context, jobs []core.Job, w execlog.Window) 
 		return nil
 	case <-time.After(time.Until(w.To)):
 	}
-	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	tick := time.NewTicker(200 * time.Millisecond)
+	go func() {
+		defer cancel()
+		sleepWhileRunning(ctx, finishTimeout)
+	}()
+	tick := time.NewTicker(finishPoll)
 	defer tick.Stop()
 	left := slices.Clone(jobs)
 	for {
@@ -213,6 +235,15 @@ func (d *demo) awaitEnd(ctx context.Context, jobs []core.Job, w execlog.Window) 
 			return nil
 		case <-tick.C:
 		}
+	}
+}
+
+// sleepWhileRunning waits until this process has been running for d, or until ctx ends. It sleeps in
+// short steps, so that a stall of the process counts as one step. The pods share the process and
+// make no progress during a stall.
+func sleepWhileRunning(ctx context.Context, d time.Duration) {
+	for ; d > 0 && ctx.Err() == nil; d -= finishPoll {
+		cmdutil.Sleep(ctx, finishPoll)
 	}
 }
 

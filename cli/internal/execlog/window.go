@@ -74,16 +74,49 @@ func (w Window) Put(ctx context.Context, s *core.Scheduler, jobs []core.Job, pod
 				Remedy: "increase --for, or remove the job",
 			}
 		}
-		if status.Next.IsZero() {
-			return evidence.Run{}, fmt.Errorf("job %s should fire at %s, but the store shows no upcoming fire time for this job (job state: %s)", j.ID, explain.UTC(first), jobtext.NextFire(&status))
+		start := firstStoredFire(&status, first)
+		if start.IsZero() {
+			err := fmt.Errorf("job %s should fire at %s, but the store shows no upcoming fire time for this job (job state: %s)", j.ID, explain.UTC(first), jobtext.NextFire(&status))
+			if i == 0 && status.Finished {
+				err = &MissedWindowError{err}
+			}
+			return evidence.Run{}, err
 		}
 		expected := evidence.Job{Job: j.ID, Schedule: j.Schedule.String(), From: j.NotBefore, To: j.NotAfter, Attempts: maxAttempts(j)}
-		if status.Next.After(first) { // the backend's clock is ahead, so the job starts at a later fire time
-			expected.From = status.Next
+		if start.After(first) { // the write was slow or the backend's clock is ahead
+			expected.From = start
 		}
 		run.Jobs = append(run.Jobs, expected)
 	}
 	return run, nil
+}
+
+// A MissedWindowError reports that the first job had no fire time left when it was stored. Jobs are
+// stored in order, so no job with the same schedule can have run in the window.
+type MissedWindowError struct{ err error }
+
+func (e *MissedWindowError) Error() string { return e.err.Error() }
+
+// firstStoredFire returns the fire time at which a stored job starts, or the zero time if the job has
+// none. first is the job's first fire time in the window.
+//
+// The job's next fire time is not enough, because pods may have claimed or skipped earlier fire times
+// between the write and the read of the job.
+func firstStoredFire(job *core.JobStatus, first time.Time) time.Time {
+	earliest, schedule := job.Next, job.Schedule.For(job.ID)
+	include := func(fire time.Time) {
+		scheduled := !fire.Before(first) && schedule.Next(fire.Add(-time.Microsecond)).Equal(fire)
+		if scheduled && (earliest.IsZero() || fire.Before(earliest)) {
+			earliest = fire
+		}
+	}
+	for i := range job.Pending {
+		include(job.Pending[i].Fire)
+	}
+	for i := range job.Recent {
+		include(job.Recent[i].Fire)
+	}
+	return earliest
 }
 
 // maxTakeOvers is how many times a run can be restarted after its pod dies under

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func memoryScheduler(t *testing.T) *core.Scheduler {
@@ -72,60 +73,66 @@ func TestWindowKeepsNarrowerBounds(t *testing.T) {
 // and that the expected executions match the stored jobs.
 func TestWindowReplacesEarlierWindow(t *testing.T) {
 	t.Parallel()
-	s := memoryScheduler(t)
-	jobs := []core.Job{
-		{ID: "a", Handler: "record", Schedule: core.Every(5 * time.Second)},
-		{ID: "b", Handler: "record", Schedule: core.Every(time.Second), Retry: core.Retry{Max: 2}, Recover: core.RecoverRerun},
-	}
-	seen := map[string]bool{}
-	for _, length := range []time.Duration{30 * time.Second, time.Hour, 10 * time.Second} {
-		w := NewWindow(time.Now(), length)
-		run, err := w.Put(t.Context(), s, jobs, 4)
-		if err != nil {
-			t.Fatal(err)
+	bubble.Test(t, func(t *testing.T) {
+		s := memoryScheduler(t)
+		jobs := []core.Job{
+			{ID: "a", Handler: "record", Schedule: core.Every(5 * time.Second)},
+			{ID: "b", Handler: "record", Schedule: core.Every(time.Second), Retry: core.Retry{Max: 2}, Recover: core.RecoverRerun},
 		}
-		if seen[run.ID] {
-			t.Errorf("duplicate run ID %s", run.ID)
-		}
-		seen[run.ID] = true
-		if run.Pods != 4 || len(run.Jobs) != 2 || run.Jobs[0].Attempts != 1 || run.Jobs[1].Attempts != 6 {
-			t.Errorf("got %+v", run)
-		}
-		for _, j := range run.Jobs {
-			status, err := s.Job(t.Context(), j.Job)
+		seen := map[string]bool{}
+		for _, length := range []time.Duration{30 * time.Second, time.Hour, 10 * time.Second} {
+			w := NewWindow(time.Now(), length)
+			run, err := w.Put(t.Context(), s, jobs, 4)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if status.Next.Before(j.From) || !status.NotAfter.Equal(j.To) || !j.To.Equal(w.To) {
-				t.Errorf("%s: expected %s to %s, stored: next %s, not after %s", j.Job, explain.UTC(j.From), explain.UTC(j.To), explain.UTC(status.Next), explain.UTC(status.NotAfter))
+			if seen[run.ID] {
+				t.Errorf("duplicate run ID %s", run.ID)
+			}
+			seen[run.ID] = true
+			if run.Pods != 4 || len(run.Jobs) != 2 || run.Jobs[0].Attempts != 1 || run.Jobs[1].Attempts != 6 {
+				t.Errorf("got %+v", run)
+			}
+			for _, j := range run.Jobs {
+				status, err := s.Job(t.Context(), j.Job)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if status.Next.Before(j.From) || !status.NotAfter.Equal(j.To) || !j.To.Equal(w.To) {
+					t.Errorf("%s: expected %s to %s, stored: next %s, not after %s", j.Job, explain.UTC(j.From), explain.UTC(j.To), explain.UTC(status.Next), explain.UTC(status.NotAfter))
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestWindowRejectsJobThatNeverFires(t *testing.T) {
 	t.Parallel()
-	s := memoryScheduler(t)
-	w := NewWindow(time.Now(), 5*time.Second)
-	_, err := w.Put(t.Context(), s, []core.Job{{ID: "a", Schedule: core.Every(1000 * time.Hour)}}, 0)
-	if err == nil || !strings.Contains(err.Error(), "job a: the schedule") || !errors.Is(err, core.ErrInvalid) {
-		t.Errorf("got %v", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		s := memoryScheduler(t)
+		w := NewWindow(time.Now(), 5*time.Second)
+		_, err := w.Put(t.Context(), s, []core.Job{{ID: "a", Schedule: core.Every(1000 * time.Hour)}}, 0)
+		if err == nil || !strings.Contains(err.Error(), "job a: the schedule") || !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // TestWindowOfPausedJob checks that Put rejects a paused job, which would not fire as expected.
 func TestWindowOfPausedJob(t *testing.T) {
 	t.Parallel()
-	s := memoryScheduler(t)
-	job := core.Job{ID: "a", Schedule: core.Every(time.Second)}
-	if err := s.Put(t.Context(), job); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Pause(t.Context(), "a", "freeze", time.Time{}); err != nil {
-		t.Fatal(err)
-	}
-	_, err := NewWindow(time.Now(), 5*time.Second).Put(t.Context(), s, []core.Job{job}, 0)
-	if err == nil || !strings.Contains(err.Error(), "paused") {
-		t.Errorf("got %v", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		s := memoryScheduler(t)
+		job := core.Job{ID: "a", Schedule: core.Every(time.Second)}
+		if err := s.Put(t.Context(), job); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Pause(t.Context(), "a", "freeze", time.Time{}); err != nil {
+			t.Fatal(err)
+		}
+		_, err := NewWindow(time.Now(), 5*time.Second).Put(t.Context(), s, []core.Job{job}, 0)
+		if err == nil || !strings.Contains(err.Error(), "paused") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
