@@ -1,17 +1,19 @@
 package cli
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestRedisRestoredFromBackup restores Redis's data directory while two pods keep running.
-func TestRedisRestoredFromBackup(t *testing.T) {
+// TestRelease_RedisRestoredFromBackup restores Redis's data directory while two pods keep running.
+func TestRelease_RedisRestoredFromBackup(t *testing.T) {
 	t.Parallel()
 	for _, by := range []string{"command", "new pod"} {
 		t.Run(by, func(t *testing.T) {
@@ -57,17 +59,15 @@ func TestRedisRestoredFromBackup(t *testing.T) {
 // awaitOutput repeats a command until its output contains want. It ignores the exit code.
 func awaitOutput(t *testing.T, want, bin string, args []string) string {
 	t.Helper()
-	tick := time.NewTicker(300 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); ; <-tick.C {
-		out, err := exec.CommandContext(t.Context(), bin, args...).CombinedOutput()
+	var out []byte
+	waitfor.Success(t, fmt.Sprintf("%v prints %q", args, want), spaced(func() (err error) {
+		out, err = exec.CommandContext(t.Context(), bin, args...).CombinedOutput()
 		if strings.Contains(string(out), want) {
-			return string(out)
+			return nil
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%v did not print %q: %v\n%s", args, want, err, out)
-		}
-	}
+		return errors.Join(err, fmt.Errorf("the output is\n%s", out))
+	}))
+	return string(out)
 }
 
 func replaceDir(t *testing.T, dir, from string) {

@@ -4,12 +4,31 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
+
+// A pausingBuffer blocks the writer of a matching line until resume is closed. The line can be read
+// in the meantime.
+type pausingBuffer struct {
+	syncBuffer
+
+	after  *regexp.Regexp
+	resume <-chan struct{}
+}
+
+func (p *pausingBuffer) Write(line []byte) (int, error) {
+	n, err := p.syncBuffer.Write(line)
+	if p.after.Match(line) {
+		<-p.resume
+	}
+	return n, err
+}
 
 // TestDemoRunsWhileDashboardIsOpen checks that a job added in the dashboard runs, that the pods
 // keep running while the dashboard is open, and that Ctrl-C prints the report for the demo's own
@@ -19,13 +38,15 @@ func TestDemoRunsWhileDashboardIsOpen(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	out, ended := &syncBuffer{}, make(chan int, 1)
+	pageOpen, markPageOpen := context.WithCancel(ctx)
+	defer markPageOpen()
+	out, ended := &pausingBuffer{after: dashboardAt, resume: pageOpen.Done()}, make(chan int, 1)
 	go func() {
-		ended <- Main(ctx, strings.Fields("demo --backend memory --pods 1 --jobs 1 --every 1s --for 1s"), Config{
+		ended <- Main(ctx, strings.Fields("demo --backend memory --pods 1 --jobs 1 --every 1s --for 1s --wait "+waitfor.Limit.String()), Config{
 			Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: out, Stderr: out, Env: func(string) (string, bool) { return "", false },
 		})
 	}()
-	eventually(t, "the demo prints the dashboard URL", func() bool { return dashboardAt.MatchString(out.String()) })
+	waitfor.Condition(t, "the demo prints the dashboard URL", func() bool { return dashboardAt.MatchString(out.String()) })
 	base := dashboardAt.FindString(out.String()) + "api/v1/"
 	client := &http.Client{}
 	defer client.CloseIdleConnections()
@@ -54,14 +75,15 @@ func TestDemoRunsWhileDashboardIsOpen(t *testing.T) {
 	}
 	page := request(http.MethodGet, "overview", "", "text/event-stream")
 	defer page.Body.Close() //nolint:errcheck // the body is only read
-	read(http.MethodPut, "jobs/mine", `{"schedule": "every 1h", "handler": "log", "payload": {"message": "hello"}}`)
+	markPageOpen()
+	read(http.MethodPut, "jobs/mine", `{"schedule": "manual", "handler": "log", "payload": {"message": "hello"}}`)
 	read(http.MethodPost, "jobs/mine/runs", "")
-	eventually(t, "the job added through the dashboard has run", func() bool { return strings.Contains(read(http.MethodGet, "jobs/mine/runs", ""), `"kind":"succeeded"`) })
-	eventually(t, "the pods keep running", func() bool {
+	waitfor.Condition(t, "the job added through the dashboard has run", func() bool { return strings.Contains(read(http.MethodGet, "jobs/mine/runs", ""), `"kind":"succeeded"`) })
+	waitfor.Condition(t, "the pods keep running", func() bool {
 		return strings.Contains(out.String(), "the pods keep running while the dashboard is open")
 	})
 	interrupt()
-	if code := <-ended; code != ExitOK || !strings.Contains(out.String(), "PASS: No trigger missing") {
+	if code := waitfor.Value(t, "the command exits", ended); code != ExitOK || !strings.Contains(out.String(), "PASS: No trigger missing") {
 		t.Errorf("exit code %d\n%s", code, out)
 	}
 }

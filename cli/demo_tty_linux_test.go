@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"unsafe"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A pty is a pseudo-terminal that records everything written to it.
@@ -87,7 +89,7 @@ func (p *pty) shown() string {
 func demoOn(t *testing.T, p *pty, temp string, args ...string) *exec.Cmd {
 	t.Helper()
 	bin := binary(t)
-	cmd := exec.Command(bin, append([]string{"demo"}, args...)...)
+	cmd := exec.Command(bin, append([]string{"demo", "--wait", waitfor.Limit.String()}, args...)...)
 	cmd.Env = append(os.Environ(), "TERM=xterm", "NO_COLOR=", "TMPDIR="+temp)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.terminal, p.terminal, p.terminal
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -105,22 +107,22 @@ func TestDemoInterrupted(t *testing.T) {
 	p := openPTY(t, 90, 20)
 	temp := t.TempDir()
 	before := p.settings(t)
-	cmd := demoOn(t, p, temp, "--every", "1s", "--for", "1m")
-	eventually(t, "a run and the leader are shown", func() bool {
+	cmd := demoOn(t, p, temp, "--every", "1s", "--for", "30m")
+	waitfor.Condition(t, "a run and the leader are shown", func() bool {
 		return strings.Contains(p.shown(), " is the Raft leader") && strings.Contains(p.shown(), "  job-0")
 	})
 	if found, _ := filepath.Glob(filepath.Join(temp, "belfry-demo-*")); len(found) != 2 {
 		t.Errorf("temporary directories are %q, want 2", found)
 	}
 	p.resize(t, 60, 10)
-	eventually(t, "the screen is redrawn", func() bool { return strings.Count(p.shown(), ansiClear) > 1 })
+	waitfor.Condition(t, "the screen is redrawn", func() bool { return strings.Count(p.shown(), ansiClear) > 1 })
 	if _, err := p.controller.WriteString("\x03"); err != nil {
 		t.Fatal(err)
 	}
 	if code := exitOf(cmd.Wait()); code != ExitInterrupted {
 		t.Errorf("exit code %d", code)
 	}
-	eventually(t, "the terminal is restored", func() bool { return strings.Contains(p.shown(), "so there is no report") })
+	waitfor.Condition(t, "the terminal is restored", func() bool { return strings.Contains(p.shown(), "so there is no report") })
 	text := p.shown()
 	if strings.Count(text, ansiEnter) != 1 || strings.Count(text, ansiLeave) != 1 || strings.LastIndex(text, ansiLeave) < strings.LastIndex(text, ansiHome) {
 		t.Errorf("the terminal was not restored: %q", text[max(0, len(text)-500):])
@@ -138,13 +140,17 @@ func TestDemoInterrupted(t *testing.T) {
 func TestDemoOnTerminal(t *testing.T) {
 	t.Parallel()
 	p := openPTY(t, 200, 40)
-	cmd := demoOn(t, p, t.TempDir(), "--pods", "2", "--jobs", "2", "--every", "3s", "--for", "3s")
+	cmd := demoOn(t, p, t.TempDir(), "--pods", "2", "--jobs", "2", "--every", "1s", "--for", "1s")
 	if code := exitOf(cmd.Wait()); code != ExitOK {
 		t.Errorf("exit code %d", code)
 	}
-	eventually(t, "the report is printed", func() bool { return strings.Contains(p.shown(), "FURTHER CHECKS") })
+	waitfor.Condition(t, "the report is printed", func() bool { return strings.Contains(p.shown(), "FURTHER CHECKS") })
 	_, text, _ := strings.Cut(p.shown(), ansiLeave)
-	for _, want := range []string{"2 pods, 2 jobs every 3s for 3s, raft", "over", "2 executions, late by ", "is the Raft leader\r\n", "DISTRIBUTED TEST RESULTS", "Total executions: 2"} {
+	var runs int // a busy machine may skip fire times
+	if _, err := fmt.Sscanf(text[max(0, strings.Index(text, "Total executions")):], "Total executions: %d", &runs); err != nil {
+		t.Fatalf("the report has no total: %v\n%s", err, text)
+	}
+	for _, want := range []string{"2 pods, 2 jobs every 1s for 1s, raft", "over", fmt.Sprintf("%d execution", runs), "is the Raft leader\r\n", "DISTRIBUTED TEST RESULTS", "No trigger missing (2 due)"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
 		}

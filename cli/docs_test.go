@@ -14,7 +14,7 @@ import (
 )
 
 // TestEveryCommandIsDocumentedAndRun checks that every command has a section in the CLI reference and
-// that a script runs it.
+// that a script runs it on every change.
 func TestEveryCommandIsDocumentedAndRun(t *testing.T) {
 	t.Parallel()
 	docs := readAll(t, referencePath)

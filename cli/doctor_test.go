@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,15 +10,16 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestDoctor runs doctor on a healthy cluster, and again after adding several problems.
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t, "--appendonly", "yes")
-	url := r.URL("")
+	url := r.URL(patientRedis)
 	s := runPod(t, url, core.Options{Name: "well"})
-	if err := s.Put(t.Context(), core.Job{ID: "served", Handler: "work", Schedule: core.Every(time.Second)}); err != nil {
+	if err := s.Put(t.Context(), core.Job{ID: "served", Handler: "work", Schedule: core.Every(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	out := mustRun(t, url, "doctor")
@@ -35,9 +37,13 @@ func TestDoctor(t *testing.T) {
 		t.Fatal(err)
 	}
 	runPod(t, url, core.Options{Name: "wrong", Now: func() time.Time { return time.Now().Add(time.Hour) }})
-	eventually(t, "the pod has learned that its clock is wrong", func() bool {
-		return strings.Contains(mustRun(t, url, "pods"), "1h0m0s")
+	waitfor.Condition(t, "the pod has learned that its clock is wrong", func() bool {
+		_, out, _ := run(t, url, "doctor")
+		return strings.Contains(out, "its clock is off by 1h0m0s")
 	})
+	if out := mustRun(t, url, "pods"); !regexp.MustCompile(`(?m)^wrong .* (1h0m|59m)[0-9.]+s `).MatchString(out) {
+		t.Errorf("the pod's skew is not listed:\n%s", out)
+	}
 	code, out, errs := run(t, url, "doctor", "--output", "json")
 	type finding struct {
 		Severity string   `json:"severity"`
@@ -83,7 +89,7 @@ func TestDoctor(t *testing.T) {
 func TestRejectionIsNotUnreachable(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t, "--requirepass", "secret")
-	bad := "redis://:wrong@" + r.Addr
+	bad := "redis://:wrong@" + r.Addr + "?" + patientRedis
 	for _, args := range [][]string{{"pods"}, {"job", "list"}, {"pod", "--for", "1s"}} {
 		code, _, errs := run(t, bad, args...)
 		if code != ExitFailed || !strings.Contains(errs, "check the user and the password in the URL") || strings.Contains(errs, "wrong@") || strings.Count(errs, "\n") != 1 {
@@ -95,7 +101,7 @@ func TestRejectionIsNotUnreachable(t *testing.T) {
 		t.Errorf("exit code %d, %s\n%s", code, errs, out)
 	}
 	r.Kill()
-	if code, _, errs := run(t, bad, "doctor", "--wait", "2s"); code != ExitUnreachable || errs == "" {
+	if code, _, errs := run(t, bad, "doctor", "--wait", "100ms"); code != ExitUnreachable || errs == "" {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
@@ -103,7 +109,7 @@ func TestRejectionIsNotUnreachable(t *testing.T) {
 // TestDoctorReportsEmptyStore checks that doctor reports a store that has pods but no jobs.
 func TestDoctorReportsEmptyStore(t *testing.T) {
 	t.Parallel()
-	url := proctest.StartRedis(t).URL("")
+	url := proctest.StartRedis(t).URL(patientRedis)
 	runPod(t, url, core.Options{Name: "idle"})
 	if _, out, _ := run(t, url, "doctor"); !strings.Contains(out, "the store has 1 pod but no jobs") {
 		t.Errorf("an empty store:\n%s", out)

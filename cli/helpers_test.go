@@ -6,12 +6,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
+
+// patientRedis is a parameter for Redis URLs that keeps a busy machine from timing out a call.
+const patientRedis = "timeout=1m"
 
 // runPod runs a pod with a no-op handler named "work" until the test ends.
 func runPod(t *testing.T, url string, opts core.Options) *core.Scheduler {
@@ -20,7 +24,7 @@ func runPod(t *testing.T, url string, opts core.Options) *core.Scheduler {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts.OnEvent = func(core.Event) {}
+	opts.OnEvent, opts.SessionTTL = func(core.Event) {}, waitfor.Limit
 	s, err := core.New(store, &opts)
 	if err != nil {
 		t.Fatal(err)
@@ -38,15 +42,16 @@ func runPod(t *testing.T, url string, opts core.Options) *core.Scheduler {
 			t.Error(err)
 		}
 	})
-	eventually(t, "the pod has a session", func() bool { return s.Session() != "" })
+	waitfor.Condition(t, "the pod has a session", func() bool { return s.Session() != "" })
 	return s
 }
 
-// run calls Main with the backend url, and returns the exit code and the output.
+// run calls Main with the backend url, and returns the exit code and the output. The command waits
+// [waitfor.Limit] for the backend, unless args has its own --wait.
 func run(t *testing.T, url string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = Main(t.Context(), args, Config{
+	code = Main(t.Context(), append([]string{"--wait", waitfor.Limit.String()}, args...), Config{
 		Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Version: "v0.0.0-test",
 		Env: func(name string) (string, bool) { return url, name == cmdutil.EnvBackend && url != "" },
 	})
@@ -63,19 +68,10 @@ func mustRun(t *testing.T, url string, args ...string) string {
 	return out
 }
 
-// eventually polls ok until it returns true, and fails the test after 30 seconds.
-func eventually(t *testing.T, what string, ok func() bool) {
+// awaitLog waits until the pod's log contains text.
+func awaitLog(t *testing.T, p *proctest.Pod, text string) {
 	t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	late := time.After(30 * time.Second)
-	for !ok() {
-		select {
-		case <-late:
-			t.Fatalf("timed out after 30s waiting until %s", what)
-		case <-tick.C:
-		}
-	}
+	waitfor.Condition(t, p.Name+" logs "+text, func() bool { return strings.Contains(p.Output(), text) })
 }
 
 // A syncBuffer is a buffer that is safe to read while a pod writes to it.

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 var dashboardAt = regexp.MustCompile(`http://127\.0\.0\.1:\d+/`)
@@ -29,7 +30,7 @@ func TestPodServesHTTP(t *testing.T) {
 			Env: func(name string) (string, bool) { return "a-token-that-is-long-enough", name == "BELFRY_HTTP_TOKEN" },
 		})
 	}()
-	eventually(t, "the log contains the dashboard URL", func() bool { return dashboardAt.MatchString(log.String()) })
+	waitfor.Condition(t, "the log contains the dashboard URL", func() bool { return dashboardAt.MatchString(log.String()) })
 	base := dashboardAt.FindString(log.String())
 	client := &http.Client{}
 	defer client.CloseIdleConnections()
@@ -56,7 +57,7 @@ func TestPodServesHTTP(t *testing.T) {
 	stream := get("api/v1/events", "a-token-that-is-long-enough")
 	defer stream.Body.Close() //nolint:errcheck // the body is only read
 	stop()
-	if code := <-ended; code != ExitOK {
+	if code := waitfor.Value(t, "the command exits", ended); code != ExitOK {
 		t.Errorf("exit code %d\n%s", code, log)
 	}
 	if !strings.Contains(log.String(), "handlers=\"[http log]\"") {

@@ -14,7 +14,7 @@ import (
 // TestHTTPSScript deploys the job files of two teams over HTTPS, and then replaces the certificate.
 func TestHTTPSScript(t *testing.T) {
 	t.Parallel()
-	runScripts(t, proctest.StartRedis(t).URL("prefix="), []string{"testdata/https/teams.txtar"}, func(env *testscript.Env) error {
+	runScripts(t, startScriptRedis(t), []string{"testdata/https/teams.txtar"}, func(env *testscript.Env) error {
 		for _, name := range []string{"old", "new"} {
 			authority := proctest.NewAuthority(t)
 			pair := authority.Sign("127.0.0.1", time.Now().Add(time.Hour))

@@ -36,13 +36,14 @@ func withFleet(t *testing.T, pods int, work core.Handler, test func(*virtualFlee
 	})
 }
 
-// run checks a command's exit code and output. A text that starts with "!" must be absent.
-func (f *virtualFleet) run(code int, command string, texts ...string) {
+// run checks a command's exit code and output, and returns the output. A text that starts with "!"
+// must be absent.
+func (f *virtualFleet) run(code int, command string, texts ...string) string {
 	f.t.Helper()
-	var out strings.Builder
+	var out syncBuffer
 	open := func(context.Context, string) (core.Store, error) { return f.store.Connect(), nil }
 	got := Main(f.t.Context(), strings.Fields(command), Config{
-		Backends: backend.Openers{"test": open}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out,
+		Backends: backend.Openers{"test": open, "memory": open}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out,
 		Env: func(name string) (string, bool) {
 			v, ok := map[string]string{cmdutil.EnvBackend: "test://fleet"}[name]
 			return v, ok
@@ -56,6 +57,7 @@ func (f *virtualFleet) run(code int, command string, texts ...string) {
 			f.t.Errorf("%s: want %q:\n%s", command, want, &out)
 		}
 	}
+	return out.String()
 }
 
 func noWork(context.Context, core.Run) error { return nil }

@@ -2,42 +2,32 @@ package cli
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// leader starts a pod that imports a job named "bell". ran reports whether the job has succeeded,
-// and stop stops the pod and returns its log.
-func leader(t *testing.T, r *proctest.Redis) (ran func() bool, stop func() string) {
+// startLeader starts a pod that imports a job named "bell".
+func startLeader(t *testing.T, r *proctest.Redis) *proctest.Pod {
 	t.Helper()
-	bin := binary(t)
 	file := filepath.Join(t.TempDir(), "jobs.yaml")
 	if err := os.WriteFile(file, []byte("jobs:\n  - {id: bell, handler: log, schedule: every 1s}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var log strings.Builder
-	pod := exec.Command(bin, "pod", "--backend", r.URL(""), "--leader", "--jobs-file", file, "--on-rollback", "adopt") //nolint:gosec // the program under test
-	pod.Stderr = &log
-	if err := pod.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = pod.Process.Kill() }) // needed only if the test did not call stop
-	return func() bool {
-			code, out, _ := run(t, r.URL(""), "job", "get", "bell", "--output", "json")
-			return code == ExitOK && strings.Contains(out, `"kind": "succeeded"`)
-		}, func() string {
-			if err := pod.Process.Signal(os.Interrupt); err != nil {
-				t.Error(err)
-			}
-			if err := pod.Wait(); err != nil {
-				t.Errorf("the pod ended with %v:\n%s", err, log.String())
-			}
-			return log.String()
-		}
+	return proctest.StartPod(t, binary(t), "leader", "--backend", r.URL(patientRedis), "--wait", waitfor.Limit.String(),
+		"--leader", "--jobs-file", file, "--on-rollback", "adopt")
+}
+
+// awaitBell waits until the job of [startLeader] has succeeded.
+func awaitBell(t *testing.T, r *proctest.Redis) {
+	t.Helper()
+	waitfor.Condition(t, "the job has run", func() bool {
+		code, out, _ := run(t, r.URL(patientRedis), "job", "get", "bell", "--output", "json")
+		return code == ExitOK && strings.Contains(out, `"kind": "succeeded"`)
+	})
 }
 
 // TestLeaderReimportsJobs restarts a Redis server that has no persistence, and checks that the pod
@@ -45,14 +35,14 @@ func leader(t *testing.T, r *proctest.Redis) (ran func() bool, stop func() strin
 func TestLeaderReimportsJobs(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
-	ran, stop := leader(t, r)
-	eventually(t, "the job runs", ran)
+	pod := startLeader(t, r)
+	awaitBell(t, r)
 	r.Kill()
 	r.Start()
-	eventually(t, "the job runs again", ran)
-	if log := stop(); !strings.Contains(log, "the jobs file was imported again") {
-		t.Errorf("pod log:\n%s", log)
-	}
+	awaitBell(t, r)
+	awaitLog(t, pod, "the jobs file was imported again")
+	pod.Interrupt()
+	pod.Wait()
 }
 
 // TestLeaderWaitsForReplicas checks that the import is retried while Redis rejects writes for lack
@@ -60,17 +50,18 @@ func TestLeaderReimportsJobs(t *testing.T) {
 func TestLeaderWaitsForReplicas(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
-	mustRun(t, r.URL(""), "job", "add", "other", "--handler", "log", "--schedule", "every 1h")
+	mustRun(t, r.URL(patientRedis), "job", "add", "other", "--handler", "log", "--schedule", "every 1h")
 	if got := r.Command("CONFIG SET min-replicas-to-write 1"); !strings.HasPrefix(got, "+OK") {
 		t.Fatal(got)
 	}
-	if out := mustRun(t, r.URL(""), "job", "list"); !strings.Contains(out, "other") {
+	if out := mustRun(t, r.URL(patientRedis), "job", "list"); !strings.Contains(out, "other") {
 		t.Errorf("jobs are\n%s", out)
 	}
-	ran, stop := leader(t, r)
+	pod := startLeader(t, r)
+	awaitLog(t, pod, "NOREPLICAS")
+	awaitLog(t, pod, "lower that")
 	proctest.StartReplica(t, r.Addr)
-	eventually(t, "the job runs", ran)
-	if log := stop(); !strings.Contains(log, "NOREPLICAS") || !strings.Contains(log, "lower that") {
-		t.Errorf("pod log:\n%s", log)
-	}
+	awaitBell(t, r)
+	pod.Interrupt()
+	pod.Wait()
 }

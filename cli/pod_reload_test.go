@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // jobsThatTouch returns a job file. Each job creates a file in dir that is named after the job.
@@ -51,13 +52,9 @@ func TestPodReloadsConfigMap(t *testing.T) {
 		t.Skip("needs symbolic links and the touch program")
 	}
 	t.Parallel()
-	url, marks := proctest.StartRedis(t).URL(""), t.TempDir()
+	url, marks := proctest.StartRedis(t).URL(patientRedis), t.TempDir()
 	start := func(name, file string) *proctest.Pod {
 		return proctest.StartPod(t, binary(t), name, "--backend", url, "--leader", "--jobs-file", file, "--reload", "--prune", "--drain", "0")
-	}
-	logs := func(p *proctest.Pod, text string) {
-		t.Helper()
-		eventually(t, p.Name+" logs "+text, func() bool { return strings.Contains(p.Output(), text) })
 	}
 	// runs waits until exactly the given jobs are stored and each of them has run again.
 	runs := func(ids ...string) {
@@ -65,7 +62,7 @@ func TestPodReloadsConfigMap(t *testing.T) {
 		for _, id := range ids {
 			_ = os.Remove(filepath.Join(marks, id)) // the job may not have run yet
 		}
-		eventually(t, fmt.Sprint(ids, " run"), func() bool {
+		waitfor.Condition(t, fmt.Sprint(ids, " run"), func() bool {
 			for _, id := range ids {
 				if _, err := os.Stat(filepath.Join(marks, id)); err != nil {
 					return false
@@ -78,20 +75,20 @@ func TestPodReloadsConfigMap(t *testing.T) {
 	volume, lagging := t.TempDir(), t.TempDir()
 	file, laggingFile := updateConfigMap(t, volume, v1), updateConfigMap(t, lagging, v1)
 	first, second := start("first", file), start("second", laggingFile)
-	logs(first, "jobs imported")
-	logs(second, "jobs imported")
+	awaitLog(t, first, "jobs imported")
+	awaitLog(t, second, "jobs imported")
 
 	updateConfigMap(t, volume, v2)
-	logs(first, "deleted jobs that were removed")
+	awaitLog(t, first, "deleted jobs that were removed")
 	second.End(syscall.SIGKILL)
 	second = start("second", laggingFile)
-	logs(second, "the jobs file is not in effect")
+	awaitLog(t, second, "the jobs file is not in effect")
 	runs("both", "new")
 
 	for text, problem := range map[string]string{"name: app\njobs: []\n": "no jobs", v1[:len(v1)-20]: "jobs.yaml:"} {
 		before := len(first.Output())
 		updateConfigMap(t, volume, text)
-		eventually(t, "the pod refuses the file", func() bool { return strings.Contains(first.Output()[before:], "the previous jobs stay in effect") })
+		waitfor.Condition(t, "the pod refuses the file", func() bool { return strings.Contains(first.Output()[before:], "the previous jobs stay in effect") })
 		if log := first.Output()[before:]; !strings.Contains(log, problem) {
 			t.Errorf("the log does not contain %q:\n%s", problem, log)
 		}
@@ -104,6 +101,6 @@ func TestPodReloadsConfigMap(t *testing.T) {
 	if err := os.WriteFile(file, []byte(jobsThatTouch(marks, "both")), 0o600); err != nil { // half of v1, written in place
 		t.Fatal(err)
 	}
-	logs(first, "written in place may be incomplete")
+	awaitLog(t, first, "written in place may be incomplete")
 	runs("both", "old")
 }

@@ -12,7 +12,7 @@ import (
 func TestFullServer(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
-	url := r.URL("")
+	url := r.URL(patientRedis)
 	mustRun(t, url, "job", "add", "bell", "--handler", "log", "--schedule", "every 1h")
 	if got := r.Command("CONFIG SET maxmemory 1"); !strings.HasPrefix(got, "+OK") {
 		t.Fatal(got)

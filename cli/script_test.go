@@ -8,25 +8,23 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
 
-	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestMain(m *testing.M) {
+	proctest.ResetChildSignals()
 	code := m.Run()
 	if err := goleak.Find(); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
@@ -50,8 +48,38 @@ var buildBinary = sync.OnceValues(func() (dir string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("build belfry: %w\n%s", err, out)
 	}
-	return dir, nil
+	return dir, writeWrapper(filepath.Join(dir, patientDir), fmt.Sprintf(patientWrapper, waitfor.Limit, filepath.Join(dir, "belfry")))
 })
+
+// patientDir is the subdirectory of [built] that contains patientWrapper.
+const patientDir = "patient"
+
+// patientWrapper is the "belfry" that scripts run. It raises the timeouts that a busy machine could
+// exceed. A script's own flags come later, so they take precedence.
+const patientWrapper = `#!/bin/sh
+case $1 in
+'' | -* | help | __complete | bench-host) ;;
+pod) shift; set -- pod --wait %[1]v --session-ttl %[1]v "$@" ;;
+*) set -- --wait %[1]v "$@" ;;
+esac
+exec %[2]q "$@"
+`
+
+// writeWrapper creates dir with a shell script named "belfry".
+func writeWrapper(dir, script string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	syscall.ForkLock.RLock() // a child process that inherits the open file would make it busy
+	defer syscall.ForkLock.RUnlock()
+	return os.WriteFile(filepath.Join(dir, "belfry"), []byte(script), 0o700) //nolint:gosec // a program
+}
+
+// patientBinary is like [binary] but returns the path of patientWrapper.
+func patientBinary(t *testing.T) string {
+	t.Helper()
+	return filepath.Join(filepath.Dir(binary(t)), patientDir, "belfry")
+}
 
 // binary returns the path of the belfry binary, which it builds on first use. It skips the test
 // under -short.
@@ -68,33 +96,70 @@ func binary(t *testing.T) string {
 // TestScripts runs the scripts that need no server.
 func TestScripts(t *testing.T) {
 	t.Parallel()
-	runScripts(t, "", scripts(t, ""))
+	runScripts(t, "", scripts(t, everyChange, noServer))
 }
 
 // TestRedisScripts runs the store and Redis scripts against a real Redis server. Each script has
 // its own key prefix.
 func TestRedisScripts(t *testing.T) {
 	t.Parallel()
-	server := proctest.StartRedis(t)
-	runScripts(t, server.URL("prefix="), scripts(t, anyStore, onRedis))
+	runScripts(t, startScriptRedis(t), scripts(t, everyChange, anyStore, onRedis))
 }
 
-// TestEtcdScripts runs the store and etcd scripts against a real etcd server.
-func TestEtcdScripts(t *testing.T) {
+// TestScriptsOverHTTP runs the scripts of [httpSample] again. The management commands then reach Redis
+// through the HTTP API of a server.
+func TestScriptsOverHTTP(t *testing.T) {
+	t.Parallel()
+	runScripts(t, startScriptRedis(t), httpSample(), func(env *testscript.Env) error { return useHTTP(t, env) })
+}
+
+// httpSample returns the store scripts that run over HTTP on every change.
+func httpSample() []string {
+	return []string{"testdata/store_job.txtar", "testdata/store_handlers.txtar", "testdata/store_locks.txtar"}
+}
+
+// TestRelease_Scripts runs the long scripts that need no server.
+func TestRelease_Scripts(t *testing.T) {
+	t.Parallel()
+	runScripts(t, "", scripts(t, releaseOnly, noServer))
+}
+
+// TestRelease_RedisScripts runs the long store scripts against a real Redis server.
+func TestRelease_RedisScripts(t *testing.T) {
+	t.Parallel()
+	runScripts(t, startScriptRedis(t), scripts(t, releaseOnly, anyStore, onRedis))
+}
+
+// TestRelease_ScriptsOverHTTP runs the store scripts that [TestScriptsOverHTTP] leaves out.
+func TestRelease_ScriptsOverHTTP(t *testing.T) {
+	t.Parallel()
+	files := slices.Concat(scripts(t, everyChange, anyStore), scripts(t, releaseOnly, anyStore))
+	files = slices.DeleteFunc(files, func(f string) bool { return slices.Contains(httpSample(), f) })
+	runScripts(t, startScriptRedis(t), files, func(env *testscript.Env) error { return useHTTP(t, env) })
+}
+
+// TestRelease_EtcdScripts runs all store and etcd scripts against a real etcd server.
+func TestRelease_EtcdScripts(t *testing.T) {
 	t.Parallel()
 	server := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	runScripts(t, server.URL("prefix="), scripts(t, anyStore, onEtcd))
+	runScripts(t, server.URL("prefix="), slices.Concat(scripts(t, everyChange, anyStore), scripts(t, releaseOnly, anyStore, onEtcd)))
 }
 
-// TestRaftScripts runs the scripts for teams and the archive on Raft. Each script has its own member,
-// which serves none of the script's queues.
-func TestRaftScripts(t *testing.T) {
+// TestRelease_RaftScripts runs the scripts for teams and the archive on Raft. Each script has its own
+// member, which serves none of the script's queues.
+func TestRelease_RaftScripts(t *testing.T) {
 	t.Parallel()
 	runScripts(t, "", []string{"testdata/store_teams.txtar", "testdata/store_archive.txtar"}, func(env *testscript.Env) error {
 		url := "raft://" + proctest.QuietAddr(t)
 		env.Setenv(cmdutil.EnvBackend, url)
-		return startUntil(env, "session opened", exec.CommandContext(t.Context(), binary(t), "pod", "--name", "member", "--queues", "unused", "--backend", url+"?dir="+t.TempDir()))
+		return startUntil(env, "session opened", exec.CommandContext(t.Context(), patientBinary(t), "pod", "--name", "member", "--queues", "unused", "--backend", url+"?dir="+t.TempDir()))
 	})
+}
+
+// startScriptRedis starts a Redis server and returns its URL for [runScripts].
+func startScriptRedis(t *testing.T) string {
+	t.Helper()
+	return proctest.StartRedis(t).URL(patientRedis + "&prefix=")
 }
 
 // startUntil starts a server for the duration of a script, and waits until its log contains a text.
@@ -113,14 +178,6 @@ func startUntil(env *testscript.Env, text string, server *exec.Cmd) error {
 	return nil
 }
 
-// TestScriptsOverHTTP runs the store scripts again. The management commands then reach Redis through the
-// HTTP API of a server.
-func TestScriptsOverHTTP(t *testing.T) {
-	t.Parallel()
-	server := proctest.StartRedis(t)
-	runScripts(t, server.URL("prefix="), scripts(t, anyStore), func(env *testscript.Env) error { return useHTTP(t, env) })
-}
-
 // httpWrapper replaces the script's store with the API for the commands that support both.
 const httpWrapper = `#!/bin/sh
 case $1 in job | task | runs | why | pods | locks | calendar | doctor | audit | token | maintenance)
@@ -132,31 +189,35 @@ exec %q "$@"
 func useHTTP(t *testing.T, env *testscript.Env) error {
 	t.Helper()
 	const token = "the-token-of-the-scripts"
-	bin, store, dir := binary(t), env.Getenv(cmdutil.EnvBackend), filepath.Join(env.WorkDir, ".bin")
+	bin, store, dir := patientBinary(t), env.Getenv(cmdutil.EnvBackend), filepath.Join(env.WorkDir, ".bin")
 	address := proctest.QuietAddr(t)
 	serve := exec.CommandContext(t.Context(), bin, "serve", "--backend", store, "--http", address)
 	serve.Env = append(os.Environ(), "BELFRY_HTTP_TOKEN="+token)
-	if err := errors.Join(startUntil(env, "serving the dashboard", serve), os.Mkdir(dir, 0o700)); err != nil {
+	if err := startUntil(env, "serving the dashboard", serve); err != nil {
 		return err
 	}
 	env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))
-	syscall.ForkLock.RLock() // a child process that inherits the open file would make it busy
-	defer syscall.ForkLock.RUnlock()
-	return os.WriteFile(filepath.Join(dir, "belfry"), fmt.Appendf(nil, httpWrapper, store, address, token, bin), 0o700) //nolint:gosec // a program
+	return writeWrapper(dir, fmt.Sprintf(httpWrapper, store, address, token, bin))
 }
 
-// File name prefixes that specify which server a script needs. Other scripts need none.
+// Directories of the scripts, by test tier.
 const (
+	everyChange = "testdata"
+	releaseOnly = "testdata/release"
+)
+
+// File name prefixes that specify which server a script needs.
+const (
+	noServer = ""
 	anyStore = "store_"
 	onRedis  = "redis_"
 	onEtcd   = "etcd_"
 )
 
-// scripts returns the scripts that have one of the given prefixes. "" selects the scripts that need
-// no server.
-func scripts(t *testing.T, needs ...string) []string {
+// scripts returns the scripts in dir that have one of the given prefixes.
+func scripts(t *testing.T, dir string, needs ...string) []string {
 	t.Helper()
-	files, err := filepath.Glob("testdata/*.txtar")
+	files, err := filepath.Glob(dir + "/*.txtar")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,22 +234,30 @@ func need(file string) string {
 			return n
 		}
 	}
-	return ""
+	return noServer
 }
+
+// parentTest is the key of the script value that holds the test that runs the script.
+type parentTest struct{}
 
 // runScripts runs the scripts in files. store is a backend URL to which each script appends its key
 // prefix, or "" for no backend.
+//
+// A script can listen on the reserved ports $PORT1 to $PORT4. The address $CLOSED refuses connections.
 func runScripts(t *testing.T, store string, files []string, setups ...func(*testscript.Env) error) {
 	t.Helper()
-	bin := filepath.Dir(binary(t))
+	bin := filepath.Dir(patientBinary(t))
 	testscript.Run(t, testscript.Params{
 		Files:               files,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "await": await, "becomes": becomes},
+		Cmds:                scriptCommands(),
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
-			for i, port := range clitest.FreePorts(t, 4) {
+			env.Values[parentTest{}] = t
+			env.Setenv("CLOSED", proctest.QuietAddr(t))
+			for i := range 4 {
+				_, port, _ := strings.Cut(proctest.QuietAddr(t), ":")
 				env.Setenv(fmt.Sprintf("PORT%d", i+1), port)
 			}
 			if store != "" {
@@ -208,65 +277,4 @@ func runScripts(t *testing.T, store string, files []string, setups ...func(*test
 			return nil
 		},
 	})
-}
-
-// exits is a script command that checks an exit code, as in "exits 2 belfry frobnicate".
-func exits(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) < 2 {
-		ts.Fatalf("usage: exits CODE PROGRAM ARGUMENTS...")
-	}
-	want, err := strconv.Atoi(args[0])
-	ts.Check(err)
-	if got := exitOf(ts.Exec(args[1], args[2:]...)); got != want {
-		ts.Fatalf("exit code %d, want %d", got, want)
-	}
-}
-
-func exitOf(err error) int {
-	if err == nil {
-		return 0
-	}
-	if e, ok := errors.AsType[*exec.ExitError](err); ok {
-		return e.ExitCode()
-	}
-	return -1
-}
-
-// await is a script command that repeats a program until its output matches a regular expression,
-// as in "await succeeded belfry job get x".
-func await(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) < 2 {
-		ts.Fatalf("usage: await REGEXP PROGRAM ARGUMENTS...")
-	}
-	wanted, err := regexp.Compile("(?m)" + args[0])
-	ts.Check(err)
-	repeat(ts, fmt.Sprintf("%q", args[0]), args[1:], wanted.MatchString)
-}
-
-// becomes is a script command that repeats a program until its output equals a file, as in "becomes
-// want bash complete.bash".
-func becomes(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) < 2 {
-		ts.Fatalf("usage: becomes FILE PROGRAM ARGUMENTS...")
-	}
-	want := ts.ReadFile(args[0])
-	repeat(ts, "the text of "+args[0], args[1:], func(out string) bool { return out == want })
-}
-
-// repeat runs a command until it succeeds and accept returns true for its output.
-func repeat(ts *testscript.TestScript, what string, command []string, accept func(out string) bool) {
-	tick := time.NewTicker(300 * time.Millisecond) // each poll starts a process
-	defer tick.Stop()
-	late := time.After(time.Minute)
-	for {
-		err := ts.Exec(command[0], command[1:]...)
-		if out := ts.ReadFile("stdout"); err == nil && accept(out) {
-			return
-		}
-		select {
-		case <-late:
-			ts.Fatalf("%s did not appear within a minute; the last output was\n%s%s", what, ts.ReadFile("stdout"), ts.ReadFile("stderr"))
-		case <-tick.C:
-		}
-	}
 }

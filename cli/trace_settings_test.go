@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A traceResult records how a pod behaved with one OpenTelemetry setting.
@@ -40,7 +42,7 @@ func TestTraceSettingsNeverStopThePod(t *testing.T) {
 // runTracedJob runs a pod until its http job has sent one request.
 func runTracedJob(t *testing.T, variable string) traceResult {
 	t.Helper()
-	ctx, stop := context.WithCancel(t.Context())
+	ctx, stop := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer stop()
 	var exported, propagated atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -55,10 +57,10 @@ func runTracedJob(t *testing.T, variable string) traceResult {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 	jobs := `jobs: [{id: call, schedule: every 100ms, handler: http, payload: {url: "` + server.URL + `"}}]`
 	log := &syncBuffer{}
-	code := Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-", "--for", "1m"}, Config{
+	code := Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-"}, Config{
 		Backends: all.Openers(), Stdin: strings.NewReader(jobs), Stdout: io.Discard, Stderr: log,
 	})
-	if code != ExitOK || ctx.Err() == nil {
+	if code != ExitOK || !errors.Is(ctx.Err(), context.Canceled) {
 		t.Fatalf("the pod exited with %d before it ran the job:\n%s", code, log)
 	}
 	return traceResult{strings.Contains(log.String(), variable), exported.Load(), propagated.Load()}

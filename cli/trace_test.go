@@ -20,6 +20,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestPodTraces checks that each attempt is exported as a span to the collector in the OTEL
@@ -70,13 +71,13 @@ func TestPodTraces(t *testing.T) {
 			Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: log,
 		})
 	}()
-	eventually(t, "three spans have arrived", func() bool {
+	waitfor.Condition(t, "three spans have arrived", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(spans["program"]) == 2 && len(spans["request"]) == 1
 	})
 	stop()
-	if code := <-ended; code != ExitOK {
+	if code := waitfor.Value(t, "the command exits", ended); code != ExitOK {
 		t.Errorf("exit code %d\n%s", code, log)
 	}
 	mu.Lock()
@@ -105,7 +106,7 @@ func (c *grpcCollector) Export(_ context.Context, sent *collector.ExportTraceSer
 
 // TestPodTracesByGRPC checks that pending spans are flushed when the pod exits.
 func TestPodTracesByGRPC(t *testing.T) {
-	proctest.SkipIfShort(t, "runs a pod for several seconds")
+	proctest.SkipIfShort(t, "runs a pod and a collector in real time")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -122,10 +123,18 @@ func TestPodTracesByGRPC(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+l.Addr().String())
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "3600000")
-	log := &syncBuffer{}
-	code := Main(t.Context(), []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-", "--for", "2s", "--settle", "1s"}, Config{
-		Backends: all.Openers(), Stdin: strings.NewReader("jobs: [{id: bell, schedule: every 1s, handler: log}]"), Stdout: io.Discard, Stderr: log,
-	})
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	const jobs = "jobs: [{id: bell, schedule: every 100ms, handler: log, payload: {message: ding-dong}}]"
+	log, exited := &syncBuffer{}, make(chan int, 1)
+	go func() {
+		exited <- Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-"}, Config{
+			Backends: all.Openers(), Stdin: strings.NewReader(jobs), Stdout: io.Discard, Stderr: log,
+		})
+	}()
+	waitfor.Condition(t, "the job has run", func() bool { return strings.Contains(log.String(), "ding-dong") })
+	stop()
+	code := waitfor.Value(t, "the command exits", exited)
 	if code != ExitOK || len(c.names) == 0 {
 		t.Fatalf("exit code %d, %d spans\n%s", code, len(c.names), log)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestGCPercentFor(t *testing.T) {
@@ -51,16 +52,13 @@ func TestGCRunsAfterAllocationBurst(t *testing.T) {
 		garbage = make([]byte, 1*mb)
 	}
 	// A starved process allocates too slowly for the highest target, so the burst continues until it is fast.
-	for end := time.Now().Add(time.Minute); goal() < 256*mb; garbage = make([]byte, 1*mb) {
-		if time.Now().After(end) {
-			t.Fatalf("heap goal during the burst is %d MB, want five times the live heap", goal()/mb)
+	waitfor.Condition(t, "the heap goal is four times the live heap", func() bool {
+		for i := 0; i < 400 && goal() < 256*mb; i++ {
+			garbage = make([]byte, 1*mb)
 		}
-	}
-	for end := time.Now().Add(20 * time.Second); goal() > 128*mb; <-time.After(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("heap goal long after the burst is %d MB, with a live heap of %d MB", goal()/mb, len(kept)/mb)
-		}
-	}
+		return goal() >= 256*mb
+	})
+	waitfor.Condition(t, "the heap goal has dropped to twice the live heap", func() bool { return goal() <= 128*mb })
 	runtime.KeepAlive(garbage)
 	runtime.KeepAlive(kept)
 }

@@ -27,9 +27,9 @@ func TestSourceVersion(t *testing.T) {
 	}
 }
 
-// TestVersionWithoutGit checks that a build without VCS information reports the version in
-// version.txt.
-func TestVersionWithoutGit(t *testing.T) {
+// TestRelease_VersionWithoutGit checks that a build without VCS information reports the version
+// in version.txt.
+func TestRelease_VersionWithoutGit(t *testing.T) {
 	proctest.SkipIfShort(t, "builds the belfry binary")
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "belfry")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // script returns an exec payload that runs a shell script.
@@ -116,13 +117,11 @@ func TestExecEndsTheWholeGroup(t *testing.T) {
 	go func() { ended <- e.Run(ctx, aRun(script(text, ready))) }()
 	child := readPID(t, ready)
 	cancel(core.ErrTimeout)
-	err := <-ended
+	err := waitfor.Value(t, "the handler returns", ended)
 	if !errors.Is(err, core.ErrTimeout) {
 		t.Errorf("got %v, want the cause", err)
 	}
-	if !awaitGone(child) {
-		t.Errorf("the child %d is still running", child)
-	}
+	waitfor.Condition(t, "the child has exited", func() bool { return gone(child) })
 }
 
 func TestExecSendsSIGTERMFirst(t *testing.T) {
@@ -137,11 +136,11 @@ func TestExecSendsSIGTERMFirst(t *testing.T) {
 	defer cancel(nil)
 	ended := make(chan error, 1)
 	go func() {
-		ended <- (&Exec{Environ: os.Environ(), Grace: time.Minute}).Run(ctx, aRun(script(text, ready, bye)))
+		ended <- (&Exec{Environ: os.Environ(), Grace: time.Hour}).Run(ctx, aRun(script(text, ready, bye)))
 	}()
 	readPID(t, ready)
 	cancel(core.ErrCancelled)
-	if err := <-ended; !errors.Is(err, core.ErrCancelled) {
+	if err := waitfor.Value(t, "the handler returns", ended); !errors.Is(err, core.ErrCancelled) {
 		t.Errorf("got %v, want ErrCancelled for a stopped run", err)
 	}
 	if _, err := os.Stat(bye); err != nil {
@@ -165,24 +164,6 @@ func readPID(t *testing.T, fifo string) int {
 		t.Fatal(err)
 	}
 	return pid
-}
-
-// awaitGone reports whether a process exits within two seconds. It polls because signals are
-// delivered asynchronously.
-func awaitGone(pid int) bool {
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	late := time.After(2 * time.Second)
-	for {
-		if gone(pid) {
-			return true
-		}
-		select {
-		case <-late:
-			return false
-		case <-tick.C:
-		}
-	}
 }
 
 // gone reports whether a process has exited. A zombie counts as exited.

@@ -12,9 +12,11 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 func TestMain(m *testing.M) {
+	proctest.ResetChildSignals()
 	// After an unread request body, net/http sleeps for 500 ms before it closes the connection. That
 	// goroutine always ends, but later than goleak waits.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 func TestHTTPRequest(t *testing.T) {
@@ -186,9 +187,7 @@ func TestHTTPTimeouts(t *testing.T) {
 
 func TestHTTPHidesSecretsOfTheURL(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.NotFoundHandler())
-	addr := strings.TrimPrefix(server.URL, "http://")
-	server.Close() // so that the connection is refused
+	addr := proctest.QuietAddr(t) // refuses connections
 	h := &HTTP{Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
 	err := h.Run(t.Context(), aRun(`{"url":"http://user:hidden@`+addr+`/p?key=hidden"}`))
 	if err == nil || strings.Contains(err.Error(), "hidden") {

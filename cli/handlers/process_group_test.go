@@ -15,17 +15,18 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // leave returns a command that exits with the given code while its child keeps the output pipe
-// open.
+// open. The child outlasts [waitfor.Limit].
 func leave(t *testing.T, code string) (cmd *exec.Cmd, child func() int) {
 	t.Helper()
 	ready := filepath.Join(t.TempDir(), "ready")
 	if err := syscall.Mkfifo(ready, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	text := `echo said; sh -c 'trap "" PIPE; echo $$ > "$1"; exec sleep 60' sh "$1" & exit ` + code
+	text := `echo said; sh -c 'trap "" PIPE; echo $$ > "$1"; exec sleep 600' sh "$1" & exit ` + code
 	return &exec.Cmd{Path: "/bin/sh", Args: []string{"sh", "-c", text, "sh", ready}}, func() int { return readPID(t, ready) }
 }
 
@@ -39,7 +40,7 @@ func TestChildrenLeftBehind(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- runGroup(t.Context(), cmd, &out, 50*time.Millisecond, core.DisconnectStop) }()
 		pid := child()
-		err := <-ended
+		err := waitfor.Value(t, "runGroup returns", ended)
 		if (err == nil) != (code == "0") {
 			t.Errorf("exit code %s: got %v", code, err)
 		}
@@ -63,13 +64,11 @@ func TestChildrenLeftBehindAreStopped(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- runGroup(ctx, cmd, new(bytes.Buffer), time.Minute, core.DisconnectContinue) }()
+	go func() { ended <- runGroup(ctx, cmd, new(bytes.Buffer), time.Hour, core.DisconnectContinue) }()
 	pid := child()
 	cancel()
-	<-ended
-	if !awaitGone(pid) {
-		t.Errorf("the child %d is still running", pid)
-	}
+	_ = waitfor.Value(t, "runGroup returns", ended) // the program may exit before or after the cancellation
+	waitfor.Condition(t, "the child has exited", func() bool { return gone(pid) })
 }
 
 // TestStoppedWithThePod checks that a signal counts as an interruption only if it is a stop signal

@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // allowed returns a Secrets that allows some variables and one directory, and the path of a secret
@@ -36,7 +37,7 @@ func outcomeOf(t *testing.T, handler core.Handler, payload string) core.Outcome 
 	t.Helper()
 	ended := make(chan core.Outcome, 1)
 	store := memory.New()
-	s, err := core.New(store, &core.Options{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
+	s, err := core.New(store, &core.Options{SessionTTL: waitfor.Limit, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
 		if e.Kind == core.EventEnded {
 			ended <- e.Outcome
 		}
@@ -59,7 +60,7 @@ func outcomeOf(t *testing.T, handler core.Handler, payload string) core.Outcome 
 	if _, err := s.RunNow(ctx, "job"); err != nil {
 		t.Fatal(err)
 	}
-	return <-ended
+	return waitfor.Value(t, "the run ends", ended)
 }
 
 func TestExecSecrets(t *testing.T) {

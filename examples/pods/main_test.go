@@ -9,16 +9,38 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestPodPutsItsJobAndStops(t *testing.T) {
 	server := proctest.StartRedis(t, "--maxmemory-policy", "noeviction")
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	if err := run(ctx, server.URL("")); err != nil {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- run(ctx, server.URL("timeout=1m")) }()
+
+	store, err := redis.Open(t.Context(), server.URL("timeout=1m"))
+	if err != nil {
 		t.Fatal(err)
+	}
+	defer store.Close()
+	client, err := core.New(store, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	waitfor.Condition(t, "the pod is running", func() bool {
+		pods, err := client.Pods(t.Context())
+		return err == nil && len(pods) > 0 || len(ended) > 0
+	})
+	stop()
+	if err := waitfor.Value(t, "the pod stops", ended); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := client.Job(t.Context(), "invoice-acme"); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -2,13 +2,10 @@ package clitest
 
 import (
 	"context"
-	"net"
-	"slices"
 	"testing"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 // StartPod starts a pod that runs work as the handler named "work". The returned function stops the
@@ -29,17 +26,4 @@ func StartPod(t *testing.T, store *memory.Store, name string, work core.Handler)
 			t.Error(err)
 		}
 	}
-}
-
-// FreePorts returns n distinct loopback ports that were free at the time of the call. The ports are
-// below the ephemeral range, so no outgoing connection takes one before the test listens on it.
-func FreePorts(t *testing.T, n int) []string {
-	t.Helper()
-	var ports []string
-	for len(ports) < n {
-		if _, port, _ := net.SplitHostPort(proctest.QuietAddr(t)); !slices.Contains(ports, port) {
-			ports = append(ports, port)
-		}
-	}
-	return ports
 }

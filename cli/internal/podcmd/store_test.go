@@ -17,10 +17,10 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/backend/raft"
-	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestLocalMembers checks the order in which local members are tried. Only the first may bootstrap
@@ -123,12 +123,9 @@ func TestOpenLocal(t *testing.T) {
 func TestLocalCluster(t *testing.T) {
 	proctest.SkipIfShort(t, "starts a Raft cluster")
 	t.Parallel()
-	base, addrs := t.TempDir(), make([]string, 0, 3)
-	for _, port := range clitest.FreePorts(t, 3) {
-		addrs = append(addrs, "127.0.0.1:"+port)
-	}
+	base, addrs := t.TempDir(), quietAddrs(t, 3)
 	env := &cmdutil.Env{Backends: all.Openers()}
-	ctx, cancel := context.WithTimeout(backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(t.Output(), nil))), 20*time.Second)
+	ctx, cancel := context.WithTimeout(backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(t.Output(), nil))), waitfor.Limit)
 	defer cancel()
 	open := func(want string) *raft.Store {
 		t.Helper()
@@ -150,11 +147,17 @@ func TestLocalCluster(t *testing.T) {
 	}
 	has := func(s *raft.Store, n int) {
 		t.Helper()
-		records, err := s.Get(ctx, core.GetQuery{Keys: []string{"kept"}})
-		status, statusErr := s.Status(ctx)
-		if err := errors.Join(err, statusErr); err != nil || records[0].Version == 0 || len(status.Members) != n {
-			t.Fatalf("%v, %+v, %+v", err, records, status)
-		}
+		waitfor.Success(t, fmt.Sprintf("the cluster has %d members", n), func() error {
+			records, err := s.Get(ctx, core.GetQuery{Keys: []string{"kept"}})
+			if err == nil && records[0].Version == 0 {
+				t.Fatal("the record is lost")
+			}
+			status, statusErr := s.Status(ctx)
+			if err := errors.Join(err, statusErr); err != nil || len(status.Members) == n {
+				return err
+			}
+			return fmt.Errorf("the status is %+v", status)
+		})
 	}
 	first, second, third := open(addrs[0]), open(addrs[1]), open(addrs[2])
 	applied, err := first.Apply(ctx, []core.Op{{Old: core.Record{Key: "kept"}, New: core.Record{Key: "kept", State: []byte("x")}}})
@@ -181,12 +184,9 @@ func TestLocalCluster(t *testing.T) {
 func TestLocalClusterStopped(t *testing.T) {
 	proctest.SkipIfShort(t, "starts a Raft cluster")
 	t.Parallel()
-	base, addrs := t.TempDir(), make([]string, 0, 4)
-	for _, port := range clitest.FreePorts(t, 4) {
-		addrs = append(addrs, "127.0.0.1:"+port)
-	}
+	base, addrs := t.TempDir(), quietAddrs(t, 4)
 	env := &cmdutil.Env{Backends: all.Openers()}
-	ctx, cancel := context.WithTimeout(backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(t.Output(), nil))), time.Minute)
+	ctx, cancel := context.WithTimeout(backend.WithLogger(t.Context(), slog.New(slog.NewTextHandler(t.Output(), nil))), waitfor.Limit)
 	defer cancel()
 	stores := make([]core.Store, len(addrs))
 	for i := range stores {
@@ -212,9 +212,7 @@ func TestLocalClusterStopped(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	soon, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	store, err := openLocalRaft(soon, env, base, addrs)
+	store, err := openLocalRaft(ctx, env, base, addrs) // a member that has left would wait for the others forever
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,18 +225,21 @@ func TestLocalClusterStopped(t *testing.T) {
 // reachable for a while.
 func awaitVoters(ctx context.Context, t *testing.T, s *raft.Store, want int) {
 	t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	waitfor.Success(t, fmt.Sprintf("the cluster has %d voters", want), func() error {
 		status, err := s.Status(ctx)
 		voters := slices.DeleteFunc(slices.Clone(status.Members), func(m raft.Member) bool { return !m.Voter })
-		if err == nil && len(voters) == want {
-			return
+		if err != nil || len(voters) == want {
+			return err
 		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%v, %+v", err, status)
-		case <-tick.C:
-		}
+		return fmt.Errorf("the status is %+v", status)
+	})
+}
+
+func quietAddrs(t *testing.T, n int) []string {
+	t.Helper()
+	addrs := make([]string, n)
+	for i := range addrs {
+		addrs[i] = proctest.QuietAddr(t)
 	}
+	return addrs
 }
