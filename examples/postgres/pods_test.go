@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"sync"
@@ -23,6 +24,7 @@ const (
 // A fleet is a set of in-process pods, each with its own store connection.
 type fleet struct {
 	client *core.Scheduler
+	rounds int       // number of calls of schedule
 	until  time.Time // the jobs' last fire time
 	least  uint64    // total fire times after the last job was created
 	most   uint64    // total fire times after the first job was created; equals least unless the machine is busy
@@ -48,7 +50,10 @@ func startPods(t *testing.T, address string) *fleet {
 	var wg sync.WaitGroup
 	f.stop = sync.OnceFunc(func() { cancel(); wg.Wait() })
 	for i := range pods {
-		s, err := core.New(open(t, address), &core.Options{Name: fmt.Sprint("pod-", i), Logger: slog.New(slog.DiscardHandler)})
+		s, err := core.New(open(t, address), &core.Options{
+			Name: fmt.Sprint("pod-", i), Logger: slog.New(slog.DiscardHandler),
+			SessionTTL: 5 * time.Minute, // no pod may count as dead because the machine stalled
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,29 +72,38 @@ func startPods(t *testing.T, address string) *fleet {
 		f.client = s
 	}
 	t.Cleanup(f.stop) // before the stores are closed
-	for f.client.Session() == "" {
-		<-time.After(10 * time.Millisecond)
-	}
+	eventually(t, func() error {
+		all, err := f.client.Pods(t.Context())
+		if err == nil && len(all) < pods {
+			err = fmt.Errorf("%d of %d pods have joined", len(all), pods)
+		}
+		return err
+	})
 	return f
 }
 
-// schedule creates jobs that fire for the given number of seconds.
+// jobID returns the ID of a job that the latest call of schedule created.
+func (f *fleet) jobID(i int) string { return fmt.Sprintf("job-%d-%d", f.rounds, i) }
+
+// schedule creates more jobs that fire for the given number of seconds.
 func (f *fleet) schedule(t *testing.T, seconds int) {
 	t.Helper()
 	from := time.Now().Add(3 * time.Second).Truncate(time.Second)
 	f.until = from.Add(time.Duration(seconds) * time.Second)
+	f.rounds++
 	var all []core.Job
 	for i := range jobs {
 		all = append(all, core.Job{
-			ID: fmt.Sprint("job-", i), Handler: "count", Schedule: core.Every(time.Second), NotBefore: from, NotAfter: f.until,
-			Overlap: core.OverlapAllow, // on a busy machine, a run may be recorded after the next fire time, which must not be skipped
+			ID: f.jobID(i), Handler: "count", Schedule: core.Every(time.Second), NotBefore: from, NotAfter: f.until,
+			Overlap: core.OverlapAllow,                   // on a busy machine, a run may be recorded after the next fire time, which must not be skipped
+			Misfire: core.Misfire{Mode: core.MisfireAll}, // a fire time runs however late it is claimed
 		})
 	}
-	f.most = fires(from, f.until, time.Now())
+	f.most += fires(from, f.until, time.Now())
 	if err := f.client.Put(t.Context(), all...); err != nil {
 		t.Fatal(err)
 	}
-	f.least = fires(from, f.until, time.Now())
+	f.least += fires(from, f.until, time.Now())
 }
 
 // fires returns the total number of fire times if all jobs were created at time put. A job has no
@@ -104,8 +118,8 @@ func fires(from, until, put time.Time) uint64 {
 	return n
 }
 
-// counts waits until every fire time of every job has an outcome, and returns the totals.
-func (f *fleet) counts(t *testing.T) core.Counts {
+// settle waits until every fire time of every job has an outcome, and returns the totals.
+func (f *fleet) settle(t *testing.T) core.Counts {
 	t.Helper()
 	<-time.After(time.Until(f.until))
 	var sum core.Counts
@@ -117,6 +131,9 @@ func (f *fleet) counts(t *testing.T) core.Counts {
 			}
 			if !js.Counts.Balanced() {
 				t.Errorf("job %s does not add up: %+v", js.ID, js.Counts)
+			}
+			if !js.Next.IsZero() {
+				return fmt.Errorf("job %s has yet to fire at %v", js.ID, js.Next)
 			}
 			sum.Fires += js.Counts.Fires
 			sum.Pending += js.Counts.Pending
@@ -130,6 +147,13 @@ func (f *fleet) counts(t *testing.T) core.Counts {
 		}
 		return nil
 	})
+	return sum
+}
+
+// counts is like settle, but then stops the pods and checks that no trigger ran twice.
+func (f *fleet) counts(t *testing.T) core.Counts {
+	t.Helper()
+	sum := f.settle(t)
 	f.stop()
 	if sum.Fires > f.most {
 		t.Errorf("of at most %d fire times there are outcomes of %+v", f.most, sum)
@@ -147,12 +171,20 @@ func (f *fleet) counts(t *testing.T) core.Counts {
 func TestFourPods(t *testing.T) {
 	srv := start(t)
 	f := run(t, srv.url(srv.place()), 8)
+	eventually(t, func() error { // on a busy machine, a pod may get its share of the jobs only later
+		f.settle(t)
+		f.mu.Lock()
+		byPod := maps.Clone(f.pods)
+		f.mu.Unlock()
+		if len(byPod) == pods {
+			return nil
+		}
+		f.schedule(t, 2)
+		return fmt.Errorf("runs by pod: %v", byPod)
+	})
 	sum := f.counts(t)
 	if sum.Succeeded != sum.Fires || uint64(len(f.executed)) != sum.Fires {
 		t.Errorf("%d executed; %+v", len(f.executed), sum)
-	}
-	if len(f.pods) != pods {
-		t.Errorf("runs by pod: %v", f.pods)
 	}
 }
 
@@ -160,20 +192,29 @@ func TestFourPods(t *testing.T) {
 // every fire time must have an outcome, and triggers that fire after the restart must run.
 func TestServerRestartsUnderPods(t *testing.T) {
 	srv := start(t)
-	f := run(t, srv.url(srv.place()), 20)
-	<-time.After(time.Until(f.until) - 16*time.Second)
+	f := run(t, srv.url(srv.place()), 8)
+	eventually(t, func() error {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if len(f.executed) < 2*jobs {
+			return fmt.Errorf("%d triggers have run", len(f.executed))
+		}
+		return nil
+	})
 	srv.end(syscall.SIGQUIT)
-	<-time.After(time.Second)
+	<-time.After(time.Second) // at least one fire time passes while the server is down
 	srv.run()
+	f.settle(t)
+	f.schedule(t, 5)
 	sum := f.counts(t)
 	if n := uint64(len(f.executed)); n < sum.Succeeded || n > sum.Succeeded+sum.Lost || sum.Succeeded+sum.Lost+sum.SkippedMisfire+sum.SkippedOverlap != sum.Fires {
 		t.Errorf("%d executed; %+v", n, sum)
 	}
 	last := core.Trigger{Fire: f.until.UTC()}
 	for i := range jobs {
-		last.Job = fmt.Sprint("job-", i)
+		last.Job = f.jobID(i)
 		if f.executed[last.String()] != 1 {
-			t.Errorf("%s, long after the restart, was executed %d times", last, f.executed[last.String()])
+			t.Errorf("%s, after the restart, was executed %d times", last, f.executed[last.String()])
 		}
 	}
 	t.Logf("%+v", sum)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/url"
 	"os"
@@ -18,7 +19,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -40,7 +40,7 @@ type server struct {
 // start skips the test, or fails it if the BELFRY_REQUIRE environment variable includes postgres.
 func start(t testing.TB, settings ...string) *server {
 	t.Helper()
-	s := &server{t: t, bin: binaries(t), port: freePort(t)}
+	s := &server{t: t, bin: binaries(t), port: reservePort(t)}
 	dir, err := os.MkdirTemp("", "belfry-postgres-") //nolint:usetesting // the server's user cannot access t.TempDir
 	if err != nil {
 		t.Fatal(err)
@@ -116,15 +116,33 @@ func unprivileged(t testing.TB) *syscall.Credential {
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 }
 
-// freePort returns an unused port.
-func freePort(t testing.TB) int {
+// reservePort reserves a port below the ephemeral range until the test ends, so that nothing takes
+// the port while the server is down. The reservation is a UDP socket with the same number.
+func reservePort(t testing.TB) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	for range 1000 {
+		port := 10_000 + rand.IntN(20_000)
+		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+		reservation, err := net.ListenPacket("udp", addr)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = reservation.Close() })
+		if canListen(addr) {
+			return port
+		}
 	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	t.Fatal("no loopback port is free")
+	return 0
+}
+
+// canListen reports whether the TCP address is unused. It holds the fork lock, because a child that
+// another goroutine forks would keep the listener open until it calls exec.
+func canListen(addr string) bool {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	l, err := net.Listen("tcp", addr)
+	return err == nil && l.Close() == nil
 }
 
 // command returns a command that runs a PostgreSQL program as the server's user.
@@ -165,24 +183,19 @@ func (s *server) run() {
 		defer close(done)
 		_ = cmd.Wait()
 	}(s.cmd, s.done)
-	deadline := time.Now().Add(30 * time.Second)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	eventually(s.t, func() error {
 		err := s.try(`SELECT 1`)
 		if err == nil {
-			return
-		}
-		select {
-		case <-s.done:
-		case <-tick.C:
-			if time.Now().Before(deadline) {
-				continue
-			}
+			return nil
 		}
 		text, _ := os.ReadFile(log.Name())
-		s.t.Fatalf("postgres does not answer: %v\n%s", err, text)
-	}
+		select {
+		case <-s.done:
+			s.t.Fatalf("postgres has exited:\n%s", text)
+		default:
+		}
+		return fmt.Errorf("postgres does not respond: %w\n%s", err, text)
+	})
 }
 
 // end stops the server. SIGQUIT simulates a crash, and SIGINT requests a fast, clean shutdown.
@@ -196,7 +209,7 @@ func (s *server) end(sig syscall.Signal) {
 
 // url returns the URL of the store in a schema.
 func (s *server) url(schema string) string {
-	return fmt.Sprintf("postgres://postgres@127.0.0.1:%d/postgres?search_path=%s", s.port, url.QueryEscape(schema))
+	return fmt.Sprintf("postgres://postgres@127.0.0.1:%d/postgres?connect_timeout=60&search_path=%s", s.port, url.QueryEscape(schema))
 }
 
 // on runs the tests sequentially on this server, because creating a server takes seconds.
@@ -230,7 +243,7 @@ func (s *server) exec(sql string) {
 }
 
 func (s *server) try(sql string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, s.url("public"))
 	if err != nil {

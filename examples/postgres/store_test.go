@@ -51,24 +51,6 @@ func must(t *testing.T, s *Store, op core.Op) uint64 {
 	return a.Results[0].Version
 }
 
-// eventually retries fn until it returns nil.
-func eventually(t *testing.T, fn func() error) {
-	t.Helper()
-	deadline, tick := time.After(time.Minute), time.NewTicker(20*time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := fn()
-		if err == nil {
-			return
-		}
-		select {
-		case <-deadline:
-			t.Fatal(err)
-		case <-tick.C:
-		}
-	}
-}
-
 // TestServerCrash crashes and restarts the server. Acknowledged writes must survive, the server
 // identity must change, and the store and its watch must reconnect.
 func TestServerCrash(t *testing.T) {
@@ -82,7 +64,14 @@ func TestServerCrash(t *testing.T) {
 	heard := make(chan core.Change, 1000)
 	ctx, cancel := context.WithCancel(t.Context())
 	var watch sync.WaitGroup
-	watch.Go(func() { _ = s.Watch(ctx, func(c core.Change) { heard <- c }) })
+	watch.Go(func() {
+		_ = s.Watch(ctx, func(c core.Change) {
+			select {
+			case heard <- c:
+			default:
+			}
+		})
+	})
 	defer watch.Wait()
 	defer cancel()
 

@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
@@ -21,6 +22,7 @@ func TestTransfer(t *testing.T) {
 	if _, err := transfer.Migrate(t.Context(), open(t, from), open(t, to), core.MigrateOptions{}); err != nil {
 		t.Fatal(err)
 	}
+	inTime := time.Now().Before(old.until) // otherwise the old fleet may have run every trigger
 	counts := next.counts(t)
 	old.stop()
 	next.stop()
@@ -29,7 +31,7 @@ func TestTransfer(t *testing.T) {
 			t.Errorf("%s ran %d times in the old fleet and %d times in the new one", trigger, old.executed[trigger], n)
 		}
 	}
-	if ran := len(old.executed) + len(next.executed); uint64(ran) != counts.Fires || len(next.executed) == 0 {
+	if ran := len(old.executed) + len(next.executed); uint64(ran) != counts.Fires || inTime && len(next.executed) == 0 {
 		t.Errorf("%d runs, %d of them in the new fleet; the counts are %+v", ran, len(next.executed), counts)
 	}
 
