@@ -112,8 +112,8 @@ func TestCorruptPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := time.Now().UnixNano()
-	rnd := rand.New(rand.NewPCG(uint64(seed), 0))
+	const seed = 1
+	rnd := rand.New(rand.NewPCG(seed, 0))
 	var refusals, survivals int
 	try := func(what string, corrupt func(b []byte) []byte) bool {
 		// Use a new file for each attempt, because bbolt memory-maps it.
@@ -175,7 +175,7 @@ func TestCorruptPages(t *testing.T) {
 
 // No bit flip in the page that holds the vote may change the data undetected, because a member that
 // loses its vote could vote twice.
-func TestVotePageBitFlips(t *testing.T) {
+func TestRelease_VotePageBitFlips(t *testing.T) {
 	proctest.SkipIfShort(t, "opens thousands of databases")
 	dir, content := populatedDB(t, 1)
 	name := filepath.Join(dir, dbName)

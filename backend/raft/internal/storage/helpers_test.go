@@ -13,6 +13,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A countingFSM is the smallest state machine that notices a lost, doubled or changed entry.
@@ -75,7 +76,7 @@ func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 // mustOpen opens a disk and closes it when the test ends. A fatal disk error fails the test.
 func mustOpen(t testing.TB, dir string) *Disk {
 	t.Helper()
-	d, err := Open(dir, time.Minute, func(err error) { t.Errorf("fatal: %v", err) }, discardLogger())
+	d, err := Open(dir, waitfor.Limit, func(err error) { t.Errorf("fatal: %v", err) }, discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,12 +126,8 @@ func startSingleNode(t testing.TB, d *Disk, addr string, m *countingFSM) singleN
 	}
 	s := singleNode{r, m}
 	t.Cleanup(func() { s.stop(t) })
-	select {
-	case <-r.LeaderCh():
-	case <-time.After(30 * time.Second):
-		t.Fatalf("no leader: %v", r)
-	}
-	if err := r.Barrier(30 * time.Second).Error(); err != nil {
+	waitfor.Value(t, "the node is the leader", r.LeaderCh())
+	if err := r.Barrier(waitfor.Limit).Error(); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -150,7 +147,7 @@ func (s singleNode) apply(t testing.TB, count, size int) {
 	var futures []hraft.ApplyFuture
 	for i := range count {
 		data := binary.LittleEndian.AppendUint64(make([]byte, 0, size), uint64(i))
-		futures = append(futures, s.Apply(data[:max(size, 8)], time.Minute))
+		futures = append(futures, s.Apply(data[:max(size, 8)], waitfor.Limit))
 	}
 	for _, f := range futures {
 		if err := f.Error(); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // logBytes reads all entries of d and returns their total size and their number.
@@ -34,11 +35,14 @@ func logBytes(t *testing.T, d *Disk) (total int64, entries int) {
 	return total, entries
 }
 
-// Under load, compaction keeps the log within its size limit.
+// Under load, compaction keeps the log within its size limit. The simulated clock stands still
+// during file I/O, so the result does not depend on the speed of the disk.
 func TestCompactionUnderLoad(t *testing.T) {
-	d := mustOpen(t, t.TempDir())
-	d.logSize.threshold, d.logSize.trailingBytes, d.logSize.checkInterval = 1<<20, 512<<10, 5*time.Millisecond
-	compactUnderLoad(t, d)
+	bubble.Test(t, func(t *testing.T) {
+		d := mustOpen(t, t.TempDir())
+		d.logSize.threshold, d.logSize.trailingBytes, d.logSize.checkInterval = 1<<20, 512<<10, 5*time.Millisecond
+		compactUnderLoad(t, d)
+	})
 }
 
 func TestCompactionUnderLoadInMemory(t *testing.T) {
@@ -62,10 +66,7 @@ func compactUnderLoad(t *testing.T, d *Disk) {
 		peak = max(peak, d.LogBytes())
 		<-time.After(5 * time.Millisecond) // the check interval, which is much longer in production
 	}
-	deadline := time.Now().Add(30 * time.Second)
-	for d.logSize.snapshotDue() && time.Now().Before(deadline) {
-		<-time.After(5 * time.Millisecond)
-	}
+	waitfor.Condition(t, "no snapshot is due", func() bool { return !d.logSize.snapshotDue() })
 	cancel()
 	compactor.Wait()
 	s.stop(t) // Raft truncates the log after the snapshot has been recorded; shutdown waits for that

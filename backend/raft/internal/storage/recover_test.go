@@ -5,15 +5,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // recoverInto returns a RecoverTarget for m that reports the given cluster ID.
@@ -39,19 +38,13 @@ func dirWithoutQuorum(t *testing.T, snapshot bool) (dir string, m *countingFSM) 
 	}
 	// Add a voter that never responds, so that nothing more can be committed.
 	s.AddVoter("b", "b@b:1", 0, 0)
-	for deadline := time.Now().Add(30 * time.Second); ; {
+	waitfor.Condition(t, "the new configuration is on disk", func() bool {
 		c, err := d.configuration()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(c.Servers) == 2 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("members are %+v", c.Servers)
-		}
-		runtime.Gosched()
-	}
+		return len(c.Servers) == 2
+	})
 	s.stop(t)
 	mustClose(t, d)
 	return dir, m

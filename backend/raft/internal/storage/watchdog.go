@@ -96,10 +96,15 @@ type watchdog struct {
 // newWatchdog starts a watchdog. It calls fatal at most once, on its own goroutine. The function
 // fatal may close the watchdog.
 func newWatchdog(dir string, limit time.Duration, fatal func(error)) *watchdog {
-	w := &watchdog{
-		dir: dir, timeout: limit, fatal: fatal, base: time.Now(),
-		failed: make(chan error, 1), stop: make(chan struct{}), ended: make(chan struct{}),
-	}
+	w := &watchdog{dir: dir, fatal: fatal, base: time.Now(), failed: make(chan error, 1)}
+	w.start(limit)
+	return w
+}
+
+// start starts watching with the given limit. The watchdog must be new or closed.
+func (w *watchdog) start(limit time.Duration) {
+	w.timeout, w.once = limit, sync.Once{}
+	w.stop, w.ended = make(chan struct{}), make(chan struct{})
 	go func() {
 		err := w.watch()
 		close(w.ended)
@@ -107,7 +112,6 @@ func newWatchdog(dir string, limit time.Duration, fatal func(error)) *watchdog {
 			w.fatal(err)
 		}
 	}()
-	return w
 }
 
 // close stops the watchdog. It does not wait for operations in progress.

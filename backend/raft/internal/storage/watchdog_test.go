@@ -14,18 +14,13 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // awaitFatal waits for the watchdog to report a fatal error.
 func awaitFatal(t *testing.T, fatals <-chan error) error {
 	t.Helper()
-	select {
-	case err := <-fatals:
-		return err
-	case <-time.After(30 * time.Second):
-		t.Fatal("the watchdog reported nothing for 30 s")
-		return nil
-	}
+	return waitfor.Value(t, "the watchdog reports an error", fatals)
 }
 
 // The watchdog reports a write that hangs on a frozen file system.
@@ -50,11 +45,14 @@ func TestDiskHangs(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			mount := testutil.MountDisk(t, 16)
 			fatals := make(chan error, 2)
-			d, err := Open(filepath.Join(mount, "data"), 300*time.Millisecond, func(err error) { fatals <- err }, discardLogger())
+			d, err := Open(filepath.Join(mount, "data"), waitfor.Limit, func(err error) { fatals <- err }, discardLogger())
 			if err != nil {
 				t.Fatal(err)
 			}
 			thaw := testutil.Freeze(t, mount)
+			// The short limit applies only from here on, because a busy disk could exceed it in Open.
+			d.watchdog.close()
+			d.watchdog.start(300 * time.Millisecond)
 			done := make(chan error, 1)
 			began := time.Now()
 			go func() { done <- c.use(d) }()

@@ -22,6 +22,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // startHTTP serves h behind a mux on loopback.
@@ -74,7 +75,7 @@ func TestClient(t *testing.T) {
 	})
 	for name, s := range map[string]Security{"plain": {}, "secret": securityOf(t, SecurityConfig{Secret: testSecret})} {
 		t.Run(name, func(t *testing.T) {
-			addr, c, ctx := startHTTP(t, s, mux), startClient(t, TCP{}, s), timeoutContext(t, 20*time.Second)
+			addr, c, ctx := startHTTP(t, s, mux), startClient(t, TCP{}, s), limitedContext(t)
 			body := bytes.Repeat([]byte{7}, 900_000)
 			if b, err := c.Post(ctx, addr, "/echo", body); err != nil || string(b) != string(body)+"|0|application/octet-stream" {
 				t.Errorf("echo has %d bytes, %v", len(b), err)
@@ -156,7 +157,7 @@ func TestClientErrorResponses(t *testing.T) {
 			}
 		}
 	})
-	addr, c, ctx := startHTTP(t, Security{}, mux), startClient(t, TCP{}, Security{}), timeoutContext(t, 30*time.Second)
+	addr, c, ctx := startHTTP(t, Security{}, mux), startClient(t, TCP{}, Security{}), limitedContext(t)
 	c.maxResponse = 1 << 20
 	for path, want := range map[string]ResponseError{
 		"/not-leader": {http.StatusMisdirectedRequest, "not-leader", "b:1", "b leads"},
@@ -206,7 +207,7 @@ func startRawServer(t *testing.T, do func(net.Conn)) (addr string, accepted *ato
 			accepted.Add(1)
 			wg.Go(func() {
 				defer c.Close()
-				c.SetDeadline(time.Now().Add(20 * time.Second))
+				c.SetDeadline(time.Now().Add(waitfor.Limit))
 				do(c)
 			})
 		}
@@ -258,7 +259,7 @@ func TestClientNotSent(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			addr, accepted := startRawServer(t, tc.do)
 			c := startClient(t, TCP{}, tc.s)
-			_, err := c.Post(timeoutContext(t, 20*time.Second), addr, "/v1/apply", tc.body)
+			_, err := c.Post(limitedContext(t), addr, "/v1/apply", tc.body)
 			notSent := tc.notSent || strings.HasSuffix(tc.name, "without reading") && errors.Is(err, ErrNotSent)
 			if err == nil || errors.Is(err, ErrNotSent) != notSent || errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%v, want not sent %t", err, tc.notSent)
@@ -354,7 +355,7 @@ func TestClientIdleConnClosed(t *testing.T) {
 	c := startClient(t, TCP{}, Security{})
 	ok := 0
 	for range 50 {
-		b, err := c.Post(timeoutContext(t, 20*time.Second), addr, "/x", []byte("x"))
+		b, err := c.Post(limitedContext(t), addr, "/x", []byte("x"))
 		switch {
 		case err == nil && string(b) == "ok":
 			ok++
@@ -423,7 +424,7 @@ func TestSendTrackerAbort(t *testing.T) {
 	near, far := net.Pipe()
 	defer near.Close()
 	defer far.Close()
-	near.SetDeadline(time.Now().Add(10 * time.Second))
+	near.SetDeadline(time.Now().Add(waitfor.Limit))
 	c := &trackedConn{Conn: near}
 	s := sendTracker{conn: c, reused: true}
 	if notSent, idle := s.abort(); !notSent || !idle {
@@ -454,7 +455,7 @@ func TestClientNeedsTLS(t *testing.T) {
 	serveOK(t, m)
 	c := startClient(t, TCP{}, Security{})
 	for range 20 {
-		_, err := c.Post(timeoutContext(t, 10*time.Second), addr, "/v1/apply", bytes.Repeat([]byte("x"), 100_000))
+		_, err := c.Post(limitedContext(t), addr, "/v1/apply", bytes.Repeat([]byte("x"), 100_000))
 		if e, ok := errors.AsType[*ResponseError](err); !ok || e.Status != http.StatusForbidden || !errors.Is(err, core.ErrRefused) || errors.Is(err, ErrNotSent) || !strings.Contains(e.Message, "secret_file=") {
 			t.Fatal(err)
 		}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 // dialAndSend connects to addr, sends data and returns the connection.
@@ -35,7 +34,7 @@ func dialAndSend(t *testing.T, n Network, addr, data string) net.Conn {
 // expectClosed returns an error unless the peer closes the connection without sending anything.
 func expectClosed(t *testing.T, c net.Conn) error {
 	t.Helper()
-	c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	c.SetReadDeadline(time.Now().Add(10 * time.Second)) // simulated time
 	b, err := io.ReadAll(c)
 	if err != nil && !errors.Is(err, syscall.ECONNRESET) {
 		return err
@@ -85,24 +84,31 @@ func TestMuxRoutes(t *testing.T) {
 // Connections with an unknown first byte are closed, and the log messages about them are
 // rate-limited.
 func TestMuxRefuses(t *testing.T) {
-	var log logBuffer
-	m, addr := startMux(t, Security{}, log.logger())
-	for _, data := range []string{"\x00", "get / ", "\x02", "[", "@", "\xff"} {
-		if err := expectClosed(t, dialAndSend(t, TCP{}, addr, data)); err != nil {
-			t.Errorf("%q: %v", data, err)
+	bubble.Test(t, func(t *testing.T) {
+		n := testutil.NewPipeNetwork()
+		l, err := n.Listen("a:1")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := dialAndSend(t, TCP{}, addr, "").Close(); err != nil { // a port probe must not be logged
-		t.Error(err)
-	}
-	proctest.Eventually(t, 10*time.Second, "six refusals", func() bool {
-		m.logLimiter.mu.Lock()
-		defer m.logLimiter.mu.Unlock()
-		return m.logLimiter.suppressed == 5
+		var log logBuffer
+		m := NewMux(l, Security{}, log.logger())
+		defer m.Close()
+		for _, first := range []string{"\x00", "g", "\x02", "[", "@", "\xff"} {
+			if err := expectClosed(t, dialAndSend(t, n, "a:1", first)); err != nil {
+				t.Errorf("%q: %v", first, err)
+			}
+		}
+		if err := dialAndSend(t, n, "a:1", "").Close(); err != nil { // a port probe must not be logged
+			t.Error(err)
+		}
+		synctest.Wait()
+		if got := m.logLimiter.suppressed; got != 5 {
+			t.Errorf("%d messages were suppressed, want 5", got)
+		}
+		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "first byte") || !strings.Contains(got, "from=dialler") {
+			t.Errorf("logged %s", got)
+		}
 	})
-	if n := strings.Count(log.String(), "\n"); n != 1 || !strings.Contains(log.String(), "first byte") || !strings.Contains(log.String(), "from=127.0.0.1:") {
-		t.Errorf("logged %s", log.String())
-	}
 }
 
 func TestLogLimiter(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -19,6 +20,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A testNode is one member's network stack, including the transport of hashicorp/raft.
@@ -43,7 +45,7 @@ func startTestNode(t *testing.T, n Network, s Security, id, cluster, addr string
 	d.mux = NewMux(l, s, discardLogger())
 	d.stream = NewStreamLayer(d.mux, n, s, d.self, l.Addr().String(), discardLogger())
 	d.transport = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
-		Stream: d.stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: 5 * time.Second,
+		Stream: d.stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: waitfor.Limit,
 	})
 	d.server.Go(d.serveRPCs)
 	return d
@@ -155,49 +157,54 @@ func TestTransport(t *testing.T) {
 }
 
 func TestStreamRefuses(t *testing.T) {
-	n := testutil.NewPipeNetwork()
-	a, b := startTestNode(t, n, Security{}, "a", "c", "a:1"), startTestNode(t, n, Security{}, "b", "c", "b:1")
-	defer a.close(t)
-	defer b.close(t)
-	dial := func(addr hraft.ServerAddress) error {
-		c, err := a.stream.Dial(addr, 5*time.Second)
-		if err == nil {
-			c.Close()
+	bubble.Test(t, func(t *testing.T) {
+		n := testutil.NewPipeNetwork()
+		a, b := startTestNode(t, n, Security{}, "a", "c", "a:1"), startTestNode(t, n, Security{}, "b", "c", "b:1")
+		defer a.close(t)
+		defer b.close(t)
+		dial := func(addr hraft.ServerAddress) error {
+			c, err := a.stream.Dial(addr, 5*time.Second)
+			if err == nil {
+				c.Close()
+			}
+			return err
 		}
-		return err
-	}
-	if err := dial("b@b:1"); err != nil {
-		t.Error(err)
-	}
-	if err := dial("x@b:1"); !errors.Is(err, errWrongMember) || !strings.Contains(err.Error(), "x at b:1") {
-		t.Errorf("another member: %v", err)
-	}
-	if err := dial("b:1"); err == nil || !strings.Contains(err.Error(), "no member ID") {
-		t.Errorf("without an id: %v", err)
-	}
-	if err := dial(hraft.ServerAddress(strings.Repeat("x", 256) + "@b:1")); err == nil || !strings.Contains(err.Error(), "the limit is 255 bytes") {
-		t.Errorf("long id: %v", err)
-	}
-	if err := dial("b@c:1"); err == nil || !strings.Contains(err.Error(), "refused") {
-		t.Errorf("nobody there: %v", err)
-	}
-	a.cluster.Store("d")
-	if err := dial("b@b:1"); !errors.Is(err, errWrongCluster) {
-		t.Errorf("another cluster: %v", err)
-	}
-	a.cluster.Store("")
-	if err := dial("b@b:1"); !errors.Is(err, errWrongCluster) {
-		t.Errorf("without a cluster: %v", err)
-	}
-	b.cluster.Store("")
-	a.cluster.Store("d")
-	if err := dial("b@b:1"); err != nil {
-		t.Errorf("to one without a cluster: %v", err)
-	}
-	if err := dial("x@b:1"); !errors.Is(err, errWrongMember) {
-		t.Errorf("to another one without a cluster: %v", err)
-	}
-	proctest.Eventually(t, 10*time.Second, "refused connections are forgotten", func() bool { return len(a.streamConns()) == 0 && len(b.streamConns()) == 0 })
+		if err := dial("b@b:1"); err != nil {
+			t.Error(err)
+		}
+		if err := dial("x@b:1"); !errors.Is(err, errWrongMember) || !strings.Contains(err.Error(), "x at b:1") {
+			t.Errorf("another member: %v", err)
+		}
+		if err := dial("b:1"); err == nil || !strings.Contains(err.Error(), "no member ID") {
+			t.Errorf("without an id: %v", err)
+		}
+		if err := dial(hraft.ServerAddress(strings.Repeat("x", 256) + "@b:1")); err == nil || !strings.Contains(err.Error(), "the limit is 255 bytes") {
+			t.Errorf("long id: %v", err)
+		}
+		if err := dial("b@c:1"); err == nil || !strings.Contains(err.Error(), "refused") {
+			t.Errorf("nobody there: %v", err)
+		}
+		a.cluster.Store("d")
+		if err := dial("b@b:1"); !errors.Is(err, errWrongCluster) {
+			t.Errorf("another cluster: %v", err)
+		}
+		a.cluster.Store("")
+		if err := dial("b@b:1"); !errors.Is(err, errWrongCluster) {
+			t.Errorf("without a cluster: %v", err)
+		}
+		b.cluster.Store("")
+		a.cluster.Store("d")
+		if err := dial("b@b:1"); err != nil {
+			t.Errorf("to one without a cluster: %v", err)
+		}
+		if err := dial("x@b:1"); !errors.Is(err, errWrongMember) {
+			t.Errorf("to another one without a cluster: %v", err)
+		}
+		synctest.Wait()
+		if open := len(a.streamConns()) + len(b.streamConns()); open != 0 {
+			t.Errorf("%d connections are still tracked", open)
+		}
+	})
 }
 
 // rawDial sends raw bytes to a member and returns everything that the member sends back.
@@ -216,19 +223,21 @@ func rawDial(t *testing.T, n Network, addr string, data []byte) (reply []byte, e
 }
 
 func TestStreamVersion(t *testing.T) {
-	n := testutil.NewPipeNetwork()
-	a := startTestNode(t, n, Security{}, "a", "c", "a:1")
-	defer a.close(t)
-	reply, err := rawDial(t, n, "a:1", []byte{streamByte, streamVersion + 1})
-	if err != nil || !bytes.Equal(reply, []byte{byte(statusWrongVersion)}) {
-		t.Errorf("answered %v, %v", reply, err)
-	}
-	if err := preambleStatus(reply[0]).err(); !errors.Is(err, errStreamVersion) {
-		t.Error(err)
-	}
-	if err := preambleStatus(77).err(); err == nil || !strings.Contains(err.Error(), "77") {
-		t.Error(err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		n := testutil.NewPipeNetwork()
+		a := startTestNode(t, n, Security{}, "a", "c", "a:1")
+		defer a.close(t)
+		reply, err := rawDial(t, n, "a:1", []byte{streamByte, streamVersion + 1})
+		if err != nil || !bytes.Equal(reply, []byte{byte(statusWrongVersion)}) {
+			t.Errorf("answered %v, %v", reply, err)
+		}
+		if err := preambleStatus(reply[0]).err(); !errors.Is(err, errStreamVersion) {
+			t.Error(err)
+		}
+		if err := preambleStatus(77).err(); err == nil || !strings.Contains(err.Error(), "77") {
+			t.Error(err)
+		}
+	})
 }
 
 // An incomplete preamble and a missing reply both time out.
@@ -274,7 +283,7 @@ func TestStreamClose(t *testing.T) {
 	defer b.close(t)
 	exchange(t, a, b)
 	exchange(t, b, a)
-	c, err := a.stream.Dial(b.addr(), time.Second)
+	c, err := a.stream.Dial(b.addr(), waitfor.Limit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -282,7 +291,7 @@ func TestStreamClose(t *testing.T) {
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("read: %v", err)
 	}
-	if _, err := a.stream.Dial(b.addr(), time.Second); err == nil {
+	if _, err := a.stream.Dial(b.addr(), waitfor.Limit); err == nil {
 		t.Error("a closed stream dials")
 	}
 	if _, err := a.stream.Accept(); !errors.Is(err, net.ErrClosed) {
@@ -291,7 +300,7 @@ func TestStreamClose(t *testing.T) {
 	if err := a.stream.Close(); err != nil {
 		t.Errorf("closing twice: %v", err)
 	}
-	proctest.Eventually(t, 10*time.Second, "the other side's connections end", func() bool {
+	waitfor.Condition(t, "the other side's connections end", func() bool {
 		for _, c := range b.streamConns() {
 			if strings.Contains(c.LocalAddr().String(), string(b.stream.addr[2:])) {
 				return false

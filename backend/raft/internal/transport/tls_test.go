@@ -19,7 +19,9 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // logBuffer collects log lines.
@@ -44,9 +46,10 @@ func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(
 
 func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-func timeoutContext(t *testing.T, d time.Duration) context.Context {
+// limitedContext returns a context for calls that are not expected to time out.
+func limitedContext(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), d)
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -112,7 +115,7 @@ func getOK(t *testing.T, s Security, addr string) error {
 	c := NewClient(TCP{}, s)
 	defer c.Close()
 	var reply string
-	err := c.GetJSON(timeoutContext(t, 5*time.Second), addr, "/x", &reply)
+	err := c.GetJSON(limitedContext(t), addr, "/x", &reply)
 	if err == nil && reply != "ok /x" {
 		err = fmt.Errorf("answered %q", reply)
 	}
@@ -199,7 +202,7 @@ func TestTLSCombinations(t *testing.T) {
 			if errors.Is(httpErr, ErrNotSent) != tc.notSent {
 				t.Errorf("http: %v, not sent %t", httpErr, tc.notSent)
 			}
-			proctest.Eventually(t, 10*time.Second, "log", func() bool { return strings.Contains(log.String(), tc.log) })
+			waitfor.Condition(t, "the server logs the reason", func() bool { return strings.Contains(log.String(), tc.log) })
 			if len(tc.want) == 0 && log.String() != "" {
 				t.Errorf("logged %s", log.String())
 			}
@@ -213,7 +216,7 @@ func dialOnly(t *testing.T, s Security, addr string) error {
 	m, own := startMux(t, s, discardLogger())
 	here := NewStreamLayer(m, TCP{}, s, func() membership.Identity { return membership.Identity{ID: "here", Cluster: "c"} }, own, discardLogger())
 	defer here.Close()
-	c, err := here.Dial(membership.JoinAddr("there", addr), 5*time.Second)
+	c, err := here.Dial(membership.JoinAddr("there", addr), waitfor.Limit)
 	if err == nil {
 		c.Close()
 	}
@@ -240,7 +243,7 @@ func TestSecurityNoCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.SetDeadline(time.Now().Add(5 * time.Second))
+		c.SetDeadline(time.Now().Add(waitfor.Limit))
 		if _, err := io.ReadAll(c); err == nil || !strings.Contains(err.Error(), "certificate required") {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -322,26 +325,28 @@ func TestSecurityFilesRefused(t *testing.T) {
 
 // Close does not wait for a peer that is not reading, unlike tls.Conn.Close.
 func TestTLSCloseDoesNotBlock(t *testing.T) {
-	near, far := net.Pipe()
 	s := securityOf(t, SecurityConfig{Secret: testSecret})
-	accepted := make(chan net.Conn, 1)
-	go func() {
-		c, err := s.accept(far)
+	bubble.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		accepted := make(chan net.Conn, 1)
+		go func() {
+			c, err := s.accept(far)
+			if err != nil {
+				t.Error(err)
+			}
+			accepted <- c
+		}()
+		c, err := s.dial(t.Context(), oneConn{near}, "x")
 		if err != nil {
-			t.Error(err)
+			t.Fatal(err)
 		}
-		accepted <- c
-	}()
-	c, err := s.dial(t.Context(), oneConn{near}, "x")
-	if err != nil {
-		t.Fatal(err)
-	}
-	began := time.Now()
-	c.Close() // the pipe is unbuffered, so close_notify would block
-	if d := time.Since(began); d > 4*time.Second {
-		t.Errorf("closing took %v", d)
-	}
-	(<-accepted).Close()
+		began := time.Now()
+		c.Close() // the pipe is unbuffered, so close_notify would block
+		if d := time.Since(began); d != 0 {
+			t.Errorf("closing took %v", d)
+		}
+		(<-accepted).Close()
+	})
 }
 
 // oneConn is a network with one connection.
