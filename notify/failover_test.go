@@ -17,12 +17,13 @@ import (
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/notify"
 )
 
-// TestPodDiesDuringDelivery checks that another pod resends the message, and that no pod sends it
-// again after the receiver has accepted it.
-func TestPodDiesDuringDelivery(t *testing.T) {
+// TestRelease_PodDiesDuringDelivery checks that another pod resends the message, and that no pod
+// sends it again after the receiver has accepted it.
+func TestRelease_PodDiesDuringDelivery(t *testing.T) {
 	t.Parallel()
 	bin := proctest.BuildBelfry(t)
 	t.Run("redis", func(t *testing.T) {
@@ -44,7 +45,7 @@ func TestPodDiesDuringDelivery(t *testing.T) {
 
 func killDuringDelivery(t *testing.T, bin, client string, urls []string) {
 	t.Helper()
-	asked, answered := make(chan notify.Message), make(chan notify.Message, 10)
+	asked, answered := make(chan notify.Message, 10), make(chan notify.Message, 10)
 	dead := make(chan struct{})
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var m notify.Message
@@ -52,12 +53,16 @@ func killDuringDelivery(t *testing.T, bin, client string, urls []string) {
 			t.Error(err)
 		}
 		select {
-		case asked <- m: // the first request never gets a response
-			<-dead
-			panic(http.ErrAbortHandler)
 		case <-dead:
 			answered <- m
 			w.WriteHeader(http.StatusNoContent)
+		default: // no request gets a response until the pod is dead
+			asked <- m
+			select {
+			case <-dead:
+			case <-t.Context().Done():
+			}
+			panic(http.ErrAbortHandler)
 		}
 	}))
 	t.Cleanup(receiver.Close)
@@ -68,23 +73,18 @@ func killDuringDelivery(t *testing.T, bin, client string, urls []string) {
 	pods := map[string]*proctest.Pod{}
 	for i, url := range urls {
 		name := fmt.Sprintf("pod-%d", i)
-		pods[name] = proctest.StartPod(t, bin, name, "--backend", url, "--notify-file", file, "--session-ttl", "5s")
+		pods[name] = proctest.StartPod(t, bin, name, "--backend", url, "--notify-file", file, "--session-ttl", "20s")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*waitfor.Limit)
 	defer cancel()
 	s := open(ctx, t, client, len(urls))
 	job := core.Job{ID: "backup", Handler: "exec", Payload: core.JSON(map[string]any{"argv": []string{"false"}}), Schedule: core.Every(24 * time.Hour)}
-	until(ctx, t, func() bool { return s.Put(ctx, job) == nil })
-	until(ctx, t, func() bool { _, err := s.RunNow(ctx, job.ID); return err == nil })
+	waitfor.Success(t, "the job is stored", func() error { return s.Put(ctx, job) })
+	waitfor.Success(t, "the job is triggered", func() error { _, err := s.RunNow(ctx, job.ID); return err })
 
-	var first notify.Message
-	select {
-	case first = <-asked:
-	case <-ctx.Done():
-		t.Fatal("no notification was sent")
-	}
+	first := waitfor.Value(t, "a notification is sent", asked)
 	telling := ""
-	until(ctx, t, func() bool {
+	waitfor.Condition(t, "the sending pod is known", func() bool {
 		j, err := s.Job(ctx, notify.JobID)
 		if err != nil || len(j.Pending) == 0 {
 			return false
@@ -94,22 +94,17 @@ func killDuringDelivery(t *testing.T, bin, client string, urls []string) {
 	})
 	pods[telling].Kill()
 	close(dead)
-	select {
-	case m := <-answered:
-		if m.ID != first.ID || m.Title != "backup failed" {
-			t.Errorf("got %+v after %+v", m, first)
-		}
-	case <-ctx.Done():
-		t.Fatal("no other pod resent the notification")
+	if m := waitfor.Value(t, "another pod resends the notification", answered); m.ID != first.ID || m.Title != "backup failed" {
+		t.Errorf("got %+v after %+v", m, first)
 	}
-	j, err := s.Job(ctx, notify.JobID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before := j.Counts.Succeeded
-	until(ctx, t, func() bool { // wait for two more checks
+	var before core.JobStatus
+	waitfor.Success(t, "the notifier's job is readable", func() (err error) {
+		before, err = s.Job(ctx, notify.JobID)
+		return err
+	})
+	waitfor.Condition(t, "two more checks have run", func() bool {
 		j, err := s.Job(ctx, notify.JobID)
-		return err == nil && j.Counts.Succeeded >= before+2
+		return err == nil && j.Counts.Succeeded >= before.Counts.Succeeded+2
 	})
 	if len(answered) > 0 {
 		t.Errorf("the notification was sent again: %+v", <-answered)
@@ -121,7 +116,7 @@ func killDuringDelivery(t *testing.T, bin, client string, urls []string) {
 func open(ctx context.Context, t *testing.T, url string, pods int) *core.Scheduler {
 	t.Helper()
 	var store core.Store
-	until(ctx, t, func() bool {
+	waitfor.Condition(t, "the store is open", func() bool {
 		scheme, _, _ := strings.Cut(url, ":")
 		var err error
 		store, err = all.Openers()[scheme](ctx, url)
@@ -132,29 +127,15 @@ func open(ctx context.Context, t *testing.T, url string, pods int) *core.Schedul
 	if err != nil {
 		t.Fatal(err)
 	}
-	until(ctx, t, func() bool {
+	waitfor.Condition(t, "all pods have a session", func() bool {
 		there, err := s.Pods(ctx)
 		return err == nil && len(there) == pods
 	})
 	if cluster, ok := store.(*raft.Store); ok {
-		until(ctx, t, func() bool {
+		waitfor.Condition(t, "all members are voters", func() bool {
 			now, err := cluster.Status(ctx)
 			return err == nil && len(now.Members) == pods && !slices.ContainsFunc(now.Members, func(m raft.Member) bool { return !m.Voter })
 		})
 	}
 	return s
-}
-
-// until polls until the condition is true.
-func until(ctx context.Context, t *testing.T, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatal("timed out waiting for the condition")
-		}
-	}
 }

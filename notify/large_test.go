@@ -76,7 +76,7 @@ func (r *rig) startFlaky() *atomic.Bool {
 	return &broken
 }
 
-func TestLargeStore(t *testing.T) {
+func TestRelease_LargeStore(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
@@ -100,7 +100,7 @@ func TestLargeStore(t *testing.T) {
 	})
 }
 
-func TestMoreFailuresThanASurveyHolds(t *testing.T) {
+func TestRelease_MoreFailuresThanASurveyHolds(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const n = 2*includeJobs + 1
@@ -145,7 +145,7 @@ func TestFullStateIsReported(t *testing.T) {
 	}
 }
 
-func TestCheckReadsDoNotGrow(t *testing.T) {
+func TestRelease_CheckReadsDoNotGrow(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})

@@ -131,7 +131,7 @@ func down(name string) func(string, *Message) error {
 	}
 }
 
-func TestThousandsOfJobsFailAtOnce(t *testing.T) {
+func TestRelease_ThousandsOfJobsFailAtOnce(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://batch"}, Receiver{URL: "http://each", Each: true})

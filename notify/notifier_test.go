@@ -15,6 +15,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A receiver is a test HTTP server that records messages.
@@ -53,20 +55,6 @@ func (r *receiver) take(status int) []Message {
 	got := r.got
 	r.got, r.status = nil, status
 	return got
-}
-
-// await polls until the condition is true. Its timeout allows for a busy machine.
-func await(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for late := time.After(2 * time.Minute); !cond(); {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // startPod runs a pod whose handler "bad" fails while broken returns true.
@@ -118,7 +106,7 @@ func notifier(t *testing.T, store core.Store, s *core.Scheduler, receivers ...Re
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.client.CloseIdleConnections)
+	n.client.Transport = &http.Transport{DisableKeepAlives: true} // an idle connection would stop the simulated clock
 	return n
 }
 
@@ -126,93 +114,98 @@ func notifier(t *testing.T, store core.Store, s *core.Scheduler, receivers ...Re
 // while the receiver is down, even if another pod takes over.
 func TestHundredJobsFailAtOnce(t *testing.T) {
 	t.Parallel()
-	store, all := memory.New(), startReceiver(t)
-	var mu sync.Mutex
-	broken := true
-	s := startPod(t, store, func() bool { mu.Lock(); defer mu.Unlock(); return broken }, nil)
-	var jobs []core.Job
-	for i := range 100 {
-		labels := map[string]string{"team": "a"}
-		if i > 0 {
-			labels["team"] = "b"
+	all, team := startReceiver(t), startReceiver(t) // servers must run outside the bubble
+	bubble.Test(t, func(t *testing.T) {
+		store := memory.New()
+		var mu sync.Mutex
+		broken := true
+		s := startPod(t, store, func() bool { mu.Lock(); defer mu.Unlock(); return broken }, nil)
+		var jobs []core.Job
+		for i := range 100 {
+			labels := map[string]string{"team": "a"}
+			if i > 0 {
+				labels["team"] = "b"
+			}
+			jobs = append(jobs, core.Job{ID: fmt.Sprintf("job-%02d", i), Handler: "bad", Schedule: core.Every(24 * time.Hour), Labels: labels})
 		}
-		jobs = append(jobs, core.Job{ID: fmt.Sprintf("job-%02d", i), Handler: "bad", Schedule: core.Every(24 * time.Hour), Labels: labels})
-	}
-	run := func() {
-		for i := range jobs {
-			if _, err := s.RunNow(t.Context(), jobs[i].ID); err != nil {
+		run := func() {
+			for i := range jobs {
+				if _, err := s.RunNow(t.Context(), jobs[i].ID); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if err := s.Put(t.Context(), jobs...); err != nil {
+			t.Fatal(err)
+		}
+		run()
+		waitfor.Condition(t, "all jobs have failed", func() bool { return outcomes(t, s, core.Failed) == 100 })
+
+		receivers := []Receiver{{URL: all.URL + "/secret"}, {Name: "team a", URL: team.URL, Labels: map[string]string{"team": "a"}}}
+		all.take(http.StatusBadGateway)
+		err := notifier(t, store, s, receivers...).Run(t.Context(), core.Run{})
+		if err == nil || !strings.Contains(err.Error(), "receiver 1: ") || !strings.Contains(err.Error(), "responded with 502 Bad Gateway thanks") || strings.Contains(err.Error(), "secret") {
+			t.Errorf("a receiver that is down: got %v", err)
+		}
+		if got := team.take(http.StatusOK); len(got) != 1 || got[0].Text != "job-00 failed: no route to host https://belfry.example.com/#/jobs/job-00" {
+			t.Errorf("the receiver for one team's jobs got %+v", got)
+		}
+		all.take(http.StatusOK)
+		for range 3 {
+			if err := notifier(t, store, s, receivers...).Run(t.Context(), core.Run{}); err != nil {
 				t.Fatal(err)
 			}
 		}
-	}
-	if err := s.Put(t.Context(), jobs...); err != nil {
-		t.Fatal(err)
-	}
-	run()
-	await(t, "all have failed", func() bool { return outcomes(t, s, core.Failed) == 100 })
-
-	team := startReceiver(t)
-	receivers := []Receiver{{URL: all.URL + "/secret"}, {Name: "team a", URL: team.URL, Labels: map[string]string{"team": "a"}}}
-	all.take(http.StatusBadGateway)
-	err := notifier(t, store, s, receivers...).Run(t.Context(), core.Run{})
-	if err == nil || !strings.Contains(err.Error(), "receiver 1: ") || !strings.Contains(err.Error(), "responded with 502 Bad Gateway thanks") || strings.Contains(err.Error(), "secret") {
-		t.Errorf("a receiver that is down: got %v", err)
-	}
-	if got := team.take(http.StatusOK); len(got) != 1 || got[0].Text != "job-00 failed: no route to host https://belfry.example.com/#/jobs/job-00" {
-		t.Errorf("the receiver for one team's jobs got %+v", got)
-	}
-	all.take(http.StatusOK)
-	for range 3 {
+		if got := all.take(http.StatusOK); len(got) != 1 || got[0].Title != "100 jobs failed" || len(got[0].Notices) != 100 {
+			t.Errorf("got %+v, want one message about 100 jobs", got)
+		}
+		mu.Lock()
+		broken = false
+		mu.Unlock()
+		run()
+		waitfor.Condition(t, "all jobs have succeeded", func() bool { return outcomes(t, s, core.Succeeded) == 100 })
 		if err := notifier(t, store, s, receivers...).Run(t.Context(), core.Run{}); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if got := all.take(http.StatusOK); len(got) != 1 || got[0].Title != "100 jobs failed" || len(got[0].Notices) != 100 {
-		t.Errorf("got %+v, want one message about 100 jobs", got)
-	}
-	mu.Lock()
-	broken = false
-	mu.Unlock()
-	run()
-	await(t, "all have succeeded", func() bool { return outcomes(t, s, core.Succeeded) == 100 })
-	if err := notifier(t, store, s, receivers...).Run(t.Context(), core.Run{}); err != nil {
-		t.Fatal(err)
-	}
-	if got := all.take(http.StatusOK); len(got) != 1 || got[0].Title != "100 jobs recovered" {
-		t.Errorf("got %+v, want one message about 100 jobs", got)
-	}
+		if got := all.take(http.StatusOK); len(got) != 1 || got[0].Title != "100 jobs recovered" {
+			t.Errorf("got %+v, want one message about 100 jobs", got)
+		}
+	})
 }
 
 // TestByHandler checks that a handler receives each message in a separate run, with a payload
 // rendered from the template.
 func TestByHandler(t *testing.T) {
 	t.Parallel()
-	store, got := memory.New(), make(chan core.Run, 10)
-	s := startPod(t, store, func() bool { return true }, func(s *core.Scheduler) {
-		s.Handle("page", func(_ context.Context, run core.Run) error {
-			got <- run
-			return nil
+	bubble.Test(t, func(t *testing.T) {
+		store, got := memory.New(), make(chan core.Run, 10)
+		s := startPod(t, store, func() bool { return true }, func(s *core.Scheduler) {
+			s.Handle("page", func(_ context.Context, run core.Run) error {
+				got <- run
+				return nil
+			})
 		})
-	})
-	if err := s.Put(t.Context(), core.Job{ID: "job-1", Handler: "bad", Schedule: core.Every(24 * time.Hour)}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.RunNow(t.Context(), "job-1"); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "it has failed", func() bool { return outcomes(t, s, core.Failed) == 1 })
-	n := notifier(t, store, s, Receiver{Handler: "page", Body: `{"text": {{json .Title}}}`})
-	for range 2 {
-		if err := n.Run(t.Context(), core.Run{}); err != nil {
+		if err := s.Put(t.Context(), core.Job{ID: "job-1", Handler: "bad", Schedule: core.Every(24 * time.Hour)}); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if run := <-got; string(run.Payload.Bytes()) != `{"text":"job-1 failed"}` {
-		t.Errorf("the handler got %s", run.Payload.Bytes())
-	}
-	if len(got) > 0 {
-		t.Error("the handler ran twice")
-	}
+		if _, err := s.RunNow(t.Context(), "job-1"); err != nil {
+			t.Fatal(err)
+		}
+		waitfor.Condition(t, "the job has failed", func() bool { return outcomes(t, s, core.Failed) == 1 })
+		n := notifier(t, store, s, Receiver{Handler: "page", Body: `{"text": {{json .Title}}}`})
+		for range 2 {
+			if err := n.Run(t.Context(), core.Run{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if run := waitfor.Value(t, "the handler runs", got); string(run.Payload.Bytes()) != `{"text":"job-1 failed"}` {
+			t.Errorf("the handler got %s", run.Payload.Bytes())
+		}
+		time.Sleep(time.Minute)
+		if len(got) > 0 {
+			t.Error("the handler ran twice")
+		}
+	})
 }
 
 // TestOneMessagePerJob checks Receiver.Each, which paging services need to open and close one
