@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -65,7 +66,7 @@ func collect[T any](t *testing.T, seq iter.Seq2[T, error]) (all []T) {
 	return all
 }
 
-// startPod runs a pod with the handlers "print" and "quiet" until the test ends.
+// startPod runs a pod with the handlers "print", "greet" and "quiet" until the test ends.
 func startPod(t *testing.T, o WriterOptions) *fixture {
 	t.Helper()
 	f := &fixture{disk: &faulty{directory: directory(t.TempDir())}, store: memory.New()}
@@ -75,8 +76,12 @@ func startPod(t *testing.T, o WriterOptions) *fixture {
 	f.w.Attach(&opts)
 	f.s = must(core.New(f.store, &opts))
 	f.s.Handle("quiet", func(context.Context, core.Run) error { return nil })
+	f.s.Handle("greet", func(_ context.Context, run core.Run) error {
+		_, err := fmt.Fprintln(run.Output(), "hello")
+		return err
+	})
 	f.s.Handle("print", func(_ context.Context, run core.Run) error {
-		_, err := run.Output().Write(numbered(1_000_000))
+		_, err := run.Output().Write(longOutput())
 		return err
 	})
 	ctx, stop := context.WithCancel(t.Context())
@@ -89,6 +94,10 @@ func startPod(t *testing.T, o WriterOptions) *fixture {
 	})
 	return f
 }
+
+// longOutput is the output of the handler "print". It spans several chunks, and is slow to format
+// under the race detector.
+var longOutput = sync.OnceValue(func() []byte { return numbered(1_000_000) })
 
 func numbered(lines int) (text []byte) {
 	for i := range lines {
@@ -111,7 +120,7 @@ func TestLogReadsBack(t *testing.T) {
 		time.Sleep(time.Minute)
 		r := NewFinder(f.store, nil)
 		l := must(r.Log(t.Context(), LogQuery{Job: "print"}))
-		if got := bytes.Join(collect(t, Pages(t.Context(), r, &l)), nil); !bytes.Equal(got, numbered(1_000_000)) || l.Lines != 1_000_000 || l.Notes() != nil {
+		if got := bytes.Join(collect(t, Pages(t.Context(), r, &l)), nil); !bytes.Equal(got, longOutput()) || l.Lines != 1_000_000 || l.Notes() != nil {
 			t.Errorf("read %d bytes of %+v", len(got), l)
 		}
 		split := int64(chunkSize/13 + 1) // this line spans two chunks
@@ -169,7 +178,7 @@ func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
 
 func TestHistoryIsCompactedAndExpires(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		f := startPod(t, WriterOptions{MaxAge: 5 * time.Hour})
+		f := startPod(t, WriterOptions{MaxAge: 3 * time.Hour})
 		check(t, f.s.Put(t.Context(), core.Job{ID: "quiet", Schedule: core.Every(time.Minute)}))
 		skipped := must(f.s.Skip(t.Context(), "quiet", "by a client", time.Time{}))
 		time.Sleep(2*time.Hour + 30*time.Second)
@@ -186,7 +195,7 @@ func TestHistoryIsCompactedAndExpires(t *testing.T) {
 			t.Errorf("another job has %d outcomes after %d reads", len(other), f.disk.gets.Load())
 		}
 		check(t, f.s.Delete(t.Context(), "quiet"))
-		time.Sleep(7 * time.Hour)
+		time.Sleep(5 * time.Hour)
 		if got := collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "quiet"})); len(got) > 0 {
 			t.Errorf("%d outcomes have not expired", len(got))
 		}
@@ -214,9 +223,9 @@ func TestSizeLimitSparesHistoryAndForeignFiles(t *testing.T) {
 func TestFinderNamesTheHost(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{Host: "db-7"})
-		f.run(t, "print")
+		f.run(t, "greet")
 		time.Sleep(10 * time.Second)
-		r, q := NewFinder(f.store, nil), LogQuery{Job: "print", Pod: "p"}
+		r, q := NewFinder(f.store, nil), LogQuery{Job: "greet", Pod: "p"}
 		must(r.Log(t.Context(), q)) // the marker identifies a shared directory
 		check(t, os.RemoveAll(filepath.Join(f.url, markerFolder)))
 		if _, err := r.Log(t.Context(), q); !errors.Is(err, ErrNoLog) || !strings.Contains(err.Error(), "the log is on the disk of db-7") {

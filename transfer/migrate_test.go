@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -164,6 +165,7 @@ func TestStandbyChangesApplyToArrivingJobs(t *testing.T) {
 		}
 		must(t, a.migrateTo(b))
 		time.Sleep(time.Minute)
+		synctest.Wait() // a run that is due at this instant would change the counts while they are compared
 		_, err = b.Job(ctx, "removed")
 		wantError(t, err, core.ErrNotFound, "")
 		both := b.job("both")

@@ -44,8 +44,8 @@ func TestRestoreAndMissedFireTimes(t *testing.T) {
 			must(t, err)
 			time.Sleep(time.Minute)
 			file := old.backup()
-			time.Sleep(3 * time.Hour)
 			old.stop()
+			time.Sleep(3 * time.Hour)
 
 			s := newSite(t, core.Options{Standby: true}).start()
 			s.put(job("hourly", core.Every(time.Hour), "newer"))

@@ -32,6 +32,7 @@ func scopes(yield func(string, core.Grant) bool) {
 // team's job has failed.
 func newTeams(t *testing.T) *fixture {
 	t.Helper()
+	advanceTime(time.Hour - 5*time.Second) // simulated time costs no CPU until a pod runs
 	b := newFixture(t, Options{RequireToken: true})
 	ctx := core.WithActor(t.Context(), "setup")
 	for team, handler := range map[string]string{"ours": "work", otherTeam: "bad"} {
@@ -44,7 +45,7 @@ func newTeams(t *testing.T) *fixture {
 			t.Fatal(err)
 		}
 	}
-	advanceTime(time.Hour + time.Minute)
+	advanceTime(time.Minute)
 	return b
 }
 
@@ -343,7 +344,7 @@ func TestProxyIdentity(t *testing.T) {
 		b.put(hourly("a/job", "work"), hourly("b/job", "work"))
 		for _, token := range []core.Token{
 			{Name: "team-a", Groups: []string{"a"}, Grant: core.Grant{Role: core.RoleOperator, Prefixes: []string{"a/"}}},
-			{Name: "auditor", Users: []string{"ann"}, Grant: core.Grant{Role: core.RoleViewer}, Expires: time.Now().Add(time.Hour)},
+			{Name: "auditor", Users: []string{"ann"}, Grant: core.Grant{Role: core.RoleViewer}, Expires: time.Now().Add(time.Minute)},
 		} {
 			if secret, err := b.s.CreateToken(t.Context(), token); secret != "" || err != nil {
 				t.Fatal(secret, err)
@@ -362,7 +363,7 @@ func TestProxyIdentity(t *testing.T) {
 		check("bob", "x", [3]int{403, 403, 403})
 		check("bob", "x a", [3]int{204, 403, 403})
 		check("ann", "a", [3]int{204, 200, 403})
-		time.Sleep(time.Hour)
+		time.Sleep(time.Minute)
 		check("ann", "a", [3]int{204, 403, 403})
 	})
 }

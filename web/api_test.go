@@ -137,9 +137,9 @@ func TestPagination(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		for i := range 17 {
-			b.put(hourly(fmt.Sprintf("job-%02d", i), "bad"))
+			b.put(core.Job{ID: fmt.Sprintf("job-%02d", i), Handler: "bad", Schedule: core.Every(time.Minute)})
 		}
-		time.Sleep(2*time.Hour + time.Minute) // all runs end at one of two times
+		time.Sleep(150 * time.Second) // all runs end at one of two times
 		for _, c := range []struct {
 			path, list, key string
 			want            int

@@ -30,8 +30,8 @@ func TestArchiveRoutes(t *testing.T) {
 		if r := b.send("GET", "/api/v1/runs/team~a/log", ""); r.Code != http.StatusNotFound || !strings.Contains(r.Body.String(), "--archive") {
 			t.Errorf("without an archive: %d %s", r.Code, r.Body)
 		}
-		b.put(hourly("team/a", "work"))
-		ctx, stop := context.WithTimeout(t.Context(), 150*time.Minute)
+		b.put(core.Job{ID: "team/a", Handler: "work", Schedule: core.Every(time.Minute)})
+		ctx, stop := context.WithTimeout(t.Context(), 150*time.Second)
 		defer stop()
 		w.Start(ctx, s, store)
 		s.Run(ctx)

@@ -15,12 +15,6 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// contextOf returns a BaseContext function that ends a server's streams when ctx is done, which a
-// clean shutdown requires.
-func contextOf(ctx context.Context) func(net.Listener) context.Context {
-	return func(net.Listener) context.Context { return ctx }
-}
-
 // TestAuthentication checks bearer tokens, session cookies and custom authentication.
 func TestAuthentication(t *testing.T) {
 	t.Parallel()
@@ -137,9 +131,10 @@ func TestHeaders(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
+		time.Sleep(time.Hour - 5*time.Second) // simulated time costs no CPU until a pod runs
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"), hourly("b", "bad"))
-		time.Sleep(time.Hour + time.Minute)
+		time.Sleep(time.Minute)
 		text := b.send("GET", "/metrics", "").Body.String()
 		for _, want := range []string{
 			`belfry_fire_times_total{handler="work",outcome="succeeded"} 1`, `belfry_fire_times_total{handler="bad",outcome="failed"} 1`,

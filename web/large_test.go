@@ -46,7 +46,7 @@ func (s *meteredStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record,
 
 func (s *meteredStore) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
 	if strings.HasPrefix(q.Prefix, "job/") {
-		advanceTime(s.delay)
+		time.Sleep(s.delay)
 	}
 	list, err := s.Store.List(ctx, q)
 	return metered(s, list, err)
@@ -93,8 +93,12 @@ func (b *fixture) putUsers(n int, edit func(i int, j *core.Job)) {
 	advanceTime(15 * time.Second)
 }
 
-// advanceTime advances the fake clock of a synctest bubble by d.
-func advanceTime(d time.Duration) { <-time.After(d) }
+// advanceTime advances the fake clock of a synctest bubble by d. It also waits for the work that is
+// due at the same instant, such as a heartbeat, so that goroutine order does not affect the test.
+func advanceTime(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
 
 // events returns what /events sends while during runs.
 func (b *fixture) events(during func()) string {

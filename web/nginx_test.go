@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const (
@@ -73,14 +74,14 @@ func startNginx(t *testing.T, hosts []string, edits ...string) *nginx {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
-	proctest.Eventually(t, 30*time.Second, "nginx listens", func() bool {
+	waitfor.Condition(t, "nginx listens", func() bool {
 		c, err := net.Dial("tcp", addr)
 		return err == nil && c.Close() == nil
 	})
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(fileText(t, ca.File)))
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
-	return &nginx{addr, &http.Client{Transport: transport, Timeout: 30 * time.Second}}
+	return &nginx{addr, &http.Client{Transport: transport, Timeout: waitfor.Limit}}
 }
 
 // A proxied is a response whose body is closed when the test ends.
@@ -124,7 +125,7 @@ func (p proxied) await(t *testing.T, text string) {
 	t.Errorf("the response ended without %q: %v", text, lines.Err())
 }
 
-func TestDocumentedNginxConfiguration(t *testing.T) {
+func TestRelease_DocumentedNginxConfiguration(t *testing.T) {
 	const job = `{"schedule": "manual", "handler": "work"}`
 	n := startNginx(t, []string{"belfry.example.com"})
 	n.expect(t, 401, "GET /api/v1/jobs", "")
@@ -167,7 +168,7 @@ func TestDocumentedNginxConfiguration(t *testing.T) {
 	}
 }
 
-func TestNginxMistakesNameTheirRemedy(t *testing.T) {
+func TestRelease_NginxMistakesNameTheirRemedy(t *testing.T) {
 	const signIn, token = "PUT /api/v1/session", `{"token": "` + proxyToken + `"}`
 	startNginx(t, nil).expect(t, 421, signIn, token).await(t, "--http-hosts")
 	for _, host := range []string{"$proxy_host", "$host"} {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -15,16 +14,16 @@ import (
 )
 
 // follow opens an event stream for path and calls on for each event until on returns true.
-func (b *fixture) follow(base, path string, on func(kind string, data map[string]any) bool) {
+func (b *fixture) follow(client *http.Client, path string, on func(kind string, data map[string]any) bool) {
 	b.t.Helper()
 	ctx, cancel := context.WithCancel(b.t.Context())
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, http.NoBody)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+path, http.NoBody)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	r.Header.Set("Accept", "text/event-stream")
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := client.Do(r)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -53,15 +52,15 @@ func (b *fixture) follow(base, path string, on func(kind string, data map[string
 // /events reports cluster events.
 func TestStreams(t *testing.T) {
 	t.Parallel()
+	bubble.Test(t, checkStreams)
+}
+
+func checkStreams(t *testing.T) {
+	t.Helper()
 	b := newFixture(t, Options{})
 	b.put(hourly("a", "work"))
-	streams, stop := context.WithCancel(t.Context())
-	server := httptest.NewUnstartedServer(b.handler)
-	server.Config.BaseContext = contextOf(streams)
-	server.Config.ReadTimeout = time.Second // streams must outlive this timeout
-	server.Start()
-	t.Cleanup(func() { stop(); server.Close(); http.DefaultClient.CloseIdleConnections() })
-	b.follow(server.URL, "/api/v1/jobs/a", func(kind string, data map[string]any) bool {
+	client := serveInMemory(t, &http.Server{Handler: b.handler, ReadTimeout: time.Second}) // streams must outlive this timeout
+	b.follow(client, "/api/v1/jobs/a", func(kind string, data map[string]any) bool {
 		switch kind {
 		case "state":
 			if data["id"] != "a" || data["now"] == nil {
@@ -77,7 +76,7 @@ func TestStreams(t *testing.T) {
 		return false
 	})
 	begun, seen := false, []string{}
-	b.follow(server.URL, "/api/v1/events", func(kind string, data map[string]any) bool {
+	b.follow(client, "/api/v1/events", func(kind string, data map[string]any) bool {
 		if !begun { // the first event confirms that the stream has its starting snapshot
 			begun = true
 			b.put(core.Job{ID: "new", Handler: "work", Schedule: hourly("", "").Schedule})
@@ -92,7 +91,7 @@ func TestStreams(t *testing.T) {
 	if seen[0] != "added" {
 		t.Errorf("events: %v", seen)
 	}
-	b.follow(server.URL, "/api/v1/schedules/preview?text=@daily&from=2000-01-01T00:00:00Z", func(kind string, _ map[string]any) bool { return kind == "now" })
+	b.follow(client, "/api/v1/schedules/preview?text=@daily&from=2000-01-01T00:00:00Z", func(kind string, _ map[string]any) bool { return kind == "now" })
 }
 
 // TestEventsMissNoEnd checks that fire times that have already left the job's history are still

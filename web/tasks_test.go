@@ -169,6 +169,11 @@ func (s *countingStore) List(ctx context.Context, q core.ListQuery) ([]core.Reco
 
 func TestListingsAreBounded(t *testing.T) {
 	t.Parallel()
+	bubble.Test(t, checkListingsAreBounded)
+}
+
+func checkListingsAreBounded(t *testing.T) {
+	t.Helper()
 	store := &countingStore{Store: memory.New()}
 	defer store.Close()
 	s, err := core.New(store, nil)
