@@ -12,9 +12,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const (
@@ -50,7 +50,8 @@ func run(t *testing.T, bin string, args ...string) {
 	}
 }
 
-func TestAlertsFireAfterTheirWindows(t *testing.T) {
+func TestRelease_AlertsFireAfterTheirWindows(t *testing.T) {
+	t.Parallel()
 	const cases = "testdata/alerts_test.yml"
 	promtool := proctest.Find(t, "prometheus", "promtool")
 	run(t, promtool, "check", "rules", "alerts.yml")
@@ -85,7 +86,7 @@ func startPrometheus(t *testing.T, target string) *server {
 // await waits until a PromQL expression has a result.
 func (s *server) await(expr string) {
 	s.t.Helper()
-	proctest.Eventually(s.t, time.Minute, expr, func() bool {
+	waitfor.Condition(s.t, expr+" has a result", func() bool {
 		res, err := http.PostForm("http://"+s.addr+"/api/v1/query", url.Values{"query": {expr}})
 		if err != nil {
 			return false
@@ -132,7 +133,8 @@ func (s *server) checkQueries() {
 	}
 }
 
-func TestPrometheusScrapesAPod(t *testing.T) {
+func TestRelease_PrometheusScrapesAPod(t *testing.T) {
+	t.Parallel()
 	target := proctest.QuietAddr(t)
 	s := startPrometheus(t, target)
 	bin, store := proctest.BuildBelfry(t), "--backend=redis://"+proctest.StartRedis(t).Addr

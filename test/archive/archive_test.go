@@ -19,6 +19,8 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 var size = flag.Int64("bytes", 20_000_000, "size of the output in TestLargeLog")
@@ -46,7 +48,8 @@ type cluster struct {
 func start(t *testing.T, bin, location string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, bin: bin, url: proctest.StartRedis(t).URL("")}
-	c.pod = proctest.StartPod(t, bin, "worker", "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir())
+	c.pod = proctest.StartPod(t, bin, "worker", "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir(),
+		"--session-ttl", waitfor.Limit.String())
 	c.await("worker", "pods")
 	return c
 }
@@ -58,9 +61,11 @@ func (c *cluster) command(args ...string) *exec.Cmd {
 // await repeats a command until it prints text.
 func (c *cluster) await(text string, args ...string) {
 	c.t.Helper()
-	proctest.Eventually(c.t, 2*time.Minute, fmt.Sprint(text, " from ", args), func() bool {
-		out, _ := c.command(args...).CombinedOutput()
-		return strings.Contains(string(out), text)
+	waitfor.Success(c.t, fmt.Sprintf("%v prints %q", args, text), func() error {
+		if out, _ := c.command(args...).CombinedOutput(); !strings.Contains(string(out), text) {
+			return fmt.Errorf("it printed %q", out)
+		}
+		return nil
 	})
 }
 
@@ -110,13 +115,13 @@ func TestLargeLog(t *testing.T) {
 			before, begin := c.memory("VmRSS"), time.Now()
 			c.run("large", script, "--follow")
 			ran := time.Since(begin)
-			proctest.Eventually(t, 10*time.Minute, "the upload ends", func() bool {
+			waitfor.Condition(t, "the upload has ended", func() bool {
 				log, err := reader.Log(t.Context(), archive.LogQuery{Job: "large"})
 				return err == nil && len(log.Notes()) == 0
 			})
 			grown, uploaded := c.memory("VmHWM")-before, time.Now()
 			got := digest(t, c.command("job", "logs", "large", "--full"))
-			t.Logf("%d bytes: the run took %v, archived after %v, read in %v; the pod's peak RSS grew by %.1f MB",
+			timing.Reportf(t, "%d bytes: the run took %v, archived after %v, read in %v; the pod's peak RSS grew by %.1f MB",
 				*size, ran, uploaded.Sub(begin), time.Since(uploaded), float64(grown)/1e6)
 			if !bytes.Equal(got, want) || grown >= 50e6 {
 				t.Errorf("the log has the digest %x, want %x; the pod grew by %d bytes", got, want, grown)
@@ -130,7 +135,7 @@ func TestKilledPodLeavesAnIncompleteLogOnS3(t *testing.T) {
 	c.run("short", "echo done", "--follow")
 	c.await("deleted", "job", "delete", "short")
 	c.await(" succeeded ", "runs", "short", "--since", "-90d")
-	c.run("long", "for i in $(seq 600); do echo working || exit; sleep 0.2; done")
+	c.run("long", "for i in $(seq 3000); do echo working || exit; sleep 0.2; done")
 	c.await("working", "job", "logs", "long", "--full")
 	c.pod.Kill()
 	c.await("the log is incomplete", "job", "logs", "long", "--full")

@@ -17,10 +17,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// waitLimit limits each wait. It is reached only if the test fails.
-const waitLimit = time.Minute
 
 func TestServiceRunsOutsideTheCheckout(t *testing.T) {
 	redis := proctest.StartRedis(t, "--maxmemory-policy", "noeviction")
@@ -51,15 +49,7 @@ func TestServiceRunsOutsideTheCheckout(t *testing.T) {
 	call(t, "POST", addr+"/reminders/42", fmt.Sprintf(`{"to":"ann","text":"Dentist","at":%q}`, tomorrow))
 	call(t, "PATCH", addr+"/reminders/42", fmt.Sprintf(`{"at":%q}`, time.Now().Add(time.Second).Format(time.RFC3339)))
 	call(t, "POST", addr+"/emails", `{"to":"ann","text":"Welcome"}`)
-	var got []string
-	for len(got) < 2 {
-		select {
-		case text := <-texts:
-			got = append(got, text)
-		case <-time.After(waitLimit):
-			t.Fatalf("the provider received only %q", got)
-		}
-	}
+	got := []string{waitfor.Value(t, "the first message arrives", texts), waitfor.Value(t, "the second message arrives", texts)}
 
 	service.End(syscall.SIGTERM)
 	if !cmd.ProcessState.Success() {
@@ -99,21 +89,16 @@ func build(t *testing.T) string {
 
 func waitForListener(t *testing.T, addr string, service *proctest.Process) {
 	t.Helper()
-	timeout := time.After(waitLimit)
-	for {
-		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
-		if err == nil {
-			_ = conn.Close()
-			return
-		}
-		select {
-		case <-service.Done():
+	waitfor.Success(t, "the service listens", func() error {
+		if !service.Running() {
 			t.Fatal("the service exited")
-		case <-timeout:
-			t.Fatal(err)
-		case <-time.After(20 * time.Millisecond):
 		}
-	}
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 func call(t *testing.T, method, target, body string) {

@@ -15,6 +15,10 @@ import (
 
 const secret = "0123456789abcdef0123456789abcdef" //nolint:gosec // for a private test network
 
+// limit only turns a hang into a failure. It equals waitfor.Limit, which this module cannot import
+// without depending on the root module.
+const limit = 2 * time.Minute
+
 // statefulSet holds the fields of the manifest that determine how a pod starts.
 type statefulSet struct {
 	Metadata struct{ Name string }
@@ -82,7 +86,7 @@ func (c *cluster) pod(n int) string       { return fmt.Sprint(c.set.Metadata.Nam
 func (c *cluster) host(n int) string      { return c.pod(n) + "." + c.set.Spec.ServiceName }
 
 func (c *cluster) docker(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.t.Context()), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.t.Context()), limit)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "docker", args...).CombinedOutput()
 	return strings.TrimSpace(string(out)), err
@@ -168,7 +172,7 @@ func (c *cluster) stop(ordinals ...int) {
 
 func (c *cluster) eventually(what string, ok func() bool) {
 	c.t.Helper()
-	deadline := time.Now().Add(time.Minute)
+	deadline := time.Now().Add(limit)
 	for tick := time.Tick(500 * time.Millisecond); !ok(); <-tick {
 		if time.Now().After(deadline) {
 			c.t.Fatal("timed out waiting until", what)
