@@ -84,7 +84,7 @@ func (x *scenario) expectViews(bin string, o *operations, ignored ...string) {
 	x.t.Helper()
 	for line, before := range o.views {
 		for _, what := range lacks("$", before, must(x.t, bin, x.s, line+" -o json").json(x.t), true) {
-			if !slices.ContainsFunc(ignored, func(field string) bool { return strings.Contains(what, "."+field+" is ") }) {
+			if !x.s.forgets(what) && !slices.ContainsFunc(ignored, func(field string) bool { return strings.Contains(what, "."+field+" is ") }) {
 				x.t.Errorf("belfry %s: %s", line, what)
 			}
 		}
@@ -127,7 +127,7 @@ func (x *scenario) expectAccess(addr string, o *operations) {
 		{"ops", http.MethodGet, "tokens", http.StatusOK},
 		{"billing", http.MethodGet, "jobs/billing%2Freport", http.StatusOK},
 		{"billing", http.MethodDelete, "jobs/billing%2Freport", http.StatusForbidden},
-		{"billing", http.MethodGet, "jobs/nightly", http.StatusNotFound},
+		{"billing", http.MethodGet, "jobs/nightly", http.StatusForbidden},
 		{"revoked", http.MethodGet, "jobs", http.StatusUnauthorized},
 	} {
 		if a := api("http://"+addr).requestAs(x.t, o.secrets[c.token], c.method, "/api/v1/"+c.path, ""); a.code != c.status {

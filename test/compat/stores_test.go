@@ -18,8 +18,8 @@ type store struct {
 	pod    func(n int) string // returns the backend URL for pod n
 }
 
-// forgets reports whether a difference from [lacks] is the name of a killed pod, which etcd forgets
-// when the pod's lease expires. The pod's session is still compared.
+// forgets reports whether a difference from [lacks] is the name of a pod that has ended, which etcd
+// forgets with the pod's lease. The pod's session is still compared.
 func (s store) forgets(difference string) bool {
 	return s.kind == "etcd" && strings.Contains(difference, ".pod is ")
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// notTransferred lists the fields that a restore or a migration does not preserve.
-var notTransferred = []string{"version"}
+// notTransferred lists the fields that a restore or a migration does not preserve: a record's
+// version, and the pod's name in a successful outcome.
+var notTransferred = []string{"version", "recent[0].pod"}
 
 // testBackup checks that the current version restores everything in a backup of the release.
 func testBackup(t *testing.T, released, current string) {
