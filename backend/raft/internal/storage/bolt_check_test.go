@@ -101,7 +101,7 @@ func opens(t *testing.T, dir, what, content string) bool {
 
 // Corruption in raft.db is either detected or confined to unused space. It never crashes the
 // process or changes the data that is read.
-func TestCorruptPages(t *testing.T) {
+func TestRelease_CorruptPages(t *testing.T) {
 	dir, content := populatedDB(t, 120)
 	name := filepath.Join(dir, dbName)
 	whole, err := os.ReadFile(name)
