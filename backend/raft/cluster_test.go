@@ -5,63 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// eventually waits until fn returns nil, and fails with its last error after d.
-func eventually(t *testing.T, d time.Duration, fn func() error) {
-	t.Helper()
-	end := time.Now().Add(d)
-	for {
-		err := fn()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-		sleep(t.Context(), 20*time.Millisecond)
-	}
-}
-
-// testTimeout is a generous limit for steps that take about a second on an idle machine.
-const testTimeout = 30 * time.Second
-
-// awaitVoters waits until the leader reports the given numbers of voters and non-voters.
-func (c *testCluster) awaitVoters(s *Store, voters, others int) {
-	c.t.Helper()
-	eventually(c.t, testTimeout, func() error {
-		st, err := s.Status(c.t.Context())
-		if err != nil {
-			return err
-		}
-		v, o := 0, 0
-		for _, m := range st.Members {
-			if m.Voter {
-				v++
-			} else {
-				o++
-			}
-		}
-		if v != voters || o != others || st.Leader == "" {
-			return fmt.Errorf("%d voters and %d others, want %d and %d: %+v", v, o, voters, others, st)
-		}
-		return nil
-	})
-}
 
 // write creates a record, and retries until it exists.
 func write(t *testing.T, s *Store, key string) {
 	t.Helper()
-	eventually(t, testTimeout, func() error {
+	waitfor.Success(t, "the write of "+key+" succeeds", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		a, err := s.Apply(ctx, []core.Op{{Old: core.Record{Key: key}, New: core.Record{State: []byte("state of " + key)}}})
@@ -78,7 +37,7 @@ func write(t *testing.T, s *Store, key string) {
 // assertHasKeys waits until s can read the records that write created.
 func assertHasKeys(t *testing.T, s *Store, keys ...string) {
 	t.Helper()
-	eventually(t, testTimeout, func() error {
+	waitfor.Success(t, "the records are readable", func() error {
 		recs, err := s.Get(t.Context(), core.GetQuery{Keys: keys})
 		if err != nil {
 			return err
@@ -95,7 +54,7 @@ func assertHasKeys(t *testing.T, s *Store, keys ...string) {
 // assertSameDigests checks that all members report the same hash at the same index.
 func assertSameDigests(t *testing.T, s *Store, members int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer cancel()
 	digests, err := s.Verify(ctx)
 	if err != nil {
@@ -111,202 +70,168 @@ func assertSameDigests(t *testing.T, s *Store, members int) {
 	}
 }
 
-// leader waits for a ready leader and returns its index in c.mem.
-func (c *testCluster) leader() int {
-	c.t.Helper()
-	found := -1
-	eventually(c.t, testTimeout, func() error {
-		for i, s := range c.mem {
-			if s != nil && s.node.leadership.Load().ready {
-				found = i
-				return nil
-			}
-		}
-		return errors.New("nobody leads")
-	})
-	return found
-}
-
-// kill stops a member as SIGKILL would, without leaving the cluster or transferring leadership.
-func (c *testCluster) kill(i int) {
-	c.t.Helper()
-	c.mem[i].node.failed.Store(true)
-	if err := c.mem[i].Close(); err != nil {
-		c.t.Fatal(err)
-	}
-	c.mem[i] = nil
-}
-
-// restart starts member i at its previous address.
-func (c *testCluster) restart(i int) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), testTimeout)
-	defer cancel()
-	s := c.settings(i)
-	s.Listen, s.Advertise = c.hosts[i], c.hosts[i]
-	store, err := New(ctx, s)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.mem[i] = store
-	c.t.Cleanup(func() { _ = store.Close() })
-}
-
 func TestSevenMembers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
-	write(t, c.mem[0], "a")
-	for i := 1; i < 7; i++ {
-		c.mem = append(c.mem, c.start(i))
-		assertHasKeys(t, c.mem[i], "a") // New returns only after the member has caught up
-	}
-	c.awaitVoters(c.mem[3], 5, 2)
-	assertSameDigests(t, c.mem[6], 7)
-	for i := range 5 { // start with the first member, which is the leader
-		if err := c.mem[i].Close(); err != nil {
-			t.Fatal(err)
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 1)
+		write(t, c.mem[0], "a")
+		for i := 1; i < 7; i++ {
+			c.mem = append(c.mem, c.start(i))
+			assertHasKeys(t, c.mem[i], "a") // New returns only after the member has caught up
 		}
-		c.mem[i] = nil
-		write(t, c.mem[6], fmt.Sprint("after", i))
-	}
-	c.awaitVoters(c.mem[6], 1, 1)
-	assertHasKeys(t, c.mem[5], "a", "after0", "after4")
-	assertSameDigests(t, c.mem[5], 2)
+		c.awaitVoters(c.mem[3], 5, 2)
+		assertSameDigests(t, c.mem[6], 7)
+		for i := range 5 { // start with the first member, which is the leader
+			if err := c.mem[i].Close(); err != nil {
+				t.Fatal(err)
+			}
+			c.mem[i] = nil
+			write(t, c.mem[6], fmt.Sprint("after", i))
+		}
+		c.awaitVoters(c.mem[6], 1, 1)
+		assertHasKeys(t, c.mem[5], "a", "after0", "after4")
+		assertSameDigests(t, c.mem[5], 2)
+	})
 }
 
 func TestRestartAllMembers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	for round := range 3 {
-		write(t, c.mem[round], fmt.Sprint("round", round))
-		for i := range c.mem {
-			c.kill(i)
+	bubble.Test(t, func(t *testing.T) {
+		c := newClusterOnDisk(t).grow(3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		for round := range 3 {
+			write(t, c.mem[round], fmt.Sprint("round", round))
+			for i := range c.mem {
+				c.kill(i)
+			}
+			var started sync.WaitGroup
+			for i := range c.mem {
+				started.Go(func() { c.restart(i) }) // start concurrently, because each member waits for a quorum
+			}
+			started.Wait()
+			assertHasKeys(t, c.mem[0], fmt.Sprint("round", round))
 		}
-		started := make(chan struct{})
-		for i := range c.mem {
-			go func() { // start concurrently, because each member waits for a quorum
-				c.restart(i)
-				started <- struct{}{}
-			}()
-		}
-		for range c.mem {
-			<-started
-		}
-		assertHasKeys(t, c.mem[0], fmt.Sprint("round", round))
-	}
-	assertSameDigests(t, c.mem[0], 3)
+		assertSameDigests(t, c.mem[0], 3)
+	})
 }
 
 func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 4)
-	c.awaitVoters(c.mem[0], 3, 1)
-	client, err := c.client(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	for round := range 3 {
-		write(t, client, fmt.Sprint("before", round))
-		i := c.leader()
-		c.kill(i)
-		write(t, client, fmt.Sprint("after", round))
-		c.restart(i)
-		assertHasKeys(t, c.mem[i], fmt.Sprint("before", round), fmt.Sprint("after", round))
-	}
-	c.awaitVoters(client, 3, 1)
-	assertSameDigests(t, client, 4)
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 4)
+		c.awaitVoters(c.mem[0], 3, 1)
+		client := c.client()
+		for round := range 3 {
+			write(t, client, fmt.Sprint("before", round))
+			i := c.leader()
+			c.kill(i)
+			write(t, client, fmt.Sprint("after", round))
+			c.restart(i)
+			assertHasKeys(t, c.mem[i], fmt.Sprint("before", round), fmt.Sprint("after", round))
+		}
+		c.awaitVoters(client, 3, 1)
+		assertSameDigests(t, client, 4)
+	})
 }
 
 func TestWipedVoter(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	write(t, c.mem[0], "a")
-	old := c.mem[0].node.disk.Identity()
-	c.kill(0) // the first host must not bootstrap a second cluster after the wipe
-	if err := os.RemoveAll(filepath.Join(c.dir, "0")); err != nil {
-		t.Fatal(err)
-	}
-	c.restart(0)
-	assertHasKeys(t, c.mem[0], "a")
-	if now := c.mem[0].node.disk.Identity(); now.ID == old.ID || now.Cluster != old.Cluster {
-		t.Errorf("the wiped member is %+v, and was %+v", now, old)
-	}
-	c.awaitVoters(c.mem[1], 3, 0)
-	assertSameDigests(t, c.mem[0], 3)
+	bubble.Test(t, func(t *testing.T) {
+		c := newClusterOnDisk(t).grow(3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		write(t, c.mem[0], "a")
+		old := c.mem[0].node.disk.Identity()
+		c.kill(0) // the first host must not bootstrap a second cluster after the wipe
+		c.wipe(0)
+		c.restart(0)
+		assertHasKeys(t, c.mem[0], "a")
+		if now := c.mem[0].node.disk.Identity(); now.ID == old.ID || now.Cluster != old.Cluster {
+			t.Errorf("the wiped member is %+v, and was %+v", now, old)
+		}
+		c.awaitVoters(c.mem[1], 3, 0)
+		assertSameDigests(t, c.mem[0], 3)
+	})
 }
 
 func TestMemberChangesAddress(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	id := c.mem[1].node.disk.Identity()
-	c.kill(1)
-	c.mem[1] = c.start(1) // restarts on a different port
-	if now := c.mem[1].node.disk.Identity(); now != id {
-		t.Errorf("the moved member is %+v, and was %+v", now, id)
-	}
-	c.awaitVoters(c.mem[1], 3, 0)
-	write(t, c.mem[1], "a")
-	assertSameDigests(t, c.mem[0], 3)
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		id := c.mem[1].node.disk.Identity()
+		c.kill(1)
+		c.mem[1] = c.start(1) // restarts on a different port
+		if now := c.mem[1].node.disk.Identity(); now != id {
+			t.Errorf("the moved member is %+v, and was %+v", now, id)
+		}
+		c.awaitVoters(c.mem[1], 3, 0)
+		write(t, c.mem[1], "a")
+		assertSameDigests(t, c.mem[0], 3)
+	})
 }
 
 func TestDirectoryOfAnotherCluster(t *testing.T) {
 	t.Parallel()
-	one, other := startCluster(t, 1), startCluster(t, 2)
-	if err := other.mem[1].Close(); err != nil {
-		t.Fatal(err)
-	}
-	s := other.settings(1)
-	s.Hosts = one.hosts
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	_, err := New(ctx, s)
-	if !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "belongs to cluster") {
-		t.Errorf("a directory of another cluster: %v", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		one, other := startCluster(t, 1), newClusterOnDisk(t)
+		other.network = one.network
+		other.grow(2)
+		if err := other.mem[1].Close(); err != nil {
+			t.Fatal(err)
+		}
+		s := other.settings(1)
+		s.Hosts = one.hosts
+		ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+		defer cancel()
+		_, err := New(ctx, s)
+		if !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "belongs to cluster") {
+			t.Errorf("a directory of another cluster: %v", err)
+		}
+	})
 }
 
 func TestDirectoryInUse(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	if _, err := New(ctx, c.settings(0)); !errors.Is(err, core.ErrRefused) || !errors.Is(err, ErrInUse) {
-		t.Errorf("a directory in use: %v", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		c := newClusterOnDisk(t).grow(1)
+		ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+		defer cancel()
+		if _, err := New(ctx, c.settings(0)); !errors.Is(err, core.ErrRefused) || !errors.Is(err, ErrInUse) {
+			t.Errorf("a directory in use: %v", err)
+		}
+	})
 }
 
 func TestMinorityIsUnavailable(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	write(t, c.mem[0], "a")
-	c.kill(1)
-	c.kill(2)
-	eventually(t, testTimeout, func() error { // wait for the leader to step down
-		if c.mem[0].node.leadership.Load().self {
-			return errors.New("it still leads")
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		write(t, c.mem[0], "a")
+		c.kill(1)
+		c.kill(2)
+		waitfor.Success(t, "the leader steps down", func() error {
+			if c.mem[0].node.leadership.Load().self {
+				return errors.New("it still leads")
+			}
+			return nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := c.mem[0].Apply(ctx, []core.Op{{Old: core.Record{Key: "b"}, New: core.Record{State: []byte("b")}}})
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no leader is known") {
+			t.Errorf("a change without a majority: %v", err)
 		}
-		return nil
+		waitfor.Success(t, "the isolated member refuses reads", func() error {
+			if _, err := c.mem[0].Get(t.Context(), core.GetQuery{Keys: []string{"a"}}); err == nil {
+				return errors.New("a member that is cut off answers reads for ever")
+			}
+			return nil
+		})
+		c.restart(1)
+		write(t, c.mem[1], "b")
+		assertHasKeys(t, c.mem[0], "a", "b")
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	_, err := c.mem[0].Apply(ctx, []core.Op{{Old: core.Record{Key: "b"}, New: core.Record{State: []byte("b")}}})
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no leader is known") {
-		t.Errorf("a change without a majority: %v", err)
-	}
-	eventually(t, testTimeout, func() error {
-		if _, err := c.mem[0].Get(t.Context(), core.GetQuery{Keys: []string{"a"}}); err == nil {
-			return errors.New("a member that is cut off answers reads for ever")
-		}
-		return nil
-	})
-	c.restart(1)
-	write(t, c.mem[1], "b")
-	assertHasKeys(t, c.mem[0], "a", "b")
 }
 
 // TestRecoverAfterQuorumLoss recovers a cluster from a snapshot. The result is a new cluster.
@@ -314,114 +239,103 @@ func TestMinorityIsUnavailable(t *testing.T) {
 // rejoin with their data.
 func TestRecoverAfterQuorumLoss(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	client, err := c.client(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	write(t, client, "a")
-	var saved bytes.Buffer
-	if err := client.SaveSnapshot(t.Context(), &saved); err != nil {
-		t.Fatal(err)
-	}
-	write(t, client, "lost")
-	for i := range c.mem {
-		c.kill(i)
-	}
-	file := filepath.Join(c.dir, "saved")
-	if err := os.WriteFile(file, saved.Bytes(), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	report, err := Recover(filepath.Join(c.dir, "new"), RecoverOptions{Addr: c.hosts[0], Snapshot: file})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := c.settings(0)
-	s.Hosts, s.Dir, s.Listen, s.Advertise = c.hosts[:1], filepath.Join(c.dir, "new"), c.hosts[0], c.hosts[0]
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	if c.mem[0], err = New(ctx, s); err != nil {
-		t.Fatal(err)
-	}
-	defer c.mem[0].Close()
-	assertHasKeys(t, c.mem[0], "a")
-	write(t, c.mem[0], "new") // a client without an earlier epoch can write
-	if id := c.mem[0].node.disk.Identity(); id.ID != report.ID || id.Cluster != report.Cluster {
-		t.Errorf("recovered as %+v, but it is %+v", report, id)
-	}
-	op := []core.Op{{Old: core.Record{Key: "b"}, New: core.Record{State: []byte("b")}}}
-	for range 2 {
-		if _, err := client.Apply(ctx, op); !errors.Is(err, core.ErrEpoch) {
-			t.Errorf("a client that knew more: %v", err)
+	bubble.Test(t, func(t *testing.T) {
+		c := newClusterOnDisk(t).grow(3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		client := c.client()
+		write(t, client, "a")
+		var saved bytes.Buffer
+		if err := client.SaveSnapshot(t.Context(), &saved); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if problem, err := c.mem[0].Rollback(ctx); problem == "" {
-		t.Errorf("the rollback is not reported: %v", err)
-	}
-	if _, err := c.mem[0].Adopt(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := client.Apply(ctx, op); !errors.Is(err, core.ErrEpoch) {
-		t.Errorf("the first change after the adoption: %v", err)
-	}
-	write(t, client, "b2")
-	if problem, err := client.Rollback(ctx); problem != "" || err != nil {
-		t.Errorf("rollback after the adoption: %q, %v", problem, err)
-	}
-	old := c.settings(1)
-	old.Hosts = c.hosts[:1]
-	if _, err := New(ctx, old); !errors.Is(err, core.ErrRefused) {
-		t.Errorf("a member of the old cluster: %v", err)
-	}
+		write(t, client, "lost")
+		for i := range c.mem {
+			c.kill(i)
+		}
+		file := filepath.Join(c.dir, "saved")
+		if err := os.WriteFile(file, saved.Bytes(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		report, err := Recover(filepath.Join(c.dir, "new"), RecoverOptions{Addr: c.hosts[0], Snapshot: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := c.settings(0)
+		s.Hosts, s.Dir, s.Listen, s.Advertise = c.hosts[:1], filepath.Join(c.dir, "new"), c.hosts[0], c.hosts[0]
+		ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+		defer cancel()
+		c.mem[0] = c.open(s)
+		assertHasKeys(t, c.mem[0], "a")
+		write(t, c.mem[0], "new") // a client without an earlier epoch can write
+		if id := c.mem[0].node.disk.Identity(); id.ID != report.ID || id.Cluster != report.Cluster {
+			t.Errorf("recovered as %+v, but it is %+v", report, id)
+		}
+		op := []core.Op{{Old: core.Record{Key: "b"}, New: core.Record{State: []byte("b")}}}
+		for range 2 {
+			if _, err := client.Apply(ctx, op); !errors.Is(err, core.ErrEpoch) {
+				t.Errorf("a client that knew more: %v", err)
+			}
+		}
+		if problem, err := c.mem[0].Rollback(ctx); problem == "" {
+			t.Errorf("the rollback is not reported: %v", err)
+		}
+		if _, err := c.mem[0].Adopt(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := client.Apply(ctx, op); !errors.Is(err, core.ErrEpoch) {
+			t.Errorf("the first change after the adoption: %v", err)
+		}
+		write(t, client, "b2")
+		if problem, err := client.Rollback(ctx); problem != "" || err != nil {
+			t.Errorf("rollback after the adoption: %q, %v", problem, err)
+		}
+		old := c.settings(1)
+		old.Hosts = c.hosts[:1]
+		if _, err := New(ctx, old); !errors.Is(err, core.ErrRefused) {
+			t.Errorf("a member of the old cluster: %v", err)
+		}
+	})
 }
 
 // TestCompactionAndSnapshots checks that a wiped member catches up after the other members have
 // taken snapshots.
 func TestCompactionAndSnapshots(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	c.kill(2)
-	write(t, c.mem[0], "a")
-	for i := range 2 {
-		if err := c.mem[i].node.raft.Snapshot().Error(); err != nil {
-			t.Fatal(err)
+	bubble.Test(t, func(t *testing.T) {
+		c := newClusterOnDisk(t).grow(3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		c.kill(2)
+		write(t, c.mem[0], "a")
+		for i := range 2 {
+			assertHasKeys(t, c.mem[i], "a")
+			if err := c.mem[i].node.raft.Snapshot().Error(); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	write(t, c.mem[0], "b")
-	if err := os.RemoveAll(filepath.Join(c.dir, "2")); err != nil { // wipe the member, so that it needs the whole state
-		t.Fatal(err)
-	}
-	c.restart(2)
-	assertHasKeys(t, c.mem[2], "a", "b")
-	c.awaitVoters(c.mem[0], 3, 0)
-	assertSameDigests(t, c.mem[0], 3)
+		write(t, c.mem[0], "b")
+		c.wipe(2) // so that the member needs the whole state
+		c.restart(2)
+		assertHasKeys(t, c.mem[2], "a", "b")
+		c.awaitVoters(c.mem[0], 3, 0)
+		assertSameDigests(t, c.mem[0], 3)
+	})
 }
 
 func TestSecret(t *testing.T) {
 	t.Parallel()
-	dir, secret := t.TempDir(), strings.Repeat("s", minSecretLen)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	c := newClusterOverTCP(t)
+	c.base.Secret = strings.Repeat("s", minSecretLen)
+	s := c.grow(1).clientSettings()
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer cancel()
-	s, err := New(ctx, Settings{
-		Dir: dir, Listen: "127.0.0.1:0", Advertise: "127.0.0.1:0", Secret: secret, Logger: slog.New(slog.DiscardHandler), Election: 100 * time.Millisecond,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
 	for _, wrong := range []string{"", strings.Repeat("x", minSecretLen)} {
-		if _, err := New(ctx, Settings{Hosts: []string{s.Addr()}, Secret: wrong}); !errors.Is(err, core.ErrRefused) {
+		s.Secret = wrong
+		if _, err := New(ctx, s); !errors.Is(err, core.ErrRefused) {
 			t.Errorf("a client with the secret %q: %v", wrong, err)
 		}
 	}
-	client, err := New(ctx, Settings{Hosts: []string{s.Addr()}, Secret: secret})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
+	s.Secret = c.base.Secret
+	client := c.open(s)
 	write(t, client, "a")
 	assertHasKeys(t, client, "a")
 }
@@ -452,30 +366,24 @@ func TestClockOffset(t *testing.T) {
 // with different hosts. Otherwise each would bootstrap its own cluster.
 func TestConflictingBootstrapHosts(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	var addrs []string
-	for range 2 {
-		l, err := transport.TCP{}.Listen("127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	bubble.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+		defer cancel()
+		c := newCluster(t)
+		addrs := []string{"127.0.0.1:7001", "127.0.0.1:7002"}
+		ended := make(chan error, 2)
+		for i, own := range addrs {
+			s := c.settings(i)
+			s.Hosts, s.Listen, s.Advertise = []string{own, addrs[1-i]}, own, own
+			go func() {
+				_, err := New(ctx, s)
+				ended <- err
+			}()
 		}
-		addrs = append(addrs, l.Addr().String())
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
+		if err := <-ended; !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "give all members the same host list") {
+			t.Errorf("two founders: %v", err)
 		}
-	}
-	ended := make(chan error, 2)
-	for i, own := range addrs {
-		s := Settings{Hosts: []string{own, addrs[1-i]}, Dir: t.TempDir(), Advertise: own, Logger: slog.New(slog.DiscardHandler)}
-		go func() {
-			_, err := New(ctx, s)
-			ended <- err
-		}()
-	}
-	if err := <-ended; !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "give all members the same host list") {
-		t.Errorf("two founders: %v", err)
-	}
-	cancel()
-	<-ended
+		cancel()
+		<-ended
+	})
 }

@@ -2,71 +2,17 @@ package raft
 
 import (
 	"context"
-	"log/slog"
-	"path/filepath"
-	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/backendtest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// A testCluster runs members in this process, on loopback addresses.
-type testCluster struct {
-	t        *testing.T
-	dir      string
-	hosts    []string
-	mem      []*Store
-	election time.Duration // Settings.Election
-}
-
-// newTestCluster returns a cluster without members. Its members listen on loopback and run in real time.
-func newTestCluster(t *testing.T, election time.Duration) *testCluster {
-	t.Helper()
-	proctest.SkipIfShort(t, "starts Raft members")
-	return &testCluster{t: t, dir: t.TempDir(), election: election}
-}
-
-// startCluster starts n members. The first member bootstraps the cluster.
-func startCluster(t *testing.T, n int) *testCluster {
-	t.Helper()
-	c := newTestCluster(t, time.Duration(n)*100*time.Millisecond)
-	for i := range n {
-		c.mem = append(c.mem, c.start(i))
-	}
-	return c
-}
-
-// settings returns the settings of member i, with an ephemeral port.
-func (c *testCluster) settings(i int) Settings {
-	return Settings{
-		Hosts: c.hosts, Dir: filepath.Join(c.dir, strconv.Itoa(i)), Listen: "127.0.0.1:0", Advertise: "127.0.0.1:0", Election: c.election,
-		Logger: slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo})),
-		Fatal:  func(err error) { c.t.Error(err) },
-	}
-}
-
-// start starts member i and closes it when the test ends.
-func (c *testCluster) start(i int) *Store {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 4*testTimeout)
-	defer cancel()
-	s, err := New(ctx, c.settings(i))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.hosts = append(c.hosts, s.Addr())
-	c.t.Cleanup(func() { _ = s.Close() })
-	return s
-}
-
-// client opens a client of the cluster.
-func (c *testCluster) client(ctx context.Context) (*Store, error) {
-	return New(ctx, Settings{Hosts: c.hosts, Logger: slog.New(slog.DiscardHandler)})
-}
 
 // place returns a Place whose connections alternate between a client and each of the members.
 func (c *testCluster) place() backendtest.Place {
@@ -74,7 +20,7 @@ func (c *testCluster) place() backendtest.Place {
 	return backendtest.Place{Connect: func(ctx context.Context) (core.Store, error) {
 		i := int(turn.Add(1))
 		if i%2 == 0 {
-			return c.client(ctx)
+			return New(ctx, c.clientSettings())
 		}
 		return c.mem[i/2%len(c.mem)].Connect(), nil
 	}}
@@ -82,10 +28,62 @@ func (c *testCluster) place() backendtest.Place {
 
 func TestContractSingleNode(t *testing.T) {
 	t.Parallel()
-	backendtest.Run(t, func(t *testing.T) backendtest.Place { t.Helper(); return startCluster(t, 1).place() })
+	backendtest.Run(t, func(t *testing.T) backendtest.Place {
+		t.Helper()
+		t.Parallel() // each case has its own cluster
+		return newClusterOverTCP(t).grow(1).place()
+	})
 }
 
 func TestContractThreeNodes(t *testing.T) {
 	t.Parallel()
-	backendtest.Run(t, func(t *testing.T) backendtest.Place { t.Helper(); return startCluster(t, 3).place() })
+	proctest.SkipIfShort(t, "starts a cluster for every case")
+	for _, contract := range backendtest.Cases() {
+		t.Run(strings.ReplaceAll(contract.Name, " ", "_"), func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				c := startCluster(t, 3)
+				c.awaitVoters(c.mem[0], 3, 0)
+				if err := contract.Check(t.Context(), c.place()); err != nil {
+					t.Errorf("%v\n\tthe contract requires:\n\t- %s", err, strings.Join(contract.Rules, "\n\t- "))
+				}
+			})
+		})
+	}
+}
+
+// Requests take no time in a bubble, so only this test lets a deadline expire while three members
+// replicate a write.
+func TestRelease_ContractThreeNodesOverTCP(t *testing.T) {
+	t.Parallel()
+	backendtest.Run(t, func(t *testing.T) backendtest.Place {
+		t.Helper()
+		t.Parallel() // each case has its own cluster
+		return startStableCluster(t).place()
+	})
+}
+
+// startStableCluster starts three voters in real time, with an election timeout so long that load
+// does not cause an election.
+//
+// The first member needs a short timeout to bootstrap the cluster quickly. Raft cannot change that
+// member's leader lease later, so another member becomes the leader.
+func startStableCluster(t *testing.T) *testCluster {
+	t.Helper()
+	const longest = 10 * time.Second
+	c := newClusterOverTCP(t).grow(1)
+	c.base.Election = longest
+	c.grow(2)
+	c.awaitVoters(c.mem[0], 3, 0)
+	first, next := c.mem[0].node.raft, c.mem[1].node
+	config := first.ReloadableConfig()
+	config.HeartbeatTimeout, config.ElectionTimeout = longest, longest
+	if err := first.ReloadConfig(config); err != nil {
+		t.Fatal(err)
+	}
+	waitfor.Condition(t, "the second member is the leader", func() bool {
+		_ = c.mem[0].Transfer(t.Context(), string(next.id())) // may fail if leadership changes first
+		return next.isReadyLeader()
+	})
+	return c
 }

@@ -1,9 +1,7 @@
 package raft
 
 import (
-	"context"
-	"log/slog"
-	"path/filepath"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // summarizeFindings returns the first word of each finding's setting, followed by "!" if the
@@ -93,52 +93,47 @@ func TestCheckMember(t *testing.T) {
 // TestCheck runs Check on a healthy cluster, and again after killing a member.
 func TestCheck(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.awaitVoters(c.mem[0], 3, 0)
-	client, err := c.client(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	settings := func(want ...string) {
-		t.Helper()
-		eventually(t, testTimeout, func() error {
-			found, err := client.Check(t.Context())
-			found = slices.DeleteFunc(found, func(f core.Finding) bool { return strings.HasPrefix(f.Problem, "the disk has ") }) // depends on the test machine
-			if got := summarizeFindings(found); err == nil && !slices.Equal(got, want) {
-				t.Logf("findings %+v", found)
-				return &core.FieldError{Field: "findings", Problem: strings.Join(got, " "), Remedy: strings.Join(want, " ")}
-			}
-			return err
-		})
-	}
-	settings()
-	c.kill(2)
-	settings("member", "voters!")
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		client := c.client()
+		settings := func(want ...string) {
+			t.Helper()
+			waitfor.Success(t, "Check reports the expected findings", func() error {
+				found, err := client.Check(t.Context())
+				found = slices.DeleteFunc(found, func(f core.Finding) bool { return strings.HasPrefix(f.Problem, "the disk has ") }) // depends on the test machine
+				if got := summarizeFindings(found); err == nil && !slices.Equal(got, want) {
+					return fmt.Errorf("the findings are %q, want %q: %+v", got, want, found)
+				}
+				return err
+			})
+		}
+		settings()
+		c.kill(2)
+		settings("member", "voters!")
+	})
 }
 
 // TestCheckFullDisk checks the finding for a disk that has no room for the next snapshot.
+//
+// It does not run in parallel, because the commands that it starts would briefly inherit the file
+// locks of other tests.
 func TestCheckFullDisk(t *testing.T) {
-	t.Parallel()
 	mount := testutil.MountDisk(t, 64)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	s, err := New(ctx, Settings{
-		Dir: filepath.Join(mount, "member"), Listen: "127.0.0.1:0", Advertise: "127.0.0.1:0", Election: 100 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	eventually(t, testTimeout, func() error {
-		st, err := s.Status(ctx)
-		if err == nil && (st.DiskSize < 32<<20 || st.DiskSize > 64<<20 || st.DiskFree <= 0 || st.DiskFree > st.DiskSize) {
-			return &core.FieldError{Field: "disk", Problem: mebibytes(st.DiskFree) + " of " + mebibytes(st.DiskSize), Remedy: "up to 64 MiB"}
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.dir = mount
+		s := c.start(0)
+		waitfor.Success(t, "the member has measured its disk", func() error {
+			st, err := s.Status(t.Context())
+			if err == nil && (st.DiskSize < 32<<20 || st.DiskSize > 64<<20 || st.DiskFree <= 0 || st.DiskFree > st.DiskSize) {
+				return &core.FieldError{Field: "disk", Problem: mebibytes(st.DiskFree) + " of " + mebibytes(st.DiskSize), Remedy: "up to 64 MiB"}
+			}
+			return err
+		})
+		found, err := s.Check(t.Context())
+		if err != nil || !slices.Equal(summarizeFindings(found), []string{"voters", "member!"}) || !strings.Contains(found[1].Problem, "the disk has ") {
+			t.Errorf("%+v, %v", found, err)
 		}
-		return err
 	})
-	found, err := s.Check(ctx)
-	if err != nil || !slices.Equal(summarizeFindings(found), []string{"voters", "member!"}) || !strings.Contains(found[1].Problem, "the disk has ") {
-		t.Errorf("%+v, %v", found, err)
-	}
 }

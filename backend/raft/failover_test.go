@@ -7,34 +7,45 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestFailoverAfterLeaderIsKilled checks that a killed leader is replaced before the election
 // timeout expires.
 func TestFailoverAfterLeaderIsKilled(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, 2*time.Second)
-	for i := range 3 {
-		c.mem = append(c.mem, c.start(i))
-	}
-	c.awaitVoters(c.mem[0], 3, 0)
-	c.kill(c.leader())
-	begin := time.Now()
-	c.leader()
-	if took := time.Since(begin); took >= c.election {
-		t.Errorf("a new leader was elected after %v", took)
-	} else {
-		t.Logf("a new leader was elected after %v", took)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.base.Election = 2 * time.Second
+		c.grow(3)
+		c.awaitVoters(c.mem[0], 3, 0)
+		synctest.Wait() // let the followers learn that they are voters
+		c.kill(c.leader())
+		begin := time.Now()
+		c.leader()
+		if took := time.Since(begin); took >= c.base.Election {
+			t.Errorf("a new leader was elected after %v", took)
+		}
+	})
+}
+
+// The early election depends on recognizing the error of a real TCP dial to a closed port.
+func TestClosedPortRefusesConnections(t *testing.T) {
+	t.Parallel()
+	n, addr := &node{ctx: t.Context(), settings: Settings{network: transport.TCP{}}}, proctest.QuietAddr(t)
+	waitfor.Condition(t, "the probe is refused", func() bool { return n.refusesConnections(addr) })
 }
 
 // A switchedNetwork fails all dials immediately while it is off, like a host name that does not
 // resolve.
 type switchedNetwork struct {
-	transport.TCP
+	transport.Network
 
 	off   atomic.Bool
 	mu    sync.Mutex
@@ -45,11 +56,14 @@ func (n *switchedNetwork) Dial(ctx context.Context, addr string) (net.Conn, erro
 	if n.off.Load() {
 		return nil, errors.New("no such host")
 	}
-	c, err := n.TCP.Dial(ctx, addr)
+	c, err := n.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.conns = append(n.conns, c)
-	return c, err
+	return c, nil
 }
 
 func (n *switchedNetwork) turnOff() {
@@ -65,31 +79,22 @@ func (n *switchedNetwork) turnOff() {
 // six seconds. By itself, hashicorp/raft would back off for up to four more seconds.
 func TestReconnectedMemberCatchesUpQuickly(t *testing.T) {
 	t.Parallel()
-	const outage = 6 * time.Second
-	c := newTestCluster(t, 300*time.Millisecond)
-	var link switchedNetwork
-	s := c.settings(0)
-	s.network = &link
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	leader, err := New(ctx, s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer leader.Close()
-	c.hosts = append(c.hosts, leader.Addr())
-	other := c.start(1)
-	link.turnOff()
-	write(t, leader, "meanwhile")
-	<-time.After(outage) // the library's backoff uses real time
-	link.off.Store(false)
-	begin := time.Now()
-	if err := other.node.fsm.WaitApplied(ctx, leader.node.raft.LastIndex()); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(begin); took > outage/3 {
-		t.Errorf("the member caught up after %v", took)
-	} else {
-		t.Logf("the member caught up after %v", took)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		const outage = 6 * time.Second
+		c := newCluster(t)
+		link := &switchedNetwork{Network: c.network}
+		s := c.settings(0)
+		s.network = link
+		leader := c.startWith(s)
+		other := c.start(1)
+		link.turnOff()
+		write(t, leader, "meanwhile")
+		time.Sleep(outage)
+		link.off.Store(false)
+		ctx, cancel := context.WithTimeout(t.Context(), outage/3)
+		defer cancel()
+		if err := other.node.fsm.WaitApplied(ctx, leader.node.raft.LastIndex()); err != nil {
+			t.Errorf("the member did not catch up within %v: %v", outage/3, err)
+		}
+	})
 }

@@ -121,9 +121,10 @@ func TestLeaderClockBeginAndStamp(t *testing.T) {
 	})
 }
 
+// This test needs real time, because a commit takes no time in a bubble.
 func TestResponseClockFollowsCommit(t *testing.T) {
-	c := newTestCluster(t, 200*time.Millisecond)
-	s := c.start(0)
+	t.Parallel()
+	s := newClusterOverTCP(t).start(0)
 	a, err := s.Apply(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A linearCluster runs members in this process on loopback. Each member can be partitioned from the
@@ -36,7 +37,7 @@ func startLinear(t *testing.T) *linearCluster {
 	t.Helper()
 	c := &linearCluster{t: t, begin: time.Now(), dir: t.TempDir(), members: make([]*Store, linearMembers)}
 	for range linearMembers {
-		c.hosts = append(c.hosts, unusedPort(t))
+		c.hosts = append(c.hosts, proctest.QuietAddr(t))
 	}
 	for range linearMembers + 1 {
 		c.networks = append(c.networks, &partitionNetwork{conns: map[net.Conn]struct{}{}})
@@ -63,27 +64,12 @@ func startLinear(t *testing.T) *linearCluster {
 	return c
 }
 
-// unusedPort returns a free loopback address. Its port is below the ephemeral range, so no outgoing
-// connection can take it.
-func unusedPort(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(10_000+rand.IntN(20_000))))
-		if err == nil {
-			_ = l.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
-}
-
 // start starts member i with its fixed address and directory.
 func (c *linearCluster) start(i int) {
-	ctx, cancel := context.WithTimeout(c.t.Context(), linearWithin)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waitfor.Limit)
 	defer cancel()
 	m, err := New(ctx, Settings{
-		Hosts: c.hosts, Dir: filepath.Join(c.dir, strconv.Itoa(i)), Listen: c.hosts[i], Advertise: c.hosts[i], Stay: true,
+		Hosts: c.hosts, Dir: filepath.Join(c.dir, strconv.Itoa(i)), Listen: c.hosts[i], Advertise: c.hosts[i], Stay: true, Disk: time.Hour,
 		Logger:  slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Fatal:   func(err error) { c.t.Error(err) },
 		network: c.networks[i],
@@ -144,33 +130,21 @@ func (c *linearCluster) status() (Status, int) {
 	return s, -1
 }
 
-// until waits until done returns true, and fails the test after linearWithin.
-func (c *linearCluster) until(what string, done func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(linearWithin); !done(); {
-		if time.Now().After(deadline) {
-			c.t.Errorf("%s: not within %v", what, linearWithin)
-			return
-		}
-		sleep(c.t.Context(), 20*time.Millisecond)
-	}
-}
-
 // leader waits for a leader other than the given member and returns its index.
 func (c *linearCluster) leader(except int) int {
 	c.t.Helper()
 	leader := -1
-	c.until("there is a leader", func() bool {
+	waitfor.Condition(c.t, "there is a leader", func() bool {
 		_, leader = c.status()
 		return leader >= 0 && leader != except
 	})
-	return max(leader, 0)
+	return leader
 }
 
 // voters waits until the cluster has n members and all of them are voters.
 func (c *linearCluster) voters(n int) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("%d members vote", n), func() bool {
+	waitfor.Condition(c.t, fmt.Sprintf("%d members vote", n), func() bool {
 		s, _ := c.status()
 		for _, m := range s.Members {
 			if !m.Voter {
@@ -199,7 +173,7 @@ func (c *linearCluster) injectFault() {
 	c.t.Helper()
 	transfer := func() {
 		old := c.leader(-1)
-		c.until("the lead is handed over", func() bool {
+		waitfor.Condition(c.t, "leadership is transferred", func() bool {
 			_ = c.remote.Transfer(c.t.Context(), "") // may fail if leadership changes first
 			_, now := c.status()
 			return now >= 0 && now != old
@@ -230,17 +204,24 @@ func (c *linearCluster) injectFault() {
 	c.work()
 }
 
-// assertSameState checks that all members have the same state hash.
+// assertSameState checks that all members have the same state hash. An election can prevent a member
+// from responding, so it waits for a complete set of hashes before it compares them.
 func (c *linearCluster) assertSameState() {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), linearWithin)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waitfor.Limit)
 	defer cancel()
-	digests, err := c.remote.Verify(ctx)
-	if err != nil || len(digests) != linearMembers {
-		c.t.Errorf("%d members have hashed their tables: %v", len(digests), err)
-	}
+	var digests []Digest
+	waitfor.Success(c.t, "every member reports its hash", func() (err error) {
+		if digests, err = c.remote.Verify(ctx); err != nil {
+			return err
+		}
+		if len(digests) != linearMembers || slices.ContainsFunc(digests, func(d Digest) bool { return d.Error != "" }) {
+			return fmt.Errorf("the responses are %+v", digests)
+		}
+		return nil
+	})
 	for _, d := range digests {
-		if d.Error != "" || d.Index != digests[0].Index || d.Hash != digests[0].Hash {
+		if d.Index != digests[0].Index || d.Hash != digests[0].Hash {
 			c.t.Errorf("the members' tables differ: %+v and %+v", digests[0], d)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const (
@@ -20,37 +22,28 @@ const (
 	linearKeys    = 4
 	linearEvery   = 15 * time.Millisecond // interval between the batches of each client
 	linearBreak   = 40 * time.Millisecond // interval between broken connections
-	linearWithin  = 30 * time.Second      // timeout of one cluster event
 	linearLeast   = 1000                  // minimum number of writes for a meaningful check
-	linearRounds  = 5
 )
 
-// TestLinearizable has many clients write a few keys, through all members and a remote client,
-// while the leader changes. It checks that the history is linearizable. A write without a response
-// may or may not have been applied.
-func TestLinearizable(t *testing.T) {
+// TestRelease_Linearizable has many clients write a few keys, through all members and a remote
+// client, while the leader changes. It checks that the history is linearizable. A write without a
+// response may or may not have been applied.
+func TestRelease_Linearizable(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("leaders take their time")
-	}
+	proctest.SkipIfShort(t, "starts Raft members")
 	c := startLinear(t)
 	var histories [linearClients]linearHistory
 	for id := range histories {
 		histories[id] = linearHistory{cluster: c, id: id, known: map[string]uint64{}}
 	}
-	for range linearRounds { // one round may yield too few writes on a busy machine
-		stop := make(chan struct{})
-		var clients sync.WaitGroup
-		for id := range histories {
-			clients.Go(func() { histories[id].run(stop) })
+	// One round may yield too few writes on a busy machine.
+	waitfor.Success(t, "the history is long enough to check", func() error {
+		c.runRound(histories[:])
+		if changes, _, applied := countAll(histories[:]); changes < linearLeast || applied == 0 {
+			return fmt.Errorf("%d writes, of which %d were applied without a response", changes, applied)
 		}
-		c.injectFault()
-		close(stop)
-		clients.Wait()
-		if changes, _, applied := countAll(histories[:]); changes >= linearLeast && applied > 0 {
-			break
-		}
-	}
+		return nil
+	})
 
 	last := linearHistory{cluster: c, id: linearClients, known: map[string]uint64{}}
 	for position := range linearMembers + 1 { // finally read through every member and the remote client
@@ -72,13 +65,25 @@ func TestLinearizable(t *testing.T) {
 		}
 	}
 	t.Logf("%d changes of %d keys, %d of them without an answer, of which %d or more happened", len(history), linearKeys, uncertain, applied)
-	if len(history) < linearLeast || applied == 0 {
-		t.Errorf("%d changes, %d of which happened without an answer, are too few to find anything", len(history), applied)
-	}
-	if got := porcupine.CheckOperationsTimeout(linearModel(), history, time.Minute); got != porcupine.Ok {
-		t.Errorf("an order of the changes that explains their answers: %s", got)
+	if !porcupine.CheckOperations(linearModel(), history) {
+		t.Error("no order of the writes explains their responses")
 	}
 	c.assertSameState()
+}
+
+// runRound lets the clients write during one series of faults.
+func (c *linearCluster) runRound(histories []linearHistory) {
+	c.t.Helper()
+	ctx, stop := context.WithCancel(c.t.Context())
+	defer stop()
+	var clients sync.WaitGroup
+	c.t.Cleanup(clients.Wait) // in case a fault ends the test
+	for id := range histories {
+		clients.Go(func() { histories[id].run(ctx.Done()) })
+	}
+	c.injectFault()
+	stop()
+	clients.Wait()
 }
 
 // countAll returns the number of writes, the number of uncertain writes, and how many of those are

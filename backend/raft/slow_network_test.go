@@ -12,11 +12,14 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A slowNetwork limits the combined bandwidth of all connections that it dials.
 type slowNetwork struct {
-	transport.TCP
+	transport.Network
 
 	rate       int // bytes per second
 	breakAfter int // bytes after which a connection breaks; 0 means never
@@ -25,7 +28,7 @@ type slowNetwork struct {
 }
 
 func (n *slowNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	c, err := n.TCP.Dial(ctx, addr)
+	c, err := n.Network.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -68,12 +71,13 @@ func (c *slowConn) Write(b []byte) (sent int, err error) {
 // connections break before the whole log is sent.
 func TestJoinOverSlowLink(t *testing.T) {
 	t.Parallel()
+	proctest.SkipIfShort(t, "replicates megabytes")
 	for name, link := range map[string]*slowNetwork{
 		"slow": {rate: 4 << 20}, "breaks": {rate: 100 << 20, breakAfter: 5 << 19},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			joinOver(t, link)
+			bubble.Test(t, func(t *testing.T) { joinOver(t, link) })
 		})
 	}
 }
@@ -81,17 +85,13 @@ func TestJoinOverSlowLink(t *testing.T) {
 func joinOver(t *testing.T, link *slowNetwork) {
 	t.Helper()
 	const entries = 8
-	c := newTestCluster(t, 300*time.Millisecond)
+	c := newCluster(t)
+	link.Network = c.network
 	s := c.settings(0)
 	s.network, s.Timeout = link, 700*time.Millisecond
-	ctx, cancel := context.WithTimeout(t.Context(), 4*testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
 	defer cancel()
-	first, err := New(ctx, s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.Close()
-	c.hosts = append(c.hosts, first.Addr())
+	first := c.startWith(s)
 	var keys []string
 	for i := range entries {
 		spec := make([]byte, core.MaxSpec)
