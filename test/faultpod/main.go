@@ -65,6 +65,7 @@ type faults struct {
 	lost   atomic.Int64  // number of responses dropped so far
 	skew   time.Duration // offset added to the pod's clock
 	random *rand.ChaCha8 // guarded by faultyStore.mu
+	log    *slog.Logger  // reports the first dropped response
 }
 
 // These are the points at which a pod can kill itself.
@@ -133,6 +134,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	p.options.Logger = slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	slog.SetDefault(p.options.Logger) // also used by stores that log
+	p.faults.log = p.options.Logger
 	var tasks taskLog
 	if p.taskLog != "" {
 		if tasks.file, err = os.OpenFile(p.taskLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err != nil {
@@ -159,9 +161,6 @@ func run(ctx context.Context, args []string) error {
 	stop := p.faults.listen()
 	err = s.Run(ctx)
 	stop()
-	if n := p.faults.lost.Load(); n > 0 {
-		p.options.Logger.Warn("responses lost", slog.Int64("count", n))
-	}
 	return errors.Join(err, writer.Close(), store.Close())
 }
 

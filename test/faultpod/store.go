@@ -111,8 +111,8 @@ func (s *faultyStore) dropResponse() bool {
 	var b [8]byte
 	_, _ = s.faults.random.Read(b[:]) // never fails
 	bad := float64(binary.LittleEndian.Uint64(b[:])>>11)/(1<<53) < s.faults.lose
-	if bad {
-		s.faults.lost.Add(1)
+	if bad && s.faults.lost.Add(1) == 1 {
+		s.faults.log.Warn("response lost")
 	}
 	return bad
 }

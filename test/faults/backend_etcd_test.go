@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // etcdNeeds describes the etcd cluster that a fault requires.
@@ -105,12 +106,13 @@ func (g *etcdBackend) health(context.Context) error {
 func (g *etcdBackend) checkConsistency() {
 	g.t.Helper()
 	g.cluster.Healthy() // waits until every member has caught up
-	err := g.cluster.Ask(func(ctx context.Context, c *clientv3.Client) error {
+	var hashes []*clientv3.HashKVResponse
+	read := func(ctx context.Context, c *clientv3.Client) error {
 		now, err := c.Get(ctx, "agree")
 		if err != nil {
 			return err
 		}
-		var hashes []*clientv3.HashKVResponse
+		hashes = nil
 		for _, m := range g.cluster.Members {
 			h, err := c.HashKV(ctx, m.Addr, now.Header.GetRevision())
 			if err != nil {
@@ -118,9 +120,10 @@ func (g *etcdBackend) checkConsistency() {
 			}
 			hashes = append(hashes, h)
 		}
-		return compareHashes(hashes)
-	})
-	if err != nil {
+		return nil
+	}
+	waitfor.Success(g.t, "all members have hashed their data", func() error { return g.cluster.Ask(read) })
+	if err := compareHashes(hashes); err != nil {
 		g.t.Errorf("compare the members: %v", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // raftNeeds describes the Raft cluster that a fault requires.
@@ -138,13 +139,16 @@ func (g *raftBackend) health(ctx context.Context) error {
 // checkConsistency checks that all members' tables have the same hash at the same log index.
 func (g *raftBackend) checkConsistency() {
 	g.t.Helper()
-	ctx, cancel := context.WithTimeout(g.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(g.t.Context(), waitfor.Limit)
 	defer cancel()
-	digests, err := g.watcher.Verify(ctx)
-	if err != nil {
-		g.t.Errorf("verify the members: %v", err)
-		return
-	}
+	var digests []raft.Digest
+	waitfor.Success(g.t, "all members have hashed their tables", func() (err error) {
+		digests, err = g.watcher.Verify(ctx)
+		if i := slices.IndexFunc(digests, func(d raft.Digest) bool { return d.Error != "" }); i >= 0 {
+			return fmt.Errorf("%s: %s", digests[i].ID, digests[i].Error)
+		}
+		return err
+	})
 	if err := compareDigests(digests, len(g.addrs)); err != nil {
 		g.t.Error(err)
 	}
@@ -169,7 +173,7 @@ func compareDigests(digests []raft.Digest, members int) error {
 func (s *testEnv) leader(but ...int) int {
 	s.t.Helper()
 	index := -1
-	s.wait(30*time.Second, "there is a leader", func() bool {
+	waitfor.Condition(s.t, "there is a leader", func() bool {
 		status, err := s.status(s.t.Context())
 		if err != nil || status.Role != "leader" {
 			return false
@@ -177,9 +181,6 @@ func (s *testEnv) leader(but ...int) int {
 		index = slices.Index(s.addrs, status.Addr)
 		return index >= 0 && !slices.Contains(but, index)
 	})
-	if s.t.Failed() {
-		s.t.FailNow()
-	}
 	return index
 }
 

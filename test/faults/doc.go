@@ -4,6 +4,6 @@
 // Run these commands from the repository root. The first runs a short list of faults. The second
 // runs all faults and updates the tables in that document.
 //
-//	go test -C test ./faults
+//	go test -C test ./faults -run TestRelease_Faults
 //	make faults
 package faults

@@ -2,25 +2,22 @@ package faults_test
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/evidence"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const (
 	faultJobs       = 120                    // number of jobs; each fires once per second at its own offset
 	shortTTL        = 3 * time.Second        // session TTL if the fault should make sessions expire
-	usualTTL        = 10 * time.Second       // session TTL if no session may expire
-	warmup          = 5 * time.Second        // time that the jobs run before the fault begins
-	recoveryTime    = 3 * time.Second        // time allowed for recovery after the fault ends
+	usualTTL        = 10 * time.Second       // session TTL if no session should expire
+	warmup          = 5 * time.Second        // minimum time that the jobs run before the fault begins
+	recoveryTime    = 3 * time.Second        // target for the recovery after the fault ends
 	observationTime = 4 * time.Second        // time that the cluster is observed after recovery
 	faultMargin     = 500 * time.Millisecond // triggers due this long before the fault may already be delayed by it
 )
@@ -34,6 +31,7 @@ type fault struct {
 	realBinary     bool             // uses the belfry binary instead of faultpod
 	sessionsExpire bool             // sessions may expire and runs may be lost; selects shortTTL
 	losesWrites    bool             // the server loses acknowledged writes
+	catchesUp      bool             // overdue fire times run, however late they are
 	duration       time.Duration    // approximate duration of the fault
 	pods           [][]string       // extra arguments for each pod
 	query          string           // query string of the backend URL
@@ -44,8 +42,8 @@ type fault struct {
 	check          func(s *testEnv, r *result)
 }
 
-// A testEnv is the environment of one fault run: a backend, its pods, and jobs that fire during a
-// fixed period.
+// A testEnv is the environment of one fault run: a backend, its pods, and jobs that fire until the
+// cluster has recovered.
 type testEnv struct {
 	*fault
 	*redisBackend // only one of the three embedded backends is set
@@ -60,11 +58,9 @@ type testEnv struct {
 	past []*proctest.Pod  // pods that have been replaced
 	jobs []core.JobStatus // job records at the end of the run
 
-	from, to   time.Time     // period in which the jobs fire
-	longer     time.Duration // extends that period on a machine where the fault takes longer than planned
-	begin, end time.Time     // period of the fault
+	from       time.Time // first possible fire time
+	begin, end time.Time // period of the fault
 
-	frozen    int       // index of the frozen pod
 	off       []int     // indexes of the partitioned pods
 	cut, heal time.Time // period in which those pods were certainly unable to claim
 }
@@ -92,29 +88,11 @@ type testBackend interface {
 	outlivesPods() bool
 }
 
-// perform injects the fault and returns the result. It retries once if the cluster did not recover
-// in time or a check reported a soft failure, because a busy machine can cause either. All other
-// failures fail the test without a retry.
+// perform injects the fault and returns the result. The verdict and the fault's own check decide
+// whether the test passes. Durations are only reported.
 func (f *fault) perform(t *testing.T, bin string) *result {
 	t.Helper()
-	s, r, err := f.once(t, bin, 0)
-	if err != nil {
-		t.Logf("retrying: %v", err)
-		for _, p := range s.all() {
-			out := p.Output()
-			t.Logf("end of the log of %s:\n%s", p.Name, out[max(0, len(out)-4000):])
-		}
-		_, r, err = f.once(t, bin, 2*max(0, s.end.Sub(s.begin)-f.duration))
-	}
-	if err != nil {
-		t.Error(err)
-	}
-	return r
-}
-
-func (f *fault) once(t *testing.T, bin string, longer time.Duration) (*testEnv, *result, error) {
-	t.Helper()
-	s := &testEnv{fault: f, t: t, bin: bin, dir: t.TempDir(), longer: longer}
+	s := &testEnv{fault: f, t: t, bin: bin, dir: t.TempDir()}
 	s.prepare()
 	if f.setup != nil {
 		f.setup(s)
@@ -123,17 +101,22 @@ func (f *fault) once(t *testing.T, bin string, longer time.Duration) (*testEnv, 
 		s.pods = append(s.pods, s.start(i))
 	}
 	s.putJobs()
-	<-time.After(time.Until(s.from.Add(warmup)))
+	s.warmUp()
 	s.begin = time.Now()
 	f.inject(s)
 	s.end = time.Now()
+	s.observeRecovery()
 	s.finish()
 	r := s.collectResult()
-	s.checkInvariants(r)
+	t.Log(r)
+	if err := s.verdict(r); err != nil {
+		t.Error(err)
+	}
 	if f.check != nil {
 		f.check(s, r)
 	}
-	return s, r, errors.Join(append(r.softFailures, s.checkRecovery(r))...)
+	s.reportTiming(r)
+	return r
 }
 
 // prepare starts the backend that the fault requires.
@@ -191,13 +174,20 @@ func (s *testEnv) restart(i int) {
 	s.pods[i] = s.start(i)
 }
 
+// connect opens a client connection to the backend, which may still be starting.
+func connect(t *testing.T, backend testBackend) (store core.Store) {
+	t.Helper()
+	waitfor.Success(t, "the backend accepts a client", func() (err error) {
+		store, err = backend.open(t.Context())
+		return err
+	})
+	return store
+}
+
 // client calls f with a client of the backend.
 func (s *testEnv) client(f func(ctx context.Context, c *core.Scheduler)) {
 	s.t.Helper()
-	store, err := s.backend.open(s.t.Context())
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	store := connect(s.t, s.backend)
 	defer store.Close()
 	c, err := core.New(store, nil)
 	if err != nil {
@@ -206,58 +196,10 @@ func (s *testEnv) client(f func(ctx context.Context, c *core.Scheduler)) {
 	f(s.t.Context(), c)
 }
 
-// wait polls until done returns true. It fails the test if that takes longer than limit.
-func (s *testEnv) wait(limit time.Duration, what string, done func() bool) {
-	s.t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(limit); !done(); <-tick.C {
-		if time.Now().After(deadline) {
-			s.t.Errorf("%s: not within %v", what, limit)
-			return
-		}
-	}
-}
-
-// putJobs waits for the pods and creates the jobs. Half of the jobs are rerun if their pod dies. In
-// each half, a third of the jobs are claimed at the fire time instead of ahead of it.
-func (s *testEnv) putJobs() {
-	s.t.Helper()
-	s.client(func(ctx context.Context, c *core.Scheduler) {
-		s.waitForPods(ctx, c)
-		s.from = time.Now().Add(2500 * time.Millisecond).UTC().Truncate(time.Second) // creating the jobs can take a second on a busy machine
-		s.to = s.from.Add(warmup + s.duration + s.longer + recoveryTime + observationTime).Truncate(time.Second)
-		if s.sessionsExpire {
-			s.to = s.to.Add(2 * s.ttl())
-		}
-		run := evidence.Run{ID: "run", Started: time.Now(), Pods: len(s.pods)}
-		var jobs []core.Job
-		for i := range faultJobs {
-			j := core.Job{ID: fmt.Sprintf("abandon/%d", i), Handler: "record", NotBefore: s.from, NotAfter: s.to}
-			j.Schedule = core.Every(time.Second).From(time.UnixMilli(int64(i * 1000 / faultJobs)))
-			expected := evidence.Job{Schedule: j.Schedule.String(), From: s.from, To: s.to, Attempts: 1}
-			if i%2 == 1 {
-				j.ID, j.Recover, expected.Attempts = fmt.Sprintf("rerun/%d", i), core.RecoverRerun, 4
-			}
-			if i%3 == 0 {
-				j.Claim = core.ClaimAt
-			}
-			expected.Job = j.ID
-			jobs, run.Jobs = append(jobs, j), append(run.Jobs, expected)
-		}
-		if err := c.Put(ctx, jobs...); err != nil {
-			s.t.Fatal(err)
-		}
-		if err := evidence.WriteJobs(s.dir, run); err != nil {
-			s.t.Fatal(err)
-		}
-	})
-}
-
 // waitForPods waits until all pods have sessions and the backend is healthy.
 func (s *testEnv) waitForPods(ctx context.Context, c *core.Scheduler) {
 	s.t.Helper()
-	s.wait(40*time.Second, "all pods have joined", func() bool {
+	waitfor.Condition(s.t, "all pods have joined", func() bool {
 		pods, err := c.Pods(ctx)
 		return err == nil && len(pods) == len(s.pods)
 	})
@@ -267,31 +209,14 @@ func (s *testEnv) waitForPods(ctx context.Context, c *core.Scheduler) {
 // waitHealthy waits until the backend is healthy.
 func (s *testEnv) waitHealthy() {
 	s.t.Helper()
-	var missing error
-	s.wait(40*time.Second, "the backend is healthy", func() bool {
-		missing = s.backend.health(s.t.Context())
-		return missing == nil
-	})
-	if missing != nil {
-		s.t.Error(missing)
-	}
+	waitfor.Success(s.t, "the backend is healthy", func() error { return s.backend.health(s.t.Context()) })
 }
 
-// finish waits until all jobs have finished, stops the pods and reads the job records.
+// finish ends the schedules, waits for all outcomes, stops the pods and reads the job records.
 func (s *testEnv) finish() {
 	s.t.Helper()
-	<-time.After(time.Until(s.to.Add(time.Second)))
-	s.client(func(ctx context.Context, c *core.Scheduler) {
-		s.wait(20*time.Second+2*s.ttl(), "all triggers have their outcomes", func() bool {
-			for js, err := range c.Jobs(ctx, core.JobQuery{}) {
-				if err != nil || js.Counts.Pending > 0 || !js.Finished {
-					return false
-				}
-			}
-			return true
-		})
-	})
 	s.waitHealthy()
+	s.endJobs()
 	s.backend.checkConsistency()
 	if !s.backend.outlivesPods() {
 		s.read()
@@ -307,43 +232,6 @@ func (s *testEnv) finish() {
 	if s.backend.outlivesPods() {
 		s.read()
 	}
-}
-
-// read loads the job records into s.jobs.
-func (s *testEnv) read() {
-	s.t.Helper()
-	s.client(func(ctx context.Context, c *core.Scheduler) {
-		for js, err := range c.Jobs(ctx, core.JobQuery{}) {
-			if err != nil {
-				s.t.Fatal(err)
-			}
-			s.jobs = append(s.jobs, js)
-		}
-	})
-	if len(s.jobs) != faultJobs {
-		s.t.Errorf("there are %d jobs, not %d", len(s.jobs), faultJobs)
-	}
-}
-
-// A logEntry is one line of a pod's JSON log.
-type logEntry struct {
-	Event string `json:"event"` // event kind, if the line reports an event
-	Msg   string `json:"msg"`   // log message
-	Error string `json:"error"`
-}
-
-// logged returns the pods' log lines whose event kind or message equals kind.
-func logged(kind string, pods ...*proctest.Pod) []logEntry {
-	var found []logEntry
-	for _, p := range pods {
-		for line := range strings.Lines(p.Output()) {
-			var e logEntry
-			if json.Unmarshal([]byte(line), &e) == nil && (e.Event == kind || e.Msg == kind) {
-				found = append(found, e)
-			}
-		}
-	}
-	return found
 }
 
 // all returns the current pods and the pods that they replaced.

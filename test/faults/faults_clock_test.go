@@ -1,8 +1,11 @@
 package faults_test
 
 import (
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const day = 24 * time.Hour
@@ -34,10 +37,22 @@ func clocksJump(by time.Duration, text string, check func(*testEnv, *result)) fa
 			s.pods[1].Arm()
 			s.pods[2].Arm()
 			<-time.After(4 * time.Second)
+			if check != nil {
+				s.awaitClockWarning(s.pods[1].Name)
+				s.awaitClockWarning(s.pods[2].Name)
+			}
 			s.pods[1].Disarm()
 			s.pods[2].Disarm()
 		},
 	}
+}
+
+// awaitClockWarning waits until any pod has warned about the clock of the named pod.
+func (s *testEnv) awaitClockWarning(name string) {
+	s.t.Helper()
+	waitfor.Condition(s.t, "a warning names the clock of "+name, func() bool {
+		return slices.ContainsFunc(logged("clock", s.pods...), func(e logEntry) bool { return strings.Contains(e.Error, name) })
+	})
 }
 
 // checkOwnClockWarnings checks that each pod with a skewed clock logs a warning that contains its

@@ -31,14 +31,8 @@ func spaceFaults() []fault {
 			inject: func(s *testEnv) {
 				s.administer("fill the database", fill)
 				<-time.After(d)
+				s.awaitOutput("database space exceeded")
 				s.administer("free space", s.makeRoom)
-			},
-			check: func(s *testEnv, _ *result) {
-				for _, p := range s.pods {
-					if !strings.Contains(p.Output(), "database space exceeded") {
-						s.t.Errorf("%s did not report that the database is full", p.Name)
-					}
-				}
 			},
 		}
 	}
@@ -122,16 +116,11 @@ func leaseFaults() []fault {
 	return []fault{{
 		name: "leases revoked", description: "All leases are revoked while the pods are running, and again 2 s later.", sessionsExpire: true, duration: 3 * time.Second, pods: [][]string{long, long, long, long},
 		inject: func(s *testEnv) {
+			before := s.executions()
 			s.administer("revoke leases", revoke)
 			<-time.After(2 * time.Second)
+			s.awaitNewSessions(before, s.pods...)
 			s.administer("revoke leases", revoke)
-		},
-		check: func(s *testEnv, r *result) {
-			for _, p := range s.pods {
-				if n := len(r.sessions[p.Name]); n < 2 {
-					r.softFail("%s had only %d sessions although its lease was revoked", p.Name, n)
-				}
-			}
 		},
 	}}
 }

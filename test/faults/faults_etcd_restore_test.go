@@ -3,7 +3,6 @@ package faults_test
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -41,7 +40,7 @@ func restoreFaults() []fault {
 		},
 		{
 			name: "etcd restored, new pods", description: "etcd is restored from a snapshot, and all pods are killed with it. The new pods cannot detect the lost writes.", sessionsExpire: true, losesWrites: true,
-			duration: 9 * time.Second, pods: fourPods(),
+			catchesUp: true, duration: 9 * time.Second, pods: fourPods(),
 			inject: func(s *testEnv) {
 				s.restoreSnapshot(func() {
 					for _, p := range s.pods {
@@ -66,7 +65,9 @@ func restoreFaults() []fault {
 func (s *testEnv) restoreSnapshot(with func(), args ...string) {
 	s.t.Helper()
 	saved := s.cluster.Snapshot()
+	taken := time.Now()
 	<-time.After(2 * time.Second)
+	s.awaitPodsClaim(taken) // a pod can detect the rollback only if it has seen a lost write
 	with()
 	s.cluster.Restore(saved, args...)
 }
@@ -97,14 +98,7 @@ func (s *testEnv) rollBackMember() {
 // and records that period, in which no handler may start.
 func (s *testEnv) waitForRollbackReports() {
 	s.t.Helper()
-	s.wait(20*time.Second, "every pod reports that the store was rolled back", func() bool {
-		for _, p := range s.pods {
-			if !strings.Contains(p.Output(), core.ErrEpoch.Error()) {
-				return false
-			}
-		}
-		return true
-	})
+	s.awaitOutput(core.ErrEpoch.Error())
 	s.cut = time.Now()
 	<-time.After(3 * time.Second)
 	s.heal = time.Now()
@@ -113,10 +107,7 @@ func (s *testEnv) waitForRollbackReports() {
 // adopt accepts the store's current state after a rollback, as an operator would.
 func (s *testEnv) adopt() {
 	s.t.Helper()
-	store, err := s.backend.open(s.t.Context())
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	store := connect(s.t, s.backend)
 	defer store.Close()
 	adopter, ok := store.(core.Adopter)
 	if !ok {

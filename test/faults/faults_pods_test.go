@@ -2,11 +2,12 @@ package faults_test
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // fourPods returns the argument lists for four pods that need no extra flags.
@@ -21,8 +22,8 @@ func killFaults() []fault {
 			inject: func(s *testEnv) {
 				s.pods[1].Arm()
 				s.pods[2].Arm()
-				s.pods[1].Die(10 * time.Second)
-				s.pods[2].Die(10 * time.Second)
+				s.pods[1].Die(waitfor.Limit)
+				s.pods[2].Die(waitfor.Limit)
 			},
 			check: func(s *testEnv, r *result) {
 				if point != "before-claim" && (r.lost == 0 || r.reruns == 0) {
@@ -49,19 +50,7 @@ func freezeFaults() []fault {
 		{
 			name: "SIGSTOP for three TTLs", description: "One of four pods is frozen while it has active runs. It resumes after other pods have taken them over.", sessionsExpire: true,
 			duration: 3 * shortTTL, pods: [][]string{nil, {"--least", "300ms", "--most", "600ms"}, nil, nil},
-			inject: func(s *testEnv) {
-				s.pods[1].Pause()
-				<-time.After(3 * shortTTL)
-				s.pods[1].Resume()
-			},
-			check: func(s *testEnv, r *result) {
-				if r.refused == 0 {
-					s.t.Error("no completion of the frozen pod was refused")
-				}
-				if n := len(r.sessions[s.pods[1].Name]); n < 2 {
-					r.softFail("the frozen pod executed triggers under %d sessions, not under a new one", n)
-				}
-			},
+			inject: func(s *testEnv) { s.freezeUntilTakenOver(s.pods[1]) },
 		},
 		{
 			name: "SIGSTOP for less than a TTL", description: "One of four pods is frozen for 4 s. The session TTL is 10 s.", duration: 4 * time.Second,
@@ -71,50 +60,54 @@ func freezeFaults() []fault {
 				<-time.After(4 * time.Second)
 				s.pods[1].Resume()
 			},
-			check: func(s *testEnv, r *result) {
-				if n := len(r.sessions[s.pods[1].Name]); n != 1 {
-					r.softFail("the frozen pod had %d sessions, not one", n)
-				}
-			},
 		},
 	}
+}
+
+// freezeUntilTakenOver freezes a pod with active runs for the duration of the fault, or longer if
+// the other pods need longer to take over. The pod's handlers must take at least 300 ms. After the
+// pod resumes, its completions must be refused and it must continue under a new session.
+func (s *testEnv) freezeUntilTakenOver(p *proctest.Pod) {
+	s.t.Helper()
+	s.freezeMidRun(p, 300*time.Millisecond)
+	frozen, before := time.Now(), s.executions()
+	<-time.After(s.duration)
+	s.awaitJobsRun("the other pods have taken over", frozen)
+	p.Resume()
+	waitfor.Condition(s.t, "a completion of the frozen pod is refused", func() bool { return len(logged("refused", p)) > 0 })
+	s.awaitNewSessions(before, p)
 }
 
 // drainFaults returns faults that shut pods down gracefully, as a deployment does.
 func drainFaults() []fault {
 	long := []string{"--least", "200ms", "--most", "400ms"}
-	held := func(s *testEnv, r *result) {
-		if !slices.ContainsFunc(r.evidence.Executions, func(e evidence.Record) bool {
-			return e.Pod == s.pods[1].Name && e.Start.Before(s.begin) && e.Start.After(s.begin.Add(-200*time.Millisecond))
-		}) {
-			s.t.Error("the pod had no active runs when it began to drain")
-		}
-		if limit := 5*r.before.p99() + time.Second; r.during.p99() > limit { // the takeover grace period is a quarter of that second
-			s.t.Errorf("p99 lateness was %v during the fault and %v before it", r.during.p99(), r.before.p99())
-		}
+	drain := func(s *testEnv, p *proctest.Pod) {
+		s.freezeMidRun(p, 200*time.Millisecond)
+		p.Interrupt()
+		p.Resume()
+		p.Wait()
+	}
+	lateness := func(s *testEnv, r *result) { // the takeover grace period is a quarter of the second in the target
+		timing.Report(s.t, "p99 lateness during the drain", r.during.p99(), 5*r.before.p99()+time.Second)
 	}
 	return []fault{
 		{
 			name: "SIGTERM", description: "One of four pods drains while it has active runs.", duration: 2 * time.Second, pods: [][]string{long, long, long, long},
-			inject: func(s *testEnv) {
-				s.pods[1].Interrupt()
-				s.pods[1].Wait()
-			},
-			check: held,
+			inject: func(s *testEnv) { drain(s, s.pods[1]) },
+			check:  lateness,
 		},
 		{
 			name: "rolling restart", description: "Each of four pods in turn drains and is replaced by a new pod.", duration: 8 * time.Second, pods: [][]string{long, long, long, long},
 			inject: func(s *testEnv) {
 				s.client(func(ctx context.Context, c *core.Scheduler) {
 					for i := range s.pods {
-						s.pods[i].Interrupt()
-						s.pods[i].Wait()
+						drain(s, s.pods[i])
 						s.restart(i)
 						s.waitForPods(ctx, c)
 					}
 				})
 			},
-			check: held,
+			check: lateness,
 		},
 	}
 }

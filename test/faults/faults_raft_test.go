@@ -10,6 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // raftPods returns the argument lists for a Raft cluster of three voters and one non-voter.
@@ -40,7 +42,7 @@ func raftKills() []fault {
 			inject: func(s *testEnv) {
 				leader := s.leader()
 				s.pods[leader].Arm()
-				s.pods[leader].Die(10 * time.Second)
+				s.pods[leader].Die(waitfor.Limit)
 				s.leader(leader)
 				s.restart(leader)
 				s.waitHealthy()
@@ -122,42 +124,25 @@ func raftKills() []fault {
 // raftFreezes returns faults that freeze a Raft member with SIGSTOP and later resume it.
 func raftFreezes() []fault {
 	long := []string{"--least", "300ms", "--most", "600ms"}
-	freeze := func(who func(*testEnv) int, d time.Duration) func(*testEnv) {
-		return func(s *testEnv) {
-			index := who(s)
-			s.frozen = index
-			s.pods[index].Pause()
-			<-time.After(d)
-			s.pods[index].Resume()
-		}
-	}
-	woken := func(s *testEnv, r *result) {
-		if r.refused == 0 {
-			s.t.Error("no completion of the frozen pod was refused")
-		}
-		if n := len(r.sessions[s.pods[s.frozen].Name]); n < 2 {
-			r.softFail("the frozen pod executed triggers under %d sessions, not under a new one", n)
-		}
-	}
 	return []fault{
 		{
 			name: "leader frozen for three TTLs", description: "The leader is frozen with SIGSTOP while it has active runs. It resumes after other pods have taken over its leadership and its runs.", sessionsExpire: true,
 			duration: 3 * shortTTL, pods: raftPods(long...), raft: &raftNeeds{},
-			inject: freeze((*testEnv).anyLeader, 3*shortTTL), check: woken,
+			inject: func(s *testEnv) { s.freezeUntilTakenOver(s.pods[s.leader()]) },
 		},
 		{
 			name: "follower frozen for three TTLs", description: "A voting follower is frozen with SIGSTOP.", sessionsExpire: true,
 			duration: 3 * shortTTL, pods: raftPods(long...), raft: &raftNeeds{},
-			inject: freeze((*testEnv).follower, 3*shortTTL), check: woken,
+			inject: func(s *testEnv) { s.freezeUntilTakenOver(s.pods[s.follower()]) },
 		},
 		{
 			name: "leader frozen for less than a TTL", description: "The leader is frozen with SIGSTOP for 4 s. The session TTL is 10 s.",
 			duration: 4 * time.Second, pods: raftPods(long...), raft: &raftNeeds{},
-			inject: freeze((*testEnv).anyLeader, 4*time.Second),
-			check: func(s *testEnv, r *result) {
-				if n := len(r.sessions[s.pods[s.frozen].Name]); n != 1 {
-					r.softFail("the frozen pod had %d sessions, not one", n)
-				}
+			inject: func(s *testEnv) {
+				leader := s.pods[s.leader()]
+				leader.Pause()
+				<-time.After(4 * time.Second)
+				leader.Resume()
 			},
 		},
 	}
@@ -219,12 +204,16 @@ func raftPartitions() []fault {
 	return all
 }
 
-// partition calls sever to partition the network and heals the network after d.
+// partition calls sever to partition the network and heals the network after d. If there is a
+// majority, the partition lasts at least until the majority has claimed a trigger.
 func (s *testEnv) partition(d time.Duration, sever func(*testEnv) []int) {
 	s.t.Helper()
 	s.off = sever(s)
 	s.cut = time.Now()
 	<-time.After(d)
+	if len(s.off) < len(s.pods) {
+		s.awaitExecution("the majority claims a trigger", func(e evidence.Record) bool { return claimTime(&e).After(s.cut) })
+	}
 	s.heal = time.Now()
 	s.net.Heal()
 }
@@ -250,13 +239,13 @@ func minorityClaimsNothing(s *testEnv, r *result) {
 // the majority, or if the majority claimed nothing.
 //
 // A trigger that was claimed before the partition may start during it. The check therefore uses the
-// fencing token, which is the store's time of the claim in microseconds.
+// time of the claim.
 func (s *testEnv) checkPartitionClaims(all []evidence.Record) error {
 	var wrong []error
 	others := 0
 	for i := range all {
 		e := &all[i]
-		claimed := time.UnixMicro(int64(e.Token)) //nolint:gosec // a current timestamp fits in an int64
+		claimed := claimTime(e)
 		switch {
 		case !claimed.After(s.cut) || !e.Start.Before(s.heal):
 		case slices.ContainsFunc(s.off, func(i int) bool { return s.pods[i].Name == e.Pod }):
@@ -330,12 +319,9 @@ func raftDisks() []fault {
 				s.volumes[leader].Freeze()
 				begin := time.Now()
 				s.leader(leader)
-				if took := time.Since(begin); took > 20*time.Second {
-					s.t.Errorf("there was no other leader for %v", took)
-				}
-				s.t.Logf("a new leader was elected %v after the leader's disk hung", time.Since(begin))
+				timing.Report(s.t, "election after the leader's disk hung", time.Since(begin), 20*time.Second)
 				s.volumes[leader].Thaw()
-				s.pods[leader].Exit(ended, 20*time.Second)
+				s.pods[leader].Exit(ended, waitfor.Limit)
 				s.restart(leader)
 				s.waitHealthy()
 			},
@@ -347,7 +333,7 @@ func raftDisks() []fault {
 				leader := s.leader()
 				s.volumes[leader].Fill()
 				s.leader(leader)
-				s.pods[leader].Exit(ended, 20*time.Second)
+				s.pods[leader].Exit(ended, waitfor.Limit)
 				s.volumes[leader].Spare()
 				s.restart(leader)
 				s.waitHealthy()

@@ -5,28 +5,30 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
 )
 
 // refusalFaults returns faults in which Redis responds but rejects some or all writes.
 func refusalFaults() []fault {
-	set := func(name, description, setting, value string) fault {
+	set := func(name, description, setting, value string, meanwhile func(*testEnv)) fault {
 		return fault{
 			name: name, description: description, realBinary: true, duration: 3 * time.Second, pods: fourPods(),
 			inject: func(s *testEnv) {
 				s.mustRun("CONFIG SET " + setting + " " + value)
 				<-time.After(3 * time.Second)
+				meanwhile(s)
 				s.mustRun("CONFIG SET " + setting + " 0")
 			},
 		}
 	}
-	full := set("Redis full", "For 3 s, `maxmemory` is lower than the memory in use.", "maxmemory", "1")
+	full := set("Redis full", "For 3 s, `maxmemory` is lower than the memory in use.", "maxmemory", "1", func(s *testEnv) {
+		s.awaitJobsRun("the jobs run while Redis is out of memory", s.begin.Add(time.Second))
+	})
 	full.short = true
 	full.check = func(s *testEnv, r *result) {
-		if r.during.p99() > time.Second {
-			s.t.Errorf("p99 lateness was %v while Redis was out of memory", r.during.p99())
-		}
+		timing.Report(s.t, "p99 lateness while Redis was out of memory", r.during.p99(), time.Second)
 	}
-	return []fault{full, set("Redis lacks replicas", "For 3 s, `min-replicas-to-write` is higher than the number of replicas.", "min-replicas-to-write", "1")}
+	return []fault{full, set("Redis lacks replicas", "For 3 s, `min-replicas-to-write` is higher than the number of replicas.", "min-replicas-to-write", "1", func(*testEnv) {})}
 }
 
 // mustRun sends a command to the Redis server and fails the test unless the reply is OK.

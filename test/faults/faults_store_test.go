@@ -98,15 +98,9 @@ func lostResponseFaults() []fault {
 					p.Arm()
 				}
 				<-time.After(6 * time.Second)
+				s.awaitOutput("response lost")
 				for _, p := range s.pods {
 					p.Disarm()
-				}
-			},
-			check: func(s *testEnv, _ *result) {
-				for _, p := range s.pods {
-					if len(logged("responses lost", p)) == 0 {
-						s.t.Errorf("%s did not lose any response", p.Name)
-					}
 				}
 			},
 		}
@@ -132,7 +126,7 @@ func failoverFaults() []fault {
 		}
 	}
 	forgotten.name, forgotten.description = "failover, new pods", "A stale replica is promoted, and all pods are killed with the primary. The new pods cannot detect the lost writes."
-	forgotten.losesWrites = true
+	forgotten.losesWrites, forgotten.catchesUp = true, true
 	forgotten.inject = func(s *testEnv) {
 		s.failOver(func() {
 			for _, p := range s.pods {
@@ -170,7 +164,11 @@ func (s *testEnv) replicate() {
 func (s *testEnv) failOver(with, then func()) {
 	s.t.Helper()
 	s.link.Set(proctest.Lose, proctest.Lose)
+	blocked := time.Now()
 	<-time.After(2 * time.Second)
+	if s.losesWrites {
+		s.awaitPodsClaim(blocked) // a pod can detect the rollback only if it has seen a lost write
+	}
 	with()
 	s.server.Kill()
 	s.server = s.replicas[0]

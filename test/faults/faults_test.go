@@ -23,10 +23,10 @@ func redisFaults() []fault {
 	)
 }
 
-// TestFaults injects each fault into real pods that run 120 triggers per second on Redis, etcd or
-// Raft. No trigger may be executed twice or be unaccounted for, and fencing tokens must increase.
-// The cluster must recover within three seconds after the fault ends.
-func TestFaults(t *testing.T) { //nolint:tparallel // the -together flag limits the parallelism of the subtests
+// TestRelease_Faults injects each fault into real pods that run 120 triggers per second on Redis,
+// etcd or Raft. No trigger may be executed twice or be unaccounted for, fencing tokens must increase,
+// and every job must run again after the fault. The speed of the recovery is reported as a figure.
+func TestRelease_Faults(t *testing.T) { //nolint:tparallel // the -together flag limits the parallelism of the subtests
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("real pods on a real server take a minute")

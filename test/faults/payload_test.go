@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestPayloadCostsNothingPerTrigger checks that a 64 KiB payload does not increase the Redis
@@ -39,20 +41,26 @@ func bytesPerTrigger(t *testing.T, server *proctest.Redis, prefix string, payloa
 		t.Fatal(err)
 	}
 	defer store.Close()
-	s, err := core.New(store, &core.Options{Name: prefix, OnEvent: func(core.Event) {}})
+	// The long TTL keeps a stalled pod from losing its session and rereading the definitions.
+	s, err := core.New(store, &core.Options{Name: prefix, SessionTTL: waitfor.Limit, OnEvent: func(core.Event) {}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var ran atomic.Int64
+	const jobCount = 40
+	var ran, distinct atomic.Int64
+	var seen sync.Map
 	s.Handle("count", func(_ context.Context, run core.Run) error {
 		if run.Payload.Len() != payload {
 			t.Errorf("%s got a payload of %d bytes", run, run.Payload.Len())
+		}
+		if _, again := seen.LoadOrStore(run.Job, true); !again {
+			distinct.Add(1)
 		}
 		ran.Add(1)
 		return nil
 	})
 	var jobs []core.Job
-	for i := range 40 {
+	for i := range jobCount {
 		jobs = append(jobs, core.Job{
 			ID: fmt.Sprintf("job-%d", i), Handler: "count", Schedule: core.Every(time.Second), Payload: core.Bytes([]byte(strings.Repeat("x", payload))),
 		})
@@ -63,16 +71,13 @@ func bytesPerTrigger(t *testing.T, server *proctest.Redis, prefix string, payloa
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
-	<-time.After(4 * time.Second) // the pod uses the real clock
+	waitfor.Condition(t, "every job has run", func() bool { return distinct.Load() == jobCount && ran.Load() >= 2*jobCount })
 	bytes, triggers := traffic(t, server), ran.Load()
-	<-time.After(5 * time.Second)
+	waitfor.Condition(t, "enough triggers have run", func() bool { return ran.Load() >= triggers+3*jobCount })
 	bytes, triggers = traffic(t, server)-bytes, ran.Load()-triggers
 	stop()
-	if err := <-done; err != nil {
+	if err := waitfor.Value(t, "the pod has stopped", done); err != nil {
 		t.Fatal(err)
-	}
-	if triggers < 100 {
-		t.Fatalf("only %d triggers ran", triggers)
 	}
 	return float64(bytes) / float64(triggers)
 }

@@ -13,14 +13,12 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// shortTimeout is the timeout for operations that are fast unless the machine is busy.
-const shortTimeout = 30 * time.Second
-
-// TestPrograms runs exec jobs on real pods that receive signals, lose their store or cannot write
-// their log.
-func TestPrograms(t *testing.T) {
+// TestRelease_Programs runs exec jobs on real pods that receive signals, lose their store or cannot
+// write their log.
+func TestRelease_Programs(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("the binary is built first")
@@ -58,11 +56,11 @@ func testInit(t *testing.T, bin string) {
 - {id: orphans, schedule: every 100ms, max_runs: 10, handler: exec, payload: {shell: true, argv: ['(sleep 0.2; echo >> "$1") >/dev/null 2>&1 &', `+file+`]}}
 - {id: fails, schedule: every 100ms, max_runs: 1, handler: exec, payload: {shell: true, argv: [exit 3]}}
 `)...)
-	proctest.Eventually(t, shortTimeout, "all orphans have ended", func() bool { return lines(file) == 10 })
-	proctest.Eventually(t, shortTimeout, "no process is a zombie", func() bool { return len(p.Zombies()) == 0 })
-	proctest.Eventually(t, shortTimeout, "the pod knows its own programs' exit codes", func() bool { return strings.Contains(p.Output(), "exit status 3") })
+	waitfor.Condition(t, "all orphans have ended", func() bool { return lines(file) == 10 })
+	waitfor.Condition(t, "no process is a zombie", func() bool { return len(p.Zombies()) == 0 })
+	waitfor.Condition(t, "the pod knows its own programs' exit codes", func() bool { return strings.Contains(p.Output(), "exit status 3") })
 	p.Interrupt()
-	p.Exit(0, shortTimeout)
+	p.Exit(0, waitfor.Limit)
 }
 
 // testStoppedTogether sends SIGTERM to the programs and then to their pod, as a service manager
@@ -80,7 +78,7 @@ func testStoppedTogether(t *testing.T, bin string) {
 		t.Fatal(err)
 	}
 	first := proctest.StartPod(t, bin, "first", "--backend", r.URL(""))
-	text := `echo $$ > "$1/$BELFRY_JOB"; [ $BELFRY_ATTEMPT = 2 ] || exec sleep 60`
+	text := `echo $$ > "$1/$BELFRY_JOB"; [ $BELFRY_ATTEMPT = 2 ] || exec sleep 600`
 	job := core.Job{Schedule: core.At(time.Now().Add(time.Second).Truncate(time.Millisecond)), Handler: "exec", Payload: core.JSON(map[string]any{"argv": []string{text, dir}, "shell": true})}
 	job.Retry.Max = 1 // retries apply only to failures, not to interrupted runs
 	rerun, abandon := job, job
@@ -89,9 +87,10 @@ func testStoppedTogether(t *testing.T, bin string) {
 	if err := c.Put(t.Context(), rerun, abandon); err != nil {
 		t.Fatal(err)
 	}
-	for _, id := range []string{"rerun", "abandon"} {
-		file := filepath.Join(dir, id)
-		proctest.Eventually(t, shortTimeout, "the programs run", func() bool { return lines(file) == 1 })
+	files := []string{filepath.Join(dir, "rerun"), filepath.Join(dir, "abandon")}
+	waitfor.Condition(t, "the programs run", func() bool { return lines(files[0]) == 1 && lines(files[1]) == 1 })
+	first.Pause() // the pod learns of all three signals at once, however slowly the test sends them
+	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -105,7 +104,8 @@ func testStoppedTogether(t *testing.T, bin string) {
 		}
 	}
 	first.Interrupt()
-	first.Exit(0, shortTimeout)
+	first.Resume()
+	first.Exit(0, waitfor.Limit)
 	proctest.StartPod(t, bin, "second", "--backend", r.URL(""))
 	for id, want := range map[string]core.OutcomeKind{"rerun": core.Succeeded, "abandon": core.Lost} {
 		o := lastOutcome(t.Context(), t, c, id)
@@ -145,16 +145,20 @@ func testStoreOutage(t *testing.T, bin string) {
 		}
 		return js.Pending
 	}
-	proctest.Eventually(t, shortTimeout, "the programs run", func() bool {
+	waitfor.Condition(t, "the programs run", func() bool {
 		return lines(filepath.Join(dir, "long")) == 1 && lines(filepath.Join(dir, "single")) == 1
 	})
-	before := pending()[0]
+	var before []core.RunStatus
+	waitfor.Condition(t, "the store lists the run", func() bool {
+		before = pending()
+		return len(before) == 1
+	})
 	r.Stop()
 	<-time.After(12 * time.Second)
 	r.Start()
-	proctest.Eventually(t, shortTimeout, "the run has moved to its pod's new session", func() bool {
+	waitfor.Condition(t, "the run has moved to its pod's new session", func() bool {
 		now := pending()
-		return len(now) == 1 && now[0].Session != before.Session && now[0].Pod == before.Pod
+		return len(now) == 1 && now[0].Session != before[0].Session && now[0].Pod == before[0].Pod
 	})
 	if o := lastOutcome(t.Context(), t, c, "single"); o.Kind != core.Lost {
 		t.Errorf("single: %v, though it had to stop", o)
@@ -171,12 +175,10 @@ func testStoreOutage(t *testing.T, bin string) {
 func lastOutcome(ctx context.Context, t *testing.T, c *core.Scheduler, id string) core.Outcome {
 	t.Helper()
 	var js core.JobStatus
-	proctest.Eventually(t, shortTimeout, id+" has its outcome", func() bool {
+	waitfor.Condition(t, id+" has its outcome", func() bool {
 		var err error
-		if js, err = c.Job(ctx, id); err != nil {
-			t.Fatal(err)
-		}
-		return len(js.Recent) > 0 && len(js.Pending) == 0
+		js, err = c.Job(ctx, id)
+		return err == nil && len(js.Recent) > 0 && len(js.Pending) == 0
 	})
 	return js.Recent[0]
 }
@@ -185,12 +187,15 @@ func lastOutcome(ctx context.Context, t *testing.T, c *core.Scheduler, id string
 func testHangup(t *testing.T, bin string) {
 	file := filepath.Join(t.TempDir(), "runs")
 	p := proctest.StartPod(t, bin, "hung-up", jobsFile(t, `
-- {id: slow, schedule: every 100ms, max_runs: 1, handler: exec, payload: {shell: true, argv: ['echo >> "$1"; sleep 1; echo >> "$1"', `+file+`]}}
+- {id: slow, schedule: every 100ms, max_runs: 1, handler: exec, payload: {shell: true, argv: ['echo >> "$1"; until [ -e "$1.end" ]; do sleep 0.1; done; sleep 1; echo >> "$1"', `+file+`]}}
 `)...)
-	proctest.Eventually(t, shortTimeout, "the program runs", func() bool { return lines(file) == 1 })
+	waitfor.Condition(t, "the program runs", func() bool { return lines(file) == 1 })
 	p.Hangup()
 	p.Hangup() // the shell and the kernel each send SIGHUP
-	p.Exit(0, shortTimeout)
+	if err := os.WriteFile(file+".end", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.Exit(0, waitfor.Limit)
 	if lines(file) != 2 {
 		t.Error("the pod has not waited for its program")
 	}
@@ -210,12 +215,12 @@ func testClosedLog(t *testing.T, bin string) {
 	}
 	p := proctest.StartPodLoggingTo(t, w, bin, "unheard", jobsFile(t, strings.ReplaceAll(loggers, "FILE", file))...)
 	w.Close()
-	proctest.Eventually(t, shortTimeout, "programs run", func() bool { return lines(file) > 0 })
+	waitfor.Condition(t, "programs run", func() bool { return lines(file) > 0 })
 	r.Close()
 	had := lines(file)
-	proctest.Eventually(t, shortTimeout, "programs still run", func() bool { return lines(file) > had+5 })
+	waitfor.Condition(t, "programs still run", func() bool { return lines(file) > had+5 })
 	p.Interrupt()
-	p.Exit(0, shortTimeout)
+	p.Exit(0, waitfor.Limit)
 }
 
 // testUnreadLog checks that jobs keep running and the pod can exit while its log pipe is full.
@@ -229,7 +234,7 @@ func testUnreadLog(t *testing.T, bin string) {
 	text := strings.ReplaceAll(strings.ReplaceAll(loggers, "FILE", file), "%", strings.Repeat("x", 100_000)) // larger than the pipe buffer
 	p := proctest.StartPodLoggingTo(t, w, bin, "unread", jobsFile(t, text)...)
 	w.Close()
-	proctest.Eventually(t, shortTimeout, "programs run although the log is full", func() bool { return lines(file) > 20 })
+	waitfor.Condition(t, "programs run although the log is full", func() bool { return lines(file) > 20 })
 	p.Interrupt()
-	p.Exit(0, shortTimeout)
+	p.Exit(0, waitfor.Limit)
 }

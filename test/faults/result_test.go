@@ -1,7 +1,6 @@
 package faults_test
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -29,8 +28,8 @@ type result struct {
 	violations   []evidence.Violation // violations other than duplicate executions
 	settled      int                  // number of fire times after recovery
 	absent       []string             // triggers due after recovery that were not executed
-	sessions     map[string][]string  // sessions that executed a trigger, by pod name
-	softFailures []error              // unmet expectations that a busy machine could explain
+	stuck        []string             // jobs that executed no trigger due after recovery
+	lostSessions []string             // sessions that their pods reported as lost
 }
 
 // A lateness is a sorted list of delays between fire times and handler starts.
@@ -51,11 +50,14 @@ func (l lateness) percentile(p int) time.Duration {
 // schedules.
 func (s *testEnv) collectResult() *result {
 	s.t.Helper()
+	if err := evidence.WriteJobs(s.dir, s.expectedRuns()); err != nil {
+		s.t.Fatal(err)
+	}
 	ev, err := evidence.Read(s.dir)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	r := &result{evidence: ev, refused: len(logged("refused", s.all()...)), sessions: map[string][]string{}}
+	r := &result{evidence: ev, refused: len(logged("refused", s.all()...)), lostSessions: lostSessions(s.all()...)}
 	for _, v := range evidence.Check(ev, time.Now(), &evidence.Options{Skew: s.backend.earlyTolerance()}).Violations {
 		switch v.Check {
 		case evidence.CheckMissing, evidence.CheckSpread: // a fault may lose a run; the job records account for it
@@ -73,16 +75,13 @@ func (s *testEnv) collectResult() *result {
 }
 
 // starts returns the first start time of each trigger, by job and fire time. It also records
-// reruns, sessions, lateness and the longest gap in r.
+// reruns, lateness and the longest gap in r.
 func (s *testEnv) starts(ev *evidence.Evidence, r *result) map[string]map[time.Time]time.Time {
 	started := map[string]map[time.Time]time.Time{}
 	for i := range ev.Executions {
 		e := &ev.Executions[i]
 		if e.Attempt > 1 {
 			r.reruns++
-		}
-		if !slices.Contains(r.sessions[e.Pod], e.Session) {
-			r.sessions[e.Pod] = append(r.sessions[e.Pod], e.Session)
 		}
 		fires := started[e.Job]
 		if fires == nil {
@@ -131,20 +130,22 @@ func longestGap(all []evidence.Record, from, to time.Time) time.Duration {
 // count adds the counters of one job to r and checks them against the job's schedule and
 // executions.
 func (s *testEnv) count(r *result, js *core.JobStatus, started map[time.Time]time.Time) {
-	well := s.end.Add(recoveryTime)
-	if s.sessionsExpire {
-		well = well.Add(2 * s.ttl()) // until then, jobs may be blocked by the runs of dead sessions
-	}
-	fires := 0
+	well := s.recoveryTarget()
+	fires, recovered := 0, false
 	for f := js.Schedule.Next(js.NotBefore.Add(-time.Millisecond)); !f.After(js.NotAfter); f = js.Schedule.Next(f) {
 		fires++
 		if !f.After(well) {
 			continue
 		}
 		r.settled++
-		if _, ok := started[f]; !ok {
+		if _, ok := started[f]; ok {
+			recovered = true
+		} else {
 			r.absent = append(r.absent, core.Trigger{Job: js.ID, Fire: f}.String())
 		}
+	}
+	if !recovered {
+		r.stuck = append(r.stuck, js.ID)
 	}
 	c := js.Counts
 	wrong := difference(fires, int(c.Fires)) + int(c.Pending+c.Failed+c.TimedOut+c.Cancelled) + max(0, int(c.Succeeded)-len(started))
@@ -166,55 +167,8 @@ func (s *testEnv) count(r *result, js *core.JobStatus, started map[time.Time]tim
 
 func difference(a, b int) int { return max(a-b, b-a) }
 
-// checkInvariants fails the test if r violates a guarantee that must hold under every fault.
-func (s *testEnv) checkInvariants(r *result) {
-	s.t.Helper()
-	if r.twice > 0 && !s.losesWrites {
-		s.t.Errorf("%d triggers were executed twice", r.twice)
-	}
-	if r.unaccounted > 0 {
-		s.t.Errorf("%d fire times are unaccounted for", r.unaccounted)
-	}
-	if r.lost+r.reruns+r.refused > 0 && !s.sessionsExpire {
-		s.t.Errorf("%d runs were lost, %d taken over and %d completions refused although no session died", r.lost, r.reruns, r.refused)
-	}
-	for _, v := range r.violations[:min(5, len(r.violations))] {
-		s.t.Errorf("%s: job %s at %v: %s", v.Check, v.Job, v.Fire, v.Detail)
-	}
-	s.t.Log(r)
-}
-
-// checkRecovery returns an error if the cluster did not recover from the fault. It compares the
-// lateness after the fault with the lateness before it, in the same run.
-//
-// The limits are generous because a busy machine can stall at any moment. A cluster that has not
-// recovered still exceeds them, because its triggers start later and later or do not start at all.
-func (s *testEnv) checkRecovery(r *result) error {
-	var wrong []error
-	not := func(format string, args ...any) { wrong = append(wrong, fmt.Errorf(format, args...)) }
-	if len(r.before) < faultJobs || r.settled < faultJobs {
-		not("%d triggers before and %d after the fault are too few to compare; the fault took %v", len(r.before), r.settled, s.end.Sub(s.begin))
-	}
-	if now, limit := r.after.p50(), 5*r.before.p50()+time.Second; now > limit {
-		not("median lateness was %v after the fault and %v before it", now, r.before.p50())
-	}
-	if now, limit := r.after.p99(), 5*r.before.p99()+recoveryTime; now > limit {
-		not("p99 lateness was %v after the fault and %v before it", now, r.before.p99())
-	}
-	if n := len(r.absent); n > r.settled/4 {
-		not("%d of %d triggers due after recovery were not executed, for example %s", n, r.settled, r.absent[0])
-	}
-	return errors.Join(wrong...)
-}
-
 // String formats the result for the test log.
 func (r *result) String() string {
 	return fmt.Sprintf("%d fire times: %d succeeded, %d lost, %d skipped, %d reruns, %d twice, %d unaccounted, %d refused; late (p99) %v before, %v during, %v after; nothing started for %v",
 		r.fires, r.succeeded, r.lost, r.skipped, r.reruns, r.twice, r.unaccounted, r.refused, r.before.p99(), r.during.p99(), r.after.p99(), r.gap)
-}
-
-// softFail records an unmet expectation that a busy machine could explain. The fault is then
-// retried once.
-func (r *result) softFail(format string, args ...any) {
-	r.softFailures = append(r.softFailures, fmt.Errorf(format, args...))
 }

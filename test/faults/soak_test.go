@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 var soak = flag.Duration("soak", 0, "duration of TestSoakPods (at least three minutes)")
@@ -117,7 +118,7 @@ func TestSoakPods(t *testing.T) {
 		p.Interrupt()
 	}
 	for _, p := range pods {
-		p.Exit(1, shortTimeout) // the drain timed out and cancelled the hanging runs
+		p.Exit(1, waitfor.Limit) // the drain timed out and cancelled the hanging runs
 	}
 }
 

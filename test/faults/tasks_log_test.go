@@ -20,6 +20,7 @@ type podLog struct {
 	name   string
 	file   *os.File
 	killed bool   // the process ended with SIGKILL
+	lapsed bool   // the pod reported that it had lost a session
 	rest   []byte // an incomplete last line
 	last   int64  // time of the latest line
 }
@@ -98,12 +99,14 @@ type taskVerdict struct {
 	oldest    time.Duration // longest time from an interrupted start to the last line of its pod
 }
 
-// check verifies that every task ran to its end, and that a task ran again only if a SIGKILL had
-// interrupted its previous attempt.
+// check verifies that every task ran to its end, and that a task ran again only if the pod of its
+// previous attempt was killed or lost its session.
 func (l *taskLedger) check() taskVerdict {
 	var v taskVerdict
 	for n, runs := range l.tasks {
-		slices.SortFunc(runs, func(a, b execution) int { return cmp.Compare(a.start, b.start) })
+		slices.SortFunc(runs, func(a, b execution) int {
+			return cmp.Or(cmp.Compare(a.attempt, b.attempt), cmp.Compare(a.start, b.start))
+		})
 		if !slices.ContainsFunc(runs, func(x execution) bool { return x.ended }) {
 			v.problems = append(v.problems, fmt.Sprintf("task %d was lost after %d starts", n, len(runs)))
 			continue
@@ -114,7 +117,9 @@ func (l *taskLedger) check() taskVerdict {
 		for i, again := range runs[1:] {
 			before := runs[i]
 			v.repeated++
-			v.oldest = max(v.oldest, time.Duration(before.pod.last-before.start))
+			if !before.pod.lapsed {
+				v.oldest = max(v.oldest, time.Duration(before.pod.last-before.start))
+			}
 			if why := before.forbids(again); why != "" {
 				v.problems = append(v.problems, fmt.Sprintf("task %d ran on %s (attempt %d) and %v later on %s (attempt %d), although %s",
 					n, before.pod.name, before.attempt, time.Duration(again.start-before.start), again.pod.name, again.attempt, why))
@@ -129,24 +134,29 @@ func (x execution) forbids(next execution) string {
 	switch {
 	case x.stored:
 		return "its success was stored"
+	case next.attempt <= x.attempt:
+		return "the attempt number did not increase"
+	case x.pod.lapsed:
+		return "" // the other pods had to treat a stalled pod as dead
 	case !x.pod.killed:
 		return "the first pod was not killed"
 	case next.start <= x.pod.last:
 		return "the first pod was still alive"
-	case next.attempt <= x.attempt:
-		return "the attempt number did not increase"
 	}
 	return ""
 }
 
-// TestTaskLedger checks that the ledger accepts a repeat after a kill, and reports every other
-// repeat and every loss.
+// TestTaskLedger checks that the ledger accepts a repeat after a kill or a lost session, and
+// reports every other repeat and every loss.
 func TestTaskLedger(t *testing.T) {
 	t.Parallel()
 	const second = "start task~0 2 20\nend task~0 2 21\n"
-	for _, c := range []struct{ killed, drained, other, want string }{
+	for _, c := range []struct{ killed, drained, lapsed, other, want string }{
 		{killed: "start task~0 1 10\n", other: second},
 		{killed: "start task~0 1 10\nend task~0 1 11\n", other: second},
+		{lapsed: "start task~0 1 25\nend task~0 1 30\n", other: second},
+		{lapsed: "start task~0 2 10\n", other: second, want: "did not increase"},
+		{lapsed: "start task~0 1 10\nend task~0 1 11\nstored task~0 1 12\n", other: second, want: "its success was stored"},
 		{want: "lost after 0 starts"},
 		{killed: "start task~0 1 10\n", want: "lost after 1 starts"},
 		{killed: "start task~0 1 10\nend task~0 1 11\nstored task~0 1 12\n", other: second, want: "its success was stored"},
@@ -155,7 +165,7 @@ func TestTaskLedger(t *testing.T) {
 		{killed: "start task~0 2 10\n", other: second, want: "did not increase"},
 	} {
 		l := &taskLedger{tasks: make([][]execution, 1)}
-		for p, text := range map[*podLog]string{{name: "a", killed: true}: c.killed, {name: "b"}: c.drained, {name: "c"}: c.other} {
+		for p, text := range map[*podLog]string{{name: "a", killed: true}: c.killed, {name: "b"}: c.drained, {name: "c"}: c.other, {name: "d", lapsed: true}: c.lapsed} {
 			for line := range strings.Lines(text) {
 				if err := l.add(p, line); err != nil {
 					t.Fatal(err)

@@ -19,6 +19,8 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 var soakTasks = flag.Int("tasks", 0, "number of tasks in TestSoakTasks")
@@ -41,17 +43,17 @@ const (
 	leftoverEntries = 4 * 64
 )
 
-// TestTasksOutliveKills passes tasks through four pods, of which two are killed and one is drained.
-// No task may be lost, and only interrupted tasks may run again.
-func TestTasksOutliveKills(t *testing.T) {
+// TestRelease_TasksOutliveKills passes tasks through four pods, of which two are killed and one is
+// drained. No task may be lost, and only interrupted tasks may run again.
+func TestRelease_TasksOutliveKills(t *testing.T) {
 	t.Parallel()
 	c := startTaskCluster(t, 3*minRound, 5*time.Second)
 	c.pass(3)
 	c.stopAndCheck()
 }
 
-// TestSoakTasks is a long version of TestTasksOutliveKills, with up to 30 faults. It also checks
-// that the store shrinks back after the tasks' retention. Run it with "make soak-tasks".
+// TestSoakTasks is a long version of TestRelease_TasksOutliveKills, with up to 30 faults. It also
+// checks that the store shrinks back after the tasks' retention. Run it with "make soak-tasks".
 func TestSoakTasks(t *testing.T) {
 	if *soakTasks == 0 {
 		t.Skip("this test takes minutes; run it with: make soak-tasks")
@@ -78,6 +80,7 @@ type taskCluster struct {
 	client *core.Scheduler
 	pods   [taskPods]*proctest.Pod
 	logs   [taskPods]*podLog // logs of the current pods
+	all    []*proctest.Pod   // every process that has started, in the order of ledger.logs
 	ledger taskLedger
 }
 
@@ -113,7 +116,8 @@ func (c *taskCluster) start(i int) {
 	c.ledger.logs = append(c.ledger.logs, c.logs[i])
 	c.pods[i] = proctest.StartPod(c.t, c.bin, name, "--backend", c.server.URL(""), "--session-ttl", c.ttl.String(),
 		"--evidence", c.dir, "--task-log", file.Name(), "--point", "mid-run", "--least", "1ms", "--most", "20ms")
-	proctest.Eventually(c.t, shortTimeout, name+" has a session", func() bool {
+	c.all = append(c.all, c.pods[i])
+	waitfor.Condition(c.t, name+" has a session", func() bool {
 		pods, err := c.client.Pods(c.t.Context())
 		return err == nil && slices.ContainsFunc(pods, func(p core.Pod) bool { return p.Name == name })
 	})
@@ -129,8 +133,8 @@ func (c *taskCluster) pass(rounds int) {
 		c.round(r, from, to)
 		c.awaitFinished(from) // keeps the backlog short, so that the faults are spread over the whole run
 	}
-	c.awaitFinished(total)
-	c.t.Logf("%d of %d tasks ran in %v, while %d pods were replaced", c.ledger.finished, total, time.Since(begun).Round(time.Second), rounds)
+	c.awaitFinished(len(c.ledger.tasks))
+	c.t.Logf("%d of %d tasks ran in %v, while %d pods were replaced", c.ledger.finished, len(c.ledger.tasks), time.Since(begun).Round(time.Second), rounds)
 	// A handler may have returned just before its pod was killed, so its repeat may still be due.
 	c.await("every task has an outcome", c.unfinished)
 }
@@ -150,19 +154,37 @@ func (c *taskCluster) round(r, from, to int) {
 	go func() { rest <- c.enqueue((from+to)/2, to) }()
 	switch r % 3 {
 	case 0:
-		c.pods[i].Die(2 * shortTimeout)
+		c.feedUntilDead(c.pods[i])
 		c.logs[i].killed = true
 	case 1:
 		c.pods[i].Kill()
 		c.logs[i].killed = true
 	default:
 		c.pods[i].Interrupt()
-		c.pods[i].Exit(0, 2*shortTimeout)
+		c.pods[i].Exit(0, waitfor.Limit)
 	}
 	c.start(i)
 	if err := <-rest; err != nil {
 		c.t.Fatal(err)
 	}
+}
+
+// feedUntilDead waits until an armed pod has killed itself. It submits additional tasks meanwhile,
+// because the other pods may have run all tasks of the round while this pod was stalled.
+func (c *taskCluster) feedUntilDead(p *proctest.Pod) {
+	c.t.Helper()
+	waitfor.Condition(c.t, p.Name+" has killed itself", func() bool {
+		if !p.Running() {
+			return true
+		}
+		n := len(c.ledger.tasks)
+		c.ledger.tasks = append(c.ledger.tasks, nil)
+		if err := c.enqueue(n, n+1); err != nil {
+			c.t.Fatal(err)
+		}
+		return false
+	})
+	p.Die(waitfor.Limit)
 }
 
 // enqueue submits the tasks numbered from to to-1, with one call for each. Every tenth task is due
@@ -192,18 +214,22 @@ func (c *taskCluster) enqueue(from, to int) error {
 	return errors.Join(errs[:]...)
 }
 
-// await waits until left returns 0 or less. It fails the test if that number has not decreased for
-// longer than a takeover or an expiry can take.
+// await waits until left returns 0 or less. The limit applies to each decrease of that number,
+// because the soak test needs longer in total.
 func (c *taskCluster) await(what string, left func() int) {
 	c.t.Helper()
-	limit := taskRetention + 2*shortTimeout
-	least, changed := left(), time.Now()
-	for least > 0 {
-		<-time.After(250 * time.Millisecond)
-		if n := left(); n < least {
-			least, changed = n, time.Now()
-		} else if time.Since(changed) > limit {
-			c.t.Errorf("%s: %d are left, and there was no progress for %v", what, n, limit)
+	for least := left(); least > 0; {
+		<-time.After(250 * time.Millisecond) // left is too expensive to call continuously
+		err := waitfor.Poll(c.t.Context(), func() error {
+			n := left()
+			if n >= least {
+				return fmt.Errorf("%d are left", n)
+			}
+			least = n
+			return nil
+		})
+		if err != nil {
+			c.t.Errorf("waiting until %s: no progress: %v", what, err)
 			c.stopAndCheck()
 			c.t.FailNow()
 		}
@@ -249,9 +275,15 @@ func (c *taskCluster) stopAndCheck() {
 		p.Interrupt()
 	}
 	for _, p := range c.pods {
-		p.Exit(0, 2*shortTimeout)
+		p.Exit(0, waitfor.Limit)
 	}
 	c.ledger.follow(c.t)
+	for i, p := range c.all {
+		if n := len(lostSessions(p)); n > 0 {
+			c.ledger.logs[i].lapsed = true
+			timing.Reportf(c.t, "%s lost %d sessions, ABOVE the target of 0", p.Name, n)
+		}
+	}
 	v := c.ledger.check()
 	c.t.Logf("%d executions were repeats; each interrupted attempt had started at most %v before its pod was killed", v.repeated, v.oldest.Round(time.Millisecond))
 	c.t.Logf("%d tasks were taken over before they had started", v.unstarted)
