@@ -2,6 +2,7 @@ package migration
 
 import (
 	"flag"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,10 +10,13 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
+	"github.com/belfry-io/belfry/test/internal/backdate"
 	"github.com/belfry-io/belfry/transfer"
 )
 
-var ticks = flag.Int("jobs", 1000, "number of plain jobs that fire every second in TestDirections")
+var ticks = flag.Int("jobs", 1000, "number of plain jobs that fire every second in TestRelease_Directions")
 
 // startStore starts a server, and returns a function that opens a connection to it.
 func startStore(t *testing.T, kind string) func() core.Store {
@@ -36,9 +40,19 @@ func startStore(t *testing.T, kind string) func() core.Store {
 	return func() core.Store { return open(url) }
 }
 
-// TestDirections moves a running workload in all six directions between the real backends. With -v, it
-// prints the worst lateness of a short job, which is a benchmark figure and not a pass condition.
-func TestDirections(t *testing.T) {
+// putBackdated stores the jobs, so that their schedules begin at the ledger's first fire time
+// even if that time passes during the write.
+func putBackdated(t *testing.T, l *ledger, store core.Store) {
+	t.Helper()
+	c, err := backdate.Client(store)
+	must(t, err)
+	jobs := slices.DeleteFunc(l.jobs(), func(j core.Job) bool { return j.EveryPod != "" })
+	waitfor.Success(t, "the jobs are stored", func() error { return c.Put(t.Context(), jobs...) })
+}
+
+// TestRelease_Directions moves a running workload in all six directions between the real backends. It
+// reports the worst lateness of a short job as a figure.
+func TestRelease_Directions(t *testing.T) {
 	kinds := []string{"redis", "etcd", "raft"}
 	for i, a := range kinds {
 		b := kinds[(i+1)%len(kinds)]
@@ -46,17 +60,24 @@ func TestDirections(t *testing.T) {
 			connect := []func() core.Store{startStore(t, a), startStore(t, b)}
 			l := newLedger(*ticks, 9*time.Second)
 			l.reported = map[string]time.Time{}
-			l.from = l.from.Add(3 * time.Second) // all jobs must be stored before their first fire time, also on a busy machine
+			l.sessionTTL = waitfor.Limit // the ledger allows no reruns, so a stalled pod must keep its session
+			putBackdated(t, l, connect[0]())
 			fleets := []*fleet{startFleet(t, l, a, false, connect[0]), startFleet(t, l, b, true, connect[1])}
-			time.Sleep(time.Until(l.from) + 1500*time.Millisecond)
+			waitfor.Condition(t, "the jobs are running", func() (running bool) {
+				second := core.Trigger{Job: "up", Fire: l.from.Add(time.Second).UTC()}
+				l.locked(func() { running = len(l.done[second.String()]) > 0 })
+				return running
+			})
 			for from, name := range []string{a + " to " + b, b + " to " + a} {
 				to := 1 - from
 				l.locked(func() { l.worst = 0 })
 				began := time.Now()
 				_, err := transfer.Migrate(t.Context(), connect[from](), connect[to](), core.MigrateOptions{})
 				must(t, err)
-				l.locked(func() { t.Logf("%s: took %v; worst lateness of a short job: %v", name, time.Since(began), l.worst) })
-				must(t, l.check(time.Minute))
+				l.locked(func() {
+					timing.Reportf(t, "%s: took %v; worst lateness of a short job: %v", name, time.Since(began), l.worst)
+				})
+				must(t, l.check(waitfor.Limit))
 				checkMoved(t, l, fleets[from], fleets[to])
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A fleet is the pods of one store, and a client that enqueues tasks.
@@ -29,16 +30,14 @@ func startFleet(t *testing.T, l *ledger, name string, standby bool, connect func
 	for i := range 2 {
 		s, err := core.New(connect(), &core.Options{
 			Name: fmt.Sprint(name, "-", i), Standby: standby, Concurrency: 2000, Drain: 2 * time.Second, Logger: slog.New(slog.DiscardHandler),
-			OnEvent: l.observe,
+			OnEvent: l.observe, SessionTTL: l.sessionTTL,
 		})
 		must(t, err)
 		l.register(s, name)
 		_, err = s.Sync(ctx, "workload", l.jobs(), nil)
 		must(t, err)
 		pods.Go(func() { _ = s.Run(ctx) })
-		for s.Session() == "" {
-			time.Sleep(20 * time.Millisecond)
-		}
+		waitfor.Condition(t, "the pod has a session", func() bool { return s.Session() != "" })
 		f.client = s
 	}
 	enqueuing, stopTasks := context.WithCancel(ctx)

@@ -24,6 +24,8 @@ type ledger struct {
 	from    time.Time     // first fire time
 	reruns  bool          // a pod may be presumed dead, so that its runs are repeated
 
+	sessionTTL time.Duration // of the pods; 0 selects the default
+
 	mu       sync.Mutex
 	problems []string
 	attempts map[string]bool      // by trigger and attempt number

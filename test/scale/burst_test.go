@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // Each probe is a job with its own queue, which has the same name as the job.
@@ -21,9 +21,6 @@ const (
 	probeInterval = 200 * time.Millisecond
 	probeTarget   = 250 * time.Millisecond
 )
-
-// stallLimit is how long a burst may make no progress before its remaining runs count as lost.
-const stallLimit = time.Minute
 
 // burst makes all jobs due at one instant. After an outage, that instant is an hour before the pods
 // start. Otherwise the pods are already running.
@@ -103,7 +100,7 @@ func (b *bench) reachableFireTime() time.Time {
 func (b *bench) startBurstPods(log logConfig) []*child {
 	pods := make([]*child, 1+b.pods)
 	for i := range pods {
-		c := &childConfig{Name: fmt.Sprintf("%s-%d", b.phase, i), URL: b.store.url, Log: log, Queues: []string{core.DefaultQueue, sharedProbe}}
+		c := &childConfig{Name: fmt.Sprintf("%s-%d", b.phase, i), URL: b.store.url, Log: log, SessionTTL: b.sessionTTL, Queues: []string{core.DefaultQueue, sharedProbe}}
 		c.Profile = filepath.Join(b.dir, c.Name+".pprof")
 		if i == 0 {
 			c.Queues = []string{separateProbe}
@@ -140,10 +137,11 @@ func (b *bench) cpuOf(pids []int) (sum time.Duration) {
 	return sum
 }
 
-// awaitRuns waits until there are as many runs as jobs. It returns false if the burst stalls.
+// awaitRuns waits until there are as many runs as jobs. It returns false if the burst makes no
+// progress for [waitfor.Limit].
 func (b *bench) awaitRuns(log *executionLog, began time.Time) bool {
 	seen, advanced, printed := 0, began, began
-	for tick := time.Tick(10 * time.Millisecond); time.Since(advanced) < stallLimit; <-tick {
+	for tick := time.Tick(10 * time.Millisecond); time.Since(advanced) < waitfor.Limit; <-tick {
 		if n := int(log.total.Load()); n > seen {
 			seen, advanced = n, time.Now()
 		}
@@ -156,38 +154,4 @@ func (b *bench) awaitRuns(log *executionLog, began time.Time) bool {
 		}
 	}
 	return false
-}
-
-// reportProbe reports the lateness of a probe's fire times from began up to the first one after ended.
-func (b *bench) reportProbe(log *executionLog, id, name string, began, ended time.Time) {
-	var runs []probeRun
-	proctest.Eventually(b.t, stallLimit, "a run of "+id+" after the burst", func() bool {
-		runs = log.probeRuns(id)
-		return slices.ContainsFunc(runs, func(r probeRun) bool { return r.fire.After(ended) })
-	})
-	slices.SortFunc(runs, func(x, y probeRun) int { return x.fire.Compare(y.fire) })
-	var late []time.Duration
-	var problem error
-	for i, r := range runs {
-		if r.fire.Before(began) {
-			continue
-		}
-		if i > 0 {
-			switch gap := r.fire.Sub(runs[i-1].fire); {
-			case gap == 0:
-				b.t.Errorf("%s ran twice for %v", id, r.fire)
-			case gap > probeInterval:
-				problem = fmt.Errorf("the probe skipped fire times for %v", gap)
-			}
-		}
-		if b.profile && r.late > probeTarget {
-			fmt.Printf("%s was %v late, %v after the start\n", id, r.late, r.fire.Sub(began))
-		}
-		if late = append(late, r.late); r.fire.After(ended) {
-			break
-		}
-	}
-	slices.Sort(late)
-	b.duration(name+": p99 lateness", late[len(late)*99/100], 0, nil)
-	b.duration(name+": worst lateness", late[len(late)-1], probeTarget, problem)
 }

@@ -14,6 +14,7 @@ import (
 	"runtime"
 	"runtime/pprof"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/backend/redis"
@@ -30,6 +31,8 @@ type childConfig struct {
 	Queues  []string  `json:"queues"`
 	Log     logConfig `json:"log"`
 	Profile string    `json:"profile"` // file for a CPU profile
+
+	SessionTTL time.Duration `json:"session_ttl"` // 0 selects the default
 }
 
 func TestMain(m *testing.M) {
@@ -100,7 +103,7 @@ func runPod(ctx context.Context, s core.Store, c *childConfig) error {
 	if err != nil {
 		return err
 	}
-	pod, err := core.New(s, &core.Options{Name: c.Name, Queues: c.Queues})
+	pod, err := core.New(s, &core.Options{Name: c.Name, Queues: c.Queues, SessionTTL: c.SessionTTL})
 	if err != nil {
 		return err
 	}

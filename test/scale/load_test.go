@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/test/internal/backdate"
 )
 
 const (
@@ -28,17 +29,6 @@ func daily(t time.Time) core.Schedule {
 // notDue returns a fire time that the benchmark never reaches.
 func notDue() time.Time { return time.Now().Add(12 * time.Hour) }
 
-// A pastStore reports a time two hours ago. Jobs that are written through it can already be overdue.
-type pastStore struct{ core.Store }
-
-func past() time.Time { return time.Now().Add(-2 * time.Hour) }
-
-func (s pastStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	a, err := s.Store.Apply(ctx, ops)
-	a.Now = past()
-	return a, err
-}
-
 func (b *bench) load() {
 	before := b.store.bytes()
 	took := b.put(b.jobs, notDue())
@@ -52,7 +42,8 @@ func (b *bench) load() {
 func (b *bench) put(n int, fire time.Time) time.Duration {
 	const writers, chunk = 8, 1000
 	began, schedule := time.Now(), daily(fire)
-	writer := newScheduler(b.t, pastStore{b.store.client}, &core.Options{Now: past})
+	writer, err := backdate.Client(b.store.client) // the jobs can already be overdue
+	must(b.t, err)
 	ctx, cancel := context.WithCancelCause(b.t.Context())
 	defer cancel(nil)
 	var next atomic.Int64

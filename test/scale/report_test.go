@@ -23,6 +23,8 @@ type figure struct {
 	Target  float64 `json:"target,omitempty"`  // upper limit; 0 means none
 	Result  string  `json:"result,omitempty"`  // "met" or "missed"
 	Problem string  `json:"problem,omitempty"` // a failed request or a wrong response
+
+	cause error // the error that Problem describes
 }
 
 // A report prints each figure and rewrites its files at once, so an interrupted run keeps its results.
@@ -57,7 +59,7 @@ func (r *report) memory(name string, bytes int, targetMB float64) {
 }
 
 func (r *report) add(name string, value float64, unit string, target float64, problem error) {
-	f := figure{Phase: r.phase, Name: name, Value: value, Unit: unit, Target: target}
+	f := figure{Phase: r.phase, Name: name, Value: value, Unit: unit, Target: target, cause: problem}
 	switch {
 	case problem != nil:
 		f.Result, f.Problem = "missed", fmt.Sprintf("%.200s", strings.Join(strings.Fields(problem.Error()), " "))

@@ -20,6 +20,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const (
@@ -74,20 +75,20 @@ func (b *bench) requests() {
 func (d *dashboard) restart() {
 	d.stop()
 	d.pod = proctest.StartPod(d.t, d.belfry, "dashboard", "--backend", d.store.url, "--http", d.addr, "--notify-file", d.notifyFile)
-	must(d.t, poll(time.Minute, 10*time.Millisecond, func() bool {
+	waitfor.Success(d.t, "the pod is ready", func() error {
 		if !d.pod.Running() {
 			d.t.Fatal("the pod has exited")
 		}
 		_, err := d.get("/readyz")
-		return err == nil
-	}))
+		return err
+	})
 }
 
 func (d *dashboard) stop() {
 	if d.pod != nil {
 		d.peak = max(d.peak, peakRSS(d.pod.Pid()))
 		d.pod.Interrupt()
-		d.pod.Exit(0, time.Minute)
+		d.pod.Exit(0, waitfor.Limit)
 	}
 }
 
@@ -193,7 +194,7 @@ func (d *dashboard) get(path string) (string, error) {
 		return "", err
 	}
 	request.Close = true // the next request may go to a new pod
-	response, err := (&http.Client{Timeout: time.Minute}).Do(request)
+	response, err := (&http.Client{Timeout: waitfor.Limit}).Do(request)
 	if err != nil {
 		return "", err
 	}
@@ -205,7 +206,8 @@ func (d *dashboard) get(path string) (string, error) {
 	return string(body), err
 }
 
-// poll calls ok until it returns true. Unlike proctest.Eventually, a timeout does not fail the test.
+// poll calls ok until it returns true. It serves measurements whose limit is a flag of the benchmark.
+// A timeout becomes a missed target in the report.
 func poll(limit, interval time.Duration, ok func() bool) error {
 	for deadline, tick := time.Now().Add(limit), time.Tick(interval); !ok(); <-tick {
 		if time.Now().After(deadline) {

@@ -3,6 +3,7 @@
 package scale_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"path/filepath"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/timing"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A config selects what to measure.
@@ -31,6 +34,8 @@ type config struct {
 	notify time.Duration
 	idle   time.Duration
 	limit  time.Duration
+
+	sessionTTL time.Duration // of the pods in a burst; 0 selects the default
 }
 
 var flags config
@@ -58,15 +63,21 @@ func TestScale(t *testing.T) {
 	measure(t, &flags)
 }
 
-// TestSmallFleet keeps the benchmark working. At this size every request must succeed.
-func TestSmallFleet(t *testing.T) {
+// TestRelease_SmallFleet keeps the benchmark working. At this size every request must succeed.
+func TestRelease_SmallFleet(t *testing.T) {
 	t.Parallel()
 	for _, phases := range []string{"requests,stream", "outage,burst", "transfer"} {
 		t.Run(phases, func(t *testing.T) {
 			t.Parallel()
-			r := measure(t, &config{backend: "redis", other: "redis", jobs: 1000, phases: phases, dir: t.TempDir(), pods: 2, idle: 100 * time.Millisecond, limit: time.Minute})
+			r := measure(t, &config{
+				backend: "redis", other: "redis", jobs: 1000, phases: phases, dir: t.TempDir(), pods: 2,
+				idle: 100 * time.Millisecond, limit: waitfor.Limit, sessionTTL: waitfor.Limit,
+			})
 			for _, f := range r.Figures {
-				if f.Problem != "" {
+				switch {
+				case errors.Is(f.cause, errProbeSkipped):
+					timing.Reportf(t, "%s, %s: %s", f.Phase, f.Name, f.Problem)
+				case f.cause != nil:
 					t.Errorf("%s, %s: %s", f.Phase, f.Name, f.Problem)
 				}
 			}
