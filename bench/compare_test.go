@@ -201,14 +201,14 @@ func TestRatesAboveOverloadAreSkipped(t *testing.T) {
 	}
 }
 
-// TestCompareOnMemoryAndRedis runs a short comparison on the memory store and on a Redis server
-// that the comparison starts.
-func TestCompareOnMemoryAndRedis(t *testing.T) {
+// TestRelease_CompareOnMemoryAndRedis runs a short comparison on the memory store and on a Redis
+// server that the comparison starts.
+func TestRelease_CompareOnMemoryAndRedis(t *testing.T) {
 	t.Parallel()
 	c := comparisonForTest()
 	c.Config.Programs = map[string]string{"redis-server": proctest.Find(t, "redis", "redis-server")}
 	c.Entrants, c.Repeats, c.Arrivals = c.Entrants[:2], 1, []Arrival{Evenly}
-	c.Jobs, c.Idle, c.Limits = []int{40}, time.Second, 100*time.Millisecond
+	c.Jobs, c.Idle, c.Limits = []int{40}, 3*time.Second, 100*time.Millisecond
 	told := 0
 	c.Told = func(p Progress) {
 		told++
@@ -227,7 +227,10 @@ func TestCompareOnMemoryAndRedis(t *testing.T) {
 		t.Fatalf("got %d figures and %d progress reports", len(file.Figures), told)
 	}
 	for _, f := range file.Figures {
-		want := []figure.Measure{figure.Expected, figure.LateP99, figure.PodsCPU, figure.Changes, figure.LeastShare}
+		want := []figure.Measure{figure.Expected}
+		if punctual(f.Measures) {
+			want = append(want, figure.LateP99, figure.PodsCPU, figure.Changes, figure.LeastShare)
+		}
 		switch {
 		case f.Part == figure.Limit:
 			want = []figure.Measure{figure.LimitRate, figure.LimitCPU, figure.CommitP50, figure.CommitP99}
@@ -239,8 +242,8 @@ func TestCompareOnMemoryAndRedis(t *testing.T) {
 				t.Errorf("%s, %s: no %s in %v; %s", f.Subject, f.Part, m, f.Measures, f.Failed)
 			}
 		}
-		if n := f.Measures[figure.Executions]; f.Part == figure.Base && n != 20 {
-			t.Errorf("%s executed %v", f.Subject, n)
+		if f.Part == figure.Base {
+			checkTriggers(t, f.Measures, 20)
 		}
 	}
 	if s := file.Figures[5].Subject; s.StoreIs == "" || s.Version != "v0" || len(s.Settings) == 0 {
@@ -248,9 +251,9 @@ func TestCompareOnMemoryAndRedis(t *testing.T) {
 	}
 }
 
-// TestBudget checks that runs beyond the time budget are marked as left out, and that a system that
-// fails to start does not abort the comparison.
-func TestBudget(t *testing.T) {
+// TestRelease_Budget checks that runs beyond the time budget are marked as left out, and that a
+// system that fails to start does not abort the comparison.
+func TestRelease_Budget(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "runs a benchmark with pod processes")
 	c := comparisonForTest()

@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,12 +19,13 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // These environment variables make the test binary act as a helper process instead of running
 // tests.
 const (
-	envHost   = "BELFRY_BENCH_TEST_HOST"   // "sound" or "broken": act as a host process with a correct or a faulty store
+	envHost   = "BELFRY_BENCH_TEST_HOST"   // "sound", "original" or "copy": act as a host process with that kind of store
 	envParent = "BELFRY_BENCH_TEST_PARENT" // run an endless benchmark on this address
 )
 
@@ -33,8 +36,10 @@ func TestMain(m *testing.M) {
 	switch os.Getenv(envHost) {
 	case "sound":
 		os.Exit(hostForTest(all.Openers().Open))
-	case "broken":
-		os.Exit(hostForTest(openBroken))
+	case "original":
+		os.Exit(hostForTest(openOriginal))
+	case "copy":
+		os.Exit(hostForTest(openCopy))
 	}
 	code := m.Run()
 	if err := goleak.Find(); err != nil && code == 0 {
@@ -52,7 +57,7 @@ func hostForTest(open backend.Opener) int {
 }
 
 // commandForTest returns a Config.Command that runs the test binary as a host process. The kind is
-// "sound" or "broken".
+// a value of envHost.
 func commandForTest(kind string) func(ctx context.Context) *exec.Cmd {
 	return func(ctx context.Context) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, os.Args[0])
@@ -63,7 +68,7 @@ func commandForTest(kind string) func(ctx context.Context) *exec.Cmd {
 }
 
 func configForTest(address string) Config {
-	return Config{Address: address, Open: all.Openers().Open, Command: commandForTest("sound"), Wait: 20 * time.Second}
+	return Config{Address: address, Open: all.Openers().Open, Command: commandForTest("sound"), Wait: waitfor.Limit}
 }
 
 // endless runs a benchmark that lasts longer than any test.
@@ -75,60 +80,47 @@ func endless(address string) int {
 	return 1
 }
 
-// splitBrainStore is a faulty store that causes duplicate executions. Its pod sees no other
-// sessions and therefore claims every trigger, and its compare-and-set always succeeds.
-type splitBrainStore struct {
+// splitBrain returns a Config.Command for two pods whose store has split in two. Each pod has its own
+// copy of the jobs, so both pods run every trigger.
+func splitBrain() func(ctx context.Context) *exec.Cmd {
+	var started atomic.Int64
+	return func(ctx context.Context) *exec.Cmd {
+		if started.Add(1) == 1 {
+			return commandForTest("original")(ctx)
+		}
+		return commandForTest("copy")(ctx)
+	}
+}
+
+// openCopy opens a second namespace on the Redis server at address.
+func openCopy(ctx context.Context, address string) (core.Store, error) {
+	return all.Openers().Open(ctx, strings.Replace(address, "prefix=", "prefix=copy", 1))
+}
+
+// A copyingStore also creates each new job in a second store. It copies no other change.
+type copyingStore struct {
 	core.Store
 
-	own string // session ID of the store's pod
+	second core.Store
 }
 
-func openBroken(ctx context.Context, address string) (core.Store, error) {
-	s, err := all.Openers().Open(ctx, address)
-	return &splitBrainStore{Store: s}, err
-}
-
-func (s *splitBrainStore) OpenSession(ctx context.Context, x core.Session) (core.Session, error) {
-	s.own = x.ID
-	return s.Store.OpenSession(ctx, x)
-}
-
-func (s *splitBrainStore) Sessions(ctx context.Context) ([]core.Session, error) {
-	all, err := s.Store.Sessions(ctx)
-	var own []core.Session
-	for _, x := range all {
-		if x.ID == s.own {
-			own = append(own, x)
-		}
+func openOriginal(ctx context.Context, address string) (core.Store, error) {
+	first, err := all.Openers().Open(ctx, address)
+	if err != nil {
+		return nil, err
 	}
-	return own, err
+	second, err := openCopy(ctx, address)
+	return &copyingStore{Store: first, second: second}, err
 }
 
-// Apply overwrites records regardless of their version. It retries if another pod writes between
-// its read and its write.
-func (s *splitBrainStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	for {
-		a, err := s.force(ctx, ops)
-		met := func(r core.Result) bool { return errors.Is(r.Err, core.ErrConflict) }
-		if err != nil || !slices.ContainsFunc(a.Results, met) {
-			return a, err
-		}
-	}
-}
-
-func (s *splitBrainStore) force(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	keys := make([]string, len(ops))
-	for i := range ops {
-		keys[i] = ops[i].Old.Key
-	}
-	if len(keys) > 0 {
-		recs, err := s.Get(ctx, core.GetQuery{Keys: keys})
-		if err != nil {
-			return core.Applied{}, err
-		}
-		for i := range ops {
-			ops[i].Old.Version, ops[i].Old.Queue, ops[i].Old.Due = recs[i].Version, recs[i].Queue, recs[i].Due
-		}
+func (s *copyingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	created := slices.DeleteFunc(slices.Clone(ops), func(op core.Op) bool {
+		return op.Old.Version != 0 || !strings.HasPrefix(op.Old.Key, "job/")
+	})
+	if _, err := s.second.Apply(ctx, created); err != nil {
+		return core.Applied{}, err
 	}
 	return s.Store.Apply(ctx, ops)
 }
+
+func (s *copyingStore) Close() error { return errors.Join(s.second.Close(), s.Store.Close()) }

@@ -1,12 +1,14 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // TestSearch checks that a search ends within 5% below the true maximum and needs few trials.
@@ -169,18 +171,17 @@ func TestTrialFailed(t *testing.T) {
 	}
 }
 
-// TestFailedTrialEndsEarly checks that a trial that cannot pass is aborted before its window ends.
-func TestFailedTrialEndsEarly(t *testing.T) {
+// TestRelease_FailedTrialEndsEarly checks that a trial that cannot pass is aborted before its window
+// ends. The window outlasts the context, so a trial that is not aborted returns an error.
+func TestRelease_FailedTrialEndsEarly(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "runs a benchmark with pod processes")
 	w := workloadForTest()
-	w.Jobs, w.Concurrency, w.Window, w.Handler = 40, 1, time.Minute, 30*time.Millisecond // handlers run one at a time, so most start late
-	begun := time.Now()
-	trial, err := runTrial(t.Context(), configForTest("memory"), w, w.Jobs)
+	w.Jobs, w.Concurrency, w.Window, w.Handler = 40, 1, 2*waitfor.Limit, 30*time.Millisecond // handlers run one at a time, so most start late
+	ctx, cancel := context.WithTimeout(t.Context(), waitfor.Limit)
+	defer cancel()
+	trial, err := runTrial(ctx, configForTest("memory"), w, w.Jobs)
 	if err != nil || trial.Passed || trial.Reason != "p99 is over 50 ms" {
 		t.Errorf("got %+v, %v", trial, err)
-	}
-	if took := time.Since(begun); took > w.Window {
-		t.Errorf("it took %v", took)
 	}
 }

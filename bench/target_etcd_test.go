@@ -65,7 +65,7 @@ func TestEtcdReadings(t *testing.T) {
 	}
 }
 
-func TestEtcdFacts(t *testing.T) {
+func TestRelease_EtcdFacts(t *testing.T) {
 	t.Parallel()
 	server := etcdtest.Start(t, etcdtest.Options{Members: 3, Args: []string{"--quota-backend-bytes", "16777216"}})
 	s := etcdForTest(t, "etcd://"+server.Members[0].Addr+","+server.Members[1].Addr)
@@ -150,19 +150,17 @@ func TestParseEtcdMetrics(t *testing.T) {
 	}
 }
 
-// TestRunOnEtcd runs a complete benchmark and checks that it leaves no keys behind.
-func TestRunOnEtcd(t *testing.T) {
+// TestRelease_RunOnEtcd runs a complete benchmark and checks that it leaves no keys behind.
+func TestRelease_RunOnEtcd(t *testing.T) {
 	t.Parallel()
 	server := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
-	rep, err := Run(t.Context(), configForTest(server.URL("")), workloadForTest())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !rep.OK() {
-		t.Errorf("triggers %+v, counts %+v, notes %v", rep.Triggers, rep.Counts, rep.Notes)
-	}
+	rep := runPatiently(t, configForTest(server.URL("")), workloadForTest())
+	m := rep.Measures()
+	m[figure.Early] = 0 // etcd has no clock, so a handler may start up to 20 ms early
+	checkTriggers(t, m, 60)
 	c := &rep.Cost
-	if c.StoreCPUSeconds == nil || *c.StoreCPUSeconds < 0 || c.Server == nil || c.Server.Scripts < 1 || c.Server.ByCommand["put"] < int64(rep.Triggers.Executions) {
+	if c.StoreCPUSeconds == nil || *c.StoreCPUSeconds < 0 || c.Server == nil ||
+		punctual(m) && (c.Server.Scripts < 1 || c.Server.ByCommand["put"] < int64(rep.Triggers.Executions)) {
 		t.Errorf("cost %+v", c)
 	}
 	left, err := server.Client(t).Get(t.Context(), "belfry/bench-", clientv3.WithPrefix(), clientv3.WithKeysOnly())

@@ -93,8 +93,8 @@ func TestRunTasksRefuses(t *testing.T) {
 	}
 }
 
-// TestCompareOnlyTasks runs the task benchmark alone, on real pods.
-func TestCompareOnlyTasks(t *testing.T) {
+// TestRelease_CompareOnlyTasks runs the task benchmark alone, on real pods.
+func TestRelease_CompareOnlyTasks(t *testing.T) {
 	t.Parallel()
 	c := comparisonForTest()
 	c.Config.Programs = map[string]string{"redis-server": proctest.Find(t, "redis", "redis-server")}

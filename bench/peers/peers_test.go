@@ -32,10 +32,10 @@ func measured(t *testing.T, args ...string) *figure.File {
 	return file
 }
 
-// TestPeers runs every peer against a real server. It checks that the jobs ran, that the figures
-// are valid and that they agree with the execution log. It tolerates late, missing and duplicate
-// executions.
-func TestPeers(t *testing.T) {
+// TestRelease_Peers runs every peer against a real server. It checks that the jobs ran, that the
+// figures are valid and that they agree with the execution log. It tolerates late, missing and
+// duplicate executions.
+func TestRelease_Peers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and takes 10 seconds per peer")
 	}
@@ -59,26 +59,43 @@ func TestPeers(t *testing.T) {
 	}
 }
 
-// TestOneOffTasks runs the task benchmark on asynq and River. The other peers must be left out.
-func TestOneOffTasks(t *testing.T) {
+func hasTasks(name string) bool { return name == "asynq" || name == "river" }
+
+// measuredTasks runs the task benchmark on the named peer and returns its figure.
+func measuredTasks(t *testing.T, name string) figure.Figure {
+	t.Helper()
+	x := measured(t, "-peer", name, "-pods", "2", "-jobs", "50", "-for", "1s", "-warmup", "0s", "-tasks", "200").Figures[0]
+	if x.Part != figure.Tasks || x.Failed != "" || (x.LeftOut == "") != hasTasks(name) {
+		t.Fatalf("got %+v", x)
+	}
+	return x
+}
+
+// TestRelease_OneOffTasks runs the task benchmark on asynq and River.
+func TestRelease_OneOffTasks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts servers")
+	}
 	for _, p := range peers() {
+		if !hasTasks(p.name) {
+			continue
+		}
 		t.Run(p.name, func(t *testing.T) {
-			takesPart := p.name == "asynq" || p.name == "river"
-			if takesPart {
-				if testing.Short() {
-					t.Skip("starts a server")
-				}
-				require(t, p.store)
-			}
-			x := measured(t, "-peer", p.name, "-pods", "2", "-jobs", "50", "-for", "1s", "-warmup", "0s", "-tasks", "200").Figures[0]
-			m := x.Measures
-			switch {
-			case x.Part != figure.Tasks || x.Failed != "" || (x.LeftOut == "") != takesPart:
-				t.Errorf("got %+v", x)
-			case takesPart && (m[figure.Executions] != 250 || m[figure.Missing]+m[figure.Unexpected] != 0 || m[figure.TasksLater] == 0 || m[figure.TasksNow] == 0):
+			require(t, p.store)
+			m := measuredTasks(t, p.name).Measures
+			if m[figure.Executions] != 250 || m[figure.Missing]+m[figure.Unexpected] != 0 || m[figure.TasksLater] == 0 || m[figure.TasksNow] == 0 {
 				t.Errorf("measures: %v", m)
 			}
 		})
+	}
+}
+
+// TestPeersWithoutTasks checks that the task benchmark leaves out the peers that have no tasks.
+func TestPeersWithoutTasks(t *testing.T) {
+	for _, p := range peers() {
+		if !hasTasks(p.name) {
+			t.Run(p.name, func(t *testing.T) { measuredTasks(t, p.name) })
+		}
 	}
 }
 
