@@ -6,6 +6,9 @@
 #   docker compose -f compose/etcd.yml port scheduler-leader 8080  # print the dashboard address during the run
 #   docker compose -f compose/etcd.yml down -v
 #
+# BELFRY_POD_FLAGS adds flags to every pod. For example, "--settle 10m" keeps the pods running for
+# ten minutes after the last fire time.
+#
 # The same commands work with docker-compose 1.29. The compose files of the three backends differ
 # only in the lines marked "store". They share one project name, so take one down before you start
 # another, or give each its own name with -p.
@@ -66,7 +69,7 @@ services:
   scheduler-leader:
     <<: *pod
     build: *build
-    command: pod --name scheduler-leader --leader --jobs-file /etc/belfry/jobs.yaml --evidence /evidence --for 30s --http 0.0.0.0:8080 --http-guarded --http-hosts localhost
+    command: pod --name scheduler-leader --leader --jobs-file /etc/belfry/jobs.yaml --evidence /evidence --for 30s --http 0.0.0.0:8080 --http-guarded --http-hosts localhost ${BELFRY_POD_FLAGS:-}
     ports:
       - "127.0.0.1:${BELFRY_HTTP_PORT:-}:8080" # loopback only; a free port unless BELFRY_HTTP_PORT is set
     depends_on:
@@ -75,15 +78,15 @@ services:
 
   scheduler-1:
     <<: *follower
-    command: pod --name scheduler-1 --evidence /evidence --for 30s
+    command: pod --name scheduler-1 --evidence /evidence --for 30s ${BELFRY_POD_FLAGS:-}
 
   scheduler-2:
     <<: *follower
-    command: pod --name scheduler-2 --evidence /evidence --for 30s
+    command: pod --name scheduler-2 --evidence /evidence --for 30s ${BELFRY_POD_FLAGS:-}
 
   scheduler-3:
     <<: *follower
-    command: pod --name scheduler-3 --evidence /evidence --for 30s
+    command: pod --name scheduler-3 --evidence /evidence --for 30s ${BELFRY_POD_FLAGS:-}
 
   notice: # store (whole service): etcd keeps running after the pods exit, so print the next steps
     <<: *follower

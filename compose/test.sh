@@ -8,38 +8,33 @@
 #   BELFRY_BUILD_FLAGS   flags for `compose build`, such as --no-cache
 #
 # The test uses its own Compose project, image tag and volumes, and removes everything except the
-# image afterwards. Every step that could hang has a timeout. The test takes about two and a half
-# minutes after the build.
+# image afterwards. It waits for conditions instead of fixed times, so it tolerates a busy machine,
+# and every step that could hang has a timeout. The test takes about two minutes after the build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . internal/progress.sh
+. compose/common.sh
 
 readonly backend=${1:?usage: compose/test.sh BACKEND}
 readonly file=compose/$backend.yml
 readonly project=belfry-test-$backend-$$
 export BELFRY_IMAGE=belfry:test
 
-# Expect about 30 executions. Each job can fire once more or once less, depending on the start
-# time.
+# Expect about 30 executions. The analyzer checks each fire time, so this range only proves that the
+# run had its full length.
 readonly least=25 most=35
 
 say() { printf '%s: %s\n' "$backend" "$*"; }
 die() { say "$*" >&2; exit 1; }
 
-if [[ -n ${COMPOSE:-} ]]; then
-	read -ra command <<<"$COMPOSE"
-elif docker compose version >/dev/null 2>&1; then
-	command=(docker compose)
-else
-	command=(docker-compose)
-fi
-
-# compose SECONDS ARGS... runs Compose on this test's project.
-compose() {
+# compose_within SECONDS ARGS... runs Compose on this test's project.
+compose_within() {
 	local seconds=$1
 	shift
 	timeout --kill-after=10 "$seconds" "${command[@]}" -p "$project" -f "$file" "$@" </dev/null
 }
+
+compose() { compose_within "$limit" "$@"; }
 
 follower=""
 scratch=$(mktemp -d)
@@ -50,9 +45,9 @@ clean() {
 	[[ -z $follower ]] || kill "$follower" 2>/dev/null || true
 	if ((status != 0)); then
 		say "last log lines of each service:" >&2
-		compose 30 logs --no-color --tail=25 >&2 || true
+		compose logs --no-color --tail=25 >&2 || true
 	fi
-	compose 120 --profile analyze down -v --remove-orphans >"$scratch/down" 2>&1 || {
+	compose --profile analyze down -v --remove-orphans >"$scratch/down" 2>&1 || {
 		cat "$scratch/down" >&2
 		say "could not remove the Compose project $project" >&2
 		status=1
@@ -78,10 +73,8 @@ step() {
 
 # pods prints the container IDs of all pods, running or not.
 pods() {
-	local id
-	for id in $(docker ps -aq --no-trunc --filter "label=com.docker.compose.project=$project"); do
-		docker inspect --format '{{ index .Config.Labels "com.docker.compose.service" }} {{ .Id }}' "$id"
-	done | awk '/^scheduler-/ { print $2 }'
+	docker ps -a --filter "label=com.docker.compose.project=$project" --format '{{ .Label "com.docker.compose.service" }} {{ .ID }}' |
+		awk '/^scheduler-/ { print $2 }'
 }
 
 # await_pods COUNT waits for COUNT pods to exit and requires exit code 0 from each.
@@ -89,7 +82,7 @@ await_pods() {
 	local ids codes
 	mapfile -t ids < <(pods)
 	[[ ${#ids[@]} == "$1" ]] || die "${#ids[@]} pods were started, want $1"
-	codes=$(timeout 120 docker wait "${ids[@]}") || die "pods are still running after two minutes"
+	codes=$(timeout "$limit" docker wait "${ids[@]}") || die "pods are still running after $limit s"
 	[[ $(sort -u <<<"$codes") == 0 ]] || die "pod exit codes: $(xargs <<<"$codes"), want all 0"
 	say "all $1 pods exited with code 0"
 }
@@ -111,7 +104,7 @@ analyze() {
 	local title=$1
 	shift
 	say "$title"
-	compose 60 "$@" >"$scratch/report" 2>"$scratch/errors" || {
+	compose "$@" >"$scratch/report" 2>"$scratch/errors" || {
 		local status=$?
 		cat "$scratch/report" "$scratch/errors" >&2
 		die "$title: exit $status"
@@ -137,7 +130,7 @@ complete() {
 # least MIN executions and no duplicate trigger across all test runs.
 no_duplicates() {
 	local triggers twice
-	compose 60 run --rm --entrypoint sh analyzer -c 'cat /evidence/*.jsonl' >"$scratch/evidence" 2>"$scratch/errors" || {
+	compose run --rm --entrypoint sh analyzer -c 'cat /evidence/*.jsonl' >"$scratch/evidence" 2>"$scratch/errors" || {
 		cat "$scratch/errors" >&2
 		die "cannot read the execution logs"
 	}
@@ -149,59 +142,56 @@ no_duplicates() {
 }
 
 # get prints the response to a GET request to the leader's published HTTP port.
-get() {
-	curl -fsS --max-time 30 "http://$address/$1" 2>"$scratch/errors" || {
-		cat "$scratch/errors" >&2
-		die "GET $1 at $address failed"
-	}
-}
+get() { curl -fsS --max-time "$limit" "http://$address/$1"; }
 
-# names prints the number of distinct matches of a pattern in $scratch/answer, which may be 0.
-names() { { grep -oE -- "$1" "$scratch/answer" || true; } | sort -u | wc -l; }
+# names_four_pods FIELD COMMAND... succeeds if a JSON field in the command's output has exactly four
+# distinct pod names.
+names_four_pods() {
+	local field=$1 output
+	shift
+	output=$("$@") || return
+	printf '%s\n' "$output"
+	[[ $(grep -oE "\"$field\": ?\"scheduler-[^\"]+\"" <<<"$output" | sort -u | wc -l) == 4 ]]
+}
 
 # check_http checks through the API that the store is reachable, every job has succeeded and all
 # pods are listed.
 check_http() {
 	local address job
-	address=$(compose 30 port scheduler-leader 8080) || die "port scheduler-leader 8080: exit $?"
-	get readyz >/dev/null
+	address=$(compose port scheduler-leader 8080) || die "port scheduler-leader 8080: exit $?"
+	await "the leader is ready" get readyz
+	await "the API lists five jobs" prints '"total":5\b' get api/v1/jobs
+	await "the API lists four pods" names_four_pods name get api/v1/pods
 	for job in 0 1 2 3 4; do
-		get "api/v1/jobs/job-$job/runs?kind=succeeded&limit=1" >"$scratch/answer"
-		grep -q '"kind":"succeeded"' "$scratch/answer" || die "HTTP API: job-$job has no successful run: $(<"$scratch/answer")"
+		await "job-$job has succeeded" prints '"kind":"succeeded"' get "api/v1/jobs/job-$job/runs?kind=succeeded&limit=1"
 	done
-	get api/v1/jobs >"$scratch/answer"
-	grep -q '"total":5\b' "$scratch/answer" || die "HTTP API: expected five jobs: $(<"$scratch/answer")"
-	get api/v1/pods >"$scratch/answer"
-	[[ $(names '"name":"scheduler-[^"]+"') == 4 ]] ||
-		die "HTTP API: expected four pods: $(<"$scratch/answer")"
 	say "HTTP API: ready, five successful jobs, four pods"
 }
 
-# belfry runs a belfry command in a pod's container.
-belfry() {
-	compose 30 exec -T scheduler-1 belfry "$@" >"$scratch/answer" 2>"$scratch/errors" || {
-		cat "$scratch/answer" "$scratch/errors" >&2
-		die "belfry $* failed"
-	}
-}
+# belfry runs a belfry command in a pod's container. It avoids Compose, which is slow to start.
+belfry() { timeout "$limit" docker exec "$client" belfry "$@"; }
 
 # check_rules adds an every-pod job and a downstream job, and checks that both run.
 check_rules() {
-	local on
-	belfry job add verify --schedule manual --handler log
-	belfry job add rotate --every 1s --every-pod all --handler log --on-success verify
-	for _ in {1..10}; do
-		belfry runs rotate -o json
-		on=$(names '"pod": ?"scheduler-[^"]+"')
-		((on == 4)) && break
-		sleep 0.5
-	done
-	((on == 4)) || die "the every-pod job ran on $on of 4 pods: $(<"$scratch/answer")"
-	belfry job delete rotate
-	belfry runs verify -o json
-	grep -q 'after rotate@' "$scratch/answer" || die "the downstream job did not run: $(<"$scratch/answer")"
-	belfry job delete verify
+	step "add a downstream job" belfry job add verify --schedule manual --handler log
+	step "add an every-pod job" belfry job add rotate --every 1s --every-pod all --handler log --on-success verify
+	await "the every-pod job has run on four pods" names_four_pods pod belfry runs rotate -o json
+	await "the downstream job has run" prints 'after rotate@' belfry runs verify -o json
+	step "delete the every-pod job" belfry job delete rotate
+	step "delete the downstream job" belfry job delete verify
 	say "the every-pod job ran on all four pods and triggered its downstream job"
+}
+
+# passes_so_far succeeds if the analyzer passes while the pods run. It fails for as long as a run is
+# late. Repeating it hides no violation, because the execution logs keep every duplicate and gap.
+passes_so_far() { prints 'PASS: No duplicate executions detected' compose run --rm analyzer; }
+
+# has_ended succeeds once the last fire time has passed and no run is outstanding.
+has_ended() {
+	local report
+	report=$(belfry analyze /evidence)
+	printf '%s\n' "$report"
+	[[ $report == *'PASS: No trigger missing'* && $report != *'Still running'* ]]
 }
 
 # image_user looks up the image's user id, as pg_dump and ssh do.
@@ -210,27 +200,36 @@ image_user() {
 		'id -un; id -gn; getent passwd "$(id -u)" | grep -F ":$HOME:"'
 }
 
-# first_run starts four pods and checks them during and after the run.
+# first_run starts four pods and checks them during and after the run. The pods stay until the test
+# stops them, so the checks may take any time.
 first_run() {
-	step "up" compose 180 up --build -d
-	compose 90 logs --no-color -f scheduler-leader >"$scratch/follow" 2>&1 &
+	local -x BELFRY_POD_FLAGS="--wait ${limit}s --settle 1h"
+	local services client store=() ids
+	services=$(compose config --services) || die "config --services: exit $?"
+	if grep -qx "$backend" <<<"$services"; then store=("$backend"); fi
+	# The jobs fire as soon as the leader starts, and a pod that starts late might get none of them.
+	step "up without the leader" compose up -d --no-deps "${store[@]}" scheduler-1 scheduler-2 scheduler-3
+	step "up" compose up -d
+	compose_within 1200 logs --no-color -f scheduler-leader >"$scratch/follow" 2>&1 &
 	follower=$!
-	sleep 10
+	client=$(compose ps -q scheduler-1) || die "ps -q scheduler-1: exit $?"
 	check_http
 	check_rules
-	analyze "report during the run" run --rm analyzer
-	local services
-	services=$(compose 30 config --services) || die "config --services: exit $?"
-	if grep -qx "$backend" <<<"$services"; then
-		step "ps $backend" compose 30 ps "$backend"
+	await "the analyzer passes during the run" passes_so_far
+	say "the analyzer passes during the run"
+	if ((${#store[@]} > 0)); then
+		step "ps $backend" compose ps "$backend"
 		grep -q "$backend" "$scratch/step" || die "ps does not show $backend"
 	fi
+	await "every fire time has run" has_ended
+	mapfile -t ids < <(pods)
+	step "send SIGTERM to the pods" docker kill --signal=TERM "${ids[@]}"
 	await_pods 4
 	wait "$follower" || die "logs -f scheduler-leader: exit $?"
 	follower=""
 	grep -q scheduler-leader "$scratch/follow" || die "logs -f scheduler-leader shows nothing"
-	step "logs" compose 30 logs
-	step "logs scheduler-1" compose 30 logs scheduler-1
+	step "logs" compose logs
+	step "logs scheduler-1" compose logs scheduler-1
 	grep -q scheduler-1 "$scratch/step" || die "logs scheduler-1 shows nothing"
 	analyze "report after the run" run --rm analyzer
 	complete
@@ -239,9 +238,11 @@ first_run() {
 	no_duplicates "$least"
 }
 
-# second_run scales scheduler-1 to five replicas and reuses the volumes of the first run.
+# second_run scales scheduler-1 to five replicas and reuses the volumes of the first run. These
+# pods exit by themselves, after a grace period that leaves time for late runs.
 second_run() {
-	step "up with five replicas of scheduler-1" compose 180 up --build -d --scale scheduler-1=5
+	local -x BELFRY_POD_FLAGS="--wait ${limit}s --settle 10s"
+	step "up with five replicas of scheduler-1" compose up --build -d --scale scheduler-1=5
 	await_pods 8
 	analyze "report for eight pods" run --rm analyzer
 	local n
@@ -266,13 +267,13 @@ main() {
 	say "using $("${command[@]}" version 2>/dev/null | head -n 1)"
 	compose/images.sh "$backend"
 	# shellcheck disable=SC2086 # split the flags into separate arguments
-	progress "$backend: build${BELFRY_BUILD_FLAGS:+ $BELFRY_BUILD_FLAGS}" compose 1200 build ${BELFRY_BUILD_FLAGS:-} ||
+	progress "$backend: build${BELFRY_BUILD_FLAGS:+ $BELFRY_BUILD_FLAGS}" compose_within 1200 build ${BELFRY_BUILD_FLAGS:-} ||
 		die "build failed; see the output above"
 	step "the image's user has a name and a home directory" image_user
 	first_run
-	step "down" compose 120 --profile analyze down
+	step "down" compose --profile analyze down
 	second_run
-	step "down -v" compose 120 --profile analyze down -v
+	step "down -v" compose --profile analyze down -v
 	nothing_left
 	say "the four-pod test passed"
 }

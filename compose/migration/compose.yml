@@ -12,7 +12,7 @@ x-raft-pod: &raft-pod
   environment:
     # The secret is only for this test. Anyone who knows it can run jobs.
     BELFRY_BACKEND: "raft://:a-secret-for-the-migration-test-alone@raft-1:7000,raft-2:7000,raft-3:7000,raft-4:7000?dir=/var/lib/belfry/raft"
-  command: pod --evidence /evidence
+  command: pod --wait 4m --evidence /evidence
 
 services:
   redis:
@@ -31,7 +31,8 @@ services:
   raft-1:
     <<: *raft-pod
     hostname: raft-1
-    command: pod --evidence /evidence --leader --jobs-file /etc/belfry/jobs.yaml --for 60s
+    # --for makes the pod write the expected runs for the analyzer. test.sh stops the pod much sooner.
+    command: pod --wait 4m --evidence /evidence --leader --jobs-file /etc/belfry/jobs.yaml --for 1h
   raft-2:
     <<: *raft-pod
     hostname: raft-2
@@ -45,10 +46,10 @@ services:
   # test.sh scales each of these two services to four pods.
   redis-pod:
     <<: *pod
-    command: pod --backend redis://redis:6379 --name redis-pod --standby --evidence /evidence
+    command: pod --wait 4m --backend redis://redis:6379 --name redis-pod --standby --evidence /evidence
   etcd-pod:
     <<: *pod
-    command: pod --backend etcd://etcd:2379 --name etcd-pod --standby --evidence /evidence
+    command: pod --wait 4m --backend etcd://etcd:2379 --name etcd-pod --standby --evidence /evidence
 
 volumes:
   evidence:
