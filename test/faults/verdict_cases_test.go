@@ -33,7 +33,7 @@ func newHistory() *history {
 func (h *history) verdict(t *testing.T) error {
 	t.Helper()
 	from := newHistory().log[0].Fire
-	s := &testEnv{fault: &fault{}, t: t, dir: t.TempDir(), from: from, begin: from.Add(2 * time.Second), end: from.Add(3 * time.Second)}
+	s := &testEnv{fault: &fault{}, backend: &redisBackend{}, t: t, dir: t.TempDir(), from: from, begin: from.Add(2 * time.Second), end: from.Add(3 * time.Second)}
 	job := core.Job{ID: "j", Schedule: core.Every(time.Second), NotBefore: from, NotAfter: from.Add(9 * time.Second)}
 	s.jobs = []core.JobStatus{{Job: job, Counts: h.counts}}
 	w := evidence.NewWriter(s.dir)

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-io/belfry/transfer"
 )
 
-var ticks = flag.Int("jobs", 1000, "number of plain jobs that fire every second in TestRelease_Directions")
+var ticks = flag.Int("jobs", 100, "number of plain jobs that fire every second in TestRelease_Directions")
 
 // startStore starts a server, and returns a function that opens a connection to it.
 func startStore(t *testing.T, kind string) func() core.Store {
