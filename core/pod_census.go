@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -170,12 +171,23 @@ func (t *censusTaker) follow(ctx context.Context) error {
 		for i := range recs {
 			st, sp := decodeRecord(&recs[i])
 			t.dirty = t.classify(strings.TrimPrefix(page[i], jobPrefix), sp, &st) || t.dirty
-			if announced[page[i]] && (sp == nil || st.Mode != modeEnabled || sp.Rev > uint64(t.Pass.Began)) { //nolint:gosec // a positive time
-				t.Changes++ // pods also announce changes that do not affect the counts
+			if announced[page[i]] && t.mayHaveMissed(sp, &st) {
+				t.Changes++
 			}
 		}
 	}
 	return nil
+}
+
+// mayHaveMissed reports whether the counts may lack an announced change of a job. Pods also announce
+// changes that do not affect the counts.
+//
+// A definition counts as missed if it was stored after the last complete pass began. The start of
+// the current pass would be too late, because a notification can arrive after the end of the pass
+// that missed its job.
+func (t *censusTaker) mayHaveMissed(sp *spec, st *state) bool {
+	counted := cmp.Or(t.Done, &t.Pass).Began
+	return sp == nil || st.Mode != modeEnabled || sp.Rev >= uint64(counted) //nolint:gosec // a positive time
 }
 
 // nextListed returns the keys of the next few listed jobs, in rotation.
@@ -215,7 +227,8 @@ func (t *censusTaker) advance(ctx context.Context) error {
 		}
 	}
 	t.finishPass(t.g.clock.storeTime())
-	if t.dirty = true; t.Done.Jobs > MaxSurvey {
+	t.dirty = true
+	if t.Done.Jobs > MaxSurvey {
 		return nil
 	}
 	_, err := applyOne(ctx, t.g.store, Op{Old: t.rec, Delete: true})
