@@ -16,6 +16,8 @@ CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/belfry
 GOTESTSUM_VERSION := v1.13.0
 GOLANGCI := $(CACHE)/golangci-lint-$(GOLANGCI_VERSION)/golangci-lint
 GOTESTSUM := $(CACHE)/gotestsum-$(GOTESTSUM_VERSION)/gotestsum
+ACTIONLINT_VERSION := v1.7.12
+ACTIONLINT := $(CACHE)/actionlint-$(ACTIONLINT_VERSION)/actionlint
 NFPM_VERSION := v2.48.0
 NFPM := $(CACHE)/nfpm-$(NFPM_VERSION)/nfpm
 CYCLONEDX_VERSION := v1.10.0
@@ -41,7 +43,7 @@ reproducible: $(NFPM) $(CYCLONEDX) ## build the linux/amd64 release twice, with 
 	deploy/reproducible.sh
 
 .PHONY: test-packages
-test-packages: $(NFPM) $(CYCLONEDX) ## install, use, upgrade, remove and purge the .deb in a container
+test-packages: $(NFPM) $(CYCLONEDX) ## release tier: install, use, upgrade, remove and purge the .deb in a container
 	deploy/packages/test.sh
 
 $(NFPM):
@@ -51,71 +53,114 @@ $(CYCLONEDX):
 	GOBIN=$(@D) go install github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@$(CYCLONEDX_VERSION)
 
 .PHONY: setup
-setup: ## install what the tests need (a C compiler, redis-server), or print how to install it
+setup: ## install what `make test` needs, or print how to install it
 	@./setup.sh
 
 # Each test target starts with this. It puts test data in shared memory if there is room, because a
 # busy disk makes servers miss their timeouts. No test depends on data surviving a machine crash.
+# When the tests end, it prints the figures that they have reported (see internal/testutil/timing).
 define test-env
 room=$$(df --output=avail /dev/shm 2>/dev/null | tail -n 1) || room=0; \
 if ((room > 8000000)) && dir=$$(mktemp -d /dev/shm/belfry-XXXXXX); then \
-	trap 'rm -rf "$$dir"' EXIT; \
 	export GOTMPDIR="$${GOTMPDIR:-$${TMPDIR:-/tmp}}" TMPDIR="$$dir"; \
 	cp "$$(type -P true)" "$$dir" && "$$dir/true" 2>/dev/null || export TMPDIR="$$GOTMPDIR"; \
-fi
+else \
+	dir=$$(mktemp -d); \
+fi; \
+export BELFRY_FIGURES="$$dir/figures"; \
+trap '[[ ! -s $$BELFRY_FIGURES ]] || sort -s -k 1,1 "$$BELFRY_FIGURES" | sed "s/^/figure: /"; rm -rf "$$dir"' EXIT
 endef
+
+# A test's name decides its tier, so every test is in exactly one. See CONTRIBUTING.md.
+CI_TIER := -skip '^TestRelease_'
+RELEASE_TIER := -run '^TestRelease_'
 
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
 RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 3 -timeout 25m
 
-# These packages of the test module judge real processes by wall-clock time. They run one at a time.
-# They do not use the race detector, because the processes that they start do not have it either.
-TIMED := ./faults ./compat ./scale ./migration
+# The race detector would only slow down these packages of the root module. They start no
+# goroutines, except for ./cli, whose tests start thousands of processes. All other packages,
+# including new ones, run with the race detector.
+UNRACED := . ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
+	./internal/cron ./internal/daysoff ./internal/explain ./internal/fastjson ./internal/importer ./internal/textfile \
+	./internal/timetext ./jobfile
+RACED = $$(go list ./... | grep -vxF "$$(go list $(UNRACED))")
+
+# In the release tier, only the tests of the backends use the race detector. The others test large
+# sizes or judge processes that were built without it.
+RELEASE_RACED := ./backend/etcd ./backend/raft ./backend/redis
+
+# release-packages DIR lists the packages of the module in DIR that have tests in the release tier.
+release-packages = $$(cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r dir; do \
+	! grep -qs '^func TestRelease_' "$$dir"/*_test.go || echo "./$${dir\#"$$PWD"/}"; done)
 
 .PHONY: short
 short: ## unit tests and step scripts; starts no server
-	@$(test-env); go test -short -vet=off ./...
+	@$(test-env); go test -short -vet=off $(CI_TIER) ./...
 
 .PHONY: test
 test: setup short ## short, then the store contract on real Redis, etcd and Raft, and a short four-pod run
 	@$(test-env); BELFRY_REQUIRE=redis,etcd go test -vet=off -p 3 -parallel 3 -run '^TestContract(SingleNode)?$$' ./backend/{redis,etcd,raft} | \
 		awk '{ print } /no tests to run/ { missing = 1 } END { exit missing }'
-	go run ./cli/belfry demo --every 1s --for 5s --http ""
+	go run ./cli/belfry demo --every 1s --for 5s --wait 2m --http ""
 
-.PHONY: test-all
-test-all: test test-race test-system simulate test-peers test-manifests test-postgres ## every test that needs no container
-
+# core comes first, because it takes longest.
 .PHONY: test-race
-test-race: setup $(GOTESTSUM) ## every test of the root module, with the race detector
-	@$(test-env); $(RUN_TESTS) -race -p 3 ./...
+test-race: $(GOTESTSUM) ## CI tier: the concurrent packages with the race detector, also on real servers
+	@./setup.sh --race
+	@$(test-env); $(RUN_TESTS) $(CI_TIER) -race -p 3 ./core $(RACED)
 
 .PHONY: test-system
-test-system: setup $(GOTESTSUM) ## the test module: browser, OpenAPI, cron libraries, faults and compatibility
-	@$(test-env); cd test; failed=0; \
-	$(RUN_TESTS) -race -p 3 $$(go list ./... | grep -vxF "$$(go list $(TIMED))") || failed=$$?; \
-	$(RUN_TESTS) -p 1 $(TIMED) || failed=$$?; \
+test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI, the browser tests and compatibility with the latest release
+	@$(test-env); failed=0; \
+	$(RUN_TESTS) $(CI_TIER) -p 2 $(UNRACED) || failed=$$?; \
+	(cd test && $(RUN_TESTS) $(CI_TIER) -p 2 ./...) || failed=$$?; \
 	exit $$failed
 
+.PHONY: test-release
+test-release: ## the whole release tier; needs root and a Docker Engine
+	@.ci/release
+
+.PHONY: test-topologies
+test-topologies: $(GOTESTSUM) ## release tier: other server versions and topologies, with the race detector
+	@./setup.sh --race
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -race -p 2 $(RELEASE_RACED)
+
+.PHONY: test-long
+test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of the root module
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call release-packages,.)")
+
+.PHONY: test-faults
+test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and older releases, on real processes
+	@$(test-env); packages=$(call release-packages,test); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 $$packages
+
+.PHONY: test-all
+test-all: test test-race test-system simulate test-topologies test-long test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
+
 .PHONY: test-one
-test-one: ## the top-level test TEST of PACKAGE, such as PACKAGE=./bench TEST=TestRunOnRedis
-	go test -C $(PACKAGE) $(if $(filter $(PACKAGE),$(TIMED:./%=./test/%)),,-race) -vet=off -count=1 -parallel 3 -timeout 25m -run '^$(TEST)$$' .
+test-one: ## the top-level test TEST of PACKAGE with the race detector, such as PACKAGE=./backend/redis TEST=TestContract
+	@$(test-env); go test -C $(PACKAGE) -race -vet=off -count=1 -parallel 3 -timeout 25m -run '^$(TEST)$$' .
 
 $(GOTESTSUM):
 	GOBIN=$(@D) go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
 
 .PHONY: test-postgres
-test-postgres: ## the PostgreSQL example module, with the race detector
-	cd examples/postgres && go vet ./... && go test -race -shuffle=on -timeout 9m ./...
+test-postgres: ## release tier: the PostgreSQL example module, with the race detector
+	cd examples/postgres && go vet ./... && go test -race -shuffle=on -timeout 25m ./...
 
 .PHONY: test-manifests
-test-manifests: ## the Kubernetes manifests
+test-manifests: ## release tier: the Kubernetes manifests
 	go test -C deploy/kubernetes -vet=off .
 
 .PHONY: lint
-lint: $(GOLANGCI) ## every linter of .golangci.yaml, on every module
+lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every module, and actionlint on the workflows
+	$(ACTIONLINT) .github/workflows/*.yml
 	$(GOLANGCI) config verify
 	for module in . test examples/postgres bench/peers deploy/kubernetes; do (cd $$module && $(GOLANGCI) run --allow-serial-runners ./...); done
 	for module in test/etcdserver{,/previous,/oldest,/guarded}; do (cd $$module && CGO_ENABLED=0 $(GOLANGCI) run --allow-serial-runners ./...); done
+
+$(ACTIONLINT):
+	GOBIN=$(@D) go install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
 
 .PHONY: fmt
 fmt: $(GOLANGCI) ## format the code as the linters require
@@ -139,6 +184,7 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 
 .PHONY: simulate
 simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clusters, and check that broken rules are caught
+	go test -tags belfrysim -vet=off ./core -run '^TestStepBrokenRules$$'
 	go test -C test -tags belfrysim -timeout 30m ./sim -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
 	go test -C test -tags belfrysim -timeout 30m ./migration -run '^Test(Simulation|BrokenRules)$$' -seeds=$(SEEDS)
 
@@ -162,7 +208,7 @@ FAULTS ?= .
 
 .PHONY: faults
 faults: ## inject the faults that match FAULTS (all) and update docs/internals/fault-tests.md; takes half an hour
-	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestFaults$$/./$(FAULTS)' -args -all -together 2 -table ../../docs/internals/fault-tests.md
+	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestRelease_Faults$$/./$(FAULTS)' -args -all -together 2 -table ../../docs/internals/fault-tests.md
 
 # The etcd server and the other schedulers that the benchmark uses.
 ETCD_VERSION := $(shell sed -n 's|.*go.etcd.io/etcd/server/v3 ||p' test/etcdserver/go.mod)

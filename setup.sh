@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Installs the missing packages that belfry's tests need, then runs a command if one is given:
 #
-#   ./setup.sh                  a C compiler, redis-server and so on
+#   ./setup.sh                  the packages that `make test` needs
 #   ./setup.sh make test        the same, then the tests
+#   ./setup.sh --race           also a C compiler, for the race detector
 #   ./setup.sh --ci             also the packages that .ci/run needs
+#   ./setup.sh --release        also the packages that `make test-release` needs
 #   ./setup.sh --only redis-server    only these packages, separated by commas
 #
 # The script does not install Go, because distributions ship old versions. It installs packages only
@@ -13,19 +15,18 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$root/internal/progress.sh"
 
 # Each entry is PROBE:DEBIAN_PACKAGE. A probe is a command or a file path; | separates alternatives.
-readonly needed=(
-	make:make git:git redis-server:redis-server /etc/ssl/certs/ca-certificates.crt:ca-certificates
-	gcc:gcc # the race detector needs a C compiler and a C library
-	'/usr/include/stdio.h|/usr/include/*/stdio.h|/Library/Developer:libc6-dev'
-)
-# For the tests of network namespaces and mounts, which need root, and of shell completion and the dashboard.
-readonly for_root=(ip:iproute2 nft:nftables nsenter:util-linux mount:mount mkfs.ext4:e2fsprogs zsh:zsh fish:fish 'chromium|chromium-browser|google-chrome:chromium')
+readonly for_test=(make:make redis-server:redis-server /etc/ssl/certs/ca-certificates.crt:ca-certificates)
+readonly for_race=(gcc:gcc '/usr/include/stdio.h|/usr/include/*/stdio.h|/Library/Developer:libc6-dev')
 readonly for_ci=(
-	promtool:prometheus nginx:nginx
-	systemd-analyze:systemd
-	tar:tar curl:curl debootstrap:debootstrap shellcheck:shellcheck redis-cli:redis-tools docker:docker.io
-	'postgres|/usr/lib/postgresql/*/bin/postgres:postgresql'
+	git:git tar:tar shellcheck:shellcheck systemd-analyze:systemd
+	unshare:util-linux mount:mount mkfs.ext4:e2fsprogs
+	zsh:zsh fish:fish 'chromium|chromium-browser|google-chrome:chromium'
+	curl:curl debootstrap:debootstrap redis-cli:redis-tools docker:docker.io
 	'docker-compose|/usr/libexec/docker/cli-plugins/docker-compose|/usr/lib/docker/cli-plugins/docker-compose:docker-compose'
+)
+readonly for_release=(
+	ip:iproute2 nft:nftables promtool:prometheus nginx:nginx
+	'postgres|/usr/lib/postgresql/*/bin/postgres:postgresql'
 )
 
 say() { printf 'setup: %s\n' "$*" >&2; }
@@ -92,26 +93,28 @@ check_go() {
 }
 
 main() {
-	local lists=("${needed[@]}") packages item
-	case ${1:-} in
-	--only)
-		lists=()
-		for item in "${needed[@]}" "${for_root[@]}" "${for_ci[@]}"; do
-			[[ ,$2, != *,"${item##*:}",* ]] || lists+=("$item")
-		done
-		((${#lists[@]} > 0)) || die "--only $2: there are no such packages in this script's lists"
-		shift 2
-		;;
-	--ci)
-		lists+=("${for_root[@]}" "${for_ci[@]}")
+	local lists=("${for_test[@]}") packages item option=""
+	if [[ ${1:-} == --* ]]; then
+		option=$1
 		shift
-		check_go
+	fi
+	case $option in
+	"") ;;
+	--race) lists+=("${for_race[@]}") ;;
+	--ci) lists+=("${for_race[@]}" "${for_ci[@]}") ;;
+	--release) lists+=("${for_race[@]}" "${for_ci[@]}" "${for_release[@]}") ;;
+	--only)
+		(($# > 0)) || die "--only needs a list of packages, such as --only redis-server"
+		lists=()
+		for item in "${for_test[@]}" "${for_race[@]}" "${for_ci[@]}" "${for_release[@]}"; do
+			[[ ,$1, != *,"${item##*:}",* ]] || lists+=("$item")
+		done
+		((${#lists[@]} > 0)) || die "--only $1: there are no such packages in this script's lists"
+		shift
 		;;
-	*)
-		if ((EUID == 0)) && command -v apt-get >/dev/null; then lists+=("${for_root[@]}"); fi
-		check_go
-		;;
+	*) die "unknown option $option; use --race, --ci, --release or --only" ;;
 	esac
+	[[ $option == --only ]] || check_go
 	mapfile -t packages < <(missing "${lists[@]}")
 	((${#packages[@]} == 0)) || install "${packages[@]}"
 	if (($# > 0)); then exec "$@"; fi

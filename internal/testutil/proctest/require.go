@@ -12,7 +12,7 @@ import (
 func SkipIfShort(t testing.TB, reason string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skipf("-short: the test %s; make test-all runs it", reason)
+		t.Skipf("-short: the test %s; run it without -short", reason)
 	}
 }
 

@@ -76,20 +76,6 @@ func command(addr, line string) string {
 	return string(body)
 }
 
-// Eventually polls until ok returns true. It fails the test if that takes longer than limit.
-func Eventually(t testing.TB, limit time.Duration, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(limit)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out after %v waiting until %s", limit, what)
-		}
-		<-tick.C
-	}
-}
-
 // Sentinels is a Redis Sentinel deployment with a primary, its replicas and three sentinels.
 type Sentinels struct {
 	Primary  *Redis // the initial primary
