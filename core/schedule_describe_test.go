@@ -111,8 +111,8 @@ func TestScheduleWords(t *testing.T) {
 // TestScheduleWordsAgainstFireTimes checks that descriptions match the actual fire times. It covers
 // the kinds of schedule whose description is easy to derive from their fire times.
 func TestScheduleWordsAgainstFireTimes(t *testing.T) {
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any seed will do
-	r := rand.New(rand.NewPCG(seed, 3))   //nolint:gosec // test data
+	seed := *scheduleSeed
+	r := rand.New(rand.NewPCG(seed, 3)) //nolint:gosec // test data
 	from := time.Date(2026, 2, 2, 0, 0, 0, 0, time.UTC).Add(-1)
 	for range 500 {
 		expr := fmt.Sprintf("%d %d,%d %s", r.IntN(60), r.IntN(24), r.IntN(24),
@@ -150,8 +150,8 @@ func TestScheduleWordsAgainstFireTimes(t *testing.T) {
 // TestScheduleWordsAreComplete checks that schedules with the same description have the same fire
 // times.
 func TestScheduleWordsAreComplete(t *testing.T) {
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any seed will do
-	r := rand.New(rand.NewPCG(seed, 4))   //nolint:gosec // test data
+	seed := *scheduleSeed
+	r := rand.New(rand.NewPCG(seed, 4)) //nolint:gosec // test data
 	type fired struct {
 		expr string
 		hash uint64

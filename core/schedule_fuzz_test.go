@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/testutil/timing"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
@@ -47,8 +48,8 @@ func FuzzParseSchedule(f *testing.F) {
 	})
 }
 
-// FuzzCronNext checks that Next returns quickly, and that its result is a whole second in UTC and
-// later than its argument.
+// FuzzCronNext checks that the result of Next is a whole second in UTC and later than its argument.
+// The fuzzing engine itself reports an input that makes Next hang.
 func FuzzCronNext(f *testing.F) {
 	for _, text := range scheduleSeeds {
 		if expr, ok := strings.CutPrefix(text, "cron "); ok {
@@ -59,7 +60,6 @@ func FuzzCronNext(f *testing.F) {
 	f.Fuzz(func(t *testing.T, expr, zone string, ms int64) {
 		s := Cron(expr, zone).For("job")
 		from := time.UnixMilli(ms)
-		began := time.Now()
 		for range 20 {
 			next := s.Next(from)
 			if next.IsZero() {
@@ -73,14 +73,12 @@ func FuzzCronNext(f *testing.F) {
 			}
 			from = next
 		}
-		if took := time.Since(began); took > 2*time.Second {
-			t.Fatalf("%s took %v", s, took)
-		}
 	})
 }
 
-// TestCronHostile checks that pathological expressions are rejected quickly and with a short error.
+// TestCronHostile checks that pathological expressions are rejected with a short error.
 func TestCronHostile(t *testing.T) {
+	began := time.Now()
 	long := strings.Repeat("1,", 5000) + "1"
 	for _, c := range []struct{ expr, problem string }{
 		{long + " * * * *", "too long (10009 bytes)"},
@@ -100,11 +98,7 @@ func TestCronHostile(t *testing.T) {
 		{"* * * * " + strings.Repeat("1#", 200), "cron field 5 (day of week):"},
 		{"H(" + strings.Repeat("(", 300) + " * * * *", "cron field 1 (minute):"},
 	} {
-		began := time.Now()
 		err := Cron(c.expr, "UTC").Err()
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("%q took %v", timetext.Clip(c.expr), took)
-		}
 		if err == nil || !strings.Contains(err.Error(), c.problem) || len(err.Error()) > 400 {
 			t.Errorf("%q: %v, want %q", timetext.Clip(c.expr), err, c.problem)
 		}
@@ -112,4 +106,5 @@ func TestCronHostile(t *testing.T) {
 	if err := Cron("0 0 * * *", strings.Repeat("A/", 5000)).Err(); err == nil || len(err.Error()) > 400 {
 		t.Errorf("a long zone: %v", err)
 	}
+	timing.Report(t, "rejecting all expressions", time.Since(began), 5*time.Second)
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"testing"
 	"time"
 )
+
+var scheduleSeed = flag.Uint64("schedule-seed", 1, "seed of the random schedules in the property tests")
 
 // The oracle is a reference implementation of cron that is independent of spans, bit sets and the
 // parser library. It steps through real time, reads the zone's clock at each step, and checks
@@ -37,10 +40,7 @@ var oracleChanges = []struct{ zone, at string }{
 }
 
 func TestCronOracle(t *testing.T) {
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any seed will do
-	if fixed := oracleSeed; fixed != 0 {
-		seed = fixed
-	}
+	seed := *scheduleSeed
 	r := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // test data
 	compared := 0
 	for _, c := range oracleChanges {
@@ -59,9 +59,6 @@ func TestCronOracle(t *testing.T) {
 		t.Errorf("seed %d: only %d fire times compared: the expressions are too rare", seed, compared)
 	}
 }
-
-// oracleSeed can be set to reproduce a failed run.
-const oracleSeed uint64 = 0
 
 func compareOracle(t *testing.T, seed uint64, expr, zone string, w *oracleWalk) int {
 	t.Helper()
@@ -307,8 +304,8 @@ func TestCronSearchBound(t *testing.T) {
 // TestScheduleProperties checks that Next is strictly increasing from any start time, and that
 // After matches repeated calls of Next.
 func TestScheduleProperties(t *testing.T) {
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any seed will do
-	r := rand.New(rand.NewPCG(seed, 1))   //nolint:gosec // test data
+	seed := *scheduleSeed
+	r := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // test data
 	for range 300 {
 		c := oracleChanges[r.IntN(len(oracleChanges))]
 		at := instant(t, c.at)

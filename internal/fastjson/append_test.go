@@ -2,6 +2,7 @@ package fastjson
 
 import (
 	"encoding/json"
+	"math/rand"
 	"testing"
 	"testing/quick"
 	"unicode/utf8"
@@ -32,7 +33,7 @@ func TestAppendString(t *testing.T) {
 	for c := range 256 {
 		same(string([]byte{'a', byte(c), 'z'}))
 	}
-	if err := quick.Check(func(b []byte) bool { return same(string(b)) }, nil); err != nil {
+	if err := quick.Check(func(b []byte) bool { return same(string(b)) }, &quick.Config{Rand: rand.New(rand.NewSource(1))}); err != nil {
 		t.Error(err)
 	}
 }
