@@ -46,7 +46,7 @@ func (s *meteredStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record,
 
 func (s *meteredStore) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
 	if strings.HasPrefix(q.Prefix, "job/") {
-		time.Sleep(s.delay)
+		<-time.After(s.delay)
 	}
 	list, err := s.Store.List(ctx, q)
 	return metered(s, list, err)
@@ -96,7 +96,7 @@ func (b *fixture) putUsers(n int, edit func(i int, j *core.Job)) {
 // advanceTime advances the fake clock of a synctest bubble by d. It also waits for the work that is
 // due at the same instant, such as a heartbeat, so that goroutine order does not affect the test.
 func advanceTime(d time.Duration) {
-	time.Sleep(d)
+	<-time.After(d)
 	synctest.Wait()
 }
 

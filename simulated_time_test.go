@@ -73,3 +73,22 @@ func TestC(t *testing.T) { f := func() { time.Sleep(4) }; f() }
 		t.Errorf("sleeps are found in lines %d, want 2, 3 and 4", lines)
 	}
 }
+
+// TestBubblesAreGuarded requires bubble.Test in place of synctest.Test, which can crash the race
+// detector.
+func TestBubblesAreGuarded(t *testing.T) {
+	t.Parallel()
+	files, fset := sources(t)
+	var callers []string
+	for _, s := range files {
+		ast.Inspect(s.file, func(n ast.Node) bool {
+			if name, ok := n.(*ast.SelectorExpr); ok && types.ExprString(name) == "synctest.Test" {
+				callers = append(callers, fset.Position(n.Pos()).Filename)
+			}
+			return true
+		})
+	}
+	if want := []string{"internal/testutil/bubble/bubble.go"}; !slices.Equal(callers, want) {
+		t.Errorf("synctest.Test is used in %v, want only %v; use bubble.Test instead", callers, want)
+	}
+}
