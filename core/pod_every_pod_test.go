@@ -141,7 +141,7 @@ func TestEveryPodQueuesRequestedRuns(t *testing.T) {
 	})
 }
 
-func TestEveryPodReaches200Pods(t *testing.T) {
+func TestRelease_EveryPodReaches200Pods(t *testing.T) {
 	withPods(t, 200, slowJob("each", 200*time.Millisecond), func(_ *testing.T, c *cluster) {
 		c.put(core.Job{ID: "each", Handler: "work", Schedule: core.Manual(), EveryPod: core.AllPods})
 		c.runNow("each")

@@ -99,7 +99,7 @@ func (s writeMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, err
 }
 
 // The tasks in a long line cost nothing while they wait, start in order, and outlive their pods.
-func TestLongLineOfWaitingTasks(t *testing.T) {
+func TestRelease_LongLineOfWaitingTasks(t *testing.T) {
 	for name, limit := range map[string]core.Task{
 		"rate":        {Group: "api", GroupRate: core.Rate{Starts: 100, Per: time.Minute}},
 		"concurrency": {Group: "api", GroupLimit: 5},

@@ -40,7 +40,7 @@ func TestOnePodHasEachEntry(t *testing.T) {
 
 // When many jobs fire every second, they stay evenly assigned to the same pods. A pod that was late
 // once hands back the extra jobs that it kept.
-func TestManyJobsStayWithTheirPods(t *testing.T) {
+func TestRelease_ManyJobsStayWithTheirPods(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const n = 2400
 		c := newCluster(t)
