@@ -65,7 +65,7 @@ func TestExtraPrivileges(t *testing.T) {
 }
 
 // TestRelease_PrivilegeToWait is like TestExtraPrivileges, for the setting that needs a replica.
-func TestRelease_PrivilegeToWait(t *testing.T) {
+func TestRelease_PrivilegeToWait(t *testing.T) { //nolint:tparallel // the subtests change the same user
 	t.Parallel()
 	r := proctest.StartRedis(t)
 	proctest.StartReplica(t, r.Addr)

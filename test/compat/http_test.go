@@ -140,12 +140,13 @@ func checkKept(t *testing.T, what string, least int, before, after []string) {
 type api string
 
 // startAPI starts a pod on which a job has failed after a retry, so that every metric has a sample.
+// The successful job takes more than a millisecond, because responses omit a duration of zero.
 func startAPI(t *testing.T, bin string) api {
 	t.Helper()
 	x, addr := newScenario(t, redisStore(t)), proctest.QuietAddr(t)
 	startServing(t, bin, x.s, "pod", "--http", addr)
 	x.do(bin, `job add fails --schedule manual --group db --retry-max 1 --retry-delay 100ms -- sh -c "echo broken; exit 3"
-		job add works --schedule manual --handler log
+		job add works --schedule manual -- sleep 0.01
 		job run fails
 		job run works`)
 	x.pending(bin, 0, "fails", "works")

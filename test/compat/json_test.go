@@ -7,6 +7,10 @@ import (
 	"testing"
 )
 
+// loadFields appear in a response only if the machine was slow. The comparison of the OpenAPI
+// descriptions checks that they still exist.
+var loadFields = []string{"late_ms", "skew_ms"}
+
 // lacks returns the incompatibilities between two JSON values: fields of before that are missing
 // from after or have a different type. If same is true, the values must also be equal, except in
 // the fields named in changing.
@@ -21,6 +25,7 @@ func lacks(path string, before, after any, same bool, changing ...string) []stri
 		for _, name := range slices.Sorted(maps.Keys(b)) {
 			v, ok := a[name]
 			switch {
+			case !ok && slices.Contains(loadFields, name):
 			case !ok:
 				all = append(all, path+"."+name+" is gone")
 			case slices.Contains(changing, name):
