@@ -12,16 +12,21 @@ ARG GONOSUMDB
 ARG GOPRIVATE
 ARG GOFLAGS
 
-# Compile the standard library in its own layer first. It accounts for more than half of the build
-# time and does not depend on belfry's source or modules. The flags must match the build below.
 ENV CGO_ENABLED=0
-RUN go build -trimpath net/http
-
 WORKDIR /src
 
-# Download the modules in their own layer, so that a source change does not download them again.
+# Download the modules and compile the largest dependencies in their own layer. They account for
+# most of the build time and do not depend on belfry's source. The flags must match the build below.
 COPY go.mod go.sum ./
-RUN go mod download
+RUN go mod download && go build -trimpath \
+    github.com/hashicorp/raft-boltdb/v2 \
+    github.com/minio/minio-go/v7 \
+    github.com/prometheus/client_golang/prometheus/promhttp \
+    github.com/redis/go-redis/v9 \
+    github.com/urfave/cli/v2 \
+    github.com/wneessen/go-mail \
+    go.etcd.io/etcd/client/v3 \
+    go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc
 
 COPY . .
 
