@@ -104,11 +104,12 @@ test: setup short ## short, then the store contract on real Redis, etcd and Raft
 		awk '{ print } /no tests to run/ { missing = 1 } END { exit missing }'
 	go run ./cli/belfry demo --every 1s --for 5s --wait 2m --http ""
 
-# core comes first, because it takes longest.
+# core comes first, because it takes longest. Its slowest test without goroutines, TestStepProperties,
+# runs only in `make short`.
 .PHONY: test-race
 test-race: $(GOTESTSUM) ## CI tier: the concurrent packages with the race detector, also on real servers
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) $(CI_TIER) -race -p 3 ./core $(RACED)
+	@$(test-env); $(RUN_TESTS) -skip '^TestRelease_|^TestStepProperties$$' -race -p 3 ./core $(RACED)
 
 .PHONY: test-system
 test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI, the browser tests and compatibility with the latest release
@@ -291,8 +292,8 @@ bench-peers: ## run the benchmark workload on other Go schedulers, with PEERS_FL
 	go run -C bench/peers . $(PEERS_FLAGS)
 
 .PHONY: test-peers
-test-peers: ## vet the benchmark module for other schedulers, and run its tests that need no server
-	cd bench/peers && go vet ./... && go test -short -shuffle=on ./...
+test-peers: ## release tier: the benchmark module for other schedulers
+	cd bench/peers && go vet ./... && go test -shuffle=on -timeout 25m ./...
 
 .PHONY: microbench
 microbench: ## benchmark the hot functions and the Redis script, with allocation counts

@@ -9,17 +9,13 @@ import (
 	"testing"
 )
 
-var games = flag.Uint64("games", 600, "number of random move sequences in TestStepProperties; -short runs a quarter of them")
+var games = flag.Uint64("games", 600, "number of random move sequences in TestStepProperties")
 
 // TestStepProperties applies seeded random sequences of moves to one record. The moves include
 // steps on stale copies, skewed clocks, crashed and stalled pods, lost completions, administrative
 // requests and clock jumps of weeks. An invariantChecker and an oracle check every step.
 func TestStepProperties(t *testing.T) {
-	n := *games
-	if testing.Short() {
-		n /= 4
-	}
-	for seed := uint64(1); seed <= n; seed++ {
+	for seed := uint64(1); seed <= *games; seed++ {
 		if err := tryMoves(seed); err != nil {
 			t.Fatal(err)
 		}

@@ -32,10 +32,10 @@ func measured(t *testing.T, args ...string) *figure.File {
 	return file
 }
 
-// TestRelease_Peers runs every peer against a real server. It checks that the jobs ran, that the
+// TestPeers runs every peer against a real server. It checks that the jobs ran, that the
 // figures are valid and that they agree with the execution log. It tolerates late, missing and
 // duplicate executions.
-func TestRelease_Peers(t *testing.T) {
+func TestPeers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and takes 10 seconds per peer")
 	}
@@ -71,8 +71,8 @@ func measuredTasks(t *testing.T, name string) figure.Figure {
 	return x
 }
 
-// TestRelease_OneOffTasks runs the task benchmark on asynq and River.
-func TestRelease_OneOffTasks(t *testing.T) {
+// TestOneOffTasks runs the task benchmark on asynq and River.
+func TestOneOffTasks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
