@@ -101,7 +101,8 @@ func (e *MissedWindowError) Error() string { return e.err.Error() }
 // none. first is the job's first fire time in the window.
 //
 // The job's next fire time is not enough, because pods may have claimed or skipped earlier fire times
-// between the write and the read of the job.
+// between the write and the read of the job. If the job's history no longer has all of its outcomes,
+// the start follows from the time at which the job was stored.
 func firstStoredFire(job *core.JobStatus, first time.Time) time.Time {
 	earliest, schedule := job.Next, job.Schedule.For(job.ID)
 	include := func(fire time.Time) {
@@ -116,7 +117,25 @@ func firstStoredFire(job *core.JobStatus, first time.Time) time.Time {
 	for i := range job.Recent {
 		include(job.Recent[i].Fire)
 	}
+	if job.Paused == nil && historyIsTruncated(job) {
+		fire := first
+		if !fire.After(job.Defined) {
+			fire = schedule.Next(job.Defined)
+		}
+		if !fire.After(job.NotAfter) {
+			include(fire)
+		}
+	}
 	return earliest
+}
+
+// historyIsTruncated reports whether the job has counted outcomes that its history does not contain.
+func historyIsTruncated(job *core.JobStatus) bool {
+	known := job.Counts.Pending
+	for i := range job.Recent {
+		known += uint64(job.Recent[i].Count) //nolint:gosec // a count is never negative
+	}
+	return known < job.Counts.Fires
 }
 
 // maxTakeOvers is how many times a run can be restarted after its pod dies under

@@ -1,12 +1,15 @@
 package execlog
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/all"
+	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
@@ -104,6 +107,80 @@ func TestWindowReplacesEarlierWindow(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A slowStore delays its response to each write that changes a job.
+type slowStore struct {
+	core.Store
+
+	delay time.Duration
+}
+
+func (s slowStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	applied, err := s.Store.Apply(ctx, ops)
+	if slices.ContainsFunc(ops, func(op core.Op) bool { return strings.HasPrefix(op.Old.Key, "job/") }) {
+		time.Sleep(s.delay)
+	}
+	return applied, err
+}
+
+// TestWindowExpectsRunsBeyondHistory checks that Put expects every run even if ten fire times, more
+// than the job's history keeps, finish between the write and the read of the job.
+func TestWindowExpectsRunsBeyondHistory(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		keep int
+		late time.Duration // time between creating the window and storing the job
+		runs int
+	}{
+		"default history": {runs: 10},
+		"no history":      {keep: -1, runs: 10},
+		"stored late":     {late: leadIn + 2500*time.Millisecond, runs: 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				data := memory.New()
+				defer startPod(t, data.Connect())()
+				s, err := core.New(slowStore{Store: data.Connect(), delay: 15 * time.Second}, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				w := NewWindow(time.Now(), 10*time.Second)
+				time.Sleep(c.late)
+				run, err := w.Put(t.Context(), s, []core.Job{{ID: "a", Handler: "record", Schedule: core.Every(time.Second), Keep: c.keep}}, 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+				status, err := s.Job(t.Context(), "a")
+				if err != nil || status.Counts.Succeeded != uint64(c.runs) {
+					t.Fatalf("got %+v, %v; want %d runs", status.Counts, err, c.runs)
+				}
+				if want := w.From.Add(time.Duration(10-c.runs) * time.Second); !run.Jobs[0].From.Equal(want) {
+					t.Errorf("runs are expected from %s, want %s", explain.UTC(run.Jobs[0].From), explain.UTC(want))
+				}
+			})
+		})
+	}
+}
+
+// startPod runs a pod with a "record" handler that does nothing, until stop is called.
+func startPod(t *testing.T, store core.Store) (stop func()) {
+	t.Helper()
+	pod, err := core.New(store, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod.Handle("record", func(context.Context, core.Run) error { return nil })
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- pod.Run(ctx) }()
+	return func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 func TestWindowRejectsJobThatNeverFires(t *testing.T) {
