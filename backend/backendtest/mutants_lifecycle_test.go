@@ -55,6 +55,7 @@ func watchMutants() []mutant {
 		})},
 		{"watch holds up writers", "watch never holds up a writer", blocksWriters},
 		{"watch slows down writers", "watch never holds up a writer", slowsWriters},
+		{"watch holds up one writer for a minute", "watch never holds up a writer", blocksOneWriter},
 		{"watch reports sessions with a key", "watch sessions", onWatch(func(ctx context.Context, s *memory.Store, fn func(core.Change)) error {
 			return s.Watch(ctx, func(c core.Change) {
 				if c.Key == "" {
@@ -99,13 +100,23 @@ func blocksWriters(s *memory.Store, _ *shared) core.Store {
 
 // slowsWriters delays each batch by a second while the watcher's callback is running.
 func slowsWriters(s *memory.Store, _ *shared) core.Store {
+	return delaysWriters(s, func() { <-time.After(time.Second) })
+}
+
+// blocksOneWriter delays a single batch by a minute while the watcher's callback is running.
+func blocksOneWriter(s *memory.Store, _ *shared) core.Store {
+	return delaysWriters(s, sync.OnceFunc(func() { <-time.After(time.Minute) }))
+}
+
+// delaysWriters calls delay before each batch while the watcher's callback is running.
+func delaysWriters(s *memory.Store, delay func()) core.Store {
 	var inCallback atomic.Bool
 	return &wrapper{
 		Store: s,
 		apply: func(ctx context.Context, ops []core.Op) (core.Applied, error) {
 			<-time.After(time.Millisecond) // lets the watcher catch up
 			if inCallback.Load() {
-				<-time.After(time.Second)
+				delay()
 			}
 			return s.Apply(ctx, ops)
 		},

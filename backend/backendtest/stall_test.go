@@ -26,8 +26,9 @@ type stallingStore struct {
 
 // A stallingServer is the state that the connections of a stallingStore share.
 type stallingServer struct {
-	countdown atomic.Int64 // calls until the stall
-	expiry    sync.Map     // when each session is dropped, by ID
+	length    time.Duration // of the stall
+	countdown atomic.Int64  // calls until the stall
+	expiry    sync.Map      // when each session is dropped, by ID
 }
 
 // respond stalls if this is the chosen call, and reports whether it did.
@@ -36,7 +37,7 @@ func (s *stallingServer) respond(ctx context.Context) bool {
 		return false
 	}
 	select {
-	case <-time.After(stallLength):
+	case <-time.After(s.length):
 	case <-ctx.Done():
 	}
 	return true
@@ -81,7 +82,10 @@ func TestStallIsNotAViolation(t *testing.T) {
 			t.Parallel()
 			for call := range int64(3) {
 				bubble.Test(t, func(t *testing.T) {
-					var server stallingServer
+					server := stallingServer{length: stallLength}
+					if c.Name == "watch never holds up a writer" { // a longer stall looks like a blocked writer
+						server.length = batchTimeout - time.Second
+					}
 					server.countdown.Store(call + 1)
 					place := placeOf(func(s *memory.Store, _ *shared) core.Store { return &stallingStore{Store: s, server: &server} })
 					if err := c.Check(t.Context(), place); err != nil {

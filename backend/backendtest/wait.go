@@ -41,11 +41,14 @@ func (e *env) wait(d time.Duration) error {
 // closed. Time during which this process was stalled does not count.
 const returnTimeout = 5 * time.Second
 
-// closesPromptly reports whether done is closed within returnTimeout. It counts short sleeps
-// instead of reading the clock, so a stall of any length uses up only one of them.
-func closesPromptly(done <-chan struct{}) bool {
+// closesPromptly reports whether done is closed within returnTimeout.
+func closesPromptly(done <-chan struct{}) bool { return closesWithin(returnTimeout, done) }
+
+// closesWithin reports whether done is closed within limit. It counts short sleeps instead of
+// reading the clock, so a stall of any length uses up only one of them.
+func closesWithin(limit time.Duration, done <-chan struct{}) bool {
 	const sleep = 50 * time.Millisecond
-	for range returnTimeout / sleep {
+	for range limit / sleep {
 		select {
 		case <-done:
 			return true
@@ -56,9 +59,12 @@ func closesPromptly(done <-chan struct{}) bool {
 }
 
 // returnsPromptly calls fn and reports whether it returned within returnTimeout.
-func returnsPromptly(fn func()) bool {
+func returnsPromptly(fn func()) bool { return returnsWithin(returnTimeout, fn) }
+
+// returnsWithin calls fn and reports whether it returned within limit, as measured by closesWithin.
+func returnsWithin(limit time.Duration, fn func()) bool {
 	done, prompt := make(chan struct{}), make(chan bool, 1)
-	go func() { prompt <- closesPromptly(done) }()
+	go func() { prompt <- closesWithin(limit, done) }()
 	fn()
 	close(done)
 	return <-prompt

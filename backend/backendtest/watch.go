@@ -240,8 +240,13 @@ func watchEnds(e *env) error {
 	return nil
 }
 
-// watchSlow checks that a blocked watcher does not slow down writers. Slow writes count against the
-// store only if they become fast once the watcher is released, because the machine may be busy.
+// batchTimeout is how long one batch of watchSlow may take. Time during which this process was
+// stalled does not count.
+const batchTimeout = 20 * time.Second
+
+// watchSlow checks that a blocked watcher does not slow down writers. No batch may exceed
+// batchTimeout. Shorter delays count against the store only if writes become fast once the watcher
+// is released, because the machine may be busy.
 func watchSlow(e *env) (err error) {
 	released := make(chan struct{})
 	release := sync.OnceFunc(func() { close(released) })
@@ -266,7 +271,7 @@ func watchSlow(e *env) (err error) {
 }
 
 // announceBatches writes n batches of 100 announced changes and returns the duration of the fastest
-// batch.
+// batch. It returns an error if a batch exceeds batchTimeout.
 func (e *env) announceBatches(prefix string, n int) (time.Duration, error) {
 	fastest := caseTimeout
 	for i := range n {
@@ -277,7 +282,11 @@ func (e *env) announceBatches(prefix string, n int) (time.Duration, error) {
 			ops = append(ops, op)
 		}
 		begin := time.Now()
-		if _, err := e.mustApplyAll(e.store, ops); err != nil {
+		var err error
+		if !returnsWithin(batchTimeout, func() { _, err = e.mustApplyAll(e.store, ops) }) {
+			return 0, fmt.Errorf("watch: a batch of 100 announced changes took more than %v", batchTimeout)
+		}
+		if err != nil {
 			return 0, err
 		}
 		fastest = min(fastest, time.Since(begin))
