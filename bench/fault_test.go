@@ -75,6 +75,10 @@ func TestRelease_FaultsOnRedis(t *testing.T) {
 	for want, f := range map[string]Fault{"sent SIGKILL to pod-2 (one of 3 pods)": {}, "froze redis with SIGSTOP for 700ms": {Freeze: 700 * time.Millisecond}} {
 		c := configForTest("start:redis")
 		c.Programs = programs
+		check := checkSafety
+		if f.Freeze == 0 {
+			c.Command, check = commandWithDefaultTTL, checkSafetyAfterKill
+		}
 		rep, err := RunFault(t.Context(), c, w, f)
 		if err != nil {
 			t.Fatal(err)
@@ -82,7 +86,10 @@ func TestRelease_FaultsOnRedis(t *testing.T) {
 		if rep.Fault == nil || rep.Fault.What != want || rep.Fault.GapMS <= 0 || rep.Cost.PodsCPUSeconds != nil {
 			t.Fatalf("want %s: %+v, costs %+v", want, rep.Fault, rep.Cost)
 		}
-		checkTriggers(t, rep.Measures(), 100)
+		if err := check(rep.Measures(), 100); err != nil {
+			t.Errorf("%s: %v", want, err)
+		}
+		reportPunctuality(t, rep.Measures())
 		if rep.Triggers.Executions == 0 && rep.Counts.Succeeded == 0 {
 			t.Errorf("%s: nothing ran: %+v", want, rep.Counts)
 		}

@@ -1,12 +1,14 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"runtime/metrics"
 	"strconv"
@@ -24,6 +26,10 @@ const (
 
 	// drainFor is added to the handler time to give a stopping pod's drain timeout.
 	drainFor = 5 * time.Second
+
+	// envSessionTTL names the environment variable that overrides the pods' session TTL. Tests set
+	// a long TTL, so that a stalled machine cannot make a pod lose its runs.
+	envSessionTTL = "BELFRY_BENCH_SESSION_TTL"
 )
 
 // errInputClosed means that a host's input was closed before the host received a stop request.
@@ -194,9 +200,13 @@ func (h *host) start(ctx context.Context) (*readyResponse, error) {
 
 // run starts pod n.
 func (h *host) run(ctx context.Context, n int) error {
+	ttl, err := time.ParseDuration(cmp.Or(os.Getenv(envSessionTTL), "0s"))
+	if err != nil {
+		return fmt.Errorf("%s: %w; use a duration such as 2m", envSessionTTL, err)
+	}
 	w := &h.config.Workload
 	s, err := core.New(h.store, &core.Options{
-		Name: podName(n), Concurrency: w.Concurrency, Queues: []string{h.config.Run}, Drain: w.Handler + drainFor, Logger: h.log,
+		Name: podName(n), Concurrency: w.Concurrency, Queues: []string{h.config.Run}, Drain: w.Handler + drainFor, SessionTTL: ttl, Logger: h.log,
 	})
 	if err != nil {
 		return err

@@ -57,14 +57,21 @@ func hostForTest(open backend.Opener) int {
 }
 
 // commandForTest returns a Config.Command that runs the test binary as a host process. The kind is
-// a value of envHost.
+// a value of envHost. The session TTL is so long that load cannot cause a lost run.
 func commandForTest(kind string) func(ctx context.Context) *exec.Cmd {
 	return func(ctx context.Context) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, os.Args[0])
-		cmd.Env = append(os.Environ(), envParent+"=", envHost+"="+kind, "GORACE="+proctest.QuickExit)
+		cmd.Env = append(os.Environ(), envParent+"=", envHost+"="+kind, envSessionTTL+"="+waitfor.Limit.String(), "GORACE="+proctest.QuickExit)
 		cmd.Stderr = os.Stderr
 		return cmd
 	}
+}
+
+// commandWithDefaultTTL is a Config.Command for tests in which pods take over from a killed pod.
+func commandWithDefaultTTL(ctx context.Context) *exec.Cmd {
+	cmd := commandForTest("sound")(ctx)
+	cmd.Env = append(cmd.Env, envSessionTTL+"=")
+	return cmd
 }
 
 func configForTest(address string) Config {

@@ -43,8 +43,17 @@ func runPatiently(t *testing.T, c Config, w Workload) *Report {
 }
 
 // checkSafety returns an error unless each of the expected triggers either ran once, in order and
-// not early, or has a recorded cause for not running. Unlike Report.OK, it does not depend on load.
+// not early, or was skipped or is still pending. Unlike Report.OK, it does not depend on load.
 func checkSafety(m figure.Measures, expected float64) error {
+	err := checkSafetyAfterKill(m, expected)
+	if n, ok := m[figure.MissingLost]; !ok || n != 0 {
+		return errors.Join(err, fmt.Errorf("%s is not 0 in %v", figure.MissingLost, m))
+	}
+	return err
+}
+
+// checkSafetyAfterKill is like checkSafety, but accepts triggers that are recorded as lost.
+func checkSafetyAfterKill(m figure.Measures, expected float64) error {
 	var wrong []error
 	for _, name := range []figure.Measure{figure.Duplicates, figure.Unexpected, figure.Disorder, figure.Early, figure.MissingUnexplained} {
 		if n, ok := m[name]; !ok || n != 0 {
@@ -63,7 +72,13 @@ func checkTriggers(t *testing.T, m figure.Measures, expected float64) {
 	if err := checkSafety(m, expected); err != nil {
 		t.Error(err)
 	}
-	timing.Reportf(t, "%v of %v triggers did not start in time; worst lateness of the others: %.0f ms", m[figure.Missing], expected, m[figure.LateMax])
+	reportPunctuality(t, m)
+}
+
+// reportPunctuality reports the missing triggers and the worst lateness as figures.
+func reportPunctuality(t *testing.T, m figure.Measures) {
+	t.Helper()
+	timing.Reportf(t, "%v of %v triggers did not start in time; worst lateness of the others: %.0f ms", m[figure.Missing], m[figure.Expected], m[figure.LateMax])
 }
 
 // punctual reports whether the triggers ran on time. If they did not, their work may fall outside the
@@ -129,6 +144,7 @@ func TestCheckSafety(t *testing.T) {
 		"late":        {Report{Triggers: Triggers{Executions: 10}, Lateness: Lateness{Max: 60_000}}, true},
 		"pending":     {Report{Triggers: Triggers{Executions: 9, Missing: 1}, MissingByCause: &MissingByCause{Pending: 1}}, true},
 		"unexplained": {Report{Triggers: Triggers{Executions: 9, Missing: 1}, MissingByCause: &MissingByCause{Unexplained: 1}}, false},
+		"lost":        {Report{Triggers: Triggers{Executions: 9, Missing: 1}, MissingByCause: &MissingByCause{Lost: 1}}, false},
 		"duplicate":   {Report{Triggers: Triggers{Executions: 11, Duplicates: 1}}, false},
 		"early":       {Report{Triggers: Triggers{Executions: 10, Early: 1}}, false},
 	} {

@@ -90,13 +90,15 @@ func heartbeats(ts *testscript.TestScript, neg bool, args []string) {
 	})
 }
 
-// lateTriggers matches the line of a benchmark report, with or without --pages, that counts triggers
-// that did not start in time.
-var lateTriggers = regexp.MustCompile(`(?m)^triggers .* [1-9]\d* missing.*|^missing, twice .* [1-9]\d*, .*`)
+// lateTriggers matches the line of a benchmark report that counts triggers that did not start in
+// time. The report can be text, with or without --pages, or JSON.
+var lateTriggers = regexp.MustCompile(`(?m)^triggers .* [1-9]\d* missing.*|^missing, twice .* [1-9]\d*, .*|"missing": [1-9]\d*`)
 
 // wrongTriggers matches the counts in a benchmark report that load cannot cause.
 var wrongTriggers = regexp.MustCompile(
-	`(?m) [1-9]\d* (duplicated|unexpected|with a fencing token out of order|started early|unexplained)|^missing, twice .*, [1-9]\d*`)
+	`(?m) [1-9]\d* (duplicated|unexpected|with a fencing token out of order|started early|recorded as lost|unexplained)` +
+		`|^missing, twice .*, [1-9]\d*` +
+		`|"(duplicates|unexpected|disorder|early|lost|unexplained)": [1-9]\d*`)
 
 // benchmark is a script command that runs "belfry bench" in real time, as in "benchmark --pods 2".
 // A match of wrongTriggers fails the script. A busy machine may skip or delay triggers, which is

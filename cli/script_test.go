@@ -57,6 +57,7 @@ const patientDir = "patient"
 // patientWrapper is the "belfry" that scripts run. It raises the timeouts that a busy machine could
 // exceed. A script's own flags come later, so they take precedence.
 const patientWrapper = `#!/bin/sh
+export BELFRY_BENCH_SESSION_TTL=%[1]v
 case $1 in
 '' | -* | help | __complete | bench-host) ;;
 pod) shift; set -- pod --wait %[1]v --session-ttl %[1]v "$@" ;;
