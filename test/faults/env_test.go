@@ -15,7 +15,9 @@ import (
 const (
 	faultJobs       = 120                    // number of jobs; each fires once per second at its own offset
 	shortTTL        = 3 * time.Second        // session TTL if the fault should make sessions expire
-	usualTTL        = 10 * time.Second       // session TTL if no session should expire
+	longTTL         = time.Minute            // session TTL if no session may expire, even on a busy machine
+	longFreeze      = longTTL * 2 / 5        // a freeze that a session must survive
+	recoveryRuns    = 3                      // consecutive fire times that each job must run after the fault
 	warmup          = 5 * time.Second        // minimum time that the jobs run before the fault begins
 	recoveryTime    = 3 * time.Second        // target for the recovery after the fault ends
 	observationTime = 4 * time.Second        // time that the cluster is observed after recovery
@@ -58,6 +60,8 @@ type testEnv struct {
 	past []*proctest.Pod  // pods that have been replaced
 	jobs []core.JobStatus // job records at the end of the run
 
+	exited map[string]time.Time // by pod name, a time between the last exit and the next start
+
 	from       time.Time // first possible fire time
 	begin, end time.Time // period of the fault
 
@@ -92,7 +96,7 @@ type testBackend interface {
 // whether the test passes. Durations are only reported.
 func (f *fault) perform(t *testing.T, bin string) *result {
 	t.Helper()
-	s := &testEnv{fault: f, t: t, bin: bin, dir: t.TempDir()}
+	s := &testEnv{fault: f, t: t, bin: bin, dir: t.TempDir(), exited: map[string]time.Time{}}
 	s.prepare()
 	if f.setup != nil {
 		f.setup(s)
@@ -155,7 +159,7 @@ func (s *testEnv) ttl() time.Duration {
 	if s.sessionsExpire {
 		return shortTTL
 	}
-	return usualTTL
+	return longTTL
 }
 
 // start starts pod i.
@@ -171,6 +175,7 @@ func (s *testEnv) start(i int) *proctest.Pod {
 // restart replaces pod i, which has exited, with a new process.
 func (s *testEnv) restart(i int) {
 	s.past = append(s.past, s.pods[i])
+	s.exited[s.pods[i].Name] = time.Now()
 	s.pods[i] = s.start(i)
 }
 
@@ -224,6 +229,8 @@ func (s *testEnv) finish() {
 	for _, p := range s.pods {
 		if p.Running() {
 			p.Interrupt()
+		} else {
+			s.exited[p.Name] = time.Now()
 		}
 	}
 	for _, p := range s.pods {

@@ -53,11 +53,11 @@ func freezeFaults() []fault {
 			inject: func(s *testEnv) { s.freezeUntilTakenOver(s.pods[1]) },
 		},
 		{
-			name: "SIGSTOP for less than a TTL", description: "One of four pods is frozen for 4 s. The session TTL is 10 s.", duration: 4 * time.Second,
+			name: "SIGSTOP for less than a TTL", description: "One of four pods is frozen for 24 s. The session TTL is 60 s.", duration: longFreeze,
 			pods: [][]string{nil, {"--least", "300ms", "--most", "600ms"}, nil, nil},
 			inject: func(s *testEnv) {
 				s.pods[1].Pause()
-				<-time.After(4 * time.Second)
+				<-time.After(longFreeze)
 				s.pods[1].Resume()
 			},
 		},

@@ -136,12 +136,12 @@ func raftFreezes() []fault {
 			inject: func(s *testEnv) { s.freezeUntilTakenOver(s.pods[s.follower()]) },
 		},
 		{
-			name: "leader frozen for less than a TTL", description: "The leader is frozen with SIGSTOP for 4 s. The session TTL is 10 s.",
-			duration: 4 * time.Second, pods: raftPods(long...), raft: &raftNeeds{},
+			name: "leader frozen for less than a TTL", description: "The leader is frozen with SIGSTOP for 24 s. The session TTL is 60 s.",
+			duration: longFreeze, pods: raftPods(long...), raft: &raftNeeds{},
 			inject: func(s *testEnv) {
 				leader := s.pods[s.leader()]
 				leader.Pause()
-				<-time.After(4 * time.Second)
+				<-time.After(longFreeze)
 				leader.Resume()
 			},
 		},

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -11,19 +12,24 @@ import (
 
 // A logEntry is one line of a pod's JSON log.
 type logEntry struct {
-	Event   string `json:"event"` // event kind, if the line reports an event
-	Msg     string `json:"msg"`   // log message
-	Session string `json:"session"`
-	Error   string `json:"error"`
+	Time    time.Time `json:"time"`
+	Event   string    `json:"event"` // event kind, if the line reports an event
+	Msg     string    `json:"msg"`   // log message
+	Pod     string    `json:"pod"`
+	Session string    `json:"session"`
+	Job     string    `json:"job"`
+	Fire    time.Time `json:"fire"`
+	Outcome string    `json:"outcome"`
+	Error   string    `json:"error"`
 }
 
-// logged returns the pods' log lines whose event kind or message equals kind.
+// logged returns the pods' log lines whose event kind, message or outcome equals kind.
 func logged(kind string, pods ...*proctest.Pod) []logEntry {
 	var found []logEntry
 	for _, p := range pods {
 		for line := range strings.Lines(p.Output()) {
 			var e logEntry
-			if json.Unmarshal([]byte(line), &e) == nil && (e.Event == kind || e.Msg == kind) {
+			if json.Unmarshal([]byte(line), &e) == nil && (e.Event == kind || e.Msg == kind || e.Outcome == kind) {
 				found = append(found, e)
 			}
 		}

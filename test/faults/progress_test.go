@@ -46,6 +46,36 @@ func (s *testEnv) checkJobsRun(since time.Time) error {
 	return nil
 }
 
+// checkRecovered returns an error unless every job has recovered from the fault.
+func (s *testEnv) checkRecovered() error {
+	s.t.Helper()
+	n := 0
+	for _, started := range s.starts(&evidence.Evidence{Executions: s.executions()}, &result{}) {
+		if s.recovered(started) {
+			n++
+		}
+	}
+	if n < faultJobs {
+		return fmt.Errorf("only %d of %d jobs have run %d consecutive fire times", n, faultJobs, recoveryRuns)
+	}
+	return nil
+}
+
+// recovered reports whether a job has run recoveryRuns consecutive fire times after the recovery
+// target. The keys of started are the fire times that the job has run.
+func (s *testEnv) recovered(started map[time.Time]time.Time) bool {
+	for first := range started {
+		n := 1
+		for n < recoveryRuns && !started[first.Add(time.Duration(n)*time.Second)].IsZero() {
+			n++
+		}
+		if n == recoveryRuns && first.After(s.recoveryTarget()) {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitJobsRun waits until every job has executed a trigger that was due after since.
 func (s *testEnv) awaitJobsRun(description string, since time.Time) {
 	s.t.Helper()
@@ -118,12 +148,12 @@ func (s *testEnv) recoveryTarget() time.Time {
 	return s.end.Add(recoveryTime)
 }
 
-// observeRecovery measures the cluster after the fault, and then waits until every job has run
-// again. If a job never does, the verdict reports it together with any other violation.
+// observeRecovery measures the cluster after the fault, and then waits until every job has
+// recovered. If a job never does, the verdict reports it together with any other violation.
 func (s *testEnv) observeRecovery() {
 	s.t.Helper()
 	<-time.After(time.Until(s.recoveryTarget().Add(observationTime)))
-	if err := waitfor.Poll(s.t.Context(), func() error { return s.checkJobsRun(s.recoveryTarget()) }); err != nil {
+	if err := waitfor.Poll(s.t.Context(), s.checkRecovered); err != nil {
 		s.t.Logf("waiting until the cluster has recovered: %v", err)
 	}
 }

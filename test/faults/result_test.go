@@ -28,8 +28,10 @@ type result struct {
 	violations   []evidence.Violation // violations other than duplicate executions
 	settled      int                  // number of fire times after recovery
 	absent       []string             // triggers due after recovery that were not executed
-	stuck        []string             // jobs that executed no trigger due after recovery
+	stuck        []string             // jobs that never ran recoveryRuns consecutive fire times after recovery
 	lostSessions []string             // sessions that their pods reported as lost
+	lostRuns     []logEntry           // reports of lost runs
+	refusals     []logEntry           // reports of refused completions, from processes that lost no session
 }
 
 // A lateness is a sorted list of delays between fire times and handler starts.
@@ -57,7 +59,14 @@ func (s *testEnv) collectResult() *result {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	r := &result{evidence: ev, refused: len(logged("refused", s.all()...)), lostSessions: lostSessions(s.all()...)}
+	r := &result{evidence: ev, lostSessions: lostSessions(s.all()...), lostRuns: logged(core.Lost.String(), s.all()...)}
+	for _, p := range s.all() {
+		refusals := logged("refused", p)
+		r.refused += len(refusals)
+		if len(lostSessions(p)) == 0 {
+			r.refusals = append(r.refusals, refusals...)
+		}
+	}
 	for _, v := range evidence.Check(ev, time.Now(), &evidence.Options{Skew: s.backend.earlyTolerance()}).Violations {
 		switch v.Check {
 		case evidence.CheckMissing, evidence.CheckSpread: // a fault may lose a run; the job records account for it
@@ -131,20 +140,18 @@ func longestGap(all []evidence.Record, from, to time.Time) time.Duration {
 // executions.
 func (s *testEnv) count(r *result, js *core.JobStatus, started map[time.Time]time.Time) {
 	well := s.recoveryTarget()
-	fires, recovered := 0, false
+	fires := 0
 	for f := js.Schedule.Next(js.NotBefore.Add(-time.Millisecond)); !f.After(js.NotAfter); f = js.Schedule.Next(f) {
 		fires++
 		if !f.After(well) {
 			continue
 		}
 		r.settled++
-		if _, ok := started[f]; ok {
-			recovered = true
-		} else {
+		if _, ok := started[f]; !ok {
 			r.absent = append(r.absent, core.Trigger{Job: js.ID, Fire: f}.String())
 		}
 	}
-	if !recovered {
+	if !s.recovered(started) {
 		r.stuck = append(r.stuck, js.ID)
 	}
 	c := js.Counts

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,6 +49,11 @@ func TestRelease_RulesOutliveKills(t *testing.T) {
 	}
 }
 
+// aloneProgram runs in the concurrency group. If another such program is still running, it appends
+// the PIDs of both programs' pods to a second file.
+const aloneProgram = `if read -r program pod 2>/dev/null < "$1" && kill -0 "$program" 2>/dev/null; then echo "$pod $PPID" >> "$1.twice"; fi
+echo "$$ $PPID" > "$1"; sleep 0.2; rm -f "$1"`
+
 // A rulesRun is the state of TestRelease_RulesOutliveKills on one backend.
 type rulesRun struct {
 	t       *testing.T
@@ -54,7 +62,7 @@ type rulesRun struct {
 	client  *core.Scheduler
 	pods    []*proctest.Pod
 	killed  []*proctest.Pod
-	alone   string // file with the PID of the program that holds the group's only slot
+	alone   string // file with the PIDs of the program that holds the group's only slot and of its pod
 }
 
 func (r *rulesRun) start(i int) *proctest.Pod {
@@ -159,7 +167,7 @@ func (r *rulesRun) jobs() []core.Job {
 	for i := range 3 {
 		j := one
 		j.ID, j.Schedule, j.Group, j.GroupLimit = fmt.Sprintf("alone/%d", i), core.Every(time.Second), "one", 1
-		j.Payload = program(`if [ -s "$1" ] && kill -0 "$(cat "$1")" 2>/dev/null; then echo >> "$1.twice"; fi; echo $$ > "$1"; sleep 0.2; rm -f "$1"`)
+		j.Payload = program(aloneProgram)
 		all = append(all, j)
 	}
 	return all
@@ -194,16 +202,50 @@ func (r *rulesRun) killHolder() {
 	r.pods[holder] = r.start(holder)
 }
 
-func (r *rulesRun) checkResults(ended map[string]core.JobStatus) {
+// checkGroupLimit fails the test if programs in the concurrency group overlapped.
+func (r *rulesRun) checkGroupLimit() {
 	r.t.Helper()
-	lost := len(lostSessions(slices.Concat(r.pods, r.killed)...))
-	if lost > 0 {
-		timing.Reportf(r.t, "%d sessions of live pods were lost, ABOVE the target of 0", lost)
+	var lapsed []string
+	for _, p := range slices.Concat(r.pods, r.killed) {
+		if n := len(lostSessions(p)); n > 0 {
+			lapsed = append(lapsed, strconv.Itoa(p.Pid()))
+			timing.Reportf(r.t, "%s lost %d sessions, ABOVE the target of 0", p.Name, n)
+		}
 	}
-	// A pod that loses its session also loses its slot, but its program continues.
-	if n := lines(r.alone + ".twice"); n > 0 && lost == 0 {
+	overlaps, err := os.ReadFile(r.alone + ".twice")
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		r.t.Fatal(err)
+	}
+	if n := forbiddenOverlaps(string(overlaps), lapsed); n > 0 {
 		r.t.Errorf("%d runs overlapped with another in a concurrency group with a limit of one", n)
 	}
+}
+
+// forbiddenOverlaps counts the overlaps that aloneProgram has logged, except for those that involve
+// a pod whose PID is in lapsed. A pod that loses its session also loses its slot, but its program
+// continues.
+func forbiddenOverlaps(overlaps string, lapsed []string) int {
+	n := 0
+	for overlap := range strings.Lines(overlaps) {
+		if !slices.ContainsFunc(strings.Fields(overlap), func(pod string) bool { return slices.Contains(lapsed, pod) }) {
+			n++
+		}
+	}
+	return n
+}
+
+// TestForbiddenOverlaps checks that a lost session excuses only the overlaps of its own pod.
+func TestForbiddenOverlaps(t *testing.T) {
+	for overlaps, want := range map[string]int{"": 0, "10 20\n": 0, "20 10\n": 0, "20 30\n": 1, "100 100\n": 1, "10 20\n20 30\n": 1} {
+		if got := forbiddenOverlaps(overlaps, []string{"10"}); got != want {
+			t.Errorf("%q: got %d, want %d", overlaps, got, want)
+		}
+	}
+}
+
+func (r *rulesRun) checkResults(ended map[string]core.JobStatus) {
+	r.t.Helper()
+	r.checkGroupLimit()
 	for id, js := range ended {
 		if !js.Counts.Balanced() || js.Counts.Succeeded == 0 {
 			r.t.Errorf("%s: %+v", id, js.Counts)

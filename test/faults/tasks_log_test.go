@@ -19,20 +19,24 @@ import (
 type podLog struct {
 	name   string
 	file   *os.File
-	killed bool   // the process ended with SIGKILL
-	lapsed bool   // the pod reported that it had lost a session
-	rest   []byte // an incomplete last line
-	last   int64  // time of the latest line
+	killed bool     // the process ended with SIGKILL
+	lost   []string // sessions that the pod reported as lost
+	rest   []byte   // an incomplete last line
+	last   int64    // time of the latest line
 }
 
 // An execution is one start of a task's handler.
 type execution struct {
 	pod     *podLog
+	session string
 	attempt int
 	start   int64
 	ended   bool // the handler returned
 	stored  bool // the store confirmed the success
 }
+
+// lapsed reports whether the pod lost the session under which x started.
+func (x execution) lapsed() bool { return slices.Contains(x.pod.lost, x.session) }
 
 // A taskLedger holds the executions of each task, according to the pods' logs.
 type taskLedger struct {
@@ -62,7 +66,11 @@ func (l *taskLedger) follow(t *testing.T) {
 
 func (l *taskLedger) add(p *podLog, line string) error {
 	f := strings.Fields(line)
-	if len(f) != 4 {
+	want := 4
+	if strings.HasPrefix(line, "start ") {
+		want = 5
+	}
+	if len(f) != want {
 		return fmt.Errorf("the line has %d fields", len(f))
 	}
 	n, errTask := strconv.Atoi(strings.TrimPrefix(f[1], core.TaskID("task", "")))
@@ -73,7 +81,7 @@ func (l *taskLedger) add(p *podLog, line string) error {
 	}
 	p.last = max(p.last, at)
 	if f[0] == "start" {
-		l.tasks[n] = append(l.tasks[n], execution{pod: p, attempt: attempt, start: at})
+		l.tasks[n] = append(l.tasks[n], execution{pod: p, session: f[4], attempt: attempt, start: at})
 		return nil
 	}
 	i := slices.IndexFunc(l.tasks[n], func(x execution) bool { return x.pod == p && x.attempt == attempt })
@@ -100,7 +108,7 @@ type taskVerdict struct {
 }
 
 // check verifies that every task ran to its end, and that a task ran again only if the pod of its
-// previous attempt was killed or lost its session.
+// previous attempt was killed or lost that attempt's session.
 func (l *taskLedger) check() taskVerdict {
 	var v taskVerdict
 	for n, runs := range l.tasks {
@@ -117,7 +125,7 @@ func (l *taskLedger) check() taskVerdict {
 		for i, again := range runs[1:] {
 			before := runs[i]
 			v.repeated++
-			if !before.pod.lapsed {
+			if !before.lapsed() {
 				v.oldest = max(v.oldest, time.Duration(before.pod.last-before.start))
 			}
 			if why := before.forbids(again); why != "" {
@@ -136,7 +144,7 @@ func (x execution) forbids(next execution) string {
 		return "its success was stored"
 	case next.attempt <= x.attempt:
 		return "the attempt number did not increase"
-	case x.pod.lapsed:
+	case x.lapsed():
 		return "" // the other pods had to treat a stalled pod as dead
 	case !x.pod.killed:
 		return "the first pod was not killed"
@@ -150,22 +158,23 @@ func (x execution) forbids(next execution) string {
 // reports every other repeat and every loss.
 func TestTaskLedger(t *testing.T) {
 	t.Parallel()
-	const second = "start task~0 2 20\nend task~0 2 21\n"
+	const second = "start task~0 2 20 s1\nend task~0 2 21\n"
 	for _, c := range []struct{ killed, drained, lapsed, other, want string }{
-		{killed: "start task~0 1 10\n", other: second},
-		{killed: "start task~0 1 10\nend task~0 1 11\n", other: second},
-		{lapsed: "start task~0 1 25\nend task~0 1 30\n", other: second},
-		{lapsed: "start task~0 2 10\n", other: second, want: "did not increase"},
-		{lapsed: "start task~0 1 10\nend task~0 1 11\nstored task~0 1 12\n", other: second, want: "its success was stored"},
+		{killed: "start task~0 1 10 s1\n", other: second},
+		{killed: "start task~0 1 10 s1\nend task~0 1 11\n", other: second},
+		{lapsed: "start task~0 1 25 s1\nend task~0 1 30\n", other: second},
+		{lapsed: "start task~0 2 10 s1\n", other: second, want: "did not increase"},
+		{lapsed: "start task~0 1 10 s1\nend task~0 1 11\nstored task~0 1 12\n", other: second, want: "its success was stored"},
+		{lapsed: "start task~0 1 10 s2\nend task~0 1 11\n", other: second, want: "was not killed"},
 		{want: "lost after 0 starts"},
-		{killed: "start task~0 1 10\n", want: "lost after 1 starts"},
-		{killed: "start task~0 1 10\nend task~0 1 11\nstored task~0 1 12\n", other: second, want: "its success was stored"},
-		{drained: "start task~0 1 10\n", other: second, want: "was not killed"},
-		{killed: "start task~0 1 10\nend task~0 1 30\n", other: second, want: "was still alive"},
-		{killed: "start task~0 2 10\n", other: second, want: "did not increase"},
+		{killed: "start task~0 1 10 s1\n", want: "lost after 1 starts"},
+		{killed: "start task~0 1 10 s1\nend task~0 1 11\nstored task~0 1 12\n", other: second, want: "its success was stored"},
+		{drained: "start task~0 1 10 s1\n", other: second, want: "was not killed"},
+		{killed: "start task~0 1 10 s1\nend task~0 1 30\n", other: second, want: "was still alive"},
+		{killed: "start task~0 2 10 s1\n", other: second, want: "did not increase"},
 	} {
 		l := &taskLedger{tasks: make([][]execution, 1)}
-		for p, text := range map[*podLog]string{{name: "a", killed: true}: c.killed, {name: "b"}: c.drained, {name: "c"}: c.other, {name: "d", lapsed: true}: c.lapsed} {
+		for p, text := range map[*podLog]string{{name: "a", killed: true}: c.killed, {name: "b"}: c.drained, {name: "c"}: c.other, {name: "d", lost: []string{"s1"}}: c.lapsed} {
 			for line := range strings.Lines(text) {
 				if err := l.add(p, line); err != nil {
 					t.Fatal(err)

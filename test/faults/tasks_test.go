@@ -61,7 +61,7 @@ func TestSoakTasks(t *testing.T) {
 	if *soakTasks < minRound {
 		t.Fatalf("-tasks: %d is too few; use %d or more", *soakTasks, minRound)
 	}
-	c := startTaskCluster(t, *soakTasks, usualTTL)
+	c := startTaskCluster(t, *soakTasks, 10*time.Second)
 	before := c.usage()
 	c.pass(min(30, *soakTasks/minRound))
 	t.Logf("store before the tasks: %+v; after the last task: %+v", before, c.usage())
@@ -279,8 +279,8 @@ func (c *taskCluster) stopAndCheck() {
 	}
 	c.ledger.follow(c.t)
 	for i, p := range c.all {
-		if n := len(lostSessions(p)); n > 0 {
-			c.ledger.logs[i].lapsed = true
+		c.ledger.logs[i].lost = lostSessions(p)
+		if n := len(c.ledger.logs[i].lost); n > 0 {
 			timing.Reportf(c.t, "%s lost %d sessions, ABOVE the target of 0", p.Name, n)
 		}
 	}
