@@ -45,9 +45,11 @@ func startWorkload(t *testing.T, s store, current, jobs string, bins ...string) 
 	return w
 }
 
+// start starts a pod. Its session TTL is so long that load cannot cause a lost run.
 func (w *workload) start(bin string, index int, name string, args ...string) *proctest.Pod {
 	w.t.Helper()
-	args = append([]string{"--backend", w.s.pod(index), "--evidence", w.log, "--wait", waitfor.Limit.String()}, args...)
+	limit := waitfor.Limit.String()
+	args = append([]string{"--backend", w.s.pod(index), "--evidence", w.log, "--wait", limit, "--session-ttl", limit}, args...)
 	return proctest.StartPod(w.t, bin, fmt.Sprintf("%s-%d", name, index), args...)
 }
 
@@ -101,7 +103,8 @@ func (w *workload) stop() {
 }
 
 // verify waits until every past fire time has run, however late. It then checks the execution log
-// with each binary, and reports the lateness as a figure.
+// with each binary, and reports the lateness as a figure. Pods stop gracefully and the jobs run late
+// fire times, so a lost or skipped run fails the test unless queueWasFull explains it.
 func (w *workload) verify(bins ...string) {
 	w.t.Helper()
 	cutoff := time.Now()
@@ -118,6 +121,11 @@ func (w *workload) verify(bins ...string) {
 		}
 		return nil
 	})
+	for _, a := range report.Accounted {
+		if !queueWasFull(a, log) {
+			w.t.Errorf("a fire time was not executed: %+v", a)
+		}
+	}
 	for _, bin := range bins {
 		a := call(w.t, bin, w.log, "", "analyze . --settle 1ms -o json")
 		var analysis struct {
@@ -134,7 +142,15 @@ func (w *workload) verify(bins ...string) {
 		}
 	}
 	timing.Report(w.t, "latest start after a fire time", report.Lateness.Max, lateTarget)
-	timing.Reportf(w.t, "%d executions, and %d fire times recorded as skipped or lost", report.Executions, len(report.Accounted))
+	timing.Reportf(w.t, "%d executions, and %d fire times skipped as overlaps", report.Executions, len(report.Accounted))
+}
+
+// queueWasFull reports whether a fire time was skipped as an overlap while an earlier run of the job
+// had yet to start. The "queue" policy lets only one run wait, so a busy machine can cause this.
+func queueWasFull(a evidence.Account, log *evidence.Evidence) bool {
+	return a.Outcome == "skipped-overlap" && slices.ContainsFunc(log.Executions, func(r evidence.Record) bool {
+		return r.Job == a.Job && r.Fire.Before(a.Fire) && !r.Start.Before(a.Fire)
+	})
 }
 
 // outsideWindow reports whether a violation only shows that the workload has no sharp start and end.
