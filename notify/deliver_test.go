@@ -43,7 +43,7 @@ func (r *rig) must(err error) {
 	}
 }
 
-func TestThousandFailuresReachTemplates(t *testing.T) {
+func TestRelease_ThousandFailuresReachTemplates(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "fails a thousand jobs")
 	simulate(t, `
@@ -60,7 +60,7 @@ func TestThousandFailuresReachTemplates(t *testing.T) {
 	})
 }
 
-func TestThousandFailuresReachBuiltInTypes(t *testing.T) {
+func TestRelease_ThousandFailuresReachBuiltInTypes(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "fails a thousand jobs")
 	simulate(t, `

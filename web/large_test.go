@@ -171,7 +171,7 @@ func readsOfRoutes(t *testing.T, jobs int) map[string][2]int64 {
 	return reads
 }
 
-func TestReadsDoNotGrowWithTheJobs(t *testing.T) {
+func TestRelease_ReadsDoNotGrowWithTheJobs(t *testing.T) {
 	t.Parallel()
 	var few, many map[string][2]int64
 	bubble.Test(t, func(t *testing.T) { few = readsOfRoutes(t, 11_000) })
@@ -207,7 +207,7 @@ func (b *fixture) search(q string) (ids []string, first jobList) {
 	}
 }
 
-func TestLargeCluster(t *testing.T) {
+func TestRelease_LargeCluster(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
@@ -290,7 +290,7 @@ func TestSlowSurveyIsNoOutage(t *testing.T) {
 	})
 }
 
-func TestMoreFailuresThanASurveyHolds(t *testing.T) {
+func TestRelease_MoreFailuresThanASurveyHolds(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const failing = 1500
