@@ -41,7 +41,7 @@ func findBrowser(t *testing.T) string {
 		}
 	}
 	if slices.Contains(strings.Split(os.Getenv("BELFRY_REQUIRE"), ","), "browser") {
-		t.Fatal("Chromium is required (BELFRY_REQUIRE) and not on the PATH: ./setup.sh installs it")
+		t.Fatal("Chromium is required (BELFRY_REQUIRE) and not on the PATH: ./setup.sh --ci installs it")
 	}
 	t.Skip("NOT TESTED: no Chromium (BELFRY_REQUIRE=browser makes this a failure)")
 	return ""
@@ -53,7 +53,8 @@ func startChromium(path string) {
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")) // blocks requests to any other host
 	allocated, free := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, closeBrowser := chromedp.NewContext(allocated)
-	chromium.ctx, chromium.err = ctx, chromedp.Do(ctx)
+	chromium.ctx = ctx //nolint:fatcontext // this runs once, and the context is not nested again
+	chromium.err = chromedp.Do(ctx)
 	chromium.stop = func() { closeBrowser(); free() }
 }
 
