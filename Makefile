@@ -136,7 +136,7 @@ test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and
 	@$(test-env); packages=$(call release-packages,test); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 $$packages
 
 .PHONY: test-all
-test-all: test test-race test-system simulate test-topologies test-long test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
+test-all: test test-race test-system simulate test-topologies test-long test-broken test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
 
 .PHONY: test-one
 test-one: ## the top-level test TEST of PACKAGE with the race detector, such as PACKAGE=./backend/redis TEST=TestContract
@@ -184,10 +184,14 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 	done
 
 .PHONY: simulate
-simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clusters, and check that broken rules are caught
-	go test -tags belfrysim -vet=off ./core -run '^TestStepBrokenRules$$'
-	go test -C test -tags belfrysim -timeout 30m ./sim -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
-	go test -C test -tags belfrysim -timeout 30m ./migration -run '^Test(Simulation|BrokenRules)$$' -seeds=$(SEEDS)
+simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clusters, and SEEDS migrations
+	go test -C test -tags belfrysim -timeout 30m ./sim $(CI_TIER) -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+	go test -C test -tags belfrysim -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
+
+.PHONY: test-broken
+test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
+	go test -tags belfrysim -vet=off ./core -run '^TestRelease_StepBrokenRules$$'
+	go test -C test -tags belfrysim -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: soak
 soak: ## simulate 1,000 clusters of each kind with long faults; takes about two hours

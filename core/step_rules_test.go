@@ -4,9 +4,9 @@ package core
 
 import "testing"
 
-// TestStepBrokenRules disables four of the step function's safety rules, one at a time, and checks
+// TestRelease_StepBrokenRules disables four of the step function's safety rules, one at a time, and checks
 // that the property test detects each of them. It needs the belfrysim build tag.
-func TestStepBrokenRules(t *testing.T) {
+func TestRelease_StepBrokenRules(t *testing.T) {
 	for _, rule := range []string{"nolast", "eager", "absentdead", "norenew"} {
 		t.Run(rule, func(t *testing.T) {
 			t.Cleanup(func() { breakRule(t, "") })

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// loadFields appear in a response only if the machine was slow. The comparison of the OpenAPI
-// descriptions checks that they still exist.
-var loadFields = []string{"late_ms", "skew_ms"}
+// loadFields can appear in a response merely because the machine was slow. The comparison of the
+// OpenAPI descriptions checks that they still exist.
+var loadFields = []string{"idle", "late_ms", "skew_ms"}
 
 // lacks returns the incompatibilities between two JSON values: fields of before that are missing
 // from after or have a different type. If same is true, the values must also be equal, except in

@@ -177,8 +177,8 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// TestBrokenRules disables one rule of the migration at a time, and expects the matching violation.
-func TestBrokenRules(t *testing.T) {
+// TestRelease_BrokenRules disables one rule of the migration at a time, and expects the matching violation.
+func TestRelease_BrokenRules(t *testing.T) {
 	for rule, want := range map[string]string{"noseal": "twice: ", "nowait": "twice: ", "twogroups": "group: ", "twolocks": "lock: "} {
 		t.Run(rule, func(t *testing.T) {
 			must(t, core.BreakRule(rule))
