@@ -65,6 +65,8 @@ type testEnv struct {
 	from       time.Time // first possible fire time
 	begin, end time.Time // period of the fault
 
+	snapshotBegin, snapshotEnd time.Time // period in which the restored snapshot was taken
+
 	off       []int     // indexes of the partitioned pods
 	cut, heal time.Time // period in which those pods were certainly unable to claim
 }

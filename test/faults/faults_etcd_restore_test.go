@@ -3,6 +3,7 @@ package faults_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -64,10 +65,11 @@ func restoreFaults() []fault {
 // calls with just before it kills the members.
 func (s *testEnv) restoreSnapshot(with func(), args ...string) {
 	s.t.Helper()
+	s.snapshotBegin = time.Now()
 	saved := s.cluster.Snapshot()
-	taken := time.Now()
+	s.snapshotEnd = time.Now()
 	<-time.After(2 * time.Second)
-	s.awaitPodsClaim(taken) // a pod can detect the rollback only if it has seen a lost write
+	s.awaitPodsClaim(s.snapshotEnd) // a pod can detect the rollback only if it has seen a lost write
 	with()
 	s.cluster.Restore(saved, args...)
 }
@@ -118,15 +120,26 @@ func (s *testEnv) adopt() {
 	}
 }
 
-// checkNoDuplicates checks that no trigger was executed twice after a rollback that every pod could
-// detect. If the pods had to stop, it also checks that no handler started while they were stopped.
+// checkNoDuplicates checks that pods which detect a rollback repeat only the runs that are unfinished
+// in the snapshot. If the pods had to stop, it also checks that no handler started while they were
+// stopped.
 func checkNoDuplicates(s *testEnv, r *result) {
-	if r.twice > 0 {
-		s.t.Errorf("%d triggers were executed twice although every pod knew that etcd had lost changes", r.twice)
+	if wrong := slices.DeleteFunc(slices.Clone(r.repeats), s.unfinishedInSnapshot); len(wrong) > 0 {
+		s.t.Errorf("%d triggers were executed twice although every pod knew that etcd had lost changes; the snapshot ended at %v, and the first is %+v",
+			len(wrong), s.snapshotEnd, wrong[0])
 	}
 	if err := s.checkNoStarts(r.evidence.Executions); err != nil {
 		s.t.Error(err)
 	}
+}
+
+// unfinishedInSnapshot reports whether a repeated trigger was already due when the snapshot was taken,
+// but had not started the repeated attempt. The snapshot then holds a queued run or an earlier
+// attempt, which the guarantees allow to run again. This happens only if the pods are behind.
+func (s *testEnv) unfinishedInSnapshot(v evidence.Violation) bool {
+	const claimLead = 500 * time.Millisecond // pods claim a trigger up to this long before its fire time
+	startedBefore := func(e evidence.Record) bool { return e.Start.Before(s.snapshotBegin) }
+	return v.Fire.Before(s.snapshotEnd.Add(claimLead)) && !slices.ContainsFunc(v.Records, startedBefore)
 }
 
 // checkNoStarts returns an error if a handler started during the period in which all pods had to

@@ -21,6 +21,8 @@ type result struct {
 	unaccounted int // mismatches between the schedules, the job records and the execution log
 	refused     int // completions rejected because they arrived too late
 
+	repeats []evidence.Violation // details of twice
+
 	before, during, after lateness
 	gap                   time.Duration // longest period without a handler start, from just before the fault until recovery
 
@@ -72,6 +74,7 @@ func (s *testEnv) collectResult() *result {
 		case evidence.CheckMissing, evidence.CheckSpread: // a fault may lose a run; the job records account for it
 		case evidence.CheckTwice:
 			r.twice++
+			r.repeats = append(r.repeats, v)
 		default:
 			r.violations = append(r.violations, v)
 		}
