@@ -119,7 +119,7 @@ type slowStore struct {
 func (s slowStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	applied, err := s.Store.Apply(ctx, ops)
 	if slices.ContainsFunc(ops, func(op core.Op) bool { return strings.HasPrefix(op.Old.Key, "job/") }) {
-		time.Sleep(s.delay)
+		<-time.After(s.delay)
 	}
 	return applied, err
 }
