@@ -200,7 +200,7 @@ func (h *host) start(ctx context.Context) (*readyResponse, error) {
 
 // run starts pod n.
 func (h *host) run(ctx context.Context, n int) error {
-	ttl, err := time.ParseDuration(cmp.Or(os.Getenv(envSessionTTL), "0s"))
+	ttl, err := time.ParseDuration(cmp.Or(os.Getenv(envSessionTTL), "0s")) //nolint:forbidigo // a host is the main function of its own process
 	if err != nil {
 		return fmt.Errorf("%s: %w; use a duration such as 2m", envSessionTTL, err)
 	}
