@@ -111,9 +111,7 @@ func TestFailedRunIsRerun(t *testing.T) {
 	v.do("it fails", desktop(), navigate(v.base+"#/"), see("once failed"), click(`.needs [href="#/edit/once"]`), see("Edit once"))
 	v.do("change it", typeIn("#f-payload", `{"a": 1}`), click("form.edit .main"), see("no luck yet"), see("edited after this run"))
 	v.do("run it again", click("[data-do=again]"), see("The handler receives the original fire time"), click("dialog .main"), closed, see("luck at last"))
-	if evaluate[bool](v, `document.body.innerText.includes("edited after this run")`) {
-		t.Error("the page claims that the job was edited after the new run")
-	}
+	v.do("the note about the edit is gone", wait(`document.body.innerText.includes("luck at last") && !document.body.innerText.includes("edited after this run")`))
 	v.do("all is well", navigate(v.base+"#/"), see("No problems"), see("recovered"), wait(`!!document.querySelector(".lane .says[title^=failed]")`))
 	v.checkScriptErrors()
 }
