@@ -94,6 +94,7 @@ func rules() []rule {
 		{dir: explain, own: []string{"core", timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: "internal/spelling"},
+		{dir: "internal/localport"},
 
 		// Programs.
 		{
@@ -112,7 +113,7 @@ func rules() []rule {
 		{dir: "belfrytest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
-		{dir: "internal/testutil/proctest", external: []string{goRedis}, harness: true},
+		{dir: "internal/testutil/proctest", own: []string{"internal/localport"}, external: []string{goRedis}, harness: true},
 		{dir: "internal/testutil/bubble", harness: true},
 		{dir: "internal/testutil/timing", harness: true},
 		{dir: "internal/testutil/waitfor", harness: true},

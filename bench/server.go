@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/localport"
 )
 
 // startPrefix is the address prefix for a server that the run starts itself.
@@ -34,10 +35,11 @@ const (
 type Server struct {
 	Addr string // host:port for clients
 
-	kind string
-	dir  string
-	cmd  *exec.Cmd
-	done chan struct{} // closed when the process has exited
+	kind  string
+	dir   string
+	ports *localport.Reservation
+	cmd   *exec.Cmd
+	done  chan struct{} // closed when the process has exited
 }
 
 // startServer starts one of the servers listed by Servers.
@@ -83,17 +85,16 @@ func (s *Server) start(ctx context.Context, command func(dir string, hosts []str
 	if s.dir, err = os.MkdirTemp("", "belfry-bench-"+s.kind+"-"); err != nil {
 		return fmt.Errorf("cannot create the data directory: %w", err)
 	}
-	hosts, err := freeHosts(2)
-	if err != nil {
-		return err
+	if s.ports, err = localport.Reserve(2); err != nil {
+		return fmt.Errorf("choose the server's addresses: %w", err)
 	}
-	s.Addr = hosts[0]
+	s.Addr = s.ports.Addrs[0]
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	if err != nil {
 		return fmt.Errorf("cannot create the log file: %w", err)
 	}
 	defer log.Close() //nolint:errcheck // the child process has its own file descriptor
-	cmd, err := command(s.dir, hosts)
+	cmd, err := command(s.dir, s.ports.Addrs)
 	if err != nil {
 		return err
 	}
@@ -130,26 +131,6 @@ func serverArgs(kind, dir string, hosts []string) []string {
 		return append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
 	return append(args, "--appendonly", "no")
-}
-
-// freeHosts returns n unused loopback addresses.
-func freeHosts(n int) ([]string, error) {
-	var open []net.Listener // kept open until the end so that the ports are distinct
-	defer func() {
-		for _, l := range open {
-			_ = l.Close() // the listener has no connections
-		}
-	}()
-	hosts := make([]string, n)
-	for i := range hosts {
-		l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // listening does not block
-		if err != nil {
-			return nil, fmt.Errorf("cannot find a free port: %w", err)
-		}
-		open = append(open, l)
-		hosts[i] = l.Addr().String()
-	}
-	return hosts, nil
 }
 
 // ready waits until the server accepts connections.
@@ -210,6 +191,7 @@ func (s *Server) End(sig os.Signal) error {
 		_ = s.signal(sig) // the process may already have exited
 		<-s.done
 	}
+	s.ports.Release()
 	if err := os.RemoveAll(s.dir); err != nil {
 		return fmt.Errorf("cannot remove the directory of the %s server: %w", s.kind, err)
 	}

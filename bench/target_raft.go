@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/localport"
 )
 
 // raftTarget is an embedded Raft cluster formed by the run's pods. Each member has its own
@@ -21,19 +22,21 @@ import (
 type raftTarget struct {
 	dir   string
 	hosts []string // member addresses; the first pods are members, and the rest are clients
+	ports *localport.Reservation
 }
 
-// openRaft chooses free ports and creates the parent of the members' data directories.
+// openRaft reserves ports and creates the parent of the members' data directories.
 func openRaft(members int) (target, error) {
-	hosts, err := freeHosts(members)
+	ports, err := localport.Reserve(members)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("choose the addresses of the Raft members: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "belfry-bench-raft-")
 	if err != nil {
+		ports.Release()
 		return nil, fmt.Errorf("cannot create a directory for the Raft members: %w", err)
 	}
-	return &raftTarget{dir: dir, hosts: hosts}, nil
+	return &raftTarget{dir: dir, hosts: ports.Addrs, ports: ports}, nil
 }
 
 // raftMembers returns the number of pods that are Raft members: all of them for the address "raft",
@@ -121,6 +124,7 @@ func (s *raftTarget) meter() Meter                { return nil }
 func (s *raftTarget) clean(context.Context) error { return nil } // close removes the data directories
 
 func (s *raftTarget) close() error {
+	s.ports.Release()
 	if err := os.RemoveAll(s.dir); err != nil {
 		return fmt.Errorf("cannot remove the directories of the Raft members: %w", err)
 	}
