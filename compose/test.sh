@@ -115,15 +115,16 @@ analyze() {
 	[[ $(total) -ge 1 ]] || die "$title: the report counts no executions"
 }
 
-# complete checks that the report covers a full-length run in which every job and pod took part.
+# complete checks that the report covers a full-length run of every job, spread over the pods. A hash
+# assigns the runs, and with 30 runs it leaves one pod without any in about 1 of 1,400 tests. Two idle
+# pods are too unlikely to happen by chance, and check_sharing requires all four pods to take a turn.
 complete() {
-	local n pod job
+	local n busy job
 	n=$(total)
 	((n >= least && n <= most)) || die "$n executions, want $least to $most"
 	for job in 0 1 2 3 4; do wants "✓ job-$job: "; done
-	for pod in scheduler-leader scheduler-1 scheduler-2 scheduler-3; do
-		grep -qE "$pod: [1-9][0-9]* times" "$scratch/report" || die "$pod ran no jobs"
-	done
+	busy=$({ grep -oE 'scheduler-(leader|1|2|3): [1-9][0-9]* times' "$scratch/report" || true; } | cut -d: -f1 | sort -u | wc -l)
+	((busy >= 3)) || die "only $busy of the four pods ran jobs"
 }
 
 # no_duplicates MIN checks the execution logs independently of the analyzer. They must contain at
@@ -182,6 +183,14 @@ check_rules() {
 	say "the every-pod job ran on all four pods and triggered its downstream job"
 }
 
+# check_sharing adds an ordinary job and waits until each pod has claimed one of its runs.
+check_sharing() {
+	step "add a job for the pods to share" belfry job add shared --every 1s --handler log
+	await "the shared job has run on four pods" names_four_pods pod belfry runs shared --limit 100 -o json
+	step "delete the shared job" belfry job delete shared
+	say "all four pods took turns to run one job"
+}
+
 # passes_so_far succeeds if the analyzer passes while the pods run. It fails for as long as a run is
 # late. Repeating it hides no violation, because the execution logs keep every duplicate and gap.
 passes_so_far() { prints 'PASS: No duplicate executions detected' compose run --rm analyzer; }
@@ -215,6 +224,7 @@ first_run() {
 	client=$(compose ps -q scheduler-1) || die "ps -q scheduler-1: exit $?"
 	check_http
 	check_rules
+	check_sharing
 	await "the analyzer passes during the run" passes_so_far
 	say "the analyzer passes during the run"
 	if ((${#store[@]} > 0)); then
