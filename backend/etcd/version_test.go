@@ -17,28 +17,28 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// onOlderLines runs a test on every etcd minor version except the newest, and on a release that
+// onOlderVersions runs a test on every etcd minor version except the newest, and on a release that
 // reports its status only to root.
-func onOlderLines(t *testing.T, test func(t *testing.T, line etcdtest.Version)) {
+func onOlderVersions(t *testing.T, test func(t *testing.T, version etcdtest.Version)) {
 	t.Helper()
-	for _, line := range []etcdtest.Version{etcdtest.Previous, etcdtest.Oldest, etcdtest.Guarded} {
-		t.Run(line.String(), func(t *testing.T) {
+	for _, version := range []etcdtest.Version{etcdtest.Previous, etcdtest.Oldest, etcdtest.Guarded} {
+		t.Run(version.String(), func(t *testing.T) {
 			t.Parallel()
-			test(t, line)
+			test(t, version)
 		})
 	}
 }
 
-// TestRelease_ContractLines runs the contract cases that depend on differences between etcd minor versions.
+// TestRelease_ContractOnOlderVersions runs the contract cases that depend on differences between etcd minor versions.
 // TestContract runs all cases.
-func TestRelease_ContractLines(t *testing.T) {
+func TestRelease_ContractOnOlderVersions(t *testing.T) {
 	t.Parallel()
 	chosen := func(c backendtest.Case) bool {
 		return strings.Contains(c.Name, "session") || strings.Contains(c.Name, "watch") ||
 			slices.Contains([]string{"compare and set", "batch of a thousand", "history", "due order", "emptied", "adoption is followed"}, c.Name)
 	}
-	onOlderLines(t, func(t *testing.T, line etcdtest.Version) {
-		place := places(t, etcdtest.Options{NoFsync: true, Line: line})
+	onOlderVersions(t, func(t *testing.T, version etcdtest.Version) {
+		place := places(t, etcdtest.Options{NoFsync: true, Version: version})
 		for _, c := range backendtest.Cases() {
 			if !chosen(c) {
 				continue
@@ -50,23 +50,31 @@ func TestRelease_ContractLines(t *testing.T) {
 	})
 }
 
+// openAsUser starts a server with authentication, and opens a store as the unprivileged user from
+// docs/operations/etcd.md.
+func openAsUser(t *testing.T, version etcdtest.Version) (*etcdtest.Cluster, *Store) {
+	t.Helper()
+	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Version: version, Args: []string{"--bcrypt-cost", "4"}})
+	e.Users("secret", pod())
+	return e, open(t, as("pod:one", e.URL("")))
+}
+
 func TestSessionOutlivesLease(t *testing.T) {
 	t.Parallel()
 	checkHeartbeatsExtendLease(t, etcdtest.Newest)
 }
 
-func TestRelease_SessionOutlivesLeaseOnOlderLines(t *testing.T) {
+func TestRelease_SessionOutlivesLeaseOnOlderVersions(t *testing.T) {
 	t.Parallel()
-	onOlderLines(t, checkHeartbeatsExtendLease)
+	onOlderVersions(t, checkHeartbeatsExtendLease)
 }
 
 // checkHeartbeatsExtendLease checks that a heartbeat extends the session's lease each time a third
 // of the lease has passed, as the user from docs/operations/etcd.md. It backdates the last renewal,
 // because a lease that is short enough to wait for could expire during a stall.
-func checkHeartbeatsExtendLease(t *testing.T, line etcdtest.Version) {
-	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Line: line, Args: []string{"--bcrypt-cost", "4"}})
-	e.Users("secret", pod())
-	s, raw := open(t, as("pod:one", e.URL(""))), e.Client(t)
+func checkHeartbeatsExtendLease(t *testing.T, version etcdtest.Version) {
+	e, s := openAsUser(t, version)
+	raw := e.Client(t)
 	n := openSession(t, s, "one", time.Hour)
 	id := keyOf(t, raw, s.keys.session(n.ID)).GetLease()
 	for range 2 {
@@ -86,19 +94,17 @@ func TestCheckAsUser(t *testing.T) {
 	checkFindingsAsUser(t, etcdtest.Newest)
 }
 
-func TestRelease_CheckAsUserOnOlderLines(t *testing.T) {
+func TestRelease_CheckAsUserOnOlderVersions(t *testing.T) {
 	t.Parallel()
-	onOlderLines(t, checkFindingsAsUser)
+	onOlderVersions(t, checkFindingsAsUser)
 }
 
 // checkFindingsAsUser checks the findings that an unprivileged user gets for a healthy server. A
 // server that hides its status must be reported.
-func checkFindingsAsUser(t *testing.T, line etcdtest.Version) {
-	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Line: line, Args: []string{"--bcrypt-cost", "4"}})
-	e.Users("secret", pod())
-	s := open(t, as("pod:one", e.URL("")))
+func checkFindingsAsUser(t *testing.T, version etcdtest.Version) {
+	_, s := openAsUser(t, version)
 	_, hidden := found(t, s, "version", "only to the root user")
-	if hidden != (line == etcdtest.Guarded) {
+	if hidden != (version == etcdtest.Guarded) {
 		t.Errorf("that the version is hidden is found: %t", hidden)
 	}
 	all, err := s.Check(t.Context())

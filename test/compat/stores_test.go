@@ -41,7 +41,7 @@ func etcdStore(t *testing.T, commit string) store {
 	if since(commit, proctest.ThirdRelease) {
 		version = etcdtest.Newest
 	}
-	return serverStore("etcd", etcdtest.Start(t, etcdtest.Options{Line: version, NoFsync: true}).URL(""))
+	return serverStore("etcd", etcdtest.Start(t, etcdtest.Options{Version: version, NoFsync: true}).URL(""))
 }
 
 // raftStore returns a Raft cluster that the pods form among themselves. A pod reuses the data

@@ -20,7 +20,7 @@ import (
 // etcdNeeds describes the etcd cluster that a fault requires.
 type etcdNeeds struct {
 	network bool // gives each member and pod its own host, so that it can be partitioned
-	line    etcdtest.Version
+	version etcdtest.Version
 	args    []string // extra flags for the members
 }
 
@@ -44,7 +44,7 @@ func newEtcdBackend(t *testing.T, pods int, needs *etcdNeeds, options string) *e
 	if needs.network {
 		g.fabric = proctest.StartNetwork(t, etcdMembers+pods)
 	}
-	g.cluster = etcdtest.Start(t, etcdtest.Options{Members: etcdMembers, Network: g.fabric, Line: needs.line, Args: needs.args})
+	g.cluster = etcdtest.Start(t, etcdtest.Options{Members: etcdMembers, Network: g.fabric, Version: needs.version, Args: needs.args})
 	if needs.network {
 		return g
 	}

@@ -94,7 +94,7 @@ func memberFaults() []fault {
 		},
 		{
 			name: "rolling upgrade of etcd", description: "Each member in turn is stopped and upgraded from the oldest supported etcd version to the next version.", realBinary: true, duration: 12 * time.Second, pods: fourPods(),
-			etcd: &etcdNeeds{line: etcdtest.Oldest},
+			etcd: &etcdNeeds{version: etcdtest.Oldest},
 			inject: func(s *testEnv) {
 				for _, m := range s.cluster.Members {
 					m.Stop()

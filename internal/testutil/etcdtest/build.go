@@ -44,13 +44,13 @@ var builtEtcd sync.Map
 // source once per machine and keeps it in the user's cache directory. BELFRY_ETCD overrides the
 // path of the newest version. If no server is available, the test is skipped, or fails if
 // BELFRY_REQUIRE lists etcd.
-func findEtcd(t testing.TB, line Version) string {
+func findEtcd(t testing.TB, version Version) string {
 	t.Helper()
 	proctest.SkipIfShort(t, "runs etcd")
-	if os.Getenv("BELFRY_ETCD") != "" && line == Newest {
+	if os.Getenv("BELFRY_ETCD") != "" && version == Newest {
 		return proctest.Find(t, "etcd", "etcd")
 	}
-	once, _ := builtEtcd.LoadOrStore(line, sync.OnceValues(func() (string, error) { return buildEtcd(line.module()) }))
+	once, _ := builtEtcd.LoadOrStore(version, sync.OnceValues(func() (string, error) { return buildEtcd(version.module()) }))
 	path, err := once.(func() (string, error))() //nolint:forcetypeassert // the map holds only this type
 	if err != nil {
 		proctest.Missing(t, "etcd", err.Error())

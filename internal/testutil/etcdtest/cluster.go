@@ -15,7 +15,7 @@ const etcdToken = "belfry"
 // Options configures [Start]. The zero value is a single member without TLS or authentication.
 type Options struct {
 	Members int      // number of members; 0 means 1
-	Line    Version  // server version; the zero value is Newest
+	Version Version  // server version; the zero value is Newest
 	Args    []string // extra etcd flags for every member, appended to the defaults
 	NoFsync bool     // disables fsync for speed; data still survives a crash of the process
 	Steady  bool     // lengthens the election timeout, so that a stall of a few seconds causes no election
@@ -47,9 +47,9 @@ type Cluster struct {
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	e := &Cluster{t: t, o: o}
-	binary := findEtcd(t, o.Line)
+	binary := findEtcd(t, o.Version)
 	for i := range max(1, o.Members) {
-		m := e.member(fmt.Sprint("m", i), o.Line, binary)
+		m := e.member(fmt.Sprint("m", i), o.Version, binary)
 		if o.Network != nil {
 			m.host = o.Network.Hosts[i]
 		}
@@ -63,8 +63,8 @@ func Start(t testing.TB, o Options) *Cluster {
 	return e
 }
 
-func (e *Cluster) member(name string, line Version, binary string) *Member {
-	return &Member{Process: proctest.NewProcess(e.t, "etcd member "+name), t: e.t, Dir: e.t.TempDir(), Name: name, cluster: e, line: line, binary: binary}
+func (e *Cluster) member(name string, version Version, binary string) *Member {
+	return &Member{Process: proctest.NewProcess(e.t, "etcd member "+name), t: e.t, Dir: e.t.TempDir(), Name: name, cluster: e, version: version, binary: binary}
 }
 
 // startAll starts every stopped member and then waits until all are ready. It starts them together

@@ -55,7 +55,7 @@ func TestRelease_EtcdMembers(t *testing.T) {
 // TestRelease_EtcdLines starts the oldest etcd version and checks the reported version after each upgrade.
 func TestRelease_EtcdLines(t *testing.T) {
 	t.Parallel()
-	e := etcdtest.Start(t, etcdtest.Options{Line: etcdtest.Oldest, NoFsync: true})
+	e := etcdtest.Start(t, etcdtest.Options{Version: etcdtest.Oldest, NoFsync: true})
 	m := e.Members[0]
 	for _, want := range []string{"3.5.", "3.6.", "3.7.", "3.7."} {
 		s, err := m.Client(t).Status(t.Context(), m.Addr)

@@ -11,7 +11,7 @@ import (
 // learner is not added to Members.
 func (e *Cluster) AddLearner() *Member {
 	e.t.Helper()
-	m := e.member("learner", e.Members[0].line, e.Members[0].binary)
+	m := e.member("learner", e.Members[0].version, e.Members[0].binary)
 	m.assignAddrs()
 	ctx, cancel := context.WithTimeout(e.t.Context(), waitfor.Limit)
 	defer cancel()

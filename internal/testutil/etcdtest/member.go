@@ -23,7 +23,7 @@ type Member struct {
 
 	t       testing.TB
 	cluster *Cluster
-	line    Version
+	version Version
 	binary  string
 	host    *proctest.Host // nil if the member listens on loopback
 	cert    proctest.Certificate
@@ -71,8 +71,8 @@ func (m *Member) begin() error {
 // Upgrade makes the member run the next etcd version when it is started again.
 func (m *Member) Upgrade() {
 	m.t.Helper()
-	m.line = max(Newest, m.line-1)
-	m.binary = findEtcd(m.t, m.line)
+	m.version = max(Newest, m.version-1)
+	m.binary = findEtcd(m.t, m.version)
 }
 
 // Stop stops the member with SIGTERM. A leader transfers its leadership first.
