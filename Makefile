@@ -72,15 +72,16 @@ trap '[[ ! -s $$BELFRY_FIGURES ]] || sort -s -k 1,1 "$$BELFRY_FIGURES" | sed "s/
 endef
 
 # A test's name decides its tier, so every test is in exactly one. See CONTRIBUTING.md.
-CI_TIER := -skip '^TestRelease_'
-RELEASE_TIER := -run '^TestRelease_'
+RELEASE_TESTS := ^TestRelease_
+CI_TIER := -skip '$(RELEASE_TESTS)'
+RELEASE_TIER := -run '$(RELEASE_TESTS)'
 
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
 RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 3 -timeout 25m
 
-# The race detector would only slow down these packages of the root module. They start no
-# goroutines, except for ./cli, whose tests start thousands of processes. All other packages,
-# including new ones, run with the race detector.
+# The race detector would only slow down these packages of the root module. Most of them start no
+# goroutines. The tests of ./cli and ./cli/belfry judge thousands of short processes, each of which
+# the detector would delay. All other packages, including new ones, run with the race detector.
 UNRACED := . ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
 	./internal/cron ./internal/daysoff ./internal/explain ./internal/fastjson ./internal/importer ./internal/textfile \
 	./internal/timetext ./jobfile
@@ -109,7 +110,7 @@ test: setup short ## short, then the store contract on real Redis, etcd and Raft
 .PHONY: test-race
 test-race: $(GOTESTSUM) ## CI tier: the concurrent packages with the race detector, also on real servers
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) -skip '^TestRelease_|^TestStepProperties$$' -race -p 3 ./core $(RACED)
+	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)|^TestStepProperties$$' -race -p 3 ./core $(RACED)
 
 .PHONY: test-system
 test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI, the browser tests and compatibility with the latest release
@@ -158,7 +159,7 @@ lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every modul
 	$(ACTIONLINT) .github/workflows/*.yml
 	$(GOLANGCI) config verify
 	for module in . test examples/postgres bench/peers deploy/kubernetes; do (cd $$module && $(GOLANGCI) run --allow-serial-runners ./...); done
-	for module in test/etcdserver{,/previous,/oldest,/guarded}; do (cd $$module && CGO_ENABLED=0 $(GOLANGCI) run --allow-serial-runners ./...); done
+	for module in test/etcdserver test/etcdserver/*/; do (cd $$module && CGO_ENABLED=0 $(GOLANGCI) run --allow-serial-runners ./...); done
 
 $(ACTIONLINT):
 	GOBIN=$(@D) go install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
