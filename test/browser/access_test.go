@@ -77,7 +77,7 @@ func TestDashboardAccessibility(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	v.do("wait for the runs", desktop(), navigate(v.base+"#/jobs"), see("retrying"), see("no luck"))
+	v.do("wait for the runs", desktop(), navigate(v.base+"#/jobs"), see("retrying"), see("no luck"), hasRun("bad"), hasRun("team/work"))
 	for _, p := range []struct{ name, hash, text string }{
 		{"now", "#/", "24-hour timeline"},
 		{"jobs", "#/jobs", "no pod can run it"},
@@ -89,7 +89,7 @@ func TestDashboardAccessibility(t *testing.T) {
 		{"calendars", "#/calendars", "No calendars yet"},
 		{"no job", "#/jobs/none", "Job none not found"},
 	} {
-		v.do(p.name, navigate("about:blank"), light, navigate(v.base+p.hash), see(p.text))
+		v.do(p.name, navigate("about:blank"), light, navigate(v.base+p.hash), see(p.text), loaded())
 		evaluate[int](v, `[...document.querySelectorAll("details")].map(d => d.open = true).length`) // which sections are collapsed depends on the time of day
 		for _, b := range v.accessibilityProblems() {
 			t.Errorf("%s: %s", p.name, b)

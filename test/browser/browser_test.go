@@ -257,6 +257,7 @@ func TestDashboardOnPhone(t *testing.T) {
 	if _, err := v.s.RunNow(t.Context(), "bad"); err != nil {
 		t.Fatal(err)
 	}
+	v.do("wait for the failure", desktop(), navigate(v.base+"#/jobs"), hasRun("bad"))
 	v.do("a phone in the dark", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), dark)
 	for _, p := range []struct{ name, hash, text string }{
 		{"phone-now", "#/", "4 jobs"},
@@ -267,7 +268,7 @@ func TestDashboardOnPhone(t *testing.T) {
 		{"phone-new", "#/new", "Schedule"},
 		{"phone-edit", "#/edit/bad", "Save"},
 	} {
-		v.do(p.name, navigate("about:blank"), navigate(v.base+p.hash), see(p.text))
+		v.do(p.name, navigate("about:blank"), navigate(v.base+p.hash), see(p.text), loaded())
 		if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
 			t.Errorf("%s is %d pixels wide", p.name, width)
 		}

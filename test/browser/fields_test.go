@@ -85,7 +85,7 @@ func TestFormHasEveryField(t *testing.T) {
 	if now := v.definition("all"); now != before {
 		t.Errorf("nothing was changed, but\n%s\nbecame\n%s", before, now)
 	}
-	v.do("edit it again", navigate(v.base+"#/edit/all"), see("At 02:00"))
+	v.do("edit it again", clearToasts(), navigate(v.base+"#/edit/all"), see("At 02:00"))
 	v.fillAndSubmit("retry.max", "3", "on_end", " b , c c,", "labels", "tier=1", "on_success", "", "not_after", "2180-01-01T00:00")
 	v.do("it is saved", see("Saved all"), see("Definition"))
 	want := strings.NewReplacer(`"max":2`, `"max":3`, `"on_end":["c c"]`, `"on_end":["b","c c"]`, `"on_success":["b"],`, ``, `2190-01-01`, `2180-01-01`,

@@ -44,7 +44,8 @@ func TestFormSendsWhatIsTyped(t *testing.T) {
 	if got, _, _ := v.stored("nightly"); got != "cron 0 5 * * * Europe/Paris" {
 		t.Errorf("added: %s", got)
 	}
-	v.do("edit it", click(`[href^="#/edit"]`), see("At 05:00"))
+	// The job page also contains "At 05:00", so wait for the form first.
+	v.do("edit it", click(`[href^="#/edit"]`), see("Edit nightly"), see("At 05:00"))
 	v.fillAndSubmit("schedule", "0 6 * * *")
 	v.do("it is saved", see("Saved nightly"), see("Definition"))
 	if got, _, _ := v.stored("nightly"); got != "cron 0 6 * * * Europe/Paris" {
@@ -111,7 +112,13 @@ func TestFailedRunIsRerun(t *testing.T) {
 	v.do("it fails", desktop(), navigate(v.base+"#/"), see("once failed"), click(`.needs [href="#/edit/once"]`), see("Edit once"))
 	v.do("change it", typeIn("#f-payload", `{"a": 1}`), click("form.edit .main"), see("no luck yet"), see("edited after this run"))
 	v.do("run it again", click("[data-do=again]"), see("The handler receives the original fire time"), click("dialog .main"), closed, see("luck at last"))
-	v.do("the note about the edit is gone", wait(`document.body.innerText.includes("luck at last") && !document.body.innerText.includes("edited after this run")`))
+	// Live output also contains "luck at last" but never has the note. Capture the page's text in
+	// the task that first sees the outcome, so that no redraw can come in between.
+	v.do("the new run has ended", wait(`document.querySelector(".why h2")?.textContent.includes("done") &&
+		(window.afterRerun = document.body.innerText).includes("luck at last")`))
+	if evaluate[bool](v, `afterRerun.includes("edited after this run")`) {
+		t.Error("the page claims that the job was edited after the new run")
+	}
 	v.do("all is well", navigate(v.base+"#/"), see("No problems"), see("recovered"), wait(`!!document.querySelector(".lane .says[title^=failed]")`))
 	v.checkScriptErrors()
 }
@@ -131,16 +138,25 @@ func TestFormIgnoresLateResponse(t *testing.T) {
 			v.do("the first page", desktop(), navigate(v.base+"#/jobs"), see("every hour"))
 			evaluate[bool](v, `{
 				const send = fetch;
+				window.inFlight = 0;
 				window.fetch = async (url, options) => {
-					const response = await send(url, options);
-					if (url.endsWith("jobs/a") && !window.deliver) await new Promise(resolve => { window.deliver = resolve; });
-					return response;
+					inFlight++;
+					try {
+						const response = await send(url, options), text = await response.text();
+						response.text = async () => text;
+						if (url.endsWith("jobs/a") && !window.deliver) await new Promise(resolve => { window.deliver = resolve; });
+						return response;
+					} finally {
+						inFlight--;
+					}
 				};
 			} true`)
 			v.do("edit a", navigate(v.base+"#/edit/a"), wait(`!!window.deliver`))
 			v.do("edit b", navigate(v.base+"#/edit/b"), see("Edit b"))
-			// The round trips give the page time to process the late response.
-			evaluate[bool](v, `(async () => { deliver(); for (let i = 0; i < 10; i++) await fetch("api/v1/pods"); return true; })()`)
+			// The bodies are already read, so the page handles a response and sends any follow-up
+			// requests in one task. It has therefore finished once no request is in flight.
+			evaluate[bool](v, `deliver(); true`)
+			v.do("the late response is handled", wait(`inFlight === 0`))
 			if !evaluate[bool](v, `!!document.querySelector("form.edit")`) {
 				t.Fatal("the late response has removed the form")
 			}

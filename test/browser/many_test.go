@@ -115,7 +115,7 @@ func TestManyJobsAndPods(t *testing.T) {
 	v.do("a filter", typeIn("#q", "job-77"), see("100 jobs"), typeIn("#q", "team-7/job-7777"), see("1 job"))
 	v.do("a search", navigate(v.base+"#/day"), see("Current time"), click("#search"), chromedp.KeyEvent("job-4242"), firstResult("team-2/job-4242"))
 	v.bounded("day")
-	v.do("a job", click("#found li"), see("Definition"), see("team-2/job-4242"))
+	v.do("a job", click("#found li"), see("Definition"), see("team-2/job-4242"), loaded())
 	v.bounded("a job")
 	v.checkScriptErrors()
 }

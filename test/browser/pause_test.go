@@ -44,8 +44,7 @@ func TestBulkActionsKeepOtherPauses(t *testing.T) {
 		{click("#toasts button")},
 		{click(".bulk [data-do=resume]"), see("held: audit"), click("dialog .main"), closed},
 	} {
-		evaluate[bool](v, `document.getElementById("toasts").replaceChildren(), true`)
-		v.do("pause", click(".bulk [data-do=pause]"), typeIn("dialog [name=reason]", "deploy"), click("dialog .main"), closed)
+		v.do("pause", clearToasts(), click(".bulk [data-do=pause]"), typeIn("dialog [name=reason]", "deploy"), click("dialog .main"), closed)
 		if p := v.job("held").Paused; p == nil || p.Reason != "audit" || v.job("free").Paused == nil {
 			t.Fatalf("after the pause: held %v, free %v", p, v.job("free").Paused)
 		}

@@ -59,7 +59,10 @@ func TestEachPodIsShown(t *testing.T) {
 	v.do("the job", desktop(), navigate(v.base+"#/jobs/trim"), see("no luck"), see("2 fire times: 1 done, 1 failed"))
 	// The explanation comes from a separate request, so it can be newer than the rest of the page.
 	v.do("both pods", wait(`[...document.querySelectorAll(".why .list a")].map(a => a.textContent).join() === "p,q"`))
-	v.do("one fire time", wait(`document.querySelectorAll("#axis li:not(.ahead)").length === 1`))
+	// The fire times are drawn from the same response as the totals, so they are already final.
+	if n := evaluate[int](v, `document.querySelectorAll("#axis li:not(.ahead)").length`); n != 1 {
+		t.Errorf("one fire time is shown %d times", n)
+	}
 	v.shot("each-pod")
 	v.do("the other pod", click(".why .list li:last-child a"), see("on q"))
 	v.do("the excluded date", wait(`!!document.querySelector('#axis [title$="excluded date"]')`), click(`#axis [title$="excluded date"]`), see("is on an excluded date: Feast"))

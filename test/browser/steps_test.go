@@ -73,6 +73,22 @@ func firstResult(id string) step {
 	return wait(fmt.Sprintf(`document.querySelector("#found li")?.innerText.includes(%q)`, id))
 }
 
+// loaded waits for the parts of a page that come from a second request: the explanation on a job
+// page and the schedule preview in the form. Use it once the rest of the page is shown.
+func loaded() step {
+	return wait(`(!document.querySelector(".why") || document.querySelector(".why .facts")) &&
+		(!document.getElementById("f-schedule")?.value || document.querySelector(".preview h2, [aria-invalid]"))`)
+}
+
+// hasRun waits until the job list shows an outcome for the given job.
+func hasRun(id string) step {
+	return wait(fmt.Sprintf(`document.querySelector('.jobs [data-k=%q] .spark i')`, id))
+}
+
+// clearToasts removes the toasts, which never expire in a test. Otherwise an old toast would satisfy
+// the wait for a new toast with the same text.
+func clearToasts() step { return wait(`document.getElementById("toasts").replaceChildren(), true`) }
+
 // dark emulates a device in dark mode.
 func dark(ctx context.Context, _ *chromedp.Target) (chromedp.Void, error) { return scheme(ctx, "dark") }
 

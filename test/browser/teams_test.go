@@ -35,7 +35,9 @@ func TestTeamPages(t *testing.T) {
 	v.do("close the secret", click("dialog .main"), see("viewer, prefixes team/"), closed)
 	v.shot("admin")
 	v.do("revoke it", click(`[data-do=revoke][data-name=ci]`), click("dialog .main"), see("team/, revoked"), closed)
-	v.do("the banner is on every page", click(`header a[href="#/jobs"]`), see("1 job"), see("The fleet is on hold"), click("#banner a"))
+	v.do("the banner is on every page", click(`header a[href="#/jobs"]`), see("1 job"), see("The fleet is on hold"))
+	// That banner may be left over from the Admin page. After a reload, the page has to request it.
+	v.do("the banner after a reload", navigate("about:blank"), navigate(v.base+"#/jobs"), see("1 job"), see("The fleet is on hold"), click("#banner a"))
 	v.do("resume", click("[data-do=endHold]"), wait(`document.getElementById("banner").textContent === ""`), click("[data-do=uncordon]"), wait(`!document.body.innerText.includes("cordoned")`))
 	v.do("sign out", click("[data-signout]"), see("Sign in"))
 	v.checkScriptErrors()
