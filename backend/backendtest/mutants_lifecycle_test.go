@@ -55,6 +55,7 @@ func watchMutants() []mutant {
 		})},
 		{"watch holds up writers", "watch never holds up a writer", blocksWriters},
 		{"watch slows down writers", "watch never holds up a writer", slowsWriters},
+		{"watch slows down every third writer", "watch never holds up a writer", slowsSomeWriters},
 		{"watch holds up one writer for a minute", "watch never holds up a writer", blocksOneWriter},
 		{"watch reports sessions with a key", "watch sessions", onWatch(func(ctx context.Context, s *memory.Store, fn func(core.Change)) error {
 			return s.Watch(ctx, func(c core.Change) {
@@ -101,6 +102,16 @@ func blocksWriters(s *memory.Store, _ *shared) core.Store {
 // slowsWriters delays each batch by a second while the watcher's callback is running.
 func slowsWriters(s *memory.Store, _ *shared) core.Store {
 	return delaysWriters(s, func() { <-time.After(time.Second) })
+}
+
+// slowsSomeWriters delays every third batch by five seconds while the watcher's callback is running.
+func slowsSomeWriters(s *memory.Store, _ *shared) core.Store {
+	var batches atomic.Int32
+	return delaysWriters(s, func() {
+		if batches.Add(1)%3 == 0 {
+			<-time.After(5 * time.Second)
+		}
+	})
 }
 
 // blocksOneWriter delays a single batch by a minute while the watcher's callback is running.

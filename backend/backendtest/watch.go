@@ -245,8 +245,8 @@ func watchEnds(e *env) error {
 const batchTimeout = 20 * time.Second
 
 // watchSlow checks that a blocked watcher does not slow down writers. No batch may exceed
-// batchTimeout. Shorter delays count against the store only if writes become fast once the watcher
-// is released, because the machine may be busy.
+// batchTimeout. If the batches exceed it together, that counts against the store only if writes become
+// fast once the watcher is released, because the machine may be busy.
 func watchSlow(e *env) (err error) {
 	released := make(chan struct{})
 	release := sync.OnceFunc(func() { close(released) })
@@ -255,26 +255,24 @@ func watchSlow(e *env) (err error) {
 		release()
 		err = firstError(err, f.stop())
 	}()
-	if _, err := e.announceBatches("backlog", 30); err != nil {
-		return err
-	}
-	blocked, err := e.announceBatches("blocked", 10)
-	if err != nil || blocked < 500*time.Millisecond {
+	blocked, err := e.announceBatches("blocked")
+	if err != nil || blocked < batchTimeout {
 		return err
 	}
 	release()
-	free, err := e.announceBatches("free", 10)
+	free, err := e.announceBatches("free")
 	if err == nil && blocked > 10*free {
-		return fmt.Errorf("100 announced changes took at least %v while a watcher was blocked, and %v afterwards", blocked, free)
+		return fmt.Errorf("4,000 announced changes took at least %v while a watcher was blocked, and %v afterwards", blocked, free)
 	}
 	return err
 }
 
-// announceBatches writes n batches of 100 announced changes and returns the duration of the fastest
-// batch. It returns an error if a batch exceeds batchTimeout.
-func (e *env) announceBatches(prefix string, n int) (time.Duration, error) {
-	fastest := caseTimeout
-	for i := range n {
+// announceBatches writes 40 batches of 100 announced changes. It returns their total duration without
+// the slowest batch, in which the machine may have stalled. It returns an error if a batch exceeds
+// batchTimeout.
+func (e *env) announceBatches(prefix string) (time.Duration, error) {
+	var total, slowest time.Duration
+	for i := range 40 {
 		var ops []core.Op
 		for j := range 100 {
 			op := create(record(fmt.Sprintf("%s-%d-%d", prefix, i, j)))
@@ -289,9 +287,11 @@ func (e *env) announceBatches(prefix string, n int) (time.Duration, error) {
 		if err != nil {
 			return 0, err
 		}
-		fastest = min(fastest, time.Since(begin))
+		took := time.Since(begin)
+		total += took
+		slowest = max(slowest, took)
 	}
-	return fastest, nil
+	return total - slowest, nil
 }
 
 // watchSessions checks that a watcher is notified when another connection opens or ends a session.
