@@ -99,22 +99,28 @@ func TestRecoverAgain(t *testing.T) {
 // Concurrent writes do not prevent a member from stopping.
 func TestCloseDuringWrites(t *testing.T) {
 	t.Parallel()
-	const writers, writesEach = 20, 1000
+	const writers = 20
+	// Simulated time stands still while the writers are busy, so only real time can end a hang.
+	hang, stop := context.WithTimeout(t.Context(), waitfor.Limit)
+	defer stop()
 	for range 10 {
 		bubble.Test(t, func(t *testing.T) {
 			c, _ := startClusterWithFatalChan(t, 1)
 			s := c.mem[0]
-			written := make(chan struct{}, writers*writesEach)
+			written := make(chan struct{}, 2*writers)
 			var wg sync.WaitGroup
 			for range writers {
 				wg.Go(func() {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 					defer cancel()
-					for range writesEach {
+					for hang.Err() == nil {
 						if _, err := s.node.client.Post(ctx, s.Addr(), pathApply, codec.CompressBatch(codec.Position{}, nil)); err != nil {
 							return
 						}
-						written <- struct{}{}
+						select {
+						case written <- struct{}{}:
+						default:
+						}
 					}
 				})
 			}
@@ -131,6 +137,9 @@ func TestCloseDuringWrites(t *testing.T) {
 				t.Errorf("Close took %v", took)
 			}
 			wg.Wait()
+			if hang.Err() != nil {
+				t.Error("Close did not stop the writers")
+			}
 		})
 	}
 }
