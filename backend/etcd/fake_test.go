@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -13,6 +14,7 @@ import (
 // A fakeServer is an etcd gRPC server that reports a chosen version and returns chosen errors.
 type fakeServer struct {
 	pb.UnimplementedKVServer
+	pb.UnimplementedLeaseServer
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedWatchServer
 
@@ -21,6 +23,8 @@ type fakeServer struct {
 	puts    atomic.Int32
 	answer  atomic.Pointer[error]
 	most    atomic.Int64 // range requests with a higher limit get no response; 0 means no maximum
+
+	keepAliveTimeout atomic.Int64 // the time that was left for the latest keep-alive
 }
 
 // startFake starts a fakeServer that stops when the test ends.
@@ -33,6 +37,7 @@ func startFake(t *testing.T, version string) *fakeServer {
 	f := &fakeServer{addr: l.Addr().String(), version: version}
 	s := grpc.NewServer()
 	pb.RegisterKVServer(s, f)
+	pb.RegisterLeaseServer(s, f)
 	pb.RegisterMaintenanceServer(s, f)
 	pb.RegisterWatchServer(s, f)
 	served := make(chan error, 1)
@@ -68,6 +73,14 @@ func (f *fakeServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnRespon
 func (f *fakeServer) Put(context.Context, *pb.PutRequest) (*pb.PutResponse, error) {
 	f.puts.Add(1)
 	return nil, *f.answer.Load()
+}
+
+// LeaseKeepAlive records the request's timeout and never responds.
+func (f *fakeServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
+	deadline, _ := stream.Context().Deadline()
+	f.keepAliveTimeout.Store(int64(time.Until(deadline)))
+	<-stream.Context().Done()
+	return nil
 }
 
 // Watch accepts the stream but never starts a watch.

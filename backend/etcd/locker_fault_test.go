@@ -99,6 +99,25 @@ func TestKeepAliveIsNotWaitedFor(t *testing.T) {
 	waitfor.Condition(t, "the lease can be kept alive again", func() bool { return s.leases.startKeepAlive(n.ID, 0) })
 }
 
+// TestKeepAliveTimeout checks that a keep-alive times out when the next one is due, which leaves time
+// for a retry before the lease expires.
+func TestKeepAliveTimeout(t *testing.T) {
+	t.Parallel()
+	server := startFake(t, "3.6.0")
+	s := open(t, "etcd://"+server.addr)
+	setTimeout(s, 24*time.Hour)
+	n := core.Session{ID: "one", TTL: time.Hour}
+	s.leases.recordKeepAlive(n.ID, time.Now().Add(-n.TTL))
+	if err := s.keepLease(t.Context(), n, 1); err != nil {
+		t.Fatal(err)
+	}
+	waitfor.Condition(t, "the keep-alive arrives", func() bool { return server.keepAliveTimeout.Load() != 0 })
+	const want = 40 * time.Minute // a third of a lease that lasts for two TTLs
+	if got := time.Duration(server.keepAliveTimeout.Load()); got > want+time.Second || got < want-waitfor.Limit {
+		t.Errorf("the keep-alive has a timeout of %v, want %v", got, want)
+	}
+}
+
 // TestEndedForADay checks that sessions that end within an hour share one lease, and that a revoked
 // lease is replaced.
 func TestEndedForADay(t *testing.T) {

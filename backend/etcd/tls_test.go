@@ -104,20 +104,36 @@ func TestCertificateIsUser(t *testing.T) {
 	}
 }
 
-// TestNoEtcd opens endpoints that are not a usable etcd server.
-func TestNoEtcd(t *testing.T) { //nolint:tparallel // the subtests run in order
+// TestSilentServer opens an endpoint that accepts connections and never responds.
+func TestSilentServer(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close() //nolint:errcheck // no calls are in progress
+	// If the timeout expires during the TCP handshake, Open reports the dial error instead.
+	withGrowingTimeout(t, "Open reports the timeout", func(timeout time.Duration) error {
+		s, err := tryOpen(t.Context(), "etcd://"+silent.Addr().String()+"?timeout="+timeout.String())
+		if err == nil {
+			_ = s.Close()
+			t.Fatal("a store was opened on a silent server")
+		}
+		if !strings.Contains(err.Error(), "could not connect within "+timeout.String()) {
+			return err
+		}
+		return nil
+	})
+}
+
+// TestNoEtcd opens endpoints that are not a usable etcd server.
+func TestNoEtcd(t *testing.T) { //nolint:tparallel // the subtests run in order
+	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	etcd := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	closed := proctest.StartProxy(t, proctest.QuietAddr(t)) // nothing listens at the proxy's target
 	for name, tc := range map[string]struct{ url, want string }{
-		"silent":   {"etcd://" + silent.Addr().String() + "?timeout=300ms", "could not connect within 300ms"},
 		"web":      {"etcd://" + web.Listener.Addr().String(), "the server either requires TLS or is not etcd"},
 		"plain":    {"etcds://" + etcd.Members[0].Addr, `use "etcd://"`},
 		"closed":   {"etcd://" + closed.Addr, "use etcds://"},

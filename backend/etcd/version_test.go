@@ -77,6 +77,11 @@ func checkHeartbeatsExtendLease(t *testing.T, version etcdtest.Version) {
 	raw := e.Client(t)
 	n := openSession(t, s, "one", time.Hour)
 	id := keyOf(t, raw, s.keys.session(n.ID)).GetLease()
+	granted := ownLeaseOf(s, n.ID)
+	n = renewSession(t, s, n)
+	if now := ownLeaseOf(s, n.ID); now.busy || !now.renewedAt.Equal(granted.renewedAt) {
+		t.Errorf("an early heartbeat changed the lease from %+v to %+v", granted, now)
+	}
 	for range 2 {
 		wantExtended(t, raw, id, "a heartbeat", func() {
 			s.leases.recordKeepAlive(n.ID, ownLeaseOf(s, n.ID).renewedAt.Add(-leaseTTLs*n.TTL/3))
