@@ -151,10 +151,12 @@ func (e *env) checkNothingChanged(ops []core.Op, err, ended error) error {
 	if err := e.wait(10 * time.Millisecond); err != nil {
 		return err
 	}
-	for _, op := range ops {
-		if err := e.wantRecord(e.store, core.Record{Key: op.Old.Key}); err != nil {
-			return fmt.Errorf("apply returned an error but changed a record: %w", err)
-		}
+	absent := make([]core.Record, len(ops))
+	for i := range ops {
+		absent[i].Key = ops[i].Old.Key
+	}
+	if err := e.wantRecords(e.store, absent...); err != nil {
+		return fmt.Errorf("apply returned an error but changed a record: %w", err)
 	}
 	return nil
 }
@@ -165,35 +167,49 @@ func (e *env) checkResults(ops []core.Op, results []core.Result) error {
 	if len(results) != len(ops) {
 		return fmt.Errorf("%d results for %d operations", len(results), len(ops))
 	}
+	var (
+		want      []core.Record
+		uncertain []core.Op
+	)
 	for i, res := range results {
 		switch {
 		case res.Err == nil:
-			if err := e.wantRecord(e.store, applied(ops[i], res)); err != nil {
-				return err
-			}
+			want = append(want, applied(ops[i], res))
 		case errors.Is(res.Err, core.ErrUncertain):
-			if err := e.resendCreate(ops[i]); err != nil {
-				return err
-			}
+			uncertain = append(uncertain, ops[i])
 		default:
 			return fmt.Errorf("operation %d: got %v, want nil or %w", i, res.Err, core.ErrUncertain)
 		}
 	}
-	return nil
+	resent, err := e.resendCreates(uncertain)
+	if err != nil {
+		return fmt.Errorf("resend the uncertain operations: %w", err)
+	}
+	return e.wantRecords(e.store, append(want, resent...)...)
 }
 
-// resendCreate resends a create operation whose result is uncertain, and checks that the record
-// then exists.
-func (e *env) resendCreate(op core.Op) error {
-	res, err := e.applyOne(e.store, op)
+// resendCreates resends create operations whose results are uncertain, and returns the records that
+// must then exist.
+func (e *env) resendCreates(ops []core.Op) ([]core.Record, error) {
+	if len(ops) == 0 {
+		return nil, nil
+	}
+	a, err := e.store.Apply(e.ctx, ops)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("apply: %w", err)
 	}
-	if errors.Is(res.Err, core.ErrConflict) {
-		res = core.Result{Version: res.Current.Version}
+	if len(a.Results) != len(ops) {
+		return nil, fmt.Errorf("%d results for %d operations", len(a.Results), len(ops))
 	}
-	if res.Err != nil {
-		return fmt.Errorf("resend an uncertain operation: %w", res.Err)
+	records := make([]core.Record, len(ops))
+	for i, res := range a.Results {
+		if errors.Is(res.Err, core.ErrConflict) {
+			res = core.Result{Version: res.Current.Version}
+		}
+		if res.Err != nil {
+			return nil, fmt.Errorf("%s: %w", ops[i].Old.Key, res.Err)
+		}
+		records[i] = applied(ops[i], res)
 	}
-	return e.wantRecord(e.store, applied(op, res))
+	return records, nil
 }

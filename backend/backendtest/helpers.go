@@ -174,27 +174,29 @@ func (e *env) get(s core.Store, key string) (core.Record, error) {
 // wantRecord checks that the stored record equals want. If want.Version is 0, the record must not
 // exist.
 func (e *env) wantRecord(s core.Store, want core.Record) error {
-	got, err := e.get(s, want.Key)
-	if err != nil {
-		return err
-	}
-	if want.Version == 0 {
-		if got.Version != 0 {
-			return fmt.Errorf("get %q: version %d, want no record", want.Key, got.Version)
-		}
-		return nil
-	}
-	if err := compareRecord(got, want); err != nil {
-		return fmt.Errorf("get: %w", err)
-	}
-	return nil
+	return e.wantRecords(s, want)
 }
 
-// wantRecords calls wantRecord for each record in want.
+// wantRecords is like wantRecord for several records, which it reads in one request.
 func (e *env) wantRecords(s core.Store, want ...core.Record) error {
-	for _, r := range want {
-		if err := e.wantRecord(s, r); err != nil {
-			return err
+	keys := make([]string, len(want))
+	for i := range want {
+		keys[i] = want[i].Key
+	}
+	got, err := s.Get(e.ctx, core.GetQuery{Keys: keys, Spec: true})
+	if err != nil {
+		return fmt.Errorf("get %q: %w", keys, err)
+	}
+	if len(got) != len(keys) {
+		return fmt.Errorf("get %q: %d records for %d keys", keys, len(got), len(keys))
+	}
+	for i := range want {
+		if want[i].Version != 0 {
+			if err := compareRecord(got[i], want[i]); err != nil {
+				return fmt.Errorf("get: %w", err)
+			}
+		} else if got[i].Version != 0 {
+			return fmt.Errorf("get %q: version %d, want no record", keys[i], got[i].Version)
 		}
 	}
 	return nil
