@@ -66,12 +66,15 @@ func TestRelease_ContractThreeNodesOverTCP(t *testing.T) {
 // startStableCluster starts three voters in real time, with an election timeout so long that load
 // does not cause an election.
 //
-// The first member needs a short timeout to bootstrap the cluster quickly. Raft cannot change that
-// member's leader lease later, so another member becomes the leader.
+// The first member needs a shorter timeout to bootstrap the cluster quickly, but long enough to keep
+// its lease while it promotes the others. Raft cannot change that member's leader lease later, so
+// another member becomes the leader.
 func startStableCluster(t *testing.T) *testCluster {
 	t.Helper()
 	const longest = 10 * time.Second
-	c := newClusterOverTCP(t).grow(1)
+	c := newClusterOverTCP(t)
+	c.base.Election = time.Second
+	c.grow(1)
 	c.base.Election = longest
 	c.grow(2)
 	c.awaitVoters(c.mem[0], 3, 0)

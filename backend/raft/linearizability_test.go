@@ -28,8 +28,9 @@ const (
 // TestRelease_Linearizable has many clients write a few keys, through all members and a remote
 // client, while the leader changes. It checks that the history is linearizable. A write without a
 // response may or may not have been applied.
+//
+// The test runs alone, because its clients would starve the members of other tests in this process.
 func TestRelease_Linearizable(t *testing.T) {
-	t.Parallel()
 	proctest.SkipIfShort(t, "starts Raft members")
 	c := startLinear(t)
 	var histories [linearClients]linearHistory
