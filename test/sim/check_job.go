@@ -64,6 +64,7 @@ func (c *checker) jobCommit(ch *change) {
 	}
 	if !j.job.IsTask() { // a task has no plan, because the engine chooses its fire time
 		s.takeBackSkips()
+		s.resumeAfterRefund()
 	}
 	s.checkSum()
 	s.checkCursor()
@@ -238,6 +239,25 @@ func (s *transition) reapplySkips() {
 	i := slices.IndexFunc(s.ends, func(o core.Outcome) bool { return o.Kind == core.SkippedMisfire })
 	if i >= 0 && s.new.Rev != s.old.Rev && s.ends[i].Fire.Before(s.old.Cursor) && core.SimDayOff(&s.oldJob, s.ends[i].Fire) {
 		s.old.Cursor, s.oldJob = s.ends[i].Fire, s.j.job
+	}
+}
+
+// resumeAfterRefund handles a client's commit that skips the queued runs of a job that has reached
+// MaxRuns. Skipped runs do not count towards the limit, so the schedule resumes, and the same commit
+// may skip the next fire times. It moves the old cursor to the first of those fire times.
+func (s *transition) resumeAfterRefund() {
+	limit := uint64(s.oldJob.MaxRuns)
+	refunded := s.old.Claimed >= limit && s.new.Claimed < limit
+	if !refunded || s.old.Mode != "enabled" || !s.old.Cursor.IsZero() || s.new.Rev != s.old.Rev {
+		return
+	}
+	i := slices.IndexFunc(s.new.Recent, func(o core.Outcome) bool { return o.Kind == core.SkippedMisfire && o.Fire.After(s.old.Last) })
+	if i < 0 {
+		return
+	}
+	s.old.Cursor = s.new.Recent[i].Fire
+	if s.old.Cursor.Before(s.sent.Add(-s.c.w.slack())) {
+		s.fail("restart", "at %v the schedule resumes in the past, at %v", s.sent, s.old.Cursor)
 	}
 }
 
