@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -31,9 +32,20 @@ func TestMain(m *testing.M) {
 // simulate runs one simulation in a synctest bubble.
 func simulate(t *testing.T, o Options) (tot Totals, err error) {
 	t.Helper()
+	o.Test, _, _ = strings.Cut(t.Name(), "/")
 	cryptotest.SetGlobalRandom(t, o.Seed)
 	bubble.Test(t, func(t *testing.T) { tot, err = Run(t.Context(), o) })
 	return tot, err
+}
+
+// withRequests shapes the clusters of TestSim.
+func withRequests(seed uint64) func(*Shape) {
+	return func(s *Shape) {
+		s.Requests, s.LowCaps = true, seed%3 != 0
+		if seed%4 == 0 { // some stores have no clock
+			withoutClock(seed%8 == 0)(s)
+		}
+	}
 }
 
 func TestSim(t *testing.T) {
@@ -44,14 +56,7 @@ func TestSim(t *testing.T) {
 	bad := 0
 	for seed := *from; seed < *from+uint64(*seeds); seed++ { //nolint:gosec // the count is positive
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			o := Options{Seed: seed, For: *dur}
-			o.Shape = func(s *Shape) {
-				s.Requests, s.LowCaps = true, seed%3 != 0
-				if seed%4 == 0 { // some stores have no clock
-					withoutClock(seed%8 == 0)(s)
-				}
-			}
-			tot, err := simulate(t, o)
+			tot, err := simulate(t, Options{Seed: seed, For: *dur, Shape: withRequests(seed)})
 			sum.Add(&tot)
 			if err != nil {
 				bad++

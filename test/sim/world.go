@@ -17,6 +17,7 @@ import (
 
 // Options configures one simulation. All other parameters are drawn from the seed.
 type Options struct {
+	Test  string // the top-level test, for the command that reruns a violation
 	Seed  uint64
 	For   time.Duration // duration of the fault phase; 0 means 30 s
 	Shape func(*Shape)  // overrides the randomly drawn parameters
@@ -94,7 +95,7 @@ type event struct {
 type Violation struct { //nolint:errname // it is mainly a test result and only incidentally an error
 	Seed  uint64
 	Check string // the name of the check that found it
-	Rerun string // the test and the flag that run one seed of this kind
+	Test  string // the name of the test that ran the simulation
 	Text  string
 	Job   string
 	At    time.Duration
@@ -105,7 +106,7 @@ type Violation struct { //nolint:errname // it is mainly a test result and only 
 func (v *Violation) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d, at %v: %s: %s\n", v.Seed, v.At.Round(time.Microsecond), v.Check, v.Text)
-	fmt.Fprintf(&b, "again: go test -C test -tags belfrysim ./sim -run %s -from=%d -v\n", v.Rerun, v.Seed)
+	fmt.Fprintf(&b, "again: go test -C test -tags belfrysim ./sim -run '^%s$' -from=%d -seeds=1 -raft=1 -v\n", v.Test, v.Seed)
 	for _, e := range v.tail {
 		fmt.Fprintf(&b, "  %10.6f %s\n", e.at.Seconds(), e.text)
 	}
@@ -143,19 +144,9 @@ func (w *world) fail(check, job, format string, args ...any) {
 	if w.bad != nil {
 		return
 	}
-	w.bad = &Violation{Seed: w.opts.Seed, Rerun: w.rerun(), Check: check, Job: job, Text: fmt.Sprintf(format, args...), At: time.Since(w.start)}
+	w.bad = &Violation{Seed: w.opts.Seed, Test: w.opts.Test, Check: check, Job: job, Text: fmt.Sprintf(format, args...), At: time.Since(w.start)}
 	w.bad.tail = w.tail(job)
 	close(w.failed)
-}
-
-func (w *world) rerun() string {
-	switch {
-	case w.Tasks:
-		return "'TestTasks$' -seeds=1"
-	case w.Members > 0:
-		return "'TestRaft$' -raft=1"
-	}
-	return "'TestSim$' -seeds=1"
 }
 
 // tail returns the latest events of a job, or of all jobs if job is empty. It also includes the
