@@ -54,3 +54,24 @@ func TestDrainDelaysNothing(t *testing.T) {
 		})
 	}
 }
+
+// A draining pod resolves an uncertain claim before it stops. Otherwise the run would be lost.
+func TestDrainResolvesAnUncertainClaim(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		store := &distantStore{Store: c.store.Connect()}
+		p := c.startWith(store, core.Options{Name: "draining"}, nil)
+		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second).From(time.UnixMilli(500))})
+		time.Sleep(5*time.Second + 200*time.Millisecond)
+		store.lose.Store(true)
+		defer time.AfterFunc(2*time.Second, func() { store.lose.Store(false) }).Stop()
+		p.stop()
+		c.must(p.wait())
+		c.start(core.Options{Name: "next"}, nil)
+		time.Sleep(time.Minute)
+		if n := c.job("job").Counts.Lost; n != 0 {
+			t.Errorf("the drain reported success, but %d runs were lost", n)
+		}
+	})
+}

@@ -218,9 +218,9 @@ func TestEndsWithContext(t *testing.T) {
 	}
 }
 
-// TestRelease_ShortCallerDeadlines uses deadlines shorter than the store's timeout. Two calls without a
+// TestShortCallerDeadlines uses deadlines shorter than the store's timeout. Two calls without a
 // response must make the store switch members.
-func TestRelease_ShortCallerDeadlines(t *testing.T) {
+func TestShortCallerDeadlines(t *testing.T) {
 	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true})
 	s := open(t, e.URL(""))

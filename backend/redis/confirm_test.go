@@ -31,7 +31,7 @@ func failOver(t *testing.T, primary, replica *proctest.Redis) {
 }
 
 // TestRelease_FailoverLosesUnconfirmedClaims shows that without confirm, a failover loses unreplicated
-// claims and they can be granted again. It is the control for TestRelease_ConfirmedClaimsOutliveFailover.
+// claims and they can be granted again. It is the control for TestConfirmedClaimsOutliveFailover.
 func TestRelease_FailoverLosesUnconfirmedClaims(t *testing.T) {
 	t.Parallel()
 	primary, replica, link := lagging(t)
@@ -51,7 +51,7 @@ func TestRelease_FailoverLosesUnconfirmedClaims(t *testing.T) {
 	apply(t, again, update(rec, epochDay.Add(time.Second), "claimed by another"))
 }
 
-func TestRelease_ConfirmedClaimsOutliveFailover(t *testing.T) {
+func TestConfirmedClaimsOutliveFailover(t *testing.T) {
 	t.Parallel()
 	primary, replica, link := lagging(t)
 	s := open(t, primary.URL("confirm=replicas:1/10s"))
@@ -79,9 +79,9 @@ func TestRelease_ConfirmedClaimsOutliveFailover(t *testing.T) {
 	apply(t, after, update(r, epochDay.Add(time.Second), "claimed by another")) // the only claim that is granted
 }
 
-// TestRelease_UnconfirmedClaimIsSettled checks that resending an uncertain write gives a definite result
+// TestUnconfirmedClaimIsSettled checks that resending an uncertain write gives a definite result
 // once replication has recovered.
-func TestRelease_UnconfirmedClaimIsSettled(t *testing.T) {
+func TestUnconfirmedClaimIsSettled(t *testing.T) {
 	t.Parallel()
 	primary, _, link := lagging(t)
 	apply(t, open(t, primary.URL("confirm=replicas:1/10s")), create("a", epochDay, "due"))
@@ -115,7 +115,7 @@ func unconfirmed(t *testing.T, s *Store, op core.Op) {
 		t.Fatal(err)
 	}
 	if err := got.Results[0].Err; !errors.Is(err, core.ErrUncertain) || !strings.Contains(err.Error(), "confirmed by 0 of 1 replicas") {
-		t.Errorf("without a replica: %v", err)
+		t.Errorf("a write that no replica has received returned %v, want an uncertain result", err)
 	}
 }
 
