@@ -71,13 +71,16 @@ export BELFRY_FIGURES="$$dir/figures"; \
 trap '[[ ! -s $$BELFRY_FIGURES ]] || sort -s -k 1,1 "$$BELFRY_FIGURES" | sed "s/^/figure: /"; rm -rf "$$dir"' EXIT
 endef
 
-# A test's name decides its tier, so every test is in exactly one. See CONTRIBUTING.md.
+# A test's name decides its tier, so no test is in both. See CONTRIBUTING.md.
 RELEASE_TESTS := ^TestRelease_
 CI_TIER := -skip '$(RELEASE_TESTS)'
 RELEASE_TIER := -run '$(RELEASE_TESTS)'
 
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
 RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 3 -timeout 25m
+
+# go test succeeds if its pattern matches no test. This filter of its output fails instead.
+FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing = 1 } END { exit missing }'
 
 # The race detector would only slow down these packages of the root module. Most of them start no
 # goroutines. The tests of ./cli and ./cli/belfry judge thousands of short processes, each of which
@@ -102,7 +105,7 @@ short: ## unit tests and step scripts; starts no server
 .PHONY: test
 test: setup short ## short, then the store contract on real Redis, etcd and Raft, and a short four-pod run
 	@$(test-env); BELFRY_REQUIRE=redis,etcd go test -vet=off -p 3 -parallel 3 -run '^TestContract(SingleNode)?$$' ./backend/{redis,etcd,raft} | \
-		awk '{ print } /no tests to run/ { missing = 1 } END { exit missing }'
+		$(FAIL_WITHOUT_TESTS)
 	go run ./cli/belfry demo --every 1s --for 5s --wait 2m --http ""
 
 # core comes first, because it takes longest. Its slowest test without goroutines, TestStepProperties,
@@ -134,14 +137,14 @@ test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of
 
 .PHONY: test-faults
 test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and older releases, on real processes
-	@$(test-env); packages=$(call release-packages,test); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 $$packages
+	@$(test-env); packages=$(call release-packages,test); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $$packages
 
 .PHONY: test-all
 test-all: test test-race test-system simulate test-topologies test-long test-broken test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
 
 .PHONY: test-one
 test-one: ## the top-level test TEST of PACKAGE with the race detector, such as PACKAGE=./backend/redis TEST=TestContract
-	@$(test-env); go test -C $(PACKAGE) -race -vet=off -count=1 -parallel 3 -timeout 25m -run '^$(TEST)$$' .
+	@$(test-env); go test -C $(PACKAGE) -race -vet=off -count=1 -parallel 3 -timeout 25m -run '^$(TEST)$$' . | $(FAIL_WITHOUT_TESTS)
 
 $(GOTESTSUM):
 	GOBIN=$(@D) go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
@@ -189,6 +192,14 @@ simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clus
 	go test -C test -tags belfrysim -timeout 30m ./sim $(CI_TIER) -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
 	go test -C test -tags belfrysim -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
 
+# .ci/run simulates the seeds below FIRST_RELEASE_SEED.
+FIRST_RELEASE_SEED := 9
+
+.PHONY: test-seeds
+test-seeds: ## release tier: simulate SEEDS (200) further clusters, MEMBERSEEDS (10) Raft clusters and SEEDS migrations
+	go test -C test -tags belfrysim -timeout 60m ./sim -run '^Test(Sim|Tasks|Restore|Raft)$$' -from=$(FIRST_RELEASE_SEED) -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+	go test -C test -tags belfrysim -timeout 60m ./migration -run '^TestSimulation$$' -from=$(FIRST_RELEASE_SEED) -seeds=$(SEEDS)
+
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
 	go test -tags belfrysim -vet=off ./core -run '^TestRelease_StepBrokenRules$$'
@@ -214,7 +225,7 @@ FAULTS ?= .
 
 .PHONY: faults
 faults: ## inject the faults that match FAULTS (all) and update docs/internals/fault-tests.md; takes half an hour
-	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestRelease_Faults$$/./$(FAULTS)' -args -all -together 2 -table ../../docs/internals/fault-tests.md
+	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestRelease_Faults$$/./$(FAULTS)' -args -together 2 -table ../../docs/internals/fault-tests.md
 
 # The etcd server and the other schedulers that the benchmark uses.
 ETCD_VERSION := $(shell sed -n 's|.*go.etcd.io/etcd/server/v3 ||p' test/etcdserver/go.mod)

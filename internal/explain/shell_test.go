@@ -3,6 +3,8 @@ package explain
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 func TestShellsReadQuotedWordsBack(t *testing.T) {
@@ -16,7 +18,7 @@ func TestShellsReadQuotedWordsBack(t *testing.T) {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
 			if _, err := exec.LookPath(shell); err != nil {
-				t.Skip(err)
+				proctest.Missing(t, "shells", err.Error())
 			}
 			if got, err := exec.CommandContext(t.Context(), shell, "-c", line).Output(); err != nil || string(got) != want {
 				t.Errorf("got %s, %v, want %s", got, err, want)

@@ -29,7 +29,6 @@ const (
 type fault struct {
 	name           string
 	description    string           // text for the table's description column
-	short          bool             // runs even without the -all flag
 	realBinary     bool             // uses the belfry binary instead of faultpod
 	sessionsExpire bool             // sessions may expire and runs may be lost; selects shortTTL
 	losesWrites    bool             // the server loses acknowledged writes

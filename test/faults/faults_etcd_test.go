@@ -15,16 +15,11 @@ func etcdFaults() []fault {
 		memberFaults(), memberPartitions(), spaceFaults(), leaseFaults(), restoreFaults(),
 		killFaults(), freezeFaults(), networkFaults(), lostResponseFaults(), etcdClockFaults(), drainFaults(),
 	)
-	short := []string{
-		"etcd's leader killed", "etcd killed", "partition: leader, both directions, 6s", "leases revoked",
-		"etcd restored, pods survive", "SIGKILL after-claim", "partition: all pods, replies, 3s", "responses lost: 0.2",
-	}
 	for i := range all {
 		f := &all[i]
 		if f.etcd == nil {
 			f.etcd = &etcdNeeds{}
 		}
-		f.short = slices.Contains(short, f.name)
 	}
 	return all
 }

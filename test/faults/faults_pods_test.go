@@ -17,7 +17,7 @@ func fourPods() [][]string { return make([][]string, 4) }
 func killFaults() []fault {
 	at := func(point, when string) fault {
 		return fault{
-			name: "SIGKILL " + point, description: "Two of five pods kill themselves " + when + ". One does so for a `rerun` job, the other for an `abandon` job.", short: true, sessionsExpire: true, duration: 2 * time.Second,
+			name: "SIGKILL " + point, description: "Two of five pods kill themselves " + when + ". One does so for a `rerun` job, the other for an `abandon` job.", sessionsExpire: true, duration: 2 * time.Second,
 			pods: [][]string{nil, {"--point", point, "--prefix", "rerun/"}, {"--point", point, "--prefix", "abandon/"}, nil, nil},
 			inject: func(s *testEnv) {
 				s.pods[1].Arm()

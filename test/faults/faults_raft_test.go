@@ -26,7 +26,7 @@ func raftFaults() []fault {
 func raftKills() []fault {
 	return []fault{
 		{
-			name: "leader killed", description: "The leader is killed with SIGKILL and restarted 3 s later.", short: true, realBinary: true, sessionsExpire: true,
+			name: "leader killed", description: "The leader is killed with SIGKILL and restarted 3 s later.", realBinary: true, sessionsExpire: true,
 			duration: 5 * time.Second, pods: raftPods(), raft: &raftNeeds{},
 			inject: func(s *testEnv) {
 				leader := s.leader()
@@ -54,7 +54,7 @@ func raftKills() []fault {
 			},
 		},
 		{
-			name: "all pods killed", description: "All pods are killed with SIGKILL and restarted 1 s later.", short: true, realBinary: true, sessionsExpire: true,
+			name: "all pods killed", description: "All pods are killed with SIGKILL and restarted 1 s later.", realBinary: true, sessionsExpire: true,
 			duration: 5 * time.Second, pods: raftPods(), raft: &raftNeeds{},
 			inject: func(s *testEnv) {
 				for _, p := range s.pods {
@@ -198,9 +198,6 @@ func raftPartitions() []fault {
 			}
 		},
 	})
-	for i := range all {
-		all[i].short = all[i].name == "partition: leader, both directions, 6s" || all[i].name == "partition: no majority, 3s"
-	}
 	return all
 }
 

@@ -24,7 +24,6 @@ func refusalFaults() []fault {
 	full := set("Redis full", "For 3 s, `maxmemory` is lower than the memory in use.", "maxmemory", "1", func(s *testEnv) {
 		s.awaitJobsRun("the jobs run while Redis is out of memory", s.begin.Add(time.Second))
 	})
-	full.short = true
 	full.check = func(s *testEnv, r *result) {
 		timing.Report(s.t, "p99 lateness while Redis was out of memory", r.during.p99(), time.Second)
 	}

@@ -36,11 +36,9 @@ func serverFaults() []fault {
 			},
 		}
 	}
-	killed := again("Redis killed", "Redis is killed with SIGKILL and restarted 1 s later.", (*proctest.Redis).Kill)
-	killed.short = true
 	return []fault{
 		again("Redis restarted", "Redis is stopped with SIGTERM and restarted 1 s later.", (*proctest.Redis).Stop),
-		killed,
+		again("Redis killed", "Redis is killed with SIGKILL and restarted 1 s later.", (*proctest.Redis).Kill),
 		stall(600 * time.Millisecond),
 		stall(5 * time.Second),
 	}
@@ -67,7 +65,7 @@ func networkFaults() []fault {
 			for _, d := range []time.Duration{3 * time.Second, 2 * shortTTL} {
 				f := fault{
 					name: fmt.Sprintf("partition: %s, %s, %v", who.name, way.name, d), description: "Traffic between pod and server is blocked for less than the session TTL.",
-					short: who.places == nil && way.name == "replies" && d < shortTTL+1, realBinary: true, duration: d, pods: fourPods(),
+					realBinary: true, duration: d, pods: fourPods(),
 					query: "timeout=1s", // makes many requests time out before they arrive
 					inject: func(s *testEnv) {
 						s.network(way.requests, way.replies, who.places...)
@@ -105,9 +103,7 @@ func lostResponseFaults() []fault {
 			},
 		}
 	}
-	most := lose("0.2")
-	most.short = true
-	return []fault{lose("0.01"), lose("0.05"), most}
+	return []fault{lose("0.01"), lose("0.05"), lose("0.2")}
 }
 
 // failoverFaults returns faults that promote a Redis replica that has missed the latest writes.
@@ -119,7 +115,7 @@ func failoverFaults() []fault {
 	}
 	known, forgotten := f, f
 	known.name, known.description = "failover, pods survive", "Replication is blocked. After 2 s the primary is killed and a replica is promoted. The pods adopt the replica's state."
-	known.losesWrites, known.short = true, true
+	known.losesWrites = true
 	known.check = func(s *testEnv, r *result) {
 		if r.twice > 0 {
 			s.t.Errorf("%d triggers were executed twice although every pod knew that the server had lost changes", r.twice)

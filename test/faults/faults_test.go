@@ -11,7 +11,6 @@ import (
 )
 
 var (
-	allFaults = flag.Bool("all", false, "inject every fault, not only the short list")
 	tableFile = flag.String("table", "", "write the results to the marked tables in this file; rows of faults that did not run are kept")
 	together  = flag.Int("together", 4, "number of faults to run in parallel")
 )
@@ -29,7 +28,7 @@ func redisFaults() []fault {
 func TestRelease_Faults(t *testing.T) { //nolint:tparallel // the -together flag limits the parallelism of the subtests
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("real pods on a real server take a minute")
+		t.Skip("real pods on real servers take many minutes")
 	}
 	bins := map[bool]string{true: proctest.BuildBelfry(t), false: proctest.BuildFaultPod(t)} // keyed by fault.realBinary
 	var (
@@ -55,17 +54,14 @@ func TestRelease_Faults(t *testing.T) { //nolint:tparallel // the -together flag
 	all.Wait()
 }
 
-// perform runs the selected faults of the table and returns their results, with nil for each fault
-// that did not run. The semaphore turns limits how many run in parallel.
+// perform runs the faults of the table and returns their results, with nil for each fault that the
+// -run flag excludes. The semaphore turns limits how many run in parallel.
 func (table *table) perform(t *testing.T, bins map[bool]string, turns chan struct{}) []*result {
 	t.Helper()
 	results := make([]*result, len(table.faults))
 	var all sync.WaitGroup
 	for i := range table.faults {
 		f := &table.faults[i]
-		if !f.short && !*allFaults {
-			continue
-		}
 		all.Go(func() {
 			turns <- struct{}{}
 			defer func() { <-turns }()
