@@ -35,7 +35,7 @@ type Reservation struct {
 // Reserve reserves n distinct addresses.
 func Reserve(n int) (*Reservation, error) {
 	r := &Reservation{}
-	start := rand.IntN(ports) //nolint:gosec // the random start only spreads the callers
+	start := rand.IntN(ports)
 	var refused error
 	for i := 0; i < ports && len(r.Addrs) < n; i++ {
 		port := firstPort + (start+i)%ports
@@ -53,7 +53,7 @@ func Reserve(n int) (*Reservation, error) {
 
 // add reserves addr if it is unused.
 func (r *Reservation) add(addr string) error {
-	socket, err := net.ListenPacket("udp", addr) //nolint:noctx // listening does not block
+	socket, err := net.ListenPacket("udp", addr)
 	if err != nil {
 		return fmt.Errorf("reserve a port: %w", err)
 	}
@@ -71,11 +71,11 @@ func (r *Reservation) add(addr string) error {
 func checkUnused(addr string) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	listener, err := net.Listen("tcp", addr) //nolint:noctx // listening does not block
+	listener, err := net.Listen("tcp", addr)
 	if err != nil {
-		return err //nolint:wrapcheck // the caller wraps it
+		return err
 	}
-	return listener.Close() //nolint:wrapcheck // the caller wraps it
+	return listener.Close()
 }
 
 // Release frees the addresses. It does nothing if r is nil.
