@@ -71,12 +71,37 @@ func (c *checker) jobs() []string {
 	return ids
 }
 
+// stuckAfter returns how long a run may remain unchanged at the end of a simulation.
+func (w *world) stuckAfter() time.Duration { return 2*w.TTL + 10*time.Second }
+
+// awaitBacklogs waits for as long as a job with several runs keeps recording outcomes. Such runs wait
+// for one another's retries, so they are slow but not stuck. It returns false after a violation.
+func (w *world) awaitBacklogs() bool {
+	const rounds = 100 // a job that still has a backlog then is reported as stuck
+	for range rounds {
+		backlogs := w.states()
+		maps.DeleteFunc(backlogs, func(_ string, st core.SimState) bool { return len(st.Runs) < 2 })
+		if len(backlogs) == 0 {
+			break
+		}
+		if !w.pause(w.stuckAfter()) {
+			return false
+		}
+		now := w.states()
+		for id := range backlogs {
+			if now[id].Seq == backlogs[id].Seq {
+				return true
+			}
+		}
+	}
+	return true
+}
+
 // nothingLeft checks that no run is stuck, whether running or waiting (guarantee 4).
 func (c *checker) nothingLeft() {
 	states := c.w.states()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old := 2*c.w.TTL + 10*time.Second
 	for _, id := range slices.Sorted(maps.Keys(states)) {
 		j := c.watch(id)
 		if st := states[id]; len(st.Waiting) > 0 && len(st.Runs) == 0 {
@@ -84,7 +109,7 @@ func (c *checker) nothingLeft() {
 		}
 		for _, r := range states[id].Runs {
 			since := j.queued[attempt{r.Fire.UnixMicro(), r.Attempt}]
-			if time.Since(since) > old {
+			if time.Since(since) > c.w.stuckAfter() {
 				c.w.fail("stuck", id, "%v attempt %d (claim %q, due %v) has not changed for %v; queue %q, handler %q", r.Fire, r.Attempt, r.Claim, r.Due, time.Since(since), j.job.Queue, j.job.Handler)
 			}
 		}

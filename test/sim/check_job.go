@@ -233,12 +233,19 @@ func (s *transition) takeBackSkips() {
 	}
 }
 
-// reapplySkips handles a client's commit that removes excluded dates and skips fire times on those
-// dates again. It moves the old cursor back to the first of those fire times.
+// reapplySkips handles a client's commit that changes the excluded dates and also skips fire times.
+// The new dates apply to those fire times. If the commit skips fire times on dates that are no longer
+// excluded, it moves the old cursor back to the first of them.
 func (s *transition) reapplySkips() {
 	i := slices.IndexFunc(s.ends, func(o core.Outcome) bool { return o.Kind == core.SkippedMisfire })
-	if i >= 0 && s.new.Rev != s.old.Rev && s.ends[i].Fire.Before(s.old.Cursor) && core.SimDayOff(&s.oldJob, s.ends[i].Fire) {
-		s.old.Cursor, s.oldJob = s.ends[i].Fire, s.j.job
+	if i < 0 || s.new.Rev == s.old.Rev {
+		return
+	}
+	switch first := s.ends[i].Fire; {
+	case first.Before(s.old.Cursor) && core.SimDayOff(&s.oldJob, first):
+		s.old.Cursor, s.oldJob = first, s.j.job
+	case first.After(s.old.Cursor) && core.SimDayOff(&s.j.job, s.old.Cursor) && !scheduleChanged(&s.oldJob, &s.j.job):
+		s.oldJob = s.j.job
 	}
 }
 

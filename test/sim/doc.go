@@ -53,7 +53,7 @@
 //
 // After the faults end, the cluster has 2 TTLs + 12 s to recover. The simulation then measures the
 // lateness of the probe jobs, which no user edits, for 5 s. Finally it pauses all jobs. After
-// another 3 TTLs + 15 s, no run may remain.
+// another 3 TTLs + 15 s, no run may remain, except in a backlog that is still shrinking.
 //
 // # Limitations
 //

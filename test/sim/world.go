@@ -306,9 +306,11 @@ func (w *world) finish(ctx context.Context) {
 			w.fail("pause", id, "at the end: %v", err)
 		}
 	}
-	if w.pause(3*w.TTL + 15*time.Second) {
+	if w.pause(3*w.TTL+15*time.Second) && w.awaitBacklogs() {
 		w.check.nothingLeft()
-		w.verify(limited)
+		verifying, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		w.verify(verifying)
 	}
 	if w.Tasks && w.raft == nil && !w.violated() {
 		w.outlastOutage(ctx, c)
