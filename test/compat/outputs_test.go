@@ -13,12 +13,16 @@ import (
 // commandLines lists the commands that both versions run, in order. The current JSON output must
 // contain every field of the release's output. A FINISH line runs a pod until the named jobs have
 // finished their runs. A START line starts an idle pod with the given name.
+//
+// Some fields appear only if a pod is listed. The idle pod makes them independent of whether the
+// stopped pods are still listed.
 const commandLines = `
 version
 version -o json
 next "0 9 * * MON-FRI" --tz Europe/Paris -n 3
 next "every 5m" -o json
-pod --for 1s --settle 0s --queues none
+START idle
+pod --name brief --for 1s --settle 0s --queues none
 job add
 job add hello --every 1h --handler log --payload {"message":"hello"} --label team=a -o json
 job add hello --every 1h --handler log
@@ -216,4 +220,10 @@ func (c client) finish(t *testing.T, jobs []string) {
 		})
 	}
 	stop(p)
+	// Version 0.2.0 leaves a session open if the pod stops during a heartbeat.
+	waitfor.Condition(t, "the stopped pods are no longer listed", func() bool {
+		return !slices.ContainsFunc(list(t, c.pods, c.store, "pods"), func(pod map[string]any) bool {
+			return pod["name"] == "worker" || pod["name"] == "brief"
+		})
+	})
 }
