@@ -35,6 +35,7 @@ type fault struct {
 	catchesUp      bool             // overdue fire times run, however late they are
 	duration       time.Duration    // approximate duration of the fault
 	pods           [][]string       // extra arguments for each pod
+	startLast      []int            // these pods start once the others have opened their sessions
 	query          string           // query string of the backend URL
 	raft           *raftNeeds       // if set, the pods form a Raft cluster
 	etcd           *etcdNeeds       // if set, the pods use etcd; the default is Redis
@@ -102,9 +103,7 @@ func (f *fault) perform(t *testing.T, bin string) *result {
 	if f.setup != nil {
 		f.setup(s)
 	}
-	for i := range f.pods {
-		s.pods = append(s.pods, s.start(i))
-	}
+	s.startPods()
 	s.putJobs()
 	s.warmUp()
 	s.begin = time.Now()
@@ -161,6 +160,24 @@ func (s *testEnv) ttl() time.Duration {
 		return shortTTL
 	}
 	return longTTL
+}
+
+// startPods starts all pods, in the order that the fault requires.
+func (s *testEnv) startPods() {
+	s.t.Helper()
+	s.pods = make([]*proctest.Pod, len(s.fault.pods))
+	for i := range s.pods {
+		if !slices.Contains(s.startLast, i) {
+			s.pods[i] = s.start(i)
+		}
+	}
+	if len(s.startLast) == 0 {
+		return
+	}
+	s.awaitSessions(len(s.pods) - len(s.startLast))
+	for _, i := range s.startLast {
+		s.pods[i] = s.start(i)
+	}
 }
 
 // start starts pod i.

@@ -23,8 +23,10 @@ func clockFaults() []fault {
 func clocksOff(by time.Duration, text string, check func(*testEnv, *result)) fault {
 	return fault{
 		name: "clocks skewed by " + text, description: "For the whole test, one pod's clock is " + text + " fast and another pod's clock is slow by the same amount.", duration: 3 * time.Second,
-		pods:   [][]string{nil, {"--armed", "--skew", by.String()}, {"--armed", "--skew", (-by).String()}, nil},
-		inject: func(*testEnv) { <-time.After(3 * time.Second) }, check: check,
+		pods: [][]string{nil, {"--armed", "--skew", by.String()}, {"--armed", "--skew", (-by).String()}, nil},
+		// On etcd, a pod that has seen only one other pod cannot tell whose clock is wrong.
+		startLast: []int{1, 2},
+		inject:    func(*testEnv) { <-time.After(3 * time.Second) }, check: check,
 	}
 }
 

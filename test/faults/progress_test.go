@@ -157,3 +157,14 @@ func (s *testEnv) observeRecovery() {
 		s.t.Logf("waiting until the cluster has recovered: %v", err)
 	}
 }
+
+// awaitSessions waits until the backend has at least n sessions.
+func (s *testEnv) awaitSessions(n int) {
+	s.t.Helper()
+	store := connect(s.t, s.backend)
+	defer store.Close()
+	waitfor.Condition(s.t, fmt.Sprintf("%d pods have a session", n), func() bool {
+		sessions, err := store.Sessions(s.t.Context())
+		return err == nil && len(sessions) >= n
+	})
+}
