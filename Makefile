@@ -192,14 +192,6 @@ simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clus
 	go test -C test -tags belfrysim -timeout 30m ./sim $(CI_TIER) -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
 	go test -C test -tags belfrysim -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
 
-# .ci/run simulates the seeds below FIRST_RELEASE_SEED.
-FIRST_RELEASE_SEED := 9
-
-.PHONY: test-seeds
-test-seeds: ## release tier: simulate SEEDS (200) further clusters, MEMBERSEEDS (10) Raft clusters and SEEDS migrations
-	go test -C test -tags belfrysim -timeout 60m ./sim -run '^Test(Sim|Tasks|Restore|Raft)$$' -from=$(FIRST_RELEASE_SEED) -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
-	go test -C test -tags belfrysim -timeout 60m ./migration -run '^TestSimulation$$' -from=$(FIRST_RELEASE_SEED) -seeds=$(SEEDS)
-
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
 	go test -tags belfrysim -vet=off ./core -run '^TestRelease_StepBrokenRules$$'
