@@ -63,8 +63,7 @@ func (c *checker) jobCommit(ch *change) {
 		c.w.ledger.ended(j.id, &s.ends[i])
 	}
 	if !j.job.IsTask() { // a task has no plan, because the engine chooses its fire time
-		s.takeBackSkips()
-		s.resumeAfterRefund()
+		s.adjustForSkips()
 	}
 	s.checkSum()
 	s.checkCursor()
@@ -192,6 +191,13 @@ func (s *transition) checkCursor() {
 	if s.new.Token < s.old.Token {
 		s.fail("token", "the record's token went back from %d to %d", s.old.Token, s.new.Token)
 	}
+}
+
+// adjustForSkips adjusts the old state for a commit that skips fire times or undoes skips, so that
+// the other checks see the cursor from which the commit really started.
+func (s *transition) adjustForSkips() {
+	s.takeBackSkips()
+	s.resumeAfterRefund()
 }
 
 // takeBackSkips handles a client's commit that undoes skipped fire times. It checks that those fire
