@@ -74,16 +74,21 @@ func TestGroupRunEndsWhileAnotherPodHoldsTheJob(t *testing.T) {
 		job.Overlap, job.Recover = core.OverlapAllow, core.RecoverRerun
 		c.put(job)
 		c.runNow(job.ID)
+		time.Sleep(100 * time.Millisecond) // the first pod claims the run before the second pod exists
 		c.start(core.Options{Name: "second"}, g.during(4*time.Second))
-		time.Sleep(2 * time.Second)
+		time.Sleep(1900 * time.Millisecond)
 		c.runNow(job.ID)
 		time.Sleep(3 * time.Second)
 		if n := c.job(job.ID).Counts; n.Succeeded != 1 {
 			t.Errorf("the first run has ended, but the counts are %+v", n)
 		}
 		time.Sleep(time.Minute)
-		if runs := c.ran(job.ID); len(runs) != 2 || runs[0].Pod != "first" || g.peak() != 1 {
-			t.Errorf("2 runs were executed as %+v", runs)
+		runs := c.ran(job.ID)
+		if len(runs) != 2 {
+			t.Fatalf("2 runs were executed as %+v", runs)
+		}
+		if runs[0].Pod != "first" || g.peak() != 1 {
+			t.Errorf("the first run was on the pod %s, and %d runs overlapped", runs[0].Pod, g.peak())
 		}
 	})
 }
