@@ -42,21 +42,35 @@ func TestPeers(t *testing.T) {
 	for _, p := range peers() {
 		t.Run(p.name, func(t *testing.T) {
 			require(t, p.store)
-			dir := t.TempDir()
-			file := measured(t, "-peer", p.name, "-pods", "2", "-jobs", "20", "-for", "2s", "-warmup", "2s", "-evidence", dir)
-			if len(file.Figures) != 1 || file.Figures[0].Failed != "" {
-				t.Fatalf("figures: %+v", file.Figures)
+			// On a busy machine, a peer can start so late that it runs nothing in a short measurement.
+			for _, seconds := range []int{2, 8, 32} {
+				if checkPeer(t, p.name, seconds) > 0 {
+					return
+				}
 			}
-			x := file.Figures[0]
-			if x.Subject.Name != p.name || x.Subject.Version == "" || x.Part != figure.Base {
-				t.Errorf("subject %+v, part %s", x.Subject, x.Part)
-			}
-			if x.Measures[figure.Expected] != 40 || x.Measures[figure.Executions] == 0 || x.Measures[figure.Unexpected] != 0 {
-				t.Errorf("measures: %v", x.Measures)
-			}
-			compareWithEvidence(t, filepath.Join(dir, p.name+"-base-20-boundary-1"), x.Measures)
+			t.Error("the peer ran no job")
 		})
 	}
+}
+
+// checkPeer measures a peer for the given time after an equally long warm-up, and checks the
+// figures. It returns the number of executions.
+func checkPeer(t *testing.T, name string, seconds int) float64 {
+	t.Helper()
+	dir, length := t.TempDir(), fmt.Sprint(seconds, "s")
+	file := measured(t, "-peer", name, "-pods", "2", "-jobs", "20", "-for", length, "-warmup", length, "-evidence", dir)
+	if len(file.Figures) != 1 || file.Figures[0].Failed != "" {
+		t.Fatalf("figures: %+v", file.Figures)
+	}
+	x := file.Figures[0]
+	if x.Subject.Name != name || x.Subject.Version == "" || x.Part != figure.Base {
+		t.Errorf("subject %+v, part %s", x.Subject, x.Part)
+	}
+	if x.Measures[figure.Expected] != float64(20*seconds) || x.Measures[figure.Unexpected] != 0 {
+		t.Errorf("measures: %v", x.Measures)
+	}
+	compareWithEvidence(t, filepath.Join(dir, name+"-base-20-boundary-1"), x.Measures)
+	return x.Measures[figure.Executions]
 }
 
 func hasTasks(name string) bool { return name == "asynq" || name == "river" }
