@@ -223,3 +223,36 @@ func TestSessionIsUsableInItsEvent(t *testing.T) {
 		}
 	})
 }
+
+// A pod whose machine is suspended between a claim and the fire time must not start the handler under
+// the expired session. A suspension advances the wall clock, but not the monotonic clock or the timers.
+func TestRunDoesNotStartUnderAnExpiredSession(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		var suspended atomic.Int64
+		wall := func() time.Time { return time.Now().Add(time.Duration(suspended.Load())) }
+		fire := time.Now().Add(5 * time.Second)
+		time.Sleep(300 * time.Millisecond) // the fire time then lies between two heartbeats
+		c.start(core.Options{Name: "pod", Now: wall}, nil)
+		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.At(fire), Claim: core.ClaimAhead})
+
+		time.Sleep(time.Until(fire) - time.Microsecond)
+		if !c.saw(core.EventClaimed, nil) {
+			t.Fatal("the run was not claimed before its fire time")
+		}
+		sessions, err := c.store.Sessions(t.Context())
+		c.must(err)
+		expired := sessions[0].ID
+		suspended.Store(int64(time.Minute))
+		time.Sleep(time.Minute)
+
+		runs := c.ran("job")
+		if len(runs) != 1 {
+			t.Fatalf("the job ran %d times, want 1", len(runs))
+		}
+		if runs[0].Session == expired {
+			t.Errorf("the handler started under the expired session %s", expired)
+		}
+	})
+}
