@@ -41,11 +41,6 @@ func TestResultLostInAFailoverIsResent(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
-		read := func() core.Record {
-			recs, err := c.store.Get(t.Context(), core.GetQuery{Keys: []string{"job/job"}})
-			c.must(err)
-			return recs[0]
-		}
 		store := &promotedStore{Store: c.store.Connect()}
 		c.startWith(store, core.Options{Name: "pod"}, func(context.Context, core.Run) error {
 			time.Sleep(time.Second)
@@ -53,9 +48,9 @@ func TestResultLostInAFailoverIsResent(t *testing.T) {
 		})
 		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(5 * time.Second)), Recover: core.RecoverRerun})
 		time.Sleep(5500 * time.Millisecond)
-		running := read()
+		running := c.record("job")
 		time.Sleep(time.Second)
-		a, err := c.store.Apply(t.Context(), []core.Op{{Old: read(), New: running}})
+		a, err := c.store.Apply(t.Context(), []core.Op{{Old: c.record("job"), New: running}})
 		c.must(err)
 		c.must(a.Results[0].Err)
 		store.promoted.Store(true)

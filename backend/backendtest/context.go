@@ -164,8 +164,8 @@ func (e *env) checkNothingChanged(ops []core.Op, err, ended error) error {
 // checkResults checks that each operation was applied. It resends uncertain operations, which must
 // either succeed or turn out to have been applied already.
 func (e *env) checkResults(ops []core.Op, results []core.Result) error {
-	if len(results) != len(ops) {
-		return fmt.Errorf("%d results for %d operations", len(results), len(ops))
+	if err := checkResultCount(ops, results); err != nil {
+		return err
 	}
 	var (
 		want      []core.Record
@@ -194,15 +194,12 @@ func (e *env) resendCreates(ops []core.Op) ([]core.Record, error) {
 	if len(ops) == 0 {
 		return nil, nil
 	}
-	a, err := e.store.Apply(e.ctx, ops)
+	results, err := e.applyBatch(e.store, ops)
 	if err != nil {
 		return nil, fmt.Errorf("apply: %w", err)
 	}
-	if len(a.Results) != len(ops) {
-		return nil, fmt.Errorf("%d results for %d operations", len(a.Results), len(ops))
-	}
 	records := make([]core.Record, len(ops))
-	for i, res := range a.Results {
+	for i, res := range results {
 		if errors.Is(res.Err, core.ErrConflict) {
 			res = core.Result{Version: res.Current.Version}
 		}

@@ -40,17 +40,32 @@ func update(old, r core.Record) core.Op { return core.Op{Old: old, New: r} }
 // remove returns the Op that deletes the previously read record r.
 func remove(r core.Record) core.Op { return core.Op{Old: r, Delete: true} }
 
+// applyBatch applies the Ops in one request and returns a result for each. The returned error is the
+// error of the whole batch.
+func (e *env) applyBatch(s core.Store, ops []core.Op) ([]core.Result, error) {
+	a, err := s.Apply(e.ctx, ops)
+	if err != nil {
+		return nil, err
+	}
+	return a.Results, checkResultCount(ops, a.Results)
+}
+
+// checkResultCount checks that there is one result for each Op.
+func checkResultCount(ops []core.Op, results []core.Result) error {
+	if len(results) != len(ops) {
+		return fmt.Errorf("%d results for %d operations", len(results), len(ops))
+	}
+	return nil
+}
+
 // applyOne applies a single Op and returns its result. The returned error is the error of the whole
 // batch.
 func (e *env) applyOne(s core.Store, op core.Op) (core.Result, error) {
-	a, err := s.Apply(e.ctx, []core.Op{op})
+	results, err := e.applyBatch(s, []core.Op{op})
 	if err != nil {
 		return core.Result{}, fmt.Errorf("apply to %q: %w", op.Old.Key, err)
 	}
-	if len(a.Results) != 1 {
-		return core.Result{}, fmt.Errorf("apply to %q: %d results for one operation", op.Old.Key, len(a.Results))
-	}
-	return a.Results[0], nil
+	return results[0], nil
 }
 
 // resolveUncertain resends an Op whose result is uncertain, as the engine does. Any store may lose
@@ -139,14 +154,11 @@ func (e *env) createAll(s core.Store, recs ...core.Record) ([]core.Record, error
 func (e *env) mustApplyAll(s core.Store, ops []core.Op) ([]core.Record, error) {
 	var recs []core.Record
 	for batch := range slices.Chunk(ops, core.MaxBatch) {
-		a, err := s.Apply(e.ctx, batch)
+		results, err := e.applyBatch(s, batch)
 		if err != nil {
 			return nil, fmt.Errorf("apply %d operations: %w", len(batch), err)
 		}
-		if len(a.Results) != len(batch) {
-			return nil, fmt.Errorf("apply: %d results for %d operations", len(a.Results), len(batch))
-		}
-		for i, res := range a.Results {
+		for i, res := range results {
 			if res, err = e.resolveUncertain(s, batch[i], res); err != nil {
 				return nil, err
 			}
@@ -161,14 +173,23 @@ func (e *env) mustApplyAll(s core.Store, ops []core.Op) ([]core.Record, error) {
 
 // get reads one record with its Spec.
 func (e *env) get(s core.Store, key string) (core.Record, error) {
-	recs, err := s.Get(e.ctx, core.GetQuery{Keys: []string{key}, Spec: true})
+	recs, err := e.getAll(s, key)
 	if err != nil {
-		return core.Record{}, fmt.Errorf("get %q: %w", key, err)
-	}
-	if len(recs) != 1 {
-		return core.Record{}, fmt.Errorf("get %q: %d records for one key", key, len(recs))
+		return core.Record{}, err
 	}
 	return recs[0], nil
+}
+
+// getAll reads several records with their Specs in one request.
+func (e *env) getAll(s core.Store, keys ...string) ([]core.Record, error) {
+	recs, err := s.Get(e.ctx, core.GetQuery{Keys: keys, Spec: true})
+	if err != nil {
+		return nil, fmt.Errorf("get %q: %w", keys, err)
+	}
+	if len(recs) != len(keys) {
+		return nil, fmt.Errorf("get %q: %d records for %d keys", keys, len(recs), len(keys))
+	}
+	return recs, nil
 }
 
 // wantRecord checks that the stored record equals want. If want.Version is 0, the record must not
@@ -179,16 +200,9 @@ func (e *env) wantRecord(s core.Store, want core.Record) error {
 
 // wantRecords is like wantRecord for several records, which it reads in one request.
 func (e *env) wantRecords(s core.Store, want ...core.Record) error {
-	keys := make([]string, len(want))
-	for i := range want {
-		keys[i] = want[i].Key
-	}
-	got, err := s.Get(e.ctx, core.GetQuery{Keys: keys, Spec: true})
+	got, err := e.getAll(s, keys(want)...)
 	if err != nil {
-		return fmt.Errorf("get %q: %w", keys, err)
-	}
-	if len(got) != len(keys) {
-		return fmt.Errorf("get %q: %d records for %d keys", keys, len(got), len(keys))
+		return err
 	}
 	for i := range want {
 		if want[i].Version != 0 {
@@ -196,7 +210,7 @@ func (e *env) wantRecords(s core.Store, want ...core.Record) error {
 				return fmt.Errorf("get: %w", err)
 			}
 		} else if got[i].Version != 0 {
-			return fmt.Errorf("get %q: version %d, want no record", keys[i], got[i].Version)
+			return fmt.Errorf("get %q: version %d, want no record", want[i].Key, got[i].Version)
 		}
 	}
 	return nil
