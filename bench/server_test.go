@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/localport"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
@@ -67,7 +68,7 @@ func TestRaftMembers(t *testing.T) {
 			t.Errorf("%s: %v", address, err)
 		}
 	}
-	s := &raftTarget{dir: "/d", hosts: []string{"h:1", "h:2", "h:3"}}
+	s := &raftTarget{dir: "/d", members: &localport.Reservation{Addrs: []string{"h:1", "h:2", "h:3"}}}
 	if got := s.pod(1); !strings.HasPrefix(got, "raft://h:1,h:2,h:3?") || !strings.Contains(got, "advertise=h%3A2") || !strings.Contains(got, "dir=%2Fd%2F1") {
 		t.Errorf("member %s", got)
 	}
@@ -75,7 +76,8 @@ func TestRaftMembers(t *testing.T) {
 		t.Errorf("client %s", got)
 	}
 	for members, want := range map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 5: 5, 8: 5} {
-		if got := (&raftTarget{hosts: make([]string, members)}).voters(); got != want {
+		s.members.Addrs = make([]string, members)
+		if got := s.voters(); got != want {
 			t.Errorf("%d of %d members vote, want %d", got, members, want)
 		}
 	}

@@ -20,9 +20,8 @@ import (
 // raftTarget is an embedded Raft cluster formed by the run's pods. Each member has its own
 // directory and port.
 type raftTarget struct {
-	dir   string
-	hosts []string // member addresses; the first pods are members, and the rest are clients
-	ports *localport.Reservation
+	dir     string
+	members *localport.Reservation // the first pods are members, and the rest are clients
 }
 
 // openRaft reserves ports and creates the parent of the members' data directories.
@@ -36,7 +35,7 @@ func openRaft(members int) (target, error) {
 		ports.Release()
 		return nil, fmt.Errorf("cannot create a directory for the Raft members: %w", err)
 	}
-	return &raftTarget{dir: dir, hosts: ports.Addrs, ports: ports}, nil
+	return &raftTarget{dir: dir, members: ports}, nil
 }
 
 // raftMembers returns the number of pods that are Raft members: all of them for the address "raft",
@@ -57,21 +56,21 @@ func raftMembers(address string, pods int) (int, error) {
 }
 
 // address returns the client URL, which lists all members.
-func (s *raftTarget) address() string { return "raft://" + strings.Join(s.hosts, ",") }
+func (s *raftTarget) address() string { return "raft://" + strings.Join(s.members.Addrs, ",") }
 
 // pod returns a member URL for the first pods and the client URL for the rest. Members do not leave
 // the cluster when they stop, so shutdown needs no quorum for membership changes.
 func (s *raftTarget) pod(n int) string {
-	if n >= len(s.hosts) {
+	if n >= len(s.members.Addrs) {
 		return s.address()
 	}
-	q := url.Values{"dir": {filepath.Join(s.dir, strconv.Itoa(n))}, "advertise": {s.hosts[n]}, "leave": {"false"}}
+	q := url.Values{"dir": {filepath.Join(s.dir, strconv.Itoa(n))}, "advertise": {s.members.Addrs[n]}, "leave": {"false"}}
 	return s.address() + "?" + q.Encode()
 }
 
 // voters returns the final number of voters: the largest odd number that does not exceed the member
 // count, up to five.
-func (s *raftTarget) voters() int { return min((len(s.hosts)-1)/2*2+1, 5) }
+func (s *raftTarget) voters() int { return min((len(s.members.Addrs)-1)/2*2+1, 5) }
 
 // A raftStatusStore is a store that reports its Raft membership.
 type raftStatusStore interface {
@@ -93,11 +92,11 @@ func (s *raftTarget) settled(ctx context.Context, store core.Store) error {
 				voters++
 			}
 		}
-		if err == nil && voters >= s.voters() && len(status.Members) >= len(s.hosts) {
+		if err == nil && voters >= s.voters() && len(status.Members) >= len(s.members.Addrs) {
 			return nil
 		}
 		if waited := wait(ctx, 50*time.Millisecond); waited != nil {
-			return errors.Join(fmt.Errorf("the Raft cluster did not form (found %d of %d members and %d of %d voters): %w", len(status.Members), len(s.hosts), voters, s.voters(), waited), err)
+			return errors.Join(fmt.Errorf("the Raft cluster did not form (found %d of %d members and %d of %d voters): %w", len(status.Members), len(s.members.Addrs), voters, s.voters(), waited), err)
 		}
 	}
 }
@@ -114,7 +113,7 @@ func (s *raftTarget) leader(ctx context.Context, store core.Store) (int, error) 
 	}
 	for i := range status.Members {
 		if status.Members[i].Leader {
-			return slices.Index(s.hosts, status.Members[i].Addr), nil
+			return slices.Index(s.members.Addrs, status.Members[i].Addr), nil
 		}
 	}
 	return -1, nil
@@ -124,7 +123,7 @@ func (s *raftTarget) meter() Meter                { return nil }
 func (s *raftTarget) clean(context.Context) error { return nil } // close removes the data directories
 
 func (s *raftTarget) close() error {
-	s.ports.Release()
+	s.members.Release()
 	if err := os.RemoveAll(s.dir); err != nil {
 		return fmt.Errorf("cannot remove the directories of the Raft members: %w", err)
 	}
