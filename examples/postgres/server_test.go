@@ -118,6 +118,7 @@ func unprivileged(t testing.TB) *syscall.Credential {
 
 // reservePort reserves a port below the ephemeral range until the test ends, so that nothing takes
 // the port while the server is down. The reservation is a UDP socket with the same number.
+// This module imports none of belfry's internal packages, so that it still builds when it is copied.
 func reservePort(t testing.TB) int {
 	t.Helper()
 	for range 1000 {

@@ -74,8 +74,9 @@ func (c *checker) jobs() []string {
 // stuckAfter returns how long a run may remain unchanged at the end of a simulation.
 func (w *world) stuckAfter() time.Duration { return 2*w.TTL + 10*time.Second }
 
-// awaitBacklogs waits for as long as a job with several runs keeps recording outcomes. Such runs wait
-// for one another's retries, so they are slow but not stuck. It returns false after a violation.
+// awaitBacklogs waits until no job has more than one run, because runs that wait for one another's
+// retries are slow but not stuck. It stops early if any such job records no outcome for stuckAfter,
+// so that nothingLeft examines that job. It returns false if a check failed during the wait.
 func (w *world) awaitBacklogs() bool {
 	const rounds = 100 // a job that still has a backlog then is reported as stuck
 	for range rounds {

@@ -239,9 +239,10 @@ func (s *transition) takeBackSkips() {
 	}
 }
 
-// reapplySkips handles a client's commit that changes the excluded dates and also skips fire times.
-// The new dates apply to those fire times. If the commit skips fire times on dates that are no longer
-// excluded, it moves the old cursor back to the first of them.
+// reapplySkips adjusts the expected state for a client's commit that both changes the excluded dates
+// and skips fire times. The engine applies the new dates first, so the checker compares the skipped
+// fire times with the new definition. If the first of them lies before the old cursor, on a date that
+// was excluded until this commit, the old cursor moves back to that fire time.
 func (s *transition) reapplySkips() {
 	i := slices.IndexFunc(s.ends, func(o core.Outcome) bool { return o.Kind == core.SkippedMisfire })
 	if i < 0 || s.new.Rev == s.old.Rev {

@@ -52,8 +52,8 @@ func TestRelease_EtcdMembers(t *testing.T) {
 	}
 }
 
-// TestRelease_EtcdLines starts the oldest etcd version and checks the reported version after each upgrade.
-func TestRelease_EtcdLines(t *testing.T) {
+// TestRelease_EtcdUpgrade starts the oldest etcd version and checks the reported version after each upgrade.
+func TestRelease_EtcdUpgrade(t *testing.T) {
 	t.Parallel()
 	e := etcdtest.Start(t, etcdtest.Options{Version: etcdtest.Oldest, NoFsync: true})
 	m := e.Members[0]
