@@ -29,6 +29,9 @@ type site struct {
 	runs []core.Run
 }
 
+// slowRun is the duration of a slow run. It makes the runs that wait for its worker misfire.
+const slowRun = 70 * time.Second
+
 func newSite(t *testing.T, o core.Options) *site {
 	t.Helper()
 	s := &site{t: t, store: memory.New()}
@@ -43,6 +46,8 @@ func newSite(t *testing.T, o core.Options) *site {
 		switch r.Labels["does"] {
 		case "fail":
 			return fmt.Errorf("failure of %v", r.Trigger)
+		case "slow":
+			<-time.After(slowRun)
 		case "hang":
 			<-ctx.Done()
 			return ctx.Err()
