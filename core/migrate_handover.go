@@ -254,8 +254,10 @@ func (m *migrator) prepare(a *arrival) error {
 	}
 	if until := min(now, sealed+minute) + second; a.st.Cursor != 0 && a.st.Cursor <= until {
 		t := &transit{Arrived: m.move.ID, From: sealed - second, To: until}
-		if old := a.from.st.Transit.value(); old.From != 0 {
-			t.From = min(t.From, old.From)
+		for _, old := range []transit{a.from.st.Transit.value(), a.st.Transit.value()} {
+			if old.From != 0 {
+				t.From, t.To = min(t.From, old.From), max(t.To, old.To)
+			}
 		}
 		a.st.Transit = t
 	}

@@ -85,6 +85,12 @@ func (m *move) outgoing() bool { return m != nil && m.Role == MigrationSource }
 func (m *move) incoming() bool { return m.active() && m.Role != MigrationSource }
 func (m *move) gone() bool     { return m.outgoing() && m.Finished != 0 }
 
+// readsSource reports whether the move compares its target's waiting jobs with a live source. A restore
+// and an abandoned migration cannot tell what the source has run. m may be the record of either store.
+func (m *move) readsSource() bool {
+	return (m.Role == MigrationTarget || m.Role == MigrationSource) && m.Abandoned == 0
+}
+
 // twoFleets reports whether the pods of another store may use the same locks and groups.
 func (m *move) twoFleets() bool { return m.outgoing() || m.active() && m.Role != MigrationRestore }
 

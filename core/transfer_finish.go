@@ -36,7 +36,9 @@ func (e *endpoint) release(ctx context.Context, keys []string, mv *move) error {
 		}
 		a := &arrival{Record: p.rec, st: p.st}
 		r.stopWaiting(a, 0)
-		a.st.Transit, a.Spec = &transit{Arrived: mv.ID, Local: true}, nil
+		t := a.st.Transit.value()
+		t.Arrived, t.Local = mv.ID, true
+		a.st.Transit, a.Spec = &t, nil
 		a.State = encodeState(&a.st)
 		return &Op{New: a.Record, History: a.history, Announce: true}, nil
 	})
@@ -45,20 +47,28 @@ func (e *endpoint) release(ctx context.Context, keys []string, mv *move) error {
 // stopWaiting prepares a waiting job to run without the state of a counterpart. It skips the fire times
 // that a counterpart may have run, including those up to decided.
 //
-// A migration knows that the source has no one-off job with this ID, so that job still runs.
+// A migration knows that the source has not run a one-off job with this ID, so that job still runs. The
+// wait does not make its fire time a misfire. The exception is a declared job that is past its retention,
+// because the source's pods declare it too, and may have run and removed it.
 func (r *receiver) stopWaiting(a *arrival, decided micros) {
 	a.st.Transit = &transit{Arrived: r.move.ID}
 	a.Queue, a.Due = releasedPosition(&a.Record, &a.st, r.now())
-	until := max(decided, r.move.ID, r.move.Abandoned)
-	if a.st.Cursor == 0 || a.st.Cursor > until {
+	now, until := r.now(), max(decided, r.move.ID, r.move.Abandoned)
+	if a.st.Cursor == 0 || a.st.Cursor > max(now, until) {
 		return
 	}
 	sp, err := decodeSpec(a.Spec)
 	if err != nil {
 		return // a pod applies the misfire policy
 	}
-	if sp.oneOff() != 0 && r.move.Role == MigrationTarget && r.move.Abandoned == 0 {
-		until = decided
+	if sp.oneOff() != 0 {
+		a.st.Transit = &transit{Arrived: r.move.ID, From: a.st.Cursor, To: now}
+		if r.move.readsSource() && (sp.Source == "" || now < a.st.Cursor+sp.retention()) {
+			until = decided
+		}
+	}
+	if a.st.Cursor > until {
+		return
 	}
 	if before := *a; r.advance(a, alive, event{typ: evSkipPassed, until: until, reason: "the backend was waiting for a migration or restore"}) != nil {
 		*a = before
