@@ -139,11 +139,7 @@ func (m *migrator) moveShared(ctx context.Context) error {
 			return err
 		}
 	}
-	recs, err := m.from.get(ctx, GetQuery{Keys: []string{maintenanceKey}})
-	if err == nil {
-		err = m.to.receiveMaintenance(ctx, &recs[0])
-	}
-	if err != nil {
+	if err := m.moveMaintenance(ctx); err != nil {
 		return err
 	}
 	next := *m.move

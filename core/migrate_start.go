@@ -104,5 +104,8 @@ func (m *migrator) windUp(ctx context.Context, mv *move) error {
 		_, err = m.handOver(ctx, slices.Collect(maps.Values(sealed)))
 		return err
 	})
+	if err == nil && mv.Shared == 0 { // the target's own record has won over the sealed one
+		err = m.moveMaintenance(ctx)
+	}
 	return errors.Join(err, m.collisionError())
 }

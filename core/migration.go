@@ -100,6 +100,15 @@ func (m *move) obsolete(s *seal) bool {
 	return s.Move == 0 || s.Move < m.id() || s.Move == m.id() && !m.active()
 }
 
+// keepsCopies reports whether the store's sealed copies of shared records are in effect. That is the case
+// as long as the store may have jobs that those records govern, and until each record has come back.
+func (m *move) keepsCopies() bool { return m.outgoing() || m.takesBack() }
+
+// takesBack reports whether the store is getting back the jobs of an unfinished or abandoned move.
+func (m *move) takesBack() bool {
+	return m.incoming() && (m.Reverses || m.Peer == abandonedPeer)
+}
+
 // settled reports whether no process can still deliver a job for the move with the given ID.
 func (m *move) settled(id, now micros) bool {
 	return id == 0 || id < m.id() && now > m.ID+tombstoneRetention || id <= m.id() && !m.active() && now > m.Finished+tombstoneRetention

@@ -89,7 +89,7 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*move, error) {
 		return nil, err
 	case old != nil && old.Role == MigrationRestore && old.Peer == r.opts.Name && !old.Tidied:
 		return old, nil
-	case old.active() && (old.outgoing() || old.Peer == abandonedPeer):
+	case old.active() && old.keepsCopies():
 		return nil, fmt.Errorf("%w: it is %s; finish that, or run belfry migrate --abandon", ErrMigrating, old.describe())
 	case old.active() && old.Role != MigrationStandby && !r.opts.Merge:
 		return nil, fmt.Errorf("%w: it is %s; finish that, or use --merge to add the missing jobs from this backup instead", ErrMigrating, old.describe())

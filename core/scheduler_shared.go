@@ -15,11 +15,11 @@ type versioned[T any] struct {
 }
 
 // decodeShared returns the value of a shared record, or the zero value if the record does not exist. The
-// source of a migration keeps using its sealed copy.
+// source of a migration keeps using its sealed copy, also while the migration is reversed or abandoned.
 func decodeShared[T any](rec *Record, mv *move) (T, error) {
 	var stored versioned[T]
 	sl, original := unseal(rec)
-	if rec.Version == 0 || sl != nil && !mv.outgoing() && mv.obsolete(sl) {
+	if rec.Version == 0 || sl != nil && !mv.keepsCopies() && mv.obsolete(sl) {
 		return stored.Value, nil
 	}
 	err := json.Unmarshal(original.State, &stored)

@@ -232,7 +232,7 @@ func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) 
 	if err := e.editMove(ctx, mv.ID, func(mv *move) error { mv.Abandoned = e.now(); return nil }); err != nil {
 		return 0, err
 	}
-	if mv.Peer == abandonedPeer || mv.Reverses {
+	if mv.takesBack() {
 		if jobs, err = e.takeBack(ctx, mv); err != nil {
 			return jobs, err
 		}

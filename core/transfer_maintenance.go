@@ -5,6 +5,21 @@ import (
 	"slices"
 )
 
+// moveMaintenance puts the source's holds and cordons into effect in the target. If an earlier move has
+// delivered them, the target's record is the current one, and the source's copy may list ended holds.
+func (m *migrator) moveMaintenance(ctx context.Context) error {
+	recs, err := m.from.get(ctx, GetQuery{Keys: []string{maintenanceKey}})
+	if err != nil {
+		return err
+	}
+	if sl, _ := unseal(&recs[0]); sl != nil && sl.Move != m.move.ID {
+		if recs, err = m.to.get(ctx, GetQuery{Keys: []string{maintenanceKey}}); err != nil || isSealed(recs[0].State) {
+			return err
+		}
+	}
+	return m.to.receiveMaintenance(ctx, &recs[0])
+}
+
 // receiveMaintenance adds the holds and cordons in rec to those of the store, and waits until the live pods
 // obey them. It must return before any job arrives (R36).
 func (e *endpoint) receiveMaintenance(ctx context.Context, rec *Record) error {

@@ -1,0 +1,108 @@
+package transfer_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/transfer"
+)
+
+// heldPair returns an old backend on hold and a standby. A run in progress keeps the job "busy" in the old
+// backend, where it would start a run every second without the hold.
+func heldPair(t *testing.T) pair {
+	t.Helper()
+	p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
+	busy := job("busy", core.Every(time.Second), "hang")
+	busy.Overlap = core.OverlapAllow
+	p[0].put(busy, job("tick", core.Every(time.Second), ""))
+	<-time.After(2*time.Second + 300*time.Millisecond)
+	must(t, p[0].Hold(t.Context(), core.Hold{Reason: "upgrade"}))
+	<-time.After(time.Second)
+	return p
+}
+
+func (p pair) starts(ids ...string) (n int) {
+	for _, id := range ids {
+		n += len(p[0].ran(id)) + len(p[1].ran(id))
+	}
+	return n
+}
+
+// interrupt runs a migration towards the site with the index to, which must not finish.
+func (p pair) interrupt(to int) {
+	t := p[0].t
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	defer cancel()
+	_, err := transfer.Migrate(ctx, p[1-to].store, p[to].store, core.MigrateOptions{AllowUnserved: true})
+	wantError(t, err, context.DeadlineExceeded, "")
+}
+
+func TestHoldOutlastsAnUnfinishedMigration(t *testing.T) {
+	for name, end := range map[string]func(pair) error{
+		"reversed": func(p pair) error { return p[1].migrateTo(p[0]) },
+		"reversal killed and abandoned": func(p pair) error {
+			p.migrate(0, 5, 0, nil)
+			<-time.After(time.Minute)
+			_, err := p[0].AbandonMigration(p[0].t.Context())
+			return err
+		},
+		"restarted and abandoned": func(p pair) error {
+			p.migrate(0, 2, 0, nil)
+			p.interrupt(1)
+			_, err := p[0].AbandonMigration(p[0].t.Context())
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				p := heldPair(t)
+				before := p.starts("busy", "tick")
+				p.interrupt(1)
+				must(t, end(p))
+				time.Sleep(time.Minute)
+				if n := p.starts("busy", "tick") - before; n != 0 {
+					t.Errorf("%d runs started during the hold", n)
+				}
+				must(t, p[0].EndHold(t.Context(), ""))
+			})
+		})
+	}
+}
+
+// The standby has a hold of its own. The migration is killed at each of its first writes, and reversed.
+func TestReversalKeepsTheHoldsOfBothBackends(t *testing.T) {
+	for writes := range 8 {
+		t.Run(fmt.Sprint(writes), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				p := heldPair(t)
+				before := p.starts("busy", "tick")
+				must(t, p[1].Hold(t.Context(), core.Hold{Queue: "other", Reason: "standby"}))
+				_, err := transfer.Migrate(t.Context(), p[0].store, &dyingStore{Store: p[1].store, writes: 1 + writes}, core.MigrateOptions{})
+				wantError(t, err, core.ErrClosed, "")
+				must(t, p[1].migrateTo(p[0]))
+				m, err := p[0].Maintenance(t.Context())
+				if n := p.starts("busy", "tick") - before; n != 0 || len(m.Holds) != 2 || err != nil {
+					t.Errorf("%d runs started, and the holds are %+v: %v", n, m.Holds, err)
+				}
+			})
+		})
+	}
+}
+
+func TestRestartedMigrationDoesNotRenewAnEndedHold(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := heldPair(t)
+		p.interrupt(1)
+		must(t, p[1].EndHold(t.Context(), ""))
+		p.migrate(0, 2, 0, nil)
+		p.interrupt(1)
+		if m, err := p[1].Maintenance(t.Context()); len(m.Holds) > 0 || err != nil {
+			t.Errorf("the holds are %+v: %v", m.Holds, err)
+		}
+	})
+}
