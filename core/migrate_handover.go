@@ -248,8 +248,7 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 // unless the migrator was down for more than a minute.
 func (m *migrator) prepare(a *arrival) error {
 	now, sealed := m.to.now(), a.from.seal.At
-	overdue := a.st.Cursor != 0 && a.st.Cursor < sealed
-	if a.st.Epoch == m.from.epoch || !overdue { // otherwise the fire times from before a rollback are still to be skipped
+	if a.st.Epoch == m.from.epoch || !a.st.waitedBy(sealed-1) { // otherwise the fire times from before a rollback are still to be skipped
 		a.st.Epoch = m.to.epoch
 	}
 	if until := min(now, sealed+minute) + second; a.st.Cursor != 0 && a.st.Cursor <= until {

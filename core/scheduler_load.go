@@ -213,7 +213,7 @@ func (r *restorer) write(ctx context.Context, jobs []*parcel) error {
 func (r *restorer) prepare(a *arrival) error {
 	a.st.Token, a.st.Epoch = max(a.st.Token, r.tokenFloor()), r.epoch
 	var events []event
-	if !r.opts.RunMissed && a.st.Cursor != 0 && a.st.Cursor <= r.now() || a.st.Mode == modePaused && a.st.Until != 0 && !r.opts.RunMissed {
+	if !r.opts.RunMissed && (a.st.waitedBy(r.now()) || a.st.Mode == modePaused && a.st.Until != 0) {
 		events = []event{{typ: evSkipPassed, until: r.now(), reason: "restored from a backup"}}
 	}
 	if events == nil && !slices.ContainsFunc(a.st.Runs, func(r run) bool { return r.Claim != "" }) {

@@ -76,7 +76,7 @@ func (s *stepper) catchUp() bool {
 		s.resetCursor(s.st.Cursor)
 	}
 	if s.env.Epoch != "" && s.st.Epoch != s.env.Epoch {
-		if s.st.Epoch != "" && !s.spec.atLeastOnceTask() && !s.skipRolledBack() {
+		if s.st.Epoch != "" && !s.skipRolledBack() {
 			return false
 		}
 		s.st.Epoch = s.env.Epoch
@@ -95,7 +95,7 @@ func (s *stepper) catchUp() bool {
 // reports whether it decided all of them. It skips only up to the time at which this pod joined the
 // new epoch. A job may first be read long after that time, and its later fire times must still run.
 func (s *stepper) skipRolledBack() bool {
-	return s.decideThrough(min(s.env.Now, cmp.Or(s.env.Since, s.env.Now)), "adopted after the store was rolled back")
+	return s.skipPassed(min(s.env.Now, cmp.Or(s.env.Since, s.env.Now)), "adopted after the store was rolled back")
 }
 
 // needsSessions reports whether an expired claim belongs to a session that is missing from the
@@ -129,7 +129,7 @@ func (s *stepper) applyEvent(e *event) bool {
 	case evDeliveryAck:
 		s.acknowledge(e.ack)
 	case evSkipPassed:
-		return s.skipPassed(e)
+		return s.skipPassed(e.until, e.reason)
 	case evCheckpoint:
 		s.saveCheckpoint(e)
 	case evPut, evPause, evResume, evDelete, evRunNow, evBackfill, evEndBackfills, evCancel, evRemovedFromSource, evSkip, evUnskip, evDelivery:

@@ -1,5 +1,7 @@
 package core
 
+import "slices"
+
 // A transit is the part of a job's state that belongs to a migration or a restore (R33). It is
 // immutable, and its methods accept nil. The JSON names are part of the stored format.
 type transit struct {
@@ -57,8 +59,30 @@ func (s *stepper) awaitMigration(e *event) {
 	}
 }
 
-// skipPassed skips the fire times up to e.until, because they may have run in another store. It reports
-// whether it decided all of them.
-func (s *stepper) skipPassed(e *event) bool {
-	return s.spec.atLeastOnceTask() || s.decideThrough(e.until, e.reason)
+// skipPassed skips the fire times up to t, because they may have run in another store or in writes that
+// the store has lost. That includes the runs that were queued, for example for a group slot. It reports
+// whether it decided all fire times.
+func (s *stepper) skipPassed(t micros, reason string) bool {
+	if s.spec.atLeastOnceTask() {
+		return true
+	}
+	for i := 0; i < len(s.st.Runs); {
+		if r := &s.st.Runs[i]; r.Claim == "" && r.Due <= t && s.spec.startsAtMostOnce(r) {
+			s.end(i, endedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: reason})
+		} else {
+			i++
+		}
+	}
+	return s.decideThrough(t, reason)
+}
+
+// startsAtMostOnce reports whether the waiting run r must be skipped if it may have started already.
+// Retries, manual runs, backfills and downstream runs are repeated instead, except for those of a task.
+func (s *spec) startsAtMostOnce(r *run) bool {
+	return s.Recover != RecoverRerun && (s.enqueued() || r.fresh() && !r.manual())
+}
+
+// waitedBy reports whether the job had a fire time or an unclaimed run that was due by t.
+func (st *state) waitedBy(t micros) bool {
+	return st.Cursor != 0 && st.Cursor <= t || slices.ContainsFunc(st.Runs, func(r run) bool { return r.Claim == "" && r.Due <= t })
 }

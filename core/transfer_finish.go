@@ -205,9 +205,9 @@ const abandonedPeer = "its own sealed copies"
 //
 // A store that was receiving jobs continues with the jobs that it has. A source takes back the jobs
 // that it has handed over, as they were at that moment, and skips the fire times that have passed
-// since. Tasks, retries and other runs that were waiting at that moment run again. While an unfinished
-// migration is being reversed, its original source also takes back its jobs. Stop the pods of the other
-// store first, or those jobs will run in both stores.
+// since. Tasks, retries and other runs that were waiting at that moment run again, unless they must start
+// at most once. While an unfinished migration is being reversed, its original source also takes back its
+// jobs. Stop the pods of the other store first, or those jobs will run in both stores.
 //
 // AbandonMigration returns the number of jobs that it took back. It returns [ErrNotFound] if the
 // store is in normal operation. It can be repeated after an interruption.

@@ -33,8 +33,8 @@ Stop the pods of the backend that the backup came from, or the jobs will run in 
 backend may already be running; start them with --standby if they store jobs at startup.
 
 Fire times between the backup and the restore may have run already, so they are recorded as skipped.
-With --missed misfire, each job's misfire policy decides instead. Tasks, retries and downstream runs
-that were waiting during the backup run again in either case.
+That includes at-most-once tasks. With --missed misfire, each job's misfire policy decides instead.
+Other tasks, retries and downstream runs that were waiting during the backup run again in either case.
 
   belfry restore belfry.backup --dry-run
   belfry restore belfry.backup --backend redis://localhost:6379/0
