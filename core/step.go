@@ -28,7 +28,7 @@ func step(sp *spec, st state, events []event, e stepEnv) (state, effects) {
 	s := &stepper{env: e, spec: sp, st: st, budget: maxDecided, free: e.Free}
 	s.st.Runs = slices.Clone(st.Runs)
 	s.st.Holder = "" // the pod sets Holder after the step
-	if s.needsSessions() {
+	if s.needsSessions() && !slices.ContainsFunc(events, concernsOwnRun) {
 		return st, effects{NeedsSessions: true}
 	}
 	done := s.catchUp()
@@ -108,6 +108,13 @@ func (s *stepper) needsSessions() bool {
 		}
 	}
 	return false
+}
+
+// concernsOwnRun reports whether a pod has created e for one of its own runs. Such an event never
+// waits for the liveness of a session. That wait can last a whole TTL, during which the run's claim
+// would expire and another pod would repeat the run.
+func concernsOwnRun(e event) bool { //nolint:gocritic // slices.ContainsFunc passes a value
+	return e.claim != ""
 }
 
 // applyEvent applies one event. It returns false if the step's budget ran out and the event must be

@@ -1,0 +1,81 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A leaseStore forgets sessions, as etcd does when their leases expire during an outage.
+type leaseStore struct {
+	*disconnectableStore
+
+	forgotten *sync.Map // IDs of the sessions whose leases have expired
+}
+
+func (l leaseStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
+	if _, gone := l.forgotten.Load(s.ID); gone && !l.cut.Load() {
+		return core.Session{}, core.ErrSessionLost
+	}
+	return l.disconnectableStore.RenewSession(ctx, s)
+}
+
+func (l leaseStore) Sessions(ctx context.Context) ([]core.Session, error) {
+	all, err := l.disconnectableStore.Sessions(ctx)
+	return slices.DeleteFunc(all, func(s core.Session) bool {
+		_, gone := l.forgotten.Load(s.ID)
+		return gone && !s.Ended
+	}), err
+}
+
+// After an outage in which all leases expired, each pod transfers its claims to its new session
+// before another pod declares the old session dead. The pods reconnect one after another, and one
+// pod's runs end meanwhile.
+func TestOutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		var forgotten sync.Map
+		cut := make([]atomic.Bool, 4)
+		for i := range cut {
+			takes := 5 * time.Minute
+			if i == len(cut)-1 {
+				takes = 20 * time.Second
+			}
+			store := leaseStore{&disconnectableStore{c.store.Connect(), &cut[i]}, &forgotten}
+			c.startWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 12}, func(context.Context, core.Run) error {
+				time.Sleep(takes)
+				return nil
+			})
+		}
+		time.Sleep(2 * time.Second)
+		const tasks = 40
+		for i := range tasks {
+			c.put(core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Recover: core.RecoverRerun})
+		}
+		time.Sleep(5 * time.Second)
+		for i, p := range c.pods {
+			forgotten.Store(p.Session(), true)
+			cut[i].Store(true)
+		}
+		time.Sleep(time.Minute)
+		for i := range cut {
+			cut[i].Store(false)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(15 * time.Minute)
+		for i := range tasks {
+			id := fmt.Sprint("job-", i)
+			if starts, counts := len(c.ran(id)), c.job(id).Counts; starts != 1 || counts.Succeeded != 1 {
+				t.Errorf("%s started %d times: %+v", id, starts, counts)
+			}
+		}
+	})
+}
