@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/backend/internal/remote"
@@ -25,6 +26,7 @@ type batch struct {
 	answered       bool // at least one transaction has received a response
 	mayHaveWritten bool // a request that may have changed data has been sent
 	noSharing      bool // a shared transaction had a conflict, so each operation gets its own
+	onlyDeletes    bool // the database is full, so transactions must contain no put
 }
 
 // errNotSent is the result of operations that were skipped because an earlier part of the batch got
@@ -89,6 +91,8 @@ func (s *Store) applyPart(ctx context.Context, b *batch) error {
 		return nil
 	case err == nil:
 		return s.guardFailure(g, resp)
+	case errors.Is(err, rpctypes.ErrNoSpace) && !p.onlyDeletes && s.wasRejected(ctx, g):
+		return b.keepDeletions()
 	case errors.Is(err, core.ErrUncertain):
 		b.mayHaveWritten = true
 		b.markUncertain(p.positions, err)
@@ -113,7 +117,9 @@ func (s *Store) commit(ctx context.Context, g *guard, p *part) (resp *pb.TxnResp
 	if len(p.items) == 0 {
 		return s.readTxn(ctx, req, g)
 	}
-	req.Success = append(req.Success, putOp(s.markName(), nil))
+	if !p.onlyDeletes {
+		req.Success = append(req.Success, putOp(s.markName(), nil))
+	}
 	err = s.change(ctx, func(ctx context.Context, c *clientv3.Client) (err error) {
 		resp, err = sendTxn(ctx, c, req)
 		return err
@@ -122,7 +128,7 @@ func (s *Store) commit(ctx context.Context, g *guard, p *part) (resp *pb.TxnResp
 		return nil, err
 	}
 	s.tracker.observe(resp.GetHeader(), g)
-	if resp.GetSucceeded() {
+	if resp.GetSucceeded() && !p.onlyDeletes {
 		s.tracker.recordWrite(g, resp.GetHeader().GetRevision())
 	}
 	return resp, nil
@@ -133,7 +139,7 @@ func (s *Store) commit(ctx context.Context, g *guard, p *part) (resp *pb.TxnResp
 func (b *batch) recordResults(p *part, resp *pb.TxnResponse) {
 	b.answered = true
 	answers := resp.GetResponses()
-	if len(answers) > 0 {
+	if len(answers) > 0 && !p.onlyDeletes {
 		answers = answers[:len(answers)-1] // drop the response to writing the client's mark
 	}
 	positions := p.positions

@@ -130,8 +130,8 @@ func TestCheckAlarms(t *testing.T) {
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	s := open(t, e.URL(""))
 	setAlarm(t, e, pb.AlarmType_NOSPACE, pb.AlarmRequest_ACTIVATE)
-	if f := mustFind(t, s, "alarm", "member m0 has no space left"); f.Severe {
-		t.Error("no space is severe, and loses no claim")
+	if f := mustFind(t, s, "alarm", "member m0 has no space left"); !f.Severe {
+		t.Error("a full database is not severe, although no job can start")
 	}
 	open(t, e.URL("")) // a full store can still be opened for inspection
 	setAlarm(t, e, pb.AlarmType_NOSPACE, pb.AlarmRequest_DEACTIVATE)

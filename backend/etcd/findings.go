@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -115,7 +114,7 @@ func (v *clusterStatus) alarmFindings() []core.Finding {
 		switch a.GetAlarm() {
 		case pb.AlarmType_NONE:
 		case pb.AlarmType_NOSPACE:
-			found.Add("alarm", name+" has no space left, so all writes are rejected", remedyFull)
+			found.Severe("alarm", name+" has no space left, so no job can start and only deletions are accepted", remedyFull)
 		case pb.AlarmType_CORRUPT:
 			found.Severe("alarm", name+" has corrupt data, so all writes are rejected", remedyCorrupt)
 		}
@@ -124,16 +123,14 @@ func (v *clusterStatus) alarmFindings() []core.Finding {
 }
 
 // quotaFindings reports databases that are close to their size quota, above which etcd rejects all
-// writes. Servers older than 3.6 do not report their quota, so the default of 2 GiB is assumed.
+// writes.
 func (v *clusterStatus) quotaFindings() []core.Finding {
-	const near, usual = 80, 2 << 30 // warning threshold in percent, and default quota in bytes
 	var found remote.Findings
 	for _, e := range v.reachable() {
-		size, used, quota := e.status.GetDbSize(), e.status.GetDbSizeInUse(), e.status.GetDbSizeQuota()
-		quota = cmp.Or(quota, usual)
-		if quota < 0 || size < quota/100*near { // a negative quota means unlimited
+		if !nearQuota(e.status) {
 			continue
 		}
+		size, used, quota := e.status.GetDbSize(), e.status.GetDbSizeInUse(), quotaOf(e.status)
 		f := core.Finding{
 			Setting: "quota-backend-bytes",
 			Problem: fmt.Sprintf("the database at %s uses %d MiB of its %d MiB quota, and etcd will reject all writes if the database exceeds the quota", e.addr, size>>20, quota>>20),

@@ -18,14 +18,15 @@ type part struct {
 	limit         limit          // request limit that the part was built for
 	width         int            // largest itemWidth of any item
 	size          int
-	announcements int // number of announced changes
+	announcements int  // number of announced changes
+	onlyDeletes   bool // the part must contain no put
 }
 
 // plan builds a part from as many of the remaining operations as fit in one request. It fails any
 // operation that is too large for a request of its own.
 func (s *Store) plan(b *batch) *part {
 	set, learned := s.limits.current(&s.settings)
-	p := &part{limit: learned}
+	p := &part{limit: learned, onlyDeletes: b.onlyDeletes}
 	stay := b.Left[:0]
 	full := false
 	for _, at := range b.Left {
@@ -38,14 +39,16 @@ func (s *Store) plan(b *batch) *part {
 			full = !p.addShared(s.keys, at, &b.Ops[at])
 			continue
 		}
-		t := s.keys.item(&b.Ops[at], p.announcements)
+		op := b.Ops[at]
+		op.Announce = op.Announce && !p.onlyDeletes
+		t := s.keys.item(&op, p.announcements)
 		w, size := guardOps+itemWidth(t), sizeOf(t)
 		if err := set.exceeded(w, size); err != nil {
 			b.Refuse(at, err)
 			continue
 		}
 		stay = append(stay, at)
-		if full = !p.add(at, t, size); !full && b.Ops[at].Announce {
+		if full = !p.add(at, t, size); !full && op.Announce {
 			p.announcements++
 		}
 	}

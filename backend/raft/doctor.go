@@ -122,9 +122,9 @@ func checkMember(m *Member, own *Status) []core.Finding {
 	const freeSpace = "free up disk space; a member exits when its disk is full"
 	switch {
 	case own.DiskSize == 0: // disk size is unknown
-	case own.DiskFree < 2*own.LogLimit: // room for a snapshot and for the log that grows while it is written
+	case diskTooFull(own):
 		found.add(true, memberLabel(m), freeSpace, "the disk has %s free, which is too little for the log and the next snapshot (%s)", mebibytes(own.DiskFree), mebibytes(2*own.LogLimit))
-	case own.DiskFree < ampleFreeBytes && float64(own.DiskFree) < lowDiskFraction*float64(own.DiskSize):
+	case diskLow(own):
 		found.add(false, memberLabel(m), freeSpace, "the disk has %s free of %s", mebibytes(own.DiskFree), mebibytes(own.DiskSize))
 	}
 	return found

@@ -1,0 +1,40 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+var _ core.SpaceReporter = (*Store)(nil)
+
+// Space implements [core.SpaceReporter]. A server's limit is its maxmemory setting, or the
+// machine's memory if that setting is 0. A cluster spreads new records evenly, so its free space is
+// that of its fullest primary times the number of primaries.
+func (s *Store) Space(ctx context.Context) (core.Space, error) {
+	all, err := s.serverInfos(ctx)
+	if err != nil {
+		return core.Space{}, fmt.Errorf("space: %w", err)
+	}
+	return spaceOf(all), nil
+}
+
+func spaceOf(servers []serverInfo) core.Space {
+	var space core.Space
+	leastFree := math.Inf(1)
+	for _, f := range servers {
+		used, limit := f.number("used_memory"), cmp.Or(f.number("maxmemory"), f.number("total_system_memory"))
+		space.Used += int64(used)
+		if limit > 0 {
+			leastFree = min(leastFree, max(0, limit-used))
+			space.Low = space.Low || used >= nearLimit*limit
+		}
+	}
+	if !math.IsInf(leastFree, 1) {
+		space.Limit = space.Used + int64(leastFree)*int64(len(servers))
+	}
+	return space
+}

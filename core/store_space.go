@@ -1,0 +1,37 @@
+package core
+
+import (
+	"context"
+	"fmt"
+)
+
+// A SpaceReporter is a Store that can report how full it is. Pods use the report to warn before the
+// store is full, and a migration uses it to check that its target has room.
+type SpaceReporter interface {
+	Space(ctx context.Context) (Space, error)
+}
+
+// Space describes how full a store is. If the store has several servers, the server with the least
+// free space determines the values.
+type Space struct {
+	Used  int64 // bytes in use, including the data of other applications on the same servers
+	Limit int64 // bytes at which the store is full; 0 if there is no limit or the limit is unknown
+
+	// Low is true if the store is full or so close to full that an operator should act. Each
+	// backend has its own threshold, at which its [Checker] also reports a finding.
+	Low bool
+}
+
+// Space reports how full the store is. It returns the zero Space if the store is not a
+// [SpaceReporter].
+func (s *Scheduler) Space(ctx context.Context) (Space, error) {
+	reporter, ok := s.store.(SpaceReporter)
+	if !ok {
+		return Space{}, nil
+	}
+	space, err := reporter.Space(ctx)
+	if err != nil {
+		return Space{}, fmt.Errorf("read the store's free space: %w", err)
+	}
+	return space, nil
+}
