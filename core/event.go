@@ -50,11 +50,12 @@ const (
 	EventStore                           // the store is unreachable or has changed (Err is set), or has recovered (Err is nil)
 	EventUnserved                        // no live pod serves the handler or queue named in Err
 	EventUnreadable                      // this pod cannot read a job's record and leaves the job to other pods; Err gives the reason
+	EventSpace                           // the store is close to full; Err gives the amounts
 )
 
 //nolint:gochecknoglobals // constant table
 var eventNames = []string{
-	"", "claimed", "started", "retry", "ended", "skipped", "conflict", "refused", "session", "pod", "clock", "store", "unserved", "unreadable",
+	"", "claimed", "started", "retry", "ended", "skipped", "conflict", "refused", "session", "pod", "clock", "store", "unserved", "unreadable", "space",
 }
 
 // String returns the kind's name.
@@ -70,7 +71,7 @@ func (e *Event) level() slog.Level {
 			return slog.LevelDebug
 		}
 		return slog.LevelWarn
-	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable:
+	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace:
 		return slog.LevelWarn
 	case EventSession, EventStore:
 		if e.Err != nil {
@@ -121,6 +122,8 @@ func (e *Event) message() string {
 		return "a job is due but no live pod can run it; start a pod that serves its handler and queue"
 	case EventUnreadable:
 		return "this pod cannot read a job and leaves it to other pods; fix the cause on this machine, or replace or delete the job"
+	case EventSpace:
+		return "the store is nearly full; add capacity or delete jobs and tasks (belfry doctor gives the steps for this backend)"
 	}
 	return e.Kind.String()
 }

@@ -143,7 +143,7 @@ func (p *pod) run(ctx context.Context) error {
 func (p *pod) startReaders(ctx context.Context) {
 	for _, read := range []func(*dueReader, context.Context){
 		(*dueReader).sweep, (*dueReader).watch, (*dueReader).discoverLines, (*dueReader).expireFailed, (*dueReader).keepCensus,
-		(*dueReader).followControl, (*dueReader).trimAudit,
+		(*dueReader).followControl, (*dueReader).trimAudit, (*dueReader).watchSpace, (*dueReader).expireWithoutSession,
 	} {
 		p.readers.Go(func() { read(p.newReader(), ctx) })
 	}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type request struct {
 	needsSessions bool // the state transition needs to know which sessions are alive
 	done          bool
 	responseLost  bool // the response to an earlier attempt was lost
+	storeFull     bool // the store had no room for the deleted job's tombstone
 
 	unconfirmed *unconfirmed
 }
@@ -128,7 +130,7 @@ func (x *request) prepare() error {
 // step computes the request's state transition. It returns the operation to write, and false if
 // there is nothing to write.
 func (x *request) step(e stepEnv) (Op, bool) {
-	x.needsSessions = false
+	x.needsSessions, e.StoreFull = false, x.storeFull
 	if err := x.admit(&e); err != nil {
 		x.err = x.wrap(err)
 		return Op{}, false
@@ -353,6 +355,8 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 	op.Announce = op.Announce && own == nil
 	r, err := applyFunc(s.calls.apply).resolve(ctx, op, tooLate)
 	switch {
+	case errors.Is(cmp.Or(err, r.Err), ErrFull) && x.next.Mode == modeDeleted && !op.Delete:
+		return x.retryWithoutTombstone(cmp.Or(err, r.Err))
 	case err != nil:
 		return x.wrap(err)
 	case r.Err == nil:
@@ -378,6 +382,16 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 	default:
 		return x.wrap(r.Err)
 	}
+	return nil
+}
+
+// retryWithoutTombstone handles a full store's rejection of a deleted job's tombstone. It makes the
+// next attempt remove the record instead, and returns an error if that was already tried.
+func (x *request) retryWithoutTombstone(full error) error {
+	if x.storeFull {
+		return x.wrap(fmt.Errorf("the job has an unfinished run or an undelivered trigger, so delete other jobs or free space first: %w", full))
+	}
+	x.storeFull = true
 	return nil
 }
 

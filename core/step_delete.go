@@ -22,7 +22,8 @@ const (
 
 // remove deletes the job by turning its record into a tombstone. If the job's last activity is old
 // enough, the record is removed in the same step. Claimed runs continue until they end, and waiting
-// runs are cancelled.
+// runs are cancelled. In a store that has no room for the tombstone, a job without claimed runs is
+// removed at once.
 func (s *stepper) remove() bool {
 	if !s.decidePassed("deleted") {
 		return false
@@ -37,6 +38,9 @@ func (s *stepper) remove() bool {
 	if len(s.st.Runs) == 0 && !s.st.hasOutbox() { // drop the definition, which can be large
 		rest := newSpec(Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: At(time.Unix(1, 0))}, s.st.SpecRev)
 		s.spec, s.ef.Spec, s.st.Recent, s.st.OldSuccess, s.st.Checkpoint = rest, rest, nil, 0, nil
+		if s.env.StoreFull {
+			s.st.RemoveAt = s.env.Now
+		}
 	}
 	s.ef.Changed = true
 	return true

@@ -17,6 +17,7 @@ type stepEnv struct {
 	CanRun    bool              // whether the pod serves the job's queue and has its handler
 	GroupWait micros            // recheck delay while the job's concurrency group is full; otherwise 0
 	Park      bool              // move the job to the waitingQueue if it only waits for a group slot
+	StoreFull bool              // the store has no room for a tombstone
 	Move      *move             // the store's latest migration; nil if there was none
 	Outputs   map[uint64]Output // published output of the runs in effects.Recovered, by token
 

@@ -56,6 +56,8 @@ type Metrics struct {
 	dispatch prometheus.Histogram
 
 	jobs, pods, running, slots, up, success, failing, failures, failedTasks, overdueTasks, censusAge *prometheus.Desc
+
+	storeUsed, storeLimit, storeLow *prometheus.Desc
 }
 
 // maxHandlers limits the cardinality of the handler label. Further handlers share the value
@@ -102,6 +104,10 @@ func NewMetrics() *Metrics {
 		failedTasks:  desc("failed_tasks", "Number of failed tasks in the cluster, up to 10,000. Aggregate across pods with max."),
 		overdueTasks: desc("overdue_tasks", "Number of tasks that are due and that no pod has claimed, up to about 1,000. Aggregate across pods with max."),
 		censusAge:    desc("census_age_seconds", "Age of the counts in belfry_jobs, in seconds. It is 0 with at most 10,000 jobs, and +Inf until the first count has finished."),
+
+		storeUsed:  desc("store_used_bytes", "Bytes in use in the store. Aggregate across pods with max."),
+		storeLimit: desc("store_limit_bytes", "Bytes at which the store is full. Aggregate across pods with max."),
+		storeLow:   desc("store_space_low", "Whether the store is full or nearly full (1) or not (0). Aggregate across pods with max."),
 	}
 }
 
@@ -165,7 +171,10 @@ func (m *Metrics) Describe(c chan<- *prometheus.Desc) {
 	for _, v := range m.local() {
 		v.Describe(c)
 	}
-	for _, d := range []*prometheus.Desc{m.jobs, m.pods, m.running, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge} {
+	for _, d := range []*prometheus.Desc{
+		m.jobs, m.pods, m.running, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge,
+		m.storeUsed, m.storeLimit, m.storeLow,
+	} {
 		c <- d
 	}
 }
@@ -214,6 +223,7 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 	}
 	sendGauge(c, m.up, 1)
 	m.collectCluster(x, c)
+	m.collectSpace(ctx, f.s, c)
 	if len(own) > 0 { // a pod also records lost and skipped runs of its peers' handlers
 		for i := range x.pods {
 			m.declare(x.pods[i].Handlers)
@@ -242,6 +252,26 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	if m.JobLabel {
 		m.collectJobs(x, c)
 	}
+}
+
+// spaceTimeout limits how long a scrape waits for the store's free space.
+const spaceTimeout = 2 * time.Second
+
+// collectSpace reports how full the store is, if the store has a known limit.
+func (m *Metrics) collectSpace(ctx context.Context, s *core.Scheduler, c chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
+	defer cancel()
+	space, err := s.Space(ctx)
+	if err != nil || space.Limit == 0 {
+		return
+	}
+	low := 0.0
+	if space.Low {
+		low = 1
+	}
+	sendGauge(c, m.storeUsed, float64(space.Used))
+	sendGauge(c, m.storeLimit, float64(space.Limit))
+	sendGauge(c, m.storeLow, low)
 }
 
 // censusAge returns the age of the job counts in seconds.

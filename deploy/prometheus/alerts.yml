@@ -95,6 +95,14 @@ groups:
           summary: "{{ $value | humanizePercentage }} of all run slots are in use"
           description: Start more pods, or raise their --concurrency.
 
+      - alert: BelfryStoreNearlyFull
+        expr: max(belfry_store_space_low) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The store is full or nearly full
+          description: A full store rejects new jobs or stops all runs. Run `belfry doctor` for the steps that free space.
+
       # Example of a per-job alert for a backup that has not succeeded in 26 hours. It requires
       # --http-job-metrics.
       #

@@ -38,7 +38,7 @@ func (d *diagnosis) useCensus(survey *core.Survey) {
 		d.add(notice, "jobs", "the latest run failed for about "+output.Plural(failing, "unchecked job"), remedy)
 	}
 	for _, class := range explain.UnservedClasses(survey, d.Time) {
-		if class.Count > 0 && !d.rolledBack {
+		if class.Count > 0 && !d.podsBlocked {
 			d.add(severe, "jobs", fmt.Sprintf("%s, so about %s with the handler %s cannot run", class.Problem, output.Plural(class.Count, "unchecked job"), class.Job.Handler), class.Remedy)
 		}
 	}

@@ -84,8 +84,8 @@ type diagnosis struct {
 	all        bool   // --all
 	progressed func() // called for each job that --all reads
 
-	rolledBack bool // pods are blocked until the store is adopted
-	empty      bool // the store has neither jobs nor tasks
+	podsBlocked bool // the store rejects all claims and heartbeats, so starting a pod would not help
+	empty       bool // the store has neither jobs nor tasks
 
 	tripTime     time.Duration
 	skew         time.Duration
@@ -189,6 +189,7 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 	}
 	for _, f := range found {
 		d.addFinding(f)
+		d.podsBlocked = d.podsBlocked || f.Severe && f.Setting == "alarm" // etcd is full or corrupt
 	}
 	if err := d.useClusterTime(ctx, s); err != nil {
 		return err

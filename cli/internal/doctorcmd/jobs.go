@@ -97,7 +97,7 @@ func (t *jobProblems) check(d *diagnosis, job *core.JobStatus, pods []core.Pod) 
 	if job.Source != nil && !job.Source.Left.IsZero() {
 		t.removed.Add(job.ID, job.ID)
 	}
-	if d.rolledBack {
+	if d.podsBlocked {
 		return
 	}
 	if problem := d.missing(job, pods); problem != "" {

@@ -34,7 +34,7 @@ func (d *diagnosis) checkPods(pods []core.Pod) {
 		case "full":
 			d.add(notice, name, fmt.Sprintf("it is full: all %d handler slots are in use", p.Slots), "start another pod, or increase --concurrency")
 		default:
-			if d.rolledBack {
+			if d.podsBlocked {
 				continue
 			}
 			d.add(notice, name, "it has been "+state+": it has crashed, is stalled, or cannot reach the backend", "check the pod's log; when its session expires, the other pods remove it and recover its runs")

@@ -28,7 +28,7 @@ func (d *diagnosis) checkTasks(ctx context.Context, s client.Client) (err error)
 
 // checkOverdueTasks reports the due tasks that no pod can run or has claimed.
 func (d *diagnosis) checkOverdueTasks(survey *core.Survey) {
-	if d.rolledBack {
+	if d.podsBlocked {
 		return
 	}
 	judge := explain.Judge{Now: d.Time, Pods: survey.Pods}

@@ -94,6 +94,15 @@ tests:
       - {expr: *firing, eval_time: 14m, exp_samples: []}
       - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="BelfryFull"}', value: 1}]}
 
+  - name: BelfryStoreNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_store_space_low', values: '1x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="BelfryStoreNearlyFull"}', value: 1}]}
+
   - name: runs that wait in a group raise no alert
     interval: 1m
     input_series:

@@ -1,0 +1,142 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A quotaStore accepts only deletions while it is full, as etcd does.
+type quotaStore struct {
+	*memory.Store
+
+	full *atomic.Bool
+}
+
+func (q quotaStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	if q.full.Load() && slices.ContainsFunc(ops, func(op core.Op) bool { return !op.Delete }) {
+		return core.Applied{}, core.ErrFull
+	}
+	return q.Store.Apply(ctx, ops)
+}
+
+func (q quotaStore) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
+	if q.full.Load() {
+		return core.Session{}, core.ErrFull
+	}
+	return q.Store.OpenSession(ctx, s)
+}
+
+func (q quotaStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
+	if q.full.Load() {
+		return core.Session{}, core.ErrFull
+	}
+	return q.Store.RenewSession(ctx, s)
+}
+
+func (q quotaStore) Space(context.Context) (core.Space, error) {
+	return core.Space{Used: 9 << 20, Limit: 10 << 20, Low: q.full.Load()}, nil
+}
+
+// withQuota runs a test with two pods on a store that the test can fill. The job "slow" takes an
+// hour, and all other runs end at once.
+func withQuota(t *testing.T, test func(c *cluster, full *atomic.Bool)) {
+	t.Helper()
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		var full atomic.Bool
+		for _, name := range []string{"a", "b"} {
+			c.startWith(quotaStore{c.store.Connect(), &full}, core.Options{Name: name}, func(_ context.Context, run core.Run) error {
+				if run.Job == "slow" {
+					time.Sleep(time.Hour)
+				}
+				return nil
+			})
+		}
+		time.Sleep(2 * time.Second)
+		test(c, &full)
+	})
+}
+
+// jobRecords returns the number of job records in the store, including tombstones.
+func (c *cluster) jobRecords() int {
+	c.t.Helper()
+	recs, err := c.store.List(c.t.Context(), core.ListQuery{Prefix: "job/", Limit: core.MaxPage})
+	c.must(err)
+	return len(recs)
+}
+
+func TestDeleteInAFullStore(t *testing.T) {
+	withQuota(t, func(c *cluster, full *atomic.Bool) {
+		c.put(
+			core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second)},
+			core.Job{ID: "slow", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Recover: core.RecoverRerun},
+		)
+		time.Sleep(5500 * time.Millisecond)
+		full.Store(true)
+		time.Sleep(time.Minute)
+		ctx := core.WithActor(c.t.Context(), "test")
+		c.must(c.pods[0].Delete(ctx, "often"))
+		if err := c.pods[0].Delete(ctx, "slow"); !errors.Is(err, core.ErrFull) || !strings.Contains(err.Error(), "unfinished run") {
+			c.t.Errorf("deleting a running job: %v", err)
+		}
+		if n := c.jobRecords(); n != 1 {
+			c.t.Errorf("the store has %d job records, want only the running job", n)
+		}
+		full.Store(false)
+		time.Sleep(2 * time.Hour)
+		if starts, counts := len(c.ran("slow")), c.job("slow").Counts; starts != 1 || counts.Succeeded != 1 {
+			c.t.Errorf("the running job started %d times: %+v", starts, counts)
+		}
+	})
+}
+
+func TestTasksExpireInAFullStore(t *testing.T) {
+	withQuota(t, func(c *cluster, full *atomic.Bool) {
+		enqueue := func(task core.Task) {
+			task.Handler = "work"
+			_, err := c.client().Enqueue(c.t.Context(), task)
+			c.must(err)
+		}
+		for range 30 {
+			enqueue(core.Task{Retention: time.Minute})
+		}
+		enqueue(core.Task{Retention: time.Hour})
+		enqueue(core.Task{Retention: time.Minute, At: time.Now().Add(30 * time.Second)})
+		time.Sleep(5 * time.Second)
+		full.Store(true)
+		time.Sleep(5 * time.Minute)
+		if n := c.jobRecords(); n != 2 {
+			c.t.Errorf("the store has %d job records, want the retained task and the waiting task", n)
+		}
+		full.Store(false)
+		time.Sleep(time.Minute)
+		if n := len(c.ran("")); n != 32 {
+			c.t.Errorf("%d tasks ran, want 32", n)
+		}
+	})
+}
+
+func TestPodsWarnOfLowSpace(t *testing.T) {
+	withQuota(t, func(c *cluster, full *atomic.Bool) {
+		time.Sleep(5 * time.Minute)
+		if n := c.count(core.EventSpace); n != 0 {
+			c.t.Errorf("%d warnings with enough space", n)
+		}
+		full.Store(true)
+		time.Sleep(15 * time.Minute)
+		if n := c.count(core.EventSpace); n != 4 {
+			c.t.Errorf("%d warnings in 15 minutes, want two from each pod", n)
+		}
+		full.Store(false)
+	})
+}
