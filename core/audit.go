@@ -42,6 +42,15 @@ type AuditEntry struct {
 	After  json.RawMessage `json:"after,omitempty"`
 
 	Changes []FieldChange `json:"changes,omitempty"` // the difference between Before and After, if both are set
+
+	source string // the job file or set that declared the job after the change, or before its deletion
+}
+
+// A storedAudit is the State of an entry's record.
+type storedAudit struct {
+	AuditEntry
+
+	Source string `json:"source,omitempty"`
 }
 
 // A FieldChange is one difference between two job definitions. The values are JSON, or empty if the field
@@ -86,15 +95,17 @@ func (e *AuditEntry) record(stripes int) Record {
 			rec.Spec = e.Before
 		}
 	}
-	head := *e
+	head := storedAudit{*e, e.source}
 	head.Before, head.After = nil, nil
-	rec.State = marshalPlain(&versioned[AuditEntry]{formatVersion, head})
+	rec.State = marshalPlain(&versioned[storedAudit]{formatVersion, head})
 	return rec
 }
 
 // decodeAudit is the inverse of record. The entry has no ID if the record does not exist.
 func decodeAudit(rec *Record, mv *move) (AuditEntry, error) {
-	e, err := decodeShared[AuditEntry](rec, mv)
+	stored, err := decodeShared[storedAudit](rec, mv)
+	e := stored.AuditEntry
+	e.source = stored.Source
 	before, after, _ := bytes.Cut(rec.Spec, []byte{'\n'})
 	if len(before) > 0 {
 		e.Before = before
@@ -180,6 +191,6 @@ func (x *request) auditEntry(e *stepEnv) *AuditEntry {
 		}
 		entry.Did, entry.Before, entry.After = "paused", nil, nil
 	}
-	entry.Queue, entry.Handler = sp.queue(), sp.handler()
+	entry.Queue, entry.Handler, entry.source = sp.queue(), sp.handler(), sp.Source
 	return entry
 }

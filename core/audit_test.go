@@ -107,3 +107,36 @@ func TestRestoredJobKeepsItsPause(t *testing.T) {
 		}
 	})
 }
+
+// A declared job is deleted, manually or by its set, and rolled back. The next Sync without it removes it.
+func TestRolledBackJobIsPrunedAgain(t *testing.T) {
+	for name, remove := range map[string]func(context.Context, *teamFleet) error{
+		"deleted": func(ctx context.Context, f *teamFleet) error { return f.Delete(ctx, "b") },
+		"pruned": func(ctx context.Context, f *teamFleet) error {
+			_, err := f.Sync(ctx, "set", declared("a"), nil)
+			return err
+		},
+	} {
+		for _, earlierEdit := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", earlier edit: ", earlierEdit), func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
+					f, ctx := startTeamFleet(t, nil), core.WithActor(t.Context(), "ann")
+					f.check(f.Put(ctx, teamJob("b", core.Manual(), "v1")))
+					_, err := f.Sync(ctx, "set", declared("a b"), nil)
+					entry := ""
+					if f.check(err); earlierEdit {
+						entry = f.audit(core.AuditQuery{Job: "b", Edits: true})[0].ID
+					}
+					f.check(remove(ctx, f))
+					time.Sleep(2 * time.Minute)
+					_, err = f.Rollback(ctx, "b", entry)
+					f.check(err)
+					r, err := f.Sync(ctx, "set", declared("a"), nil)
+					if f.check(err); !slices.Equal(r.Removed, []string{"b"}) {
+						t.Errorf("Sync removed %v", r.Removed)
+					}
+				})
+			})
+		}
+	}
+}

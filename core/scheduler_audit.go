@@ -175,7 +175,8 @@ func (s *Scheduler) writeAudit(ctx context.Context, entries []*AuditEntry) error
 }
 
 // Rollback restores an earlier definition of a job from the audit log, and returns that definition. It
-// also restores a deleted job with its pause, but without the job's counts and history.
+// also restores a deleted job with its pause and its [JobStatus.Source], but without the job's counts and
+// history.
 //
 // If entry is empty, Rollback undoes the job's latest edit or its deletion. Otherwise entry is the ID of an
 // edit in the job's audit log, and Rollback undoes that edit and all later ones. A rollback is itself an
@@ -185,7 +186,11 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 	if !accessOf(ctx).admitsID(RoleEditor, id) {
 		return Job{}, wrap(forbidden(ctx, RoleEditor, "this job"))
 	}
+	var latest AuditEntry // names the source of a deleted job
 	for e, err := range s.Audit(ctx, AuditQuery{Job: id, Edits: true}) {
+		if latest.ID == "" {
+			latest = e
+		}
 		switch {
 		case err != nil:
 			return Job{}, wrap(err)
@@ -205,7 +210,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 		x := newRequest("roll back", id, event{})
 		x.creates = true
 		x.makeEvent = func(sp *spec) (event, error) {
-			put := event{typ: evPut, job: &job, reason: "rollback of " + e.ID, source: putSource{past: true}}
+			put := event{typ: evPut, job: &job, reason: "rollback of " + e.ID, source: putSource{name: latest.source, past: true}}
 			if p := e.Paused; p != nil && (p.Until.IsZero() || microsOf(p.Until) > s.clock.storeTime()) {
 				put.source.paused = p
 			}
@@ -214,7 +219,14 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 			}
 			return put, nil
 		}
-		return job, s.request(ctx, x)
+		if err := s.request(ctx, x); err != nil || latest.source == "" {
+			return job, err
+		}
+		store := &endpoint{Scheduler: s, stripes: int(s.stripes.Load())}
+		if err := store.updateKeys(ctx, []string{syncPrefix + shortHash([]byte(latest.source))}, markPartial); err != nil {
+			return job, fmt.Errorf("job %q was rolled back, but its set could not be updated: %v", id, err) //nolint:errorlint // the caller must not retry the rollback
+		}
+		return job, nil
 	}
 	return Job{}, wrap(fmt.Errorf("edit %w in the audit log; belfry job history lists the edits that the store keeps", ErrNotFound))
 }

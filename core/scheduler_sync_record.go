@@ -37,7 +37,7 @@ type syncRecord struct {
 	Generation uint64 `json:"gen"`
 	At         micros `json:"at"`                // when the latest attempt began or finished
 	Done       bool   `json:"done,omitempty"`    // an attempt of this generation has finished
-	Partial    bool   `json:"partial,omitempty"` // that attempt left rejected or removed jobs
+	Partial    bool   `json:"partial,omitempty"` // that attempt left rejected or removed jobs, or a removed job may be back
 	Early      bool   `json:"early,omitempty"`   // an attempt began before all jobs had arrived from a migration (R33)
 	Announced  bool   `json:"live,omitempty"`    // a pod has published Current in its heartbeat
 
@@ -83,6 +83,17 @@ func (r *syncRecord) setRank(hash string, rank micros) {
 		others := slices.DeleteFunc(slices.Collect(maps.Keys(r.Ranks)), func(h string) bool { return h == hash || h == r.Current })
 		delete(r.Ranks, slices.MinFunc(others, func(a, b string) int { return cmp.Compare(r.Ranks[a], r.Ranks[b]) }))
 	}
+}
+
+// markPartial is a change function for [endpoint.update] that applies to the record of a set. It makes the
+// next call of Sync look for jobs to remove, even if the declaration is unchanged.
+func markPartial(_ int, rec *Record) (*Op, error) {
+	var r syncRecord
+	if json.Unmarshal(rec.State, &r) != nil || r.Format > syncFormat || r.Partial {
+		return noWrite()
+	}
+	r.Partial = true
+	return rewrite(rec, marshalPlain(&r)), nil
 }
 
 // updateRecord reads the set's record and passes it to change. If change returns true, the record
