@@ -18,6 +18,7 @@ const (
 	AuditToken       = "token"
 	AuditMaintenance = "maintenance"
 	AuditPod         = "pod"
+	AuditBackend     = "backend" // a restore, or a finished or abandoned migration
 )
 
 // An AuditEntry records one change, and who made it. See [Scheduler.Audit].

@@ -105,7 +105,15 @@ func (m *migrator) run(ctx context.Context) error {
 	if err := m.moveJobs(ctx); err != nil {
 		return err
 	}
+	if err := m.audit(ctx); err != nil {
+		return err
+	}
 	return m.finish(ctx, mv)
+}
+
+// audit adds the migration to the target's audit log.
+func (m *migrator) audit(ctx context.Context) error {
+	return m.to.auditOther(ctx, AuditBackend, "", "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
 }
 
 // attach prepares the migrator to work on a move.

@@ -51,6 +51,7 @@ type move struct {
 	Follows  bool   `json:"follows,omitempty"` // the source's previous move did not finish
 	Reverses bool   `json:"back,omitempty"`    // the target has sealed jobs for an unfinished move
 	Origin   micros `json:"origin,omitempty"`  // ID of the first move that these jobs have made
+	Merge    bool   `json:"merge,omitempty"`   // the restore adds to the store's own data
 
 	Shared    micros `json:"shared,omitempty"`   // when the records that are not jobs had moved
 	Closing   bool   `json:"closing,omitempty"`  // the last scan of the source may have begun

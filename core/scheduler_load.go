@@ -19,6 +19,7 @@ type LoadOptions struct {
 	Total int
 
 	// Merge allows a store that already has jobs. Those jobs stay unchanged, and Load adds the others.
+	// It adds no holds, cordons or tokens, because they may have ended or been revoked since the dump.
 	Merge bool
 
 	// RunMissed leaves the fire times that have passed since the dump to each job's misfire policy.
@@ -34,6 +35,9 @@ type LoadOptions struct {
 type Loaded struct {
 	Jobs int `json:"jobs"` // jobs and tasks in the dump
 	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
+
+	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a merge.
+	Omitted []string `json:"omitted,omitempty"`
 }
 
 // Load writes the items of a [Scheduler.Dump] to the store. Jobs can run as soon as they are
@@ -46,7 +50,7 @@ func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o Lo
 	if err := r.run(ctx, s, items); err != nil {
 		return Loaded{}, err
 	}
-	return Loaded{Jobs: int(r.jobs.Load()), Kept: len(r.collisions)}, nil
+	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: r.omitted}, nil
 }
 
 // A restorer carries out one call of Load. It treats the dump as the source of a move (R33).
@@ -55,6 +59,7 @@ type restorer struct {
 
 	opts      LoadOptions
 	calendars map[string][]byte
+	omitted   []string
 	jobs      atomic.Int64
 	reported  atomic.Int64 // when the progress was last stored
 }
@@ -68,6 +73,7 @@ func (r *restorer) run(ctx context.Context, s *Scheduler, items iter.Seq2[Item, 
 	if err != nil {
 		return err
 	}
+	r.opts.Merge = r.opts.Merge || mv.Merge // an interrupted merge continues as a merge
 	if r.receiver, err = newReceiver(ctx, e, mv, r.prepare); err != nil {
 		return err
 	}
@@ -77,8 +83,30 @@ func (r *restorer) run(ctx context.Context, s *Scheduler, items iter.Seq2[Item, 
 	if err := r.incidents.flush(ctx, e); err != nil {
 		return err
 	}
+	if err := r.conclude(ctx); err != nil {
+		return err
+	}
 	sleep(ctx, moveSettle) // see migrator.close
 	return e.finish(ctx, mv.ID, r.calendars)
+}
+
+// conclude adds the restore to the audit log. After a merge, it also lets the sets remove the jobs that
+// have come back but are no longer declared.
+func (r *restorer) conclude(ctx context.Context) error {
+	kept := r.kept.Load()
+	detail := fmt.Sprintf("from %s; jobs added: %d", r.opts.Name, r.jobs.Load()-kept)
+	if !r.opts.Merge {
+		return r.auditOther(ctx, AuditBackend, "", "restored", detail)
+	}
+	for page, err := range r.pages(ctx, ListQuery{Prefix: syncPrefix}) {
+		if err == nil {
+			err = r.update(ctx, page, markPartial)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.auditOther(ctx, AuditBackend, "", "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
 }
 
 // begin checks the store and records the restore in it.
@@ -107,7 +135,10 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*move, error) {
 			return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", strings.TrimPrefix(page[i].Key, jobPrefix), ErrExists)
 		}
 	}
-	mv := &move{ID: max(e.now(), old.id()+1), Role: MigrationRestore, Peer: r.opts.Name, Total: r.opts.Total, Updated: e.now(), OldSeals: old.hasSeals()}
+	mv := &move{
+		ID: max(e.now(), old.id()+1), Role: MigrationRestore, Peer: r.opts.Name, Merge: r.opts.Merge,
+		Total: r.opts.Total, Updated: e.now(), OldSeals: old.hasSeals(),
+	}
 	if !old.outgoing() {
 		mv.Origin = old.origin()
 	}
@@ -150,11 +181,10 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 				continue
 			}
 			p := r.parcelOf(&it)
-			if p.rec.Key == maintenanceKey {
-				if err := r.receiveMaintenance(ctx, &p.rec); err != nil {
-					yield(nil, err)
-					return
-				}
+			if handled, err := r.receiveControl(ctx, &p.rec); err != nil {
+				yield(nil, err)
+				return
+			} else if handled {
 				continue
 			}
 			if len(batch) > 0 && (len(batch) == transferBatch || size > transferBatchBytes || p.isJob() != batch[0].isJob()) && !flush() {
@@ -164,6 +194,47 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 		}
 		flush()
 	}
+}
+
+// receiveControl handles the records that stop work or grant access, and reports whether rec needs no
+// further write. A merge leaves those records out.
+func (r *restorer) receiveControl(ctx context.Context, rec *Record) (handled bool, err error) {
+	switch {
+	case rec.Key == maintenanceKey && r.opts.Merge:
+		return true, r.omitMaintenance(ctx, rec)
+	case rec.Key == maintenanceKey:
+		return true, r.receiveMaintenance(ctx, rec)
+	case strings.HasPrefix(rec.Key, tokenPrefix) && r.opts.Merge:
+		return true, r.omitToken(ctx, rec)
+	}
+	return false, nil
+}
+
+// omitMaintenance notes the holds and cordons in rec that are not in effect in the store.
+func (r *restorer) omitMaintenance(ctx context.Context, rec *Record) error {
+	own, err := query(ctx, r.endpoint, func(ctx context.Context, s *Scheduler) (Maintenance, error) { return s.Maintenance(ctx) }, r.Scheduler)
+	dumped, _ := decodeShared[Maintenance](rec, nil) // an unreadable record is left out too
+	dumped.dropEnded(r.now())
+	for _, h := range dumped.Holds {
+		if !own.holds(h.Queue, r.now()) {
+			r.omitted = append(r.omitted, fmt.Sprintf("hold %q", h.Reason))
+		}
+	}
+	for _, c := range dumped.Cordons {
+		if !own.cordons(c.Pod) {
+			r.omitted = append(r.omitted, "cordon of pod "+c.Pod)
+		}
+	}
+	return err
+}
+
+// omitToken notes the token in rec if it is valid and the store has no token with its name.
+func (r *restorer) omitToken(ctx context.Context, rec *Record) error {
+	own, err := r.get(ctx, GetQuery{Keys: []string{rec.Key}})
+	if t, _ := decodeShared[storedToken](rec, nil); err == nil && t.Valid(r.now().time()) && r.occupant(&own[0]) == vacant {
+		r.omitted = append(r.omitted, "token "+t.Name)
+	}
+	return err
 }
 
 // parcelOf returns the parcel for an item. It frees the locks and group slots of the old pods.

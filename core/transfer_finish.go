@@ -222,7 +222,9 @@ func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) 
 		return 0, err
 	case mv.public() == nil:
 		return 0, fmt.Errorf("migration %w: the backend is in normal operation", ErrNotFound)
-	case mv.outgoing():
+	}
+	was := mv.describe()
+	if mv.outgoing() {
 		mv = &move{ID: mv.ID, Role: MigrationRestore, Peer: abandonedPeer, Origin: mv.Origin, OldSeals: true}
 		if err := e.editMove(ctx, mv.ID, func(stored *move) error { *stored = *mv; return nil }); err != nil {
 			return 0, err
@@ -236,6 +238,9 @@ func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) 
 		if jobs, err = e.takeBack(ctx, mv); err != nil {
 			return jobs, err
 		}
+	}
+	if err := s.auditOther(ctx, AuditBackend, "", "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
+		return jobs, err
 	}
 	return jobs, e.finish(ctx, mv.ID, nil)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // A receiver writes parcels into the target of a migration or a restore. Delivering a parcel again
@@ -21,8 +22,10 @@ type receiver struct {
 	// prepare adapts a job to the target before it is written. It may be called more than once.
 	prepare func(*arrival) error
 
+	kept atomic.Int64 // jobs that the target has independently
+
 	mu         sync.Mutex
-	collisions map[string]bool // IDs of the jobs that the target has independently
+	collisions map[string]bool // IDs of those jobs, except for exact copies
 }
 
 func newReceiver(ctx context.Context, target *endpoint, mv *move, prepare func(*arrival) error) (*receiver, error) {
@@ -57,20 +60,34 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 		case superseding:
 			return nil, errSuperseded
 		case unrelated:
-			if here := newParcel(cur); p.st.Transit.waits() && here.readable {
-				return r.returnWaiting(p, here)
-			}
-			if p.isJob() && !p.deleted() && !bytes.Equal(cur.State, p.rec.State) {
-				r.mu.Lock()
-				defer r.mu.Unlock()
-				r.collisions[strings.TrimPrefix(cur.Key, jobPrefix)] = true
-			}
+			return r.meet(p, newParcel(cur))
 		case vacant, waiting:
 			return r.arrive(p, cur)
 		case delivered:
 		}
 		return noWrite()
 	})
+}
+
+// meet handles a parcel whose key the target uses independently, for the record here.
+func (r *receiver) meet(p, here *parcel) (*Op, error) {
+	switch {
+	case !p.isJob() || p.deleted():
+		return noWrite()
+	case here.readable && p.st.Transit.waits():
+		// The job was still waiting for its counterpart when the move was reversed.
+		return r.editOwn(here, func(a *arrival) error { return r.merge(a, p) })
+	case here.readable && here.st.Mode == modeDeleted && r.move.Role == MigrationRestore &&
+		p.readable && p.st.Mode != modeDeleted && !strings.Contains(p.rec.Key, taskMark):
+		// The deleted job still has runs, so its state must stay.
+		return r.editOwn(here, func(a *arrival) error { return r.redefine(a, p) })
+	}
+	if r.kept.Add(1); !bytes.Equal(here.rec.State, p.rec.State) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.collisions[strings.TrimPrefix(p.rec.Key, jobPrefix)] = true
+	}
+	return noWrite()
 }
 
 // An occupant describes what the target holds under the key of a parcel.
@@ -164,13 +181,12 @@ func (r *receiver) arrive(p *parcel, cur *Record) (*Op, error) {
 	return &Op{New: a.Record, History: a.history, Announce: soon && !strings.HasPrefix(a.Queue, taskMark)}, nil
 }
 
-// returnWaiting handles a job that was still waiting for its counterpart when the move was reversed.
-// The counterpart has never left this store.
-func (r *receiver) returnWaiting(p, counterpart *parcel) (*Op, error) {
-	a := &arrival{Record: counterpart.rec, st: counterpart.st}
+// editOwn returns the operation that changes a job of this store, and marks the job as delivered.
+func (r *receiver) editOwn(own *parcel, edit func(*arrival) error) (*Op, error) {
+	a := &arrival{Record: own.rec, st: own.st}
 	t := a.st.Transit.value()
 	t.Arrived, t.Local, a.st.Transit = r.move.ID, false, &t
-	err := r.merge(a, p)
+	err := edit(a)
 	a.State = encodeState(&a.st)
 	return &Op{New: a.Record, History: a.history, Announce: true}, err
 }
@@ -188,13 +204,18 @@ func (r *receiver) merge(a *arrival, here *parcel) error {
 	if here.st.SpecRev < a.st.SpecRev || strings.Contains(a.Key, taskMark) {
 		return nil
 	}
-	sp, err := decodeSpec(here.rec.Spec)
+	return r.redefine(a, here)
+}
+
+// redefine gives a job the definition and the pause of another job with the same ID.
+func (r *receiver) redefine(a *arrival, other *parcel) error {
+	sp, err := decodeSpec(other.rec.Spec)
 	if err != nil {
 		return fmt.Errorf("merge %s: %w", a.Key, err)
 	}
 	put := event{typ: evPut, job: &sp.Job, source: putSource{name: sp.Source, past: true}}
-	if here.st.Mode == modePaused {
-		put.source.paused = &Paused{Reason: here.st.PauseReason, Until: here.st.Until.time()}
+	if other.st.Mode == modePaused {
+		put.source.paused = &Paused{Reason: other.st.PauseReason, Until: other.st.Until.time()}
 	}
 	return r.advance(a, alive, put)
 }

@@ -106,6 +106,8 @@ type Restored struct {
 	Info
 
 	Kept int `json:"kept"` // jobs that the store already had
+
+	Omitted []string `json:"omitted,omitempty"` // see [core.Loaded.Omitted]
 }
 
 // Restore writes a backup to the store. It reads r twice from its current position, because it
@@ -147,7 +149,7 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 		Name: "backup " + info.ID, Total: info.Jobs, Merge: o.Merge, RunMissed: o.RunMissed,
 		OldTime: time.Now().Add(time.Duration(head.Skew) * time.Microsecond),
 	})
-	return Restored{Info: info, Kept: loaded.Kept}, err
+	return Restored{Info: info, Kept: loaded.Kept, Omitted: loaded.Omitted}, err
 }
 
 // Migrate moves everything from one store to another while the pods of both keep running. See

@@ -25,7 +25,7 @@ func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "audit",
 		Usage: "list who changed what, newest first",
-		Description: `Lists the changes to jobs, calendars, tokens and maintenance.
+		Description: `Lists the changes to jobs, calendars, tokens and maintenance, and the restores and migrations.
 
 ` + retentionHelp + `
 

@@ -21,8 +21,8 @@ func ActorFlag() cli.Flag {
 	return &cli.StringFlag{Name: flagAs, Usage: "`NAME` to record in the job's audit log as the author of this change; defaults to your user name and host name, as in \"alice@laptop\" [$" + envAs + "]"}
 }
 
-// withActor returns a copy of ctx that carries the user's name for the audit log.
-func (env *Env) withActor(ctx context.Context, c *cli.Context) context.Context {
+// WithActor returns a copy of ctx that carries the user's name for the audit log.
+func (env *Env) WithActor(ctx context.Context, c *cli.Context) context.Context {
 	named, _ := env.LookupEnv(envAs)
 	return core.WithActor(ctx, cmp.Or(c.String(flagAs), named, env.login()))
 }

@@ -90,7 +90,7 @@ func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s clien
 	defer done()
 	ctx, stop := newWaitContext(c.Context, c.Duration(FlagWait))
 	defer stop()
-	if err := act(env.withActor(ctx, c), s); err != nil {
+	if err := act(env.WithActor(ctx, c), s); err != nil {
 		return ctx.explain(err)
 	}
 	env.warnOfMigration(ctx, s)

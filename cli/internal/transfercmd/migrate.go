@@ -44,6 +44,7 @@ first.
 			&cli.BoolFlag{Name: "allow-unserved", Usage: "migrate even if no pod of the new backend can run some of the jobs"},
 			&cli.BoolFlag{Name: "abandon", Usage: "give up a migration, a restore or standby, and let the backend in --backend continue on its own"},
 			cmdutil.YesFlag(),
+			cmdutil.ActorFlag(),
 		}, cmdutil.GlobalFlags()),
 		Action: env.Action(runMigrate),
 	}
@@ -104,7 +105,7 @@ func runMigrate(env *cmdutil.Env, c *cli.Context) error {
 
 	r := &migrationResult{From: nameOf(c.String("from")), To: nameOf(c.String("to"))}
 	status, started := &statusLine{w: env.Stderr}, false
-	r.MigrationPlan, err = transfer.Migrate(c.Context, from, to, core.MigrateOptions{
+	r.MigrationPlan, err = transfer.Migrate(env.WithActor(c.Context, c), from, to, core.MigrateOptions{
 		SourceName: r.From, TargetName: r.To, AllowUnserved: c.Bool("allow-unserved"), Progress: status.show,
 		Confirm: func(plan *core.MigrationPlan) (err error) {
 			switch {
@@ -195,7 +196,7 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 		}
 	}
 	var result abandoned
-	if result.TakenBack, err = s.AbandonMigration(c.Context); err != nil {
+	if result.TakenBack, err = s.AbandonMigration(env.WithActor(c.Context, c)); err != nil {
 		return err
 	}
 	return env.Print(c, &result, func(w io.Writer) {

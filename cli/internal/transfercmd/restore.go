@@ -41,8 +41,9 @@ Other tasks, retries and downstream runs that were waiting during the backup run
   belfry restore belfry.backup --merge --missed misfire`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.StringFlag{Name: "missed", Value: missedSkip, Usage: "`ACTION` for the fire times that have passed since the backup: \"skip\", or \"misfire\" to apply each job's misfire policy"},
-			&cli.BoolFlag{Name: "merge", Usage: "allow a backend that already has jobs; those jobs stay unchanged, and the missing jobs are added"},
+			&cli.BoolFlag{Name: "merge", Usage: "allow a backend that already has jobs; those jobs stay unchanged, and the missing jobs are added, but no holds, cordons or tokens"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only verify the file; needs no backend"},
+			cmdutil.ActorFlag(),
 		}, cmdutil.GlobalFlags()),
 		Action: env.Action(runRestore),
 	}
@@ -75,7 +76,7 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 	}
 	defer store.Close() //nolint:errcheck // every write has been acknowledged
 	var progress *cmdutil.Progress
-	result, err := transfer.Restore(c.Context, store, file, transfer.RestoreOptions{
+	result, err := transfer.Restore(env.WithActor(c.Context, c), store, file, transfer.RestoreOptions{
 		Merge: c.Bool("merge"), RunMissed: missed == missedMisfire,
 		Progress: func(_, total int) {
 			if progress == nil {
@@ -97,6 +98,9 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 		added.Jobs -= result.Kept
 		if fmt.Fprintf(w, "restored %s\n", describe(&added)); result.Kept > 0 {
 			fmt.Fprintf(w, "kept %s that the backend already had\n", output.Plural(result.Kept, "job"))
+		}
+		for _, what := range result.Omitted {
+			fmt.Fprintf(w, "left out the %s; create it again if you still need it\n", output.Cell(what))
 		}
 	})
 }
