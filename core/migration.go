@@ -52,6 +52,7 @@ type move struct {
 	Reverses bool   `json:"back,omitempty"`    // the target has sealed jobs for an unfinished move
 	Origin   micros `json:"origin,omitempty"`  // ID of the first move that these jobs have made
 	Merge    bool   `json:"merge,omitempty"`   // the restore adds to the store's own data
+	Into     string `json:"into,omitempty"`    // the store's epoch, if the restore has found no jobs in the store
 
 	Shared    micros `json:"shared,omitempty"`   // when the records that are not jobs had moved
 	Closing   bool   `json:"closing,omitempty"`  // the last scan of the source may have begun

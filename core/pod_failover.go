@@ -38,6 +38,7 @@ func (g *engine) noteServer(server, epoch string, now clockReading) {
 	serverChanged, epochChanged := known && server != oldServer, known && oldEpoch != epoch
 	if !known || epochChanged {
 		g.shared.epoch.Store(&epoch)
+		g.client.calls.noteEpoch(epoch)
 	}
 	if epochChanged {
 		g.env.Since = now.store // the other pods need time to renew their restored claims
@@ -103,19 +104,16 @@ func (g *engine) sameStore(server, epoch string) bool {
 func (g *engine) probe() bool {
 	ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
 	defer cancel()
-	a, err := g.store.Apply(ctx, nil)
-	if errors.Is(err, ErrEpoch) { // after another client's adoption, the store rejects the old epoch once and then accepts the pod
-		a, err = g.store.Apply(ctx, nil)
-	}
+	stamp, err := g.client.calls.sendEmpty(ctx)
 	if s, ok := g.store.(Adopter); ok && g.opts.Adopt && errors.Is(err, ErrEpoch) {
 		if _, err := s.Adopt(ctx); err != nil {
 			return false
 		}
-		a, err = g.store.Apply(ctx, nil)
+		stamp, err = g.client.calls.sendEmpty(ctx)
 	}
 	if err != nil {
 		return false
 	}
-	g.inbox.call(func(now clockReading) { g.noteServer(a.Server, a.Epoch, now) })
+	g.inbox.call(func(now clockReading) { g.noteServer(stamp.server, stamp.epoch, now) })
 	return true
 }

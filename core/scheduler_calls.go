@@ -18,6 +18,7 @@ type storeCalls struct {
 	reads  combiner[string, Record]
 	writes combiner[*Op, Result]
 	latest atomic.Pointer[storeStamp] // from the latest response; nil after an error
+	epoch  atomic.Pointer[knownEpoch]
 }
 
 // A storeStamp identifies the server and the epoch of a response from the store.
@@ -71,7 +72,7 @@ func (c *storeCalls) apply(ctx context.Context, op *Op) (Result, error) {
 var errSharedBatch = errors.New("the batch had several operations")
 
 func (c *storeCalls) sendPings(ctx context.Context, pings []struct{}) ([]*storeStamp, error) {
-	_, stamp, err := c.send(ctx, nil)
+	stamp, err := c.sendEmpty(ctx)
 	stamps := make([]*storeStamp, len(pings))
 	for i := range stamps {
 		stamps[i] = stamp
@@ -118,6 +119,7 @@ func (c *storeCalls) send(ctx context.Context, ops []Op) ([]Result, *storeStamp,
 		return a.Results, nil, err
 	}
 	c.clock.observe(a.Now, sent, c.clock.now().mono)
+	c.noteEpoch(a.Epoch)
 	stamp := &storeStamp{server: a.Server, epoch: a.Epoch, hasClock: !a.Now.IsZero(), sent: sent}
 	c.latest.Store(stamp)
 	return a.Results, stamp, nil

@@ -124,20 +124,19 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*move, error) {
 	case old.gone() && !r.opts.Merge:
 		return nil, fmt.Errorf("%w, and this backend holds their sealed copies; empty it first, or use --merge to replace the copies", old.errMigrated())
 	}
-	for page, err := range e.pages(ctx, ListQuery{Prefix: jobPrefix}) {
-		if err != nil {
-			return nil, err
-		}
-		if r.opts.Merge {
-			break
-		}
-		if i := slices.IndexFunc(page, func(rec Record) bool { return isOwnJob(&rec) }); i >= 0 {
-			return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", strings.TrimPrefix(page[i].Key, jobPrefix), ErrExists)
-		}
+	own, err := e.firstOwnJob(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if own != "" && !r.opts.Merge {
+		return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", own, ErrExists)
 	}
 	mv := &move{
 		ID: max(e.now(), old.id()+1), Role: MigrationRestore, Peer: r.opts.Name, Merge: r.opts.Merge,
 		Total: r.opts.Total, Updated: e.now(), OldSeals: old.hasSeals(),
+	}
+	if own == "" {
+		mv.Into = e.epoch
 	}
 	if !old.outgoing() {
 		mv.Origin = old.origin()
@@ -151,6 +150,19 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*move, error) {
 
 // hasSeals reports whether the store may hold seals.
 func (m *move) hasSeals() bool { return m != nil && (m.Role == MigrationSource || m.OldSeals) }
+
+// firstOwnJob returns the ID of a job for which isOwnJob is true, or "" if there is none.
+func (e *endpoint) firstOwnJob(ctx context.Context) (string, error) {
+	for page, err := range e.pages(ctx, ListQuery{Prefix: jobPrefix}) {
+		if err != nil {
+			return "", err
+		}
+		if i := slices.IndexFunc(page, func(rec Record) bool { return isOwnJob(&rec) }); i >= 0 {
+			return strings.TrimPrefix(page[i].Key, jobPrefix), nil
+		}
+	}
+	return "", nil
+}
 
 // isOwnJob reports whether a record is a job that exists in its store regardless of any move.
 func isOwnJob(rec *Record) bool {

@@ -11,11 +11,11 @@ import (
 )
 
 // contract returns the sentences of the contract in order. They come from the comments on the
-// types, methods and fields in core/store.go and core/store_locker.go.
+// types, methods and fields in core/store.go, core/store_locker.go and core/store_rejoin.go.
 func contract(t *testing.T) []string {
 	t.Helper()
 	var sentences []string
-	for _, file := range []string{"../../core/store.go", "../../core/store_locker.go"} {
+	for _, file := range []string{"../../core/store.go", "../../core/store_locker.go", "../../core/store_rejoin.go"} {
 		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

@@ -26,6 +26,10 @@ func epochCases() []Case {
 			"After one client calls Adopt, the other clients switch to the new epoch automatically",
 			"Each of those clients may receive one more [ErrEpoch] before it switches",
 		}, adoptionFollowed},
+		{"rejoin", []string{
+			"A Rejoiner is a Store whose connection can switch to the store's current epoch without affecting other clients, which lets a client resume after a backup was restored into the emptied store",
+			"Rejoin makes the connection forget the epoch and the commits that it has seen, so that its next call of Apply accepts the store's current data",
+		}, rejoin},
 	}
 }
 
@@ -141,6 +145,36 @@ func adopt(e *env) error {
 	}
 	_, err = e.mustApply(e.store, create(record("goes on")))
 	return err
+}
+
+// rejoin checks that a refused connection can switch to the epoch of an emptied store, and that other
+// connections stay refused.
+func rejoin(e *env) error {
+	rejoiner, ok := e.store.(core.Rejoiner)
+	if !ok || e.place.Empty == nil {
+		return nil // Rejoiner is optional
+	}
+	other, err := e.connect()
+	if err != nil {
+		return err
+	}
+	if _, err := e.observeEpoch(e.store); err != nil {
+		return err
+	}
+	if _, err := e.mustApply(other, create(record("other"))); err != nil {
+		return err
+	}
+	if err := firstError(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
+		return err
+	}
+	if _, err := e.store.Get(e.ctx, core.GetQuery{Keys: []string{"told"}}); err != nil {
+		return fmt.Errorf("a refused connection cannot read: %w", err)
+	}
+	rejoiner.Rejoin()
+	if _, err := e.observeEpoch(e.store); err != nil {
+		return fmt.Errorf("after Rejoin: %w", err)
+	}
+	return e.wantErrEpoch(other)
 }
 
 // adoptionFollowed adopts the store on one connection and checks that another connection switches

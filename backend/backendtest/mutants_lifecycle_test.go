@@ -413,6 +413,7 @@ func lifecycleMutants() []mutant {
 		}},
 		{"adoption keeps the epoch", "adopt", func(s *memory.Store, _ *shared) core.Store { return &lazyAdopter{s} }},
 		{"other clients ignore an adoption", "adoption is followed", func(s *memory.Store, _ *shared) core.Store { return &loneAdopter{Store: s} }},
+		{"rejoining adopts the store", "rejoin", func(s *memory.Store, _ *shared) core.Store { return adoptingRejoiner{s} }},
 		{"not safe for concurrent use", "all methods at once", func(s *memory.Store, _ *shared) core.Store {
 			var (
 				busy   sync.Mutex
@@ -441,6 +442,11 @@ func lifecycleMutants() []mutant {
 type lazyAdopter struct{ *memory.Store }
 
 func (a *lazyAdopter) Adopt(context.Context) (string, error) { return "memory-2", nil }
+
+// An adoptingRejoiner lets all connections resume when one of them rejoins.
+type adoptingRejoiner struct{ *memory.Store }
+
+func (r adoptingRejoiner) Rejoin() { _, _ = r.Adopt(context.Background()) }
 
 // A loneAdopter ignores adoptions by other connections.
 type loneAdopter struct {

@@ -85,6 +85,13 @@ func (s *Store) Adopt(ctx context.Context) (string, error) {
 	return s.data.adopt(), nil
 }
 
+// Rejoin implements [core.Rejoiner].
+func (s *Store) Rejoin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.generation = 0
+}
+
 // Rollback implements [core.RollbackReporter].
 func (s *Store) Rollback(ctx context.Context) (string, error) {
 	if err := s.ready(ctx, "check for a rollback"); err != nil {

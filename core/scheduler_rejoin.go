@@ -1,0 +1,46 @@
+package core
+
+import (
+	"context"
+	"errors"
+)
+
+// A knownEpoch is the epoch in which the store last accepted a Scheduler.
+type knownEpoch struct {
+	name  string
+	since micros // when the Scheduler first saw the epoch
+}
+
+// noteEpoch records the epoch of a response.
+func (c *storeCalls) noteEpoch(name string) {
+	if known := c.epoch.Load(); known == nil || known.name != name {
+		c.epoch.Store(&knownEpoch{name, c.clock.storeTime()})
+	}
+}
+
+// sendEmpty applies an empty batch. It returns [ErrEpoch] only if the store has to be adopted, because
+// nothing in an empty batch depends on the data of an earlier epoch.
+func (c *storeCalls) sendEmpty(ctx context.Context) (*storeStamp, error) {
+	_, stamp, err := c.send(ctx, nil)
+	if errors.Is(err, ErrEpoch) { // after an adoption, the store rejects the old epoch once
+		_, stamp, err = c.send(ctx, nil)
+	}
+	if store, ok := c.store.(Rejoiner); ok && errors.Is(err, ErrEpoch) && c.restoredSinceEpoch(ctx) {
+		store.Rejoin()
+		_, stamp, err = c.send(ctx, nil)
+	}
+	return stamp, err
+}
+
+// restoredSinceEpoch reports whether a restore has replaced all jobs of the known epoch. The operator has
+// then chosen the store's data, and the restore skips the fire times that may have run. An older restore
+// proves nothing, because a rollback can bring back its record.
+func (c *storeCalls) restoredSinceEpoch(ctx context.Context) bool {
+	known := c.epoch.Load()
+	rec, err := c.get(ctx, metaKey)
+	if known == nil || err != nil {
+		return false
+	}
+	mv, err := moveIn(&rec)
+	return err == nil && mv != nil && mv.Into != "" && mv.Into != known.name && mv.ID > known.since
+}
