@@ -93,15 +93,17 @@ const (
 	maxDaysOff   = 2000 // dates or date ranges per calendar
 )
 
-// Validate checks the calendar. It returns one [*FieldError] for each problem, combined with
-// [errors.Join].
+// Validate checks the calendar. It returns one [*FieldError] for each of the first 100 problems,
+// combined with [errors.Join].
 func (c *Calendar) Validate() error {
 	var bad validator
 	bad.name("name", c.Name, maxName)
 	if len(c.Days) > maxDaysOff {
 		bad.field("days", fmt.Sprintf("the calendar has %d entries", len(c.Days)), fmt.Sprintf("use at most %d, and combine consecutive dates into ranges", maxDaysOff))
+		return errors.Join(bad...)
 	}
-	for i, o := range c.Days {
+	for i := 0; i < len(c.Days) && len(bad) < maxListedErrors; i++ {
+		o := c.Days[i]
 		field := fmt.Sprintf("days[%d]", i)
 		switch {
 		case o.Day < 0 || o.Through() > maxDay:

@@ -58,6 +58,7 @@ func (c *validator) labels(field string, l map[string]string) {
 	}
 	if len(l) > maxLabels {
 		c.field(field, fmt.Sprintf("the map has %d entries", len(l)), fmt.Sprintf("use at most %d", maxLabels))
+		return
 	}
 	for _, k := range slices.Sorted(maps.Keys(l)) {
 		c.name(field+"."+k, k, maxName)

@@ -111,6 +111,7 @@ func (c *validator) group(j Job) {
 func (c *validator) downstreamJobs(field string, jobs []string, id string) {
 	if len(jobs) > maxDownstreamJobs {
 		c.field(field, fmt.Sprintf("the field lists %d jobs", len(jobs)), fmt.Sprintf("list at most %d", maxDownstreamJobs))
+		return
 	}
 	for _, job := range jobs {
 		c.id(field, job)
@@ -202,6 +203,14 @@ func (c *validator) between(field string, d, low, high time.Duration) {
 	if d < low || d > high {
 		c.field(field, fmt.Sprintf("%v is out of range", d), fmt.Sprintf("use %v to %v", low, high))
 	}
+}
+
+// checkStorable returns an error if t cannot be encoded, in its own time zone or in UTC.
+func checkStorable(field string, t time.Time) error {
+	if _, err := t.MarshalText(); err != nil || t.After(maxInstant.time()) {
+		return &FieldError{Field: field, Problem: fmt.Sprintf("%v is out of range", t), Remedy: "use a time before the year 10000"}
+	}
+	return nil
 }
 
 func (c *validator) enum(field string, v, high int) {

@@ -69,15 +69,19 @@ func (p Payload) check() error {
 // base64Key is the JSON object key under which a non-JSON payload is encoded.
 const base64Key = "$base64"
 
-// MarshalJSON returns the payload itself if it is valid JSON. It encodes any other payload as
-// {"$base64": "..."}.
+// maxEmbeddedDepth is the deepest nesting of a payload that is embedded in other JSON. Package json
+// rejects a document with more than 10,000 levels, including the levels around the payload.
+const maxEmbeddedDepth = 9_900
+
+// MarshalJSON returns the payload itself if it is valid JSON with at most 9,900 levels of nesting.
+// It encodes any other payload as {"$base64": "..."}.
 func (p Payload) MarshalJSON() ([]byte, error) {
 	switch {
 	case p.err != nil:
 		return nil, p.err
 	case len(p.data) == 0:
 		return []byte("null"), nil
-	case json.Valid(p.data) && !isBase64Object(p.data):
+	case embeddable(p.data) && !isBase64Object(p.data):
 		return p.data, nil
 	}
 	return json.Marshal(map[string]string{base64Key: base64.StdEncoding.EncodeToString(p.data)})
@@ -103,6 +107,15 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 	}
 	p.data = data
 	return nil
+}
+
+// embeddable reports whether b is JSON that can still be decoded as part of another document.
+func embeddable(b []byte) bool {
+	if len(b) <= 2*maxEmbeddedDepth {
+		return json.Valid(b)
+	}
+	const around = 10_000 - maxEmbeddedDepth
+	return json.Valid(b) && json.Valid(slices.Concat(bytes.Repeat([]byte("["), around), b, bytes.Repeat([]byte("]"), around)))
 }
 
 // isBase64Object reports whether b is an object whose only key is base64Key.

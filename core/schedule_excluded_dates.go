@@ -153,6 +153,7 @@ func (s Schedule) stride() micros {
 func (c *validator) calendars(j *Job) {
 	if len(j.DaysOff) > maxCalendars {
 		c.field("days_off", fmt.Sprintf("the job lists %d calendars", len(j.DaysOff)), fmt.Sprintf("list at most %d", maxCalendars))
+		return
 	}
 	for _, name := range j.DaysOff {
 		c.name("days_off", name, maxName)

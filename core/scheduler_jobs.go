@@ -25,14 +25,15 @@ import (
 //   - Beyond the retention, for a new job: Put stores nothing and emits [EventSkipped]. The job may
 //     have already run and then expired from the store.
 //
-// Each job is written independently. Put returns one joined error that names every job that failed.
-// An invalid definition causes a [*FieldError], which wraps [ErrInvalid].
+// Each job is written independently. Put returns one joined error that names the first 100 jobs
+// that failed and counts the others. An invalid definition causes a [*FieldError], which wraps
+// [ErrInvalid].
 func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
-	var errs []error
+	var errs errorList
 	valid := make([]*Job, 0, len(jobs))
 	for i := range jobs {
 		if err := jobs[i].validateStored(); err != nil {
-			errs = append(errs, fmt.Errorf("put job %q: %w", jobs[i].ID, err))
+			errs.add(fmt.Errorf("put job %q: %w", jobs[i].ID, err))
 			continue
 		}
 		valid = append(valid, &jobs[i])
@@ -44,9 +45,9 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 			room[i] = *newPut(j)
 			requests[i] = &room[i]
 		}
-		errs = append(errs, s.putPage(ctx, requests)...)
+		errs.add(s.putPage(ctx, requests)...)
 	}
-	return errors.Join(errs...)
+	return errs.err()
 }
 
 // reportExpiredOneOff emits EventSkipped if a one-off job was not stored because its time is older
@@ -139,6 +140,9 @@ func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Tim
 	if !until.IsZero() && !until.After(s.clock.now().store.time()) {
 		return fmt.Errorf("pause job %q: %w", id, &FieldError{Field: "until", Problem: until.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"})
 	}
+	if err := checkStorable("until", until); err != nil {
+		return fmt.Errorf("pause job %q: %w", id, err)
+	}
 	return s.request(ctx, newRequest("pause", id, event{typ: evPause, reason: reason, until: microsOf(until)}))
 }
 
@@ -164,6 +168,9 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time) (Outcome, error) {
 	if len(reason) > maxReason {
 		return Outcome{}, fmt.Errorf("skip job %q: %w", id, &FieldError{Field: "reason", Problem: fmt.Sprintf("the text has %d bytes", len(reason)), Remedy: fmt.Sprintf("use at most %d", maxReason)})
+	}
+	if err := checkStorable("until", until); err != nil {
+		return Outcome{}, fmt.Errorf("skip job %q: %w", id, err)
 	}
 	x := newRequest("skip", id, event{typ: evSkip, reason: reason, until: microsOf(until)})
 	if err := s.request(ctx, x); err != nil {
@@ -284,25 +291,26 @@ const deletePage = 500
 
 // DeleteAll is like [Scheduler.Delete], but deletes many jobs in batches. It returns a map from
 // each deleted job's ID to the number of handlers still running for that job. If some jobs cannot
-// be deleted, DeleteAll combines their errors with [errors.Join].
+// be deleted, DeleteAll combines the first 100 errors with [errors.Join] and counts the others.
 func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]int, error) {
-	deleted := make(map[string]int, len(ids))
-	var errs []error
+	deleted := make(map[string]int, min(len(ids), deletePage))
+	var errs errorList
 	for page := range slices.Chunk(ids, deletePage) {
 		requests := make([]*request, len(page))
 		for i, id := range page {
 			requests[i] = newRequest("delete", id, event{typ: evDelete})
 		}
 		if err := s.requestAll(ctx, requests, false); err != nil {
-			return deleted, errors.Join(append(errs, fmt.Errorf("delete jobs: %w", err))...)
+			errs.add(fmt.Errorf("delete jobs: %w", err))
+			break
 		}
 		for _, x := range requests {
 			if x.err != nil && (!x.responseLost || !errors.Is(x.err, ErrNotFound)) { // ErrNotFound after a lost response means that the batch deleted the job
-				errs = append(errs, x.err)
+				errs.add(x.err)
 				continue
 			}
 			deleted[x.id] = x.next.runningHandlers(s.clock.now().store)
 		}
 	}
-	return deleted, errors.Join(errs...)
+	return deleted, errs.err()
 }

@@ -90,6 +90,7 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	if h.Queue != "" {
 		c.name("queue", h.Queue, maxName)
 	}
+	c.add(checkStorable("until", h.Until))
 	if h.Reason == "" || len(h.Reason) > maxReason {
 		c.field("reason", fmt.Sprintf("the text has %d bytes", len(h.Reason)), fmt.Sprintf("give a reason of at most %d bytes", maxReason))
 	}

@@ -64,6 +64,7 @@ func (t *Token) validate(now time.Time) error {
 	if t.Role < RoleViewer || t.Role > RoleAdmin {
 		c.field("role", "the role is missing", "use viewer, operator, editor or admin")
 	}
+	c.add(checkStorable("expires", t.Expires))
 	if !t.Expires.IsZero() && !t.Expires.After(now) {
 		c.field("expires", t.Expires.Format(time.RFC3339)+" is in the past", "use a future time, or omit it")
 	}

@@ -145,11 +145,26 @@ func payloadNode(p core.Payload) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n, err := parseJSON(data); err == nil && n.kind != kindNull && numbersFitYAML(n) && roundTrips(n, data) {
+	if n, err := parseJSON(data); err == nil && n.kind != kindNull && n.depth() <= maxDepth-payloadDepth && numbersFitYAML(n) && roundTrips(n, data) {
 		return n, nil
 	}
 	coded := &node{kind: kindText, text: base64.StdEncoding.EncodeToString(p.Bytes())}
 	return &node{kind: kindObject, fields: []field{{name: base64Key, value: coded}}}, nil
+}
+
+// payloadDepth is the depth of a payload in a job file: it is a field of a job in the list of jobs.
+const payloadDepth = 3
+
+// depth returns the number of levels below n.
+func (n *node) depth() int {
+	deepest := 0
+	for _, item := range n.items {
+		deepest = max(deepest, 1+item.depth())
+	}
+	for _, f := range n.fields {
+		deepest = max(deepest, 1+f.value.depth())
+	}
+	return deepest
 }
 
 func roundTrips(n *node, data []byte) bool {

@@ -170,6 +170,9 @@ func unknownField(name string) error {
 	return &core.FieldError{Field: name, Problem: "this is not a known field", Remedy: "remove it"}
 }
 
+// maxUnknownFields is the number of unknown fields that a response names.
+const maxUnknownFields = 100
+
 // checkFields rejects the members of a JSON object that the struct type t does not have. The
 // function decode cannot do that for a type that has its own UnmarshalJSON method.
 func checkFields(data []byte, t reflect.Type, prefix string) error {
@@ -183,7 +186,8 @@ func checkFields(data []byte, t reflect.Type, prefix string) error {
 		}
 		delete(all, name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	unknown := slices.Sorted(maps.Keys(all))
+	for _, name := range unknown[:min(len(unknown), maxUnknownFields)] {
 		errs = append(errs, unknownField(prefix+name))
 	}
 	return errors.Join(errs...)

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,21 +63,29 @@ func (l *Local) Decode(method string, body io.Reader) (*Call, error) {
 	invalid := func(err error) error {
 		return &core.FieldError{Field: "body", Problem: err.Error(), Remedy: "use the same version of belfry as the server"}
 	}
+	text, err := io.ReadAll(body)
+	if err != nil {
+		return nil, fmt.Errorf("read the arguments: %w", err)
+	}
+	if parsedSize(text) > maxParsedBytes {
+		return nil, errTooManyValues()
+	}
 	var in []any
-	d := json.NewDecoder(body)
+	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(&in); err != nil {
-		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-			return nil, fmt.Errorf("read the arguments: %w", err)
-		}
 		return nil, invalid(err)
 	}
 	if want := c.method.Type().NumIn() - 1; len(in) != want {
 		return nil, invalid(fmt.Errorf("%s takes %d arguments", method, want))
 	}
+	room := maxDecodedBytes
 	for i := range in {
 		arg := reflect.New(c.method.Type().In(i + 1)).Elem()
-		if err := (decoder{strict: true}).decode(in[i], arg); err != nil {
+		switch err := (decoder{strict: true, room: &room}).decode(in[i], arg); {
+		case room < 0:
+			return nil, err
+		case err != nil:
 			return nil, invalid(err)
 		}
 		c.args, c.Args = append(c.args, arg), append(c.Args, arg.Interface())

@@ -100,6 +100,7 @@ func encodeOpaque(v reflect.Value) (any, bool) {
 // A decoder is the inverse of encode. Its input is the result of a json.Decoder with UseNumber.
 type decoder struct {
 	strict bool // reject unknown fields, so that a server never stores a job without one of its settings
+	room   *int // bytes that slices may still use; nil means no limit
 }
 
 func mismatch(v reflect.Value) error { return fmt.Errorf("the value is not a valid %v", v.Type()) }
@@ -160,6 +161,11 @@ func (d decoder) decodeList(in []any, v reflect.Value) (err error) {
 		err = d.decode(in[0], reflect.ValueOf(&data).Elem())
 		v.SetString(string(data))
 	case v.Kind() == reflect.Slice:
+		if d.room != nil {
+			if *d.room -= len(in) * int(v.Type().Elem().Size()); *d.room < 0 {
+				return errTooManyValues()
+			}
+		}
 		v.Set(reflect.MakeSlice(v.Type(), len(in), len(in)))
 		for i := 0; i < len(in) && err == nil; i++ {
 			err = d.decode(in[i], v.Index(i))

@@ -1,0 +1,44 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+)
+
+// maxListedErrors is the number of errors that an operation on many jobs reports individually.
+const maxListedErrors = 100
+
+// An errorList collects the errors of an operation on many jobs, using a bounded amount of memory.
+type errorList struct {
+	listed  []error
+	omitted int
+	example error // one of the omitted errors
+}
+
+// add adds errors to the list. Among the omitted errors, a failure of the store takes precedence as
+// the example, because the caller may need to retry.
+func (l *errorList) add(errs ...error) {
+	for _, err := range errs {
+		if len(l.listed) < maxListedErrors {
+			l.listed = append(l.listed, err)
+			continue
+		}
+		l.omitted++
+		if l.example == nil || isRejection(l.example) && !isRejection(err) {
+			l.example = err
+		}
+	}
+}
+
+// isRejection reports whether err is about the request, so that repeating the request cannot help.
+func isRejection(err error) bool {
+	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrForbidden)
+}
+
+// err returns the errors combined with [errors.Join], or nil if there are none.
+func (l *errorList) err() error {
+	if l.omitted == 0 {
+		return errors.Join(l.listed...)
+	}
+	return errors.Join(append(l.listed, fmt.Errorf("and %d more errors, such as: %w", l.omitted, l.example))...)
+}

@@ -1,0 +1,98 @@
+package core_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// errorCount returns the number of errors that err joins.
+func errorCount(err error) int { return strings.Count(fmt.Sprint(err), "\n") + 1 }
+
+// An oversized list causes one error, however many of its items are invalid.
+func TestOversizedListsCauseOneError(t *testing.T) {
+	const n = 5000
+	labels := map[string]string{}
+	for i := range n {
+		labels[fmt.Sprint("bad key ", i)] = ""
+	}
+	for name, job := range map[string]core.Job{
+		"labels":     {Labels: labels},
+		"on_success": {OnSuccess: make([]string, n)},
+		"days_off":   {DaysOff: make([]string, n)},
+	} {
+		job.ID, job.Schedule = "job", core.Every(time.Hour)
+		if err := job.Validate(); !errors.Is(err, core.ErrInvalid) || errorCount(err) != 1 || !strings.HasPrefix(err.Error(), name) {
+			t.Errorf("%s: %d errors: %.200v", name, errorCount(err), err)
+		}
+	}
+	calendar := core.Calendar{Name: "many", Days: slices.Repeat([]core.DayOff{{Day: -1}}, n)}
+	if err := calendar.Validate(); !errors.Is(err, core.ErrInvalid) || errorCount(err) != 1 {
+		t.Errorf("calendar: %d errors: %.200v", errorCount(err), err)
+	}
+}
+
+func TestBulkErrorsAreBounded(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		jobs, missing := []core.Job{}, []string{}
+		for i := range 1000 {
+			jobs, missing = append(jobs, core.Job{ID: fmt.Sprint("no-schedule-", i)}), append(missing, fmt.Sprint("missing-", i))
+		}
+		err := c.client().Put(t.Context(), append(jobs, manual("valid"))...)
+		if !errors.Is(err, core.ErrInvalid) || errorCount(err) != 101 || !strings.Contains(err.Error(), "and 900 more errors") {
+			t.Errorf("put: %d errors: %.200v", errorCount(err), err)
+		}
+		deleted, err := c.client().DeleteAll(t.Context(), append(missing, "valid")...)
+		if !errors.Is(err, core.ErrNotFound) || errorCount(err) != 101 || len(deleted) != 1 {
+			t.Errorf("delete: %d deleted, %d errors: %.200v", len(deleted), errorCount(err), err)
+		}
+	})
+}
+
+// Package json decodes at most 10,000 levels, and a stored definition adds levels to its payload.
+func TestDeeplyNestedPayloadReachesItsHandler(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		for _, depth := range []int{9_900, 9_901, 9_999, 10_000, 10_001} {
+			payload := strings.Repeat("[", depth) + strings.Repeat("]", depth)
+			task, err := c.client().Enqueue(t.Context(), core.Task{Handler: "work", Payload: core.Bytes([]byte(payload))})
+			c.must(err)
+			time.Sleep(2 * time.Second)
+			if ran := c.ran(task.Job); len(ran) != 1 || string(ran[0].Payload.Bytes()) != payload {
+				t.Errorf("depth %d: %d runs, or a different payload", depth, len(ran))
+			}
+		}
+	})
+}
+
+// A time that cannot be stored or printed is rejected, and leaves the stored data readable.
+func TestTimesBeyondTheLastYearAreRejected(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Hour)})
+		s, ctx := c.client(), t.Context()
+		for _, late := range []time.Time{
+			time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC),
+			time.Date(9_999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -5*60*60)),
+		} {
+			_, badToken := s.CreateToken(ctx, core.Token{Name: "token", Grant: core.Grant{Role: core.RoleViewer}, Expires: late})
+			_, badSkip := s.Skip(ctx, "job", "", late)
+			_, badTask := s.Enqueue(ctx, core.Task{Handler: "work", At: late})
+			for name, err := range map[string]error{
+				"token": badToken, "skip": badSkip, "task": badTask,
+				"hold":  s.Hold(ctx, core.Hold{Reason: "late", Until: late}),
+				"pause": s.Pause(ctx, "job", "", late),
+			} {
+				if !errors.Is(err, core.ErrInvalid) {
+					t.Errorf("%s until %v: %v", name, late, err)
+				}
+			}
+		}
+		if js := c.job("job"); js.Paused != nil {
+			t.Errorf("the job is paused: %+v", js.Paused)
+		}
+	})
+}

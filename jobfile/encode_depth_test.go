@@ -1,0 +1,28 @@
+package jobfile
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// An exported payload can be imported again, even if it fits the depth limit only by itself.
+func TestExportNearTheDepthLimit(t *testing.T) {
+	for depth := maxDepth - 4; depth <= maxDepth+1; depth++ {
+		payload := strings.Repeat("[", depth) + "1" + strings.Repeat("]", depth)
+		job := core.Job{ID: "deep", Schedule: core.Every(time.Hour), Payload: core.Bytes([]byte(payload))}
+		for _, format := range []Format{JSON, YAML} {
+			var file bytes.Buffer
+			if err := Encode(&file, []core.Job{job}, format); err != nil {
+				t.Fatal(err)
+			}
+			jobs, err := Decode("export", &file)
+			if err != nil || string(jobs[0].Payload.Bytes()) != payload {
+				t.Errorf("depth %d, format %v: %v", depth, format, err)
+			}
+		}
+	}
+}
