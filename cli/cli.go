@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
@@ -73,6 +74,9 @@ func Main(ctx context.Context, args []string, config Config) int {
 	call, err := cmdline.Normalize(app.Commands, args)
 	if err == nil {
 		env.ArgsBeforeDash = call.ArgsBeforeDash
+		for _, flag := range call.Overridden {
+			fmt.Fprintf(env.Stderr, "warning: --%s is repeated with different values; the last value applies\n", flag)
+		}
 		err = app.RunContext(ctx, append([]string{app.Name}, call.Args...))
 	}
 	if err == nil {

@@ -18,6 +18,7 @@ type Invocation struct {
 	Path           []string // command path, such as "job", "add"
 	Args           []string // path, flags, "--", arguments
 	ArgsBeforeDash int      // number of positional arguments that the user wrote before "--"
+	Overridden     []string // flags whose earlier values a later value replaces
 }
 
 // Normalize reorders args into an [Invocation]. Flags may appear anywhere. Only global flags may
@@ -37,17 +38,19 @@ func Normalize(commands []*cli.Command, args []string) (Invocation, error) {
 	if command == nil {
 		return Invocation{Args: []string{"--help"}}, nil
 	}
-	for _, e := range early {
-		if FindFlag(command.Flags, e.name) != nil || e.name == "help" {
-			out.Args = append(out.Args, e.tokens...)
-		}
-	}
+	early = slices.DeleteFunc(early, func(e flagArg) bool { return FindFlag(command.Flags, e.name) == nil && e.name != "help" })
 	flags, positional, beforeDash, err := splitArgs(command, rest)
 	if err != nil {
 		return out, err
 	}
+	flags = slices.Concat(early, flags)
+	if out.Overridden, err = checkRepeats(command, path, flags); err != nil {
+		return out, err
+	}
 	out.ArgsBeforeDash = beforeDash
-	out.Args = append(out.Args, flags...)
+	for _, f := range flags {
+		out.Args = append(out.Args, f.tokens...)
+	}
 	if len(positional) > 0 {
 		out.Args = append(append(out.Args, "--"), positional...)
 	}
@@ -102,7 +105,7 @@ func locateCommand(commands []*cli.Command, args []string) (found *cli.Command, 
 
 // splitArgs separates a command's flags from its positional arguments. beforeDash is the number of
 // positional arguments before "--".
-func splitArgs(command *cli.Command, args []string) (flags, positional []string, beforeDash int, err error) {
+func splitArgs(command *cli.Command, args []string) (flags []flagArg, positional []string, beforeDash int, err error) {
 	var errs []error
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
@@ -116,7 +119,7 @@ func splitArgs(command *cli.Command, args []string) (flags, positional []string,
 				return nil, nil, 0, err
 			}
 			errs = append(errs, checkValue(FindFlag(command.Flags, g.name), g))
-			flags = append(flags, g.tokens...)
+			flags = append(flags, g)
 			i += used - 1
 		}
 	}

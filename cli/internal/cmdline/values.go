@@ -14,10 +14,8 @@ import (
 // checkValue returns an error if the flag package would fail to parse a flag's value. Unlike the
 // flag package's error, it describes the expected format.
 func checkValue(f cli.Flag, g flagArg) error {
-	written, value, joined := strings.Cut(g.tokens[0], "=")
-	if !joined && len(g.tokens) > 1 {
-		value = g.tokens[1]
-	}
+	written, _, _ := strings.Cut(g.tokens[0], "=")
+	value := g.value()
 	var err error
 	var remedy string
 	switch f.(type) {
@@ -34,10 +32,8 @@ func checkValue(f cli.Flag, g flagArg) error {
 		_, err = strconv.ParseFloat(value, 64)
 		remedy = "is not a number; use a value such as 0.5"
 	case *cli.BoolFlag:
-		if joined {
-			_, err = strconv.ParseBool(value)
-			remedy = fmt.Sprintf("is not true or false; write %s without a value, or omit it", written)
-		}
+		_, err = strconv.ParseBool(value)
+		remedy = fmt.Sprintf("is not true or false; write %s without a value, or omit it", written)
 	}
 	if err != nil {
 		return cmdutil.Usagef("%s: %q %s", written, value, remedy)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
@@ -11,6 +13,15 @@ import (
 // relative time counts from now. An empty text yields the zero time.
 func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	return ParseTimeIn(flag, text, now, nil)
+}
+
+// TimeFlag returns the time in a flag, or the zero time if the flag is absent. An empty value is a
+// mistake, such as an unset shell variable, and must not mean "never" or "now".
+func TimeFlag(c *cli.Context, flag string) (time.Time, error) {
+	if c.IsSet(flag) && c.String(flag) == "" {
+		return time.Time{}, Usagef("--%s is empty; give a time such as +2h, or omit the flag", flag)
+	}
+	return ParseTime(flag, c.String(flag), time.Now())
 }
 
 // ParseTimeIn is like [ParseTime], but uses zone if text has no time zone.

@@ -34,7 +34,7 @@ resume the job first.
 			&cli.StringFlag{Name: "until", Usage: "resume automatically at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
 		}, bulkFlags(), changeFlags()),
 		Action: func(c *cli.Context) error {
-			until, err := cmdutil.ParseTime("until", c.String("until"), time.Now())
+			until, err := cmdutil.TimeFlag(c, "until")
 			if err != nil {
 				return err
 			}

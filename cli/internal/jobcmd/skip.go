@@ -31,7 +31,7 @@ Use belfry job unskip to undo skips.
 			&cli.StringFlag{Name: "until", Usage: "skip all fire times up to and including `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
 		}, changeFlags()),
 		Action: func(c *cli.Context) error {
-			until, err := cmdutil.ParseTime("until", c.String("until"), time.Now())
+			until, err := cmdutil.TimeFlag(c, "until")
 			if err != nil {
 				return err
 			}

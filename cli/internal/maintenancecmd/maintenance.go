@@ -2,7 +2,8 @@ package maintenancecmd
 
 import (
 	"context"
-	"time"
+	"errors"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -50,20 +51,43 @@ pods have confirmed the hold.
   belfry maintenance hold --reason "database upgrade" --until +2h
   belfry maintenance hold --queue billing --reason "schema change" --drain`,
 		Flags: changeFlags(append(drainFlags("`TEXT` to show in the dashboard's banner; required"),
-			&cli.StringFlag{Name: "queue", Usage: "hold only the queue `NAME`"},
+			&cli.StringSliceFlag{Name: "queue", Usage: "hold only the queue `NAME`; repeatable"},
 			&cli.StringFlag{Name: "until", Usage: "end the hold at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
 		)...),
 		Action: func(c *cli.Context) (err error) {
-			h := core.Hold{Queue: c.String("queue"), Reason: c.String("reason")}
-			if h.Until, err = cmdutil.ParseTime("until", c.String("until"), time.Now()); err != nil {
+			h := core.Hold{Reason: c.String("reason")}
+			if h.Until, err = cmdutil.TimeFlag(c, "until"); err != nil {
 				return err
 			}
 			if h.Reason == "" {
 				return cmdutil.Usagef("--reason is missing; add a text such as --reason \"database upgrade\"")
 			}
-			return change(env, c, &target{hold: &h}, func(ctx context.Context, s client.Client) error { return s.Hold(ctx, h) })
+			return change(env, c, &target{queues: queuesOf(c)}, func(ctx context.Context, s client.Client) error {
+				return forEachQueue(c, func(queue string) error {
+					h.Queue = queue
+					return s.Hold(ctx, h)
+				})
+			})
 		},
 	}
+}
+
+// queuesOf returns the queues that --queue names. Without that flag, it returns the empty name, which
+// stands for the whole fleet.
+func queuesOf(c *cli.Context) []string {
+	if !c.IsSet("queue") {
+		return []string{""}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(c.StringSlice("queue"))))
+}
+
+// forEachQueue calls f for each of the command's queues, even if it fails for some of them.
+func forEachQueue(c *cli.Context, f func(queue string) error) error {
+	var errs []error
+	for _, queue := range queuesOf(c) {
+		errs = append(errs, f(queue))
+	}
+	return errors.Join(errs...)
 }
 
 func resumeCommand(env *cmdutil.Env) *cli.Command {
@@ -71,9 +95,11 @@ func resumeCommand(env *cmdutil.Env) *cli.Command {
 		Name:        "resume",
 		Usage:       "end the hold on the fleet or on a queue",
 		Description: "  belfry maintenance resume\n  belfry maintenance resume --queue billing",
-		Flags:       changeFlags(&cli.StringFlag{Name: "queue", Usage: "end the hold on the queue `NAME`"}),
+		Flags:       changeFlags(&cli.StringSliceFlag{Name: "queue", Usage: "end the hold on the queue `NAME`; repeatable"}),
 		Action: func(c *cli.Context) error {
-			return undo(env, c, "the hold has ended", func(ctx context.Context, s client.Client) error { return s.EndHold(ctx, c.String("queue")) })
+			return undo(env, c, "the hold has ended", func(ctx context.Context, s client.Client) error {
+				return forEachQueue(c, func(queue string) error { return s.EndHold(ctx, queue) })
+			})
 		},
 	}
 }

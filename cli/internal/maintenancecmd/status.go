@@ -20,26 +20,31 @@ import (
 
 // A target is the set of pods to which a new hold or cordon applies.
 type target struct {
-	hold *core.Hold
-	pod  string
+	queues []string // the held queues, where "" is the whole fleet; nil for a cordon
+	pod    string
 
 	unsure map[string]string // by session, the names of the pods that may have runs and that are not draining
 }
 
 // covers reports whether the change applies to the pod, and whether the pod's heartbeat confirms it.
 func (t *target) covers(p *core.Pod) (applies, confirmed bool) {
-	if t.hold == nil {
+	if t.queues == nil {
 		return p.Name == t.pod, p.Cordoned
 	}
-	return slices.ContainsFunc(p.Queues, t.hold.Covers), !slices.ContainsFunc(p.Queues, func(q string) bool { return t.hold.Covers(q) && !slices.Contains(p.Held, q) })
+	return slices.ContainsFunc(p.Queues, t.holds), !slices.ContainsFunc(p.Queues, func(q string) bool { return t.holds(q) && !slices.Contains(p.Held, q) })
+}
+
+// holds reports whether the change holds the queue.
+func (t *target) holds(queue string) bool {
+	return slices.Contains(t.queues, "") || slices.Contains(t.queues, queue)
 }
 
 // busy reports whether the pod has a run to which the change applies.
 func (t *target) busy(p *core.Pod) bool {
-	if t.hold == nil || t.hold.Queue == "" {
+	if t.queues == nil || slices.Contains(t.queues, "") {
 		return p.Running > 0
 	}
-	return slices.Contains(p.Finishing, t.hold.Queue)
+	return slices.ContainsFunc(p.Finishing, t.holds)
 }
 
 // change makes a change, waits for the pods of t if that is not nil, and prints the new state.
@@ -47,7 +52,7 @@ func change(env *cmdutil.Env, c *cli.Context, t *target, act func(context.Contex
 	if c.IsSet("for") && !c.Bool("drain") {
 		return cmdutil.Usagef("--for requires --drain; add --drain")
 	}
-	if c.IsSet("queue") && c.String("queue") == "" {
+	if slices.Contains(c.StringSlice("queue"), "") {
 		return cmdutil.Usagef("--queue is empty; name a queue, or omit the flag for the whole fleet")
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {

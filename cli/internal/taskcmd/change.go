@@ -74,7 +74,7 @@ has finished is refused.
 			if c.String("at") == "" {
 				return cmdutil.Usagef("--at is missing; give the new start time, or use \"--at +0s\" to start now")
 			}
-			at, err := cmdutil.ParseTime("at", c.String("at"), time.Now())
+			at, err := cmdutil.TimeFlag(c, "at")
 			if err != nil {
 				return err
 			}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -88,7 +87,7 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 		return task, err
 	}
 	var badTime, badLabels error
-	task.At, badTime = cmdutil.ParseTime("at", c.String("at"), time.Now())
+	task.At, badTime = cmdutil.TimeFlag(c, "at")
 	task.Labels, badLabels = cmdutil.ParseLabels(c.StringSlice("label"))
 	badPayload := handlers.Check(&core.Job{Handler: task.Handler, Payload: task.Payload, Timeout: task.Timeout})
 	return task, errors.Join(badTime, badLabels, cmdutil.SetText(c, "group-rate", &task.GroupRate), cmdutil.WithFlagNames(c, badPayload))

@@ -70,7 +70,7 @@ func runCreate(env *cmdutil.Env, c *cli.Context) (err error) {
 		Name: c.Args().First(), Users: c.StringSlice("user"), Groups: c.StringSlice("group"),
 		Grant: core.Grant{Prefixes: c.StringSlice("prefix"), Queues: c.StringSlice("queue"), Handlers: c.StringSlice("handler")},
 	}
-	if t.Expires, err = cmdutil.ParseTime("expires", c.String("expires"), time.Now()); err != nil {
+	if t.Expires, err = cmdutil.TimeFlag(c, "expires"); err != nil {
 		return err
 	}
 	if err := cmdutil.SetText(c, "role", &t.Role); err != nil {
