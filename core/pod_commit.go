@@ -199,8 +199,9 @@ func (g *engine) envFor(j *heldJob, budget int, lead micros, now clockReading) s
 	e.Outputs, e.Move = j.outputs, g.shared.move.Load()
 	e.Now, e.Lead, e.Epoch, e.Self, e.Free, e.CanRun = now.store, lead, g.server.epoch, g.session.id, max(budget, 0), g.canRun(j.spec)
 	e.TTL += g.clock.jump() // claims must also look valid to pods that follow the store's clock
+	e.Disturbed = min(micros(g.shared.storeFailed.Load()), now.store)
 	if g.session.id == "" {
-		e.Since = now.store // other pods may be unable to renew their claims for the same reason
+		e.Disturbed = now.store
 	}
 	return e
 }

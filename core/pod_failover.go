@@ -17,6 +17,7 @@ func (g *engine) markStoreDown(err error) {
 		g.inbox.call(func(now clockReading) { g.blockOnEpochChange(err, now) })
 		return
 	}
+	g.shared.storeFailed.Store(int64(g.clock.now().store))
 	if !g.shared.storeDown.Swap(true) {
 		g.notifier.emit(Event{Kind: EventStore, Time: g.clock.now().store.time(), Err: err})
 	}

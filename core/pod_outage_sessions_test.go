@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -76,6 +77,57 @@ func TestOutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
 			if starts, counts := len(c.ran(id)), c.job(id).Counts; starts != 1 || counts.Succeeded != 1 {
 				t.Errorf("%s started %d times: %+v", id, starts, counts)
 			}
+		}
+	})
+}
+
+// A shardStore can lose access to the job records while its sessions keep working. A
+// Redis Cluster behaves in this way when one of its primaries is down.
+type shardStore struct {
+	*memory.Store
+
+	readsDown, writesDown *atomic.Bool
+}
+
+func (s shardStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	if s.writesDown.Load() && len(ops) > 0 {
+		return core.Applied{}, errUnreachable
+	}
+	return s.Store.Apply(ctx, ops)
+}
+
+func (s shardStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	if s.readsDown.Load() {
+		return nil, errUnreachable
+	}
+	return s.Store.Due(ctx, q)
+}
+
+// A claim that has expired during an outage of its shard does not show that its pod has forgotten
+// the run. The run's pod reconnects a little later than the other pod.
+func TestOutageOfOneShardRepeatsNothing(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		var down, ownerDown atomic.Bool
+		slow := func(context.Context, core.Run) error {
+			time.Sleep(5 * time.Minute)
+			return nil
+		}
+		c.startWith(shardStore{c.store.Connect(), &down, &ownerDown}, core.Options{Name: "owner"}, slow)
+		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Recover: core.RecoverRerun})
+		time.Sleep(2 * time.Second)
+		c.startWith(shardStore{c.store.Connect(), &down, &down}, core.Options{Name: "other"}, slow)
+		time.Sleep(2 * time.Second)
+		down.Store(true)
+		ownerDown.Store(true)
+		time.Sleep(time.Minute)
+		down.Store(false)
+		time.Sleep(5 * time.Second)
+		ownerDown.Store(false)
+		time.Sleep(15 * time.Minute)
+		if starts, counts := len(c.ran("job")), c.job("job").Counts; starts != 1 || counts.Succeeded != 1 {
+			t.Errorf("the job started %d times: %+v", starts, counts)
 		}
 	})
 }

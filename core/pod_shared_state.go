@@ -20,6 +20,7 @@ type sharedState struct {
 	sticky      atomic.Pointer[stickyPeriod] // this pod's request for sticky assignment; nil if it never made one
 	notClaiming atomic.Bool                  // claims are suspended by a drain, a lost session, a rollback or a wrong clock
 	behind      atomic.Bool                  // the pod holds overdue entries
+	storeFailed atomic.Int64                 // the store time of the latest failed store call, in microseconds
 	storeDown   atomic.Bool                  // the store is unavailable
 	unreadable  unreadableJobs
 	queues      []queueState // parallel to Options.Queues

@@ -7,6 +7,7 @@ import "time"
 type stepEnv struct {
 	Now       micros            // the pod's estimate of the store's time
 	Since     micros            // when the pod adopted this clock; earlier claim renewals may have used another clock
+	Disturbed micros            // the latest time at which the pod had no session or a store call failed
 	Lead      micros            // how long before its fire time a trigger may be claimed
 	TTL       micros            // how long a claim is valid without renewal
 	Epoch     string            // the store's epoch; "" if unknown

@@ -43,8 +43,9 @@ func (s *stepper) abandoned(r *run) bool {
 	case alive:
 	}
 	// A live pod renews its claims every half TTL. If a claim has been expired for a whole TTL, the
-	// pod is not working on the run, and the run's completion was probably lost.
-	return s.env.Now > max(r.Due, s.env.Since)+s.env.TTL && !breakNoRenewal
+	// pod is not working on the run, and the run's completion was probably lost. Time before a
+	// failure of the store does not count, because that failure may have prevented the renewals.
+	return s.env.Now > max(r.Due, s.env.Since, s.env.Disturbed)+s.env.TTL && !breakNoRenewal
 }
 
 // returnRun releases the claim on a run that its pod has not started. Another pod can then claim
