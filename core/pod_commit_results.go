@@ -165,13 +165,26 @@ func (j *heldJob) completionsApplied(c *change) bool {
 	n := 0
 	for i := range c.events {
 		if ev := &j.events[i]; ev.typ == evFinished {
-			if j.st.byClaim(ev.claim) != nil || ev.run != nil && j.st.presumedLost(ev.run) >= 0 { // still live, or recorded as lost
+			if j.st.byClaim(ev.claim) != nil || ev.run != nil && j.wasRecovered(ev.run, c) {
 				return false
 			}
 			n++
 		}
 	}
 	return n > 0
+}
+
+// wasRecovered reports whether the record shows that another pod recovered the attempt r, so that the
+// change c cannot have completed it. The attempt is then recorded as lost, or it was followed by
+// another attempt although c would have ended the run.
+func (j *heldJob) wasRecovered(r *run, c *change) bool {
+	lost := func(a pastAttempt) bool { return a.Attempt == r.Attempt && a.Kind == Lost }
+	ends := !slices.ContainsFunc(c.st.Runs, func(next run) bool { return next.Fire == r.Fire })
+	return j.st.presumedLost(r) >= 0 ||
+		slices.ContainsFunc(j.st.Runs, func(next run) bool {
+			return next.Fire == r.Fire && (ends || slices.ContainsFunc(next.PastAttempts, lost))
+		}) ||
+		ends && slices.ContainsFunc(j.st.Recent, func(o recentOutcome) bool { return o.Fire == r.Fire && o.Attempt > r.Attempt })
 }
 
 // handleConflict processes a version conflict. cur is the record as currently stored. If the change
