@@ -213,6 +213,15 @@ SOAK_TASKS ?= 1000000
 soak-tasks: ## pass SOAK_TASKS (1000000) tasks through four pods on Redis while pods are killed, and check that the store shrinks
 	go test -C test -count=1 -timeout 1h -v ./faults -run '^TestSoakTasks$$' -args -tasks $(SOAK_TASKS)
 
+NEMESIS ?= redis|redis-cluster|etcd|raft
+NEMESIS_FOR ?= 10m
+NEMESIS_SEED ?= 1
+
+.PHONY: nemesis
+nemesis: ## inject random, overlapping faults for NEMESIS_FOR (10m) with NEMESIS_SEED (1) into the backends that match NEMESIS (all); needs root
+	@$(test-env); BELFRY_REQUIRE=redis,etcd,root,netns go test -C test -vet=off -count=1 -parallel 4 -timeout 0 -v ./faults \
+		-run '^TestRelease_Nemesis$$/^($(NEMESIS))$$' -args -nemesis-for $(NEMESIS_FOR) -nemesis-seed $(NEMESIS_SEED)
+
 FAULTS ?= .
 
 .PHONY: faults

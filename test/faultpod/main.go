@@ -1,5 +1,5 @@
 // Command faultpod is a pod with built-in fault injection, used by the tests in test/faults. It can
-// kill itself before or after a claim, inside a handler or before a completion. It can also drop
+// kill itself before or after a claim, inside a handler or before a completion. It can also delay or drop
 // responses to calls that the store has executed, and skew its clock.
 //
 // Start it like "belfry pod". SIGUSR1 arms the faults, SIGUSR2 disarms them and SIGTERM drains the
@@ -8,7 +8,7 @@
 // Its "record" handler writes to the execution log when a run starts, whereas the belfry binary's
 // handler writes when a run ends. A killed run therefore leaves a line, and a trigger that started
 // twice leaves two. The handler ignores cancellation. With -task-log, the pod also has a "task"
-// handler, which writes to a more compact log (see taskLog).
+// handler, which logs the start and the end of each run (see package runlog).
 package main
 
 import (
@@ -30,6 +30,7 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/test/internal/runlog"
 )
 
 func main() {
@@ -62,6 +63,7 @@ type faults struct {
 	prefix string        // the pod kills itself only for job IDs with this prefix
 	ttl    time.Duration // session TTL, used to distinguish claims from other changes
 	lose   float64       // fraction of calls whose responses are dropped
+	delay  time.Duration // longest delay of a response
 	lost   atomic.Int64  // number of responses dropped so far
 	skew   time.Duration // offset added to the pod's clock
 	random *rand.ChaCha8 // guarded by faultyStore.mu
@@ -84,12 +86,15 @@ func parse(args []string) (*config, error) {
 	f.StringVar(&p.taskLog, "task-log", "", "file to which the task handler appends")
 	f.StringVar(&p.options.Name, "name", "", "the pod's name")
 	f.DurationVar(&p.options.SessionTTL, "session-ttl", 10*time.Second, "time without a heartbeat after which other pods take over")
+	f.IntVar(&p.options.Concurrency, "concurrency", 0, "number of handlers that may run at once")
+	f.BoolVar(&p.options.Standby, "standby", false, "prepare an empty store for a migration")
 	f.StringVar(&p.adopt, "on-rollback", "stop", "stop or adopt")
 	f.DurationVar(&p.least, "least", 5*time.Millisecond, "minimum handler duration")
 	f.DurationVar(&p.most, "most", 50*time.Millisecond, "maximum handler duration")
 	f.StringVar(&p.faults.point, "point", "", "where to kill the pod: before-claim, after-claim, mid-run, before-completion")
 	f.StringVar(&p.faults.prefix, "prefix", "", "kill the pod only for job IDs with this prefix")
 	f.Float64Var(&p.faults.lose, "lose", 0, "fraction of calls whose responses are dropped, from 0 to 1")
+	f.DurationVar(&p.faults.delay, "delay", 0, "longest random delay of a response")
 	f.DurationVar(&p.faults.skew, "skew", 0, "offset to add to the pod's clock")
 	armed := f.Bool("armed", false, "arm the faults at startup")
 	seed := f.Uint64("seed", 1, "random seed for choosing the responses to drop")
@@ -135,12 +140,12 @@ func run(ctx context.Context, args []string) error {
 	p.options.Logger = slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	slog.SetDefault(p.options.Logger) // also used by stores that log
 	p.faults.log = p.options.Logger
-	var tasks taskLog
+	var tasks *runlog.Writer
 	if p.taskLog != "" {
-		if tasks.file, err = os.OpenFile(p.taskLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err != nil {
+		if tasks, err = runlog.Append(p.taskLog); err != nil {
 			return err
 		}
-		defer tasks.file.Close() //nolint:errcheck // every write is unbuffered and checked
+		defer tasks.Close() //nolint:errcheck // every write is unbuffered and checked
 		p.options.OnEvent = p.onEvent(tasks)
 	}
 	store, err := all.Openers().Open(ctx, p.backend)

@@ -2,11 +2,11 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/belfry-io/belfry/backend/etcd"
 	"github.com/belfry-io/belfry/core"
@@ -69,7 +69,7 @@ func (s *faultyStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, e
 		}
 	}
 	s.visit(afterClaim, granted, s.claims)
-	if len(ops) > 0 && s.dropResponse() {
+	if len(ops) > 0 && s.dropResponse(ctx) {
 		lost := core.Applied{Results: make([]core.Result, len(ops))}
 		for i := range lost.Results {
 			lost.Results[i].Err = fmt.Errorf("%w: %w", errResponseLost, core.ErrUncertain)
@@ -101,42 +101,53 @@ func (s *faultyStore) completes(op *core.Op) bool {
 	return !op.New.Due.IsZero() && op.Old.Due.Sub(op.New.Due) > s.faults.ttl/4
 }
 
-// dropResponse randomly decides whether to drop the response to a call.
-func (s *faultyStore) dropResponse() bool {
-	if s.faults.lose == 0 || !s.faults.armed.Load() {
+// dropResponse delays the response to a call, and randomly decides whether to drop it. A response
+// that is delayed beyond the end of ctx is always dropped.
+func (s *faultyStore) dropResponse(ctx context.Context) bool {
+	if !s.faults.armed.Load() {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var b [8]byte
-	_, _ = s.faults.random.Read(b[:]) // never fails
-	bad := float64(binary.LittleEndian.Uint64(b[:])>>11)/(1<<53) < s.faults.lose
+	if s.faults.delay > 0 {
+		select {
+		case <-time.After(time.Duration(s.random() * float64(s.faults.delay))):
+		case <-ctx.Done():
+			return true
+		}
+	}
+	bad := s.random() < s.faults.lose
 	if bad && s.faults.lost.Add(1) == 1 {
 		s.faults.log.Warn("response lost")
 	}
 	return bad
 }
 
+// random returns the next seeded number from 0 up to, but not including, 1.
+func (s *faultyStore) random() float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return float64(s.faults.random.Uint64()>>11) / (1 << 53)
+}
+
 // Get calls the store and may drop the response.
 func (s *faultyStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
 	recs, err := s.Store.Get(ctx, q)
-	return s.maybeDrop(recs, err)
+	return s.maybeDrop(ctx, recs, err)
 }
 
 // Due calls the store and may drop the response.
 func (s *faultyStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
 	recs, err := s.Store.Due(ctx, q)
-	return s.maybeDrop(recs, err)
+	return s.maybeDrop(ctx, recs, err)
 }
 
 // List calls the store and may drop the response.
 func (s *faultyStore) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
 	recs, err := s.Store.List(ctx, q)
-	return s.maybeDrop(recs, err)
+	return s.maybeDrop(ctx, recs, err)
 }
 
-func (s *faultyStore) maybeDrop(recs []core.Record, err error) ([]core.Record, error) {
-	if err == nil && s.dropResponse() {
+func (s *faultyStore) maybeDrop(ctx context.Context, recs []core.Record, err error) ([]core.Record, error) {
+	if err == nil && s.dropResponse(ctx) {
 		return nil, errResponseLost
 	}
 	return recs, err

@@ -24,22 +24,17 @@ func (s *testEnv) administer(what string, f func(context.Context, *clientv3.Clie
 // spaceFaults returns faults that exceed etcd's quota or compact its history while pods are
 // watching.
 func spaceFaults() []fault {
-	full := func(d time.Duration) fault {
-		return fault{
-			name: "quota exceeded, " + d.String(), description: "Another client fills the database to its quota. The test then deletes that data, compacts, defragments and clears the alarm.",
-			realBinary: true, duration: d + 4*time.Second, pods: fourPods(), etcd: &etcdNeeds{args: []string{"--quota-backend-bytes", "33554432"}},
+	return []fault{
+		{
+			name: "quota exceeded, 6s", description: "Another client fills the database to its quota. The test then deletes that data, compacts, defragments and clears the alarm.",
+			realBinary: true, duration: 10 * time.Second, pods: fourPods(), etcd: &etcdNeeds{args: []string{"--quota-backend-bytes", "33554432"}},
 			inject: func(s *testEnv) {
 				s.administer("fill the database", fill)
-				<-time.After(d)
+				<-time.After(6 * time.Second)
 				s.awaitOutput("database space exceeded")
 				s.administer("free space", s.makeRoom)
 			},
-		}
-	}
-	long := full(2 * shortTTL)
-	long.name, long.sessionsExpire = long.name+", for two TTLs", true
-	return []fault{
-		full(6 * time.Second), long,
+		},
 		{
 			name: "compaction during watches", description: "The pods' connections are reset for 2 s, and all history is compacted every 50 ms for 5 s.", realBinary: true,
 			duration: 6 * time.Second, pods: fourPods(),

@@ -33,10 +33,6 @@ func killFaults() []fault {
 		}
 	}
 	return []fault{
-		{
-			name: "SIGKILL", description: "One of four pods is killed at an arbitrary moment.", realBinary: true, sessionsExpire: true, duration: time.Second, pods: fourPods(),
-			inject: func(s *testEnv) { s.pods[1].Kill() },
-		},
 		at("before-claim", "just before sending a claim"),
 		at("after-claim", "after a claim is granted but before the handler starts"),
 		at("mid-run", "while a handler is running"),

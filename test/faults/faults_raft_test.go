@@ -26,17 +26,6 @@ func raftFaults() []fault {
 func raftKills() []fault {
 	return []fault{
 		{
-			name: "leader killed", description: "The leader is killed with SIGKILL and restarted 3 s later.", realBinary: true, sessionsExpire: true,
-			duration: 5 * time.Second, pods: raftPods(), raft: &raftNeeds{},
-			inject: func(s *testEnv) {
-				leader := s.leader()
-				s.pods[leader].Kill()
-				<-time.After(3 * time.Second)
-				s.restart(leader)
-				s.waitHealthy()
-			},
-		},
-		{
 			name: "leader killed after-claim", description: "The leader kills itself after one of its claims is granted but before the handler starts. It is restarted once a new leader is elected.", sessionsExpire: true,
 			duration: 5 * time.Second, pods: raftPods("--point", "after-claim"), raft: &raftNeeds{},
 			inject: func(s *testEnv) {
@@ -95,26 +84,6 @@ func raftKills() []fault {
 				for _, i := range dead {
 					s.restart(i)
 				}
-				s.waitHealthy()
-			},
-		},
-		{
-			name: "responses lost: 0.2, leader killed", description: "For 6 s, this fraction of every pod's store calls takes effect but returns an error. The leader is killed halfway through.", sessionsExpire: true,
-			duration: 8 * time.Second, pods: raftPods("--lose", "0.2"), raft: &raftNeeds{},
-			inject: func(s *testEnv) {
-				for _, p := range s.pods {
-					p.Arm()
-				}
-				<-time.After(3 * time.Second)
-				leader := s.leader()
-				s.pods[leader].Kill()
-				<-time.After(3 * time.Second)
-				for i, p := range s.pods {
-					if i != leader {
-						p.Disarm()
-					}
-				}
-				s.restart(leader)
 				s.waitHealthy()
 			},
 		},

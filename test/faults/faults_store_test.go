@@ -62,7 +62,11 @@ func networkFaults() []fault {
 			{"replies", proctest.Pass, proctest.Hold},
 			{"connections reset", proctest.Cut, proctest.Cut},
 		} {
-			for _, d := range []time.Duration{3 * time.Second, 2 * shortTTL} {
+			lengths := []time.Duration{3 * time.Second}
+			if way.requests == proctest.Cut { // the nemesis has long partitions, but resets no connections
+				lengths = append(lengths, 2*shortTTL)
+			}
+			for _, d := range lengths {
 				f := fault{
 					name: fmt.Sprintf("partition: %s, %s, %v", who.name, way.name, d), description: "Traffic between pod and server is blocked for less than the session TTL.",
 					realBinary: true, duration: d, pods: fourPods(),

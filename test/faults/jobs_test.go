@@ -42,12 +42,18 @@ func (s *testEnv) putJobs() {
 	s.client(s.waitForPods)
 	store := connect(s.t, s.backend)
 	defer store.Close()
+	s.from = time.Now().Add(2 * time.Second).UTC().Truncate(time.Second)
+	putBackdated(s.t, store, s.workload())
+}
+
+// putBackdated stores jobs that begin at their NotBefore time, however long the write takes.
+func putBackdated(t *testing.T, store core.Store, jobs []core.Job) {
+	t.Helper()
 	c, err := backdate.Client(store)
 	if err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
-	s.from = time.Now().Add(2 * time.Second).UTC().Truncate(time.Second)
-	waitfor.Success(s.t, "the jobs are stored", func() error { return c.Put(s.t.Context(), s.workload()...) })
+	waitfor.Success(t, "the jobs are stored", func() error { return c.Put(t.Context(), jobs...) })
 }
 
 // endJobs pauses the jobs and waits until their runs have ended. If a run never ends, the verdict

@@ -1,11 +1,8 @@
 package faults_test
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,15 +10,15 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/test/internal/runlog"
 )
 
-// A podLog is the task log of one pod process. test/faultpod describes the format.
+// A podLog is the task log of one pod process.
 type podLog struct {
 	name   string
-	file   *os.File
+	reader *runlog.Reader
 	killed bool     // the process ended with SIGKILL
 	lost   []string // sessions that the pod reported as lost
-	rest   []byte   // an incomplete last line
 	last   int64    // time of the latest line
 }
 
@@ -49,46 +46,35 @@ type taskLedger struct {
 func (l *taskLedger) follow(t *testing.T) {
 	t.Helper()
 	for _, p := range l.logs {
-		text, err := io.ReadAll(p.file)
-		if err != nil {
-			t.Fatal(err)
+		lines, err := p.reader.Next()
+		for i := 0; i < len(lines) && err == nil; i++ {
+			err = l.add(p, &lines[i])
 		}
-		text = slices.Concat(p.rest, text)
-		end := bytes.LastIndexByte(text, '\n') + 1
-		p.rest = slices.Clone(text[end:])
-		for line := range strings.Lines(string(text[:end])) {
-			if err := l.add(p, line); err != nil {
-				t.Fatalf("log of %s: %q: %v", p.name, line, err)
-			}
+		if err != nil {
+			t.Fatalf("log of %s: %v", p.name, err)
 		}
 	}
 }
 
-func (l *taskLedger) add(p *podLog, line string) error {
-	f := strings.Fields(line)
-	want := 4
-	if strings.HasPrefix(line, "start ") {
-		want = 5
-	}
-	if len(f) != want {
-		return fmt.Errorf("the line has %d fields", len(f))
-	}
-	n, errTask := strconv.Atoi(strings.TrimPrefix(f[1], core.TaskID("task", "")))
-	attempt, errAttempt := strconv.Atoi(f[2])
-	at, errTime := strconv.ParseInt(f[3], 10, 64)
-	if err := cmp.Or(errTask, errAttempt, errTime); err != nil {
-		return err
-	}
-	p.last = max(p.last, at)
-	if f[0] == "start" {
-		l.tasks[n] = append(l.tasks[n], execution{pod: p, session: f[4], attempt: attempt, start: at})
+func (l *taskLedger) add(p *podLog, line *runlog.Line) error {
+	if line.Trigger.Job == "" { // a line about a session
 		return nil
 	}
-	i := slices.IndexFunc(l.tasks[n], func(x execution) bool { return x.pod == p && x.attempt == attempt })
+	n, err := strconv.Atoi(strings.TrimPrefix(line.Trigger.Job, core.TaskID("task", "")))
+	if err != nil {
+		return err
+	}
+	at := line.Time.UnixNano()
+	p.last = max(p.last, at)
+	if line.Step == runlog.Start {
+		l.tasks[n] = append(l.tasks[n], execution{pod: p, session: line.Session, attempt: line.Attempt, start: at})
+		return nil
+	}
+	i := slices.IndexFunc(l.tasks[n], func(x execution) bool { return x.pod == p && x.attempt == line.Attempt })
 	switch {
 	case i < 0:
-		return fmt.Errorf("attempt %d did not start on this pod", attempt)
-	case f[0] == "stored":
+		return fmt.Errorf("attempt %d of task %d did not start on this pod", line.Attempt, n)
+	case line.Step == runlog.Stored:
 		l.tasks[n][i].stored = true
 	default:
 		if !slices.ContainsFunc(l.tasks[n], func(x execution) bool { return x.ended }) {
@@ -176,7 +162,7 @@ func TestTaskLedger(t *testing.T) {
 		l := &taskLedger{tasks: make([][]execution, 1)}
 		for p, text := range map[*podLog]string{{name: "a", killed: true}: c.killed, {name: "b"}: c.drained, {name: "c"}: c.other, {name: "d", lost: []string{"s1"}}: c.lapsed} {
 			for line := range strings.Lines(text) {
-				if err := l.add(p, line); err != nil {
+				if err := l.add(p, shortLine(line)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -184,5 +170,17 @@ func TestTaskLedger(t *testing.T) {
 		if got := strings.Join(l.check().problems, "; "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%+v: got %q", c, got)
 		}
+	}
+}
+
+// shortLine parses the notation "STEP JOB ATTEMPT SECOND [SESSION [UPSTREAM]]" of the verdicts' tests.
+func shortLine(text string) *runlog.Line {
+	f := append(strings.Fields(text), "", "")
+	attempt, _ := strconv.Atoi(f[2])
+	second, _ := strconv.ParseInt(f[3], 10, 64)
+	at := time.Unix(second, 0)
+	return &runlog.Line{
+		Step: runlog.Step(f[0]), Time: at, Trigger: core.Trigger{Job: f[1]}, Attempt: attempt, Session: f[4], Token: uint64(attempt), Claimed: at, //nolint:gosec // attempts are positive
+		After: core.Trigger{Job: f[5]},
 	}
 }

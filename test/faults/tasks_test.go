@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/timing"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
+	"github.com/belfry-io/belfry/test/internal/runlog"
 )
 
 var soakTasks = flag.Int("tasks", 0, "number of tasks in TestSoakTasks")
@@ -112,7 +113,7 @@ func (c *taskCluster) start(i int) {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { file.Close() })
-	c.logs[i] = &podLog{name: name, file: file}
+	c.logs[i] = &podLog{name: name, reader: runlog.NewReader(file)}
 	c.ledger.logs = append(c.ledger.logs, c.logs[i])
 	c.pods[i] = proctest.StartPod(c.t, c.bin, name, "--backend", c.server.URL(""), "--session-ttl", c.ttl.String(),
 		"--evidence", c.dir, "--task-log", file.Name(), "--point", "mid-run", "--least", "1ms", "--most", "20ms")

@@ -39,25 +39,37 @@ type Cluster struct {
 // the test if redis-server is not installed.
 func StartCluster(t testing.TB, args ...string) *Cluster {
 	t.Helper()
-	return startCluster(t, 0, args)
+	return startCluster(t, make([]*Host, clusterNodes), args)
 }
 
 // StartReplicatedCluster is like [StartCluster] but adds a replica to each primary. It returns when
 // the replicas are in sync and known to all nodes.
 func StartReplicatedCluster(t testing.TB, args ...string) *Cluster {
 	t.Helper()
-	return startCluster(t, clusterNodes, args)
+	return startCluster(t, make([]*Host, ReplicatedClusterSize), args)
 }
 
-func startCluster(t testing.TB, replicas int, args []string) *Cluster {
+// ReplicatedClusterSize is the number of nodes in a cluster with replicas.
+const ReplicatedClusterSize = 2 * clusterNodes
+
+// StartReplicatedClusterOn is like [StartReplicatedCluster] but runs the nodes on the first hosts of
+// a network.
+func StartReplicatedClusterOn(t testing.TB, w *Network, args ...string) *Cluster {
+	t.Helper()
+	return startCluster(t, w.Hosts[:ReplicatedClusterSize], args)
+}
+
+// startCluster starts one node for each host. A nil host stands for loopback.
+func startCluster(t testing.TB, hosts []*Host, args []string) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
-	for range clusterNodes {
-		c.Primaries = append(c.Primaries, startNode(t, args))
+	for _, h := range hosts[:clusterNodes] {
+		c.Primaries = append(c.Primaries, startNode(t, h, args))
 	}
-	for range replicas {
-		c.Replicas = append(c.Replicas, startNode(t, args))
+	for _, h := range hosts[clusterNodes:] {
+		c.Replicas = append(c.Replicas, startNode(t, h, args))
 	}
+	replicas := len(c.Replicas)
 	if replicas > 0 {
 		c.DetectFailures() // a short timeout also makes the nodes gossip more often
 	}
@@ -87,13 +99,13 @@ func startCluster(t testing.TB, replicas int, args []string) *Cluster {
 
 // startNode starts a cluster node that has not met any other node yet. It picks a free port for the
 // cluster bus, because the default (the client port plus 10,000) may be in use or out of range.
-func startNode(t testing.TB, args []string) *Redis {
+func startNode(t testing.TB, h *Host, args []string) *Redis {
 	t.Helper()
 	_, bus, err := net.SplitHostPort(QuietAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return StartRedis(t, append([]string{
+	return StartRedisOn(t, h, append([]string{
 		"--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-config-file", "nodes.conf",
 		"--cluster-node-timeout", strconv.FormatInt(steadyTimeout.Milliseconds(), 10), "--cluster-replica-no-failover", "yes",
 		"--cluster-replica-validity-factor", "0", "--repl-diskless-sync-delay", "0",

@@ -19,10 +19,11 @@ import (
 type Redis struct {
 	Process
 
-	Addr string // 127.0.0.1:port
+	Addr string // host:port
 	Dir  string // holds dump.rdb, appendonlydir and redis.log
 
 	args []string
+	host *Host // nil if the server listens on loopback
 }
 
 // StartRedis starts a server without persistence. The args are appended to the default redis-server
@@ -30,8 +31,17 @@ type Redis struct {
 // or fails if BELFRY_REQUIRE lists redis.
 func StartRedis(t testing.TB, args ...string) *Redis {
 	t.Helper()
+	return StartRedisOn(t, nil, args...)
+}
+
+// StartRedisOn is like [StartRedis] but runs the server on a host of a [Network], unless h is nil.
+func StartRedisOn(t testing.TB, h *Host, args ...string) *Redis {
+	t.Helper()
 	binary := Find(t, "redis", "redis-server")
-	r := &Redis{Addr: QuietAddr(t), Dir: t.TempDir(), Process: Process{t: t, what: "redis-server"}, args: append([]string{binary}, args...)}
+	r := &Redis{Addr: QuietAddr(t), Dir: t.TempDir(), Process: Process{t: t, what: "redis-server"}, args: append([]string{binary}, args...), host: h}
+	if h != nil {
+		r.Addr, r.args = net.JoinHostPort(h.Addr, "6379"), append(r.args, "--protected-mode", "no")
+	}
 	t.Cleanup(r.Kill)
 	if err := r.start(); err != nil {
 		t.Fatalf("start redis-server: %v\n%s", err, Tail(r.logFile()))
@@ -60,15 +70,19 @@ func (r *Redis) URL(query string) string {
 }
 
 func (r *Redis) start() error {
-	_, port, err := net.SplitHostPort(r.Addr)
+	ip, port, err := net.SplitHostPort(r.Addr)
 	if err != nil {
 		return err
 	}
 	args := []string{
-		"--port", port, "--bind", "127.0.0.1", "--dir", r.Dir, "--logfile", r.logFile(),
+		"--port", port, "--bind", ip, "--dir", r.Dir, "--logfile", r.logFile(),
 		"--save", "", "--appendonly", "no",
 	}
-	if err := r.Begin(exec.Command(r.args[0], append(args, r.args[1:]...)...)); err != nil {
+	command := exec.Command
+	if r.host != nil {
+		command = r.host.Command
+	}
+	if err := r.Begin(command(r.args[0], append(args, r.args[1:]...)...)); err != nil {
 		return err
 	}
 	if err := r.ready(); err != nil {

@@ -1,0 +1,234 @@
+package faults_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/test/internal/runlog"
+)
+
+// clockTolerance is how far a pod's estimate of the store's time may be ahead.
+const clockTolerance = 20 * time.Millisecond
+
+// A judge applies the guarantees to a nemesisLog.
+type judge struct {
+	*nemesisLog
+
+	byTrigger map[core.Trigger][]*attempt
+	triggers  map[string][]core.Trigger // by job
+	isolated  map[*process][]period
+	lost      map[core.Trigger]bool // runs that the store records as lost, with good reason
+	found     []string
+}
+
+func (h *nemesisLog) judge() *judge {
+	j := &judge{nemesisLog: h, byTrigger: h.attempts(), triggers: map[string][]core.Trigger{}, isolated: map[*process][]period{}, lost: map[core.Trigger]bool{}}
+	for trigger := range j.byTrigger {
+		j.triggers[trigger.Job] = append(j.triggers[trigger.Job], trigger)
+	}
+	for _, p := range h.processes {
+		j.isolated[p] = append(h.isolations(p), p.impaired...)
+	}
+	for i := range h.incidents {
+		if o := &h.incidents[i]; o.Kind == core.Lost && j.mayBeLost(o) {
+			j.lost[o.Trigger] = true
+		}
+	}
+	return j
+}
+
+func (j *judge) report(format string, args ...any) {
+	j.found = append(j.found, fmt.Sprintf(format, args...))
+}
+
+// problems returns every violation of a guarantee.
+func (h *nemesisLog) problems() []string {
+	j := h.judge()
+	j.checkCompleteness()
+	for trigger, attempts := range j.byTrigger {
+		j.checkAttempts(trigger, attempts)
+	}
+	j.checkTriggers()
+	j.checkGroup()
+	j.checkHolds()
+	slices.Sort(j.found)
+	return j.found
+}
+
+// unfinished returns the number of runs that have neither ended nor been lost with their pods.
+func (h *nemesisLog) unfinished() int {
+	j := h.judge()
+	j.checkCompleteness()
+	return len(j.found)
+}
+
+// mayBeLost reports whether the pod of a lost run had exited or lost the run's session. An
+// at-least-once run may be lost only after three reruns.
+func (j *judge) mayBeLost(o *core.Outcome) bool {
+	if !j.jobs[o.Job].atMostOnce && o.Attempt <= 3 {
+		return false
+	}
+	return slices.ContainsFunc(j.processes, func(p *process) bool {
+		logged := func(step runlog.Step) bool {
+			return slices.ContainsFunc(p.lines, func(l runlog.Line) bool { return l.Step == step && l.Session == o.Session })
+		}
+		return logged(runlog.SessionLost) || !p.exited.IsZero() && (p.name == o.Pod || logged(runlog.SessionOpened))
+	})
+}
+
+// finished reports whether a handler has returned for the trigger.
+func (j *judge) finished(trigger core.Trigger) bool {
+	return slices.ContainsFunc(j.byTrigger[trigger], func(a *attempt) bool { return !a.ended.IsZero() })
+}
+
+// checkCompleteness checks that all acknowledged work, every fire time and every link of a chain
+// ran to its end, unless it was lost with its pod.
+func (j *judge) checkCompleteness() {
+	done, followed := map[string]bool{}, map[core.Trigger]bool{}
+	for trigger, attempts := range j.byTrigger {
+		if j.finished(trigger) || j.lost[trigger] {
+			done[trigger.Job], followed[attempts[0].After] = true, true
+		}
+	}
+	for trigger := range j.lost {
+		done[trigger.Job] = true
+	}
+	for id, want := range j.jobs {
+		if want.oneOff && !done[id] && (want.acknowledged || len(j.triggers[id]) > 0) {
+			j.report("%s did not run to its end%s", id, j.recorded(id, time.Time{}))
+		}
+		for _, fire := range want.fires {
+			switch trigger := (core.Trigger{Job: id, Fire: fire}); {
+			case j.lost[trigger]:
+			case !j.finished(trigger):
+				j.report("%v did not run to its end%s", trigger, j.recorded(id, fire))
+			case want.downstream != "" && !followed[trigger]:
+				j.report("%v did not trigger %s", trigger, want.downstream)
+			}
+		}
+	}
+}
+
+// recorded describes the store's outcome for a fire time of a job, or for any fire time if fire is
+// zero.
+func (j *judge) recorded(id string, fire time.Time) string {
+	for i := range j.incidents {
+		if o := &j.incidents[i]; o.Job == id && (fire.IsZero() || fire.Equal(o.Fire) || fire.After(o.Fire) && !fire.After(o.Through)) {
+			return fmt.Sprintf("; the store says %v (%s) on %s at %s", o.Kind, o.Reason, o.Pod, clockTime(o.Ended))
+		}
+	}
+	return ""
+}
+
+// checkAttempts checks that a trigger did not start early, and ran again only with good reason.
+func (j *judge) checkAttempts(trigger core.Trigger, attempts []*attempt) {
+	if early := trigger.Fire.Sub(attempts[0].Time); early > clockTolerance {
+		j.report("%v started %v early", trigger, early)
+	}
+	for i, next := range attempts[1:] {
+		previous := attempts[i]
+		if why := j.forbidsRerun(previous, next); why != "" {
+			j.report("%v started on %s at %s (attempt %d) and on %s at %s (attempt %d), although %s", trigger,
+				previous.process.name, clockTime(previous.Time), previous.Attempt, next.process.name, clockTime(next.Time), next.Attempt, why)
+		}
+	}
+}
+
+// forbidsRerun returns the reason why next must not follow previous, or "" if it may.
+func (j *judge) forbidsRerun(previous, next *attempt) string {
+	exited := previous.process.exited
+	whileClaimed := period{previous.Claimed.Add(-nemesisTTL), next.Time}
+	switch {
+	case j.jobs[previous.Trigger.Job].atMostOnce:
+		return "it may start only once"
+	case previous.stored:
+		return "its success was stored"
+	case next.Attempt <= previous.Attempt || next.Token <= previous.Token:
+		return "the attempt number or the fencing token did not increase"
+	case !exited.IsZero() && exited.Before(next.Time):
+		return ""
+	case slices.ContainsFunc(j.isolated[previous.process], func(p period) bool { return p.overlap(whileClaimed) > 0 }):
+		return ""
+	}
+	return "the first pod was neither killed nor isolated"
+}
+
+// checkTriggers checks that nothing ran that was not requested.
+func (j *judge) checkTriggers() {
+	followed := map[core.Trigger]bool{}
+	for id, triggers := range j.triggers {
+		want, known := j.jobs[id]
+		if !known || want.oneOff && len(triggers) > 1 {
+			j.report("%s ran with the unexpected triggers %v", id, triggers)
+		}
+		for _, trigger := range triggers {
+			upstream := j.byTrigger[trigger][0].After
+			switch {
+			case want.oneOff || !known:
+			case want.fires != nil:
+				if !slices.ContainsFunc(want.fires, trigger.Fire.Equal) {
+					j.report("%v is not in its job's schedule", trigger)
+				}
+			case followed[upstream] || !j.finished(upstream):
+				j.report("%v followed %v, which had not finished or was already followed", trigger, upstream)
+			default:
+				followed[upstream] = true
+			}
+		}
+	}
+}
+
+// checkGroup checks the group's limit. A pod that is disconnected gives up its slots although its
+// runs continue, so those runs do not count.
+func (j *judge) checkGroup() {
+	var runs []period
+	disconnected := map[*process][]period{}
+	for _, p := range j.processes {
+		_, disconnected[p] = p.connectivity()
+	}
+	for trigger, attempts := range j.byTrigger {
+		for _, a := range attempts {
+			held := period{a.Claimed, a.ended}
+			if j.jobs[trigger.Job].grouped && !a.ended.IsZero() && !slices.ContainsFunc(disconnected[a.process], func(p period) bool { return p.overlap(held) >= 0 }) {
+				runs = append(runs, period{a.Time, a.ended})
+			}
+		}
+	}
+	for _, run := range runs {
+		running := 0
+		for _, other := range runs {
+			if !other.from.After(run.from) && other.to.After(run.from) {
+				running++
+			}
+		}
+		if running > groupLimit {
+			j.report("%d runs of the group were in progress at %s", running, clockTime(run.from))
+		}
+	}
+}
+
+// checkHolds checks that no pod claimed a run between its confirmation of a hold and the hold's end.
+func (j *judge) checkHolds() {
+	for trigger, attempts := range j.byTrigger {
+		for _, a := range attempts {
+			for _, hold := range j.holds {
+				if since, confirmed := hold.since[a.process.name]; confirmed && a.Claimed.After(since.Add(clockTolerance)) && a.Time.Before(hold.until) {
+					j.report("%s claimed %v at %s, during a hold", a.process.name, trigger, clockTime(a.Claimed))
+				}
+			}
+		}
+	}
+}
+
+// summary returns the amount of work that the handlers did.
+func (h *nemesisLog) summary() string {
+	j := h.judge()
+	starts := 0
+	for attempts := range maps.Values(j.byTrigger) {
+		starts += len(attempts)
+	}
+	return fmt.Sprintf("%d starts, %d reruns, %d runs lost with their pods", starts, starts-len(j.byTrigger), len(j.lost))
+}
