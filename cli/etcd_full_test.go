@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 )
 
@@ -17,10 +15,7 @@ func TestFullEtcd(t *testing.T) {
 	url := e.URL("timeout=1m")
 	mustRun(t, url, "job", "add", "bell", "--handler", "log", "--schedule", "every 1s")
 	mustRun(t, url, "task", "enqueue", "--id", "one", "log")
-	_, err := pb.NewMaintenanceClient(e.Client(t).ActiveConnection()).Alarm(t.Context(), &pb.AlarmRequest{
-		Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
-	})
-	if err != nil {
+	if err := e.SetFull(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	code, out, _ := run(t, url, "doctor")

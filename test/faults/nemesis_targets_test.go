@@ -10,7 +10,6 @@ import (
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/backend/raft"
@@ -118,25 +117,30 @@ func (g *redisTarget) failOver(_ *nemesis, f *plannedFault) func() bool {
 	if slices.ContainsFunc(g.servers, func(r *proctest.Redis) bool { return !r.Running() }) {
 		return nil
 	}
-	ctx := g.t.Context()
 	for i := range g.servers {
-		c := goredis.NewClient(&goredis.Options{Addr: g.servers[(f.choice+i)%len(g.servers)].Addr})
-		defer c.Close() //nolint:revive // there are only six servers
-		inSync := func() bool { return strings.Contains(c.Info(ctx, "replication").Val(), "master_link_status:up") }
-		if !inSync() {
-			continue
+		r := g.servers[(f.choice+i)%len(g.servers)]
+		if g.promote(r) {
+			return then(func() {})
 		}
-		waitfor.Condition(g.t, "the replica has become the primary", func() bool {
-			if strings.Contains(c.Info(ctx, "replication").Val(), "role:master") {
-				return true
-			}
-			c.ClusterFailover(ctx) // a failed attempt is repeated
-			<-time.After(500 * time.Millisecond)
-			return false
-		})
-		return then(func() {})
 	}
 	return nil
+}
+
+// promote makes r a primary, and reports false if r is not an up-to-date replica.
+func (g *redisTarget) promote(r *proctest.Redis) bool {
+	ctx := g.t.Context()
+	c := goredis.NewClient(&goredis.Options{Addr: r.Addr})
+	defer c.Close()
+	reports := func(field string) bool { return strings.Contains(c.Info(ctx, "replication").Val(), field) }
+	if !reports("master_link_status:up") {
+		return false
+	}
+	waitfor.Condition(g.t, "the replica has become the primary", func() bool {
+		c.ClusterFailover(ctx) // a failed attempt is repeated
+		<-time.After(500 * time.Millisecond)
+		return reports("role:master")
+	})
+	return true
 }
 
 // An etcdTarget is a cluster of three members.
@@ -148,18 +152,9 @@ func (g etcdTarget) faultKinds() []faultKind {
 		servers = append(servers, server{&m.Process, m.Launch})
 	}
 	return slices.Concat(
-		podFaultKinds(), operationKinds(), serverFaultKinds(servers), []faultKind{fullStoreKind(g.setFull), transferKind(g.moveLeader)},
+		podFaultKinds(), operationKinds(), serverFaultKinds(servers), []faultKind{fullStoreKind(g.cluster.SetFull), transferKind(g.moveLeader)},
 		partitionKinds(g.fabric, 0, [][]int{hostRange(0, etcdMembers)}),
 	)
-}
-
-// setFull raises or clears the alarm that etcd raises at its quota.
-func (g etcdTarget) setFull(ctx context.Context, full bool) error {
-	action := map[bool]pb.AlarmRequest_AlarmAction{true: pb.AlarmRequest_ACTIVATE, false: pb.AlarmRequest_DEACTIVATE}[full]
-	return g.cluster.Ask(func(_ context.Context, c *clientv3.Client) error {
-		_, err := pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{Action: action, Alarm: pb.AlarmType_NOSPACE})
-		return err
-	})
 }
 
 // moveLeader asks each member to transfer its leadership. Only the leader accepts the request.

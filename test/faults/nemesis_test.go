@@ -24,6 +24,7 @@ var (
 const (
 	nemesisTTL  = 5 * time.Second // session TTL
 	nemesisPods = 4
+	maxProblems = 200 // number of problems that are listed
 	nemesisTick = 100 * time.Millisecond
 )
 
@@ -76,7 +77,7 @@ func (n *nemesis) run(seed uint64, length time.Duration) {
 	}
 	h := n.history()
 	problems := h.problems()
-	for _, problem := range problems[:min(len(problems), 30)] {
+	for _, problem := range problems[:min(len(problems), maxProblems)] {
 		n.t.Error(problem)
 	}
 	n.target.checkConsistency()

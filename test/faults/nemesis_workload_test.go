@@ -102,10 +102,10 @@ func (w *workload) produce(ctx context.Context) {
 	defer tick.Stop()
 	for i := 0; ctx.Err() == nil; i++ {
 		<-tick.C
-		switch {
-		case i%10 == 0:
+		switch i % 10 {
+		case 0:
 			w.calls.Go(func() { w.enqueue(core.Task{Labels: long, AtMostOnce: i%40 == 0}) })
-		case i%10 == 5:
+		case 5:
 			w.calls.Go(w.putOneOff)
 		default:
 			w.calls.Go(func() { w.enqueue(tasks[i%len(tasks)]) })

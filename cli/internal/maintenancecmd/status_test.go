@@ -11,7 +11,7 @@ import (
 // down gracefully.
 func TestDrainNoticesLostPods(t *testing.T) {
 	t.Parallel()
-	queues, x := []string{"q"}, &target{hold: &core.Hold{}}
+	queues, x := []string{"q"}, &target{queues: []string{""}}
 	waiting, _, _ := x.classify([]core.Pod{
 		{Name: "busy", Session: "1", Queues: queues, Held: queues, Running: 1},
 		{Name: "stalled", Session: "2", Queues: queues},
