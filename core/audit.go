@@ -44,10 +44,11 @@ type AuditEntry struct {
 
 	Changes []FieldChange `json:"changes,omitempty"` // the difference between Before and After, if both are set
 
-	source string // the job file or set that declared the job after the change, or before its deletion
+	// Source is the job file or set that declared the job after the change, or before its deletion.
+	Source string `json:"-"`
 }
 
-// A storedAudit is the State of an entry's record.
+// A storedAudit is the State of an entry's record. Unlike the JSON of an AuditEntry, it includes the source.
 type storedAudit struct {
 	AuditEntry
 
@@ -96,7 +97,7 @@ func (e *AuditEntry) record(stripes int) Record {
 			rec.Spec = e.Before
 		}
 	}
-	head := storedAudit{*e, e.source}
+	head := storedAudit{*e, e.Source}
 	head.Before, head.After = nil, nil
 	rec.State = marshalPlain(&versioned[storedAudit]{formatVersion, head})
 	return rec
@@ -106,7 +107,7 @@ func (e *AuditEntry) record(stripes int) Record {
 func decodeAudit(rec *Record, mv *move) (AuditEntry, error) {
 	stored, err := decodeShared[storedAudit](rec, mv)
 	e := stored.AuditEntry
-	e.source = stored.Source
+	e.Source = stored.Source
 	before, after, _ := bytes.Cut(rec.Spec, []byte{'\n'})
 	if len(before) > 0 {
 		e.Before = before
@@ -192,6 +193,7 @@ func (x *request) auditEntry(e *stepEnv) *AuditEntry {
 		}
 		entry.Did, entry.Before, entry.After = "paused", nil, nil
 	}
-	entry.Queue, entry.Handler, entry.source = sp.queue(), sp.handler(), sp.Source
+	entry.Queue, entry.Handler = sp.queue(), sp.handler()
+	entry.Source = sp.Source
 	return entry
 }

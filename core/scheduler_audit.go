@@ -210,7 +210,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 		x := newRequest("roll back", id, event{})
 		x.creates = true
 		x.makeEvent = func(sp *spec) (event, error) {
-			put := event{typ: evPut, job: &job, reason: "rollback of " + e.ID, source: putSource{name: latest.source, past: true}}
+			put := event{typ: evPut, job: &job, reason: "rollback of " + e.ID, source: putSource{name: latest.Source, past: true}}
 			if p := e.Paused; p != nil && (p.Until.IsZero() || microsOf(p.Until) > s.clock.storeTime()) {
 				put.source.paused = p
 			}
@@ -219,11 +219,11 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 			}
 			return put, nil
 		}
-		if err := s.request(ctx, x); err != nil || latest.source == "" {
+		if err := s.request(ctx, x); err != nil || latest.Source == "" {
 			return job, err
 		}
 		store := &endpoint{Scheduler: s, stripes: int(s.stripes.Load())}
-		if err := store.updateKeys(ctx, []string{syncPrefix + shortHash([]byte(latest.source))}, markPartial); err != nil {
+		if err := store.updateKeys(ctx, []string{syncPrefix + shortHash([]byte(latest.Source))}, markPartial); err != nil {
 			return job, fmt.Errorf("job %q was rolled back, but its set could not be updated: %v", id, err) //nolint:errorlint // the caller must not retry the rollback
 		}
 		return job, nil
