@@ -73,28 +73,32 @@ func checkCluster(st *Status) []core.Finding {
 
 // checkMembers requests and checks the status of each member that is not known to be unreachable.
 func (s *Store) checkMembers(ctx context.Context, st *Status) []core.Finding {
-	each := make([][]core.Finding, len(st.Members))
-	var wg sync.WaitGroup
-	for i := range st.Members {
-		m := &st.Members[i]
-		if m.Silent > 0 {
-			continue // already reported by checkCluster
-		}
-		wg.Go(func() {
-			own, err := s.statusOf(ctx, m.Addr)
-			if err != nil {
-				each[i] = unreachableFindings(m, st, err)
-				return
-			}
-			each[i] = checkMember(m, &own)
-		})
-	}
-	wg.Wait()
+	statuses, errs := s.memberStatuses(ctx, st.Members)
 	var found []core.Finding
-	for _, f := range each {
-		found = append(found, f...)
+	for i := range st.Members {
+		switch m := &st.Members[i]; {
+		case m.Silent > 0: // already reported by checkCluster
+		case errs[i] != nil:
+			found = append(found, unreachableFindings(m, st, errs[i])...)
+		default:
+			found = append(found, checkMember(m, &statuses[i])...)
+		}
 	}
 	return found
+}
+
+// memberStatuses requests each member's own status concurrently. The results are in the order of the
+// members. A member that is known to be unreachable gets no request, and has a zero status.
+func (s *Store) memberStatuses(ctx context.Context, members []Member) ([]Status, []error) {
+	statuses, errs := make([]Status, len(members)), make([]error, len(members))
+	var wg sync.WaitGroup
+	for i := range members {
+		if m := &members[i]; m.Silent == 0 {
+			wg.Go(func() { statuses[i], errs[i] = s.statusOf(ctx, m.Addr) })
+		}
+	}
+	wg.Wait()
+	return statuses, errs
 }
 
 // unreachableFindings returns the findings for a member that the caller cannot reach, although the

@@ -3,7 +3,6 @@ package raft
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -17,14 +16,7 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	if err != nil {
 		return core.Space{}, fmt.Errorf("space: %w", err)
 	}
-	each := make([]Status, len(st.Members))
-	var wg sync.WaitGroup
-	for i := range st.Members {
-		if m := &st.Members[i]; m.Silent == 0 {
-			wg.Go(func() { each[i], _ = s.statusOf(ctx, m.Addr) }) // Check reports unreachable members
-		}
-	}
-	wg.Wait()
+	each, _ := s.memberStatuses(ctx, st.Members) // Check reports unreachable members
 	return spaceOf(each), nil
 }
 

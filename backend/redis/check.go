@@ -32,7 +32,7 @@ func checkedSettings() []string {
 
 // Check implements [core.Checker].
 func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
-	all, err := s.serverInfos(ctx)
+	all, err := s.serverInfos(ctx, checkedSettings())
 	if err != nil {
 		return nil, fmt.Errorf("check: %w", err)
 	}
@@ -42,7 +42,7 @@ func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
 // checkServers returns an error if any server is certain to lose claims or is less durable than the
 // settings require.
 func (s *Store) checkServers(ctx context.Context) error {
-	all, err := s.serverInfos(ctx)
+	all, err := s.serverInfos(ctx, checkedSettings())
 	for _, f := range all {
 		if err == nil {
 			err = nodeError(f, s.checkServer(f))
@@ -75,12 +75,12 @@ func (s *Store) checkServer(f serverInfo) error {
 	return checkDurability(f, s.settings.Durability)
 }
 
-// serverInfos reads the status and configuration of every server in the view.
-func (s *Store) serverInfos(ctx context.Context) ([]serverInfo, error) {
+// serverInfos reads the status and the given settings of every server in the view.
+func (s *Store) serverInfos(ctx context.Context, settings []string) ([]serverInfo, error) {
 	return read(ctx, s, func(ctx context.Context, r *readPipeline) ([]serverInfo, error) {
 		var all []serverInfo
 		for _, n := range r.view.nodes {
-			f, err := readServerInfo(ctx, n.client)
+			f, err := readServerInfo(ctx, n.client, settings)
 			if err != nil {
 				r.failed = append(r.failed, failure{n, err})
 				return nil, r.view.wrapError(n, err)
@@ -94,7 +94,7 @@ func (s *Store) serverInfos(ctx context.Context) ([]serverInfo, error) {
 	})
 }
 
-func readServerInfo(ctx context.Context, c *goredis.Client) (serverInfo, error) {
+func readServerInfo(ctx context.Context, c *goredis.Client, settings []string) (serverInfo, error) {
 	f := serverInfo{info: map[string]string{}, config: map[string]string{}}
 	text, err := c.Info(ctx).Result()
 	if commandUnavailable(err) {
@@ -103,7 +103,7 @@ func readServerInfo(ctx context.Context, c *goredis.Client) (serverInfo, error) 
 		return serverInfo{}, err
 	}
 	f.info = parseInfo(text)
-	for _, name := range checkedSettings() {
+	for _, name := range settings {
 		got, err := c.ConfigGet(ctx, name).Result()
 		if commandUnavailable(err) {
 			f.unavailable = append(f.unavailable, "CONFIG GET")

@@ -106,7 +106,7 @@ func (s *Store) checkReplica(ctx context.Context, addr string) []core.Finding {
 	var f serverInfo
 	_, err := s.probe(ctx, addr, func(ctx context.Context, c *goredis.Client) error {
 		var err error
-		f, err = readServerInfo(ctx, c)
+		f, err = readServerInfo(ctx, c, checkedSettings())
 		return err
 	})
 	if err != nil {

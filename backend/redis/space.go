@@ -15,7 +15,7 @@ var _ core.SpaceReporter = (*Store)(nil)
 // machine's memory if that setting is 0. A cluster spreads new records evenly, so its free space is
 // that of its fullest primary times the number of primaries.
 func (s *Store) Space(ctx context.Context) (core.Space, error) {
-	all, err := s.serverInfos(ctx)
+	all, err := s.serverInfos(ctx, nil)
 	if err != nil {
 		return core.Space{}, fmt.Errorf("space: %w", err)
 	}

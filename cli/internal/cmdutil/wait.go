@@ -129,14 +129,6 @@ func (s watchedStore) Apply(ctx context.Context, ops []core.Op) (a core.Applied,
 	return s.Store.Apply(ctx, ops)
 }
 
-// Space implements [core.SpaceReporter], which the Scheduler looks for.
-func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
-	if reporter, ok := s.Store.(core.SpaceReporter); ok {
-		return reporter.Space(ctx)
-	}
-	return core.Space{}, nil
-}
-
 func (s watchedStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
 	return watched(ctx, q, s.Store.Get)
 }
