@@ -111,11 +111,14 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 
 // embeddable reports whether b is JSON that can still be decoded as part of another document.
 func embeddable(b []byte) bool {
-	if len(b) <= 2*maxEmbeddedDepth {
-		return json.Valid(b)
+	if !json.Valid(b) {
+		return false
+	}
+	if bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) <= maxEmbeddedDepth {
+		return true // avoids parsing most payloads twice
 	}
 	const around = 10_000 - maxEmbeddedDepth
-	return json.Valid(b) && json.Valid(slices.Concat(bytes.Repeat([]byte("["), around), b, bytes.Repeat([]byte("]"), around)))
+	return json.Valid(slices.Concat(bytes.Repeat([]byte("["), around), b, bytes.Repeat([]byte("]"), around)))
 }
 
 // isBase64Object reports whether b is an object whose only key is base64Key.
