@@ -178,13 +178,17 @@ func (j *heldJob) completionsApplied(c *change) bool {
 // change c cannot have completed it. The attempt is then recorded as lost, or it was followed by
 // another attempt although c would have ended the run.
 func (j *heldJob) wasRecovered(r *run, c *change) bool {
+	if j.st.presumedLost(r) >= 0 {
+		return true
+	}
+	sameTrigger := func(other run) bool { return other.Fire == r.Fire }
+	changeEndsRun := !slices.ContainsFunc(c.st.Runs, sameTrigger)
+	if changeEndsRun {
+		laterAttempt := func(o recentOutcome) bool { return o.Fire == r.Fire && o.Attempt > r.Attempt }
+		return slices.ContainsFunc(j.st.Runs, sameTrigger) || slices.ContainsFunc(j.st.Recent, laterAttempt)
+	}
 	lost := func(a pastAttempt) bool { return a.Attempt == r.Attempt && a.Kind == Lost }
-	ends := !slices.ContainsFunc(c.st.Runs, func(next run) bool { return next.Fire == r.Fire })
-	return j.st.presumedLost(r) >= 0 ||
-		slices.ContainsFunc(j.st.Runs, func(next run) bool {
-			return next.Fire == r.Fire && (ends || slices.ContainsFunc(next.PastAttempts, lost))
-		}) ||
-		ends && slices.ContainsFunc(j.st.Recent, func(o recentOutcome) bool { return o.Fire == r.Fire && o.Attempt > r.Attempt })
+	return slices.ContainsFunc(j.st.Runs, func(next run) bool { return sameTrigger(next) && slices.ContainsFunc(next.PastAttempts, lost) })
 }
 
 // handleConflict processes a version conflict. cur is the record as currently stored. If the change

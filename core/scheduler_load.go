@@ -208,7 +208,7 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 	}
 }
 
-// receiveControl handles the records that stop work or grant access, and reports whether rec needs no
+// receiveControl handles the records of holds, cordons and tokens, and reports whether rec needs no
 // further write. A merge leaves those records out.
 func (r *restorer) receiveControl(ctx context.Context, rec *Record) (handled bool, err error) {
 	switch {

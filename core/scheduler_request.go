@@ -130,7 +130,8 @@ func (x *request) prepare() error {
 // step computes the request's state transition. It returns the operation to write, and false if
 // there is nothing to write.
 func (x *request) step(e stepEnv) (Op, bool) {
-	x.needsSessions, e.StoreFull = false, x.storeFull
+	x.needsSessions = false
+	e.StoreFull = x.storeFull
 	if err := x.admit(&e); err != nil {
 		x.err = x.wrap(err)
 		return Op{}, false

@@ -113,7 +113,7 @@ func (s *stepper) needsSessions() bool {
 // concernsOwnRun reports whether a pod has created e for one of its own runs. Such an event never
 // waits for the liveness of a session. That wait can last a whole TTL, during which the run's claim
 // would expire and another pod would repeat the run.
-func concernsOwnRun(e event) bool { //nolint:gocritic // slices.ContainsFunc passes a value
+func concernsOwnRun(e event) bool {
 	return e.claim != ""
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // A SpaceReporter is a Store that can report how full it is. Pods use the report to warn before the
-// store is full, and a migration uses it to check that its target has room.
+// store is full.
 type SpaceReporter interface {
 	Space(ctx context.Context) (Space, error)
 }

@@ -82,7 +82,8 @@ func (r *receiver) meet(p, here *parcel) (*Op, error) {
 		// The deleted job still has runs, so its state must stay.
 		return r.editOwn(here, func(a *arrival) error { return r.redefine(a, p) })
 	}
-	if r.kept.Add(1); !bytes.Equal(here.rec.State, p.rec.State) {
+	r.kept.Add(1)
+	if !bytes.Equal(here.rec.State, p.rec.State) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.collisions[strings.TrimPrefix(p.rec.Key, jobPrefix)] = true

@@ -31,13 +31,16 @@ func (b *batch) keepDeletions() error {
 	b.onlyDeletes = true
 	deletions := b.Left[:0]
 	for _, at := range b.Left {
-		if op := &b.Ops[at]; !op.Delete || slices.ContainsFunc(op.History, func(e core.Entry) bool { return e.Incident }) {
+		op := &b.Ops[at]
+		addsIncident := slices.ContainsFunc(op.History, func(e core.Entry) bool { return e.Incident })
+		if !op.Delete || addsIncident {
 			b.Refuse(at, errFull)
 			continue
 		}
 		deletions = append(deletions, at)
 	}
-	if b.Left = deletions; len(deletions) == 0 {
+	b.Left = deletions
+	if len(deletions) == 0 {
 		return errFull
 	}
 	return nil

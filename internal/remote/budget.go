@@ -3,7 +3,7 @@ package remote
 import "github.com/belfry-io/belfry/core"
 
 // A short request can decode to a great deal of memory: each "{}," in a list of jobs becomes a map
-// and then a Job. These limits are several times what the largest request of a Client needs.
+// and then a Job. These limits leave room for the largest request that [Client.PutAll] sends.
 const (
 	maxParsedBytes  = 128 << 20 // estimated size of the generic JSON values
 	maxDecodedBytes = 64 << 20  // size of the slices in the arguments

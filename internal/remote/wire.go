@@ -162,7 +162,8 @@ func (d decoder) decodeList(in []any, v reflect.Value) (err error) {
 		v.SetString(string(data))
 	case v.Kind() == reflect.Slice:
 		if d.room != nil {
-			if *d.room -= len(in) * int(v.Type().Elem().Size()); *d.room < 0 {
+			*d.room -= len(in) * int(v.Type().Elem().Size())
+			if *d.room < 0 {
 				return errTooManyValues()
 			}
 		}
