@@ -36,8 +36,9 @@ type Loaded struct {
 	Jobs int `json:"jobs"` // jobs and tasks in the dump
 	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
 
-	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a merge.
-	Omitted []string `json:"omitted,omitempty"`
+	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a merge,
+	// one per line.
+	Omitted string `json:"omitted,omitempty"`
 }
 
 // Load writes the items of a [Scheduler.Dump] to the store. Jobs can run as soon as they are
@@ -50,7 +51,7 @@ func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o Lo
 	if err := r.run(ctx, s, items); err != nil {
 		return Loaded{}, err
 	}
-	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: r.omitted}, nil
+	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: strings.Join(r.omitted, "\n")}, nil
 }
 
 // A restorer carries out one call of Load. It treats the dump as the source of a move (R33).

@@ -107,7 +107,7 @@ type Restored struct {
 
 	Kept int `json:"kept"` // jobs that the store already had
 
-	Omitted []string `json:"omitted,omitempty"` // see [core.Loaded.Omitted]
+	Omitted string `json:"omitted,omitempty"` // see [core.Loaded.Omitted]
 }
 
 // Restore writes a backup to the store. It reads r twice from its current position, because it

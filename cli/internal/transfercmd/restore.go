@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -99,8 +100,8 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 		if fmt.Fprintf(w, "restored %s\n", describe(&added)); result.Kept > 0 {
 			fmt.Fprintf(w, "kept %s that the backend already had\n", output.Plural(result.Kept, "job"))
 		}
-		for _, what := range result.Omitted {
-			fmt.Fprintf(w, "left out the %s; create it again if you still need it\n", output.Cell(what))
+		for what := range strings.Lines(result.Omitted) {
+			fmt.Fprintf(w, "left out the %s; create it again if you still need it\n", output.Cell(strings.TrimSpace(what)))
 		}
 	})
 }
