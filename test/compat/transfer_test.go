@@ -15,6 +15,15 @@ import (
 // version, and the pod's name in a successful outcome.
 var notTransferred = []string{"version", "recent[0].pod"}
 
+// expectTransferred is like expectViews, but for the result of a restore or a migration. The audit log
+// must have exactly one new entry, which records the given operation.
+func (x *scenario) expectTransferred(bin string, o *operations, did string) {
+	x.t.Helper()
+	entries, _ := o.views["audit"].([]any)
+	o.views["audit"] = append([]any{map[string]any{"kind": core.AuditBackend, "did": did}}, entries...)
+	x.expectViews(bin, o, notTransferred...)
+}
+
 // testBackup checks that the current version restores everything in a backup of the release.
 func testBackup(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
@@ -24,7 +33,7 @@ func testBackup(t *testing.T, released, current string) {
 
 	restored := x.on(redisStore(t))
 	restored.do(current, "restore DIR/belfry.backup")
-	restored.expectViews(current, o, notTransferred...)
+	restored.expectTransferred(current, o, "restored")
 	restored.useOperations(current, o)
 }
 
@@ -89,7 +98,7 @@ func testResumedMigration(t *testing.T, released, current string) {
 			t.Errorf("a change in the old store: %+v", a)
 		}
 	}
-	to.expectViews(current, o, notTransferred...)
+	to.expectTransferred(current, o, "migrated")
 	to.useOperations(current, o)
 }
 
@@ -99,6 +108,6 @@ func testAbandonedMigration(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	o := x.interruptMigration(released, redisStore(t))
 	x.do(current, "migrate --abandon --yes")
-	x.expectViews(current, o, notTransferred...)
+	x.expectTransferred(current, o, "abandoned")
 	x.useOperations(current, o)
 }
