@@ -62,6 +62,7 @@ type migrator struct {
 	from, to *endpoint
 	old      [2]*move // the moves of the source and the target during the checks
 	queues   []string // job queues of the source
+	room     room
 
 	*receiver // writes to the target
 

@@ -65,10 +65,11 @@ func (m *migrator) check(ctx context.Context, source, target *Scheduler) (err er
 	if same, err := m.sameStore(ctx, pods); err != nil || same {
 		return errors.Join(err, &FieldError{Field: "to", Problem: "the source and the target are the same store", Remedy: "use two different backends, or two different key prefixes"})
 	}
-	if err := errors.Join(m.checkClocks(ctx), m.checkJobs(ctx, pods), m.checkCollisions(ctx)); err != nil {
+	if err := errors.Join(m.checkClocks(ctx), m.measureRoom(ctx), m.checkJobs(ctx, pods), m.checkCollisions(ctx)); err != nil {
 		return err
 	}
-	if m.chooseAction(); len(m.plan.Problems) > 0 {
+	m.chooseAction()
+	if m.checkRoom(); len(m.plan.Problems) > 0 {
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(m.plan.Problems, "\n"))
 	}
 	return nil
@@ -182,12 +183,16 @@ func (c jobClass) servedBy(pods []Pod) bool {
 // maxUnserved is the number of unserved classes that the checks remember.
 const maxUnserved = 1000
 
-// checkJobs counts the jobs of the source, and checks that the target's pods can run them.
+// checkJobs counts and measures the jobs of the source, and checks that the target's pods can run them.
 func (m *migrator) checkJobs(ctx context.Context, pods [2][]Pod) error {
 	var mu sync.Mutex
 	queues, unserved := map[string]bool{}, map[jobClass]bool{}
 	var newer []string
-	err := inParallel(ctx, transferWorkers, m.from.pages(ctx, ListQuery{Prefix: jobPrefix, Spec: true}), func(_ context.Context, page []Record) error {
+	err := inParallel(ctx, transferWorkers, m.from.pages(ctx, ListQuery{Prefix: jobPrefix, Spec: true}), func(ctx context.Context, page []Record) error {
+		size, err := m.sizeInTarget(ctx, page)
+		if err != nil {
+			return err
+		}
 		classes, n := map[jobClass]bool{}, 0
 		var unreadable []string
 		for i := range page {
@@ -208,6 +213,7 @@ func (m *migrator) checkJobs(ctx context.Context, pods [2][]Pod) error {
 		}
 		mu.Lock()
 		defer mu.Unlock()
+		m.room.needed += size
 		m.plan.Jobs, newer = m.plan.Jobs+n, append(newer, unreadable[:min(len(unreadable), 1)]...)
 		for c := range classes {
 			if c.servedBy(pods[0]) {

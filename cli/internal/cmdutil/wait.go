@@ -148,3 +148,12 @@ func (s watchedStore) Log(ctx context.Context, q core.LogQuery) ([]core.Entry, e
 func (s watchedStore) Sessions(ctx context.Context) ([]core.Session, error) {
 	return watched(ctx, s.Store, func(ctx context.Context, store core.Store) ([]core.Session, error) { return store.Sessions(ctx) })
 }
+
+// Space implements [core.SpaceReporter]. It returns the zero Space if the store cannot report its space.
+func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
+	reporter, ok := s.Store.(core.SpaceReporter)
+	if !ok {
+		return core.Space{}, nil
+	}
+	return watched(ctx, reporter, func(ctx context.Context, r core.SpaceReporter) (core.Space, error) { return r.Space(ctx) })
+}

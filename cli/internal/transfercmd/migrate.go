@@ -24,9 +24,9 @@ func NewMigrate(env *cmdutil.Env) *cli.Command {
 		Description: `Start pods on the new backend with --standby, run this command, and then stop the old pods. Each fire
 time is claimed in only one of the two backends. Group limits, chains and locks hold throughout.
 
-The command first checks that the new backend has pods for all queues and handlers, that the clocks
-agree, and that all pods support migration. A run finishes on the pod where it started, so the command
-waits for long runs. Once it has started, the old backend rejects new jobs and tasks.
+The command first checks that the new backend has enough space and pods for all queues and handlers,
+that the clocks agree, and that all pods support migration. A run finishes on the pod where it started,
+so the command waits for long runs. Once it has started, the old backend rejects new jobs and tasks.
 
 If the command is interrupted, run it again. To move back, swap --from and --to.
 
