@@ -30,6 +30,8 @@ type testCluster struct {
 	hosts   []string
 	mem     []*Store
 
+	networkOf func(member int) transport.Network // if set, gives each member its own view of network
+
 	dir   string                // parent of the data directories; empty if the disks are in memory
 	disks map[int]*storage.Disk // in-memory disks, by member
 }
@@ -85,6 +87,9 @@ func (c *testCluster) grow(n int) *testCluster {
 func (c *testCluster) settings(i int) Settings {
 	s := c.base
 	s.Hosts, s.Listen, s.Advertise, s.network = c.hosts, "127.0.0.1:0", "127.0.0.1:0", c.network
+	if c.networkOf != nil {
+		s.network = c.networkOf(i)
+	}
 	s.Dead = time.Hour // no test may pass because a member was removed as dead
 	s.Logger = slog.New(slog.NewTextHandler(c.t.Output(), nil))
 	if s.Fatal == nil {

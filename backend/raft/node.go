@@ -50,12 +50,11 @@ type node struct {
 	failed      atomic.Bool
 	clockOffset atomic.Int64 // correction added to the leader's clock; see measureClockOffset
 
-	ctx        context.Context //nolint:containedctx // canceled when the node stops
-	cancel     context.CancelFunc
-	tasks      sync.WaitGroup
-	raftCalls  gate // calls into Raft that are in progress
-	heartbeats gate // heartbeats that are being handled
-	closeOnce  sync.Once
+	ctx       context.Context //nolint:containedctx // canceled when the node stops
+	cancel    context.CancelFunc
+	tasks     sync.WaitGroup
+	raftCalls gate // calls into Raft that are in progress
+	closeOnce sync.Once
 
 	networkMu sync.Mutex // held while mux, stream and http are created or closed
 }
@@ -158,10 +157,10 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	trans := hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
 		Stream: n.stream, MaxPool: transportPool, MaxRPCsInFlight: 1, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
 	})
-	wrapped := transport.New(trans, n.replicatesTo, &n.heartbeats)
+	wrapped := transport.New(trans, n.replicatesTo, n.currentTerm)
 	r, err := hraft.NewRaft(n.config(), n.raftFSM(), n.logStore(), n.disk.StableStore(), n.disk.SnapshotStore(), wrapped)
 	if err != nil {
-		return fmt.Errorf("cannot start raft in directory %s: %w", n.settings.Dir, err)
+		return errors.Join(fmt.Errorf("cannot start raft in directory %s: %w", n.settings.Dir, err), wrapped.Close())
 	}
 	n.raft = r
 	if bootstrap {
@@ -255,6 +254,14 @@ func (n *node) checkCaughtUp(ctx context.Context) error {
 	}
 	n.freshness.markFresh(began)
 	return nil
+}
+
+// currentTerm returns Raft's term, or 0 if Raft has not started.
+func (n *node) currentTerm() uint64 {
+	if !n.running() {
+		return 0
+	}
+	return n.raft.CurrentTerm()
 }
 
 // replicatesTo reports whether this member is the leader and other is still in the configuration.

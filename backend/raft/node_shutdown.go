@@ -58,7 +58,6 @@ func (n *node) close() error {
 		waitBriefly(drained)
 		if n.raft != nil {
 			errs = append(errs, n.raft.Shutdown().Error())
-			waitBriefly(n.heartbeats.close())
 			waitBriefly(drained)
 		}
 		if n.stream != nil { // the Raft transport may not exist, and it leaves connections open

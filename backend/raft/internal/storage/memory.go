@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 )
@@ -28,11 +29,18 @@ func NewMemory(id string) *Disk {
 	}
 }
 
+// Stall makes appends to the log of an in-memory disk block until the duration has passed.
+func (d *Disk) Stall(duration time.Duration) {
+	d.memory.stalledUntil.Store(time.Now().Add(duration).UnixNano())
+}
+
 // A memoryBackend holds the contents of an in-memory disk.
 type memoryBackend struct {
 	logs       *hraft.InmemStore
 	snapshots  memorySnapshots
 	generation atomic.Uint64 // incremented by each Close
+
+	stalledUntil atomic.Int64 // in Unix nanoseconds; see Stall
 }
 
 // A memoryHandle gives access to a memoryBackend until the disk is next closed.
@@ -76,6 +84,7 @@ func (s memoryLogStore) GetLog(index uint64, log *hraft.Log) error {
 func (s memoryLogStore) StoreLog(log *hraft.Log) error { return s.StoreLogs([]*hraft.Log{log}) }
 
 func (s memoryLogStore) StoreLogs(logs []*hraft.Log) error {
+	time.Sleep(time.Until(time.Unix(0, s.memory.stalledUntil.Load())))
 	if err := s.check(); err != nil {
 		return err
 	}

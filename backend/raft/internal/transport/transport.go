@@ -18,22 +18,20 @@ const maxMessageBytes = 1 << 20
 // leaderCheckInterval is how often a sender that waits for an unreachable follower checks that it is still the leader.
 const leaderCheckInterval = 500 * time.Millisecond
 
-// A Gate tracks the heartbeats that are being handled, so that shutdown can wait for them.
-type Gate interface {
-	// Enter reports whether a heartbeat may be handled. If it returns true, the caller must call Leave.
-	Enter() bool
-	// Leave records that the heartbeat has been handled.
-	Leave()
-}
-
-// A Transport wraps the transport of hashicorp/raft and changes it in two ways. It splits large
-// AppendEntries requests into several RPCs. It also returns at most one replication error while a
-// follower is unreachable, because each error doubles the library's backoff, up to ten seconds.
+// A Transport wraps the transport of hashicorp/raft. It splits large AppendEntries requests into
+// several RPCs. It returns at most one replication error while a follower is unreachable, because
+// each error doubles the library's backoff, up to ten seconds. It also passes all incoming requests
+// to Raft's main loop (see inbound.go).
 type Transport struct {
 	*hraft.NetworkTransport
 
-	isLeaderOf func(hraft.ServerID) bool // reports whether this member is still the leader of the given member
-	heartbeats Gate                      // tracks the heartbeats that are being handled
+	isLeaderOf  func(hraft.ServerID) bool
+	currentTerm func() uint64
+
+	requests   chan hraft.RPC // read by Raft's main loop
+	heartbeats chan hraft.RPC // heartbeats on their way to requests
+	closed     chan struct{}
+	closeOnce  sync.Once
 
 	mu          sync.Mutex
 	progress    map[hraft.ServerID]sendProgress  // followers that have received part of a split request
@@ -41,21 +39,21 @@ type Transport struct {
 }
 
 // New wraps a transport of hashicorp/raft. The function isLeaderOf reports whether this member is
-// still the leader of the given member.
-func New(inner *hraft.NetworkTransport, isLeaderOf func(hraft.ServerID) bool, heartbeats Gate) *Transport {
-	return &Transport{NetworkTransport: inner, isLeaderOf: isLeaderOf, heartbeats: heartbeats, progress: map[hraft.ServerID]sendProgress{}, unreachable: map[hraft.ServerID]chan struct{}{}}
-}
-
-// SetHeartbeatHandler installs a handler that runs only until the member stops. Heartbeats are
-// handled outside the goroutines that Raft waits for at shutdown. They may write a new term to
-// disk, and would panic if the disk were already closed.
-func (t *Transport) SetHeartbeatHandler(handler func(hraft.RPC)) {
-	t.NetworkTransport.SetHeartbeatHandler(func(rpc hraft.RPC) {
-		if t.heartbeats.Enter() {
-			defer t.heartbeats.Leave()
-			handler(rpc)
-		}
-	})
+// still the leader of the given member. The function currentTerm returns this member's term, or 0
+// if it is not known yet. The Transport must be closed.
+func New(inner *hraft.NetworkTransport, isLeaderOf func(hraft.ServerID) bool, currentTerm func() uint64) *Transport {
+	t := &Transport{
+		NetworkTransport: inner,
+		isLeaderOf:       isLeaderOf,
+		currentTerm:      currentTerm,
+		requests:         make(chan hraft.RPC),
+		heartbeats:       make(chan hraft.RPC, 1),
+		closed:           make(chan struct{}),
+		progress:         map[hraft.ServerID]sendProgress{},
+		unreachable:      map[hraft.ServerID]chan struct{}{},
+	}
+	go t.dispatch()
+	return t
 }
 
 // sendProgress identifies the last entry that a follower accepted from this leader in a term.
