@@ -221,10 +221,7 @@ func (m *migrator) close(ctx context.Context, r *rounds) error {
 	if err := r.awaitPending(ctx); err != nil {
 		return err
 	}
-	if err := m.incidents.read(ctx, m.from, micros(m.incidentsRead.Load())-incidentOverlap); err != nil {
-		return err
-	}
-	return m.incidents.flush(ctx, m.to)
+	return copyMissingIncidents(ctx, m.from, m.to)
 }
 
 // scan passes the listed records to handle, and returns how many had not arrived in the target.

@@ -69,15 +69,15 @@ func (p *pendingIncidents) take(key string) []Entry {
 	return entries
 }
 
-// flush writes the incidents of the jobs that no longer exist. It uses a placeholder record for each
-// job and deletes that record again.
+// flush writes the incidents that have not arrived with their jobs. For a job that no longer exists,
+// it uses a placeholder record and deletes that record again.
 func (p *pendingIncidents) flush(ctx context.Context, target *endpoint) error {
 	keys := slices.Sorted(maps.Keys(p.byKey))
 	parcels := make([]*parcel, len(keys))
 	for i, key := range keys {
 		parcels[i] = &parcel{rec: Record{Key: key}, history: p.take(key)}
 	}
-	if err := target.stage(ctx, parcels, 0, func(rec *Record) bool { return rec.Version == 0 || isSealed(rec.State) }); err != nil {
+	if err := target.stage(ctx, parcels, 0, target.keepHistory); err != nil {
 		return err
 	}
 	return target.updateKeys(ctx, keys, func(_ int, rec *Record) (*Op, error) {
@@ -86,4 +86,31 @@ func (p *pendingIncidents) flush(ctx context.Context, target *endpoint) error {
 		}
 		return noWrite()
 	})
+}
+
+// keepHistory returns the entries that add incidents to the log and leave the history of rec as it is.
+// Each incident overwrites a slot of the history, so the slot's present entry is written again after it.
+func (e *endpoint) keepHistory(ctx context.Context, rec *Record, incidents []Entry) ([]Entry, error) {
+	if rec.Version == 0 {
+		return incidents, nil
+	}
+	present := &parcel{rec: *rec}
+	err := e.readHistory(ctx, present)
+	overwritten := slices.DeleteFunc(present.history, func(entry Entry) bool {
+		return !slices.ContainsFunc(incidents, func(incident Entry) bool { return incident.Slot == entry.Slot })
+	})
+	return slices.Concat(incidents, overwritten), err
+}
+
+// copyMissingIncidents adds the incidents that only the source has to the target. A job can arrive
+// without an incident that is recent but has already left the job's own history.
+func copyMissingIncidents(ctx context.Context, source, target *endpoint) error {
+	missing, err := newPendingIncidents(ctx, target)
+	if err != nil {
+		return err
+	}
+	if err := missing.read(ctx, source, 0); err != nil {
+		return err
+	}
+	return missing.flush(ctx, target)
 }

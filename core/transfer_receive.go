@@ -51,7 +51,7 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 			recs[i].Stripe = 0 // not every record uses StripeOf
 		}
 	}
-	if err := r.stage(ctx, parcels, MaxEntries/2, func(rec *Record) bool { return r.occupant(rec) != delivered && r.occupant(rec) != unrelated }); err != nil {
+	if err := r.stage(ctx, parcels, MaxEntries/2, r.unlessPresent); err != nil {
 		return err
 	}
 	return r.update(ctx, recs, func(i int, cur *Record) (*Op, error) {
@@ -122,10 +122,22 @@ func (r *receiver) occupant(cur *Record) occupant {
 	return unrelated
 }
 
+// A historyFilter returns the entries to write to rec in place of the given part of a history. It may
+// return at most twice as many entries.
+type historyFilter func(ctx context.Context, rec *Record, part []Entry) ([]Entry, error)
+
+// unlessPresent is a historyFilter that writes nothing to a record that the target already has.
+func (r *receiver) unlessPresent(_ context.Context, rec *Record, part []Entry) ([]Entry, error) {
+	if o := r.occupant(rec); o == delivered || o == unrelated {
+		return nil, nil
+	}
+	return part, nil
+}
+
 // stage writes history entries ahead of their records, until each parcel has at most keep entries
 // left. One operation can hold only a part of a long history. stage writes a placeholder for a record
-// that does not exist, and skips the records that writable rejects.
-func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, writable func(*Record) bool) error {
+// that does not exist.
+func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filter historyFilter) error {
 	placeholder := sealState(&Record{}, 0, 0)
 	for {
 		parcels = slices.DeleteFunc(slices.Clone(parcels), func(p *parcel) bool { return len(p.history) <= keep })
@@ -138,11 +150,12 @@ func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, writa
 			keys[i], parts[i], p.history = p.rec.Key, p.history[:n], p.history[n:]
 		}
 		err := e.updateKeys(ctx, keys, func(i int, rec *Record) (*Op, error) {
-			if !writable(rec) {
-				return noWrite()
+			entries, err := filter(ctx, rec, parts[i])
+			if err != nil || len(entries) == 0 {
+				return nil, err
 			}
 			op := rewrite(rec, rec.State)
-			if op.History = parts[i]; rec.Version == 0 {
+			if op.History = entries; rec.Version == 0 {
 				op.New.State = placeholder
 			}
 			return op, nil

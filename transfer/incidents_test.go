@@ -1,0 +1,48 @@
+package transfer_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A run fails just after the migration has begun. The job keeps one outcome, so a later success has
+// replaced the failure by the time that the job moves.
+func TestMigrationCopiesAnIncidentThatLeftTheHistory(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
+		flaky := job("flaky", core.Manual(), "fail")
+		flaky.Keep = 1
+		p[0].put(flaky)
+		migrated := make(chan error)
+		go func() { migrated <- p[0].migrateTo(p[1]) }()
+		for _, step := range []struct {
+			site *site
+			does string
+			wait time.Duration
+		}{{p[0], "fail", 200 * time.Millisecond}, {p[0], "", 200 * time.Millisecond}, {p[1], "fail", 3 * time.Second}} {
+			time.Sleep(step.wait)
+			flaky.Labels = map[string]string{"does": step.does}
+			step.site.put(flaky)
+			_, err := step.site.RunNow(t.Context(), "flaky")
+			must(t, err)
+		}
+		must(t, <-migrated)
+
+		var incidents []string
+		for o, err := range p[1].Outcomes(t.Context(), core.OutcomeQuery{}) {
+			must(t, err)
+			incidents = append(incidents, o.Error)
+		}
+		older, newer := fmt.Sprint("failure of ", p[0].ran("flaky")[0].Trigger), fmt.Sprint("failure of ", p[1].ran("flaky")[0].Trigger)
+		if len(incidents) != 2 || incidents[0] != newer || incidents[1] != older {
+			t.Errorf("the incidents are %q, want %q and %q", incidents, newer, older)
+		}
+		if recent := p[1].job("flaky").Recent; len(recent) != 1 || recent[0].Error != newer {
+			t.Errorf("the history is %+v, want only %q", recent, newer)
+		}
+	})
+}
