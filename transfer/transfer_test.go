@@ -34,7 +34,13 @@ const slowRun = 70 * time.Second
 
 func newSite(t *testing.T, o core.Options) *site {
 	t.Helper()
-	s := &site{t: t, store: memory.New()}
+	return newSiteOn(t, memory.New(), o)
+}
+
+// newSiteOn returns a site that uses an existing store.
+func newSiteOn(t *testing.T, store *memory.Store, o core.Options) *site {
+	t.Helper()
+	s := &site{t: t, store: store}
 	o.Logger, o.Drain = slog.New(slog.DiscardHandler), -1
 	var err error
 	s.Scheduler, err = core.New(s.store, &o)
@@ -48,6 +54,8 @@ func newSite(t *testing.T, o core.Options) *site {
 			return fmt.Errorf("failure of %v", r.Trigger)
 		case "slow":
 			<-time.After(slowRun)
+		case "checkpoint":
+			return r.SaveCheckpoint(ctx, core.JSON("saved"))
 		case "hang":
 			<-ctx.Done()
 			return ctx.Err()
