@@ -213,7 +213,7 @@ func (n *node) member(s hraft.Server, l *leadership) Member {
 
 // Transfer transfers leadership to the voter with the given ID. If the ID is empty, the current
 // leader chooses another voter. Transfer returns [core.ErrInvalid] if a non-empty ID does not
-// belong to a voter.
+// belong to a voter. It fails without a change of leader if the voter is unreachable or lagging.
 func (s *Store) Transfer(ctx context.Context, id string) error {
 	return postToLeader(ctx, s, "transfer", pathTransfer, transferRequest{ID: id}, &emptyResponse{})
 }

@@ -264,6 +264,10 @@ func (n *node) propose(ctx context.Context, k codec.Kind, body []byte) (*codec.A
 	var response any
 	entry := codec.AppendEntry(nil, k, n.storeClock(), body)
 	err := n.callRaft(ctx, func() error {
+		if !n.proposals.Enter() {
+			return errTransferring
+		}
+		defer n.proposals.Leave()
 		future := n.raft.Apply(entry, enqueueTimeout) // blocks while Raft's queue is full
 		err := future.Error()
 		if err == nil {
@@ -303,7 +307,7 @@ func classifyApplyError(err error) error {
 		return err
 	case breakLost && errors.Is(err, hraft.ErrLeadershipLost):
 		return fmt.Errorf("%w: %w", transport.ErrNotSent, err)
-	case errors.Is(err, hraft.ErrNotLeader), errors.Is(err, hraft.ErrEnqueueTimeout), errors.Is(err, hraft.ErrLeadershipTransferInProgress):
+	case errors.Is(err, hraft.ErrNotLeader), errors.Is(err, hraft.ErrEnqueueTimeout):
 		return fmt.Errorf("%w: %w", transport.ErrNotSent, err)
 	}
 	return fmt.Errorf("%w: %w", core.ErrUncertain, err)

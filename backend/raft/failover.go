@@ -19,14 +19,14 @@ import (
 
 // watchLeaderExit starts an early election whenever the leader's process exits. It runs until the
 // node stops.
-func (n *node) watchLeaderExit(trans hraft.Transport) {
+func (n *node) watchLeaderExit() {
 	for {
 		select {
 		case <-n.ctx.Done():
 			return
 		case id := <-n.stream.Disconnects():
 			if l := n.leadership.Load(); id == l.id && !l.self && n.refusesConnections(l.addr) {
-				n.startEarlyElection(trans, l)
+				n.startEarlyElection(l)
 			}
 		}
 	}
@@ -52,7 +52,7 @@ func (n *node) refusesConnections(addr string) bool {
 
 // startEarlyElection starts an election if this member is a voter. Voters wait for different
 // delays, in order of ID, to avoid a split vote.
-func (n *node) startEarlyElection(trans hraft.Transport, dead *leadership) {
+func (n *node) startEarlyElection(dead *leadership) {
 	var voters []hraft.ServerID
 	for _, s := range n.servers() {
 		if s.Suffrage == hraft.Voter && string(s.ID) != dead.id {
@@ -68,8 +68,7 @@ func (n *node) startEarlyElection(trans hraft.Transport, dead *leadership) {
 		return
 	}
 	n.log.Info("the leader has exited; starting an election", slog.String("leader", dead.id), slog.String("at", dead.addr))
-	req := hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax, ID: []byte(n.id()), Addr: []byte(n.raftAddr())}}
-	if err := trans.TimeoutNow(n.id(), n.raftAddr(), &req, &hraft.TimeoutNowResponse{}); err != nil {
+	if err := n.sendTimeoutNow(string(n.id()), n.addr); err != nil {
 		n.log.Debug("could not start an early election; waiting for the election timeout", slog.Any("error", err)) // for example, the host cannot dial its own address
 	}
 }

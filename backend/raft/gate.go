@@ -13,12 +13,13 @@ import (
 
 // A gate counts the calls into Raft that are in progress. After Raft is shut down, it never
 // completes some of the requests that it had queued. Shutdown therefore closes the gate to new
-// calls and waits for the current calls first.
+// calls and waits for the current calls first. A leadership transfer uses another gate to pause
+// writes.
 type gate struct {
 	mu     sync.Mutex
 	closed bool
 	active int
-	empty  chan struct{} // closed when the gate is closed and no call is active; nil until close is called
+	empty  chan struct{} // closed when the gate is closed and no call is active; nil while the gate is open
 }
 
 func (g *gate) Enter() bool {
@@ -39,8 +40,8 @@ func (g *gate) Leave() {
 	}
 }
 
-// close makes all later calls to Enter fail. It returns a channel that is closed when the last
-// active call has left. It must be called only once.
+// close makes Enter fail until reopen is called. It returns a channel that is closed when the last
+// active call has left. The gate must be open.
 func (g *gate) close() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -49,6 +50,13 @@ func (g *gate) close() <-chan struct{} {
 		close(g.empty)
 	}
 	return g.empty
+}
+
+// reopen lets calls enter again.
+func (g *gate) reopen() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.closed, g.empty = false, nil
 }
 
 // errRaftTimeout means that Raft did not complete a request in time. The request may still take

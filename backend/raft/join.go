@@ -185,7 +185,7 @@ func (n *node) lockConfig(ctx context.Context) (done func(), err error) {
 	case n.configLock <- struct{}{}:
 		return func() { <-n.configLock }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("another membership change is in progress: %w", ctx.Err())
+		return nil, fmt.Errorf("another membership change or a leadership transfer is in progress: %w", ctx.Err())
 	}
 }
 

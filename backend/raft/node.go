@@ -34,14 +34,15 @@ type node struct {
 	addr     string // advertised address
 	self     string // this member's entry in the host list; may be another name for addr
 
-	raft *hraft.Raft // nil until the cluster is known; other goroutines must wait for started
+	raft      *hraft.Raft          // nil until the cluster is known; other goroutines must wait for started
+	transport *transport.Transport // set together with raft
 
 	started     chan struct{} // closed when raft is set
 	leadership  atomic.Pointer[leadership]
 	clock       leaderClock
 	peers       peerTracker
 	freshness   freshness
-	configLock  chan struct{}         // held during a configuration change
+	configLock  chan struct{}         // held during a configuration change or a leadership transfer
 	joinErr     atomic.Pointer[error] // error of the latest join request
 	logLimiter  transport.LogLimiter
 	leaving     atomic.Bool
@@ -54,6 +55,7 @@ type node struct {
 	cancel    context.CancelFunc
 	tasks     sync.WaitGroup
 	raftCalls gate // calls into Raft that are in progress
+	proposals gate // writes that are in progress; closed during a leadership transfer
 	closeOnce sync.Once
 
 	networkMu sync.Mutex // held while mux, stream and http are created or closed
@@ -162,7 +164,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	if err != nil {
 		return errors.Join(fmt.Errorf("cannot start raft in directory %s: %w", n.settings.Dir, err), wrapped.Close())
 	}
-	n.raft = r
+	n.raft, n.transport = r, wrapped
 	if bootstrap {
 		err := r.BootstrapCluster(hraft.Configuration{Servers: []hraft.Server{{ID: n.id(), Address: n.raftAddr()}}}).Error()
 		if err != nil {
@@ -174,7 +176,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	n.watchLeadership()
 	n.tasks.Go(func() { n.disk.RunCompaction(n.ctx, r) })
 	n.tasks.Go(func() { n.keepJoined(n.ctx) })
-	n.tasks.Go(func() { n.watchLeaderExit(wrapped) })
+	n.tasks.Go(n.watchLeaderExit)
 	return nil
 }
 

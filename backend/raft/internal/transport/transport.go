@@ -2,6 +2,7 @@ package transport
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -35,6 +36,7 @@ type Transport struct {
 
 	mu          sync.Mutex
 	progress    map[hraft.ServerID]sendProgress  // followers that have received part of a split request
+	matched     map[hraft.ServerID]sendProgress  // the end of the last request that each follower accepted
 	unreachable map[hraft.ServerID]chan struct{} // unreachable followers; each channel is closed when the follower responds
 }
 
@@ -50,6 +52,7 @@ func New(inner *hraft.NetworkTransport, isLeaderOf func(hraft.ServerID) bool, cu
 		heartbeats:       make(chan hraft.RPC, 1),
 		closed:           make(chan struct{}),
 		progress:         map[hraft.ServerID]sendProgress{},
+		matched:          map[hraft.ServerID]sendProgress{},
 		unreachable:      map[hraft.ServerID]chan struct{}{},
 	}
 	go t.dispatch()
@@ -64,13 +67,39 @@ type sendProgress struct{ term, index uint64 }
 // leader.
 func (t *Transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	err := t.send(id, target, args, resp)
-	switch heartbeat := len(args.Entries) == 0 && args.PrevLogEntry == 0; {
+	heartbeat := len(args.Entries) == 0 && args.PrevLogEntry == 0
+	if err == nil && resp.Success && !heartbeat {
+		t.recordMatch(id, sendProgress{args.Term, args.PrevLogEntry + uint64(len(args.Entries))})
+	}
+	switch {
 	case err == nil:
 		t.markReachable(id)
 	case !heartbeat:
 		t.waitReachable(id)
 	}
 	return err
+}
+
+// MatchIndex returns the index up to which a follower has acknowledged this leader's log in the
+// given term, or 0 if it has acknowledged nothing.
+func (t *Transport) MatchIndex(id hraft.ServerID, term uint64) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.matched[id].term != term {
+		return 0
+	}
+	return t.matched[id].index
+}
+
+// recordMatch records a follower's acknowledgement. It forgets those of earlier terms, which may be
+// from members that have left.
+func (t *Transport) recordMatch(id hraft.ServerID, p sendProgress) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.matched[id].term < p.term {
+		maps.DeleteFunc(t.matched, func(_ hraft.ServerID, old sendProgress) bool { return old.term < p.term })
+	}
+	t.matched[id] = p
 }
 
 // markReachable wakes the goroutines that wait for the member in waitReachable.
