@@ -159,8 +159,8 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	trans := hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
 		Stream: n.stream, MaxPool: transportPool, MaxRPCsInFlight: 1, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
 	})
-	wrapped := transport.New(trans, n.replicatesTo, n.currentTerm)
-	r, err := hraft.NewRaft(n.config(), n.raftFSM(), n.logStore(), n.disk.StableStore(), n.disk.SnapshotStore(), wrapped)
+	wrapped := transport.New(trans, n.logStore(), n.replicatesTo, n.currentTerm)
+	r, err := hraft.NewRaft(n.config(), n.raftFSM(), wrapped.LogStore(), n.disk.StableStore(), n.disk.SnapshotStore(), wrapped)
 	if err != nil {
 		return errors.Join(fmt.Errorf("cannot start raft in directory %s: %w", n.settings.Dir, err), wrapped.Close())
 	}

@@ -33,8 +33,9 @@ func (l slogWriter) Write(b []byte) (int, error) {
 
 // SnapshotStore returns the store for snapshots.
 func (d *Disk) SnapshotStore() hraft.SnapshotStore {
+	store := d.snapshotStore
 	if d.memory != nil {
-		return &sizedSnapshotStore{memorySnapshotStore{d.memory.handle()}, d.logSize}
+		store = &sizedSnapshotStore{memorySnapshotStore{d.memory.handle()}, d.logSize}
 	}
-	return d.snapshotStore
+	return supersedingSnapshotStore{store, d.LogStore()}
 }

@@ -31,7 +31,8 @@ type storedSnapshot struct {
 const snapshotTempSuffix = ".tmp" // marks an unfinished snapshot
 
 // checkState verifies that an intact snapshot and the log together form a complete state. If they
-// do, it quarantines any newer snapshots that are corrupt.
+// do, it discards the entries that the snapshot supersedes, and quarantines any newer snapshots that
+// are corrupt.
 func (d *Disk) checkState() error {
 	dir := filepath.Join(d.dir, snapshotsName)
 	snapshots, err := d.readSnapshots(dir)
@@ -59,6 +60,9 @@ func (d *Disk) checkState() error {
 		if s.index > max(base.Index, last) {
 			return diskError(filepath.Join(dir, s.name), fmt.Errorf("%w: %w", errNoUsableSnapshot, s.err))
 		}
+	}
+	if err := discardStaleLog(d.logStore, base.Index, base.Term); err != nil {
+		return diskError(filepath.Join(d.dir, dbName), err)
 	}
 	d.logSize.recordSnapshot(base.Index, base.Size)
 	return d.quarantineSnapshots(dir, corrupt)
@@ -169,7 +173,7 @@ func (d *Disk) checkLog(snapshot uint64) (last uint64, err error) {
 			if i > snapshot {
 				return 0, fmt.Errorf("%w: log entry %d is missing", errDBCorrupt, i)
 			}
-			// A gap before the snapshot is normal if the snapshot was installed from the leader.
+			// Version 0.3.0 and earlier leave a gap before a snapshot that they install from the leader.
 			i = d.logSize.nextStored(i) - 1
 			continue
 		}

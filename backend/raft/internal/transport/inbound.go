@@ -48,7 +48,11 @@ func (t *Transport) dispatch() {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			t.deliver(rpc)
+			if install, ok := rpc.Command.(*hraft.InstallSnapshotRequest); ok {
+				t.installSnapshot(rpc, install)
+			} else {
+				t.deliver(rpc)
+			}
 		case rpc := <-t.heartbeats:
 			t.deliver(rpc)
 		case <-t.closed:

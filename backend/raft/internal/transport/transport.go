@@ -22,10 +22,11 @@ const leaderCheckInterval = 500 * time.Millisecond
 // A Transport wraps the transport of hashicorp/raft. It splits large AppendEntries requests into
 // several RPCs. It returns at most one replication error while a follower is unreachable, because
 // each error doubles the library's backoff, up to ten seconds. It also passes all incoming requests
-// to Raft's main loop (see inbound.go).
+// to Raft's main loop (see inbound.go and log_reset.go).
 type Transport struct {
 	*hraft.NetworkTransport
 
+	logs        hraft.LogStore
 	isLeaderOf  func(hraft.ServerID) bool
 	currentTerm func() uint64
 
@@ -40,12 +41,13 @@ type Transport struct {
 	unreachable map[hraft.ServerID]chan struct{} // unreachable followers; each channel is closed when the follower responds
 }
 
-// New wraps a transport of hashicorp/raft. The function isLeaderOf reports whether this member is
-// still the leader of the given member. The function currentTerm returns this member's term, or 0
-// if it is not known yet. The Transport must be closed.
-func New(inner *hraft.NetworkTransport, isLeaderOf func(hraft.ServerID) bool, currentTerm func() uint64) *Transport {
+// New wraps a transport of hashicorp/raft for the member whose log is logs. The function isLeaderOf
+// reports whether this member is still the leader of the given member. The function currentTerm
+// returns this member's term, or 0 if it is not known yet. The Transport must be closed.
+func New(inner *hraft.NetworkTransport, logs hraft.LogStore, isLeaderOf func(hraft.ServerID) bool, currentTerm func() uint64) *Transport {
 	t := &Transport{
 		NetworkTransport: inner,
+		logs:             logs,
 		isLeaderOf:       isLeaderOf,
 		currentTerm:      currentTerm,
 		requests:         make(chan hraft.RPC),
