@@ -40,6 +40,9 @@ type MigrateOptions struct {
 // MigrateTo can be interrupted at any point and called again. To reverse a finished or unfinished
 // migration, call it with the stores swapped. Afterwards, writes to the old store return
 // [ErrMigrated].
+//
+// If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived stay in
+// the store of s. Reversing that migration needs no free space in the full store.
 func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
 	m := &migrator{opts: o, plan: &MigrationPlan{}}
 	err := m.check(ctx, s, target)
@@ -49,7 +52,7 @@ func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateO
 		}
 	}
 	if err == nil {
-		err = m.run(ctx)
+		err = m.runDespiteFullStores(ctx)
 	}
 	return m.plan, err
 }
@@ -66,7 +69,8 @@ type migrator struct {
 
 	*receiver // writes to the target
 
-	stopping       bool // the migrator is winding up the move
+	stopping       bool      // the migrator is winding up the move
+	full           *endpoint // the store to which the migrator only sends reads and deletions; usually nil
 	moved          atomic.Int64
 	incidentsRead  atomic.Int64 // when the source's incident log was last read
 	sessions       sessionWatch // of the source
@@ -86,12 +90,12 @@ const (
 	migrationHorizon = 3 * second
 )
 
-func (m *migrator) run(ctx context.Context) error {
+func (m *migrator) run(ctx context.Context, action string) error {
 	mv := m.old[0]
-	if m.plan.Action == MigrateNothing {
+	if action == MigrateNothing {
 		return m.finish(ctx, mv)
 	}
-	if m.plan.Action != MigrateResume || mv.Stopping {
+	if action != MigrateResume || mv.Stopping {
 		var err error
 		if mv, err = m.start(ctx); err != nil {
 			return err
@@ -117,7 +121,8 @@ func (m *migrator) audit(ctx context.Context) error {
 	return m.to.auditOther(ctx, AuditBackend, "", "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
 }
 
-// attach prepares the migrator to work on a move.
+// attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has left in
+// escrow.
 func (m *migrator) attach(ctx context.Context, mv *move) (err error) {
 	m.pending, m.groups = map[string]string{}, map[string]bool{}
 	m.moved.Store(int64(max(0, mv.Total-m.plan.jobs())))
@@ -125,7 +130,14 @@ func (m *migrator) attach(ctx context.Context, mv *move) (err error) {
 		return err
 	}
 	m.incidentsRead.Store(int64(m.from.now()))
-	return m.incidents.read(ctx, m.from, 0)
+	if err := m.incidents.read(ctx, m.from, 0); err != nil {
+		return err
+	}
+	if target, err := m.to.readMove(ctx); err != nil || !target.evacuating() {
+		return err
+	}
+	sleep(ctx, moveSettle) // reads then reflect the deletions of an earlier migrator
+	return m.collectAll(ctx)
 }
 
 // moveShared moves the records that are not jobs, such as calendars and the notification state.
@@ -151,11 +163,16 @@ func (m *migrator) moveShared(ctx context.Context) error {
 	if err := m.moveMaintenance(ctx); err != nil {
 		return err
 	}
+	return m.markShared(ctx)
+}
+
+// markShared records that the records that are not jobs have moved.
+func (m *migrator) markShared(ctx context.Context) error {
 	next := *m.move
 	next.Shared = m.from.now()
 	m.move = &next
 	// The target comes first, because a migrator that resumes the move reads the source's record.
-	return editMoves(ctx, next.ID, func(mv *move) { mv.Shared = cmp.Or(mv.Shared, next.Shared) }, m.to, m.from)
+	return m.editMoves(ctx, next.ID, func(mv *move) { mv.Shared = cmp.Or(mv.Shared, next.Shared) }, m.to, m.from)
 }
 
 // moveJobs moves the jobs, the groups and the locks. A scan moves all records in key order. Meanwhile,
@@ -221,6 +238,9 @@ func (m *migrator) close(ctx context.Context, r *rounds) error {
 	if err := r.awaitPending(ctx); err != nil {
 		return err
 	}
+	if err := m.collectAll(ctx); err != nil {
+		return err
+	}
 	return copyMissingIncidents(ctx, m.from, m.to)
 }
 
@@ -262,12 +282,15 @@ func (m *migrator) finish(ctx context.Context, mv *move) error {
 }
 
 func (m *migrator) editBoth(ctx context.Context, id micros, edit func(*move)) error {
-	return editMoves(ctx, id, edit, m.from, m.to)
+	return m.editMoves(ctx, id, edit, m.from, m.to)
 }
 
-// editMoves changes a move in each of the stores, in the given order.
-func editMoves(ctx context.Context, id micros, edit func(*move), stores ...*endpoint) error {
+// editMoves changes a move in each of the stores, in the given order. It skips a full store.
+func (m *migrator) editMoves(ctx context.Context, id micros, edit func(*move), stores ...*endpoint) error {
 	for _, e := range stores {
+		if e == m.full {
+			continue
+		}
 		if err := e.editMove(ctx, id, func(mv *move) error { edit(mv); return nil }); err != nil {
 			return err
 		}
@@ -282,9 +305,15 @@ func (m *migrator) confirm(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
+		case e == m.full: // its record is out of date
+			if !mv.active() || mv.ID != m.move.ID && mv.ID != m.move.Previous {
+				return errSuperseded
+			}
 		case mv.id() != m.move.ID || mv.Stopping != m.stopping || mv.outgoing() != (e == m.from):
 			return errSuperseded
-		case !mv.active():
+		case mv.outgoing() && (mv.PeerFull != 0) != (m.full != nil): // a recall must not overlap with deliveries
+			return errSuperseded
+		case !mv.active(), mv.evacuating() && mv.Abandoned != 0:
 			return errors.New("another command has finished or abandoned this migration; run the command again to check the result")
 		}
 	}

@@ -68,7 +68,7 @@ func (m *migrator) check(ctx context.Context, source, target *Scheduler) (err er
 	if err := errors.Join(m.checkClocks(ctx), m.measureRoom(ctx), m.checkJobs(ctx, pods), m.checkCollisions(ctx)); err != nil {
 		return err
 	}
-	m.chooseAction()
+	m.plan.Action = m.chooseAction()
 	if m.checkRoom(); len(m.plan.Problems) > 0 {
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(m.plan.Problems, "\n"))
 	}
@@ -118,17 +118,21 @@ func (m *migrator) sameStore(ctx context.Context, pods [2][]Pod) (bool, error) {
 	return err == nil && slices.EqualFunc(a, b, equal), err
 }
 
-// chooseAction sets the plan's action from the moves that the stores have recorded.
-func (m *migrator) chooseAction() {
+// chooseAction returns the action that fits the moves that the stores have recorded. It adds a problem to
+// the plan if none does.
+func (m *migrator) chooseAction() string {
 	s, t := m.old[0], m.old[1]
 	same := s != nil && s.ID == t.id()
 	paired := same || t.awaitsSource(s, m.from.epoch) || s.awaitsSource(t, m.to.epoch) || s.crossed(t)
 	const abandon = "finish that first, or use belfry migrate --abandon if its other backend is lost"
-	switch m.plan.Action = MigrateStart; {
+	switch {
+	case s.evacuated(t), t.evacuated(s):
+	case s.evacuating():
+		m.plan.problemf("the source is taking its jobs back from %s, which was full; %s", s.Peer, abandon)
 	case same && s.outgoing() && t.Role == MigrationTarget && s.active() && t.active():
-		m.plan.Action = MigrateResume
+		return MigrateResume
 	case same && s.gone() && t.Role == MigrationTarget && (m.plan.Jobs == 0 || t.active()):
-		m.plan.Action = MigrateNothing
+		return MigrateNothing
 	case same && s.outgoing() && s.active(), same && t.outgoing() && t.active() && !s.active():
 		m.plan.problemf("the migration between these backends was abandoned in one of them; run belfry migrate --abandon on the other one too")
 	case s.gone() && !paired:
@@ -140,8 +144,9 @@ func (m *migrator) chooseAction() {
 	case t.active() && t.Role != MigrationStandby && (!paired || t.Role == MigrationRestore):
 		m.plan.problemf("the target is %s; %s", t.describe(), abandon)
 	case t.outgoing() && t.active():
-		m.plan.Action = MigrateReverse
+		return MigrateReverse
 	}
+	return MigrateStart
 }
 
 // describe completes the sentence "the store is" for an unfinished move.

@@ -50,7 +50,7 @@ func (m *migrator) handOver(ctx context.Context, recs []Record) (int, error) {
 			groups = append(groups, p.rec.Key)
 		case p.seal == nil:
 			parcels = append(parcels, p)
-		case p.seal.Move == m.move.ID && (p.isJob() || p.seal.At > m.move.Shared): // an earlier shared record may have been deleted in the target
+		case m.owes(p):
 			sealed = append(sealed, p)
 		}
 	}
@@ -70,6 +70,12 @@ func (m *migrator) handOver(ctx context.Context, recs []Record) (int, error) {
 		return 0, err
 	}
 	return found, m.deliver(ctx, parcels)
+}
+
+// owes reports whether the move has sealed p, and must deliver p if the target lacks it. A shared record
+// that was sealed before the jobs began to move may have been deleted in the target.
+func (m *migrator) owes(p *parcel) bool {
+	return p.seal != nil && p.seal.Move == m.move.ID && (p.isJob() || p.seal.At > m.move.Shared)
 }
 
 // verify is like handOver for jobs that were read without their definitions. It only adds the jobs that

@@ -23,9 +23,13 @@ func isLockOrGroup(key string) bool {
 func (m *migrator) handOverLocks(ctx context.Context, keys []string) error {
 	held, err := m.passLocks(ctx, m.from, m.to, keys)
 	for key, pod := range held {
-		m.retryLater(key, fmt.Sprintf("lock %s on pod %s", strings.TrimPrefix(key, lockPrefix), pod))
+		m.retryLater(key, describeLock(key, pod))
 	}
 	return err
+}
+
+func describeLock(key, pod string) string {
+	return fmt.Sprintf("lock %s on pod %s", strings.TrimPrefix(key, lockPrefix), pod)
 }
 
 // passLocks passes the free locks among keys from one store to the other. It returns the other keys,

@@ -10,6 +10,8 @@ import (
 // A sessionWatch tracks the sessions of one store for a migration. Like a pod, it ends a session that
 // has sent no heartbeat for its TTL (R15), because the store may have no pod left to do that.
 type sessionWatch struct {
+	readOnly bool // the store is full, so an expired session only counts as ended
+
 	mu     sync.Mutex
 	known  map[string]*watchedSession
 	readAt time.Duration // monotonic time of the latest read
@@ -52,7 +54,7 @@ func (w *sessionWatch) refresh(ctx context.Context, e *endpoint) error {
 	return nil
 }
 
-// observe records a read of the sessions, and returns those that have expired.
+// observe records a read of the sessions, and returns the expired sessions that must be ended in the store.
 func (w *sessionWatch) observe(all []Session, mono time.Duration) (expired []Session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,7 +68,11 @@ func (w *sessionWatch) observe(all []Session, mono time.Duration) (expired []Ses
 		}
 	}
 	for _, s := range w.known {
-		if !s.Ended && w.now-s.since > s.TTL+maxSessionGap {
+		switch {
+		case s.Ended || w.now-s.since <= s.TTL+maxSessionGap:
+		case w.readOnly:
+			s.Ended = true
+		default:
 			expired = append(expired, s.Session)
 		}
 	}

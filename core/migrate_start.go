@@ -27,13 +27,18 @@ func (m *migrator) start(ctx context.Context) (*move, error) {
 		if err := m.windUpUnfinished(ctx); err != nil {
 			return nil, err
 		}
+		if target.gone() && !source.active() { // half a start would end the protection of the target's sealed copies
+			if err := m.from.probe(ctx); err != nil {
+				return nil, err
+			}
+		}
 		in = m.newMove()
 		if err := m.to.startMove(ctx, target.id(), in); err != nil {
 			return nil, err
 		}
 	}
 	out := *in
-	out.Role, out.Peer, out.Replaced = MigrationSource, m.opts.TargetName, source.id()
+	out.Role, out.Peer, out.Replaced, out.PeerFull = MigrationSource, m.opts.TargetName, source.id(), 0
 	return &out, m.from.startMove(ctx, source.id(), &out)
 }
 
@@ -42,16 +47,22 @@ func (m *migrator) newMove() *move {
 	source, target := m.old[0], m.old[1]
 	now := max(m.from.now(), m.to.now())
 	id := max(now, source.id()+1, target.id()+1)
-	return &move{
+	mv := &move{
 		ID: id, Role: MigrationTarget, Peer: m.opts.SourceName, Previous: source.id(), Replaced: target.id(),
 		Origin: cmp.Or(source.origin(), target.origin(), id), Epoch: m.from.epoch, Follows: source.active(),
 		Reverses: target.active() && (target.outgoing() || target.Reverses),
 		Updated:  now, Total: m.plan.Jobs, OldSeals: target.hasSeals(),
 	}
+	if target.evacuating() {
+		mv.PeerFull = target.PeerFull
+	}
+	return mv
 }
 
 // starting reports whether m is a target's record that may not have reached the source.
-func (m *move) starting() bool { return m.active() && m.Role == MigrationTarget && m.Shared == 0 }
+func (m *move) starting() bool {
+	return m.active() && m.Role == MigrationTarget && (m.Shared == 0 || m.PeerFull != 0)
+}
 
 // awaitsSource reports whether m is recorded only in its target, and can still be recorded in the store
 // that has the given move and epoch.
@@ -69,25 +80,46 @@ func (m *move) crossed(other *move) bool {
 func (m *migrator) windUpUnfinished(ctx context.Context) error {
 	ends := [2]*endpoint{m.from, m.to}
 	for i, mv := range m.old {
-		if mv.outgoing() && mv.active() && mv.ID == m.old[1-i].id() {
-			return (&migrator{from: ends[i], to: ends[1-i], stopping: true}).windUp(ctx, mv)
+		if other := m.old[1-i]; !mv.outgoing() || !mv.active() || mv.ID != other.id() || other.evacuated(mv) {
+			continue
 		}
+		w := &migrator{from: ends[i], to: ends[1-i], stopping: true}
+		err := w.windUp(ctx, mv, func(ctx context.Context, sealed []Record) error {
+			_, err := w.handOver(ctx, sealed)
+			return err
+		})
+		if err == nil && mv.Shared == 0 { // the target's own record has won over the sealed one
+			err = w.moveMaintenance(ctx)
+		}
+		if w.to.isFull(err) && !m.old[1-i].evacuating() {
+			return recall(ctx, w.from, w.to, mv)
+		}
+		return err
 	}
 	return nil
 }
 
-// windUp permanently stops an unfinished move, so that a new move can replace it. Afterwards, every sealed
-// record has arrived in the move's target. windUp also rewrites every other record of the source, so
-// that a stalled migrator cannot seal it later.
-func (m *migrator) windUp(ctx context.Context, mv *move) error {
-	if err := m.editBoth(ctx, mv.ID, func(mv *move) { mv.Stopping = true }); err != nil {
+// windUp permanently stops an unfinished move, so that a new move can replace it. It passes the sealed
+// records to resolve, which must deliver or unseal those that have not arrived. windUp rewrites every other
+// record of the source, so that a stalled migrator cannot seal it later.
+func (m *migrator) windUp(ctx context.Context, mv *move, resolve func(context.Context, []Record) error) error {
+	err := m.editBoth(ctx, mv.ID, func(mv *move) {
+		mv.Stopping = true
+		switch {
+		case m.full != nil:
+			mv.PeerFull = mv.ID
+		case mv.outgoing():
+			mv.PeerFull = 0
+		}
+	})
+	if err != nil {
 		return err
 	}
 	if err := m.attach(ctx, mv); err != nil {
 		return err
 	}
 	sleep(ctx, moveSettle)
-	err := inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []Record) error {
+	err = inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []Record) error {
 		sealed := map[int]Record{}
 		err := m.from.update(ctx, page, func(i int, rec *Record) (*Op, error) {
 			if isSealed(rec.State) {
@@ -101,11 +133,7 @@ func (m *migrator) windUp(ctx context.Context, mv *move) error {
 		if err != nil {
 			return err
 		}
-		_, err = m.handOver(ctx, slices.Collect(maps.Values(sealed)))
-		return err
+		return resolve(ctx, slices.Collect(maps.Values(sealed)))
 	})
-	if err == nil && mv.Shared == 0 { // the target's own record has won over the sealed one
-		err = m.moveMaintenance(ctx)
-	}
 	return errors.Join(err, m.collisionError())
 }

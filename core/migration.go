@@ -62,6 +62,10 @@ type move struct {
 	OldSeals  bool   `json:"seals,omitempty"` // the target holds seals from an earlier move
 	Tidied    bool   `json:"tidied,omitempty"`
 
+	// PeerFull is the ID of the move during which this store began to act without writing to the other
+	// store, which was full. A source recalls its undelivered records, and a target evacuates the source.
+	PeerFull micros `json:"full,omitempty"`
+
 	Updated micros   `json:"seen,omitempty"`
 	Moved   int      `json:"moved,omitempty"`
 	Total   int      `json:"total,omitempty"`

@@ -389,6 +389,9 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 // retryWithoutTombstone handles a full store's rejection of a deleted job's tombstone. It makes the
 // next attempt remove the record instead, and returns an error if that was already tried.
 func (x *request) retryWithoutTombstone(full error) error {
+	if x.storeFull && x.next.Transit != nil && x.next.idle() {
+		return x.wrap(fmt.Errorf("a migration still needs the job's record, so free space or move the jobs back first: %w", full))
+	}
 	if x.storeFull {
 		return x.wrap(fmt.Errorf("the job has an unfinished run or an undelivered trigger, so delete other jobs or free space first: %w", full))
 	}

@@ -268,7 +268,7 @@ func (s *stepper) nextDue(done bool) micros { //nolint:revive // done is input d
 		soonest(s.st.Chain.RedeliverAt)
 	}
 	if t := s.removalTime(); t != 0 {
-		if t <= s.env.Now && s.inTransit() {
+		if t <= s.env.Now && s.keptForMove() {
 			t = s.env.Now + transitRecheck
 		}
 		s.ef.Remove = s.env.Now >= t

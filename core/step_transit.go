@@ -44,6 +44,13 @@ func (s *stepper) inTransit() bool {
 	return t != nil && (t.Waiting || !s.env.Move.settled(t.Arrived, s.env.Now))
 }
 
+// keptForMove reports whether a migration postpones the removal of the record. An evacuation needs that for
+// every record, because it takes a missing record for one that it has deleted itself. A client can still
+// delete a job that is not in transit from a full store.
+func (s *stepper) keptForMove() bool {
+	return s.inTransit() || s.env.Move.evacuable() && !s.env.StoreFull
+}
+
 // endTransit drops the job's transit once it has no effect.
 func (s *stepper) endTransit() {
 	if t := s.st.Transit; t != nil && !s.inTransit() && !s.held() && (s.st.Cursor == 0 || s.st.Cursor > t.To) {

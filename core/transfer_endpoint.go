@@ -53,7 +53,10 @@ func (e *endpoint) retry(ctx context.Context, call func(context.Context) error) 
 		once, cancel := context.WithTimeout(ctx, transferCallTimeout)
 		err := call(once)
 		cancel()
-		permanent := slices.ContainsFunc([]error{ErrEpoch, ErrClosed, ErrRefused, ErrInvalid, ErrFull, ErrFormat}, func(p error) bool { return errors.Is(err, p) })
+		if errors.Is(err, ErrFull) {
+			return &fullError{e, err}
+		}
+		permanent := slices.ContainsFunc([]error{ErrEpoch, ErrClosed, ErrRefused, ErrInvalid, ErrFormat}, func(p error) bool { return errors.Is(err, p) })
 		if err == nil || permanent || e.clock.now().mono-began > transferPatience {
 			return err
 		}
@@ -116,7 +119,7 @@ func (e *endpoint) pages(ctx context.Context, q ListQuery) iter.Seq2[[]Record, e
 // sharedPages returns an iterator over the durable records that are not jobs. A new kind of record
 // is included unless it is added to the exceptions here.
 func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]Record, error] {
-	excluded := []string{jobPrefix, outputPrefix, SessionPrefix}
+	excluded := []string{jobPrefix, outputPrefix, SessionPrefix, escrowPrefix}
 	prefixOf := func(key string) int {
 		return slices.IndexFunc(excluded, func(p string) bool { return strings.HasPrefix(key, p) })
 	}
@@ -277,6 +280,9 @@ func (e *endpoint) startMove(ctx context.Context, old micros, next *move) error 
 		}
 		if mv.id() != old {
 			return nil, errSuperseded
+		}
+		if mv.evacuating() && next.PeerFull != mv.PeerFull { // the records in escrow would be lost
+			return nil, fmt.Errorf("%w: the backend is taking its jobs back from %s, which was full; finish that migration first, or use belfry migrate --abandon if that backend is lost", ErrRefused, mv.Peer)
 		}
 		return next, nil
 	})

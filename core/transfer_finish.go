@@ -234,8 +234,15 @@ func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) 
 	if err := e.editMove(ctx, mv.ID, func(mv *move) error { mv.Abandoned = e.now(); return nil }); err != nil {
 		return 0, err
 	}
+	if mv.evacuating() {
+		sleep(ctx, moveSettle) // a running evacuation stops
+		if jobs, err = e.takeEscrow(ctx, mv); err != nil {
+			return jobs, err
+		}
+	}
 	if mv.takesBack() {
-		if jobs, err = e.takeBack(ctx, mv); err != nil {
+		n, err := e.takeBack(ctx, mv)
+		if jobs += n; err != nil {
 			return jobs, err
 		}
 	}

@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"iter"
@@ -15,6 +16,8 @@ type parcel struct {
 	rec     Record  // without a seal
 	seal    *seal   // set if the record is already sealed in the source
 	history []Entry // in the order in which to write the entries
+
+	historyKey string // the record that holds the history, if that is not rec
 
 	st       state
 	readable bool // the record is a job, and st holds its state
@@ -114,13 +117,13 @@ func (e *endpoint) withHistory(ctx context.Context, parcels []*parcel) iter.Seq2
 }
 
 func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
-	for page, err := range e.logPages(ctx, LogQuery{Key: p.rec.Key, Limit: MaxSlots + 1}) {
+	for page, err := range e.logPages(ctx, LogQuery{Key: cmp.Or(p.historyKey, p.rec.Key), Limit: MaxSlots + 1}) {
 		if err != nil {
 			return err
 		}
 		size := 0
 		for i := range page {
-			page[i].Incident = false // the incident log is copied separately
+			page[i].Key, page[i].Incident = p.rec.Key, false // the incident log is copied separately
 			size += len(page[i].Data)
 		}
 		if p.history = append(p.history, page...); size < transferBatchBytes {

@@ -41,8 +41,9 @@ func recordFixtures() map[string]recordFixture {
 		"Named tokens":                {keys: []string{"token/"}, create: createToken},
 		"Pod sessions":                {keys: []string{"session/"}, create: createSession},
 		"The live output of runs":     {keys: []string{"output/"}, create: opaque("output/1")},
-		"The job census":              {keys: []string{"census"}, create: opaque("census")},
-		"The backend's own metadata":  {keys: []string{"belfry"}, create: createMetadata},
+		"Temporary copies of a move back from a full backend": {keys: []string{"escrow/"}, create: opaque("escrow/job/copy")},
+		"The job census":             {keys: []string{"census"}, create: opaque("census")},
+		"The backend's own metadata": {keys: []string{"belfry"}, create: createMetadata},
 	}
 }
 

@@ -71,6 +71,7 @@ func operations() []operation {
 		{column: "Merge", name: "after a deletion", run: mergeAfterDeletion, inPlace: true},
 		{column: "Migration", name: "finished", run: migrateFully},
 		{column: "Reversal", name: "finished", run: reverseAfter(-1)},
+		{column: "Reversal", name: "from a full backend", run: reverseFromFull},
 		{column: "Abandonment", name: "finished", run: abandonAfter(-1)},
 	}
 	for _, writes := range []int{1, 2, 4, 8} {
@@ -130,6 +131,16 @@ func reverseAfter(writes int) func(origin, other *site) *site {
 		migratePartly(origin, other, writes)
 		return migrateFully(other, origin)
 	}
+}
+
+// reverseFromFull moves back from a backend that accepts only deletions from the migrator.
+func reverseFromFull(origin, other *site) *site {
+	migratePartly(origin, other, 12)
+	quota := &quotaStore{Store: other.store}
+	quota.full.Store(true)
+	_, err := transfer.Migrate(origin.t.Context(), quota, origin.store, core.MigrateOptions{AllowUnserved: true})
+	must(origin.t, err)
+	return origin
 }
 
 func abandonAfter(writes int) func(origin, other *site) *site {

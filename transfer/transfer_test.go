@@ -40,10 +40,16 @@ func newSite(t *testing.T, o core.Options) *site {
 // newSiteOn returns a site that uses an existing store.
 func newSiteOn(t *testing.T, store *memory.Store, o core.Options) *site {
 	t.Helper()
+	return newSiteBehind(t, store, store, o)
+}
+
+// newSiteBehind returns a site whose client and pod reach the store through conn.
+func newSiteBehind(t *testing.T, store *memory.Store, conn core.Store, o core.Options) *site {
+	t.Helper()
 	s := &site{t: t, store: store}
 	o.Logger, o.Drain = slog.New(slog.DiscardHandler), -1
 	var err error
-	s.Scheduler, err = core.New(s.store, &o)
+	s.Scheduler, err = core.New(conn, &o)
 	must(t, err)
 	s.Handle("work", func(ctx context.Context, r core.Run) error {
 		s.mu.Lock()

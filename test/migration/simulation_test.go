@@ -31,6 +31,7 @@ type simulation struct {
 	t      *testing.T
 	net    *network
 	stores [2]*memory.Store
+	full   [2]atomic.Bool
 	fleets [2]*fleet
 	pods   []*process
 	ghosts sync.WaitGroup // migrators that were frozen, and continue later
@@ -41,11 +42,12 @@ type simulation struct {
 }
 
 func (s *simulation) connect(i int, p *process) core.Store {
-	return &conn{Store: s.stores[i].Connect(), net: s.net, proc: p}
+	return &conn{Store: quotaStore{s.stores[i].Connect(), &s.full[i]}, net: s.net, proc: p}
 }
 
-// simulate runs one seed and returns the violations that the ledger has found.
-func simulate(t *testing.T, seed uint64) (steps int, err error) {
+// simulate runs one seed and returns the violations that the ledger has found. With fill, the new store
+// runs out of space during the migration.
+func simulate(t *testing.T, seed uint64, fill bool) (steps int, err error) {
 	t.Helper()
 	bubble.Test(t, func(t *testing.T) {
 		s := &simulation{
@@ -56,7 +58,7 @@ func simulate(t *testing.T, seed uint64) (steps int, err error) {
 			s.freezes, s.maxSteps = 0.6, 70
 		}
 		l := newLedger(5, 12*time.Second)
-		l.reruns = seed%4 == 3
+		l.reruns = seed%4 == 3 || fill // a full store cannot record heartbeats or outcomes
 		for i, name := range []string{"old", "new"} {
 			s.fleets[i] = startFleet(t, l, name, i == 1, func() core.Store {
 				s.pods = append(s.pods, &process{})
@@ -65,7 +67,12 @@ func simulate(t *testing.T, seed uint64) (steps int, err error) {
 		}
 		time.Sleep(time.Until(l.from) + s.net.within(3*time.Second))
 		s.net.faulty.Store(true)
-		to := s.migrate(l, seed)
+		to := 0
+		if fill {
+			s.fillAndMoveBack()
+		} else {
+			to = s.migrate(l, seed)
+		}
 		s.net.faulty.Store(false)
 		s.ghosts.Wait()
 		s.net.late.Wait()
@@ -121,6 +128,32 @@ func (s *simulation) migrate(l *ledger, seed uint64) (to int) {
 	return to
 }
 
+// fillAndMoveBack fills the new store during a migration, and moves back while that store is full. It kills
+// the first migrators, and may give the store room between two of them. It freezes none, because a full
+// store cannot fence off a stalled write.
+func (s *simulation) fillAndMoveBack() {
+	s.freezes = 0
+	filled := time.AfterFunc(2*time.Second+s.net.within(6*time.Second), func() { s.full[1].Store(true) })
+	defer filled.Stop()
+	if err := s.attempt(1, 0); !errors.Is(err, core.ErrFull) {
+		s.t.Errorf("the migration into the full store: %v", err)
+	}
+	for range 4 {
+		_ = s.attempt(0, 1+int64(s.net.float()*s.maxSteps/2))
+		s.ghosts.Wait()
+		s.net.late.Wait()
+		if m, _ := s.status(1); m != nil && m.Finished.IsZero() && s.net.float() < 0.3 {
+			s.full[1].Store(false)
+			time.Sleep(s.net.within(5 * time.Second))
+			s.full[1].Store(true)
+		}
+	}
+	must(s.t, s.attempt(0, 0))
+	s.full[1].Store(false)
+	time.Sleep(20 * time.Second)
+	must(s.t, s.attempt(0, 0)) // collects the tasks that the new store has accepted since
+}
+
 // status returns the migration status of a store. It bypasses the faulty network.
 func (s *simulation) status(i int) (*core.Migration, error) {
 	client, err := core.New(s.stores[i], nil)
@@ -152,7 +185,8 @@ func (s *simulation) attempt(to int, step int64) error {
 	}
 	s.ghosts.Go(func() {
 		defer cancel()
-		_, err := transfer.Migrate(ctx, &conn{stores[0], s.net, p}, &conn{stores[1], s.net, p}, core.MigrateOptions{})
+		from, target := quotaStore{stores[0], &s.full[1-to]}, quotaStore{stores[1], &s.full[to]}
+		_, err := transfer.Migrate(ctx, &conn{from, s.net, p}, &conn{target, s.net, p}, core.MigrateOptions{})
 		result <- err
 	})
 	err := <-result
@@ -167,10 +201,17 @@ func TestSimulation(t *testing.T) {
 	interruptions := 0
 	for seed := *first; seed < *first+*seeds; seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			steps, err := simulate(t, seed)
+			steps, err := simulate(t, seed, false)
 			interruptions += steps
 			must(t, err)
 		})
+		if seed%4 == 0 {
+			t.Run(fmt.Sprint(seed, "-full"), func(t *testing.T) {
+				steps, err := simulate(t, seed, true)
+				interruptions += steps
+				must(t, err)
+			})
+		}
 	}
 	if t.Logf("%d migrators were killed or frozen", interruptions); interruptions == 0 {
 		t.Error("no migrator was interrupted")
