@@ -39,6 +39,7 @@ func rules() []rule {
 		storeurl  = "backend/internal/storeurl"
 		table     = "backend/internal/table"
 		explain   = "internal/explain"
+		fsync     = "internal/fsync"
 		textfile  = "internal/textfile"
 		timetext  = "internal/timetext"
 	)
@@ -63,7 +64,7 @@ func rules() []rule {
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", pack, storeurl, table, textfile},
+			dir: "backend/raft", own: []string{"core", "backend", fsync, pack, storeurl, table, textfile},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -74,7 +75,7 @@ func rules() []rule {
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
-		{dir: "archive", own: []string{"core"}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
+		{dir: "archive", own: []string{"core", fsync}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: "internal/remote", own: []string{"archive", "core", explain}},
@@ -93,6 +94,7 @@ func rules() []rule {
 		{dir: "internal/daysoff", own: []string{"core", textfile}, external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"}},
 		{dir: explain, own: []string{"core", timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
+		{dir: fsync},
 		{dir: "internal/spelling"},
 		{dir: "internal/localport"},
 

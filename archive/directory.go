@@ -10,8 +10,9 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"runtime"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/fsync"
 )
 
 // A directory is an objectStore that keeps each object in a file below an absolute path.
@@ -36,7 +37,7 @@ func (d directory) put(ctx context.Context, key string, data []byte) (err error)
 	}
 	for folder := key; folder != "." && err == nil; {
 		folder = path.Dir(folder)
-		err = syncFolder(d.path(folder))
+		err = fsync.Dir(d.path(folder))
 	}
 	return wrapFile(err)
 }
@@ -58,17 +59,6 @@ func writeFile(name string, data []byte) error {
 		_ = os.Remove(temp) // on failure, expiry removes the file
 	}
 	return err //nolint:wrapcheck // put wraps the error
-}
-
-func syncFolder(name string) error {
-	if runtime.GOOS == "windows" { // Windows cannot sync a directory
-		return nil
-	}
-	f, err := os.Open(name)
-	if err != nil {
-		return err //nolint:wrapcheck // put wraps the error
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 func wrapFile(err error) error {

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -45,4 +46,20 @@ func TestBootstrapResumes(t *testing.T) {
 			all.Wait()
 		})
 	}
+}
+
+// TestBootstrapResumesAfterFirstWrite starts a member that crashed after Raft had stored the term of
+// the new cluster, but before it stored the configuration.
+func TestBootstrapResumesAfterFirstWrite(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newClusterOnDisk(t)
+		d, err := storage.Open(c.settings(0).Dir, time.Minute, func(err error) { t.Error(err) }, discardLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(d.SetCluster("half"), d.StableStore().SetUint64([]byte("CurrentTerm"), 1), d.Close()); err != nil {
+			t.Fatal(err)
+		}
+		write(t, c.start(0), "first")
+	})
 }

@@ -7,10 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/belfry-io/belfry/internal/fsync"
 )
 
-// SaveFile atomically replaces the named file with the data from write. The new file is synced to
-// disk and is readable only by its owner.
+// SaveFile atomically replaces the named file with the data from write. The new file survives a
+// power loss and is readable only by its owner.
 func SaveFile(name string, write func(io.Writer) error) (size int64, err error) {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
@@ -22,8 +24,9 @@ func SaveFile(name string, write func(io.Writer) error) (size int64, err error) 
 	if err != nil {
 		return 0, fmt.Errorf("cannot create a temporary file for %s: %w", name, err)
 	}
+	renamed := false
 	defer func() {
-		if err != nil {
+		if !renamed {
 			err = errors.Join(err, os.Remove(f.Name()))
 		}
 	}()
@@ -41,6 +44,10 @@ func SaveFile(name string, write func(io.Writer) error) (size int64, err error) 
 	}
 	if err := os.Rename(f.Name(), name); err != nil {
 		return 0, fmt.Errorf("save: %w", err)
+	}
+	renamed = true
+	if err := fsync.Dir(filepath.Dir(name)); err != nil {
+		return 0, fmt.Errorf("save %s: %w", name, err)
 	}
 	return info.Size(), nil
 }

@@ -25,7 +25,7 @@ func populatedDB(t testing.TB, entries uint64) (dir, content string) {
 	d := mustOpen(t, dir)
 	rnd := rand.New(rand.NewPCG(1, entries))
 	if err := errors.Join(d.SetCluster("c"), d.StableStore().SetUint64([]byte(keyTerm), 5),
-		d.StableStore().Set([]byte("LastVoteCand"), []byte("somebody"))); err != nil {
+		d.StableStore().SetUint64([]byte("LastVoteTerm"), 5), d.StableStore().Set([]byte("LastVoteCand"), []byte("somebody"))); err != nil {
 		t.Fatal(err)
 	}
 	for i := uint64(1); i <= entries; {

@@ -17,13 +17,14 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/fsync"
 )
 
 // A data directory contains:
 //
 //	member.json   the member's identity (member.go)
 //	lock          locked by the process that uses the directory
-//	raft.db       log, term and vote, in bbolt (log_store.go, bolt_check.go, checksum.go)
+//	raft.db       log, term and vote, in bbolt (log_store.go, bolt_check.go, checksum.go, vote.go)
 //	snapshots/    the two latest snapshots
 const (
 	dbName            = "raft.db"
@@ -107,7 +108,23 @@ func (d *Disk) open() (err error) {
 	if err := d.openSnapshots(); err != nil {
 		return err
 	}
-	return d.checkState()
+	if err := d.syncDir(); err != nil {
+		return err
+	}
+	if err := d.checkState(); err != nil {
+		return err
+	}
+	return d.undoPartialBootstrap()
+}
+
+// syncDir makes the directory entries of raft.db and the snapshots directory durable.
+func (d *Disk) syncDir() error {
+	slot := d.watchdog.begin(opOpen)
+	defer d.watchdog.end(slot)
+	if err := fsync.Dir(d.dir); err != nil {
+		return diskError(d.dir, err)
+	}
+	return nil
 }
 
 // lockAndLoadMember creates and locks the directory, and loads or creates the member's identity.
@@ -159,6 +176,9 @@ func (d *Disk) createMember() error {
 		if present {
 			return diskError(filepath.Join(d.dir, memberName), errMemberMissing)
 		}
+	}
+	if err := fsync.Parents(d.dir); err != nil {
+		return diskError(d.dir, err)
 	}
 	m := newMember(time.Now())
 	if err := writeMember(d.dir, m); err != nil {

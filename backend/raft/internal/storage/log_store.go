@@ -36,12 +36,9 @@ func (d *Disk) openDB() error {
 	if err != nil {
 		return diskError(name, err)
 	}
-	if err := syncDir(d.dir); err != nil {
-		return diskError(d.dir, err)
-	}
 	logs := &watchedLogStore{checksumLogStore{d.db}, d.watchdog}
 	d.logStore = &sizedLogStore{&cachedLogStore{LogStore: logs}, d.logSize}
-	d.stableStore = &watchedStableStore{checksumStableStore{d.db}, d.watchdog}
+	d.stableStore = &voteStore{StableStore: &watchedStableStore{checksumStableStore{d.db}, d.watchdog}}
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/fsync"
 )
 
 const (
@@ -118,7 +119,7 @@ func writeMember(dir string, m member) error {
 	if err := os.Rename(temp, filepath.Join(dir, memberName)); err != nil {
 		return fmt.Errorf("cannot replace the member file: %w", err)
 	}
-	return syncDir(dir)
+	return fsync.Dir(dir)
 }
 
 func writeSynced(name string, b []byte) error {
@@ -132,18 +133,6 @@ func writeSynced(name string, b []byte) error {
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("write: %w", err)
-	}
-	return nil
-}
-
-// syncDir flushes the entries of a directory to disk.
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync the directory: %w", err)
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("sync the directory: %w", err)
 	}
 	return nil
 }

@@ -1,11 +1,14 @@
 package storage
 
 import (
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"strings"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/belfry-io/belfry/internal/fsync"
 )
 
 func (d *Disk) openSnapshots() error {
@@ -16,11 +19,32 @@ func (d *Disk) openSnapshots() error {
 	if err != nil {
 		return diskError(dir, err)
 	}
-	watched := &watchedSnapshotStore{SnapshotStore: store, watchdog: d.watchdog, syncSnapshot: func(id string) error {
-		return syncFile(filepath.Join(dir, id+".tmp", "state.bin"))
+	watched := &watchedSnapshotStore{SnapshotStore: syncedSnapshotStore{store, dir}, watchdog: d.watchdog, syncSnapshot: func(id string) error {
+		return fsync.File(filepath.Join(dir, id+snapshotTempSuffix, "state.bin"))
 	}}
 	d.snapshotStore = &sizedSnapshotStore{watched, d.logSize}
 	return nil
+}
+
+// A syncedSnapshotStore syncs the directory of each new snapshot. hashicorp/raft syncs the
+// snapshot's files and the parent directory, but not the directory that contains the files.
+type syncedSnapshotStore struct {
+	hraft.SnapshotStore
+
+	dir string // parent of the snapshots' directories
+}
+
+func (s syncedSnapshotStore) Create(version hraft.SnapshotVersion, index, term uint64, configuration hraft.Configuration,
+	configurationIndex uint64, trans hraft.Transport,
+) (hraft.SnapshotSink, error) {
+	sink, err := s.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
+	if err != nil {
+		return nil, err //nolint:wrapcheck // passed through to Raft
+	}
+	if err := fsync.Dir(filepath.Join(s.dir, sink.ID()+snapshotTempSuffix)); err != nil { // Create has created both files
+		return nil, errors.Join(err, sink.Cancel())
+	}
+	return sink, nil
 }
 
 // slogWriter forwards the snapshot store's log output to slog.

@@ -203,11 +203,26 @@ func (d *Disk) checkVote(last uint64) error {
 	return nil
 }
 
-// keyTerm is the key under which hashicorp/raft stores the current term.
-const keyTerm = "CurrentTerm"
-
-// stableKeys returns all keys that hashicorp/raft uses in the stable store.
-func stableKeys() []string { return []string{keyTerm, "LastVoteTerm", "LastVoteCand"} }
+// undoPartialBootstrap lets a member bootstrap again if it crashed between the two writes of its
+// bootstrap. hashicorp/raft stores term 1 and then the first entry, and refuses to bootstrap once it
+// has a term. No other member can have seen term 1, because the first election is for term 2.
+func (d *Disk) undoPartialBootstrap() error {
+	term, err := d.stableStore.GetUint64([]byte(keyTerm))
+	if err != nil && !errors.Is(err, errKeyNotFound) {
+		return diskError(d.dir, err)
+	}
+	if term != 1 {
+		return nil
+	}
+	last, err := d.logStore.LastIndex()
+	if err == nil && last == 0 {
+		err = d.stableStore.SetUint64([]byte(keyTerm), 0)
+	}
+	if err != nil {
+		return diskError(d.dir, err)
+	}
+	return nil
+}
 
 // quarantineSnapshots moves corrupt snapshots out of the snapshots directory. Raft then ignores
 // them, but an operator can still inspect them.

@@ -2,10 +2,8 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
-	"os"
 
 	hraft "github.com/hashicorp/raft"
 )
@@ -205,16 +203,4 @@ func (s *watchedSink) Close() error {
 func (s *watchedSink) Cancel() error {
 	slot := s.watchdog.begin(opCloseSnapshot)
 	return s.watchdog.check(slot, opCloseSnapshot, s.SnapshotSink.Cancel())
-}
-
-// syncFile flushes a file to disk, including data that was written through other handles.
-func syncFile(name string) error {
-	f, err := os.OpenFile(name, os.O_WRONLY, 0)
-	if err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	return nil
 }
