@@ -137,7 +137,7 @@ func (t *Transport) waitReachable(id hraft.ServerID) {
 // the entries that were already accepted.
 func (t *Transport) send(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	if entriesPerMessage(args.Entries) == len(args.Entries) {
-		return t.NetworkTransport.AppendEntries(id, target, args, resp) //nolint:wrapcheck // passed through to Raft
+		return t.sendMessage(id, target, *args, resp)
 	}
 	message := *args
 	for rest := t.unsent(id, args); ; {
@@ -147,12 +147,8 @@ func (t *Transport) send(id hraft.ServerID, target hraft.ServerAddress, args *hr
 		}
 		n := entriesPerMessage(rest)
 		message.Entries, rest = rest[:n], rest[n:]
-		message.LeaderCommitIndex = args.LeaderCommitIndex
-		if len(rest) > 0 { // the follower's later entries may be uncommitted ones from an earlier leader
-			message.LeaderCommitIndex = min(args.LeaderCommitIndex, message.Entries[n-1].Index)
-		}
 		var reply hraft.AppendEntriesResponse
-		if err := t.NetworkTransport.AppendEntries(id, target, &message, &reply); err != nil {
+		if err := t.sendMessage(id, target, message, &reply); err != nil {
 			return fmt.Errorf("could not send a batch of %d log entries (another %d entries are still unsent): %w", n, len(rest), err)
 		}
 		if *resp = reply; len(rest) == 0 || !reply.Success {
@@ -161,6 +157,14 @@ func (t *Transport) send(id hraft.ServerID, target hraft.ServerAddress, args *hr
 		}
 		t.setProgress(id, sendProgress{args.Term, message.Entries[n-1].Index})
 	}
+}
+
+// sendMessage sends one RPC, whose commit index it limits to the RPC's last entry. A follower of
+// hashicorp/raft commits up to the end of its own log, but its later entries may be uncommitted
+// ones from an earlier leader.
+func (t *Transport) sendMessage(id hraft.ServerID, target hraft.ServerAddress, message hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
+	message.LeaderCommitIndex = min(message.LeaderCommitIndex, message.PrevLogEntry+uint64(len(message.Entries)))
+	return t.NetworkTransport.AppendEntries(id, target, &message, resp) //nolint:wrapcheck // passed through to Raft
 }
 
 // unsent returns the entries that the follower has not accepted yet. A term has only one leader, so
