@@ -45,6 +45,11 @@ type process struct {
 	impaired []period
 }
 
+// opened reports whether the process has logged the opening of a session.
+func (p *process) opened(session string) bool {
+	return slices.ContainsFunc(p.lines, func(l runlog.Line) bool { return l.Step == runlog.SessionOpened && l.Session == session })
+}
+
 // A period is a span of time.
 type period struct{ from, to time.Time }
 

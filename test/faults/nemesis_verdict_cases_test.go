@@ -42,11 +42,13 @@ func (c *verdictCase) log() *nemesisLog {
 	return h
 }
 
+// outage is the log of a pod that has no session from second 20 to second 30.
+const outage = "lost - 0 20; opened - 0 30;"
+
 func rerunCases() []verdictCase {
 	const (
 		started = "start t 1 10 a1;"
 		rerun   = "start t 2 40 b1; end t 2 41"
-		outage  = "lost - 0 20; opened - 0 30;"
 	)
 	atMostOnce := map[string]expectation{"t": {oneOff: true, acknowledged: true, atMostOnce: true}}
 	return []verdictCase{
@@ -63,7 +65,7 @@ func rerunCases() []verdictCase {
 
 func lossCases() []verdictCase {
 	atMostOnce := map[string]expectation{"t": {oneOff: true, acknowledged: true, atMostOnce: true}}
-	lost := &core.Outcome{Trigger: core.Trigger{Job: "t"}, Kind: core.Lost, Session: "a1", Attempt: 1}
+	lost := &core.Outcome{Trigger: core.Trigger{Job: "t"}, Kind: core.Lost, Session: "a1", Attempt: 1, Ended: time.Unix(40, 0)}
 	skipped := &core.Outcome{Trigger: core.Trigger{Job: "t"}, Kind: core.SkippedMisfire}
 	return []verdictCase{
 		{name: "never acknowledged", jobs: map[string]expectation{"t": {oneOff: true}}},
@@ -71,8 +73,10 @@ func lossCases() []verdictCase {
 		{name: "never finished", a: "start t 1 10 a1", aExits: 20, want: "did not run"},
 		{name: "skipped", jobs: atMostOnce, outcome: skipped, want: "the store says skipped-misfire"},
 		{name: "lost with its pod", jobs: atMostOnce, aExits: 20, outcome: lost},
-		{name: "lost on a healthy pod", jobs: atMostOnce, outcome: lost, want: "did not run"},
-		{name: "lost instead of rerun", aExits: 20, outcome: lost, want: "did not run"},
+		{name: "lost on a healthy pod", jobs: atMostOnce, outcome: lost, want: "neither killed nor isolated"},
+		{name: "lost in an isolation", jobs: atMostOnce, a: outage, outcome: lost},
+		{name: "lost in an outage of all pods", jobs: atMostOnce, a: "start t 1 10 a1;" + outage + "end t 1 50", b: outage, outcome: lost, want: "neither killed nor isolated"},
+		{name: "lost instead of rerun", aExits: 20, outcome: lost, want: "reruns left"},
 		{name: "a missing fire time", jobs: map[string]expectation{"r": {fires: []time.Time{{}}}}, want: "did not run"},
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/test/internal/runlog"
 )
 
 // clockTolerance is how far a pod's estimate of the store's time may be ahead.
@@ -20,7 +19,7 @@ type judge struct {
 	byTrigger map[core.Trigger][]*attempt
 	triggers  map[string][]core.Trigger // by job
 	isolated  map[*process][]period
-	lost      map[core.Trigger]bool // runs that the store records as lost, with good reason
+	lost      map[core.Trigger]bool // runs that the store records as lost
 	found     []string
 }
 
@@ -33,7 +32,7 @@ func (h *nemesisLog) judge() *judge {
 		j.isolated[p] = append(h.isolations(p), p.impaired...)
 	}
 	for i := range h.incidents {
-		if o := &h.incidents[i]; o.Kind == core.Lost && j.mayBeLost(o) {
+		if o := &h.incidents[i]; o.Kind == core.Lost {
 			j.lost[o.Trigger] = true
 		}
 	}
@@ -51,6 +50,7 @@ func (h *nemesisLog) problems() []string {
 	for trigger, attempts := range j.byTrigger {
 		j.checkAttempts(trigger, attempts)
 	}
+	j.checkLosses()
 	j.checkTriggers()
 	j.checkGroup()
 	j.checkHolds()
@@ -65,18 +65,40 @@ func (h *nemesisLog) unfinished() int {
 	return len(j.found)
 }
 
-// mayBeLost reports whether the pod of a lost run had exited or lost the run's session. An
-// at-least-once run may be lost only after three reruns.
-func (j *judge) mayBeLost(o *core.Outcome) bool {
-	if !j.jobs[o.Job].atMostOnce && o.Attempt <= 3 {
-		return false
+// mayLoseClaims reports whether other pods were entitled to take over a claim that p had during the
+// given period.
+func (j *judge) mayLoseClaims(p *process, claimed period) bool {
+	if !p.exited.IsZero() && p.exited.Before(claimed.to) {
+		return true
 	}
-	return slices.ContainsFunc(j.processes, func(p *process) bool {
-		logged := func(step runlog.Step) bool {
-			return slices.ContainsFunc(p.lines, func(l runlog.Line) bool { return l.Step == step && l.Session == o.Session })
+	claimed.from = claimed.from.Add(-nemesisTTL)
+	return slices.ContainsFunc(j.isolated[p], func(isolation period) bool { return isolation.overlap(claimed) > 0 })
+}
+
+// forbidsLoss returns the reason why the store must not record a run as lost, or "" if it may.
+func (j *judge) forbidsLoss(o *core.Outcome) string {
+	if !j.jobs[o.Job].atMostOnce && o.Attempt <= 3 {
+		return "it had reruns left"
+	}
+	claimed := period{o.Fire, o.Ended}
+	if attempts := j.byTrigger[o.Trigger]; len(attempts) > 0 {
+		claimed.from = attempts[len(attempts)-1].Claimed
+	}
+	for _, p := range j.processes {
+		if (p.name == o.Pod || p.opened(o.Session)) && j.mayLoseClaims(p, claimed) {
+			return ""
 		}
-		return logged(runlog.SessionLost) || !p.exited.IsZero() && (p.name == o.Pod || logged(runlog.SessionOpened))
-	})
+	}
+	return "its pod was neither killed nor isolated"
+}
+
+// checkLosses checks that no run was declared lost without good reason, even if it ran to its end.
+func (j *judge) checkLosses() {
+	for i := range j.incidents {
+		if o := &j.incidents[i]; o.Kind == core.Lost && j.forbidsLoss(o) != "" {
+			j.report("%v was declared lost on %s at %s (%s), although %s", o.Trigger, o.Pod, clockTime(o.Ended), o.Reason, j.forbidsLoss(o))
+		}
+	}
 }
 
 // finished reports whether a handler has returned for the trigger.
@@ -139,8 +161,6 @@ func (j *judge) checkAttempts(trigger core.Trigger, attempts []*attempt) {
 
 // forbidsRerun returns the reason why next must not follow previous, or "" if it may.
 func (j *judge) forbidsRerun(previous, next *attempt) string {
-	exited := previous.process.exited
-	whileClaimed := period{previous.Claimed.Add(-nemesisTTL), next.Time}
 	switch {
 	case j.jobs[previous.Trigger.Job].atMostOnce:
 		return "it may start only once"
@@ -148,9 +168,7 @@ func (j *judge) forbidsRerun(previous, next *attempt) string {
 		return "its success was stored"
 	case next.Attempt <= previous.Attempt || next.Token <= previous.Token:
 		return "the attempt number or the fencing token did not increase"
-	case !exited.IsZero() && exited.Before(next.Time):
-		return ""
-	case slices.ContainsFunc(j.isolated[previous.process], func(p period) bool { return p.overlap(whileClaimed) > 0 }):
+	case j.mayLoseClaims(previous.process, period{previous.Claimed, next.Time}):
 		return ""
 	}
 	return "the first pod was neither killed nor isolated"
