@@ -34,7 +34,8 @@ type podInfo struct {
 	Held              []string          `json:"held,omitempty"`
 	Finishing         []string          `json:"fin,omitempty"`
 	Cordoned          bool              `json:"cordon,omitempty"`
-	ArchivesAudit     bool              `json:"aa,omitempty"` // see [Scheduler.ArchiveAudit]
+	ArchivesAudit     bool              `json:"aa,omitempty"`  // see [Scheduler.ArchiveAudit]
+	Former            []string          `json:"was,omitempty"` // the latest sessions that this process has lost
 	Sticky            stickyPeriod      `json:"sticky,omitzero"`
 	Sets              map[string]string `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see [Scheduler.Sync]
 }

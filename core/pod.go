@@ -43,7 +43,10 @@ func newPod(ctx context.Context, opts *Options, store Store, clock *clock, handl
 	g.inbox.wake, g.census.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	g.controlChanged, g.auditAdded = make(chan struct{}, 1), make(chan struct{}, 1)
 	g.shared.queues = newQueueStates(opts.Queues)
-	g.env = stepEnv{TTL: toMicros(opts.SessionTTL), Alive: g.fleet.alive, Pods: g.eligiblePods, Held: g.runs.holds, Cordoned: g.isCordoned, NextClaim: g.session.nextClaim}
+	g.env = stepEnv{
+		TTL: toMicros(opts.SessionTTL), Alive: g.fleet.alive, Reconnected: g.fleet.reconnected,
+		Pods: g.eligiblePods, Held: g.runs.holds, Cordoned: g.isCordoned, NextClaim: g.session.nextClaim,
+	}
 	p := &pod{engine: g, stopLoop: make(chan struct{}), stopNotifier: make(chan struct{}), stopDispatcher: make(chan struct{}), fatal: make(chan error, 1)}
 	p.workers = &workerPool{run: g.run, idle: func() { g.inbox.flush(clock.now().mono) }, limit: opts.Concurrency}
 	g.runs.dispatcher = &dispatcher{clock: clock, workers: p.workers, wake: make(chan struct{}, 1), groups: map[micros][]*heldRun{}}

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -88,6 +89,11 @@ type fleet struct {
 
 // alive returns the liveness of a session, for use in state transitions.
 func (f *fleet) alive(session string) liveness { return f.sessions.livenessIn(f.view, session) }
+
+// reconnected reports whether the pod that has lost a session is alive under a newer one.
+func (f *fleet) reconnected(session string) bool {
+	return f.view != nil && slices.ContainsFunc(f.view.all, func(p *peer) bool { return slices.Contains(p.info.Former, session) })
+}
 
 // A jobTable contains the jobs that the pod holds.
 type jobTable struct {

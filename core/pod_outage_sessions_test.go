@@ -131,3 +131,48 @@ func TestOutageOfOneShardRepeatsNothing(t *testing.T) {
 		}
 	})
 }
+
+// A recoveringStore is disconnected in an outage, and may then still reject writes to the job records.
+type recoveringStore struct {
+	*disconnectableStore
+
+	writesDown *atomic.Bool
+}
+
+func (s recoveringStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	if s.writesDown.Load() && len(ops) > 0 {
+		return core.Applied{}, errUnreachable
+	}
+	return s.disconnectableStore.Apply(ctx, ops)
+}
+
+// An outage ends all sessions, and the job's shard returns long after the rest of the store. The owner
+// of the run cannot transfer its claim before the other pod declares the old session dead.
+func TestClaimOutlastsItsSessionUntilItsShardReturns(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		var cut, ownerDown, otherDown atomic.Bool
+		slow := func(context.Context, core.Run) error {
+			time.Sleep(5 * time.Minute)
+			return nil
+		}
+		c.startWith(recoveringStore{&disconnectableStore{c.store.Connect(), &cut}, &ownerDown}, core.Options{Name: "owner"}, slow)
+		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Recover: core.RecoverRerun})
+		time.Sleep(2 * time.Second)
+		c.startWith(recoveringStore{&disconnectableStore{c.store.Connect(), &cut}, &otherDown}, core.Options{Name: "other"}, slow)
+		time.Sleep(2 * time.Second)
+		parts := []*atomic.Bool{&cut, &otherDown, &ownerDown}
+		for _, down := range parts {
+			down.Store(true)
+		}
+		for i, wait := range []time.Duration{time.Minute, time.Minute, 5 * time.Second} {
+			time.Sleep(wait)
+			parts[i].Store(false)
+		}
+		time.Sleep(15 * time.Minute)
+		if starts, counts := len(c.ran("job")), c.job("job").Counts; starts != 1 || counts.Succeeded != 1 {
+			t.Errorf("the job started %d times: %+v", starts, counts)
+		}
+	})
+}

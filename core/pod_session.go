@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -40,8 +41,12 @@ type sessionManager struct {
 	peers         map[string]*peer
 	reachable     time.Duration // total time for which the store was reachable; does not advance during an outage
 	lastHeartbeat time.Duration // monotonic time of the last acknowledged heartbeat; 0 if there was none
+	former        []string      // the latest sessions that this pod has lost, whose claims it may still hold
 	ownMissing    bool          // the last read did not list this pod's session as open
 }
+
+// maxFormerSessions is the number of lost sessions that a pod names in its heartbeats.
+const maxFormerSessions = 4
 
 // interval returns the heartbeat interval: one second or a fifth of the TTL, whichever is shorter.
 func (m *sessionManager) interval() time.Duration {
@@ -98,6 +103,9 @@ func (m *sessionManager) encodeInfo(now clockReading) ([]byte, error) {
 	info := m.self()
 	info.Clock, info.Mono, info.Skew = microsOf(now.wall), toMicros(now.mono), now.skew()
 	info.ClockOff = m.clock.unreliable(now)
+	m.mu.Lock()
+	info.Former = slices.Clone(m.former)
+	m.mu.Unlock()
 	return encodePodInfo(&info)
 }
 
@@ -290,6 +298,7 @@ func (m *sessionManager) lose(err error) {
 	m.onEvent(Event{Kind: EventSession, Session: old.ID, Err: err})
 	m.mu.Lock()
 	m.peers[old.ID] = &peer{Session: old, since: m.reachable + 3*m.interval()} // the old session expires after its TTL, like any peer's
+	m.former = append(m.former[max(0, len(m.former)+1-maxFormerSessions):], old.ID)
 	m.mu.Unlock()
 }
 

@@ -22,11 +22,12 @@ type stepEnv struct {
 	Move      *move             // the store's latest migration; nil if there was none
 	Outputs   map[uint64]Output // published output of the runs in effects.Recovered, by token
 
-	Alive     func(session string) liveness
-	Pods      func(*spec) []string      // returns the sessions of all live pods that can run the job, including this pod
-	Held      func(claim string) bool   // reports whether this pod still holds one of its own claims
-	Cordoned  func(session string) bool // may be nil
-	NextClaim func() string             // returns a new claim ID
+	Alive       func(session string) liveness
+	Pods        func(*spec) []string      // returns the sessions of all live pods that can run the job, including this pod
+	Held        func(claim string) bool   // reports whether this pod still holds one of its own claims
+	Reconnected func(session string) bool // reports whether the pod of a dead session has a live one; may be nil
+	Cordoned    func(session string) bool // may be nil
+	NextClaim   func() string             // returns a new claim ID
 }
 
 // liveness is the status of a session as seen by one pod.

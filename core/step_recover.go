@@ -37,7 +37,10 @@ func (s *stepper) abandoned(r *run) bool {
 	}
 	switch s.env.Alive(owner) {
 	case dead:
-		return true
+		// A pod that has reconnected transfers its claims to its new session as soon as it can write.
+		if s.env.Reconnected == nil || !s.env.Reconnected(owner) {
+			return true
+		}
 	case unknown:
 		return breakAbsentDead
 	case alive:
