@@ -40,8 +40,8 @@ func interceptSyncs(t *testing.T, work func() error, synced func(path string)) e
 	defer func() { _ = unix.Close(listener) }()
 	for {
 		events := []unix.PollFd{
-			{Fd: int32(listener), Events: unix.POLLIN},      //nolint:gosec // a file descriptor
-			{Fd: int32(finished.Fd()), Events: unix.POLLIN}, //nolint:gosec // a file descriptor
+			{Fd: int32(listener), Events: unix.POLLIN},
+			{Fd: int32(finished.Fd()), Events: unix.POLLIN},
 		}
 		_, err := unix.Poll(events, -1)
 		switch {
@@ -72,11 +72,11 @@ func filterSyncs() (listener int, err error) {
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER,
-		uintptr(unsafe.Pointer(&program))) //nolint:gosec // package unix has no wrapper for this call
+		uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
 		return 0, fmt.Errorf("seccomp: %w", errno)
 	}
-	return int(fd), nil //nolint:gosec // a file descriptor
+	return int(fd), nil
 }
 
 // A notification is the kernel's struct seccomp_notif.
@@ -103,7 +103,7 @@ func answerSync(listener int, synced func(path string)) error {
 }
 
 func ioctl[T any](fd int, request uintptr, arg *T) error {
-	_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, uintptr(unsafe.Pointer(arg))) //nolint:gosec // package unix has no wrapper for these requests
+	_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, uintptr(unsafe.Pointer(arg)))
 	if errno != 0 {
 		return errno
 	}

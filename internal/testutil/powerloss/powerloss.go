@@ -146,10 +146,10 @@ func (d *Disk) inodeAt(path string) (*inode, error) {
 
 func (n *inode) writeTo(path string) error {
 	if !n.info.IsDir() {
-		return os.WriteFile(path, n.content, 0o600) //nolint:wrapcheck // the error includes the path
+		return os.WriteFile(path, n.content, 0o600)
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return err //nolint:wrapcheck // the error includes the path
+		return err
 	}
 	for name, child := range n.entries {
 		if err := child.writeTo(filepath.Join(path, name)); err != nil {
