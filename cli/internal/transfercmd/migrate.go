@@ -28,7 +28,8 @@ The command first checks that the new backend has enough space and pods for all 
 that the clocks agree, and that all pods support migration. A run finishes on the pod where it started,
 so the command waits for long runs. Once it has started, the old backend rejects new jobs and tasks.
 
-If the command is interrupted, run it again. To move back, swap --from and --to.
+If the command is interrupted, run it again. To move back, swap --from and --to. If the new backend
+fills up during the migration, the move back needs no free space there.
 
 With --abandon, one backend (--backend) continues on its own. Use it if the other backend is lost, or
 to end standby. An old backend then takes back the jobs that it has handed over, so stop the new pods
@@ -122,7 +123,7 @@ func runMigrate(env *cmdutil.Env, c *cli.Context) error {
 	switch r.Finished = err == nil; {
 	case err == nil, errors.Is(err, errDryRun):
 		return env.Print(c, r, r.table)
-	case started:
+	case started && !errors.Is(err, core.ErrFull): // that error has its own remedy
 		return fmt.Errorf("%w\nthe migration is unfinished, and some jobs may not run until you run the command again", err)
 	case errors.Is(err, core.ErrRefused) && len(r.Problems) > 0:
 		return errors.Join(env.Print(c, r, r.table), cmdutil.ErrReported)
