@@ -97,13 +97,19 @@ func TestTargetFillsDuringTheMoveBack(t *testing.T) {
 	})
 }
 
-// interruptMoveBack kills a move back at the given write and repeats it. With room, the new backend runs
-// its jobs in between, for longer than it retains some of them.
-func (f *fullTarget) interruptMoveBack(killAt int64, room bool) (killed bool) {
+// killMoveBack kills a move back at the given write. It returns false if the move back finishes first.
+func (f *fullTarget) killMoveBack(killAt int64) (killed bool) {
 	err := f.migrate(f.old, 0, killAt)
 	if killed = errors.Is(err, core.ErrClosed); !killed {
 		must(f.t, err)
 	}
+	return killed
+}
+
+// interruptMoveBack kills a move back at the given write and repeats it. With room, the new backend runs
+// its jobs in between, for longer than it retains some of them.
+func (f *fullTarget) interruptMoveBack(killAt int64, room bool) (killed bool) {
+	killed = f.killMoveBack(killAt)
 	if room {
 		f.quota.full.Store(false)
 		<-time.After(lastDue + 70*time.Second)
@@ -153,7 +159,7 @@ func TestAbandonTheMoveBackFromAFullTarget(t *testing.T) {
 		f.enqueue(f.new, core.Task{At: time.Now().Add(time.Hour)})
 		later := f.once[len(f.once)-1]
 		f.fillLate()
-		killed := f.migrate(f.old, 0, n) != nil
+		killed := f.killMoveBack(n)
 		f.new.stop()
 		if _, err := f.old.AbandonMigration(t.Context()); !errors.Is(err, core.ErrNotFound) {
 			must(t, err)
