@@ -110,6 +110,10 @@ func (f *fullTarget) killMoveBack(killAt int64) (killed bool) {
 // its jobs in between, for longer than it retains some of them.
 func (f *fullTarget) interruptMoveBack(killAt int64, room bool) (killed bool) {
 	killed = f.killMoveBack(killAt)
+	_, err := f.old.Enqueue(f.t.Context(), core.Task{Handler: "work", ID: "both"}) // a duplicate, wherever the task is
+	if !errors.Is(err, core.ErrMigrated) && !errors.Is(err, core.ErrMigrating) {
+		must(f.t, err)
+	}
 	if room {
 		f.quota.full.Store(false)
 		<-time.After(lastDue + 70*time.Second)
