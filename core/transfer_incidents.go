@@ -16,10 +16,19 @@ type pendingIncidents struct {
 	known map[incidentID]bool // incidents that are pending or in the target
 }
 
+// An incidentID identifies an incident in any store. It leaves out the data, which a store may shorten.
 type incidentID struct {
-	key  string
-	slot int
-	time micros
+	key        string
+	slot       int
+	time, fire micros
+}
+
+func incidentIDOf(e *Entry) incidentID {
+	id := incidentID{key: e.Key, slot: e.Slot, time: microsOf(e.Time)}
+	if o, err := decodeOutcome(e.Data); err == nil {
+		id.fire = microsOf(o.Fire) // runs that end together can share a slot
+	}
+	return id
 }
 
 // newPendingIncidents notes the incidents that the target has, so that a repeated move does not add
@@ -40,7 +49,7 @@ func (p *pendingIncidents) add(entries []Entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, e := range entries {
-		if id := (incidentID{e.Key, e.Slot, microsOf(e.Time)}); !p.known[id] {
+		if id := incidentIDOf(&e); !p.known[id] {
 			e.Incident, p.known[id] = true, true
 			p.byKey[e.Key] = append(p.byKey[e.Key], e)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/transfer"
 )
 
 // A run fails just after the migration has begun. The job keeps one outcome, so a later success has
@@ -43,6 +44,30 @@ func TestMigrationCopiesAnIncidentThatLeftTheHistory(t *testing.T) {
 		}
 		if recent := p[1].job("flaky").Recent; len(recent) != 1 || recent[0].Error != newer {
 			t.Errorf("the history is %+v, want only %q", recent, newer)
+		}
+	})
+}
+
+// A restore ends several runs of a job at once. The job keeps one outcome, so their incidents have the
+// same time and the same slot.
+func TestTransfersKeepSimultaneousIncidents(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const runs = 3
+		a, b, c := newSite(t, core.Options{}).start(), newSite(t, core.Options{}), newSite(t, core.Options{})
+		stuck := job("stuck", core.Every(time.Second), "hang")
+		stuck.Keep, stuck.Overlap, stuck.MaxRuns = 1, core.OverlapAllow, runs
+		a.put(stuck)
+		time.Sleep(2 * runs * time.Second)
+		_, err := b.restore(a.backup(), transfer.RestoreOptions{})
+		must(t, err)
+		must(t, b.migrateTo(c))
+		lost := 0
+		for _, err := range c.Outcomes(t.Context(), core.OutcomeQuery{Kinds: []core.OutcomeKind{core.Lost}}) {
+			must(t, err)
+			lost++
+		}
+		if lost != runs {
+			t.Errorf("the incident log has %d of the %d lost runs", lost, runs)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -15,6 +16,9 @@ func incidentCases() []Case {
 			"The newest 10,000 incidents remain readable, even if their records are deleted",
 			"key of the record; empty selects the incident log",
 		}, incidents},
+		{"simultaneous incidents", []string{
+			"If Incident is true, the store also adds the entry to the incident log, a single log for all records",
+		}, simultaneousIncidents},
 		{"incident pages", []string{
 			"also return entries exactly at Before whose Key is smaller than this",
 		}, incidentPages},
@@ -74,6 +78,24 @@ func incidents(e *env) error {
 		return fmt.Errorf("after a deletion: %w", err)
 	}
 	return nil
+}
+
+// simultaneousIncidents checks that the log keeps all incidents of one operation, even if they have
+// the same slot and time. That happens when a takeover ends more runs than the job's history keeps.
+func simultaneousIncidents(e *env) error {
+	op := create(record("a"))
+	for _, data := range []string{"first", "second", "third"} {
+		op.History = append(op.History, core.Entry{Key: "a", Time: after(time.Second), Data: []byte(data), Incident: true})
+	}
+	if _, err := e.mustApply(e.store, op); err != nil {
+		return err
+	}
+	got, err := e.logAll(core.LogQuery{Limit: 100})
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(got, func(a, b core.Entry) int { return bytes.Compare(a.Data, b.Data) })
+	return compareEntries(got, op.History)
 }
 
 // incidentPages paginates through the incidents of many records, many of which have equal times.

@@ -67,9 +67,16 @@ func parseDue(rest string) (us int64, key string, ok bool) {
 
 // incident returns the key of an incident. The time and the record key are inverted, so that
 // incidents sort in the order that Log returns: newest first, then by descending record key. The
-// slot and version distinguish incidents of one record that have the same time.
-func (k keys) incident(key string, e *core.Entry, version uint64) string {
-	return k.incidentsOf(e.Time, key) + digits(uint64(core.MaxSlots-1-e.Slot), 10, 3) + digits(version, 16, timeLen) //nolint:gosec // slot is 0 to 199
+// slot and a serial number distinguish incidents of one record that have the same time.
+func (k keys) incident(key string, e *core.Entry, serial uint64) string {
+	return k.incidentsOf(e.Time, key) + digits(uint64(core.MaxSlots-1-e.Slot), 10, 3) + digits(serial, 16, timeLen) //nolint:gosec // slot is 0 to 199
+}
+
+// incidentSerial returns the serial number of the i-th history entry of op. Its top byte is i, and the
+// rest is the record's version.
+func incidentSerial(op *core.Op, i int) uint64 {
+	const versionBits = 56
+	return uint64(i)<<versionBits | op.Old.Version //nolint:gosec // i is less than MaxEntries
 }
 
 // incidentsOf returns the key prefix of a record's incidents at the given time. The record key is

@@ -179,7 +179,7 @@ func (k keys) addHistory(ops []*pb.RequestOp, op *core.Op) []*pb.RequestOp {
 			put(k.entry(op.Old.Key, e.Slot), encodeEntry(e))
 		}
 		if e.Incident {
-			put(k.incident(op.Old.Key, e, op.Old.Version), encodeIncident(e))
+			put(k.incident(op.Old.Key, e, incidentSerial(op, i)), encodeIncident(e))
 		}
 	}
 	return ops
