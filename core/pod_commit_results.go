@@ -323,9 +323,22 @@ func (g *engine) reread(j *heldJob, now clockReading) {
 func (g *engine) handleReread(j *heldJob, c *change, cur *Record, now clockReading) {
 	j.inFlight, j.change = false, c
 	if c != nil && c.session != g.session.id {
-		c.ef.Start = nil // these runs were claimed under a session that has ended
+		j.returnClaims(c, cur)
 	}
 	g.handleConflict(j, cur, now)
+}
+
+// returnClaims gives up the runs that c may have claimed under a session that has ended. They have not
+// started, so they must not be recovered as lost. If the record cur is unchanged, c may still be on its
+// way to the store, and only another write rules that out (R1).
+func (j *heldJob) returnClaims(c *change, cur *Record) {
+	for i := range c.ef.Start {
+		j.events = append(j.events, event{typ: evReturned, runResult: runResult{claim: c.ef.Start[i].Claim}})
+	}
+	if len(c.ef.Start) > 0 && cur.Version == j.rec.Version {
+		j.events = append(j.events, event{typ: evFence})
+	}
+	c.ef.Start = nil
 }
 
 // handleRecord processes a record that was read by a prefetch, by a sweep or after a change

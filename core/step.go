@@ -131,6 +131,8 @@ func (s *stepper) applyEvent(e *event) bool {
 		}
 	case evReturned:
 		s.returnRun(e.claim)
+	case evFence:
+		s.ef.Changed = true
 	case evWake:
 		s.ef.Changed = s.ef.Changed || len(s.st.Rollouts) > 0 && s.claimedRuns() == 0
 	case evDeliveryAck:
@@ -220,7 +222,7 @@ func (s *stepper) applyRequest(e *event) bool {
 		s.unskip()
 	case evDelivery:
 		s.accept(e.delivery)
-	case evFinished, evClaimRenewed, evReleased, evReturned, evDeliveryAck, evWake, evCheckpoint, evSkipPassed:
+	case evFinished, evClaimRenewed, evReleased, evReturned, evDeliveryAck, evFence, evWake, evCheckpoint, evSkipPassed:
 	}
 	return true
 }

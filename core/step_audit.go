@@ -32,7 +32,7 @@ func (s *stepper) auditAction(e *event) string {
 		return "backfills ended"
 	case evCancel:
 		return "run cancelled"
-	case evFinished, evClaimRenewed, evReleased, evReturned, evRemovedFromSource, evDelivery, evDeliveryAck, evWake, evCheckpoint, evSkipPassed:
+	case evFinished, evClaimRenewed, evReleased, evReturned, evRemovedFromSource, evDelivery, evDeliveryAck, evFence, evWake, evCheckpoint, evSkipPassed:
 	}
 	return ""
 }

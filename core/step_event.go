@@ -99,6 +99,7 @@ const (
 	evUnskip
 	evDelivery    // an upstream job delivers runs
 	evDeliveryAck // downstream jobs acknowledge a delivery
+	evFence       // the record must be written, so that an earlier write that is still on its way fails
 	evWake        // the record may need a step although no due-index entry says so
 	evCheckpoint  // a handler saves a checkpoint
 	evSkipPassed  // overdue fire times may have run in another store
