@@ -55,6 +55,7 @@ func (s fillingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, e
 
 // TestRelease_MoveBackFromAFullServer fills a real server when one of two jobs has arrived there.
 func TestRelease_MoveBackFromAFullServer(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*testing.T) (url string, setFull func(bool)){
 		"redis": func(t *testing.T) (string, func(bool)) {
 			t.Helper()

@@ -22,15 +22,15 @@ func (m *migrator) start(ctx context.Context) (*move, error) {
 	if again.id() != source.id() {
 		return nil, errSuperseded
 	}
+	if target.gone() && !source.active() { // half a start would end the protection of the target's sealed copies
+		if err := m.from.probe(ctx); err != nil {
+			return nil, err
+		}
+	}
 	in := target
 	if !target.awaitsSource(source, m.from.epoch) { // a half-recorded start is not replaced, because another migrator may complete it
 		if err := m.windUpUnfinished(ctx); err != nil {
 			return nil, err
-		}
-		if target.gone() && !source.active() { // half a start would end the protection of the target's sealed copies
-			if err := m.from.probe(ctx); err != nil {
-				return nil, err
-			}
 		}
 		in = m.newMove()
 		if err := m.to.startMove(ctx, target.id(), in); err != nil {
