@@ -95,15 +95,15 @@ type activeFault struct {
 // if an earlier fault on the same resource has not ended in time.
 func (n *nemesis) perform(plan []plannedFault) {
 	begin := time.Now()
+	deadline := plan[len(plan)-1].at + 3*waitfor.Limit // other faults can keep a migration from finishing until the last one has begun
 	var active []activeFault
 	for len(plan) > 0 || len(active) > 0 {
 		n.tick()
 		active = slices.DeleteFunc(active, func(f activeFault) bool {
-			overdue := time.Since(begin) - f.at - f.length
-			if overdue > 3*waitfor.Limit {
+			if time.Since(begin) > deadline {
 				n.t.Fatalf("%s has not ended: %v", f.kind.name, n.work.lastError())
 			}
-			if overdue < 0 || !f.undo() {
+			if time.Since(begin) < f.at+f.length || !f.undo() {
 				return false
 			}
 			n.log("end of", &f.plannedFault)
