@@ -117,7 +117,7 @@ func rules() []rule {
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", own: []string{"internal/localport"}, external: []string{goRedis}, harness: true},
 		{dir: "internal/testutil/bubble", harness: true},
-		{dir: "internal/testutil/powerloss", external: []string{"golang.org/x/sys"}, harness: true},
+		{dir: "internal/testutil/powerloss", own: []string{"internal/testutil/proctest"}, external: []string{"golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/timing", harness: true},
 		{dir: "internal/testutil/waitfor", harness: true},
 		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},

@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 // interceptSyncs runs work on a thread of its own, and returns its error. Whenever work syncs a
@@ -35,7 +37,7 @@ func interceptSyncs(t *testing.T, work func() error, synced func(path string)) e
 	}()
 	listener, ok := <-listeners
 	if !ok {
-		t.Skipf("NOT TESTED: simulating a power loss requires seccomp notifications: %v", <-result)
+		proctest.Missing(t, "seccomp", fmt.Sprint("simulating a power loss requires seccomp notifications: ", <-result))
 	}
 	defer func() { _ = unix.Close(listener) }()
 	for {

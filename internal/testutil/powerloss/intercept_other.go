@@ -2,10 +2,14 @@
 
 package powerloss
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+)
 
 func interceptSyncs(t *testing.T, _ func() error, _ func(path string)) error {
 	t.Helper()
-	t.Skip("NOT TESTED: simulating a power loss requires Linux")
+	proctest.Missing(t, "seccomp", "simulating a power loss requires Linux")
 	return nil
 }
