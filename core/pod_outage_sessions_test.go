@@ -16,7 +16,7 @@ import (
 
 // A leaseStore forgets sessions, as etcd does when their leases expire during an outage.
 type leaseStore struct {
-	*disconnectableStore
+	recoveringStore
 
 	forgotten *sync.Map // IDs of the sessions whose leases have expired
 }
@@ -44,13 +44,13 @@ func TestOutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
 		var forgotten sync.Map
-		cut := make([]atomic.Bool, 4)
+		cut, writesDown := make([]atomic.Bool, 4), make([]atomic.Bool, 4)
 		for i := range cut {
 			takes := 5 * time.Minute
 			if i == len(cut)-1 {
 				takes = 20 * time.Second
 			}
-			store := leaseStore{&disconnectableStore{c.store.Connect(), &cut[i]}, &forgotten}
+			store := leaseStore{recoveringStore{&disconnectableStore{c.store.Connect(), &cut[i]}, &writesDown[i]}, &forgotten}
 			c.startWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 12}, func(context.Context, core.Run) error {
 				time.Sleep(takes)
 				return nil
@@ -65,11 +65,21 @@ func TestOutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
 		for i, p := range c.pods {
 			forgotten.Store(p.Session(), true)
 			cut[i].Store(true)
+			writesDown[i].Store(true)
 		}
 		time.Sleep(time.Minute)
 		for i := range cut {
 			cut[i].Store(false)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // the pod learns that its old session is gone
+			writesDown[i].Store(false)
+		}
+		time.Sleep(3 * time.Second) // the old sessions are not dead yet
+		for i := range tasks {
+			for _, run := range c.job(fmt.Sprint("job-", i)).Pending {
+				if _, old := forgotten.Load(run.Session); old {
+					t.Errorf("the claim of %v is still under its pod's old session", run.Trigger)
+				}
+			}
 		}
 		time.Sleep(15 * time.Minute)
 		for i := range tasks {
