@@ -114,4 +114,9 @@ func TestDoctorReportsEmptyStore(t *testing.T) {
 	if _, out, _ := run(t, url, "doctor"); !strings.Contains(out, "the store has 1 pod but no jobs") {
 		t.Errorf("an empty store:\n%s", out)
 	}
+	standby := proctest.StartRedis(t).URL(patientRedis)
+	runPod(t, standby, core.Options{Name: "waiting", Standby: true})
+	if _, out, _ := run(t, standby, "doctor"); strings.Contains(out, "but no jobs") || !strings.Contains(out, "on standby") {
+		t.Errorf("a store that waits for its jobs:\n%s", out)
+	}
 }

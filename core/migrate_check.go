@@ -69,6 +69,9 @@ func (m *migrator) check(ctx context.Context, source, target *Scheduler) (err er
 		return err
 	}
 	m.plan.Action = m.chooseAction()
+	if m.old[1].evacuating() {
+		m.plan.Warnings = append(m.plan.Warnings, "an interrupted move back may have left jobs in transit; they move too, but are not counted")
+	}
 	if m.checkRoom(); len(m.plan.Problems) > 0 {
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(m.plan.Problems, "\n"))
 	}

@@ -47,7 +47,8 @@ func updateShared[T any](ctx context.Context, s *Scheduler, key string, change f
 			return err
 		}
 		if mv.incoming() && mv.Role == MigrationTarget && mv.Shared == 0 {
-			return ErrMigrating // the source's record is about to arrive
+			return fmt.Errorf("%w, and the other backend's holds and tokens have not arrived yet; "+
+				"try again in a few seconds, or repeat the latest belfry migrate command if it has stopped", ErrMigrating)
 		}
 		value, err := decodeShared[T](&rec, mv)
 		if err == nil {

@@ -100,7 +100,7 @@ func (d *diagnosis) checkRollback(ctx context.Context, s client.Client) error {
 
 // checkEmpty reports running pods with no jobs, which may mean that the store was emptied.
 func (d *diagnosis) checkEmpty() {
-	if d.empty && d.Pods > 0 && !d.podsBlocked {
+	if d.empty && d.Pods > 0 && !d.podsBlocked && !d.migrating {
 		d.add(notice, "jobs", fmt.Sprintf("the store has %s but no jobs; if it had jobs, it was emptied and then adopted (its current epoch is %s)", output.Plural(d.Pods, "pod"), d.Epoch),
 			"run belfry job import FILE, or restart the pod that has --leader --jobs-file")
 	}

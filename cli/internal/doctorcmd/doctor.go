@@ -85,6 +85,7 @@ type diagnosis struct {
 	progressed func() // called for each job that --all reads
 
 	podsBlocked bool // the store rejects all claims and heartbeats, so starting a pod would not help
+	migrating   bool // some jobs may be in another backend
 	empty       bool // the store has neither jobs nor tasks
 
 	tripTime     time.Duration
@@ -199,6 +200,7 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 		return err
 	}
 	if m := survey.Migration; m != nil {
+		d.migrating = true
 		if d.addFinding(explain.Migration(m, survey.Now)); !m.Finished.IsZero() {
 			d.Pods = len(survey.Pods)
 			return nil
