@@ -230,7 +230,7 @@ func (r *restorer) omitMaintenance(ctx context.Context, rec *Record) error {
 	dumped.dropEnded(r.now())
 	for _, h := range dumped.Holds {
 		if !own.holds(h.Queue, r.now()) {
-			r.omitted = append(r.omitted, fmt.Sprintf("hold %q", h.Reason))
+			r.omitted = append(r.omitted, fmt.Sprintf("hold %q on %s", h.Reason, describeScope(h.Queue)))
 		}
 	}
 	for _, c := range dumped.Cordons {
@@ -239,6 +239,14 @@ func (r *restorer) omitMaintenance(ctx context.Context, rec *Record) error {
 		}
 	}
 	return err
+}
+
+// describeScope describes what a hold on the given queue covers.
+func describeScope(queue string) string {
+	if queue == "" {
+		return "the whole fleet"
+	}
+	return "the queue " + queue
 }
 
 // omitToken notes the token in rec if it is valid and the store has no token with its name.

@@ -34,6 +34,9 @@ func TestMergeBringsBackOnlyJobs(t *testing.T) {
 		if n := len(s.ran("tick")) - before; n < 4 || r.Jobs != 4 || r.Kept != 2 {
 			t.Errorf("%d runs in five seconds after the merge: %+v", n, r)
 		}
+		if want := "hold \"backup\" on the whole fleet\ncordon of pod p"; r.Omitted != want {
+			t.Errorf("the merge has omitted %q, want %q", r.Omitted, want)
+		}
 		s.job("deleted")
 		if j := s.job("running"); len(j.Pending) != 1 || len(s.ran("running")) != 1 {
 			t.Errorf("the job that was deleted during a run has started %d runs: %+v", len(s.ran("running")), j)
