@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/daysoff"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -94,7 +95,31 @@ func problemKinds() []struct {
 	}
 }
 
+// maxFieldProblemBytes is the amount of text after which a response lists no more field errors.
+const maxFieldProblemBytes = 32 << 10
+
+// problemOf returns the response for an error. Its size is bounded, however much of the request
+// the error quotes.
 func problemOf(err error) *problem {
+	p := fullProblem(err)
+	abridge := func(texts ...*string) (size int) {
+		for _, text := range texts {
+			*text = explain.Abridge(*text, explain.MaxMessage)
+			size += len(*text)
+		}
+		return size
+	}
+	abridge(&p.Detail, &p.Remedy)
+	listed := 0
+	for size := 0; listed < len(p.Errors) && size < maxFieldProblemBytes; listed++ {
+		e := &p.Errors[listed]
+		size += abridge(&e.Field, &e.Problem, &e.Remedy)
+	}
+	p.Errors = p.Errors[:listed]
+	return p
+}
+
+func fullProblem(err error) *problem {
 	p := &problem{Type: "urn:belfry:problem:failed", Title: "The operation failed", Status: http.StatusInternalServerError, Detail: err.Error()}
 	set := func(name, title string, status int) {
 		p.Type, p.Title, p.Status = "urn:belfry:problem:"+name, title, status

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
@@ -36,7 +37,7 @@ func describe(err error) *errorTree {
 	if err == nil {
 		return nil
 	}
-	t := &errorTree{Text: err.Error()}
+	t := &errorTree{Text: abridge(err.Error())}
 	for name, sentinel := range sentinels() {
 		if errors.Is(err, sentinel) {
 			t.Is = append(t.Is, name)
@@ -45,7 +46,7 @@ func describe(err error) *errorTree {
 	var wrapped []error
 	switch e := err.(type) { //nolint:errorlint // this function walks the error tree itself
 	case *core.FieldError:
-		t.Field = e
+		t.Field = &core.FieldError{Field: abridge(e.Field), Problem: abridge(e.Problem), Remedy: abridge(e.Remedy)}
 	case *net.OpError: // the server cannot reach its store
 		t.Is = append(t.Is, "unreachable")
 	case interface{ Unwrap() []error }:
@@ -59,6 +60,17 @@ func describe(err error) *errorTree {
 		}
 	}
 	return t
+}
+
+// abridge bounds the text of an error. Joined errors have one line each, so it shortens each line
+// before it shortens the whole text.
+func abridge(text string) string {
+	const maxText = 64 * explain.MaxMessage
+	var short strings.Builder
+	for line := range strings.Lines(text) {
+		short.WriteString(explain.Abridge(line, explain.MaxMessage))
+	}
+	return explain.Abridge(short.String(), maxText)
 }
 
 // build returns an error with the same text and structure as the described one.

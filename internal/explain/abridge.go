@@ -1,0 +1,19 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+)
+
+// MaxMessage is the number of bytes that a server keeps of one error message.
+const MaxMessage = 1 << 10
+
+// Abridge keeps at most limit bytes of text, and replaces the rest with a note. It removes the
+// middle, because an error that quotes a long value states the cause and the remedy after it.
+func Abridge(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	head, tail := strings.ToValidUTF8(text[:limit/2], ""), strings.ToValidUTF8(text[len(text)-limit/2:], "")
+	return fmt.Sprintf("%s...(%d bytes omitted)...%s", head, len(text)-len(head)-len(tail), tail)
+}
