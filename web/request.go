@@ -74,10 +74,7 @@ func (q *request) instant(field string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.Year() < 1970 || t.Year() > 9999 {
-		return t, &core.FieldError{
-			Field: field, Problem: fmt.Sprintf("%q is not a valid timestamp", text),
-			Remedy: "use RFC 3339 format, such as 2026-01-02T03:04:05Z",
-		}
+		return t, invalidTimestamp(field, strconv.Quote(text))
 	}
 	return t.UTC(), nil
 }
@@ -131,7 +128,10 @@ func (q *request) decode(v any) error {
 	if err != nil {
 		return err
 	}
-	return decode(data, v)
+	if err := decode(data, v); err != nil {
+		return err
+	}
+	return checkTimes(data, v)
 }
 
 func isObject(data []byte) error {
@@ -151,6 +151,9 @@ func decode(data []byte, v any) error {
 	if err == nil {
 		return nil
 	}
+	if err := checkTimes(data, v); err != nil {
+		return err
+	}
 	if wrong, ok := errors.AsType[*core.FieldError](err); ok {
 		return wrong
 	}
@@ -158,7 +161,7 @@ func decode(data []byte, v any) error {
 		return &core.FieldError{Field: wrong.Field, Problem: "this field does not accept a JSON " + wrong.Value, Remedy: "use a value of type " + wrong.Type.String()}
 	}
 	if wrong, ok := errors.AsType[*time.ParseError](err); ok {
-		return &core.FieldError{Field: "body", Problem: wrong.Value + " is not a valid timestamp", Remedy: "use RFC 3339 format, such as 2026-01-02T03:04:05Z"}
+		return invalidTimestamp("body", strconv.Quote(wrong.Value))
 	}
 	if _, name, ok := strings.Cut(err.Error(), "unknown field "); ok {
 		return unknownField(strings.Trim(name, `"`))

@@ -103,7 +103,7 @@ func TestTaskRequestsAreChecked(t *testing.T) {
 			`{"handler": "work", "retry": {"n": 1}}`: "retry.n",
 			`{"handler": "work", "group_rate": "x"}`: "group_rate",
 			`{"handler": "work", "id": "a,b"}`:       "id",
-			`{"handler": "work", "at": "soon"}`:      "body",
+			`{"handler": "work", "at": "soon"}`:      "at",
 			`{"handler": "work", "timeout": "long"}`: "",
 		} {
 			b.want(422, `"field":"`+field, "POST", "tasks", body)
