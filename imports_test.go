@@ -77,9 +77,9 @@ func rules() []rule {
 		// Libraries on top of the engine.
 		{dir: "archive", own: []string{"core", fsync}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
-		{dir: "jobfile", own: []string{"core", textfile, "internal/spelling", timetext}, external: []string{yaml}},
+		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: "internal/remote", own: []string{"archive", "core", explain}},
-		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", explain, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
+		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
 // A Format is the encoding of a job file.
@@ -191,12 +192,7 @@ func numbersFitYAML(n *node) bool {
 }
 
 func writeJSON(root *node) ([]byte, error) {
-	var b bytes.Buffer
-	if err := json.Indent(&b, root.json(), "", "  "); err != nil {
-		return nil, fmt.Errorf("cannot encode the jobs: %w", err)
-	}
-	b.WriteByte('\n')
-	return b.Bytes(), nil
+	return append(fastjson.Indent(root.json()), '\n'), nil
 }
 
 func writeYAML(root *node) ([]byte, error) {
@@ -204,13 +200,19 @@ func writeYAML(root *node) ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
 	enc.SetIndent(indent)
-	if err := errors.Join(enc.Encode(root.yaml()), enc.Close()); err != nil {
+	if err := errors.Join(enc.Encode(root.yaml(1)), enc.Close()); err != nil {
 		return nil, fmt.Errorf("cannot encode the jobs: %w", err)
 	}
 	return b.Bytes(), nil
 }
 
-func (n *node) yaml() *yaml.Node {
+// yaml converts a value at the given depth. Deeply nested values use the flow style, which needs no
+// indentation.
+func (n *node) yaml(depth int) *yaml.Node {
+	var style yaml.Style
+	if depth > fastjson.MaxIndented {
+		style = yaml.FlowStyle
+	}
 	switch n.kind {
 	case kindNull:
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: "null"}
@@ -219,16 +221,16 @@ func (n *node) yaml() *yaml.Node {
 	case kindText:
 		return yamlText(n.text)
 	case kindList:
-		list := &yaml.Node{Kind: yaml.SequenceNode}
+		list := &yaml.Node{Kind: yaml.SequenceNode, Style: style}
 		for _, item := range n.items {
-			list.Content = append(list.Content, item.yaml())
+			list.Content = append(list.Content, item.yaml(depth+1))
 		}
 		return list
 	case kindObject:
 	}
-	object := &yaml.Node{Kind: yaml.MappingNode}
+	object := &yaml.Node{Kind: yaml.MappingNode, Style: style}
 	for _, f := range n.fields {
-		object.Content = append(object.Content, yamlText(f.name), f.value.yaml())
+		object.Content = append(object.Content, yamlText(f.name), f.value.yaml(depth+1))
 	}
 	return object
 }

@@ -26,3 +26,17 @@ func TestExportNearTheDepthLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestExportOfADeepPayloadStaysSmall(t *testing.T) {
+	payload := strings.Repeat(`[{"a:b":`, 200) + `["x, y","c:d","no",null,1]` + strings.Repeat("}]", 200)
+	job := core.Job{ID: "deep", Schedule: core.Every(time.Hour), Payload: core.Bytes([]byte(payload))}
+	for _, format := range []Format{JSON, YAML} {
+		var file bytes.Buffer
+		if err := Encode(&file, []core.Job{job}, format); err != nil || file.Len() > 2*len(payload) {
+			t.Fatalf("format %v: got %d bytes for %d: %v", format, file.Len(), len(payload), err)
+		}
+		if jobs, err := Decode("export", &file); err != nil || string(jobs[0].Payload.Bytes()) != payload {
+			t.Errorf("format %v: the payload has changed: %v", format, err)
+		}
+	}
+}

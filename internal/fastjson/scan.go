@@ -1,5 +1,6 @@
 // Package fastjson encodes and decodes JSON one value at a time, without reflection. It is for
 // records that are read and written so often that encoding/json would dominate the CPU time.
+// It also measures and indents JSON text without decoding it.
 package fastjson
 
 import (

@@ -24,6 +24,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
 func getCommand(env *cmdutil.Env) *cli.Command {
@@ -243,8 +244,8 @@ func payloadRows(w io.Writer, payload core.Payload) {
 		text.Write(data)
 	case len(data) <= oneLine:
 		text.Write(output.ReadableJSON(data))
-	case json.Indent(&text, output.ReadableJSON(data), "", "  ") != nil:
-		text.Write(data)
+	default:
+		text.Write(fastjson.Indent(output.ReadableJSON(data)))
 	}
 	output.TextRows(w, "payload", strings.TrimRight(text.String(), "\r\n"))
 }

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
 // Values of --output.
@@ -44,11 +45,7 @@ func Encode(v any, format string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var indented bytes.Buffer
-	if err := json.Indent(&indented, compact, "", "  "); err != nil {
-		return nil, fmt.Errorf("encode the output: %w", err)
-	}
-	data := append(indented.Bytes(), '\n')
+	data := append(fastjson.Indent(compact), '\n')
 	if format == FormatYAML {
 		if data, err = ToYAML(data); err != nil {
 			return nil, fmt.Errorf("encode the output: %w", err)
@@ -117,7 +114,7 @@ func ToYAML(data []byte) ([]byte, error) {
 	if err := yaml.Unmarshal(data, &doc); err != nil {
 		return nil, fmt.Errorf("parse JSON: %w", err)
 	}
-	useBlockStyle(&doc)
+	useBlockStyle(&doc, 0)
 	var out bytes.Buffer
 	enc := yaml.NewEncoder(&out)
 	enc.SetIndent(2)
@@ -128,12 +125,15 @@ func ToYAML(data []byte) ([]byte, error) {
 }
 
 // useBlockStyle clears the flow and quoting styles that were parsed from JSON. The encoder adds
-// quotes where they are needed. Empty lists and maps keep the flow style.
-func useBlockStyle(n *yaml.Node) {
+// quotes where they are needed. Empty or deeply nested lists and maps keep the flow style.
+func useBlockStyle(n *yaml.Node, depth int) {
+	if depth > fastjson.MaxIndented {
+		return
+	}
 	if n.Kind == yaml.ScalarNode || len(n.Content) > 0 {
 		n.Style = 0
 	}
 	for _, child := range n.Content {
-		useBlockStyle(child)
+		useBlockStyle(child, depth+1)
 	}
 }

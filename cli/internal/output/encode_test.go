@@ -46,3 +46,22 @@ func TestYAMLMatchesJSON(t *testing.T) {
 		t.Errorf("still looks like JSON: %s", text)
 	}
 }
+
+func TestDeepValuesAreNotIndented(t *testing.T) {
+	t.Parallel()
+	deep := json.RawMessage(strings.Repeat(`[{"a":`, 4900) + `"x, y"` + strings.Repeat("}]", 4900))
+	var want any
+	if err := json.Unmarshal(deep, &want); err != nil {
+		t.Fatal(err)
+	}
+	for format, unmarshal := range map[string]func([]byte, any) error{FormatJSON: json.Unmarshal, FormatYAML: yaml.Unmarshal} {
+		text, err := Encode(deep, format)
+		if err != nil || len(text) > 2*len(deep) {
+			t.Fatalf("%s: got %d bytes for %d: %v", format, len(text), len(deep), err)
+		}
+		var got any
+		if err := unmarshal(text, &got); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: the value has changed: %v", format, err)
+		}
+	}
+}

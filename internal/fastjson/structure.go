@@ -1,0 +1,52 @@
+package fastjson
+
+import "iter"
+
+// punctuation yields the offset of each bracket, comma and colon outside the strings of valid JSON,
+// with the number of lists and objects that contain it. A list or object contains its own brackets.
+func punctuation(data []byte) iter.Seq2[int, int] {
+	return func(yield func(offset, depth int) bool) {
+		depth, more := 0, true
+		for i := 0; i < len(data) && more; i++ {
+			switch data[i] {
+			case '"':
+				for i++; i < len(data) && data[i] != '"'; i++ {
+					if data[i] == '\\' {
+						i++
+					}
+				}
+			case '[', '{':
+				depth++
+				more = yield(i, depth)
+			case ']', '}':
+				more = yield(i, depth)
+				depth--
+			case ',', ':':
+				more = yield(i, depth)
+			}
+		}
+	}
+}
+
+// Depth returns the number of levels of nesting in valid JSON.
+func Depth(data []byte) int {
+	deepest := 0
+	for _, depth := range punctuation(data) {
+		deepest = max(deepest, depth)
+	}
+	return deepest
+}
+
+// Keys yields the quoted keys of a valid JSON object, including duplicates. A key may be surrounded
+// by white space.
+func Keys(object []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		start := 0
+		for i, depth := range punctuation(object) {
+			if depth == 1 && object[i] == ':' && !yield(object[start:i]) {
+				return
+			}
+			start = i + 1
+		}
+	}
+}
