@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/fastjson"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -48,7 +49,7 @@ func (a *definitionResponse) location() (int, string) {
 
 // definition parses a job using the job file parser, so that every error names its field.
 func definition(data []byte) (*core.Job, error) {
-	file, err := jobfile.Read("body.json", bytes.NewReader(data))
+	file, err := jobfile.Read("body.json", bytes.NewReader(wrapDeepPayload(data)))
 	switch {
 	case err != nil:
 		return nil, err
@@ -60,6 +61,21 @@ func definition(data []byte) (*core.Job, error) {
 		return nil, &core.FieldError{Field: "paused", Problem: "this field is not part of a job definition", Remedy: `to pause the job, send "PUT /api/v1/jobs/{id}/pause"`}
 	}
 	return &file.Jobs[0], nil
+}
+
+// wrapDeepPayload encodes the payload in a job definition as base64 if it is deeply nested. A stored
+// payload may have more levels than the job file parser accepts.
+func wrapDeepPayload(data []byte) []byte {
+	const deep = 400 // below the parser's limit
+	var job struct {
+		Payload json.RawMessage `json:"payload"`
+	}
+	var compact bytes.Buffer
+	if fastjson.Depth(data) <= deep || json.Unmarshal(data, &job) != nil || json.Compact(&compact, job.Payload) != nil || fastjson.Depth(job.Payload) < deep {
+		return data
+	}
+	wrapped, _ := json.Marshal(map[string][]byte{"$base64": compact.Bytes()}) //nolint:errchkjson // bytes always encode
+	return bytes.Replace(data, job.Payload, wrapped, 1)
 }
 
 // put creates a job or replaces its definition. With "If-None-Match: *" it only creates. With
@@ -161,15 +177,7 @@ func (q *request) patch() (any, error) {
 		if err := unchanged(q.Header.Get("If-Match"), j); err != nil {
 			return err
 		}
-		old, err := json.Marshal(*j)
-		if err != nil {
-			return fmt.Errorf("job %s: %w", j.ID, err)
-		}
-		merged, err := merge(old, data)
-		if err != nil {
-			return err
-		}
-		now, err := definition(merged)
+		now, err := patched(j, data)
 		if err != nil {
 			return err
 		}
@@ -188,6 +196,30 @@ func (q *request) patch() (any, error) {
 		return err
 	})
 	return a, err
+}
+
+// patched returns a copy of j with a patch applied. The stored payload bypasses the job file parser,
+// which rejects some valid payloads, such as those with duplicate keys.
+func patched(j *core.Job, patch []byte) (*core.Job, error) {
+	bare := *j
+	bare.Payload = core.Payload{}
+	old, err := json.Marshal(bare)
+	if err != nil {
+		return nil, fmt.Errorf("job %s: %w", j.ID, err)
+	}
+	merged, err := merge(old, patch)
+	if err != nil {
+		return nil, err
+	}
+	now, err := definition(merged)
+	if err != nil {
+		return nil, err
+	}
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(patch, &fields) == nil && fields["payload"] == nil {
+		now.Payload = j.Payload
+	}
+	return now, nil
 }
 
 // merge applies a JSON merge patch. Numbers keep their exact text. The payload is replaced as a

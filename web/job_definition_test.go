@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -35,5 +36,32 @@ func TestResponseDescribesTheStoredDefinition(t *testing.T) {
 		if body := w.Body.String(); w.Code != http.StatusOK || !strings.Contains(body, `"ignored"`) || strings.Contains(body, `"created"`) {
 			t.Errorf("an expired one-off job: %d %s", w.Code, body)
 		}
+	})
+}
+
+func TestEveryStoredPayloadIsEditable(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
+		wantPayload := func(want string) {
+			t.Helper()
+			if j, err := b.s.Job(t.Context(), "a"); err != nil || string(j.Payload.Bytes()) != want {
+				t.Errorf("got the payload %.40s, want %.40s: %v", j.Payload.Bytes(), want, err)
+			}
+		}
+		for _, payload := range []string{nested(600), nested(9990), `{"a":1,"a":2}`, "text"} {
+			j := hourly("a", "x")
+			j.Payload = core.Bytes([]byte(payload))
+			b.put(j)
+			b.want(http.StatusOK, `"changed":["priority"]`, "PATCH", "jobs/a", `{"priority":1}`)
+			wantPayload(payload)
+		}
+		b.want(http.StatusOK, "", "PUT", "jobs/a", `{"schedule":"manual","payload":`+nested(9900)+`}`)
+		wantPayload(nested(9900))
+		b.want(http.StatusOK, "", "PATCH", "jobs/a", `{"payload": `+nested(600)+`}`)
+		wantPayload(nested(600))
+		b.want(http.StatusOK, "", "PATCH", "jobs/a", `{"payload":null}`)
+		wantPayload("")
 	})
 }
