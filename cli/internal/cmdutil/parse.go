@@ -15,13 +15,22 @@ func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	return ParseTimeIn(flag, text, now, nil)
 }
 
-// TimeFlag returns the time in a flag, or the zero time if the flag is absent. An empty value is a
-// mistake, such as an unset shell variable, and must not mean "never" or "now".
+// TimeFlag returns the time in a flag, or the zero time if the flag is absent. It rejects an
+// empty value.
 func TimeFlag(c *cli.Context, flag string) (time.Time, error) {
-	if c.IsSet(flag) && c.String(flag) == "" {
-		return time.Time{}, Usagef("--%s is empty; give a time such as +2h, or omit the flag", flag)
+	if err := RejectEmptyTime(c, flag); err != nil {
+		return time.Time{}, err
 	}
 	return ParseTime(flag, c.String(flag), time.Now())
+}
+
+// RejectEmptyTime returns a usage error if a time flag is set but empty. An empty value is a mistake,
+// such as an unset shell variable, and must not mean "never" or "now".
+func RejectEmptyTime(c *cli.Context, flag string) error {
+	if c.IsSet(flag) && c.String(flag) == "" {
+		return Usagef("--%s is empty; give a time such as +2h, or omit the flag", flag)
+	}
+	return nil
 }
 
 // ParseTimeIn is like [ParseTime], but uses zone if text has no time zone.

@@ -78,6 +78,9 @@ func noZone(c *cli.Context) error {
 // jobTime parses a time flag. A time without a zone is interpreted in the zone of --tz, or else in
 // the zone of the job's cron schedule.
 func jobTime(c *cli.Context, job *core.Job, flag string, now time.Time) (time.Time, error) {
+	if err := cmdutil.RejectEmptyTime(c, flag); err != nil {
+		return time.Time{}, err
+	}
 	_, name, _ := cronOf(job.Schedule)
 	if c.IsSet("tz") {
 		name = c.String("tz")
@@ -119,7 +122,11 @@ func defineBounds(c *cli.Context, job *core.Job, now time.Time) error {
 	setIfGiven(c, "days-off", nonEmptyValues(c), &job.DaysOff)
 	var errs []error
 	for name, field := range map[string]*time.Time{"not-before": &job.NotBefore, "not-after": &job.NotAfter} {
-		if c.IsSet(name) {
+		switch {
+		case !c.IsSet(name):
+		case c.String(name) == "" && c.Command.Name == "update": // an empty value removes the bound
+			*field = time.Time{}
+		default:
 			t, err := jobTime(c, job, name, now)
 			errs, *field = append(errs, err), t
 		}

@@ -34,7 +34,9 @@ func runTransfer(env *cmdutil.Env, c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		name = args[0]
+		if name = args[0]; name == "" {
+			return cmdutil.Usagef("the MEMBER argument is empty; name a member, or omit the argument to let the leader choose")
+		}
 	}
 	return withCluster(env, c, func(ctx context.Context, r Cluster) error {
 		before, err := r.Status(ctx)
