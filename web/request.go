@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
 // A request is an API request that has passed authentication. Its context expires after
@@ -129,10 +128,7 @@ func (q *request) decode(v any) error {
 	if err != nil {
 		return err
 	}
-	if err := decode(data, v); err != nil {
-		return err
-	}
-	return checkTimes(data, v)
+	return decode(data, v)
 }
 
 func isObject(data []byte) error {
@@ -178,20 +174,15 @@ func unknownField(name string) error {
 const maxUnknownFields = 100
 
 // checkFields rejects the members of a JSON object that the struct type t does not have. The
-// function decode cannot do that for a type that has its own UnmarshalJSON method. It also rejects
-// duplicate keys.
+// function decode cannot do that for a type that has its own UnmarshalJSON method.
 func checkFields(data []byte, t reflect.Type, prefix string) error {
 	var all map[string]json.RawMessage
 	_ = json.Unmarshal(data, &all) // decode reports a value that is not an object
-	errs := []error{checkDuplicates(data, len(all), prefix)}
+	var errs []error
 	for _, f := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		switch value := all[name]; {
-		case value == nil:
-		case f.Type == reflect.TypeFor[core.Retry]():
-			errs = append(errs, checkFields(value, f.Type, prefix+name+"."))
-		case f.Type.Kind() == reflect.Map:
-			errs = append(errs, checkDuplicates(value, 0, prefix+name+"."))
+		if f.Type == reflect.TypeFor[core.Retry]() {
+			errs = append(errs, checkFields(all[name], f.Type, prefix+name+"."))
 		}
 		delete(all, name)
 	}
@@ -200,28 +191,6 @@ func checkFields(data []byte, t reflect.Type, prefix string) error {
 		errs = append(errs, unknownField(prefix+name))
 	}
 	return errors.Join(errs...)
-}
-
-// checkDuplicates rejects a JSON object that repeats a key. If the object is known to have a number of
-// distinct keys, counting the keys avoids decoding them.
-func checkDuplicates(object []byte, distinct int, prefix string) error {
-	count := 0
-	for range fastjson.Keys(object) {
-		count++
-	}
-	if count <= max(distinct, 1) {
-		return nil
-	}
-	seen := map[string]bool{}
-	for quoted := range fastjson.Keys(object) {
-		var name string
-		_ = json.Unmarshal(quoted, &name) // the body is valid JSON
-		if seen[name] {
-			return &core.FieldError{Field: prefix + name, Problem: "this key appears more than once", Remedy: "remove the duplicate"}
-		}
-		seen[name] = true
-	}
-	return nil
 }
 
 // actor returns the name to record in the job's audit entries. It is the user's name or, if that is

@@ -20,26 +20,10 @@ func checkTimes(data []byte, v any) error {
 		}
 		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		for name, value := range all {
-			if !strings.EqualFold(name, field) { // package json also ignores case
-				continue
-			}
-			if err := checkTime(field, value); err != nil {
-				return err
+			if strings.EqualFold(name, field) && json.Unmarshal(value, new(time.Time)) != nil { // package json also ignores case
+				return invalidTimestamp(field, string(value))
 			}
 		}
-	}
-	return nil
-}
-
-// checkTime validates one timestamp. It rejects the zero time as an end time, because the scheduler
-// would treat that past time as "never".
-func checkTime(field string, value json.RawMessage) error {
-	var t *time.Time
-	switch err := json.Unmarshal(value, &t); {
-	case err != nil:
-		return invalidTimestamp(field, string(value))
-	case t != nil && t.IsZero() && (field == "until" || field == "expires"):
-		return &core.FieldError{Field: field, Problem: string(value) + " is in the past", Remedy: "use a future time, or omit the field"}
 	}
 	return nil
 }

@@ -13,9 +13,8 @@ func TestTimestampsInBodies(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "x"))
 		for value, problem := range map[string]string{
-			`""`:                     `\"\" is not a valid timestamp`,
-			`5`:                      `5 is not a valid timestamp`,
-			`"0001-01-01T00:00:00Z"`: `\"0001-01-01T00:00:00Z\" is in the past`,
+			`""`: `\"\" is not a valid timestamp`,
+			`5`:  `5 is not a valid timestamp`,
 		} {
 			b.want(http.StatusUnprocessableEntity, "expires: "+problem, "POST", "tokens", `{"name":"z","role":"viewer","Expires":`+value+`}`)
 			b.want(http.StatusUnprocessableEntity, "until: "+problem, "PUT", "maintenance/hold", `{"reason":"x","until":`+value+`}`)
@@ -23,6 +22,8 @@ func TestTimestampsInBodies(t *testing.T) {
 		}
 		b.want(http.StatusUnprocessableEntity, `at: \"\" is not`, "POST", "tasks", `{"handler":"x","at":""}`)
 		b.want(http.StatusCreated, "", "POST", "tasks", `{"handler":"x","at":"0001-01-01T00:00:00Z"}`)
-		b.want(http.StatusOK, "", "PUT", "maintenance/hold", `{"reason":"x","until":null,"since":"0001-01-01T00:00:00Z"}`)
+		for _, noEnd := range []string{`null`, `"0001-01-01T00:00:00Z"`} { // a Go client sends the zero time for an unset field
+			b.want(http.StatusOK, "", "PUT", "maintenance/hold", `{"reason":"x","until":`+noEnd+`}`)
+		}
 	})
 }

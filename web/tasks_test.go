@@ -284,18 +284,3 @@ func TestPunctuationInIDs(t *testing.T) {
 		b.want(204, "", "DELETE", job, "")
 	})
 }
-
-func TestEnqueueRejectsDuplicateKeys(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{})
-		for field, members := range map[string]string{
-			"at_most_once": `"at_most_once":true, "\u0061t_most_once" :false`,
-			"retry.max":    `"retry":{"max":1,"max":2}`,
-			"labels.a":     `"labels":{"a":"1","a":"2"}`,
-		} {
-			b.want(http.StatusUnprocessableEntity, field+": this key appears more than once", "POST", "tasks", `{"handler":"x",`+members+`}`)
-		}
-		b.want(http.StatusCreated, "", "POST", "tasks", `{"handler":"x","labels":{"a":"b","b":"a:"},"payload":{"handler":1,"handler":2}}`)
-	})
-}

@@ -36,17 +36,3 @@ func Depth(data []byte) int {
 	}
 	return deepest
 }
-
-// Keys yields the quoted keys of a valid JSON object, including duplicates. A key may be surrounded
-// by white space.
-func Keys(object []byte) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		start := 0
-		for i, depth := range punctuation(object) {
-			if depth == 1 && object[i] == ':' && !yield(object[start:i]) {
-				return
-			}
-			start = i + 1
-		}
-	}
-}

@@ -124,7 +124,7 @@ func defineBounds(c *cli.Context, job *core.Job, now time.Time) error {
 	for name, field := range map[string]*time.Time{"not-before": &job.NotBefore, "not-after": &job.NotAfter} {
 		switch {
 		case !c.IsSet(name):
-		case c.String(name) == "" && c.Command.Name == "update": // an empty value removes the bound
+		case c.String(name) == "": // an empty value removes the bound
 			*field = time.Time{}
 		default:
 			t, err := jobTime(c, job, name, now)

@@ -34,9 +34,7 @@ func runTransfer(env *cmdutil.Env, c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		if name = args[0]; name == "" {
-			return cmdutil.Usagef("the MEMBER argument is empty; name a member, or omit the argument to let the leader choose")
-		}
+		name = args[0]
 	}
 	return withCluster(env, c, func(ctx context.Context, r Cluster) error {
 		before, err := r.Status(ctx)
