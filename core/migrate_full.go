@@ -75,7 +75,8 @@ func (m *migrator) stopAtFullTarget(ctx context.Context, full error) error {
 			full = errors.Join(full, fmt.Errorf("take back the jobs that did not arrive: %w", err))
 		}
 	}
-	return fmt.Errorf("%w\nthe target is full, so the jobs that have moved may not run; %s, or move back by swapping the source and the target, which needs no free space", full, again)
+	return fmt.Errorf("%w\nthe target is full, so the jobs that have moved may not run; "+
+		"%s, or move back by swapping the source and the target, which needs no free space", full, again)
 }
 
 // recall winds up a move whose target is full. It unseals the records that have not arrived instead of

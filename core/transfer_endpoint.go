@@ -282,7 +282,8 @@ func (e *endpoint) startMove(ctx context.Context, old micros, next *move) error 
 			return nil, errSuperseded
 		}
 		if mv.evacuating() && next.PeerFull != mv.PeerFull { // the records in escrow would be lost
-			return nil, fmt.Errorf("%w: the backend is taking its jobs back from %s, which was full; finish that migration first, or use belfry migrate --abandon if that backend is lost", ErrRefused, mv.Peer)
+			return nil, fmt.Errorf("%w: the backend is taking its jobs back from %s, which was full; "+
+				"finish that migration first, or use belfry migrate --abandon if that backend is lost", ErrRefused, mv.Peer)
 		}
 		return next, nil
 	})

@@ -15,6 +15,7 @@ import (
 // TestMatrixIsComplete fails if the table, its fixtures and the stored data have drifted apart. A new kind
 // of record or a new field of a job's state needs a row in the table, and a fixture for that row.
 func TestMatrixIsComplete(t *testing.T) {
+	t.Parallel()
 	var rows, keys []string
 	fields := []string{"Format", "Epoch", "Holder", "Transit", "extra"} // every operation rewrites or passes through these
 	for row, f := range recordFixtures() {

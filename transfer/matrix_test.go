@@ -195,6 +195,7 @@ func (r *trial) checkWork(work waitingWork, cell string) error {
 // TestMatrix gives one site all kinds of records and of waiting work, carries out an operation, and
 // checks each cell in the operation's column.
 func TestMatrix(t *testing.T) {
+	t.Parallel()
 	matrix := readMatrix(t)
 	for _, op := range operations() {
 		t.Run(op.column+" "+op.name, func(t *testing.T) {
