@@ -120,6 +120,7 @@ func rules() []rule {
 		{dir: "internal/testutil/powerloss", own: []string{"internal/testutil/proctest"}, external: []string{"golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/timing", harness: true},
 		{dir: "internal/testutil/waitfor", harness: true},
+		{dir: "internal/testutil/quota", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/etcdtest", external: []string{etcd, zap}, harness: true},
 		{

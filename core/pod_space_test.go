@@ -3,47 +3,21 @@ package core_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/quota"
 )
 
-// A quotaStore accepts only deletions while it is full, as etcd does.
-type quotaStore struct {
-	*memory.Store
+// A reportingStore reports that its space is low while it is full.
+type reportingStore struct{ *quota.Store }
 
-	full *atomic.Bool
-}
-
-func (q quotaStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if q.full.Load() && slices.ContainsFunc(ops, func(op core.Op) bool { return !op.Delete }) {
-		return core.Applied{}, core.ErrFull
-	}
-	return q.Store.Apply(ctx, ops)
-}
-
-func (q quotaStore) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if q.full.Load() {
-		return core.Session{}, core.ErrFull
-	}
-	return q.Store.OpenSession(ctx, s)
-}
-
-func (q quotaStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if q.full.Load() {
-		return core.Session{}, core.ErrFull
-	}
-	return q.Store.RenewSession(ctx, s)
-}
-
-func (q quotaStore) Space(context.Context) (core.Space, error) {
-	return core.Space{Used: 9 << 20, Limit: 10 << 20, Low: q.full.Load()}, nil
+func (s reportingStore) Space(context.Context) (core.Space, error) {
+	return core.Space{Used: 9 << 20, Limit: 10 << 20, Low: s.Full.Load()}, nil
 }
 
 // withQuota runs a test with two pods on a store that the test can fill. The job "slow" takes an
@@ -55,7 +29,8 @@ func withQuota(t *testing.T, test func(c *cluster, full *atomic.Bool)) {
 		defer c.stopAll()
 		var full atomic.Bool
 		for _, name := range []string{"a", "b"} {
-			c.startWith(quotaStore{c.store.Connect(), &full}, core.Options{Name: name}, func(_ context.Context, run core.Run) error {
+			store := reportingStore{&quota.Store{Store: c.store.Connect(), Full: &full}}
+			c.startWith(store, core.Options{Name: name}, func(_ context.Context, run core.Run) error {
 				if run.Job == "slow" {
 					time.Sleep(time.Hour)
 				}

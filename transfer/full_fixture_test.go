@@ -11,50 +11,9 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
 )
-
-// A quotaStore accepts only deletions while it is full, as etcd does. With smallWrites it rejects only new
-// definitions, as Redis 7 does.
-type quotaStore struct {
-	core.Store
-
-	smallWrites bool
-	full        atomic.Bool
-}
-
-func (q *quotaStore) rejectsAll() bool { return q.full.Load() && !q.smallWrites }
-
-func (q *quotaStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	needsSpace := func(op core.Op) bool {
-		return !op.Delete && (!q.smallWrites || op.Old.Version == 0 && len(op.New.Spec) > 0)
-	}
-	if q.full.Load() && slices.ContainsFunc(ops, needsSpace) {
-		return core.Applied{}, core.ErrFull
-	}
-	return q.Store.Apply(ctx, ops)
-}
-
-func (q *quotaStore) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if q.rejectsAll() {
-		return core.Session{}, core.ErrFull
-	}
-	return q.Store.OpenSession(ctx, s)
-}
-
-func (q *quotaStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if q.rejectsAll() {
-		return core.Session{}, core.ErrFull
-	}
-	return q.Store.RenewSession(ctx, s)
-}
-
-func (q *quotaStore) EndSession(ctx context.Context, id string, beat uint64) error {
-	if q.rejectsAll() {
-		return core.ErrFull
-	}
-	return q.Store.EndSession(ctx, id, beat)
-}
 
 // A countedStore calls before with the number of each write, starting at 1.
 type countedStore struct {
@@ -77,7 +36,7 @@ func (s countedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, e
 type fullTarget struct {
 	t        *testing.T
 	old, new *site
-	quota    *quotaStore
+	quota    *quota.Store
 
 	once      []string // jobs that must run exactly once
 	lockToken uint64   // the highest that was issued
@@ -89,7 +48,8 @@ const lastDue = 50 * time.Second
 func newFullTarget(t *testing.T, smallWrites bool) *fullTarget {
 	t.Helper()
 	store := memory.New()
-	f := &fullTarget{t: t, quota: &quotaStore{Store: store, smallWrites: smallWrites}}
+	f := &fullTarget{t: t, quota: quota.New(store)}
+	f.quota.SmallWrites = smallWrites
 	f.old, f.new = newSite(t, core.Options{}).start(), newSiteBehind(t, store, f.quota, core.Options{Standby: true}).start()
 	f.addJobs()
 	f.addSharedRecords()
@@ -159,7 +119,7 @@ func (f *fullTarget) migrate(to *site, fillAt, killAt int64) error {
 	fill := func(n int64) error {
 		if n == fillAt {
 			<-time.After(13 * time.Millisecond) // a run that has just started records its outcome; see TestRunsInAFullTarget
-			f.quota.full.Store(true)
+			f.quota.Full.Store(true)
 		}
 		return nil
 	}
@@ -193,7 +153,7 @@ func (f *fullTarget) wantAllIn(s *site) {
 		return len(s.runs)
 	}
 	before, ticks := runsOf(other), len(s.ran("tick"))
-	f.quota.full.Store(false)
+	f.quota.Full.Store(false)
 	<-time.After(lastDue + 10*time.Second)
 	if runsOf(other) != before || len(s.ran("tick")) < ticks+5 {
 		t.Errorf("%d runs in the backend that the jobs have left, and %d ticks in the other", runsOf(other)-before, len(s.ran("tick"))-ticks)

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -50,7 +51,7 @@ func (f *fullTarget) fillLate() {
 	defer cancel()
 	_, err := transfer.Migrate(ctx, f.old.store, f.quota, core.MigrateOptions{AllowUnserved: true})
 	wantError(f.t, err, context.DeadlineExceeded, "")
-	f.quota.full.Store(true)
+	f.quota.Full.Store(true)
 }
 
 func TestMoveBackFromAFullTarget(t *testing.T) {
@@ -59,12 +60,12 @@ func TestMoveBackFromAFullTarget(t *testing.T) {
 			eachWrite(t, func(t *testing.T, n int64) bool {
 				f := newFullTarget(t, smallWrites)
 				unfinished := f.fillAt(n)
-				reached := f.quota.full.Load()
+				reached := f.quota.Full.Load()
 				if unfinished {
 					must(t, f.migrate(f.old, 0, 0))
 					f.wantAllIn(f.old)
 				}
-				f.quota.full.Store(false)
+				f.quota.Full.Store(false)
 				must(t, f.migrate(f.new, 0, 0))
 				f.wantAllIn(f.new)
 				return reached
@@ -77,7 +78,7 @@ func TestResumeOnceTheTargetHasRoom(t *testing.T) {
 	eachWrite(t, func(t *testing.T, n int64) bool {
 		f := newFullTarget(t, false)
 		f.fillAt(n)
-		reached := f.quota.full.Swap(false)
+		reached := f.quota.Full.Swap(false)
 		must(t, f.migrate(f.new, 0, 0))
 		f.wantAllIn(f.new)
 		return reached
@@ -88,9 +89,9 @@ func TestTargetFillsDuringTheMoveBack(t *testing.T) {
 	eachWrite(t, func(t *testing.T, n int64) bool {
 		f := newFullTarget(t, false)
 		f.fillLate()
-		f.quota.full.Store(false)
+		f.quota.Full.Store(false)
 		must(t, f.migrate(f.old, n, 0))
-		reached := f.quota.full.Load()
+		reached := f.quota.Full.Load()
 		f.wantAllIn(f.old)
 		must(t, f.migrate(f.new, 0, 0))
 		return reached
@@ -115,7 +116,7 @@ func (f *fullTarget) interruptMoveBack(killAt int64, room bool) (killed bool) {
 		must(f.t, err)
 	}
 	if room {
-		f.quota.full.Store(false)
+		f.quota.Full.Store(false)
 		<-time.After(lastDue + 70*time.Second)
 	}
 	must(f.t, f.migrate(f.old, 0, 0))
@@ -146,7 +147,7 @@ func TestRelease_InterruptedMoveBackFromAFullTarget(t *testing.T) {
 					eachWrite(t, func(t *testing.T, killAt int64) bool {
 						f := newFullTarget(t, smallWrites)
 						unfinished := f.fillAt(fillAt)
-						reached = reached || f.quota.full.Load()
+						reached = reached || f.quota.Full.Load()
 						return unfinished && f.interruptMoveBack(killAt, room)
 					})
 				})
@@ -228,10 +229,11 @@ func TestArrivedJobCannotBeDeletedFromAFullTarget(t *testing.T) {
 // The jobs that the target rejects keep running in the source, without a move back.
 func TestRejectedJobsStayInTheSource(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		a, quota := newSite(t, core.Options{}).start(), &quotaStore{Store: memory.New(), smallWrites: true}
+		a, target := newSite(t, core.Options{}).start(), quota.New(memory.New())
+		target.SmallWrites = true
 		a.put(job("tick", core.Every(time.Second), ""))
-		quota.full.Store(true)
-		_, err := transfer.Migrate(t.Context(), a.store, quota, core.MigrateOptions{AllowUnserved: true})
+		target.Full.Store(true)
+		_, err := transfer.Migrate(t.Context(), a.store, target, core.MigrateOptions{AllowUnserved: true})
 		wantError(t, err, core.ErrFull, "")
 		time.Sleep(10*time.Second + 250*time.Millisecond)
 		if runs := a.ran("tick"); time.Since(runs[len(runs)-1].Fire) > time.Second || a.job("tick").Counts.SkippedMisfire > 0 {
@@ -248,9 +250,9 @@ func TestMoveBackFromAFullTargetKeepsEverything(t *testing.T) {
 		want := b.contents()
 		p := pair{a, b}
 		p.migrate(1, 3, 0, nil) // the start is recorded in both backends
-		quota := &quotaStore{Store: b.store}
-		quota.full.Store(true)
-		plan, err := transfer.Migrate(t.Context(), quota, a.store, core.MigrateOptions{AllowUnserved: true})
+		source := quota.New(b.store)
+		source.Full.Store(true)
+		plan, err := transfer.Migrate(t.Context(), source, a.store, core.MigrateOptions{AllowUnserved: true})
 		must(t, err)
 		wantSame(t, a.contents(), want)
 		if !strings.Contains(fmt.Sprint(plan.Warnings), "the source is full") {
@@ -265,7 +267,7 @@ func TestFinishedMigrationNeedsRoomToMoveBack(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := newFullTarget(t, false)
 		must(t, f.migrate(f.new, 0, 0))
-		f.quota.full.Store(true)
+		f.quota.Full.Store(true)
 		wantError(t, f.migrate(f.old, 0, 0), core.ErrFull, "free space in the source")
 		f.new.stop()
 		if n, err := f.old.AbandonMigration(t.Context()); n == 0 || err != nil {

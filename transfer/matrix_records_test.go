@@ -209,7 +209,8 @@ func opaque(keys ...string) func(*site) func(*site) bool {
 }
 
 func createMaintenance(origin *site) func(*site) bool {
-	ctx, retired := origin.t.Context(), newSiteOn(origin.t, origin.store, core.Options{Name: "retired", Queues: []string{"held"}}).start()
+	ctx := origin.t.Context()
+	retired := newSiteBehind(origin.t, origin.store, origin.store, core.Options{Name: "retired", Queues: []string{"held"}}).start()
 	must(origin.t, errors.Join(origin.Hold(ctx, core.Hold{Queue: "held", Reason: "upgrade"}), origin.Cordon(ctx, "retired", "")))
 	retired.stop()
 	return func(s *site) bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -136,9 +137,9 @@ func reverseAfter(writes int) func(origin, other *site) *site {
 // reverseFromFull moves back from a backend that accepts only deletions from the migrator.
 func reverseFromFull(origin, other *site) *site {
 	migratePartly(origin, other, 12)
-	quota := &quotaStore{Store: other.store}
-	quota.full.Store(true)
-	_, err := transfer.Migrate(origin.t.Context(), quota, origin.store, core.MigrateOptions{AllowUnserved: true})
+	source := quota.New(other.store)
+	source.Full.Store(true)
+	_, err := transfer.Migrate(origin.t.Context(), source, origin.store, core.MigrateOptions{AllowUnserved: true})
 	must(origin.t, err)
 	return origin
 }

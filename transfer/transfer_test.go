@@ -34,12 +34,7 @@ const slowRun = 70 * time.Second
 
 func newSite(t *testing.T, o core.Options) *site {
 	t.Helper()
-	return newSiteOn(t, memory.New(), o)
-}
-
-// newSiteOn returns a site that uses an existing store.
-func newSiteOn(t *testing.T, store *memory.Store, o core.Options) *site {
-	t.Helper()
+	store := memory.New()
 	return newSiteBehind(t, store, store, o)
 }
 

@@ -52,41 +52,6 @@ type conn struct {
 	proc *process
 }
 
-// A quotaStore accepts only reads and deletions while it is full, as etcd does.
-type quotaStore struct {
-	core.Store
-
-	full *atomic.Bool
-}
-
-func (q quotaStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if q.full.Load() && slices.ContainsFunc(ops, func(op core.Op) bool { return !op.Delete }) {
-		return core.Applied{}, core.ErrFull
-	}
-	return q.Store.Apply(ctx, ops)
-}
-
-func (q quotaStore) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if q.full.Load() {
-		return core.Session{}, core.ErrFull
-	}
-	return q.Store.OpenSession(ctx, s)
-}
-
-func (q quotaStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if q.full.Load() {
-		return core.Session{}, core.ErrFull
-	}
-	return q.Store.RenewSession(ctx, s)
-}
-
-func (q quotaStore) EndSession(ctx context.Context, id string, beat uint64) error {
-	if q.full.Load() {
-		return core.ErrFull
-	}
-	return q.Store.EndSession(ctx, id, beat)
-}
-
 var errReset = errors.New("connection reset")
 
 func (c *conn) travel() {
