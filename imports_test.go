@@ -78,7 +78,7 @@ func rules() []rule {
 		{dir: "archive", own: []string{"core", fsync}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
-		{dir: "internal/remote", own: []string{"archive", "core", explain}},
+		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain}},
 		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext}, external: []string{yaml, "github.com/wneessen/go-mail"},

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+
+	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
 // A Payload is the argument that a job passes to its handler. The scheduler stores it as opaque
@@ -117,8 +119,7 @@ func embeddable(b []byte) bool {
 	if bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) <= maxEmbeddedDepth {
 		return true // avoids parsing most payloads twice
 	}
-	const around = 10_000 - maxEmbeddedDepth
-	return json.Valid(slices.Concat(bytes.Repeat([]byte("["), around), b, bytes.Repeat([]byte("]"), around)))
+	return fastjson.Depth(b) <= maxEmbeddedDepth
 }
 
 // isBase64Object reports whether b is an object whose only key is base64Key.

@@ -16,7 +16,7 @@ func Indent(data []byte) []byte {
 	margin := "\n" + strings.Repeat("  ", MaxIndented)
 	start := 0
 	opened := 0 // depth of the previous character if it opens an indented value
-	for i, depth := range punctuation(data) {
+	for i, depth := range Punctuation(data) {
 		c, value := data[i], bytes.TrimSpace(data[start:i])
 		closes := c == ']' || c == '}'
 		empty := opened > 0 && closes && len(value) == 0

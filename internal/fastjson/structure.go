@@ -2,9 +2,10 @@ package fastjson
 
 import "iter"
 
-// punctuation yields the offset of each bracket, comma and colon outside the strings of valid JSON,
+// Punctuation yields the offset of each bracket, comma and colon outside the strings of JSON text,
 // with the number of lists and objects that contain it. A list or object contains its own brackets.
-func punctuation(data []byte) iter.Seq2[int, int] {
+// The text is not validated.
+func Punctuation(data []byte) iter.Seq2[int, int] {
 	return func(yield func(offset, depth int) bool) {
 		depth, more := 0, true
 		for i := 0; i < len(data) && more; i++ {
@@ -31,7 +32,7 @@ func punctuation(data []byte) iter.Seq2[int, int] {
 // Depth returns the number of levels of nesting in valid JSON.
 func Depth(data []byte) int {
 	deepest := 0
-	for _, depth := range punctuation(data) {
+	for _, depth := range Punctuation(data) {
 		deepest = max(deepest, depth)
 	}
 	return deepest

@@ -1,6 +1,9 @@
 package remote
 
-import "github.com/belfry-io/belfry/core"
+import (
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/fastjson"
+)
 
 // A short request can decode to a great deal of memory: each "{}," in a list of jobs becomes a map
 // and then a Job. These limits leave room for the largest request that [Client.PutAll] sends.
@@ -18,17 +21,12 @@ func errTooManyValues() error {
 
 // parsedSize estimates how much memory the JSON text needs once it is parsed into generic values.
 func parsedSize(text []byte) int {
-	size, quoted := 0, false
-	for i := 0; i < len(text); i++ {
-		switch b := text[i]; {
-		case b == '"':
-			quoted = !quoted
-		case quoted && b == '\\':
-			i++
-		case quoted:
-		case b == '{':
+	size := 0
+	for i := range fastjson.Punctuation(text) {
+		switch text[i] {
+		case '{':
 			size += objectBytes
-		case b == '[' || b == ',' || b == ':':
+		case '[', ',', ':':
 			size += valueBytes
 		}
 	}
