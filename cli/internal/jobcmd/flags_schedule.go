@@ -48,6 +48,9 @@ func defineSchedule(c *cli.Context, job *core.Job, now time.Time) error {
 		}
 		job.Schedule = core.Cron(c.String("cron"), zone)
 	case "at":
+		if err := cmdutil.RejectEmptyTime(c, "at"); err != nil {
+			return err
+		}
 		at, err := jobTime(c, job, "at", now)
 		if err != nil {
 			return err
@@ -78,9 +81,6 @@ func noZone(c *cli.Context) error {
 // jobTime parses a time flag. A time without a zone is interpreted in the zone of --tz, or else in
 // the zone of the job's cron schedule.
 func jobTime(c *cli.Context, job *core.Job, flag string, now time.Time) (time.Time, error) {
-	if err := cmdutil.RejectEmptyTime(c, flag); err != nil {
-		return time.Time{}, err
-	}
 	_, name, _ := cronOf(job.Schedule)
 	if c.IsSet("tz") {
 		name = c.String("tz")
@@ -122,11 +122,7 @@ func defineBounds(c *cli.Context, job *core.Job, now time.Time) error {
 	setIfGiven(c, "days-off", nonEmptyValues(c), &job.DaysOff)
 	var errs []error
 	for name, field := range map[string]*time.Time{"not-before": &job.NotBefore, "not-after": &job.NotAfter} {
-		switch {
-		case !c.IsSet(name):
-		case c.String(name) == "": // an empty value removes the bound
-			*field = time.Time{}
-		default:
+		if c.IsSet(name) {
 			t, err := jobTime(c, job, name, now)
 			errs, *field = append(errs, err), t
 		}
