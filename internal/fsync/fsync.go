@@ -17,13 +17,19 @@ import (
 // File flushes a file to disk, including data that was written through other handles.
 func File(name string) error { return flush(name, os.O_WRONLY) }
 
-// Dir flushes the entries of a directory to disk. It does nothing if the directory cannot be synced
-// at all: on Windows, without read permission, or on a file system that lacks the operation.
+// Dir flushes the entries of a directory to disk. It does nothing on Windows, which cannot sync a
+// directory.
 func Dir(name string) error {
 	if runtime.GOOS == "windows" {
 		return nil
 	}
-	err := flush(name, os.O_RDONLY)
+	return flush(name, os.O_RDONLY)
+}
+
+// DirIfPossible is like [Dir], for a directory that belfry does not own. It does nothing without read
+// permission, or on a file system that cannot sync the directory.
+func DirIfPossible(name string) error {
+	err := Dir(name)
 	for _, impossible := range []error{fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.EROFS} {
 		if errors.Is(err, impossible) {
 			return nil
@@ -40,7 +46,7 @@ func Parents(name string) error {
 	}
 	for name != filepath.Dir(name) {
 		name = filepath.Dir(name)
-		if err := Dir(name); err != nil {
+		if err := DirIfPossible(name); err != nil {
 			return err
 		}
 	}

@@ -46,7 +46,7 @@ func SaveFile(name string, write func(io.Writer) error) (size int64, err error) 
 		return 0, fmt.Errorf("save: %w", err)
 	}
 	renamed = true
-	if err := fsync.Dir(filepath.Dir(name)); err != nil {
+	if err := fsync.DirIfPossible(filepath.Dir(name)); err != nil {
 		return 0, fmt.Errorf("save %s: %w", name, err)
 	}
 	return info.Size(), nil
