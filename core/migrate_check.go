@@ -72,7 +72,8 @@ func (m *migrator) check(ctx context.Context, source, target *Scheduler) (err er
 	if m.old[1].evacuating() {
 		m.plan.Warnings = append(m.plan.Warnings, "an interrupted move back may have left jobs in transit; they move too, but are not counted")
 	}
-	if m.checkRoom(); len(m.plan.Problems) > 0 {
+	m.checkRoom()
+	if len(m.plan.Problems) > 0 {
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(m.plan.Problems, "\n"))
 	}
 	return nil

@@ -203,7 +203,8 @@ func (e *endpoint) takeEscrow(ctx context.Context, mv *move) (jobs int, err erro
 			}
 		}
 		n, err := r.receiveEscrowed(ctx, parcels)
-		if jobs += n; err == nil {
+		jobs += n
+		if err == nil {
 			_, err = e.deleteUnchanged(ctx, page)
 		}
 		if err != nil {

@@ -147,8 +147,10 @@ func (m *migrator) evacuateRecords(ctx context.Context, recs []Record) (left int
 		case strings.HasPrefix(key, groupPrefix):
 			reason, err = m.saveGroup(ctx, &recs[i])
 		case p.seal == nil || m.owes(p):
-			if reason = m.busy(p, m.from.now()); reason == "" {
-				parcels, movable[p] = append(parcels, p), recs[i]
+			reason = m.busy(p, m.from.now())
+			if reason == "" {
+				parcels = append(parcels, p)
+				movable[p] = recs[i]
 				continue
 			}
 		}

@@ -45,7 +45,8 @@ func (m *migrator) runDespiteFullStores(ctx context.Context) error {
 		if err := m.readMoves(ctx); err != nil {
 			return err
 		}
-		if action = m.chooseAction(); len(m.plan.Problems) > 0 {
+		action = m.chooseAction()
+		if len(m.plan.Problems) > 0 {
 			return errSuperseded
 		}
 	}

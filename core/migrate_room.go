@@ -98,7 +98,7 @@ func (m *migrator) checkRoom() {
 		return
 	}
 	free := max(0, space.Limit-space.Used)
-	sizes := fmt.Sprintf("it has %s free, and the jobs need at least %s", megabytes(free), megabytes(needed))
+	sizes := fmt.Sprintf("it has %s free, and the jobs need at least %s", mebibytes(free), mebibytes(needed))
 	switch {
 	case free <= needed:
 		m.plan.problemf("the target has too little space: %s; increase its capacity, or delete jobs and tasks that you do not need", sizes)
@@ -107,4 +107,4 @@ func (m *migrator) checkRoom() {
 	}
 }
 
-func megabytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+func mebibytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }

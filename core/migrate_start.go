@@ -22,7 +22,9 @@ func (m *migrator) start(ctx context.Context) (*move, error) {
 	if again.id() != source.id() {
 		return nil, errSuperseded
 	}
-	if target.gone() && !source.active() { // half a start would end the protection of the target's sealed copies
+	if target.gone() && !source.active() {
+		// A full source would reject its half of the start, after the target's half had made the
+		// target's sealed copies obsolete.
 		if err := m.from.probe(ctx); err != nil {
 			return nil, err
 		}
@@ -38,7 +40,10 @@ func (m *migrator) start(ctx context.Context) (*move, error) {
 		}
 	}
 	out := *in
-	out.Role, out.Peer, out.Replaced, out.PeerFull = MigrationSource, m.opts.TargetName, source.id(), 0
+	out.Role = MigrationSource
+	out.Peer = m.opts.TargetName
+	out.Replaced = source.id()
+	out.PeerFull = 0 // in a source's record, it would mean that the target is full
 	return &out, m.from.startMove(ctx, source.id(), &out)
 }
 

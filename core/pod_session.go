@@ -298,7 +298,10 @@ func (m *sessionManager) lose(err error) {
 	m.onEvent(Event{Kind: EventSession, Session: old.ID, Err: err})
 	m.mu.Lock()
 	m.peers[old.ID] = &peer{Session: old, since: m.reachable + 3*m.interval()} // the old session expires after its TTL, like any peer's
-	m.former = append(m.former[max(0, len(m.former)+1-maxFormerSessions):], old.ID)
+	m.former = append(m.former, old.ID)
+	if len(m.former) > maxFormerSessions {
+		m.former = m.former[1:]
+	}
 	m.mu.Unlock()
 }
 

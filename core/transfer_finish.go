@@ -242,7 +242,8 @@ func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) 
 	}
 	if mv.takesBack() {
 		n, err := e.takeBack(ctx, mv)
-		if jobs += n; err != nil {
+		jobs += n
+		if err != nil {
 			return jobs, err
 		}
 	}

@@ -155,7 +155,8 @@ func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filte
 				return nil, err
 			}
 			op := rewrite(rec, rec.State)
-			if op.History = entries; rec.Version == 0 {
+			op.History = entries
+			if rec.Version == 0 {
 				op.New.State = placeholder
 			}
 			return op, nil

@@ -37,7 +37,7 @@ func Migration(m *core.Migration, now time.Time) core.Finding {
 		f.Problem = "the jobs are arriving from " + peer
 	}
 	f.Problem += "; " + MigrationProgress(m)
-	f.Remedy = "if " + command + " is not running, repeat the latest such command; until then, some jobs may not run"
+	f.Remedy = "if " + command + " is not running, run it again with the arguments that it had last; until then, some jobs may not run"
 	if silent := now.Sub(m.Updated); silent > migrationStalled {
 		f.Severe, f.Problem = true, fmt.Sprintf("%s; the command has reported no progress for %v", f.Problem, silent.Round(time.Second))
 	}
