@@ -48,10 +48,7 @@ func defineSchedule(c *cli.Context, job *core.Job, now time.Time) error {
 		}
 		job.Schedule = core.Cron(c.String("cron"), zone)
 	case "at":
-		if err := cmdutil.RejectEmptyTime(c, "at"); err != nil {
-			return err
-		}
-		at, err := jobTime(c, job, "at", now)
+		at, err := oneOffTime(c, job, now)
 		if err != nil {
 			return err
 		}
@@ -76,6 +73,14 @@ func noZone(c *cli.Context) error {
 		return nil
 	}
 	return cmdutil.Usagef("--tz applies only to --cron, --at, --not-before and --not-after; add one of those flags, or remove --tz")
+}
+
+// oneOffTime parses --at. Unlike the bounds of a schedule, it must not be empty.
+func oneOffTime(c *cli.Context, job *core.Job, now time.Time) (time.Time, error) {
+	if err := cmdutil.RejectEmptyTime(c, "at"); err != nil {
+		return time.Time{}, err
+	}
+	return jobTime(c, job, "at", now)
 }
 
 // jobTime parses a time flag. A time without a zone is interpreted in the zone of --tz, or else in

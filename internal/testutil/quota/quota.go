@@ -23,7 +23,7 @@ type Store struct {
 // New wraps a store. The result is not full yet.
 func New(store core.Store) *Store { return &Store{Store: store, Full: new(atomic.Bool)} }
 
-func (s *Store) needsSpace(op core.Op) bool { //nolint:gocritic // slices.ContainsFunc passes a value
+func (s *Store) needsSpace(op core.Op) bool {
 	if s.SmallWrites {
 		return !op.Delete && op.Old.Version == 0 && len(op.New.Spec) > 0
 	}
