@@ -47,7 +47,7 @@ func fileText(t *testing.T, name string) string {
 	return string(data)
 }
 
-// startNginx runs the configuration in docs/operations/authentication.md. edits holds pairs of old and new text.
+// startNginx runs the configuration in docs/operations/access.md. edits holds pairs of old and new text.
 func startNginx(t *testing.T, hosts []string, edits ...string) *nginx {
 	t.Helper()
 	bin := proctest.Find(t, "nginx", "nginx")
@@ -55,7 +55,7 @@ func startNginx(t *testing.T, hosts []string, edits ...string) *nginx {
 	t.Cleanup(pod.Close)
 	dir, addr, ca := t.TempDir(), proctest.QuietAddr(t), proctest.NewAuthority(t)
 	cert := ca.Sign("127.0.0.1", time.Now().Add(time.Hour))
-	_, site, _ := strings.Cut(fileText(t, "../docs/operations/authentication.md"), "```nginx\n")
+	_, site, _ := strings.Cut(fileText(t, "../docs/operations/access.md"), "```nginx\n")
 	site, _, _ = strings.Cut(site, "```")
 	edits = append(edits, "listen 443", "listen "+addr, "http://127.0.0.1:8080", pod.URL,
 		"/etc/ssl/certs/belfry.pem", cert.Cert, "/etc/ssl/private/belfry.key", cert.Key)
