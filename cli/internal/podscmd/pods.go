@@ -31,6 +31,7 @@ STATE is one of:
 - serving: the pod is claiming and running jobs.
 - full: all of the pod's handler slots are in use.
 - draining: the pod is shutting down.
+- cordoned: the pod starts no runs until you run belfry maintenance uncordon.
 - clock off: the pod claims nothing, because its clock is too far from the other pods' clocks.
 - silent: the pod has sent no recent heartbeat.
 
