@@ -225,8 +225,8 @@ nemesis: ## inject random, overlapping faults for NEMESIS_FOR (10m) with NEMESIS
 FAULTS ?= .
 
 .PHONY: faults
-faults: ## inject the faults that match FAULTS (all) and update docs/internals/fault-tests.md; takes half an hour
-	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestRelease_Faults$$/./$(FAULTS)' -args -together 2 -table ../../docs/internals/fault-tests.md
+faults: ## inject the faults that match FAULTS (all) and update test/faults/README.md; takes half an hour
+	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestRelease_Faults$$/./$(FAULTS)' -args -together 2 -table README.md
 
 # The etcd server and the other schedulers that the benchmark uses.
 ETCD_VERSION := $(shell sed -n 's|.*go.etcd.io/etcd/server/v3 ||p' test/etcdserver/go.mod)

@@ -25,7 +25,7 @@ const (
 )
 
 // A fault is a failure that is injected into real pods and their backend. Each fault is one table
-// row in docs/internals/fault-tests.md.
+// row in README.md.
 type fault struct {
 	name           string
 	description    string           // text for the table's description column

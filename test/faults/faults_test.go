@@ -72,10 +72,10 @@ func (table *table) perform(t *testing.T, bins map[bool]string, turns chan struc
 	return results
 }
 
-// TestTablesOfFaults checks that the tables in docs/internals/fault-tests.md list exactly the
+// TestTablesOfFaults checks that the tables in README.md list exactly the
 // faults that this package defines.
 func TestTablesOfFaults(t *testing.T) {
-	text, err := os.ReadFile("../../docs/internals/fault-tests.md")
+	text, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}

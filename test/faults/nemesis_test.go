@@ -44,7 +44,7 @@ type nemesis struct {
 }
 
 // TestRelease_Nemesis runs recurring jobs, tasks, groups and chains on real pods under random
-// faults, and judges the result by the handlers' log. See docs/internals/fault-tests.md.
+// faults, and judges the result by the handlers' log. See README.md.
 func TestRelease_Nemesis(t *testing.T) {
 	t.Parallel()
 	redis.Quiet()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A table is one of the result tables in docs/internals/fault-tests.md.
+// A table is one of the result tables in README.md.
 type table struct {
 	mark   string // name used in the HTML comments that enclose the table
 	faults []fault

@@ -1,3 +1,3 @@
 // Package scale measures belfry with a very large number of jobs. Run it with "make bench-scale".
-// docs/operations/capacity.md describes the method.
+// README.md describes the method.
 package scale
