@@ -1,6 +1,7 @@
 package belfry_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -35,7 +36,7 @@ func TestDocsQuoteExamples(t *testing.T) {
 func TestLinksResolve(t *testing.T) {
 	t.Parallel()
 	link := regexp.MustCompile(`\]\(([^)#: ]*)(?:#([^)]*))?\)`)
-	for _, page := range glob(t, "*.md", "docs/*.md", "docs/*/*.md", "core/*.md", "backend/*/*.md", "bench/*/*.md", "examples/*/*.md") {
+	for _, page := range markdownFiles(t) {
 		for _, m := range link.FindAllStringSubmatch(read(t, page), -1) {
 			target, anchor := page, m[2]
 			if m[1] != "" {
@@ -48,6 +49,28 @@ func TestLinksResolve(t *testing.T) {
 			}
 		}
 	}
+}
+
+// markdownFiles returns every Markdown file in the tree, including those in nested modules and test
+// data. It skips only git's own files and build output.
+func markdownFiles(t *testing.T) []string {
+	t.Helper()
+	var files []string
+	err := filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && slices.Contains([]string{".git", "bin", "dist"}, name):
+			return filepath.SkipDir
+		case !entry.IsDir() && filepath.Ext(name) == ".md":
+			files = append(files, name)
+		}
+		return nil
+	})
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found %d Markdown files: %v", len(files), err)
+	}
+	return files
 }
 
 // anchors returns the link fragments that GitHub generates for the headings of a page.
