@@ -194,7 +194,7 @@ simulate: ## simulate SEEDS (200) random clusters and MEMBERSEEDS (10) Raft clus
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
-	go test -tags belfrysim -vet=off ./core -run '^TestRelease_StepBrokenRules$$'
+	go test -tags belfrysim -vet=off ./core/... -run '^TestRelease_StepBrokenRules$$'
 	go test -C test -tags belfrysim -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: soak
@@ -314,7 +314,7 @@ test-peers: ## release tier: the benchmark module for other schedulers
 
 .PHONY: microbench
 microbench: ## benchmark the hot functions and the Redis script, with allocation counts
-	go test -run '^$$' -bench . -benchmem ./core ./backend/...
+	go test -run '^$$' -bench . -benchmem ./core/... ./backend/...
 
 .PHONY: images
 images: ## pull or build the images that the container tests need
