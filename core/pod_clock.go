@@ -1,7 +1,6 @@
 package core
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -189,21 +188,4 @@ func (c *clock) unreliable(m clockReading) bool {
 	wrong := max(m.skew(), -m.skew()) > bound
 	c.wrong.Store(wrong)
 	return wrong
-}
-
-// sleep waits until d has passed or ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
-}
-
-func trySignal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -165,7 +165,7 @@ func (g *engine) awaitDefinition(j *heldJob, now clockReading) bool {
 		return false
 	case j.definitionReads == maxDefinitionReads:
 		j.definitionReads = 0
-		g.reread(j, now)
+		g.reread(j)
 	default:
 		j.definitionReads++
 		g.fetch([]string{j.rec.Key})

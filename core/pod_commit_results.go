@@ -1,7 +1,6 @@
 package core
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -80,10 +79,10 @@ func (g *engine) handleResult(j *heldJob, r *Result, now clockReading) {
 	case r.Err == nil:
 		g.handleCommitted(j, r.Version, now)
 	case errors.Is(r.Err, ErrUncertain) && breakReadBack:
-		g.reread(j, now)
+		g.reread(j)
 	case errors.Is(r.Err, ErrUncertain):
 		if c.session != g.session.id && c.session != "" {
-			g.reread(j, now)
+			g.reread(j)
 			return
 		}
 		if c.uncertainSince == 0 {
@@ -96,7 +95,7 @@ func (g *engine) handleResult(j *heldJob, r *Result, now clockReading) {
 	case errors.Is(r.Err, ErrConflict):
 		g.handleConflict(j, &r.Current, now)
 	case errors.Is(r.Err, ErrMoved):
-		g.reread(j, now)
+		g.reread(j)
 	default:
 		switch {
 		case errors.Is(r.Err, ErrFull):
@@ -297,26 +296,16 @@ func (g *engine) reconcileRuns(j *heldJob, now clockReading) {
 
 // reread reads the job's record to find out whether its pending change was applied. It is used when
 // the change must not be resent.
-func (g *engine) reread(j *heldJob, now clockReading) {
+func (g *engine) reread(j *heldJob) {
 	c := j.change
 	j.unqueue()
 	j.inFlight = true // blocks other changes to the job until the read returns
 	g.tasks.Go(func() {
-		for {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(g.base), 2*time.Second)
-			recs, err := g.store.Get(ctx, GetQuery{Keys: []string{j.rec.Key}})
-			cancel()
-			if err == nil {
-				g.inbox.call(func(now clockReading) { g.handleReread(j, c, &recs[0], now) })
-				return
-			}
-			if errors.Is(err, ErrClosed) || g.base.Err() != nil {
-				return
-			}
-			sleep(g.base, 200*time.Millisecond)
+		get := untilAnswered(g.store.Get, 2*time.Second, 200*time.Millisecond)
+		if recs, err := get(g.base, GetQuery{Keys: []string{j.rec.Key}}); err == nil {
+			g.inbox.call(func(now clockReading) { g.handleReread(j, c, &recs[0], now) })
 		}
 	})
-	_ = now
 }
 
 // handleReread processes the record that reread fetched.

@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 )
@@ -85,17 +84,16 @@ func (g *engine) resendCompletions(now clockReading) {
 // loop, which resends the completions that a record lacks.
 func (g *engine) findLostCompletions(keys []string, byKey map[string][]event) {
 	r := dueReader{g: g}
-	var recs []Record
-	for err := ErrUncertain; err != nil; {
-		if g.base.Err() != nil || errors.Is(err, ErrClosed) {
-			return
-		}
-		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
-		if recs, err = g.store.Get(ctx, GetQuery{Keys: keys}); err != nil {
+	get := func(ctx context.Context, q GetQuery) ([]Record, error) {
+		recs, err := g.store.Get(ctx, q)
+		if err != nil {
 			r.reportError(err)
-			sleep(g.base, g.fleet.sessions.interval())
 		}
-		cancel()
+		return recs, err
+	}
+	recs, err := untilAnswered(get, g.opts.SessionTTL/2, g.fleet.sessions.interval())(g.base, GetQuery{Keys: keys})
+	if err != nil {
+		return
 	}
 	all := r.decode(g.base, recs)
 	g.inbox.call(func(now clockReading) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // markStoreDown handles a store error. It emits one event per outage. If the store was closed, it
@@ -117,4 +118,20 @@ func (g *engine) probe() bool {
 	}
 	g.inbox.call(func(now clockReading) { g.noteServer(stamp.server, stamp.epoch, now) })
 	return true
+}
+
+// untilAnswered wraps a read so that it is repeated at the given interval until it succeeds. The
+// result fails only if its context ends or the store is closed.
+func untilAnswered[Query any](read readFunc[Query, Record], timeout, interval time.Duration) readFunc[Query, Record] {
+	return func(ctx context.Context, q Query) ([]Record, error) {
+		for range backoff(ctx, interval, interval) {
+			call, cancel := context.WithTimeout(ctx, timeout)
+			recs, err := read(call, q)
+			cancel()
+			if err == nil || errors.Is(err, ErrClosed) {
+				return recs, err
+			}
+		}
+		return nil, ctx.Err()
+	}
 }

@@ -17,7 +17,7 @@ func (g *engine) loop(stop <-chan struct{}) {
 		now := g.clock.now()
 		g.handleClockRewind(now)
 		g.readInbox(now)
-		g.refreshStale(&stale, now)
+		g.refreshStale(&stale)
 		g.checkClock(now)
 		g.checkSession(now)
 		g.checkRuns(now)
@@ -170,7 +170,7 @@ func (g *engine) loseSession(id string, err error, now clockReading) {
 	}
 	for _, j := range g.jobs.byKey {
 		if j.change != nil && !j.inFlight && j.change.session == id {
-			g.reread(j, now)
+			g.reread(j)
 		}
 	}
 }

@@ -162,12 +162,10 @@ func (p *outputPublisher) send(ops []Op, of []*heldRun, wrote []int64) {
 func (p *outputPublisher) sweep(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.g.opts.SessionTTL)
 	defer cancel()
-	for q := (ListQuery{Prefix: outputPrefix, Limit: listPage}); ; {
-		recs, err := p.g.store.List(ctx, q)
-		if err != nil || len(recs) == 0 {
+	for recs, err := range listPages(ctx, p.g.store.List, ListQuery{Prefix: outputPrefix, Limit: listPage}) {
+		if err != nil {
 			return
 		}
-		q.After = recs[len(recs)-1].Key
 		deletions, err := p.orphanDeletions(ctx, recs)
 		if err != nil {
 			return

@@ -3,7 +3,6 @@ package core
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -66,7 +65,7 @@ type staleJobs struct {
 
 // refreshStale drops or rereads every held job after the epoch has changed. A job with a request in
 // flight stays listed until the response arrives, because a failed request returns no record.
-func (g *engine) refreshStale(stale *staleJobs, now clockReading) {
+func (g *engine) refreshStale(stale *staleJobs) {
 	if epoch := g.shared.epoch.Load(); epoch != stale.epoch {
 		if stale.epoch != nil && !breakOldEpoch {
 			g.specs.clear()
@@ -82,7 +81,7 @@ func (g *engine) refreshStale(stale *staleJobs, now clockReading) {
 		case j.change == nil && len(j.runs) == 0 && len(j.events) == 0:
 			g.forget(j)
 		default:
-			g.reread(j, now)
+			g.reread(j)
 		}
 		return true
 	})
@@ -96,23 +95,16 @@ func (g *engine) resyncGroups() {
 	g.groups.markUncertain()
 	self := g.groups.pod
 	g.tasks.Go(func() {
-		for after := ""; g.base.Err() == nil; {
-			ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
-			page, err := g.store.List(ctx, ListQuery{Prefix: groupPrefix, After: after, Limit: pageSize})
-			cancel()
-			switch {
-			case errors.Is(err, ErrClosed), err == nil && len(page) == 0:
+		list := untilAnswered(g.store.List, g.opts.SessionTTL/2, g.fleet.sessions.interval())
+		for page, err := range listPages(g.base, list, ListQuery{Prefix: groupPrefix, Limit: pageSize}) {
+			if err != nil {
 				return
-			case err != nil:
-				sleep(g.base, g.fleet.sessions.interval())
-				continue
 			}
 			for i := range page {
 				if gs, err := decodeGroup(&page[i]); err == nil && gs.member(self).Pod != "" {
 					g.inbox.call(func(clockReading) { g.groups.rewrite(strings.TrimPrefix(page[i].Key, groupPrefix)) })
 				}
 			}
-			after = page[len(page)-1].Key
 		}
 	})
 }

@@ -86,14 +86,9 @@ func (s *Scheduler) auditKeys(ctx context.Context, q *AuditQuery) iter.Seq2[[]st
 	}
 }
 
-func (s *Scheduler) listKeys(ctx context.Context, prefix string) (keys []string, err error) {
-	for q := (ListQuery{Prefix: prefix, Limit: MaxBatch}); ; {
-		recs, err := s.store.List(ctx, q)
-		if err != nil || len(recs) == 0 {
-			return keys, err
-		}
-		keys, q.After = append(keys, keysOf(recs)...), recs[len(recs)-1].Key
-	}
+func (s *Scheduler) listKeys(ctx context.Context, prefix string) ([]string, error) {
+	recs, err := listAll(ctx, s.store, ListQuery{Prefix: prefix})
+	return keysOf(recs), err
 }
 
 // readAudit returns the entries with the given keys, and their records.

@@ -62,13 +62,9 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 // Calendars returns all calendars, sorted by name.
 func (s *Scheduler) Calendars(ctx context.Context) ([]Calendar, error) {
 	var all []Calendar
-	for q := (ListQuery{Prefix: calendarPrefix, Limit: listPage, Spec: true}); ; {
-		recs, err := s.store.List(ctx, q)
+	for recs, err := range listPages(ctx, s.store.List, ListQuery{Prefix: calendarPrefix, Limit: listPage, Spec: true}) {
 		if err != nil {
 			return nil, fmt.Errorf("list calendars: %w", err)
-		}
-		if len(recs) == 0 {
-			return all, nil
 		}
 		for i := range recs {
 			c, err := decodeCalendar(&recs[i])
@@ -77,8 +73,8 @@ func (s *Scheduler) Calendars(ctx context.Context) ([]Calendar, error) {
 			}
 			all = append(all, c)
 		}
-		q.After = recs[len(recs)-1].Key
 	}
+	return all, nil
 }
 
 // DeleteCalendar deletes a calendar. It returns [ErrNotFound] if the calendar does not exist, and

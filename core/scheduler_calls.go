@@ -151,7 +151,10 @@ var errResent = errors.New("sent more than once")
 // the optional function tooLate returns true before a resend.
 func (apply applyFunc) resolve(ctx context.Context, op *Op, tooLate func() bool) (Result, error) {
 	var lost error // set if a response was lost, so the operation may still be applied
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for attempt := range backoff(ctx, 10*time.Millisecond, time.Second) {
+		if attempt > 0 && tooLate != nil && tooLate() {
+			break
+		}
 		r, err := apply(ctx, op)
 		switch {
 		case err == nil && !errors.Is(r.Err, ErrUncertain):
@@ -167,8 +170,6 @@ func (apply applyFunc) resolve(ctx context.Context, op *Op, tooLate func() bool)
 		case lost == nil || errors.Is(err, ErrClosed):
 			return Result{}, errors.Join(lost, err)
 		}
-		if sleep(ctx, wait); ctx.Err() != nil || tooLate != nil && tooLate() {
-			return Result{Err: errors.Join(lost, ctx.Err())}, nil //nolint:nilerr // the error is returned in the result
-		}
 	}
+	return Result{Err: errors.Join(lost, ctx.Err())}, nil
 }

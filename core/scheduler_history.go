@@ -83,14 +83,9 @@ func (s *Scheduler) incidents(ctx context.Context, asked *OutcomeQuery) iter.Seq
 			yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
 			return
 		}
-		q := LogQuery{Limit: listPage, Before: asked.Until}
-		for {
-			entries, err := s.store.Log(ctx, q)
+		for entries, err := range logPages(ctx, s.store.Log, LogQuery{Limit: listPage, Before: asked.Until}) {
 			if err != nil {
 				yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
-				return
-			}
-			if len(entries) == 0 {
 				return
 			}
 			page := incidentPage{store: s.store, entries: entries}
@@ -104,8 +99,6 @@ func (s *Scheduler) incidents(ctx context.Context, asked *OutcomeQuery) iter.Seq
 					return
 				}
 			}
-			last := entries[len(entries)-1]
-			q.Before, q.BeforeKey = last.Time, last.Key
 		}
 	}
 }

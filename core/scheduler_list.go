@@ -57,18 +57,18 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 // first page is small unless q.Limit is set, and later pages grow. If skipTasks is true, a page that
 // ends with a task is followed by the first record after all tasks with the same prefix.
 func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) iter.Seq2[[]Record, error] { //nolint:revive // the flag is part of the query
-	return func(yield func([]Record, error) bool) {
-		for q.Spec, q.Limit = true, cmp.Or(q.Limit, listPage); ; q.Limit = min(2*q.Limit, MaxBatch) {
-			if family, _, ok := strings.Cut(q.After, taskMark); ok && skipTasks {
-				q.After, q.Limit = family+afterTaskMark, listPage
-			}
-			recs, err := store.List(ctx, q)
-			if err == nil && len(recs) == 0 || !yield(recs, err) || err != nil {
-				return
-			}
-			q.After = recs[len(recs)-1].Key
+	size := cmp.Or(q.Limit, listPage)
+	list := func(ctx context.Context, q ListQuery) ([]Record, error) {
+		if family, _, isTask := strings.Cut(q.After, taskMark); isTask && skipTasks {
+			q.After = family + afterTaskMark
+			size = listPage
 		}
+		q.Spec = true
+		q.Limit = size
+		size = min(2*size, MaxBatch)
+		return store.List(ctx, q)
 	}
+	return listPages(ctx, list, q)
 }
 
 // afterTaskMark is the character that follows taskMark. No ID contains it.

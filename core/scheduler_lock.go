@@ -65,16 +65,13 @@ const lockPoll = 200 * time.Millisecond
 // The name can be at most 200 characters long. It may contain ASCII letters, digits, ".", "_", "/",
 // ":", "@" and "-". Lock returns [ErrInvalid] if the name is invalid.
 func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
-	for {
+	for range backoff(ctx, lockPoll, lockPoll) {
 		l, err := s.TryLock(ctx, name)
 		if !errors.Is(err, ErrLocked) {
 			return l, err
 		}
-		sleep(ctx, lockPoll)
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("lock %q: %w", name, context.Cause(ctx))
-		}
 	}
+	return nil, fmt.Errorf("lock %q: %w", name, context.Cause(ctx))
 }
 
 // TryLock is like [Scheduler.Lock], but returns [ErrLocked] instead of waiting if the lock is
@@ -274,17 +271,11 @@ func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
 		return nil, fmt.Errorf("cannot read the sessions to find the lock holders: %w", err)
 	}
 	var locks []LockInfo
-	q := ListQuery{Prefix: lockPrefix, Limit: listPage}
-	for {
-		recs, err := s.store.List(ctx, q)
+	for recs, err := range listPages(ctx, s.store.List, ListQuery{Prefix: lockPrefix, Limit: listPage}) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot list the locks: %w", err)
 		}
-		if len(recs) == 0 {
-			return locks, nil
-		}
 		for i := range recs {
-			q.After = recs[i].Key
 			ls, err := decodeLock(recs[i].State)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
@@ -297,4 +288,5 @@ func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
 			})
 		}
 	}
+	return locks, nil
 }

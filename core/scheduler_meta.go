@@ -152,18 +152,21 @@ func (s *Scheduler) checkShared(ctx context.Context, rec *Record) error {
 // confirmCreation is called after a record was created. The client may have stalled after it checked
 // the move, so that the record was created too late for the last scan of a migration.
 func (s *Scheduler) confirmCreation(ctx context.Context) error {
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		mv, err := s.moveWithin(ctx, moveTrust)
-		switch {
-		case err == nil && mv.outgoing() && mv.Closing:
-			return fmt.Errorf("%w; this write may have been left in the old backend, so run belfry migrate again (%w)", mv.errMigrated(), ErrUncertain)
-		case err == nil:
-			return nil
-		case ctx.Err() != nil, errors.Is(err, ErrClosed):
-			return errors.Join(ErrUncertain, err)
+	var mv *move
+	var err error
+	for range backoff(ctx, 10*time.Millisecond, time.Second) {
+		mv, err = s.moveWithin(ctx, moveTrust)
+		if err == nil || errors.Is(err, ErrClosed) {
+			break
 		}
-		sleep(ctx, wait)
 	}
+	switch {
+	case err != nil:
+		return errors.Join(ErrUncertain, err, ctx.Err())
+	case mv.outgoing() && mv.Closing:
+		return fmt.Errorf("%w; this write may have been left in the old backend, so run belfry migrate again (%w)", mv.errMigrated(), ErrUncertain)
+	}
+	return nil
 }
 
 // checkMove returns an error if a migration forbids the request. x.read must have been called.

@@ -242,7 +242,7 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 			return s.finishRequests(ctx, x)
 		}
 	}
-	for wait := time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for range backoff(ctx, time.Millisecond, time.Second) {
 		if err := s.attempt(ctx, x, n); err != nil {
 			return x.interrupted(err)
 		}
@@ -251,11 +251,9 @@ func (s *Scheduler) request(ctx context.Context, x *request) error {
 			return x.err
 		case x.done:
 			return s.finishRequests(ctx, x)
-		case ctx.Err() != nil:
-			return x.interrupted(x.wrap(ctx.Err()))
 		}
-		sleep(ctx, wait)
 	}
+	return x.interrupted(x.wrap(ctx.Err()))
 }
 
 // attempt reads the record, computes the state transition and writes the result.

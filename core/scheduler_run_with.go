@@ -137,10 +137,10 @@ func (s *Scheduler) addRunsWith(ctx context.Context, js *JobStatus) error {
 // the jobs with active runs and the most recently finished jobs.
 func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 	prefix := jobPrefix + id + runOfInfix
-	recs, err := s.listFirst(ctx, ListQuery{Prefix: prefix}, runsWithRead)
+	recs, err := listFirst(ctx, s.store, ListQuery{Prefix: prefix}, runsWithRead)
 	if err == nil && len(recs) == runsWithRead && !strings.HasPrefix(recs[0].Key, prefix+taskMark) {
 		var newest []Record // the IDs that version 0.2.0 generates sort first, and may have filled the page
-		newest, err = s.listFirst(ctx, ListQuery{Prefix: prefix + taskMark}, runsWithRead)
+		newest, err = listFirst(ctx, s.store, ListQuery{Prefix: prefix + taskMark}, runsWithRead)
 		recs = append(slices.DeleteFunc(recs, func(r Record) bool { return strings.HasPrefix(r.Key, prefix+taskMark) }), newest...)
 	}
 	if err != nil {
@@ -167,18 +167,4 @@ func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 		keys = append(keys, f.key)
 	}
 	return keys, nil
-}
-
-// listFirst returns the first n records that match q, or all of them if there are fewer.
-func (s *Scheduler) listFirst(ctx context.Context, q ListQuery, n int) ([]Record, error) {
-	var all []Record
-	for len(all) < n {
-		q.Limit = n - len(all)
-		recs, err := s.store.List(ctx, q)
-		if err != nil || len(recs) == 0 {
-			return all, err
-		}
-		all, q.After = append(all, recs...), recs[len(recs)-1].Key
-	}
-	return all, nil
 }

@@ -7,9 +7,6 @@ import (
 	"slices"
 )
 
-// listPage is the number of records that a listing reads per page.
-const listPage = 200
-
 // Job returns a job's definition and current status. It returns [ErrNotFound] if the job does not
 // exist.
 func (s *Scheduler) Job(ctx context.Context, id string) (JobStatus, error) {

@@ -407,24 +407,33 @@ const incidentOverlap = 10 * second
 // incidentKeys returns the keys of the jobs with an incident since the given time, and the time of
 // the newest incident. It reads at most maxListed incidents, and reports whether there may be more.
 func incidentKeys(ctx context.Context, store Store, since micros) (keys []string, newest micros, more bool, err error) {
+	read := 0
+	log := func(ctx context.Context, q LogQuery) ([]Entry, error) {
+		if read == 0 {
+			q.Limit = maxListed / 20 // most of the time there is no new incident
+		}
+		return store.Log(ctx, q)
+	}
 	seen := map[string]bool{}
-	q := LogQuery{Limit: maxListed / 20} // most of the time there is no new incident
-	for read := 0; read < maxListed; q.Limit = maxListed / 2 {
-		entries, err := store.Log(ctx, q)
-		if err != nil || len(entries) == 0 {
+	for entries, err := range logPages(ctx, log, LogQuery{Limit: maxListed / 2}) {
+		if err != nil {
 			return keys, newest, false, err
 		}
 		for i := range entries {
 			e := &entries[i]
-			if newest = max(newest, microsOf(e.Time)); microsOf(e.Time) < since {
+			newest = max(newest, microsOf(e.Time))
+			if microsOf(e.Time) < since {
 				return keys, newest, false, nil
 			}
 			if !seen[e.Key] && !strings.Contains(e.Key, taskMark) {
-				keys, seen[e.Key] = append(keys, e.Key), true
+				keys = append(keys, e.Key)
+				seen[e.Key] = true
 			}
-			q.Before, q.BeforeKey = e.Time, e.Key
 		}
 		read += len(entries)
+		if read >= maxListed {
+			return keys, newest, true, nil
+		}
 	}
-	return keys, newest, true, nil
+	return keys, newest, false, nil
 }

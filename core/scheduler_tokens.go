@@ -148,20 +148,20 @@ func (s *Scheduler) Tokens(ctx context.Context) ([]Token, error) {
 
 func (s *Scheduler) readTokens(ctx context.Context) ([]storedToken, error) {
 	mv, err := s.currentMove(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the tokens: %w", err)
+	}
+	recs, err := listAll(ctx, s.store, ListQuery{Prefix: tokenPrefix})
+	if err != nil {
+		return nil, fmt.Errorf("read the tokens: %w", err)
+	}
 	var tokens []storedToken
-	for q := (ListQuery{Prefix: tokenPrefix, Limit: MaxBatch}); err == nil; {
-		var recs []Record
-		if recs, err = s.store.List(ctx, q); err == nil && len(recs) == 0 {
-			return tokens, nil
-		}
-		for i := range recs {
-			if t, err := decodeShared[storedToken](&recs[i], mv); err == nil && t.Name != "" { // an unreadable token grants nothing
-				tokens = append(tokens, t)
-			}
-			q.After = recs[i].Key
+	for i := range recs {
+		if t, err := decodeShared[storedToken](&recs[i], mv); err == nil && t.Name != "" { // an unreadable token grants nothing
+			tokens = append(tokens, t)
 		}
 	}
-	return nil, fmt.Errorf("read the tokens: %w", err)
+	return tokens, nil
 }
 
 // A tokenCache holds the result of the latest read of all tokens.

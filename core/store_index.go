@@ -3,7 +3,6 @@ package core
 import (
 	"context"
 	"iter"
-	"time"
 )
 
 // The due index has internal queues in addition to the job queues. No pod prefetches or sweeps
@@ -24,35 +23,6 @@ const (
 	// sealedQueue lists the sealed jobs that were due soon, so that a resumed migration finds them first.
 	sealedQueue = "~sealed"
 )
-
-// indexPages returns an iterator over the pages of a due-index query for all of n stripes. A zero
-// q.From or q.To leaves that end of the range open.
-func indexPages(ctx context.Context, store Store, n int, q DueQuery) iter.Seq2[[]Record, error] {
-	return func(yield func([]Record, error) bool) {
-		q.Stripes = make([]int, n)
-		for i := range q.Stripes {
-			q.Stripes[i] = i
-		}
-		if q.From.IsZero() {
-			q.From = time.Unix(0, 0).UTC()
-		}
-		if q.To.IsZero() {
-			q.To = maxInstant.time()
-		}
-		for {
-			recs, err := store.Due(ctx, q)
-			if err == nil && len(recs) == 0 {
-				return
-			}
-			if err == nil {
-				q.From, q.AfterKey = recs[len(recs)-1].Due, recs[len(recs)-1].Key
-			}
-			if !yield(recs, err) || err != nil {
-				return
-			}
-		}
-	}
-}
 
 // indexPages is like the function of the same name, for the scheduler's store.
 func (s *Scheduler) indexPages(ctx context.Context, q DueQuery) iter.Seq2[[]Record, error] {
@@ -76,12 +46,4 @@ func (s *Scheduler) countIndexed(ctx context.Context, q DueQuery, limit int) (in
 		}
 	}
 	return n, nil
-}
-
-func keysOf(recs []Record) []string {
-	keys := make([]string, len(recs))
-	for i := range recs {
-		keys[i] = recs[i].Key
-	}
-	return keys
 }

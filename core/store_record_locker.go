@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -194,14 +195,11 @@ func (l *RecordLocker) Sessions(ctx context.Context) ([]Session, error) {
 		old      []Op
 		now      = l.latest.Load()
 	)
-	for after, last := "", false; !last; {
-		var page []Record
-		var err error
-		if page, last, err = l.page(ctx, after); err != nil {
+	for page, err := range l.pages(ctx) {
+		if err != nil {
 			return nil, fmt.Errorf("list sessions: %w", err)
 		}
 		for _, r := range page {
-			after = r.Key
 			s, ended, err := decodeSession(r)
 			if err != nil {
 				return nil, fmt.Errorf("list sessions: %w", err)
@@ -234,14 +232,19 @@ type lastPager interface {
 	ListPage(ctx context.Context, q ListQuery) (page []Record, last bool, err error)
 }
 
-// page returns the session records after the given key, and reports whether this is the last page.
-func (l *RecordLocker) page(ctx context.Context, after string) (page []Record, last bool, err error) {
-	q := ListQuery{Prefix: SessionPrefix, After: after, Limit: sessionPage}
-	if p, ok := l.Records.(lastPager); ok {
-		return p.ListPage(ctx, q)
+// pages returns an iterator over the session records.
+func (l *RecordLocker) pages(ctx context.Context) iter.Seq2[[]Record, error] {
+	list := l.Records.List
+	if pager, ok := l.Records.(lastPager); ok {
+		done := false
+		list = func(ctx context.Context, q ListQuery) (page []Record, err error) {
+			if !done {
+				page, done, err = pager.ListPage(ctx, q)
+			}
+			return page, err
+		}
 	}
-	page, err = l.Records.List(ctx, q)
-	return page, len(page) == 0, err
+	return listPages(ctx, list, ListQuery{Prefix: SessionPrefix, Limit: sessionPage})
 }
 
 // An endedSession is an ended session whose record can be deleted.

@@ -100,20 +100,8 @@ func (e *endpoint) get(ctx context.Context, q GetQuery) ([]Record, error) {
 
 // pages returns an iterator over the records with a key prefix.
 func (e *endpoint) pages(ctx context.Context, q ListQuery) iter.Seq2[[]Record, error] {
-	return func(yield func([]Record, error) bool) {
-		for q.Limit = MaxBatch; ; {
-			recs, err := query(ctx, e, e.store.List, q)
-			if err == nil && len(recs) == 0 {
-				return
-			}
-			if err == nil {
-				q.After = recs[len(recs)-1].Key // the caller may modify the page
-			}
-			if !yield(recs, err) || err != nil {
-				return
-			}
-		}
-	}
+	q.Limit = MaxBatch
+	return listPages(ctx, func(ctx context.Context, q ListQuery) ([]Record, error) { return query(ctx, e, e.store.List, q) }, q)
 }
 
 // sharedPages returns an iterator over the durable records that are not jobs. A new kind of record
@@ -123,21 +111,19 @@ func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]Record, error] {
 	prefixOf := func(key string) int {
 		return slices.IndexFunc(excluded, func(p string) bool { return strings.HasPrefix(key, p) })
 	}
+	list := func(ctx context.Context, q ListQuery) ([]Record, error) {
+		if i := prefixOf(q.After); i >= 0 {
+			q.After = max(q.After, excluded[i]+"\U0010FFFF") // skips the rest of that range
+		}
+		return query(ctx, e, e.store.List, q)
+	}
 	return func(yield func([]Record, error) bool) {
-		for q := (ListQuery{Limit: listPage, Spec: true}); ; {
-			recs, err := query(ctx, e, e.store.List, q)
-			if err != nil {
-				yield(nil, err)
-			}
-			if len(recs) == 0 {
-				return
-			}
-			q.After = recs[len(recs)-1].Key
-			if i := prefixOf(q.After); i >= 0 {
-				q.After = max(q.After, excluded[i]+"\U0010FFFF")
-			}
+		for recs, err := range listPages(ctx, list, ListQuery{Limit: listPage, Spec: true}) {
 			recs = slices.DeleteFunc(recs, func(r Record) bool { return r.Key == metaKey || r.Key == censusKey || prefixOf(r.Key) >= 0 })
-			if len(recs) > 0 && !yield(recs, nil) {
+			if err == nil && len(recs) == 0 {
+				continue
+			}
+			if !yield(recs, err) {
 				return
 			}
 		}

@@ -136,20 +136,7 @@ func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
 
 // logPages returns an iterator over the pages of a history or of the incident log.
 func (e *endpoint) logPages(ctx context.Context, q LogQuery) iter.Seq2[[]Entry, error] {
-	return func(yield func([]Entry, error) bool) {
-		for {
-			entries, err := query(ctx, e, e.store.Log, q)
-			if err == nil && len(entries) == 0 {
-				return
-			}
-			if err == nil {
-				q.Before, q.BeforeKey = entries[len(entries)-1].Time, entries[len(entries)-1].Key
-			}
-			if !yield(entries, err) || err != nil {
-				return
-			}
-		}
-	}
+	return logPages(ctx, func(ctx context.Context, q LogQuery) ([]Entry, error) { return query(ctx, e, e.store.Log, q) }, q)
 }
 
 // inParallel calls work for each item, on n goroutines. It stops at the first error.
