@@ -85,13 +85,12 @@ func auditSubject(kind, name string) string {
 func (e *AuditEntry) isEdit() bool { return e.Before != nil || e.After != nil }
 
 // record returns the stored form of e.
-func (e *AuditEntry) record(stripes int) Record {
+func (e *AuditEntry) record() Record {
 	class := "o"
 	if e.isEdit() {
 		class = "e"
 	}
 	rec := Record{Key: auditSubject(e.Kind, e.Name) + class + e.ID, Queue: auditQueue, Due: (auditEpoch - microsOf(e.Time)).time()}
-	rec.Stripe = StripeOf(rec.Key, stripes)
 	if e.isEdit() {
 		if rec.Spec = slices.Concat(e.Before, []byte{'\n'}, e.After); len(rec.Spec) > MaxSpec {
 			rec.Spec = e.Before
@@ -99,7 +98,7 @@ func (e *AuditEntry) record(stripes int) Record {
 	}
 	head := storedAudit{*e, e.Source}
 	head.Before, head.After = nil, nil
-	rec.State = marshalPlain(&versioned[storedAudit]{formatVersion, head})
+	rec.State = encodeShared(head)
 	return rec
 }
 

@@ -118,7 +118,7 @@ func (m *migrator) run(ctx context.Context, action string) error {
 
 // audit adds the migration to the target's audit log.
 func (m *migrator) audit(ctx context.Context) error {
-	return m.to.auditOther(ctx, AuditBackend, "", "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
+	return m.to.host.auditOther(ctx, AuditBackend, "", "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
 }
 
 // attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has left in
@@ -301,7 +301,7 @@ func (m *migrator) editMoves(ctx context.Context, id micros, edit func(*move), s
 // confirm returns an error unless the migrator's move is still current in both stores.
 func (m *migrator) confirm(ctx context.Context) error {
 	for _, e := range []*endpoint{m.from, m.to} {
-		mv, err := query(ctx, e, e.moveWithin, moveRecheck)
+		mv, err := query(ctx, e.conn, e.calls.moveWithin, moveRecheck)
 		switch {
 		case err != nil:
 			return err

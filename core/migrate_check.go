@@ -111,11 +111,11 @@ func (m *migrator) sameStore(ctx context.Context, pods [2][]Pod) (bool, error) {
 	if m.from.epoch != m.to.epoch || len(pods[0])+len(pods[1]) > 0 {
 		return false, nil
 	}
-	a, err := query(ctx, m.from, m.from.store.List, ListQuery{Limit: listPage})
+	a, err := query(ctx, m.from.conn, m.from.store.List, ListQuery{Limit: listPage})
 	if err != nil {
 		return false, err
 	}
-	b, err := query(ctx, m.to, m.to.store.List, ListQuery{Limit: listPage})
+	b, err := query(ctx, m.to.conn, m.to.store.List, ListQuery{Limit: listPage})
 	equal := func(x, y Record) bool {
 		return x.Key == y.Key && x.Version == y.Version && bytes.Equal(x.State, y.State)
 	}
@@ -166,7 +166,7 @@ func (m *move) describe() string {
 
 // checkPods returns the live pods of a store, and reports those that are too old.
 func (m *migrator) checkPods(ctx context.Context, e *endpoint, name string) ([]Pod, error) {
-	pods, err := query(ctx, e, func(ctx context.Context, s *Scheduler) ([]Pod, error) { return s.Pods(ctx) }, e.Scheduler)
+	pods, err := query(ctx, e.conn, func(ctx context.Context, s *Scheduler) ([]Pod, error) { return s.Pods(ctx) }, e.host)
 	pods = slices.DeleteFunc(pods, func(p Pod) bool { return e.now()-microsOf(p.Beat) > toMicros(p.ttl+maxClockSkew) })
 	var old []string
 	for i := range pods {

@@ -131,7 +131,7 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 	if err != nil {
 		return err
 	}
-	mv, err := query(ctx, m.to, m.to.moveWithin, moveRecheck)
+	mv, err := query(ctx, m.to.conn, m.to.calls.moveWithin, moveRecheck)
 	if err != nil || !mv.evacuating() {
 		return err
 	}

@@ -191,8 +191,8 @@ func (e *endpoint) deleteUnchanged(ctx context.Context, recs []Record) (int, err
 	for i := range recs {
 		ops[i] = Op{Old: recs[i], Delete: true}
 	}
-	applied, err := e.apply(ctx, ops)
-	return len(slices.DeleteFunc(applied, func(ok bool) bool { return !ok })), err
+	results, err := e.apply(ctx, ops)
+	return len(slices.DeleteFunc(results, func(r Result) bool { return r.Err != nil })), err
 }
 
 // saveLock copies the fencing token of a free lock to the target, where the lock becomes available when

@@ -6,21 +6,6 @@ import (
 	"fmt"
 )
 
-// A fullError is an [ErrFull] that identifies the store which has rejected the write.
-type fullError struct {
-	store *endpoint
-	err   error
-}
-
-func (e *fullError) Error() string { return e.err.Error() }
-func (e *fullError) Unwrap() error { return e.err }
-
-// isFull reports whether err is the rejection of a write by e for lack of space.
-func (e *endpoint) isFull(err error) bool {
-	full, ok := errors.AsType[*fullError](err)
-	return ok && full.store == e
-}
-
 // runDespiteFullStores runs the migration, and handles a store that runs out of space. A move back from
 // a full store alternates between an evacuation and the ordinary steps, depending on that store's space.
 func (m *migrator) runDespiteFullStores(ctx context.Context) error {

@@ -229,12 +229,12 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 		}
 		ops, unsealed = append(ops, op), append(unsealed, p)
 	}
-	applied, err := m.from.apply(ctx, ops)
+	results, err := m.from.apply(ctx, ops)
 	if err != nil {
 		return err
 	}
 	for i, p := range unsealed {
-		if !applied[i] {
+		if results[i].Err != nil {
 			m.retryLater(p.rec.Key, "")
 			continue
 		}

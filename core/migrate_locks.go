@@ -73,7 +73,7 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 	if err != nil {
 		return nil, err
 	}
-	return held, to.update(ctx, there, func(i int, rec *Record) (*Op, error) {
+	return held, to.updateRecords(ctx, there, func(i int, rec *Record) (*Op, error) {
 		ls, _, err := m.decodeLocks(rec, &Record{})
 		if err != nil || !ls.away(m.move) || given[i].Away == 0 || given[i].Turn <= ls.Turn {
 			return nil, err

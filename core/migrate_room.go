@@ -28,7 +28,7 @@ type room struct {
 func (m *migrator) measureRoom(ctx context.Context) (err error) {
 	once, cancel := context.WithTimeout(ctx, transferCallTimeout)
 	defer cancel()
-	if m.room.space, err = m.to.Space(once); err != nil {
+	if m.room.space, err = m.to.host.Space(once); err != nil {
 		m.plan.Warnings = append(m.plan.Warnings, fmt.Sprintf("the jobs may not fit into the target: %v", err))
 	}
 	if m.room.space.Limit == 0 {
@@ -65,7 +65,7 @@ func (m *migrator) sizeInTarget(ctx context.Context, recs []Record) (size int64,
 		if there[i].Version != 0 {
 			continue
 		}
-		size += int64(recordOverhead + (&Op{Old: recs[i], New: recs[i]}).size())
+		size += int64(recordOverhead + opSize(&Op{Old: recs[i], New: recs[i]}))
 		if p := newParcel(&recs[i]); p.isJob() && p.maxHistory() > 0 {
 			withHistory = append(withHistory, p)
 		}
@@ -86,7 +86,7 @@ func (e *endpoint) historySize(ctx context.Context, parcels []*parcel) (int64, e
 		if err := e.readHistory(ctx, p); err != nil {
 			return 0, err
 		}
-		size += int64((&Op{History: p.history}).size())
+		size += int64(opSize(&Op{History: p.history}))
 	}
 	return size * int64(len(parcels)) / int64(samples), nil
 }

@@ -35,7 +35,7 @@ func (w *sessionWatch) refresh(ctx context.Context, e *endpoint) error {
 	if w.readAt != 0 && e.clock.now().mono-w.readAt < sessionPoll {
 		return nil
 	}
-	all, err := query(ctx, e, func(ctx context.Context, s Store) ([]Session, error) { return s.Sessions(ctx) }, e.store)
+	all, err := query(ctx, e.conn, func(ctx context.Context, s Store) ([]Session, error) { return s.Sessions(ctx) }, e.store)
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func (m *migrator) windUp(ctx context.Context, mv *move, resolve func(context.Co
 	sleep(ctx, moveSettle)
 	err = inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []Record) error {
 		sealed := map[int]Record{}
-		err := m.from.update(ctx, page, func(i int, rec *Record) (*Op, error) {
+		err := m.from.updateRecords(ctx, page, func(i int, rec *Record) (*Op, error) {
 			if isSealed(rec.State) {
 				sealed[i] = *rec
 			}

@@ -32,7 +32,7 @@ type Migration struct {
 // Migration returns the store's migration status. It returns nil for a store in normal operation,
 // which includes a store that has received all of its jobs.
 func (s *Scheduler) Migration(ctx context.Context) (*Migration, error) {
-	mv, err := s.currentMove(ctx)
+	mv, err := s.calls.currentMove(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the migration status: %w", err)
 	}

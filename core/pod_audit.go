@@ -47,7 +47,7 @@ func (r *dueReader) trimsAudit() bool {
 // trimAudit removes the expired entries, and the surplus entries of the subjects that have changed since
 // the given time.
 func (s *Scheduler) trimAudit(ctx context.Context, since, now micros) error {
-	for page, err := range s.indexPages(ctx, DueQuery{Queue: auditQueue, From: (auditEpoch - now + auditRetention).time(), Limit: auditPage}) {
+	for page, err := range s.calls.indexPages(ctx, DueQuery{Queue: auditQueue, From: (auditEpoch - now + auditRetention).time(), Limit: auditPage}) {
 		if err == nil {
 			err = s.removeAudit(ctx, keysOf(page))
 		}
@@ -55,7 +55,7 @@ func (s *Scheduler) trimAudit(ctx context.Context, since, now micros) error {
 			return err
 		}
 	}
-	for page, err := range s.indexPages(ctx, DueQuery{Queue: auditQueue, To: (auditEpoch - since).time(), Limit: MaxBatch}) {
+	for page, err := range s.calls.indexPages(ctx, DueQuery{Queue: auditQueue, To: (auditEpoch - since).time(), Limit: MaxBatch}) {
 		if err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (s *Scheduler) removeAudit(ctx context.Context, keys []string) error {
 				ops = append(ops, Op{Old: recs[i], Delete: true})
 			}
 		}
-		if _, err := (&endpoint{Scheduler: s}).apply(ctx, ops); err != nil {
+		if _, err := s.calls.persistent().apply(ctx, ops); err != nil {
 			return err
 		}
 	}

@@ -231,13 +231,14 @@ func (t *censusTaker) advance(ctx context.Context) error {
 	if t.Done.Jobs > MaxSurvey {
 		return nil
 	}
-	_, err := applyOne(ctx, t.g.store, Op{Old: t.rec, Delete: true})
+	_, err := t.g.client.calls.resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
 	return errors.Join(err, errCensusEnded)
 }
 
 // save writes the census. It fails if another pod has written the census in the meantime.
 func (t *censusTaker) save(ctx context.Context) error {
-	r, err := applyOne(ctx, t.g.store, t.op(t.g.clock.storeTime(), t.g.stripes, t.dirty))
+	op := t.op(t.g.clock.storeTime(), t.g.stripes, t.dirty)
+	r, err := t.g.client.calls.resolve(ctx, &op, nil)
 	if err = errors.Join(err, r.Err); err == nil {
 		t.rec.Version, t.dirty = r.Version, false
 	}

@@ -28,7 +28,7 @@ func (r *dueReader) followControl(ctx context.Context) {
 			continue
 		}
 		if mv := r.g.shared.move.Load(); mv != nil && mv.public() == nil {
-			_ = (&endpoint{Scheduler: r.g.client, stripes: r.g.stripes}).releaseAll(ctx, mv.ID) // the next poll tries again
+			_ = endpointOf(r.g.client, r.g.stripes).releaseAll(ctx, mv.ID) // the next poll tries again
 		}
 	}
 }

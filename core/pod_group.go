@@ -3,8 +3,6 @@ package core
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -165,53 +163,40 @@ func (g *engine) syncGroup(name string, hg *heldGroup, me groupMember, requests 
 	})
 }
 
-// writeGroup updates the pod's entry in a group's record and retries on conflicts. It returns the
+// writeGroup updates the pod's entry in a group's record. It returns the
 // stored state and the jobs that were granted a slot. If skipUnchanged is true, it omits a write
 // that would change nothing.
 func (g *engine) writeGroup(ctx context.Context, name string, me groupMember, requests []slotRequest, skipUnchanged bool) (groupState, []string, error) { //nolint:revive // the flag is state that the caller tracks
 	alive := func(session string) liveness { return g.fleet.sessions.livenessIn(g.shared.view.Load(), session) }
-	key := groupPrefix + name
-	var old Record // after a conflict, the record returned with it, which is fresher than a read
-	var mv *move
-	for read := true; ; {
-		server := g.shared.serverName()
-		if read {
-			var err error
-			if old, mv, err = readWithMove(ctx, g.store, key, g.stripes); err != nil {
-				return groupState{}, nil, err
-			}
-		}
-		old.Key, old.Stripe = key, StripeOf(key, g.stripes)
-		gs, err := decodeGroup(&old)
+	var next groupState
+	var granted []string
+	change := func(_ int, rec *Record, mv *move) (*Op, error) {
+		old, err := decodeGroup(rec)
 		if err != nil {
-			return groupState{}, nil, err
+			return nil, err
 		}
-		gs.endMove(mv)
-		asked, wanted := requests, gs.awaited(mv) && mv.incoming() && len(requests) > 0 && old.Due.IsZero()
-		if gs.Closed != 0 || gs.awaited(mv) {
-			asked = nil
+		old.endMove(mv)
+		grantable := requests
+		if old.Closed != 0 || old.awaited(mv) { // the other store of a migration grants the slots
+			grantable = nil
 		}
-		next, granted := gs.grant(me, asked, g.clock.storeTime(), alive)
-		if skipUnchanged && !wanted && reflect.DeepEqual(gs.Pods, next.Pods) && len(granted) == 0 && next.Starts.Window <= gs.Starts.Window {
-			return next, granted, nil
+		next, granted = old.grant(me, grantable, g.clock.storeTime(), alive)
+
+		requestsHandover := old.awaited(mv) && mv.incoming() && len(requests) > 0 && rec.Due.IsZero()
+		unchanged := len(granted) == 0 && next.Starts.Window <= old.Starts.Window && reflect.DeepEqual(old.Pods, next.Pods)
+		if skipUnchanged && unchanged && !requestsHandover {
+			return noWrite()
 		}
-		op := Op{Old: old, New: old, Server: server, Announce: next.slotsInUse() < gs.slotsInUse()}
-		if wanted {
-			op.New.Queue, op.New.Due = incomingQueue, g.clock.storeTime().time()
+		op := rewrite(rec, marshalPlain(&next))
+		op.Announce = next.slotsInUse() < old.slotsInUse()
+		if requestsHandover {
+			op.New.Queue = incomingQueue
+			op.New.Due = g.clock.storeTime().time()
 		}
-		op.Old.State = nil
-		if op.New.State, err = json.Marshal(next); err != nil {
-			return groupState{}, nil, err
-		}
-		r, err := applyOne(ctx, g.store, op)
-		switch err = errors.Join(err, r.Err); {
-		case err == nil:
-			return next, granted, nil
-		case !errors.Is(err, ErrConflict) && !errors.Is(err, ErrMoved), ctx.Err() != nil:
-			return groupState{}, nil, err
-		}
-		old, read = r.Current, !errors.Is(err, ErrConflict)
+		return op, nil
 	}
+	err := g.client.calls.update(ctx, update{keys: []string{groupPrefix + name}, guard: sharedByFleets, server: g.shared.serverName, change: change})
+	return next, granted, err
 }
 
 // handleGroupSync processes the result of writeGroup and requeues the jobs whose requests were

@@ -21,10 +21,8 @@ type Scheduler struct {
 	opts           Options
 	clock          *clock
 	calls          *storeCalls
-	templates      *specCache // definitions that RunWith has read
-	stripes        atomic.Int64
+	templates      *specCache   // definitions that RunWith has read
 	clocksPolledAt atomic.Int64 // monotonic time at which a client last polled the pods' clocks
-	move           atomic.Pointer[knownMove]
 	sets           jobSets
 	tokens         tokenCache
 	lastAudit      atomic.Int64 // time of the latest audit entry
@@ -55,7 +53,7 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 		return nil, fmt.Errorf("new scheduler: %w", err)
 	}
 	clock := newClock(o.Now)
-	return &Scheduler{store: store, opts: o, clock: clock, calls: newStoreCalls(store, clock), templates: newSpecCache(), handlers: map[string]Handler{}}, nil
+	return &Scheduler{store: store, opts: o, clock: clock, calls: newStoreCalls(store, clock, o.Standby), templates: newSpecCache(), handlers: map[string]Handler{}}, nil
 }
 
 // Handle registers h as the handler with the given name. It panics if name is empty or already
@@ -161,7 +159,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 // waitForStore waits until the store responds, and returns its number of stripes.
 func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 	for {
-		n, err := s.stripeCount(ctx)
+		n, err := s.calls.stripeCount(ctx)
 		switch {
 		case err == nil:
 			return n, nil

@@ -72,7 +72,7 @@ func (s *Scheduler) auditKeys(ctx context.Context, q *AuditQuery) iter.Seq2[[]st
 			if !q.Until.IsZero() {
 				index.From = max(1, auditEpoch-microsOf(q.Until)).time()
 			}
-			s.indexPages(ctx, index)(func(page []Record, err error) bool { return yield(keysOf(page), err) })
+			s.calls.indexPages(ctx, index)(func(page []Record, err error) bool { return yield(keysOf(page), err) })
 			return
 		}
 		subject := auditSubject(AuditJob, q.Job)
@@ -93,7 +93,7 @@ func (s *Scheduler) listKeys(ctx context.Context, prefix string) ([]string, erro
 
 // readAudit returns the entries with the given keys, and their records.
 func (s *Scheduler) readAudit(ctx context.Context, keys []string) ([]AuditEntry, []Record, error) {
-	mv, err := s.currentMove(ctx)
+	mv, err := s.calls.currentMove(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -155,15 +155,15 @@ func (s *Scheduler) writeAudit(ctx context.Context, entries []*AuditEntry) error
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditTimeout)
 	defer cancel()
-	e := &endpoint{Scheduler: s, stripes: int(s.stripes.Load())}
+	store := s.calls.persistent()
 	ops := make([]Op, len(entries))
 	for i, entry := range entries {
 		at := s.auditTime(microsOf(entry.Time))
 		entry.ID, entry.Time = newTaskID(at), at.time()
-		rec := entry.record(e.stripes)
-		ops[i] = Op{Old: Record{Key: rec.Key, Stripe: rec.Stripe}, New: rec, Announce: i == 0}
+		rec := entry.record()
+		ops[i] = Op{Old: store.absent(rec.Key), New: rec, Announce: i == 0}
 	}
-	if _, err := e.apply(ctx, ops); err != nil && !errors.Is(err, ErrFull) { // deleting jobs must be able to free a full store
+	if _, err := store.apply(ctx, ops); err != nil && !errors.Is(err, ErrFull) { // deleting jobs must be able to free a full store
 		return fmt.Errorf("the change was made, but it could not be added to the audit log: %v", err) //nolint:errorlint // the caller must not retry the change
 	}
 	return nil
@@ -217,8 +217,8 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 		if err := s.request(ctx, x); err != nil || latest.Source == "" {
 			return job, err
 		}
-		store := &endpoint{Scheduler: s, stripes: int(s.stripes.Load())}
-		if err := store.updateKeys(ctx, []string{syncPrefix + shortHash([]byte(latest.Source))}, markPartial); err != nil {
+		set := update{keys: []string{syncKey(latest.Source)}, guard: unguarded, change: markPartial}
+		if err := s.calls.persistent().update(ctx, set); err != nil {
 			return job, fmt.Errorf("job %q was rolled back, but its set could not be updated: %v", id, err) //nolint:errorlint // the caller must not retry the rollback
 		}
 		return job, nil

@@ -85,7 +85,7 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 	if err != nil {
 		return fail(err)
 	}
-	if mv, err := s.currentMove(ctx); err != nil || mv.incoming() {
+	if mv, err := s.calls.currentMove(ctx); err != nil || mv.incoming() {
 		return fail(cmp.Or(err, fmt.Errorf("%w, and jobs that use the calendar may still arrive; try again when it has finished", ErrMigrating)))
 	}
 	ids, err := s.jobsUsingCalendar(ctx, name)
@@ -129,37 +129,23 @@ func (s *Scheduler) jobsUsingCalendar(ctx context.Context, name string) ([]strin
 
 // writeCalendar writes a calendar's record, or deletes the record if text is nil.
 func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte) error {
-	stripes, err := s.stripeCount(ctx)
-	if err != nil {
+	var did, detail string
+	err := s.calls.update(ctx, update{
+		keys:     []string{calendarPrefix + name},
+		withSpec: true,
+		change: func(_ int, rec *Record, _ *move) (*Op, error) {
+			if text == nil && rec.Version == 0 {
+				return nil, ErrNotFound
+			}
+			did, detail = describeCalendarChange(rec.Spec, text)
+			return &Op{New: Record{Spec: text, State: fmt.Appendf(nil, `{"f":%d}`, formatVersion)}, Delete: text == nil}, nil
+		},
+	})
+	leftBehind := errors.Is(err, ErrMigrated) && errors.Is(err, ErrUncertain) // written, but too late for a migration
+	if written := err == nil || leftBehind; !written || did == "" {
 		return err
 	}
-	key := calendarPrefix + name
-	for {
-		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{key}, Spec: true})
-		if err != nil {
-			return err
-		}
-		if err := s.checkShared(ctx, &recs[0]); err != nil {
-			return err
-		}
-		old := recs[0]
-		did, detail := describeCalendarChange(old.Spec, text)
-		old.Key, old.Stripe, old.State, old.Spec = key, StripeOf(key, stripes), nil, nil
-		if text == nil && old.Version == 0 {
-			return ErrNotFound
-		}
-		op := Op{Old: old, New: old, Delete: text == nil}
-		op.New.Spec, op.New.State = text, fmt.Appendf(nil, `{"f":%d}`, formatVersion)
-		r, err := applyOne(ctx, s.store, op)
-		switch {
-		case err != nil:
-			return err
-		case r.Err == nil && did != "":
-			return errors.Join(s.confirmCreation(ctx), s.auditOther(ctx, AuditCalendar, name, did, detail))
-		case !errors.Is(r.Err, ErrConflict):
-			return r.Err
-		}
-	}
+	return errors.Join(err, s.auditOther(ctx, AuditCalendar, name, did, detail))
 }
 
 // describeCalendarChange compares two stored calendars for the audit log. did is empty if they are equal.

@@ -58,7 +58,7 @@ func (s *Scheduler) dump(ctx context.Context, yield func(Item) bool) error {
 	if err != nil {
 		return err
 	}
-	stamp, err := query(ctx, e, func(ctx context.Context, c *storeCalls) (*storeStamp, error) { return c.ping(ctx) }, s.calls)
+	stamp, err := query(ctx, e.conn, func(ctx context.Context, c *storeCalls) (*storeStamp, error) { return c.ping(ctx) }, s.calls)
 	if err == nil && (after.id() != before.id() || stamp.epoch != e.epoch) {
 		return fmt.Errorf("the store's data was replaced while it was being read; try again: %w", ErrConflict)
 	}

@@ -75,7 +75,7 @@ const maxParkedCount = 10_000
 
 // countParked counts the jobs that wait in the lines of a group.
 func (s *Scheduler) countParked(ctx context.Context, group string) (int, error) {
-	stripes, err := s.stripeCount(ctx)
+	stripes, err := s.calls.stripeCount(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -91,7 +91,7 @@ func (s *Scheduler) countParked(ctx context.Context, group string) (int, error) 
 		if _, sp := decodeRecord(&rec); sp == nil || sp.Group != group || total == maxParkedCount {
 			continue
 		}
-		n, err := s.countIndexed(ctx, lineAt(microsOf(head.Due)).query(0), maxParkedCount-total)
+		n, err := s.calls.countIndexed(ctx, lineAt(microsOf(head.Due)).query(0), maxParkedCount-total)
 		if err != nil {
 			return 0, err
 		}

@@ -15,7 +15,7 @@ import (
 func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, error] {
 	return func(yield func(JobStatus, error) bool) {
 		var names map[string]string
-		mv, err := s.currentMove(ctx)
+		mv, err := s.calls.currentMove(ctx)
 		if mv.gone() {
 			err = mv.errMigrated()
 		} else if err == nil {

@@ -97,17 +97,17 @@ func (r *restorer) conclude(ctx context.Context) error {
 	kept := r.kept.Load()
 	detail := fmt.Sprintf("from %s; jobs added: %d", r.opts.Name, r.jobs.Load()-kept)
 	if !r.opts.Merge {
-		return r.auditOther(ctx, AuditBackend, "", "restored", detail)
+		return r.host.auditOther(ctx, AuditBackend, "", "restored", detail)
 	}
 	for page, err := range r.pages(ctx, ListQuery{Prefix: syncPrefix}) {
 		if err == nil {
-			err = r.update(ctx, page, markPartial)
+			err = r.update(ctx, update{known: page, guard: unguarded, change: markPartial})
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return r.auditOther(ctx, AuditBackend, "", "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
+	return r.host.auditOther(ctx, AuditBackend, "", "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
 }
 
 // begin checks the store and records the restore in it.
@@ -203,7 +203,7 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 			if len(batch) > 0 && (len(batch) == transferBatch || size > transferBatchBytes || p.isJob() != batch[0].isJob()) && !flush() {
 				return
 			}
-			batch, size = append(batch, p), size+(&Op{New: p.rec, History: p.history}).size()
+			batch, size = append(batch, p), size+opSize(&Op{New: p.rec, History: p.history})
 		}
 		flush()
 	}
@@ -225,7 +225,7 @@ func (r *restorer) receiveControl(ctx context.Context, rec *Record) (handled boo
 
 // omitMaintenance notes the holds and cordons in rec that are not in effect in the store.
 func (r *restorer) omitMaintenance(ctx context.Context, rec *Record) error {
-	own, err := query(ctx, r.endpoint, func(ctx context.Context, s *Scheduler) (Maintenance, error) { return s.Maintenance(ctx) }, r.Scheduler)
+	own, err := query(ctx, r.conn, func(ctx context.Context, s *Scheduler) (Maintenance, error) { return s.Maintenance(ctx) }, r.host)
 	dumped, _ := decodeShared[Maintenance](rec, nil) // an unreadable record is left out too
 	dumped.dropEnded(r.now())
 	for _, h := range dumped.Holds {

@@ -98,71 +98,75 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	return l, nil
 }
 
-// take records l as the holder in the lock's record.
+// take records l as the holder in the lock's record. If the other store of a migration has the lock,
+// take asks the migration for it and waits briefly.
 func (l *Lock) take(ctx context.Context, g *engine) error {
-	for began := g.clock.now().mono; ctx.Err() == nil; {
-		server := g.shared.serverName()
-		rec, ls, mv, err := l.s.readLock(ctx, l.name)
-		if err != nil {
+	deadline := l.s.clock.now().mono + lockHandoverWait
+	for range backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
+		elsewhere := false
+		err := l.update(ctx, func(ls *lockState, rec *Record, mv *move) (*Op, error) {
+			now := l.s.clock.now()
+			yielding := ls.Claim == "" && now.store < ls.Yield
+			elsewhere = ls.Claim != l.claim && (ls.away(mv) || yielding)
+			switch {
+			case !elsewhere:
+				return l.acquire(ls, g, now.store)
+			case mv.gone():
+				return nil, mv.errMigrated()
+			case now.mono > deadline:
+				return nil, fmt.Errorf("%w by the other backend of a migration", ErrLocked)
+			case !ls.away(mv) || !rec.Due.IsZero(): // the lock is about to leave, or was already requested
+				return noWrite()
+			}
+			ls.Format = formatVersion
+			ls.Away = max(ls.Away, mv.id())
+			return &Op{New: Record{State: marshalPlain(ls), Queue: incomingQueue, Due: now.store.time()}}, nil
+		})
+		if err != nil || !elsewhere {
 			return err
-		}
-		if ls.Claim == l.claim { // an earlier write succeeded, although resending it returned a conflict
-			l.token = ls.Token
-			return nil
-		}
-		if ls.away(mv) || ls.Claim == "" && g.clock.storeTime() < ls.Yield {
-			if err := l.awaitHandover(ctx, rec, &ls, mv, g.clock.now().mono-began); err != nil {
-				return err
-			}
-			continue
-		}
-		if owner := claimOwner(ls.Claim); owner != "" && !l.s.orphaned(ls.Claim, claimOwner(l.claim)) {
-			switch g.shared.view.Load().liveness(owner) {
-			case dead:
-			case unknown:
-				g.fleet.sessions.track(owner)
-				return ErrLocked
-			case alive:
-				return ErrLocked
-			}
-		}
-		now := g.clock.now()
-		ls = lockState{Format: formatVersion, Claim: l.claim, Pod: l.s.opts.Name, Token: max(ls.Token+1, uint64(now.store)), Since: now.store, Turn: ls.Turn} //nolint:gosec // positive
-		ok, err := l.s.writeLock(ctx, rec, &ls, server)
-		if err != nil {
-			return err
-		}
-		if ok {
-			if l.token = ls.Token; rec.Version == 0 {
-				return l.s.confirmCreation(ctx)
-			}
-			return nil
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// acquire returns the operation that makes l the holder of a lock in this store, and sets l's token.
+func (l *Lock) acquire(ls *lockState, g *engine, now micros) (*Op, error) {
+	if ls.Claim == l.claim { // an earlier write succeeded, although resending it was rejected
+		l.token = ls.Token
+		return noWrite()
+	}
+	hasHolder := ls.Claim != "" && !l.s.orphaned(ls.Claim, claimOwner(l.claim))
+	if hasHolder && g.fleet.sessions.livenessIn(g.shared.view.Load(), claimOwner(ls.Claim)) != dead {
+		return nil, ErrLocked
+	}
+	l.token = max(ls.Token+1, uint64(now)) //nolint:gosec // positive
+	held := lockState{Format: formatVersion, Claim: l.claim, Pod: l.s.opts.Name, Token: l.token, Since: now, Turn: ls.Turn}
+	return &Op{New: Record{State: marshalPlain(&held)}, Announce: true}, nil
+}
+
+// update changes the lock's record. The state is zero if the record does not exist.
+func (l *Lock) update(ctx context.Context, change func(*lockState, *Record, *move) (*Op, error)) error {
+	return l.s.calls.update(ctx, update{
+		keys:   []string{lockPrefix + l.name},
+		guard:  sharedByFleets,
+		server: l.s.server,
+		change: func(_ int, rec *Record, mv *move) (*Op, error) {
+			if rec.Version == 0 {
+				return change(&lockState{}, rec, mv)
+			}
+			ls, err := decodeLock(rec.State)
+			if err != nil {
+				return nil, err
+			}
+			return change(&ls, rec, mv)
+		},
+	})
 }
 
 const (
 	lockHandoverWait = 2 * time.Second // how long TryLock waits for a lock that is in another store
 	lockHandoverPoll = 25 * time.Millisecond
 )
-
-// awaitHandover asks the migration for a lock that is in the other store, and waits briefly.
-func (l *Lock) awaitHandover(ctx context.Context, rec Record, ls *lockState, mv *move, waited time.Duration) error {
-	switch {
-	case mv.gone():
-		return mv.errMigrated()
-	case waited > lockHandoverWait:
-		return fmt.Errorf("%w by the other backend of a migration", ErrLocked)
-	case ls.away(mv) && rec.Due.IsZero():
-		ls.Format, ls.Away = formatVersion, max(ls.Away, mv.id())
-		if _, err := l.s.writeLock(ctx, rec, ls, ""); err != nil {
-			return err
-		}
-	}
-	sleep(ctx, lockHandoverPoll)
-	return nil
-}
 
 // trackLock records that this pod holds or is acquiring the lock with the given claim ID.
 func (s *Scheduler) trackLock(claim string) {
@@ -192,42 +196,23 @@ func (s *Scheduler) orphaned(claim, session string) bool {
 // Unlock releases the lock. It returns [ErrFenced] if another holder has acquired the lock in the
 // meantime.
 func (l *Lock) Unlock(ctx context.Context) error {
-	for ctx.Err() == nil {
-		server := l.s.server()
-		rec, ls, _, err := l.s.readLock(ctx, l.name)
-		if err != nil {
-			return fmt.Errorf("unlock %q: %w", l.name, err)
+	err := l.update(ctx, func(ls *lockState, _ *Record, _ *move) (*Op, error) {
+		switch {
+		case ls.Claim == "" && ls.Token == l.token: // already released
+			return noWrite()
+		case ls.Claim != l.claim:
+			return nil, ErrFenced
 		}
-		if ls.Claim == "" && ls.Token == l.token {
-			return nil
-		}
-		if ls.Claim != l.claim {
-			return fmt.Errorf("unlock %q: %w", l.name, ErrFenced)
-		}
-		ls.Claim, ls.Pod, ls.Since = "", "", 0
-		ok, err := l.s.writeLock(ctx, rec, &ls, server)
-		if err != nil {
-			return fmt.Errorf("unlock %q: %w", l.name, err)
-		}
-		if ok {
-			l.s.untrackLock(l.claim)
-			return nil
-		}
+		ls.Claim = ""
+		ls.Pod = ""
+		ls.Since = 0
+		return &Op{New: Record{State: marshalPlain(ls)}, Announce: true}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("unlock %q: %w", l.name, err)
 	}
-	return fmt.Errorf("unlock %q: %w", l.name, context.Cause(ctx))
-}
-
-// readLock returns a lock's record and state, and the store's move. The state is zero if the record
-// does not exist.
-func (s *Scheduler) readLock(ctx context.Context, name string) (rec Record, ls lockState, mv *move, err error) {
-	n, err := s.stripeCount(ctx)
-	if err == nil {
-		rec, mv, err = readWithMove(ctx, s.store, lockPrefix+name, n)
-	}
-	if err == nil && rec.Version != 0 {
-		ls, err = decodeLock(rec.State)
-	}
-	return rec, ls, mv, err
+	l.s.untrackLock(l.claim)
+	return nil
 }
 
 // server returns the name of the store server that the pod is using. It returns "" if the pod is
@@ -237,30 +222,6 @@ func (s *Scheduler) server() string {
 		return g.shared.serverName()
 	}
 	return ""
-}
-
-// writeLock writes a lock's record with a compare-and-set, and reports whether the write was
-// applied.
-func (s *Scheduler) writeLock(ctx context.Context, rec Record, ls *lockState, server string) (bool, error) {
-	b, err := json.Marshal(ls)
-	if err != nil {
-		return false, fmt.Errorf("encode lock: %w", err)
-	}
-	rec.State = nil
-	next := Record{State: b}
-	if ls.Away != 0 { // a pod writes such a state only to ask for the lock
-		next.Queue, next.Due = incomingQueue, s.clock.storeTime().time()
-	}
-	r, err := applyOne(ctx, s.store, Op{Old: rec, New: next, Announce: ls.Away == 0, Server: server})
-	switch {
-	case err != nil:
-		return false, err
-	case r.Err == nil:
-		return true, nil
-	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
-		return false, nil
-	}
-	return false, r.Err
 }
 
 // Locks returns the locks that are currently held, sorted by name. A lock whose holder is dead

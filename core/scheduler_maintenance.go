@@ -75,11 +75,11 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 }
 
 func (s *Scheduler) readMaintenance(ctx context.Context) (Maintenance, *move, error) {
-	rec, mv, err := readWithMove(ctx, s.store, maintenanceKey, DefaultStripes)
+	recs, mv, err := s.calls.failFast().getWithMove(ctx, GetQuery{Keys: []string{maintenanceKey}})
 	if err != nil {
 		return Maintenance{}, nil, err
 	}
-	m, err := decodeShared[Maintenance](&rec, mv)
+	m, err := decodeShared[Maintenance](&recs[0], mv)
 	return m, mv, err
 }
 
@@ -164,7 +164,7 @@ func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reas
 	if err != nil {
 		return err
 	}
-	err = updateShared(ctx, s, maintenanceKey, func(m *Maintenance) error {
+	err = updateShared(ctx, s.calls, maintenanceKey, func(m *Maintenance) error {
 		m.dropEnded(microsOf(now))
 		if err := change(m, microsOf(now)); err != nil || len(m.Holds)+len(m.Cordons) <= maxMaintenance {
 			return err

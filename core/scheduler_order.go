@@ -44,7 +44,7 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 	fail := func(err error) ([]Turn, error) {
 		return nil, fmt.Errorf("cannot compute the order in which pods claim runs of job %q: %w", job.ID, err)
 	}
-	stripes, err := s.stripeCount(ctx)
+	stripes, err := s.calls.stripeCount(ctx)
 	if err != nil {
 		return fail(err)
 	}

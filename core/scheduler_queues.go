@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync"
 	"time"
@@ -30,19 +29,13 @@ func (s *Scheduler) registerQueue(ctx context.Context, queue string) error {
 			return nil
 		}
 	}
-	stripes, err := s.stripeCount(ctx)
-	if err != nil {
-		return err
-	}
 	key := queuePrefix + queue
 	rec, err := s.calls.get(ctx, key)
 	if err != nil {
 		return err
 	}
 	if rec.Version == 0 {
-		op := Op{Old: Record{Key: key, Stripe: StripeOf(key, stripes)}, New: Record{State: []byte("{}")}}
-		r, err := applyFunc(s.calls.apply).resolve(ctx, &op, nil)
-		if err = errors.Join(err, r.Err); err != nil && !errors.Is(err, ErrConflict) {
+		if err := s.calls.update(ctx, update{keys: []string{key}, guard: unguarded, change: createQueue}); err != nil {
 			return err
 		}
 	}
@@ -59,4 +52,12 @@ func (s *Scheduler) registeredQueues(ctx context.Context) ([]string, error) {
 		names = append(names, strings.TrimPrefix(recs[i].Key, queuePrefix))
 	}
 	return names, err
+}
+
+// createQueue is the change function that creates a queue's record unless another client has.
+func createQueue(_ int, rec *Record, _ *move) (*Op, error) {
+	if rec.Version != 0 {
+		return noWrite()
+	}
+	return &Op{New: Record{State: []byte("{}")}}, nil
 }

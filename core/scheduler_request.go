@@ -214,7 +214,7 @@ func (s *Scheduler) envAt(ctx context.Context, stamp *storeStamp) (stepEnv, erro
 			return stepEnv{}, err
 		}
 	}
-	mv, err := s.currentMove(ctx)
+	mv, err := s.calls.currentMove(ctx)
 	if err != nil {
 		return stepEnv{}, err
 	}
@@ -230,7 +230,7 @@ func (s *Scheduler) envAt(ctx context.Context, stamp *storeStamp) (stepEnv, erro
 // response was lost is resent unchanged. After a conflict, the write is recomputed from the current
 // record.
 func (s *Scheduler) request(ctx context.Context, x *request) error {
-	n, err := s.stripeCount(ctx)
+	n, err := s.calls.stripeCount(ctx)
 	if err != nil {
 		return x.wrap(err)
 	}
@@ -352,7 +352,7 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 	}
 	own := s.ownPodFor(x, op)
 	op.Announce = op.Announce && own == nil
-	r, err := applyFunc(s.calls.apply).resolve(ctx, op, tooLate)
+	r, err := s.calls.resolve(ctx, op, tooLate)
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && x.next.Mode == modeDeleted && !op.Delete:
 		return x.retryWithoutTombstone(cmp.Or(err, r.Err))
@@ -364,14 +364,14 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 			own.offer(x, op, r.Version)
 		}
 		if op.Old.Version == 0 {
-			return x.wrap(s.confirmCreation(ctx))
+			return x.wrap(s.calls.confirmCreation(ctx))
 		}
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
 		if !errors.Is(r.Err, errResent) && !x.responseLost {
 			x.audit = nil
 		}
 		if errors.Is(r.Err, errResent) && op.Old.Version == 0 { // an earlier transmission may have created the job
-			if err := s.confirmCreation(ctx); err != nil {
+			if err := s.calls.confirmCreation(ctx); err != nil {
 				return x.wrap(err)
 			}
 		}
@@ -439,11 +439,12 @@ func (s *Scheduler) liveness(ctx context.Context) (func(string) liveness, error)
 // individually. Each request's error is stored in its err field. If dry is true, requestAll
 // computes the results but writes nothing.
 func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry bool) error { //nolint:revive // a dry run shares all logic except the write
-	if _, err := s.stripeCount(ctx); err != nil {
+	stripes, err := s.calls.stripeCount(ctx)
+	if err != nil {
 		return err
 	}
 	if len(requests) > 1 || dry {
-		sent, ops, err := s.stepRequests(ctx, requests)
+		sent, ops, err := s.stepRequests(ctx, requests, stripes)
 		if err != nil || dry {
 			return err
 		}
@@ -483,7 +484,7 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 		}
 	}
 	if slices.ContainsFunc(sent, func(x *request) bool { return x.rec.Version == 0 && (x.done || x.responseLost) }) {
-		return s.confirmCreation(ctx)
+		return s.calls.confirmCreation(ctx)
 	}
 	return nil
 }
@@ -491,7 +492,7 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 // stepRequests reads the records of all requests in one call and computes their state transitions.
 // It returns the requests that need a write, with their operations. If several requests refer to
 // the same job, only the first is included.
-func (s *Scheduler) stepRequests(ctx context.Context, requests []*request) (sent []*request, ops []Op, err error) {
+func (s *Scheduler) stepRequests(ctx context.Context, requests []*request, stripes int) (sent []*request, ops []Op, err error) {
 	server, e, err := s.clientEnv(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -507,7 +508,7 @@ func (s *Scheduler) stepRequests(ctx context.Context, requests []*request) (sent
 	sent, ops = make([]*request, 0, len(requests)), make([]Op, 0, len(requests))
 	seen, days := make(map[string]bool, len(requests)), s.newCalendars(ctx)
 	for i, x := range requests {
-		recs[i].Key, recs[i].Stripe = keys[i], StripeOf(keys[i], int(s.stripes.Load()))
+		recs[i].Key, recs[i].Stripe = keys[i], StripeOf(keys[i], stripes)
 		if x.err != nil || seen[x.id] {
 			continue
 		}

@@ -1,10 +1,8 @@
 package core
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 )
 
@@ -32,42 +30,26 @@ func decodeShared[T any](rec *Record, mv *move) (T, error) {
 	return stored.Value, nil
 }
 
-// updateShared changes a shared record with compare-and-set. change may be called more than once.
-func updateShared[T any](ctx context.Context, s *Scheduler, key string, change func(*T) error) error {
-	stripes, err := s.stripeCount(ctx)
-	if err != nil {
-		return err
-	}
-	for ctx.Err() == nil {
-		rec, mv, err := readWithMove(ctx, s.store, key, stripes)
-		if err != nil {
-			return err
-		}
-		if err := s.checkShared(ctx, &rec); err != nil {
-			return err
-		}
-		if mv.incoming() && mv.Role == MigrationTarget && mv.Shared == 0 {
-			return fmt.Errorf("%w, and the other backend's holds and tokens have not arrived yet; "+
-				"try again in a few seconds, or repeat the latest belfry migrate command if it has stopped", ErrMigrating)
-		}
-		value, err := decodeShared[T](&rec, mv)
-		if err == nil {
-			err = change(&value)
-		}
-		if err != nil {
-			return err
-		}
-		state := marshalPlain(&versioned[T]{formatVersion, value})
-		r, err := applyOne(ctx, s.store, Op{Old: rec, New: Record{State: state}, Announce: true})
-		switch {
-		case err != nil:
-			return err
-		case errors.Is(r.Err, ErrConflict) && !bytes.Equal(r.Current.State, state):
-		case r.Err != nil && !errors.Is(r.Err, ErrConflict):
-			return r.Err
-		default:
-			return s.confirmCreation(ctx)
-		}
-	}
-	return ctx.Err()
+// encodeShared returns the State of a shared record.
+func encodeShared[T any](value T) []byte { return marshalPlain(&versioned[T]{formatVersion, value}) }
+
+// updateShared changes the value of a shared record. change may be called more than once.
+func updateShared[T any](ctx context.Context, client *storeCalls, key string, change func(*T) error) error {
+	return client.update(ctx, update{
+		keys: []string{key},
+		change: func(_ int, rec *Record, mv *move) (*Op, error) {
+			if mv.incoming() && mv.Role == MigrationTarget && mv.Shared == 0 {
+				return nil, fmt.Errorf("%w, and the other backend's holds and tokens have not arrived yet; "+
+					"try again in a few seconds, or repeat the latest belfry migrate command if it has stopped", ErrMigrating)
+			}
+			value, err := decodeShared[T](rec, mv)
+			if err != nil {
+				return nil, err
+			}
+			if err := change(&value); err != nil {
+				return nil, err
+			}
+			return &Op{New: Record{State: encodeShared(value)}, Announce: true}, nil
+		},
+	})
 }

@@ -135,7 +135,7 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 // sampleIsLarge reports whether one stripe of the due index shows that the given queues hold
 // several times MaxSurvey jobs. A scan of MaxSurvey jobs would then be wasted.
 func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, error) {
-	stripes, err := v.s.stripeCount(ctx)
+	stripes, err := v.s.calls.stripeCount(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -162,7 +162,7 @@ func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, er
 // requestCensus stores c as the start of a census. A failed write is not an error, because a survey
 // must also work with a store that is full or read-only.
 func (v *surveyor) requestCensus(ctx context.Context, c *census) error {
-	stripes, err := v.s.stripeCount(ctx)
+	stripes, err := v.s.calls.stripeCount(ctx)
 	if err != nil || v.census != nil {
 		return err
 	}
@@ -315,7 +315,7 @@ func (v *surveyor) readIndex(ctx context.Context, from, to micros) (entries []Re
 	complete = to
 	for _, queue := range queues {
 		n, limit := 0, max(surveyEntries/len(queues), surveyEntries/20)
-		for page, err := range v.s.indexPages(ctx, DueQuery{Queue: queue, From: from.time(), To: to.time(), Limit: limit}) {
+		for page, err := range v.s.calls.indexPages(ctx, DueQuery{Queue: queue, From: from.time(), To: to.time(), Limit: limit}) {
 			if err != nil {
 				return nil, 0, err
 			}

@@ -36,7 +36,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 	a.storeEpoch = env.Epoch
 	var apply bool
 	var rank micros
-	err = a.updateRecord(ctx, func(r *syncRecord) (write bool, err error) {
+	err = updateSync(ctx, a.s.calls, a.name, func(r *syncRecord) (write bool, err error) {
 		a.progressed()
 		now := a.s.clock.now().store
 		rank = a.rankIn(r, a.d.hash, now)
@@ -191,7 +191,7 @@ func (a *syncAttempt) remove(ctx context.Context) error {
 // the record if change returns true. If the generation differs, ifCurrent returns errOvertaken.
 func (a *syncAttempt) ifCurrent(ctx context.Context, change func(*syncRecord) bool) error {
 	overtaken := false
-	err := a.updateRecord(ctx, func(r *syncRecord) (bool, error) {
+	err := updateSync(ctx, a.s.calls, a.name, func(r *syncRecord) (bool, error) {
 		a.progressed()
 		if overtaken = r.Generation != a.generation || r.Current != a.d.hash; !overtaken {
 			return change(r), nil

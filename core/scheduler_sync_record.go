@@ -1,13 +1,11 @@
 package core
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,56 +83,51 @@ func (r *syncRecord) setRank(hash string, rank micros) {
 	}
 }
 
-// markPartial is a change function for [endpoint.update] that applies to the record of a set. It makes the
+// markPartial is the change function of an update of the record of a set. It makes the
 // next call of Sync look for jobs to remove, even if the declaration is unchanged.
-func markPartial(_ int, rec *Record) (*Op, error) {
-	var r syncRecord
-	if json.Unmarshal(rec.State, &r) != nil || r.Format > syncFormat || r.Partial {
+func markPartial(_ int, rec *Record, _ *move) (*Op, error) {
+	r, err := decodeSync(rec)
+	if err != nil || r.Name == "" || r.Partial { // a set without a readable record has nothing to mark
 		return noWrite()
 	}
 	r.Partial = true
-	return rewrite(rec, marshalPlain(&r)), nil
+	return rewrite(rec, marshalPlain(r)), nil
 }
 
-// updateRecord reads the set's record and passes it to change. If change returns true, the record
-// is written with compare-and-set. After a conflict, change is called again.
-func (set *jobSet) updateRecord(ctx context.Context, change func(*syncRecord) (bool, error)) error {
-	stripes, err := set.s.stripeCount(ctx)
+// syncKey returns the key of the named set's record.
+func syncKey(name string) string { return syncPrefix + shortHash([]byte(name)) }
+
+// decodeSync decodes the record of a set. A missing or sealed record yields an empty value.
+func decodeSync(rec *Record) (*syncRecord, error) {
+	r := &syncRecord{Format: syncFormat, Ranks: map[string]micros{}}
+	if rec.Version == 0 || isSealed(rec.State) {
+		return r, nil
+	}
+	err := json.Unmarshal(rec.State, r)
+	if r.Format > syncFormat {
+		return nil, fmt.Errorf("the set's record has format version %d, but this build supports only versions up to %d: %w", r.Format, syncFormat, ErrFormat)
+	}
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("cannot decode the record %s: %w", rec.Key, err)
 	}
-	key := syncPrefix + set.id
-	for ctx.Err() == nil {
-		recs, err := set.s.store.Get(ctx, GetQuery{Keys: []string{key}})
-		if err != nil {
-			return err
-		}
-		old := recs[0]
-		if err := set.s.checkShared(ctx, &old); err != nil {
-			return err
-		}
-		r := syncRecord{Format: syncFormat, Name: set.name, Ranks: map[string]micros{}}
-		if old.Version != 0 && !isSealed(old.State) {
-			err = json.Unmarshal(old.State, &r)
-		}
-		if r.Format > syncFormat {
-			return fmt.Errorf("the set's record has format version %d, but this build supports only versions up to %d: %w", r.Format, syncFormat, ErrFormat)
-		}
-		if err != nil {
-			return fmt.Errorf("cannot decode the record %s: %w", key, err)
-		}
-		if write, err := change(&r); err != nil || !write {
-			return err
-		}
-		old.Key, old.Stripe = key, StripeOf(key, stripes)
-		state := marshalPlain(&r)
-		result, err := applyOne(ctx, set.s.store, Op{Old: old, New: Record{Key: key, Stripe: old.Stripe, State: state}})
-		if err != nil || !errors.Is(result.Err, ErrConflict) {
-			return errors.Join(err, result.Err)
-		}
-		if bytes.Equal(result.Current.State, state) {
-			return nil // the response to this write was lost, or another pod made the same change
-		}
-	}
-	return ctx.Err()
+	return r, nil
+}
+
+// updateSync passes the named set's record to change, and writes the record if change returns true.
+// change may be called more than once.
+func updateSync(ctx context.Context, client *storeCalls, name string, change func(*syncRecord) (bool, error)) error {
+	return client.update(ctx, update{
+		keys: []string{syncKey(name)},
+		change: func(_ int, rec *Record, _ *move) (*Op, error) {
+			r, err := decodeSync(rec)
+			if err != nil {
+				return nil, err
+			}
+			r.Name = name
+			if write, err := change(r); err != nil || !write {
+				return nil, err
+			}
+			return &Op{New: Record{State: marshalPlain(r)}}, nil
+		},
+	})
 }

@@ -215,7 +215,7 @@ func (s *Scheduler) failedKeys(ctx context.Context, q FailedTaskQuery) (keys []s
 		index.From, index.AfterKey = micros(at).time(), string(id)
 	}
 	var recs []Record
-	for page, err := range s.indexPages(ctx, index) {
+	for page, err := range s.calls.indexPages(ctx, index) {
 		if err != nil {
 			return nil, "", err
 		}
@@ -237,7 +237,7 @@ func (s *Scheduler) CountFailedTasks(ctx context.Context, limit int) (int, error
 		tasks, _, err := s.FailedTaskPage(ctx, FailedTaskQuery{Limit: MaxBatch, Brief: true})
 		return min(len(tasks), limit), err
 	}
-	n, err := s.countIndexed(ctx, DueQuery{Queue: failedQueue}, limit)
+	n, err := s.calls.countIndexed(ctx, DueQuery{Queue: failedQueue}, limit)
 	if err != nil {
 		return 0, fmt.Errorf("count failed tasks: %w", err)
 	}

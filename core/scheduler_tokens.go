@@ -96,7 +96,7 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 		secret = TokenPrefix + t.Name + "_" + strings.ToLower(rand.Text())
 		next.Hash = hashSecret(secret)
 	}
-	err = updateShared(ctx, s, tokenPrefix+t.Name, func(old *storedToken) error {
+	err = updateShared(ctx, s.calls, tokenPrefix+t.Name, func(old *storedToken) error {
 		if old.Valid(now) {
 			return fmt.Errorf("%w; revoke it first, or choose another name", ErrExists)
 		}
@@ -117,7 +117,7 @@ func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 		err = requireAdmin(ctx)
 	}
 	if err == nil {
-		err = updateShared(ctx, s, tokenPrefix+name, func(t *storedToken) error {
+		err = updateShared(ctx, s.calls, tokenPrefix+name, func(t *storedToken) error {
 			if t.Name == "" {
 				return ErrNotFound
 			}
@@ -147,7 +147,7 @@ func (s *Scheduler) Tokens(ctx context.Context) ([]Token, error) {
 }
 
 func (s *Scheduler) readTokens(ctx context.Context) ([]storedToken, error) {
-	mv, err := s.currentMove(ctx)
+	mv, err := s.calls.currentMove(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the tokens: %w", err)
 	}

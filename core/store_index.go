@@ -1,10 +1,5 @@
 package core
 
-import (
-	"context"
-	"iter"
-)
-
 // The due index has internal queues in addition to the job queues. No pod prefetches or sweeps
 // them. A job queue cannot have such a name.
 const (
@@ -23,27 +18,3 @@ const (
 	// sealedQueue lists the sealed jobs that were due soon, so that a resumed migration finds them first.
 	sealedQueue = "~sealed"
 )
-
-// indexPages is like the function of the same name, for the scheduler's store.
-func (s *Scheduler) indexPages(ctx context.Context, q DueQuery) iter.Seq2[[]Record, error] {
-	n, err := s.stripeCount(ctx)
-	if err != nil {
-		return func(yield func([]Record, error) bool) { yield(nil, err) }
-	}
-	return indexPages(ctx, s.store, n, q)
-}
-
-// countIndexed counts the entries that match q, up to limit.
-func (s *Scheduler) countIndexed(ctx context.Context, q DueQuery, limit int) (int, error) {
-	n := 0
-	q.Limit = max(1, min(limit, MaxBatch))
-	for page, err := range s.indexPages(ctx, q) {
-		if err != nil {
-			return 0, err
-		}
-		if n += len(page); n >= limit {
-			return limit, nil
-		}
-	}
-	return n, nil
-}

@@ -95,3 +95,27 @@ func keysOf(recs []Record) []string {
 
 // listPage is the number of records that a listing reads per page.
 const listPage = 200
+
+// indexPages is like the function of the same name, for the client's store.
+func (c *storeCalls) indexPages(ctx context.Context, q DueQuery) iter.Seq2[[]Record, error] {
+	n, err := c.stripeCount(ctx)
+	if err != nil {
+		return func(yield func([]Record, error) bool) { yield(nil, err) }
+	}
+	return indexPages(ctx, c.store, n, q)
+}
+
+// countIndexed counts the entries that match q, up to limit.
+func (c *storeCalls) countIndexed(ctx context.Context, q DueQuery, limit int) (int, error) {
+	n := 0
+	q.Limit = max(1, min(limit, MaxBatch))
+	for page, err := range c.indexPages(ctx, q) {
+		if err != nil {
+			return 0, err
+		}
+		if n += len(page); n >= limit {
+			return limit, nil
+		}
+	}
+	return n, nil
+}

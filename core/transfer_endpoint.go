@@ -13,10 +13,16 @@ import (
 // An endpoint is a store that takes part in a backup, a restore or a migration. Its methods work on
 // batches of records and retry temporary errors.
 type endpoint struct {
-	*Scheduler
-
+	*conn
+	host    *Scheduler
+	store   Store
+	clock   *clock
 	stripes int
-	epoch   string
+}
+
+// endpointOf returns an endpoint that accepts any epoch.
+func endpointOf(s *Scheduler, stripes int) *endpoint {
+	return &endpoint{conn: s.calls.persistent(), host: s, store: s.store, clock: s.clock, stripes: stripes}
 }
 
 // newEndpoint connects to the store of s and learns its time.
@@ -24,9 +30,9 @@ func newEndpoint(ctx context.Context, s *Scheduler) (*endpoint, error) {
 	if err := requireAdmin(ctx); err != nil {
 		return nil, err
 	}
-	e := &endpoint{Scheduler: s}
+	e := endpointOf(s, 0)
 	err := e.retry(ctx, func(ctx context.Context) (err error) {
-		if e.stripes, err = s.stripeCount(ctx); err != nil {
+		if e.stripes, err = s.calls.stripeCount(ctx); err != nil {
 			return err
 		}
 		_, env, err := s.clientEnv(ctx)
@@ -38,70 +44,10 @@ func newEndpoint(ctx context.Context, s *Scheduler) (*endpoint, error) {
 
 func (e *endpoint) now() micros { return e.clock.storeTime() }
 
-const (
-	transferCallTimeout = 10 * time.Second // time limit of one call to a store
-	transferPatience    = 30 * time.Second // how long a store may keep failing
-
-	transferBatch      = 500     // records in one write
-	transferBatchBytes = 2 << 20 // bytes in one write, unless it has only one record
-)
-
-// retry repeats call until it succeeds, fails permanently or has failed for transferPatience.
-func (e *endpoint) retry(ctx context.Context, call func(context.Context) error) error {
-	began := e.clock.now().mono
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		once, cancel := context.WithTimeout(ctx, transferCallTimeout)
-		err := call(once)
-		cancel()
-		if errors.Is(err, ErrFull) {
-			return &fullError{e, err}
-		}
-		permanent := slices.ContainsFunc([]error{ErrEpoch, ErrClosed, ErrRefused, ErrInvalid, ErrFormat}, func(p error) bool { return errors.Is(err, p) })
-		if err == nil || permanent || e.clock.now().mono-began > transferPatience {
-			return err
-		}
-		if sleep(ctx, wait); ctx.Err() != nil {
-			return errors.Join(ctx.Err(), err)
-		}
-	}
-}
-
-// query runs a read with retries.
-func query[Q, R any](ctx context.Context, e *endpoint, read func(context.Context, Q) (R, error), q Q) (result R, err error) {
-	err = e.retry(ctx, func(ctx context.Context) (err error) {
-		result, err = read(ctx, q)
-		return err
-	})
-	return result, err
-}
-
-// absent returns the record that stands for a key that does not exist.
-func (e *endpoint) absent(key string) Record {
-	return Record{Key: key, Stripe: StripeOf(key, e.stripes)}
-}
-
-// get reads any number of records.
-func (e *endpoint) get(ctx context.Context, q GetQuery) ([]Record, error) {
-	all := make([]Record, 0, len(q.Keys))
-	for keys := range slices.Chunk(q.Keys, transferBatch) {
-		recs, err := query(ctx, e, e.store.Get, GetQuery{Keys: keys, Spec: q.Spec})
-		if err != nil {
-			return nil, err
-		}
-		for i := range recs {
-			if recs[i].Version == 0 {
-				recs[i] = e.absent(keys[i])
-			}
-		}
-		all = append(all, recs...)
-	}
-	return all, nil
-}
-
 // pages returns an iterator over the records with a key prefix.
 func (e *endpoint) pages(ctx context.Context, q ListQuery) iter.Seq2[[]Record, error] {
 	q.Limit = MaxBatch
-	return listPages(ctx, func(ctx context.Context, q ListQuery) ([]Record, error) { return query(ctx, e, e.store.List, q) }, q)
+	return listPages(ctx, func(ctx context.Context, q ListQuery) ([]Record, error) { return query(ctx, e.conn, e.store.List, q) }, q)
 }
 
 // sharedPages returns an iterator over the durable records that are not jobs. A new kind of record
@@ -115,7 +61,7 @@ func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]Record, error] {
 		if i := prefixOf(q.After); i >= 0 {
 			q.After = max(q.After, excluded[i]+"\U0010FFFF") // skips the rest of that range
 		}
-		return query(ctx, e, e.store.List, q)
+		return query(ctx, e.conn, e.store.List, q)
 	}
 	return func(yield func([]Record, error) bool) {
 		for recs, err := range listPages(ctx, list, ListQuery{Limit: listPage, Spec: true}) {
@@ -135,7 +81,7 @@ func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]Record, error] {
 func (e *endpoint) indexed(ctx context.Context, cursor *DueQuery, to micros, limit int) ([]Record, error) {
 	q := *cursor
 	q.To, q.Limit = to.time(), limit
-	recs, err := query(ctx, e, func(ctx context.Context, q DueQuery) ([]Record, error) {
+	recs, err := query(ctx, e.conn, func(ctx context.Context, q DueQuery) ([]Record, error) {
 		for page, err := range indexPages(ctx, e.store, e.stripes, q) {
 			return page, err
 		}
@@ -147,112 +93,24 @@ func (e *endpoint) indexed(ctx context.Context, cursor *DueQuery, to micros, lim
 	return recs, err
 }
 
-// apply sends any number of operations on distinct keys, and resends each until its result is
-// definite. It reports which operations were applied. The others had a version conflict, possibly
-// with their own earlier transmission.
-func (e *endpoint) apply(ctx context.Context, ops []Op) ([]bool, error) {
-	applied := make([]bool, len(ops))
-	for from := 0; from < len(ops); {
-		var pending []int
-		for size := 0; from < len(ops) && len(pending) < transferBatch && (size == 0 || size+ops[from].size() <= transferBatchBytes); from++ {
-			pending, size = append(pending, from), size+ops[from].size()
-		}
-		err := e.retry(ctx, func(ctx context.Context) (err error) {
-			pending, err = e.send(ctx, ops, pending, applied)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return applied, nil
+// A changeFunc is the change function of an update by the migration itself.
+type changeFunc func(i int, rec *Record) (*Op, error)
+
+func (f changeFunc) ignoringMove(i int, rec *Record, _ *move) (*Op, error) { return f(i, rec) }
+
+// updateRecords changes records that the caller has read.
+func (e *endpoint) updateRecords(ctx context.Context, recs []Record, change changeFunc) error {
+	return e.update(ctx, update{known: recs, withSpec: true, guard: unguarded, change: change.ignoringMove})
 }
 
-// send sends the selected operations once, and returns those that have no definite result.
-func (e *endpoint) send(ctx context.Context, ops []Op, selected []int, applied []bool) (rest []int, err error) {
-	batch := make([]Op, len(selected))
-	for k, i := range selected {
-		batch[k] = ops[i]
-		batch[k].Old.Spec, batch[k].Old.State = nil, nil
-	}
-	results, stamp, err := e.calls.send(ctx, batch)
-	if err != nil {
-		return selected, err
-	}
-	if stamp != nil && e.epoch != "" && stamp.epoch != e.epoch {
-		return selected, ErrEpoch
-	}
-	for k, i := range selected {
-		if applied[i] = results[k].Err == nil; !applied[i] && !errors.Is(results[k].Err, ErrConflict) {
-			rest, err = append(rest, i), fmt.Errorf("write record %s: %w", ops[i].Old.Key, results[k].Err)
-		}
-	}
-	return rest, err
-}
-
-// size returns the approximate number of bytes that the operation writes.
-func (op *Op) size() int {
-	n := len(op.Old.Key) + len(op.New.Spec) + len(op.New.State)
-	for i := range op.History {
-		n += len(op.History[i].Data)
-	}
-	return n
-}
-
-// update changes records with compare-and-set. It calls change with the index and the value of each
-// record, and applies the returned operation unless that is nil. After a conflict, it reads the
-// record and calls change again, so change must recognize its own earlier write.
-func (e *endpoint) update(ctx context.Context, recs []Record, change func(i int, rec *Record) (*Op, error)) error {
-	positions := make([]int, 0, len(recs))
-	for i := range recs {
-		positions = append(positions, i)
-	}
-	for wait := time.Duration(0); len(recs) > 0; wait = min(2*wait+time.Millisecond, 100*time.Millisecond) {
-		var ops []Op
-		var sent []int
-		for k := range recs {
-			op, err := change(positions[k], &recs[k])
-			if err != nil {
-				return err
-			}
-			if op != nil {
-				op.Old = recs[k]
-				ops, sent = append(ops, *op), append(sent, positions[k])
-			}
-		}
-		applied, err := e.apply(ctx, ops)
-		if err != nil {
-			return err
-		}
-		var keys []string
-		positions = positions[:0]
-		for k := range ops {
-			if !applied[k] {
-				keys, positions = append(keys, ops[k].Old.Key), append(positions, sent[k])
-			}
-		}
-		if len(keys) > 0 {
-			sleep(ctx, wait)
-		}
-		if recs, err = e.get(ctx, GetQuery{Keys: keys, Spec: true}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// updateKeys is like update, but reads the records first.
-func (e *endpoint) updateKeys(ctx context.Context, keys []string, change func(i int, rec *Record) (*Op, error)) error {
-	recs, err := e.get(ctx, GetQuery{Keys: keys, Spec: true})
-	if err != nil {
-		return err
-	}
-	return e.update(ctx, recs, change)
+// updateKeys is like updateRecords, but reads the records first.
+func (e *endpoint) updateKeys(ctx context.Context, keys []string, change changeFunc) error {
+	return e.update(ctx, update{keys: keys, withSpec: true, guard: unguarded, change: change.ignoringMove})
 }
 
 // readMove returns the store's current move.
 func (e *endpoint) readMove(ctx context.Context) (*move, error) {
-	return query(ctx, e, e.moveWithin, 0)
+	return query(ctx, e.conn, e.calls.moveWithin, 0)
 }
 
 // errSuperseded stops a process whose move is no longer the store's current move.
@@ -287,7 +145,7 @@ func (e *endpoint) editMove(ctx context.Context, id micros, edit func(*move) err
 }
 
 func (e *endpoint) writeMove(ctx context.Context, change func(*move) (*move, error)) error {
-	defer e.move.Store(nil)
+	defer e.calls.forgetMove()
 	return e.updateKeys(ctx, []string{metaKey}, func(_ int, rec *Record) (*Op, error) {
 		m, err := decodeMeta(rec.State)
 		if err != nil {
@@ -300,14 +158,6 @@ func (e *endpoint) writeMove(ctx context.Context, change func(*move) (*move, err
 		announce := old.id() != m.Move.ID || old.active() != m.Move.active()
 		return &Op{New: Record{State: encodeMeta(m)}, Announce: announce}, nil
 	})
-}
-
-// noWrite is what the change function of an update returns for a record that needs no write.
-func noWrite() (*Op, error) { return nil, nil } //nolint:nilnil // see above
-
-// rewrite returns an operation that replaces only the State of a record.
-func rewrite(rec *Record, state []byte) *Op {
-	return &Op{New: Record{Queue: rec.Queue, Due: rec.Due, State: state}}
 }
 
 // allPages returns an iterator over all durable records, with the jobs last.

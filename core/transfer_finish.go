@@ -3,7 +3,6 @@ package core
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -26,7 +25,7 @@ func (e *endpoint) release(ctx context.Context, keys []string, mv *move) error {
 	r := &receiver{endpoint: e, move: mv}
 	return e.updateKeys(ctx, keys, func(_ int, rec *Record) (*Op, error) {
 		p := newParcel(rec)
-		switch current, err := query(ctx, e, e.moveWithin, moveRecheck); {
+		switch current, err := query(ctx, e.conn, e.calls.moveWithin, moveRecheck); {
 		case err != nil:
 			return nil, err
 		case rec.Queue != incomingQueue, current.id() != mv.ID:
@@ -136,7 +135,7 @@ func (e *endpoint) refreshCalendars(ctx context.Context, arrived map[string][]by
 			}
 			c, err := decodeCalendar(&page[i])
 			if err == nil {
-				_, err = e.PutCalendar(ctx, c)
+				_, err = e.host.PutCalendar(ctx, c)
 			}
 			if err != nil {
 				return err
@@ -153,13 +152,13 @@ func (e *endpoint) repeatDeclarations(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		err = e.update(ctx, page, func(_ int, rec *Record) (*Op, error) {
-			var r syncRecord
-			if json.Unmarshal(rec.State, &r) != nil || r.Format > syncFormat || !r.Early {
+		err = e.updateRecords(ctx, page, func(_ int, rec *Record) (*Op, error) {
+			r, err := decodeSync(rec)
+			if err != nil || !r.Early {
 				return noWrite()
 			}
 			r.Generation, r.Done, r.Early = r.Generation+1, false, false
-			return rewrite(rec, marshalPlain(&r)), nil
+			return rewrite(rec, marshalPlain(r)), nil
 		})
 		if err != nil {
 			return err
@@ -184,7 +183,7 @@ func (e *endpoint) dropSeals(ctx context.Context, mv *move) error {
 		if err != nil {
 			return err
 		}
-		err = e.update(ctx, page, func(_ int, rec *Record) (*Op, error) {
+		err = e.updateRecords(ctx, page, func(_ int, rec *Record) (*Op, error) {
 			if sl, _ := unseal(rec); sl != nil && mv.obsolete(sl) {
 				return &Op{Delete: true}, nil
 			}
@@ -263,7 +262,7 @@ func (e *endpoint) takeBack(ctx context.Context, mv *move) (jobs int, err error)
 			return jobs, err
 		}
 		counted := map[int]bool{}
-		err = e.update(ctx, page, func(i int, rec *Record) (*Op, error) {
+		err = e.updateRecords(ctx, page, func(i int, rec *Record) (*Op, error) {
 			p := newParcel(rec)
 			switch {
 			case p.seal != nil && p.seal.Move != 0:

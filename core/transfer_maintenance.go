@@ -42,13 +42,13 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, rec *Record) error {
 		for _, c := range arrived.Cordons {
 			m.Cordons = append(slices.DeleteFunc(m.Cordons, func(own Cordon) bool { return own.Pod == c.Pod }), c)
 		}
-		return &Op{New: Record{State: marshalPlain(&versioned[Maintenance]{formatVersion, m})}, Announce: true}, nil
+		return &Op{New: Record{State: encodeShared(m)}, Announce: true}, nil
 	})
 	// A pod that has not confirmed within two polls is not reading the store, so it claims nothing either.
 	for end := e.now() + 2*toMicros(controlPoll); err == nil && e.now() < end; sleep(ctx, migrationRound) {
 		var pods []Pod
 		err = e.retry(ctx, func(ctx context.Context) (err error) {
-			pods, err = e.Pods(ctx)
+			pods, err = e.host.Pods(ctx)
 			return err
 		})
 		if !slices.ContainsFunc(pods, func(p Pod) bool { return !p.Outdated && !arrived.obeyedBy(&p, e.now()) }) {

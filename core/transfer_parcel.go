@@ -136,7 +136,7 @@ func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
 
 // logPages returns an iterator over the pages of a history or of the incident log.
 func (e *endpoint) logPages(ctx context.Context, q LogQuery) iter.Seq2[[]Entry, error] {
-	return logPages(ctx, func(ctx context.Context, q LogQuery) ([]Entry, error) { return query(ctx, e, e.store.Log, q) }, q)
+	return logPages(ctx, func(ctx context.Context, q LogQuery) ([]Entry, error) { return query(ctx, e.conn, e.store.Log, q) }, q)
 }
 
 // inParallel calls work for each item, on n goroutines. It stops at the first error.

@@ -54,7 +54,7 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 	if err := r.stage(ctx, parcels, MaxEntries/2, r.unlessPresent); err != nil {
 		return err
 	}
-	return r.update(ctx, recs, func(i int, cur *Record) (*Op, error) {
+	return r.updateRecords(ctx, recs, func(i int, cur *Record) (*Op, error) {
 		p := parcels[i]
 		switch r.occupant(cur) {
 		case superseding:

@@ -3,22 +3,24 @@ package core
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 )
 
-// storeCalls performs a client's single-record calls to the store. It combines concurrent calls of
-// each kind into one batch.
+// A storeCalls is one process's access to a store. It remembers what the responses have shown about
+// the store, and combines concurrent single-record calls of each kind into one batch.
 type storeCalls struct {
-	store Store
-	clock *clock
+	store   Store
+	clock   *clock
+	standby bool
 
-	pings  combiner[struct{}, *storeStamp]
-	reads  combiner[string, Record]
-	writes combiner[*Op, Result]
-	latest atomic.Pointer[storeStamp] // from the latest response; nil after an error
-	epoch  atomic.Pointer[knownEpoch]
+	pings   combiner[struct{}, *storeStamp]
+	reads   combiner[string, Record]
+	writes  combiner[*Op, Result]
+	latest  atomic.Pointer[storeStamp] // from the latest response; nil after an error
+	epoch   atomic.Pointer[knownEpoch]
+	stripes atomic.Int64 // 0 until the metadata record has been read
+	move    atomic.Pointer[knownMove]
 }
 
 // A storeStamp identifies the server and the epoch of a response from the store.
@@ -32,8 +34,10 @@ type storeStamp struct {
 // because a job that is created with an outdated epoch counts as restored by a rollback (R19).
 const stampLifetime = 100 * time.Millisecond
 
-func newStoreCalls(store Store, clock *clock) *storeCalls {
-	c := &storeCalls{store: store, clock: clock}
+// newStoreCalls returns a client that has not accessed the store yet. If standby is true, its first
+// access puts a store without jobs on standby.
+func newStoreCalls(store Store, clock *clock, standby bool) *storeCalls {
+	c := &storeCalls{store: store, clock: clock, standby: standby}
 	c.pings.send, c.reads.send, c.writes.send = c.sendPings, c.sendReads, c.sendWrites
 	return c
 }
@@ -63,7 +67,11 @@ func (c *storeCalls) apply(ctx context.Context, op *Op) (Result, error) {
 	case errors.Is(err, errAbandoned):
 		return Result{Err: ErrUncertain}, nil
 	case errors.Is(err, errSharedBatch):
-		return applyTo(c.store)(ctx, op)
+		alone, err := c.store.Apply(ctx, []Op{*op})
+		if err != nil {
+			return Result{}, err
+		}
+		return alone.Results[0], nil
 	}
 	return r, err
 }
@@ -123,53 +131,4 @@ func (c *storeCalls) send(ctx context.Context, ops []Op) ([]Result, *storeStamp,
 	stamp := &storeStamp{server: a.Server, epoch: a.Epoch, hasClock: !a.Now.IsZero(), sent: sent}
 	c.latest.Store(stamp)
 	return a.Results, stamp, nil
-}
-
-// An applyFunc sends one operation once. If it returns an error, the operation was not applied.
-type applyFunc func(context.Context, *Op) (Result, error)
-
-// applyTo returns an applyFunc that sends each operation to store in its own batch.
-func applyTo(store Store) applyFunc {
-	return func(ctx context.Context, op *Op) (Result, error) {
-		a, err := store.Apply(ctx, []Op{*op})
-		if err != nil {
-			return Result{}, err
-		}
-		return a.Results[0], nil
-	}
-}
-
-// applyOne sends one operation and resends it until the result is definite or ctx is done.
-func applyOne(ctx context.Context, store Store, op Op) (Result, error) {
-	return applyTo(store).resolve(ctx, &op, nil)
-}
-
-// errResent marks the rejection of a change whose earlier transmission may have been applied.
-var errResent = errors.New("sent more than once")
-
-// resolve sends op and resends it until the result is definite or ctx is done. It also gives up if
-// the optional function tooLate returns true before a resend.
-func (apply applyFunc) resolve(ctx context.Context, op *Op, tooLate func() bool) (Result, error) {
-	var lost error // set if a response was lost, so the operation may still be applied
-	for attempt := range backoff(ctx, 10*time.Millisecond, time.Second) {
-		if attempt > 0 && tooLate != nil && tooLate() {
-			break
-		}
-		r, err := apply(ctx, op)
-		switch {
-		case err == nil && !errors.Is(r.Err, ErrUncertain):
-			if op.Delete && lost != nil && errors.Is(r.Err, ErrConflict) && r.Current.Version == 0 {
-				return Result{}, nil // an earlier attempt deleted the record
-			}
-			if lost != nil && r.Err != nil {
-				r.Err = fmt.Errorf("%w (%w)", r.Err, errResent)
-			}
-			return r, nil
-		case err == nil:
-			lost = r.Err
-		case lost == nil || errors.Is(err, ErrClosed):
-			return Result{}, errors.Join(lost, err)
-		}
-	}
-	return Result{Err: errors.Join(lost, ctx.Err())}, nil
 }

@@ -1,0 +1,70 @@
+package core_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A replyLoser applies every write, but loses the next reply to a write of a key with the prefix.
+type replyLoser struct {
+	core.Store
+	prefix string
+	armed  atomic.Bool
+}
+
+func (s *replyLoser) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	applied, err := s.Store.Apply(ctx, ops)
+	if err == nil && len(ops) == 1 && strings.HasPrefix(ops[0].Old.Key, s.prefix) && s.armed.Swap(false) {
+		return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
+	}
+	return applied, err
+}
+
+// TestLostReplyKeepsTheAuditEntry loses the reply to each kind of change of a record that is not a
+// job. The change must succeed, and must be audited exactly once.
+func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
+	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
+		store := &replyLoser{Store: c.store}
+		s, err := core.New(store, nil)
+		c.must(err)
+		ctx := core.WithActor(t.Context(), "operator")
+		putCalendar := func(day core.Day) error {
+			_, err := s.PutCalendar(ctx, core.Calendar{Name: "holidays", Days: []core.DayOff{{Day: day}}})
+			return err
+		}
+		createToken := func() error {
+			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Grant: core.Grant{Role: core.RoleViewer}})
+			return err
+		}
+		for i, change := range []struct {
+			kind, did string
+			apply     func() error
+		}{
+			{core.AuditCalendar, "created", func() error { return putCalendar(20000) }},
+			{core.AuditCalendar, "edited", func() error { return putCalendar(20001) }},
+			{core.AuditCalendar, "deleted", func() error { return s.DeleteCalendar(ctx, "holidays") }},
+			{core.AuditToken, "created", createToken},
+			{core.AuditToken, "revoked", func() error { return s.RevokeToken(ctx, "ci") }},
+			{core.AuditMaintenance, "held", func() error { return s.Hold(ctx, core.Hold{Reason: "upgrade"}) }},
+			{core.AuditMaintenance, "resumed", func() error { return s.EndHold(ctx, "") }},
+		} {
+			store.prefix = change.kind
+			store.armed.Store(true)
+			if err := change.apply(); err != nil || store.armed.Load() {
+				t.Fatalf("%s %s: error %v, reply lost: %t", change.kind, change.did, err, !store.armed.Load())
+			}
+			var log []string
+			for entry, err := range s.Audit(ctx, core.AuditQuery{}) {
+				c.must(err)
+				log = append(log, entry.Kind+" "+entry.Did)
+			}
+			if want := change.kind + " " + change.did; len(log) != i+1 || log[0] != want {
+				t.Fatalf("the audit log is %q, want %d entries, of which the newest is %q", log, i+1, want)
+			}
+		}
+	})
+}
