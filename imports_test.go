@@ -45,9 +45,10 @@ func rules() []rule {
 	)
 	return []rule{
 		// The engine and the parsers that it needs.
-		{dir: "core", own: []string{"internal/cron", "internal/fastjson", timetext}, tests: []string{"github.com/cockroachdb/datadriven"}},
+		{dir: "core", own: []string{"internal/cron", "internal/fastjson", "internal/holdscope", timetext}, tests: []string{"github.com/cockroachdb/datadriven"}},
 		{dir: "internal/cron", own: []string{timetext}},
 		{dir: "internal/fastjson"},
+		{dir: "internal/holdscope"},
 		{dir: timetext},
 
 		// Backends.

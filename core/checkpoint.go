@@ -44,16 +44,16 @@ func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	switch {
 	case len(c) > 0:
 		return x.wrap(c[0])
-	case r.request == nil:
+	case r.scheduler == nil:
 		return nil
 	}
 	again := *x
-	err := r.request(ctx, x)
+	err := r.scheduler.request(ctx, x)
 	if errors.Is(err, ErrFenced) && x.st.Token < r.Token {
 		// The record is older than the claim. A read can miss a claim that another pod wrote for
 		// this pod, as it does for an every_pod job.
 		sleep(ctx, maxStaleness)
-		return r.request(ctx, &again)
+		return r.scheduler.request(ctx, &again)
 	}
 	return err
 }

@@ -140,3 +140,5 @@ func attemptsFromJSON(list []attemptJSON) ([]Attempt, error) {
 	}
 	return out, errors.Join(err, at.err)
 }
+
+const maxOutput = 16 << 10 // bytes of handler output stored with the outcome

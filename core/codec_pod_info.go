@@ -3,6 +3,7 @@ package core
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // maxInfo is the maximum size of Session.Info in bytes.
@@ -79,4 +80,14 @@ func decodePodInfo(b []byte) (podInfo, error) {
 		return podInfo{}, fmt.Errorf("decode session info: %w", err)
 	}
 	return p, nil
+}
+
+// hasHandler reports whether the pod has a handler. A pod whose list was truncated may have any.
+func (p *podInfo) hasHandler(name string) bool {
+	return p.Truncated || slices.Contains(p.Handlers, name)
+}
+
+// canRun reports whether the pod has the queue, the handler and the labels that a job requires.
+func (p *podInfo) canRun(job *Job) bool {
+	return slices.Contains(p.Queues, job.queue()) && p.hasHandler(job.handler()) && job.matchesPod(p.Labels)
 }

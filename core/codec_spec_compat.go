@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"slices"
 )
 
 // Version 0.1.0 ignores definition fields that it does not know. It would, for example, run a job
@@ -39,13 +40,16 @@ func (j *Job) usesSecrets() bool {
 // follow_redirects and expect_status fields.
 const httpOptionsHandler = "http response options"
 
-// capabilities returns the pseudo-handlers that a pod advertises in addition to its handlers.
-func capabilities(handlers map[string]Handler) []string {
-	if handlers["http"] != nil {
-		return []string{newerHandler, httpOptionsHandler}
+// withCapabilities returns a pod's handlers, followed by the pseudo-handlers that the pod advertises.
+func withCapabilities(handlers []string) []string {
+	if slices.Contains(handlers, "http") {
+		return append(handlers, newerHandler, httpOptionsHandler)
 	}
-	return []string{newerHandler}
+	return append(handlers, newerHandler)
 }
+
+// isCapability reports whether name is a pseudo-handler.
+func isCapability(name string) bool { return name == newerHandler || name == httpOptionsHandler }
 
 // capability returns the pseudo-handler that a pod must advertise to be assigned an every-pod run.
 func (j *Job) capability() string {

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -86,58 +85,6 @@ type retryHintError struct {
 func (v *retryHintError) Error() string { return v.err.Error() }
 
 func (v *retryHintError) Unwrap() error { return v.err }
-
-// A failure holds what the engine needs from a handler's error.
-type failure struct {
-	text        string
-	permanent   bool
-	interrupted bool
-	snooze      bool
-	after       time.Duration
-}
-
-// failureOf inspects err, and returns nil for a success. The methods of err are user code, so the
-// caller must recover from panics.
-func failureOf(err error) *failure {
-	if isNil(err) {
-		return nil
-	}
-	f := &failure{text: err.Error(), interrupted: errors.Is(err, ErrInterrupted)}
-	if v, ok := errors.AsType[*retryHintError](err); ok {
-		f.permanent, f.snooze, f.after = v.permanent, v.snooze, v.after
-	}
-	return f
-}
-
-// panicError converts a handler's panic to an error. Stored errors are truncated, so the stack
-// trace starts at the frame that panicked.
-func panicError(value any, stack []byte) (err error) {
-	defer func() {
-		if recover() != nil { // formatting the value panicked too
-			err = fmt.Errorf("panic with an unprintable value of type %T; stack trace:\n%s", value, trimPanicFrames(stack))
-		}
-	}()
-	return fmt.Errorf("panic: %v\n%s", value, trimPanicFrames(stack))
-}
-
-// trimPanicFrames removes the frames of the runtime and of this package from the top of a stack
-// trace. Each frame takes two lines.
-func trimPanicFrames(stack []byte) []byte {
-	at := bytes.LastIndex(stack, []byte("\npanic("))
-	if at < 0 {
-		return stack
-	}
-	rest := stack[at+1:]
-	for bytes.HasPrefix(rest, []byte("panic(")) || bytes.HasPrefix(rest, []byte("runtime.")) {
-		for range 2 {
-			_, rest, _ = bytes.Cut(rest, []byte("\n"))
-		}
-	}
-	if len(rest) == 0 {
-		return stack
-	}
-	return rest
-}
 
 // A Kind associates a handler name with a payload type, so that the code that creates jobs and the
 // code that runs them agree on the type. Declare each Kind once, as a constant:

@@ -13,39 +13,11 @@ import (
 	"time"
 )
 
-// MigrateOptions configures [Scheduler.MigrateTo].
-type MigrateOptions struct {
-	// SourceName and TargetName identify the stores in messages. They are saved in the stores, so they
-	// must not contain passwords.
-	SourceName, TargetName string
-
-	// AllowUnserved starts the migration even if no pod of the target can run some of the jobs.
-	AllowUnserved bool
-
-	// Confirm is called once the checks have passed. If it returns an error, MigrateTo changes nothing
-	// and returns that error.
-	Confirm func(*MigrationPlan) error
-
-	// Progress is called about twice a second.
-	Progress func(*Migration)
-}
-
-// MigrateTo moves everything in the store of s to the store of target, while the pods of both stores
-// keep running. Each fire time is claimed in only one of the stores. A job moves when none of its
-// runs is in progress, so MigrateTo waits for long runs and for held locks.
-//
-// MigrateTo first checks both stores. If a check fails, it changes nothing and returns the plan
-// together with an error that wraps [ErrRefused].
-//
-// MigrateTo can be interrupted at any point and called again. To reverse a finished or unfinished
-// migration, call it with the stores swapped. Afterwards, writes to the old store return
-// [ErrMigrated].
-//
-// If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived stay in
-// the store of s. Reversing that migration needs no free space in the full store.
-func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
+// runMigration checks both stores, and then moves everything from the source to the target. It always
+// returns the plan.
+func runMigration(ctx context.Context, source, target transferHost, o MigrateOptions) (*MigrationPlan, error) {
 	m := &migrator{opts: o, plan: &MigrationPlan{}}
-	err := m.check(ctx, s, target)
+	err := m.check(ctx, source, target)
 	if err == nil && o.Confirm != nil {
 		if err := o.Confirm(m.plan); err != nil {
 			return m.plan, err
@@ -118,7 +90,7 @@ func (m *migrator) run(ctx context.Context, action string) error {
 
 // audit adds the migration to the target's audit log.
 func (m *migrator) audit(ctx context.Context) error {
-	return m.to.host.auditOther(ctx, AuditBackend, "", "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
+	return m.to.host.Audit(ctx, "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
 }
 
 // attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has left in

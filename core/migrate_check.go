@@ -12,24 +12,6 @@ import (
 	"time"
 )
 
-// Values of [MigrationPlan.Action].
-const (
-	MigrateStart   = "start"   // a new migration begins
-	MigrateResume  = "resume"  // an interrupted migration continues
-	MigrateReverse = "reverse" // an unfinished migration is reversed
-	MigrateNothing = "nothing" // all jobs have already moved
-)
-
-// A MigrationPlan is the result of the checks before a migration.
-type MigrationPlan struct {
-	Action     string   `json:"action"`
-	Jobs       int      `json:"jobs"` // jobs and tasks that have to move
-	SourcePods int      `json:"source_pods"`
-	TargetPods int      `json:"target_pods"`
-	Problems   []string `json:"problems,omitempty"` // each prevents the migration, and ends with its remedy
-	Warnings   []string `json:"warnings,omitempty"`
-}
-
 func (p *MigrationPlan) jobs() int {
 	if p == nil {
 		return 0
@@ -45,12 +27,12 @@ func (p *MigrationPlan) problemf(format string, args ...any) {
 const maxStoreSkew = 500 * time.Millisecond
 
 // check fills in the plan, and returns an error if the plan has problems.
-func (m *migrator) check(ctx context.Context, source, target *Scheduler) (err error) {
-	var pods [2][]Pod
+func (m *migrator) check(ctx context.Context, source, target transferHost) (err error) {
+	var pods [2][]*peer
 	var ends [2]*endpoint
-	for i, s := range []*Scheduler{source, target} {
+	for i, host := range []transferHost{source, target} {
 		name := [...]string{"source", "target"}[i]
-		if ends[i], err = newEndpoint(ctx, s); err == nil {
+		if ends[i], err = newEndpoint(ctx, host); err == nil {
 			m.old[i], err = ends[i].readMove(ctx)
 		}
 		if err == nil {
@@ -102,9 +84,9 @@ func (m *migrator) checkClocks(ctx context.Context) error {
 }
 
 // sameStore reports whether both endpoints lead to one store. Some stores have a fixed epoch.
-func (m *migrator) sameStore(ctx context.Context, pods [2][]Pod) (bool, error) {
+func (m *migrator) sameStore(ctx context.Context, pods [2][]*peer) (bool, error) {
 	for i := range pods[0] {
-		if slices.ContainsFunc(pods[1], func(p Pod) bool { return p.Session == pods[0][i].Session }) {
+		if slices.ContainsFunc(pods[1], func(p *peer) bool { return p.ID == pods[0][i].ID }) {
 			return true, nil
 		}
 	}
@@ -165,13 +147,13 @@ func (m *move) describe() string {
 }
 
 // checkPods returns the live pods of a store, and reports those that are too old.
-func (m *migrator) checkPods(ctx context.Context, e *endpoint, name string) ([]Pod, error) {
-	pods, err := query(ctx, e.conn, func(ctx context.Context, s *Scheduler) ([]Pod, error) { return s.Pods(ctx) }, e.host)
-	pods = slices.DeleteFunc(pods, func(p Pod) bool { return e.now()-microsOf(p.Beat) > toMicros(p.ttl+maxClockSkew) })
+func (m *migrator) checkPods(ctx context.Context, e *endpoint, name string) ([]*peer, error) {
+	pods, err := query(ctx, e.conn, listPeers, e.store)
+	pods = slices.DeleteFunc(pods, func(p *peer) bool { return e.now()-p.info.heartbeatTime() > toMicros(p.TTL+maxClockSkew) })
 	var old []string
 	for i := range pods {
-		if pods[i].Outdated {
-			old = append(old, pods[i].Name)
+		if !pods[i].info.Migrates {
+			old = append(old, pods[i].Pod)
 		}
 	}
 	if len(old) > 0 {
@@ -183,9 +165,9 @@ func (m *migrator) checkPods(ctx context.Context, e *endpoint, name string) ([]P
 // A jobClass stands for the jobs that need the same kind of pod.
 type jobClass struct{ queue, handler, everyPod string }
 
-func (c jobClass) servedBy(pods []Pod) bool {
-	return slices.ContainsFunc(pods, func(p Pod) bool {
-		return !p.Draining && p.CanRun(&Job{Queue: c.queue, Handler: c.handler, EveryPod: c.everyPod})
+func (c jobClass) servedBy(pods []*peer) bool {
+	return slices.ContainsFunc(pods, func(p *peer) bool {
+		return !p.info.Draining && p.info.canRun(&Job{Queue: c.queue, Handler: c.handler, EveryPod: c.everyPod})
 	})
 }
 
@@ -193,7 +175,7 @@ func (c jobClass) servedBy(pods []Pod) bool {
 const maxUnserved = 1000
 
 // checkJobs counts and measures the jobs of the source, and checks that the target's pods can run them.
-func (m *migrator) checkJobs(ctx context.Context, pods [2][]Pod) error {
+func (m *migrator) checkJobs(ctx context.Context, pods [2][]*peer) error {
 	var mu sync.Mutex
 	queues, unserved := map[string]bool{}, map[jobClass]bool{}
 	var newer []string
@@ -236,7 +218,7 @@ func (m *migrator) checkJobs(ctx context.Context, pods [2][]Pod) error {
 	})
 	if m.queues = slices.Sorted(maps.Keys(queues)); len(pods[0]) == 0 { // only the target can run the due jobs
 		for i := range pods[1] {
-			m.queues = append(m.queues, pods[1][i].Queues...)
+			m.queues = append(m.queues, pods[1][i].info.Queues...)
 		}
 		m.queues = slices.Compact(slices.Sorted(slices.Values(m.queues)))
 	}
@@ -249,7 +231,7 @@ func (m *migrator) checkJobs(ctx context.Context, pods [2][]Pod) error {
 
 // reportUnserved reports the classes that no pod of the target serves. A class that the source's pods
 // do not serve either is only a warning.
-func (m *migrator) reportUnserved(unserved map[jobClass]bool, sourcePods []Pod) {
+func (m *migrator) reportUnserved(unserved map[jobClass]bool, sourcePods []*peer) {
 	var lost, idle []string
 	for c := range unserved {
 		text := fmt.Sprintf("handler %s in queue %s", c.handler, c.queue)

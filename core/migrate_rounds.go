@@ -184,7 +184,7 @@ func (r *rounds) report(ctx context.Context) error {
 		mv := *r.move
 		update(&mv)
 		r.shown = mono
-		r.opts.Progress(mv.public())
+		r.opts.Progress(migrationOf(&mv))
 	}
 	if now-r.reported < progressInterval {
 		return nil

@@ -36,92 +36,12 @@ func (s *Scheduler) Migration(ctx context.Context) (*Migration, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the migration status: %w", err)
 	}
-	return mv.public(), nil
+	return migrationOf(mv), nil
 }
 
-// A move is the part of the metadata record that describes the latest migration or restore (R33).
-// It is immutable, and its methods accept nil. The JSON names are part of the stored format.
-type move struct {
-	ID       micros `json:"id"` // the start time; equal in both stores, and higher than any earlier ID
-	Role     string `json:"role"`
-	Peer     string `json:"peer,omitempty"`
-	Previous micros `json:"prev,omitempty"`    // ID of the source's previous move
-	Replaced micros `json:"was,omitempty"`     // ID of this store's previous move
-	Epoch    string `json:"epoch,omitempty"`   // the source's epoch, which identifies a source without a previous move
-	Follows  bool   `json:"follows,omitempty"` // the source's previous move did not finish
-	Reverses bool   `json:"back,omitempty"`    // the target has sealed jobs for an unfinished move
-	Origin   micros `json:"origin,omitempty"`  // ID of the first move that these jobs have made
-	Merge    bool   `json:"merge,omitempty"`   // the restore adds to the store's own data
-	Into     string `json:"into,omitempty"`    // the store's epoch, if the restore has found no jobs in the store
-
-	Shared    micros `json:"shared,omitempty"`   // when the records that are not jobs had moved
-	Closing   bool   `json:"closing,omitempty"`  // the last scan of the source may have begun
-	Stopping  bool   `json:"stopping,omitempty"` // the move will be replaced and cannot be resumed
-	Finished  micros `json:"finished,omitempty"`
-	Abandoned micros `json:"abandoned,omitempty"`
-	OldSeals  bool   `json:"seals,omitempty"` // the target holds seals from an earlier move
-	Tidied    bool   `json:"tidied,omitempty"`
-
-	// PeerFull is the ID of the move during which this store began to act without writing to the other
-	// store, which was full. A source recalls its undelivered records, and a target evacuates the source.
-	PeerFull micros `json:"full,omitempty"`
-
-	Updated micros   `json:"seen,omitempty"`
-	Moved   int      `json:"moved,omitempty"`
-	Total   int      `json:"total,omitempty"`
-	Waiting []string `json:"waiting,omitempty"`
-}
-
-func (m *move) id() micros {
-	if m == nil {
-		return 0
-	}
-	return m.ID
-}
-
-func (m *move) origin() micros {
-	if m == nil {
-		return 0
-	}
-	return m.Origin
-}
-
-func (m *move) active() bool   { return m != nil && m.Finished == 0 }
-func (m *move) outgoing() bool { return m != nil && m.Role == MigrationSource }
-func (m *move) incoming() bool { return m.active() && m.Role != MigrationSource }
-func (m *move) gone() bool     { return m.outgoing() && m.Finished != 0 }
-
-// readsSource reports whether the move compares its target's waiting jobs with a live source. A restore
-// and an abandoned migration cannot tell what the source has run. m may be the record of either store.
-func (m *move) readsSource() bool {
-	return (m.Role == MigrationTarget || m.Role == MigrationSource) && m.Abandoned == 0
-}
-
-// twoFleets reports whether the pods of another store may use the same locks and groups.
-func (m *move) twoFleets() bool { return m.outgoing() || m.active() && m.Role != MigrationRestore }
-
-// obsolete reports whether a seal only takes up space, because its job has certainly arrived in the
-// other store.
-func (m *move) obsolete(s *seal) bool {
-	return s.Move == 0 || s.Move < m.id() || s.Move == m.id() && !m.active()
-}
-
-// keepsCopies reports whether the store's sealed copies of shared records are in effect. That is the case
-// as long as the store may have jobs that those records govern, and until each record has come back.
-func (m *move) keepsCopies() bool { return m.outgoing() || m.takesBack() }
-
-// takesBack reports whether the store is getting back the jobs of an unfinished or abandoned move.
-func (m *move) takesBack() bool {
-	return m.incoming() && (m.Reverses || m.Peer == abandonedPeer)
-}
-
-// settled reports whether no process can still deliver a job for the move with the given ID.
-func (m *move) settled(id, now micros) bool {
-	return id == 0 || id < m.id() && now > m.ID+tombstoneRetention || id <= m.id() && !m.active() && now > m.Finished+tombstoneRetention
-}
-
-func (m *move) public() *Migration {
-	if !m.active() && !m.outgoing() {
+// migrationOf returns the public form of a move, or nil for a store in normal operation.
+func migrationOf(m *move) *Migration {
+	if m.hasAllJobs() {
 		return nil
 	}
 	return &Migration{
@@ -130,12 +50,69 @@ func (m *move) public() *Migration {
 	}
 }
 
-// errMigrated returns [ErrMigrated] with the name of the new store, if that is known.
-func (m *move) errMigrated() error {
-	if !m.outgoing() || m.Peer == "" {
-		return fmt.Errorf("%w; use the new backend", ErrMigrated)
-	}
-	return fmt.Errorf("%w; use %s", ErrMigrated, m.Peer)
+// MigrateOptions configures [Scheduler.MigrateTo].
+type MigrateOptions struct {
+	// SourceName and TargetName identify the stores in messages. They are saved in the stores, so they
+	// must not contain passwords.
+	SourceName, TargetName string
+
+	// AllowUnserved starts the migration even if no pod of the target can run some of the jobs.
+	AllowUnserved bool
+
+	// Confirm is called once the checks have passed. If it returns an error, MigrateTo changes nothing
+	// and returns that error.
+	Confirm func(*MigrationPlan) error
+
+	// Progress is called about twice a second.
+	Progress func(*Migration)
 }
 
-var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend yet; try again later, or check the progress with belfry doctor", ErrMigrating)
+// Values of [MigrationPlan.Action].
+const (
+	MigrateStart   = "start"   // a new migration begins
+	MigrateResume  = "resume"  // an interrupted migration continues
+	MigrateReverse = "reverse" // an unfinished migration is reversed
+	MigrateNothing = "nothing" // all jobs have already moved
+)
+
+// A MigrationPlan is the result of the checks before a migration.
+type MigrationPlan struct {
+	Action     string   `json:"action"`
+	Jobs       int      `json:"jobs"` // jobs and tasks that have to move
+	SourcePods int      `json:"source_pods"`
+	TargetPods int      `json:"target_pods"`
+	Problems   []string `json:"problems,omitempty"` // each prevents the migration, and ends with its remedy
+	Warnings   []string `json:"warnings,omitempty"`
+}
+
+// MigrateTo moves everything in the store of s to the store of target, while the pods of both stores
+// keep running. Each fire time is claimed in only one of the stores. A job moves when none of its
+// runs is in progress, so MigrateTo waits for long runs and for held locks.
+//
+// MigrateTo first checks both stores. If a check fails, it changes nothing and returns the plan
+// together with an error that wraps [ErrRefused].
+//
+// MigrateTo can be interrupted at any point and called again. To reverse a finished or unfinished
+// migration, call it with the stores swapped. Afterwards, writes to the old store return
+// [ErrMigrated].
+//
+// If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived stay in
+// the store of s. Reversing that migration needs no free space in the full store.
+func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
+	return runMigration(ctx, migrationHost{s}, migrationHost{target}, o)
+}
+
+// AbandonMigration makes the store work on its own. Use it if the other store of a migration is
+// lost, if a restore cannot be completed, or to end [Options.Standby].
+//
+// A store that was receiving jobs continues with the jobs that it has. A source takes back the jobs
+// that it has handed over, as they were at that moment, and skips the fire times that have passed
+// since. Tasks, retries and other runs that were waiting at that moment run again, unless they must start
+// at most once. While an unfinished migration is being reversed, its original source also takes back its
+// jobs. Stop the pods of the other store first, or those jobs will run in both stores.
+//
+// AbandonMigration returns the number of jobs that it took back. It returns [ErrNotFound] if the
+// store is in normal operation. It can be repeated after an interruption.
+func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) {
+	return abandonMove(ctx, migrationHost{s})
+}

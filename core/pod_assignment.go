@@ -145,6 +145,11 @@ type assigner struct {
 	assignments map[assignmentKey]*assignment
 }
 
+// newAssigner returns an assigner that knows no pods yet.
+func newAssigner(stripes int) assigner {
+	return assigner{stripes: stripes, assignments: map[assignmentKey]*assignment{}}
+}
+
 // setPods replaces the set of pods and clears the cache.
 func (a *assigner) setPods(pods map[string][]assignee) {
 	a.pods = pods

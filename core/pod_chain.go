@@ -67,12 +67,12 @@ func (g *engine) acknowledge(id string, a *deliveryAck, now clockReading) {
 	g.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(g.base, redeliverAfter.duration())
 		defer cancel()
-		_ = g.request(ctx, newAck(id, a))
+		_, _ = g.host.Request(ctx, newAck(id, a))
 	})
 }
 
-func newAck(id string, a *deliveryAck) *request {
-	return &request{verb: "acknowledge the downstream runs of", id: id, events: []event{{typ: evDeliveryAck, ack: a}}}
+func newAck(id string, a *deliveryAck) jobRequest {
+	return jobRequest{verb: "acknowledge the downstream runs of", job: id, event: event{typ: evDeliveryAck, ack: a}}
 }
 
 // readChain reads every job that is reachable from root, so that cycles can be detected.
@@ -111,28 +111,27 @@ func (g *engine) deliver(ctx context.Context, server, id string, d *delivery, a 
 	case <-ctx.Done():
 		return
 	}
-	x := &request{verb: "run", id: id, server: server, events: []event{{typ: evDelivery, delivery: d}}}
-	err := g.request(ctx, x)
-	if f := x.next.Chain; err == nil && f != nil && f.receipt(d.from) == 0 && len(f.Receipts) >= maxReceipts && d.sent > f.Floor {
+	request := jobRequest{verb: "run", job: id, server: server, event: event{typ: evDelivery, delivery: d}}
+	reply, err := g.host.Request(ctx, request)
+	if f := reply.after.Chain; err == nil && f != nil && f.receipt(d.from) == 0 && len(f.Receipts) >= maxReceipts && d.sent > f.Floor {
 		g.findEvictable(ctx, server, id, f.Receipts, d)
-		x = &request{verb: x.verb, id: id, server: server, events: x.events}
-		err = g.request(ctx, x)
+		reply, err = g.host.Request(ctx, request)
 	}
 
 	now, last := g.clock.now().store, &d.runs[len(d.runs)-1]
 	wait := min(max(minDeliveryBackoff, (now-d.runs[0].id)/8), redeliverAfter/2)
-	switch f := x.next.Chain; {
+	switch f := reply.after.Chain; {
 	case errors.Is(err, ErrNotFound):
 		g.dropUndeliverable(id, d, a, err)
 	case errors.Is(err, ErrMigrating): // the downstream job has not arrived yet
 	case err != nil:
-		if x.spec != nil && x.spec.problem != nil {
-			g.reportUnreadable(jobPrefix+id, x.spec.problem) // another pod may be able to read it
+		if reply.spec != nil && reply.spec.problem != nil {
+			g.reportUnreadable(jobPrefix+id, reply.spec.problem) // another pod may be able to read it
 		}
 		return
 	case f != nil:
 		a.accepted[id], a.floor = f.receipt(d.from), max(a.floor, f.Floor)
-		if !x.next.queueFull() && d.sent <= f.Floor {
+		if !reply.after.queueFull() && d.sent <= f.Floor {
 			wait = minDeliveryBackoff // only the sequence number was too old
 		}
 	}
@@ -152,7 +151,7 @@ func (g *engine) dropUndeliverable(id string, d *delivery, a *deliveryAck, err e
 		}
 		a.accepted[id] = r.id
 		after := r.origin.trigger()
-		g.notifier.emit(Event{Kind: EventStore, Time: now.time(), Trigger: after, Err: fmt.Errorf("after %s: %w: %w", after, errDownstreamNotRun, err)})
+		g.host.Emit(Event{Kind: EventStore, Time: now.time(), Trigger: after, Err: fmt.Errorf("after %s: %w: %w", after, errDownstreamNotRun, err)})
 	}
 }
 
@@ -163,12 +162,13 @@ func (g *engine) findEvictable(ctx context.Context, server, id string, receipts 
 		if 2*len(d.evict) >= len(receipts) {
 			return
 		}
-		x := newAck(t.Job, &deliveryAck{accepted: map[string]micros{id: t.ID}})
-		x.server = server
-		if g.request(ctx, x) != nil {
+		ack := newAck(t.Job, &deliveryAck{accepted: map[string]micros{id: t.ID}})
+		ack.server = server
+		reply, err := g.host.Request(ctx, ack)
+		if err != nil {
 			continue
 		}
-		switch f, now := x.next.Chain, g.clock.now().store; {
+		switch f, now := reply.after.Chain, g.clock.now().store; {
 		case f != nil && f.Newest >= t.ID:
 			d.evict, d.floor = append(d.evict, t), max(d.floor, f.Sent)
 		case now-t.ID > settledAfter: // the upstream record is gone

@@ -119,9 +119,9 @@ func (p *peerClock) bounds(mono time.Duration) (low, high micros) {
 	return s.offset, s.offset + s.uncertainty
 }
 
-// clockEvent returns the event that reports a pod's wrong clock.
-func clockEvent(pod string, by time.Duration) Event {
-	return Event{Kind: EventClock, Err: fmt.Errorf("the clock of pod %s is off by %v", pod, by.Round(time.Millisecond))}
+// wrongClockError describes a pod's wrong clock.
+func wrongClockError(pod string, by time.Duration) error {
+	return fmt.Errorf("the clock of pod %s is off by %v", pod, by.Round(time.Millisecond))
 }
 
 // processes returns the set of processes that have a known session.
@@ -139,13 +139,13 @@ func (m *sessionManager) checkClocks(now clockReading) {
 	if m.clock.synced() {
 		return
 	}
-	for _, ev := range m.compareClocks(now) {
-		m.onEvent(ev)
+	for _, err := range m.compareClocks(now) {
+		m.onWrongClock(err)
 	}
 }
 
-// compareClocks is the part of checkClocks that holds the mutex. It returns the events to emit.
-func (m *sessionManager) compareClocks(now clockReading) []Event {
+// compareClocks is the part of checkClocks that holds the mutex. It returns the warnings to report.
+func (m *sessionManager) compareClocks(now clockReading) []error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all clockSet
@@ -164,7 +164,7 @@ func (m *sessionManager) compareClocks(now clockReading) []Event {
 	// A live pod has normally sent a heartbeat after 2.5 intervals. If heartbeats are late, the
 	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits for
 	// the heartbeats, or for one TTL, after which the silent pods no longer count.
-	unconfirmed := bounds != nil && own <= bounds.high && own-bounds.low > toMicros(m.opts.SessionTTL+maxClockSkew)
+	unconfirmed := bounds != nil && own <= bounds.high && own-bounds.low > toMicros(m.ttl+maxClockSkew)
 	if compared || m.reachable > m.interval()*5/2 && !unconfirmed {
 		m.clock.compared.Store(true)
 	}
@@ -176,22 +176,22 @@ func (m *sessionManager) compareClocks(now clockReading) []Event {
 // appear to be alone and would trust its own clock, even a wrong one.
 func (m *sessionManager) liveClocks() map[process]*peerClock {
 	live := map[process]*peerClock{}
-	self := process{m.opts.Name, m.self().Started} // excludes this pod's earlier sessions
+	self := process{m.name, m.self().Started} // excludes this pod's earlier sessions
 	for _, p := range m.peers {
 		id := process{p.Pod, p.info.Started}
-		if c := m.clocks.byProcess[id]; c != nil && id != self && !p.Ended && m.reachable-p.since < m.opts.SessionTTL {
+		if c := m.clocks.byProcess[id]; c != nil && id != self && !p.Ended && m.reachable-p.since < m.ttl {
 			live[id] = c
 		}
 	}
 	return live
 }
 
-// flagWrongClocks records which pods have a wrong clock and returns an event for each pod not
+// flagWrongClocks records which pods have a wrong clock and returns a warning for each pod not
 // reported before. It requires two heartbeats from a pod, because a single one may have been
 // delayed.
-func (m *sessionManager) flagWrongClocks(clocks map[process]*peerClock, bounds *clockBounds, mono time.Duration) []Event {
+func (m *sessionManager) flagWrongClocks(clocks map[process]*peerClock, bounds *clockBounds, mono time.Duration) []error {
 	clear(m.wrongClocks)
-	var events []Event
+	var warnings []error
 	for id, p := range clocks {
 		low, high := p.bounds(mono)
 		skew := max(low-bounds.high, 0) + min(high-bounds.low, 0)
@@ -201,8 +201,8 @@ func (m *sessionManager) flagWrongClocks(clocks map[process]*peerClock, bounds *
 		m.wrongClocks[id] = true
 		if !p.warned && !m.clock.wrong.Load() { // a pod whose own clock is wrong does not warn about its peers
 			p.warned = true
-			events = append(events, clockEvent(id.name, skew.duration()))
+			warnings = append(warnings, wrongClockError(id.name, skew.duration()))
 		}
 	}
-	return events
+	return warnings
 }

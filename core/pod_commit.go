@@ -135,7 +135,7 @@ func (g *engine) add(b *batch, j *heldJob, budget int, lead micros, now clockRea
 		g.jobs.timed.push(j, now.store+100*millisecond)
 		return 0
 	case ef.Err != nil:
-		g.notifier.emit(Event{Kind: EventStore, Time: now.store.time(), Err: ef.Err})
+		g.host.Emit(Event{Kind: EventStore, Time: now.store.time(), Err: ef.Err})
 		j.events, j.writeBy = nil, 0
 		g.release(j, now)
 		return 0

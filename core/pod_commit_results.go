@@ -104,7 +104,7 @@ func (g *engine) handleResult(j *heldJob, r *Result, now clockReading) {
 			j.events = nil
 			fallthrough
 		default:
-			g.notifier.emit(Event{Kind: EventStore, Time: now.store.time(), Err: fmt.Errorf("update record %s: %w", j.rec.Key, r.Err)})
+			g.host.Emit(Event{Kind: EventStore, Time: now.store.time(), Err: fmt.Errorf("update record %s: %w", j.rec.Key, r.Err)})
 		}
 		if c.tries--; c.tries == 0 {
 			g.commits.dropChange(j)
@@ -245,7 +245,7 @@ func (g *engine) resolveClaims(j *heldJob, c *change, now clockReading) {
 		g.report(j, &c.ef, now)
 	case len(c.ef.Start) > 0:
 		j.lost = true
-		g.notifier.emit(Event{Kind: EventConflict, Time: now.store.time(), Trigger: Trigger{Job: j.spec.ID, Fire: c.ef.Start[0].Fire.time()}})
+		g.host.Emit(Event{Kind: EventConflict, Time: now.store.time(), Trigger: Trigger{Job: j.spec.ID, Fire: c.ef.Start[0].Fire.time()}})
 	}
 }
 
@@ -253,7 +253,7 @@ func (g *engine) resolveClaims(j *heldJob, c *change, now clockReading) {
 // because their outcomes cannot be stored.
 func (g *engine) handleDeleted(j *heldJob, now clockReading) {
 	for _, h := range j.runs {
-		g.notifier.emit(Event{
+		g.host.Emit(Event{
 			Kind: EventStore, Time: now.store.time(), Trigger: Trigger{Job: j.spec.ID, Fire: h.run.Fire.time()},
 			Err: errors.New("a job is running, but its record is missing from the store; check whether the store was emptied or rolled back"),
 		})
@@ -394,6 +394,6 @@ func (g *engine) truncateOutputs(err error, now clockReading, jobs ...*heldJob) 
 	}
 	if g.server.fullReportedAt == 0 || now.mono-g.server.fullReportedAt >= time.Minute {
 		g.server.fullReportedAt = now.mono
-		g.notifier.emit(Event{Kind: EventStore, Time: now.store.time(), Err: err})
+		g.host.Emit(Event{Kind: EventStore, Time: now.store.time(), Err: err})
 	}
 }

@@ -10,34 +10,23 @@ import (
 // controlPoll is how often a pod reads the maintenance state and the move, in case a notification was lost.
 const controlPoll = 15 * time.Second
 
-// followControl keeps the pod's view of the maintenance state and of the store's move up to date until ctx
-// ends. After a move has finished, it releases the jobs that still wait for that move.
-func (r *dueReader) followControl(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		case <-r.g.controlChanged:
-		}
-		timer.Reset(controlPoll)
-		if r.g.readControl(ctx) != nil {
-			timer.Reset(heartbeatInterval)
-			continue
-		}
-		if mv := r.g.shared.move.Load(); mv != nil && mv.public() == nil {
-			_ = endpointOf(r.g.client, r.g.stripes).releaseAll(ctx, mv.ID) // the next poll tries again
-		}
+// followControl updates the pod's view of the maintenance state and of the store's move. After a move
+// has finished, it has the host release the jobs that still wait for that move.
+func (g *engine) followControl(ctx context.Context) time.Duration {
+	if g.readControl(ctx) != nil {
+		return heartbeatInterval
 	}
+	if mv := g.shared.move.Load(); mv != nil && mv.hasAllJobs() {
+		g.host.MoveFinished(ctx, mv.ID)
+	}
+	return afterInterval
 }
 
 // readControl reads the maintenance state and the move. A pod claims nothing until this has succeeded once.
 func (g *engine) readControl(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, g.opts.SessionTTL/2)
 	defer cancel()
-	m, mv, err := g.client.readMaintenance(call)
+	m, mv, err := readMaintenance(call, g.client)
 	if err != nil {
 		if ctx.Err() == nil {
 			g.markStoreDown(err)

@@ -23,7 +23,7 @@ type dueReader struct {
 }
 
 func (g *engine) newReader() *dueReader {
-	return &dueReader{g: g, assigner: assigner{stripes: g.stripes, assignments: map[assignmentKey]*assignment{}}}
+	return &dueReader{g: g, assigner: newAssigner(g.stripes)}
 }
 
 // decode decodes records and fetches the definitions that are not cached. It reports and skips
@@ -145,17 +145,16 @@ func (r *dueReader) watch(ctx context.Context) {
 				r.g.fleet.sessions.refresh()
 				return
 			}
+			r.g.host.Changed(c.Key)
 			switch {
 			case c.Key == metaKey, c.Key == maintenanceKey:
 				trySignal(r.g.controlChanged)
 				return
 			case strings.HasPrefix(c.Key, auditPrefix):
-				trySignal(r.g.auditAdded)
-				return
+				return // an audit entry makes no job due
 			}
 			r.g.shared.idle.end(r.g.clock.now().mono)
 			r.g.inbox.hint(c)
-			r.g.census.note(c.Key)
 		})
 		reread.Stop()
 		if err != nil {

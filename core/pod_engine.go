@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -19,10 +18,8 @@ type engine struct {
 	inbox   inbox
 	shared  sharedState
 	clients sharedAssigner
-	census  censusInbox
 
 	controlChanged chan struct{} // signals a change of the metadata record or the maintenance record
-	auditAdded     chan struct{}
 
 	session    ownSession // the session under which the pod claims triggers
 	server     serverState
@@ -44,17 +41,16 @@ type engineConfig struct {
 	opts     *Options
 	store    Store
 	clock    *clock
-	handlers map[string]Handler
+	handlers map[string]podHandler
 	stripes  int
 	base     context.Context //nolint:containedctx // parent of the pod's background tasks; ends when the pod stops
 	values   context.Context //nolint:containedctx // base without cancellation; parent of the handlers' contexts
-	notifier *notifier
+	host     podHost
 	specs    *specCache
 	rollouts sync.Map // ids of the jobs that watchRollouts polls
 	lanes    *lanes
-	client   *Scheduler
-	request  func(context.Context, *request) error // updates a job through the same code path as a client
-	tasks    sync.WaitGroup                        // background store calls started by the event loop
+	client   *storeCalls
+	tasks    sync.WaitGroup // background store calls started by the event loop
 }
 
 // serverState describes the store server that the pod is connected to.
@@ -157,35 +153,6 @@ func takeSpare[T any](kept *[]*T) *T {
 	v := (*kept)[last]
 	*kept = (*kept)[:last]
 	return v
-}
-
-// A drainDeadline is the time at which a draining pod stops claiming.
-type drainDeadline struct {
-	at   micros        // 0 if the pod is not draining
-	mono time.Duration // the same deadline in monotonic time, in case the store's clock steps back
-}
-
-// passed reports whether the pod is draining and has stopped claiming.
-func (d *drainDeadline) passed(now clockReading) bool {
-	return d.at != 0 && (now.store >= d.at || now.mono >= d.mono)
-}
-
-// claimsAt reports whether the pod will still be claiming at time t.
-func (d *drainDeadline) claimsAt(t micros) bool { return d.at == 0 || t < d.at }
-
-// A selfReport is the status that the pod publishes in its heartbeats.
-type selfReport struct {
-	published atomic.Pointer[podStatus]
-	full      bool // all worker slots are in use
-	clockOff  bool // the pod's clock is unreliable; see clock.unreliable
-}
-
-// A podStatus is a snapshot of the pod's status that the event loop passes to the session manager.
-type podStatus struct {
-	busy           int
-	full, clockOff bool
-	claimsUntil    micros   // 0 if the pod is not draining
-	finishing      []string // see Pod.Finishing
 }
 
 // adoptedRuns records the runs that other pods assigned to this pod and that it has already

@@ -16,7 +16,7 @@ func (g *engine) eligiblePods(sp *spec) []string {
 	}
 	capability := sp.capability()
 	for _, p := range g.fleet.view.eligible {
-		if slices.Contains(p.info.Queues, sp.queue()) && hasHandler(&p.info, sp.handler()) && hasHandler(&p.info, capability) && sp.matchesPod(p.info.Labels) {
+		if p.info.canRun(&sp.Job) && p.info.hasHandler(capability) {
 			sessions = append(sessions, p.ID)
 		}
 	}
@@ -79,8 +79,8 @@ func (g *engine) watchRollouts(id string) {
 		for done := false; !done && g.base.Err() == nil; {
 			sleep(g.base, g.opts.SessionTTL/2)
 			ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL)
-			x := &request{verb: "wake", id: id, events: []event{{typ: evWake}}}
-			done = g.request(ctx, x) == nil && len(x.st.Rollouts) == 0
+			reply, err := g.host.Request(ctx, jobRequest{verb: "wake", job: id, event: event{typ: evWake}})
+			done = err == nil && len(reply.before.Rollouts) == 0
 			cancel()
 		}
 	})

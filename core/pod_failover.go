@@ -20,14 +20,14 @@ func (g *engine) markStoreDown(err error) {
 	}
 	g.shared.storeFailed.Store(int64(g.clock.now().store))
 	if !g.shared.storeDown.Swap(true) {
-		g.notifier.emit(Event{Kind: EventStore, Time: g.clock.now().store.time(), Err: err})
+		g.host.Emit(Event{Kind: EventStore, Time: g.clock.now().store.time(), Err: err})
 	}
 }
 
 // markStoreUp emits an event when the store is available again after an outage.
 func (g *engine) markStoreUp() {
 	if g.shared.storeDown.Load() && g.shared.storeDown.Swap(false) {
-		g.notifier.emit(Event{Kind: EventStore, Time: g.clock.now().store.time()})
+		g.host.Emit(Event{Kind: EventStore, Time: g.clock.now().store.time()})
 	}
 }
 
@@ -40,7 +40,7 @@ func (g *engine) noteServer(server, epoch string, now clockReading) {
 	serverChanged, epochChanged := known && server != oldServer, known && oldEpoch != epoch
 	if !known || epochChanged {
 		g.shared.epoch.Store(&epoch)
-		g.client.calls.noteEpoch(epoch)
+		g.client.noteEpoch(epoch)
 	}
 	if epochChanged {
 		g.env.Since = now.store // the other pods need time to renew their restored claims
@@ -51,7 +51,7 @@ func (g *engine) noteServer(server, epoch string, now clockReading) {
 		g.server.noClaimsBefore = now.store + 2*toMicros(g.fleet.sessions.interval())
 		g.clock.resetSamples()
 		g.fleet.sessions.requestHeartbeat()
-		g.notifier.emit(Event{Kind: EventStore, Time: now.store.time(), Err: fmt.Errorf("the store failed over from server %s to server %s: %w", oldServer, server, ErrMoved)})
+		g.host.Emit(Event{Kind: EventStore, Time: now.store.time(), Err: fmt.Errorf("the store failed over from server %s to server %s: %w", oldServer, server, ErrMoved)})
 	}
 	if serverChanged || epochChanged {
 		g.resyncGroups()
@@ -74,7 +74,7 @@ func (g *engine) blockOnEpochChange(err error, now clockReading) {
 			g.inbox.call(func(clockReading) { g.server.blocked = false })
 			return
 		}
-		g.notifier.emit(Event{Kind: EventStore, Time: now.store.time(), Err: fmt.Errorf(
+		g.host.Emit(Event{Kind: EventStore, Time: now.store.time(), Err: fmt.Errorf(
 			`this pod stopped claiming runs because the store was emptied or rolled back: %w; to accept the store's current data and resume, run "belfry adopt"`, err)})
 		for {
 			sleep(g.base, g.fleet.sessions.interval())
@@ -85,7 +85,7 @@ func (g *engine) blockOnEpochChange(err error, now clockReading) {
 				g.inbox.call(func(now clockReading) {
 					g.server.blocked = false
 					g.server.noClaimsBefore = now.store + 2*toMicros(g.fleet.sessions.interval())
-					g.notifier.emit(Event{Kind: EventStore, Time: now.store.time()})
+					g.host.Emit(Event{Kind: EventStore, Time: now.store.time()})
 				})
 				return
 			}
@@ -106,12 +106,12 @@ func (g *engine) sameStore(server, epoch string) bool {
 func (g *engine) probe() bool {
 	ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
 	defer cancel()
-	stamp, err := g.client.calls.sendEmpty(ctx)
+	stamp, err := g.client.sendEmpty(ctx)
 	if s, ok := g.store.(Adopter); ok && g.opts.Adopt && errors.Is(err, ErrEpoch) {
 		if _, err := s.Adopt(ctx); err != nil {
 			return false
 		}
-		stamp, err = g.client.calls.sendEmpty(ctx)
+		stamp, err = g.client.sendEmpty(ctx)
 	}
 	if err != nil {
 		return false

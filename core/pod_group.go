@@ -195,7 +195,7 @@ func (g *engine) writeGroup(ctx context.Context, name string, me groupMember, re
 		}
 		return op, nil
 	}
-	err := g.client.calls.update(ctx, update{keys: []string{groupPrefix + name}, guard: sharedByFleets, server: g.shared.serverName, change: change})
+	err := g.client.update(ctx, update{keys: []string{groupPrefix + name}, guard: sharedByFleets, server: g.shared.serverName, change: change})
 	return next, granted, err
 }
 

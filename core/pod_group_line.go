@@ -105,18 +105,20 @@ func (r *dueReader) firstPage(ctx context.Context, q DueQuery) ([]*heldJob, erro
 	return nil, nil
 }
 
-// discoverLines periodically looks for lines that have jobs, until ctx ends. It guarantees that
+// discoverLines looks for lines that have jobs. It guarantees that
 // parked jobs are found after the pod that parked them has stopped.
-func (r *dueReader) discoverLines(ctx context.Context) {
-	for ; ctx.Err() == nil && !breakLines; sleep(ctx, lineDiscovery) {
-		for head, err := range lineHeads(ctx, r.g.store, r.g.stripes) {
-			if err != nil {
-				r.reportError(err)
-				break
-			}
-			r.g.inbox.call(func(now clockReading) { r.g.groups.noteLine(lineAt(microsOf(head.Due)), now.mono) })
-		}
+func (r *dueReader) discoverLines(ctx context.Context) time.Duration {
+	if breakLines {
+		return afterInterval
 	}
+	for head, err := range lineHeads(ctx, r.g.store, r.g.stripes) {
+		if err != nil {
+			r.reportError(err)
+			break
+		}
+		r.g.inbox.call(func(now clockReading) { r.g.groups.noteLine(lineAt(microsOf(head.Due)), now.mono) })
+	}
+	return afterInterval
 }
 
 // lineHeads returns an iterator over the first record of each line. It makes one query per line.

@@ -50,7 +50,7 @@ type heldRun struct {
 	// looking them up in each definition would dominate the cost.
 	due      micros // when the run should start
 	ready    micros // see readyAt
-	handler  Handler
+	handler  podHandler
 	priority int
 	awaited  bool // the job's next fire time may be waiting for this run to end
 

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,12 +50,12 @@ const (
 )
 
 func (m *sessionManager) suspectAfter() time.Duration {
-	return min(suspectAfter, m.opts.SessionTTL/4)
+	return min(suspectAfter, m.ttl/4)
 }
 
 // readSessions reads all sessions, ends the expired ones and publishes a new cluster view.
 func (m *sessionManager) readSessions(ctx context.Context) {
-	call, cancel := context.WithTimeout(ctx, max(m.opts.SessionTTL/4, 100*time.Millisecond))
+	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
 	defer cancel()
 	sent := m.clock.now().mono
 	all, err := m.store.Sessions(call)
@@ -122,7 +121,7 @@ func (m *sessionManager) reachableAt(mono time.Duration) time.Duration {
 
 // declareDead ends an expired session, unless the session was renewed in the meantime.
 func (m *sessionManager) declareDead(ctx context.Context, p *peer) {
-	call, cancel := context.WithTimeout(ctx, max(m.opts.SessionTTL/4, 100*time.Millisecond))
+	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
 	defer cancel()
 	err := m.store.EndSession(call, p.ID, p.Beat)
 	m.mu.Lock()
@@ -132,7 +131,7 @@ func (m *sessionManager) declareDead(ctx context.Context, p *peer) {
 	case err == nil:
 		updated.Ended = true
 		m.peers[p.ID] = &updated
-		m.onEvent(Event{Kind: EventPod, Session: p.ID, Err: fmt.Errorf("pod %s (session %s) sent no heartbeat for %v and was declared dead", p.Pod, p.ID, p.TTL)})
+		m.onPeerDeath(p.ID, fmt.Errorf("pod %s (session %s) sent no heartbeat for %v and was declared dead", p.Pod, p.ID, p.TTL))
 	case errors.Is(err, ErrConflict):
 		updated.since = m.reachable + 3*m.interval() // the session was renewed after the read
 		m.peers[p.ID] = &updated
@@ -170,7 +169,6 @@ func (m *sessionManager) buildView(now clockReading) *clusterView {
 	if m.sess.ID != "" {
 		v.live[m.sess.ID] = alive
 	}
-	byName := func(a, b *peer) int { return cmp.Or(cmp.Compare(a.Pod, b.Pod), cmp.Compare(a.ID, b.ID)) }
 	slices.SortFunc(v.all, byName)
 	slices.SortFunc(v.eligible, byName)
 	return v
@@ -191,7 +189,7 @@ func (m *sessionManager) livenessIn(v *clusterView, session string) liveness {
 func (m *sessionManager) track(id string) {
 	m.mu.Lock()
 	if m.peers[id] == nil && id != m.sess.ID {
-		m.peers[id] = &peer{Session: Session{ID: id, TTL: m.opts.SessionTTL}, since: m.reachable + 3*m.interval(), absent: true}
+		m.peers[id] = &peer{Session: Session{ID: id, TTL: m.ttl}, since: m.reachable + 3*m.interval(), absent: true}
 	}
 	m.mu.Unlock()
 	m.refresh()
@@ -199,8 +197,3 @@ func (m *sessionManager) track(id string) {
 
 // refresh requests a read of the sessions without waiting for it.
 func (m *sessionManager) refresh() { trySignal(m.refreshSignal) }
-
-func hasHandler(info *podInfo, handler string) bool {
-	p := Pod{Queues: []string{""}, Handlers: info.Handlers, HandlersTruncated: info.Truncated}
-	return p.Serves("", handler)
-}

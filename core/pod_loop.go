@@ -139,16 +139,6 @@ func (g *engine) newSession(s Session, now clockReading) {
 	}
 }
 
-// emitSessionEvent emits an event of the session manager. An EventSession passes through the event loop,
-// so that a listener can already use the session, for example to take a lock.
-func (g *engine) emitSessionEvent(ev Event) {
-	if ev.Kind != EventSession {
-		g.notifier.emit(ev)
-		return
-	}
-	g.inbox.call(func(clockReading) { g.notifier.emit(ev) })
-}
-
 // loseSession stops the work that must not outlive session id:
 //
 //   - Runs that have not started are returned.

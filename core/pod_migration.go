@@ -47,7 +47,7 @@ func (g *engine) handleSealed(j *heldJob, original *Record, c *change, now clock
 			return false
 		}
 		if slices.ContainsFunc(j.events, func(e event) bool { return e.typ == evFinished && e.claim == h.run.Claim }) {
-			g.notifier.emit(g.runEvent(EventRefused, h, now.store))
+			g.host.Emit(g.runEvent(EventRefused, h, now.store))
 		}
 		g.stop(h, ErrSessionLost, now)
 		delete(g.runs.byClaim, h.run.Claim)

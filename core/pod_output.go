@@ -26,7 +26,6 @@ type outputPublisher struct {
 	g         *engine
 	runs      func() []*heldRun // returns the runs that are older than outputDelay
 	published map[*heldRun]*publishedOutput
-	swept     time.Duration // monotonic time of the last sweep
 }
 
 // A publishedOutput tracks the store record that holds one run's output.
@@ -36,21 +35,10 @@ type publishedOutput struct {
 	at    time.Duration // monotonic time of the last write
 }
 
-// run publishes output until ctx ends, and then deletes the records that it wrote.
-func (p *outputPublisher) run(ctx context.Context) {
-	p.published, p.swept = map[*heldRun]*publishedOutput{}, p.g.clock.now().mono
-	for {
-		sleep(ctx, outputInterval)
-		if ctx.Err() != nil {
-			p.publish(nil)
-			return
-		}
-		p.publish(p.runs())
-		if now := p.g.clock.now().mono; now-p.swept >= outputSweepInterval {
-			p.swept = now
-			p.sweep(ctx)
-		}
-	}
+// publishLongRuns publishes the new output of the runs that are older than outputDelay.
+func (p *outputPublisher) publishLongRuns(context.Context) time.Duration {
+	p.publish(p.runs())
+	return afterInterval
 }
 
 // longRuns returns the runs that started at least outputDelay ago.
@@ -159,21 +147,22 @@ func (p *outputPublisher) send(ops []Op, of []*heldRun, wrote []int64) {
 
 // sweep deletes the output records that dead pods left behind. These belong to runs that their
 // job's record does not list.
-func (p *outputPublisher) sweep(ctx context.Context) {
+func (p *outputPublisher) sweep(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, p.g.opts.SessionTTL)
 	defer cancel()
 	for recs, err := range listPages(ctx, p.g.store.List, ListQuery{Prefix: outputPrefix, Limit: listPage}) {
 		if err != nil {
-			return
+			break
 		}
 		deletions, err := p.orphanDeletions(ctx, recs)
 		if err != nil {
-			return
+			break
 		}
 		if len(deletions) > 0 {
 			_, _ = p.g.store.Apply(ctx, deletions) // the next sweep retries failed deletions
 		}
 	}
+	return afterInterval
 }
 
 // orphanDeletions returns delete operations for the output records that belong to no live run.
@@ -260,4 +249,15 @@ func (g *engine) awaitOutputs(j *heldJob, tokens []uint64) bool {
 		})
 	})
 	return true
+}
+
+// publisher returns the outputPublisher for this pod's runs.
+func (p *pod) publisher() *outputPublisher {
+	return &outputPublisher{g: p.engine, published: map[*heldRun]*publishedOutput{}, runs: func() (long []*heldRun) {
+		if status := p.self.published.Load(); status != nil && status.busy == 0 {
+			return nil // do not wake the event loop of an idle pod
+		}
+		p.call(func(now clockReading) { long = p.longRuns(now) })
+		return long
+	}}
 }

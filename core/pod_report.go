@@ -19,7 +19,7 @@ func (g *engine) report(j *heldJob, ef *effects, now clockReading) {
 	}
 	for i := range ef.Ended {
 		o := &ef.Ended[i]
-		if o.Kind == Succeeded && !g.notifier.wants(EventEnded) {
+		if o.Kind == Succeeded && !g.host.Wants(EventEnded) {
 			continue
 		}
 		ev := Event{Kind: EventEnded, Time: now.store.time(), Outcome: *outcomeOf(j.spec, o, g.podOf), Handler: j.spec.handler(), Attempt: o.Run.Attempt, Token: o.Run.Token}
@@ -30,7 +30,7 @@ func (g *engine) report(j *heldJob, ef *effects, now clockReading) {
 		case o.Start != 0:
 			ev.Took = (o.End - o.Start).duration()
 		}
-		g.notifier.emit(ev)
+		g.host.Emit(ev)
 	}
 	for i := range ef.Retries {
 		r := &ef.Retries[i]
@@ -42,14 +42,14 @@ func (g *engine) report(j *heldJob, ef *effects, now clockReading) {
 			ev.Tried = r.PastAttempts[n-1].public(g.podOf)
 			ev.Err = ev.Tried.cause()
 		}
-		g.notifier.emit(ev)
+		g.host.Emit(ev)
 	}
 }
 
 // reportRefused emits an event for each completion that arrived too late to be recorded.
 func (g *engine) reportRefused(j *heldJob, ef *effects, now clockReading) {
 	for range ef.Refused {
-		g.notifier.emit(Event{Kind: EventRefused, Time: now.store.time(), Trigger: Trigger{Job: j.spec.ID}})
+		g.host.Emit(Event{Kind: EventRefused, Time: now.store.time(), Trigger: Trigger{Job: j.spec.ID}})
 	}
 }
 
@@ -77,7 +77,7 @@ func (g *engine) reportUnserved(handler string, j *heldJob, now clockReading) {
 			}
 		}
 	}
-	g.notifier.emit(Event{
+	g.host.Emit(Event{
 		Kind: EventUnserved, Time: now.store.time(), Trigger: Trigger{Job: j.spec.ID, Fire: j.st.Cursor.time()},
 		Err: fmt.Errorf("no live pod has the handler %q, which job %s needs", handler, j.spec.ID),
 	})
@@ -87,22 +87,8 @@ func (g *engine) reportUnserved(handler string, j *heldJob, now clockReading) {
 // pods that can decode it.
 func (g *engine) reportUnreadable(key string, err error) {
 	if g.shared.unreadable.firstReport(key, err) {
-		g.notifier.emit(Event{
+		g.host.Emit(Event{
 			Kind: EventUnreadable, Time: g.clock.now().store.time(), Trigger: Trigger{Job: strings.TrimPrefix(key, jobPrefix)}, Err: err,
 		})
 	}
-}
-
-// setFull records whether the pod is out of worker slots. A change triggers a heartbeat, so that
-// the other pods learn of it immediately.
-func (g *engine) setFull(full bool) { //nolint:revive // the parameter is the value to set
-	if g.self.full != full {
-		g.self.full = full
-		g.publishStatus()
-		g.fleet.sessions.requestHeartbeat()
-	}
-}
-
-func (g *engine) publishStatus() {
-	g.self.published.Store(&podStatus{busy: g.runs.busy, full: g.self.full, claimsUntil: g.drainState.at, clockOff: g.self.clockOff, finishing: g.finishingQueues()})
 }

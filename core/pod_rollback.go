@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // After a rollback, the store does not reject a pod that never saw the lost commits. With
@@ -20,21 +21,20 @@ func (g *engine) adoptAtStart(ctx context.Context, store RollbackReporter) {
 	}
 }
 
-// watchRollbacks adopts reported rollbacks until ctx ends. It acts on the second report in a row,
-// which gives a rejected pod time to adopt the store itself.
-func (g *engine) watchRollbacks(ctx context.Context, store RollbackReporter) {
-	for reported := false; ; {
-		sleep(ctx, 2*g.fleet.sessions.interval())
-		if ctx.Err() != nil {
-			return
-		}
+// rollbackDuty adopts reported rollbacks. It acts on the second report in a row, which gives a
+// rejected pod time to adopt the store itself.
+func (g *engine) rollbackDuty(store RollbackReporter) duty {
+	reported := false
+	check := func(ctx context.Context) time.Duration {
 		problem := g.reportedRollback(ctx, store)
 		if problem != "" && reported {
 			g.adoptForOthers(ctx, store, problem)
 			g.probe() // passes the new epoch to the loop
 		}
 		reported = problem != "" && !reported
+		return afterInterval
 	}
+	return duty{On: everyPodRule, Interval: 2 * g.fleet.sessions.interval(), Run: check}
 }
 
 func (g *engine) reportedRollback(ctx context.Context, store RollbackReporter) string {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"runtime/debug"
 	"slices"
 	"time"
 )
@@ -34,8 +32,8 @@ func (g *engine) start(j *heldJob, r run, session string, now clockReading) {
 	if j.spec.Group != "" {
 		g.groups.bindSlot(j, r.Claim, now.mono)
 	}
-	if g.notifier.wants(EventClaimed) {
-		g.notifier.emit(g.runEvent(EventClaimed, h, now.store))
+	if g.host.Wants(EventClaimed) {
+		g.host.Emit(g.runEvent(EventClaimed, h, now.store))
 	}
 	g.runs.dispatcher.add(h, h.due)
 }
@@ -98,7 +96,7 @@ func (g *engine) checkRuns(now clockReading) {
 		done := h.done || h.abandoned
 		h.mu.Unlock()
 		if due {
-			c := h.completion(failureOf(context.Cause(h.ctx)), now.store)
+			c := h.completion(&failure{text: context.Cause(h.ctx).Error()}, now.store)
 			c.started = h.started
 			g.queueCompletion(h, c.event(), now)
 		}
@@ -137,7 +135,7 @@ func (g *engine) handleCompletion(c *completion, now clockReading) {
 // queueCompletion adds the event that ends a run to the job's pending events.
 func (g *engine) queueCompletion(h *heldRun, ev event, now clockReading) {
 	if g.runs.byClaim[h.run.Claim] == nil { // the run was taken over, or the job's record is gone
-		g.notifier.emit(g.runEvent(EventRefused, h, now.store))
+		g.host.Emit(g.runEvent(EventRefused, h, now.store))
 		return
 	}
 	j := h.job
@@ -166,11 +164,11 @@ func (g *engine) run(h *heldRun) {
 	}
 	h.began, h.started = true, now.store
 	h.mu.Unlock()
-	if g.notifier.wants(EventStarted) {
+	if g.host.Wants(EventStarted) {
 		ev := g.runEvent(EventStarted, h, now.store)
 		ev.Late = (now.store - h.due).duration()
 		ev.Waited = min(ev.Late, (max(h.ready, h.due) - h.due).duration())
-		g.notifier.emit(ev)
+		g.host.Emit(ev)
 	}
 	failed := &failure{text: "the handler called runtime.Goexit"}
 	defer func() { g.postCompletion(h, failed) }()
@@ -189,34 +187,20 @@ func (g *engine) postCompletion(h *heldRun, failed *failure) {
 	g.inbox.complete(c, c.at-c.started < briefRun && !h.awaited)
 }
 
-// call runs the handler with the job's timeout. It converts a panic into a failure.
-func (g *engine) call(h *heldRun) (failed *failure) {
+// call runs the handler with the job's timeout.
+func (g *engine) call(h *heldRun) *failure {
 	if d := h.spec.Timeout; d > 0 {
 		t := time.AfterFunc(d, func() { g.inbox.call(func(now clockReading) { g.stop(h, ErrTimeout, now) }) })
 		defer t.Stop()
 	}
-	defer func() {
-		if p := recover(); p != nil {
-			failed = failureOf(panicError(p, debug.Stack()))
-		}
-	}()
-	if open := g.opts.OpenOutput; open != nil {
-		run := g.runOf(h)
-		h.out.whole = &outputCopy{open: func() io.WriteCloser { return open(run) }}
-		defer h.out.whole.close()
-	}
-	return failureOf(h.handler(h.ctx, g.runOf(h)))
-}
-
-// runOf returns the Run that is passed to the handler.
-func (g *engine) runOf(h *heldRun) Run {
-	return Run{
-		Trigger: Trigger{Job: h.spec.ID, Fire: h.run.Fire.time()}, Nominal: h.run.Nominal.time(),
-		Attempt: h.run.Attempt, Token: h.run.Token, Cause: h.run.Cause, After: h.run.Origin.trigger(),
-		Handler: h.spec.handler(), Payload: h.spec.Payload, Queue: h.spec.queue(), Labels: h.spec.Labels, Timeout: h.spec.Timeout,
-		Pod: g.opts.Name, Session: h.session, Claimed: h.run.At.time(), log: g.opts.Logger, out: &h.out,
-		Disconnect: h.spec.Disconnect, LastSuccess: h.lastSuccess.time(), Checkpoint: h.checkpoint.payload(), request: g.request,
-	}
+	return h.handler(h.ctx, claimedRun{
+		spec:        h.spec,
+		run:         &h.run,
+		session:     h.session,
+		lastSuccess: h.lastSuccess,
+		checkpoint:  h.checkpoint,
+		output:      &h.out,
+	})
 }
 
 // completion classifies the result of a handler that returned or was abandoned. A handler has not
@@ -275,7 +259,7 @@ func (g *engine) othersServe(sp *spec) bool {
 	}
 	able := map[string]bool{}
 	for _, p := range g.fleet.view.all {
-		able[p.ID] = p.ID != g.session.id && hasHandler(&p.info, sp.handler())
+		able[p.ID] = p.ID != g.session.id && p.info.hasHandler(sp.handler())
 	}
 	return slices.ContainsFunc(g.fleet.view.pods[sp.queue()], func(p assignee) bool { return able[p.session] && !p.bypassed && p.claimsUntil == 0 })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -13,16 +14,12 @@ import (
 // monitors the peers' heartbeats and ends expired sessions (R15). A peer's TTL elapses only while
 // this pod can reach the store, so a partitioned pod never declares its peers dead.
 type sessionManager struct {
-	store        Store
-	clock        *clock
-	opts         *Options
-	self         func() podInfo // returns the pod's current info for a heartbeat
-	onEvent      func(Event)
-	onServer     func(server, epoch string)
-	onStoreError func(error)         // called for each store error
-	onView       func(*clusterView)  // called with each new cluster view
-	onHeartbeat  func(Session)       // called when the session is opened or renewed
-	onLost       func(string, error) // called with the id of a lost session and the cause
+	sessionHooks
+
+	store Store
+	clock *clock
+	name  string // the pod's name
+	ttl   time.Duration
 
 	heartbeatSignal chan struct{} // requests an immediate heartbeat
 	refreshSignal   chan struct{} // requests an immediate read of the sessions
@@ -45,12 +42,44 @@ type sessionManager struct {
 	ownMissing    bool          // the last read did not list this pod's session as open
 }
 
+// sessionHooks connects a session manager to its pod. The functions are called on the manager's
+// goroutine, and must not block.
+type sessionHooks struct {
+	self         func() podInfo // returns the pod's current info for a heartbeat
+	onOpen       func(Session)
+	onLost       func(session string, cause error)
+	onView       func(*clusterView)         // called with each new cluster view
+	onServer     func(server, epoch string) // called once, with the store's first response
+	onStoreError func(error)
+	onPeerDeath  func(session string, cause error) // this pod has ended another pod's session
+	onWrongClock func(error)                       // the error names the pod or the store whose clock is wrong
+}
+
+// newSessionManager returns a manager that has not opened a session yet.
+func newSessionManager(store Store, clock *clock, name string, ttl time.Duration, hooks sessionHooks) *sessionManager {
+	return &sessionManager{
+		sessionHooks:    hooks,
+		store:           store,
+		clock:           clock,
+		name:            name,
+		ttl:             ttl,
+		heartbeatSignal: make(chan struct{}, 1),
+		refreshSignal:   make(chan struct{}, 1),
+		clocks:          newPeerClocks(),
+		wrongClocks:     map[process]bool{},
+		peers:           map[string]*peer{},
+	}
+}
+
+// endAttempts is how often a stopping pod tries to end its session after a conflict.
+const endAttempts = 64
+
 // maxFormerSessions is the number of lost sessions that a pod names in its heartbeats.
 const maxFormerSessions = 4
 
 // interval returns the heartbeat interval: one second or a fifth of the TTL, whichever is shorter.
 func (m *sessionManager) interval() time.Duration {
-	return min(heartbeatInterval, m.opts.SessionTTL/sessionMargin)
+	return min(heartbeatInterval, m.ttl/sessionMargin)
 }
 
 // run maintains a session until ctx ends or the store is closed. Whenever the session is lost, it
@@ -74,14 +103,14 @@ func (m *sessionManager) run(ctx context.Context) error {
 
 func (m *sessionManager) open(ctx context.Context) error {
 	m.identifyServer(ctx)
-	s := Session{ID: newID(), Pod: m.opts.Name, TTL: m.opts.SessionTTL}
+	s := Session{ID: newID(), Pod: m.name, TTL: m.ttl}
 	sent := m.clock.now()
 	text, err := m.encodeInfo(sent)
 	if err != nil {
 		return err
 	}
 	s.Info = text
-	call, cancel := context.WithTimeout(ctx, m.opts.SessionTTL/2)
+	call, cancel := context.WithTimeout(ctx, m.ttl/2)
 	defer cancel()
 	s, err = m.store.OpenSession(call, s)
 	if err != nil {
@@ -92,8 +121,7 @@ func (m *sessionManager) open(ctx context.Context) error {
 	m.sess, m.sent, m.lapsed = s, sent, false
 	m.mu.Unlock()
 	m.identifyServer(ctx)
-	m.onHeartbeat(s)
-	m.onEvent(Event{Kind: EventSession, Session: s.ID})
+	m.onOpen(s)
 	m.readSessions(ctx)
 	return nil
 }
@@ -115,7 +143,7 @@ func (m *sessionManager) identifyServer(ctx context.Context) {
 	if m.serverKnown {
 		return
 	}
-	call, cancel := context.WithTimeout(ctx, max(m.opts.SessionTTL/4, 100*time.Millisecond))
+	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
 	defer cancel()
 	sent := m.clock.now().mono
 	a, err := m.store.Apply(call, nil)
@@ -185,7 +213,7 @@ func (m *sessionManager) renew(ctx context.Context) error {
 		return err
 	}
 	s.Info = text
-	call, cancel := context.WithTimeout(ctx, max(m.opts.SessionTTL/4, 100*time.Millisecond))
+	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
 	defer cancel()
 	s, err = m.store.RenewSession(call, s)
 	received := m.clock.now()
@@ -207,7 +235,6 @@ func (m *sessionManager) renew(ctx context.Context) error {
 	}
 	m.lastHeartbeat = received.mono
 	m.mu.Unlock()
-	m.onHeartbeat(s)
 	m.checkClock(sent)
 	return nil
 }
@@ -221,11 +248,11 @@ func (m *sessionManager) checkClock(now clockReading) {
 	}
 	m.warned = now.mono
 	if ahead > 0 {
-		m.onEvent(Event{Kind: EventClock, Err: fmt.Errorf("the store's clock jumped forward by %v, so pod %s is using its own clock; correct the store's clock",
-			ahead.Round(time.Millisecond), m.opts.Name)})
+		m.onWrongClock(fmt.Errorf("the store's clock jumped forward by %v, so pod %s is using its own clock; correct the store's clock",
+			ahead.Round(time.Millisecond), m.name))
 		return
 	}
-	m.onEvent(clockEvent(m.opts.Name, skew))
+	m.onWrongClock(wrongClockError(m.name, skew))
 }
 
 func (m *sessionManager) session() Session {
@@ -244,7 +271,7 @@ func (m *sessionManager) trusted(now clockReading) bool {
 }
 
 func (m *sessionManager) trustedLocked(now clockReading) bool {
-	trust := m.opts.SessionTTL - m.opts.SessionTTL/sessionMargin
+	trust := m.ttl - m.ttl/sessionMargin
 	if now.mono-m.sent.mono >= trust || now.wall.Sub(m.sent.wall) >= trust {
 		m.lapsed = true // permanent, because cancelled runs and locks cannot be resumed
 	}
@@ -273,9 +300,9 @@ func (m *sessionManager) trustRemaining(now clockReading) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sess.ID == "" {
-		return maxLoopSleep
+		return math.MaxInt64 // there is no session that could lapse
 	}
-	trust := m.opts.SessionTTL - m.opts.SessionTTL/sessionMargin
+	trust := m.ttl - m.ttl/sessionMargin
 	return trust - max(now.mono-m.sent.mono, now.wall.Sub(m.sent.wall))
 }
 
@@ -295,7 +322,6 @@ func (m *sessionManager) lose(err error) {
 		err = fmt.Errorf("%w: %w", ErrSessionLost, err)
 	}
 	m.onLost(old.ID, err)
-	m.onEvent(Event{Kind: EventSession, Session: old.ID, Err: err})
 	m.mu.Lock()
 	m.peers[old.ID] = &peer{Session: old, since: m.reachable + 3*m.interval()} // the old session expires after its TTL, like any peer's
 	m.former = append(m.former, old.ID)
@@ -313,7 +339,7 @@ func (m *sessionManager) end(ctx context.Context) error {
 	}
 	err := m.store.EndSession(ctx, s.ID, s.Beat)
 	// The store may have applied a heartbeat that the shutdown interrupted. A renewal returns the current number.
-	for try := 0; try < sessionAttempts && errors.Is(err, ErrConflict); try++ {
+	for try := 0; try < endAttempts && errors.Is(err, ErrConflict); try++ {
 		if s, err = m.store.RenewSession(ctx, s); err == nil {
 			err = m.store.EndSession(ctx, s.ID, s.Beat)
 		}

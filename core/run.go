@@ -1,7 +1,6 @@
 package core
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"time"
@@ -54,9 +53,9 @@ type Run struct {
 	Session string    `json:"session"`
 	Claimed time.Time `json:"claimed"` // by the backend's clock
 
-	log     *slog.Logger
-	out     *tailBuffer
-	request func(context.Context, *request) error
+	log       *slog.Logger
+	out       io.Writer
+	scheduler *Scheduler // nil if a test has constructed the Run
 }
 
 // Logger returns a logger that adds the attributes "job", "fire", "attempt" and "token" to each

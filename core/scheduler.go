@@ -33,8 +33,8 @@ type Scheduler struct {
 	mu       sync.Mutex
 	handlers map[string]Handler
 	ran      bool
-	locks    map[string]bool        // claim IDs of the locks that this pod holds or is acquiring
-	engine   atomic.Pointer[engine] // set while Run is in progress
+	locks    map[string]bool     // claim IDs of the locks that this pod holds or is acquiring
+	pod      atomic.Pointer[pod] // set while Run is in progress
 }
 
 // New returns a Scheduler that uses store. If opts is nil, the defaults apply. New starts no
@@ -90,10 +90,8 @@ func (s *Scheduler) Handlers() []string {
 // Session returns the ID of the session under which the pod claims triggers and acquires locks. It
 // returns "" if the pod has no session.
 func (s *Scheduler) Session() string {
-	if g := s.engine.Load(); g != nil {
-		if t := g.shared.scope.Load(); t != nil && t.ctx.Err() == nil {
-			return t.session
-		}
+	if p := s.pod.Load(); p != nil {
+		return p.sessionID()
 	}
 	return ""
 }
@@ -104,10 +102,8 @@ func (s *Scheduler) Session() string {
 // If the store is emptied or rolled back, the pod switches to a new epoch when it resumes work. A
 // change of epoch therefore means that jobs may be missing from the store.
 func (s *Scheduler) Epoch() string {
-	if g := s.engine.Load(); g != nil {
-		if epoch := g.shared.epoch.Load(); epoch != nil {
-			return *epoch
-		}
+	if p := s.pod.Load(); p != nil {
+		return p.storeEpoch()
 	}
 	return ""
 }
@@ -147,13 +143,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	p := newPod(ctx, &s.opts, s.store, s.clock, s.handlers, stripes)
-	p.client, p.request, p.lanes = s, s.request, newLanes()
-	_ = p.readControl(ctx) // followControl retries
-	s.engine.Store(p.engine)
-	defer s.engine.Store(nil)
-	defer s.sets.maintain(ctx, p)()
-	return p.run(ctx)
+	return newSchedulerHost(s, stripes).run(ctx)
 }
 
 // waitForStore waits until the store responds, and returns its number of stripes.

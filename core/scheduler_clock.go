@@ -21,7 +21,7 @@ const (
 // are dead.
 func (s *Scheduler) pollPodClocks(ctx context.Context) error {
 	began := s.clock.now().mono
-	if last := s.clocksPolledAt.Load(); s.engine.Load() != nil || last != 0 && began-time.Duration(last) < clockPollTTL {
+	if last := s.clocksPolledAt.Load(); s.pod.Load() != nil || last != 0 && began-time.Duration(last) < clockPollTTL {
 		return nil
 	}
 	clocks := newPeerClocks()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 )
 
@@ -91,28 +90,30 @@ func (q *JobQuery) selects(sp *spec) bool {
 
 // Pods returns the pods that have an open session, sorted by name.
 func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
-	all, err := s.store.Sessions(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list pods: %w", err)
-	}
+	peers, err := listPeers(ctx, s.store)
 	var pods []Pod
-	for i := range all {
-		x := &all[i]
-		if x.Ended {
-			continue
-		}
-		info, err := decodePodInfo(x.Info)
-		if err != nil {
-			return nil, fmt.Errorf("list pods: %s: %w", x.Pod, err)
-		}
-		handlers := slices.DeleteFunc(info.Handlers, func(h string) bool { return h == newerHandler || h == httpOptionsHandler })
+	for _, peer := range peers {
+		info := &peer.info
 		pods = append(pods, Pod{
-			Name: x.Pod, Session: x.ID, Started: info.Started.time(), Version: info.Version, Queues: info.Queues,
-			Handlers: handlers, Running: info.Running, Slots: info.Slots, Skew: info.Skew.duration(), Beat: info.heartbeatTime().time(), Draining: info.Draining,
-			ClockOff: info.ClockOff, Labels: info.Labels, HandlersTruncated: info.Truncated, ttl: x.TTL,
-			Held: info.Held, Finishing: info.Finishing, Cordoned: info.Cordoned, Outdated: !info.Migrates,
+			Name:              peer.Pod,
+			Session:           peer.ID,
+			Started:           info.Started.time(),
+			Version:           info.Version,
+			Queues:            info.Queues,
+			Handlers:          info.Handlers,
+			Labels:            info.Labels,
+			Running:           info.Running,
+			Slots:             info.Slots,
+			Skew:              info.Skew.duration(),
+			Beat:              info.heartbeatTime().time(),
+			Draining:          info.Draining,
+			ClockOff:          info.ClockOff,
+			Held:              info.Held,
+			Finishing:         info.Finishing,
+			Cordoned:          info.Cordoned,
+			Outdated:          !info.Migrates,
+			HandlersTruncated: info.Truncated,
 		})
 	}
-	slices.SortFunc(pods, func(a, b Pod) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Session, b.Session)) })
-	return pods, nil
+	return pods, err
 }

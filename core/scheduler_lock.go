@@ -81,17 +81,17 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if c.name("name", name, maxID); len(c) > 0 {
 		return nil, fmt.Errorf("lock %q: %w", name, errors.Join(c...))
 	}
-	g := s.engine.Load()
-	if g == nil {
+	p := s.pod.Load()
+	if p == nil {
 		return nil, fmt.Errorf("lock %q: %w", name, errNotRunning)
 	}
-	tenure := g.shared.scope.Load()
-	if tenure == nil || tenure.ctx.Err() != nil || !g.fleet.sessions.holds(tenure.session, g.clock.now()) {
-		return nil, fmt.Errorf("lock %q: %w", name, ErrSessionLost)
+	session, tenure, err := p.validSession()
+	if err != nil {
+		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
-	l := &Lock{s: s, name: name, claim: tenure.session + "." + newID(), ctx: tenure.ctx}
+	l := &Lock{s: s, name: name, claim: session + "." + newID(), ctx: tenure}
 	s.trackLock(l.claim)
-	if err := l.take(ctx, g); err != nil {
+	if err := l.take(ctx, p); err != nil {
 		s.untrackLock(l.claim)
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
@@ -100,7 +100,7 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 
 // take records l as the holder in the lock's record. If the other store of a migration has the lock,
 // take asks the migration for it and waits briefly.
-func (l *Lock) take(ctx context.Context, g *engine) error {
+func (l *Lock) take(ctx context.Context, p *pod) error {
 	deadline := l.s.clock.now().mono + lockHandoverWait
 	for range backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
 		elsewhere := false
@@ -110,7 +110,7 @@ func (l *Lock) take(ctx context.Context, g *engine) error {
 			elsewhere = ls.Claim != l.claim && (ls.away(mv) || yielding)
 			switch {
 			case !elsewhere:
-				return l.acquire(ls, g, now.store)
+				return l.acquire(ls, p, now.store)
 			case mv.gone():
 				return nil, mv.errMigrated()
 			case now.mono > deadline:
@@ -130,13 +130,13 @@ func (l *Lock) take(ctx context.Context, g *engine) error {
 }
 
 // acquire returns the operation that makes l the holder of a lock in this store, and sets l's token.
-func (l *Lock) acquire(ls *lockState, g *engine, now micros) (*Op, error) {
+func (l *Lock) acquire(ls *lockState, p *pod, now micros) (*Op, error) {
 	if ls.Claim == l.claim { // an earlier write succeeded, although resending it was rejected
 		l.token = ls.Token
 		return noWrite()
 	}
 	hasHolder := ls.Claim != "" && !l.s.orphaned(ls.Claim, claimOwner(l.claim))
-	if hasHolder && g.fleet.sessions.livenessIn(g.shared.view.Load(), claimOwner(ls.Claim)) != dead {
+	if hasHolder && p.liveness(claimOwner(ls.Claim)) != dead {
 		return nil, ErrLocked
 	}
 	l.token = max(ls.Token+1, uint64(now)) //nolint:gosec // positive
@@ -218,8 +218,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 // server returns the name of the store server that the pod is using. It returns "" if the pod is
 // not running or the server is unknown.
 func (s *Scheduler) server() string {
-	if g := s.engine.Load(); g != nil {
-		return g.shared.serverName()
+	if p := s.pod.Load(); p != nil {
+		return p.storeServer()
 	}
 	return ""
 }

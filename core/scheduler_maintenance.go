@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
 // Maintenance lists the holds and cordons that are in effect.
@@ -65,7 +67,7 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	now, err := s.Now(ctx)
 	var m Maintenance
 	if err == nil {
-		m, _, err = s.readMaintenance(ctx)
+		m, _, err = readMaintenance(ctx, s.calls)
 	}
 	if err != nil {
 		return m, fmt.Errorf("read the maintenance state: %w", err)
@@ -74,8 +76,9 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	return Maintenance{Holds: append([]Hold{}, m.Holds...), Cordons: append([]Cordon{}, m.Cordons...)}, nil
 }
 
-func (s *Scheduler) readMaintenance(ctx context.Context) (Maintenance, *move, error) {
-	recs, mv, err := s.calls.failFast().getWithMove(ctx, GetQuery{Keys: []string{maintenanceKey}})
+// readMaintenance reads the holds and cordons together with the store's move.
+func readMaintenance(ctx context.Context, client *storeCalls) (Maintenance, *move, error) {
+	recs, mv, err := client.failFast().getWithMove(ctx, GetQuery{Keys: []string{maintenanceKey}})
 	if err != nil {
 		return Maintenance{}, nil, err
 	}
@@ -175,4 +178,18 @@ func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reas
 		return err
 	}
 	return s.auditOther(ctx, kind, name, did, reason)
+}
+
+// scope returns the queues and the pods that are stopped at the given time.
+func (m *Maintenance) scope(now micros) holdscope.Scope {
+	var scope holdscope.Scope
+	for _, hold := range m.Holds {
+		if !hold.ended(now) {
+			scope.Queues = append(scope.Queues, hold.Queue)
+		}
+	}
+	for _, cordon := range m.Cordons {
+		scope.Pods = append(scope.Pods, cordon.Pod)
+	}
+	return scope
 }

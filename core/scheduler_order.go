@@ -64,7 +64,7 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 		if err != nil || !wasAssignable(&all[i], &info, job.queue(), min(at, microsOf(now))) {
 			continue
 		}
-		t := Turn{Pod: all[i].Pod, Session: all[i].ID, Able: hasHandler(&info, job.handler()), Idle: idleReason(&all[i], &info, min(at, microsOf(now)))}
+		t := Turn{Pod: all[i].Pod, Session: all[i].ID, Able: info.hasHandler(job.handler()), Idle: idleReason(&all[i], &info, min(at, microsOf(now)))}
 		turns[t.Session] = t
 		pods = append(pods, newAssignee(t.Session, &info))
 	}

@@ -129,10 +129,10 @@ func (x *request) prepare() error {
 
 // step computes the request's state transition. It returns the operation to write, and false if
 // there is nothing to write.
-func (x *request) step(e stepEnv) (Op, bool) {
+func (x *request) step(e stepEnv, access Access) (Op, bool) {
 	x.needsSessions = false
 	e.StoreFull = x.storeFull
-	if err := x.admit(&e); err != nil {
+	if err := x.admit(e.Move, access); err != nil {
 		x.err = x.wrap(err)
 		return Op{}, false
 	}
@@ -175,11 +175,11 @@ func (x *request) step(e stepEnv) (Op, bool) {
 }
 
 // admit prepares the request's events, and checks that the store's move and the caller's access allow them.
-func (x *request) admit(e *stepEnv) error {
-	err := x.checkMove(e.Move)
+func (x *request) admit(mv *move, access Access) error {
+	err := x.checkMove(mv)
 	if err == nil && x.makeEvent != nil { // makeEvent must not see a job outside the scope
 		x.events = []event{{}}
-		err = x.authorize(e.Access)
+		err = x.authorize(access)
 	}
 	if err == nil {
 		err = x.prepare()
@@ -187,7 +187,7 @@ func (x *request) admit(e *stepEnv) error {
 	if err != nil {
 		return err
 	}
-	return x.authorize(e.Access)
+	return x.authorize(access)
 }
 
 // quiet reports whether the request's change needs no notification. That is the case for a new one-off
@@ -222,7 +222,7 @@ func (s *Scheduler) envAt(ctx context.Context, stamp *storeStamp) (stepEnv, erro
 	return stepEnv{
 		Now: t, Since: t, TTL: toMicros(maxSessionTTL), Epoch: stamp.epoch, // a client cannot know how long the store was unreachable
 		Alive: func(string) liveness { return unknown }, Held: func(string) bool { return false }, NextClaim: func() string { return "" },
-		Actor: ActorOf(ctx), Move: mv, Access: accessOf(ctx),
+		Actor: ActorOf(ctx), Move: mv,
 	}, nil
 }
 
@@ -334,7 +334,7 @@ func (s *Scheduler) createUnread(ctx context.Context, x *request, stripes int) e
 	}
 	key := jobPrefix + x.id
 	x.rec, x.calendars = Record{Key: key, Stripe: StripeOf(key, stripes)}, s.newCalendars(ctx)
-	op, ok := x.step(e)
+	op, ok := x.step(e, accessOf(ctx))
 	if !ok {
 		x.err = nil // the result may be different for an existing job
 		return nil
@@ -350,8 +350,9 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 		until := s.clock.now().mono + x.ef.Spec.Retention/2 // later, the job may have run and expired, and a resend would run it again
 		tooLate = func() bool { return s.clock.now().mono > until }
 	}
-	own := s.ownPodFor(x, op)
-	op.Announce = op.Announce && own == nil
+	own := s.pod.Load()
+	local := own != nil && own.expects(op, &x.ef)
+	op.Announce = op.Announce && !local
 	r, err := s.calls.resolve(ctx, op, tooLate)
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && x.next.Mode == modeDeleted && !op.Delete:
@@ -360,8 +361,8 @@ func (s *Scheduler) write(ctx context.Context, x *request, op *Op) error {
 		return x.wrap(err)
 	case r.Err == nil:
 		x.done = len(x.ef.Remaining) == 0
-		if own != nil {
-			own.offer(x, op, r.Version)
+		if local {
+			own.offer(op, r.Version, &x.next, &x.ef)
 		}
 		if op.Old.Version == 0 {
 			return x.wrap(s.calls.confirmCreation(ctx))
@@ -400,18 +401,18 @@ func (x *request) retryWithoutTombstone(full error) error {
 // stepRequest computes a request's state transition. If the transition needs the sessions or the
 // output of recovered runs, stepRequest reads them and recomputes it.
 func (s *Scheduler) stepRequest(ctx context.Context, x *request, e *stepEnv) (op Op, write bool, err error) {
-	op, write = x.step(*e)
+	op, write = x.step(*e, accessOf(ctx))
 	if x.needsSessions {
 		if e.Alive, err = s.liveness(ctx); err != nil {
 			return Op{}, false, err
 		}
-		op, write = x.step(*e)
+		op, write = x.step(*e, accessOf(ctx))
 	}
 	if write && len(x.ef.Recovered) > 0 {
 		if e.Outputs, err = readOutputs(ctx, s.store, x.id, x.ef.Recovered); err != nil {
 			return Op{}, false, err
 		}
-		op, write = x.step(*e)
+		op, write = x.step(*e, accessOf(ctx))
 	}
 	return op, write, nil
 }

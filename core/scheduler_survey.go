@@ -51,11 +51,11 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	if v.names, err = v.s.podNames(ctx); err != nil {
 		return err
 	}
-	maintenance, mv, err := v.s.readMaintenance(ctx)
+	maintenance, mv, err := readMaintenance(ctx, v.s.calls)
 	if maintenance.dropEnded(v.now); len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
 		v.Maintenance = &maintenance
 	}
-	if v.Migration = mv.public(); err != nil || mv.gone() {
+	if v.Migration = migrationOf(mv); err != nil || mv.gone() {
 		return err
 	}
 	rec, err := v.s.calls.get(ctx, censusKey)

@@ -138,7 +138,7 @@ func (set *jobSet) mayRollBack(ctx context.Context, r *syncRecord, rank micros) 
 	now := set.s.clock.now()
 	// A running pod always waits, because the pod with the newer declaration may only be restarting.
 	// Without Announced, that pod may be between its calls of Sync and Run.
-	if alone && set.s.engine.Load() == nil && (r.Announced || now.store-r.At >= toMicros(syncRollbackDelay)) {
+	if alone && set.s.pod.Load() == nil && (r.Announced || now.store-r.At >= toMicros(syncRollbackDelay)) {
 		return true, nil
 	}
 	if set.orphanedGeneration != r.Generation {

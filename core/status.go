@@ -245,7 +245,6 @@ type Pod struct {
 
 	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
 
-	ttl time.Duration
 }
 
 // Serves reports whether the pod serves the given queue and has the given handler.

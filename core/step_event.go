@@ -14,7 +14,6 @@ type stepEnv struct {
 	Self      string            // the pod's session ID; "" for a client
 	Free      int               // how many triggers the pod may claim; 0 for clients and full pods
 	Actor     string            // who made the request, for the audit entry; "" if unknown
-	Access    Access            // what the client may do; not used by a step
 	CanRun    bool              // whether the pod serves the job's queue and has its handler
 	GroupWait micros            // recheck delay while the job's concurrency group is full; otherwise 0
 	Park      bool              // move the job to the waitingQueue if it only waits for a group slot

@@ -14,29 +14,28 @@ import (
 // batches of records and retry temporary errors.
 type endpoint struct {
 	*conn
-	host    *Scheduler
-	store   Store
-	clock   *clock
-	stripes int
+	host  transferHost
+	store Store
+	clock *clock
 }
 
 // endpointOf returns an endpoint that accepts any epoch.
-func endpointOf(s *Scheduler, stripes int) *endpoint {
-	return &endpoint{conn: s.calls.persistent(), host: s, store: s.store, clock: s.clock, stripes: stripes}
+func endpointOf(host transferHost) *endpoint {
+	client := host.Client()
+	return &endpoint{conn: client.persistent(), host: host, store: client.store, clock: client.clock}
 }
 
-// newEndpoint connects to the store of s and learns its time.
-func newEndpoint(ctx context.Context, s *Scheduler) (*endpoint, error) {
-	if err := requireAdmin(ctx); err != nil {
+// newEndpoint connects to the host's store. The endpoint's writes fail if the epoch changes afterwards.
+func newEndpoint(ctx context.Context, host transferHost) (*endpoint, error) {
+	if err := host.Authorize(ctx); err != nil {
 		return nil, err
 	}
-	e := endpointOf(s, 0)
+	e := endpointOf(host)
 	err := e.retry(ctx, func(ctx context.Context) (err error) {
-		if e.stripes, err = s.calls.stripeCount(ctx); err != nil {
+		if _, err := e.calls.stripeCount(ctx); err != nil {
 			return err
 		}
-		_, env, err := s.clientEnv(ctx)
-		e.epoch = env.Epoch
+		e.epoch, err = host.Connect(ctx)
 		return err
 	})
 	return e, err
@@ -82,7 +81,7 @@ func (e *endpoint) indexed(ctx context.Context, cursor *DueQuery, to micros, lim
 	q := *cursor
 	q.To, q.Limit = to.time(), limit
 	recs, err := query(ctx, e.conn, func(ctx context.Context, q DueQuery) ([]Record, error) {
-		for page, err := range indexPages(ctx, e.store, e.stripes, q) {
+		for page, err := range e.calls.indexPages(ctx, q) {
 			return page, err
 		}
 		return nil, nil

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 )
 
@@ -74,6 +72,12 @@ func (r *receiver) stopWaiting(a *arrival, decided micros) {
 	}
 }
 
+// releaseWaiting lets the jobs run that still wait for the finished move with the given ID. A client
+// that stalled can create such a job after the migration has ended.
+func releaseWaiting(ctx context.Context, host transferHost, id micros) error {
+	return endpointOf(host).releaseAll(ctx, id)
+}
+
 // releaseAll empties the incomingQueue after the move with the given ID has finished.
 func (e *endpoint) releaseAll(ctx context.Context, id micros) error {
 	for cursor := (DueQuery{Queue: incomingQueue}); ; {
@@ -133,11 +137,7 @@ func (e *endpoint) refreshCalendars(ctx context.Context, arrived map[string][]by
 			if text, ok := arrived[page[i].Key]; !ok || bytes.Equal(text, page[i].Spec) {
 				continue
 			}
-			c, err := decodeCalendar(&page[i])
-			if err == nil {
-				_, err = e.host.PutCalendar(ctx, c)
-			}
-			if err != nil {
+			if err := e.host.RefreshCalendar(ctx, &page[i]); err != nil {
 				return err
 			}
 		}
@@ -198,86 +198,3 @@ func (e *endpoint) dropSeals(ctx context.Context, mv *move) error {
 
 // abandonedPeer is the Peer of a source that is taking its jobs back.
 const abandonedPeer = "its own sealed copies"
-
-// AbandonMigration makes the store work on its own. Use it if the other store of a migration is
-// lost, if a restore cannot be completed, or to end [Options.Standby].
-//
-// A store that was receiving jobs continues with the jobs that it has. A source takes back the jobs
-// that it has handed over, as they were at that moment, and skips the fire times that have passed
-// since. Tasks, retries and other runs that were waiting at that moment run again, unless they must start
-// at most once. While an unfinished migration is being reversed, its original source also takes back its
-// jobs. Stop the pods of the other store first, or those jobs will run in both stores.
-//
-// AbandonMigration returns the number of jobs that it took back. It returns [ErrNotFound] if the
-// store is in normal operation. It can be repeated after an interruption.
-func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) {
-	e, err := newEndpoint(ctx, s)
-	if err != nil {
-		return 0, err
-	}
-	mv, err := e.readMove(ctx)
-	switch {
-	case err != nil:
-		return 0, err
-	case mv.public() == nil:
-		return 0, fmt.Errorf("migration %w: the backend is in normal operation", ErrNotFound)
-	}
-	was := mv.describe()
-	if mv.outgoing() {
-		mv = &move{ID: mv.ID, Role: MigrationRestore, Peer: abandonedPeer, Origin: mv.Origin, OldSeals: true}
-		if err := e.editMove(ctx, mv.ID, func(stored *move) error { *stored = *mv; return nil }); err != nil {
-			return 0, err
-		}
-		sleep(ctx, moveSettle) // a running migration stops
-	}
-	if err := e.editMove(ctx, mv.ID, func(mv *move) error { mv.Abandoned = e.now(); return nil }); err != nil {
-		return 0, err
-	}
-	if mv.evacuating() {
-		sleep(ctx, moveSettle) // a running evacuation stops
-		if jobs, err = e.takeEscrow(ctx, mv); err != nil {
-			return jobs, err
-		}
-	}
-	if mv.takesBack() {
-		n, err := e.takeBack(ctx, mv)
-		jobs += n
-		if err != nil {
-			return jobs, err
-		}
-	}
-	if err := s.auditOther(ctx, AuditBackend, "", "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
-		return jobs, err
-	}
-	return jobs, e.finish(ctx, mv.ID, nil)
-}
-
-// takeBack removes the seals, and counts the jobs among them. It includes the seals of earlier moves,
-// because their jobs have not come back either.
-func (e *endpoint) takeBack(ctx context.Context, mv *move) (jobs int, err error) {
-	r := &receiver{endpoint: e, move: mv}
-	r.prepare = (&restorer{receiver: r}).prepare
-	for page, err := range e.pages(ctx, ListQuery{Spec: true}) {
-		if err != nil {
-			return jobs, err
-		}
-		counted := map[int]bool{}
-		err = e.updateRecords(ctx, page, func(i int, rec *Record) (*Op, error) {
-			p := newParcel(rec)
-			switch {
-			case p.seal != nil && p.seal.Move != 0:
-				if p.isJob() && !p.deleted() {
-					counted[i] = true
-				}
-				return r.arrive(p, rec)
-			case p.seal == nil && strings.HasPrefix(rec.Key, jobPrefix):
-				return rewrite(rec, rec.State), nil // see windUp
-			}
-			return noWrite()
-		})
-		if jobs += len(counted); err != nil {
-			return jobs, err
-		}
-	}
-	return jobs, nil
-}

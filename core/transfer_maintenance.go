@@ -3,6 +3,8 @@ package core
 import (
 	"context"
 	"slices"
+
+	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
 // moveMaintenance puts the source's holds and cordons into effect in the target. If an earlier move has
@@ -46,19 +48,16 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, rec *Record) error {
 	})
 	// A pod that has not confirmed within two polls is not reading the store, so it claims nothing either.
 	for end := e.now() + 2*toMicros(controlPoll); err == nil && e.now() < end; sleep(ctx, migrationRound) {
-		var pods []Pod
-		err = e.retry(ctx, func(ctx context.Context) (err error) {
-			pods, err = e.host.Pods(ctx)
-			return err
-		})
-		if !slices.ContainsFunc(pods, func(p Pod) bool { return !p.Outdated && !arrived.obeyedBy(&p, e.now()) }) {
+		var pods []*peer
+		pods, err = query(ctx, e.conn, listPeers, e.store)
+		scope := arrived.scope(e.now())
+		unconfirmed := func(p *peer) bool {
+			_, confirmed := scope.Check(holdscope.Pod{Name: p.Pod, Queues: p.info.Queues, Held: p.info.Held, Cordoned: p.info.Cordoned})
+			return p.info.Migrates && !confirmed // an older pod never confirms
+		}
+		if !slices.ContainsFunc(pods, unconfirmed) {
 			break
 		}
 	}
 	return err
-}
-
-func (m *Maintenance) obeyedBy(p *Pod, now micros) bool {
-	return (p.Cordoned || !m.cordons(p.Name)) &&
-		!slices.ContainsFunc(p.Queues, func(queue string) bool { return m.holds(queue, now) && !slices.Contains(p.Held, queue) })
 }

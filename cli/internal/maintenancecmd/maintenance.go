@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
 // New returns the "maintenance" command.
@@ -62,7 +63,7 @@ pods have confirmed the hold.
 			if h.Reason == "" {
 				return cmdutil.Usagef("--reason is missing; add a text such as --reason \"database upgrade\"")
 			}
-			return change(env, c, &target{queues: queuesOf(c)}, func(ctx context.Context, s client.Client) error {
+			return change(env, c, &target{Scope: holdscope.Scope{Queues: queuesOf(c)}}, func(ctx context.Context, s client.Client) error {
 				return forEachQueue(c, func(queue string) error {
 					h.Queue = queue
 					return s.Hold(ctx, h)
@@ -130,7 +131,7 @@ restart.
 		Flags: changeFlags(drainFlags("`TEXT` to show as the reason")...),
 		Action: func(c *cli.Context) error {
 			pod := c.Args().First()
-			return change(env, c, &target{pod: pod}, func(ctx context.Context, s client.Client) error { return s.Cordon(ctx, pod, c.String("reason")) })
+			return change(env, c, &target{Scope: holdscope.Scope{Pods: []string{pod}}}, func(ctx context.Context, s client.Client) error { return s.Cordon(ctx, pod, c.String("reason")) })
 		},
 	}
 }

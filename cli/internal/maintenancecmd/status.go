@@ -16,35 +16,22 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
 // A target is the set of pods to which a new hold or cordon applies.
 type target struct {
-	queues []string // the held queues, where "" is the whole fleet; nil for a cordon
-	pod    string
+	holdscope.Scope
 
 	unsure map[string]string // by session, the names of the pods that may have runs and that are not draining
 }
 
-// covers reports whether the change applies to the pod, and whether the pod's heartbeat confirms it.
-func (t *target) covers(p *core.Pod) (applies, confirmed bool) {
-	if t.queues == nil {
-		return p.Name == t.pod, p.Cordoned
-	}
-	return slices.ContainsFunc(p.Queues, t.holds), !slices.ContainsFunc(p.Queues, func(q string) bool { return t.holds(q) && !slices.Contains(p.Held, q) })
-}
-
-// holds reports whether the change holds the queue.
-func (t *target) holds(queue string) bool {
-	return slices.Contains(t.queues, "") || slices.Contains(t.queues, queue)
-}
-
 // busy reports whether the pod has a run to which the change applies.
 func (t *target) busy(p *core.Pod) bool {
-	if t.queues == nil || slices.Contains(t.queues, "") {
+	if t.Queues == nil || slices.Contains(t.Queues, "") {
 		return p.Running > 0
 	}
-	return slices.ContainsFunc(p.Finishing, t.holds)
+	return slices.ContainsFunc(p.Finishing, t.Holds)
 }
 
 // change makes a change, waits for the pods of t if that is not nil, and prints the new state.
@@ -99,7 +86,7 @@ func (t *target) classify(pods []core.Pod, drain bool) (waiting, outdated, gone 
 	for i := range pods {
 		p := &pods[i]
 		delete(before, p.Session)
-		applies, confirmed := t.covers(p)
+		applies, confirmed := t.Check(holdscope.Pod{Name: p.Name, Queues: p.Queues, Held: p.Held, Cordoned: p.Cordoned})
 		switch {
 		case !applies:
 			continue

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
 // A pod that disappears during a drain may have left its programs running, unless it was idle or shut
 // down gracefully.
 func TestDrainNoticesLostPods(t *testing.T) {
 	t.Parallel()
-	queues, x := []string{"q"}, &target{queues: []string{""}}
+	queues, x := []string{"q"}, &target{Scope: holdscope.Scope{Queues: []string{""}}}
 	waiting, _, _ := x.classify([]core.Pod{
 		{Name: "busy", Session: "1", Queues: queues, Held: queues, Running: 1},
 		{Name: "stalled", Session: "2", Queues: queues},

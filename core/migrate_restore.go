@@ -7,48 +7,12 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 )
 
-// LoadOptions configures [Scheduler.Load].
-type LoadOptions struct {
-	// Name identifies the dump. An interrupted Load continues if it is repeated with the same Name.
-	Name string
-
-	// Total is the number of jobs in the dump, for [Migration.Total].
-	Total int
-
-	// Merge allows a store that already has jobs. Those jobs stay unchanged, and Load adds the others.
-	// It adds no holds, cordons or tokens, because they may have ended or been revoked since the dump.
-	Merge bool
-
-	// RunMissed leaves the fire times that have passed since the dump to each job's misfire policy.
-	// By default they are recorded as skipped, because they may have run already.
-	RunMissed bool
-
-	// OldTime is the current time on the clock of the dumped store, as far as it is known. New
-	// fencing tokens will exceed those that the dumped store has issued until then.
-	OldTime time.Time
-}
-
-// Loaded is the result of [Scheduler.Load].
-type Loaded struct {
-	Jobs int `json:"jobs"` // jobs and tasks in the dump
-	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
-
-	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a merge,
-	// one per line.
-	Omitted string `json:"omitted,omitempty"`
-}
-
-// Load writes the items of a [Scheduler.Dump] to the store. Jobs can run as soon as they are
-// written, so the caller must verify the items first. Package transfer does that for a backup file.
-//
-// Load returns [ErrExists] if the store already has jobs, unless o.Merge is set. A run that was in
-// progress during the dump is handled as if its pod had died. Locks and group slots are free.
-func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
+// restoreDump writes the items of a dump to the store.
+func restoreDump(ctx context.Context, host transferHost, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
 	r := &restorer{opts: o, calendars: map[string][]byte{}}
-	if err := r.run(ctx, s, items); err != nil {
+	if err := r.run(ctx, host, items); err != nil {
 		return Loaded{}, err
 	}
 	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: strings.Join(r.omitted, "\n")}, nil
@@ -65,8 +29,8 @@ type restorer struct {
 	reported  atomic.Int64 // when the progress was last stored
 }
 
-func (r *restorer) run(ctx context.Context, s *Scheduler, items iter.Seq2[Item, error]) error {
-	e, err := newEndpoint(ctx, s)
+func (r *restorer) run(ctx context.Context, host transferHost, items iter.Seq2[Item, error]) error {
+	e, err := newEndpoint(ctx, host)
 	if err != nil {
 		return err
 	}
@@ -97,7 +61,7 @@ func (r *restorer) conclude(ctx context.Context) error {
 	kept := r.kept.Load()
 	detail := fmt.Sprintf("from %s; jobs added: %d", r.opts.Name, r.jobs.Load()-kept)
 	if !r.opts.Merge {
-		return r.host.auditOther(ctx, AuditBackend, "", "restored", detail)
+		return r.host.Audit(ctx, "restored", detail)
 	}
 	for page, err := range r.pages(ctx, ListQuery{Prefix: syncPrefix}) {
 		if err == nil {
@@ -107,7 +71,7 @@ func (r *restorer) conclude(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.host.auditOther(ctx, AuditBackend, "", "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
+	return r.host.Audit(ctx, "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
 }
 
 // begin checks the store and records the restore in it.
@@ -225,7 +189,10 @@ func (r *restorer) receiveControl(ctx context.Context, rec *Record) (handled boo
 
 // omitMaintenance notes the holds and cordons in rec that are not in effect in the store.
 func (r *restorer) omitMaintenance(ctx context.Context, rec *Record) error {
-	own, err := query(ctx, r.conn, func(ctx context.Context, s *Scheduler) (Maintenance, error) { return s.Maintenance(ctx) }, r.host)
+	own, err := query(ctx, r.conn, func(ctx context.Context, client *storeCalls) (Maintenance, error) {
+		m, _, err := readMaintenance(ctx, client)
+		return m, err
+	}, r.calls)
 	dumped, _ := decodeShared[Maintenance](rec, nil) // an unreadable record is left out too
 	dumped.dropEnded(r.now())
 	for _, h := range dumped.Holds {
@@ -252,8 +219,8 @@ func describeScope(queue string) string {
 // omitToken notes the token in rec if it is valid and the store has no token with its name.
 func (r *restorer) omitToken(ctx context.Context, rec *Record) error {
 	own, err := r.get(ctx, GetQuery{Keys: []string{rec.Key}})
-	if t, _ := decodeShared[storedToken](rec, nil); err == nil && t.Valid(r.now().time()) && r.occupant(&own[0]) == vacant {
-		r.omitted = append(r.omitted, "token "+t.Name)
+	if err == nil && r.host.ValidToken(rec, r.now().time()) && r.occupant(&own[0]) == vacant {
+		r.omitted = append(r.omitted, "token "+strings.TrimPrefix(rec.Key, tokenPrefix))
 	}
 	return err
 }

@@ -12,54 +12,54 @@ const (
 	spaceWarningInterval = 10 * time.Minute // how often a pod repeats its warning
 )
 
-// watchSpace warns while the store is close to full. It runs until ctx ends.
-func (r *dueReader) watchSpace(ctx context.Context) {
-	for ctx.Err() == nil {
-		call, cancel := context.WithTimeout(ctx, r.g.opts.SessionTTL)
-		space, err := r.g.client.Space(call)
-		cancel()
-		if err != nil || !space.Low { // other calls report an unreachable store
-			sleep(ctx, spacePoll)
-			continue
-		}
-		r.g.notifier.emit(Event{Kind: EventSpace, Time: r.g.clock.storeTime().time(), Err: fmt.Errorf(
-			"the store uses %d MiB of %d MiB", space.Used>>20, space.Limit>>20)})
-		sleep(ctx, spaceWarningInterval)
+// spaceDuty warns while the store is close to full.
+func (h *schedulerHost) spaceDuty() duty {
+	return duty{On: everyPodRule, Interval: spacePoll, AtStart: true, Run: h.checkSpace}
+}
+
+func (h *schedulerHost) checkSpace(ctx context.Context) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, h.s.opts.SessionTTL)
+	defer cancel()
+	space, err := h.s.Space(ctx)
+	if err != nil || !space.Low { // other calls report an unreachable store
+		return afterInterval
 	}
+	usage := fmt.Errorf("the store uses %d MiB of %d MiB", space.Used>>20, space.Limit>>20)
+	h.notifier.emit(Event{Kind: EventSpace, Time: h.s.clock.storeTime().time(), Err: usage})
+	return spaceWarningInterval
 }
 
 // sessionlessExpiryInterval is how often a pod without a session removes expired records.
 const sessionlessExpiryInterval = 15 * time.Second
 
-// expireWithoutSession removes expired tasks and deleted jobs while the pod has no session. A full
+// sessionlessExpiryDuty removes expired tasks and deleted jobs while the pod has no session. A full
 // store can reject heartbeats but accept deletions, and the event loop processes no due records
-// without a session. It runs until ctx ends.
-func (r *dueReader) expireWithoutSession(ctx context.Context) {
-	for {
-		if sleep(ctx, sessionlessExpiryInterval); ctx.Err() != nil {
-			return
-		}
-		for _, queue := range slices.Concat(r.g.opts.Queues, []string{failedQueue}) {
-			if r.g.fleet.sessions.trusted(r.g.clock.now()) || r.removeExpired(ctx, queue) != nil {
+// without a session.
+func (h *schedulerHost) sessionlessExpiryDuty() duty {
+	expire := func(ctx context.Context) time.Duration {
+		for _, queue := range slices.Concat(h.s.opts.Queues, []string{failedQueue}) {
+			if h.removeExpired(ctx, queue) != nil {
 				break // the session manager reports an unreachable store
 			}
 		}
+		return afterInterval
 	}
+	return duty{On: podsWithoutSession, Interval: sessionlessExpiryInterval, Run: expire}
 }
 
 // removeExpired deletes the records in a queue of the due index whose retention has ended. It stops
 // when the pod has a session again.
-func (r *dueReader) removeExpired(ctx context.Context, queue string) error {
-	q := DueQuery{Queue: queue, To: r.g.clock.storeTime().time(), Limit: min(pageSize, MaxBatch)}
-	for page, err := range indexPages(ctx, r.g.store, r.g.stripes, q) {
-		if err != nil || r.g.fleet.sessions.trusted(r.g.clock.now()) {
+func (h *schedulerHost) removeExpired(ctx context.Context, queue string) error {
+	q := DueQuery{Queue: queue, To: h.s.clock.storeTime().time(), Limit: listPage}
+	for page, err := range h.s.calls.indexPages(ctx, q) {
+		if err != nil || h.pod.sessionID() != "" {
 			return err
 		}
 		page = slices.DeleteFunc(page, func(rec Record) bool {
 			st, err := decodeState(rec.State)
 			return err != nil || !st.idle()
 		})
-		if err := r.g.client.removeExpired(ctx, keysOf(page)); err != nil {
+		if err := h.s.removeExpired(ctx, keysOf(page)); err != nil {
 			return err
 		}
 	}

@@ -62,50 +62,39 @@ func (in *censusInbox) swap(next map[string]bool) (changed map[string]bool, drop
 	return changed, dropped
 }
 
-// keepCensus maintains the census whenever it exists and no other live pod maintains it (R32). It
-// runs until ctx ends.
-func (r *dueReader) keepCensus(ctx context.Context) {
-	timer := time.NewTimer(heartbeatInterval)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		case <-r.g.census.wake:
-		}
-		timer.Reset(r.takeCensus(ctx))
-	}
+// censusDuty maintains the census whenever it exists and no other live pod maintains it (R32). The
+// record names its holder, because a pass must not change hands whenever a pod joins.
+func (h *schedulerHost) censusDuty() duty {
+	return duty{On: claimingPods, Interval: heartbeatInterval, Wake: h.census.wake, Run: h.takeCensus}
 }
 
 // takeCensus maintains the census for as long as this pod may. It returns when to try again.
-func (r *dueReader) takeCensus(ctx context.Context) time.Duration {
-	g := r.g
-	if !r.refreshView() {
-		return heartbeatInterval
-	}
-	recs, err := g.store.Get(ctx, GetQuery{Keys: []string{censusKey}, Spec: true})
+func (h *schedulerHost) takeCensus(ctx context.Context) time.Duration {
+	recs, err := h.s.store.Get(ctx, GetQuery{Keys: []string{censusKey}, Spec: true})
 	if err != nil {
-		r.reportError(err)
+		h.pod.reportStoreError(err)
 		return censusRound
 	}
 	c, err := decodeCensus(&recs[0])
 	if c == nil || err != nil {
 		return censusAbsent
 	}
-	session, now := g.fleet.sessions.session().ID, g.clock.storeTime()
-	if c.Holder != session && r.view.liveness(c.Holder) == alive && now-c.Saved < minute {
+	status := h.pod.dutyStatus()
+	heldByOther := c.Holder != status.Session && status.View.liveness(c.Holder) == alive
+	if heldByOther && h.s.clock.storeTime()-c.Saved < minute {
 		return censusStandby
 	}
-	t := &censusTaker{g: g, census: c, incidents: c.Saved - incidentOverlap}
+	t := &censusTaker{host: h, census: c, incidents: c.Saved - incidentOverlap}
 	if c.Holder == "" {
 		t.incidents = 0
 	}
-	c.Holder, c.Pass.Began, t.dirty = session, max(c.Pass.Began, 1), true
-	g.census.swap(map[string]bool{})
-	defer g.census.swap(nil)
-	for err = t.save(ctx); err == nil && r.refreshView() && g.fleet.sessions.session().ID == session; {
+	c.Holder, c.Pass.Began, t.dirty = status.Session, max(c.Pass.Began, 1), true
+	h.census.swap(map[string]bool{})
+	defer h.census.swap(nil)
+	err = t.save(ctx)
+	for err == nil && status.Claiming && status.Session == c.Holder {
 		err = t.round(ctx)
+		status = h.pod.dutyStatus()
 	}
 	return censusRound
 }
@@ -114,7 +103,7 @@ func (r *dueReader) takeCensus(ctx context.Context) time.Duration {
 type censusTaker struct {
 	*census
 
-	g         *engine
+	host      *schedulerHost
 	dirty     bool          // the result has changed since it was saved
 	incidents micros        // incidents from this time on have not been processed
 	credit    time.Duration // time that the pass may still use
@@ -126,7 +115,7 @@ var errCensusEnded = errors.New("the census is not needed")
 
 // round updates the lists, continues the pass and waits for the next round.
 func (t *censusTaker) round(ctx context.Context) error {
-	began := t.g.clock.now().mono
+	began := t.host.s.clock.now().mono
 	if err := t.follow(ctx); err != nil {
 		return err
 	}
@@ -138,25 +127,25 @@ func (t *censusTaker) round(ctx context.Context) error {
 	if err := t.advance(ctx); err != nil {
 		return err
 	}
-	if t.dirty || t.g.clock.storeTime()-t.Saved >= censusSave {
+	if t.dirty || t.host.s.clock.storeTime()-t.Saved >= censusSave {
 		if err := t.save(ctx); err != nil {
 			return err
 		}
 	}
-	sleep(ctx, censusRound-(t.g.clock.now().mono-began))
+	sleep(ctx, censusRound-(t.host.s.clock.now().mono-began))
 	return ctx.Err()
 }
 
 // follow classifies the jobs that clients have changed or that had an incident. It also classifies
 // a few listed jobs, because a recovery is not announced.
 func (t *censusTaker) follow(ctx context.Context) error {
-	keys, dropped := t.g.census.swap(map[string]bool{})
+	keys, dropped := t.host.census.swap(map[string]bool{})
 	announced := maps.Clone(keys)
-	failed, newest, more, err := incidentKeys(ctx, t.g.store, t.incidents)
+	failed, newest, more, err := incidentKeys(ctx, t.host.s.store, t.incidents)
 	if err != nil {
 		return err
 	}
-	t.incidents = max(t.incidents, min(newest+1, t.g.clock.storeTime()-incidentOverlap))
+	t.incidents = max(t.incidents, min(newest+1, t.host.s.clock.storeTime()-incidentOverlap))
 	if t.Changes += dropped; more {
 		t.Changes += len(failed)
 	}
@@ -164,7 +153,7 @@ func (t *censusTaker) follow(ctx context.Context) error {
 		keys[key] = true
 	}
 	for page := range slices.Chunk(slices.Sorted(maps.Keys(keys)), MaxBatch) {
-		recs, err := t.g.store.Get(ctx, GetQuery{Keys: page, Spec: true})
+		recs, err := t.host.s.store.Get(ctx, GetQuery{Keys: page, Spec: true})
 		if err != nil {
 			return err
 		}
@@ -208,11 +197,11 @@ const censusPageTime = 5 * time.Millisecond
 
 // advance continues the pass until its credit is used up. Claims take priority.
 func (t *censusTaker) advance(ctx context.Context) error {
-	if t.credit <= 0 || t.g.shared.behind.Load() {
+	if t.credit <= 0 || t.host.pod.behind() {
 		return nil
 	}
-	from := t.g.clock.now().mono
-	for page, err := range jobPages(ctx, t.g.store, ListQuery{Prefix: jobPrefix, After: t.After, Limit: MaxBatch}, true) {
+	from := t.host.s.clock.now().mono
+	for page, err := range jobPages(ctx, t.host.s.store, ListQuery{Prefix: jobPrefix, After: t.After, Limit: MaxBatch}, true) {
 		if err != nil {
 			return err
 		}
@@ -220,25 +209,25 @@ func (t *censusTaker) advance(ctx context.Context) error {
 			_, _, changed := t.count(&page[i])
 			t.dirty = t.dirty || changed
 		}
-		now := t.g.clock.now().mono
+		now := t.host.s.clock.now().mono
 		t.After, t.credit, from = page[len(page)-1].Key, t.credit-max(now-from, censusPageTime), now
 		if t.credit <= 0 {
 			return nil
 		}
 	}
-	t.finishPass(t.g.clock.storeTime())
+	t.finishPass(t.host.s.clock.storeTime())
 	t.dirty = true
 	if t.Done.Jobs > MaxSurvey {
 		return nil
 	}
-	_, err := t.g.client.calls.resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
+	_, err := t.host.s.calls.resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
 	return errors.Join(err, errCensusEnded)
 }
 
 // save writes the census. It fails if another pod has written the census in the meantime.
 func (t *censusTaker) save(ctx context.Context) error {
-	op := t.op(t.g.clock.storeTime(), t.g.stripes, t.dirty)
-	r, err := t.g.client.calls.resolve(ctx, &op, nil)
+	op := t.op(t.host.s.clock.storeTime(), t.host.stripes, t.dirty)
+	r, err := t.host.s.calls.resolve(ctx, &op, nil)
 	if err = errors.Join(err, r.Err); err == nil {
 		t.rec.Version, t.dirty = r.Version, false
 	}

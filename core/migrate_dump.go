@@ -3,37 +3,11 @@ package core
 import (
 	"context"
 	"fmt"
-	"iter"
 )
 
-// An Item is one unit of a dump: a record with its history, or a part of the incident log.
-type Item struct {
-	Record  Record  // Version is not used; Key is empty for a part of the incident log
-	History []Entry // oldest first
-}
-
-// IsJob reports whether the item is a job or a task that has not been deleted.
-func (it *Item) IsJob() bool {
-	p := newParcel(&it.Record)
-	return p.isJob() && !p.deleted()
-}
-
-// Dump returns an iterator over everything durable in the store, for [Scheduler.Load]. Package
-// transfer writes a dump to a file. The iteration stops after the first error.
-//
-// Pods may keep running. Each record is consistent in itself, but different records are read at
-// different times. Dump returns [ErrMigrating] or [ErrMigrated] if some jobs may be in another
-// store.
-func (s *Scheduler) Dump(ctx context.Context) iter.Seq2[Item, error] {
-	return func(yield func(Item, error) bool) {
-		if err := s.dump(ctx, func(it Item) bool { return yield(it, nil) }); err != nil {
-			yield(Item{}, err)
-		}
-	}
-}
-
-func (s *Scheduler) dump(ctx context.Context, yield func(Item) bool) error {
-	e, err := newEndpoint(ctx, s)
+// dumpStore passes everything durable in the store to yield, until yield returns false.
+func dumpStore(ctx context.Context, host transferHost, yield func(Item) bool) error {
+	e, err := newEndpoint(ctx, host)
 	if err != nil {
 		return err
 	}
@@ -58,7 +32,7 @@ func (s *Scheduler) dump(ctx context.Context, yield func(Item) bool) error {
 	if err != nil {
 		return err
 	}
-	stamp, err := query(ctx, e.conn, func(ctx context.Context, c *storeCalls) (*storeStamp, error) { return c.ping(ctx) }, s.calls)
+	stamp, err := query(ctx, e.conn, func(ctx context.Context, c *storeCalls) (*storeStamp, error) { return c.ping(ctx) }, e.calls)
 	if err == nil && (after.id() != before.id() || stamp.epoch != e.epoch) {
 		return fmt.Errorf("the store's data was replaced while it was being read; try again: %w", ErrConflict)
 	}
@@ -97,4 +71,10 @@ func (e *endpoint) requireAllJobs(ctx context.Context) (*move, error) {
 		return nil, fmt.Errorf("%w, so it may not have all jobs; belfry doctor shows what to do", ErrMigrating)
 	}
 	return mv, nil
+}
+
+// holdsJob reports whether a record is a job or a task that has not been deleted.
+func holdsJob(rec *Record) bool {
+	p := newParcel(rec)
+	return p.isJob() && !p.deleted()
 }

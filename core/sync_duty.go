@@ -14,9 +14,9 @@ const maxSets = 64
 
 // jobSets holds the sets that a Scheduler has declared with [Scheduler.Sync].
 type jobSets struct {
-	mu    sync.Mutex
-	all   []*jobSet
-	added chan struct{} // signals a new set; nil until Run is called
+	mu     sync.Mutex
+	all    []*jobSet
+	duties *dutyRunner // nil until Run is called
 }
 
 // open returns the named set, and adds the set if it is new.
@@ -31,7 +31,9 @@ func (sets *jobSets) open(s *Scheduler, name string) (*jobSet, error) {
 	}
 	set := &jobSet{s: s, name: name, id: shortHash([]byte(name)), busy: make(chan struct{}, 1)}
 	sets.all = append(sets.all, set)
-	trySignal(sets.added)
+	if sets.duties != nil {
+		sets.duties.Start(set.duty())
+	}
 	return set, nil
 }
 
@@ -56,51 +58,36 @@ func (sets *jobSets) hashes() map[string]string {
 	return hashes
 }
 
-// maintain adds the declarations to the heartbeats of p, which must not be running yet. It also
-// checks the sets in the background until ctx ends or stop is called.
-func (sets *jobSets) maintain(ctx context.Context, p *pod) (stop func()) {
-	self := p.fleet.sessions.self
-	p.fleet.sessions.self = func() podInfo {
-		info := self()
-		info.Sets = sets.hashes()
-		return info
-	}
+// maintain starts a duty for each set, including the sets that are declared later.
+func (sets *jobSets) maintain(duties *dutyRunner) {
 	sets.mu.Lock()
-	sets.added = make(chan struct{}, 1)
-	sets.mu.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for started := 0; ctx.Err() == nil; {
-			for _, set := range sets.list()[started:] {
-				wg.Go(func() { set.watch(ctx) })
-				started++
-			}
-			select {
-			case <-sets.added:
-			case <-ctx.Done():
-			}
-		}
-	})
-	return func() {
-		cancel()
-		wg.Wait()
+	defer sets.mu.Unlock()
+	sets.duties = duties
+	for _, set := range sets.all {
+		duties.Start(set.duty())
 	}
 }
 
 // watch checks the set whenever a check is due or the pod adopts a new epoch. It makes no checks
 // while the pod has no session, because other pods cannot see the pod's declaration then.
-func (set *jobSet) watch(ctx context.Context) {
-	known := ""
-	for wait := 50 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
-		sleep(ctx, wait)
-		if set.s.Session() == "" || set.lock(ctx) != nil {
-			continue
+const (
+	syncSessionPoll = 50 * time.Millisecond // how often a set's duty checks whether the pod has a session yet
+	syncEpochPoll   = time.Second           // how often it checks for a new epoch afterwards
+)
+
+// duty checks the set whenever a check is due or the pod adopts a new epoch. It makes no checks
+// while the pod has no session, because other pods cannot see the pod's declaration then.
+func (set *jobSet) duty() duty {
+	known := "" // the epoch of the latest check
+	check := func(ctx context.Context) time.Duration {
+		if set.lock(ctx) != nil {
+			return syncEpochPoll
 		}
 		d, epoch := set.declared.Load(), set.s.Epoch()
-		if d == nil || epoch == known && set.s.clock.now().mono < set.checkAt {
+		due := epoch != known || set.s.clock.now().mono >= set.checkAt
+		if d == nil || !due {
 			set.unlock()
-			continue
+			return syncEpochPoll
 		}
 		known = epoch
 		wasSuperseded, wasFailing := set.superseded, set.failing
@@ -108,8 +95,13 @@ func (set *jobSet) watch(ctx context.Context) {
 		failed := err != nil && result.Jobs == nil
 		set.failing = failed
 		set.unlock()
-		if result.Jobs != nil || result.Superseded && !wasSuperseded || failed && !wasFailing && ctx.Err() == nil {
+
+		newlySuperseded := result.Superseded && !wasSuperseded
+		newlyFailing := failed && !wasFailing && ctx.Err() == nil
+		if result.Jobs != nil || newlySuperseded || newlyFailing {
 			d.opts.Report(result, err)
 		}
+		return syncEpochPoll
 	}
+	return duty{On: podsWithSession, Interval: syncSessionPoll, Run: check}
 }

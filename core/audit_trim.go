@@ -12,36 +12,20 @@ const (
 	auditTrimInterval = time.Hour   // how often the log is trimmed otherwise
 )
 
-// trimAudit keeps the audit log within its limits until ctx ends (R35).
-func (r *dueReader) trimAudit(ctx context.Context) {
-	since := r.g.clock.storeTime() - day
-	timer := time.NewTimer(auditTrimInterval)
-	defer timer.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-		case <-r.g.auditAdded:
-			sleep(ctx, auditTrimDelay)
-		}
-		timer.Reset(auditTrimInterval)
-		now := r.g.clock.storeTime()
-		if ctx.Err() != nil || !r.refreshView() || r.g.shared.move.Load().public() != nil || !r.trimsAudit() {
-			continue
-		}
-		if r.g.client.trimAudit(ctx, since, now) == nil { // after an error, the next pass covers the same entries
+// auditDuty keeps the audit log within its limits (R35). A pod with an archive comes first, because
+// any other pod would discard the entries.
+func (h *schedulerHost) auditDuty() duty {
+	hasArchive := func(info *podInfo) bool { return info.ArchivesAudit }
+	knowsAudit := func(info *podInfo) bool { return info.Migrates } // both features came with the same version
+	since := h.s.clock.storeTime() - day
+	trim := func(ctx context.Context) time.Duration {
+		now := h.s.clock.storeTime()
+		if h.pod.storeMove().hasAllJobs() && h.s.trimAudit(ctx, since, now) == nil { // after an error, the next turn covers the same entries
 			since = now - minute
 		}
+		return afterInterval
 	}
-}
-
-// trimsAudit reports whether this pod is the one that trims the log. Pods with an archive come first.
-func (r *dueReader) trimsAudit() bool {
-	i := slices.IndexFunc(r.view.all, func(p *peer) bool { return p.info.ArchivesAudit })
-	if i < 0 {
-		i = slices.IndexFunc(r.view.all, func(p *peer) bool { return p.info.Migrates })
-	}
-	return i >= 0 && r.view.all[i].ID == r.g.fleet.sessions.session().ID
+	return duty{On: onePod(hasArchive, knowsAudit), Interval: auditTrimInterval, Wake: h.auditAdded, WakeDelay: auditTrimDelay, Run: trim}
 }
 
 // trimAudit removes the expired entries, and the surplus entries of the subjects that have changed since

@@ -1,0 +1,70 @@
+package core
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// An Item is one unit of a dump: a record with its history, or a part of the incident log.
+type Item struct {
+	Record  Record  // Version is not used; Key is empty for a part of the incident log
+	History []Entry // oldest first
+}
+
+// IsJob reports whether the item is a job or a task that has not been deleted.
+func (it *Item) IsJob() bool { return holdsJob(&it.Record) }
+
+// Dump returns an iterator over everything durable in the store, for [Scheduler.Load]. Package
+// transfer writes a dump to a file. The iteration stops after the first error.
+//
+// Pods may keep running. Each record is consistent in itself, but different records are read at
+// different times. Dump returns [ErrMigrating] or [ErrMigrated] if some jobs may be in another
+// store.
+func (s *Scheduler) Dump(ctx context.Context) iter.Seq2[Item, error] {
+	return func(yield func(Item, error) bool) {
+		if err := dumpStore(ctx, migrationHost{s}, func(it Item) bool { return yield(it, nil) }); err != nil {
+			yield(Item{}, err)
+		}
+	}
+}
+
+// LoadOptions configures [Scheduler.Load].
+type LoadOptions struct {
+	// Name identifies the dump. An interrupted Load continues if it is repeated with the same Name.
+	Name string
+
+	// Total is the number of jobs in the dump, for [Migration.Total].
+	Total int
+
+	// Merge allows a store that already has jobs. Those jobs stay unchanged, and Load adds the others.
+	// It adds no holds, cordons or tokens, because they may have ended or been revoked since the dump.
+	Merge bool
+
+	// RunMissed leaves the fire times that have passed since the dump to each job's misfire policy.
+	// By default they are recorded as skipped, because they may have run already.
+	RunMissed bool
+
+	// OldTime is the current time on the clock of the dumped store, as far as it is known. New
+	// fencing tokens will exceed those that the dumped store has issued until then.
+	OldTime time.Time
+}
+
+// Loaded is the result of [Scheduler.Load].
+type Loaded struct {
+	Jobs int `json:"jobs"` // jobs and tasks in the dump
+	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
+
+	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a merge,
+	// one per line.
+	Omitted string `json:"omitted,omitempty"`
+}
+
+// Load writes the items of a [Scheduler.Dump] to the store. Jobs can run as soon as they are
+// written, so the caller must verify the items first. Package transfer does that for a backup file.
+//
+// Load returns [ErrExists] if the store already has jobs, unless o.Merge is set. A run that was in
+// progress during the dump is handled as if its pod had died. Locks and group slots are free.
+func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
+	return restoreDump(ctx, migrationHost{s}, items, o)
+}

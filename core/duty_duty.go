@@ -1,0 +1,93 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+)
+
+// A duty is work that a pod repeats in the background, such as trimming the audit log. It uses no
+// worker, and its turns never overlap.
+type duty struct {
+	// On selects the pods that do the work. It is evaluated before each turn.
+	On dutyRule
+
+	// Interval is the delay before the first turn, and between the end of a turn and the next one.
+	Interval time.Duration
+
+	// AtStart makes the first turn begin at once.
+	AtStart bool
+
+	// Wake is optional. A signal begins the next turn after WakeDelay, whatever is left of the
+	// interval. The delay lets one turn cover a burst of signals.
+	Wake      <-chan struct{}
+	WakeDelay time.Duration
+
+	// Run performs one turn, and must return when ctx ends. It returns the delay before the next
+	// turn, or afterInterval.
+	Run func(ctx context.Context) (next time.Duration)
+}
+
+// afterInterval is the result of a turn after which the usual interval applies.
+const afterInterval time.Duration = 0
+
+// A dutyRunner runs the duties of one pod, each on its own goroutine.
+type dutyRunner struct {
+	status func() dutyStatus
+	ctx    context.Context //nolint:containedctx // the lifetime of the duties
+	cancel context.CancelFunc
+
+	mu      sync.Mutex // orders Start and Stop
+	running sync.WaitGroup
+}
+
+// newDutyRunner returns a runner whose duties end with ctx. status returns the pod's current status.
+func newDutyRunner(ctx context.Context, status func() dutyStatus) *dutyRunner {
+	ctx, cancel := context.WithCancel(ctx) //nolint:gosec // Stop cancels it
+	return &dutyRunner{status: status, ctx: ctx, cancel: cancel}
+}
+
+// Start adds duties. It does nothing after the runner has stopped.
+func (r *dutyRunner) Start(duties ...duty) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ctx.Err() != nil {
+		return
+	}
+	for _, d := range duties {
+		r.running.Go(func() { r.repeat(d) })
+	}
+}
+
+// Stop cancels the duties and waits for the turns in progress.
+func (r *dutyRunner) Stop() {
+	r.mu.Lock()
+	r.cancel()
+	r.mu.Unlock()
+	r.running.Wait()
+}
+
+func (r *dutyRunner) repeat(d duty) {
+	timer := time.NewTimer(d.Interval)
+	defer timer.Stop()
+	if d.AtStart {
+		timer.Reset(0)
+	}
+	for {
+		select {
+		case <-r.ctx.Done():
+		case <-timer.C:
+		case <-d.Wake:
+			sleep(r.ctx, d.WakeDelay)
+		}
+		if r.ctx.Err() != nil {
+			return
+		}
+		next := afterInterval
+		if d.On(r.status()) {
+			next = d.Run(r.ctx)
+		}
+		timer.Reset(cmp.Or(next, d.Interval))
+	}
+}

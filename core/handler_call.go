@@ -1,0 +1,99 @@
+package core
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime/debug"
+)
+
+// adaptHandler returns the function through which the pod calls a handler. It converts a panic into
+// a failure.
+func (s *Scheduler) adaptHandler(handler Handler) podHandler {
+	return func(ctx context.Context, claimed claimedRun) (failed *failure) {
+		defer func() {
+			if p := recover(); p != nil {
+				failed = failureOf(panicError(p, debug.Stack()))
+			}
+		}()
+		if open := s.opts.OpenOutput; open != nil {
+			run := s.runOf(&claimed)
+			whole := &outputCopy{tail: claimed.output, open: func() io.WriteCloser { return open(run) }}
+			defer whole.close()
+			claimed.output = whole
+		}
+		return failureOf(handler(ctx, s.runOf(&claimed)))
+	}
+}
+
+// runOf returns the Run that is passed to the handler.
+func (s *Scheduler) runOf(claimed *claimedRun) Run {
+	sp, r := claimed.spec, claimed.run
+	return Run{
+		Trigger:     Trigger{Job: sp.ID, Fire: r.Fire.time()},
+		Nominal:     r.Nominal.time(),
+		Attempt:     r.Attempt,
+		Token:       r.Token,
+		Cause:       r.Cause,
+		After:       r.Origin.trigger(),
+		LastSuccess: claimed.lastSuccess.time(),
+		Checkpoint:  claimed.checkpoint.payload(),
+		Handler:     sp.handler(),
+		Payload:     sp.Payload,
+		Queue:       sp.queue(),
+		Labels:      sp.Labels,
+		Timeout:     sp.Timeout,
+		Disconnect:  sp.Disconnect,
+		Pod:         s.opts.Name,
+		Session:     claimed.session,
+		Claimed:     r.At.time(),
+		log:         s.opts.Logger,
+		out:         claimed.output,
+		scheduler:   s,
+	}
+}
+
+// failureOf inspects err, and returns nil for a success. The methods of err are user code, so the
+// caller must recover from panics.
+func failureOf(err error) *failure {
+	if isNil(err) {
+		return nil
+	}
+	f := &failure{text: err.Error(), interrupted: errors.Is(err, ErrInterrupted)}
+	if v, ok := errors.AsType[*retryHintError](err); ok {
+		f.permanent, f.snooze, f.after = v.permanent, v.snooze, v.after
+	}
+	return f
+}
+
+// panicError converts a handler's panic to an error. Stored errors are truncated, so the stack
+// trace starts at the frame that panicked.
+func panicError(value any, stack []byte) (err error) {
+	defer func() {
+		if recover() != nil { // formatting the value panicked too
+			err = fmt.Errorf("panic with an unprintable value of type %T; stack trace:\n%s", value, trimPanicFrames(stack))
+		}
+	}()
+	return fmt.Errorf("panic: %v\n%s", value, trimPanicFrames(stack))
+}
+
+// trimPanicFrames removes the frames of the runtime and of this package from the top of a stack
+// trace. Each frame takes two lines.
+func trimPanicFrames(stack []byte) []byte {
+	at := bytes.LastIndex(stack, []byte("\npanic("))
+	if at < 0 {
+		return stack
+	}
+	rest := stack[at+1:]
+	for bytes.HasPrefix(rest, []byte("panic(")) || bytes.HasPrefix(rest, []byte("runtime.")) {
+		for range 2 {
+			_, rest, _ = bytes.Cut(rest, []byte("\n"))
+		}
+	}
+	if len(rest) == 0 {
+		return stack
+	}
+	return rest
+}
