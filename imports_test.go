@@ -40,6 +40,7 @@ func rules() []rule {
 		table     = "backend/internal/table"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
+		operation = "internal/operation"
 		textfile  = "internal/textfile"
 		timetext  = "internal/timetext"
 	)
@@ -79,8 +80,9 @@ func rules() []rule {
 		{dir: "archive", own: []string{"core", fsync}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
-		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain}},
-		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
+		{dir: operation, own: []string{"core"}},
+		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, operation}},
+		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},

@@ -96,7 +96,8 @@ func example(r *route, team, handler string) (path, body string) {
 func TestEveryRouteWithEveryRole(t *testing.T) {
 	t.Parallel()
 	for _, r := range routeTable() {
-		if r.public != (r.path == "/session") || r.public != (r.role == 0) || !r.public && r.method != http.MethodGet && r.role == core.RoleViewer {
+		need := r.operation.Role()
+		if r.public != (r.path == "/session") || r.public != (need == 0) || !r.public && r.method != http.MethodGet && need == core.RoleViewer {
 			t.Errorf("%s %s has no valid access rule", r.method, r.path)
 		}
 		if !r.public {
@@ -111,6 +112,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 func checkRoute(t *testing.T, r *route) {
 	t.Helper()
 	b := newTeams(t)
+	need := r.operation.Role()
 	inside, insideBody := example(r, "ours", "work")
 	outside, outsideBody := example(r, otherTeam, "bad")
 	if w := b.stream(r.method, inside, insideBody, []string{"Authorization", "Bearer belfry_wrong"}); w.Code != http.StatusUnauthorized {
@@ -128,7 +130,7 @@ func checkRoute(t *testing.T, r *route) {
 				}
 			}
 			// A calendar has no queue or handler, and these scopes never cover the whole cluster.
-			allowed := role >= r.role && r.role != core.RoleAdmin && (r.path != pathCal || r.method == http.MethodGet || name == "prefix")
+			allowed := role >= need && need != core.RoleAdmin && (r.path != pathCal || r.method == http.MethodGet || name == "prefix")
 			w := b.stream(r.method, inside, insideBody, header)
 			if (w.Code == http.StatusForbidden) == allowed || w.Code >= http.StatusInternalServerError || strings.Contains(w.Body.String(), otherTeam) {
 				t.Errorf("%v, inside the %s scope: %d %s", role, name, w.Code, w.Body)
@@ -140,7 +142,7 @@ func checkRoute(t *testing.T, r *route) {
 		t.Errorf("the other team's job has changed: %+v", after)
 	}
 	for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
-		if w := b.stream(r.method, outside, outsideBody, b.as(role.String(), role, core.Grant{})); (w.Code == http.StatusForbidden) == (role >= r.role) {
+		if w := b.stream(r.method, outside, outsideBody, b.as(role.String(), role, core.Grant{})); (w.Code == http.StatusForbidden) == (role >= need) {
 			t.Errorf("%v without a scope: %d %s", role, w.Code, w.Body)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/operation"
 )
 
 // pathDownload is the only route whose response is neither JSON nor an event stream.
@@ -19,9 +20,9 @@ const pathDownload = pathRun + "/log/download"
 func archiveRoutes() []route {
 	const get = http.MethodGet
 	return []route{
-		{method: get, path: pathRun + "/log", role: core.RoleViewer, handle: (*request).logLines, out: logPage{}, query: []string{"attempt", "line", "limit", "q"}, summary: "Get lines of an attempt's archived log, or search the log"},
-		{method: get, path: pathDownload, role: core.RoleViewer, handle: (*request).describeLog, query: []string{"attempt"}, summary: "Download an attempt's archived log"},
-		{method: get, path: pathJob + "/archived-runs", role: core.RoleViewer, handle: (*request).archivedRuns, out: archivedRunList{}, query: []string{"limit", "after", "since"}, summary: "List a job's archived outcomes, newest first"},
+		{method: get, path: pathRun + "/log", operation: operation.ReadArchive, handle: (*request).logLines, out: logPage{}, query: []string{"attempt", "line", "limit", "q"}, summary: "Get lines of an attempt's archived log, or search the log"},
+		{method: get, path: pathDownload, operation: operation.ReadArchive, handle: (*request).describeLog, query: []string{"attempt"}, summary: "Download an attempt's archived log"},
+		{method: get, path: pathJob + "/archived-runs", operation: operation.ReadArchive, handle: (*request).archivedRuns, out: archivedRunList{}, query: []string{"limit", "after", "since"}, summary: "List a job's archived outcomes, newest first"},
 	}
 }
 

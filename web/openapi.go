@@ -29,7 +29,7 @@ func openapi() object {
 		responses["default"] = refused
 		o := object{"summary": r.summary, "operationId": r.name(), "responses": responses}
 		if !r.public {
-			o["description"] = "Needs the " + r.role.String() + " role."
+			o["description"] = "Needs the " + r.operation.Role().String() + " role."
 		}
 		if p := r.parameters(); len(p) > 0 {
 			o["parameters"] = p

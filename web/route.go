@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/operation"
 )
 
 // A route is one API endpoint. Both the request router and the OpenAPI document are built from the
@@ -15,10 +16,10 @@ type route struct {
 	in, out      any      // zero values of the request and response body types; nil if there is no body
 	query        []string // query parameters, and headers whose names begin with "If-"
 	summary      string
-	role         core.Role // the lowest role that may use the route; the zero value denies everyone
-	public       bool      // the route needs no credentials, changes no job and is not logged
-	cacheable    bool      // the response depends only on the snapshot and the URL
-	quick        bool      // in a large cluster, the route needs no survey and is not cacheable
+	operation    operation.Operation // determines the required role; the zero value denies everyone
+	public       bool                // the route needs no credentials, changes no job and is not logged
+	cacheable    bool                // the response depends only on the snapshot and the URL
+	quick        bool                // in a large cluster, the route needs no survey and is not cacheable
 }
 
 // These are the path patterns that several routes share.
@@ -37,57 +38,57 @@ const (
 
 func routeTable() []route {
 	const get, put, post, patch, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete
-	const viewer, operator, editor, admin = core.RoleViewer, core.RoleOperator, core.RoleEditor, core.RoleAdmin
 	page := []string{"limit", "after"}
 	outcomes := []string{"limit", "after", "since", "kind"}
 	return append([]route{
-		{method: get, path: "/overview", role: viewer, cacheable: true, handle: (*request).overview, out: overviewResponse{}, summary: "Get an overview of alerts, running jobs, upcoming fire times and the current timeline"},
-		{method: get, path: "/day", role: viewer, cacheable: true, handle: (*request).day, out: dayResponse{}, query: []string{"from", "limit"}, summary: "Get the timeline for a 24-hour period"},
-		{method: get, path: "/day/{at}", role: viewer, cacheable: true, handle: (*request).bin, out: binResponse{}, summary: "List the jobs that are due in the ten minutes starting at the given time"},
-		{method: get, path: "/jobs", role: viewer, cacheable: true, quick: true, handle: (*request).jobs, out: jobList{}, query: append([]string{"q"}, page...), summary: "List jobs in ID order, with their state and latest outcomes"},
-		{method: get, path: pathJob, role: viewer, handle: (*request).job, out: jobResponse{}, summary: "Get a job and the ETag of its definition"},
-		{method: put, path: pathJob, role: editor, handle: (*request).put, in: core.Job{}, out: definitionResponse{}, query: []string{"If-Match", "If-None-Match"}, summary: "Create a job or replace its definition"},
-		{method: patch, path: pathJob, role: editor, handle: (*request).patch, in: core.Job{}, out: definitionResponse{}, query: []string{"If-Match"}, summary: "Update a job with a JSON merge patch (RFC 7396)"},
-		{method: del, path: pathJob, role: editor, handle: (*request).remove, query: []string{"If-Match"}, summary: "Delete a job and its history"},
-		{method: put, path: pathJob + "/pause", role: operator, handle: (*request).pause, in: pauseBody{}, summary: "Pause a job; an existing longer pause is kept"},
-		{method: del, path: pathJob + "/pause", role: operator, handle: (*request).resume, summary: "Resume a job"},
-		{method: post, path: pathJob + "/skips", role: operator, handle: (*request).skip, in: skipBody{}, out: skipResponse{}, summary: "Skip a job's next fire time, or all fire times up to a given time"},
-		{method: del, path: pathJob + "/skips", role: operator, handle: (*request).unskip, out: unskipResponse{}, summary: "Cancel the skips of a job's future fire times"},
-		{method: get, path: pathJob + "/runs", role: viewer, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List a job's outcomes, newest first"},
-		{method: post, path: pathJob + "/runs", role: operator, handle: (*request).run, in: runBody{}, out: runResponse{}, summary: "Run a job now, optionally with a different payload"},
-		{method: post, path: pathJob + "/backfills", role: operator, handle: (*request).backfill, in: backfillBody{}, out: backfillResponse{}, summary: "Start or preview a backfill of past fire times"},
-		{method: del, path: pathJob + "/backfills", role: operator, handle: (*request).endBackfills, out: backfillEnd{}, summary: "Stop a job's backfills"},
-		{method: get, path: "/runs", role: viewer, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List the unsuccessful outcomes of all jobs, newest first"},
-		{method: get, path: pathRun, role: viewer, handle: (*request).why, out: explain.Explanation{}, summary: "Explain what happened to a fire time (JOB@TIME)"},
-		{method: get, path: pathRun + "/output", role: viewer, handle: (*request).output, out: explain.RunLog{}, summary: "Get the output of a running or finished run"},
-		{method: post, path: pathRun + "/cancel", role: operator, handle: (*request).cancel, in: cancelBody{}, summary: "Cancel a run"},
-		{method: post, path: pathTasks, role: editor, handle: (*request).enqueue, in: core.Task{}, out: enqueueResponse{}, summary: "Enqueue a task, unless a task with the same handler and ID is stored"},
-		{method: get, path: pathTasks, role: viewer, handle: (*request).tasks, out: taskList{}, query: append([]string{"prefix"}, page...), summary: "List tasks in the order of their job IDs"},
-		{method: get, path: "/failed-tasks", role: viewer, handle: (*request).failedTasks, out: taskList{}, query: page, summary: "List failed tasks with their errors, starting with the task that expires first"},
-		{method: patch, path: pathTask, role: operator, handle: (*request).rescheduleTask, in: rescheduleBody{}, out: rescheduleResponse{}, summary: "Change the start time of a waiting task"},
-		{method: del, path: pathTask, role: operator, handle: (*request).cancelTask, summary: "Cancel and delete an unfinished task"},
-		{method: post, path: pathTask + "/retry", role: operator, handle: (*request).retryTask, out: runResponse{}, summary: "Run a failed task again"},
-		{method: get, path: "/pods", role: viewer, cacheable: true, quick: true, handle: (*request).pods, out: podList{}, summary: "List pods, with the number of pods for each handler and queue"},
-		{method: get, path: "/groups", role: viewer, cacheable: true, handle: (*request).groups, out: groupList{}, summary: "List concurrency groups and their limits"},
-		{method: get, path: "/groups/{name}", role: viewer, handle: (*request).group, out: core.GroupStatus{}, summary: "Get a group's occupied slots, waiting runs and starts in the current rate limit window"},
-		{method: get, path: "/calendars", role: viewer, handle: (*request).calendars, out: calendarList{}, summary: "List calendars and their next excluded dates"},
-		{method: get, path: pathCal, role: viewer, handle: (*request).calendar, out: calendarResponse{}, summary: "Get a calendar and its ETag"},
-		{method: put, path: pathCal, role: editor, handle: (*request).putCalendar, in: calendarBody{}, out: calendarPut{}, query: []string{"dry_run", "include", "exclude", "zone", "allow_empty", "If-Match", "If-None-Match"}, summary: "Create or replace a calendar from JSON, an iCal file, a CSV file or a list with one date per line"},
-		{method: del, path: pathCal, role: editor, handle: (*request).removeCalendar, query: []string{"If-Match"}, summary: "Delete a calendar that no job uses"},
-		{method: get, path: "/audit", role: viewer, handle: (*request).auditLog, out: auditList{}, query: append([]string{"job", "by", "since"}, page...), summary: "List the entries of the audit log, newest first"},
-		{method: post, path: pathJob + "/rollback", role: editor, handle: (*request).rollback, in: rollbackBody{}, out: rollbackResponse{}, summary: "Undo a job's latest edit or its deletion, or all edits since a given entry"},
-		{method: get, path: pathTokens, role: admin, handle: (*request).tokens, out: tokenList{}, summary: "List the named tokens, without their secrets"},
-		{method: post, path: pathTokens, role: admin, handle: (*request).createToken, in: core.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
-		{method: del, path: pathTokens + "/{name}", role: admin, handle: (*request).revokeToken, summary: "Revoke a named token"},
-		{method: get, path: "/maintenance", role: viewer, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds and cordons, with warnings about pods that ignore them"},
-		{method: put, path: pathHold, role: admin, handle: (*request).hold, in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold all new starts in the fleet or in one queue"},
-		{method: del, path: pathHold, role: admin, handle: (*request).endHold, query: []string{"queue"}, summary: "End the hold on the fleet or on one queue"},
-		{method: put, path: pathCordon, role: admin, handle: (*request).cordon, in: cancelBody{}, summary: "Stop a pod from starting runs"},
-		{method: del, path: pathCordon, role: admin, handle: (*request).uncordon, summary: "Let a cordoned pod start runs again"},
-		{method: get, path: "/schedules/preview", role: viewer, handle: (*request).preview, out: previewResponse{}, query: []string{"text", "zone", "id", "from", "days_off"}, summary: "Describe a schedule and list its next fire times"},
-		{method: get, path: "/events", role: viewer, summary: "Stream cluster events as server-sent events", out: eventResponse{}},
+		{method: get, path: "/overview", operation: operation.ReadCluster, cacheable: true, handle: (*request).overview, out: overviewResponse{}, summary: "Get an overview of alerts, running jobs, upcoming fire times and the current timeline"},
+		{method: get, path: "/day", operation: operation.ReadJobs, cacheable: true, handle: (*request).day, out: dayResponse{}, query: []string{"from", "limit"}, summary: "Get the timeline for a 24-hour period"},
+		{method: get, path: "/day/{at}", operation: operation.ReadJobs, cacheable: true, handle: (*request).bin, out: binResponse{}, summary: "List the jobs that are due in the ten minutes starting at the given time"},
+		{method: get, path: "/jobs", operation: operation.ReadJobs, cacheable: true, quick: true, handle: (*request).jobs, out: jobList{}, query: append([]string{"q"}, page...), summary: "List jobs in ID order, with their state and latest outcomes"},
+		{method: get, path: pathJob, operation: operation.ReadJobs, handle: (*request).job, out: jobResponse{}, summary: "Get a job and the ETag of its definition"},
+		{method: put, path: pathJob, operation: operation.EditJobs, handle: (*request).put, in: core.Job{}, out: definitionResponse{}, query: []string{"If-Match", "If-None-Match"}, summary: "Create a job or replace its definition"},
+		{method: patch, path: pathJob, operation: operation.EditJobs, handle: (*request).patch, in: core.Job{}, out: definitionResponse{}, query: []string{"If-Match"}, summary: "Update a job with a JSON merge patch (RFC 7396)"},
+		{method: del, path: pathJob, operation: operation.DeleteJobs, handle: (*request).remove, query: []string{"If-Match"}, summary: "Delete a job and its history"},
+		{method: put, path: pathJob + "/pause", operation: operation.PauseJob, handle: (*request).pause, in: pauseBody{}, summary: "Pause a job; an existing longer pause is kept"},
+		{method: del, path: pathJob + "/pause", operation: operation.PauseJob, handle: (*request).resume, summary: "Resume a job"},
+		{method: post, path: pathJob + "/skips", operation: operation.SkipFireTimes, handle: (*request).skip, in: skipBody{}, out: skipResponse{}, summary: "Skip a job's next fire time, or all fire times up to a given time"},
+		{method: del, path: pathJob + "/skips", operation: operation.SkipFireTimes, handle: (*request).unskip, out: unskipResponse{}, summary: "Cancel the skips of a job's future fire times"},
+		{method: get, path: pathJob + "/runs", operation: operation.ReadRuns, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List a job's outcomes, newest first"},
+		// The body is not read before authorization, so Scheduler.RunWith checks the higher role that a payload needs.
+		{method: post, path: pathJob + "/runs", operation: operation.RunJob, handle: (*request).run, in: runBody{}, out: runResponse{}, summary: "Run a job now, optionally with a different payload"},
+		{method: post, path: pathJob + "/backfills", operation: operation.Backfill, handle: (*request).backfill, in: backfillBody{}, out: backfillResponse{}, summary: "Start or preview a backfill of past fire times"},
+		{method: del, path: pathJob + "/backfills", operation: operation.Backfill, handle: (*request).endBackfills, out: backfillEnd{}, summary: "Stop a job's backfills"},
+		{method: get, path: "/runs", operation: operation.ReadRuns, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List the unsuccessful outcomes of all jobs, newest first"},
+		{method: get, path: pathRun, operation: operation.ReadRuns, handle: (*request).why, out: explain.Explanation{}, summary: "Explain what happened to a fire time (JOB@TIME)"},
+		{method: get, path: pathRun + "/output", operation: operation.ReadRuns, handle: (*request).output, out: explain.RunLog{}, summary: "Get the output of a running or finished run"},
+		{method: post, path: pathRun + "/cancel", operation: operation.CancelRun, handle: (*request).cancel, in: cancelBody{}, summary: "Cancel a run"},
+		{method: post, path: pathTasks, operation: operation.EnqueueTask, handle: (*request).enqueue, in: core.Task{}, out: enqueueResponse{}, summary: "Enqueue a task, unless a task with the same handler and ID is stored"},
+		{method: get, path: pathTasks, operation: operation.ReadTasks, handle: (*request).tasks, out: taskList{}, query: append([]string{"prefix"}, page...), summary: "List tasks in the order of their job IDs"},
+		{method: get, path: "/failed-tasks", operation: operation.ReadTasks, handle: (*request).failedTasks, out: taskList{}, query: page, summary: "List failed tasks with their errors, starting with the task that expires first"},
+		{method: patch, path: pathTask, operation: operation.ControlTask, handle: (*request).rescheduleTask, in: rescheduleBody{}, out: rescheduleResponse{}, summary: "Change the start time of a waiting task"},
+		{method: del, path: pathTask, operation: operation.ControlTask, handle: (*request).cancelTask, summary: "Cancel and delete an unfinished task"},
+		{method: post, path: pathTask + "/retry", operation: operation.ControlTask, handle: (*request).retryTask, out: runResponse{}, summary: "Run a failed task again"},
+		{method: get, path: "/pods", operation: operation.ReadCluster, cacheable: true, quick: true, handle: (*request).pods, out: podList{}, summary: "List pods, with the number of pods for each handler and queue"},
+		{method: get, path: "/groups", operation: operation.ReadCluster, cacheable: true, handle: (*request).groups, out: groupList{}, summary: "List concurrency groups and their limits"},
+		{method: get, path: "/groups/{name}", operation: operation.ReadCluster, handle: (*request).group, out: core.GroupStatus{}, summary: "Get a group's occupied slots, waiting runs and starts in the current rate limit window"},
+		{method: get, path: "/calendars", operation: operation.ReadCalendars, handle: (*request).calendars, out: calendarList{}, summary: "List calendars and their next excluded dates"},
+		{method: get, path: pathCal, operation: operation.ReadCalendars, handle: (*request).calendar, out: calendarResponse{}, summary: "Get a calendar and its ETag"},
+		{method: put, path: pathCal, operation: operation.EditCalendars, handle: (*request).putCalendar, in: calendarBody{}, out: calendarPut{}, query: []string{"dry_run", "include", "exclude", "zone", "allow_empty", "If-Match", "If-None-Match"}, summary: "Create or replace a calendar from JSON, an iCal file, a CSV file or a list with one date per line"},
+		{method: del, path: pathCal, operation: operation.EditCalendars, handle: (*request).removeCalendar, query: []string{"If-Match"}, summary: "Delete a calendar that no job uses"},
+		{method: get, path: "/audit", operation: operation.ReadAudit, handle: (*request).auditLog, out: auditList{}, query: append([]string{"job", "by", "since"}, page...), summary: "List the entries of the audit log, newest first"},
+		{method: post, path: pathJob + "/rollback", operation: operation.EditJobs, handle: (*request).rollback, in: rollbackBody{}, out: rollbackResponse{}, summary: "Undo a job's latest edit or its deletion, or all edits since a given entry"},
+		{method: get, path: pathTokens, operation: operation.ManageTokens, handle: (*request).tokens, out: tokenList{}, summary: "List the named tokens, without their secrets"},
+		{method: post, path: pathTokens, operation: operation.ManageTokens, handle: (*request).createToken, in: core.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
+		{method: del, path: pathTokens + "/{name}", operation: operation.ManageTokens, handle: (*request).revokeToken, summary: "Revoke a named token"},
+		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds and cordons, with warnings about pods that ignore them"},
+		{method: put, path: pathHold, operation: operation.HoldStarts, handle: (*request).hold, in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold all new starts in the fleet or in one queue"},
+		{method: del, path: pathHold, operation: operation.HoldStarts, handle: (*request).endHold, query: []string{"queue"}, summary: "End the hold on the fleet or on one queue"},
+		{method: put, path: pathCordon, operation: operation.CordonPod, handle: (*request).cordon, in: cancelBody{}, summary: "Stop a pod from starting runs"},
+		{method: del, path: pathCordon, operation: operation.CordonPod, handle: (*request).uncordon, summary: "Let a cordoned pod start runs again"},
+		{method: get, path: "/schedules/preview", operation: operation.ReadJobs, handle: (*request).preview, out: previewResponse{}, query: []string{"text", "zone", "id", "from", "days_off"}, summary: "Describe a schedule and list its next fire times"},
+		{method: get, path: "/events", operation: operation.ReadCluster, summary: "Stream cluster events as server-sent events", out: eventResponse{}},
 		{method: put, path: "/session", handle: (*request).login, in: signIn{}, summary: "Sign in by exchanging a token for a session cookie", public: true},
 		{method: del, path: "/session", handle: (*request).logout, summary: "Sign out by clearing the session cookie", public: true},
-		{method: get, path: "/openapi.json", role: viewer, handle: (*request).openapi, summary: "Get this OpenAPI document"},
+		{method: get, path: "/openapi.json", operation: operation.ReadOpenAPI, handle: (*request).openapi, summary: "Get this OpenAPI document"},
 	}, archiveRoutes()...)
 }

@@ -26,7 +26,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, to *route) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	if u := userOf(r.Context()); !to.public {
-		if err := u.authorize(to.role); err != nil {
+		if err := u.authorize(to.operation.Role()); err != nil {
 			writeError(w, err)
 			return
 		}

@@ -13,24 +13,43 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/operation"
 )
+
+// methodsByOperation lists the methods of [Local] that perform each operation. A client cannot call
+// any other method.
+var methodsByOperation = map[operation.Operation][]string{
+	operation.ReadJobs:       {"Job", "Inspect", "Jobs", "Resolve", "Definition"},
+	operation.ReadRuns:       {"Outcomes", "EffectiveOutcomes", "Output", "ReadLog", "Explain"},
+	operation.ReadTasks:      {"FailedTasks", "CountFailedTasks"},
+	operation.ReadCalendars:  {"Calendars"},
+	operation.ReadCluster:    {"Pods", "Survey", "Locks", "Maintenance"},
+	operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore"},
+	operation.ReadAudit:      {"Audit", "FullAudit"},
+	operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes"},
+	operation.PauseJob:       {"Pause", "Resume"},
+	operation.SkipFireTimes:  {"Skip", "Unskip"},
+	operation.RunJob:         {"RunNow"},
+	operation.CancelRun:      {"Cancel"},
+	operation.Backfill:       {"Backfill", "EndBackfills"},
+	operation.ControlTask:    {"RescheduleTask", "RetryTask", "CancelTask"},
+	operation.EditJobs:       {"Create", "Put", "PutAll", "Replace", "MarkLeft", "Rollback"},
+	operation.DeleteJobs:     {"Delete", "DeleteAll", "Prune"},
+	operation.RunWithPayload: {"RunWith"},
+	operation.EnqueueTask:    {"Enqueue"},
+	operation.EditCalendars:  {"PutCalendar", "DeleteCalendar"},
+	operation.ManageTokens:   {"CreateToken", "RevokeToken", "Tokens"},
+	operation.HoldStarts:     {"Hold", "EndHold"},
+	operation.CordonPod:      {"Cordon", "Uncordon"},
+}
 
 // Methods returns the methods of [Local] that a client may call, and the role that each one needs. The
 // Scheduler checks the scope.
 func Methods() map[string]core.Role {
 	all := map[string]core.Role{}
-	for role, names := range map[core.Role][]string{
-		core.RoleViewer: {
-			"Job", "Inspect", "Jobs", "Resolve", "Outcomes", "EffectiveOutcomes", "Output", "ReadLog", "Explain", "FailedTasks", "CountFailedTasks",
-			"Calendars", "Now", "Migration", "Pods", "Survey", "Locks", "Ping", "StoreRollback", "CheckStore", "Audit", "FullAudit", "Maintenance", "Definition",
-			"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes",
-		},
-		core.RoleOperator: {"Pause", "Resume", "Skip", "Unskip", "RunNow", "Cancel", "Backfill", "EndBackfills", "RescheduleTask", "RetryTask", "CancelTask"},
-		core.RoleEditor:   {"Create", "Put", "PutAll", "Replace", "Delete", "DeleteAll", "Prune", "MarkLeft", "RunWith", "Enqueue", "PutCalendar", "DeleteCalendar", "Rollback"},
-		core.RoleAdmin:    {"CreateToken", "RevokeToken", "Tokens", "Hold", "EndHold", "Cordon", "Uncordon"},
-	} {
+	for performed, names := range methodsByOperation {
 		for _, name := range names {
-			all[name] = role
+			all[name] = performed.Role()
 		}
 	}
 	return all
