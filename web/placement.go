@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -46,10 +45,8 @@ func bodyFields(in any) (names []string) {
 	if in == nil {
 		return nil
 	}
-	for _, f := range reflect.VisibleFields(reflect.TypeOf(in)) {
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
-			names = append(names, name)
-		}
+	for _, field := range jsonFields(reflect.TypeOf(in)) {
+		names = append(names, field.name)
 	}
 	return names
 }

@@ -179,12 +179,11 @@ func checkFields(data []byte, t reflect.Type, prefix string) error {
 	var all map[string]json.RawMessage
 	_ = json.Unmarshal(data, &all) // decode reports a value that is not an object
 	var errs []error
-	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if f.Type == reflect.TypeFor[core.Retry]() {
-			errs = append(errs, checkFields(all[name], f.Type, prefix+name+"."))
+	for _, field := range jsonFields(t) {
+		if field.goType == reflect.TypeFor[core.Retry]() {
+			errs = append(errs, checkFields(all[field.name], field.goType, prefix+field.name+"."))
 		}
-		delete(all, name)
+		delete(all, field.name)
 	}
 	unknown := slices.Sorted(maps.Keys(all))
 	for _, name := range unknown[:min(len(unknown), maxUnknownFields)] {

@@ -14,14 +14,13 @@ import (
 func checkTimes(data []byte, v any) error {
 	var all map[string]json.RawMessage
 	_ = json.Unmarshal(data, &all) // decode reports a value that is not an object
-	for _, f := range reflect.VisibleFields(reflect.TypeOf(v).Elem()) {
-		if f.Type != reflect.TypeFor[time.Time]() {
+	for _, field := range jsonFields(reflect.TypeOf(v).Elem()) {
+		if field.goType != reflect.TypeFor[time.Time]() {
 			continue
 		}
-		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		for name, value := range all {
-			if strings.EqualFold(name, field) && json.Unmarshal(value, new(time.Time)) != nil { // package json also ignores case
-				return invalidTimestamp(field, string(value))
+			if strings.EqualFold(name, field.name) && json.Unmarshal(value, new(time.Time)) != nil { // package json also ignores case
+				return invalidTimestamp(field.name, string(value))
 			}
 		}
 	}

@@ -63,14 +63,10 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 
 func (s schemas) fields(t reflect.Type, durations bool) object {
 	properties, required := object{}, []string{}
-	for _, f := range reflect.VisibleFields(t) {
-		name, rest, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || name == "" || name == "-" {
-			continue
-		}
-		properties[name] = s.of(f.Type, durations)
-		if !strings.Contains(rest, "omit") {
-			required = append(required, name)
+	for _, field := range jsonFields(t) {
+		properties[field.name] = s.of(field.goType, durations)
+		if !field.optional {
+			required = append(required, field.name)
 		}
 	}
 	return object{"type": "object", "properties": properties, "required": required}
