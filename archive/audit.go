@@ -31,13 +31,13 @@ func (w *Writer) KeepAudit(ctx context.Context, entries []core.AuditEntry) error
 func Audit(ctx context.Context, s *core.Scheduler, r Reader, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
 	return func(yield func(core.AuditEntry, error) bool) {
 		archives, missing := archivesOf(ctx, r)
-		all := s.Audit(ctx, q)
+		lists := []iter.Seq2[core.AuditEntry, error]{s.Audit(ctx, q)}
 		for _, a := range archives {
-			all = mergeAudit(all, a.audit(ctx, q))
+			lists = append(lists, a.audit(ctx, q))
 		}
 		var at time.Time
 		seen, left := map[string]bool{}, q.Limit // an entry is in both places until the store has removed it
-		for e, err := range all {
+		for e, err := range mergeNewestFirst(lists, compareAuditEntries) {
 			if !e.Time.Equal(at) {
 				at = e.Time
 				clear(seen)
@@ -88,24 +88,4 @@ func (a *Archive) audit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.A
 	}
 }
 
-// mergeAudit merges two lists that are ordered newest first. It passes on an error at once.
-func mergeAudit(a, b iter.Seq2[core.AuditEntry, error]) iter.Seq2[core.AuditEntry, error] {
-	return func(yield func(core.AuditEntry, error) bool) {
-		next, stop := iter.Pull2(b)
-		defer stop()
-		other, otherErr, more := next()
-		for e, err := range a {
-			for ; err == nil && more && (otherErr != nil || other.Time.After(e.Time)); other, otherErr, more = next() {
-				if !yield(other, otherErr) {
-					return
-				}
-			}
-			if !yield(e, err) {
-				return
-			}
-		}
-		for more && yield(other, otherErr) {
-			other, otherErr, more = next()
-		}
-	}
-}
+func compareAuditEntries(a, b core.AuditEntry) int { return a.Time.Compare(b.Time) }

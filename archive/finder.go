@@ -173,46 +173,23 @@ func (f *Finder) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.Ou
 		for i, a := range archives {
 			lists[i] = a.Outcomes(ctx, q)
 		}
-		mergeOutcomes(lists, yield)
+		seen := map[string]bool{} // several archives may hold an outcome of the same trigger
+		for outcome, err := range mergeNewestFirst(lists, compareOutcomes) {
+			trigger := outcome.Trigger.String()
+			if err == nil && seen[trigger] {
+				continue
+			}
+			seen[trigger] = true
+			if !yield(outcome, err) {
+				return
+			}
+		}
 	}
 }
 
-// mergeOutcomes merges lists that are sorted newest first, and yields each trigger once.
-func mergeOutcomes(lists []iter.Seq2[core.Outcome, error], yield func(core.Outcome, error) bool) {
-	type head struct {
-		core.Outcome
-
-		next func() (core.Outcome, error, bool)
-	}
-	var heads []head
-	advance := func(next func() (core.Outcome, error, bool)) bool {
-		o, err, ok := next()
-		if err != nil {
-			yield(o, err)
-		} else if ok {
-			heads = append(heads, head{o, next})
-		}
-		return err == nil
-	}
-	for _, list := range lists {
-		next, stop := iter.Pull2(list)
-		defer stop() //nolint:gocritic // all lists stay open until the merge ends
-		if !advance(next) {
-			return
-		}
-	}
-	for seen := map[string]bool{}; len(heads) > 0; {
-		slices.SortFunc(heads, func(a, b head) int {
-			return cmp.Or(a.Ended.Compare(b.Ended), cmp.Compare(a.Trigger.String(), b.Trigger.String()))
-		})
-		h := heads[len(heads)-1]
-		heads = heads[:len(heads)-1]
-		id := h.Trigger.String()
-		if !seen[id] && !yield(h.Outcome, nil) || !advance(h.next) {
-			return
-		}
-		seen[id] = true
-	}
+// compareOutcomes orders outcomes by their end times, and then by their triggers.
+func compareOutcomes(a, b core.Outcome) int {
+	return cmp.Or(a.Ended.Compare(b.Ended), cmp.Compare(a.Trigger.String(), b.Trigger.String()))
 }
 
 // Missing implements [Reader].
