@@ -10,7 +10,6 @@ import (
 	"go/types"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -43,15 +42,7 @@ func testAPI(t *testing.T, commit string) {
 // packages loads the public packages of a source tree from the compiler's export data.
 func packages(t *testing.T, dir string) map[string]*types.Package {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Export,Name,Module", "./...")
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off")
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("list the packages of %s: %v\n%s", dir, err, &errs)
-	}
+	out := goList(t, dir, "-export", "-deps", "-json=ImportPath,Export,Name,Module", "./...")
 	exports, public := map[string]string{}, []string(nil)
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p struct {
@@ -80,6 +71,7 @@ func packages(t *testing.T, dir string) map[string]*types.Package {
 	})
 	all := map[string]*types.Package{}
 	for _, path := range public {
+		var err error
 		if all[path], err = imports.Import(path); err != nil {
 			t.Fatal(err)
 		}

@@ -48,6 +48,7 @@ func checksFor(commit string) map[string]check {
 	backends := []string{"redis", "etcd", "raft"}
 	checks := map[string]check{
 		"api":             func(t *testing.T, _, _ string) { testAPI(t, commit) },
+		"source":          func(t *testing.T, _, _ string) { testSource(t, commit) },
 		"commands":        testCommands,
 		"outputs":         testOutputs(commandLines),
 		"stored":          storeCheck(testStored).on(commit, 1, backends...),
