@@ -140,7 +140,7 @@ linters:
       - path-except: ^core/
         linters: [forbidigo]
         text: core takes the time
-      - path: ^core/pod_clock\.go$
+      - path: ^core/internal/clock/clock\.go$
         linters: [forbidigo]
         text: core takes the time
       - path: ^cli/

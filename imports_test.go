@@ -2,6 +2,7 @@ package belfry_test
 
 import (
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -274,5 +275,36 @@ func TestImportRules(t *testing.T) {
 	}
 	if _, ok := ruleFor("utils"); ok {
 		t.Error("an unknown package has a rule")
+	}
+}
+
+// coreLayers lists the packages of the engine from the bottom up. ARCHITECTURE.md describes them.
+func coreLayers() []string {
+	return []string{
+		"errs", "storetype", "rules", "lazymap", "clock", "format", "keyspace", "validate", // basics
+		"schedule", "jobdef", "meta", "step", "semaphore", "assign", // decisions, without I/O
+		"storeio", "records", "fleet", "duty", // store access
+		"migrate", "pod",
+		"core",
+	}
+}
+
+// TestCoreImportsRunOneWay checks that each package of the engine imports only the layers below it.
+func TestCoreImportsRunOneWay(t *testing.T) {
+	t.Parallel()
+	layerOf := func(pkg string) int { return slices.Index(coreLayers(), path.Base(pkg)) }
+	files, _ := sources(t)
+	for _, s := range files {
+		if !under(s.pkg, "core") || s.test {
+			continue
+		}
+		if layerOf(s.pkg) < 0 {
+			t.Errorf("%s: add the package to coreLayers", s.name)
+		}
+		for _, p := range s.imports(t) {
+			if under(p, module+"/core") && layerOf(p) >= layerOf(s.pkg) {
+				t.Errorf("%s: %s is not below %s", s.name, p, s.pkg)
+			}
+		}
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
 // A Role is a level of access. Each role includes the roles before it.
@@ -22,14 +25,14 @@ const (
 var roleNames = []string{"", "viewer", "operator", "editor", "admin"}
 
 // String returns the role's name.
-func (r Role) String() string { return enumString("role", roleNames, uint8(r)) }
+func (r Role) String() string { return format.EnumString("role", roleNames, uint8(r)) }
 
 // MarshalText returns the role's name.
-func (r Role) MarshalText() ([]byte, error) { return enumText("role", roleNames, uint8(r)) }
+func (r Role) MarshalText() ([]byte, error) { return format.EnumText("role", roleNames, uint8(r)) }
 
 // UnmarshalText parses the name of a role.
 func (r *Role) UnmarshalText(b []byte) error {
-	v, err := enumValue("role", roleNames, b)
+	v, err := format.EnumValue("role", roleNames, b)
 	*r = Role(v)
 	return err
 }
@@ -55,9 +58,9 @@ func (g *Grant) hasPrefixOf(name string) bool {
 // admitsID reports whether the scope can include a job with the given ID.
 func (g *Grant) admitsID(id string) bool { return len(g.Prefixes) == 0 || g.hasPrefixOf(id) }
 
-func (g *Grant) covers(j *Job) bool {
+func (g *Grant) covers(j *jobdef.Job) bool {
 	listed := func(list []string, name string) bool { return len(list) == 0 || slices.Contains(list, name) }
-	return g.admitsID(j.ID) && listed(g.Queues, j.queue()) && listed(g.Handlers, j.handler())
+	return g.admitsID(j.ID) && listed(g.Queues, j.QueueName()) && listed(g.Handlers, j.HandlerName())
 }
 
 // An Access is the union of some grants. An empty Access allows nothing.
@@ -74,7 +77,9 @@ func (a Access) Allows(role Role) bool { return a.some(role, func(*Grant) bool {
 func (a Access) AllowsAll(role Role) bool { return a.some(role, (*Grant).unlimited) }
 
 // AllowsJob reports whether a has the role for the job.
-func (a Access) AllowsJob(role Role, j *Job) bool {
+func (a Access) AllowsJob(role Role, j *Job) bool { return a.allowsJob(role, j.internal()) }
+
+func (a Access) allowsJob(role Role, j *jobdef.Job) bool {
 	return a.some(role, func(g *Grant) bool { return g.covers(j) })
 }
 

@@ -4,6 +4,11 @@ import (
 	"context"
 	"iter"
 	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // authorize returns an error unless a allows the request's events on the job as it is stored now. The
@@ -12,25 +17,25 @@ func (x *request) authorize(a Access) error {
 	if a.AllowsAll(RoleEditor) {
 		return nil
 	}
-	var old *Job
-	if x.spec != nil && (x.st.Mode != modeDeleted || !x.st.idle()) {
+	var old *jobdef.Job
+	if x.spec != nil && (x.st.Mode != step.ModeDeleted || !x.st.Idle()) {
 		old = &x.spec.Job
 	}
 	for i := range x.events {
 		e := &x.events[i]
-		role := e.requiredRole()
-		if !a.admitsID(role, x.id) || old != nil && !a.AllowsJob(role, old) {
+		role := requiredRole(e)
+		if !a.admitsID(role, x.id) || old != nil && !a.allowsJob(role, old) {
 			x.spec = nil // results must not reveal the definition
 			return a.deny(role, "this job")
 		}
-		if e.job == nil {
+		if e.Job == nil {
 			continue
 		}
-		if !a.AllowsJob(role, e.job) {
-			return a.deny(role, "a job in the queue %q with the handler %q", e.job.queue(), e.job.handler())
+		if !a.allowsJob(role, e.Job) {
+			return a.deny(role, "a job in the queue %q with the handler %q", e.Job.QueueName(), e.Job.HandlerName())
 		}
-		if !e.once { // RunWith copies the links of a job that is in the scope
-			if err := x.authorizeLinks(a, old, e.job); err != nil {
+		if !e.Once { // RunWith copies the links of a job that is in the scope
+			if err := x.authorizeLinks(a, old, e.Job); err != nil {
 				return err
 			}
 		}
@@ -38,11 +43,11 @@ func (x *request) authorize(a Access) error {
 	return nil
 }
 
-func (e *event) requiredRole() Role {
+func requiredRole(e *step.Event) Role {
 	switch {
-	case e.task && !e.create: // cancels or reschedules a task
+	case e.Task && !e.Create: // cancels or reschedules a task
 		return RoleOperator
-	case e.typ == evPut, e.typ == evDelete, e.typ == evRemovedFromSource:
+	case e.Type == step.EventPut, e.Type == step.EventDelete, e.Type == step.EventRemovedFromSource:
 		return RoleEditor
 	}
 	return RoleOperator
@@ -50,9 +55,9 @@ func (e *event) requiredRole() Role {
 
 // authorizeLinks checks the group and the downstream jobs that a definition adds. Through them, a job
 // could slow down or start the jobs of another team.
-func (x *request) authorizeLinks(a Access, old, j *Job) error {
+func (x *request) authorizeLinks(a Access, old, j *jobdef.Job) error {
 	if old == nil {
-		old = &Job{}
+		old = &jobdef.Job{}
 	}
 	sameGroup := j.Group == old.Group && j.GroupLimit == old.GroupLimit && j.GroupRate == old.GroupRate
 	if j.Group != "" && !sameGroup && !a.allowsName(RoleEditor, j.Group) {
@@ -63,12 +68,12 @@ func (x *request) authorizeLinks(a Access, old, j *Job) error {
 			if slices.Contains(lists[0], id) || a.allowsAnyJob(RoleOperator, id) {
 				continue
 			}
-			recs, err := x.calendars.get(GetQuery{Keys: []string{jobPrefix + id}, Spec: true})
+			recs, err := x.calendars.get(GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
 			if err != nil {
 				return err
 			}
-			st, sp := decodeRecord(&recs[0])
-			if exists := sp != nil && st.Mode != modeDeleted; exists && !a.AllowsJob(RoleOperator, &sp.Job) || !exists && !a.allowsName(RoleOperator, id) {
+			st, sp := step.DecodeRecord(&recs[0])
+			if exists := sp != nil && st.Mode != step.ModeDeleted; exists && !a.allowsJob(RoleOperator, &sp.Job) || !exists && !a.allowsName(RoleOperator, id) {
 				return a.deny(RoleOperator, "the downstream job %q", id)
 			}
 		}
@@ -96,12 +101,12 @@ func (v *visibility) of(ctx context.Context, id string) (bool, error) {
 	if visible, ok := v.known[id]; ok {
 		return visible, nil
 	}
-	rec, err := v.s.calls.get(ctx, jobPrefix+id)
+	rec, err := v.s.client.Get(ctx, keyspace.JobPrefix+id)
 	if err != nil {
 		return false, err
 	}
-	st, sp := decodeRecord(&rec)
-	v.known = withEntry(v.known, id, sp != nil && (st.Mode != modeDeleted || !st.idle()) && v.access.AllowsJob(RoleViewer, &sp.Job))
+	st, sp := step.DecodeRecord(&rec)
+	v.known = lazymap.Set(v.known, id, sp != nil && (st.Mode != step.ModeDeleted || !st.Idle()) && v.access.allowsJob(RoleViewer, &sp.Job))
 	return v.known[id], nil
 }
 
@@ -120,9 +125,9 @@ func (s *Scheduler) CheckVisible(ctx context.Context, id string) error {
 func visiblePages(ctx context.Context, store Store, a Access, q JobQuery) iter.Seq2[[]Record, error] {
 	return func(yield func([]Record, error) bool) {
 		for _, prefix := range a.prefixes(q.Prefix) {
-			list := ListQuery{Prefix: jobPrefix + prefix}
+			list := ListQuery{Prefix: keyspace.JobPrefix + prefix}
 			if q.After != "" {
-				list.After = jobPrefix + q.After
+				list.After = keyspace.JobPrefix + q.After
 			}
 			for page, err := range jobPages(ctx, store, list, q.SkipTasks) {
 				if !yield(page, err) || err != nil {

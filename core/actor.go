@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/format"
 )
 
 // An Act is an entry in a job's audit log. The entry records an operation on the job and the name
@@ -25,7 +27,7 @@ const maxActor = 100 // bytes
 // under the actor's name. Changes made without an actor are not recorded. [JobStatus.Acts]
 // holds the eight most recent entries, and [Scheduler.Audit] returns the full log.
 func WithActor(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, actorKey{}, firstBytes(strings.Join(strings.Fields(name), " "), maxActor))
+	return context.WithValue(ctx, actorKey{}, format.FirstBytes(strings.Join(strings.Fields(name), " "), maxActor))
 }
 
 // ActorOf returns the name that [WithActor] has added to ctx, or "".

@@ -9,6 +9,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // Values of [AuditEntry.Kind].
@@ -64,22 +72,21 @@ type FieldChange struct {
 }
 
 // Each entry is a record (R35). Its key starts with the subject, so that one job's entries are adjacent.
-// It is also in the auditQueue of the due index, where newer entries have earlier times.
+// It is also in the keyspace.AuditQueue of the due index, where newer entries have earlier times.
 const (
-	auditPrefix = "audit/"
-	auditMark   = "\x01" // ends the subject, and sorts before every character of an ID
-	auditEpoch  = micros(1) << 52
+	auditMark  = "\x01" // ends the subject, and sorts before every character of an ID
+	auditEpoch = clock.Micros(1) << 52
 
-	auditRetention  = 90 * day
+	auditRetention  = 90 * clock.Day
 	maxAuditEdits   = 50  // edits that are kept for each job; the same number of other operations is kept
 	maxAuditCreated = 100 // a batch that creates more jobs gets one entry for all of them
 )
 
 func auditSubject(kind, name string) string {
 	if kind != AuditJob {
-		name = taskMark + kind + "/" + name
+		name = keyspace.TaskMark + kind + "/" + name
 	}
-	return auditPrefix + name + auditMark
+	return keyspace.AuditPrefix + name + auditMark
 }
 
 func (e *AuditEntry) isEdit() bool { return e.Before != nil || e.After != nil }
@@ -90,7 +97,7 @@ func (e *AuditEntry) record() Record {
 	if e.isEdit() {
 		class = "e"
 	}
-	rec := Record{Key: auditSubject(e.Kind, e.Name) + class + e.ID, Queue: auditQueue, Due: (auditEpoch - microsOf(e.Time)).time()}
+	rec := Record{Key: auditSubject(e.Kind, e.Name) + class + e.ID, Queue: keyspace.AuditQueue, Due: (auditEpoch - clock.FromTime(e.Time)).Time()}
 	if e.isEdit() {
 		if rec.Spec = slices.Concat(e.Before, []byte{'\n'}, e.After); len(rec.Spec) > MaxSpec {
 			rec.Spec = e.Before
@@ -98,13 +105,13 @@ func (e *AuditEntry) record() Record {
 	}
 	head := storedAudit{*e, e.Source}
 	head.Before, head.After = nil, nil
-	rec.State = encodeShared(head)
+	rec.State = records.EncodeShared(head)
 	return rec
 }
 
 // decodeAudit is the inverse of record. The entry has no ID if the record does not exist.
-func decodeAudit(rec *Record, mv *move) (AuditEntry, error) {
-	stored, err := decodeShared[storedAudit](rec, mv)
+func decodeAudit(rec *Record, mv *meta.Move) (AuditEntry, error) {
+	stored, err := records.DecodeShared[storedAudit](rec, mv)
 	e := stored.AuditEntry
 	e.Source = stored.Source
 	before, after, _ := bytes.Cut(rec.Spec, []byte{'\n'})
@@ -150,49 +157,49 @@ func (e *AuditEntry) Visible(ctx context.Context) bool {
 	case e.Kind != AuditJob || a.AllowsAll(RoleViewer):
 		return a.Allows(RoleViewer)
 	case e.Before != nil:
-		if old := factsOf(&Record{Key: e.Name, Spec: e.Before}); !a.AllowsJob(RoleViewer, &Job{ID: e.Name, Queue: old.Queue, Handler: old.Handler}) {
+		if old := jobdef.FactsOf(&Record{Key: e.Name, Spec: e.Before}); !a.allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: old.Queue, Handler: old.Handler}) {
 			return false
 		}
 	}
-	return accessOf(ctx).AllowsJob(RoleViewer, &Job{ID: e.Name, Queue: e.Queue, Handler: e.Handler})
+	return accessOf(ctx).allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: e.Queue, Handler: e.Handler})
 }
 
 // auditEntry returns the entry for the request's latest state transition, or nil if it needs none. Tasks
 // are not audited, so that they cost no further write.
-func (x *request) auditEntry(e *stepEnv) *AuditEntry {
+func (x *request) auditEntry(e *step.Env) *AuditEntry {
 	if x.ef.Action == "" {
 		return nil
 	}
-	ev, sp := &x.events[0], x.ef.specOr(x.spec)
-	entry := &AuditEntry{Time: e.Now.time(), By: e.Actor, Kind: AuditJob, Name: x.id, Did: x.ef.Action, Detail: ev.reason}
-	existed := x.spec != nil && x.st.Mode != modeDeleted
+	ev, sp := &x.events[0], x.ef.SpecOr(x.spec)
+	entry := &AuditEntry{Time: e.Now.Time(), By: e.Actor, Kind: AuditJob, Name: x.id, Did: x.ef.Action, Detail: ev.Reason}
+	existed := x.spec != nil && x.st.Mode != step.ModeDeleted
 	switch {
-	case ev.once:
+	case ev.Once:
 		entry.Name, entry.Detail = sp.Labels[LabelRunOf], "with another payload"
 	case sp.IsTask():
 		return nil
-	case ev.typ == evDelete:
-		if sp = x.spec; x.st.Mode == modePaused && (x.st.Until == 0 || x.st.Until > e.Now) {
+	case ev.Type == step.EventDelete:
+		if sp = x.spec; x.st.Mode == step.ModePaused && (x.st.Until == 0 || x.st.Until > e.Now) {
 			entry.Paused = &Paused{Reason: x.st.PauseReason}
 			if x.st.Until != 0 {
-				entry.Paused.Until = x.st.Until.time()
+				entry.Paused.Until = x.st.Until.Time()
 			}
 		}
-		entry.Before, _ = marshal(sp.Job) // an unreadable job has no definition to restore
-	case ev.typ == evPut:
-		if entry.After, _ = marshal(sp.Job); existed {
-			entry.Before, _ = marshal(x.spec.Job)
+		entry.Before, _ = format.Marshal(sp.Job) // an unreadable job has no definition to restore
+	case ev.Type == step.EventPut:
+		if entry.After, _ = format.Marshal(sp.Job); existed {
+			entry.Before, _ = format.Marshal(x.spec.Job)
 		}
-	case x.ef.Fire != 0 || ev.fire != 0:
-		entry.Detail = strings.TrimSuffix(fmt.Sprint(max(x.ef.Fire, ev.fire).time().Format(timeLayout), ": ", ev.reason), ": ")
+	case x.ef.Fire != 0 || ev.Fire != 0:
+		entry.Detail = strings.TrimSuffix(fmt.Sprint(max(x.ef.Fire, ev.Fire).Time().Format(clock.TimeLayout), ": ", ev.Reason), ": ")
 	}
-	if ev.typ == evPut && existed && bytes.Equal(entry.Before, entry.After) {
+	if ev.Type == step.EventPut && existed && bytes.Equal(entry.Before, entry.After) {
 		if x.next.Mode == x.st.Mode {
 			return nil
 		}
 		entry.Did, entry.Before, entry.After = "paused", nil, nil
 	}
-	entry.Queue, entry.Handler = sp.queue(), sp.handler()
+	entry.Queue, entry.Handler = sp.QueueName(), sp.HandlerName()
 	entry.Source = sp.Source
 	return entry
 }

@@ -5,6 +5,13 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 const (
@@ -14,36 +21,36 @@ const (
 
 // auditDuty keeps the audit log within its limits (R35). A pod with an archive comes first, because
 // any other pod would discard the entries.
-func (h *schedulerHost) auditDuty() duty {
-	hasArchive := func(info *podInfo) bool { return info.ArchivesAudit }
-	knowsAudit := func(info *podInfo) bool { return info.Migrates } // both features came with the same version
-	since := h.s.clock.storeTime() - day
+func (h *podHost) auditDuty() duty.Duty {
+	hasArchive := func(info *fleet.Info) bool { return info.ArchivesAudit }
+	knowsAudit := func(info *fleet.Info) bool { return info.Migrates } // both features came with the same version
+	since := h.s.clock.StoreTime() - clock.Day
 	trim := func(ctx context.Context) time.Duration {
-		now := h.s.clock.storeTime()
-		if h.pod.storeMove().hasAllJobs() && h.s.trimAudit(ctx, since, now) == nil { // after an error, the next turn covers the same entries
-			since = now - minute
+		now := h.s.clock.StoreTime()
+		if h.pod.StoreMove().HasAllJobs() && h.s.trimAudit(ctx, since, now) == nil { // after an error, the next turn covers the same entries
+			since = now - clock.Minute
 		}
-		return afterInterval
+		return duty.AfterInterval
 	}
-	return duty{On: onePod(hasArchive, knowsAudit), Interval: auditTrimInterval, Wake: h.auditAdded, WakeDelay: auditTrimDelay, Run: trim}
+	return duty.Duty{On: duty.OnePod(hasArchive, knowsAudit), Interval: auditTrimInterval, Wake: h.auditAdded, WakeDelay: auditTrimDelay, Run: trim}
 }
 
 // trimAudit removes the expired entries, and the surplus entries of the subjects that have changed since
 // the given time.
-func (s *Scheduler) trimAudit(ctx context.Context, since, now micros) error {
-	for page, err := range s.calls.indexPages(ctx, DueQuery{Queue: auditQueue, From: (auditEpoch - now + auditRetention).time(), Limit: auditPage}) {
+func (s *Scheduler) trimAudit(ctx context.Context, since, now clock.Micros) error {
+	for page, err := range s.client.IndexPages(ctx, DueQuery{Queue: keyspace.AuditQueue, From: (auditEpoch - now + auditRetention).Time(), Limit: auditPage}) {
 		if err == nil {
-			err = s.removeAudit(ctx, keysOf(page))
+			err = s.removeAudit(ctx, storeio.KeysOf(page))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for page, err := range s.calls.indexPages(ctx, DueQuery{Queue: auditQueue, To: (auditEpoch - since).time(), Limit: MaxBatch}) {
+	for page, err := range s.client.IndexPages(ctx, DueQuery{Queue: keyspace.AuditQueue, To: (auditEpoch - since).Time(), Limit: MaxBatch}) {
 		if err != nil {
 			return err
 		}
-		lists := keysOf(page)
+		lists := storeio.KeysOf(page)
 		for i, key := range lists {
 			lists[i] = key[:strings.Index(key, auditMark)+len(auditMark)+1] // the subject and the class
 		}
@@ -72,11 +79,11 @@ func (s *Scheduler) removeAudit(ctx context.Context, keys []string) error {
 		}
 		var ops []Op
 		for i := range recs {
-			if recs[i].Version != 0 && !isSealed(recs[i].State) {
+			if recs[i].Version != 0 && !meta.IsSealed(recs[i].State) {
 				ops = append(ops, Op{Old: recs[i], Delete: true})
 			}
 		}
-		if _, err := s.calls.persistent().apply(ctx, ops); err != nil {
+		if _, err := s.client.Persistent().Apply(ctx, ops); err != nil {
 			return err
 		}
 	}

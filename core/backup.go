@@ -4,6 +4,8 @@ import (
 	"context"
 	"iter"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/migrate"
 )
 
 // An Item is one unit of a dump: a record with its history, or a part of the incident log.
@@ -13,7 +15,7 @@ type Item struct {
 }
 
 // IsJob reports whether the item is a job or a task that has not been deleted.
-func (it *Item) IsJob() bool { return holdsJob(&it.Record) }
+func (it *Item) IsJob() bool { return migrate.HoldsJob(&it.Record) }
 
 // Dump returns an iterator over everything durable in the store, for [Scheduler.Load]. Package
 // transfer writes a dump to a file. The iteration stops after the first error.
@@ -23,7 +25,7 @@ func (it *Item) IsJob() bool { return holdsJob(&it.Record) }
 // store.
 func (s *Scheduler) Dump(ctx context.Context) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
-		if err := dumpStore(ctx, migrationHost{s}, func(it Item) bool { return yield(it, nil) }); err != nil {
+		if err := migrate.Dump(ctx, migrationHost{s}, func(it migrate.Item) bool { return yield(Item(it), nil) }); err != nil {
 			yield(Item{}, err)
 		}
 	}
@@ -66,5 +68,9 @@ type Loaded struct {
 // Load returns [ErrExists] if the store already has jobs, unless o.Merge is set. A run that was in
 // progress during the dump is handled as if its pod had died. Locks and group slots are free.
 func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
-	return restoreDump(ctx, migrationHost{s}, items, o)
+	converted := func(yield func(migrate.Item, error) bool) {
+		items(func(it Item, err error) bool { return yield(migrate.Item(it), err) })
+	}
+	loaded, err := migrate.Restore(ctx, migrationHost{s}, converted, migrate.LoadOptions(o))
+	return Loaded(loaded), err
 }

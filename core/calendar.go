@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 	"unicode/utf8"
+
+	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
 // A Calendar is a named set of excluded dates, such as public holidays. A job that lists the
@@ -23,48 +25,6 @@ type DayOff struct {
 	Day  Day    `json:"day"`
 	Last Day    `json:"last,omitzero"`
 	Name string `json:"name,omitempty"`
-}
-
-// A Day is a date without a time zone, represented as the number of days since 1970-01-01.
-type Day int32
-
-const (
-	dayLayout = time.DateOnly
-	maxDay    = Day(maxFire / (24 * 60 * 60))
-)
-
-// DayOf returns the Day for the given date.
-func DayOf(year int, month time.Month, day int) Day {
-	return Day(time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix() / (24 * 60 * 60)) //nolint:gosec // years have four digits
-}
-
-// ParseDay parses a date in the format YYYY-MM-DD. The year must be 1970 or later.
-func ParseDay(text string) (Day, error) {
-	t, err := time.Parse(dayLayout, text)
-	if err != nil || t.Year() < 1970 {
-		return 0, &FieldError{Field: "day", Problem: fmt.Sprintf("%q is not a valid date", text), Remedy: `use a date in 1970 or later, such as "2026-12-25"`}
-	}
-	return DayOf(t.Date()), nil
-}
-
-// In returns the start of the day as a [time.Time] in the given time zone.
-func (d Day) In(zone *time.Location) time.Time {
-	return time.Date(1970, time.January, 1+int(d), 0, 0, 0, 0, zone)
-}
-
-// String returns the date in the format YYYY-MM-DD.
-func (d Day) String() string { return d.In(time.UTC).Format(dayLayout) }
-
-// MarshalText encodes the date in the format YYYY-MM-DD.
-func (d Day) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
-
-// UnmarshalText parses a date in the format accepted by [ParseDay].
-func (d *Day) UnmarshalText(b []byte) error {
-	v, err := ParseDay(string(b))
-	if err == nil {
-		*d = v
-	}
-	return err
 }
 
 // Through returns the last date that the calendar entry excludes. If the entry is a single date,
@@ -89,29 +49,28 @@ func (c *Calendar) On(d Day) (DayOff, bool) {
 }
 
 const (
-	maxCalendars = 8    // calendars per job
-	maxDaysOff   = 2000 // dates or date ranges per calendar
+	maxDaysOff = 2000 // dates or date ranges per calendar
 )
 
 // Validate checks the calendar. It returns one [*FieldError] for each of the first 100 problems,
 // combined with [errors.Join].
 func (c *Calendar) Validate() error {
-	var bad validator
-	bad.name("name", c.Name, maxName)
+	var bad validate.Errors
+	bad.Name("name", c.Name, validate.MaxName)
 	if len(c.Days) > maxDaysOff {
-		bad.field("days", fmt.Sprintf("the calendar has %d entries", len(c.Days)), fmt.Sprintf("use at most %d, and combine consecutive dates into ranges", maxDaysOff))
+		bad.Field("days", fmt.Sprintf("the calendar has %d entries", len(c.Days)), fmt.Sprintf("use at most %d, and combine consecutive dates into ranges", maxDaysOff))
 		return errors.Join(bad...)
 	}
 	for i := 0; i < len(c.Days) && len(bad) < maxListedErrors; i++ {
 		o := c.Days[i]
 		field := fmt.Sprintf("days[%d]", i)
 		switch {
-		case o.Day < 0 || o.Through() > maxDay:
-			bad.field(field, "the date is out of range", "use a year from 1970 to 9999")
+		case o.Day < 0 || o.Through() > Day(schedule.MaxDay):
+			bad.Field(field, "the date is out of range", "use a year from 1970 to 9999")
 		case o.Last != 0 && o.Last < o.Day:
-			bad.field(field, o.Last.String()+" is before "+o.Day.String(), "swap the two values")
-		case len(o.Name) > maxLabel || !utf8.ValidString(o.Name):
-			bad.field(field, "the name is too long or is not valid UTF-8", fmt.Sprintf("use at most %d bytes of UTF-8", maxLabel))
+			bad.Field(field, o.Last.String()+" is before "+o.Day.String(), "swap the two values")
+		case len(o.Name) > validate.MaxLabel || !utf8.ValidString(o.Name):
+			bad.Field(field, "the name is too long or is not valid UTF-8", fmt.Sprintf("use at most %d bytes of UTF-8", validate.MaxLabel))
 		}
 	}
 	return errors.Join(bad...)

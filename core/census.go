@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// censusKey is the key of the record that summarizes a store with more than MaxSurvey jobs (R32).
-// The record does not exist in a smaller store.
-const censusKey = "census"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
 
 // A census is the decoded record. Its result changes rarely and is stored as the record's Spec. Its
 // progress is stored as the State.
@@ -21,13 +25,13 @@ type census struct {
 }
 
 type censusProgress struct {
-	Format  int    `json:"f"`
-	Holder  string `json:"holder,omitempty"` // session of the pod that maintains the census
-	Saved   micros `json:"saved"`
-	After   string `json:"after,omitempty"` // key of the last record that the current pass has counted
-	Pass    tally  `json:"pass"`
-	Changes int    `json:"changes,omitempty"` // jobs that have changed since the current pass began
-	Hurry   bool   `json:"hurry,omitempty"`   // the result of the previous pass is probably far off
+	Format  int          `json:"f"`
+	Holder  string       `json:"holder,omitempty"` // session of the pod that maintains the census
+	Saved   clock.Micros `json:"saved"`
+	After   string       `json:"after,omitempty"` // key of the last record that the current pass has counted
+	Pass    tally        `json:"pass"`
+	Changes int          `json:"changes,omitempty"` // jobs that have changed since the current pass began
+	Hurry   bool         `json:"hurry,omitempty"`   // the result of the previous pass is probably far off
 }
 
 type censusResult struct {
@@ -54,7 +58,7 @@ type jobList struct {
 
 	// Refused is when the list last had no room for a job, rounded to the start of a pass. It is 0
 	// if the list is complete.
-	Refused micros `json:"refused,omitempty"`
+	Refused clock.Micros `json:"refused,omitempty"`
 }
 
 // Limits that keep a census within the size of a record.
@@ -66,7 +70,7 @@ const (
 
 // A tally holds the counts of one pass over all jobs.
 type tally struct {
-	Began     micros                `json:"began"`
+	Began     clock.Micros          `json:"began"`
 	Jobs      int                   `json:"jobs"`
 	Classes   []JobCount            `json:"classes,omitempty"`
 	Queues    []string              `json:"queues,omitempty"` // including the queues of tasks
@@ -76,18 +80,18 @@ type tally struct {
 
 // noteQueue records the queue of a job or a task.
 func (t *tally) noteQueue(queue string) {
-	if len(t.Queues) < maxTallyNames && queue != "" && !strings.HasPrefix(queue, taskMark) && !slices.Contains(t.Queues, queue) {
+	if len(t.Queues) < maxTallyNames && queue != "" && !strings.HasPrefix(queue, keyspace.TaskMark) && !slices.Contains(t.Queues, queue) {
 		t.Queues = append(t.Queues, queue)
 	}
 }
 
 // add counts a job that is neither deleted nor a task.
-func (t *tally) add(sp *spec, st *state) {
+func (t *tally) add(sp *jobdef.Spec, st *step.State) {
 	t.Jobs++
 	i := classIndex(t.Classes, sp)
 	if i < 0 {
-		class := JobCount{Queue: sp.queue(), Handler: sp.handler(), EveryPod: sp.EveryPod}
-		if len(t.Classes) >= maxTallyClasses || len(sp.EveryPod) > maxName {
+		class := JobCount{Queue: sp.QueueName(), Handler: sp.HandlerName(), EveryPod: sp.EveryPod}
+		if len(t.Classes) >= maxTallyClasses || len(sp.EveryPod) > validate.MaxName {
 			class = JobCount{}
 		}
 		if i = slices.IndexFunc(t.Classes, func(c JobCount) bool { return c.Handler == "" }); i < 0 || class.Handler != "" {
@@ -96,29 +100,20 @@ func (t *tally) add(sp *spec, st *state) {
 	}
 	*t.Classes[i].counterOf(sp, st)++
 	if g, known := t.Groups[sp.Group]; sp.Group != "" && (known || len(t.Groups) < maxTallyNames) {
-		g.Add(&sp.Job)
-		t.Groups = withEntry(t.Groups, sp.Group, g)
+		g.add(&sp.Job)
+		t.Groups = lazymap.Set(t.Groups, sp.Group, g)
 	}
 	for _, name := range sp.DaysOff {
 		if n, known := t.Calendars[name]; known || len(t.Calendars) < maxTallyNames {
-			t.Calendars = withEntry(t.Calendars, name, n+1)
+			t.Calendars = lazymap.Set(t.Calendars, name, n+1)
 		}
 	}
 }
 
-// withEntry sets an entry of m, and creates the map if it is nil.
-func withEntry[K comparable, V any](m map[K]V, key K, v V) map[K]V {
-	if m == nil {
-		m = map[K]V{}
-	}
-	m[key] = v
-	return m
-}
-
 // classIndex returns the index of the class that has the job's queue, handler and pod selector, or
 // -1.
-func classIndex(classes []JobCount, sp *spec) int {
-	handler, queue := sp.handler(), sp.queue()
+func classIndex(classes []JobCount, sp *jobdef.Spec) int {
+	handler, queue := sp.HandlerName(), sp.QueueName()
 	for i := range classes {
 		if c := &classes[i]; c.Handler == handler && c.Queue == queue && c.EveryPod == sp.EveryPod {
 			return i
@@ -128,50 +123,50 @@ func classIndex(classes []JobCount, sp *spec) int {
 }
 
 // counterOf returns the counter for a job's state.
-func (c *JobCount) counterOf(sp *spec, st *state) *int {
+func (c *JobCount) counterOf(sp *jobdef.Spec, st *step.State) *int {
 	switch {
-	case st.Mode == modePaused:
+	case st.Mode == step.ModePaused:
 		return &c.Paused
-	case st.failing(sp):
+	case isFailing(sp, st):
 		return &c.Failing
-	case sp.manual():
+	case sp.Manual():
 		return &c.Manual
-	case st.idle() && sp.problem == nil:
+	case st.Idle() && sp.Problem == nil:
 		return &c.Finished
 	}
 	return &c.Waiting
 }
 
-// failing reports whether the job has failed since its last success.
-func (st *state) failing(sp *spec) bool {
-	for i := len(st.Recent) - 1; i >= 0 && st.Recent[i].Kind != Succeeded; i-- {
-		if st.Recent[i].Kind.isFailure() {
+// isFailing reports whether the job has failed since its last success.
+func isFailing(sp *jobdef.Spec, st *step.State) bool {
+	for i := len(st.Recent) - 1; i >= 0 && st.Recent[i].Kind != step.Succeeded; i-- {
+		if st.Recent[i].Kind.IsFailure() {
 			return true
 		}
 	}
-	return st.Failure != nil && podFailureOf(sp, st) != nil
+	return st.CurrentFailure(sp) != nil
 }
 
-// unusual reports whether the job needs a closer look for a reason other than a failure or a pause.
-func (st *state) unusual(sp *spec) bool {
-	if st.Mode == modeDeleted {
+// isUnusual reports whether the job needs a closer look for a reason other than a failure or a pause.
+func isUnusual(sp *jobdef.Spec, st *step.State) bool {
+	if st.Mode == step.ModeDeleted {
 		return len(st.Runs) > 0
 	}
-	return sp.problem != nil || sp.RemovedAt != 0 || len(st.Backfills)+len(st.Rollouts) > 0 || st.hasOutbox() || st.check() != nil ||
-		slices.ContainsFunc(st.Runs, func(r run) bool { return r.Claim == "" || r.Attempt > 1 }) ||
-		slices.ContainsFunc(st.Recent, func(o recentOutcome) bool { return o.Kind == SkippedOverlap })
+	return sp.Problem != nil || sp.RemovedAt != 0 || len(st.Backfills)+len(st.Rollouts) > 0 || st.HasOutbox() || st.Check() != nil ||
+		slices.ContainsFunc(st.Runs, func(r step.Run) bool { return r.Claim == "" || r.Attempt > 1 }) ||
+		slices.ContainsFunc(st.Recent, func(o step.RecentOutcome) bool { return o.Kind == step.SkippedOverlap })
 }
 
 // classify adds a job to the lists to which it belongs, and removes it from the others. sp is nil
 // if the job does not exist. classify reports whether it changed the result.
-func (c *census) classify(id string, sp *spec, st *state) (changed bool) {
+func (c *census) classify(id string, sp *jobdef.Spec, st *step.State) (changed bool) {
 	var member [listKinds]bool
 	if sp != nil && !sp.IsTask() {
-		live := st.Mode != modeDeleted
-		member[listFailing] = st.Mode == modeEnabled && st.failing(sp)
-		member[listPaused] = st.Mode == modePaused
-		member[listUnusual] = st.unusual(sp)
-		member[listUpstream] = live && sp.hasDownstream()
+		live := st.Mode != step.ModeDeleted
+		member[listFailing] = st.Mode == step.ModeEnabled && isFailing(sp, st)
+		member[listPaused] = st.Mode == step.ModePaused
+		member[listUnusual] = isUnusual(sp, st)
+		member[listUpstream] = live && sp.HasDownstream()
 	}
 	for k := range c.Lists {
 		l := &c.Lists[k]
@@ -194,15 +189,15 @@ func (c *census) classify(id string, sp *spec, st *state) (changed bool) {
 }
 
 // count adds a record to the current pass, and returns the job. It returns a nil spec for a task.
-func (c *census) count(rec *Record) (st state, sp *spec, changed bool) {
+func (c *census) count(rec *Record) (st step.State, sp *jobdef.Spec, changed bool) {
 	c.Pass.noteQueue(rec.Queue)
-	if strings.Contains(rec.Key, taskMark) {
-		return state{}, nil, false
+	if strings.Contains(rec.Key, keyspace.TaskMark) {
+		return step.State{}, nil, false
 	}
-	if st, sp = decodeRecord(rec); sp == nil || sp.IsTask() {
-		return state{}, nil, false
+	if st, sp = step.DecodeRecord(rec); sp == nil || sp.IsTask() {
+		return step.State{}, nil, false
 	}
-	if st.Mode != modeDeleted {
+	if st.Mode != step.ModeDeleted {
 		c.Pass.add(sp, &st)
 	}
 	changed = c.classify(sp.ID, sp, &st)
@@ -210,7 +205,7 @@ func (c *census) count(rec *Record) (st state, sp *spec, changed bool) {
 }
 
 // finishPass makes the current pass the result, and begins the next pass at now.
-func (c *census) finishPass(now micros) {
+func (c *census) finishPass(now clock.Micros) {
 	done := c.Pass
 	for k := range c.Lists {
 		if c.Lists[k].Refused < done.Began {
@@ -232,7 +227,7 @@ func decodeCensus(rec *Record) (*census, error) {
 	}
 	c := &census{}
 	err := json.Unmarshal(rec.State, &c.censusProgress)
-	if c.Format > formatVersion {
+	if c.Format > format.Version {
 		return nil, fmt.Errorf("cannot read the census of jobs: %w", ErrFormat)
 	}
 	if err != nil || json.Unmarshal(rec.Spec, &c.censusResult) != nil {
@@ -245,12 +240,12 @@ func decodeCensus(rec *Record) (*census, error) {
 
 // op returns the operation that stores the census. It includes the result only if withResult is
 // true.
-func (c *census) op(now micros, stripes int, withResult bool) Op { //nolint:revive // the flag selects an optional part
-	c.Format, c.Saved = formatVersion, now
-	c.rec.Key, c.rec.Stripe = censusKey, StripeOf(censusKey, stripes)
-	op := Op{Old: c.rec, New: Record{State: marshalPlain(&c.censusProgress)}}
+func (c *census) op(now clock.Micros, stripes int, withResult bool) Op { //nolint:revive // the flag selects an optional part
+	c.Format, c.Saved = format.Version, now
+	c.rec.Key, c.rec.Stripe = keyspace.CensusKey, StripeOf(keyspace.CensusKey, stripes)
+	op := Op{Old: c.rec, New: Record{State: format.MarshalPlain(&c.censusProgress)}}
 	if withResult {
-		op.New.Spec = marshalPlain(&c.censusResult)
+		op.New.Spec = format.MarshalPlain(&c.censusResult)
 	}
 	return op
 }

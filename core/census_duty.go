@@ -9,13 +9,20 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 const (
-	censusRound   = 2 * time.Second  // interval between the rounds of the pod that maintains the census
-	censusSave    = 10 * second      // longest interval between two writes of the census
-	censusStandby = 20 * time.Second // how often the other pods check that the holder is alive
-	censusAbsent  = 10 * time.Minute // how often a pod looks for a census if there is none, in case a notification was lost
+	censusRound   = 2 * time.Second   // interval between the rounds of the pod that maintains the census
+	censusSave    = 10 * clock.Second // longest interval between two writes of the census
+	censusStandby = 20 * time.Second  // how often the other pods check that the holder is alive
+	censusAbsent  = 10 * time.Minute  // how often a pod looks for a census if there is none, in case a notification was lost
 
 	// A pass uses these shares of the time, including the time spent waiting for the store.
 	censusIdleShare  = 0.007
@@ -36,11 +43,11 @@ type censusInbox struct {
 
 // note processes the key of a change notification.
 func (in *censusInbox) note(key string) {
-	if key == censusKey {
-		trySignal(in.wake)
+	if key == keyspace.CensusKey {
+		clock.Signal(in.wake)
 		return
 	}
-	if !strings.HasPrefix(key, jobPrefix) || strings.Contains(key, taskMark) {
+	if !strings.HasPrefix(key, keyspace.JobPrefix) || strings.Contains(key, keyspace.TaskMark) {
 		return
 	}
 	in.mu.Lock()
@@ -64,27 +71,27 @@ func (in *censusInbox) swap(next map[string]bool) (changed map[string]bool, drop
 
 // censusDuty maintains the census whenever it exists and no other live pod maintains it (R32). The
 // record names its holder, because a pass must not change hands whenever a pod joins.
-func (h *schedulerHost) censusDuty() duty {
-	return duty{On: claimingPods, Interval: heartbeatInterval, Wake: h.census.wake, Run: h.takeCensus}
+func (h *podHost) censusDuty() duty.Duty {
+	return duty.Duty{On: duty.ClaimingPods, Interval: fleet.HeartbeatInterval, Wake: h.census.wake, Run: h.takeCensus}
 }
 
 // takeCensus maintains the census for as long as this pod may. It returns when to try again.
-func (h *schedulerHost) takeCensus(ctx context.Context) time.Duration {
-	recs, err := h.s.store.Get(ctx, GetQuery{Keys: []string{censusKey}, Spec: true})
+func (h *podHost) takeCensus(ctx context.Context) time.Duration {
+	recs, err := h.s.store.Get(ctx, GetQuery{Keys: []string{keyspace.CensusKey}, Spec: true})
 	if err != nil {
-		h.pod.reportStoreError(err)
+		h.pod.ReportStoreError(err)
 		return censusRound
 	}
 	c, err := decodeCensus(&recs[0])
 	if c == nil || err != nil {
 		return censusAbsent
 	}
-	status := h.pod.dutyStatus()
-	heldByOther := c.Holder != status.Session && status.View.liveness(c.Holder) == alive
-	if heldByOther && h.s.clock.storeTime()-c.Saved < minute {
+	status := h.pod.DutyStatus()
+	heldByOther := c.Holder != status.Session && status.View.Liveness(c.Holder) == step.Alive
+	if heldByOther && h.s.clock.StoreTime()-c.Saved < clock.Minute {
 		return censusStandby
 	}
-	t := &censusTaker{host: h, census: c, incidents: c.Saved - incidentOverlap}
+	t := &censusTaker{host: h, census: c, incidents: c.Saved - step.IncidentOverlap}
 	if c.Holder == "" {
 		t.incidents = 0
 	}
@@ -94,7 +101,7 @@ func (h *schedulerHost) takeCensus(ctx context.Context) time.Duration {
 	err = t.save(ctx)
 	for err == nil && status.Claiming && status.Session == c.Holder {
 		err = t.round(ctx)
-		status = h.pod.dutyStatus()
+		status = h.pod.DutyStatus()
 	}
 	return censusRound
 }
@@ -103,9 +110,9 @@ func (h *schedulerHost) takeCensus(ctx context.Context) time.Duration {
 type censusTaker struct {
 	*census
 
-	host      *schedulerHost
+	host      *podHost
 	dirty     bool          // the result has changed since it was saved
-	incidents micros        // incidents from this time on have not been processed
+	incidents clock.Micros  // incidents from this time on have not been processed
 	credit    time.Duration // time that the pass may still use
 	rechecked int           // position among the listed jobs
 }
@@ -115,7 +122,7 @@ var errCensusEnded = errors.New("the census is not needed")
 
 // round updates the lists, continues the pass and waits for the next round.
 func (t *censusTaker) round(ctx context.Context) error {
-	began := t.host.s.clock.now().mono
+	began := t.host.s.clock.Now().Mono
 	if err := t.follow(ctx); err != nil {
 		return err
 	}
@@ -127,12 +134,12 @@ func (t *censusTaker) round(ctx context.Context) error {
 	if err := t.advance(ctx); err != nil {
 		return err
 	}
-	if t.dirty || t.host.s.clock.storeTime()-t.Saved >= censusSave {
+	if t.dirty || t.host.s.clock.StoreTime()-t.Saved >= censusSave {
 		if err := t.save(ctx); err != nil {
 			return err
 		}
 	}
-	sleep(ctx, censusRound-(t.host.s.clock.now().mono-began))
+	clock.Sleep(ctx, censusRound-(t.host.s.clock.Now().Mono-began))
 	return ctx.Err()
 }
 
@@ -145,7 +152,7 @@ func (t *censusTaker) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.incidents = max(t.incidents, min(newest+1, t.host.s.clock.storeTime()-incidentOverlap))
+	t.incidents = max(t.incidents, min(newest+1, t.host.s.clock.StoreTime()-step.IncidentOverlap))
 	if t.Changes += dropped; more {
 		t.Changes += len(failed)
 	}
@@ -158,8 +165,8 @@ func (t *censusTaker) follow(ctx context.Context) error {
 			return err
 		}
 		for i := range recs {
-			st, sp := decodeRecord(&recs[i])
-			t.dirty = t.classify(strings.TrimPrefix(page[i], jobPrefix), sp, &st) || t.dirty
+			st, sp := step.DecodeRecord(&recs[i])
+			t.dirty = t.classify(strings.TrimPrefix(page[i], keyspace.JobPrefix), sp, &st) || t.dirty
 			if announced[page[i]] && t.mayHaveMissed(sp, &st) {
 				t.Changes++
 			}
@@ -174,9 +181,9 @@ func (t *censusTaker) follow(ctx context.Context) error {
 // A definition counts as missed if it was stored after the last complete pass began. The start of
 // the current pass would be too late, because a notification can arrive after the end of the pass
 // that missed its job.
-func (t *censusTaker) mayHaveMissed(sp *spec, st *state) bool {
+func (t *censusTaker) mayHaveMissed(sp *jobdef.Spec, st *step.State) bool {
 	counted := cmp.Or(t.Done, &t.Pass).Began
-	return sp == nil || st.Mode != modeEnabled || sp.Rev >= uint64(counted) //nolint:gosec // a positive time
+	return sp == nil || st.Mode != step.ModeEnabled || sp.Rev >= uint64(counted) //nolint:gosec // a positive time
 }
 
 // nextListed returns the keys of the next few listed jobs, in rotation.
@@ -187,7 +194,7 @@ func (t *censusTaker) nextListed() []string {
 	}
 	for range min(len(ids), censusRecheck) {
 		t.rechecked = (t.rechecked + 1) % len(ids)
-		keys = append(keys, jobPrefix+ids[t.rechecked])
+		keys = append(keys, keyspace.JobPrefix+ids[t.rechecked])
 	}
 	return keys
 }
@@ -197,11 +204,11 @@ const censusPageTime = 5 * time.Millisecond
 
 // advance continues the pass until its credit is used up. Claims take priority.
 func (t *censusTaker) advance(ctx context.Context) error {
-	if t.credit <= 0 || t.host.pod.behind() {
+	if t.credit <= 0 || t.host.pod.Behind() {
 		return nil
 	}
-	from := t.host.s.clock.now().mono
-	for page, err := range jobPages(ctx, t.host.s.store, ListQuery{Prefix: jobPrefix, After: t.After, Limit: MaxBatch}, true) {
+	from := t.host.s.clock.Now().Mono
+	for page, err := range jobPages(ctx, t.host.s.store, ListQuery{Prefix: keyspace.JobPrefix, After: t.After, Limit: MaxBatch}, true) {
 		if err != nil {
 			return err
 		}
@@ -209,25 +216,25 @@ func (t *censusTaker) advance(ctx context.Context) error {
 			_, _, changed := t.count(&page[i])
 			t.dirty = t.dirty || changed
 		}
-		now := t.host.s.clock.now().mono
+		now := t.host.s.clock.Now().Mono
 		t.After, t.credit, from = page[len(page)-1].Key, t.credit-max(now-from, censusPageTime), now
 		if t.credit <= 0 {
 			return nil
 		}
 	}
-	t.finishPass(t.host.s.clock.storeTime())
+	t.finishPass(t.host.s.clock.StoreTime())
 	t.dirty = true
 	if t.Done.Jobs > MaxSurvey {
 		return nil
 	}
-	_, err := t.host.s.calls.resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
+	_, err := t.host.s.client.Resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
 	return errors.Join(err, errCensusEnded)
 }
 
 // save writes the census. It fails if another pod has written the census in the meantime.
 func (t *censusTaker) save(ctx context.Context) error {
-	op := t.op(t.host.s.clock.storeTime(), t.host.stripes, t.dirty)
-	r, err := t.host.s.calls.resolve(ctx, &op, nil)
+	op := t.op(t.host.s.clock.StoreTime(), t.host.stripes, t.dirty)
+	r, err := t.host.s.client.Resolve(ctx, &op, nil)
 	if err = errors.Join(err, r.Err); err == nil {
 		t.rec.Version, t.dirty = r.Version, false
 	}

@@ -5,23 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
 // MaxCheckpoint is the maximum size of a checkpoint in bytes. See [Run.SaveCheckpoint].
-const MaxCheckpoint = 1 << 10
-
-// A checkpoint is the progress that a handler has saved in its job's state.
-type checkpoint struct {
-	Token uint64 `json:"t"` // fencing token of the attempt that saved it
-	Data  []byte `json:"d,omitempty"`
-}
-
-func (c *checkpoint) payload() Payload {
-	if c == nil {
-		return Payload{}
-	}
-	return Payload{data: c.Data}
-}
+const MaxCheckpoint = step.MaxCheckpoint // 1 KiB
 
 // SaveCheckpoint stores the handler's progress, such as the last row that it has processed. The
 // next attempt and all later runs of the job receive the value in [Run.Checkpoint], until a handler
@@ -36,11 +27,11 @@ func (c *checkpoint) payload() Payload {
 //
 // For a Run that a test has constructed, SaveCheckpoint only validates the payload.
 func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
-	var c validator
-	if c.add(p.check()); len(c) == 0 && p.Len() > MaxCheckpoint {
-		c.field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()), fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
+	var c validate.Errors
+	if c.Add(p.inner.Check()); len(c) == 0 && p.Len() > MaxCheckpoint {
+		c.Field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()), fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
 	}
-	x := &request{verb: "save a checkpoint of", id: r.Job, events: []event{{typ: evCheckpoint, saved: &checkpoint{Token: r.Token, Data: p.data}}}}
+	x := &request{verb: "save a checkpoint of", id: r.Job, events: []step.Event{{Type: step.EventCheckpoint, Saved: &step.Checkpoint{Token: r.Token, Data: p.Bytes()}}}}
 	switch {
 	case len(c) > 0:
 		return x.wrap(c[0])
@@ -52,7 +43,7 @@ func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	if errors.Is(err, ErrFenced) && x.st.Token < r.Token {
 		// The record is older than the claim. A read can miss a claim that another pod wrote for
 		// this pod, as it does for an every_pod job.
-		sleep(ctx, maxStaleness)
+		clock.Sleep(ctx, maxStaleness)
 		return r.scheduler.request(ctx, &again)
 	}
 	return err
@@ -60,18 +51,3 @@ func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 
 // maxStaleness is the age of the oldest commit that a read may miss (see [Store]).
 const maxStaleness = time.Second
-
-// saveCheckpoint stores a checkpoint if its attempt still holds a claim and no newer attempt has
-// saved one (R30).
-func (s *stepper) saveCheckpoint(e *event) {
-	live := false
-	for i := range s.st.Runs {
-		r := &s.st.Runs[i]
-		live = live || r.Claim != "" && r.Token == e.saved.Token && r.Retired == nil
-	}
-	if old := s.st.Checkpoint; s.spec == nil || (!live || old != nil && old.Token > e.saved.Token) && !breakCheckpoint {
-		s.ef.Err = ErrFenced
-		return
-	}
-	s.st.Checkpoint, s.ef.Changed = e.saved, true
-}

@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
 )
 
 // An Event describes something that a pod did or observed. Fields that do not apply to the event's
@@ -59,7 +62,7 @@ var eventNames = []string{
 }
 
 // String returns the kind's name.
-func (k EventKind) String() string { return enumString("event", eventNames, uint8(k)) }
+func (k EventKind) String() string { return format.EnumString("event", eventNames, uint8(k)) }
 
 // level returns the level at which the event is logged.
 func (e *Event) level() slog.Level {
@@ -156,7 +159,7 @@ func (e *Event) storeMessage() string {
 		return "the store was emptied or rolled back: this pod claims nothing until you run belfry adopt"
 	case errors.Is(e.Err, ErrMoved):
 		return "a different store server is responding; claims are paused briefly"
-	case errors.Is(e.Err, errDownstreamNotRun):
+	case errors.Is(e.Err, errs.ErrDownstreamNotRun):
 		return "a downstream job could not be triggered"
 	case e.Trigger.Job != "":
 		return "a job's record has disappeared from the store; its run is cancelled"
@@ -176,7 +179,7 @@ func (e *Event) output() string {
 	if e.Kind == EventEnded && e.Outcome.Kind != Succeeded {
 		text = e.Outcome.Output
 	}
-	return lastBytes(strings.TrimSpace(text), most)
+	return format.LastBytes(strings.TrimSpace(text), most)
 }
 
 func (e *Event) attrs() []slog.Attr {
@@ -231,7 +234,3 @@ func (e Event) Log(log *slog.Logger) {
 		log.LogAttrs(ctx, l, e.message(), e.attrs()...) //nolint:sloglint // the message is one of a few constants
 	}
 }
-
-// errDownstreamNotRun marks an EventStore that reports a problem with a downstream job, as opposed
-// to a store failure.
-var errDownstreamNotRun = errors.New("a downstream job was not triggered")

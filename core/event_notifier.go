@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"sync"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
 // A notifier delivers events to the listener one at a time and in order. Emitting an event never
@@ -46,7 +48,7 @@ func (n *notifier) emit(ev Event) {
 	n.mu.Lock()
 	n.queue = append(n.queue, ev)
 	n.mu.Unlock()
-	trySignal(n.wake)
+	clock.Signal(n.wake)
 }
 
 // loop delivers events until stop is closed, and then delivers the remaining ones.

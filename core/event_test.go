@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/errs"
 )
 
 // TestEventsAreLoggedAsSentences checks that every event is logged with a descriptive message and
@@ -18,13 +20,13 @@ func TestEventsAreLoggedAsSentences(t *testing.T) {
 		{Kind: EventStore, Err: ErrEpoch},
 		{Kind: EventStore, Err: ErrMoved},
 		{Kind: EventStore, Err: errors.New("connection refused")},
-		{Kind: EventStore, Err: errDownstreamNotRun, Trigger: Trigger{Job: "j", Fire: time.Unix(1, 0)}},
+		{Kind: EventStore, Err: errs.ErrDownstreamNotRun, Trigger: Trigger{Job: "j", Fire: time.Unix(1, 0)}},
 		{Kind: EventStore, Err: errors.New("gone"), Trigger: Trigger{Job: "j", Fire: time.Unix(1, 0)}},
 	}
 	for kind := range eventNames[1:] {
 		events = append(events, Event{Kind: EventKind(kind + 1), Outcome: Outcome{Kind: Succeeded}})
 	}
-	for kind := range outcomeNames[1:] {
+	for kind := range int(SkippedOverlap) {
 		events = append(events, Event{Kind: EventEnded, Outcome: Outcome{Kind: OutcomeKind(kind + 1)}})
 	}
 	reported := map[string]bool{}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
 // A Handler performs one attempt of a run. The handler's result determines what happens next:
@@ -48,7 +50,7 @@ func RetryAfter(err error, d time.Duration) error {
 // do its work yet, for example because another service is busy. The run then gets another attempt,
 // which does not count towards [Retry.Max]. A run can snooze any number of times.
 func Snooze(d time.Duration) error {
-	d = max(0, min(d, maxDuration))
+	d = max(0, min(d, validate.MaxDuration))
 	return &retryHintError{err: fmt.Errorf("%w for %v", ErrSnoozed, d), after: d, snooze: true}
 }
 

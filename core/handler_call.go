@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+
+	"github.com/belfry-io/belfry/core/internal/pod"
 )
 
 // adaptHandler returns the function through which the pod calls a handler. It converts a panic into
 // a failure.
-func (s *Scheduler) adaptHandler(handler Handler) podHandler {
-	return func(ctx context.Context, claimed claimedRun) (failed *failure) {
+func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
+	return func(ctx context.Context, claimed pod.ClaimedRun) (failed *pod.Failure) {
 		defer func() {
 			if p := recover(); p != nil {
 				failed = failureOf(panicError(p, debug.Stack()))
@@ -20,50 +22,50 @@ func (s *Scheduler) adaptHandler(handler Handler) podHandler {
 		}()
 		if open := s.opts.OpenOutput; open != nil {
 			run := s.runOf(&claimed)
-			whole := &outputCopy{tail: claimed.output, open: func() io.WriteCloser { return open(run) }}
+			whole := &outputCopy{tail: claimed.Output, open: func() io.WriteCloser { return open(run) }}
 			defer whole.close()
-			claimed.output = whole
+			claimed.Output = whole
 		}
 		return failureOf(handler(ctx, s.runOf(&claimed)))
 	}
 }
 
 // runOf returns the Run that is passed to the handler.
-func (s *Scheduler) runOf(claimed *claimedRun) Run {
-	sp, r := claimed.spec, claimed.run
+func (s *Scheduler) runOf(claimed *pod.ClaimedRun) Run {
+	sp, r := claimed.Spec, claimed.Run
 	return Run{
-		Trigger:     Trigger{Job: sp.ID, Fire: r.Fire.time()},
-		Nominal:     r.Nominal.time(),
+		Trigger:     Trigger{Job: sp.ID, Fire: r.Fire.Time()},
+		Nominal:     r.Nominal.Time(),
 		Attempt:     r.Attempt,
 		Token:       r.Token,
-		Cause:       r.Cause,
-		After:       r.Origin.trigger(),
-		LastSuccess: claimed.lastSuccess.time(),
-		Checkpoint:  claimed.checkpoint.payload(),
-		Handler:     sp.handler(),
-		Payload:     sp.Payload,
-		Queue:       sp.queue(),
+		Cause:       Cause(r.Cause),
+		After:       Trigger(r.Origin.Trigger()),
+		LastSuccess: claimed.LastSuccess.Time(),
+		Checkpoint:  Payload{claimed.Checkpoint.Payload()},
+		Handler:     sp.HandlerName(),
+		Payload:     Payload{sp.Payload},
+		Queue:       sp.QueueName(),
 		Labels:      sp.Labels,
 		Timeout:     sp.Timeout,
-		Disconnect:  sp.Disconnect,
+		Disconnect:  Disconnect(sp.Disconnect),
 		Pod:         s.opts.Name,
-		Session:     claimed.session,
-		Claimed:     r.At.time(),
+		Session:     claimed.Session,
+		Claimed:     r.At.Time(),
 		log:         s.opts.Logger,
-		out:         claimed.output,
+		out:         claimed.Output,
 		scheduler:   s,
 	}
 }
 
 // failureOf inspects err, and returns nil for a success. The methods of err are user code, so the
 // caller must recover from panics.
-func failureOf(err error) *failure {
+func failureOf(err error) *pod.Failure {
 	if isNil(err) {
 		return nil
 	}
-	f := &failure{text: err.Error(), interrupted: errors.Is(err, ErrInterrupted)}
+	f := &pod.Failure{Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
 	if v, ok := errors.AsType[*retryHintError](err); ok {
-		f.permanent, f.snooze, f.after = v.permanent, v.snooze, v.after
+		f.Permanent, f.Snooze, f.After = v.permanent, v.snooze, v.after
 	}
 	return f
 }

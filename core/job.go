@@ -1,10 +1,12 @@
 package core
 
 import (
-	"bytes"
-	"encoding/json"
+	"iter"
 	"log/slog"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
 // A Job specifies what to run and when. It is plain data that can be stored, exported and compared.
@@ -131,71 +133,57 @@ type Job struct {
 	Labels map[string]string `json:"labels,omitempty"` // up to 32 labels, for filtering and multi-tenancy
 }
 
+// DefaultQueue is the queue used when [Job.Queue] or [Options.Queues] is empty.
+const DefaultQueue = jobdef.DefaultQueue // "default"
+
+// AllPods is the value of [Job.EveryPod] that selects pods regardless of their labels.
+const AllPods = jobdef.AllPods // "all"
+
+// Validate checks the job's definition. It returns one [*FieldError] for each problem, combined
+// with [errors.Join]. [Scheduler.Put], [Scheduler.Create] and [Scheduler.Edit] validate jobs
+// automatically.
+func (j Job) Validate() error { return j.internal().Validate() }
+
+// IsTask reports whether the job was created by [Scheduler.Enqueue] or [Scheduler.RunWith].
+func (j *Job) IsTask() bool { return (&jobdef.Job{ID: j.ID, Labels: j.Labels}).IsTask() }
+
+// FireTimes returns an iterator over the job's scheduled fire times after t, in order. It respects
+// the NotBefore and NotAfter fields. It ignores the MaxRuns and Jitter fields, and whether the job
+// is paused. Each "H" in a cron expression stands for a value derived from a hash of the job's ID.
+// A job with an invalid schedule has no fire times.
+//
+// The sequence can continue until the year 9999, so the caller should end the loop early.
+func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] { return j.internal().FireTimes(t) }
+
+// Due returns the earliest time at which the job may run for the given fire time. The result is the
+// fire time plus a deterministic delay of at most [Job.Jitter].
+func (j Job) Due(fire time.Time) time.Time {
+	return jobdef.NewSpec(*j.internal(), 0).DueAt(clock.FromTime(fire)).Time()
+}
+
+// MisfireAfter returns how late the run for the given fire time can be before it counts as a
+// misfire. If the job sets [Misfire.After], the result is that value. Otherwise, the result depends
+// on the interval between the job's fire times.
+func (j *Job) MisfireAfter(fire time.Time) time.Duration {
+	return jobdef.NewSpec(*j.internal(), 0).MisfireThreshold(clock.FromTime(fire)).Duration()
+}
+
 // LogValue implements [slog.LogValuer]. The logged value contains the job's ID, handler name and
 // payload size. It omits the payload's contents.
 func (j Job) LogValue() slog.Value {
-	return slog.GroupValue(slog.String("id", j.ID), slog.String("handler", j.handler()), slog.Any("payload", j.Payload))
-}
-
-func (j *Job) handler() string {
-	if j.Handler == "" {
-		return j.ID
-	}
-	return j.Handler
-}
-
-func (j *Job) queue() string {
-	if j.Queue == "" {
-		return DefaultQueue
-	}
-	return j.Queue
-}
-
-// DefaultQueue is the queue used when [Job.Queue] or [Options.Queues] is empty.
-const DefaultQueue = "default"
-
-// plainJob is Job without its methods.
-type plainJob Job
-
-// jobJSON is the JSON representation of a Job, with durations as strings such as "1m30s". The outer
-// fields shadow the embedded fields.
-type jobJSON struct {
-	plainJob
-	Timeout   durationText `json:"timeout,omitempty"`
-	Jitter    durationText `json:"jitter,omitempty"`
-	Retention durationText `json:"retention,omitempty"`
-}
-
-func (v *jobJSON) job() Job {
-	j := Job(v.plainJob)
-	j.Timeout, j.Jitter, j.Retention = time.Duration(v.Timeout), time.Duration(v.Jitter), time.Duration(v.Retention)
-	return j
-}
-
-func (j *Job) toJSON() jobJSON {
-	plain := plainJob(*j)
-	plain.Schedule = plain.Schedule.forStore(j.ID)
-	return jobJSON{plainJob: plain, Timeout: durationText(j.Timeout), Jitter: durationText(j.Jitter), Retention: durationText(j.Retention)}
+	return slog.GroupValue(slog.String("id", j.ID), slog.String("handler", j.internal().HandlerName()), slog.Any("payload", j.Payload))
 }
 
 // MarshalJSON encodes the job in the job file format. It omits fields that have their default
 // value.
-func (j Job) MarshalJSON() ([]byte, error) { return json.Marshal(j.toJSON()) }
+func (j Job) MarshalJSON() ([]byte, error) { return j.internal().MarshalJSON() }
 
 // UnmarshalJSON decodes the format written by MarshalJSON. It does not validate the job.
 func (j *Job) UnmarshalJSON(b []byte) error {
-	var v jobJSON
-	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+	var decoded jobdef.Job
+	if err := decoded.UnmarshalJSON(b); err != nil {
+		return err
 	}
-	*j = v.job()
+	*j = publicJob(&decoded)
 	return nil
-}
-
-// equal reports whether two jobs have the same definition, including the revision and the excluded
-// dates.
-func (j *Job) equal(other *Job) bool {
-	a, errA := j.MarshalJSON()
-	b, errB := other.MarshalJSON()
-	return errA == nil && errB == nil && bytes.Equal(a, b) && j.Schedule.excluded == other.Schedule.excluded
 }

@@ -1,9 +1,9 @@
 package core
 
 import (
-	"encoding/json"
-	"fmt"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
 // Overlap is the policy that applies when a job is due but an earlier run of the job is still
@@ -75,23 +75,6 @@ const (
 	MisfireAll                     // run up to Limit misfires, oldest first
 )
 
-const maxMisfireLimit = 1000
-
-// runLimit returns how many of the most recent misfires may run.
-func (m *Misfire) runLimit() int {
-	switch m.Mode {
-	case MisfireSkip:
-		return 0
-	case MisfireAll:
-		if m.Limit == 0 {
-			return 100
-		}
-		return m.Limit
-	case MisfireOnce:
-	}
-	return 1
-}
-
 // Retry is the policy for retrying a run that failed or timed out. A retry keeps the run's trigger,
 // but gets the next attempt number and a new fencing token.
 //
@@ -105,145 +88,68 @@ type Retry struct {
 	Jitter float64       `json:"jitter,omitempty"` // fraction by which a delay may vary, 0 to 1; 0 means 0.1
 }
 
-// durationText is a duration that is encoded in JSON as a string such as "1m30s".
-type durationText time.Duration
-
-// MarshalText formats the duration with [time.Duration.String].
-func (d durationText) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
-
-// UnmarshalText parses the duration with [time.ParseDuration].
-func (d *durationText) UnmarshalText(b []byte) error {
-	v, err := time.ParseDuration(string(b))
-	if err != nil {
-		return &FieldError{Field: "duration", Problem: fmt.Sprintf("%q is not a valid duration", b), Remedy: `use a duration such as "30s", "1h30m" or "250ms"`}
-	}
-	*d = durationText(v)
-	return nil
-}
-
-type plainMisfire Misfire
-
-type misfireJSON struct {
-	plainMisfire
-	After durationText `json:"after,omitempty"`
-	Until durationText `json:"until,omitempty"`
-}
-
 // MarshalJSON encodes the policy with durations as strings such as "1m30s".
-func (m Misfire) MarshalJSON() ([]byte, error) {
-	return json.Marshal(misfireJSON{plainMisfire(m), durationText(m.After), durationText(m.Until)})
-}
+func (m Misfire) MarshalJSON() ([]byte, error) { return m.internal().MarshalJSON() }
 
 // UnmarshalJSON decodes the format written by MarshalJSON.
 func (m *Misfire) UnmarshalJSON(b []byte) error {
-	var v misfireJSON
-	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+	var decoded jobdef.Misfire
+	if err := decoded.UnmarshalJSON(b); err != nil {
+		return err
 	}
-	*m = Misfire(v.plainMisfire)
-	m.After, m.Until = time.Duration(v.After), time.Duration(v.Until)
+	*m = publicMisfire(decoded)
 	return nil
-}
-
-type plainRetry Retry
-
-type retryJSON struct {
-	plainRetry
-	Delay durationText `json:"delay,omitempty"`
-	Cap   durationText `json:"cap,omitempty"`
 }
 
 // MarshalJSON encodes the policy with durations as strings such as "1m30s".
-func (r Retry) MarshalJSON() ([]byte, error) {
-	return json.Marshal(retryJSON{plainRetry(r), durationText(r.Delay), durationText(r.Cap)})
-}
+func (r Retry) MarshalJSON() ([]byte, error) { return jobdef.Retry(r).MarshalJSON() }
 
 // UnmarshalJSON decodes the format written by MarshalJSON.
-func (r *Retry) UnmarshalJSON(b []byte) error {
-	var v retryJSON
-	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
-	}
-	*r = Retry(v.plainRetry)
-	r.Delay, r.Cap = time.Duration(v.Delay), time.Duration(v.Cap)
-	return nil
-}
-
-//nolint:gochecknoglobals // constant tables
-var (
-	overlapNames = []string{"skip", "allow", "queue", "replace"}
-	recoverNames = []string{"abandon", "rerun"}
-	claimNames   = []string{"auto", "ahead", "at"}
-	misfireNames = []string{"once", "skip", "all"}
-
-	disconnectNames = []string{"continue", "stop"}
-)
+func (r *Retry) UnmarshalJSON(b []byte) error { return (*jobdef.Retry)(r).UnmarshalJSON(b) }
 
 // String returns the policy's name as written in job files.
-func (o Overlap) String() string { return enumString("overlap", overlapNames, uint8(o)) }
+func (o Overlap) String() string { return jobdef.Overlap(o).String() }
 
 // MarshalText returns the policy's name.
-func (o Overlap) MarshalText() ([]byte, error) { return enumText("overlap", overlapNames, uint8(o)) }
+func (o Overlap) MarshalText() ([]byte, error) { return jobdef.Overlap(o).MarshalText() }
 
 // UnmarshalText parses a policy name.
-func (o *Overlap) UnmarshalText(b []byte) error {
-	v, err := enumValue("overlap", overlapNames, b)
-	*o = Overlap(v)
-	return err
-}
+func (o *Overlap) UnmarshalText(b []byte) error { return (*jobdef.Overlap)(o).UnmarshalText(b) }
 
 // String returns the policy's name as written in job files.
-func (r Recover) String() string { return enumString("recover", recoverNames, uint8(r)) }
+func (r Recover) String() string { return jobdef.Recover(r).String() }
 
 // MarshalText returns the policy's name.
-func (r Recover) MarshalText() ([]byte, error) { return enumText("recover", recoverNames, uint8(r)) }
+func (r Recover) MarshalText() ([]byte, error) { return jobdef.Recover(r).MarshalText() }
 
 // UnmarshalText parses a policy name.
-func (r *Recover) UnmarshalText(b []byte) error {
-	v, err := enumValue("recover", recoverNames, b)
-	*r = Recover(v)
-	return err
-}
+func (r *Recover) UnmarshalText(b []byte) error { return (*jobdef.Recover)(r).UnmarshalText(b) }
 
 // String returns the policy's name as written in job files.
-func (c Claim) String() string { return enumString("claim", claimNames, uint8(c)) }
+func (c Claim) String() string { return jobdef.Claim(c).String() }
 
 // MarshalText returns the policy's name.
-func (c Claim) MarshalText() ([]byte, error) { return enumText("claim", claimNames, uint8(c)) }
+func (c Claim) MarshalText() ([]byte, error) { return jobdef.Claim(c).MarshalText() }
 
 // UnmarshalText parses a policy name.
-func (c *Claim) UnmarshalText(b []byte) error {
-	v, err := enumValue("claim", claimNames, b)
-	*c = Claim(v)
-	return err
-}
+func (c *Claim) UnmarshalText(b []byte) error { return (*jobdef.Claim)(c).UnmarshalText(b) }
 
 // String returns the policy's name as written in job files.
-func (d Disconnect) String() string { return enumString("disconnect", disconnectNames, uint8(d)) }
+func (d Disconnect) String() string { return jobdef.Disconnect(d).String() }
 
 // MarshalText returns the policy's name.
-func (d Disconnect) MarshalText() ([]byte, error) {
-	return enumText("disconnect", disconnectNames, uint8(d))
-}
+func (d Disconnect) MarshalText() ([]byte, error) { return jobdef.Disconnect(d).MarshalText() }
 
 // UnmarshalText parses a policy name.
-func (d *Disconnect) UnmarshalText(b []byte) error {
-	v, err := enumValue("disconnect", disconnectNames, b)
-	*d = Disconnect(v)
-	return err
-}
+func (d *Disconnect) UnmarshalText(b []byte) error { return (*jobdef.Disconnect)(d).UnmarshalText(b) }
 
 // String returns the policy's name as written in job files.
-func (m MisfireMode) String() string { return enumString("misfire.mode", misfireNames, uint8(m)) }
+func (m MisfireMode) String() string { return jobdef.MisfireMode(m).String() }
 
 // MarshalText returns the policy's name.
-func (m MisfireMode) MarshalText() ([]byte, error) {
-	return enumText("misfire.mode", misfireNames, uint8(m))
-}
+func (m MisfireMode) MarshalText() ([]byte, error) { return jobdef.MisfireMode(m).MarshalText() }
 
 // UnmarshalText parses a policy name.
 func (m *MisfireMode) UnmarshalText(b []byte) error {
-	v, err := enumValue("misfire.mode", misfireNames, b)
-	*m = MisfireMode(v)
-	return err
+	return (*jobdef.MisfireMode)(m).UnmarshalText(b)
 }

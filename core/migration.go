@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/migrate"
 )
 
 // Values of [Migration.Role].
@@ -32,7 +35,7 @@ type Migration struct {
 // Migration returns the store's migration status. It returns nil for a store in normal operation,
 // which includes a store that has received all of its jobs.
 func (s *Scheduler) Migration(ctx context.Context) (*Migration, error) {
-	mv, err := s.calls.currentMove(ctx)
+	mv, err := s.client.CurrentMove(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the migration status: %w", err)
 	}
@@ -40,12 +43,12 @@ func (s *Scheduler) Migration(ctx context.Context) (*Migration, error) {
 }
 
 // migrationOf returns the public form of a move, or nil for a store in normal operation.
-func migrationOf(m *move) *Migration {
-	if m.hasAllJobs() {
+func migrationOf(m *meta.Move) *Migration {
+	if m.HasAllJobs() {
 		return nil
 	}
 	return &Migration{
-		Role: m.Role, Peer: m.Peer, Started: m.ID.time(), Updated: m.Updated.time(), Finished: m.Finished.time(), Reverses: m.Reverses,
+		Role: m.Role, Peer: m.Peer, Started: m.ID.Time(), Updated: m.Updated.Time(), Finished: m.Finished.Time(), Reverses: m.Reverses,
 		Moved: m.Moved, Total: m.Total, Waiting: slices.Clone(m.Waiting),
 	}
 }
@@ -99,7 +102,15 @@ type MigrationPlan struct {
 // If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived stay in
 // the store of s. Reversing that migration needs no free space in the full store.
 func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
-	return runMigration(ctx, migrationHost{s}, migrationHost{target}, o)
+	opts := migrate.Options{SourceName: o.SourceName, TargetName: o.TargetName, AllowUnserved: o.AllowUnserved}
+	if o.Confirm != nil {
+		opts.Confirm = func(plan *migrate.Plan) error { return o.Confirm((*MigrationPlan)(plan)) }
+	}
+	if o.Progress != nil {
+		opts.Progress = func(mv *meta.Move) { o.Progress(migrationOf(mv)) }
+	}
+	plan, err := migrate.Run(ctx, migrationHost{s}, migrationHost{target}, opts)
+	return (*MigrationPlan)(plan), err
 }
 
 // AbandonMigration makes the store work on its own. Use it if the other store of a migration is
@@ -114,5 +125,5 @@ func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateO
 // AbandonMigration returns the number of jobs that it took back. It returns [ErrNotFound] if the
 // store is in normal operation. It can be repeated after an interruption.
 func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) {
-	return abandonMove(ctx, migrationHost{s})
+	return migrate.Abandon(ctx, migrationHost{s})
 }

@@ -3,12 +3,16 @@ package core
 import (
 	"context"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/migrate"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // A migrationHost gives a migration, a backup or a restore access to a Scheduler's store.
 type migrationHost struct{ s *Scheduler }
 
-func (h migrationHost) Client() *storeCalls { return h.s.calls }
+func (h migrationHost) Client() *storeio.Client { return h.s.client }
 
 func (migrationHost) Authorize(ctx context.Context) error { return requireAdmin(ctx) }
 
@@ -17,7 +21,10 @@ func (h migrationHost) Connect(ctx context.Context) (epoch string, err error) {
 	return env.Epoch, err
 }
 
-func (h migrationHost) Space(ctx context.Context) (Space, error) { return h.s.Space(ctx) }
+func (h migrationHost) Space(ctx context.Context) (migrate.Space, error) {
+	space, err := h.s.Space(ctx)
+	return migrate.Space(space), err
+}
 
 func (h migrationHost) Audit(ctx context.Context, did, detail string) error {
 	return h.s.auditOther(ctx, AuditBackend, "", did, detail)
@@ -33,6 +40,6 @@ func (h migrationHost) RefreshCalendar(ctx context.Context, rec *Record) error {
 }
 
 func (migrationHost) ValidToken(rec *Record, now time.Time) bool {
-	token, err := decodeShared[storedToken](rec, nil)
+	token, err := records.DecodeShared[storedToken](rec, nil)
 	return err == nil && token.Valid(now)
 }

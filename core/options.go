@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
 // Options configures a [Scheduler]. The zero value of each field selects its default.
@@ -40,9 +43,6 @@ type Options struct {
 	Now        func() time.Time // the pod's wall clock, for testing clock skew; default: time.Now
 }
 
-// maxSessionTTL is the largest allowed [Options.SessionTTL].
-const maxSessionTTL = 10 * time.Minute
-
 // withDefaults fills in the defaults and validates the result.
 func (o Options) withDefaults() (Options, error) {
 	if o.Name == "" {
@@ -67,15 +67,15 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil && o.OnEvent == nil {
 		o.Logger = slog.Default()
 	}
-	var c validator
-	if len(o.Name) > maxID || strings.ContainsFunc(o.Name, func(r rune) bool { return r < ' ' }) {
-		c.field("name", "the name is too long or has control characters", fmt.Sprintf("use at most %d printable bytes", maxID))
+	var c validate.Errors
+	if len(o.Name) > validate.MaxID || strings.ContainsFunc(o.Name, func(r rune) bool { return r < ' ' }) {
+		c.Field("name", "the name is too long or has control characters", fmt.Sprintf("use at most %d printable bytes", validate.MaxID))
 	}
-	c.within("concurrency", o.Concurrency, 1, 100_000)
-	c.between("session_ttl", o.SessionTTL, time.Second, maxSessionTTL)
+	c.Within("concurrency", o.Concurrency, 1, 100_000)
+	c.Between("session_ttl", o.SessionTTL, time.Second, step.MaxSessionTTL)
 	for _, q := range o.Queues {
-		c.name("queues", q, maxName)
+		c.Name("queues", q, validate.MaxName)
 	}
-	c.labels("labels", o.Labels)
+	c.Labels("labels", o.Labels)
 	return o, errors.Join(c...)
 }

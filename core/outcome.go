@@ -2,9 +2,11 @@ package core
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
+	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // An Outcome records how a run ended or why a fire time was skipped. Consecutive fire times that
@@ -54,26 +56,14 @@ const (
 	SkippedOverlap             // an earlier run was still active, or a cycle of chained jobs was stopped
 )
 
-//nolint:gochecknoglobals // constant table
-var outcomeNames = []string{"", "succeeded", "failed", "timed-out", "cancelled", "lost", "skipped-misfire", "skipped-overlap"}
-
 // String returns the kind's name.
-func (k OutcomeKind) String() string { return enumString("outcome", outcomeNames, uint8(k)) }
-
-// isFailure reports whether the run failed, timed out or was lost.
-func (k OutcomeKind) isFailure() bool { return k == Failed || k == TimedOut || k == Lost }
+func (k OutcomeKind) String() string { return step.OutcomeKind(k).String() }
 
 // MarshalText returns the kind's name.
-func (k OutcomeKind) MarshalText() ([]byte, error) {
-	return enumText("outcome", outcomeNames, uint8(k))
-}
+func (k OutcomeKind) MarshalText() ([]byte, error) { return step.OutcomeKind(k).MarshalText() }
 
 // UnmarshalText parses the name of an outcome kind.
-func (k *OutcomeKind) UnmarshalText(b []byte) error {
-	v, err := enumValue("outcome", outcomeNames[1:], b)
-	*k = OutcomeKind(v + 1)
-	return err
-}
+func (k *OutcomeKind) UnmarshalText(b []byte) error { return (*step.OutcomeKind)(k).UnmarshalText(b) }
 
 // Counts records how many of a job's fire times are pending and how many ended with each kind of
 // outcome. Counting starts when the job is created. The Fires field is the total, and always equals
@@ -112,14 +102,6 @@ type Attempt struct {
 	Error   string      `json:"error,omitempty"`  // start of the error message, or the reason why the attempt was declared lost
 	Output  string      `json:"output,omitempty"` // end of the handler's output: 1 KiB for the latest attempt, 256 bytes for older attempts
 	Retry   time.Time   `json:"retry,omitzero"`   // earliest start of the next attempt
-}
-
-// cause returns the error that led to the retry.
-func (a *Attempt) cause() error {
-	if a.Error == "" {
-		return errors.New(a.Kind.String())
-	}
-	return errors.New(a.Error)
 }
 
 // Attempts is a run's retry history: the attempts that came before the final attempt. Call
@@ -169,4 +151,11 @@ func (a *Attempts) UnmarshalJSON(b []byte) error {
 	}
 	*a = attemptList(list)
 	return nil
+}
+
+// OnRequest reports whether the outcome describes fire times that a user skipped with
+// [Scheduler.Skip]. It normally checks the outcome's Reason field, but job listings omit that
+// field. OnRequest therefore also returns true for any fire time that was skipped in advance.
+func (o *Outcome) OnRequest() bool {
+	return o.Kind == SkippedMisfire && (strings.HasPrefix(o.Reason, step.SkipReasonPrefix) || o.Ended.Before(o.Fire) || o.Ended.Before(o.Through))
 }

@@ -2,69 +2,90 @@ package core
 
 import (
 	"context"
-	"io"
-	"time"
+	"strings"
+	"sync"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/migrate"
+	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A podHost connects a pod to the program that runs it. Any of the pod's goroutines may call its methods.
-type podHost interface {
-	// Emit delivers an event. It must not block.
-	Emit(event Event)
-
-	// Wants reports whether events of a kind have a listener, so that the pod need not build frequent
-	// events that would be discarded.
-	Wants(kind EventKind) bool
-
-	// Request changes a job through the same code path as a client. The reply is valid even if there
-	// is an error.
-	Request(ctx context.Context, request jobRequest) (jobReply, error)
-
-	// Describe adds the host's part to a heartbeat.
-	Describe(info *podInfo)
-
-	// Changed receives the key of each change notification. It must not block.
-	Changed(key string)
-
-	// MoveFinished releases the jobs that still wait for a finished move. The pod calls it at every
-	// poll, so a failure needs no report.
-	MoveFinished(ctx context.Context, id micros)
-
-	// Duties returns the host's background work, which the pod runs until it has drained.
-	Duties() []duty
+// A pod.Host connects a Scheduler to its pod during [Scheduler.Run].
+type podHost struct {
+	s          *Scheduler
+	pod        *pod.Pod
+	stripes    int
+	notifier   *notifier
+	census     censusInbox
+	auditAdded chan struct{}
 }
 
-// A jobRequest applies one event to a job that the pod need not hold.
-type jobRequest struct {
-	verb   string // describes the request in error messages
-	job    string
-	server string // the store server that must apply the request; empty means any
-	event  event
+func newPodHost(s *Scheduler, stripes int) *podHost {
+	h := &podHost{
+		s:          s,
+		stripes:    stripes,
+		notifier:   newNotifier(&s.opts),
+		census:     censusInbox{wake: make(chan struct{}, 1)},
+		auditAdded: make(chan struct{}, 1),
+	}
+	handlers := make(map[string]pod.Handler, len(s.handlers))
+	for name, handler := range s.handlers {
+		handlers[name] = s.adaptHandler(handler)
+	}
+	h.pod = pod.New(s.opts.internal(), s.client, stripes, handlers, h)
+	return h
 }
 
-// A jobReply describes the job as the last attempt of a request found it and left it.
-type jobReply struct {
-	spec          *spec // nil if the job does not exist or was not read
-	before, after state
+// run runs the pod. The notifier outlives the pod, so that it delivers the last events.
+func (h *podHost) run(ctx context.Context) error {
+	h.s.pod.Store(h.pod)
+	defer h.s.pod.Store(nil)
+
+	stopNotifier := make(chan struct{})
+	var notifying sync.WaitGroup
+	notifying.Go(func() { h.notifier.loop(stopNotifier) })
+	defer notifying.Wait()
+	defer close(stopNotifier)
+
+	// The duties of job sets end with ctx, because a draining pod must not apply its declarations.
+	declarations := duty.NewRunner(ctx, h.pod.DutyStatus)
+	defer declarations.Stop()
+	h.s.sets.maintain(declarations)
+
+	return h.pod.Run(ctx)
 }
 
-// A podHandler performs one attempt of a run, and returns nil if it succeeded. It must not panic.
-type podHandler func(context.Context, claimedRun) *failure
-
-// A claimedRun is the input of a handler. The handler must not modify it.
-type claimedRun struct {
-	spec        *spec
-	run         *run
-	session     string
-	lastSuccess micros
-	checkpoint  *checkpoint
-	output      io.Writer
+// Duties returns the background work of the features in this package.
+func (h *podHost) Duties() []duty.Duty {
+	return []duty.Duty{h.censusDuty(), h.auditDuty(), h.spaceDuty(), h.sessionlessExpiryDuty()}
 }
 
-// A failure holds what the engine needs from a handler's error.
-type failure struct {
-	text        string
-	permanent   bool
-	interrupted bool
-	snooze      bool
-	after       time.Duration
+func (h *podHost) Emit(event pod.Event) { h.notifier.emit(publicEvent(&event)) }
+
+func (h *podHost) Wants(kind pod.EventKind) bool { return h.notifier.wants(EventKind(kind)) }
+
+func (h *podHost) Request(ctx context.Context, r pod.Request) (pod.Reply, error) {
+	x := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
+	err := h.s.request(ctx, x)
+	return pod.Reply{Spec: x.spec, Before: x.st, After: x.next}, err
+}
+
+func (h *podHost) Describe(info *fleet.Info) {
+	info.ArchivesAudit = h.s.archiveAudit != nil
+	info.Sets = h.s.sets.hashes()
+}
+
+func (h *podHost) Changed(key string) {
+	if strings.HasPrefix(key, keyspace.AuditPrefix) {
+		clock.Signal(h.auditAdded)
+	}
+	h.census.note(key)
+}
+
+func (h *podHost) MoveFinished(ctx context.Context, id clock.Micros) {
+	_ = migrate.ReleaseWaiting(ctx, migrationHost{h.s}, id) // the next poll tries again
 }

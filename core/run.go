@@ -4,6 +4,8 @@ import (
 	"io"
 	"log/slog"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // A Trigger identifies one fire time of a job. Each trigger is claimed only once. [Trigger.String]
@@ -14,7 +16,7 @@ type Trigger struct {
 }
 
 // String returns the trigger in the format "job@2026-01-02T03:04:05Z".
-func (t Trigger) String() string { return t.Job + "@" + t.Fire.UTC().Format(time.RFC3339Nano) }
+func (t Trigger) String() string { return step.Trigger(t).String() }
 
 // A Run describes a claimed trigger to its handler. It is a plain value, so a test can construct a
 // Run and call the handler directly.
@@ -102,18 +104,11 @@ const (
 	CauseBackfill              // requested with Backfill
 )
 
-//nolint:gochecknoglobals // constant table
-var causeNames = []string{"schedule", "misfire", "manual", "backfill"}
-
 // String returns the cause's name.
-func (c Cause) String() string { return enumString("cause", causeNames, uint8(c)) }
+func (c Cause) String() string { return step.Cause(c).String() }
 
 // MarshalText returns the cause's name.
-func (c Cause) MarshalText() ([]byte, error) { return enumText("cause", causeNames, uint8(c)) }
+func (c Cause) MarshalText() ([]byte, error) { return step.Cause(c).MarshalText() }
 
 // UnmarshalText parses the name of a cause.
-func (c *Cause) UnmarshalText(b []byte) error {
-	v, err := enumValue("cause", causeNames, b)
-	*c = Cause(v)
-	return err
-}
+func (c *Cause) UnmarshalText(b []byte) error { return (*step.Cause)(c).UnmarshalText(b) }

@@ -1,14 +1,10 @@
 package core
 
 import (
-	"cmp"
-	"fmt"
 	"iter"
 	"time"
-	"unique"
 
-	"github.com/belfry-io/belfry/internal/cron"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/core/internal/schedule"
 )
 
 // A Schedule determines the fire times of a job. Create one with [Every], [Cron], [At], [Manual] or
@@ -21,41 +17,7 @@ import (
 // Every, Cron and At do not return errors, so that a [Job] can be written as a single literal.
 // Given an invalid argument, they return a Schedule that never fires. [Schedule.Err] and
 // [Scheduler.Put] report the error.
-type Schedule struct {
-	kind           scheduleKind
-	unresolvedHash bool  // the cron expression has an H that For has not resolved
-	every          int64 // interval of Every, in milliseconds
-	at             int64 // Unix time in milliseconds: the fire time of At, or the anchor of Every
-	expr           string
-	zone           string
-	cron           unique.Handle[cron.Spec] // compiled expr and zone, interned so that equal schedules have equal handles
-
-	excluded excludedDates // dates without fire times; see Job.DaysOff
-
-	problem, remedy string // reported by Err; an empty problem means no error
-	legacy          bool   // an earlier version accepted the schedule despite the problem; see Kept
-}
-
-type scheduleKind uint8
-
-const (
-	scheduleNone scheduleKind = iota
-	scheduleEvery
-	scheduleCron
-	scheduleAt
-	scheduleUnsupported // a stored schedule that this process cannot evaluate; expr holds its text (see salvageSpec)
-)
-
-// scheduleSyntaxHint is the remedy for a schedule that is missing or cannot be parsed.
-const scheduleSyntaxHint = `write "every 5m", "cron 0 9 * * MON-FRI Asia/Seoul", "at 2026-01-02T03:04:05Z" or "manual"`
-
-const (
-	minEvery = 10 * time.Millisecond
-
-	// maxFire is the last second that RFC 3339 can represent.
-	maxFire   = 253402300799 // 9999-12-31T23:59:59Z
-	maxFireMs = maxFire*1000 + 999
-)
+type Schedule struct{ inner schedule.Schedule }
 
 // Every returns a schedule that fires at intervals of d, counted from 1970-01-01T00:00:00Z. For
 // example, Every(5*time.Minute) fires at :00, :05, :10 and so on, regardless of when the job was
@@ -64,56 +26,7 @@ const (
 //
 // The schedule measures elapsed time and ignores time zones. Use [Cron] for a local time such as
 // "daily at 09:00".
-func Every(d time.Duration) Schedule {
-	s := Schedule{kind: scheduleEvery, every: d.Milliseconds()}
-	switch {
-	case d < minEvery:
-		return s.withError(fmt.Sprintf("interval %v is too short", d), "use 10ms or more")
-	case d%time.Millisecond != 0:
-		return s.withError(fmt.Sprintf("every %v is not a whole number of milliseconds", d),
-			fmt.Sprintf("use %v", d.Round(time.Millisecond)))
-	}
-	return s
-}
-
-// From returns a copy of s whose first fire time is t. If the schedule's interval is d, the copy
-// fires at t, t+d, t+2d and so on.
-//
-// From is valid only for a schedule created by [Every]. The time t must be in the years 1970 to
-// 9999. From rounds t up to a whole millisecond.
-func (s Schedule) From(t time.Time) Schedule {
-	if s.kind != scheduleEvery {
-		return s.withError(`from: only an "every" schedule can have an anchor`, "remove it, or use not_before to delay the job")
-	}
-	return s.withInstant("from", t)
-}
-
-// At returns a one-off schedule that fires at t. The time t must be in the years 1970 to 9999, and
-// is rounded up to a whole millisecond.
-func At(t time.Time) Schedule {
-	return Schedule{kind: scheduleAt}.withInstant("at", t)
-}
-
-// Manual returns a schedule without fire times. A job with this schedule runs only on request, for
-// example through [Scheduler.RunNow].
-//
-// A manual schedule is stored as a one-off schedule for the end of the year 9999, because every
-// version of belfry can read that format.
-func Manual() Schedule { return Schedule{kind: scheduleAt, at: maxFireMs} }
-
-// withInstant sets s.at to t, rounded up to a whole millisecond. word is the keyword to use in the
-// error message.
-func (s Schedule) withInstant(word string, t time.Time) Schedule {
-	whole := t.Truncate(time.Millisecond)
-	if whole.Before(t) {
-		whole = whole.Add(time.Millisecond)
-	}
-	s.at = whole.UnixMilli()
-	if t.Unix() < 0 || whole.Unix() > maxFire {
-		return s.withError(fmt.Sprintf("%s: year %d is out of range", word, t.Year()), "use a year from 1970 to 9999")
-	}
-	return s
-}
+func Every(d time.Duration) Schedule { return Schedule{schedule.Every(d)} }
 
 // Cron returns a schedule that follows a cron expression.
 //
@@ -141,114 +54,60 @@ func (s Schedule) withInstant(word string, t time.Time) Schedule {
 // whenever the local clock matches the expression.
 //
 // See docs/guides/schedules.md for details.
-func Cron(expr, zone string) Schedule {
-	s := Schedule{kind: scheduleCron, expr: timetext.Clip(expr), zone: timetext.Clip(zone)}
-	expr, own := timetext.CutZone(expr)
-	if own != "" && zone != "" && own != zone {
-		return s.withError(fmt.Sprintf("cron zone %s conflicts with the zone %s in the expression", timetext.Clip(zone), timetext.Clip(own)), "specify only one zone")
-	}
-	zone = cmp.Or(zone, own)
-	if bad := cron.Check(expr); bad != nil {
-		return s.withError(bad.Problem, bad.Remedy)
-	}
-	s.expr = cron.Canonical(expr)
-	loc, unknown := timetext.Known(zone)
-	spec, spread, bad := cron.Compile(s.expr, cmp.Or(loc, time.UTC), hashOf(""))
-	if bad != nil {
-		bad = cron.InOtherWords(expr, bad)
-		return s.withError(bad.Problem, bad.Remedy)
-	}
-	if unknown != nil {
-		return s.withError("cron "+unknown.Problem, unknown.Remedy)
-	}
-	s.zone, s.unresolvedHash, s.cron = zone, spread, unique.Make(spec)
-	if bad := cron.StrayMark(expr); bad != nil {
-		s.expr = cron.WithoutStrayMarks(s.expr)
-		s = s.withLegacyError(bad.Problem, bad.Remedy)
-	}
-	if bad := timetext.OfMachine(zone); bad != nil {
-		s = s.withLegacyError("cron "+bad.Problem, bad.Remedy)
-	}
-	return s
+func Cron(expr, zone string) Schedule { return Schedule{schedule.Cron(expr, zone)} }
+
+// At returns a one-off schedule that fires at t. The time t must be in the years 1970 to 9999, and
+// is rounded up to a whole millisecond.
+func At(t time.Time) Schedule { return Schedule{schedule.At(t)} }
+
+// Manual returns a schedule without fire times. A job with this schedule runs only on request, for
+// example through [Scheduler.RunNow].
+//
+// A manual schedule is stored as a one-off schedule for the end of the year 9999, because every
+// version of belfry can read that format.
+func Manual() Schedule { return Schedule{schedule.Manual()} }
+
+// ParseSchedule parses a schedule in one of these formats:
+//
+//	every 5s
+//	every 1h from 2026-01-02T03:04:05Z
+//	cron 0 9 * * MON-FRI Asia/Seoul
+//	at 2026-01-02T03:04:05Z
+//	at 2026-12-24 18:00 Europe/Paris
+//	manual
+//
+// A cron expression or a local time must be followed by a time zone. A cron expression may contain
+// the hash placeholder H (see [Schedule.For]). If the text is invalid, the error is a
+// [*FieldError].
+func ParseSchedule(text string) (Schedule, error) {
+	s, err := schedule.Parse(text)
+	return Schedule{s}, err
 }
 
-// withError records a problem unless s already has one.
-func (s Schedule) withError(problem, remedy string) Schedule {
-	if s.problem == "" {
-		s.problem, s.remedy = problem, remedy
-	}
-	return s
-}
+// From returns a copy of s whose first fire time is t. If the schedule's interval is d, the copy
+// fires at t, t+d, t+2d and so on.
+//
+// From is valid only for a schedule created by [Every]. The time t must be in the years 1970 to
+// 9999. From rounds t up to a whole millisecond.
+func (s Schedule) From(t time.Time) Schedule { return Schedule{s.inner.From(t)} }
 
-// withLegacyError is like withError for a problem that an earlier version accepted. See
-// [Schedule.Kept].
-func (s Schedule) withLegacyError(problem, remedy string) Schedule {
-	s.legacy = s.legacy || s.problem == ""
-	return s.withError(problem, remedy)
-}
+// For returns a copy of s for the job with the given ID. In a cron expression, it replaces each
+// hash placeholder H with a value derived from the ID. Every pod and every version of belfry
+// derives the same value. A schedule without H is returned unchanged.
+func (s Schedule) For(id string) Schedule { return Schedule{s.inner.For(id)} }
 
 // Kept returns a copy of s that is exempt from validation rules added by newer versions of belfry.
 // The copy is valid if an earlier version accepted s. Call Kept on stored schedules, so that
 // existing jobs keep firing after an upgrade.
 //
 // [Scheduler.Put] grants the same exemption only to an existing job whose schedule is unchanged.
-func (s Schedule) Kept() Schedule {
-	if s.legacy {
-		s.problem, s.remedy, s.legacy = "", "", false
-	}
-	return s
-}
+func (s Schedule) Kept() Schedule { return Schedule{s.inner.Kept()} }
 
 // Err returns a [*FieldError] if the schedule is invalid, and nil otherwise.
 //
 // Err treats a cron expression as invalid while it contains the hash placeholder H, whose value
 // depends on the job's ID. To replace H with its value, call [Schedule.For] before Err.
-func (s Schedule) Err() error {
-	if s.problem == "" && s.unresolvedHash {
-		return &FieldError{
-			Field: "schedule", Problem: fmt.Sprintf("the hash placeholder \"H\" in cron expression %q depends on the job's ID", s.expr),
-			Remedy: "call Schedule.For first to supply the ID",
-		}
-	}
-	return s.definitionErr()
-}
-
-// definitionErr is like Err, but accepts an unresolved H, which is valid in a job definition.
-func (s Schedule) definitionErr() error {
-	switch {
-	case s.kind == scheduleNone && s.problem == "":
-		return &FieldError{Field: "schedule", Problem: "the schedule is missing", Remedy: scheduleSyntaxHint}
-	case s.problem != "":
-		return &FieldError{Field: "schedule", Problem: s.problem, Remedy: s.remedy}
-	}
-	return nil
-}
-
-// For returns a copy of s for the job with the given ID. In a cron expression, it replaces each
-// hash placeholder H with a value derived from the ID. Every pod and every version of belfry
-// derives the same value. A schedule without H is returned unchanged.
-func (s Schedule) For(id string) Schedule {
-	if !s.unresolvedHash || s.problem != "" {
-		return s
-	}
-	return Cron(cron.Resolve(s.expr, hashOf(id)), s.zone).Kept().excluding(s.excluded)
-}
-
-// hashOf returns the function that derives the value of H at each position of an expression from a
-// job ID. Its results must never change.
-func hashOf(id string) cron.Hash {
-	return func(position uint64) uint64 { return mix(hashString(id) + position*0x9e3779b97f4a7c15) }
-}
-
-// forStore returns a form of the schedule that every released version can parse. Older versions
-// reject a wrapping hash range such as H(22-2), so an expression with such a range is resolved for
-// the job ID before it is stored.
-func (s Schedule) forStore(id string) Schedule {
-	if s.unresolvedHash && s.problem == "" && cron.OverEnd(s.expr) {
-		return s.For(id)
-	}
-	return s
-}
+func (s Schedule) Err() error { return s.inner.Err() }
 
 // Next returns the first fire time after t, in UTC. For cron expressions, it searches at most 41
 // years ahead. Next does not allocate.
@@ -257,74 +116,55 @@ func (s Schedule) forStore(id string) Schedule {
 //   - The schedule is invalid.
 //   - The schedule has no more fire times.
 //   - The cron expression contains the hash placeholder H. Call [Schedule.For] first to replace H.
-func (s Schedule) Next(t time.Time) time.Time {
-	f := s.nextIgnoringExclusions(t)
-	if s.excluded.empty() {
-		return f
-	}
-	return s.skipExcluded(f)
-}
-
-// nextIgnoringExclusions is like Next, but also returns fire times on excluded dates.
-func (s Schedule) nextIgnoringExclusions(t time.Time) time.Time {
-	if s.problem != "" || s.unresolvedHash || t.Unix() > maxFire {
-		return time.Time{}
-	}
-	after := int64(-1) // no schedule fires before 1970
-	if t.Unix() >= 0 {
-		after = t.UnixMilli()
-	}
-	var next int64
-	ok := true
-	switch s.kind {
-	case scheduleEvery:
-		next = s.nextEvery(after)
-	case scheduleAt:
-		next, ok = s.at, s.at > after && s != Manual()
-	case scheduleCron:
-		spec := s.cron.Value()
-		next, ok = spec.Next(time.UnixMilli(after).Unix())
-		next *= 1000
-	case scheduleNone, scheduleUnsupported:
-		ok = false
-	}
-	if !ok || next > maxFireMs {
-		return time.Time{}
-	}
-	return time.UnixMilli(next).UTC()
-}
-
-// nextEvery returns the smallest at + k*every (k >= 0) that is greater than after. All values are
-// in milliseconds.
-func (s Schedule) nextEvery(after int64) int64 {
-	if after < s.at {
-		return s.at
-	}
-	return after + s.every - (after-s.at)%s.every
-}
+func (s Schedule) Next(t time.Time) time.Time { return s.inner.Next(t) }
 
 // After returns an iterator over the fire times after t, in order. For [Every] and [Cron]
 // schedules, the sequence continues until the year 9999, so the caller must break out of the loop.
-func (s Schedule) After(t time.Time) iter.Seq[time.Time] {
-	return func(yield func(time.Time) bool) {
-		for t := s.Next(t); !t.IsZero() && yield(t); {
-			t = s.Next(t)
-		}
-	}
-}
+func (s Schedule) After(t time.Time) iter.Seq[time.Time] { return s.inner.After(t) }
 
-// fast reports whether the schedule can fire more often than once a minute. Such jobs are claimed ahead of their fire
-// times by default, and keep a shorter history.
-func (s Schedule) fast() bool {
-	switch s.kind {
-	case scheduleEvery:
-		return s.problem == "" && s.every < time.Minute.Milliseconds()
-	case scheduleCron:
-		if s.problem == "" {
-			spec := s.cron.Value()
-			return spec.Fast()
-		}
-	case scheduleNone, scheduleAt, scheduleUnsupported:
-	}
-	return false
-}
+// Location returns the time zone in which the schedule is evaluated. It returns UTC for any
+// schedule other than a cron schedule.
+func (s Schedule) Location() *time.Location { return s.inner.Location() }
+
+// Words describes the schedule in plain English, for example:
+//
+//	every 5 minutes
+//	at 09:00, Monday to Friday, Europe/Paris
+//	at 18:00, on the last day of the month, UTC
+//	once, on Thu 24 Dec 2026 at 17:00, UTC
+//	manual runs only
+//
+// The description is for display and may change between versions. Use [Schedule.String] for a
+// format that can be stored. If a cron expression contains H and you want the times for a specific
+// job, call s.For(id).Words(). Words returns "" for an invalid schedule.
+func (s Schedule) Words() string { return s.inner.Words() }
+
+// Caution returns a warning if s is valid but ambiguous, and "" otherwise. Show the warning to the
+// user who defines the job.
+//
+// A cron expression is ambiguous if it contains both "?" and numeric weekdays. The "?" suggests
+// that the expression was written for Quartz or AWS, where Sunday is day 1. In belfry, Sunday is
+// day 0 or 7.
+func (s Schedule) Caution() string { return s.inner.Caution() }
+
+// String returns the schedule in the format accepted by [ParseSchedule]. It returns "" for the zero
+// Schedule. The text of an invalid schedule is suitable only for display.
+func (s Schedule) String() string { return s.inner.String() }
+
+// MarshalText returns the same text as [Schedule.String]. If the schedule is invalid, it returns
+// the error that [ParseSchedule] would return.
+func (s Schedule) MarshalText() ([]byte, error) { return s.inner.MarshalText() }
+
+// UnmarshalText parses text into s. If parsing fails, UnmarshalText returns an error and leaves s
+// unchanged.
+//
+// To keep stored jobs readable, UnmarshalText accepts any schedule that was valid in an earlier
+// version of belfry. If that schedule breaks the current rules, [Schedule.Err] reports the problem.
+func (s *Schedule) UnmarshalText(text []byte) error { return s.inner.UnmarshalText(text) }
+
+// MarshalBinary encodes the schedule for another process. Unlike [Schedule.MarshalText], it includes the
+// excluded dates, and it also encodes an invalid schedule.
+func (s Schedule) MarshalBinary() ([]byte, error) { return s.inner.MarshalBinary() }
+
+// UnmarshalBinary decodes the result of MarshalBinary.
+func (s *Schedule) UnmarshalBinary(b []byte) error { return s.inner.UnmarshalBinary(b) }

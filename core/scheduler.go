@@ -9,6 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // A Scheduler manages and runs the jobs in a [Store]. While [Scheduler.Run] is in progress, the
@@ -17,24 +23,24 @@ import (
 //
 // A Scheduler does not need to be closed. The code that opened the store must close the store.
 type Scheduler struct {
-	store          Store
-	opts           Options
-	clock          *clock
-	calls          *storeCalls
-	templates      *specCache   // definitions that RunWith has read
-	clocksPolledAt atomic.Int64 // monotonic time at which a client last polled the pods' clocks
-	sets           jobSets
-	tokens         tokenCache
-	lastAudit      atomic.Int64 // time of the latest audit entry
-	archiveAudit   func(context.Context, []AuditEntry) error
-	queues         taskQueues
-	fewJobs        atomic.Bool // the last survey could read all jobs
+	store        Store
+	opts         Options
+	clock        *clock.Clock
+	client       *storeio.Client
+	templates    *jobdef.Cache // definitions that RunWith has read
+	podClocks    fleet.ClockPoller
+	sets         jobSets
+	tokens       tokenCache
+	lastAudit    atomic.Int64 // time of the latest audit entry
+	archiveAudit func(context.Context, []AuditEntry) error
+	queues       taskQueues
+	fewJobs      atomic.Bool // the last survey could read all jobs
 
 	mu       sync.Mutex
 	handlers map[string]Handler
 	ran      bool
-	locks    map[string]bool     // claim IDs of the locks that this pod holds or is acquiring
-	pod      atomic.Pointer[pod] // set while Run is in progress
+	locks    map[string]bool         // claim IDs of the locks that this pod holds or is acquiring
+	pod      atomic.Pointer[pod.Pod] // set while Run is in progress
 }
 
 // New returns a Scheduler that uses store. If opts is nil, the defaults apply. New starts no
@@ -52,8 +58,8 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("new scheduler: %w", err)
 	}
-	clock := newClock(o.Now)
-	return &Scheduler{store: store, opts: o, clock: clock, calls: newStoreCalls(store, clock, o.Standby), templates: newSpecCache(), handlers: map[string]Handler{}}, nil
+	clock := clock.New(o.Now)
+	return &Scheduler{store: store, opts: o, clock: clock, client: storeio.NewClient(store, clock, o.Standby), templates: jobdef.NewCache(), handlers: map[string]Handler{}}, nil
 }
 
 // Handle registers h as the handler with the given name. It panics if name is empty or already
@@ -91,7 +97,7 @@ func (s *Scheduler) Handlers() []string {
 // returns "" if the pod has no session.
 func (s *Scheduler) Session() string {
 	if p := s.pod.Load(); p != nil {
-		return p.sessionID()
+		return p.SessionID()
 	}
 	return ""
 }
@@ -103,7 +109,7 @@ func (s *Scheduler) Session() string {
 // change of epoch therefore means that jobs may be missing from the store.
 func (s *Scheduler) Epoch() string {
 	if p := s.pod.Load(); p != nil {
-		return p.storeEpoch()
+		return p.StoreEpoch()
 	}
 	return ""
 }
@@ -143,13 +149,13 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	return newSchedulerHost(s, stripes).run(ctx)
+	return newPodHost(s, stripes).run(ctx)
 }
 
 // waitForStore waits until the store responds, and returns its number of stripes.
 func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 	for {
-		n, err := s.calls.stripeCount(ctx)
+		n, err := s.client.StripeCount(ctx)
 		switch {
 		case err == nil:
 			return n, nil
@@ -159,7 +165,7 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 			return 0, err
 		}
 		s.notify(Event{Kind: EventStore, Pod: s.opts.Name, Err: err})
-		sleep(ctx, time.Second)
+		clock.Sleep(ctx, time.Second)
 	}
 }
 

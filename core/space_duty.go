@@ -5,6 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 const (
@@ -13,19 +18,19 @@ const (
 )
 
 // spaceDuty warns while the store is close to full.
-func (h *schedulerHost) spaceDuty() duty {
-	return duty{On: everyPodRule, Interval: spacePoll, AtStart: true, Run: h.checkSpace}
+func (h *podHost) spaceDuty() duty.Duty {
+	return duty.Duty{On: duty.EveryPod, Interval: spacePoll, AtStart: true, Run: h.checkSpace}
 }
 
-func (h *schedulerHost) checkSpace(ctx context.Context) time.Duration {
+func (h *podHost) checkSpace(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, h.s.opts.SessionTTL)
 	defer cancel()
 	space, err := h.s.Space(ctx)
 	if err != nil || !space.Low { // other calls report an unreachable store
-		return afterInterval
+		return duty.AfterInterval
 	}
 	usage := fmt.Errorf("the store uses %d MiB of %d MiB", space.Used>>20, space.Limit>>20)
-	h.notifier.emit(Event{Kind: EventSpace, Time: h.s.clock.storeTime().time(), Err: usage})
+	h.notifier.emit(Event{Kind: EventSpace, Time: h.s.clock.StoreTime().Time(), Err: usage})
 	return spaceWarningInterval
 }
 
@@ -35,31 +40,31 @@ const sessionlessExpiryInterval = 15 * time.Second
 // sessionlessExpiryDuty removes expired tasks and deleted jobs while the pod has no session. A full
 // store can reject heartbeats but accept deletions, and the event loop processes no due records
 // without a session.
-func (h *schedulerHost) sessionlessExpiryDuty() duty {
+func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 	expire := func(ctx context.Context) time.Duration {
-		for _, queue := range slices.Concat(h.s.opts.Queues, []string{failedQueue}) {
+		for _, queue := range slices.Concat(h.s.opts.Queues, []string{keyspace.FailedQueue}) {
 			if h.removeExpired(ctx, queue) != nil {
 				break // the session manager reports an unreachable store
 			}
 		}
-		return afterInterval
+		return duty.AfterInterval
 	}
-	return duty{On: podsWithoutSession, Interval: sessionlessExpiryInterval, Run: expire}
+	return duty.Duty{On: duty.PodsWithoutSession, Interval: sessionlessExpiryInterval, Run: expire}
 }
 
 // removeExpired deletes the records in a queue of the due index whose retention has ended. It stops
 // when the pod has a session again.
-func (h *schedulerHost) removeExpired(ctx context.Context, queue string) error {
-	q := DueQuery{Queue: queue, To: h.s.clock.storeTime().time(), Limit: listPage}
-	for page, err := range h.s.calls.indexPages(ctx, q) {
-		if err != nil || h.pod.sessionID() != "" {
+func (h *podHost) removeExpired(ctx context.Context, queue string) error {
+	q := DueQuery{Queue: queue, To: h.s.clock.StoreTime().Time(), Limit: storeio.PageSize}
+	for page, err := range h.s.client.IndexPages(ctx, q) {
+		if err != nil || h.pod.SessionID() != "" {
 			return err
 		}
 		page = slices.DeleteFunc(page, func(rec Record) bool {
-			st, err := decodeState(rec.State)
-			return err != nil || !st.idle()
+			st, err := step.DecodeState(rec.State)
+			return err != nil || !st.Idle()
 		})
-		if err := h.s.removeExpired(ctx, keysOf(page)); err != nil {
+		if err := h.s.removeExpired(ctx, storeio.KeysOf(page)); err != nil {
 			return err
 		}
 	}
@@ -82,12 +87,12 @@ func (s *Scheduler) removeExpired(ctx context.Context, keys []string) error {
 	}
 	var ops []Op
 	for i := range recs {
-		st, sp := decodeRecord(&recs[i])
-		if sp == nil || sp.problem != nil {
+		st, sp := step.DecodeRecord(&recs[i])
+		if sp == nil || sp.Problem != nil {
 			continue
 		}
-		if _, ef := step(sp, st, nil, e); ef.Remove && len(ef.Ended) == 0 {
-			op := recordOp(recs[i], sp, &ef, noPod)
+		if _, ef := step.Apply(sp, st, nil, e); ef.Remove && len(ef.Ended) == 0 {
+			op := step.RecordOp(recs[i], sp, &ef, step.NoPod)
 			op.Server = server
 			ops = append(ops, op)
 		}

@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
 // JobStatus is a job's definition together with its runtime state.
@@ -99,9 +102,9 @@ type statusJSON struct {
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
 func (s JobStatus) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
-		jobJSON
+		jobdef.JobJSON
 		statusJSON
-	}{s.toJSON(), statusJSON{
+	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
 		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess,
 	}})
@@ -178,14 +181,16 @@ const (
 var runStateNames = []string{"queued", "waiting", "claimed", "started"}
 
 // String returns the state's name.
-func (r RunState) String() string { return enumString("state", runStateNames, uint8(r)) }
+func (r RunState) String() string { return format.EnumString("state", runStateNames, uint8(r)) }
 
 // MarshalText returns the state's name.
-func (r RunState) MarshalText() ([]byte, error) { return enumText("state", runStateNames, uint8(r)) }
+func (r RunState) MarshalText() ([]byte, error) {
+	return format.EnumText("state", runStateNames, uint8(r))
+}
 
 // UnmarshalText parses the name of a state.
 func (r *RunState) UnmarshalText(b []byte) error {
-	v, err := enumValue("state", runStateNames, b)
+	v, err := format.EnumValue("state", runStateNames, b)
 	*r = RunState(v)
 	return err
 }
@@ -258,7 +263,7 @@ func (p *Pod) Serves(queue, handler string) bool {
 // CanRun reports whether the pod can run the job. The pod must serve the job's queue and have the
 // job's handler. It must also have any labels that [Job.EveryPod] requires.
 func (p *Pod) CanRun(job *Job) bool {
-	return p.Serves(cmp.Or(job.Queue, DefaultQueue), cmp.Or(job.Handler, job.ID)) && job.matchesPod(p.Labels)
+	return p.Serves(cmp.Or(job.Queue, DefaultQueue), cmp.Or(job.Handler, job.ID)) && job.internal().MatchesPod(p.Labels)
 }
 
 // LockInfo describes a held lock.

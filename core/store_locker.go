@@ -1,9 +1,6 @@
 package core
 
-import (
-	"context"
-	"time"
-)
+import "context"
 
 // A Locker stores the sessions of the pods. A backend that has native leases can use them to
 // implement Locker. Other backends embed a [RecordLocker], which needs only the other methods of
@@ -43,23 +40,4 @@ type Locker interface {
 	// are many ended sessions, the result may omit the oldest ones, but not those that have only
 	// just ended.
 	Sessions(ctx context.Context) ([]Session, error)
-}
-
-// A Session is a lease that shows that a pod is alive.
-type Session struct {
-	ID    string // 1 to 64 letters and digits
-	Pod   string // the pod's name, for display
-	TTL   time.Duration
-	Info  []byte    // the pod's description of itself; opaque to a Locker; at most 16 KiB
-	Beat  uint64    // heartbeat number; increases with every renewal
-	Ended bool      // once true, never reset
-	Now   time.Time // the store's time when it responded; zero if the store has no clock
-
-	// The Heard field holds the local time at which this client learned of the session's latest
-	// heartbeat. The value includes a monotonic clock reading.
-	//
-	// Heard is zero if the Locker does not subscribe to heartbeat notifications, or if it
-	// subscribed after the latest heartbeat. Only [Locker.Sessions] sets Heard. If the store has no
-	// clock, pods use Heard to compare their clocks with each other.
-	Heard time.Time
 }

@@ -11,6 +11,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 const (
@@ -244,7 +247,7 @@ func (l *RecordLocker) pages(ctx context.Context) iter.Seq2[[]Record, error] {
 			return page, err
 		}
 	}
-	return listPages(ctx, list, ListQuery{Prefix: SessionPrefix, Limit: sessionPage})
+	return storeio.ListPages(ctx, list, ListQuery{Prefix: SessionPrefix, Limit: sessionPage})
 }
 
 // An endedSession is an ended session whose record can be deleted.
@@ -296,16 +299,6 @@ func (l *RecordLocker) observeTime(now time.Time) {
 		}
 	}
 }
-
-// SessionPrefix is the key prefix of the records in which a [RecordLocker] stores sessions. These
-// records have stripe 0, no queue and no due time.
-const SessionPrefix = "session/"
-
-// Limits of the Locker contract.
-const (
-	MaxSessionID = 64       // letters and digits
-	MaxInfo      = 16 << 10 // bytes
-)
 
 // ValidSession checks that the ID, TTL and Info of s are within the limits of the [Locker]
 // contract. If they are not, it returns an error that wraps [ErrInvalid].
@@ -413,3 +406,7 @@ func decodeSession(r Record) (Session, time.Time, error) {
 	}
 	return s, h.EndedAt, nil
 }
+
+// SessionPrefix is the key prefix of the records in which a [RecordLocker] stores sessions. These
+// records have stripe 0, no queue and no due time.
+const SessionPrefix = keyspace.SessionPrefix // "session/"

@@ -1,6 +1,11 @@
 package core
 
-import "time"
+import (
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+)
 
 // MaxSurvey is the largest number of jobs for which a [Survey] holds every job.
 const MaxSurvey = 10_000
@@ -102,9 +107,11 @@ type GroupCount struct {
 }
 
 // Add counts a job of the group.
-func (c *GroupCount) Add(j *Job) {
-	c.Jobs, c.Limit = c.Jobs+1, lowerLimit(j.groupLimit(), c.Limit)
-	if r := j.GroupRate; !r.IsZero() && (c.Rate.IsZero() || float64(r.Starts)*c.Rate.Per.Seconds() < float64(c.Rate.Starts)*r.Per.Seconds()) {
+func (c *GroupCount) Add(j *Job) { c.add(j.internal()) }
+
+func (c *GroupCount) add(j *jobdef.Job) {
+	c.Jobs, c.Limit = c.Jobs+1, semaphore.LowerLimit(j.ConcurrencyLimit(), c.Limit)
+	if r := Rate(j.GroupRate); !r.IsZero() && (c.Rate.IsZero() || float64(r.Starts)*c.Rate.Per.Seconds() < float64(c.Rate.Starts)*r.Per.Seconds()) {
 		c.Rate = r
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/records"
 )
 
 // maxSets is the number of sets that one Scheduler can declare. Each set takes space in the pod's
@@ -16,7 +19,7 @@ const maxSets = 64
 type jobSets struct {
 	mu     sync.Mutex
 	all    []*jobSet
-	duties *dutyRunner // nil until Run is called
+	duties *duty.Runner // nil until Run is called
 }
 
 // open returns the named set, and adds the set if it is new.
@@ -29,7 +32,7 @@ func (sets *jobSets) open(s *Scheduler, name string) (*jobSet, error) {
 	if len(sets.all) == maxSets {
 		return nil, &FieldError{Field: "name", Problem: fmt.Sprintf("the scheduler already declares %d sets", maxSets), Remedy: "combine the jobs into fewer sets"}
 	}
-	set := &jobSet{s: s, name: name, id: shortHash([]byte(name)), busy: make(chan struct{}, 1)}
+	set := &jobSet{s: s, name: name, id: records.ShortHash([]byte(name)), busy: make(chan struct{}, 1)}
 	sets.all = append(sets.all, set)
 	if sets.duties != nil {
 		sets.duties.Start(set.duty())
@@ -44,7 +47,7 @@ func (sets *jobSets) list() []*jobSet {
 	return sets.all
 }
 
-// hashes returns the value of podInfo.Sets.
+// hashes returns the value of fleet.Info.Sets.
 func (sets *jobSets) hashes() map[string]string {
 	var hashes map[string]string
 	for _, set := range sets.list() {
@@ -59,7 +62,7 @@ func (sets *jobSets) hashes() map[string]string {
 }
 
 // maintain starts a duty for each set, including the sets that are declared later.
-func (sets *jobSets) maintain(duties *dutyRunner) {
+func (sets *jobSets) maintain(duties *duty.Runner) {
 	sets.mu.Lock()
 	defer sets.mu.Unlock()
 	sets.duties = duties
@@ -77,14 +80,14 @@ const (
 
 // duty checks the set whenever a check is due or the pod adopts a new epoch. It makes no checks
 // while the pod has no session, because other pods cannot see the pod's declaration then.
-func (set *jobSet) duty() duty {
+func (set *jobSet) duty() duty.Duty {
 	known := "" // the epoch of the latest check
 	check := func(ctx context.Context) time.Duration {
 		if set.lock(ctx) != nil {
 			return syncEpochPoll
 		}
 		d, epoch := set.declared.Load(), set.s.Epoch()
-		due := epoch != known || set.s.clock.now().mono >= set.checkAt
+		due := epoch != known || set.s.clock.Now().Mono >= set.checkAt
 		if d == nil || !due {
 			set.unlock()
 			return syncEpochPoll
@@ -103,5 +106,5 @@ func (set *jobSet) duty() duty {
 		}
 		return syncEpochPoll
 	}
-	return duty{On: podsWithSession, Interval: syncSessionPoll, Run: check}
+	return duty.Duty{On: duty.PodsWithSession, Interval: syncSessionPoll, Run: check}
 }

@@ -1,14 +1,17 @@
 package core
 
 import (
-	"crypto/rand"
-	"encoding/base32"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
 // A Task is a request to call a handler once, now or at a given time. Pass it to
@@ -58,52 +61,32 @@ const (
 	namedTaskRetention = 24 * time.Hour
 )
 
-// taskMark ends the first part of a task's job ID. No other job ID contains it. All tasks with the
-// same first part are adjacent in the store, so a listing can skip them in one step.
-const taskMark = "~"
-
-// maxTaskID is the maximum length of a task's job ID. It leaves room for the suffix that RunWith
-// adds to the longest job ID.
-const maxTaskID = maxID + 32
-
 // TaskID returns the job ID of the task with the given [Task.Handler] and [Task.ID].
-func TaskID(handler, id string) string { return handler + taskMark + id }
-
-// IsTask reports whether the job was created by [Scheduler.Enqueue] or [Scheduler.RunWith].
-func (j *Job) IsTask() bool {
-	if strings.Contains(j.ID, taskMark) {
-		return true
-	}
-	of := j.Labels[LabelRunOf] // the IDs that version 0.2.0 generates have no taskMark
-	return of != "" && strings.HasPrefix(j.ID, of+runOfInfix)
-}
-
-// enqueued reports whether the job was created by [Scheduler.Enqueue].
-func (j *Job) enqueued() bool { return strings.Contains(j.ID, taskMark) && j.Labels[LabelRunOf] == "" }
+func TaskID(handler, id string) string { return handler + keyspace.TaskMark + id }
 
 // job returns the validated definition under which the task is stored.
-func (t *Task) job(now micros) (*Job, error) {
-	j := &Job{
-		ID: TaskID(t.Handler, t.ID), Handler: t.Handler, Payload: t.Payload, Schedule: taskSchedule(t.At),
-		Misfire: Misfire{After: maxDuration}, Recover: RecoverRerun, Retry: t.Retry, Retention: t.Retention,
+func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
+	j := &jobdef.Job{
+		ID: TaskID(t.Handler, t.ID), Handler: t.Handler, Payload: t.Payload.inner, Schedule: taskSchedule(t.At),
+		Misfire: jobdef.Misfire{After: validate.MaxDuration}, Recover: jobdef.RecoverRerun, Retry: jobdef.Retry(t.Retry), Retention: t.Retention,
 		Timeout: t.Timeout, Priority: t.Priority, Queue: t.Queue, Labels: t.Labels,
-		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: t.GroupRate,
+		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: jobdef.Rate(t.GroupRate),
 	}
 	retention := namedTaskRetention
 	if t.ID == "" {
-		j.ID, retention = TaskID(t.Handler, newTaskID(now)), taskRetention
+		j.ID, retention = TaskID(t.Handler, keyspace.NewTaskID(now)), taskRetention
 	}
 	if j.Retention == 0 {
 		j.Retention = retention
 	}
-	var c validator
+	var c validate.Errors
 	switch {
 	case t.AtMostOnce && t.Retry.Max > 0:
-		c.field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
+		c.Field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
 	case t.AtMostOnce:
-		j.Recover, j.Retry = RecoverAbandon, Retry{}
+		j.Recover, j.Retry = jobdef.RecoverAbandon, jobdef.Retry{}
 	case t.Retry.Max < -1:
-		c.field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, 0 for the default, or 1 to 1000")
+		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, 0 for the default, or 1 to 1000")
 		j.Retry.Max = 0
 	case t.Retry.Max == -1:
 		j.Retry.Max = 0
@@ -111,49 +94,37 @@ func (t *Task) job(now micros) (*Job, error) {
 		j.Retry.Max = taskRetries
 	}
 	if t.Handler == "" {
-		c.field("handler", "the name is empty", "name the handler that runs the task")
+		c.Field("handler", "the name is empty", "name the handler that runs the task")
 		return nil, errors.Join(c...)
 	}
-	if t.ID != "" && len(j.ID) > maxID {
-		c.field("id", fmt.Sprintf("the handler name and the ID have %d bytes together", len(j.ID)-len(taskMark)), fmt.Sprintf("use at most %d", maxID-len(taskMark)))
+	if t.ID != "" && len(j.ID) > validate.MaxID {
+		c.Field("id", fmt.Sprintf("the handler name and the ID have %d bytes together", len(j.ID)-len(keyspace.TaskMark)), fmt.Sprintf("use at most %d", validate.MaxID-len(keyspace.TaskMark)))
 		return nil, errors.Join(c...)
 	}
-	c.add(j.Validate())
+	c.Add(j.Validate())
 	return j, errors.Join(c...)
 }
 
 // taskSchedule returns the schedule of a task that must not start before at. The state transition
 // moves a past time to the present.
-func taskSchedule(at time.Time) Schedule {
+func taskSchedule(at time.Time) schedule.Schedule {
 	if at.Unix() < 1 {
 		at = time.Unix(1, 0)
 	}
-	return At(at)
-}
-
-//nolint:gochecknoglobals // constant encoding
-var taskIDEncoding = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
-
-// newTaskID returns a unique ID of 24 characters. Newer IDs sort first, so the first page of a
-// listing holds the newest tasks.
-func newTaskID(now micros) string {
-	var b [15]byte
-	binary.BigEndian.PutUint64(b[:], ^uint64(now)<<8) //nolint:gosec // 56 bits of time
-	_, _ = rand.Read(b[7:])                           // never fails
-	return taskIDEncoding.EncodeToString(b[:])
+	return schedule.At(at)
 }
 
 type plainTask Task
 
 type taskJSON struct {
 	plainTask
-	Timeout   durationText `json:"timeout,omitempty"`
-	Retention durationText `json:"retention,omitempty"`
+	Timeout   format.DurationText `json:"timeout,omitempty"`
+	Retention format.DurationText `json:"retention,omitempty"`
 }
 
 // MarshalJSON encodes the task with durations as strings such as "1m30s".
 func (t Task) MarshalJSON() ([]byte, error) {
-	return json.Marshal(taskJSON{plainTask(t), durationText(t.Timeout), durationText(t.Retention)})
+	return json.Marshal(taskJSON{plainTask(t), format.DurationText(t.Timeout), format.DurationText(t.Retention)})
 }
 
 // UnmarshalJSON decodes the format written by MarshalJSON. It does not validate the task.

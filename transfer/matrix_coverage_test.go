@@ -71,9 +71,9 @@ func parseSources(t *testing.T, pattern string) []*ast.File {
 func recordKeys(t *testing.T) []string {
 	t.Helper()
 	isKey := regexp.MustCompile(`^key$|(Key|Prefix)$`)
-	others := []string{"base64Key", "TokenPrefix", "skipReasonPrefix"}
+	others := []string{"base64Key", "TokenPrefix", "SkipReasonPrefix"}
 	var keys []string
-	for _, pkg := range []string{"core", "notify", "archive"} {
+	for _, pkg := range []string{"core", "core/internal/*", "notify", "archive"} {
 		for _, file := range parseSources(t, filepath.Join("..", pkg, "*.go")) {
 			for node := range ast.Preorder(file) {
 				spec, ok := node.(*ast.ValueSpec)
@@ -93,9 +93,9 @@ func recordKeys(t *testing.T) []string {
 func stateFields(t *testing.T) []string {
 	t.Helper()
 	var names []string
-	for node := range ast.Preorder(parseSources(t, "../core/step_state.go")[0]) {
+	for node := range ast.Preorder(parseSources(t, "../core/internal/step/state.go")[0]) {
 		spec, ok := node.(*ast.TypeSpec)
-		if !ok || spec.Name.Name != "state" {
+		if !ok || spec.Name.Name != "State" {
 			continue
 		}
 		if state, ok := spec.Type.(*ast.StructType); ok {

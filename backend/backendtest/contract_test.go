@@ -11,12 +11,12 @@ import (
 )
 
 // contract returns the sentences of the contract in order. They come from the comments on the
-// types, methods and fields in core/store.go, core/store_locker.go and core/store_rejoin.go.
+// types, methods and fields in the files that declare the Store, the Locker and their data types.
 func contract(t *testing.T) []string {
 	t.Helper()
 	var sentences []string
-	for _, file := range []string{"../../core/store.go", "../../core/store_locker.go", "../../core/store_rejoin.go"} {
-		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
+	for _, file := range []string{"store.go", "store_locker.go", "store_rejoin.go", "storetype/record.go", "storetype/session.go"} {
+		f, err := parser.ParseFile(token.NewFileSet(), "../../core/"+file, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,188 @@
+package core
+
+import (
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// The public types are declared in this package, so that their documentation is in one place. The
+// packages under internal cannot import them, and have counterparts without user documentation. A
+// counterpart with identical fields needs only a Go conversion, and this file converts the others.
+// The tests in convert_test.go fail if a field or a constant is missing on either side.
+
+func (j *Job) internal() *jobdef.Job {
+	return &jobdef.Job{
+		ID:         j.ID,
+		Handler:    j.Handler,
+		Payload:    j.Payload.inner,
+		Schedule:   j.Schedule.inner,
+		Overlap:    jobdef.Overlap(j.Overlap),
+		Misfire:    j.Misfire.internal(),
+		Recover:    jobdef.Recover(j.Recover),
+		Disconnect: jobdef.Disconnect(j.Disconnect),
+		Claim:      jobdef.Claim(j.Claim),
+		Retry:      jobdef.Retry(j.Retry),
+		Timeout:    j.Timeout,
+		Jitter:     j.Jitter,
+		Priority:   j.Priority,
+		Group:      j.Group,
+		GroupLimit: j.GroupLimit,
+		GroupRate:  jobdef.Rate(j.GroupRate),
+		OnSuccess:  j.OnSuccess,
+		OnFailure:  j.OnFailure,
+		OnEnd:      j.OnEnd,
+		EveryPod:   j.EveryPod,
+		DaysOff:    j.DaysOff,
+		NotBefore:  j.NotBefore,
+		NotAfter:   j.NotAfter,
+		MaxRuns:    j.MaxRuns,
+		Revision:   j.Revision,
+		Keep:       j.Keep,
+		Retention:  j.Retention,
+		Queue:      j.Queue,
+		Labels:     j.Labels,
+	}
+}
+
+func publicJob(j *jobdef.Job) Job {
+	return Job{
+		ID:         j.ID,
+		Handler:    j.Handler,
+		Payload:    Payload{j.Payload},
+		Schedule:   Schedule{j.Schedule},
+		Overlap:    Overlap(j.Overlap),
+		Misfire:    publicMisfire(j.Misfire),
+		Recover:    Recover(j.Recover),
+		Disconnect: Disconnect(j.Disconnect),
+		Claim:      Claim(j.Claim),
+		Retry:      Retry(j.Retry),
+		Timeout:    j.Timeout,
+		Jitter:     j.Jitter,
+		Priority:   j.Priority,
+		Group:      j.Group,
+		GroupLimit: j.GroupLimit,
+		GroupRate:  Rate(j.GroupRate),
+		OnSuccess:  j.OnSuccess,
+		OnFailure:  j.OnFailure,
+		OnEnd:      j.OnEnd,
+		EveryPod:   j.EveryPod,
+		DaysOff:    j.DaysOff,
+		NotBefore:  j.NotBefore,
+		NotAfter:   j.NotAfter,
+		MaxRuns:    j.MaxRuns,
+		Revision:   j.Revision,
+		Keep:       j.Keep,
+		Retention:  j.Retention,
+		Queue:      j.Queue,
+		Labels:     j.Labels,
+	}
+}
+
+func (m Misfire) internal() jobdef.Misfire {
+	return jobdef.Misfire{Mode: jobdef.MisfireMode(m.Mode), After: m.After, Until: m.Until, Limit: m.Limit}
+}
+
+func publicMisfire(m jobdef.Misfire) Misfire {
+	return Misfire{Mode: MisfireMode(m.Mode), After: m.After, Until: m.Until, Limit: m.Limit}
+}
+
+func publicOutcome(o step.Outcome) Outcome {
+	return Outcome{
+		Trigger:  Trigger(o.Trigger),
+		Through:  o.Through,
+		Count:    o.Count,
+		Kind:     OutcomeKind(o.Kind),
+		Nominal:  o.Nominal,
+		Attempt:  o.Attempt,
+		Token:    o.Token,
+		Cause:    Cause(o.Cause),
+		Pod:      o.Pod,
+		Session:  o.Session,
+		Started:  o.Started,
+		Ended:    o.Ended,
+		Reason:   o.Reason,
+		Error:    o.Error,
+		Output:   o.Output,
+		Wrote:    o.Wrote,
+		Attempts: attemptList(convertAll(o.Attempts, publicAttempt)),
+	}
+}
+
+func publicAttempt(a step.Attempt) Attempt {
+	return Attempt{
+		Number:  a.Number,
+		Kind:    OutcomeKind(a.Kind),
+		Snoozed: a.Snoozed,
+		Pod:     a.Pod,
+		Session: a.Session,
+		Started: a.Started,
+		Ended:   a.Ended,
+		Error:   a.Error,
+		Output:  a.Output,
+		Retry:   a.Retry,
+	}
+}
+
+func publicEvent(e *pod.Event) Event {
+	return Event{
+		Kind:    EventKind(e.Kind),
+		Time:    e.Time,
+		Session: e.Session,
+		Trigger: Trigger(e.Trigger),
+		Handler: e.Handler,
+		Attempt: e.Attempt,
+		Token:   e.Token,
+		Outcome: publicOutcome(e.Outcome),
+		Late:    e.Late,
+		Took:    e.Took,
+		Retry:   e.Retry,
+		Tried:   publicAttempt(e.Tried),
+		Err:     e.Err,
+		Waited:  e.Waited,
+	}
+}
+
+func (p Progress) internal() *step.Progress {
+	skips := convertAll(p.Skips, func(s Skip) step.Skip { return step.Skip(s) })
+	return &step.Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips}
+}
+
+func publicProgress(p step.Progress) Progress {
+	skips := convertAll(p.Skips, func(s step.Skip) Skip { return Skip(s) })
+	return Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips}
+}
+
+func publicMaintenance(m records.Maintenance) Maintenance {
+	return Maintenance{
+		Holds:   convertAll(m.Holds, func(h records.Hold) Hold { return Hold(h) }),
+		Cordons: convertAll(m.Cordons, func(c records.Cordon) Cordon { return Cordon(c) }),
+	}
+}
+
+func (o *Options) internal() *pod.Options {
+	return &pod.Options{
+		Name:        o.Name,
+		Version:     o.Version,
+		Concurrency: o.Concurrency,
+		Queues:      o.Queues,
+		SessionTTL:  o.SessionTTL,
+		Drain:       o.Drain,
+		Labels:      o.Labels,
+		Logger:      o.Logger,
+		Adopt:       o.Adopt,
+	}
+}
+
+// convertAll converts each item of a list. A nil list stays nil, because JSON tells it from an empty one.
+func convertAll[From, To any](list []From, convert func(From) To) []To {
+	if list == nil {
+		return nil
+	}
+	converted := make([]To, len(list))
+	for i, item := range list {
+		converted[i] = convert(item)
+	}
+	return converted
+}

@@ -1,0 +1,2 @@
+// Package assign ranks the pods that may claim each due entry.
+package assign

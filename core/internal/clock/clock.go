@@ -1,0 +1,194 @@
+package clock
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/rules"
+)
+
+const (
+	MaxSkew = 2 * time.Second // a clock that is off by more is considered wrong
+)
+
+// A Clock is the engine's only source of time. It reads the pod's wall and monotonic clocks and
+// estimates the store's time from them (R16). Callers must not hold a lock while they call now.
+//
+// If the store has no clock, the store's time is the pod's wall clock, clamped to bounds derived
+// from the other pods' clocks. See [Bounds].
+type Clock struct {
+	wall  func() time.Time // nil means time.Now
+	start time.Time        // origin of the monotonic clock
+
+	storeJump atomic.Int64           // forward jump of the store's clock that the pod ignores, in microseconds
+	offset    atomic.Int64           // store time minus monotonic time, in microseconds; 0 until the store reports its time
+	bounds    atomic.Pointer[Bounds] // bounds on the store's time if the store has no clock; nil if unknown
+	compared  atomic.Bool            // the pod has compared its clock with the other pods' clocks
+	wrong     atomic.Bool            // the pod's clock was wrong at the last comparison
+
+	mu      sync.Mutex
+	samples SampleWindow
+}
+
+// A Reading is a simultaneous reading of all clocks.
+type Reading struct {
+	Wall  time.Time
+	Mono  time.Duration // time since the clock was created
+	Store Micros        // this pod's estimate of the store's time
+}
+
+func New(wall func() time.Time) *Clock { return &Clock{wall: wall, start: time.Now()} }
+
+// Now returns the current time. By default the wall and monotonic times come from a single time.Now
+// call, because the process could be paused between two calls.
+func (c *Clock) Now() Reading {
+	var m Reading
+	if c.wall != nil {
+		m.Wall = c.wall().Round(0)
+	}
+	t := time.Now()
+	if c.wall == nil {
+		m.Wall = t.Round(0)
+	}
+	m.Mono = t.Sub(c.start)
+	m.Store = c.at(m.Mono)
+	if m.Store == 0 {
+		m.Store = c.bounds.Load().clamp(FromTime(m.Wall), m.Mono)
+	}
+	return m
+}
+
+// StoreTime returns now().store. If the store has a clock, it skips reading the wall clock, which
+// halves the cost.
+func (c *Clock) StoreTime() Micros {
+	if c.Synced() {
+		return c.at(time.Since(c.start))
+	}
+	return c.Now().Store
+}
+
+// Synced reports whether the store has ever reported its time.
+func (c *Clock) Synced() bool { return c.offset.Load() != 0 }
+
+// at converts a monotonic time to the store's time. It returns 0 if the store has not reported its
+// time yet.
+func (c *Clock) at(mono time.Duration) Micros {
+	offset := Micros(c.offset.Load())
+	if offset == 0 {
+		return 0
+	}
+	return FromDuration(mono) + offset
+}
+
+// Observe updates the estimate of the store's time. t is the store's time in a response, and sent
+// and received are the monotonic times of the request and the response.
+//
+// The store read its clock between sent and received, so t - received never overestimates the
+// offset. The estimate is the largest such offset in the last ten seconds. It lags the store's
+// clock only by the shortest one-way delay.
+func (c *Clock) Observe(t time.Time, sent, received time.Duration) {
+	if t.IsZero() {
+		return
+	}
+	store := FromTime(t)
+	low, high := store-FromDuration(received), store-FromDuration(sent)
+	ahead := c.detectJump(low)
+	c.storeJump.Store(int64(ahead))
+	if ahead != 0 {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if high+Millisecond < Micros(c.offset.Load()) { // the store's clock stepped back, or the server changed
+		c.samples = SampleWindow{}
+	}
+	now := int64(received / time.Second)
+	c.samples.Add(Sample{Second: now, Offset: low})
+	c.offset.Store(int64(c.samples.Best(now).Offset))
+}
+
+// detectJump returns how far the store's clock has jumped ahead of this pod's clock. It returns 0
+// if there was no jump or if the two clocks already disagreed. The pod ignores such a jump, because
+// fire times that were decided too early could not run after the store's clock is corrected.
+func (c *Clock) detectJump(offset Micros) Micros {
+	known, bound := Micros(c.offset.Load()), FromDuration(MaxSkew)
+	if known == 0 || offset-known <= bound {
+		return 0
+	}
+	m := c.Now()
+	if skew := m.Skew(); max(skew, -skew) > bound {
+		return 0
+	}
+	return offset - known
+}
+
+// Jump returns how far the store's clock is ahead of the time that this pod uses.
+func (c *Clock) Jump() Micros { return Micros(c.storeJump.Load()) }
+
+// ResetSamples discards the clock samples after a failover. The current estimate stays in use until
+// the new server first responds.
+func (c *Clock) ResetSamples() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.samples = SampleWindow{}
+}
+
+// Window is the number of seconds for which a clock sample stays valid.
+const Window = 10
+
+// A SampleWindow keeps the best clock sample for each of the last Window seconds.
+type SampleWindow [Window]Sample
+
+// A Sample is a measurement of the offset between a remote clock and this pod's monotonic
+// clock.
+type Sample struct {
+	Second      int64  // monotonic second of the measurement; never negative
+	Offset      Micros // lower bound of the offset; 0 means no sample
+	Uncertainty Micros // the true offset is at most offset + uncertainty
+}
+
+// Add keeps s if it is the best sample of its second. The largest offset is the best, because
+// network delay can only make an offset too small.
+func (w *SampleWindow) Add(s Sample) {
+	if old := &w[s.Second%Window]; old.Second != s.Second || s.Offset > old.Offset || old.Offset == 0 {
+		*old = s
+	}
+}
+
+// Best returns the best sample in the window that ends at now.
+func (w *SampleWindow) Best(now int64) Sample {
+	var best Sample
+	for _, s := range w {
+		if s.Offset != 0 && s.Second > now-Window && (best.Offset == 0 || s.Offset > best.Offset) {
+			best = s
+		}
+	}
+	return best
+}
+
+// Skew returns the wall clock minus the store's time.
+func (r *Reading) Skew() Micros { return FromTime(r.Wall) - r.Store }
+
+// Unreliable reports whether this pod must not claim because of its clock. That is the case if the
+// store has no clock and the pod's clock is wrong or has not been compared with the other pods'
+// clocks yet. To avoid flapping, a wrong clock must come within half of MaxSkew before it
+// counts as correct again.
+func (c *Clock) Unreliable(m Reading) bool {
+	switch {
+	case c.Synced() || rules.BreakOwnClock:
+		return false
+	case !c.compared.Load():
+		return true
+	}
+	bound := FromDuration(MaxSkew)
+	if c.wrong.Load() {
+		bound /= 2
+	}
+	wrong := max(m.Skew(), -m.Skew()) > bound
+	c.wrong.Store(wrong)
+	return wrong
+}
+
+// MonoAt converts a result of time.Now in this process to a monotonic time.
+func (c *Clock) MonoAt(t time.Time) time.Duration { return t.Sub(c.start) }

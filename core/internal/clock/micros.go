@@ -1,0 +1,65 @@
+package clock
+
+import (
+	"fmt"
+	"time"
+)
+
+// Micros is a time in microseconds since the Unix epoch, which is the precision of the store. Zero
+// means no time. Records hold times in this form, and state transitions compare and store many of
+// them.
+type Micros int64
+
+const (
+	Millisecond = Micros(1000)
+	Second      = 1000 * Millisecond
+	Minute      = 60 * Second
+	Day         = 24 * 60 * Minute
+)
+
+// MaxInstant is the latest time that a record may hold: the end of the year 9999, which is the
+// limit of RFC 3339. With this bound, adding a few stored times cannot overflow.
+const MaxInstant = Micros(253402300799999999)
+
+// TimeLayout is the format of times in messages.
+const TimeLayout = time.RFC3339Nano
+
+func FromTime(t time.Time) Micros {
+	if t.IsZero() {
+		return 0
+	}
+	return Micros(t.UnixMicro())
+}
+
+func FromDuration(d time.Duration) Micros { return Micros(d.Microseconds()) }
+
+func (m Micros) Time() time.Time {
+	if m == 0 {
+		return time.Time{}
+	}
+	return time.UnixMicro(int64(m)).UTC()
+}
+
+func (m Micros) Duration() time.Duration { return time.Duration(m) * time.Microsecond }
+
+// InstantText formats t in UTC, truncated to microseconds. It returns "" for the zero time.
+func InstantText(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Truncate(time.Microsecond).Format(time.RFC3339Nano)
+}
+
+// An InstantReader parses a series of times and remembers the first error.
+type InstantReader struct{ Err error }
+
+func (r *InstantReader) Read(field, text string) time.Time {
+	if text == "" {
+		return time.Time{}
+	}
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil && r.Err == nil {
+		r.Err = fmt.Errorf("%s: %w", field, err)
+	}
+	return t.UTC()
+}

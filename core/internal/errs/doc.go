@@ -1,0 +1,2 @@
+// Package errs holds the sentinel errors, so that every layer of core can return them.
+package errs

@@ -1,0 +1,211 @@
+package fleet
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// peerClocks estimates the pods' clocks from their heartbeats. It is needed when the store has no
+// clock. It is not safe for concurrent use.
+type peerClocks struct {
+	byProcess   map[process]*peerClock
+	heartbeats  map[string]uint64 // latest heartbeat number, by session
+	readBefore  bool              // the sessions have been read at least once
+	lastRequest time.Duration     // monotonic time at which the previous read was sent
+}
+
+func newPeerClocks() peerClocks {
+	return peerClocks{byProcess: map[process]*peerClock{}, heartbeats: map[string]uint64{}}
+}
+
+// A process identifies a running pod across all its sessions, so that its clock is counted only
+// once.
+type process struct {
+	name    string
+	started clock.Micros
+}
+
+// A peerClock is the estimate of one process's clock.
+type peerClock struct {
+	wallOffset clock.Micros // the peer's wall clock minus its monotonic clock; changes when the wall clock is set
+	samples    clock.SampleWindow
+	latest     clock.Sample
+	heartbeats int  // number of heartbeats that gave both a lower and an upper bound
+	polled     bool // the latest heartbeat was found by polling, not pushed by the store
+	warned     bool
+}
+
+// unbounded is the uncertainty of a sample that has no upper bound.
+const unbounded = clock.Micros(1) << 60
+
+// A sessionsRead holds the monotonic times at which a read of the sessions was sent and its
+// response received.
+type sessionsRead struct {
+	clock          *clock.Clock
+	sent, received time.Duration
+}
+
+// observe adds a clock sample if the session has a new heartbeat.
+//
+// The sender read its clock before this pod saw the heartbeat, so the sample is a lower bound on
+// the offset. The upper bound depends on how the heartbeat arrived. A heartbeat that the store
+// pushed is assumed to be at most clock.Tolerance old. A heartbeat found by polling is no older than
+// the previous poll. Without a recent poll the sample has no upper bound, and earlier bounded
+// samples take precedence.
+func (c *peerClocks) observe(s *storetype.Session, info *Info, at sessionsRead) {
+	if info.Clock == 0 || s.Ended {
+		return
+	}
+	if c.heartbeats[s.ID] == s.Beat {
+		return
+	}
+	c.heartbeats[s.ID] = s.Beat
+	id := process{s.Pod, info.Started}
+	p := c.byProcess[id]
+	if p == nil {
+		p = &peerClock{}
+		c.byProcess[id] = p
+	}
+	heard, uncertainty := at.received, unbounded
+	switch p.polled = s.Heard.IsZero(); {
+	case !p.polled:
+		heard, uncertainty = min(heard, at.clock.MonoAt(s.Heard)), clock.Tolerance
+	case c.readBefore && at.received-c.lastRequest <= HeartbeatInterval:
+		uncertainty = clock.FromDuration(at.received-c.lastRequest) + clock.Tolerance
+	}
+	p.detectStep(info.Clock, info.Mono)
+	p.addSample(clock.Sample{Second: max(0, int64(heard/time.Second)), Offset: info.Clock - clock.FromDuration(heard), Uncertainty: uncertainty})
+}
+
+// detectStep discards the samples if the peer's wall clock was set since its previous heartbeat.
+func (p *peerClock) detectStep(wall, mono clock.Micros) {
+	if mono == 0 {
+		return
+	}
+	offset := wall - mono
+	if d := offset - p.wallOffset; p.wallOffset != 0 && max(d, -d) > clock.Tolerance {
+		p.samples, p.latest, p.heartbeats = clock.SampleWindow{}, clock.Sample{}, 0
+	}
+	p.wallOffset = offset
+}
+
+// addSample records s. A sample without an upper bound is used only until a bounded sample arrives.
+func (p *peerClock) addSample(s clock.Sample) {
+	if s.Uncertainty != unbounded {
+		p.heartbeats++
+		p.samples.Add(s)
+		p.latest = s
+	} else if p.heartbeats == 0 && s.Offset > p.latest.Offset {
+		p.latest = s
+	}
+}
+
+// finishRead records the time of a read for comparison with the next read. It also drops the state
+// of sessions and processes that are gone.
+func (c *peerClocks) finishRead(at sessionsRead, session func(string) bool, kept map[process]bool) {
+	c.readBefore, c.lastRequest = true, at.sent
+	maps.DeleteFunc(c.heartbeats, func(id string, _ uint64) bool { return !session(id) })
+	maps.DeleteFunc(c.byProcess, func(id process, _ *peerClock) bool { return !kept[id] })
+}
+
+// bounds returns the lower and upper bound of the peer clock's offset from this pod's monotonic
+// clock.
+func (p *peerClock) bounds(mono time.Duration) (low, high clock.Micros) {
+	s := p.latest
+	if best := p.samples.Best(int64(mono / time.Second)); best.Offset != 0 {
+		s = best
+	}
+	return s.Offset, s.Offset + s.Uncertainty
+}
+
+// wrongClockError describes a pod's wrong clock.
+func wrongClockError(pod string, by time.Duration) error {
+	return fmt.Errorf("the clock of pod %s is off by %v", pod, by.Round(time.Millisecond))
+}
+
+// processes returns the set of processes that have a known session.
+func (m *SessionManager) processes() map[process]bool {
+	known := make(map[process]bool, len(m.peers))
+	for _, p := range m.peers {
+		known[process{p.Pod, p.Status.Started}] = true
+	}
+	return known
+}
+
+// checkClocks compares the pods' clocks if the store has no clock. It updates the bounds on the
+// store's time and reports pods whose clocks are wrong.
+func (m *SessionManager) checkClocks(now clock.Reading) {
+	if m.clock.Synced() {
+		return
+	}
+	for _, err := range m.compareClocks(now) {
+		m.OnWrongClock(err)
+	}
+}
+
+// compareClocks is the part of checkClocks that holds the mutex. It returns the warnings to report.
+func (m *SessionManager) compareClocks(now clock.Reading) []error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var all clock.Set
+	own := clock.FromTime(now.Wall) - clock.FromDuration(now.Mono)
+	all.Add(own, own)
+	compared := true
+	m.pollBetweenHeartbeats = false
+	clocks := m.liveClocks()
+	for _, p := range clocks {
+		all.Add(p.bounds(now.Mono))
+		compared = compared && p.heartbeats > 0
+		m.pollBetweenHeartbeats = m.pollBetweenHeartbeats || p.polled
+	}
+	bounds := all.MedianBounds()
+	m.clock.SetBounds(bounds)
+	// A live pod has normally sent a heartbeat after 2.5 intervals. If heartbeats are late, the
+	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits for
+	// the heartbeats, or for one TTL, after which the silent pods no longer count.
+	unconfirmed := bounds != nil && own <= bounds.High && own-bounds.Low > clock.FromDuration(m.ttl+clock.MaxSkew)
+	if compared || m.reachable > m.Interval()*5/2 && !unconfirmed {
+		m.clock.MarkCompared()
+	}
+	return m.flagWrongClocks(clocks, bounds, now.Mono)
+}
+
+// liveClocks returns the clocks of the other pods that may be alive, including pods that have
+// missed a few heartbeats. Otherwise the first pod to send a heartbeat after a store outage would
+// appear to be alone and would trust its own clock, even a wrong one.
+func (m *SessionManager) liveClocks() map[process]*peerClock {
+	live := map[process]*peerClock{}
+	self := process{m.name, m.Self().Started} // excludes this pod's earlier sessions
+	for _, p := range m.peers {
+		id := process{p.Pod, p.Status.Started}
+		if c := m.clocks.byProcess[id]; c != nil && id != self && !p.Ended && m.reachable-p.since < m.ttl {
+			live[id] = c
+		}
+	}
+	return live
+}
+
+// flagWrongClocks records which pods have a wrong clock and returns a warning for each pod not
+// reported before. It requires two heartbeats from a pod, because a single one may have been
+// delayed.
+func (m *SessionManager) flagWrongClocks(clocks map[process]*peerClock, bounds *clock.Bounds, mono time.Duration) []error {
+	clear(m.wrongClocks)
+	var warnings []error
+	for id, p := range clocks {
+		low, high := p.bounds(mono)
+		skew := max(low-bounds.High, 0) + min(high-bounds.Low, 0)
+		if p.heartbeats < 2 || max(skew, -skew) <= clock.FromDuration(clock.MaxSkew) {
+			continue
+		}
+		m.wrongClocks[id] = true
+		if !p.warned && !m.clock.WasWrong() { // a pod whose own clock is wrong does not warn about its peers
+			p.warned = true
+			warnings = append(warnings, wrongClockError(id.name, skew.Duration()))
+		}
+	}
+	return warnings
+}

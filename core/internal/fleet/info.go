@@ -1,0 +1,96 @@
+package fleet
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Info is the information that a pod publishes about itself with each heartbeat. The JSON names
+// are part of the stored format.
+type Info struct {
+	Started           clock.Micros        `json:"at"`          // start time, by the store's clock
+	Version           string              `json:"v,omitempty"` // Options.Version
+	Queues            []string            `json:"q"`
+	Handlers          []string            `json:"h"`
+	Labels            map[string]string   `json:"l,omitempty"`
+	Truncated         bool                `json:"cut,omitempty"` // whether Handlers was shortened to fit MaxInfo
+	Slots             int                 `json:"n"`
+	Running           int                 `json:"run,omitempty"`
+	Free              int                 `json:"free,omitempty"`
+	Clock             clock.Micros        `json:"clk"`             // the pod's wall clock at the heartbeat
+	Mono              clock.Micros        `json:"mono,omitempty"`  // its monotonic clock; lets peers detect wall clock jumps
+	Skew              clock.Micros        `json:"skew,omitempty"`  // the pod's wall clock minus the store's clock
+	ReadLead          clock.Micros        `json:"ahead,omitempty"` // how far ahead the pod wants to read a due-index bucket
+	Format            int                 `json:"f"`               // highest state format that the pod can read
+	AssignmentVersion int                 `json:"d"`               // version of the assignment algorithm that the pod uses
+	Draining          bool                `json:"leave,omitempty"`
+	ClaimsUntil       clock.Micros        `json:"until,omitempty"` // when a draining pod stops claiming; version 0.1.0 ignores this and takes over at once
+	Full              bool                `json:"full,omitempty"`
+	ClockOff          bool                `json:"off,omitempty"` // not claiming: the store has no clock, and the pod's clock is wrong or unchecked
+	Migrates          bool                `json:"mv,omitempty"`  // the pod follows the rules of migrations (R33) and of maintenance (R36)
+	Held              []string            `json:"held,omitempty"`
+	Finishing         []string            `json:"fin,omitempty"`
+	Cordoned          bool                `json:"cordon,omitempty"`
+	ArchivesAudit     bool                `json:"aa,omitempty"`  // see [Scheduler.ArchiveAudit]
+	Former            []string            `json:"was,omitempty"` // the latest sessions that this process has lost
+	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
+	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see [Scheduler.Sync]
+}
+
+// HeartbeatTime returns the time of the heartbeat, according to the pod's estimate of the store's
+// clock.
+func (p *Info) HeartbeatTime() clock.Micros { return p.Clock - p.Skew }
+
+// encodeInfo returns the stored form of p. If the result would exceed MaxInfo, it drops handlers
+// from the end of the list and sets Truncated. Queues are never dropped, so it returns an
+// [ErrInvalid] if the result is still too long.
+func encodeInfo(p *Info) ([]byte, error) {
+	b := format.MarshalPlain(p)
+	if len(b) <= storetype.MaxInfo {
+		return b, nil
+	}
+	short := *p
+	short.Truncated = true
+	for len(b) > storetype.MaxInfo && len(short.Handlers) > 0 {
+		over := len(b) - storetype.MaxInfo
+		for over > 0 && len(short.Handlers) > 0 {
+			last := len(short.Handlers) - 1
+			over -= len(short.Handlers[last]) + len(`,""`)
+			short.Handlers = short.Handlers[:last]
+		}
+		b = format.MarshalPlain(&short)
+	}
+	if len(b) > storetype.MaxInfo {
+		return nil, fmt.Errorf("encode session info: %w", &storetype.FieldError{
+			Field: "queues", Problem: fmt.Sprintf("the combined size of the pod's queue names, labels and version string is %d bytes", len(b)),
+			Remedy: fmt.Sprintf("reduce the size to at most %d bytes", storetype.MaxInfo),
+		})
+	}
+	return b, nil
+}
+
+// DecodeInfo decodes the result of encodeInfo. It ignores unknown fields.
+func DecodeInfo(b []byte) (Info, error) {
+	var p Info
+	if err := json.Unmarshal(b, &p); err != nil {
+		return Info{}, fmt.Errorf("decode session info: %w", err)
+	}
+	return p, nil
+}
+
+// HasHandler reports whether the pod has a handler. A pod whose list was truncated may have any.
+func (p *Info) HasHandler(name string) bool {
+	return p.Truncated || slices.Contains(p.Handlers, name)
+}
+
+// CanRun reports whether the pod has the queue, the handler and the labels that a job requires.
+func (p *Info) CanRun(job *jobdef.Job) bool {
+	return slices.Contains(p.Queues, job.QueueName()) && p.HasHandler(job.HandlerName()) && job.MatchesPod(p.Labels)
+}

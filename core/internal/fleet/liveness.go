@@ -1,0 +1,205 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A Peer is this pod's record of one session in the cluster.
+type Peer struct {
+	storetype.Session
+
+	Status Info
+	since  time.Duration // value of SessionManager.reachable when the latest heartbeat was first seen
+	seen   time.Duration // monotonic time at which the latest heartbeat was first seen
+	absent bool          // the store does not list the session
+}
+
+// A View is an immutable snapshot of all sessions that a pod knows.
+type View struct {
+	live     map[string]step.Liveness
+	name     map[string]string            // pod names by session, including dead sessions
+	Pods     map[string][]assign.Assignee // pods that serve each queue
+	All      []*Peer                      // open sessions, including this pod's
+	Eligible []*Peer                      // open sessions of pods that are not draining and have a correct clock
+	ReadLead clock.Micros                 // the longest prefetch lead time that any pod needs
+}
+
+func (v *View) Liveness(session string) step.Liveness {
+	if v == nil {
+		return step.Unknown
+	}
+	return v.live[session]
+}
+
+func (v *View) NameOf(session string) string {
+	if v == nil {
+		return ""
+	}
+	return v.name[session]
+}
+
+const (
+	SuspectAfter  = 2500 * time.Millisecond
+	openBackoff   = 200 * time.Millisecond
+	SessionMargin = 5 // a pod stops trusting its session TTL/SessionMargin before it expires
+)
+
+func (m *SessionManager) suspectAfter() time.Duration {
+	return min(SuspectAfter, m.ttl/4)
+}
+
+// readSessions reads all sessions, ends the expired ones and publishes a new cluster view.
+func (m *SessionManager) readSessions(ctx context.Context) {
+	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
+	defer cancel()
+	sent := m.clock.Now().Mono
+	all, err := m.store.Sessions(call)
+	if err != nil {
+		return // keep the old view; a session is declared dead only after a successful read
+	}
+	now := m.clock.Now()
+	expired := m.findExpired(all, sessionsRead{clock: m.clock, sent: sent, received: now.Mono})
+	m.checkClocks(now)
+	for _, p := range expired {
+		m.declareDead(ctx, p)
+	}
+	m.OnView(m.buildView(now))
+}
+
+// findExpired updates the peers from a list of sessions. It returns the peers that have sent no
+// heartbeat for their whole TTL.
+func (m *SessionManager) findExpired(all []storetype.Session, at sessionsRead) []*Peer {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	listed := make(map[string]bool, len(all))
+	for _, s := range all {
+		listed[s.ID] = true
+		old := m.peers[s.ID]
+		if old == nil || old.Beat != s.Beat || old.absent || s.Ended && !old.Ended {
+			info, _ := DecodeInfo(s.Info) // a pod is alive even if its info cannot be decoded
+			m.peers[s.ID] = &Peer{Session: s, Status: info, since: m.reachableAt(at.received), seen: at.received}
+			if s.ID != m.sess.ID {
+				m.clocks.observe(&s, &info, at)
+			}
+		}
+	}
+	m.ownMissing = m.sess.ID != "" && (!listed[m.sess.ID] || m.peers[m.sess.ID].Ended)
+	m.clocks.finishRead(at, func(id string) bool { return m.peers[id] != nil }, m.processes())
+	var expired []*Peer
+	for _, id := range slices.Sorted(maps.Keys(m.peers)) {
+		p := m.peers[id]
+		if !listed[id] && p.Ended {
+			delete(m.peers, id)
+			continue
+		}
+		if !listed[id] && !p.absent { // an unlisted session may have been renewed until just now, so restart its TTL
+			gone := *p
+			gone.absent, gone.since = true, max(p.since, m.reachableAt(at.received))
+			p, m.peers[id] = &gone, &gone
+		}
+		if id != m.sess.ID && !p.Ended && m.reachable-p.since >= p.TTL {
+			expired = append(expired, p)
+		}
+	}
+	return expired
+}
+
+// reachableAt converts a monotonic time to the scale of the reachable field. The result includes
+// the time since this pod's last heartbeat, which is added to the field only when the next
+// heartbeat is acknowledged.
+func (m *SessionManager) reachableAt(mono time.Duration) time.Duration {
+	if m.lastHeartbeat == 0 {
+		return m.reachable
+	}
+	return m.reachable + max(0, mono-m.lastHeartbeat)
+}
+
+// declareDead ends an expired session, unless the session was renewed in the meantime.
+func (m *SessionManager) declareDead(ctx context.Context, p *Peer) {
+	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
+	defer cancel()
+	err := m.store.EndSession(call, p.ID, p.Beat)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	updated := *p // copy, because cluster views share the peer
+	switch {
+	case err == nil:
+		updated.Ended = true
+		m.peers[p.ID] = &updated
+		m.OnPeerDeath(p.ID, fmt.Errorf("pod %s (session %s) sent no heartbeat for %v and was declared dead", p.Pod, p.ID, p.TTL))
+	case errors.Is(err, errs.ErrConflict):
+		updated.since = m.reachable + 3*m.Interval() // the session was renewed after the read
+		m.peers[p.ID] = &updated
+	}
+}
+
+// buildView returns a snapshot of the known sessions.
+func (m *SessionManager) buildView(now clock.Reading) *View {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	v := &View{live: make(map[string]step.Liveness, len(m.peers)+1), name: make(map[string]string, len(m.peers)), Pods: map[string][]assign.Assignee{}}
+	for _, p := range m.peers {
+		v.name[p.ID] = p.Pod
+		switch {
+		case p.Ended:
+			v.live[p.ID] = step.Dead
+			continue
+		case p.absent:
+			continue
+		}
+		v.live[p.ID] = step.Alive
+		v.All = append(v.All, p)
+		v.ReadLead = max(v.ReadLead, p.Status.ReadLead)
+		wrong := p.Status.ClockOff || m.wrongClocks[process{p.Pod, p.Status.Started}]
+		if !wrong && !p.Status.Draining && !p.Status.Cordoned {
+			v.Eligible = append(v.Eligible, p)
+		}
+		bypassed := wrong || p.Status.Full || p.Status.Draining && p.Status.ClaimsUntil == 0 || p.ID != m.sess.ID && now.Mono-p.seen > m.suspectAfter()
+		pod := assign.NewAssignee(p.ID, p.Status.AssignmentVersion, p.Status.Sticky)
+		pod.Bypassed, pod.ClaimsUntil = bypassed, p.Status.ClaimsUntil
+		for _, q := range p.Status.Queues {
+			v.Pods[q] = append(v.Pods[q], pod)
+		}
+	}
+	if m.sess.ID != "" {
+		v.live[m.sess.ID] = step.Alive
+	}
+	slices.SortFunc(v.All, byName)
+	slices.SortFunc(v.Eligible, byName)
+	return v
+}
+
+// LivenessIn returns the liveness of a session in v. If v does not know the session, LivenessIn
+// starts to track it.
+func (m *SessionManager) LivenessIn(v *View, session string) step.Liveness {
+	l := v.Liveness(session)
+	if l == step.Unknown {
+		m.track(session)
+	}
+	return l
+}
+
+// track starts the TTL countdown for a session that the store does not list, and requests a read of
+// the sessions.
+func (m *SessionManager) track(id string) {
+	m.mu.Lock()
+	if m.peers[id] == nil && id != m.sess.ID {
+		m.peers[id] = &Peer{Session: storetype.Session{ID: id, TTL: m.ttl}, since: m.reachable + 3*m.Interval(), absent: true}
+	}
+	m.mu.Unlock()
+	m.Refresh()
+}
+
+// Refresh requests a read of the sessions without waiting for it.
+func (m *SessionManager) Refresh() { clock.Signal(m.refreshSignal) }

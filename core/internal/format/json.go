@@ -1,0 +1,52 @@
+package format
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Version is the state format that this build reads and writes. A pod never modifies a state
+// with a higher format number.
+const Version = 1
+
+// Marshal is like json.Marshal but does not escape <, > and &, so payloads are stored as the user
+// wrote them.
+func Marshal(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		return nil, err //nolint:wrapcheck // the caller adds context
+	}
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+}
+
+// MarshalPlain marshals a value that contains only strings, numbers, booleans and collections of
+// them. Encoding such a value cannot fail.
+func MarshalPlain(v any) []byte {
+	b, err := Marshal(v)
+	if err != nil {
+		panic("core: marshalPlain cannot encode the value: " + err.Error())
+	}
+	return b
+}
+
+// DurationText is a duration that is encoded in JSON as a string such as "1m30s".
+type DurationText time.Duration
+
+// MarshalText formats the duration with [time.Duration.String].
+func (d DurationText) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+
+// UnmarshalText parses the duration with [time.ParseDuration].
+func (d *DurationText) UnmarshalText(b []byte) error {
+	v, err := time.ParseDuration(string(b))
+	if err != nil {
+		return &storetype.FieldError{Field: "duration", Problem: fmt.Sprintf("%q is not a valid duration", b), Remedy: `use a duration such as "30s", "1h30m" or "250ms"`}
+	}
+	*d = DurationText(v)
+	return nil
+}

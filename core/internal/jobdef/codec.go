@@ -1,0 +1,107 @@
+package jobdef
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/internal/fastjson"
+)
+
+// specFormat is the format number of the definitions that this build reads and writes. The number
+// is omitted from the stored form while it is 1.
+const specFormat = 1
+
+// specJSON is the stored form of a definition. It holds the job in job-file format, the revision
+// number and some metadata.
+type specJSON struct {
+	Format        int          `json:"fmt,omitempty"`
+	Rev           uint64       `json:"rev"`
+	Source        string       `json:"from,omitempty"`
+	RemovedAt     clock.Micros `json:"out,omitempty"`
+	Expires       bool         `json:"passes,omitempty"` // set only for one-off jobs; see spec.expires
+	ExcludedDates []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
+	JobJSON
+	Newer *newerJSON `json:"newer,omitempty"` // set if version 0.1.0 must not run the job
+}
+
+// EncodeSpec returns the stored form of s. It fails only for a payload or schedule that Validate
+// rejects.
+func EncodeSpec(s *Spec) ([]byte, error) {
+	v := specJSON{Rev: s.Rev, Source: s.Source, RemovedAt: s.RemovedAt, Expires: s.Expires && s.Schedule.Fixed() != 0, ExcludedDates: s.Schedule.Exclusions().Texts(), JobJSON: s.ToJSON()}
+	if s.KeptFor() > OneOffRetention {
+		v.Expires = false // older pods would remove the job after a week
+	}
+	if s.Schedule == schedule.Manual() {
+		v.Expires = false
+		v.Schedule = schedule.StoredManual()
+	}
+	if s.needsNewerPod() {
+		v.hideFromOldPods()
+	}
+	if s.needsCurrentPod() {
+		v.hideFromOldPods()
+	}
+	b, err := format.Marshal(v)
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode the definition of job %s: %w", s.ID, err)
+	}
+	return b, nil
+}
+
+// DecodeSpec decodes the result of EncodeSpec. It ignores unknown fields. It returns an [ErrFormat]
+// if the definition has a newer format.
+//
+// A schedule that cannot be evaluated, for example because its time zone is unknown on this
+// machine, is also an error. Otherwise the job would have no fire times and would appear to be
+// finished.
+func DecodeSpec(b []byte) (*Spec, error) {
+	var v specJSON
+	err := json.Unmarshal(b, &v)
+	if f := laterFormat(b, v.Format, err); f > specFormat {
+		return nil, fmt.Errorf("the job's definition has format version %d, but this build supports only versions up to %d: %w", f, specFormat, errs.ErrFormat)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot decode the job's definition: %w", err)
+	}
+	hidden := v.unhide()
+	job := v.job()
+	if hidden != nil {
+		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, hidden)
+	}
+	if job.ID == "" {
+		return nil, fmt.Errorf("cannot decode the job's definition: %w", &fastjson.Error{Field: "id", Problem: "the field is missing", At: len(b)})
+	}
+	excluded, err := schedule.ParseExcludedDates(v.ExcludedDates)
+	if err != nil {
+		return nil, fmt.Errorf("cannot decode the excluded dates of job %s: %w", job.ID, err)
+	}
+	job.Schedule = job.Schedule.Kept().Excluding(excluded)
+	s := NewSpec(job, v.Rev)
+	s.Source, s.RemovedAt = v.Source, v.RemovedAt
+	s.Expires = v.Expires || job.Retention != 0 && s.OneOff() != 0
+	if err := s.Resolved.Err(); err != nil {
+		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, err)
+	}
+	s.size = len(b)
+	return s, nil
+}
+
+// laterFormat returns the format number stored in b. The arguments read and err are the result of
+// decoding all of b. A newer format can change field types and make that decoding fail, so after an
+// error laterFormat decodes the format field alone.
+func laterFormat(b []byte, read int, err error) int {
+	if err == nil {
+		return read
+	}
+	var head struct {
+		Format int `json:"fmt"`
+	}
+	if json.Unmarshal(b, &head) != nil {
+		return 0
+	}
+	return head.Format
+}

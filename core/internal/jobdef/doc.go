@@ -1,0 +1,2 @@
+// Package jobdef validates, encodes and evaluates a job's definition.
+package jobdef

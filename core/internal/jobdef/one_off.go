@@ -1,0 +1,67 @@
+package jobdef
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
+// the original job.
+const LabelRunOf = "run-of"
+
+// RunOfInfix separates the original job's ID from the unique suffix in the ID of a job created by
+// RunWith.
+const RunOfInfix = ":run:"
+
+// maxTaskID is the maximum length of a task's job ID. It leaves room for the suffix that RunWith
+// adds to the longest job ID.
+const maxTaskID = validate.MaxID + 32
+
+// IsTask reports whether the job was created by [Scheduler.Enqueue] or [Scheduler.RunWith].
+func (j *Job) IsTask() bool {
+	if strings.Contains(j.ID, keyspace.TaskMark) {
+		return true
+	}
+	of := j.Labels[LabelRunOf] // the IDs that version 0.2.0 generates have no keyspace.TaskMark
+	return of != "" && strings.HasPrefix(j.ID, of+RunOfInfix)
+}
+
+// Enqueued reports whether the job was created by [Scheduler.Enqueue].
+func (j *Job) Enqueued() bool {
+	return strings.Contains(j.ID, keyspace.TaskMark) && j.Labels[LabelRunOf] == ""
+}
+
+// AtLeastOnceTask reports whether the job is a task that should run again rather than be skipped
+// when it is unknown whether it ran.
+func (s *Spec) AtLeastOnceTask() bool {
+	return s.Recover == RecoverRerun && s.Enqueued() && !rules.BreakTaskRollback
+}
+
+// LateOneOff is how far in the past the fire time of a new one-off job may be. It allows for the
+// caller's latency and clock skew.
+const LateOneOff = clock.Minute
+
+// OneOff returns the only fire time of a one-off job, and 0 for any other job.
+func (s *Spec) OneOff() clock.Micros {
+	if s.Manual() {
+		return 0
+	}
+	return s.Resolved.Fixed()
+}
+
+// MustRun reports whether the job's scheduled fire time waits for earlier runs instead of being
+// skipped as an overlap. This is true for a one-off job, which has no later fire time.
+func (s *Spec) MustRun() bool { return s.OneOff() != 0 && !rules.BreakOneOffWaits }
+
+// KeptFor returns how long the job is kept after it has finished, if it is a one-off job.
+func (s *Spec) KeptFor() clock.Micros {
+	return cmp.Or(clock.FromDuration(s.Retention), OneOffRetention)
+}
+
+// OneOffRetention is the default of [Job.Retention], and its minimum for a job that failed.
+const OneOffRetention = 7 * clock.Day

@@ -1,0 +1,54 @@
+package jobdef
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// SalvageSpec decodes a definition field by field, skipping the fields that cannot be decoded.
+func SalvageSpec(r *storetype.Record, rev uint64) *Spec {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(r.Spec, &fields)
+	var v specJSON
+	for name, value := range fields {
+		_ = json.Unmarshal(format.MarshalPlain(map[string]json.RawMessage{name: value}), &v)
+	}
+	_ = v.unhide()
+	job := v.job()
+	job.ID = strings.TrimPrefix(r.Key, keyspace.JobPrefix)
+	var text string
+	_ = json.Unmarshal(fields["schedule"], &text)
+	job.Schedule = schedule.Unsupported(text)
+	return NewSpec(job, rev)
+}
+
+// specFacts holds the fields of a definition that a migration needs. Unlike a spec, they are cheap
+// to decode, and they do not depend on the time zones that this machine knows.
+type specFacts struct {
+	Handler   string     `json:"handler"`
+	Queue     string     `json:"queue"`
+	Group     string     `json:"group"`
+	EveryPod  string     `json:"every_pod"`
+	OnSuccess []string   `json:"on_success"`
+	OnFailure []string   `json:"on_failure"`
+	OnEnd     []string   `json:"on_end"`
+	Newer     *newerJSON `json:"newer"`
+}
+
+// FactsOf returns a job with only those fields set.
+func FactsOf(rec *storetype.Record) Job {
+	var f specFacts
+	_ = json.Unmarshal(rec.Spec, &f) // a corrupt definition moves unchanged
+	for level := f.Newer; level != nil; level = level.Newer {
+		f.Handler = level.Handler
+	}
+	return Job{
+		ID: strings.TrimPrefix(rec.Key, keyspace.JobPrefix), Handler: f.Handler, Queue: f.Queue, Group: f.Group, EveryPod: f.EveryPod,
+		OnSuccess: f.OnSuccess, OnFailure: f.OnFailure, OnEnd: f.OnEnd,
+	}
+}

@@ -1,0 +1,132 @@
+package jobdef
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/fastjson"
+)
+
+// A Payload is the argument that a job passes to its handler.
+type Payload struct {
+	data []byte
+	err  error
+}
+
+// JSON returns a payload that contains the JSON encoding of v.
+func JSON(v any) Payload {
+	b, err := json.Marshal(v)
+	return Payload{b, err}
+}
+
+// Bytes returns a payload that contains a copy of b.
+func Bytes(b []byte) Payload { return Payload{data: slices.Clone(b)} }
+
+// Bytes returns a copy of the payload's contents.
+func (p Payload) Bytes() []byte { return slices.Clone(p.data) }
+
+// Len returns the payload's size in bytes.
+func (p Payload) Len() int { return len(p.data) }
+
+// IsZero reports whether the payload is empty.
+func (p Payload) IsZero() bool { return len(p.data) == 0 && p.err == nil }
+
+// Decode unmarshals a JSON payload into v. If the payload is empty, v is left unchanged.
+func (p Payload) Decode(v any) error {
+	if len(p.data) == 0 {
+		return p.err
+	}
+	return json.Unmarshal(p.data, v) //nolint:wrapcheck // the caller adds the context
+}
+
+// LogValue implements [slog.LogValuer]. It logs only the payload's size.
+func (p Payload) LogValue() slog.Value { return slog.StringValue(p.String()) }
+
+// String describes the payload by its size, without revealing its contents.
+func (p Payload) String() string { return fmt.Sprintf("payload(%d bytes)", len(p.data)) }
+
+// GoString returns the same text as String, so that %#v does not reveal the contents.
+func (p Payload) GoString() string { return p.String() }
+
+func (p Payload) Check() error {
+	if p.err != nil {
+		return &storetype.FieldError{Field: "payload", Problem: p.err.Error(), Remedy: "use a payload value that can be encoded as JSON"}
+	}
+	if len(p.data) > maxPayload {
+		return &storetype.FieldError{
+			Field: "payload", Problem: fmt.Sprintf("the payload has %d bytes", len(p.data)),
+			Remedy: fmt.Sprintf("use at most %d, and store larger data elsewhere", maxPayload),
+		}
+	}
+	return nil
+}
+
+// base64Key is the JSON object key under which a non-JSON payload is encoded.
+const base64Key = "$base64"
+
+// maxEmbeddedDepth is the deepest nesting of a payload that is embedded in other JSON. Package json
+// rejects a document with more than 10,000 levels, including the levels around the payload.
+const maxEmbeddedDepth = 9_900
+
+// MarshalJSON returns the payload itself if it is valid JSON with at most 9,900 levels of nesting.
+// It encodes any other payload as {"$base64": "..."}.
+func (p Payload) MarshalJSON() ([]byte, error) {
+	switch {
+	case p.err != nil:
+		return nil, p.err
+	case len(p.data) == 0:
+		return []byte("null"), nil
+	case embeddable(p.data) && !isBase64Object(p.data):
+		return p.data, nil
+	}
+	return json.Marshal(map[string]string{base64Key: base64.StdEncoding.EncodeToString(p.data)})
+}
+
+// UnmarshalJSON decodes the format written by MarshalJSON.
+func (p *Payload) UnmarshalJSON(b []byte) error {
+	*p = Payload{}
+	if bytes.Equal(bytes.TrimSpace(b), []byte("null")) {
+		return nil
+	}
+	if !isBase64Object(b) {
+		p.data = slices.Clone(b)
+		return nil
+	}
+	var coded map[string]string
+	if err := json.Unmarshal(b, &coded); err != nil {
+		return err //nolint:wrapcheck // the caller adds the job ID
+	}
+	data, err := base64.StdEncoding.DecodeString(coded[base64Key])
+	if err != nil {
+		return &storetype.FieldError{Field: "payload", Problem: err.Error(), Remedy: "encode the payload as standard base64 with padding"}
+	}
+	p.data = data
+	return nil
+}
+
+// embeddable reports whether b is JSON that can still be decoded as part of another document.
+func embeddable(b []byte) bool {
+	if !json.Valid(b) {
+		return false
+	}
+	if bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) <= maxEmbeddedDepth {
+		return true // avoids parsing most payloads twice
+	}
+	return fastjson.Depth(b) <= maxEmbeddedDepth
+}
+
+// isBase64Object reports whether b is an object whose only key is base64Key.
+func isBase64Object(b []byte) bool {
+	if !bytes.Contains(b, []byte(base64Key)) && !bytes.Contains(b, []byte(`\u`)) {
+		return false // avoids parsing most payloads
+	}
+	var coded map[string]json.RawMessage
+	return json.Unmarshal(b, &coded) == nil && len(coded) == 1 && coded[base64Key] != nil
+}
+
+const maxPayload = 256 << 10

@@ -1,0 +1,217 @@
+package jobdef
+
+import (
+	"iter"
+	"math"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A Spec is one revision of a job's definition. It is immutable.
+type Spec struct {
+	Job
+
+	Rev       uint64            // increases with every change; see nextRev
+	Source    string            // name of the job file that defined the job; "" if none
+	RemovedAt clock.Micros      // when the job was removed from that file; 0 if it was not
+	Resolved  schedule.Schedule // the schedule with cron H fields resolved
+	size      int               // size of the stored form in bytes
+
+	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
+
+	Problem error // why this process cannot read the record; nil if it can
+	Newer   bool  // the state has a newer format and must not be modified
+}
+
+func NewSpec(j Job, rev uint64) *Spec { return &Spec{Job: j, Rev: rev, Resolved: j.Schedule.For(j.ID)} }
+
+// Fast reports whether the job fires more often than once a minute. The defaults in ClaimsAhead and
+// historySize depend on it.
+func (s *Spec) Fast() bool { return s.Resolved.Fast() }
+
+func (s *Spec) ClaimsAhead() bool {
+	if s.Group != "" {
+		return false // the run would hold a group slot before it starts
+	}
+	return s.Claim == ClaimAhead || s.Claim == ClaimAuto && s.Fast()
+}
+
+// HistorySize returns the number of recent outcomes that the job keeps.
+func (s *Spec) HistorySize() int {
+	switch {
+	case s.Keep < 0:
+		return 0
+	case s.Keep > 0:
+		return s.Keep
+	case s.EveryPod != "":
+		return storetype.MaxSlots
+	case s.Fast():
+		return 5
+	}
+	return 20
+}
+
+// Next returns the first fire time after t that is within NotBefore and NotAfter, or 0 if there is
+// none.
+func (s *Spec) Next(t clock.Micros) clock.Micros {
+	if s.Manual() {
+		if end := s.Resolved.Fixed(); t < end {
+			return end
+		}
+		return 0
+	}
+	if !s.NotBefore.IsZero() {
+		t = max(t, clock.FromTime(s.NotBefore)-1)
+	}
+	f := clock.FromTime(s.Resolved.Next(max(t, epochFire).Time()))
+	if f != 0 && !s.NotAfter.IsZero() && f > clock.FromTime(s.NotAfter) {
+		return 0
+	}
+	return f
+}
+
+// epochFire represents a fire time at 1970-01-01T00:00:00Z. The value 0 cannot be used, because it
+// means "no fire time".
+const epochFire = clock.Micros(1)
+
+// FirstFrom returns the first fire time at or after t, or 0.
+func (s *Spec) FirstFrom(t clock.Micros) clock.Micros {
+	if epoch := time.Unix(0, 0); t <= 0 && !s.NotBefore.After(epoch) && s.Resolved.Next(time.Time{}).Equal(epoch) {
+		return epochFire
+	}
+	return s.Next(t - 1)
+}
+
+// Manual reports whether the job runs only on request. Such a job keeps its cursor at the maximum
+// fire time, because older pods read its schedule as a one-off at that time.
+func (s *Spec) Manual() bool { return s.Schedule == schedule.Manual() }
+
+// DueAt returns the time at which fire time f is due, which is f plus its jitter. The jitter is
+// less than the gap to the next fire time, so due times are in the same order as fire times.
+func (s *Spec) DueAt(f clock.Micros) clock.Micros {
+	j := clock.FromDuration(s.Jitter)
+	if j == 0 || s.EveryPod != "" && f%clock.Millisecond == 0 { // the first pod's run has no jitter
+		return f
+	}
+	if gap := clock.FromTime(s.Resolved.Next(f.Time())) - f; gap > 0 {
+		j = min(j, gap)
+	}
+	return f + clock.Micros(keyspace.Mix(keyspace.Hash(s.ID)^uint64(f))%uint64(j)) //nolint:gosec // both are positive
+}
+
+// CountDue counts the fire times from f onwards that are due by t, and returns the last of them. It
+// stops counting at limit. The limit does not apply to Every schedules without excluded dates,
+// which are counted in constant time.
+func (s *Spec) CountDue(f, t clock.Micros, limit int) (last clock.Micros, n int) {
+	if period := s.Resolved.Stride(); period > 0 {
+		bound := t
+		if !s.NotAfter.IsZero() {
+			bound = min(bound, clock.FromTime(s.NotAfter))
+		}
+		if f == 0 || f > bound {
+			return 0, 0
+		}
+		n = int((bound-f)/period) + 1
+		last = f + clock.Micros(n-1)*period
+		if s.DueAt(last) > t { // jitter is less than the period, so only the last can be delayed past t
+			last, n = last-period, n-1
+		}
+		if n == 0 {
+			last = 0
+		}
+		return last, n
+	}
+	for f != 0 && n < limit && s.DueAt(f) <= t {
+		last, n = f, n+1
+		f = s.Next(f)
+	}
+	return last, n
+}
+
+// NthAfter returns the n-th fire time after f.
+func (s *Spec) NthAfter(f clock.Micros, n int) clock.Micros {
+	if period := s.Resolved.Stride(); period > 0 {
+		return f + clock.Micros(n)*period
+	}
+	for range n {
+		f = s.Next(f)
+	}
+	return f
+}
+
+// CountFires counts the fire times in [first, to). first must be a fire time or 0. The count stops
+// at MaxBackfillFires+1, except for Every schedules without excluded dates.
+func (s *Spec) CountFires(first, to clock.Micros) int {
+	if first == epochFire && first < to {
+		return 1 + s.CountFires(s.Next(first), to)
+	}
+	plain := *s
+	plain.Jitter = 0 // ranges apply to fire times before jitter
+	_, n := plain.CountDue(first, to-1, MaxBackfillFires+1)
+	return n
+}
+
+// Backoff returns the delay before the n-th retry of a trigger. The jitter is derived from a hash,
+// so it differs between triggers but is the same on every pod.
+func (s *Spec) Backoff(fire clock.Micros, n int) clock.Micros {
+	delay, limit, jitter := s.Retry.Delay, s.Retry.Cap, s.Retry.Jitter
+	if delay == 0 {
+		delay = 10 * time.Second
+	}
+	if limit == 0 {
+		limit = max(time.Hour, delay)
+	}
+	if jitter == 0 {
+		jitter = 0.1
+	}
+	d := min(float64(delay)*math.Pow(2, float64(n-1)), float64(limit))
+	u := float64(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire)+uint64(n))>>11) / (1 << 53) //nolint:gosec // the value is positive
+	return clock.FromDuration(time.Duration(d * (1 + jitter*(2*u-1))))
+}
+
+const MaxBackfillFires = 1_000_000
+
+// FireTimes returns an iterator over the job's scheduled fire times after t, in order.
+func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] {
+	sp := NewSpec(j, 0)
+	if sp.Manual() {
+		return func(func(time.Time) bool) {}
+	}
+	return func(yield func(time.Time) bool) {
+		after := max(clock.FromTime(t), 0) // no schedule fires before 1970
+		for f := sp.Next(after); f != 0 && yield(f.Time()); {
+			f = sp.Next(f)
+		}
+	}
+}
+
+// Exhausted reports whether the given number of scheduled runs reaches MaxRuns. It is always false
+// for a one-off job.
+func (s *Spec) Exhausted(runs uint64) bool {
+	return s.MaxRuns > 0 && runs >= uint64(s.MaxRuns) && s.OneOff() == 0
+}
+
+// The default for [Misfire.After] is three times the job's interval, clamped to the limits below.
+// With a fixed default of one minute, a job that fires every second would run sixty times after an
+// outage. With a default below a few seconds, every brief stall of the store would skip fire times.
+const (
+	misfireIntervals = 3
+	MinMisfireAfter  = 5 * clock.Second
+	maxMisfireAfter  = clock.Minute
+)
+
+// MisfireThreshold returns how late fire time f can be before it counts as a misfire.
+func (s *Spec) MisfireThreshold(f clock.Micros) clock.Micros {
+	if s.Misfire.After != 0 {
+		return clock.FromDuration(s.Misfire.After)
+	}
+	next := clock.FromTime(s.Resolved.Next(f.Time()))
+	if next == 0 {
+		return maxMisfireAfter
+	}
+	return max(MinMisfireAfter, min(misfireIntervals*(next-f), maxMisfireAfter))
+}

@@ -1,0 +1,2 @@
+// Package lazymap writes to maps that stay nil until they get their first entry.
+package lazymap

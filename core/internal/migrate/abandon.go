@@ -1,0 +1,87 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Abandon makes the store work on its own, and returns the number of jobs that it took back.
+func Abandon(ctx context.Context, host Host) (jobs int, err error) {
+	e, err := newEndpoint(ctx, host)
+	if err != nil {
+		return 0, err
+	}
+	mv, err := e.readMove(ctx)
+	switch {
+	case err != nil:
+		return 0, err
+	case mv.HasAllJobs():
+		return 0, fmt.Errorf("migration %w: the backend is in normal operation", errs.ErrNotFound)
+	}
+	was := mv.Describe()
+	if mv.Outgoing() {
+		mv = &meta.Move{ID: mv.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: mv.Origin, OldSeals: true}
+		if err := e.editMove(ctx, mv.ID, func(stored *meta.Move) error { *stored = *mv; return nil }); err != nil {
+			return 0, err
+		}
+		clock.Sleep(ctx, storeio.MoveSettle) // a running migration stops
+	}
+	if err := e.editMove(ctx, mv.ID, func(mv *meta.Move) error { mv.Abandoned = e.now(); return nil }); err != nil {
+		return 0, err
+	}
+	if mv.Evacuating() {
+		clock.Sleep(ctx, storeio.MoveSettle) // a running evacuation stops
+		if jobs, err = e.takeEscrow(ctx, mv); err != nil {
+			return jobs, err
+		}
+	}
+	if mv.TakesBack() {
+		n, err := e.takeBack(ctx, mv)
+		jobs += n
+		if err != nil {
+			return jobs, err
+		}
+	}
+	if err := host.Audit(ctx, "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
+		return jobs, err
+	}
+	return jobs, e.finish(ctx, mv.ID, nil)
+}
+
+// takeBack removes the seals, and counts the jobs among them. It includes the seals of earlier moves,
+// because their jobs have not come back either.
+func (e *endpoint) takeBack(ctx context.Context, mv *meta.Move) (jobs int, err error) {
+	r := &receiver{endpoint: e, move: mv}
+	r.prepare = (&restorer{receiver: r}).prepare
+	for page, err := range e.pages(ctx, storetype.ListQuery{Spec: true}) {
+		if err != nil {
+			return jobs, err
+		}
+		counted := map[int]bool{}
+		err = e.updateRecords(ctx, page, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+			p := newParcel(rec)
+			switch {
+			case p.seal != nil && p.seal.Move != 0:
+				if p.isJob() && !p.deleted() {
+					counted[i] = true
+				}
+				return r.arrive(p, rec)
+			case p.seal == nil && strings.HasPrefix(rec.Key, keyspace.JobPrefix):
+				return storeio.Rewrite(rec, rec.State), nil // see windUp
+			}
+			return storeio.NoWrite()
+		})
+		if jobs += len(counted); err != nil {
+			return jobs, err
+		}
+	}
+	return jobs, nil
+}

@@ -1,0 +1,85 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Dump passes everything durable in the store to yield, until yield returns false.
+func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
+	e, err := newEndpoint(ctx, host)
+	if err != nil {
+		return err
+	}
+	before, err := e.requireAllJobs(ctx)
+	if err != nil {
+		return err
+	}
+	for page, err := range e.logPages(ctx, storetype.LogQuery{Limit: storeio.PageSize}) {
+		if err != nil || !yield(Item{History: page}) {
+			return err
+		}
+	}
+	for page, err := range e.allPages(ctx) {
+		if err != nil {
+			return err
+		}
+		if more, err := e.dumpPage(ctx, page, yield); !more {
+			return err
+		}
+	}
+	after, err := e.requireAllJobs(ctx)
+	if err != nil {
+		return err
+	}
+	stamp, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, c *storeio.Client) (*storeio.Stamp, error) { return c.Ping(ctx) }, e.Client)
+	if err == nil && (after.IDOrZero() != before.IDOrZero() || stamp.Epoch != e.Epoch) {
+		return fmt.Errorf("the store's data was replaced while it was being read; try again: %w", errs.ErrConflict)
+	}
+	return err
+}
+
+func (e *endpoint) dumpPage(ctx context.Context, page []storetype.Record, yield func(Item) bool) (more bool, err error) {
+	parcels := make([]*parcel, 0, len(page))
+	for i := range page {
+		if !meta.IsSealed(page[i].State) {
+			parcels = append(parcels, newParcel(&page[i]))
+		}
+	}
+	for batch, err := range e.withHistory(ctx, parcels) {
+		if err != nil {
+			return false, err
+		}
+		for _, p := range batch {
+			if !yield(Item{Record: p.rec, History: p.history}) {
+				return false, nil
+			}
+		}
+	}
+	return true, nil
+}
+
+// requireAllJobs returns the store's move, or an error if some jobs may be in another store.
+func (e *endpoint) requireAllJobs(ctx context.Context) (*meta.Move, error) {
+	mv, err := e.readMove(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case mv.Gone():
+		return nil, mv.MigratedError()
+	case mv.Active():
+		return nil, fmt.Errorf("%w, so it may not have all jobs; belfry doctor shows what to do", errs.ErrMigrating)
+	}
+	return mv, nil
+}
+
+// HoldsJob reports whether a record is a job or a task that has not been deleted.
+func HoldsJob(rec *storetype.Record) bool {
+	p := newParcel(rec)
+	return p.isJob() && !p.deleted()
+}

@@ -1,0 +1,207 @@
+package migrate
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// releasedPosition returns the place in the due index of a job that has stopped waiting. The time
+// may be early (R22).
+func releasedPosition(rec *storetype.Record, st *step.State, now clock.Micros) (queue string, due time.Time) {
+	job := jobdef.FactsOf(rec)
+	if st.Cursor != 0 && len(st.Runs) == 0 {
+		now = st.Cursor
+	}
+	return job.QueueName(), now.Time()
+}
+
+// release takes records out of the keyspace.IncomingQueue. The jobs among them start to run, so the source
+// must not have them. The move is checked after the read, because a record may wait for a newer move.
+func (e *endpoint) release(ctx context.Context, keys []string, mv *meta.Move) error {
+	r := &receiver{endpoint: e, move: mv}
+	return e.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+		p := newParcel(rec)
+		switch current, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck); {
+		case err != nil:
+			return nil, err
+		case rec.Queue != keyspace.IncomingQueue, current.IDOrZero() != mv.ID:
+			return storeio.NoWrite()
+		case !p.readable:
+			return &storetype.Op{New: storetype.Record{State: rec.State}, Announce: true}, nil
+		}
+		a := &arrival{Record: p.rec, st: p.st}
+		r.stopWaiting(a, 0)
+		t := a.st.Transit.OrZero()
+		t.Arrived, t.Local = mv.ID, true
+		a.st.Transit, a.Spec = &t, nil
+		a.State = step.EncodeState(&a.st)
+		return &storetype.Op{New: a.Record, History: a.history, Announce: true}, nil
+	})
+}
+
+// stopWaiting prepares a waiting job to run without the state of a counterpart. It skips the fire times
+// that a counterpart may have run, including those up to decided.
+//
+// A migration knows that the source has not run a one-off job with this ID, so that job still runs. The
+// wait does not make its fire time a misfire. The exception is a declared job that is past its retention,
+// because the source's pods declare it too, and may have run and removed it.
+func (r *receiver) stopWaiting(a *arrival, decided clock.Micros) {
+	a.st.Transit = &step.Transit{Arrived: r.move.ID}
+	a.Queue, a.Due = releasedPosition(&a.Record, &a.st, r.now())
+	now, until := r.now(), max(decided, r.move.ID, r.move.Abandoned)
+	if a.st.Cursor == 0 || a.st.Cursor > max(now, until) {
+		return
+	}
+	sp, err := jobdef.DecodeSpec(a.Spec)
+	if err != nil {
+		return // a pod applies the misfire policy
+	}
+	if sp.OneOff() != 0 {
+		a.st.Transit = &step.Transit{Arrived: r.move.ID, From: a.st.Cursor, To: now}
+		if r.move.ReadsSource() && (sp.Source == "" || now < a.st.Cursor+sp.KeptFor()) {
+			until = decided
+		}
+	}
+	if a.st.Cursor > until {
+		return
+	}
+	if before := *a; r.advance(a, step.Alive, step.Event{Type: step.EventSkipPassed, Until: until, Reason: "the backend was waiting for a migration or restore"}) != nil {
+		*a = before
+	}
+}
+
+// ReleaseWaiting lets the jobs run that still wait for the finished move with the given ID. A client
+// that stalled can create such a job after the migration has ended.
+func ReleaseWaiting(ctx context.Context, host Host, id clock.Micros) error {
+	return endpointOf(host).releaseAll(ctx, id)
+}
+
+// releaseAll empties the keyspace.IncomingQueue after the move with the given ID has finished.
+func (e *endpoint) releaseAll(ctx context.Context, id clock.Micros) error {
+	for cursor := (storetype.DueQuery{Queue: keyspace.IncomingQueue}); ; {
+		recs, err := e.indexed(ctx, &cursor, clock.MaxInstant, storeio.BatchRecords)
+		if err != nil || len(recs) == 0 {
+			return err
+		}
+		mv, err := e.readMove(ctx)
+		if err != nil || mv.IDOrZero() != id { // the entries may wait for a newer move
+			return err
+		}
+		if err := e.release(ctx, storeio.KeysOf(recs), mv); err != nil {
+			return err
+		}
+	}
+}
+
+// finish marks an incoming move as finished and tidies the store. calendars holds the calendars that
+// the arrived jobs were resolved with, by key. finish can be repeated.
+func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[string][]byte) error {
+	var finished meta.Move
+	err := e.editMove(ctx, id, func(mv *meta.Move) error {
+		if mv.Waiting = nil; mv.Finished == 0 {
+			mv.Finished = e.now()
+		}
+		finished = *mv
+		return nil
+	})
+	if err != nil || finished.Tidied {
+		return err
+	}
+	err = errors.Join(e.releaseAll(ctx, id), e.refreshCalendars(ctx, calendars), e.repeatDeclarations(ctx), e.dropCensus(ctx))
+	if err == nil && finished.OldSeals {
+		err = e.dropSeals(ctx, &finished)
+	}
+	if err != nil {
+		return err
+	}
+	clock.Sleep(ctx, storeio.MoveSettle-(e.now()-finished.Finished).Duration()) // clients may still create waiting jobs
+	if err := e.releaseAll(ctx, id); err != nil {
+		return err
+	}
+	return e.editMove(ctx, id, func(mv *meta.Move) error {
+		mv.Tidied, mv.OldSeals = true, false
+		return nil
+	})
+}
+
+// refreshCalendars updates the jobs whose calendars were written in this store before the jobs
+// arrived (R25).
+func (e *endpoint) refreshCalendars(ctx context.Context, arrived map[string][]byte) error {
+	for page, err := range e.pages(ctx, storetype.ListQuery{Prefix: keyspace.CalendarPrefix, Spec: true}) {
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			if text, ok := arrived[page[i].Key]; !ok || bytes.Equal(text, page[i].Spec) {
+				continue
+			}
+			if err := e.host.RefreshCalendar(ctx, &page[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// repeatDeclarations makes the pods apply the job sets that they declared while the store was
+// waiting. They could not remove the jobs that had not arrived (R31).
+func (e *endpoint) repeatDeclarations(ctx context.Context) error {
+	for page, err := range e.pages(ctx, storetype.ListQuery{Prefix: keyspace.SyncPrefix}) {
+		if err != nil {
+			return err
+		}
+		err = e.updateRecords(ctx, page, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+			r, err := records.DecodeSync(rec)
+			if err != nil || !r.Early {
+				return storeio.NoWrite()
+			}
+			r.Generation, r.Done, r.Early = r.Generation+1, false, false
+			return storeio.Rewrite(rec, format.MarshalPlain(r)), nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropCensus deletes the census, so that the next survey counts the arrived jobs.
+func (e *endpoint) dropCensus(ctx context.Context) error {
+	return e.updateKeys(ctx, []string{keyspace.CensusKey}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+		if rec.Version == 0 {
+			return storeio.NoWrite()
+		}
+		return &storetype.Op{Delete: true}, nil
+	})
+}
+
+// dropSeals deletes the seals that no arriving record has replaced.
+func (e *endpoint) dropSeals(ctx context.Context, mv *meta.Move) error {
+	for page, err := range e.pages(ctx, storetype.ListQuery{}) {
+		if err != nil {
+			return err
+		}
+		err = e.updateRecords(ctx, page, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+			if sl, _ := meta.Unseal(rec); sl != nil && mv.Obsolete(sl) {
+				return &storetype.Op{Delete: true}, nil
+			}
+			return storeio.NoWrite()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

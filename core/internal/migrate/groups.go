@@ -1,0 +1,111 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// maxHandedGroups bounds the migrator's memory of the groups that it has handed over.
+const maxHandedGroups = 100_000
+
+// newGroups returns the keys of the groups that this migrator has not handed over yet.
+func (m *migrator) newGroups(keys []string) []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	slices.Sort(keys)
+	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return m.groups[key] })
+}
+
+// handOverGroups closes groups in the source and opens them in the target. The slots that the source's
+// pods still hold count towards the limit in the target. Such a group stays in the keyspace.IncomingQueue, so
+// that each round updates that count.
+func (m *migrator) handOverGroups(ctx context.Context, keys []string) error {
+	if len(keys) == 0 || m.stopping {
+		return nil
+	}
+	closed := make([]semaphore.State, len(keys))
+	err := m.from.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+		gs, err := m.decodeGroup(rec)
+		if closed[i] = gs; err != nil || gs.Closed == m.move.ID {
+			return nil, err
+		}
+		gs.Format, gs.Closed, gs.Opened, gs.Other = format.Version, m.move.ID, 0, nil
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&gs)}}, m.confirm(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	err = m.to.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) { return m.openGroup(rec, &closed[i]) })
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.groups) > maxHandedGroups {
+		clear(m.groups)
+	}
+	for _, key := range keys {
+		m.groups[key] = true
+	}
+	return nil
+}
+
+func (m *migrator) decodeGroup(rec *storetype.Record) (semaphore.State, error) {
+	gs, err := semaphore.Decode(rec)
+	if err == nil && max(gs.Closed, gs.Opened) > m.move.ID {
+		err = errSuperseded
+	}
+	return gs, err
+}
+
+// openGroup returns the operation that brings a group in the target up to date with the closed group.
+func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*storetype.Op, error) {
+	gs, err := m.decodeGroup(rec)
+	if err != nil {
+		return nil, err
+	}
+	var held semaphore.OtherFleet
+	starting := 0
+	for _, pod := range closed.Pods {
+		starting += pod.Pending
+		if _, live := m.sessions.pod(pod.Session); live && len(pod.Jobs) > 0 {
+			held = semaphore.OtherFleet{Slots: held.Slots + len(pod.Jobs), Limit: semaphore.LowerLimit(pod.Limit, held.Limit), Pending: held.Pending + pod.Pending}
+		}
+	}
+	now := m.to.now()
+	switch {
+	case gs.Opened != m.move.ID:
+		gs.Format, gs.Closed, gs.Opened, gs.Starts = format.Version, 0, m.move.ID, mergeStarts(gs.Starts, closed.Starts)
+	case gs.Other == nil && rec.Due.IsZero(), gs.Other != nil && held.Slots >= gs.Other.Slots && held.Pending >= gs.Other.Pending:
+		return storeio.NoWrite()
+	case gs.Other == nil:
+		held, starting = semaphore.OtherFleet{}, 0
+	default: // the source grants no slots, so a higher count comes from an earlier read
+		held.Slots, held.Pending, starting = min(held.Slots, gs.Other.Slots), min(held.Pending, gs.Other.Pending), gs.Other.Pending
+	}
+	gs.Starts, gs.Other = gs.Starts.Advance(now, starting-held.Pending, starting, nil), nil
+	op := &storetype.Op{Announce: true}
+	if held.Slots > 0 {
+		gs.Other, op.New.Queue, op.New.Due = &held, keyspace.IncomingQueue, now.Time()
+	}
+	op.New.State = format.MarshalPlain(&gs)
+	return op, nil
+}
+
+// mergeStarts combines the start logs that a group has in two stores. An entry that is in both logs
+// came along with an earlier move and counts once.
+func mergeStarts(a, b semaphore.StartLog) semaphore.StartLog {
+	all := slices.Concat(a.Entries, b.Entries)
+	slices.SortFunc(all, func(x, y semaphore.StartCount) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.N, y.N)) })
+	for all = slices.Compact(all); len(all) > semaphore.MaxStartCounts; {
+		all = semaphore.MergeClosest(all)
+	}
+	return semaphore.StartLog{Window: max(a.Window, b.Window), Entries: all}
+}

@@ -1,0 +1,298 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+const (
+	// holdLength is how long a job stays held without a renewal. It bounds the delay if the migrator
+	// dies.
+	holdLength = 4 * clock.Second
+
+	// sealedSoon selects the seals that go into the keyspace.SealedQueue.
+	sealedSoon = 10 * clock.Minute
+
+	// interruptGrace is how long an interrupted migrator keeps delivering the jobs that it has sealed.
+	interruptGrace = 5 * time.Second
+)
+
+// handOverKeys reads records from the source and hands them over.
+func (m *migrator) handOverKeys(ctx context.Context, keys []string) error {
+	for keys := range slices.Chunk(keys, storeio.PageSize) {
+		recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
+		if err == nil {
+			_, err = m.handOver(ctx, recs)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// handOver moves the given records of the source to the target. It adds those that cannot move yet to
+// the pending keys. It returns the number of records that had not arrived.
+func (m *migrator) handOver(ctx context.Context, recs []storetype.Record) (int, error) {
+	var parcels, sealed []*parcel
+	var locks, groups []string
+	for i := range recs {
+		switch p := newParcel(&recs[i]); {
+		case recs[i].Version == 0:
+		case strings.HasPrefix(p.rec.Key, keyspace.LockPrefix):
+			locks = append(locks, p.rec.Key)
+		case strings.HasPrefix(p.rec.Key, keyspace.GroupPrefix):
+			groups = append(groups, p.rec.Key)
+		case p.seal == nil:
+			parcels = append(parcels, p)
+		case m.owes(p):
+			sealed = append(sealed, p)
+		}
+	}
+	if err := m.handOverLocks(ctx, locks); err != nil {
+		return 0, err
+	}
+	if err := m.handOverGroups(ctx, groups); err != nil {
+		return 0, err
+	}
+	sealed, err := m.undelivered(ctx, sealed)
+	if err != nil {
+		return 0, err
+	}
+	parcels = append(parcels, sealed...)
+	found := len(parcels)
+	if parcels, err = m.holdBusy(ctx, parcels); err != nil {
+		return 0, err
+	}
+	return found, m.deliver(ctx, parcels)
+}
+
+// owes reports whether the move has sealed p, and must deliver p if the target lacks it. A shared record
+// that was sealed before the jobs began to move may have been deleted in the target.
+func (m *migrator) owes(p *parcel) bool {
+	return p.seal != nil && p.seal.Move == m.move.ID && (p.isJob() || p.seal.At > m.move.Shared)
+}
+
+// verify is like handOver for jobs that were read without their definitions. It only adds the jobs that
+// have not arrived to the pending keys.
+func (m *migrator) verify(ctx context.Context, recs []storetype.Record) (int, error) {
+	var live, sealed []*parcel
+	for i := range recs {
+		if sl, original := meta.Unseal(&recs[i]); sl == nil {
+			live = append(live, &parcel{rec: original})
+		} else if sl.Move == m.move.ID {
+			sealed = append(sealed, newParcel(&recs[i]))
+		}
+	}
+	sealed, err := m.undelivered(ctx, sealed)
+	for _, p := range append(live, sealed...) {
+		m.retryLater(p.rec.Key, "")
+	}
+	return len(live) + len(sealed), err
+}
+
+// undelivered returns the sealed parcels that have not arrived in the target.
+func (m *migrator) undelivered(ctx context.Context, sealed []*parcel) ([]*parcel, error) {
+	keys := make([]string, len(sealed))
+	for i, p := range sealed {
+		keys[i] = p.rec.Key
+	}
+	there, err := m.to.Get(ctx, storetype.GetQuery{Keys: keys})
+	var missing []*parcel
+	for i := range there {
+		p := sealed[i]
+		if o := m.occupant(&there[i]); o != delivered && (o != unrelated || p.readable && !p.deleted()) {
+			missing = append(missing, p)
+		}
+	}
+	return missing, err
+}
+
+// holdBusy returns the parcels that can move. It keeps the other jobs from starting new runs, so that
+// they can move once their current runs have ended.
+func (m *migrator) holdBusy(ctx context.Context, parcels []*parcel) ([]*parcel, error) {
+	var ops []storetype.Op
+	now := m.from.now()
+	parcels = slices.DeleteFunc(parcels, func(p *parcel) bool {
+		reason := m.busy(p, now)
+		if reason == "" {
+			return false
+		}
+		if t := p.st.Transit.OrZero(); t.Hold < now+holdLength/2 {
+			if t.To < now {
+				t.From = now - clock.Second // a fire time may be due but not claimed yet
+			}
+			t.Hold, t.To = now+holdLength, now+holdLength
+			p.st.Transit = &t
+			op := storeio.Rewrite(&p.rec, step.EncodeState(&p.st))
+			op.Old = p.rec
+			ops = append(ops, *op)
+		}
+		return m.retryLater(p.rec.Key, reason)
+	})
+	_, err := m.from.Apply(ctx, ops) // the next round repeats a hold that had a conflict
+	return parcels, err
+}
+
+// busy describes the run that keeps a job in the source. It returns "" if the job can move.
+func (m *migrator) busy(p *parcel, now clock.Micros) string {
+	if p.seal != nil {
+		return ""
+	}
+	id := strings.TrimPrefix(p.rec.Key, keyspace.JobPrefix)
+	for i := range p.st.Runs {
+		r := &p.st.Runs[i]
+		if r.Claim == "" && (len(r.PastAttempts) == 0 || p.links().EveryPod == "") {
+			continue
+		}
+		if pod, live := m.sessions.pod(r.PodOf()); live || r.Claim != "" && r.Due > now {
+			return fmt.Sprintf("job %s on pod %s", id, pod)
+		}
+	}
+	for _, o := range p.st.Rollouts {
+		for _, session := range o.Pods {
+			if pod, live := m.sessions.pod(session); live {
+				return fmt.Sprintf("job %s on pod %s", id, pod)
+			}
+		}
+	}
+	return ""
+}
+
+// deliver seals the parcels in the source and writes them to the target. Their groups go first.
+func (m *migrator) deliver(ctx context.Context, parcels []*parcel) error {
+	var groups []string
+	failedSince := clock.Micros(m.incidentsRead.Load())
+	failed := false
+	for _, p := range parcels {
+		links := p.links()
+		if links.Group != "" && !m.stopping {
+			groups = append(groups, keyspace.GroupPrefix+links.Group)
+		}
+		if clock.FromTime(p.rec.Due) < m.from.now()+sealedSoon {
+			for _, id := range slices.Concat(links.OnSuccess, links.OnFailure, links.OnEnd) {
+				m.retryLater(keyspace.JobPrefix+id, "")
+			}
+		}
+		failed = failed || slices.ContainsFunc(p.st.Recent, func(o step.RecentOutcome) bool {
+			return o.Kind != step.Succeeded && o.End > failedSince-step.IncidentOverlap
+		})
+	}
+	if failed {
+		m.incidentsRead.Store(int64(m.from.now()))
+		if err := m.incidents.read(ctx, m.from, failedSince-step.IncidentOverlap); err != nil {
+			return err
+		}
+	}
+	if err := m.handOverGroups(ctx, m.newGroups(groups)); err != nil {
+		return err
+	}
+	for batch, err := range m.from.withHistory(ctx, parcels) {
+		if err == nil {
+			err = m.sealAndSend(ctx, batch)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
+	if err := m.confirm(parent); err != nil { // must follow the read of the records; see windUp
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	defer cancel()
+	defer context.AfterFunc(parent, func() {
+		clock.Sleep(ctx, interruptGrace)
+		cancel()
+	})()
+
+	var ready, unsealed []*parcel
+	var ops []storetype.Op
+	now := m.from.now()
+	for _, p := range batch {
+		if p.seal != nil {
+			ready = append(ready, p)
+			continue
+		}
+		op := storetype.Op{Old: p.rec, New: storetype.Record{State: meta.SealState(&p.rec, m.move.ID, now)}}
+		if due := clock.FromTime(p.rec.Due); due != 0 && due < now+sealedSoon && !strings.HasPrefix(p.rec.Queue, keyspace.TaskMark) {
+			op.New.Queue, op.New.Due = keyspace.SealedQueue, now.Time()
+		}
+		if rules.BreakSeal && p.isJob() && p.st.Transit.OrZero().Arrived == 0 {
+			op.New = p.rec
+		}
+		ops, unsealed = append(ops, op), append(unsealed, p)
+	}
+	results, err := m.from.Apply(ctx, ops)
+	if err != nil {
+		return err
+	}
+	for i, p := range unsealed {
+		if results[i].Err != nil {
+			m.retryLater(p.rec.Key, "")
+			continue
+		}
+		p.seal, ready = &meta.Seal{Move: m.move.ID, At: now}, append(ready, p)
+	}
+	if err := m.confirm(ctx); err != nil { // the target may have forgotten a job long after the move
+		return err
+	}
+	if err := m.receive(ctx, ready); err != nil {
+		return err
+	}
+	m.moved.Add(int64(len(slices.DeleteFunc(ready, func(p *parcel) bool { return !p.isJob() || p.deleted() }))))
+	return nil
+}
+
+// prepare adapts a job to the target. The fire times that the handover has delayed are not misfires,
+// unless the migrator was down for more than a minute.
+func (m *migrator) prepare(a *arrival) error {
+	now, sealed := m.to.now(), a.from.seal.At
+	if a.st.Epoch == m.from.Epoch || !a.st.WaitedBy(sealed-1) { // otherwise the fire times from before a rollback are still to be skipped
+		a.st.Epoch = m.to.Epoch
+	}
+	if until := min(now, sealed+clock.Minute) + clock.Second; a.st.Cursor != 0 && a.st.Cursor <= until {
+		t := &step.Transit{Arrived: m.move.ID, From: sealed - clock.Second, To: until}
+		for _, old := range []step.Transit{a.from.st.Transit.OrZero(), a.st.Transit.OrZero()} {
+			if old.From != 0 {
+				t.From, t.To = min(t.From, old.From), max(t.To, old.To)
+			}
+		}
+		a.st.Transit = t
+	}
+	return nil
+}
+
+// retryLater adds a key to the pending keys and returns true. reason describes what must end first,
+// if anything.
+func (m *migrator) retryLater(key, reason string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.pending[key] = cmp.Or(reason, m.pending[key])
+	return true
+}
+
+// takePending removes and returns the pending keys.
+func (m *migrator) takePending() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	keys := slices.Sorted(maps.Keys(m.pending))
+	clear(m.pending)
+	return keys
+}

@@ -1,0 +1,118 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// During a migration, each lock is in at most one of the two stores, and the pods of the other store
+// ask for it. A handover has two steps. The store that has the lock marks it as away and increases its
+// turn. The store with the lower turn then receives the lock and takes over that turn.
+
+const (
+	lockYield = clock.Second            // how long a held lock stays reserved for the other store
+	lockStay  = 200 * clock.Millisecond // how long a lock stays for the pod that has asked for it
+)
+
+func isLockOrGroup(key string) bool {
+	return strings.HasPrefix(key, keyspace.LockPrefix) || strings.HasPrefix(key, keyspace.GroupPrefix)
+}
+
+// handOverLocks passes locks to the target, and adds the held locks to the pending keys.
+func (m *migrator) handOverLocks(ctx context.Context, keys []string) error {
+	held, err := m.passLocks(ctx, m.from, m.to, keys)
+	for key, pod := range held {
+		m.retryLater(key, describeLock(key, pod))
+	}
+	return err
+}
+
+func describeLock(key, pod string) string {
+	return fmt.Sprintf("lock %s on pod %s", strings.TrimPrefix(key, keyspace.LockPrefix), pod)
+}
+
+// passLocks passes the free locks among keys from one store to the other. It returns the other keys,
+// each with the name of the pod that holds the lock.
+func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []string) (held map[string]string, err error) {
+	if len(keys) == 0 {
+		return nil, nil //nolint:nilnil // an empty map
+	}
+	sessions := &m.sessions
+	if from == m.to {
+		sessions = &m.targetSessions
+		if err := sessions.refresh(ctx, from); err != nil {
+			return nil, err
+		}
+	}
+	there, err := to.Get(ctx, storetype.GetQuery{Keys: keys})
+	if err != nil {
+		return nil, err
+	}
+	given := make([]records.Lock, len(keys))
+	held = map[string]string{}
+	err = from.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+		ls, other, err := m.decodeLocks(rec, &there[i])
+		delete(held, keys[i])
+		now := from.now()
+		switch given[i] = ls; {
+		case err != nil:
+			return nil, err
+		case ls.IsAway(m.move) && (!other.IsAway(m.move) || ls.Turn > other.Turn):
+			return storeio.NoWrite()
+		case !ls.IsAway(m.move) && lockInUse(&ls, sessions, now):
+			if held[keys[i]] = ls.Pod; ls.Claim == "" || ls.Yield > now+lockYield/2 {
+				return storeio.NoWrite()
+			}
+			ls.Yield = now + lockYield
+			return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&ls)}}, nil
+		}
+		given[i] = records.Lock{Format: format.Version, Token: max(ls.Token, other.Token), Away: m.move.ID, Turn: max(ls.Turn, other.Turn) + 1}
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&given[i])}}, m.confirm(ctx)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return held, to.updateRecords(ctx, there, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+		ls, _, err := m.decodeLocks(rec, &storetype.Record{})
+		if err != nil || !ls.IsAway(m.move) || given[i].Away == 0 || given[i].Turn <= ls.Turn {
+			return nil, err
+		}
+		ls = records.Lock{Format: format.Version, Token: max(ls.Token, given[i].Token), Turn: given[i].Turn}
+		if !rec.Due.IsZero() {
+			ls.Since = to.now()
+		}
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&ls)}}, nil
+	})
+}
+
+// lockInUse reports whether a live pod holds the lock or is about to acquire it.
+func lockInUse(ls *records.Lock, sessions *sessionWatch, now clock.Micros) bool {
+	if ls.Claim == "" {
+		return now < ls.Since+lockStay
+	}
+	_, live := sessions.pod(step.ClaimOwner(ls.Claim))
+	return live
+}
+
+// decodeLocks decodes the records of one lock in both stores.
+func (m *migrator) decodeLocks(a, b *storetype.Record) (first, second records.Lock, err error) {
+	if a.Version != 0 {
+		first, err = records.DecodeLock(a.State)
+	}
+	if b.Version != 0 && err == nil {
+		second, err = records.DecodeLock(b.State)
+	}
+	if err == nil && max(first.Away, second.Away) > m.move.ID {
+		err = errSuperseded
+	}
+	return first, second, err
+}

@@ -1,0 +1,70 @@
+package migrate
+
+import (
+	"context"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/holdscope"
+)
+
+// moveMaintenance puts the source's holds and cordons into effect in the target. If an earlier move has
+// delivered them, the target's record is the current one, and the source's copy may list ended holds.
+func (m *migrator) moveMaintenance(ctx context.Context) error {
+	recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+	if err != nil {
+		return err
+	}
+	if sl, _ := meta.Unseal(&recs[0]); sl != nil && sl.Move != m.move.ID {
+		if recs, err = m.to.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}}); err != nil || meta.IsSealed(recs[0].State) {
+			return err
+		}
+	}
+	return m.to.receiveMaintenance(ctx, &recs[0])
+}
+
+// receiveMaintenance adds the holds and cordons in rec to those of the store, and waits until the live pods
+// obey them. It must return before any job arrives (R36).
+func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record) error {
+	_, original := meta.Unseal(rec)
+	arrived, err := records.DecodeShared[records.Maintenance](&original, nil)
+	if arrived.DropEnded(e.now()); err != nil || len(arrived.Holds)+len(arrived.Cordons) == 0 {
+		return err
+	}
+	err = e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, cur *storetype.Record) (*storetype.Op, error) {
+		var m records.Maintenance
+		if !meta.IsSealed(cur.State) {
+			if m, err = records.DecodeShared[records.Maintenance](cur, nil); err != nil {
+				return nil, err
+			}
+		}
+		m.DropEnded(e.now())
+		for _, h := range arrived.Holds {
+			m.Holds = append(slices.DeleteFunc(m.Holds, func(own records.Hold) bool { return own.Queue == h.Queue }), h)
+		}
+		for _, c := range arrived.Cordons {
+			m.Cordons = append(slices.DeleteFunc(m.Cordons, func(own records.Cordon) bool { return own.Pod == c.Pod }), c)
+		}
+		return &storetype.Op{New: storetype.Record{State: records.EncodeShared(m)}, Announce: true}, nil
+	})
+	// A pod that has not confirmed within two polls is not reading the store, so it claims nothing either.
+	for end := e.now() + 2*clock.FromDuration(records.MaintenancePoll); err == nil && e.now() < end; clock.Sleep(ctx, migrationRound) {
+		var pods []*fleet.Peer
+		pods, err = storeio.Read(ctx, e.Conn, fleet.ListPeers, e.store)
+		scope := arrived.Scope(e.now())
+		unconfirmed := func(p *fleet.Peer) bool {
+			_, confirmed := scope.Check(holdscope.Pod{Name: p.Pod, Queues: p.Status.Queues, Held: p.Status.Held, Cordoned: p.Status.Cordoned})
+			return p.Status.Migrates && !confirmed // an older pod never confirms
+		}
+		if !slices.ContainsFunc(pods, unconfirmed) {
+			break
+		}
+	}
+	return err
+}

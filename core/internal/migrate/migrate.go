@@ -1,0 +1,311 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Run checks both stores, and then moves everything from the source to the target. It always
+// returns the plan.
+func Run(ctx context.Context, source, target Host, o Options) (*Plan, error) {
+	m := &migrator{opts: o, plan: &Plan{}}
+	err := m.check(ctx, source, target)
+	if err == nil && o.Confirm != nil {
+		if err := o.Confirm(m.plan); err != nil {
+			return m.plan, err
+		}
+	}
+	if err == nil {
+		err = m.runDespiteFullStores(ctx)
+	}
+	return m.plan, err
+}
+
+// A migrator carries out one call of MigrateTo (R33). Everything that it needs to continue is in the
+// two stores, and every step is a compare-and-set. Several migrators can therefore run at once.
+type migrator struct {
+	opts     Options
+	plan     *Plan
+	from, to *endpoint
+	old      [2]*meta.Move // the moves of the source and the target during the checks
+	queues   []string      // job queues of the source
+	room     room
+
+	*receiver // writes to the target
+
+	stopping       bool      // the migrator is winding up the move
+	full           *endpoint // the store to which the migrator only sends reads and deletions; usually nil
+	moved          atomic.Int64
+	incidentsRead  atomic.Int64 // when the source's incident log was last read
+	sessions       sessionWatch // of the source
+	targetSessions sessionWatch
+
+	mu      sync.Mutex
+	pending map[string]string // keys to try again, each with a description if something must end first
+	groups  map[string]bool   // keys of groups that have been handed over
+}
+
+const (
+	transferWorkers  = 3 // batches in flight during a scan
+	migrationRound   = 100 * time.Millisecond
+	progressInterval = 2 * clock.Second // how often the progress is stored
+
+	// migrationHorizon is how long before their due time jobs are moved ahead of the scan.
+	migrationHorizon = 3 * clock.Second
+)
+
+func (m *migrator) run(ctx context.Context, action string) error {
+	mv := m.old[0]
+	if action == ActionNothing {
+		return m.finish(ctx, mv)
+	}
+	if action != ActionResume || mv.Stopping {
+		var err error
+		if mv, err = m.start(ctx); err != nil {
+			return err
+		}
+	}
+	if err := m.attach(ctx, mv); err != nil {
+		return err
+	}
+	if err := m.moveShared(ctx); err != nil {
+		return err
+	}
+	if err := m.moveJobs(ctx); err != nil {
+		return err
+	}
+	if err := m.audit(ctx); err != nil {
+		return err
+	}
+	return m.finish(ctx, mv)
+}
+
+// audit adds the migration to the target's audit log.
+func (m *migrator) audit(ctx context.Context) error {
+	return m.to.host.Audit(ctx, "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
+}
+
+// attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has left in
+// escrow.
+func (m *migrator) attach(ctx context.Context, mv *meta.Move) (err error) {
+	m.pending, m.groups = map[string]string{}, map[string]bool{}
+	m.moved.Store(int64(max(0, mv.Total-m.plan.jobs())))
+	if m.receiver, err = newReceiver(ctx, m.to, mv, m.prepare); err != nil {
+		return err
+	}
+	m.incidentsRead.Store(int64(m.from.now()))
+	if err := m.incidents.read(ctx, m.from, 0); err != nil {
+		return err
+	}
+	if target, err := m.to.readMove(ctx); err != nil || !target.Evacuating() {
+		return err
+	}
+	clock.Sleep(ctx, storeio.MoveSettle) // reads then reflect the deletions of an earlier migrator
+	return m.collectAll(ctx)
+}
+
+// moveShared moves the records that are not jobs, such as calendars and the notification state.
+func (m *migrator) moveShared(ctx context.Context) error {
+	if m.move.Shared != 0 {
+		return nil
+	}
+	clock.Sleep(ctx, storeio.MoveSettle)
+	for page, err := range m.from.sharedPages(ctx) {
+		if err != nil {
+			return err
+		}
+		page = slices.DeleteFunc(page, func(r storetype.Record) bool { return isLockOrGroup(r.Key) })
+		if _, err := m.handOver(ctx, page); err != nil {
+			return err
+		}
+	}
+	for keys := m.takePending(); len(keys) > 0; keys = m.takePending() {
+		if err := m.handOverKeys(ctx, keys); err != nil {
+			return err
+		}
+	}
+	if err := m.moveMaintenance(ctx); err != nil {
+		return err
+	}
+	return m.markShared(ctx)
+}
+
+// markShared records that the records that are not jobs have moved.
+func (m *migrator) markShared(ctx context.Context) error {
+	next := *m.move
+	next.Shared = m.from.now()
+	m.move = &next
+	// The target comes first, because a migrator that resumes the move reads the source's record.
+	return m.editMoves(ctx, next.ID, func(mv *meta.Move) { mv.Shared = cmp.Or(mv.Shared, next.Shared) }, m.to, m.from)
+}
+
+// moveJobs moves the jobs, the groups and the locks. A scan moves all records in key order. Meanwhile,
+// short rounds move whatever cannot wait for the scan.
+func (m *migrator) moveJobs(ctx context.Context) error {
+	r := &rounds{migrator: m}
+	if err := r.resumeSealed(ctx); err != nil {
+		return err
+	}
+	if err := r.round(ctx); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { stop(r.run(ctx)) })
+	err := m.scanAndClose(ctx, r)
+	stop(err)
+	background.Wait()
+	if err != nil {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+func (m *migrator) scanAndClose(ctx context.Context, r *rounds) error {
+	if _, err := m.scan(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix, Spec: true}, m.handOver); err != nil {
+		return err
+	}
+	if err := r.awaitPending(ctx); err != nil {
+		return err
+	}
+	return m.close(ctx, r)
+}
+
+// close verifies that the source has nothing left. It repeats its scans until they find every record
+// sealed and present in the target.
+//
+// The wait before a scan has two purposes. A client that creates a record later notices Closing. And
+// a pod that missed a job in the target before the job arrived does not yet see the move as finished.
+func (m *migrator) close(ctx context.Context, r *rounds) error {
+	if err := m.editBoth(ctx, m.move.ID, func(mv *meta.Move) { mv.Closing = true }); err != nil {
+		return err
+	}
+	for found := 1; found > 0; {
+		clock.Sleep(ctx, storeio.MoveSettle)
+		var err error
+		if found, err = m.scan(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix}, m.verify); err != nil {
+			return err
+		}
+		if err := errors.Join(r.awaitPending(ctx), m.collisionError()); err != nil {
+			return err
+		}
+	}
+	r.final.Store(true)
+	for page, err := range m.from.sharedPages(ctx) {
+		if err == nil {
+			_, err = m.handOver(ctx, page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := r.awaitPending(ctx); err != nil {
+		return err
+	}
+	if err := m.collectAll(ctx); err != nil {
+		return err
+	}
+	return copyMissingIncidents(ctx, m.from, m.to)
+}
+
+// scan passes the listed records to handle, and returns how many had not arrived in the target.
+func (m *migrator) scan(ctx context.Context, q storetype.ListQuery, handle func(context.Context, []storetype.Record) (int, error)) (int, error) {
+	var found atomic.Int64
+	err := inParallel(ctx, transferWorkers, m.from.pages(ctx, q), func(ctx context.Context, page []storetype.Record) error {
+		n, err := handle(ctx, page)
+		found.Add(int64(n))
+		return err
+	})
+	return int(found.Load()), err
+}
+
+// finish marks the move as finished, first in the source.
+func (m *migrator) finish(ctx context.Context, mv *meta.Move) error {
+	err := m.from.editMove(ctx, mv.ID, func(mv *meta.Move) error {
+		if mv.Stopping && mv.Active() || !mv.Outgoing() {
+			return errSuperseded
+		}
+		if mv.Finished == 0 {
+			mv.Finished, mv.Moved, mv.Waiting = m.from.now(), max(mv.Total, int(m.moved.Load())), nil
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	calendars := map[string][]byte{}
+	for page, err := range m.from.pages(ctx, storetype.ListQuery{Prefix: keyspace.CalendarPrefix, Spec: true}) {
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			calendars[page[i].Key] = page[i].Spec
+		}
+	}
+	return m.to.finish(ctx, mv.ID, calendars)
+}
+
+func (m *migrator) editBoth(ctx context.Context, id clock.Micros, edit func(*meta.Move)) error {
+	return m.editMoves(ctx, id, edit, m.from, m.to)
+}
+
+// editMoves changes a move in each of the stores, in the given order. It skips a full store.
+func (m *migrator) editMoves(ctx context.Context, id clock.Micros, edit func(*meta.Move), stores ...*endpoint) error {
+	for _, e := range stores {
+		if e == m.full {
+			continue
+		}
+		if err := e.editMove(ctx, id, func(mv *meta.Move) error { edit(mv); return nil }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirm returns an error unless the migrator's move is still current in both stores.
+func (m *migrator) confirm(ctx context.Context) error {
+	for _, e := range []*endpoint{m.from, m.to} {
+		mv, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
+		switch {
+		case err != nil:
+			return err
+		case e == m.full: // its record is out of date
+			if !mv.Active() || mv.ID != m.move.ID && mv.ID != m.move.Previous {
+				return errSuperseded
+			}
+		case mv.IDOrZero() != m.move.ID || mv.Stopping != m.stopping || mv.Outgoing() != (e == m.from):
+			return errSuperseded
+		case mv.Outgoing() && (mv.PeerFull != 0) != (m.full != nil): // a recall must not overlap with deliveries
+			return errSuperseded
+		case !mv.Active(), mv.Evacuating() && mv.Abandoned != 0:
+			return errors.New("another command has finished or abandoned this migration; run the command again to check the result")
+		}
+	}
+	return nil
+}
+
+// collisionError reports the jobs that could not be delivered.
+func (r *receiver) collisionError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.collisions) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: the target has its own jobs with these IDs: %s; delete those jobs from the target, then run the command again",
+		errs.ErrRefused, format.Abbreviate(slices.Sorted(maps.Keys(r.collisions))))
+}

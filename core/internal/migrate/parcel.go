@@ -1,0 +1,151 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A parcel is a record on its way from one store to another, or to or from a backup.
+type parcel struct {
+	rec     storetype.Record  // without a seal
+	seal    *meta.Seal        // set if the record is already sealed in the source
+	history []storetype.Entry // in the order in which to write the entries
+
+	historyKey string // the record that holds the history, if that is not rec
+
+	st       step.State
+	readable bool // the record is a job, and st holds its state
+}
+
+func newParcel(rec *storetype.Record) *parcel {
+	p := &parcel{}
+	if p.seal, p.rec = meta.Unseal(rec); p.isJob() {
+		st, err := step.DecodeState(p.rec.State)
+		p.st, p.readable = st, err == nil
+	}
+	return p
+}
+
+func (p *parcel) isJob() bool { return strings.HasPrefix(p.rec.Key, keyspace.JobPrefix) }
+
+// deleted reports whether the record is a tombstone that has no work left.
+func (p *parcel) deleted() bool { return p.readable && p.st.Mode == step.ModeDeleted && p.st.Idle() }
+
+// maxHistory returns the number of history entries that the record can have in use.
+func (p *parcel) maxHistory() int {
+	switch key := p.rec.Key; {
+	case strings.HasPrefix(key, keyspace.LockPrefix), strings.HasPrefix(key, keyspace.GroupPrefix), strings.HasPrefix(key, keyspace.QueuePrefix), strings.HasPrefix(key, keyspace.AuditPrefix):
+		return 0
+	case !p.readable:
+		return storetype.MaxSlots
+	case slices.ContainsFunc(p.st.Recent, func(o step.RecentOutcome) bool { return o.HasDetails }):
+		return len(p.st.Recent)
+	}
+	return 0
+}
+
+// links returns the job's group, downstream jobs and pod selector. Most jobs have none of these, and
+// their definitions are not decoded: a job that has one is hidden from older pods (R12).
+func (p *parcel) links() jobdef.Job {
+	if !bytes.Contains(p.rec.Spec, []byte(`"newer"`)) {
+		return jobdef.Job{}
+	}
+	return jobdef.FactsOf(&p.rec)
+}
+
+const (
+	historyReaders = 8    // concurrent reads of histories
+	historyEntries = 1000 // entries that one batch may hold, which bounds the memory
+)
+
+// withHistory reads the histories of the parcels. It returns an iterator over batches of parcels,
+// and drops the histories of each batch afterwards.
+func (e *endpoint) withHistory(ctx context.Context, parcels []*parcel) iter.Seq2[[]*parcel, error] {
+	return func(yield func([]*parcel, error) bool) {
+		for len(parcels) > 0 {
+			n := 0
+			for entries := 0; n < len(parcels) && entries < historyEntries; n++ {
+				entries += parcels[n].maxHistory()
+			}
+			batch := parcels[:n]
+			parcels = parcels[n:]
+			needed := slices.DeleteFunc(slices.Clone(batch), func(p *parcel) bool { return p.maxHistory() == 0 })
+			all := func(yield func(*parcel, error) bool) {
+				slices.Values(needed)(func(p *parcel) bool { return yield(p, nil) })
+			}
+			err := inParallel(ctx, min(historyReaders, len(needed)), all, e.readHistory)
+			if !yield(batch, err) || err != nil {
+				return
+			}
+			for _, p := range batch {
+				p.history = nil
+			}
+		}
+	}
+}
+
+func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
+	for page, err := range e.logPages(ctx, storetype.LogQuery{Key: cmp.Or(p.historyKey, p.rec.Key), Limit: storetype.MaxSlots + 1}) {
+		if err != nil {
+			return err
+		}
+		size := 0
+		for i := range page {
+			page[i].Key, page[i].Incident = p.rec.Key, false // the incident log is copied separately
+			size += len(page[i].Data)
+		}
+		if p.history = append(p.history, page...); size < storeio.BatchBytes {
+			break // the store did not shorten the page
+		}
+	}
+	slices.Reverse(p.history)
+	return nil
+}
+
+// logPages returns an iterator over the pages of a history or of the incident log.
+func (e *endpoint) logPages(ctx context.Context, q storetype.LogQuery) iter.Seq2[[]storetype.Entry, error] {
+	return storeio.LogPages(ctx, func(ctx context.Context, q storetype.LogQuery) ([]storetype.Entry, error) {
+		return storeio.Read(ctx, e.Conn, e.store.Log, q)
+	}, q)
+}
+
+// inParallel calls work for each item, on n goroutines. It stops at the first error.
+func inParallel[T any](ctx context.Context, n int, items iter.Seq2[T, error], work func(context.Context, T) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	queue := make(chan T)
+	var workers sync.WaitGroup
+	for range n {
+		workers.Go(func() {
+			for item := range queue {
+				if err := work(ctx, item); err != nil {
+					fail(err)
+				}
+			}
+		})
+	}
+	for item, err := range items {
+		if err != nil {
+			fail(err)
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		queue <- item
+	}
+	close(queue)
+	workers.Wait()
+	return context.Cause(ctx)
+}

@@ -1,0 +1,274 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A receiver writes parcels into the target of a migration or a restore. Delivering a parcel again
+// has no effect.
+type receiver struct {
+	*endpoint
+
+	move      *meta.Move
+	incidents *pendingIncidents
+
+	// prepare adapts a job to the target before it is written. It may be called more than once.
+	prepare func(*arrival) error
+
+	kept atomic.Int64 // jobs that the target has independently
+
+	mu         sync.Mutex
+	collisions map[string]bool // IDs of those jobs, except for exact copies
+}
+
+func newReceiver(ctx context.Context, target *endpoint, mv *meta.Move, prepare func(*arrival) error) (*receiver, error) {
+	incidents, err := newPendingIncidents(ctx, target)
+	return &receiver{endpoint: target, move: mv, incidents: incidents, prepare: prepare, collisions: map[string]bool{}}, err
+}
+
+// An arrival is a job as it will be written to the target.
+type arrival struct {
+	storetype.Record
+
+	from    *parcel
+	st      step.State
+	history []storetype.Entry
+}
+
+// receive writes the parcels whose records the target does not have yet.
+func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
+	recs := make([]storetype.Record, len(parcels))
+	for i, p := range parcels {
+		p.history = append(r.incidents.take(p.rec.Key), p.history...)
+		if recs[i] = r.Absent(p.rec.Key); !p.isJob() && p.rec.Stripe == 0 {
+			recs[i].Stripe = 0 // not every record uses StripeOf
+		}
+	}
+	if err := r.stage(ctx, parcels, storetype.MaxEntries/2, r.unlessPresent); err != nil {
+		return err
+	}
+	return r.updateRecords(ctx, recs, func(i int, cur *storetype.Record) (*storetype.Op, error) {
+		p := parcels[i]
+		switch r.occupant(cur) {
+		case superseding:
+			return nil, errSuperseded
+		case unrelated:
+			return r.meet(p, newParcel(cur))
+		case vacant, waiting:
+			return r.arrive(p, cur)
+		case delivered:
+		}
+		return storeio.NoWrite()
+	})
+}
+
+// meet handles a parcel whose key the target uses independently, for the record here.
+func (r *receiver) meet(p, here *parcel) (*storetype.Op, error) {
+	switch {
+	case !p.isJob() || p.deleted():
+		return storeio.NoWrite()
+	case here.readable && p.st.Transit.Waits():
+		// The job was still waiting for its counterpart when the move was reversed.
+		return r.editOwn(here, func(a *arrival) error { return r.merge(a, p) })
+	case here.readable && here.st.Mode == step.ModeDeleted && r.move.Role == meta.RoleRestore &&
+		p.readable && p.st.Mode != step.ModeDeleted && !strings.Contains(p.rec.Key, keyspace.TaskMark):
+		// The deleted job still has runs, so its state must stay.
+		return r.editOwn(here, func(a *arrival) error { return r.redefine(a, p) })
+	}
+	r.kept.Add(1)
+	if !bytes.Equal(here.rec.State, p.rec.State) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.collisions[strings.TrimPrefix(p.rec.Key, keyspace.JobPrefix)] = true
+	}
+	return storeio.NoWrite()
+}
+
+// An occupant describes what the target holds under the key of a parcel.
+type occupant int
+
+const (
+	vacant      occupant = iota // nothing, a tombstone or an obsolete seal
+	waiting                     // a job that waits for the parcel
+	delivered                   // the parcel's job, which may have run since
+	unrelated                   // a record that the target has independently
+	superseding                 // a record that a later move has written
+)
+
+func (r *receiver) occupant(cur *storetype.Record) occupant {
+	if cur.Version == 0 {
+		return vacant
+	}
+	p := newParcel(cur)
+	switch t := p.st.Transit.OrZero(); {
+	case p.seal != nil && r.move.Obsolete(p.seal):
+		return vacant
+	case p.seal != nil, t.Arrived > r.move.ID:
+		return superseding
+	case t.Waiting:
+		return waiting
+	case t.Arrived == r.move.ID && !t.Local:
+		return delivered
+	case p.deleted():
+		return vacant
+	}
+	return unrelated
+}
+
+// A historyFilter returns the entries to write to rec in place of the given part of a history. It may
+// return at most twice as many entries.
+type historyFilter func(ctx context.Context, rec *storetype.Record, part []storetype.Entry) ([]storetype.Entry, error)
+
+// unlessPresent is a historyFilter that writes nothing to a record that the target already has.
+func (r *receiver) unlessPresent(_ context.Context, rec *storetype.Record, part []storetype.Entry) ([]storetype.Entry, error) {
+	if o := r.occupant(rec); o == delivered || o == unrelated {
+		return nil, nil
+	}
+	return part, nil
+}
+
+// stage writes history entries ahead of their records, until each parcel has at most keep entries
+// left. One operation can hold only a part of a long history. stage writes a placeholder for a record
+// that does not exist.
+func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filter historyFilter) error {
+	placeholder := meta.SealState(&storetype.Record{}, 0, 0)
+	for {
+		parcels = slices.DeleteFunc(slices.Clone(parcels), func(p *parcel) bool { return len(p.history) <= keep })
+		if len(parcels) == 0 {
+			return nil
+		}
+		keys, parts := make([]string, len(parcels)), make([][]storetype.Entry, len(parcels))
+		for i, p := range parcels {
+			n := min(len(p.history), storetype.MaxEntries/2)
+			keys[i], parts[i], p.history = p.rec.Key, p.history[:n], p.history[n:]
+		}
+		err := e.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+			entries, err := filter(ctx, rec, parts[i])
+			if err != nil || len(entries) == 0 {
+				return nil, err
+			}
+			op := storeio.Rewrite(rec, rec.State)
+			op.History = entries
+			if rec.Version == 0 {
+				op.New.State = placeholder
+			}
+			return op, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// arrive returns the operation that replaces cur with the parcel.
+func (r *receiver) arrive(p *parcel, cur *storetype.Record) (*storetype.Op, error) {
+	if !p.readable {
+		return &storetype.Op{New: p.rec, History: p.history}, nil
+	}
+	a := &arrival{Record: p.rec, from: p, st: p.st, history: slices.Clip(p.history)}
+	a.st.Holder, a.st.Transit = "", &step.Transit{Arrived: r.move.ID}
+	if p.st.Transit.Waits() {
+		r.stopWaiting(a, 0)
+	}
+	if err := r.prepare(a); err != nil {
+		return nil, err
+	}
+	if here := newParcel(cur); here.readable && here.seal == nil {
+		if a.st.Token = max(a.st.Token, here.st.Token); here.st.Transit.Waits() {
+			if err := r.merge(a, here); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if now := r.now(); a.st.HasOutbox() {
+		chain := *a.st.Chain
+		chain.RedeliverAt, a.st.Chain, a.Due = now, &chain, now.Time()
+	}
+	a.State = step.EncodeState(&a.st)
+	soon := !a.Due.IsZero() && clock.FromTime(a.Due) < r.now()+clock.FromDuration(step.MaxSessionTTL)+clock.Minute
+	return &storetype.Op{New: a.Record, History: a.history, Announce: soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)}, nil
+}
+
+// editOwn returns the operation that changes a job of this store, and marks the job as delivered.
+func (r *receiver) editOwn(own *parcel, edit func(*arrival) error) (*storetype.Op, error) {
+	a := &arrival{Record: own.rec, st: own.st}
+	t := a.st.Transit.OrZero()
+	t.Arrived, t.Local, a.st.Transit = r.move.ID, false, &t
+	err := edit(a)
+	a.State = step.EncodeState(&a.st)
+	return &storetype.Op{New: a.Record, History: a.history, Announce: true}, err
+}
+
+// merge combines a job with a waiting job that has the same ID. The result has the state of the first
+// job and the newer of the two definitions. A waiting task counts as a duplicate.
+func (r *receiver) merge(a *arrival, here *parcel) error {
+	if a.st.Mode == step.ModeDeleted && len(a.st.Runs) == 0 {
+		deleted := a.st
+		a.Spec, a.st = here.rec.Spec, here.st
+		a.st.Token, a.st.Chain = deleted.Token, deleted.Chain
+		r.stopWaiting(a, deleted.Last)
+		return nil
+	}
+	if here.st.SpecRev < a.st.SpecRev || strings.Contains(a.Key, keyspace.TaskMark) {
+		return nil
+	}
+	return r.redefine(a, here)
+}
+
+// redefine gives a job the definition and the pause of another job with the same ID.
+func (r *receiver) redefine(a *arrival, other *parcel) error {
+	sp, err := jobdef.DecodeSpec(other.rec.Spec)
+	if err != nil {
+		return fmt.Errorf("merge %s: %w", a.Key, err)
+	}
+	put := step.Event{Type: step.EventPut, Job: &sp.Job, Source: step.PutSource{Name: sp.Source, Past: true}}
+	if other.st.Mode == step.ModePaused {
+		put.Source.Paused = &step.Paused{Reason: other.st.PauseReason, Until: other.st.Until.Time()}
+	}
+	return r.advance(a, step.Alive, put)
+}
+
+// advance applies state transitions to an arriving job until the events are done. owners is the
+// liveness of the sessions that hold its claims.
+func (r *receiver) advance(a *arrival, owners step.Liveness, events ...step.Event) error {
+	sp, err := jobdef.DecodeSpec(a.Spec)
+	if err != nil {
+		return fmt.Errorf("%s: %w", a.Key, err)
+	}
+	now := r.now()
+	env := step.Env{
+		Now: now, Since: now, TTL: clock.FromDuration(step.MaxSessionTTL), Move: r.move,
+		Alive: func(string) step.Liveness { return owners }, Held: func(string) bool { return false }, NextClaim: func() string { return "" },
+	}
+	var ended []step.EndedRun
+	for more := true; more; more = len(events) > 0 {
+		var ef step.Effects
+		if a.st, ef = step.Apply(sp, a.st, events, env); ef.Err != nil {
+			return fmt.Errorf("%s: %w", a.Key, ef.Err)
+		}
+		if sp, events, ended = ef.SpecOr(sp), ef.Remaining, append(ended, ef.Ended...); ef.Spec != nil {
+			if a.Spec, err = jobdef.EncodeSpec(sp); err != nil {
+				return err
+			}
+		}
+		a.Queue, a.Due = cmp.Or(ef.Queue, sp.QueueName()), ef.Due.Time()
+	}
+	a.history = append(a.history, step.HistoryOf(sp, ended, step.NoPod)...)
+	a.history = a.history[max(0, len(a.history)-storetype.MaxEntries):]
+	return nil
+}

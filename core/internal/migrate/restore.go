@@ -1,0 +1,295 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Restore writes the items of a dump to the store.
+func Restore(ctx context.Context, host Host, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
+	r := &restorer{opts: o, calendars: map[string][]byte{}}
+	if err := r.run(ctx, host, items); err != nil {
+		return Loaded{}, err
+	}
+	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: strings.Join(r.omitted, "\n")}, nil
+}
+
+// A restorer carries out one call of Load. It treats the dump as the source of a move (R33).
+type restorer struct {
+	*receiver
+
+	opts      LoadOptions
+	calendars map[string][]byte
+	omitted   []string
+	jobs      atomic.Int64
+	reported  atomic.Int64 // when the progress was last stored
+}
+
+func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, error]) error {
+	e, err := newEndpoint(ctx, host)
+	if err != nil {
+		return err
+	}
+	mv, err := r.begin(ctx, e)
+	if err != nil {
+		return err
+	}
+	r.opts.Merge = r.opts.Merge || mv.Merge // an interrupted merge continues as a merge
+	if r.receiver, err = newReceiver(ctx, e, mv, r.prepare); err != nil {
+		return err
+	}
+	if err := inParallel(ctx, transferWorkers, r.jobBatches(ctx, items), r.write); err != nil {
+		return err
+	}
+	if err := r.incidents.flush(ctx, e); err != nil {
+		return err
+	}
+	if err := r.conclude(ctx); err != nil {
+		return err
+	}
+	clock.Sleep(ctx, storeio.MoveSettle) // see migrator.close
+	return e.finish(ctx, mv.ID, r.calendars)
+}
+
+// conclude adds the restore to the audit log. After a merge, it also lets the sets remove the jobs that
+// have come back but are no longer declared.
+func (r *restorer) conclude(ctx context.Context) error {
+	kept := r.kept.Load()
+	detail := fmt.Sprintf("from %s; jobs added: %d", r.opts.Name, r.jobs.Load()-kept)
+	if !r.opts.Merge {
+		return r.host.Audit(ctx, "restored", detail)
+	}
+	for page, err := range r.pages(ctx, storetype.ListQuery{Prefix: keyspace.SyncPrefix}) {
+		if err == nil {
+			err = r.Update(ctx, storeio.Update{Known: page, Guard: storeio.Unguarded, Change: records.MarkPartial})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.host.Audit(ctx, "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
+}
+
+// begin checks the store and records the restore in it.
+func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
+	old, err := e.readMove(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case old != nil && old.Role == meta.RoleRestore && old.Peer == r.opts.Name && !old.Tidied:
+		return old, nil
+	case old.Active() && old.KeepsCopies():
+		return nil, fmt.Errorf("%w: it is %s; finish that, or run belfry migrate --abandon", errs.ErrMigrating, old.Describe())
+	case old.Active() && old.Role != meta.RoleStandby && !r.opts.Merge:
+		return nil, fmt.Errorf("%w: it is %s; finish that, or use --merge to add the missing jobs from this backup instead", errs.ErrMigrating, old.Describe())
+	case old.Gone() && !r.opts.Merge:
+		return nil, fmt.Errorf("%w, and this backend holds their sealed copies; empty it first, or use --merge to replace the copies", old.MigratedError())
+	}
+	own, err := e.firstOwnJob(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if own != "" && !r.opts.Merge {
+		return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", own, errs.ErrExists)
+	}
+	mv := &meta.Move{
+		ID: max(e.now(), old.IDOrZero()+1), Role: meta.RoleRestore, Peer: r.opts.Name, Merge: r.opts.Merge,
+		Total: r.opts.Total, Updated: e.now(), OldSeals: old.HasSeals(),
+	}
+	if own == "" {
+		mv.Into = e.Epoch
+	}
+	if !old.Outgoing() {
+		mv.Origin = old.OriginOrZero()
+	}
+	if err := e.startMove(ctx, old.IDOrZero(), mv); err != nil {
+		return nil, err
+	}
+	clock.Sleep(ctx, storeio.MoveSettle) // pods must know that a missing downstream job may still arrive
+	return mv, ctx.Err()
+}
+
+// firstOwnJob returns the ID of a job for which isOwnJob is true, or "" if there is none.
+func (e *endpoint) firstOwnJob(ctx context.Context) (string, error) {
+	for page, err := range e.pages(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix}) {
+		if err != nil {
+			return "", err
+		}
+		if i := slices.IndexFunc(page, func(rec storetype.Record) bool { return isOwnJob(&rec) }); i >= 0 {
+			return strings.TrimPrefix(page[i].Key, keyspace.JobPrefix), nil
+		}
+	}
+	return "", nil
+}
+
+// isOwnJob reports whether a record is a job that exists in its store regardless of any move.
+func isOwnJob(rec *storetype.Record) bool {
+	p := newParcel(rec)
+	return p.seal == nil && !p.deleted() && !p.st.Transit.Waits()
+}
+
+// jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so that
+// they are in the store before the jobs that follow them.
+func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error]) iter.Seq2[[]*parcel, error] {
+	return func(yield func([]*parcel, error) bool) {
+		var batch []*parcel
+		size := 0
+		flush := func() bool {
+			full := batch
+			if batch, size = nil, 0; len(full) == 0 || full[0].isJob() {
+				return yield(full, nil)
+			}
+			return yield(nil, r.receive(ctx, full))
+		}
+		for it, err := range items {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if it.Record.Key == "" {
+				r.incidents.add(it.History)
+				continue
+			}
+			p := r.parcelOf(&it)
+			if handled, err := r.receiveControl(ctx, &p.rec); err != nil {
+				yield(nil, err)
+				return
+			} else if handled {
+				continue
+			}
+			if len(batch) > 0 && (len(batch) == storeio.BatchRecords || size > storeio.BatchBytes || p.isJob() != batch[0].isJob()) && !flush() {
+				return
+			}
+			batch, size = append(batch, p), size+storeio.OpSize(&storetype.Op{New: p.rec, History: p.history})
+		}
+		flush()
+	}
+}
+
+// receiveControl handles the records of holds, cordons and tokens, and reports whether rec needs no
+// further write. A merge leaves those records out.
+func (r *restorer) receiveControl(ctx context.Context, rec *storetype.Record) (handled bool, err error) {
+	switch {
+	case rec.Key == keyspace.MaintenanceKey && r.opts.Merge:
+		return true, r.omitMaintenance(ctx, rec)
+	case rec.Key == keyspace.MaintenanceKey:
+		return true, r.receiveMaintenance(ctx, rec)
+	case strings.HasPrefix(rec.Key, keyspace.TokenPrefix) && r.opts.Merge:
+		return true, r.omitToken(ctx, rec)
+	}
+	return false, nil
+}
+
+// omitMaintenance notes the holds and cordons in rec that are not in effect in the store.
+func (r *restorer) omitMaintenance(ctx context.Context, rec *storetype.Record) error {
+	own, err := storeio.Read(ctx, r.Conn, func(ctx context.Context, client *storeio.Client) (records.Maintenance, error) {
+		m, _, err := records.ReadMaintenance(ctx, client)
+		return m, err
+	}, r.Client)
+	dumped, _ := records.DecodeShared[records.Maintenance](rec, nil) // an unreadable record is left out too
+	dumped.DropEnded(r.now())
+	for _, h := range dumped.Holds {
+		if !own.OnHold(h.Queue, r.now()) {
+			r.omitted = append(r.omitted, fmt.Sprintf("hold %q on %s", h.Reason, describeScope(h.Queue)))
+		}
+	}
+	for _, c := range dumped.Cordons {
+		if !own.Cordoned(c.Pod) {
+			r.omitted = append(r.omitted, "cordon of pod "+c.Pod)
+		}
+	}
+	return err
+}
+
+// describeScope describes what a hold on the given queue covers.
+func describeScope(queue string) string {
+	if queue == "" {
+		return "the whole fleet"
+	}
+	return "the queue " + queue
+}
+
+// omitToken notes the token in rec if it is valid and the store has no token with its name.
+func (r *restorer) omitToken(ctx context.Context, rec *storetype.Record) error {
+	own, err := r.Get(ctx, storetype.GetQuery{Keys: []string{rec.Key}})
+	if err == nil && r.host.ValidToken(rec, r.now().Time()) && r.occupant(&own[0]) == vacant {
+		r.omitted = append(r.omitted, "token "+strings.TrimPrefix(rec.Key, keyspace.TokenPrefix))
+	}
+	return err
+}
+
+// parcelOf returns the parcel for an item. It frees the locks and group slots of the old pods.
+func (r *restorer) parcelOf(it *Item) *parcel {
+	p := newParcel(&it.Record)
+	p.history, p.rec.Version = it.History, 1
+	switch key := p.rec.Key; {
+	case strings.HasPrefix(key, keyspace.CalendarPrefix):
+		r.calendars[key] = p.rec.Spec
+	case strings.HasPrefix(key, keyspace.LockPrefix):
+		if ls, err := records.DecodeLock(p.rec.State); err == nil {
+			p.rec = storetype.Record{Key: key, Stripe: p.rec.Stripe, State: format.MarshalPlain(&records.Lock{Format: format.Version, Token: max(ls.Token, r.tokenFloor())})}
+		}
+	case strings.HasPrefix(key, keyspace.GroupPrefix):
+		if gs, err := semaphore.Decode(&p.rec); err == nil {
+			p.rec = storetype.Record{Key: key, Stripe: p.rec.Stripe, State: format.MarshalPlain(&semaphore.State{Format: format.Version, Starts: gs.Starts})}
+		}
+	}
+	return p
+}
+
+// tokenFloor returns the highest fencing token that the dumped store can have issued. It returns 0
+// if this store's clock, from which new tokens are derived, is ahead of that.
+func (r *restorer) tokenFloor() uint64 {
+	if old := clock.FromTime(r.opts.OldTime); old > r.now() {
+		return uint64(old) //nolint:gosec // the value is positive
+	}
+	return 0
+}
+
+func (r *restorer) write(ctx context.Context, jobs []*parcel) error {
+	if err := r.receive(ctx, jobs); err != nil {
+		return err
+	}
+	done := r.jobs.Add(int64(len(slices.DeleteFunc(jobs, (*parcel).deleted))))
+	now := r.now()
+	if last := r.reported.Load(); now-clock.Micros(last) < progressInterval || !r.reported.CompareAndSwap(last, int64(now)) {
+		return nil
+	}
+	return r.editMove(ctx, r.move.ID, func(mv *meta.Move) error {
+		mv.Updated, mv.Moved = now, int(done)
+		return nil
+	})
+}
+
+// prepare ends the runs of the old pods, and skips the fire times that have passed.
+func (r *restorer) prepare(a *arrival) error {
+	a.st.Token, a.st.Epoch = max(a.st.Token, r.tokenFloor()), r.Epoch
+	var events []step.Event
+	if !r.opts.RunMissed && (a.st.WaitedBy(r.now()) || a.st.Mode == step.ModePaused && a.st.Until != 0) {
+		events = []step.Event{{Type: step.EventSkipPassed, Until: r.now(), Reason: "restored from a backup"}}
+	}
+	if events == nil && !slices.ContainsFunc(a.st.Runs, func(r step.Run) bool { return r.Claim != "" }) {
+		return nil
+	}
+	if before := *a; r.advance(a, step.Dead, events...) != nil { // a pod may be able to read the definition
+		if *a = before; events != nil {
+			a.st.Epoch = "backup" // the pod then skips the fire times, as after a rollback
+		}
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// start records a move in both stores, and returns the source's record. The target comes first, so that
+// it already expects jobs when the source stops accepting them.
+//
+// A new move makes the seals of all earlier moves obsolete. It must therefore never replace a move that
+// has undelivered seals or can still seal records, even if this migrator stalls between two steps.
+func (m *migrator) start(ctx context.Context) (*meta.Move, error) {
+	source, target := m.old[0], m.old[1]
+	again, err := m.from.readMove(ctx) // if the ID is unchanged, the source had this move when the target's move was read
+	if err != nil {
+		return nil, err
+	}
+	if again.IDOrZero() != source.IDOrZero() {
+		return nil, errSuperseded
+	}
+	if target.Gone() && !source.Active() {
+		// A full source would reject its half of the start, after the target's half had made the
+		// target's sealed copies obsolete.
+		if err := m.from.probe(ctx); err != nil {
+			return nil, err
+		}
+	}
+	in := target
+	if !target.AwaitsSource(source, m.from.Epoch) { // a half-recorded start is not replaced, because another migrator may complete it
+		if err := m.windUpUnfinished(ctx); err != nil {
+			return nil, err
+		}
+		in = m.newMove()
+		if err := m.to.startMove(ctx, target.IDOrZero(), in); err != nil {
+			return nil, err
+		}
+	}
+	out := *in
+	out.Role = meta.RoleSource
+	out.Peer = m.opts.TargetName
+	out.Replaced = source.IDOrZero()
+	out.PeerFull = 0 // in a source's record, it would mean that the target is full
+	return &out, m.from.startMove(ctx, source.IDOrZero(), &out)
+}
+
+// newMove returns the target's record of a new move.
+func (m *migrator) newMove() *meta.Move {
+	source, target := m.old[0], m.old[1]
+	now := max(m.from.now(), m.to.now())
+	id := max(now, source.IDOrZero()+1, target.IDOrZero()+1)
+	mv := &meta.Move{
+		ID: id, Role: meta.RoleTarget, Peer: m.opts.SourceName, Previous: source.IDOrZero(), Replaced: target.IDOrZero(),
+		Origin: cmp.Or(source.OriginOrZero(), target.OriginOrZero(), id), Epoch: m.from.Epoch, Follows: source.Active(),
+		Reverses: target.Active() && (target.Outgoing() || target.Reverses),
+		Updated:  now, Total: m.plan.Jobs, OldSeals: target.HasSeals(),
+	}
+	if target.Evacuating() {
+		mv.PeerFull = target.PeerFull
+	}
+	return mv
+}
+
+// windUpUnfinished winds up the unfinished move between the two stores, if there is one.
+func (m *migrator) windUpUnfinished(ctx context.Context) error {
+	ends := [2]*endpoint{m.from, m.to}
+	for i, mv := range m.old {
+		if other := m.old[1-i]; !mv.Outgoing() || !mv.Active() || mv.ID != other.IDOrZero() || other.Evacuated(mv) {
+			continue
+		}
+		w := &migrator{from: ends[i], to: ends[1-i], stopping: true}
+		err := w.windUp(ctx, mv, func(ctx context.Context, sealed []storetype.Record) error {
+			_, err := w.handOver(ctx, sealed)
+			return err
+		})
+		if err == nil && mv.Shared == 0 { // the target's own record has won over the sealed one
+			err = w.moveMaintenance(ctx)
+		}
+		if w.to.IsFull(err) && !m.old[1-i].Evacuating() {
+			return recall(ctx, w.from, w.to, mv)
+		}
+		return err
+	}
+	return nil
+}
+
+// windUp permanently stops an unfinished move, so that a new move can replace it. It passes the sealed
+// records to resolve, which must deliver or unseal those that have not arrived. windUp rewrites every other
+// record of the source, so that a stalled migrator cannot seal it later.
+func (m *migrator) windUp(ctx context.Context, mv *meta.Move, resolve func(context.Context, []storetype.Record) error) error {
+	err := m.editBoth(ctx, mv.ID, func(mv *meta.Move) {
+		mv.Stopping = true
+		switch {
+		case m.full != nil:
+			mv.PeerFull = mv.ID
+		case mv.Outgoing():
+			mv.PeerFull = 0
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if err := m.attach(ctx, mv); err != nil {
+		return err
+	}
+	clock.Sleep(ctx, storeio.MoveSettle)
+	err = inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []storetype.Record) error {
+		sealed := map[int]storetype.Record{}
+		err := m.from.updateRecords(ctx, page, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+			if meta.IsSealed(rec.State) {
+				sealed[i] = *rec
+			}
+			if rec.Version == 0 || meta.IsSealed(rec.State) || isLockOrGroup(rec.Key) {
+				return storeio.NoWrite()
+			}
+			return storeio.Rewrite(rec, rec.State), nil
+		})
+		if err != nil {
+			return err
+		}
+		return resolve(ctx, slices.Collect(maps.Values(sealed)))
+	})
+	return errors.Join(err, m.collisionError())
+}

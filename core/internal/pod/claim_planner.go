@@ -1,0 +1,195 @@
+package pod
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// A claimPlanner queues the due-index entries that the pod holds and decides when to claim them
+// (R17).
+type claimPlanner struct {
+	ahead  jobQueue   // entries that may be claimed before they are due
+	atDue  []jobQueue // entries that may be claimed only once they are due; parallel to queues
+	queues []string   // the pod's job queues, followed by "" for all other queues
+	turn   int        // the element of atDue that supplied the previous entry
+	rate   podRates
+
+	claimed    clock.Micros // when a trigger was last claimed ahead of its due time
+	lastSpread clock.Micros // when the queued due times last exceeded spreadThreshold
+	spread     bool         // lastSpread is less than one bucket ago
+	late       clock.Micros // lateness of the most recent claim
+	lateAt     clock.Micros // time of the most recent claim
+}
+
+// spreadThreshold separates a burst from a spread-out load. The load is spread out if the queued
+// due times fall into more distinct milliseconds than this.
+const spreadThreshold = 20
+
+// Entries with spread-out due times are claimed earlier and in larger batches, because waking the
+// event loop costs more than a claim.
+const (
+	spreadLead        = 100 * clock.Millisecond
+	spreadBatchWindow = 50 * clock.Millisecond
+)
+
+// overdue reports whether any queued entry is more than 20 ms past its due time.
+func (p *claimPlanner) overdue(now clock.Micros) bool {
+	limit := now - 20*clock.Millisecond
+	first := p.earliest()
+	return len(p.ahead.heap) > 0 && p.ahead.heap[0].when < limit || first != nil && first.when < limit
+}
+
+func newClaimPlanner(queues []string) claimPlanner {
+	queues = append(slices.Clone(queues), "")
+	return claimPlanner{ahead: jobQueue{bursts: map[clock.Micros]burstCount{}}, atDue: make([]jobQueue, len(queues)), queues: queues}
+}
+
+// earliest returns the first entry of all atDue queues, or nil if they are empty.
+func (p *claimPlanner) earliest() (first *queueItem) {
+	for i := range p.atDue {
+		if h := p.atDue[i].heap; len(h) > 0 && (first == nil || h[0].before(first)) {
+			first = &h[0]
+		}
+	}
+	return first
+}
+
+// nextDue returns the due job to claim next, or nil. If inTurns is true, the job queues take turns,
+// so that a burst in one queue does not delay the others.
+func (p *claimPlanner) nextDue(now clock.Micros, inTurns bool) *heldJob { //nolint:revive // the flag describes the pod's load
+	if !inTurns {
+		if first := p.earliest(); first != nil && first.when <= now {
+			return first.job
+		}
+		return nil
+	}
+	for range p.atDue {
+		p.turn = (p.turn + 1) % len(p.atDue)
+		if h := p.atDue[p.turn].heap; len(h) > 0 && h[0].when <= now {
+			return h[0].job
+		}
+	}
+	return nil
+}
+
+// minGrace is the grace period while commits are fast.
+const minGrace = 150 * clock.Millisecond
+
+// grace returns how long an entry must be overdue before the next-ranked pod may claim it.
+func (p *claimPlanner) grace() clock.Micros {
+	return max(minGrace, min(4*p.rate.worstCommit(), clock.Second))
+}
+
+// nextClaims returns the time at which the next queued entries should be claimed.
+func (p *claimPlanner) nextClaims(now clock.Micros) clock.Micros {
+	next := now + clock.FromDuration(maxLoopSleep)
+	if first := p.earliest(); first != nil {
+		next = min(next, first.when)
+	}
+	if len(p.ahead.heap) > 0 {
+		next = min(next, p.claimTime())
+	}
+	return next
+}
+
+// claimTime returns when the next entries should be claimed ahead of their due time. That is
+// normally one lead time before they are due. To keep batches large, it also waits half a lead time
+// after the previous claims, unless the commit would then finish too late.
+func (p *claimPlanner) claimTime() clock.Micros {
+	head := p.ahead.heap[0].when
+	lead := p.lead()
+	needed := min(p.claimDuration(head)+2*clock.Millisecond, lead-p.claimBatchWindow()) // leave time to fill the batch even if commits are slow
+	return max(head-lead, min(p.claimed+lead/2, head-needed))
+}
+
+// claimDuration estimates the time needed to claim all entries that are due in the same millisecond
+// as t.
+func (p *claimPlanner) claimDuration(t clock.Micros) clock.Micros {
+	return p.rate.worstCommit() + p.rate.timeForClaims(p.ahead.burstSize(t))
+}
+
+// noteSpread records whether the queued due times are spread out. A positive result lasts for one
+// bucket length, because few entries remain queued near the end of a bucket.
+func (p *claimPlanner) noteSpread(now clock.Micros) {
+	if len(p.ahead.bursts) > spreadThreshold {
+		p.lastSpread = now
+	}
+	p.spread = now-p.lastSpread < assign.BucketLength
+}
+
+// claimBatchWindow returns the minimum time for which claims are collected into one batch.
+func (p *claimPlanner) claimBatchWindow() clock.Micros {
+	if p.spread {
+		return spreadBatchWindow
+	}
+	return 0
+}
+
+// lead returns the claim lead time: how long before their due time the next entries are claimed. It
+// covers the estimated time to commit the claims plus the batch window.
+func (p *claimPlanner) lead() clock.Micros {
+	if len(p.ahead.heap) == 0 {
+		return 5 * clock.Millisecond
+	}
+	lead := 5*clock.Millisecond + p.claimDuration(p.ahead.heap[0].when) + p.claimBatchWindow()
+	if p.spread {
+		lead = max(lead, spreadLead)
+	}
+	return min(lead, step.MaxLead)
+}
+
+// completionBatchWindow returns how long completions are collected into one batch. The window is
+// shorter for bursts, because their completions arrive together.
+func (p *claimPlanner) completionBatchWindow() clock.Micros {
+	if p.spread {
+		return spreadBatchWindow
+	}
+	return 10 * clock.Millisecond
+}
+
+// keepMargin returns how much later than planned another pod may have prefetched a bucket from a
+// slow store. The margin is capped because an entry held by two pods causes a conflict, and
+// conflicts slow the store further.
+func (p *claimPlanner) keepMargin() clock.Micros {
+	return 20*clock.Millisecond + min(2*clock.Micros(p.rate.typicalCommit), 130*clock.Millisecond)
+}
+
+// claimableAt returns the time at which the job's entry should be claimed.
+func (p *claimPlanner) claimableAt(j *heldJob) clock.Micros {
+	if j.claimableAhead() {
+		return j.due - p.lead()
+	}
+	return j.due
+}
+
+// hold queues a job's entry until it is time to claim it.
+func (p *claimPlanner) hold(j *heldJob) {
+	if j.claimableAhead() {
+		p.ahead.push(j, j.due)
+		return
+	}
+	i := slices.Index(p.queues, j.rec.Queue)
+	if i < 0 {
+		i = len(p.queues) - 1
+	}
+	p.atDue[i].push(j, j.due)
+}
+
+// eventTime returns the deadline for writing a job's pending events. This is the end of the batch
+// window or shortly before the job's next fire time, whichever comes first.
+func (p *claimPlanner) eventTime(j *heldJob, now clock.Reading) clock.Micros {
+	if j.writeBy == 0 {
+		j.writeBy = now.Store
+		if ev := &j.events[0]; ev.Type == step.EventFinished {
+			j.writeBy = min(j.writeBy, ev.At) + p.completionBatchWindow() // time spent in the inbox counts towards the window
+		}
+		if c := j.st.Cursor; c != 0 && j.st.Mode == step.ModeEnabled && j.spec.Overlap != jobdef.OverlapAllow {
+			j.writeBy = max(now.Store, min(j.writeBy, j.spec.DueAt(c)-min(p.rate.worstCommit(), step.MaxLead)-5*clock.Millisecond))
+		}
+	}
+	return j.writeBy
+}

@@ -1,0 +1,193 @@
+package pod
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// A dispatcher holds claimed runs until their fire times. It groups the runs by millisecond and
+// uses a single timer.
+type dispatcher struct {
+	clock   *clock.Clock
+	workers *workerPool
+	wake    chan struct{}
+
+	done chan struct{} // closed when the leader goroutine has stopped
+
+	mu     sync.Mutex
+	groups map[clock.Micros][]*heldRun
+	times  []clock.Micros // min-heap of the keys of groups
+}
+
+// add schedules a run to start at t, or immediately if t has passed.
+func (d *dispatcher) add(h *heldRun, t clock.Micros) {
+	k := (t + clock.Millisecond - 1) / clock.Millisecond
+	d.mu.Lock()
+	first := d.groups[k] == nil
+	d.groups[k] = append(d.groups[k], h)
+	if first {
+		d.times = append(d.times, k)
+		for i := len(d.times) - 1; i > 0 && d.times[i] < d.times[(i-1)/2]; i = (i - 1) / 2 {
+			d.times[i], d.times[(i-1)/2] = d.times[(i-1)/2], d.times[i]
+		}
+	}
+	d.mu.Unlock()
+	if first {
+		clock.Signal(d.wake)
+	}
+}
+
+// loop dispatches each group of runs when it is due, until stop is closed.
+//
+// One goroutine, the leader, waits for the next group. The leader executes brief runs itself,
+// because waking another goroutine costs more than most handlers do. If those runs take longer than
+// a millisecond, a new goroutine becomes the leader.
+func (d *dispatcher) loop(stop <-chan struct{}) {
+	d.done = make(chan struct{})
+	go d.lead(stop)
+	<-d.done
+}
+
+func (d *dispatcher) lead(stop <-chan struct{}) {
+	leads := true
+	defer func() {
+		if leads { // a handler called runtime.Goexit
+			go d.lead(stop)
+		}
+	}()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-stop:
+			leads = false
+			close(d.done)
+			return
+		case <-d.wake:
+		case <-timer.C:
+		}
+		now := d.clock.Now().Store
+		wait := maxLoopSleep
+		for napped := false; ; {
+			group, next, size := d.pop(now)
+			if group == nil {
+				if next == 0 { // nothing is scheduled; add will signal wake
+					wait = time.Hour
+					break
+				}
+				wait = min(wait, (next*clock.Millisecond - now).Duration())
+				if size < minBurstSize || napped {
+					break
+				}
+				if wait > timerSlack {
+					wait -= timerSlack
+					break
+				}
+				sleepExactly(wait)
+				now, napped, wait = d.clock.Now().Store, true, maxLoopSleep
+				continue
+			}
+			if !canRunInline(group) || !d.workers.enter() {
+				d.workers.push(group)
+				continue
+			}
+			if d.runInline(group, stop, &leads); !leads {
+				return
+			}
+		}
+		timer.Reset(wait)
+	}
+}
+
+// maxInlineRuns is roughly the number of brief runs that one goroutine executes in a millisecond.
+const maxInlineRuns = 512
+
+// canRunInline reports whether one goroutine can probably execute the whole group within a
+// millisecond. A single run of unknown duration also qualifies.
+func canRunInline(group []*heldRun) bool {
+	return len(group) == 1 && group[0].durationUnknown || len(group) <= maxInlineRuns && !slices.ContainsFunc(group, func(h *heldRun) bool { return !h.brief })
+}
+
+// runInline executes a group on the leader goroutine. If that takes more than a millisecond, it
+// starts a new leader, passes the remaining runs to the worker pool and sets *leads to false.
+func (d *dispatcher) runInline(group []*heldRun, stop <-chan struct{}, leads *bool) {
+	sortByPriority(group)
+	var mu sync.Mutex
+	left := group
+	done := false
+	handover := time.AfterFunc(time.Millisecond, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if !done {
+			*leads = false
+			d.workers.push(left)
+			left = nil
+			go d.lead(stop)
+		}
+	})
+	defer func() {
+		handover.Stop()
+		mu.Lock()
+		done = true
+		rest := left // not empty if a handler called runtime.Goexit
+		mu.Unlock()
+		d.workers.leave()
+		d.workers.push(rest)
+	}()
+	for {
+		mu.Lock()
+		if len(left) == 0 {
+			mu.Unlock()
+			return
+		}
+		h := left[0]
+		left = left[1:]
+		mu.Unlock()
+		d.workers.run(h)
+	}
+}
+
+// pop removes and returns the earliest group if it is due. Otherwise it returns that group's due
+// time in milliseconds and its size.
+func (d *dispatcher) pop(now clock.Micros) (group []*heldRun, next clock.Micros, size int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.times) == 0 {
+		return nil, 0, 0
+	}
+	k := d.times[0]
+	if k*clock.Millisecond > now {
+		return nil, k, len(d.groups[k])
+	}
+	last := len(d.times) - 1
+	d.times[0] = d.times[last]
+	d.times = d.times[:last]
+	for i := 0; ; {
+		c := 2*i + 1
+		if c >= last {
+			break
+		}
+		if c+1 < last && d.times[c+1] < d.times[c] {
+			c++
+		}
+		if d.times[i] <= d.times[c] {
+			break
+		}
+		d.times[i], d.times[c] = d.times[c], d.times[i]
+		i = c
+	}
+	group = d.groups[k]
+	delete(d.groups, k)
+	return group, 0, 0
+}
+
+// Go timers fire up to a millisecond late, because epoll waits in whole milliseconds. Before a
+// burst, the dispatcher therefore spends the last millisecond in a precise sleep system call. For
+// fewer than minBurstSize runs, the call costs more than it gains.
+const (
+	timerSlack   = 1100 * time.Microsecond
+	minBurstSize = 16
+)

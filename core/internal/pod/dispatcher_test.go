@@ -1,0 +1,103 @@
+package pod
+
+import (
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// Brief runs with the same fire time execute on the dispatcher's goroutine, highest priority first.
+// A run that blocks or calls runtime.Goexit must not delay the others.
+func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
+	t.Parallel()
+	for name, ends := range map[string]bool{"ends the goroutine": true, "is long": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				var mu sync.Mutex
+				var ran []int
+				c, stop := clock.New(nil), make(chan struct{})
+				work := &workerPool{limit: 8, idle: func() {}, run: func(h *heldRun) {
+					mu.Lock()
+					ran = append(ran, h.priority)
+					mu.Unlock()
+					switch {
+					case h.priority != 7:
+					case ends:
+						runtime.Goexit()
+					default:
+						time.Sleep(time.Minute)
+					}
+				}}
+				s := &dispatcher{clock: c, workers: work, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+				go s.loop(stop)
+				add := func(priority int, at clock.Micros) {
+					s.add(&heldRun{priority: priority, brief: true}, at)
+				}
+				due := c.Now().Store + clock.Second
+				for priority := range 10 {
+					add(priority, due)
+				}
+				time.Sleep(1100 * time.Millisecond)
+				mu.Lock()
+				if len(ran) != 10 || !slices.Equal(ran[:3], []int{9, 8, 7}) {
+					t.Errorf("ran %v, want all of 0 to 9, and 9, 8 and 7 first", ran)
+				}
+				mu.Unlock()
+				add(0, c.Now().Store)
+				time.Sleep(time.Second)
+				mu.Lock()
+				if len(ran) != 11 {
+					t.Error("what was due later did not run")
+				}
+				mu.Unlock()
+				close(stop)
+				time.Sleep(time.Minute)
+			})
+		})
+	}
+}
+
+// The dispatcher uses worker goroutines only for runs that are not brief.
+func TestDispatcherRunsBriefRunsInline(t *testing.T) {
+	t.Parallel()
+	brief, first, long := [2]bool{true, false}, [2]bool{false, true}, [2]bool{}
+	for _, tt := range []struct {
+		name  string
+		group [][2]bool // brief and durationUnknown of each run
+		here  bool
+	}{
+		{"brief ones", [][2]bool{brief, brief, brief}, true},
+		{"the first of a job", [][2]bool{first}, true},
+		{"the first of two jobs", [][2]bool{first, first}, false},
+		{"a long one", [][2]bool{long}, false},
+		{"a long one among brief ones", [][2]bool{brief, long}, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				c, stop := clock.New(nil), make(chan struct{})
+				work := &workerPool{limit: 8, idle: func() {}, run: func(*heldRun) {}}
+				s := &dispatcher{clock: c, workers: work, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+				go s.loop(stop)
+				due := c.Now().Store + clock.Second
+				for _, h := range tt.group {
+					s.add(&heldRun{spec: &jobdef.Spec{}, brief: h[0], durationUnknown: h[1]}, due)
+				}
+				time.Sleep(2 * time.Second)
+				if here := work.progress().taken == 0; here != tt.here {
+					t.Errorf("run by the leader: %v, want %v", here, tt.here)
+				}
+				close(stop)
+				synctest.Wait()
+			})
+		})
+	}
+}

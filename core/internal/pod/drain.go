@@ -1,0 +1,137 @@
+package pod
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+)
+
+// drain shuts the pod down gracefully. It announces a handoff time to the other pods and keeps
+// claiming until that time. It then waits until all handlers have returned and their outcomes are
+// stored. Handlers that exceed the drain timeout are cancelled, and their runs are recovered as if
+// the pod had died.
+func (p *Pod) drain() error {
+	p.call(func(now clock.Reading) {
+		p.drainState.at = p.handoffTime(now.Store)
+		p.drainState.mono = now.Mono + (p.drainState.at - now.Store).Duration()
+		p.publishStatus()
+		p.fleet.sessions.RequestHeartbeat()
+	})
+	done := func(now clock.Reading) bool { return p.drainState.passed(now) && p.idle() }
+	if err := p.waitFor(max(p.opts.Drain, 0), done); err == nil || errors.Is(err, errs.ErrClosed) {
+		return err
+	}
+	p.call(func(now clock.Reading) {
+		p.drainState.at, p.drainState.mono = now.Store, now.Mono
+		for _, h := range p.runs.byClaim {
+			h.mu.Lock()
+			running := h.began && !h.done
+			h.mu.Unlock()
+			if running {
+				p.cancelled++
+			}
+			p.stop(h, errs.ErrDrained, now)
+		}
+	})
+	err := p.waitFor(abandonAfter+3*time.Second, done)
+	switch {
+	case p.cancelled > 0 && !errors.Is(err, errs.ErrClosed):
+		return errs.ErrDrained
+	case errors.Is(err, errBusy):
+		return fmt.Errorf("the pod is stopping, but the store did not confirm that it saved the last run outcomes: %w", errs.ErrUncertain)
+	}
+	return err
+}
+
+// handoffTime returns the time at which the pod stops claiming if it starts to drain at now. This
+// is the start of the first bucket that the other pods will prefetch after they learn of the drain.
+func (g *Pod) handoffTime(now clock.Micros) clock.Micros {
+	if g.opts.Drain < 0 {
+		return now
+	}
+	if g.alone() {
+		return assign.BucketStart(assign.BucketOf(now) + 1)
+	}
+	propagation := clock.FromDuration(fleet.HeartbeatInterval) + g.shared.clampLead(&g.shared.leads.most) + g.claims.keepMargin() // buckets prefetched earlier still count on this pod
+	return assign.BucketStart(assign.BucketOf(now+min(propagation, clock.FromDuration(g.opts.Drain)/4)) + 1)
+}
+
+// alone reports whether no other pod is available to serve any of this pod's queues.
+func (g *Pod) alone() bool {
+	if g.fleet.view == nil {
+		return true
+	}
+	other := func(p assign.Assignee) bool { return p.Session != g.session.id && !p.Bypassed && p.ClaimsUntil == 0 }
+	return !slices.ContainsFunc(g.opts.Queues, func(q string) bool { return slices.ContainsFunc(g.fleet.view.Pods[q], other) })
+}
+
+// abort cancels all runs immediately. It is called when the store has been closed.
+func (p *Pod) abort() {
+	p.call(func(now clock.Reading) {
+		p.drainState.at, p.drainState.mono = now.Store, now.Mono
+		for _, h := range p.runs.byClaim {
+			p.stop(h, errs.ErrSessionLost, now)
+		}
+	})
+	_ = p.waitFor(abandonAfter, func(clock.Reading) bool { return p.runs.busy == 0 }) // handlers that take longer are abandoned
+}
+
+// errBusy is returned by waitFor when its time limit expires.
+var errBusy = errors.New("timed out while work was still in progress")
+
+// waitFor polls done on the event loop until it returns true. It returns errBusy if limit expires
+// first, and ErrClosed if the store is closed.
+func (p *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
+	deadline := time.NewTimer(limit)
+	defer deadline.Stop()
+	for {
+		finished := false
+		p.call(func(now clock.Reading) { finished = done(now) })
+		if finished {
+			return nil
+		}
+		t := time.NewTimer(20 * time.Millisecond)
+		select {
+		case <-deadline.C:
+			t.Stop()
+			return errBusy
+		case err := <-p.fatal:
+			t.Stop()
+			return err
+		case <-t.C:
+		}
+	}
+}
+
+// idle reports whether the pod has no runs and no pending writes.
+func (g *Pod) idle() bool {
+	if len(g.runs.byClaim) > 0 || g.commits.inFlight > 0 || g.runs.busy > 0 {
+		return false
+	}
+	for _, j := range g.jobs.byKey {
+		if j.change != nil || len(j.events) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// A drainDeadline is the time at which a draining pod stops claiming.
+type drainDeadline struct {
+	at   clock.Micros  // 0 if the pod is not draining
+	mono time.Duration // the same deadline in monotonic time, in case the store's clock steps back
+}
+
+// passed reports whether the pod is draining and has stopped claiming.
+func (d *drainDeadline) passed(now clock.Reading) bool {
+	return d.at != 0 && (now.Store >= d.at || now.Mono >= d.mono)
+}
+
+// claimsAt reports whether the pod will still be claiming at time t.
+func (d *drainDeadline) claimsAt(t clock.Micros) bool { return d.at == 0 || t < d.at }

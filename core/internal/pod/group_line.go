@@ -1,0 +1,143 @@
+package pod
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+const (
+	lineDiscovery = 10 * time.Second       // how often a pod looks for lines that other pods created
+	lineRecheck   = 100 * time.Millisecond // delay before a line that looked empty is read again
+	lineLinger    = 2 * time.Second        // how long a line that looks empty is kept after a job was parked, because reads can be stale
+)
+
+// A heldLine is a line from which this pod takes jobs.
+type heldLine struct {
+	taken    map[*heldJob]bool // jobs taken from the line that still wait for a slot
+	reading  bool              // a read is in progress
+	next     time.Duration     // earliest monotonic time of the next read
+	parkedAt time.Duration     // monotonic time at which the line was last known to have jobs
+}
+
+// noteLine records that a line has jobs.
+func (h *heldGroups) noteLine(l step.Line, now time.Duration) {
+	if h.lines[l] == nil {
+		h.lines[l] = &heldLine{taken: map[*heldJob]bool{}}
+	}
+	h.lines[l].parkedAt = now
+}
+
+// shouldPark reports whether a job that needs a slot must go to the end of its line instead of
+// requesting the slot.
+func (h *heldGroups) shouldPark(j *heldJob, hg *heldGroup) bool {
+	if j.line != nil || !j.spec.MayPark() {
+		return false
+	}
+	if req := hg.requests[j]; req != nil {
+		return req.refused && !hg.busy && h.lines[step.LineOf(j.spec)] != nil // a slot that is being granted would go unused
+	}
+	return h.lines[step.LineOf(j.spec)] != nil || len(hg.requests) >= rules.MaxHeldWaiters
+}
+
+// refillFromLines reads the head of each line from which this pod holds too few jobs. A draining pod
+// takes none, because it would drop the jobs, and later jobs would overtake them.
+func (g *Pod) refillFromLines(now clock.Reading) {
+	if g.drainState.at != 0 {
+		return
+	}
+	for l, hl := range g.groups.lines {
+		if hl.reading || now.Mono < hl.next {
+			continue
+		}
+		maps.DeleteFunc(hl.taken, func(j *heldJob, _ bool) bool { return j.line != hl || g.jobs.byKey[j.rec.Key] != j })
+		if len(hl.taken) > rules.MaxHeldWaiters/2 || g.claimBudget(now) <= 0 {
+			continue
+		}
+		hl.reading = true
+		limit := rules.MaxHeldWaiters - len(hl.taken)
+		g.tasks.Go(func() {
+			ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL)
+			defer cancel()
+			jobs, err := (&dueReader{g: g}).firstPage(ctx, l.Query(limit))
+			g.inbox.call(func(now clock.Reading) { g.takeFromLine(l, jobs, err, now) })
+		})
+	}
+}
+
+// takeFromLine starts to hold the jobs at the head of a line. Each job's next change moves it back
+// to its own queue and names this pod as its holder. If several pods take the same job, that change
+// decides between them.
+func (g *Pod) takeFromLine(l step.Line, jobs []*heldJob, err error, now clock.Reading) {
+	hl, taken, runnable := g.groups.lines[l], false, false
+	for _, j := range jobs {
+		if j.rec.Queue != keyspace.WaitingQueue || !g.canRun(j.spec) {
+			continue
+		}
+		if runnable = true; g.jobs.byKey[j.rec.Key] == nil {
+			j.line, hl.taken[j], g.jobs.byKey[j.rec.Key], taken = hl, true, j, true
+			g.jobs.timed.push(j, now.Store)
+		}
+	}
+	switch hl.reading = false; {
+	case taken:
+	case err == nil && !runnable && now.Mono-hl.parkedAt > lineLinger:
+		delete(g.groups.lines, l)
+	default:
+		hl.next = now.Mono + lineRecheck
+	}
+}
+
+// firstPage reads and decodes the first page of a query for all stripes.
+func (r *dueReader) firstPage(ctx context.Context, q storetype.DueQuery) ([]*heldJob, error) {
+	for recs, err := range storeio.IndexPages(ctx, r.g.store, r.g.stripes, q) {
+		if err != nil {
+			r.reportError(err)
+			return nil, err
+		}
+		return r.decode(ctx, recs), nil
+	}
+	return nil, nil
+}
+
+// discoverLines looks for lines that have jobs. It guarantees that
+// parked jobs are found after the pod that parked them has stopped.
+func (r *dueReader) discoverLines(ctx context.Context) time.Duration {
+	if rules.BreakLines {
+		return duty.AfterInterval
+	}
+	for head, err := range LineHeads(ctx, r.g.store, r.g.stripes) {
+		if err != nil {
+			r.reportError(err)
+			break
+		}
+		r.g.inbox.call(func(now clock.Reading) { r.g.groups.noteLine(step.LineAt(clock.FromTime(head.Due)), now.Mono) })
+	}
+	return duty.AfterInterval
+}
+
+// LineHeads returns an iterator over the first record of each line. It makes one query per line.
+func LineHeads(ctx context.Context, store storeio.Store, stripes int) iter.Seq2[storetype.Record, error] {
+	return func(yield func(storetype.Record, error) bool) {
+		for q, found := (storetype.DueQuery{Queue: keyspace.WaitingQueue, Limit: 1}), true; found; {
+			found = false
+			for recs, err := range storeio.IndexPages(ctx, store, stripes, q) {
+				if err != nil {
+					yield(storetype.Record{}, err)
+					return
+				}
+				found, q.From = yield(recs[0], nil), (step.LineAt(clock.FromTime(recs[0].Due)) + 1).Position(0).Time()
+				break
+			}
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package pod
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A heldJob is a job that the pod keeps in memory, either to claim its due-index entry or because
+// it has runs of the job.
+type heldJob struct {
+	rec        storetype.Record // last known record, without Spec and State
+	st         step.State
+	spec       *jobdef.Spec
+	due        clock.Micros
+	events     []step.Event // events that have not been stored yet
+	writeBy    clock.Micros // deadline for writing events
+	runs       []*heldRun
+	outputs    map[uint64]step.Output // output published by runs that are about to be recovered, by fencing token
+	change     *change                // change that is in flight or whose result is unknown
+	inFlight   bool                   // a store request for this job is in flight
+	line       *heldLine              // the line from which this pod took the job; nil once a run is claimed
+	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
+	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
+
+	definitionReads uint8 // see awaitDefinition
+
+	queue *jobQueue    // the queue that contains the job, or nil
+	when  clock.Micros // the job's sort key in queue
+	pos   int
+}
+
+// A heldRun is a run that this pod holds.
+type heldRun struct {
+	run             step.Run
+	spec            *jobdef.Spec
+	job             *heldJob
+	session         string       // session under which the run was claimed
+	owner           string       // session named in the record; a renewal updates it to the pod's current session
+	renewedUntil    clock.Micros // when the claim expires
+	unaccepted      bool         // another pod assigned the run, and the acceptance is not stored yet
+	lost            bool         // recorded as lost; the claim is not renewed, but the outcome can still count
+	brief           bool         // expected to finish at once, so it can share a goroutine with other runs
+	durationUnknown bool         // the job has no recent run to estimate the duration from
+	lastSuccess     clock.Micros // see Run.LastSuccess
+	checkpoint      *step.Checkpoint
+	out             tailBuffer
+
+	// These fields are precomputed from the definition. When thousands of runs start at once,
+	// looking them up in each definition would dominate the cost.
+	due      clock.Micros // when the run should start
+	ready    clock.Micros // see readyAt
+	handler  Handler
+	priority int
+	awaited  bool // the job's next fire time may be waiting for this run to end
+
+	mu          sync.Mutex
+	ctx         context.Context //nolint:containedctx // the handler's context
+	cancel      context.CancelCauseFunc
+	began       bool // the handler has started
+	started     clock.Micros
+	cancelledAt time.Duration // monotonic time at which ctx was cancelled; 0 if it was not
+	done        bool          // the handler has returned
+	abandoned   bool          // the outcome was recorded without waiting for the handler
+
+	end completion // the handler's result; preallocated so that a burst of completions does not allocate
+}
+
+// survivesDisconnect reports whether the run continues while its pod cannot reach the store.
+func (h *heldRun) survivesDisconnect() bool { return h.spec.Disconnect == jobdef.DisconnectContinue }
+
+// begun reports whether the handler has started.
+func (h *heldRun) begun() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.began
+}
+
+// finished reports whether the handler has returned or was abandoned.
+func (h *heldRun) finished() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.done || h.abandoned
+}
+
+// A change is a job's state transition that has not been committed yet. It is resent until the
+// store returns a definite result (R1).
+type change struct {
+	op             *storetype.Op // the store operation, which points into a batch
+	st             step.State
+	ef             step.Effects
+	events         int // number of the job's pending events that the change includes
+	session        string
+	tries          int           // number of sends that may have been applied
+	claims         int           // number of triggers that the change claims
+	uncertainSince time.Duration // monotonic time of the first uncertain result
+	handoff        bool          // the change is announced so that another pod takes the entry
+}
+
+// awaitsBatch reports whether the job has events that are only waiting for a batch and are due to
+// be written by t.
+func (j *heldJob) awaitsBatch(t clock.Micros) bool {
+	return j.change == nil && len(j.events) > 0 && j.when <= t
+}
+
+// claimableAhead reports whether the entry may be claimed before it is due. The entry must be for
+// the schedule's next fire time, and the job must allow early claims (R10).
+func (j *heldJob) claimableAhead() bool {
+	return j.st.Mode == step.ModeEnabled && j.st.Cursor != 0 && j.spec.ClaimsAhead() && j.due == j.spec.DueAt(j.st.Cursor)
+}
+
+// A record's time in the due index may be too early but never too late (R22). With exact times,
+// each run updates the index twice: the claim sets the claim's expiry, and the completion sets the
+// next fire time. If a short run is expected, the claim sets the next fire time directly, and the
+// completion leaves the index unchanged.
+//
+// If the run is still active at that fire time, the pod that reads the record only changes its due
+// time to the claim's expiry.
+
+const (
+	earlyDueMaxRun = 200 * clock.Millisecond // maximum duration of the previous run
+	earlyDueMinGap = clock.Second            // minimum time to the next fire time, which is prefetched up to 0.6 s early
+)
+
+// earlyDue returns the job's next fire time if the change claims a run that will probably end well
+// before then. It returns 0 if the index entry must be exact.
+func (j *heldJob) earlyDue(st *step.State, ef *step.Effects) clock.Micros {
+	if len(ef.Start) != 1 || len(st.Runs) != 1 || st.Mode != step.ModeEnabled || st.Cursor == 0 || ef.Due == 0 {
+		return 0
+	}
+	if o := j.spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
+		return 0 // the other overlap policies are due at the next fire time anyway
+	}
+	next := j.spec.DueAt(st.Cursor)
+	if next >= ef.Due || next-max(j.spec.DueAt(ef.Start[0].Fire), ef.Start[0].At) < earlyDueMinGap || len(st.Recent) == 0 {
+		return 0
+	}
+	last := &st.Recent[len(st.Recent)-1]
+	if last.Kind != step.Succeeded || last.Duration() > earlyDueMaxRun {
+		return 0
+	}
+	return next
+}
+
+// lastRunLong reports whether the job's last run took longer than earlyDueMaxRun.
+func (j *heldJob) lastRunLong() bool {
+	n := len(j.st.Recent)
+	return n > 0 && j.st.Recent[n-1].Duration() > earlyDueMaxRun
+}

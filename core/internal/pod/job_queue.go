@@ -1,0 +1,123 @@
+package pod
+
+import "github.com/belfry-io/belfry/core/internal/clock"
+
+// A jobQueue is a heap of jobs ordered by time and then by descending priority. It can also count
+// the jobs in each millisecond. The sort keys are stored in the heap items, because dereferencing
+// each job would dominate the cost of heap operations.
+type jobQueue struct {
+	heap   []queueItem
+	bursts map[clock.Micros]burstCount
+}
+
+type queueItem struct {
+	when     clock.Micros
+	priority int
+	job      *heldJob
+}
+
+// A burstCount holds the current and the peak number of queued jobs in one millisecond.
+type burstCount struct{ waiting, peak int }
+
+// burstSize returns the peak number of jobs queued for the millisecond of t. Using the current
+// number would postpone the last claims of a burst until just before the fire time, when any delay
+// makes them late.
+func (q *jobQueue) burstSize(t clock.Micros) int { return q.bursts[t/clock.Millisecond].peak }
+
+// count adds by, which is 1 or -1, to the number of jobs in the millisecond of t.
+func (q *jobQueue) count(t clock.Micros, by int) {
+	if q.bursts == nil {
+		return
+	}
+	k := t / clock.Millisecond
+	c := q.bursts[k]
+	if c.waiting += by; c.waiting == 0 {
+		delete(q.bursts, k)
+		return
+	}
+	q.bursts[k] = burstCount{c.waiting, max(c.peak, c.waiting)}
+}
+
+// push adds j to q with time t. It first removes j from its current queue.
+func (q *jobQueue) push(j *heldJob, t clock.Micros) {
+	j.unqueue()
+	j.queue, j.when, j.pos = q, t, len(q.heap)
+	e := queueItem{when: t, job: j}
+	if j.spec != nil {
+		e.priority = j.spec.Priority
+	}
+	q.heap = append(q.heap, e)
+	q.up(j.pos)
+	q.count(t, 1)
+}
+
+// unqueue removes j from its queue, if it is in one.
+func (j *heldJob) unqueue() {
+	q := j.queue
+	if q == nil {
+		return
+	}
+	last := len(q.heap) - 1
+	i := j.pos
+	if i < last {
+		q.set(i, q.heap[last])
+	}
+	q.heap[last] = queueItem{}
+	q.heap = q.heap[:last]
+	if i < last {
+		q.down(i)
+		q.up(i)
+	}
+	q.count(j.when, -1)
+	j.queue = nil
+}
+
+func (a *queueItem) before(b *queueItem) bool {
+	if a.when != b.when {
+		return a.when < b.when
+	}
+	return a.priority > b.priority
+}
+
+// heapArity is the number of children of a heap node. Four items fit into two cache lines.
+const heapArity = 4
+
+func (q *jobQueue) set(i int, e queueItem) {
+	q.heap[i] = e
+	e.job.pos = i
+}
+
+func (q *jobQueue) up(i int) {
+	e := q.heap[i]
+	for i > 0 {
+		p := (i - 1) / heapArity
+		if !e.before(&q.heap[p]) {
+			break
+		}
+		q.set(i, q.heap[p])
+		i = p
+	}
+	q.set(i, e)
+}
+
+func (q *jobQueue) down(i int) {
+	e := q.heap[i]
+	for {
+		first := heapArity*i + 1
+		if first >= len(q.heap) {
+			break
+		}
+		c := first
+		for k := first + 1; k < min(first+heapArity, len(q.heap)); k++ {
+			if q.heap[k].before(&q.heap[c]) {
+				c = k
+			}
+		}
+		if !q.heap[c].before(&e) {
+			break
+		}
+		q.set(i, q.heap[c])
+		i = c
+	}
+	q.set(i, e)
+}

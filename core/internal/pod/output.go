@@ -1,0 +1,272 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// The output of an active run is published in its own store record, so that any process can display
+// it. Publishing is best effort: no run waits for it, and writes that the store rejects are
+// skipped. The limits below apply no matter how much the handlers print.
+const (
+	outputDelay         = 2 * clock.Second   // minimum age of a run before its output is published
+	outputInterval      = 2 * time.Second    // how often a pod publishes new output
+	outputFleetBudget   = 256 << 10          // bytes per interval, divided among all pods
+	outputMinBudget     = 16 << 10           // minimum bytes per interval for each pod
+	maxOutputRuns       = storetype.MaxBatch // maximum number of runs per pod with published output
+	outputSweepInterval = 10 * time.Minute   // how often a pod deletes output left by dead pods
+)
+
+// An outputPublisher periodically writes the output of the pod's active runs to the store.
+type outputPublisher struct {
+	g         *Pod
+	runs      func() []*heldRun // returns the runs that are older than outputDelay
+	published map[*heldRun]*publishedOutput
+}
+
+// A publishedOutput tracks the store record that holds one run's output.
+type publishedOutput struct {
+	rec   storetype.Record // key, stripe and version only
+	wrote int64
+	at    time.Duration // monotonic time of the last write
+}
+
+// publishLongRuns publishes the new output of the runs that are older than outputDelay.
+func (p *outputPublisher) publishLongRuns(context.Context) time.Duration {
+	p.publish(p.runs())
+	return duty.AfterInterval
+}
+
+// longRuns returns the runs that started at least outputDelay ago.
+func (g *Pod) longRuns(now clock.Reading) []*heldRun {
+	var list []*heldRun
+	for _, h := range g.runs.byClaim {
+		if now.Store-h.run.Fire < outputDelay { // skips short runs without taking their locks
+			continue
+		}
+		h.mu.Lock()
+		if h.began && now.Store-h.started >= outputDelay {
+			list = append(list, h)
+		}
+		h.mu.Unlock()
+	}
+	return list
+}
+
+// publish writes the new output of runs and deletes the output records of all other runs of this
+// pod.
+func (p *outputPublisher) publish(runs []*heldRun) {
+	var ops []storetype.Op
+	var of []*heldRun
+	active := make(map[*heldRun]bool, len(runs))
+	for _, h := range runs {
+		active[h] = true
+	}
+	for h, t := range p.published {
+		switch {
+		case active[h]:
+		case t.rec.Version == 0: // no record is known; if one exists, a sweep deletes it
+			delete(p.published, h)
+		default:
+			ops, of = append(ops, storetype.Op{Old: t.rec, Delete: true}), append(of, h)
+		}
+	}
+	ended := len(ops)
+	wrote := make([]int64, ended, ended+len(runs))
+	budget := p.budget()
+	for _, h := range p.stalestFirst(runs) {
+		t := p.published[h]
+		text, n := h.out.since(t.wrote)
+		if len(text) == 0 {
+			continue
+		}
+		if budget -= len(text); budget < 0 && len(ops) > ended {
+			break // this run goes first in the next interval
+		}
+		next := step.EncodeOutput(text, n, p.g.clock.Now().Store)
+		next.Key, next.Stripe = t.rec.Key, t.rec.Stripe
+		ops, of, wrote = append(ops, storetype.Op{Old: t.rec, New: next}), append(of, h), append(wrote, n)
+	}
+	if len(ops) > 0 {
+		p.send(ops, of, wrote)
+	}
+}
+
+// budget returns the number of output bytes that this pod may write per interval.
+func (p *outputPublisher) budget() int {
+	pods := 1
+	if v := p.g.shared.view.Load(); v != nil {
+		pods = max(pods, len(v.All))
+	}
+	return max(outputMinBudget, outputFleetBudget/pods)
+}
+
+// stalestFirst returns the runs to publish, least recently published first. It tracks at most
+// maxOutputRuns runs.
+func (p *outputPublisher) stalestFirst(runs []*heldRun) []*heldRun {
+	list := make([]*heldRun, 0, len(runs))
+	for _, h := range runs {
+		if p.published[h] == nil {
+			if len(p.published) >= maxOutputRuns {
+				continue
+			}
+			key := step.OutputKey(h.spec.ID, h.run.Token)
+			p.published[h] = &publishedOutput{rec: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, p.g.stripes)}}
+		}
+		list = append(list, h)
+	}
+	slices.SortFunc(list, func(a, b *heldRun) int { return cmp.Compare(p.published[a].at, p.published[b].at) })
+	return list
+}
+
+// send applies ops to the store and records which of them succeeded.
+func (p *outputPublisher) send(ops []storetype.Op, of []*heldRun, wrote []int64) {
+	ctx, cancel := context.WithTimeout(p.g.base, time.Second)
+	defer cancel()
+	a, err := p.g.store.Apply(ctx, ops)
+	if err != nil {
+		return // retried in the next interval
+	}
+	now := p.g.clock.Now().Mono
+	for i, h := range of {
+		r, t := &a.Results[i], p.published[h]
+		switch {
+		case ops[i].Delete && (r.Err == nil || errors.Is(r.Err, errs.ErrConflict) && r.Current.Version == 0):
+			delete(p.published, h)
+		case r.Err == nil:
+			t.rec.Version, t.wrote, t.at = r.Version, wrote[i], now
+		case errors.Is(r.Err, errs.ErrConflict): // the response to an earlier write was lost
+			t.rec.Version = r.Current.Version
+		}
+	}
+}
+
+// sweep deletes the output records that dead pods left behind. These belong to runs that their
+// job's record does not list.
+func (p *outputPublisher) sweep(ctx context.Context) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, p.g.opts.SessionTTL)
+	defer cancel()
+	for recs, err := range storeio.ListPages(ctx, p.g.store.List, storetype.ListQuery{Prefix: keyspace.OutputPrefix, Limit: storeio.PageSize}) {
+		if err != nil {
+			break
+		}
+		deletions, err := p.orphanDeletions(ctx, recs)
+		if err != nil {
+			break
+		}
+		if len(deletions) > 0 {
+			_, _ = p.g.store.Apply(ctx, deletions) // the next sweep retries failed deletions
+		}
+	}
+	return duty.AfterInterval
+}
+
+// orphanDeletions returns delete operations for the output records that belong to no live run.
+func (p *outputPublisher) orphanDeletions(ctx context.Context, outputs []storetype.Record) ([]storetype.Op, error) {
+	writers := map[string][]uint64{} // fencing tokens of live runs, by job key
+	for i := range outputs {
+		if job, _, err := step.ParseOutputKey(outputs[i].Key); err == nil {
+			writers[keyspace.JobPrefix+job] = nil
+		}
+	}
+	jobs, err := p.g.store.Get(ctx, storetype.GetQuery{Keys: slices.Collect(maps.Keys(writers))})
+	if err != nil {
+		return nil, err
+	}
+	for i := range jobs {
+		st, err := step.DecodeState(jobs[i].State)
+		if jobs[i].Version != 0 && err != nil {
+			delete(writers, jobs[i].Key) // leave the decision to a pod that can decode the record
+			continue
+		}
+		for j := range st.Runs {
+			writers[jobs[i].Key] = append(writers[jobs[i].Key], st.Runs[j].Token)
+		}
+	}
+	var ops []storetype.Op
+	for i := range outputs {
+		job, token, err := step.ParseOutputKey(outputs[i].Key)
+		if live, known := writers[keyspace.JobPrefix+job]; err == nil && known && !slices.Contains(live, token) {
+			old := outputs[i]
+			old.Spec, old.State = nil, nil
+			ops = append(ops, storetype.Op{Old: old, Delete: true})
+		}
+	}
+	return ops, nil
+}
+
+// ReadOutputs reads what the runs with the given fencing tokens have published. The result has an
+// entry for each token, which is empty if the run published nothing.
+func ReadOutputs(ctx context.Context, store storeio.Store, job string, tokens []uint64) (map[uint64]step.Output, error) {
+	keys := make([]string, len(tokens))
+	for i, token := range tokens {
+		keys[i] = step.OutputKey(job, token)
+	}
+	recs, err := store.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
+	if err != nil {
+		return nil, err
+	}
+	outputs := make(map[uint64]step.Output, len(tokens))
+	for i, token := range tokens {
+		outputs[token], _ = step.DecodeOutput(&recs[i]) // a corrupt record must not block the recovery
+	}
+	return outputs, nil
+}
+
+// awaitOutputs reports whether a step that recovers runs must be repeated with their published
+// output. If so, it starts the read. If the read fails and the job has pending events, the runs are
+// recovered without their output, because the events must be stored in time.
+func (g *Pod) awaitOutputs(j *heldJob, tokens []uint64) bool {
+	missing := false
+	for _, token := range tokens {
+		_, known := j.outputs[token]
+		missing = missing || !known
+	}
+	if !missing {
+		return false
+	}
+	j.inFlight = true
+	id := j.spec.ID
+	g.tasks.Go(func() {
+		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/4)
+		defer cancel()
+		outputs, err := ReadOutputs(ctx, g.store, id, tokens)
+		g.inbox.call(func(now clock.Reading) {
+			j.inFlight, j.outputs = false, outputs
+			switch {
+			case err != nil && len(j.events) > 0:
+				for _, token := range tokens {
+					j.outputs = lazymap.Set(j.outputs, token, step.Output{})
+				}
+			case err != nil:
+				now.Store += step.OwnerRecheckInterval
+			}
+			g.jobs.timed.push(j, now.Store)
+		})
+	})
+	return true
+}
+
+// publisher returns the outputPublisher for this pod's runs.
+func (p *Pod) publisher() *outputPublisher {
+	return &outputPublisher{g: p, published: map[*heldRun]*publishedOutput{}, runs: func() (long []*heldRun) {
+		if status := p.self.published.Load(); status != nil && status.busy == 0 {
+			return nil // do not wake the event loop of an idle pod
+		}
+		p.call(func(now clock.Reading) { long = p.longRuns(now) })
+		return long
+	}}
+}

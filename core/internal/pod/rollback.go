@@ -1,0 +1,137 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// After a rollback, the store does not reject a pod that never saw the lost commits. With
+// Options.Adopt, such a pod still adopts the store on behalf of the pods that are rejected.
+
+// adoptAtStart adopts a reported rollback before the pod claims anything. Otherwise the pod would
+// repeat the fire times whose outcomes were lost.
+func (g *Pod) adoptAtStart(ctx context.Context, store rollbackReporter) {
+	if problem := g.reportedRollback(ctx, store); problem != "" {
+		g.adoptForOthers(ctx, store, problem)
+	}
+}
+
+// rollbackDuty adopts reported rollbacks. It acts on the second report in a row, which gives a
+// rejected pod time to adopt the store itself.
+func (g *Pod) rollbackDuty(store rollbackReporter) duty.Duty {
+	reported := false
+	check := func(ctx context.Context) time.Duration {
+		problem := g.reportedRollback(ctx, store)
+		if problem != "" && reported {
+			g.adoptForOthers(ctx, store, problem)
+			g.probe() // passes the new epoch to the loop
+		}
+		reported = problem != "" && !reported
+		return duty.AfterInterval
+	}
+	return duty.Duty{On: duty.EveryPod, Interval: 2 * g.fleet.sessions.Interval(), Run: check}
+}
+
+func (g *Pod) reportedRollback(ctx context.Context, store rollbackReporter) string {
+	ctx, cancel := context.WithTimeout(ctx, g.opts.SessionTTL/2)
+	defer cancel()
+	problem, _ := store.Rollback(ctx) // the session manager reports an unreachable store
+	return problem
+}
+
+func (g *Pod) adoptForOthers(ctx context.Context, store adopter, problem string) {
+	ctx, cancel := context.WithTimeout(ctx, g.opts.SessionTTL/2)
+	defer cancel()
+	log := cmp.Or(g.opts.Logger, slog.Default()).With(slog.String("pod", g.opts.Name), slog.String("rollback", problem))
+	epoch, err := store.Adopt(ctx)
+	if err != nil {
+		log.WarnContext(ctx, "could not adopt the rolled-back store; retrying", slog.Any("error", err))
+		return
+	}
+	log.WarnContext(ctx, "adopted the rolled-back store; all pods resume", slog.String("epoch", epoch))
+}
+
+// staleJobs lists the jobs whose records the pod read in an earlier epoch. A restored store can
+// reuse version numbers, so compare-and-set does not protect a change computed from such a record.
+type staleJobs struct {
+	epoch *string
+	jobs  []*heldJob
+}
+
+// refreshStale drops or rereads every held job after the epoch has changed. A job with a request in
+// flight stays listed until the response arrives, because a failed request returns no record.
+func (g *Pod) refreshStale(stale *staleJobs) {
+	if epoch := g.shared.epoch.Load(); epoch != stale.epoch {
+		if stale.epoch != nil && !rules.BreakOldEpoch {
+			g.specs.Clear()
+			stale.jobs = slices.Collect(maps.Values(g.jobs.byKey))
+		}
+		stale.epoch = epoch
+	}
+	stale.jobs = slices.DeleteFunc(stale.jobs, func(j *heldJob) bool {
+		switch {
+		case g.jobs.byKey[j.rec.Key] != j:
+		case j.inFlight:
+			return false
+		case j.change == nil && len(j.runs) == 0 && len(j.events) == 0:
+			g.forget(j)
+		default:
+			g.reread(j)
+		}
+		return true
+	})
+}
+
+// resyncGroups makes the pod rewrite its entry in every concurrency group, after the store may have
+// lost commits. A rollback can restore a slot or a slot request in a group that the pod has stopped
+// tracking. No other pod removes the entry of a live pod, so that entry would block the group
+// forever.
+func (g *Pod) resyncGroups() {
+	g.groups.markUncertain()
+	self := g.groups.pod
+	g.tasks.Go(func() {
+		list := untilAnswered(g.store.List, g.opts.SessionTTL/2, g.fleet.sessions.Interval())
+		for page, err := range storeio.ListPages(g.base, list, storetype.ListQuery{Prefix: keyspace.GroupPrefix, Limit: pageSize}) {
+			if err != nil {
+				return
+			}
+			for i := range page {
+				if gs, err := semaphore.Decode(&page[i]); err == nil && gs.Member(self).Pod != "" {
+					g.inbox.call(func(clock.Reading) { g.groups.rewrite(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix)) })
+				}
+			}
+		}
+	})
+}
+
+// rewrite schedules a write of the pod's entry in a group, even if that entry is now empty.
+func (h *heldGroups) rewrite(name string) {
+	if h.byName[name] == nil {
+		h.byName[name] = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
+	}
+	h.byName[name].uncertain = true
+}
+
+// An adopter is a core.Adopter.
+type adopter interface {
+	Adopt(ctx context.Context) (epoch string, err error)
+}
+
+// A rollbackReporter is a core.RollbackReporter.
+type rollbackReporter interface {
+	adopter
+	Rollback(ctx context.Context) (string, error)
+}

@@ -1,0 +1,191 @@
+package pod
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+// A Pod claims and runs jobs. A single goroutine, the event loop, owns the jobs that
+// the pod holds. Other goroutines call the store and run handlers, and they post their results to
+// the loop's inbox. As a result, no lock is held during a call to the clock or the store.
+type Pod struct {
+	dependencies
+
+	inbox   inbox
+	shared  sharedState
+	clients sharedAssigner
+
+	controlChanged chan struct{} // signals a change of the metadata record or the maintenance record
+
+	session    ownSession // the session under which the pod claims triggers
+	server     serverState
+	fleet      fleetState   // the pod's view of the other pods
+	jobs       jobTable     // jobs that the pod holds
+	claims     claimPlanner // entries waiting to be claimed
+	runs       heldRuns     // claimed runs
+	groups     heldGroups
+	commits    commitState // batches in flight
+	drainState drainDeadline
+	self       selfReport
+
+	env      step.Env      // the fields that are the same for every state transition
+	lastWake clock.Reading // when the event loop last woke
+
+	// These fields belong to the goroutine that starts and stops the pod.
+	stopLoop       chan struct{}
+	stopDispatcher chan struct{}
+	readers        sync.WaitGroup
+	sessionWG      sync.WaitGroup
+	loops          sync.WaitGroup
+	fatal          chan error
+	cancelled      int // number of handlers cancelled at the drain timeout
+}
+
+// dependencies holds the configuration and dependencies of a pod.
+type dependencies struct {
+	opts     *Options
+	store    storeio.Store
+	clock    *clock.Clock
+	handlers map[string]Handler
+	stripes  int
+	base     context.Context //nolint:containedctx // parent of the pod's background tasks; ends when the pod stops
+	values   context.Context //nolint:containedctx // base without cancellation; parent of the handlers' contexts
+	host     Host
+	specs    *jobdef.Cache
+	rollouts sync.Map // ids of the jobs that watchRollouts polls
+	lanes    *lanes
+	client   *storeio.Client
+	tasks    sync.WaitGroup // background store calls started by the event loop
+}
+
+// serverState describes the store server that the pod is connected to.
+type serverState struct {
+	name, epoch    string
+	known          bool          // name and epoch are set; every change carries them, so none is sent earlier
+	noClaimsBefore clock.Micros  // claims are suspended until this time after a failover or adoption
+	blocked        bool          // claims are stopped because the store was emptied or rolled back
+	fullReportedAt time.Duration // monotonic time at which a full store was last reported
+}
+
+// An ownSession is the session under which the pod claims triggers.
+type ownSession struct {
+	id     string                  // empty while the pod has no session
+	claims uint64                  // number of claim ids issued in this session
+	end    context.CancelCauseFunc // cancels the session's context; see sessionScope
+}
+
+// nextClaim returns a new claim id, which consists of the session id and a sequence number.
+func (s *ownSession) nextClaim() string {
+	s.claims++
+	return s.id + "." + strconv.FormatUint(s.claims, 36)
+}
+
+// A fleetState is the event loop's view of the pods in the cluster.
+type fleetState struct {
+	sessions *fleet.SessionManager
+	view     *fleet.View
+	assigner assign.Assigner
+	unserved map[string]clock.Micros // when each missing handler was last checked for reporting
+}
+
+// alive returns the liveness of a session, for use in state transitions.
+func (f *fleetState) alive(session string) step.Liveness {
+	return f.sessions.LivenessIn(f.view, session)
+}
+
+// reconnected reports whether the pod that has lost a session is alive under a newer one.
+func (f *fleetState) reconnected(session string) bool {
+	return f.view != nil && slices.ContainsFunc(f.view.All, func(p *fleet.Peer) bool { return slices.Contains(p.Status.Former, session) })
+}
+
+// A jobTable contains the jobs that the pod holds.
+type jobTable struct {
+	byKey map[string]*heldJob
+	timed jobQueue // jobs with pending events, retries or claim renewals
+}
+
+// heldRuns are the runs that the pod has claimed.
+type heldRuns struct {
+	byClaim    map[string]*heldRun
+	adopted    adoptedRuns // every-pod runs that other pods assigned to this pod
+	dispatcher *dispatcher
+	busy       int           // number of runs whose handlers have not returned
+	ending     []*heldRun    // cancelled runs whose handlers have neither returned nor been abandoned
+	checked    time.Duration // when checkRuns last checked all runs
+	poolProgress
+	lastProgress time.Duration // monotonic time at which a worker last took a run or a slot was free
+}
+
+// holds reports whether this pod is still tracking the run with the given claim id.
+func (r *heldRuns) holds(claim string) bool { return r.byClaim[step.OriginalClaimID(claim)] != nil }
+
+// commitState tracks the pod's writes to the store.
+type commitState struct {
+	inFlight      int           // number of batches in flight
+	pendingClaims int           // number of triggers claimed by pending changes
+	completed     completionLog // recently stored completions
+	spareBatches  []*batch      // free list of batches
+	spareChanges  []*change     // free list of changes
+}
+
+// recycle puts a batch's buffers on the free list. Every change in the batch must have a definite
+// result, so that nothing still refers to the batch's operations.
+func (c *commitState) recycle(b *batch) {
+	if len(c.spareBatches) == maxBatches || cap(b.states) > maxBatchOps<<10 {
+		return
+	}
+	clear(b.jobs)
+	clear(b.ops)
+	c.spareBatches = append(c.spareBatches, &batch{jobs: b.jobs[:0], ops: b.ops[:0], states: b.states[:0]})
+}
+
+// dropChange clears a job's pending change, whether or not it was applied.
+func (c *commitState) dropChange(j *heldJob) {
+	if j.change != nil {
+		c.pendingClaims -= j.change.claims
+		j.change = nil
+	}
+}
+
+// maxBatches is the size of the batch free list: one for each batch in flight, plus one for the
+// batch being built.
+const maxBatches = maxCommits + 1
+
+// takeSpare takes a value from a free list, or allocates one if the list is empty.
+func takeSpare[T any](kept *[]*T) *T {
+	last := len(*kept) - 1
+	if last < 0 {
+		return new(T)
+	}
+	v := (*kept)[last]
+	*kept = (*kept)[:last]
+	return v
+}
+
+// adoptedRuns records the runs that other pods assigned to this pod and that it has already
+// accepted. It maps the claim id to the monotonic time of acceptance. Without it, a stale read
+// could start a finished run again.
+type adoptedRuns map[string]time.Duration
+
+const (
+	adoptedRetention = 2 * time.Minute // much longer than a read can be stale
+	maxAdopted       = 1000            // size at which expired entries are removed
+)
+
+func (a adoptedRuns) add(claim string, now time.Duration) {
+	if len(a) >= maxAdopted {
+		maps.DeleteFunc(a, func(_ string, since time.Duration) bool { return now-since > adoptedRetention })
+	}
+	a[claim] = now
+}

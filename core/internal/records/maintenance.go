@@ -1,0 +1,85 @@
+package records
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/holdscope"
+)
+
+// Maintenance lists the holds and cordons that are in effect.
+type Maintenance struct {
+	Holds   []Hold   `json:"holds"`
+	Cordons []Cordon `json:"cordons"`
+}
+
+// A Hold stops all new starts in one queue or in the whole fleet.
+type Hold struct {
+	Queue  string    `json:"queue,omitempty"`
+	Reason string    `json:"reason"`
+	Until  time.Time `json:"until,omitzero"`
+	Since  time.Time `json:"since,omitzero"`
+	By     string    `json:"by,omitempty"`
+}
+
+// A Cordon stops the pods with a given name from starting runs.
+type Cordon struct {
+	Pod    string    `json:"pod"`
+	Reason string    `json:"reason,omitempty"`
+	Since  time.Time `json:"since"`
+	By     string    `json:"by,omitempty"`
+}
+
+// Covers reports whether the hold applies to the queue.
+func (h *Hold) Covers(queue string) bool { return h.Queue == "" || h.Queue == queue }
+
+// MaintenancePoll is how often a pod reads the maintenance state and the move, in case a notification was lost.
+const MaintenancePoll = 15 * time.Second
+
+func (h *Hold) Ended(now clock.Micros) bool {
+	return !h.Until.IsZero() && clock.FromTime(h.Until) <= now
+}
+
+// OnHold reports whether the queue is on hold. m may be nil.
+func (m *Maintenance) OnHold(queue string, now clock.Micros) bool {
+	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return h.Covers(queue) && !h.Ended(now) })
+}
+
+// Cordoned reports whether the named pod is cordoned. m may be nil.
+func (m *Maintenance) Cordoned(pod string) bool {
+	return m != nil && slices.ContainsFunc(m.Cordons, func(c Cordon) bool { return c.Pod == pod })
+}
+
+func (m *Maintenance) DropEnded(now clock.Micros) {
+	m.Holds = slices.DeleteFunc(m.Holds, func(h Hold) bool { return h.Ended(now) })
+}
+
+// Scope returns the queues and the pods that are stopped at the given time.
+func (m *Maintenance) Scope(now clock.Micros) holdscope.Scope {
+	var scope holdscope.Scope
+	for _, hold := range m.Holds {
+		if !hold.Ended(now) {
+			scope.Queues = append(scope.Queues, hold.Queue)
+		}
+	}
+	for _, cordon := range m.Cordons {
+		scope.Pods = append(scope.Pods, cordon.Pod)
+	}
+	return scope
+}
+
+// ReadMaintenance reads the holds and cordons together with the store's move.
+func ReadMaintenance(ctx context.Context, client *storeio.Client) (Maintenance, *meta.Move, error) {
+	recs, mv, err := client.FailFast().GetWithMove(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+	if err != nil {
+		return Maintenance{}, nil, err
+	}
+	m, err := DecodeShared[Maintenance](&recs[0], mv)
+	return m, mv, err
+}

@@ -1,0 +1,3 @@
+// Package rules holds the switches and limits with which the simulation breaks the rules of the
+// engine on purpose.
+package rules

@@ -1,0 +1,93 @@
+package schedule
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/internal/cron"
+)
+
+// Words describes the schedule in plain English, for example:
+func (s Schedule) Words() string {
+	if s.problem != "" {
+		return ""
+	}
+	switch s.kind {
+	case scheduleEvery:
+		return describeEvery(s.every, s.at)
+	case scheduleCron:
+		spec := s.cron.Value()
+		if s.unresolvedHash {
+			return cron.HashWords(s.expr, &spec) + ", " + describeZone(s.zone)
+		}
+		return spec.Words() + ", " + describeZone(s.zone)
+	case scheduleAt:
+		if s == Manual() {
+			return "manual runs only"
+		}
+		return "once, on " + describeInstant(s.at) + ", UTC"
+	case scheduleNone, scheduleUnsupported:
+	}
+	return ""
+}
+
+// describeZone returns the zone's name. It appends the UTC offset to Etc/GMT zones, whose sign is
+// inverted: Etc/GMT+5 is five hours behind UTC.
+func describeZone(zone string) string {
+	if hours, ok := strings.CutPrefix(zone, "Etc/GMT"); ok && len(hours) > 1 {
+		return zone + " (UTC" + strings.Map(func(r rune) rune {
+			switch r {
+			case '+':
+				return '-'
+			case '-':
+				return '+'
+			}
+			return r
+		}, hours) + ")"
+	}
+	return zone
+}
+
+// describeEvery describes an interval schedule. It includes the time of day if that is constant,
+// because users may not expect "every 24h" to fire at midnight UTC.
+func describeEvery(period, anchor int64) string {
+	const hour, day = 3600 * 1000, 24 * 3600 * 1000
+	text := "every " + cron.PeriodWords(period)
+	switch {
+	case anchor != 0:
+		return text + " from " + describeInstant(anchor) + ", UTC"
+	case period%(7*day) == 0:
+		return text + ", on Thursday at 00:00, UTC" // 1 January 1970 was a Thursday
+	case period%day == 0:
+		return text + ", at 00:00, UTC"
+	case period > hour && day%period == 0:
+		return text + " from 00:00, UTC"
+	}
+	return text
+}
+
+// describeInstant formats a Unix time in milliseconds as UTC. It omits the seconds if they are
+// zero.
+func describeInstant(ms int64) string {
+	t := time.UnixMilli(ms).UTC()
+	clock := "15:04"
+	if ms%60_000 != 0 {
+		clock = "15:04:05.999"
+	}
+	return t.Format("Mon 2 Jan 2006 at " + clock)
+}
+
+// Caution returns a warning if s is valid but ambiguous, and "" otherwise.
+func (s Schedule) Caution() string {
+	if s.problem != "" || s.kind != scheduleCron || !strings.Contains(s.expr, "?") {
+		return ""
+	}
+	at := strings.LastIndexByte(s.expr, ' ') + 1
+	days := s.expr[at:]
+	named := s.expr[:at] + cron.FromSunday(days)
+	if there := Cron(named, s.zone).Kept(); there.problem != "" || there.cron == s.cron {
+		return ""
+	}
+	return fmt.Sprintf(`the "?" suggests Quartz or AWS syntax, which counts Sunday as 1 and reads %s as %s; write the days by name`, days, cron.FromSunday(days))
+}

@@ -1,0 +1,2 @@
+// Package schedule parses schedules and computes their fire times.
+package schedule

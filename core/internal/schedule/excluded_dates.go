@@ -1,0 +1,158 @@
+package schedule
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+	"unique"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// excludedDates is a sorted list of merged date ranges on which a schedule does not fire. Each
+// range is encoded as two 4-byte numbers in an interned string. This keeps schedules comparable and
+// costs nothing for a schedule without exclusions. The zero value excludes no dates.
+type excludedDates struct{ ranges unique.Handle[string] }
+
+// maxRanges limits the merged date ranges of a job's calendars, because each job definition stores
+// its own copy.
+const maxRanges = 4000
+
+// MergeDays sorts calendar entries and merges overlapping or adjacent ranges.
+func MergeDays(days []DayRange) (excludedDates, error) {
+	if len(days) == 0 {
+		return excludedDates{}, nil
+	}
+	sorted := slices.SortedFunc(slices.Values(days), func(a, b DayRange) int { return cmp.Compare(a.Day, b.Day) })
+	var b []byte
+	n, first, last := 0, Day(0), Day(-1)
+	add := func() {
+		if last >= first {
+			b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(first)), uint32(last)) //nolint:gosec // not negative
+			n++
+		}
+	}
+	for _, o := range sorted {
+		if o.Day > last+1 {
+			add()
+			first = o.Day
+		}
+		last = max(last, o.Day, o.Last)
+	}
+	add()
+	if n > maxRanges {
+		return excludedDates{}, &storetype.FieldError{Field: "days_off", Problem: fmt.Sprintf("the calendars contain %d separate dates or ranges in total", n), Remedy: fmt.Sprintf("use at most %d", maxRanges)}
+	}
+	return excludedDates{unique.Make(string(b))}, nil
+}
+
+func (o excludedDates) Empty() bool { return o == excludedDates{} }
+
+// rangeAt returns the i-th range.
+func rangeAt(ranges string, i int) (first, last Day) {
+	word := func(k int) Day {
+		r := ranges[8*i+k:]
+		return Day(uint32(r[0])<<24 | uint32(r[1])<<16 | uint32(r[2])<<8 | uint32(r[3])) //nolint:gosec // MergeDays encoded the value from a Day
+	}
+	return word(0), word(4)
+}
+
+// rangeEnd reports whether d is excluded and, if so, returns the last date of its range.
+func (o excludedDates) rangeEnd(d Day) (last Day, off bool) {
+	ranges := o.ranges.Value()
+	i := sort.Search(len(ranges)/8, func(i int) bool { _, last := rangeAt(ranges, i); return last >= d })
+	if 8*i == len(ranges) {
+		return 0, false
+	}
+	first, last := rangeAt(ranges, i)
+	return last, first <= d
+}
+
+// Texts returns the ranges in their stored format: "2026-12-25" or "2026-12-24/2026-12-26".
+func (o excludedDates) Texts() []string {
+	if o.Empty() {
+		return nil
+	}
+	ranges := o.ranges.Value()
+	list := make([]string, len(ranges)/8)
+	for i := range list {
+		first, last := rangeAt(ranges, i)
+		if list[i] = first.String(); last != first {
+			list[i] += "/" + last.String()
+		}
+	}
+	return list
+}
+
+// ParseExcludedDates parses the format returned by texts.
+func ParseExcludedDates(texts []string) (excludedDates, error) {
+	days := make([]DayRange, len(texts))
+	for i, text := range texts {
+		first, last, several := strings.Cut(text, "/")
+		var err error
+		if days[i].Day, err = ParseDay(first); err == nil && several {
+			days[i].Last, err = ParseDay(last)
+		}
+		if err != nil {
+			return excludedDates{}, err
+		}
+	}
+	return MergeDays(days)
+}
+
+// Excluding returns s with its excluded dates replaced by o.
+func (s Schedule) Excluding(o excludedDates) Schedule {
+	s.excluded = o
+	return s
+}
+
+// WithoutExclusions returns s without any excluded dates.
+func (s Schedule) WithoutExclusions() Schedule { return s.Excluding(excludedDates{}) }
+
+// ExcludedUntil reports whether t falls on an excluded date and, if so, returns the time at which
+// the excluded range ends.
+func (s Schedule) ExcludedUntil(t time.Time) (end time.Time, off bool) {
+	if s.excluded.Empty() {
+		return time.Time{}, false
+	}
+	zone := time.UTC
+	if s.kind == scheduleCron {
+		spec := s.cron.Value()
+		zone = spec.Location()
+	}
+	last, off := s.excluded.rangeEnd(DayOf(t.In(zone).Date()))
+	return (last + 1).In(zone), off
+}
+
+// skipExcluded returns the first fire time at or after f that is not on an excluded date.
+func (s Schedule) skipExcluded(f time.Time) time.Time {
+	for !f.IsZero() {
+		end, off := s.ExcludedUntil(f)
+		if !off {
+			return f
+		}
+		before := end.Add(-time.Millisecond)
+		if before.Before(f) { // a clock change at midnight
+			before = f
+		}
+		f = s.nextIgnoringExclusions(before)
+	}
+	return f
+}
+
+// Stride returns the constant interval between fire times. It returns 0 if the interval varies, in
+// which case fire times must be counted one by one.
+func (s Schedule) Stride() clock.Micros {
+	if !s.excluded.Empty() {
+		return 0
+	}
+	return s.Period()
+}
+
+// Exclusions returns the dates on which s does not fire.
+func (s Schedule) Exclusions() excludedDates { return s.excluded }

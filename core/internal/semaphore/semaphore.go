@@ -1,0 +1,193 @@
+package semaphore
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A State is the record of a concurrency group, which acts as a cluster-wide semaphore. Each
+// pod has one entry, which lists the slots that the pod holds and waits for. A pod replaces its
+// whole entry on every write, so the next write repairs the effect of a lost response or a leaked
+// slot.
+type State struct {
+	Format int      `json:"f"`
+	Pods   []Member `json:"pods,omitempty"`
+	Starts StartLog `json:"starts,omitzero"` // recent starts of jobs that have a rate limit
+
+	// The remaining fields belong to a migration (R33). Closed and Opened are move IDs.
+	Closed clock.Micros `json:"closed,omitempty"` // the group has moved away, and grants no slots here
+	Opened clock.Micros `json:"opened,omitempty"` // the group has arrived
+	Other  *OtherFleet  `json:"other,omitempty"`  // nil if the source's pods hold no slots
+}
+
+// An OtherFleet counts the slots that the pods of a migration's source still hold.
+type OtherFleet struct {
+	Slots   int `json:"slots"`
+	Limit   int `json:"n,omitempty"`
+	Pending int `json:"p,omitempty"`
+}
+
+// Awaited reports whether this store must not grant slots, because the group may be in use in the other
+// store. That also applies to a source, if its previous move ended before the group had arrived.
+func (gs *State) Awaited(mv *meta.Move) bool {
+	if mv.Outgoing() {
+		return mv.Follows && gs.Opened < mv.Previous
+	}
+	return mv.TwoFleets() && gs.Opened < mv.ID && !rules.BreakGroupMove
+}
+
+// EndMove drops the fields of a migration that has ended.
+func (gs *State) EndMove(mv *meta.Move) {
+	if !mv.TwoFleets() && max(gs.Closed, gs.Opened) <= mv.IDOrZero() {
+		gs.Closed, gs.Opened, gs.Other = 0, 0, nil
+	}
+}
+
+// A Member is one pod's entry in a concurrency group.
+type Member struct {
+	Pod       string         `json:"id"`          // identifies the running pod across its sessions
+	Session   string         `json:"s"`           // current session, which other pods check for liveness
+	Jobs      []string       `json:"j,omitempty"` // job ID for each slot held
+	Limit     int            `json:"n,omitempty"` // lowest group limit among Jobs
+	Waits     []clock.Micros `json:"w,omitempty"` // due times of the runs that wait for a slot, oldest first
+	WaitLimit int            `json:"l,omitempty"` // lowest group limit among the waiting runs
+	Pending   int            `json:"p,omitempty"` // slots of rate-limited jobs whose start is not in Starts yet
+	Unused    int            `json:"u,omitempty"` // running total of those slots that the pod released without a claim
+}
+
+const (
+	maxGroupWaiters = 20 // maximum number of waiting runs that one pod lists
+)
+
+// A Request asks for a slot in a concurrency group for one run.
+type Request struct {
+	Job   string
+	Limit int
+	Since clock.Micros // when the run was due
+	Rate  jobdef.Rate
+}
+
+func (r *Request) SameLimits(o *Request) bool { return r.Limit == o.Limit && r.Rate == o.Rate }
+
+// Grant hands out free slots to a pod's requests, oldest first. me holds the slots that the pod
+// already has. It returns the new group state and the jobs that received a slot. Slots held by dead
+// pods are freed.
+//
+// Jobs in one group can specify different limits. A request is granted only if it respects its own
+// limit, the limit of every job that holds a slot, and the limit of every run that has waited
+// longer. The last condition prevents starvation of jobs with a lower limit.
+//
+// A request with a rate limit must also fit into that rate. A slot counts towards the rate from the
+// moment it is granted. It is logged as a start only when its pod reports that the handler has
+// started or never will, so a delay between the grant and the start cannot break the limit.
+func (gs *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {
+	next = State{Format: format.Version, Closed: gs.Closed, Opened: gs.Opened, Other: gs.Other}
+	taken, most := len(me.Jobs), LowerLimit(jobdef.MaxGroupSlots, me.Limit)
+	pending, started := me.Pending, 0
+	if o := gs.Other; o != nil && !rules.BreakGroupMove {
+		taken, most, pending = taken+o.Slots, LowerLimit(most, o.Limit), pending+o.Pending
+	}
+	for _, m := range gs.Pods {
+		switch {
+		case m.Pod == me.Pod:
+			started += max(0, m.Pending-me.Pending-max(0, me.Unused-m.Unused))
+		case alive(m.Session) == step.Dead:
+			started += m.Pending
+		default:
+			next.Pods = append(next.Pods, m)
+			taken, most, pending = taken+len(m.Jobs), LowerLimit(most, m.Limit), pending+m.Pending
+		}
+	}
+	next.Starts = gs.Starts.Advance(now, started, pending, requests)
+	me.Jobs, me.Waits, me.WaitLimit = slices.Clone(me.Jobs), nil, 0
+	for _, w := range requests {
+		before, limit := next.waitersBefore(w.Since, me.Pod)
+		if len(me.Waits) == 0 && taken+before < min(w.Limit, limit, most) && next.Starts.admits(w.Rate, now, pending+before) {
+			if !w.Rate.IsZero() {
+				me.Pending, pending = me.Pending+1, pending+1
+			}
+			me.Limit, most = LowerLimit(w.Limit, me.Limit), min(w.Limit, most)
+			me.Jobs, granted = append(me.Jobs, w.Job), append(granted, w.Job)
+			slices.Sort(me.Jobs)
+			taken++
+			continue
+		}
+		if len(me.Waits) < max(1, maxGroupWaiters-len(next.Pods)/2) { // list fewer waiters in a large cluster, to bound the record size
+			me.Waits = append(me.Waits, w.Since)
+		}
+		me.WaitLimit = LowerLimit(w.Limit, me.WaitLimit)
+	}
+	if len(me.Jobs)+len(me.Waits) > 0 {
+		next.Pods = append(next.Pods, me)
+	}
+	return next, granted
+}
+
+// LowerLimit returns the lower of two limits. If b is 0, which means no limit, it returns a.
+func LowerLimit(a, b int) int {
+	if b == 0 {
+		return a
+	}
+	return min(a, b)
+}
+
+// waitersBefore returns the number of waiting runs that were due before t, and the lowest limit
+// among them. Ties are broken by pod ID.
+func (gs *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
+	limit = jobdef.MaxGroupSlots
+	for i := range gs.Pods {
+		m := &gs.Pods[i]
+		for _, w := range m.Waits {
+			if w < t || w == t && m.Pod < pod {
+				n, limit = n+1, min(limit, m.WaitLimit)
+			}
+		}
+	}
+	return n, limit
+}
+
+// Member returns the entry for pod, or the zero value if the pod has none.
+func (gs *State) Member(pod string) Member {
+	for _, m := range gs.Pods {
+		if m.Pod == pod {
+			return m
+		}
+	}
+	return Member{}
+}
+
+// SlotsInUse returns the number of slots held by all pods.
+func (gs *State) SlotsInUse() int {
+	n := 0
+	for i := range gs.Pods {
+		n += len(gs.Pods[i].Jobs)
+	}
+	return n
+}
+
+func Decode(r *storetype.Record) (State, error) {
+	var gs State
+	if r.Version == 0 {
+		return gs, nil
+	}
+	if err := json.Unmarshal(r.State, &gs); err != nil {
+		return gs, fmt.Errorf("decode group: %w", err)
+	}
+	if gs.Format > format.Version {
+		return gs, fmt.Errorf("decode group: %w", errs.ErrFormat)
+	}
+	return gs, nil
+}
+
+const Poll = time.Second // interval for polling a group's record, because change notifications can be lost

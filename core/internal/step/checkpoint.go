@@ -1,0 +1,38 @@
+package step
+
+import (
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
+)
+
+// A Checkpoint is the progress that a handler has saved in its job's state.
+type Checkpoint struct {
+	Token uint64 `json:"t"` // fencing token of the attempt that saved it
+	Data  []byte `json:"d,omitempty"`
+}
+
+// saveCheckpoint stores a checkpoint if its attempt still holds a claim and no newer attempt has
+// saved one (R30).
+func (s *stepper) saveCheckpoint(e *Event) {
+	live := false
+	for i := range s.st.Runs {
+		r := &s.st.Runs[i]
+		live = live || r.Claim != "" && r.Token == e.Saved.Token && r.Retired == nil
+	}
+	if old := s.st.Checkpoint; s.spec == nil || (!live || old != nil && old.Token > e.Saved.Token) && !rules.BreakCheckpoint {
+		s.ef.Err = errs.ErrFenced
+		return
+	}
+	s.st.Checkpoint, s.ef.Changed = e.Saved, true
+}
+
+func (c *Checkpoint) Payload() jobdef.Payload {
+	if c == nil {
+		return jobdef.Payload{}
+	}
+	return jobdef.Bytes(c.Data)
+}
+
+// MaxCheckpoint is the maximum size of a checkpoint in bytes.
+const MaxCheckpoint = 1 << 10

@@ -1,0 +1,147 @@
+package step
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+)
+
+// An extension holds the parts of a job's state that versions 0.1.0 and 0.2.0 do not know. Those
+// versions preserve unknown top-level fields, but drop unknown fields inside runs and the outbox.
+// The extension is therefore stored in its own top-level field, "ext", and refers to runs by fire
+// time. Few jobs have an extension.
+type extension struct {
+	Names     jobNames               `json:"names,omitempty"`
+	Retired   []retiredRun           `json:"retired,omitempty"`
+	Targets   map[clock.Micros][]int `json:"to,omitempty"` // remaining downstream jobs, keyed by outbox entry ID
+	Sent      clock.Micros           `json:"sent,omitempty"`
+	Floor     clock.Micros           `json:"floor,omitempty"`
+	Rollouts  []storedRollout        `json:"rollouts,omitempty"`
+	Failure   *podFailure            `json:"failure,omitempty"`
+	Skips     *skips                 `json:"skips,omitempty"`
+	Success   clock.Micros           `json:"success,omitempty"`
+	Uncounted map[clock.Micros]int   `json:"uncounted,omitempty"` // run.Uncounted, keyed by fire time
+}
+
+// A storedRollout is the stored form of a rollout. It includes the upstream run that triggered the
+// rollout, if there is one.
+type storedRollout struct {
+	rollout
+	Job     string       `json:"j,omitempty"`
+	JobFire clock.Micros `json:"o,omitempty"`
+	Depth   int          `json:"d,omitempty"`
+	Entry   int          `json:"e,omitempty"`
+}
+
+// A retiredRun is the stored form of a run's retirement.
+type retiredRun struct {
+	Fire   clock.Micros `json:"f"`
+	Reason string       `json:"why"`
+	Links  [3][]int     `json:"to"` // downstream jobs in on_success, on_failure and on_end
+}
+
+// jobNames lists each job ID that an extension mentions. The other fields of the extension refer to
+// jobs by their index in this list.
+type jobNames []string
+
+func (n *jobNames) indexes(ids []string) []int {
+	var list []int
+	for _, id := range ids {
+		if !slices.Contains(*n, id) {
+			*n = append(*n, id)
+		}
+		list = append(list, slices.Index(*n, id))
+	}
+	return list
+}
+
+func (d *decoder) jobIDs(indexes []int) []string {
+	var ids []string
+	for _, i := range indexes {
+		if i < 0 || i >= len(d.ext.Names) {
+			d.Fail("ext refers to a job name that it does not list")
+			return nil
+		}
+		ids = append(ids, d.ext.Names[i])
+	}
+	return ids
+}
+
+// extended reports whether the state needs an extension.
+func (st *State) extended() bool {
+	if len(st.Rollouts) > 0 || st.Failure != nil || st.Skips != nil || st.OldSuccess != 0 {
+		return true
+	}
+	for i := range st.Runs {
+		if st.Runs[i].Retired != nil || st.Runs[i].Uncounted != 0 {
+			return true
+		}
+	}
+	f := st.Chain
+	return f != nil && (f.Sent != 0 || f.Floor != 0 || slices.ContainsFunc(f.Outbox, func(item outboxEntry) bool { return item.To != nil }))
+}
+
+func encodeExtension(st *State) []byte {
+	x := extension{Failure: st.Failure, Skips: st.Skips, Success: st.OldSuccess}
+	for _, o := range st.Rollouts {
+		a := cmp.Or(o.Origin, &origin{})
+		x.Rollouts = append(x.Rollouts, storedRollout{o, a.job, a.fire, a.depth, a.entry})
+	}
+	for i := range st.Runs {
+		if r := &st.Runs[i]; r.Uncounted != 0 {
+			x.Uncounted = lazymap.Set(x.Uncounted, r.Fire, r.Uncounted)
+		}
+		if r := st.Runs[i].Retired; r != nil {
+			to := [3][]int{x.Names.indexes(r.links.success), x.Names.indexes(r.links.failure), x.Names.indexes(r.links.end)}
+			x.Retired = append(x.Retired, retiredRun{Fire: st.Runs[i].Fire, Reason: r.reason, Links: to})
+		}
+	}
+	if f := st.Chain; f != nil {
+		x.Sent, x.Floor, x.Targets = f.Sent, f.Floor, map[clock.Micros][]int{}
+		for i := range f.Outbox {
+			x.Targets[f.Outbox[i].ID] = x.Names.indexes(f.Outbox[i].To)
+		}
+	}
+	return format.MarshalPlain(&x)
+}
+
+// decodeJSON decodes the next value with encoding/json. It is used for fields that few jobs have,
+// where speed does not matter.
+func decodeJSON[T any](d *decoder) *T {
+	var v T
+	if err := json.Unmarshal(d.Raw(), &v); err != nil && d.Err() == nil {
+		d.Fail(err.Error())
+	}
+	return &v
+}
+
+// mergeExtension copies the decoded extension into st. It ignores data about runs and outbox
+// entries that an older pod has removed.
+func (d *decoder) mergeExtension(st *State) {
+	x := d.ext
+	st.Failure, st.Skips, st.OldSuccess = x.Failure, x.Skips, x.Success
+	for _, o := range x.Rollouts {
+		if o.Job != "" {
+			o.Origin = &origin{o.Job, o.JobFire, o.Depth, o.Entry}
+		}
+		st.Rollouts = append(st.Rollouts, o.rollout)
+	}
+	if f := st.Chain; f != nil {
+		f.Sent, f.Floor = x.Sent, x.Floor
+		for i := range f.Outbox {
+			f.Outbox[i].To = d.jobIDs(x.Targets[f.Outbox[i].ID])
+		}
+	}
+	for i := range st.Runs {
+		st.Runs[i].Uncounted = x.Uncounted[st.Runs[i].Fire]
+	}
+	for _, v := range x.Retired {
+		if r := st.find(v.Fire); r != nil {
+			r.Retired = &retirement{v.Reason, downstreamLinks{d.jobIDs(v.Links[0]), d.jobIDs(v.Links[1]), d.jobIDs(v.Links[2])}}
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package step
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+const (
+	maxBriefText          = 200     // maximum bytes of the error, and of the reason, in an incident
+	maxBriefIncidentBytes = 2 << 10 // incidents up to this size are assumed to be in brief form
+)
+
+// HistoryOf converts the outcomes of a state transition into entries for the record's history.
+//
+// An unsuccessful outcome with long details is written twice. The full form goes into the job's own
+// history. A brief form goes into the incident list, which must hold 10,000 incidents however much
+// output handlers produce. Both entries use the same slot and the later write wins, so the brief
+// entry comes first. If an Op has no room for all entries, the oldest outcomes get only the brief one,
+// because the history keeps the newest.
+func HistoryOf(sp *jobdef.Spec, outcomes []EndedRun, pod func(session string) string) []storetype.Entry {
+	keep := sp.HistorySize()
+	if len(outcomes) > storetype.MaxEntries { // first drop the details of runs that never started
+		outcomes = slices.DeleteFunc(slices.Clone(outcomes), func(o EndedRun) bool { return o.Run.Fresh() && o.Kind != Lost })
+	}
+	outcomes = outcomes[max(0, len(outcomes)-storetype.MaxEntries):]
+	room := storetype.MaxEntries - len(outcomes)
+	var entries []storetype.Entry // in reverse order
+	for i := range slices.Backward(outcomes) {
+		o := &outcomes[i]
+		if !o.hasDetails() || keep == 0 && o.Kind == Succeeded {
+			continue // no history entry is needed
+		}
+		out := OutcomeOf(sp, o, pod)
+		entry := storetype.Entry{Slot: SlotOf(o.Seq, max(keep, 1)), Time: o.End.Time(), Incident: o.Kind != Succeeded}
+		if brief, truncated := out.brief(); truncated && entry.Incident {
+			if room > 0 && keep > 0 {
+				room--
+				entries = append(entries, storetype.Entry{Slot: entry.Slot, Time: entry.Time, Data: encodeOutcome(out)})
+			}
+			entry.Data = EncodeBrief(&brief)
+		} else {
+			entry.Data = encodeOutcome(out)
+		}
+		entries = append(entries, entry)
+	}
+	slices.Reverse(entries)
+	return entries
+}
+
+// SlotOf returns the slot of outcome number seq in a ring buffer of keep entries.
+func SlotOf(seq uint64, keep int) int { return int(seq % uint64(keep)) } //nolint:gosec // both are positive
+
+// OutcomeOf converts o to a public Outcome. The pod function returns the pod name for a session, or
+// "" if the name is unknown.
+func OutcomeOf(sp *jobdef.Spec, o *EndedRun, pod func(session string) string) *Outcome {
+	out := &Outcome{
+		Trigger: Trigger{Job: sp.ID, Fire: o.Run.Fire.Time()}, Count: o.Count, Kind: o.Kind, Nominal: o.Run.Nominal.Time(),
+		Attempt: o.Run.Attempt, Token: o.Run.Token, Cause: o.Run.Cause, Session: o.Session,
+		Started: o.Start.Time(), Ended: o.End.Time(), Reason: o.Reason, Error: o.Error, Output: o.Output, Wrote: o.Wrote,
+		Pod: pod(o.Session), Attempts: AttemptsOf(&o.Run, pod),
+	}
+	if o.Count > 1 {
+		out.Through = o.Through.Time()
+	}
+	return out
+}
+
+// RecordOp builds the store operation for a state transition of rec. The caller fills in the
+// encoded state. The pod function returns the pod name for a session, or "" if the name is unknown.
+func RecordOp(rec storetype.Record, sp *jobdef.Spec, ef *Effects, pod func(session string) string) storetype.Op {
+	rec.Spec, rec.State = nil, nil
+	op := storetype.Op{Old: rec, New: rec, Announce: ef.Announce, Delete: ef.Remove}
+	if ef.Remove {
+		return op
+	}
+	op.New.Queue, op.New.Due = cmp.Or(ef.Queue, sp.QueueName()), ef.Due.Time()
+	op.History = HistoryOf(sp, ef.Ended, pod)
+	return op
+}
+
+// brief returns the shortened form of o that is stored in the incident list. It also reports
+// whether anything was removed.
+func (o *Outcome) brief() (b Outcome, truncated bool) {
+	b = *o
+	b.Reason, b.Error = format.FirstBytes(o.Reason, maxBriefText), format.FirstBytes(o.Error, maxBriefText)
+	b.Output, b.Wrote, b.Attempts = "", 0, nil
+	return b, b.Reason != o.Reason || b.Error != o.Error || o.Output != "" || len(o.Attempts) > 0
+}
+
+// ShortIncident returns a compact version of an entry in the incident log.
+func ShortIncident(data []byte) []byte {
+	if len(data) <= maxBriefIncidentBytes {
+		return data
+	}
+	o, truncated, err := DecodeBrief(data)
+	if err != nil || truncated {
+		return data
+	}
+	o, _ = o.brief()
+	return EncodeBrief(&o)
+}

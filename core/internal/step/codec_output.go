@@ -1,0 +1,69 @@
+package step
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+func OutputKey(job string, token uint64) string {
+	return keyspace.OutputPrefix + job + "/" + strconv.FormatUint(token, 10)
+}
+
+// ParseOutputKey is the inverse of OutputKey.
+func ParseOutputKey(key string) (job string, token uint64, err error) {
+	rest, ok := strings.CutPrefix(key, keyspace.OutputPrefix)
+	at := strings.LastIndexByte(rest, '/')
+	if !ok || at < 0 {
+		return "", 0, fmt.Errorf("%q is not the key of a run's output record", key)
+	}
+	if token, err = strconv.ParseUint(rest[at+1:], 10, 64); err != nil {
+		return "", 0, fmt.Errorf("%q is not the key of a run's output record: %w", key, err)
+	}
+	return rest[:at], token, nil
+}
+
+// outputHeader is stored in the State of an output record. The output text is stored unencoded in
+// the record's Spec, because a store that is running out of space rejects writes to Spec first.
+type outputHeader struct {
+	Format int          `json:"f"`
+	Wrote  int64        `json:"n"`
+	At     clock.Micros `json:"at"`
+}
+
+func EncodeOutput(text []byte, wrote int64, at clock.Micros) storetype.Record {
+	return storetype.Record{State: format.MarshalPlain(&outputHeader{Format: format.Version, Wrote: wrote, At: at}), Spec: text}
+}
+
+func DecodeOutput(r *storetype.Record) (Output, error) {
+	var h outputHeader
+	if r.Version == 0 {
+		return Output{}, nil
+	}
+	if err := json.Unmarshal(r.State, &h); err != nil {
+		return Output{}, fmt.Errorf("cannot decode a run's output: %w", err)
+	}
+	if h.Format > format.Version {
+		return Output{}, fmt.Errorf("cannot decode a run's output: %w", errs.ErrFormat)
+	}
+	if h.Wrote < int64(len(r.Spec)) {
+		return Output{}, errors.New("cannot decode a run's output: the record holds more text than its header says the run wrote")
+	}
+	return Output{Text: string(r.Spec), Wrote: h.Wrote, At: h.At.Time()}, nil
+}
+
+// Output is the recent output of a run that is in progress.
+type Output struct {
+	Text  string
+	Wrote int64
+	At    time.Time
+}

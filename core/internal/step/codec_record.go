@@ -1,0 +1,34 @@
+package step
+
+import (
+	"errors"
+
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// DecodeRecord decodes a job's record. The returned spec is nil if the record does not exist or
+// has moved to another store.
+//
+// A record is unreadable if it is corrupt, has a newer format, or names a time zone that this
+// machine does not know. In that case DecodeRecord returns the parts that it can read, and stores
+// the error in the spec's problem field.
+func DecodeRecord(r *storetype.Record) (State, *jobdef.Spec) {
+	if r.Version == 0 || meta.IsSealed(r.State) {
+		return State{}, nil
+	}
+	st, stateErr := DecodeState(r.State)
+	sp, err := jobdef.DecodeSpec(r.Spec)
+	if err != nil {
+		sp = jobdef.SalvageSpec(r, st.SpecRev)
+	}
+	if stateErr != nil {
+		st = State{Format: format.Version, SpecRev: sp.Rev}
+	}
+	sp.Problem = errors.Join(stateErr, err)
+	sp.Newer = errors.Is(stateErr, errs.ErrFormat)
+	return st, sp
+}

@@ -1,0 +1,333 @@
+package step
+
+import (
+	"strconv"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/internal/fastjson"
+)
+
+// A state is stored as one JSON object. The encoder and decoder avoid reflection, because a state
+// is written and read twice per trigger. The format has these rules:
+//
+//   - Fields are written in declaration order, and zero values are omitted.
+//   - The decoder accepts any field order and any white space, so a record can be repaired
+//     manually.
+//   - Times are integer microseconds since the Unix epoch. Outcomes use milliseconds instead; see
+//     appendRecents.
+//   - Unknown top-level fields are preserved and written back at the end.
+//   - Unknown nested data is not preserved. A new field in a run or a backfill, a new outcome kind
+//     or a ninth counter needs a new format number.
+//
+// To add a field to state, add a line to AppendState and a case to decoder.stateField.
+
+// EncodeState returns the stored form of st.
+func EncodeState(st *State) []byte {
+	size := 192 + 160*len(st.Runs) + 24*len(st.Recent)
+	for i := range st.extra {
+		size += len(st.extra[i].name) + len(st.extra[i].value) + 4
+	}
+	return AppendState(make([]byte, 0, size), st)
+}
+
+// AppendState appends the stored form of st to b. It does not check list lengths; DecodeState
+// rejects a list that exceeds its limit.
+func AppendState(b []byte, st *State) []byte {
+	b = strconv.AppendInt(append(b, `{"f":`...), int64(st.Format), 10)
+	b = strconv.AppendUint(append(b, `,"r":`...), st.SpecRev, 10)
+	b = fastjson.AppendText(b, `,"e":`, st.Epoch)
+	b = fastjson.AppendNumber(b, `,"m":`, uint64(st.Mode))
+	b = fastjson.AppendText(b, `,"why":`, st.PauseReason)
+	b = fastjson.AppendInt(b, `,"since":`, int64(st.Since))
+	b = fastjson.AppendInt(b, `,"until":`, int64(st.Until))
+	b = fastjson.AppendInt(b, `,"g":`, int64(st.RemoveAt))
+	b = fastjson.AppendInt(b, `,"c":`, int64(st.Cursor))
+	b = fastjson.AppendInt(b, `,"l":`, int64(st.Last))
+	b = fastjson.AppendInt(b, `,"ma":`, int64(st.Manual))
+	b = fastjson.AppendInt(b, `,"b":`, int64(st.BusySince))
+	b = fastjson.AppendInt(b, `,"ov":`, int64(st.OverlapUntil))
+	b = fastjson.AppendNumber(b, `,"t":`, st.Token)
+	b = fastjson.AppendNumber(b, `,"cl":`, st.Claimed)
+	b = fastjson.AppendNumber(b, `,"s":`, st.Seq)
+	b = fastjson.AppendInt(b, `,"ls":`, int64(st.SuccessFire))
+	b = fastjson.AppendText(b, `,"h":`, st.Holder)
+	b = fastjson.AppendList(b, `,"runs":`, st.Runs, appendRun)
+	b = appendPastAttempts(b, `,"tr":`, st.Runs)
+	b = appendOrigins(b, `,"af":`, st.Runs)
+	b = fastjson.AppendList(b, `,"bf":`, st.Backfills, appendBackfill)
+	b = fastjson.AppendList(b, `,"acts":`, st.RequestIDs, appendRequestID)
+	b = fastjson.AppendList(b, `,"by":`, st.Audit, appendAuditEntry)
+	b = appendRecents(b, `,"o":`, st.Recent)
+	b = appendCounts(append(b, `,"n":`...), &st.Counts)
+	if st.Checkpoint != nil {
+		b = append(append(b, `,"cp":`...), format.MarshalPlain(st.Checkpoint)...)
+	}
+	if st.Chain != nil {
+		b = append(append(b, `,"fo":`...), format.MarshalPlain(st.Chain)...)
+	}
+	if st.Transit != nil {
+		b = appendTransit(append(b, `,"mv":`...), st.Transit)
+	}
+	if st.extended() {
+		b = append(append(b, `,"ext":`...), encodeExtension(st)...)
+	}
+	for i := range st.extra {
+		b = append(fastjson.AppendString(append(b, ','), st.extra[i].name), ':')
+		b = append(b, st.extra[i].value...)
+	}
+	return append(b, '}')
+}
+
+func appendRun(b []byte, r *Run) []byte {
+	b = strconv.AppendInt(append(b, `{"f":`...), int64(r.Fire), 10)
+	b = fastjson.AppendInt(b, `,"n":`, int64(r.Nominal))
+	b = strconv.AppendInt(append(b, `,"a":`...), int64(r.Attempt), 10)
+	b = fastjson.AppendNumber(b, `,"k":`, uint64(r.Takeovers)) //nolint:gosec // never negative
+	b = fastjson.AppendNumber(b, `,"c":`, uint64(r.Cause))
+	b = fastjson.AppendText(b, `,"id":`, r.Claim)
+	b = fastjson.AppendNumber(b, `,"t":`, r.Token)
+	b = fastjson.AppendInt(b, `,"at":`, int64(r.At))
+	b = strconv.AppendInt(append(b, `,"d":`...), int64(r.Due), 10)
+	b = fastjson.AppendText(b, `,"x":`, r.Cancel)
+	return append(b, '}')
+}
+
+func appendBackfill(b []byte, f *BackfillRange) []byte {
+	b = strconv.AppendInt(append(b, `{"n":`...), int64(f.Next), 10)
+	b = strconv.AppendInt(append(b, `,"to":`...), int64(f.To), 10)
+	b = fastjson.AppendText(b, `,"s":`, f.Schedule)
+	return append(b, '}')
+}
+
+func appendTransit(b []byte, t *Transit) []byte {
+	b = strconv.AppendInt(append(b, `{"in":`...), int64(t.Arrived), 10)
+	if t.Local {
+		b = append(b, `,"own":true`...)
+	}
+	if t.Waiting {
+		b = append(b, `,"wait":true`...)
+	}
+	b = fastjson.AppendInt(b, `,"hold":`, int64(t.Hold))
+	b = fastjson.AppendInt(b, `,"from":`, int64(t.From))
+	return append(fastjson.AppendInt(b, `,"to":`, int64(t.To)), '}')
+}
+
+func appendRequestID(b []byte, id *string) []byte { return fastjson.AppendString(b, *id) }
+
+func appendAuditEntry(b []byte, h *auditEntry) []byte {
+	b = strconv.AppendInt(append(b, `{"at":`...), int64(h.At), 10)
+	b = fastjson.AppendString(append(b, `,"d":`...), h.Action)
+	b = fastjson.AppendString(append(b, `,"by":`...), h.Actor)
+	b = fastjson.AppendInt(b, `,"f":`, int64(h.Fire))
+	return append(b, '}')
+}
+
+// appendRecents appends the recent outcomes, oldest first. Each outcome is an array:
+//
+//	[fire, kind, late, took, session, text, attempt, count, through]
+//
+// Trailing default values are omitted, so an ordinary success is as short as [5000,1,3,12].
+//
+//   - fire is the exact fire time in milliseconds. It is relative to the Unix epoch for the first
+//     outcome, and to the previous fire time for the others. Manual triggers have a fractional
+//     part.
+//   - late is the time from the fire time to the start, or null if the run never started. The
+//     default is 0.
+//   - took is the time from the start to the end, or null if there is no end. For a run that never
+//     started, it is measured from the fire time. The default is 0.
+//   - text is 1 if the history has more details. The default is 0.
+//   - attempt defaults to 1 if the run started, and to 0 otherwise.
+//   - count defaults to 1.
+//   - through is the exact end of a skipped range, in milliseconds after fire. The default, null,
+//     means that the outcome is not a range.
+//
+// Both late and took are truncated to whole milliseconds. A decoded start time is therefore
+// accurate to within 1 ms, and a decoded end time to within 2 ms.
+func appendRecents(b []byte, key string, list []RecentOutcome) []byte {
+	if len(list) == 0 {
+		return b
+	}
+	b = append(append(b, key...), '[')
+	var before clock.Micros
+	for i := range list {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendRecent(b, &list[i], before)
+		before = list[i].Fire
+	}
+	return append(b, ']')
+}
+
+func appendRecent(b []byte, o *RecentOutcome, before clock.Micros) []byte {
+	b = fastjson.AppendThousandths(append(b, '['), int64(o.Fire-before))
+	b = strconv.AppendUint(append(b, ','), uint64(o.Kind), 10)
+	for i, last := recentLate, o.lastField(); i <= last; i++ {
+		b = o.appendField(append(b, ','), i)
+	}
+	return append(b, ']')
+}
+
+// These are the positions of the fields in the array that stores a recent outcome.
+const (
+	recentFire = iota
+	recentKind
+	recentLate
+	recentTook
+	recentSession
+	recentText
+	recentAttempt
+	recentCount
+	recentThrough
+)
+
+// lastField returns the position of the last field that differs from its default.
+func (o *RecentOutcome) lastField() int {
+	switch {
+	case o.Through != 0:
+		return recentThrough
+	case o.Count != 1:
+		return recentCount
+	case o.Attempt != o.defaultAttempt():
+		return recentAttempt
+	case o.HasDetails:
+		return recentText
+	case o.Session != "":
+		return recentSession
+	case o.End <= 0 || o.durationMillis() != 0:
+		return recentTook
+	case o.Start <= 0 || o.lateMillis() != 0:
+		return recentLate
+	}
+	return recentKind
+}
+
+func (o *RecentOutcome) appendField(b []byte, position int) []byte {
+	switch position {
+	case recentLate:
+		return fastjson.AppendUnless(b, o.Start <= 0, o.lateMillis())
+	case recentTook:
+		return fastjson.AppendUnless(b, o.End <= 0, o.durationMillis())
+	case recentSession:
+		return fastjson.AppendString(b, o.Session)
+	case recentText:
+		if o.HasDetails {
+			return append(b, '1')
+		}
+		return append(b, '0')
+	case recentAttempt:
+		return strconv.AppendInt(b, int64(o.Attempt), 10)
+	case recentCount:
+		return strconv.AppendInt(b, int64(o.Count), 10)
+	case recentThrough:
+		if o.Through != 0 {
+			return fastjson.AppendThousandths(b, int64(o.Through-o.Fire))
+		}
+	}
+	return append(b, "null"...)
+}
+
+func (o *RecentOutcome) lateMillis() int64 { return int64((o.Start - o.Fire) / clock.Millisecond) }
+
+func (o *RecentOutcome) durationMillis() int64 {
+	return int64((o.End - o.durationStart()) / clock.Millisecond)
+}
+
+// durationStart returns the time from which the stored duration is measured.
+func (o *RecentOutcome) durationStart() clock.Micros {
+	if o.Start > 0 {
+		return o.Start
+	}
+	return o.Fire
+}
+
+func (o *RecentOutcome) defaultAttempt() int {
+	if o.Start > 0 {
+		return 1
+	}
+	return 0
+}
+
+// appendCounts appends the counters in declaration order, omitting trailing zeros.
+func appendCounts(b []byte, c *Counts) []byte {
+	list := c.list()
+	n := len(list)
+	for n > 0 && *list[n-1] == 0 {
+		n--
+	}
+	b = append(b, '[')
+	for i, v := range list[:n] {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = strconv.AppendUint(b, *v, 10)
+	}
+	return append(b, ']')
+}
+
+// list returns pointers to the counters in their stored order.
+func (c *Counts) list() [8]*uint64 {
+	return [...]*uint64{
+		&c.Fires, &c.Succeeded, &c.Failed, &c.TimedOut, &c.Cancelled, &c.Lost, &c.SkippedMisfire, &c.SkippedOverlap,
+	}
+}
+
+// appendPastAttempts appends the earlier attempts of all runs as one list. Each attempt includes
+// the fire time of its run. The list is a top-level field because older pods preserve unknown
+// top-level fields, but drop unknown fields inside a run.
+func appendPastAttempts(b []byte, key string, runs []Run) []byte {
+	before := len(b)
+	for i := range runs {
+		for j := range runs[i].PastAttempts {
+			if len(b) == before {
+				b = append(append(b, key...), '[')
+			} else {
+				b = append(b, ',')
+			}
+			b = appendAttempt(b, runs[i].Fire, &runs[i].PastAttempts[j])
+		}
+	}
+	if len(b) > before {
+		b = append(b, ']')
+	}
+	return b
+}
+
+func appendAttempt(b []byte, fire clock.Micros, t *PastAttempt) []byte {
+	b = strconv.AppendInt(append(b, `{"f":`...), int64(fire), 10)
+	b = strconv.AppendInt(append(b, `,"a":`...), int64(t.Attempt), 10)
+	b = strconv.AppendUint(append(b, `,"k":`...), uint64(t.Kind), 10)
+	b = fastjson.AppendText(b, `,"s":`, t.Session)
+	b = fastjson.AppendInt(b, `,"b":`, int64(t.Start))
+	b = fastjson.AppendInt(b, `,"e":`, int64(t.End))
+	b = fastjson.AppendInt(b, `,"d":`, int64(t.Next))
+	b = fastjson.AppendText(b, `,"x":`, t.Error)
+	b = fastjson.AppendText(b, `,"o":`, t.Output)
+	return append(b, '}')
+}
+
+// appendOrigins appends the upstream run of each live run that has one.
+func appendOrigins(b []byte, key string, runs []Run) []byte {
+	before := len(b)
+	for i := range runs {
+		o := runs[i].Origin
+		if o == nil {
+			continue
+		}
+		if len(b) == before {
+			b = append(append(b, key...), '[')
+		} else {
+			b = append(b, ',')
+		}
+		b = strconv.AppendInt(append(b, `{"f":`...), int64(runs[i].Fire), 10)
+		b = fastjson.AppendText(b, `,"j":`, o.job)
+		b = fastjson.AppendInt(b, `,"o":`, int64(o.fire))
+		b = fastjson.AppendInt(b, `,"e":`, int64(o.entry))
+		b = append(fastjson.AppendInt(b, `,"d":`, int64(o.depth)), '}')
+	}
+	if len(b) > before {
+		b = append(b, ']')
+	}
+	return b
+}

@@ -1,0 +1,410 @@
+package step
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/fastjson"
+)
+
+// A decoder decodes the stored form of a state.
+type decoder struct {
+	fastjson.Decoder
+
+	lastSession string       // most recently decoded session ID
+	lastFire    clock.Micros // fire time of the most recently decoded outcome
+
+	attempts []runAttempt // earlier attempts, not yet attached to their runs
+	origins  []runOrigin
+	ext      *extension
+}
+
+// instant reads a time in integer microseconds.
+func (d *decoder) instant() clock.Micros { return clock.Micros(d.Signed(int64(clock.MaxInstant))) }
+
+// millis reads a number of milliseconds with up to three decimal places, without rounding.
+func (d *decoder) millis() clock.Micros { return clock.Micros(d.Thousandths(int64(clock.MaxInstant))) }
+
+// wholeMillis reads an integer number of milliseconds. It returns false if the value is null.
+func (d *decoder) wholeMillis() (clock.Micros, bool) {
+	if d.Null() {
+		return 0, false
+	}
+	return clock.Micros(d.Signed(int64(clock.MaxInstant/clock.Millisecond))) * clock.Millisecond, true
+}
+
+// DecodeState decodes the result of EncodeState. It returns an [ErrFormat] if the state has a newer
+// format. Any other error names the invalid field and its byte offset.
+//
+// The slices in the result share no memory with b. They have no spare capacity, so appending to one
+// copy of the state cannot affect another copy.
+func DecodeState(b []byte) (State, error) {
+	var st State
+	d := decoder{Decoder: fastjson.Decode(b)}
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		name := d.Key()
+		d.stateField(&st, name)
+		if st.Format > format.Version {
+			return State{}, fmt.Errorf("the job's state has format version %d, but this build supports only versions up to %d: %w", st.Format, format.Version, errs.ErrFormat)
+		}
+		d.Within(name)
+	}
+	d.End()
+	for i := range d.attempts {
+		d.attempts[i].attach(st.Runs)
+	}
+	for i := range d.origins {
+		d.origins[i].attach(st.Runs)
+	}
+	if d.ext != nil && d.Err() == nil {
+		d.mergeExtension(&st)
+	}
+	if d.Err() == nil && st.Format < 1 {
+		d.Fail("the field is missing")
+		d.Within([]byte("f"))
+	}
+	if err := d.Err(); err != nil {
+		return State{}, fmt.Errorf("cannot decode the job's state: %w", err)
+	}
+	return st, nil
+}
+
+func (d *decoder) stateField(st *State, name []byte) { //nolint:funlen // one case per field
+	switch string(name) {
+	case "f":
+		st.Format = d.Int(1 << 30)
+	case "r":
+		st.SpecRev = d.Uint(math.MaxUint64)
+	case "e":
+		st.Epoch = d.Text()
+	case "m":
+		st.Mode = Mode(d.Uint(uint64(ModeDeleted))) //nolint:gosec // Uint checks the range
+	case "why":
+		st.PauseReason = d.Text()
+	case "since":
+		st.Since = d.instant()
+	case "until":
+		st.Until = d.instant()
+	case "g":
+		st.RemoveAt = d.instant()
+	case "c":
+		st.Cursor = d.instant()
+	case "l":
+		st.Last = d.instant()
+	case "ma":
+		st.Manual = d.instant()
+	case "b":
+		st.BusySince = d.instant()
+	case "ov":
+		st.OverlapUntil = d.instant()
+	case "t":
+		st.Token = d.Uint(math.MaxUint64)
+	case "cl":
+		st.Claimed = d.Uint(math.MaxUint64)
+	case "s":
+		st.Seq = d.Uint(math.MaxUint64)
+	case "ls":
+		st.SuccessFire = d.instant()
+	case "cp":
+		st.Checkpoint = decodeJSON[Checkpoint](d)
+	case "h":
+		st.Holder = d.session()
+	case "runs":
+		st.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
+	case "tr":
+		d.attempts = decodeList(d, rules.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
+	case "af":
+		d.origins = decodeList(d, rules.StoredRuns, 0, (*decoder).origin)
+	case "fo":
+		st.Chain = decodeJSON[ChainState](d)
+	case "mv":
+		st.Transit = decodeJSON[Transit](d)
+	case "ext":
+		d.ext = decodeJSON[extension](d)
+	case "bf":
+		st.Backfills = decodeList(d, maxBackfills, 0, (*decoder).backfill)
+	case "acts":
+		st.RequestIDs = decodeList(d, MaxRequestIDs, 0, (*decoder).Text)
+	case "by":
+		st.Audit = decodeList(d, MaxAuditEntries, 0, (*decoder).auditEntry)
+	case "o":
+		st.Recent = d.recents()
+	case "n":
+		st.Counts = d.counts()
+	default:
+		st.extra = append(st.extra, rawField{string(name), d.Raw()})
+	}
+}
+
+func (d *decoder) run() Run {
+	var r Run
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		name := d.Key()
+		d.runField(&r, name)
+		d.Within(name)
+	}
+	return r
+}
+
+func (d *decoder) runField(r *Run, name []byte) {
+	switch string(name) {
+	case "f":
+		r.Fire = d.instant()
+	case "n":
+		r.Nominal = d.instant()
+	case "a":
+		r.Attempt = d.Int(maxAttempt)
+	case "k":
+		r.Takeovers = d.Int(1 << 30)
+	case "c":
+		r.Cause = Cause(d.Uint(uint64(CauseBackfill))) //nolint:gosec // Uint checks the range
+	case "id":
+		r.Claim = d.Text()
+	case "t":
+		r.Token = d.Uint(math.MaxUint64)
+	case "at":
+		r.At = d.instant()
+	case "d":
+		r.Due = d.instant()
+	case "x":
+		r.Cancel = d.Text()
+	default:
+		d.Raw()
+	}
+}
+
+func (d *decoder) backfill() BackfillRange {
+	var f BackfillRange
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		name := d.Key()
+		switch string(name) {
+		case "n":
+			f.Next = d.instant()
+		case "to":
+			f.To = d.instant()
+		case "s":
+			f.Schedule = d.Text()
+		default:
+			d.Raw()
+		}
+		d.Within(name)
+	}
+	return f
+}
+
+func (d *decoder) auditEntry() auditEntry {
+	var h auditEntry
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		name := d.Key()
+		switch string(name) {
+		case "at":
+			h.At = d.instant()
+		case "d":
+			h.Action = d.Text()
+		case "by":
+			h.Actor = d.Text()
+		case "f":
+			h.Fire = d.instant()
+		default:
+			d.Raw()
+		}
+		d.Within(name)
+	}
+	return h
+}
+
+// recents reads the recent outcomes. They make up most of a record, so it counts them first and
+// allocates the slice once.
+func (d *decoder) recents() []RecentOutcome {
+	ahead := d.Ahead(16 << 10)
+	if i := bytes.Index(ahead, []byte("]]")); i > 0 {
+		ahead = ahead[:i]
+	}
+	room := min(storetype.MaxSlots, bytes.Count(ahead, []byte("["))-1)
+	d.lastFire = 0
+	return decodeList(d, storetype.MaxSlots, room, (*decoder).recent)
+}
+
+// session reads a session ID. Consecutive outcomes usually have the same session, so it reuses the
+// previous string to avoid an allocation.
+func (d *decoder) session() string {
+	if s := d.Quoted(); string(s) != d.lastSession {
+		d.lastSession = string(s)
+	}
+	return d.lastSession
+}
+
+// recent reads one recent outcome. See appendRecents for the format.
+func (d *decoder) recent() RecentOutcome {
+	o := RecentOutcome{Count: 1}
+	var late, took, through clock.Micros
+	started, ended, attempted, n := true, true, false, 0
+	for ; d.Item(n, '[', ']'); n++ {
+		switch n {
+		case recentFire:
+			o.Fire = d.lastFire + d.millis()
+			d.Check(o.Fire > 0 && o.Fire <= clock.MaxInstant, "the value is out of range")
+			d.lastFire = o.Fire
+		case recentKind:
+			o.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap))) //nolint:gosec // Uint checks the range
+		case recentLate:
+			late, started = d.wholeMillis()
+		case recentTook:
+			took, ended = d.wholeMillis()
+		case recentSession:
+			o.Session = d.session()
+		case recentText:
+			o.HasDetails = d.Uint(1) == 1
+		case recentAttempt:
+			o.Attempt, attempted = d.Int(1<<30), true
+		case recentCount:
+			o.Count = d.Int(1 << 53)
+		case recentThrough:
+			if !d.Null() {
+				through = o.Fire + d.millis()
+			}
+		default:
+			d.Raw()
+		}
+		d.WithinItem(n)
+	}
+	if started {
+		o.Start = o.Fire + late
+	}
+	if ended {
+		o.End = o.durationStart() + took
+	}
+	if !attempted {
+		o.Attempt = o.defaultAttempt()
+	}
+	o.Through = through
+	d.Check(n > recentKind && o.Kind != 0, "the value is missing its fire time or kind")
+	d.Check((!started || o.Start > 0) && (!ended || o.End > 0) && o.Through >= 0, "the value has a time before 1970")
+	return o
+}
+
+func (d *decoder) counts() Counts {
+	var c Counts
+	list := c.list()
+	for n := 0; d.Item(n, '[', ']'); n++ {
+		if n == len(list) {
+			d.Fail("the value has more counters than this build supports")
+			break
+		}
+		*list[n] = d.Uint(math.MaxUint64)
+		d.WithinItem(n)
+	}
+	return c
+}
+
+// decodeList reads a list of at most limit items. It preallocates space for room items.
+func decodeList[T any](d *decoder, limit, room int, item func(*decoder) T) []T {
+	var list []T
+	if room > 0 {
+		list = make([]T, 0, room)
+	}
+	for n := 0; d.Item(n, '[', ']'); n++ {
+		if n == limit {
+			d.Fail(fmt.Sprintf("the value has more than %d items", limit))
+			break
+		}
+		list = append(list, item(d))
+		d.WithinItem(n)
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	return slices.Clip(list)
+}
+
+// attach adds the attempt to its run. If an older pod has ended the run and left the attempt
+// behind, the attempt is dropped.
+func (t *runAttempt) attach(runs []Run) {
+	for i := range runs {
+		if r := &runs[i]; r.Fire == t.fire {
+			r.PastAttempts = append(r.PastAttempts, t.PastAttempt)
+			return
+		}
+	}
+}
+
+func (d *decoder) attempt() runAttempt {
+	var t runAttempt
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		name := d.Key()
+		d.attemptField(&t, name)
+		d.Within(name)
+	}
+	return t
+}
+
+func (d *decoder) attemptField(t *runAttempt, name []byte) {
+	switch string(name) {
+	case "f":
+		t.fire = d.instant()
+	case "a":
+		t.Attempt = d.Int(1 << 30)
+	case "k":
+		t.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap))) //nolint:gosec // Uint checks the range
+	case "s":
+		t.Session = d.Text()
+	case "b":
+		t.Start = d.instant()
+	case "e":
+		t.End = d.instant()
+	case "d":
+		t.Next = d.instant()
+	case "x":
+		t.Error = d.Text()
+	case "o":
+		t.Output = d.Text()
+	default:
+		d.Raw()
+	}
+}
+
+// A runOrigin pairs the fire time of a live run with the upstream run that triggered it. Origins
+// are stored outside the runs, so that older pods preserve them.
+type runOrigin struct {
+	runFire clock.Micros
+	origin
+}
+
+func (d *decoder) origin() runOrigin {
+	var o runOrigin
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		name := d.Key()
+		switch string(name) {
+		case "f":
+			o.runFire = d.instant()
+		case "j":
+			o.job = d.Text()
+		case "o":
+			o.fire = d.instant()
+		case "d":
+			o.depth = d.Int(1 << 30)
+		case "e":
+			o.entry = d.Int(1 << 30)
+		default:
+			d.Raw()
+		}
+		d.Within(name)
+	}
+	return o
+}
+
+// attach sets the origin on the matching run, if that run is still live.
+func (o *runOrigin) attach(runs []Run) {
+	for i := range runs {
+		if runs[i].Fire == o.runFire {
+			runs[i].Origin = &o.origin
+		}
+	}
+}

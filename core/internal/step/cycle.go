@@ -1,0 +1,100 @@
+package step
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+)
+
+// maxCycleRuns is the budget of downstream runs for a chain that enters a cycle of jobs. Branches
+// share the budget. Links outside cycles do not use the budget, so a chain without cycles can be of
+// any size.
+const maxCycleRuns = 20
+
+// splitBudget divides the remaining cycle budget among n branches. Given the amount that the parent
+// has used, depth, it returns the amount that counts as used in each branch. A result above
+// maxCycleRuns means that the budget is too small for n branches.
+func splitBudget(depth, n int) int { return maxCycleRuns + 1 - max(0, maxCycleRuns-depth)/n }
+
+// A ChainGraph holds the jobs that are reachable from one upstream job.
+type ChainGraph map[string]ChainNode
+
+type ChainNode struct {
+	Next    []string
+	stalled bool // the job's queue and outbox are both full
+}
+
+func ChainNodeOf(sp *jobdef.Spec, st *State) ChainNode {
+	return ChainNode{Next: slices.Concat(sp.OnSuccess, sp.OnFailure, sp.OnEnd), stalled: st.OutboxFull(sp) && st.QueueFull()}
+}
+
+// postorder numbers the jobs that a depth-first search reaches from root, starting at 1. It visits
+// only the jobs that pass the filter.
+func (g ChainGraph) postorder(root string, filter func(ChainNode) bool) map[string]int {
+	order, n := map[string]int{}, 0
+	var visit func(string)
+	visit = func(id string) {
+		if _, seen := order[id]; seen || filter != nil && !filter(g[id]) {
+			return
+		}
+		order[id] = 0
+		for _, next := range g[id].Next {
+			visit(next)
+		}
+		n++
+		order[id] = n
+	}
+	visit(root)
+	return order
+}
+
+// entryHash returns a nonzero hash that identifies the job at which a chain entered a cycle.
+func entryHash(id string) int { return int(keyspace.Hash(id)>>35) + 1 }
+
+// firstLap reports whether a link is part of the first lap around a cycle, counted from the job at
+// which the chain entered the cycle. The first lap always completes, even if the cycle has more
+// than maxCycleRuns jobs.
+func (g ChainGraph) firstLap(entry int, from, to string) bool {
+	for id := range g {
+		if entryHash(id) == entry {
+			order := g.postorder(id, nil)
+			return order[to] < order[from]
+		}
+	}
+	return false
+}
+
+// Deliveries splits an outbox into one delivery per downstream job. Links that are part of a cycle
+// are charged to the cycle budget.
+func (g ChainGraph) Deliveries(sp *jobdef.Spec, outbox *ChainState) map[string]*Delivery {
+	cyclic := map[string]bool{}
+	for _, id := range g[sp.ID].Next {
+		cyclic[id] = g.postorder(id, nil)[sp.ID] != 0
+	}
+	all := map[string]*Delivery{}
+	for i := range outbox.Outbox {
+		item := &outbox.Outbox[i]
+		branches := len(slices.DeleteFunc(linksOf(sp).triggeredBy(item.Kind), func(id string) bool { return !cyclic[id] }))
+		entry := item.Entry
+		if item.Depth <= 1 {
+			entry = entryHash(sp.ID)
+		}
+		for _, id := range linksOf(sp).targets(item) {
+			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: sp.ID, fire: item.Fire}}
+			if cyclic[id] {
+				r.Origin.depth = splitBudget(item.Depth-1, max(branches, 1))
+				if g.firstLap(entry, sp.ID, id) {
+					r.Origin.entry = entry
+				}
+				r.cycleExhausted = r.Origin.depth > maxCycleRuns && r.Origin.entry == 0
+			}
+			if all[id] == nil {
+				stalled := g.postorder(id, func(n ChainNode) bool { return n.stalled })
+				all[id] = &Delivery{From: sp.ID, Sent: outbox.Sent, deadlock: stalled[sp.ID] != 0}
+			}
+			all[id].Runs = append(all[id].Runs, r)
+		}
+	}
+	return all
+}

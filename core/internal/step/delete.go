@@ -1,0 +1,74 @@
+package step
+
+import (
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+)
+
+const (
+
+	// outcomeRetention is the minimum time for which the last outcome of a deleted job stays
+	// readable.
+	outcomeRetention = 5 * clock.Minute
+
+	// tombstoneRetention is how long a deleted job's record is kept after its last edit, fire time
+	// or claim. It equals the maximum session TTL. After that time, no request that could re-create
+	// the job is still in flight. Nor is any pod's clock so far behind that a re-created job could
+	// repeat a fire time.
+	tombstoneRetention = clock.Micros(MaxSessionTTL / time.Microsecond)
+)
+
+// remove deletes the job by turning its record into a tombstone. If the job's last activity is old
+// enough, the record is removed in the same step. Claimed runs continue until they end, and waiting
+// runs are cancelled. In a store that has no room for the tombstone, a job without claimed runs is
+// removed at once.
+func (s *stepper) remove() bool {
+	if !s.decidePassed("deleted") {
+		return false
+	}
+	s.forgetSkips()
+	s.st.RemoveAt = s.lastActivity() + tombstoneRetention
+	s.st.Mode, s.st.Cursor, s.st.OverlapUntil, s.st.Backfills = ModeDeleted, 0, 0, nil
+	s.st.PauseReason, s.st.Since, s.st.Until = "", 0, 0
+	if s.cancelQueued("deleted"); len(s.ef.Ended) > 0 {
+		s.st.RemoveAt = max(s.st.RemoveAt, s.env.Now+tombstoneRetention) // keep the record, which stores the new outcomes
+	}
+	if len(s.st.Runs) == 0 && !s.st.HasOutbox() { // drop the definition, which can be large
+		rest := jobdef.NewSpec(jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: schedule.At(time.Unix(1, 0))}, s.st.SpecRev)
+		s.spec, s.ef.Spec, s.st.Recent, s.st.OldSuccess, s.st.Checkpoint = rest, rest, nil, 0, nil
+		if s.env.StoreFull {
+			s.st.RemoveAt = s.env.Now
+		}
+	}
+	s.ef.Changed = true
+	return true
+}
+
+// lastActivity returns the time of the job's latest fire time, edit or claim. Revision numbers and
+// fencing tokens are derived from the clock, so they serve as timestamps.
+func (s *stepper) lastActivity() clock.Micros {
+	return max(s.st.Last, s.st.Manual, clock.Micros(min(s.st.SpecRev, uint64(clock.MaxInstant))), clock.Micros(min(s.st.Token, uint64(clock.MaxInstant))))
+}
+
+// removalTime returns the time at which the record can be removed from the store, or 0 if the
+// record is still needed.
+func (s *stepper) removalTime() clock.Micros {
+	switch {
+	case !s.st.Idle():
+	case s.st.Mode == ModeDeleted:
+		return s.st.RemoveAt
+	case s.spec.Expires && s.spec.Resolved.Fixed() != 0:
+		last := s.lastActivity()
+		if n := len(s.st.Recent); n > 0 {
+			last = max(last, s.st.Recent[n-1].End)
+		}
+		if s.st.EndedInFailure() {
+			return last + max(s.spec.KeptFor(), jobdef.OneOffRetention)
+		}
+		return last + s.spec.KeptFor()
+	}
+	return 0
+}

@@ -1,0 +1,207 @@
+package step
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// maxPods is the maximum number of pods for one every_pod trigger. Each pod's run needs its own
+// fire time, one microsecond apart. Scheduled triggers use the first half of a millisecond, and
+// manual triggers use the second half.
+const maxPods = 500
+
+// A rollout is an every_pod trigger that has not started on all of its pods yet. A pod stays in the
+// rollout while it is busy with an earlier run, or while the record has no room for another live
+// run.
+//
+// Rollouts are not stored as waiting runs, because an older pod would fan out each such run to all
+// pods again.
+type rollout struct {
+	Fire    clock.Micros   `json:"f"`
+	Nominal clock.Micros   `json:"n"`
+	Cause   Cause          `json:"c"`
+	Origin  *origin        `json:"-"`
+	Pods    map[int]string `json:"p"` // waiting sessions, keyed by their run's offset from Fire in microseconds
+}
+
+func (o *rollout) Offsets() []int { return slices.Sorted(maps.Keys(o.Pods)) }
+
+// Run returns the waiting run for the pod at the given offset.
+func (o *rollout) Run(offset int) Run {
+	return Run{Fire: o.Fire + clock.Micros(offset), Nominal: o.Nominal, Attempt: 1, Cause: o.Cause, Due: o.Fire, Origin: o.Origin}
+}
+
+// triggerOf returns the fire time that all runs of one every_pod trigger share.
+func triggerOf(fire clock.Micros) clock.Micros { return fire - fire%maxPods }
+
+// pods returns the sessions of the pods that can run the job. It returns nil when a client performs
+// the step, because a client has no list of pods.
+func (s *stepper) pods() []string {
+	if s.podCache == nil && s.env.Self != "" {
+		if s.podCache = s.env.Pods(s.spec); len(s.podCache) == 0 {
+			s.podCache = []string{s.env.Self}
+		}
+	}
+	return s.podCache
+}
+
+// available reports whether the overlap policy lets a pod start another run of the job.
+func (s *stepper) available(pod string) bool {
+	for i := 0; i < len(s.st.Runs) && s.spec.Overlap != jobdef.OverlapAllow; i++ {
+		if s.st.Runs[i].PodOf() == pod {
+			return false
+		}
+	}
+	return true
+}
+
+// waitsForBusyPods reports whether a trigger waits for a busy pod instead of being skipped on that
+// pod. Manual triggers and one-off jobs wait. So do fire times that were due before the live runs
+// were claimed.
+func (s *stepper) waitsForBusyPods(r *Run) bool {
+	return r.Manual() || s.spec.MustRun() || r.Fire <= s.st.BusySince
+}
+
+// fanOut turns the waiting run at index i into one run per pod.
+func (s *stepper) fanOut(i int) {
+	first, pods := s.st.Runs[i], slices.Clone(s.pods())
+	if len(pods) > maxPods {
+		problem := fmt.Sprintf("every_pod matches %d pods, and the limit is %d; split the job by pod labels", len(pods), maxPods)
+		s.end(i, EndedRun{Kind: Failed, End: s.env.Now, Error: problem})
+		return
+	}
+	o := rollout{Fire: first.Fire, Nominal: cmp.Or(first.Nominal, first.Fire), Cause: first.Cause, Origin: first.Origin, Pods: map[int]string{}}
+	if o.Origin != nil && o.Origin.depth > 0 { // each pod's run is a branch of the cycle
+		after := *o.Origin
+		after.depth, o.Origin = splitBudget(after.depth-1, len(pods)), &after
+	}
+	waits := s.waitsForBusyPods(&first)
+	if k := slices.IndexFunc(pods, s.available); waits && k > 0 {
+		pods[0], pods[k] = pods[k], pods[0] // the first pod's run is claimed immediately, so that pod must be available
+	}
+
+	if !waits && !slices.ContainsFunc(pods, s.available) {
+		s.refundRun()
+	}
+
+	s.st.Runs[i] = o.Run(0)
+	for k, pod := range pods {
+		switch {
+		case !waits && !s.available(pod):
+			if k > 0 {
+				i = s.addRun(o.Run(k))
+			}
+			s.end(i, EndedRun{Kind: SkippedOverlap, Session: pod, End: s.env.Now})
+		case k == 0:
+			s.claimFor(i, pod)
+		default:
+			o.Pods[k] = pod
+		}
+	}
+	if len(o.Pods) > 0 {
+		s.st.Rollouts = append(slices.Clip(s.st.Rollouts), o)
+		s.continueRollouts()
+		s.ef.Rollout = len(s.st.Rollouts) > 0
+	}
+}
+
+// addRun appends r to the live runs, counts its fire time and returns its index.
+func (s *stepper) addRun(r Run) int {
+	s.st.Runs = append(s.st.Runs, r)
+	s.st.Counts.Fires++
+	return len(s.st.Runs) - 1
+}
+
+// takeWaiting calls take for each run that waits in a rollout, oldest first. It removes the runs
+// for which take returns true.
+func (s *stepper) takeWaiting(take func(r Run, pod string) bool) {
+	var left []rollout
+	for _, o := range s.st.Rollouts {
+		o.Pods = maps.Clone(o.Pods)
+		for _, k := range o.Offsets() {
+			if take(o.Run(k), o.Pods[k]) {
+				delete(o.Pods, k)
+			}
+		}
+		if len(o.Pods) > 0 {
+			left = append(left, o)
+		}
+	}
+	s.st.Rollouts = left
+}
+
+// continueRollouts assigns runs to the waiting pods that can start one now.
+func (s *stepper) continueRollouts() {
+	if s.env.Free <= 0 || !s.env.CanRun { // the record stays due until a pod that can claim reads it
+		return
+	}
+	s.takeWaiting(func(r Run, pod string) bool {
+		switch {
+		case !s.rolloutHasRoom() || !s.available(pod) || len(s.ef.Ended) >= storetype.MaxEntries || s.st.OutboxFull(s.spec):
+			return false
+		case s.env.Alive(pod) == Dead:
+			s.end(s.addRun(r), EndedRun{Kind: Lost, Session: pod, End: s.env.Now, Reason: "its pod stopped before the run could start"})
+		case s.cordoned(pod):
+			s.end(s.addRun(r), EndedRun{Kind: Cancelled, Session: pod, End: s.env.Now, Reason: "its pod was cordoned before the run could start"})
+		default:
+			s.claimFor(s.addRun(r), pod)
+		}
+		return true
+	})
+}
+
+// cancelWaiting cancels the selected runs that wait in rollouts, and reports whether there were
+// any.
+func (s *stepper) cancelWaiting(reason string, selected func(*Run) bool) bool {
+	before := len(s.ef.Ended)
+	s.takeWaiting(func(r Run, pod string) bool {
+		if !selected(&r) {
+			return false
+		}
+		s.st.Counts.Fires++
+		s.record(EndedRun{Run: r, Count: 1, Kind: Cancelled, Session: pod, End: s.env.Now, Reason: reason})
+		return true
+	})
+	return len(s.ef.Ended) > before
+}
+
+func anyRun(*Run) bool { return true }
+
+// rolloutHasRoom reports whether the record has room for another pod's run. If there are more pods
+// than rules.MaxLiveRuns, a quarter of that limit is kept free, so that the job still accepts manual and
+// downstream runs.
+func (s *stepper) rolloutHasRoom() bool {
+	return len(s.st.Runs) < rules.MaxLiveRuns && (len(s.pods()) <= rules.MaxLiveRuns || s.claimedRuns() < rules.MaxLiveRuns*3/4)
+}
+
+// waitingPods counts the runs in rollouts, and reports whether any of their pods is available.
+func (s *stepper) waitingPods() (n int, available bool) {
+	for i := range s.st.Rollouts {
+		n += len(s.st.Rollouts[i].Pods)
+		for _, pod := range s.st.Rollouts[i].Pods {
+			available = available || s.available(pod)
+		}
+	}
+	return n, available
+}
+
+// rolloutsFirst reports whether new triggers must wait for earlier ones to reach their pods.
+func (s *stepper) rolloutsFirst() bool {
+	n, available := s.waitingPods()
+	return available || n >= rules.MaxLiveRuns
+}
+
+// waitsForPods reports whether a waiting run of an every_pod job cannot be claimed yet.
+func (s *stepper) waitsForPods(r *Run) bool {
+	if len(r.PastAttempts) > 0 { // a retry stays on its pod
+		return s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.st.Runs, func(o Run) bool { return o.Owner() == r.PodOf() })
+	}
+	return s.rolloutsFirst() || s.waitsForBusyPods(r) && s.pods() != nil && !slices.ContainsFunc(s.pods(), s.available)
+}

@@ -1,0 +1,161 @@
+package step
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/rules"
+)
+
+// finish applies the result of a handler. The result is accepted if its claim is still in the
+// record, which shows that no other pod has taken over the run. It is also accepted if the run was
+// recorded as lost and was not run again. Any other result is added to effects.Refused.
+func (s *stepper) finish(e *Event) {
+	i := s.claimIndex(e.Claim)
+	if i < 0 {
+		if !s.correctLostOutcome(e) {
+			s.ef.Refused = append(s.ef.Refused, *e)
+		}
+		return
+	}
+	r := &s.st.Runs[i]
+	s.noHandlerRan(r.At, e.Started)
+	kind, reason := e.Kind, ""
+	if r.Cancel != "" && kind != Succeeded {
+		kind, reason = Cancelled, r.Cancel
+	}
+	if r.Retired != nil && kind != Succeeded && reason == "" {
+		reason = "the job was " + r.Retired.reason + " during this attempt"
+	}
+	s.ef.Changed = true
+	if e.Uncounted && r.Cancel == "" && s.snooze(i, e) {
+		return
+	}
+	if (kind == Failed || kind == TimedOut) && s.retry(i, e) {
+		return
+	}
+	s.end(i, EndedRun{Kind: kind, Start: e.Started, End: e.At, Reason: reason, Error: e.Text, Output: e.Output, Wrote: e.Wrote})
+	s.runEnded(e.At)
+}
+
+// retry schedules the next attempt of the run at index i if the retry policy allows one, and
+// reports whether it did.
+func (s *stepper) retry(i int, e *Event) bool {
+	r := &s.st.Runs[i]
+	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
+	if s.lastAttempt(r) != "" || e.Permanent || n > s.spec.Retry.Max {
+		return false
+	}
+	wait := max(s.spec.Backoff(r.Fire, n), clock.FromDuration(e.After))
+	s.scheduleRetry(i, PastAttempt{Kind: e.Kind, Start: e.Started, End: e.At, Error: e.Text, Output: e.Output}, e.At+wait, &e.RunResult)
+	return true
+}
+
+// maxAttempt is the highest attempt number that a state can store.
+const maxAttempt = 1 << 30
+
+// snooze queues the run at index i again without using a retry, and reports whether it did.
+func (s *stepper) snooze(i int, e *Event) bool {
+	if r := &s.st.Runs[i]; s.lastAttempt(r) != "" || r.Attempt >= maxAttempt/2 {
+		return false
+	}
+	s.scheduleRetry(i, PastAttempt{Kind: Snoozed, Start: e.Started, End: e.At, Error: e.Text, Output: e.Output}, e.At+clock.FromDuration(e.After), &e.RunResult)
+	return true
+}
+
+// Snoozed is the kind of an attempt that ended with [Snooze]. It reuses Cancelled, because older
+// pods cannot decode a new kind. This is unambiguous, because a cancelled attempt is never retried.
+const Snoozed = Cancelled
+
+// scheduleRetry records the ended attempt t, and queues the run at index i for another attempt at
+// due.
+func (s *stepper) scheduleRetry(i int, t PastAttempt, due clock.Micros, result *RunResult) {
+	r := &s.st.Runs[i]
+	t.Attempt, t.Session, t.Next = r.Attempt, r.Owner(), due
+	t.shorten(latestAttemptBytes)
+	next := Run{Fire: r.Fire, Nominal: r.Nominal, Attempt: r.Attempt + 1, Takeovers: r.Takeovers, Uncounted: r.Uncounted, Cause: r.Cause, Due: due, Origin: r.Origin}
+	switch {
+	case result.Uncounted && !rules.BreakSnooze:
+		next.Uncounted++
+	case t.Kind == Lost:
+		next.Takeovers++
+	}
+	next.PastAttempts = append(slices.Clone(r.PastAttempts[max(0, len(r.PastAttempts)+1-maxPastAttempts):]), t) // copy, because the input state shares the slice
+	for j := range len(next.PastAttempts) - 1 {
+		next.PastAttempts[j].shorten(olderAttemptBytes)
+	}
+	*r = next
+	s.ef.Retries = append(s.ef.Retries, next)
+	s.ef.Changed = true
+	trimPastAttempts(s.st.Runs, s.spec.EveryPod != "")
+}
+
+func (t *PastAttempt) shorten(n int) {
+	t.Error, t.Output = format.FirstBytes(t.Error, n), format.LastBytes(t.Output, n)
+}
+
+// trimPastAttempts drops the oldest past attempts until the rest fit in pastAttemptsBytes. If
+// keepLatest is true, every run keeps its latest attempt, which identifies the run's pod. If no
+// more attempts can be dropped, it shortens their error and output instead. A single attempt can
+// exceed the limit if its text consists of escaped characters.
+func trimPastAttempts(runs []Run, keepLatest bool) { //nolint:revive // the flag only sets the minimum to keep
+	least := 0
+	if keepLatest {
+		least = 1
+	}
+	for short := latestAttemptBytes / 2; len(appendPastAttempts(nil, "", runs)) > pastAttemptsBytes; {
+		var oldest *Run
+		left := 0
+		for i := range runs {
+			r := &runs[i]
+			left += len(r.PastAttempts)
+			if len(r.PastAttempts) > least && (oldest == nil || r.PastAttempts[0].End < oldest.PastAttempts[0].End) {
+				oldest = r
+			}
+		}
+		if left > 1 && oldest != nil {
+			if oldest.PastAttempts = oldest.PastAttempts[1:]; len(oldest.PastAttempts) == 0 {
+				oldest.PastAttempts = nil
+			}
+			continue
+		}
+		if short == 0 {
+			return // only metadata is left, which cannot be shortened
+		}
+		for i := range runs {
+			if len(runs[i].PastAttempts) > 0 {
+				runs[i].PastAttempts = slices.Clone(runs[i].PastAttempts) // copy, because the input state shares the slice
+				runs[i].PastAttempts[0].shorten(short)
+			}
+		}
+		short /= 2
+	}
+}
+
+// correctLostOutcome replaces a "lost" outcome with the run's real result. This happens when a pod
+// that was declared dead was only partitioned. It returns false if the run has no recent "lost"
+// outcome, for example because the trigger was run again.
+func (s *stepper) correctLostOutcome(e *Event) bool {
+	if e.Run == nil {
+		return false
+	}
+	i := s.st.PresumedLost(e.Run)
+	if i < 0 {
+		return false
+	}
+	back := uint64(len(s.st.Recent) - i) //nolint:gosec // the value is positive
+	o := EndedRun{
+		Run: *e.Run, Count: 1, Kind: e.Kind, Session: e.Run.Owner(), Start: e.Started, End: e.At, Error: e.Text, Output: e.Output, Wrote: e.Wrote, Seq: s.st.Seq - back,
+	}
+	s.st.Counts.Lost--
+	*s.st.Counts.of(o.Kind)++
+	s.st.Recent = slices.Clone(s.st.Recent) // copy, because the input state shares the slice
+	s.st.Recent[i] = s.recentOf(&o)
+	s.ef.Ended = append(s.ef.Ended, o)
+	s.ef.Changed = true
+	s.withdrawFailure(&o)
+	s.trackSuccess(&o)
+	s.addToOutbox(&o, Lost)
+	return true
+}

@@ -1,0 +1,68 @@
+package step
+
+import (
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+)
+
+// isMisfire reports whether fire time f is late enough to be a misfire. due is f plus its jitter.
+func (s *stepper) isMisfire(f, due clock.Micros) bool {
+	late := s.env.Now - due
+	if s.spec.Misfire.After == 0 && late <= jobdef.MinMisfireAfter || s.st.Transit.excuses(due) {
+		return false // fast path that avoids evaluating the schedule
+	}
+	return late > s.spec.MisfireThreshold(f) && (s.spec.Misfire != jobdef.Misfire{} || !s.spec.IsTask()) // an imported RunWith run never expires
+}
+
+// misfire applies the job's misfire policy when the fire time at the cursor is a misfire. With the
+// "once" policy, only the latest due fire time runs, whether or not it is itself a misfire.
+//
+// If run is true, the caller should run the fire time at the cursor. If again is true, some fire
+// times were skipped, and the caller should check the cursor again. If both are false, the step's
+// budget has run out.
+func (s *stepper) misfire() (run, again bool) {
+	m := &s.spec.Misfire
+	cutoff := s.env.Now - s.spec.MisfireThreshold(s.st.Cursor) - 1 // fire times due by this time are misfires
+	missed := cutoff
+	if m.Mode == jobdef.MisfireOnce {
+		missed = s.env.Now
+	}
+	last, n := s.spec.CountDue(s.st.Cursor, missed, s.budget)
+	more := n > 0 && n >= s.budget && s.spec.Resolved.Stride() == 0
+	keep := m.RunLimit()
+	if drop := n - keep; drop > 0 {
+		if keep > 0 {
+			last = s.spec.NthAfter(s.st.Cursor, drop-1)
+		}
+		s.skipRange(last, drop, SkippedMisfire, "")
+		return false, !more
+	}
+	if more { // the budget ran out before the newest fire times were found
+		s.budget = 0
+		return false, false
+	}
+	if until := s.misfireMaxAge(); s.env.Now-s.spec.DueAt(s.st.Cursor) >= until {
+		last, n := s.spec.CountDue(s.st.Cursor, min(s.env.Now-until, cutoff), s.budget)
+		s.skipRange(last, n, SkippedMisfire, "too old to run")
+		return false, true
+	}
+	return true, false
+}
+
+// misfireMaxAge returns the age at which the misfire at the cursor is skipped as too old to run.
+func (s *stepper) misfireMaxAge() clock.Micros {
+	m := &s.spec.Misfire
+	due := s.spec.DueAt(s.st.Cursor)
+	until := clock.FromDuration(m.Until)
+	switch {
+	case until > 0:
+		return until
+	case m.Mode == jobdef.MisfireOnce:
+		until = clock.Day
+		if next := s.spec.Next(s.st.Cursor); next != 0 {
+			until = min(until, s.spec.DueAt(next)-due)
+		}
+		return until
+	}
+	return clock.Day
+}

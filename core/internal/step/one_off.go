@@ -1,0 +1,74 @@
+package step
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// admitOneOff checks a put that changes the schedule or bounds of a one-off job. It reports whether
+// to store the definition, and whether the fire time should still run.
+func (s *stepper) admitOneOff(next *jobdef.Spec, e *Event) (store, runs bool) {
+	at, exists := next.OneOff(), s.exists()
+	sameTime := exists && s.spec.OneOff() == at
+	stillDue := !exists && e.Source.Progress != nil && clock.FromTime(e.Source.Progress.Due) == at
+	recent := !sameTime && s.env.Now-at <= jobdef.LateOneOff || stillDue
+	switch {
+	case sameTime && at > s.env.Now, recent && at > s.st.Last:
+		return true, true
+	case e.Source.Past && (!recent || at == s.st.Last):
+		return true, false
+	case recent:
+		s.ef.Err = &storetype.FieldError{
+			Field:   "schedule",
+			Problem: "the time " + at.Time().Format(clock.TimeLayout) + " is not later than the job's previous fire time (" + s.st.Last.Time().Format(clock.TimeLayout) + ")",
+			Remedy:  "specify a later time, or use a different job ID",
+		}
+	case !exists && !e.Create && s.env.Now-at >= next.KeptFor():
+		s.ef.Past = at // not an error: programs put their jobs on every start, and this job may have run and expired
+	default:
+		s.ef.Err = &storetype.FieldError{Field: "schedule", Problem: at.Time().Format(clock.TimeLayout) + " is in the past", Remedy: "specify a later time, or run the job now"}
+	}
+	return false, false
+}
+
+// A retirement marks a claimed run whose job was re-created, or rescheduled as or from a one-off
+// job. The current attempt finishes. No further attempt starts, because it would receive the
+// payload of the new definition.
+type retirement struct {
+	reason string
+	links  downstreamLinks // the downstream jobs of the replaced definition
+}
+
+// retire detaches the selected runs from the current definition, which is about to be replaced.
+// Waiting runs are cancelled, and claimed runs are marked with a retirement.
+func (s *stepper) retire(reason string, selected func(*Run) bool) {
+	if rules.BreakRetire {
+		return
+	}
+	s.cancelWaiting(reason, selected)
+	for i := range slices.Backward(s.st.Runs) {
+		switch r := &s.st.Runs[i]; {
+		case r.Retired != nil || !selected(r):
+		case r.Claim == "":
+			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
+		default:
+			r.Retired = &retirement{reason: reason, links: linksOf(s.spec)}
+		}
+	}
+}
+
+// lastAttempt returns the reason why r must not be attempted again. It returns "" if the job's
+// retry and recovery policies apply as usual.
+func (s *stepper) lastAttempt(r *Run) string {
+	switch {
+	case r.Retired != nil:
+		return r.Retired.reason
+	case s.st.Mode == ModeDeleted:
+		return "deleted"
+	}
+	return ""
+}

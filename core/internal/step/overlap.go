@@ -1,0 +1,145 @@
+package step
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
+)
+
+// applyOverlapPolicy handles a due fire time that is blocked by live runs, and reports whether it
+// decided the fire time. Only the "replace" policy acts immediately. The other policies are applied
+// by runEnded.
+func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
+	if due > s.env.Now && (!rules.BreakEager || s.spec.Overlap != jobdef.OverlapSkip) {
+		return false
+	}
+	switch s.spec.Overlap {
+	case jobdef.OverlapReplace:
+		if f := s.overlapping(); s.activeRuns() == 0 || f == 0 || s.spec.DueAt(f) > s.env.Now {
+			return false // backlog does not replace a run
+		}
+		if s.replace(); len(s.st.Runs) >= rules.MaxLiveRuns {
+			return false // the fire time waits until a cancelled run has ended
+		}
+		s.addLatest(s.env.Now)
+		s.claimWaiting(false) // the new run can start if the replaced runs were only waiting
+		return true
+	case jobdef.OverlapSkip:
+		if rules.BreakEager {
+			s.skipRange(s.st.Cursor, 1, SkippedOverlap, "")
+			return true
+		}
+	case jobdef.OverlapQueue, jobdef.OverlapAllow:
+	}
+	return false // decided when the run ends
+}
+
+// replace cancels the live runs that a new fire time replaces. Queued manual runs stay.
+func (s *stepper) replace() {
+	for i := len(s.st.Runs) - 1; i >= 0; i-- {
+		r := &s.st.Runs[i]
+		switch {
+		case r.Claim != "" && r.Cancel == "":
+			r.Cancel = "replaced"
+			s.ef.Announce, s.ef.Changed = true, true
+		case r.Claim != "" || r.Fresh() && r.Manual():
+		case r.Fresh():
+			s.end(i, EndedRun{Kind: SkippedOverlap, End: s.env.Now, Reason: "replaced"})
+		default:
+			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: "replaced"})
+		}
+	}
+}
+
+// addLatest queues the latest fire time that is due by t. It skips all earlier undecided fire
+// times, including backlog.
+func (s *stepper) addLatest(t clock.Micros) {
+	_, n := s.spec.CountDue(s.st.Cursor, t, s.budget)
+	more := n >= s.budget && s.spec.Resolved.Stride() == 0 // the budget ran out before the latest fire time was found
+	if n > 1 {
+		s.skipRange(s.spec.NthAfter(s.st.Cursor, n-2), n-1, SkippedOverlap, "replaced")
+	}
+	if more {
+		s.budget = 0
+		return
+	}
+	s.add(CauseSchedule)
+}
+
+// overlapping returns the first undecided fire time that is due after BusySince, and so is an
+// overlap rather than backlog. It returns 0 if there is none.
+func (s *stepper) overlapping() clock.Micros {
+	f := s.st.Cursor
+	if s.spec.DueAt(f) > s.st.BusySince {
+		return f
+	}
+	f = s.spec.Next(max(f, s.st.BusySince-clock.FromDuration(s.spec.Jitter)))
+	for f != 0 && s.spec.DueAt(f) <= s.st.BusySince {
+		f = s.spec.Next(f)
+	}
+	return f
+}
+
+// noHandlerRan turns the fire times in (from, to] into backlog. The caller reports that a run was
+// live in that interval but its handler was not running, for example because the store stalled or
+// the pod was dead. If earlier fire times did overlap with the handler, the job cannot keep up
+// anyway, and noHandlerRan does nothing.
+func (s *stepper) noHandlerRan(from, to clock.Micros) {
+	if s.st.Cursor == 0 || s.st.Cursor > to || s.spec.Overlap == jobdef.OverlapReplace || s.activeRuns() != 1 {
+		return
+	}
+	if f := s.overlapping(); f != 0 && s.spec.DueAt(f) > from {
+		s.st.BusySince = max(s.st.BusySince, to)
+	}
+}
+
+// runEnded applies the overlap policy to the fire times that came due during a run that ended at t.
+// It does nothing while other runs are active.
+//
+// Deciding overlaps at the end of a run has two benefits. Only fire times that were really due
+// before the handler returned count as overlaps. They can also be recorded as a single outcome.
+func (s *stepper) runEnded(t clock.Micros) {
+	if s.spec.Overlap == jobdef.OverlapAllow || s.spec.EveryPod != "" || s.activeRuns() > 0 || s.st.Mode != ModeEnabled || s.st.Cursor == 0 {
+		return
+	}
+	if s.spec.MustRun() {
+		if s.spec.DueAt(s.st.Cursor) <= s.env.Now {
+			s.add(CauseSchedule) // waiting for a run does not make the fire time a misfire
+		}
+		return
+	}
+	f := s.overlapping()
+	if f == 0 || s.spec.DueAt(f) > t {
+		return // no fire time came due during the run
+	}
+	switch s.spec.Overlap {
+	case jobdef.OverlapReplace: // no step ran when they came due, so queue the latest one here
+		s.addLatest(t)
+		return
+	case jobdef.OverlapQueue, jobdef.OverlapSkip, jobdef.OverlapAllow:
+	}
+	if f != s.st.Cursor {
+		s.behind = true // older backlog runs first
+		return
+	}
+	if s.spec.Overlap == jobdef.OverlapQueue { // queue the first overlap and skip the rest
+		s.add(CauseSchedule)
+	}
+	s.st.OverlapUntil = max(s.st.OverlapUntil, t)
+	if s.skipTo(t, SkippedOverlap, "") {
+		s.st.OverlapUntil = 0
+	}
+}
+
+// cancelQueued cancels all waiting runs, including those in rollouts.
+func (s *stepper) cancelQueued(reason string) {
+	for i, r := range slices.Backward(s.st.Runs) {
+		if r.Claim == "" {
+			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
+		}
+	}
+	s.cancelWaiting(reason, anyRun)
+	s.st.Runs = slices.Clip(s.st.Runs)
+}

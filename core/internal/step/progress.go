@@ -1,0 +1,78 @@
+package step
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+func ProgressOf(sp *jobdef.Spec, st *State, now clock.Micros) Progress {
+	var p Progress
+	queued := 0 // scheduled runs that have not started; these are not exported
+	for i := range st.Runs {
+		if st.Runs[i].Fresh() && !st.Runs[i].Manual() {
+			queued++
+		}
+	}
+	if sp.MaxRuns > 0 {
+		p.Runs = max(0, int(st.Claimed)-queued) //nolint:gosec // a count
+	}
+	for _, r := range st.activeSkips(now).Ranges {
+		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
+	}
+	at := sp.OneOff()
+	switch {
+	case at == 0 || len(p.Skips) > 0:
+	case queued > 0 || st.Cursor == at && at <= now, sp.IsTask() && st.taskStillDue(sp):
+		p.Due = at.Time()
+	case at <= st.Last || st.Mode == ModeEnabled && st.Cursor == 0 && at <= now:
+		p.Fired = at.Time()
+	}
+	return p
+}
+
+// taskStillDue reports whether a copy of the task in another store must run, however late that copy
+// is created. A started attempt is repeated only if the task's recovery policy allows that.
+func (st *State) taskStillDue(sp *jobdef.Spec) bool {
+	if len(st.Runs) == 0 {
+		return st.Cursor != 0
+	}
+	return sp.EveryPod == "" && slices.ContainsFunc(st.Runs, func(r Run) bool {
+		return r.Cancel == "" && r.Retired == nil && (r.Claim == "" || sp.Recover == jobdef.RecoverRerun)
+	})
+}
+
+// restoreProgress gives a newly created job the progress that it had in another store.
+func (s *stepper) restoreProgress(next *jobdef.Spec, p *Progress) {
+	if p == nil {
+		return
+	}
+	s.st.Claimed = uint64(p.Runs) //nolint:gosec // validated
+	if at := next.OneOff(); at == clock.FromTime(p.Fired) {
+		s.st.Last = max(s.st.Last, at)
+	}
+	var k skips
+	for _, r := range p.Skips {
+		k.Ranges = append(k.Ranges, skipRange{From: clock.FromTime(r.From), Through: clock.FromTime(r.Through), Reason: format.FirstBytes(r.Reason, validate.MaxName)})
+	}
+	s.st.Skips = &k
+}
+
+// Progress is the part of a job's state that determines which fire times still have to run.
+type Progress struct {
+	Runs  int
+	Fired time.Time
+	Due   time.Time
+	Skips []Skip
+}
+
+// A Skip is a request to skip the fire times in a range.
+type Skip struct {
+	From    time.Time
+	Through time.Time
+	Reason  string
+}

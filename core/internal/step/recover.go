@@ -1,0 +1,116 @@
+package step
+
+import (
+	"cmp"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
+)
+
+// maxTakeovers is the maximum number of times that a run is taken over from a dead pod. The limit
+// stops a job that crashes its pod from crashing every pod in turn. A graceful shutdown does not
+// count.
+const maxTakeovers = 3
+
+// takeOver recovers the claimed runs that have been abandoned by their pods.
+func (s *stepper) takeOver() {
+	for i := len(s.st.Runs) - 1; i >= 0; i-- {
+		r := &s.st.Runs[i]
+		if r.Claim == "" || !s.abandoned(r) {
+			continue
+		}
+		why := "its pod died"
+		if r.Owner() == s.env.Self || s.env.Alive(r.Owner()) == Alive {
+			why = "its pod does not hold it"
+		}
+		out := s.env.Outputs[r.Token]
+		s.ef.Recovered = append(s.ef.Recovered, r.Token)
+		renewed := min(r.Due-s.env.TTL, s.env.Now) // the last time that the handler is known to have run
+		s.recover(i, why, &RunResult{At: renewed, Output: format.ValidText(out.Text), Wrote: out.Wrote})
+	}
+}
+
+// abandoned reports whether no pod is working on the claimed run r. That is the case if the owner
+// is dead, or is alive but has lost track of the claim.
+func (s *stepper) abandoned(r *Run) bool {
+	owner := r.Owner()
+	if owner == s.env.Self {
+		if IsUnaccepted(r.Claim) && s.env.Now <= r.Due {
+			return false // this pod may be about to start it
+		}
+		return !s.env.Held(r.Claim)
+	}
+	switch s.env.Alive(owner) {
+	case Dead:
+		// A pod that has reconnected transfers its claims to its new session as soon as it can write.
+		if s.env.Reconnected == nil || !s.env.Reconnected(owner) {
+			return true
+		}
+	case Unknown:
+		return rules.BreakAbsentDead
+	case Alive:
+	}
+	// A live pod renews its claims every half TTL. If a claim has been expired for a whole TTL, the
+	// pod is not working on the run, and the run's completion was probably lost. Time before a
+	// failure of the store does not count, because that failure may have prevented the renewals.
+	return s.env.Now > max(r.Due, s.env.Since, s.env.Disturbed)+s.env.TTL && !rules.BreakNoRenewal
+}
+
+// returnRun releases the claim on a run that its pod has not started. Another pod can then claim
+// the run with the same attempt number.
+func (s *stepper) returnRun(claim string) {
+	i := s.claimIndex(claim)
+	if i < 0 {
+		return
+	}
+	r := &s.st.Runs[i]
+	r.Cancel = cmp.Or(r.Cancel, s.lastAttempt(r))
+	if r.Cancel != "" {
+		s.recover(i, "", &RunResult{})
+		return
+	}
+	if s.spec.EveryPod != "" { // no other pod can run it
+		s.recover(i, "its pod stopped", &RunResult{})
+		return
+	}
+	s.noHandlerRan(r.At, s.env.Now)
+	r.Claim, r.Token, r.At, r.Due = "", 0, 0, s.env.Now
+	s.free, s.ef.Changed = 0, true // prevent this pod from claiming the run again in this step
+}
+
+// recover applies the recovery policy to the abandoned run at index i. known holds the run's output
+// and the last time at which its handler is known to have been running.
+func (s *stepper) recover(i int, why string, known *RunResult) {
+	r := &s.st.Runs[i]
+	ranUntil := max(known.At, r.At)
+	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Output: known.Output, Wrote: known.Wrote}
+	switch {
+	case r.Cancel != "":
+		o.Kind, o.Reason, ranUntil = Cancelled, r.Cancel, s.env.Now
+	case s.spec.Recover == jobdef.RecoverRerun && s.lastAttempt(r) == "" && (r.Takeovers < maxTakeovers || known.Uncounted):
+		s.noHandlerRan(ranUntil, s.env.Now)
+		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
+		return
+	case s.spec.Recover == jobdef.RecoverRerun && r.Takeovers >= maxTakeovers:
+		o.Reason = "its pods died too often"
+	}
+	s.end(i, o)
+	s.runEnded(ranUntil)
+}
+
+// renewClaim extends a claim to one TTL from now. If the pod has a new session, the claim moves to
+// that session. This is safe because a takeover by another pod would have removed the claim from
+// the record.
+func (s *stepper) renewClaim(claim string) {
+	i := s.claimIndex(claim)
+	if i < 0 || rules.BreakNoRenewal {
+		return
+	}
+	r := &s.st.Runs[i]
+	if s.env.Self != "" && (r.Owner() != s.env.Self || IsUnaccepted(r.Claim)) {
+		r.Claim = carryOverClaim(r.Claim, s.env.Self)
+	}
+	r.Due = max(r.Due, s.env.Now+s.env.TTL)
+	s.ef.Changed = true
+}

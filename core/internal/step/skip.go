@@ -1,0 +1,225 @@
+package step
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A skip request is stored as a time range. When the cursor reaches the range, all fire times in
+// the range are recorded as skipped, usually in advance, and the cursor moves past them. Older pods
+// follow the cursor, so they honour the skip without knowing about ranges.
+//
+// The record also keeps the ranges themselves. When an edit changes the job's fire times, the
+// skipped outcomes that are still in the future are removed. The ranges are then applied to the new
+// fire times.
+
+// SkipReasonPrefix is the prefix of the outcome reason for fire times that were skipped on request.
+const SkipReasonPrefix = "skipped on request"
+
+// MaxSkips is the maximum number of skip ranges per job. Further requests extend the latest range.
+const MaxSkips = 32
+
+// maxAhead is an upper bound on how long before a fire time any pod claims it, including clock
+// skew.
+const maxAhead = 5 * clock.Second
+
+// skips holds the skip requests that reach into the future. It is immutable.
+type skips struct {
+	Ranges []skipRange `json:"r"`
+
+	// First and Last are the earliest and latest fire times that are already recorded as skipped.
+	// The Before field holds the value that state.Last had when the skip was requested.
+	//
+	// All three fields are valid only while the Last field here equals state.Last.
+	Before clock.Micros `json:"b,omitempty"`
+	First  clock.Micros `json:"f,omitempty"`
+	Last   clock.Micros `json:"l,omitempty"`
+}
+
+type skipRange struct {
+	From    clock.Micros `json:"f"`
+	Through clock.Micros `json:"t"`
+	Reason  string       `json:"why,omitempty"`
+}
+
+// activeSkips returns a copy of the skip requests that have not expired. Older versions do not store skip
+// ranges, so their skips are reconstructed from the recent outcomes.
+func (st *State) activeSkips(now clock.Micros) skips {
+	var k skips
+	if st.Skips != nil {
+		k = *st.Skips
+		k.Ranges = slices.DeleteFunc(slices.Clone(k.Ranges), func(r skipRange) bool { return r.Through <= now && (st.Cursor == 0 || r.Through < st.Cursor) })
+	}
+	if k.Last == st.Last || st.Last <= now+maxAhead {
+		return k
+	}
+	k.Before, k.First, k.Last = 0, 0, 0
+	for i := range st.Recent {
+		o := &st.Recent[i]
+		if through := max(o.Fire, o.Through); o.skippedAfter(now) && through <= st.Last {
+			k.Ranges = append(k.Ranges, skipRange{From: o.Fire, Through: through})
+			k.First, k.Last = min(cmp.Or(k.First, o.Fire), o.Fire), st.Last
+			k.Before = min(k.First-1, max(now, o.End+MaxLead))
+		}
+	}
+	return k
+}
+
+// skippedAfter reports whether the outcome was recorded in advance and skips a fire time after t.
+func (o *RecentOutcome) skippedAfter(t clock.Micros) bool {
+	through := max(o.Fire, o.Through)
+	return o.Kind == SkippedMisfire && o.Attempt == 0 && through > t && through >= o.End
+}
+
+// skip handles a skip request. It returns false if the step must be repeated.
+func (s *stepper) skip(e *Event) bool {
+	if s.st.Mode == ModePaused {
+		s.ef.Err = &storetype.FieldError{Field: "job", Problem: "the job is paused, so it has no next fire time", Remedy: "resume it first"}
+		return true
+	}
+	queued := s.skipQueued(e)
+	if queued > 0 && e.Until == 0 && (s.spec.Overlap == jobdef.OverlapAllow || s.spec.Overlap == jobdef.OverlapQueue) {
+		s.runEnded(s.env.Now) // the next due fire time can take the skipped run's position in the queue
+		return true
+	}
+	r := s.rangeToSkip(e, queued)
+	k := s.st.activeSkips(s.env.Now)
+	switch none := s.st.Cursor == 0 || s.spec.Manual(); {
+	case queued > 0 && (none || s.st.Cursor > r.Through):
+	case none:
+		s.ef.Err = &storetype.FieldError{Field: "job", Problem: "the job has no next fire time", Remedy: "check its schedule"}
+	case s.st.Cursor > r.Through:
+		s.ef.Err = &storetype.FieldError{
+			Field: "until", Problem: "the time is before the job's next fire time (" + s.st.Cursor.Time().Format(clock.TimeLayout) + ")", Remedy: "specify a time at or after the next fire time",
+		}
+	default:
+		if n := len(k.Ranges); n >= MaxSkips { // extend the latest range instead of adding one
+			r.From, r.Through, k.Ranges = min(r.From, k.Ranges[n-1].From), max(r.Through, k.Ranges[n-1].Through), k.Ranges[:n-1]
+		}
+		if !s.applyRange(&k, r) {
+			if e.Until == 0 {
+				return false // the backlog is too long for one step
+			}
+			s.ef.Err = &storetype.FieldError{Field: "until", Problem: "the range contains too many fire times to skip", Remedy: "pause the job instead"}
+		}
+		r.Reason = format.FirstBytes(r.Reason, validate.MaxName)
+		k.Ranges = append(k.Ranges, r)
+		s.st.Skips = &k
+	}
+	return true
+}
+
+// skipQueued skips the scheduled runs that wait for their first attempt, and returns how many it
+// skipped. A request without an end time skips only the oldest such run.
+func (s *stepper) skipQueued(e *Event) int {
+	n := 0
+	for i := 0; i < len(s.st.Runs) && (n == 0 || e.Until != 0); {
+		if r := &s.st.Runs[i]; !r.Fresh() || r.Manual() || e.Until != 0 && r.Fire > e.Until {
+			i++
+			continue
+		}
+		s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: SkipReasonPrefix + reasonSuffix(e.Reason)})
+		s.refundRun()
+		n++
+	}
+	return n
+}
+
+// rangeToSkip returns the time range that a skip request covers. A request without an end time
+// covers the fire time that would run next, and any overdue fire times that would not get their own
+// run.
+func (s *stepper) rangeToSkip(e *Event, queued int) skipRange {
+	if e.Until != 0 {
+		return skipRange{From: min(s.st.Cursor, s.env.Now), Through: e.Until, Reason: e.Reason}
+	}
+	last, due := s.spec.CountDue(s.st.Cursor, s.env.Now, s.budget)
+	switch {
+	case queued > 0:
+	case due == 0, s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll: // each overdue fire time gets its own run
+		last = s.st.Cursor
+	case due >= s.budget && s.spec.Resolved.Stride() == 0, // more fire times are due than this step can count
+		s.activeRuns() > 0 && s.spec.Overlap == jobdef.OverlapSkip: // the due fire times are overlaps and would not run anyway
+		last = cmp.Or(s.spec.Next(last), last)
+	}
+	return skipRange{From: s.st.Cursor, Through: last, Reason: e.Reason}
+}
+
+// applyRange skips the fire times from the cursor to the end of r. It returns false if the step's
+// budget ran out first.
+func (s *stepper) applyRange(k *skips, r skipRange) bool {
+	if k.First == 0 || k.Last != s.st.Last || k.Last <= s.env.Now {
+		k.Before, k.First = s.st.Last, s.st.Cursor
+	}
+	plain := *s.spec
+	plain.Jitter = 0 // ranges apply to fire times before jitter
+	done := s.skipBy(&plain, r.Through, SkippedMisfire, SkipReasonPrefix+reasonSuffix(r.Reason))
+	k.Last = s.st.Last
+	return done
+}
+
+// applySkips applies the ranges that the cursor has reached, and reports whether there were any.
+func (s *stepper) applySkips() bool {
+	if s.st.Skips == nil {
+		return false
+	}
+	k, reached := s.st.activeSkips(s.env.Now), false
+	for more := true; more; {
+		i := slices.IndexFunc(k.Ranges, func(r skipRange) bool { return s.st.Cursor != 0 && r.From <= s.st.Cursor && s.st.Cursor <= r.Through })
+		reached = reached || i >= 0
+		more = i >= 0 && s.applyRange(&k, k.Ranges[i])
+	}
+	if s.st.Skips = &k; len(k.Ranges) == 0 {
+		s.st.Skips = nil
+	}
+	return reached
+}
+
+// rewindSkips removes the skipped outcomes of future fire times, and moves the cursor back to the
+// first of those fire times. It keeps the skip ranges.
+func (s *stepper) rewindSkips() {
+	k, now := s.st.activeSkips(s.env.Now), s.env.Now
+	if k.First == 0 || k.Last != s.st.Last || k.Last <= now {
+		return
+	}
+	first := s.spec.Next(max(k.First-1, now))
+	n := min(uint64(s.spec.CountFires(first, k.Last+1)), s.st.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
+	s.st.Counts.Fires -= n
+	s.st.Counts.SkippedMisfire -= n
+
+	plain := *s.spec
+	plain.Jitter = 0
+	var history []RecentOutcome
+	for _, o := range s.st.Recent {
+		if o.skippedAfter(max(k.First-1, now)) {
+			if o.Through, o.Count = plain.CountDue(o.Fire, now, o.Count); o.Count == 0 {
+				continue
+			}
+		}
+		history = append(history, o)
+	}
+	passed, _ := plain.CountDue(k.First, now, jobdef.MaxBackfillFires)
+	s.st.Last, s.st.Recent, s.st.Skips = max(k.Before, passed), history, &skips{Ranges: k.Ranges}
+	if s.ef.Changed = true; s.st.Mode == ModeEnabled {
+		s.resetCursor(now)
+	}
+}
+
+// unskip cancels all skip requests for future fire times.
+func (s *stepper) unskip() {
+	if len(s.st.activeSkips(s.env.Now).Ranges) > 0 {
+		s.rewindSkips()
+		s.st.Skips, s.ef.Changed = nil, true
+	}
+}
+
+// forgetSkips discards the skips of the old schedule, so that they do not delay a new schedule.
+func (s *stepper) forgetSkips() {
+	s.unskip()
+	s.st.Last = min(s.st.Last, s.env.Now+maxAhead)
+}

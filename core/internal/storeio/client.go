@@ -1,0 +1,138 @@
+package storeio
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A Client is one process's access to a store. It remembers what the responses have shown about
+// the store, and combines concurrent single-record calls of each kind into one batch.
+type Client struct {
+	Store   Store
+	Clock   *clock.Clock
+	standby bool
+
+	pings   combiner[struct{}, *Stamp]
+	reads   combiner[string, storetype.Record]
+	writes  combiner[*storetype.Op, storetype.Result]
+	latest  atomic.Pointer[Stamp] // from the latest response; nil after an error
+	epoch   atomic.Pointer[knownEpoch]
+	stripes atomic.Int64 // 0 until the metadata record has been read
+	move    atomic.Pointer[knownMove]
+}
+
+// A Stamp identifies the server and the epoch of a response from the store.
+type Stamp struct {
+	Server, Epoch string
+	HasClock      bool
+	sent          time.Duration // monotonic time of the request
+}
+
+// stampLifetime is how long the stamp of one response may be used for another request. It is short,
+// because a job that is created with an outdated epoch counts as restored by a rollback (R19).
+const stampLifetime = 100 * time.Millisecond
+
+// NewClient returns a client that has not accessed the store yet. If standby is true, its first
+// access puts a store without jobs on standby.
+func NewClient(store Store, clock *clock.Clock, standby bool) *Client {
+	c := &Client{Store: store, Clock: clock, standby: standby}
+	c.pings.send, c.reads.send, c.writes.send = c.sendPings, c.sendReads, c.sendWrites
+	return c
+}
+
+// Ping returns the stamp of a new response.
+func (c *Client) Ping(ctx context.Context) (*Stamp, error) {
+	return c.pings.do(ctx, struct{}{}, "", 0)
+}
+
+// RecentStamp returns the stamp of a recent response, or nil if there is none.
+func (c *Client) RecentStamp() *Stamp {
+	if st := c.latest.Load(); st != nil && c.Clock.Now().Mono-st.sent < stampLifetime {
+		return st
+	}
+	return nil
+}
+
+// Get reads a record with its definition. The caller must not modify the record's bytes.
+func (c *Client) Get(ctx context.Context, key string) (storetype.Record, error) {
+	return c.reads.do(ctx, key, "", 0)
+}
+
+// Apply sends one operation, with the same contract as [Store.Apply].
+func (c *Client) Apply(ctx context.Context, op *storetype.Op) (storetype.Result, error) {
+	r, err := c.writes.do(ctx, op, op.Old.Key, len(op.New.Spec)+len(op.New.State))
+	switch {
+	case errors.Is(err, errAbandoned):
+		return storetype.Result{Err: errs.ErrUncertain}, nil
+	case errors.Is(err, errSharedBatch):
+		alone, err := c.Store.Apply(ctx, []storetype.Op{*op})
+		if err != nil {
+			return storetype.Result{}, err
+		}
+		return alone.Results[0], nil
+	}
+	return r, err
+}
+
+// errSharedBatch marks the rejection of a batch that another caller's operation may have caused.
+var errSharedBatch = errors.New("the batch had several operations")
+
+func (c *Client) sendPings(ctx context.Context, pings []struct{}) ([]*Stamp, error) {
+	stamp, err := c.SendEmpty(ctx)
+	stamps := make([]*Stamp, len(pings))
+	for i := range stamps {
+		stamps[i] = stamp
+	}
+	return stamps, err
+}
+
+func (c *Client) sendReads(ctx context.Context, keys []string) ([]storetype.Record, error) {
+	q, position := storetype.GetQuery{Spec: true}, make(map[string]int, len(keys))
+	for _, key := range keys {
+		if _, seen := position[key]; !seen {
+			position[key], q.Keys = len(q.Keys), append(q.Keys, key)
+		}
+	}
+	distinct, err := c.Store.Get(ctx, q)
+	if err != nil || len(distinct) == len(keys) {
+		return distinct, err
+	}
+	recs := make([]storetype.Record, len(keys))
+	for i, key := range keys {
+		recs[i] = distinct[position[key]]
+	}
+	return recs, nil
+}
+
+func (c *Client) sendWrites(ctx context.Context, writes []*storetype.Op) ([]storetype.Result, error) {
+	ops := make([]storetype.Op, len(writes))
+	for i, op := range writes {
+		ops[i] = *op
+	}
+	results, _, err := c.send(ctx, ops)
+	if len(ops) > 1 && (errors.Is(err, errs.ErrInvalid) || errors.Is(err, errs.ErrFull)) {
+		return nil, errSharedBatch
+	}
+	return results, err
+}
+
+// send applies ops, and records the store's time and stamp from the response.
+func (c *Client) send(ctx context.Context, ops []storetype.Op) ([]storetype.Result, *Stamp, error) {
+	sent := c.Clock.Now().Mono
+	a, err := c.Store.Apply(ctx, ops)
+	if err != nil || len(ops) > 0 && errors.Is(a.Results[0].Err, errs.ErrUncertain) {
+		c.latest.Store(nil)
+		return a.Results, nil, err
+	}
+	c.Clock.Observe(a.Now, sent, c.Clock.Now().Mono)
+	c.NoteEpoch(a.Epoch)
+	stamp := &Stamp{Server: a.Server, Epoch: a.Epoch, HasClock: !a.Now.IsZero(), sent: sent}
+	c.latest.Store(stamp)
+	return a.Results, stamp, nil
+}

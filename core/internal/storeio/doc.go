@@ -1,0 +1,3 @@
+// Package storeio reads and writes a store, and handles paging, lost replies, conflicts and the
+// migration check.
+package storeio

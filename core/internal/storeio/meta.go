@@ -1,0 +1,121 @@
+package storeio
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// StripeCount returns the store's number of stripes. In a new store, it first creates the metadata
+// record that fixes this number.
+func (c *Client) StripeCount(ctx context.Context) (int, error) {
+	if n := c.stripes.Load(); n > 0 {
+		return int(n), nil
+	}
+	sent := c.Clock.Now().Mono
+	var stored meta.Settings
+	err := c.Update(ctx, Update{
+		Keys:  []string{keyspace.MetaKey},
+		Guard: Unguarded,
+		Change: func(_ int, rec *storetype.Record, _ *meta.Move) (*storetype.Op, error) {
+			m, standby, err := c.initialMeta(ctx, rec)
+			if err != nil {
+				return nil, err
+			}
+			stored = m
+			if rec.Version != 0 && !standby {
+				return NoWrite()
+			}
+			return &storetype.Op{New: storetype.Record{State: meta.Encode(m)}}, nil
+		},
+	})
+	if err != nil {
+		return 0, fmt.Errorf("cannot read or create the store's metadata record: %w", err)
+	}
+	c.move.Store(&knownMove{stored.Move, sent})
+	c.stripes.Store(int64(stored.Stripes))
+	return stored.Stripes, nil
+}
+
+// initialMeta returns the metadata that the record holds or must get. It reports whether it has
+// added the standby role.
+func (c *Client) initialMeta(ctx context.Context, rec *storetype.Record) (m meta.Settings, standby bool, err error) {
+	if m = (meta.Settings{Stripes: keyspace.DefaultStripes}); rec.Version != 0 {
+		m, err = meta.Decode(rec.State)
+	}
+	if err != nil || !c.standby || m.Move != nil {
+		return m, false, err
+	}
+	jobs, err := c.Store.List(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix, Limit: 1})
+	if err != nil || len(jobs) > 0 {
+		return m, false, err
+	}
+	m.Move = &meta.Move{ID: c.Clock.StoreTime(), Role: meta.RoleStandby}
+	return m, true, nil
+}
+
+// A knownMove is the result of the latest read of the metadata record.
+type knownMove struct {
+	move *meta.Move
+	sent time.Duration // monotonic time of the request
+}
+
+const (
+	MoveRecheck = 500 * time.Millisecond // how long a client uses a knownMove
+	moveTrust   = time.Second            // how long a knownMove proves that a finished write will be migrated
+
+	// MoveSettle is the time after which every client acts on a change of the move. It covers
+	// moveTrust and a stale read.
+	MoveSettle = moveTrust + 1500*time.Millisecond
+)
+
+// CurrentMove returns the store's move as it was a moment ago.
+func (c *Client) CurrentMove(ctx context.Context) (*meta.Move, error) {
+	return c.MoveWithin(ctx, MoveRecheck)
+}
+
+func (c *Client) MoveWithin(ctx context.Context, age time.Duration) (*meta.Move, error) {
+	sent := c.Clock.Now().Mono
+	if k := c.move.Load(); k != nil && sent-k.sent < age {
+		return k.move, nil
+	}
+	rec, err := c.Get(ctx, keyspace.MetaKey)
+	if err != nil {
+		return nil, err
+	}
+	mv, err := meta.MoveIn(&rec)
+	if err == nil {
+		c.move.Store(&knownMove{mv, sent})
+	}
+	return mv, err
+}
+
+// ConfirmCreation is called after a record was created. The client may have stalled after it checked
+// the move, so that the record was created too late for the last scan of a migration.
+func (c *Client) ConfirmCreation(ctx context.Context) error {
+	var mv *meta.Move
+	var err error
+	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
+		mv, err = c.MoveWithin(ctx, moveTrust)
+		if err == nil || errors.Is(err, errs.ErrClosed) {
+			break
+		}
+	}
+	switch {
+	case err != nil:
+		return errors.Join(errs.ErrUncertain, err, ctx.Err())
+	case mv.Outgoing() && mv.Closing:
+		return fmt.Errorf("%w; this write may have been left in the old backend, so run belfry migrate again (%w)", mv.MigratedError(), errs.ErrUncertain)
+	}
+	return nil
+}
+
+// ForgetMove makes the next call of CurrentMove read the store. Call it after a change of the move.
+func (c *Client) ForgetMove() { c.move.Store(nil) }

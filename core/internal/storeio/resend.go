@@ -1,0 +1,152 @@
+package storeio
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Resolve sends op and resends it until the result is definite or ctx is done. It also gives up if
+// the optional function tooLate returns true before a resend. Concurrent calls share batches, so
+// this is the path for requests that change one job.
+func (c *Client) Resolve(ctx context.Context, op *storetype.Op, tooLate func() bool) (storetype.Result, error) {
+	var lost error // set if a response was lost, so the operation may still be applied
+	for attempt := range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
+		if attempt > 0 && tooLate != nil && tooLate() {
+			break
+		}
+		r, err := c.Apply(ctx, op)
+		switch {
+		case err == nil && !errors.Is(r.Err, errs.ErrUncertain):
+			if op.Delete && lost != nil && errors.Is(r.Err, errs.ErrConflict) && r.Current.Version == 0 {
+				return storetype.Result{}, nil // an earlier attempt deleted the record
+			}
+			if lost != nil && r.Err != nil {
+				r.Err = fmt.Errorf("%w (%w)", r.Err, ErrResent)
+			}
+			return r, nil
+		case err == nil:
+			lost = r.Err
+		case lost == nil || errors.Is(err, errs.ErrClosed):
+			return storetype.Result{}, errors.Join(lost, err)
+		}
+	}
+	return storetype.Result{Err: errors.Join(lost, ctx.Err())}, nil
+}
+
+// ErrResent marks the rejection of a change whose earlier transmission may have been applied.
+var ErrResent = errors.New("sent more than once")
+
+// Apply sends any number of operations on distinct keys, and resends each until its result is
+// definite (R1). The error of each result is nil, ErrConflict or, for an operation that names a
+// server, ErrMoved. It also matches ErrResent if an earlier transmission may have been applied. Any
+// other rejection fails the whole call.
+func (c *Conn) Apply(ctx context.Context, ops []storetype.Op) ([]storetype.Result, error) {
+	results := make([]storetype.Result, len(ops))
+	for from := 0; from < len(ops); {
+		to := from + batchLength(ops[from:])
+		pending := make([]pendingWrite, 0, to-from)
+		for i := from; i < to; i++ {
+			pending = append(pending, pendingWrite{op: &ops[i], result: &results[i]})
+		}
+		err := c.Retry(ctx, func(ctx context.Context) (err error) {
+			pending, err = c.send(ctx, pending)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		from = to
+	}
+	return results, nil
+}
+
+// batchLength returns how many of the first operations fit into one batch.
+func batchLength(ops []storetype.Op) int {
+	size := 0
+	for i := range ops {
+		size += OpSize(&ops[i])
+		if i == BatchRecords || i > 0 && size > BatchBytes {
+			return i
+		}
+	}
+	return len(ops)
+}
+
+// OpSize returns the approximate number of bytes that an operation writes.
+func OpSize(op *storetype.Op) int {
+	n := len(op.Old.Key) + len(op.New.Spec) + len(op.New.State)
+	for i := range op.History {
+		n += len(op.History[i].Data)
+	}
+	return n
+}
+
+// A pendingWrite is an operation that has no definite result yet.
+type pendingWrite struct {
+	op     *storetype.Op
+	result *storetype.Result
+	lost   bool // a response was lost, so the store may have applied the operation
+}
+
+// send sends the writes once, and returns those that still have no definite result.
+func (c *Conn) send(ctx context.Context, writes []pendingWrite) (rest []pendingWrite, err error) {
+	batch := make([]storetype.Op, len(writes))
+	for i, w := range writes {
+		batch[i] = *w.op
+		batch[i].Old.Spec = nil
+		batch[i].Old.State = nil
+	}
+	results, stamp, err := c.Client.send(ctx, batch)
+	if err != nil {
+		if slices.ContainsFunc(writes, func(w pendingWrite) bool { return w.lost }) {
+			err = errors.Join(errs.ErrUncertain, err) // this failure says nothing about the earlier transmission
+		}
+		return writes, err
+	}
+	if stamp != nil && c.Epoch != "" && stamp.Epoch != c.Epoch {
+		return writes, errs.ErrEpoch
+	}
+	for i, w := range writes {
+		if !w.settle(results[i]) {
+			rest = append(rest, w)
+			err = fmt.Errorf("write record %s: %w", w.op.Old.Key, results[i].Err)
+		}
+	}
+	return rest, err
+}
+
+// settle records the store's response, and reports whether the write now has its result.
+func (w *pendingWrite) settle(r storetype.Result) bool {
+	conflict := errors.Is(r.Err, errs.ErrConflict)
+	outdated := conflict || w.op.Server != "" && errors.Is(r.Err, errs.ErrMoved)
+	switch {
+	case r.Err != nil && !outdated:
+		w.lost = w.lost || errors.Is(r.Err, errs.ErrUncertain)
+		return false
+	case w.lost && conflict && isResultOf(&r.Current, w.op):
+		r = storetype.Result{Version: r.Current.Version} // the resend has collided with the first transmission
+	case w.lost && outdated:
+		r.Err = fmt.Errorf("%w (%w)", r.Err, ErrResent)
+	}
+	*w.result = r
+	return true
+}
+
+// isResultOf reports whether the stored record is exactly what op leaves behind. A record does not
+// show its history, so the result is false for an operation that adds entries.
+func isResultOf(stored *storetype.Record, op *storetype.Op) bool {
+	if op.Delete {
+		return stored.Version == 0
+	}
+	sameSpec := len(op.New.Spec) == 0 || bytes.Equal(stored.Spec, op.New.Spec)
+	sameIndexEntry := stored.Queue == op.New.Queue && stored.Due.Equal(op.New.Due)
+	return stored.Version != 0 && len(op.History) == 0 && sameSpec && sameIndexEntry && bytes.Equal(stored.State, op.New.State)
+}

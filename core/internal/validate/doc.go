@@ -1,0 +1,2 @@
+// Package validate collects the errors in the fields of user input.
+package validate

@@ -1,0 +1,207 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// PutOptions configures [Scheduler.PutAll].
+type PutOptions struct {
+	// Source is the name of the file that defines the jobs. It is optional and limited to 200
+	// bytes. The name is saved in each job's [JobStatus.Source], so that a later import can detect
+	// which jobs were removed from the file.
+	Source string
+
+	// Paused specifies which jobs to pause. It maps each job ID to the details of the pause. The
+	// jobs can be new or already stored. A job that is already paused keeps its existing pause.
+	Paused map[string]Paused
+
+	// Progress maps job IDs to exported [JobStatus.Progress] values. PutAll restores a job's
+	// progress from this map only when it creates the job.
+	Progress map[string]Progress
+
+	// Calendars lists the calendars to create before the jobs are written. If a calendar with the
+	// same name is already stored, the stored calendar is left unchanged.
+	Calendars []Calendar
+
+	// If DryRun is true, PutAll computes the results without writing to the store.
+	DryRun bool
+}
+
+// PutKind describes the effect of [Scheduler.PutAll] on one job.
+type PutKind uint8
+
+// Possible effects of a put.
+const (
+	PutSame    PutKind = iota // unchanged, because the stored job is identical or has a higher revision
+	PutCreated                // the job was created
+	PutChanged                // the job's definition was updated, or the job was paused
+	PutRefused                // the job was rejected; see [PutResult.Err]
+)
+
+// A PutResult is the result of [Scheduler.PutAll] for one job.
+type PutResult struct {
+	Job       *Job   // the job passed to PutAll
+	Old       *Job   // the previously stored definition; nil if the job did not exist
+	OldSource string // the source file of Old, if any
+	Kind      PutKind
+	Paused    bool // this put paused the job
+	Finished  bool // the job's schedule has no fire times left
+	Err       error
+}
+
+// PutAll stores any number of jobs, such as the contents of a job file. It returns an iterator that
+// writes the jobs in batches and yields one result per job, in input order. Nothing is written
+// until the caller ranges over the iterator.
+//
+// PutAll treats each job as [Scheduler.Put] does, with two exceptions. If a one-off job's fire time
+// is more than a minute in the past, PutAll marks the job as finished. PutAll never changes a task
+// that the store already has.
+//
+// A rejected job does not affect the other jobs. The reason for the rejection is in
+// [PutResult.Err]. If the store fails, the iterator yields an empty result together with the error,
+// and the iteration ends. Earlier writes are not undone.
+func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.Seq2[PutResult, error] {
+	return func(yield func(PutResult, error) bool) {
+		if err := s.createCalendars(ctx, &o); err != nil {
+			yield(PutResult{}, fmt.Errorf("put jobs: %w", err))
+			return
+		}
+		for from := 0; from < len(jobs); {
+			page := pageOf(jobs[from:])
+			requests := make([]*request, len(page))
+			for i := range page {
+				requests[i] = o.request(&page[i])
+			}
+			if err := s.requestAll(ctx, requests, o.DryRun); err != nil {
+				yield(PutResult{}, fmt.Errorf("put jobs: %w", err))
+				return
+			}
+			for i, x := range requests {
+				if x.err != nil && !errors.Is(x.err, ErrInvalid) && !errors.Is(x.err, ErrFormat) && !errors.Is(x.err, ErrForbidden) {
+					yield(PutResult{}, x.err)
+					return
+				}
+				if !yield(x.result(&page[i]), nil) {
+					return
+				}
+			}
+			from += len(page)
+		}
+	}
+}
+
+// createCalendars stores the calendars of o that do not exist yet.
+func (s *Scheduler) createCalendars(ctx context.Context, o *PutOptions) error {
+	for _, c := range o.Calendars {
+		if err := c.Validate(); err != nil {
+			return fmt.Errorf("calendar %q: %w", c.Name, err)
+		}
+		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{keyspace.CalendarPrefix + c.Name}})
+		if err == nil && recs[0].Version == 0 && !o.DryRun {
+			_, err = s.PutCalendar(ctx, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pageOf returns the longest prefix of jobs that fits in one batch, limited by count and by payload
+// size.
+func pageOf(jobs []Job) []Job {
+	const most = 4 << 20 // bytes of payloads
+	size := 0
+	for i := range jobs {
+		if size += jobs[i].Payload.Len(); i == MaxBatch || i > 0 && size > most {
+			return jobs[:i]
+		}
+	}
+	return jobs
+}
+
+// request returns the request that puts j with these options.
+func (o *PutOptions) request(j *Job) *request {
+	definition := j.internal()
+	x := newPut(definition)
+	if o.DryRun {
+		x.assumed = o.Calendars
+	}
+	file := step.PutSource{Name: o.Source, Past: true}
+	if p, paused := o.Paused[j.ID]; paused {
+		file.Paused = (*step.Paused)(&p)
+	}
+	err := definition.ValidateStored()
+	if p, ok := o.Progress[j.ID]; ok {
+		file.Progress, err = p.internal(), errors.Join(err, p.Validate())
+	}
+	x.events[0].Source, x.err = file, x.wrap(err)
+	return x
+}
+
+// result returns the PutResult of a completed request.
+func (x *request) result(j *Job) PutResult {
+	r := PutResult{Job: j, Err: x.err}
+	if x.spec != nil && x.st.Mode != step.ModeDeleted {
+		r.Old, r.OldSource = new(publicJob(&x.spec.Job)), x.spec.Source
+	}
+	switch {
+	case x.err != nil:
+		r.Kind = PutRefused
+		return r
+	case r.Old == nil && x.spec != nil && !x.ef.Changed: // a cancelled task
+		return r
+	case r.Old == nil:
+		r.Kind = PutCreated
+	case x.ef.Changed && (x.next.Mode != x.st.Mode || !x.spec.Equal(&x.ef.SpecOr(x.spec).Job)):
+		r.Kind = PutChanged
+	}
+	r.Paused = x.next.Mode == step.ModePaused && (r.Old == nil || x.st.Mode != step.ModePaused)
+	r.Finished = x.next.Mode == step.ModeEnabled && x.next.Cursor == 0
+	return r
+}
+
+// Prune deletes the jobs with the given IDs and returns the number of jobs deleted. The source
+// argument is the name of a job file. A job is deleted only if its current definition came from
+// that file (see [JobStatus.Source]).
+func (s *Scheduler) Prune(ctx context.Context, source string, ids []string) (int, error) {
+	return s.applyToAll(ctx, ids, step.Event{Type: step.EventDelete, Source: step.PutSource{Name: source}})
+}
+
+// MarkLeft records that the jobs with the given IDs are no longer in their job file. The source
+// argument is the name of that file. The current time is saved in each job's [Source.Left] field.
+// The jobs stay in the store and keep running.
+func (s *Scheduler) MarkLeft(ctx context.Context, source string, ids []string) error {
+	_, err := s.applyToAll(ctx, ids, step.Event{Type: step.EventRemovedFromSource, Source: step.PutSource{Name: source}})
+	return err
+}
+
+func (s *Scheduler) applyToAll(ctx context.Context, ids []string, ev step.Event) (int, error) {
+	n := 0
+	for len(ids) > 0 {
+		page := ids[:min(len(ids), MaxBatch)]
+		ids = ids[len(page):]
+		requests := make([]*request, len(page))
+		for i, id := range page {
+			requests[i] = newRequest("prune", id, ev)
+		}
+		if err := s.requestAll(ctx, requests, false); err != nil {
+			return n, fmt.Errorf("prune jobs: %w", err)
+		}
+		for _, x := range requests {
+			switch {
+			case x.err == nil:
+				n++
+			case !errors.Is(x.err, ErrNotFound):
+				return n, x.err
+			}
+		}
+	}
+	return n, nil
+}

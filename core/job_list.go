@@ -1,0 +1,91 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+// Jobs returns an iterator over the jobs that match q, ordered by ID. It reads the store page by
+// page and stops after the first error. The outcomes in [JobStatus.Recent] omit their reason, error
+// and output. Use [Scheduler.Job] to read those details.
+func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, error] {
+	return func(yield func(JobStatus, error) bool) {
+		var names map[string]string
+		mv, err := s.client.CurrentMove(ctx)
+		if mv.Gone() {
+			err = mv.MigratedError()
+		} else if err == nil {
+			names, err = s.podNames(ctx)
+		}
+		if err != nil {
+			yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
+			return
+		}
+		left, access := q.Limit, accessOf(ctx)
+		for recs, err := range visiblePages(ctx, s.store, access, q) {
+			if err != nil {
+				yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
+				return
+			}
+			now := s.clock.Now().Store
+			for i := range recs {
+				if q.SkipTasks && strings.Contains(recs[i].Key, keyspace.TaskMark) {
+					continue
+				}
+				st, sp := step.DecodeRecord(&recs[i])
+				if st.Mode == step.ModeDeleted && (!q.Deleted || len(st.Runs) == 0) || sp == nil || !q.selects(sp) || !access.allowsJob(RoleViewer, &sp.Job) {
+					continue
+				}
+				status := statusOf(recs[i].Version, sp, &st, now)
+				status.setPodNames(names)
+				if !yield(status, nil) {
+					return
+				}
+				if left--; left == 0 {
+					return
+				}
+			}
+		}
+	}
+}
+
+// jobPages returns an iterator over the pages of a listing of jobs, with their definitions. The
+// first page is small unless q.Limit is set, and later pages grow. If skipTasks is true, a page that
+// ends with a task is followed by the first record after all tasks with the same prefix.
+func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) iter.Seq2[[]Record, error] { //nolint:revive // the flag is part of the query
+	size := cmp.Or(q.Limit, storeio.PageSize)
+	list := func(ctx context.Context, q ListQuery) ([]Record, error) {
+		if family, _, isTask := strings.Cut(q.After, keyspace.TaskMark); isTask && skipTasks {
+			q.After = family + keyspace.AfterTaskMark
+			size = storeio.PageSize
+		}
+		q.Spec = true
+		q.Limit = size
+		size = min(2*size, MaxBatch)
+		return store.List(ctx, q)
+	}
+	return storeio.ListPages(ctx, list, q)
+}
+
+func (q *JobQuery) selects(sp *jobdef.Spec) bool {
+	if q.SkipTasks && sp.IsTask() {
+		return false
+	}
+	if q.Queue != "" && q.Queue != sp.QueueName() {
+		return false
+	}
+	for k, v := range q.Labels {
+		if sp.Labels[k] != v {
+			return false
+		}
+	}
+	return true
+}

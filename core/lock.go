@@ -1,0 +1,232 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// A Lock is a named distributed lock held by this pod. Its methods are safe for concurrent use.
+type Lock struct {
+	s     *Scheduler
+	name  string
+	claim string
+	token uint64
+	ctx   context.Context //nolint:containedctx // the context represents the lock's validity
+}
+
+// Token returns the lock's fencing token, which is greater than the token of every previous holder.
+func (l *Lock) Token() uint64 { return l.token }
+
+// Context returns a context that is cancelled with the cause [ErrSessionLost] when the pod loses
+// its session. After that, another pod may acquire the lock.
+func (l *Lock) Context() context.Context { return l.ctx }
+
+// lockPoll is the interval at which Lock retries a lock that is already held.
+const lockPoll = 200 * time.Millisecond
+
+// Lock acquires the named distributed lock for this pod. It blocks until the lock is free or ctx is
+// done. A lock becomes free when its holder unlocks it, or when the holder's pod is declared dead.
+// The calling pod must be running and have an open session.
+//
+// The name can be at most 200 characters long. It may contain ASCII letters, digits, ".", "_", "/",
+// ":", "@" and "-". Lock returns [ErrInvalid] if the name is invalid.
+func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
+	for range clock.Backoff(ctx, lockPoll, lockPoll) {
+		l, err := s.TryLock(ctx, name)
+		if !errors.Is(err, ErrLocked) {
+			return l, err
+		}
+	}
+	return nil, fmt.Errorf("lock %q: %w", name, context.Cause(ctx))
+}
+
+// TryLock is like [Scheduler.Lock], but returns [ErrLocked] instead of waiting if the lock is
+// already held.
+func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
+	var c validate.Errors
+	if c.Name("name", name, validate.MaxID); len(c) > 0 {
+		return nil, fmt.Errorf("lock %q: %w", name, errors.Join(c...))
+	}
+	p := s.pod.Load()
+	if p == nil {
+		return nil, fmt.Errorf("lock %q: %w", name, errNotRunning)
+	}
+	session, tenure, err := p.ValidSession()
+	if err != nil {
+		return nil, fmt.Errorf("lock %q: %w", name, err)
+	}
+	l := &Lock{s: s, name: name, claim: session + "." + keyspace.NewID(), ctx: tenure}
+	s.trackLock(l.claim)
+	if err := l.take(ctx, p); err != nil {
+		s.untrackLock(l.claim)
+		return nil, fmt.Errorf("lock %q: %w", name, err)
+	}
+	return l, nil
+}
+
+// take records l as the holder in the lock's record. If the other store of a migration has the lock,
+// take asks the migration for it and waits briefly.
+func (l *Lock) take(ctx context.Context, p *pod.Pod) error {
+	deadline := l.s.clock.Now().Mono + lockHandoverWait
+	for range clock.Backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
+		elsewhere := false
+		err := l.update(ctx, func(ls *records.Lock, rec *Record, mv *meta.Move) (*Op, error) {
+			now := l.s.clock.Now()
+			yielding := ls.Claim == "" && now.Store < ls.Yield
+			elsewhere = ls.Claim != l.claim && (ls.IsAway(mv) || yielding)
+			switch {
+			case !elsewhere:
+				return l.acquire(ls, p, now.Store)
+			case mv.Gone():
+				return nil, mv.MigratedError()
+			case now.Mono > deadline:
+				return nil, fmt.Errorf("%w by the other backend of a migration", ErrLocked)
+			case !ls.IsAway(mv) || !rec.Due.IsZero(): // the lock is about to leave, or was already requested
+				return storeio.NoWrite()
+			}
+			ls.Format = format.Version
+			ls.Away = max(ls.Away, mv.IDOrZero())
+			return &Op{New: Record{State: format.MarshalPlain(ls), Queue: keyspace.IncomingQueue, Due: now.Store.Time()}}, nil
+		})
+		if err != nil || !elsewhere {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// acquire returns the operation that makes l the holder of a lock in this store, and sets l's token.
+func (l *Lock) acquire(ls *records.Lock, p *pod.Pod, now clock.Micros) (*Op, error) {
+	if ls.Claim == l.claim { // an earlier write succeeded, although resending it was rejected
+		l.token = ls.Token
+		return storeio.NoWrite()
+	}
+	hasHolder := ls.Claim != "" && !l.s.orphaned(ls.Claim, step.ClaimOwner(l.claim))
+	if hasHolder && p.Liveness(step.ClaimOwner(ls.Claim)) != step.Dead {
+		return nil, ErrLocked
+	}
+	l.token = max(ls.Token+1, uint64(now)) //nolint:gosec // positive
+	held := records.Lock{Format: format.Version, Claim: l.claim, Pod: l.s.opts.Name, Token: l.token, Since: now, Turn: ls.Turn}
+	return &Op{New: Record{State: format.MarshalPlain(&held)}, Announce: true}, nil
+}
+
+// update changes the lock's record. The state is zero if the record does not exist.
+func (l *Lock) update(ctx context.Context, change func(*records.Lock, *Record, *meta.Move) (*Op, error)) error {
+	return l.s.client.Update(ctx, storeio.Update{
+		Keys:   []string{keyspace.LockPrefix + l.name},
+		Guard:  storeio.SharedByFleets,
+		Server: l.s.server,
+		Change: func(_ int, rec *Record, mv *meta.Move) (*Op, error) {
+			if rec.Version == 0 {
+				return change(&records.Lock{}, rec, mv)
+			}
+			ls, err := records.DecodeLock(rec.State)
+			if err != nil {
+				return nil, err
+			}
+			return change(&ls, rec, mv)
+		},
+	})
+}
+
+const (
+	lockHandoverWait = 2 * time.Second // how long TryLock waits for a lock that is in another store
+	lockHandoverPoll = 25 * time.Millisecond
+)
+
+// trackLock records that this pod holds or is acquiring the lock with the given claim ID.
+func (s *Scheduler) trackLock(claim string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.locks == nil {
+		s.locks = map[string]bool{}
+	}
+	s.locks[claim] = true
+}
+
+// untrackLock removes a claim ID recorded by trackLock.
+func (s *Scheduler) untrackLock(claim string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.locks, claim)
+}
+
+// orphaned reports whether a claim belongs to this pod's session but has no holder in this process.
+// This happens when the response to acquiring the lock was lost and the caller gave up.
+func (s *Scheduler) orphaned(claim, session string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return step.ClaimOwner(claim) == session && !s.locks[claim]
+}
+
+// Unlock releases the lock. It returns [ErrFenced] if another holder has acquired the lock in the
+// meantime.
+func (l *Lock) Unlock(ctx context.Context) error {
+	err := l.update(ctx, func(ls *records.Lock, _ *Record, _ *meta.Move) (*Op, error) {
+		switch {
+		case ls.Claim == "" && ls.Token == l.token: // already released
+			return storeio.NoWrite()
+		case ls.Claim != l.claim:
+			return nil, ErrFenced
+		}
+		ls.Claim = ""
+		ls.Pod = ""
+		ls.Since = 0
+		return &Op{New: Record{State: format.MarshalPlain(ls)}, Announce: true}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("unlock %q: %w", l.name, err)
+	}
+	l.s.untrackLock(l.claim)
+	return nil
+}
+
+// server returns the name of the store server that the pod is using. It returns "" if the pod is
+// not running or the server is unknown.
+func (s *Scheduler) server() string {
+	if p := s.pod.Load(); p != nil {
+		return p.StoreServer()
+	}
+	return ""
+}
+
+// Locks returns the locks that are currently held, sorted by name. A lock whose holder is dead
+// counts as free and is omitted.
+func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
+	liveness, err := s.liveness(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the sessions to find the lock holders: %w", err)
+	}
+	var locks []LockInfo
+	for recs, err := range storeio.ListPages(ctx, s.store.List, ListQuery{Prefix: keyspace.LockPrefix, Limit: storeio.PageSize}) {
+		if err != nil {
+			return nil, fmt.Errorf("cannot list the locks: %w", err)
+		}
+		for i := range recs {
+			ls, err := records.DecodeLock(recs[i].State)
+			if err != nil {
+				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
+			}
+			if ls.Claim == "" || liveness(step.ClaimOwner(ls.Claim)) == step.Dead || !accessOf(ctx).allowsName(RoleViewer, strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)) {
+				continue
+			}
+			locks = append(locks, LockInfo{
+				Name: strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix), Pod: ls.Pod, Session: step.ClaimOwner(ls.Claim), Token: ls.Token, Since: ls.Since.Time(),
+			})
+		}
+	}
+	return locks, nil
+}

@@ -1,0 +1,161 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// Maintenance lists the holds and cordons that are in effect.
+type Maintenance struct {
+	Holds   []Hold   `json:"holds"`
+	Cordons []Cordon `json:"cordons"`
+}
+
+// A Hold stops all new starts in one queue or in the whole fleet. That includes retries, manual runs,
+// downstream runs and tasks, which wait. Runs in progress continue, and no job's own pause changes.
+//
+// Fire times that pass during a hold are late when it ends, so each job's misfire policy applies to them.
+type Hold struct {
+	Queue  string    `json:"queue,omitempty"` // empty for the whole fleet
+	Reason string    `json:"reason"`
+	Until  time.Time `json:"until,omitzero"` // zero means until [Scheduler.EndHold] is called
+
+	// The Scheduler sets these fields.
+	Since time.Time `json:"since,omitzero"`
+	By    string    `json:"by,omitempty"`
+}
+
+// Covers reports whether the hold applies to the queue.
+func (h *Hold) Covers(queue string) bool { return (*records.Hold)(h).Covers(queue) }
+
+// A Cordon stops the pods with a given name from starting runs. The other pods take over their share. A
+// cordon outlasts a restart of the pod.
+type Cordon struct {
+	Pod    string    `json:"pod"`
+	Reason string    `json:"reason,omitempty"`
+	Since  time.Time `json:"since"`
+	By     string    `json:"by,omitempty"`
+}
+
+// maxMaintenance is the maximum number of holds and cordons together. It keeps them within one record.
+const maxMaintenance = 60
+
+// Maintenance returns the holds and cordons that are in effect. [Pod.Held] and [Pod.Cordoned] show which
+// pods obey them.
+func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
+	now, err := s.Now(ctx)
+	var stored records.Maintenance
+	if err == nil {
+		stored, _, err = records.ReadMaintenance(ctx, s.client)
+	}
+	if err != nil {
+		return Maintenance{}, fmt.Errorf("read the maintenance state: %w", err)
+	}
+	stored.DropEnded(clock.FromTime(now))
+	m := publicMaintenance(stored)
+	return Maintenance{Holds: append([]Hold{}, m.Holds...), Cordons: append([]Cordon{}, m.Cordons...)}, nil
+}
+
+// Hold starts a hold, or replaces the hold on the same queue. It returns [ErrExists] if that hold ends
+// later. Pods usually obey a hold within a second. Pods of version 0.2.0 or earlier ignore it (see [Pod.Outdated]).
+func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
+	var c validate.Errors
+	if h.Queue != "" {
+		c.Name("queue", h.Queue, validate.MaxName)
+	}
+	c.Add(validate.StorableTime("until", h.Until))
+	if h.Reason == "" || len(h.Reason) > validate.MaxReason {
+		c.Field("reason", fmt.Sprintf("the text has %d bytes", len(h.Reason)), fmt.Sprintf("give a reason of at most %d bytes", validate.MaxReason))
+	}
+	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.Reason, func(m *records.Maintenance, now clock.Micros) error {
+		h := records.Hold(h)
+		if h.Ended(now) {
+			return &FieldError{Field: "until", Problem: h.Until.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"}
+		}
+		for _, old := range m.Holds {
+			if old.Queue == h.Queue && !h.Until.IsZero() && (old.Until.IsZero() || old.Until.After(h.Until)) {
+				return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, old.Reason, old.By)
+			}
+		}
+		h.Since, h.By = now.Time(), ActorOf(ctx)
+		m.Holds = append(slices.DeleteFunc(m.Holds, func(old records.Hold) bool { return old.Queue == h.Queue }), h)
+		return errors.Join(c...)
+	})
+}
+
+// EndHold ends the hold on a queue, or the hold on the whole fleet if queue is empty. It returns
+// [ErrNotFound] if there is no such hold.
+func (s *Scheduler) EndHold(ctx context.Context, queue string) error {
+	return s.changeMaintenance(ctx, AuditMaintenance, queue, "resumed", "", func(m *records.Maintenance, _ clock.Micros) error {
+		return removeOne(&m.Holds, "hold", func(h records.Hold) bool { return h.Queue == queue })
+	})
+}
+
+// Cordon cordons the pods with the given name. It returns [ErrNotFound] if no such pod is running.
+func (s *Scheduler) Cordon(ctx context.Context, pod, reason string) error {
+	pods, err := s.Pods(ctx)
+	if err != nil {
+		return err
+	}
+	return s.changeMaintenance(ctx, AuditPod, pod, "cordoned", reason, func(m *records.Maintenance, now clock.Micros) error {
+		if !slices.ContainsFunc(pods, func(p Pod) bool { return p.Name == pod }) {
+			return fmt.Errorf("pod %q %w; belfry pods lists the names", pod, ErrNotFound)
+		}
+		next := records.Cordon{Pod: pod, Reason: format.FirstBytes(reason, validate.MaxReason), Since: now.Time(), By: ActorOf(ctx)}
+		m.Cordons = append(slices.DeleteFunc(m.Cordons, func(c records.Cordon) bool { return c.Pod == pod }), next)
+		return nil
+	})
+}
+
+// Uncordon lets the pods with the given name start runs again. It returns [ErrNotFound] if they are not
+// cordoned.
+func (s *Scheduler) Uncordon(ctx context.Context, pod string) error {
+	return s.changeMaintenance(ctx, AuditPod, pod, "uncordoned", "", func(m *records.Maintenance, _ clock.Micros) error {
+		return removeOne(&m.Cordons, "cordon", func(c records.Cordon) bool { return c.Pod == pod })
+	})
+}
+
+func removeOne[T any](list *[]T, what string, match func(T) bool) error {
+	if !slices.ContainsFunc(*list, match) {
+		return fmt.Errorf("%s %w; belfry maintenance status lists the holds and cordons", what, ErrNotFound)
+	}
+	*list = slices.DeleteFunc(*list, match)
+	return nil
+}
+
+// changeMaintenance authorizes, stores and audits a change. name is a queue or a pod, depending on kind.
+func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reason string, change func(*records.Maintenance, clock.Micros) error) error {
+	ownsQueue := kind == AuditMaintenance && accessOf(ctx).some(RoleAdmin, func(g *Grant) bool {
+		return slices.Contains(g.Queues, name) && len(g.Prefixes)+len(g.Handlers) == 0
+	})
+	if err := requireAdmin(ctx); err != nil && !ownsQueue {
+		if kind == AuditMaintenance && name != "" {
+			return forbidden(ctx, RoleAdmin, "the whole queue %q", name)
+		}
+		return err
+	}
+	now, err := s.Now(ctx)
+	if err != nil {
+		return err
+	}
+	err = records.UpdateShared(ctx, s.client, keyspace.MaintenanceKey, func(m *records.Maintenance) error {
+		m.DropEnded(clock.FromTime(now))
+		if err := change(m, clock.FromTime(now)); err != nil || len(m.Holds)+len(m.Cordons) <= maxMaintenance {
+			return err
+		}
+		return &FieldError{Field: "maintenance", Problem: fmt.Sprintf("there are already %d holds and cordons", maxMaintenance), Remedy: "end some of them, or hold the whole fleet"}
+	})
+	if err != nil {
+		return err
+	}
+	return s.auditOther(ctx, kind, name, did, reason)
+}

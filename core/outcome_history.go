@@ -1,0 +1,175 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+// Outcomes returns an iterator over the outcomes that match q. The newest outcome comes first. The
+// iteration stops after the first error.
+//
+// If q.Job is set, Outcomes reads that job's history (see [Job.Keep]). Otherwise it reads the
+// incident log, which holds the latest 10,000 unsuccessful outcomes across all jobs.
+//
+// The incident log truncates error messages and omits handler output. Outcomes restores both from
+// each job's history where possible. To avoid reading the histories, set q.Brief.
+func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outcome, error] {
+	all := s.incidents(ctx, &q)
+	if q.Job != "" {
+		all = s.history(ctx, q.Job)
+	}
+	return func(yield func(Outcome, error) bool) {
+		left, visible := q.Limit, s.newVisibility(ctx)
+		for o, err := range all {
+			selected := err != nil || q.selects(&o)
+			if err == nil && selected && q.Job == "" {
+				selected, err = visible.of(ctx, o.Job)
+			}
+			if err == nil && !selected {
+				continue
+			}
+			if !yield(o, err) || err != nil {
+				return
+			}
+			if left--; left == 0 {
+				return
+			}
+		}
+	}
+}
+
+func (q *OutcomeQuery) selects(o *Outcome) bool {
+	switch {
+	case len(q.Kinds) > 0 && !slices.Contains(q.Kinds, o.Kind):
+		return false
+	case q.SkipTasks && strings.Contains(o.Job, keyspace.TaskMark):
+		return false
+	case !q.Since.IsZero() && o.Ended.Before(q.Since):
+		return false
+	case !q.Until.IsZero() && !o.Ended.Before(q.Until):
+		return false
+	}
+	return true
+}
+
+// history yields the outcomes of one job.
+func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, error] {
+	return func(yield func(Outcome, error) bool) {
+		js, err := s.Inspect(ctx, id)
+		if err != nil {
+			yield(Outcome{}, err)
+			return
+		}
+		// Concurrent runs can be stored in a different order than they ended, and callers page by end time.
+		slices.SortStableFunc(js.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
+		for _, o := range js.Recent {
+			if !yield(o, nil) {
+				return
+			}
+		}
+	}
+}
+
+// incidents yields the unsuccessful outcomes of all jobs in the query's time range. The incident
+// log is ordered by end time, so reading stops at the edge of the range.
+func (s *Scheduler) incidents(ctx context.Context, asked *OutcomeQuery) iter.Seq2[Outcome, error] {
+	return func(yield func(Outcome, error) bool) {
+		names, err := s.podNames(ctx)
+		if err != nil {
+			yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
+			return
+		}
+		for entries, err := range storeio.LogPages(ctx, s.store.Log, LogQuery{Limit: storeio.PageSize, Before: asked.Until}) {
+			if err != nil {
+				yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
+				return
+			}
+			page := incidentPage{store: s.store, entries: entries}
+			for i := range entries {
+				if entries[i].Time.Before(asked.Since) {
+					return
+				}
+				o, err := page.outcome(ctx, i, asked)
+				o.setPodNames(names)
+				if !yield(o, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
+// An incidentPage is one page of the incident log. Its abbreviated outcomes are completed from the
+// jobs' histories, and each history is read at most once.
+type incidentPage struct {
+	store   Store
+	entries []Entry
+	full    map[string]map[incidentRef]Outcome // complete outcomes, by record key
+}
+
+// An incidentRef identifies the history entry that holds the complete outcome of an incident.
+type incidentRef struct {
+	slot int
+	time time.Time
+}
+
+// outcome returns the outcome of the page's i-th incident. The outcome is abbreviated if the query
+// asks for that, or if it has dropped out of the job's history.
+func (p *incidentPage) outcome(ctx context.Context, i int, asked *OutcomeQuery) (Outcome, error) {
+	e := &p.entries[i]
+	stored, cut, err := step.DecodeBrief(e.Data)
+	o := publicOutcome(stored)
+	if err != nil || !cut || asked.Brief || !asked.selects(&o) {
+		return o, err
+	}
+	if p.full[e.Key] == nil {
+		if err := p.read(ctx, e.Key); err != nil {
+			return o, fmt.Errorf("cannot read the history of record %s: %w", e.Key, err)
+		}
+	}
+	if w, ok := p.full[e.Key][incidentRef{e.Slot, e.Time}]; ok && w.Fire.Equal(o.Fire) {
+		return w, nil
+	}
+	return o, nil
+}
+
+// read loads a record's history and caches the complete outcomes of the incidents on this page.
+func (p *incidentPage) read(ctx context.Context, key string) error {
+	lines, err := p.store.Log(ctx, LogQuery{Key: key, Limit: MaxSlots})
+	if err != nil {
+		return err
+	}
+	reported := map[incidentRef]bool{}
+	for i := range p.entries {
+		if e := &p.entries[i]; e.Key == key {
+			reported[incidentRef{e.Slot, e.Time}] = true
+		}
+	}
+	whole := map[incidentRef]Outcome{}
+	for i := range lines {
+		at := incidentRef{lines[i].Slot, lines[i].Time}
+		if !reported[at] {
+			continue
+		}
+		o, cut, err := step.DecodeBrief(lines[i].Data)
+		if err != nil {
+			return err
+		}
+		if !cut {
+			whole[at] = publicOutcome(o)
+		}
+	}
+	if p.full == nil {
+		p.full = map[string]map[incidentRef]Outcome{}
+	}
+	p.full[key] = whole
+	return nil
+}

@@ -1,0 +1,118 @@
+//go:build belfrysim
+
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// A SimState is a read-only copy of the parts of a job's state that the simulation checks.
+type SimState struct {
+	Rev          uint64 // revision of the job's definition
+	Mode         string // "enabled", "paused" or "deleted"
+	Cursor, Last time.Time
+	Until        time.Time // end of a timed pause
+	Token        uint64
+	Claimed      uint64 // number of scheduled triggers claimed, as counted for MaxRuns
+	Seq          uint64 // number of outcomes recorded; a skipped range counts as one
+	Fills        int    // number of backfills in progress
+	Runs         []SimRun
+	Waiting      []string  // sessions whose every_pod runs wait in a rollout
+	Recent       []Outcome // the latest Job.Keep outcomes, oldest first
+	Counts       Counts
+	Checkpoint   string
+}
+
+// A SimRun is a run that is queued or in progress.
+type SimRun struct {
+	Fire, Nominal  time.Time
+	Attempt, Moves int
+	Cause          Cause
+	Claim, Owner   string // empty while the run is waiting to be claimed
+	Token          uint64
+	At, Due        time.Time
+	Cancel         string
+	Retired        bool // the job was re-created or rescheduled during this attempt
+}
+
+// SimDecode decodes the [Record.State] of a job.
+func SimDecode(b []byte) (SimState, error) {
+	st, err := step.DecodeState(b)
+	if err != nil {
+		return SimState{}, err
+	}
+	out := SimState{
+		Rev: st.SpecRev, Mode: []string{"enabled", "paused", "deleted"}[st.Mode], Cursor: st.Cursor.Time(), Last: st.Last.Time(), Until: st.Until.Time(),
+		Token: st.Token, Claimed: st.Claimed, Seq: st.Seq, Fills: len(st.Backfills), Counts: countsOf(st.Counts, len(st.Runs)),
+		Checkpoint: string(st.Checkpoint.Payload().Bytes()),
+	}
+	for i := range st.Runs {
+		r := &st.Runs[i]
+		out.Runs = append(out.Runs, SimRun{
+			Fire: r.Fire.Time(), Nominal: r.Nominal.Time(), Attempt: r.Attempt, Moves: r.Takeovers, Cause: Cause(r.Cause), Claim: r.Claim,
+			Owner: r.Owner(), Token: r.Token, At: r.At.Time(), Due: r.Due.Time(), Cancel: r.Cancel, Retired: r.Retired != nil,
+		})
+	}
+	for _, o := range st.Rollouts {
+		out.Waiting = slices.AppendSeq(out.Waiting, maps.Values(o.Pods))
+	}
+	for i := range st.Recent {
+		out.Recent = append(out.Recent, publicOutcome(step.SummaryOutcome(&jobdef.Spec{}, &st.Recent[i])))
+	}
+	return out, nil
+}
+
+// SimJob decodes a [Record.Spec] and returns the job's definition and revision.
+func SimJob(b []byte) (Job, uint64, error) {
+	sp, err := jobdef.DecodeSpec(b)
+	if err != nil {
+		return Job{}, 0, err
+	}
+	return publicJob(&sp.Job), sp.Rev, nil
+}
+
+// SimDayOff reports whether t falls on one of the job's excluded dates.
+func SimDayOff(j *Job, t time.Time) bool {
+	_, off := j.Schedule.inner.ExcludedUntil(t)
+	return off
+}
+
+// SimCame returns the time at which job j is due to run for the given fire time. The result is the
+// fire time plus the delay from [Job.Jitter].
+func SimCame(j Job, fire time.Time) time.Time {
+	return j.Due(fire)
+}
+
+// SimLowCaps lowers four limits so that the simulation can reach them:
+//   - The number of active runs.
+//   - The number of triggers waiting to be sent to downstream jobs.
+//   - The number of receipts, which record the triggers received from upstream jobs.
+//   - The number of jobs that a pod holds while they wait for a slot in one group.
+//
+// The change affects the whole process. To undo it, call the returned function. Do not call either
+// function while pods are running.
+func SimLowCaps() (restore func()) { return rules.LowerLimits() }
+
+// BreakRule makes the scheduler violate some of its correctness rules, so that tests can verify
+// that the simulation detects the violations. The names argument is a comma-separated list of the
+// rules to violate. If the list is empty, the scheduler obeys all rules again.
+//
+// BreakRule affects the whole process, so do not call it while pods are running. It exists only in
+// builds with the "belfrysim" tag.
+func BreakRule(names string) error { return rules.Break(names) }
+
+// SimBreak selects which correctness rules are violated during a simulation. The names argument is
+// a comma-separated list of the rules to violate. The switches argument maps each rule name to a
+// boolean variable.
+//
+// SimBreak sets a variable to true if its rule is listed, and to false otherwise. It returns an
+// error if a listed rule is not in the map.
+func SimBreak(names string, switches map[string]*bool) error {
+	return rules.SetSwitches(names, switches)
+}

@@ -1,0 +1,119 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// Job returns a job's definition and current status. It returns [ErrNotFound] if the job does not
+// exist.
+func (s *Scheduler) Job(ctx context.Context, id string) (JobStatus, error) {
+	status, err := s.Inspect(ctx, id)
+	if err == nil && status.Deleted {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, ErrNotFound)
+	}
+	return status, err
+}
+
+// Inspect is like [Scheduler.Job], but it can also return a job that was deleted while it had
+// active runs. In that case, [JobStatus.Deleted] is true. The deleted job stays readable until its
+// runs have ended and its tombstone (deletion marker) has expired.
+func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
+	recs, err := s.store.Get(ctx, GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
+	if err != nil {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+	}
+	st, sp := step.DecodeRecord(&recs[0])
+	if a := accessOf(ctx); !a.admitsID(RoleViewer, id) || sp != nil && (st.Mode != step.ModeDeleted || len(st.Runs)+len(st.Recent) > 0) && !a.allowsJob(RoleViewer, &sp.Job) {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, forbidden(ctx, RoleViewer, "this job"))
+	}
+	if sp == nil {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, s.missingJob(ctx, &recs[0]))
+	}
+	if st.Mode == step.ModeDeleted && len(st.Runs)+len(st.Recent) == 0 {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, ErrNotFound)
+	}
+	status := statusOf(recs[0].Version, sp, &st, s.clock.Now().Store)
+	names, err := s.podNames(ctx)
+	if err != nil {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+	}
+	if err := s.addDetails(ctx, &status, &st, sp); err != nil {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+	}
+	if err := s.addRunsWith(ctx, &status); err != nil {
+		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+	}
+	status.setPodNames(names)
+	return status, nil
+}
+
+// setPodNames fills in the pod names from a map of session IDs to names.
+func (s *JobStatus) setPodNames(names map[string]string) {
+	for i := range s.Pending {
+		s.Pending[i].Pod = names[s.Pending[i].Session]
+		nameAttempts(s.Pending[i].Attempts, names)
+	}
+	if s.PodFailure != nil {
+		s.PodFailure.Latest.setPodNames(names)
+	}
+	for i := range s.Recent {
+		s.Recent[i].setPodNames(names)
+	}
+}
+
+func (o *Outcome) setPodNames(names map[string]string) {
+	o.Pod = cmp.Or(o.Pod, names[o.Session])
+	list := o.Attempts.All()
+	nameAttempts(list, names)
+	o.Attempts = attemptList(list)
+}
+
+func nameAttempts(list []Attempt, names map[string]string) {
+	for i := range list {
+		list[i].Pod = cmp.Or(list[i].Pod, names[list[i].Session])
+	}
+}
+
+// addDetails adds the details that are stored only in the record's history to the recent outcomes.
+func (s *Scheduler) addDetails(ctx context.Context, js *JobStatus, st *step.State, sp *jobdef.Spec) error {
+	if !slices.ContainsFunc(st.Recent, func(r step.RecentOutcome) bool { return r.HasDetails }) {
+		return nil
+	}
+	entries, err := s.store.Log(ctx, LogQuery{Key: keyspace.JobPrefix + sp.ID, Limit: MaxSlots})
+	if err != nil {
+		return err
+	}
+	for i := range entries {
+		o, err := step.DecodeOutcome(entries[i].Data)
+		if err != nil {
+			continue // keep the abbreviated outcome
+		}
+		for j := range js.Recent {
+			if r := &js.Recent[j]; r.Fire.Equal(o.Fire) && r.Kind == OutcomeKind(o.Kind) && r.Attempt == o.Attempt {
+				o.Count, o.Through = r.Count, r.Through // the end of a skipped range may have been undone
+				*r = publicOutcome(o)
+			}
+		}
+	}
+	return nil
+}
+
+// podNames returns a map from session ID to pod name.
+func (s *Scheduler) podNames(ctx context.Context) (map[string]string, error) {
+	all, err := s.store.Sessions(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read sessions: %w", err)
+	}
+	names := make(map[string]string, len(all))
+	for i := range all {
+		names[all[i].ID] = all[i].Pod
+	}
+	return names, nil
+}

@@ -1,0 +1,446 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+const (
+	surveyEntries  = 1000             // due-index entries that a survey reads before the present, and after it
+	surveyUpcoming = 200              // jobs that a survey includes only because they are due next
+	surveyOverdue  = 5 * clock.Second // how long an entry must be due before it is overdue
+)
+
+// Survey returns an overview of the cluster for a dashboard, an alert or a health check. It reads a
+// bounded number of records, however many jobs and tasks the store has.
+//
+// The first survey that finds more than [MaxSurvey] jobs asks the pods to keep a [Census].
+func (s *Scheduler) Survey(ctx context.Context, q SurveyQuery) (*Survey, error) {
+	v := &surveyor{s: s, q: q, access: accessOf(ctx)}
+	if err := v.run(ctx); err != nil {
+		return nil, fmt.Errorf("survey the jobs: %w", err)
+	}
+	return &v.Survey, nil
+}
+
+// A surveyor builds one Survey.
+type surveyor struct {
+	Survey
+
+	s       *Scheduler
+	q       SurveyQuery
+	now     clock.Micros
+	access  Access
+	names   map[string]string // pod names, by session
+	census  *census
+	stopped records.Maintenance
+	queued  []string // queues that tasks have used
+}
+
+func (v *surveyor) run(ctx context.Context) (err error) {
+	if v.Now, err = v.s.Now(ctx); err != nil {
+		return err
+	}
+	v.now = clock.FromTime(v.Now)
+	if v.Pods, err = v.s.Pods(ctx); err != nil {
+		return err
+	}
+	if v.names, err = v.s.podNames(ctx); err != nil {
+		return err
+	}
+	maintenance, mv, err := records.ReadMaintenance(ctx, v.s.client)
+	if maintenance.DropEnded(v.now); len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
+		v.stopped = maintenance
+		v.Maintenance = new(publicMaintenance(maintenance))
+	}
+	if v.Migration = migrationOf(mv); err != nil || mv.Gone() {
+		return err
+	}
+	rec, err := v.s.client.Get(ctx, keyspace.CensusKey)
+	if err != nil {
+		return err
+	}
+	if v.census, err = decodeCensus(&rec); err != nil {
+		return err
+	}
+	current := v.census != nil && (v.counting() || v.now-v.census.Saved <= clock.Minute) // an abandoned census may describe deleted jobs
+	limited := !v.access.AllowsAll(RoleViewer)                                           // the counts of the census include other scopes
+	if current = current && !limited; v.q.CensusOnly {
+		if current {
+			v.setCensus()
+		}
+		return nil
+	}
+	if v.queued, err = v.s.registeredQueues(ctx); err != nil {
+		return err
+	}
+	if !current {
+		all, err := v.scan(ctx)
+		if err != nil {
+			return err
+		}
+		if all {
+			_, _, err := v.readOverdue(ctx)
+			return err
+		}
+	}
+	if err = v.readNotable(ctx); err == nil && limited {
+		v.Census = &Census{Jobs: len(v.Jobs), Counting: v.Census.Counting, Truncated: v.Census.Truncated}
+	}
+	return err
+}
+
+func (v *surveyor) counting() bool {
+	return slices.ContainsFunc(v.Pods, func(p Pod) bool { return p.Session == v.census.Holder })
+}
+
+// scan reads up to MaxSurvey jobs, and reports whether those were all jobs. Otherwise it stores its
+// partial count as a new census, unless there is one.
+func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
+	whole := v.access.AllowsAll(RoleViewer)
+	defer func() { v.s.fewJobs.Store(all && whole) }()
+	fresh := &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
+	sampled, large := v.s.fewJobs.Load() || !whole, false
+	seals := 0
+	for page, err := range visiblePages(ctx, v.s.store, v.access, JobQuery{SkipTasks: true}) {
+		if err != nil {
+			return false, err
+		}
+		for i := range page {
+			if st, sp, _ := fresh.count(&page[i]); sp != nil {
+				v.add(page[i].Version, sp, &st)
+			} else if meta.IsSealed(page[i].State) {
+				seals++
+			}
+		}
+		if !sampled && fresh.Pass.Jobs >= storeio.PageSize {
+			if large, err = v.sampleIsLarge(ctx, fresh.Pass.Queues); err != nil {
+				return false, err
+			}
+			sampled = true
+		}
+		if fresh.After = page[len(page)-1].Key; large || fresh.Pass.Jobs+seals > MaxSurvey {
+			if v.Jobs = nil; !whole {
+				fresh = &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
+			}
+			return false, v.requestCensus(ctx, fresh)
+		}
+	}
+	v.census = fresh
+	return true, nil
+}
+
+// sampleIsLarge reports whether one stripe of the due index shows that the given queues hold
+// several times MaxSurvey jobs. A scan of MaxSurvey jobs would then be wasted.
+func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, error) {
+	stripes, err := v.s.client.StripeCount(ctx)
+	if err != nil {
+		return false, err
+	}
+	needed := max(3*MaxSurvey/stripes, storeio.PageSize)
+	for _, queue := range queues {
+		recs, err := v.s.store.Due(ctx, DueQuery{
+			Queue: queue, Stripes: []int{0}, From: clock.Micros(1).Time(), To: clock.MaxInstant.Time(), Limit: min(needed+storeio.PageSize, MaxPage),
+		})
+		if err != nil {
+			return false, err
+		}
+		for i := range recs {
+			if st, err := step.DecodeState(recs[i].State); err == nil && st.Mode != step.ModeDeleted && !strings.Contains(recs[i].Key, keyspace.TaskMark) {
+				needed--
+			}
+		}
+		if needed <= 0 {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// requestCensus stores c as the start of a census. A failed write is not an error, because a survey
+// must also work with a store that is full or read-only.
+func (v *surveyor) requestCensus(ctx context.Context, c *census) error {
+	stripes, err := v.s.client.StripeCount(ctx)
+	if err != nil || v.census != nil {
+		return err
+	}
+	v.census = c
+	op := c.op(v.now, stripes, true)
+	op.Announce = true
+	_, _ = v.s.client.Apply(ctx, &op)
+	return nil
+}
+
+// add appends a job to the survey, unless it is deleted.
+func (v *surveyor) add(version uint64, sp *jobdef.Spec, st *step.State) {
+	if (st.Mode != step.ModeDeleted || v.q.Deleted && len(st.Runs) > 0) && v.access.allowsJob(RoleViewer, &sp.Job) {
+		v.Jobs = append(v.Jobs, v.statusOf(version, sp, st))
+	}
+}
+
+func (v *surveyor) statusOf(version uint64, sp *jobdef.Spec, st *step.State) JobStatus {
+	status := statusOf(version, sp, st, v.s.clock.StoreTime())
+	status.setPodNames(v.names)
+	return status
+}
+
+// setCensus sets Census to the stored counts.
+func (v *surveyor) setCensus() {
+	c := v.census
+	counts := cmp.Or(c.Done, &c.Pass)
+	v.Census = &Census{Jobs: counts.Jobs, Counting: v.counting(), Others: counts.Classes, Groups: counts.Groups, Calendars: counts.Calendars}
+	if c.Done != nil {
+		v.Census.Counted = c.Done.Began.Time()
+	}
+	for k := range c.Lists {
+		if c.Lists[k].Refused != 0 {
+			v.Census.Truncated = append(v.Census.Truncated, listKind(k).String())
+		}
+	}
+}
+
+// readNotable reads the notable jobs of a large store, and derives the counts of the others.
+func (v *surveyor) readNotable(ctx context.Context) error {
+	v.setCensus()
+	counts := cmp.Or(v.census.Done, &v.census.Pass)
+	keys, err := v.notableKeys(ctx)
+	if err != nil {
+		return err
+	}
+	listed := make([]JobCount, len(counts.Classes)) // parallel to Others
+	mixed := slices.IndexFunc(counts.Classes, func(c JobCount) bool { return c.Handler == "" })
+	for page := range slices.Chunk(keys, MaxBatch) {
+		recs, err := v.s.store.Get(ctx, GetQuery{Keys: page, Spec: true})
+		if err != nil {
+			return err
+		}
+		for i := range recs {
+			st, sp := step.DecodeRecord(&recs[i])
+			if sp == nil || sp.IsTask() {
+				continue
+			}
+			v.add(recs[i].Version, sp, &st)
+			k := classIndex(counts.Classes, sp)
+			if k < 0 {
+				k = mixed
+			}
+			if k >= 0 && st.Mode != step.ModeDeleted {
+				*listed[k].counterOf(sp, &st)++
+			}
+		}
+	}
+	v.subtract(listed)
+	return nil
+}
+
+// subtract removes the jobs that the survey holds from the counts of the others. If the survey
+// holds all failing or paused jobs, the older counts of those are replaced with zero.
+func (v *surveyor) subtract(listed []JobCount) {
+	v.Census.Jobs = 0
+	for i := range v.Jobs {
+		if !v.Jobs[i].Deleted {
+			v.Census.Jobs++
+		}
+	}
+	for i := range v.Census.Others {
+		c, l := &v.Census.Others[i], &listed[i]
+		left := max(0, c.Total()-l.Total())
+		v.Census.Jobs += left
+		take := func(n int) int {
+			n = max(0, min(n, left))
+			left -= n
+			return n
+		}
+		if v.census.Lists[listFailing].Refused == 0 {
+			c.Failing = 0
+		}
+		if v.census.Lists[listPaused].Refused == 0 {
+			c.Paused = 0
+		}
+		c.Failing, c.Paused = take(c.Failing-l.Failing), take(c.Paused-l.Paused)
+		c.Finished, c.Manual = take(c.Finished-l.Finished), take(c.Manual-l.Manual)
+		c.Waiting = left
+	}
+}
+
+// notableKeys returns the sorted keys of the jobs that may be notable.
+func (v *surveyor) notableKeys(ctx context.Context) ([]string, error) {
+	keys, moreOverdue, err := v.readOverdue(ctx)
+	if err != nil {
+		return nil, err
+	}
+	next, moreRunning, err := v.readUpcoming(ctx)
+	if err != nil {
+		return nil, err
+	}
+	failed, _, moreFailed, err := incidentKeys(ctx, v.s.store, v.census.Saved-step.IncidentOverlap)
+	if err != nil {
+		return nil, err
+	}
+	keys = slices.Concat(keys, next, failed)
+	more := map[string]bool{"overdue": moreOverdue, "running": moreRunning, listFailing.String(): moreFailed && len(failed) >= maxListed/2}
+	ids := slices.Clone(v.q.Include)
+	for k, l := range v.census.Lists {
+		name := listKind(k).String()
+		ids, more[name] = append(ids, l.IDs...), more[name] || l.Refused != 0
+	}
+	for _, id := range ids {
+		keys = append(keys, keyspace.JobPrefix+id)
+	}
+	maps.DeleteFunc(more, func(_ string, truncated bool) bool { return !truncated })
+	v.Census.Truncated = slices.Sorted(maps.Keys(more))
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
+}
+
+// queues returns the names of all known job queues.
+func (v *surveyor) queues() []string {
+	names := slices.Concat(v.queued, v.census.Pass.Queues)
+	if v.census.Done != nil {
+		names = append(names, v.census.Done.Queues...)
+	}
+	for i := range v.Pods {
+		names = append(names, v.Pods[i].Queues...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// readIndex reads the first entries of each queue in the range [from, to). The queues share a
+// budget of surveyEntries. It also returns the time up to which the result is complete.
+func (v *surveyor) readIndex(ctx context.Context, from, to clock.Micros) (entries []Record, complete clock.Micros, err error) {
+	queues := v.queues()
+	complete = to
+	for _, queue := range queues {
+		n, limit := 0, max(surveyEntries/len(queues), surveyEntries/20)
+		for page, err := range v.s.client.IndexPages(ctx, DueQuery{Queue: queue, From: from.Time(), To: to.Time(), Limit: limit}) {
+			if err != nil {
+				return nil, 0, err
+			}
+			page = page[:min(len(page), limit-n)]
+			if entries, n = append(entries, page...), n+len(page); n == limit {
+				complete = min(complete, clock.FromTime(page[len(page)-1].Due))
+				break
+			}
+		}
+	}
+	slices.SortStableFunc(entries, func(a, b Record) int { return a.Due.Compare(b.Due) })
+	return entries, complete, nil
+}
+
+// readOverdue sets OverdueTasks and returns the keys of the overdue jobs. It also reports whether
+// there may be more.
+func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, err error) {
+	entries, complete, err := v.readIndex(ctx, 0, v.now-surveyOverdue)
+	if err != nil {
+		return nil, false, err
+	}
+	var oldest []string
+	var counts []int
+	position := map[[2]string]int{}
+	for i := range entries {
+		e := &entries[i]
+		family, _, isTask := strings.Cut(e.Key, keyspace.TaskMark)
+		if v.stopped.OnHold(e.Queue, v.now) {
+			continue // the entry is meant to wait
+		}
+		if !isTask {
+			jobs = append(jobs, e.Key)
+			continue
+		}
+		if st, err := step.DecodeState(e.State); err != nil || st.Idle() {
+			continue // the task only waits to be removed
+		}
+		k, known := position[[2]string{e.Queue, family}]
+		if !known {
+			k, oldest, counts = len(oldest), append(oldest, e.Key), append(counts, 0)
+			position[[2]string{e.Queue, family}] = k
+		}
+		counts[k]++
+	}
+	return jobs, complete < v.now-surveyOverdue, v.addOverdueTasks(ctx, oldest[:min(len(oldest), MaxBatch)], counts)
+}
+
+func (v *surveyor) addOverdueTasks(ctx context.Context, oldest []string, counts []int) error {
+	if len(oldest) == 0 {
+		return nil
+	}
+	recs, err := v.s.store.Get(ctx, GetQuery{Keys: oldest, Spec: true})
+	for i := range recs {
+		if st, sp := step.DecodeRecord(&recs[i]); sp != nil && !st.Idle() && v.access.allowsJob(RoleViewer, &sp.Job) {
+			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, sp, &st), Count: counts[i]})
+		}
+	}
+	return err
+}
+
+// readUpcoming returns the keys of the jobs that are running or due next. A running job is due when
+// its claim expires. readUpcoming also reports whether running jobs may be missing.
+func (v *surveyor) readUpcoming(ctx context.Context) (jobs []string, more bool, err error) {
+	entries, complete, err := v.readIndex(ctx, v.now-surveyOverdue, clock.MaxInstant)
+	upcoming, running, reported := 0, 0, 0
+	for i := range entries {
+		st, err := step.DecodeState(entries[i].State)
+		running += st.RunningHandlers(v.now)
+		switch {
+		case strings.Contains(entries[i].Key, keyspace.TaskMark):
+			continue
+		case err != nil || len(st.Runs) > 0:
+		case upcoming == surveyUpcoming || clock.FromTime(entries[i].Due) > complete:
+			continue
+		default:
+			upcoming++
+		}
+		jobs = append(jobs, entries[i].Key)
+	}
+	for i := range v.Pods {
+		reported += v.Pods[i].Running
+	}
+	return jobs, running < reported && complete < v.now+clock.FromDuration(v.s.opts.SessionTTL), err
+}
+
+// incidentKeys returns the keys of the jobs with an incident since the given time, and the time of
+// the newest incident. It reads at most maxListed incidents, and reports whether there may be more.
+func incidentKeys(ctx context.Context, store Store, since clock.Micros) (keys []string, newest clock.Micros, more bool, err error) {
+	read := 0
+	log := func(ctx context.Context, q LogQuery) ([]Entry, error) {
+		if read == 0 {
+			q.Limit = maxListed / 20 // most of the time there is no new incident
+		}
+		return store.Log(ctx, q)
+	}
+	seen := map[string]bool{}
+	for entries, err := range storeio.LogPages(ctx, log, LogQuery{Limit: maxListed / 2}) {
+		if err != nil {
+			return keys, newest, false, err
+		}
+		for i := range entries {
+			e := &entries[i]
+			newest = max(newest, clock.FromTime(e.Time))
+			if clock.FromTime(e.Time) < since {
+				return keys, newest, false, nil
+			}
+			if !seen[e.Key] && !strings.Contains(e.Key, keyspace.TaskMark) {
+				keys = append(keys, e.Key)
+				seen[e.Key] = true
+			}
+		}
+		read += len(entries)
+		if read >= maxListed {
+			return keys, newest, true, nil
+		}
+	}
+	return keys, newest, false, nil
+}

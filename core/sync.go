@@ -1,0 +1,203 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// SyncOptions configures [Scheduler.Sync].
+type SyncOptions struct {
+	// If KeepRemoved is true, jobs that are no longer declared keep running. Sync marks them as
+	// [Scheduler.MarkLeft] does, instead of deleting them.
+	KeepRemoved bool
+
+	// AllowEmpty permits a declaration without jobs, which removes every job of the set.
+	AllowEmpty bool
+
+	// Paused, Progress and Calendars have the same meaning as in [PutOptions].
+	Paused    map[string]Paused
+	Progress  map[string]Progress
+	Calendars []Calendar
+
+	// Timeout limits how long an attempt waits for a store that makes no progress. It does not
+	// limit the total duration. The default is 30 seconds.
+	Timeout time.Duration
+
+	// Report receives the result of Sync, and the result of each later attempt that the running pod
+	// makes in the background. If the store keeps failing in the background, Report receives only
+	// the first error. By default, the results are logged to [Options.Logger].
+	Report func(SyncResult, error)
+}
+
+// A SyncResult describes one attempt to apply a declaration.
+type SyncResult struct {
+	// Superseded is true if the declaration is not in effect, because the set has a newer one.
+	Superseded bool
+
+	// Restored is true if the pod applied the declaration again because the store was emptied or
+	// rolled back.
+	Restored bool
+
+	// Jobs holds one result for each declared job, in order of ID. It is nil if the declaration is
+	// superseded or the attempt failed. A [PutResult.OldSource] that differs from the set's name
+	// shows that the job was taken over from another set or job file.
+	Jobs []PutResult
+
+	// Removed lists the IDs of the set's jobs that are no longer declared.
+	Removed []string
+}
+
+// Sync declares the complete list of jobs in the named set. It creates and updates the listed jobs,
+// and deletes the set's other jobs. Call Sync on every pod before [Scheduler.Run], and again
+// whenever the list changes. The name becomes the [JobStatus.Source] of each job. If opts is nil,
+// the defaults apply.
+//
+// Sync is safe during a rolling deploy. The store remembers the order in which it first saw each
+// declaration, which is a list of jobs together with [Options.Version]. A pod with an older
+// declaration changes nothing and gets [SyncResult.Superseded]. An older declaration takes effect
+// again in three cases:
+//
+//   - No running pod has had a newer declaration for a minute, as after a rollback.
+//   - Sync is called before Run, and all pods that declared the set have stopped.
+//   - The Scheduler whose declaration is in effect passes the older declaration to Sync.
+//
+// While Run is in progress, the pod finishes an interrupted Sync in the background. The pod also
+// applies its declaration again if the store is emptied or rolled back.
+//
+// If the list is empty, repeats an ID or contains an invalid job, Sync returns [ErrInvalid] and
+// changes nothing. The store can also reject a valid job, for example because its calendar does not
+// exist. Sync then stores the other jobs, removes no job, and returns both a result and an error.
+//
+// One-off jobs are treated as in [Scheduler.PutAll]. Sync never removes a task (see [Job.IsTask]).
+// If two sets declare the same ID, the job belongs to the set that was applied last.
+func (s *Scheduler) Sync(ctx context.Context, name string, jobs []Job, opts *SyncOptions) (SyncResult, error) {
+	d, err := s.newDeclaration(name, jobs, opts)
+	if err != nil {
+		return SyncResult{}, fmt.Errorf("sync %q: %w", name, err)
+	}
+	set, err := s.sets.open(s, name)
+	if err == nil {
+		err = set.lock(ctx)
+	}
+	if err != nil {
+		return SyncResult{}, fmt.Errorf("sync %q: %w", name, err)
+	}
+	set.declare(d)
+	result, err := set.reconcile(ctx)
+	set.unlock()
+	if err == nil || result.Jobs != nil {
+		d.opts.Report(result, err)
+	}
+	return result, err
+}
+
+// A declaration holds the validated arguments of one call of Sync. It is immutable.
+type declaration struct {
+	jobs []Job // sorted by ID
+	opts SyncOptions
+	hash string
+}
+
+// maxSetName is the maximum length of a set's name in bytes. See [PutOptions.Source].
+const maxSetName = 200
+
+// newDeclaration validates and copies the arguments of Sync.
+func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (*declaration, error) {
+	d := &declaration{jobs: slices.Clone(jobs)}
+	if opts != nil {
+		d.opts = *opts
+	}
+	slices.SortFunc(d.jobs, func(a, b Job) int { return cmp.Compare(a.ID, b.ID) })
+	if err := d.validate(name); err != nil {
+		return nil, err
+	}
+	o := &d.opts
+	o.Paused, o.Progress, o.Calendars = maps.Clone(o.Paused), maps.Clone(o.Progress), slices.Clone(o.Calendars)
+	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
+	if o.Report == nil {
+		o.Report = func(r SyncResult, err error) { logSync(cmp.Or(s.opts.Logger, slog.Default()), name, &r, err) }
+	}
+	for i := range d.jobs {
+		j := &d.jobs[i]
+		j.Labels, j.DaysOff = maps.Clone(j.Labels), slices.Clone(j.DaysOff)
+		j.OnSuccess, j.OnFailure, j.OnEnd = slices.Clone(j.OnSuccess), slices.Clone(j.OnFailure), slices.Clone(j.OnEnd)
+	}
+	text, err := format.Marshal([]any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars})
+	d.hash = records.ShortHash(text)
+	return d, err
+}
+
+func (d *declaration) validate(name string) error {
+	var c validate.Errors
+	if name == "" || len(name) > maxSetName {
+		c.Field("name", fmt.Sprintf("the name has %d bytes", len(name)), fmt.Sprintf("use 1 to %d bytes", maxSetName))
+	}
+	if len(d.jobs) == 0 && !d.opts.AllowEmpty {
+		c.Field("jobs", "the list is empty", "set SyncOptions.AllowEmpty to remove every job of the set")
+	}
+	if d.opts.Timeout < 0 {
+		c.Field("timeout", "the duration is negative", "use a positive duration, or 0 for the default")
+	}
+	for i := range d.jobs {
+		j := &d.jobs[i]
+		if i > 0 && j.ID == d.jobs[i-1].ID {
+			c.Field("id", fmt.Sprintf("%q is declared more than once", j.ID), "give each job its own ID")
+		}
+		err := j.internal().ValidateStored()
+		if p, ok := d.opts.Progress[j.ID]; ok {
+			err = errors.Join(err, p.Validate())
+		}
+		if err != nil {
+			c = append(c, fmt.Errorf("job %q: %w", j.ID, err))
+		}
+	}
+	for _, calendar := range d.opts.Calendars {
+		if err := calendar.Validate(); err != nil {
+			c = append(c, fmt.Errorf("calendar %q: %w", calendar.Name, err))
+		}
+	}
+	return errors.Join(c...)
+}
+
+// has reports whether the declaration contains the job.
+func (d *declaration) has(id string) bool {
+	_, found := slices.BinarySearchFunc(d.jobs, id, func(j Job, id string) int { return cmp.Compare(j.ID, id) })
+	return found
+}
+
+// logSync is the default value of [SyncOptions.Report].
+func logSync(log *slog.Logger, name string, r *SyncResult, err error) {
+	const maxLogged = 20 // job IDs in one message
+	log = log.With(slog.String("set", name))
+	count := map[PutKind]int{}
+	var taken []string
+	for _, p := range r.Jobs {
+		count[p.Kind]++
+		if p.Err == nil && p.OldSource != "" && p.OldSource != name {
+			taken = append(taken, p.Job.ID+" from "+p.OldSource)
+		}
+	}
+	if len(taken) > 0 {
+		log.Warn("declared jobs belonged to another set or job file; declare each job in one place only",
+			slog.Int("jobs", len(taken)), slog.Any("ids", taken[:min(len(taken), maxLogged)]))
+	}
+	switch {
+	case err != nil:
+		log.Error("cannot apply the declared jobs", slog.Any("error", err))
+	case r.Superseded:
+		log.Info("the declared jobs are not in effect, because the set has a newer declaration")
+	case count[PutCreated]+count[PutChanged]+len(r.Removed) > 0:
+		log.Info("declared jobs applied", slog.Int("created", count[PutCreated]), slog.Int("changed", count[PutChanged]),
+			slog.Int("removed", len(r.Removed)), slog.Any("removed_ids", r.Removed[:min(len(r.Removed), maxLogged)]))
+	}
+}

@@ -1,0 +1,150 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/records"
+)
+
+const (
+	syncSlowCheck = 30 * time.Second // interval at which a pod reads the record while its declaration is in effect
+	syncFastCheck = 5 * time.Second  // the interval while the declaration is superseded or the store fails
+)
+
+// A jobSet is a Scheduler's state for one name that was passed to Sync.
+type jobSet struct {
+	s        *Scheduler
+	name     string
+	id       string // hash of name
+	declared atomic.Pointer[declaration]
+
+	busy chan struct{} // a lock that guards the following fields and is held during an attempt
+
+	rank       clock.Micros // rank of the declaration; 0 until the record has been read
+	replaces   string       // hash of this Scheduler's previous declaration, until the new one has a rank
+	requested  bool         // a call of Sync has not been completed yet
+	epoch      string       // store epoch of the last completed check
+	superseded bool
+	failing    bool
+	checkAt    time.Duration // monotonic time of the next check
+
+	// Since the monotonic time orphanedAt, no pod has had a newer declaration than this pod, and the
+	// record has had the generation orphanedGeneration. A generation of 0 means that there is no
+	// such period.
+	orphanedAt         time.Duration
+	orphanedGeneration uint64
+}
+
+func (set *jobSet) lock(ctx context.Context) error {
+	select {
+	case set.busy <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (set *jobSet) unlock() { <-set.busy }
+
+// declare replaces the Scheduler's declaration of the set.
+func (set *jobSet) declare(d *declaration) {
+	if old := set.declared.Swap(d); old != nil && old.hash != d.hash {
+		if set.rank != 0 {
+			set.replaces = old.hash
+		}
+		set.rank, set.orphanedGeneration = 0, 0
+	}
+	set.requested = true
+}
+
+// reconcile compares the declaration with the set's record, and applies the declaration if
+// necessary. The result is zero if a background check finds nothing to do.
+func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
+	d := set.declared.Load()
+	if ActorOf(parent) == "" {
+		parent = WithActor(parent, "pod "+set.s.opts.Name)
+	}
+	ctx, cancel := context.WithCancel(parent)
+	defer cancel()
+	idle := time.AfterFunc(d.opts.Timeout, cancel)
+	defer idle.Stop()
+	a := syncAttempt{jobSet: set, d: d, progressed: func() { idle.Reset(d.opts.Timeout) }}
+	err := a.run(ctx)
+	for errors.Is(err, errOvertaken) {
+		err = a.run(ctx)
+	}
+	now := set.s.clock.Now().Mono
+	set.checkAt = now + syncFastCheck
+	if err != nil {
+		set.orphanedGeneration = 0
+		if ctx.Err() != nil && parent.Err() == nil {
+			err = fmt.Errorf("%w; the store did not respond within %v (%w)", err, d.opts.Timeout, context.DeadlineExceeded)
+		}
+		return SyncResult{}, fmt.Errorf("sync %q: %w", set.name, err)
+	}
+	set.requested, set.failing, set.superseded, set.epoch = false, false, a.result.Superseded, a.storeEpoch
+	switch {
+	case set.superseded:
+	case a.announced:
+		set.checkAt = now + syncSlowCheck
+	default:
+		set.checkAt = now
+	}
+	var rejected []error
+	for i := range a.result.Jobs {
+		rejected = append(rejected, a.result.Jobs[i].Err)
+	}
+	if err := errors.Join(rejected...); err != nil {
+		return a.result, fmt.Errorf("sync %q: no jobs were removed, because some jobs were rejected: %w", set.name, err)
+	}
+	return a.result, nil
+}
+
+// rankIn returns the rank of the declaration with the given hash. A declaration is the newest if
+// the store has never seen it, or if it replaces this Scheduler's declaration while that
+// declaration is in effect.
+func (set *jobSet) rankIn(r *records.Sync, hash string, now clock.Micros) clock.Micros {
+	rank := max(set.rank, r.Ranks[hash])
+	if rank == 0 || set.replaces != "" && set.replaces == r.Current && r.Current != hash {
+		return r.NextRank(now)
+	}
+	return rank
+}
+
+// mayRollBack reports whether a declaration of the given rank may replace the newer declaration
+// that is in effect.
+func (set *jobSet) mayRollBack(ctx context.Context, r *records.Sync, rank clock.Micros) (bool, error) {
+	sessions, err := set.s.store.Sessions(ctx)
+	if err != nil {
+		return false, err
+	}
+	alone, own := true, set.s.Session()
+	for i := range sessions {
+		if sessions[i].Ended || sessions[i].ID == own {
+			continue
+		}
+		info, _ := fleet.DecodeInfo(sessions[i].Info) // unreadable info declares nothing
+		hash, declares := info.Sets[set.id]
+		if r.Ranks[hash] > rank {
+			set.orphanedGeneration = 0
+			return false, nil
+		}
+		alone = alone && !declares
+	}
+	now := set.s.clock.Now()
+	// A running pod always waits, because the pod with the newer declaration may only be restarting.
+	// Without Announced, that pod may be between its calls of Sync and Run.
+	if alone && set.s.pod.Load() == nil && (r.Announced || now.Store-r.At >= clock.FromDuration(records.SyncRollbackDelay)) {
+		return true, nil
+	}
+	if set.orphanedGeneration != r.Generation {
+		set.orphanedGeneration, set.orphanedAt = r.Generation, now.Mono
+	}
+	return now.Mono-set.orphanedAt >= records.SyncRollbackDelay, nil
+}

@@ -1,0 +1,172 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+// RunWith runs the job once with the given payload and returns the run's trigger. The run starts
+// immediately, even if the job is paused or already running. The run uses the job's handler, queue,
+// timeout, group, retention, retry policy and recovery policy.
+//
+// RunWith stores the run as a task (see [Job.IsTask]) with the label [LabelRunOf]. The task's ID
+// has the form "<original ID>:run:<unique suffix>". The 50 newest of these runs also appear in the
+// original job's status (see [Scheduler.Job]). To run a handler without an original job, use
+// [Scheduler.Enqueue].
+//
+// RunWith returns [ErrNotFound] if the job does not exist, and [ErrInvalid] if the payload is
+// invalid.
+func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Trigger, error) {
+	if err := payload.inner.Check(); err != nil {
+		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
+	}
+	of, err := s.template(ctx, id)
+	if err != nil {
+		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
+	}
+	once := oneOffWithPayload(&of.Job, payload, s.clock.StoreTime())
+	x := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: true})
+	if err := s.request(ctx, x); err != nil {
+		return Trigger{}, err
+	}
+	return Trigger{Job: x.id, Fire: x.fire.Time()}, nil
+}
+
+// template reads the current definition of a job for RunWith.
+func (s *Scheduler) template(ctx context.Context, id string) (*jobdef.Spec, error) {
+	rec, err := s.client.Get(ctx, keyspace.JobPrefix+id)
+	if err != nil {
+		return nil, err
+	}
+	if st, err := step.DecodeState(rec.State); err == nil && st.Mode != step.ModeDeleted {
+		if sp := s.templates.Get(id, st.SpecRev); sp != nil {
+			return sp, nil
+		}
+	}
+	switch st, sp := step.DecodeRecord(&rec); {
+	case sp == nil:
+		return nil, s.missingJob(ctx, &rec)
+	case st.Mode == step.ModeDeleted:
+		return nil, ErrNotFound
+	case sp.Problem != nil:
+		return nil, sp.Problem
+	default:
+		s.templates.Put(id, sp)
+		return sp, nil
+	}
+}
+
+// oneOffWithPayload returns the definition of the one-off job that RunWith creates. Its schedule is
+// set when it is put.
+func oneOffWithPayload(of *jobdef.Job, payload Payload, now clock.Micros) *jobdef.Job {
+	origin := of.ID
+	if o := of.Labels[LabelRunOf]; o != "" && strings.HasPrefix(of.ID, o+jobdef.RunOfInfix) {
+		origin = o // the source job was itself created by RunWith
+	}
+	j := jobdef.Job{
+		ID: origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now), Handler: of.HandlerName(), Payload: payload.inner,
+		Recover: of.Recover, Disconnect: of.Disconnect, Retry: of.Retry, Retention: of.Retention,
+		Timeout: of.Timeout, Priority: of.Priority, Queue: of.Queue, Labels: maps.Clone(of.Labels),
+		Group: of.Group, GroupLimit: of.GroupLimit, GroupRate: of.GroupRate,
+		OnSuccess: of.OnSuccess, OnFailure: of.OnFailure, OnEnd: of.OnEnd, EveryPod: of.EveryPod,
+	}
+	if j.Labels == nil {
+		j.Labels = map[string]string{}
+	}
+	j.Labels[LabelRunOf] = origin
+	return &j
+}
+
+// Limits on the RunWith runs in a job's status.
+const (
+	runsWithRead = 50 // the newest runs, which are read
+	maxRunsWith  = 20 // the finished runs among them, which are included
+)
+
+// addRunsWith adds the newest runs created by RunWith to the status of the original job.
+func (s *Scheduler) addRunsWith(ctx context.Context, js *JobStatus) error {
+	keys, err := s.runsWith(ctx, js.ID)
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	recs, err := s.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
+	if err != nil {
+		return err
+	}
+	for i := range recs {
+		st, sp := step.DecodeRecord(&recs[i])
+		if sp == nil || sp.Problem != nil || st.Mode == step.ModeDeleted || sp.Labels[LabelRunOf] != js.ID {
+			continue // an unreadable job reports its problem in its own listing entry
+		}
+		once := statusOf(recs[i].Version, sp, &st, s.clock.Now().Store)
+		if err := s.addDetails(ctx, &once, &st, sp); err != nil {
+			return err
+		}
+		js.Pending = append(js.Pending, once.Pending...)
+		js.Recent = append(js.Recent, once.Recent...)
+		for _, a := range once.Acts {
+			switch { // link the audit entry to the run that it started
+			case !a.Fire.IsZero():
+			case len(once.Pending) > 0:
+				a.Fire = once.Pending[0].Fire
+			case len(once.Recent) > 0:
+				a.Fire = once.Recent[0].Fire
+			}
+			js.Acts = append(js.Acts, a)
+		}
+	}
+	slices.SortStableFunc(js.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
+	slices.SortStableFunc(js.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
+	js.Acts = js.Acts[:min(len(js.Acts), step.MaxAuditEntries)]
+	return nil
+}
+
+// runsWith returns the keys of the newest jobs that RunWith may have created for a job. It includes
+// the jobs with active runs and the most recently finished jobs.
+func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
+	prefix := keyspace.JobPrefix + id + jobdef.RunOfInfix
+	recs, err := storeio.ListFirst(ctx, s.store, ListQuery{Prefix: prefix}, runsWithRead)
+	if err == nil && len(recs) == runsWithRead && !strings.HasPrefix(recs[0].Key, prefix+keyspace.TaskMark) {
+		var newest []Record // the IDs that version 0.2.0 generates sort first, and may have filled the page
+		newest, err = storeio.ListFirst(ctx, s.store, ListQuery{Prefix: prefix + keyspace.TaskMark}, runsWithRead)
+		recs = append(slices.DeleteFunc(recs, func(r Record) bool { return strings.HasPrefix(r.Key, prefix+keyspace.TaskMark) }), newest...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	type finished struct {
+		key string
+		at  clock.Micros
+	}
+	var keys []string
+	var over []finished
+	for i := range recs {
+		st, err := step.DecodeState(recs[i].State)
+		switch {
+		case err != nil || st.Mode == step.ModeDeleted:
+		case len(st.Runs) > 0:
+			keys = append(keys, recs[i].Key)
+		case len(st.Recent) > 0:
+			over = append(over, finished{recs[i].Key, st.Recent[len(st.Recent)-1].End})
+		}
+	}
+	slices.SortFunc(over, func(a, b finished) int { return cmp.Compare(b.at, a.at) })
+	for _, f := range over[:min(len(over), maxRunsWith)] {
+		keys = append(keys, f.key)
+	}
+	return keys, nil
+}
+
+// LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
+// the original job.
+const LabelRunOf = jobdef.LabelRunOf // "run-of"
