@@ -10,7 +10,7 @@ linters:
   default: all
   disable:
     - contextcheck # cannot follow function values; forbidigo already forbids new root contexts
-    - cyclop # funlen and nestif already limit complexity
+    - cyclop # gocognit and nestif already limit complexity
     - depguard # imports_test.go enforces the import rules
     - dupword # reports false positives in schedules and tables
     - embeddedstructfieldcheck # style preference
@@ -19,16 +19,15 @@ linters:
     - exhaustruct_v5 # omitted fields default to their zero values
     - funcorder # declarations are ordered by topic, not by visibility
     - gochecksumtype # the code has no sum types
-    - gocognit # funlen and nestif already limit complexity
     - goconst # field names are easier to read as literals
-    - gocyclo # funlen and nestif already limit complexity
+    - gocyclo # gocognit and nestif already limit complexity
     - godox # TODO comments are allowed
     - gomodguard # deprecated; replaced by gomodguard_v2
     - gomodguard_v2 # imports_test.go enforces the import rules
     - goprintffuncname # go vet detects printf wrappers regardless of their names
     - ireturn # openers return the Store interface by design
     - lll # long lines are allowed, for example for table rows and URLs
-    - maintidx # funlen and nestif already limit complexity
+    - maintidx # gocognit and nestif already limit complexity
     - mnd # a number next to its comment is clearer than a distant constant
     - nlreturn # style preference
     - noinlineerr # "if err := f(); err != nil" is idiomatic
@@ -60,7 +59,7 @@ linters:
       analyze-types: true
       forbid:
         - pattern: ^time\.(Now|Sleep|Since|Until)$
-          msg: core takes the time from pod_clock.go, because pods use the store's clock
+          msg: core takes the time from package clock, because pods use the store's clock
         - pattern: ^context\.(Background|TODO)$
           msg: contexts come from the caller; only main, cli and tests create a root context
         - pattern: ^fmt\.Print(f|ln)?$
@@ -70,8 +69,10 @@ linters:
         - pattern: ^os\.Exit$
           msg: return an error; only main exits the process
     funlen:
-      lines: 60
-      statements: 40
+      lines: 80
+      statements: -1 # a limit on statements rewards packing several assignments into one
+    gocognit:
+      min-complexity: 35
     gocritic:
       enabled-tags: [diagnostic, performance]
       disabled-checks:
@@ -156,6 +157,7 @@ linters:
           - forbidigo # synctest fakes the clock, and tests create root contexts
           - forcetypeassert # a panic also fails the test
           - funlen # scenario tests can be long
+          - gocognit # same as funlen
           - gosmopolitan # tests use non-Latin names on purpose
           - gochecknoglobals # test tables are globals
           - goconst # expected values are written as literals

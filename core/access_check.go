@@ -13,29 +13,29 @@ import (
 
 // authorize returns an error unless a allows the request's events on the job as it is stored now. The
 // write that follows is a compare-and-set, so the job cannot leave the scope in between.
-func (x *request) authorize(a Access) error {
+func (req *request) authorize(a Access) error {
 	if a.AllowsAll(RoleEditor) {
 		return nil
 	}
 	var old *jobdef.Job
-	if x.spec != nil && (x.st.Mode != step.ModeDeleted || !x.st.Idle()) {
-		old = &x.spec.Job
+	if req.spec != nil && (req.state.Mode != step.ModeDeleted || !req.state.Idle()) {
+		old = &req.spec.Job
 	}
-	for i := range x.events {
-		e := &x.events[i]
-		role := requiredRole(e)
-		if !a.admitsID(role, x.id) || old != nil && !a.allowsJob(role, old) {
-			x.spec = nil // results must not reveal the definition
+	for i := range req.events {
+		event := &req.events[i]
+		role := requiredRole(event)
+		if !a.admitsID(role, req.id) || old != nil && !a.allowsJob(role, old) {
+			req.spec = nil // results must not reveal the definition
 			return a.deny(role, "this job")
 		}
-		if e.Job == nil {
+		if event.Job == nil {
 			continue
 		}
-		if !a.allowsJob(role, e.Job) {
-			return a.deny(role, "a job in the queue %q with the handler %q", e.Job.QueueName(), e.Job.HandlerName())
+		if !a.allowsJob(role, event.Job) {
+			return a.deny(role, "a job in the queue %q with the handler %q", event.Job.QueueName(), event.Job.HandlerName())
 		}
-		if !e.Once { // RunWith copies the links of a job that is in the scope
-			if err := x.authorizeLinks(a, old, e.Job); err != nil {
+		if !event.Once { // RunWith copies the links of a job that is in the scope
+			if err := req.authorizeLinks(a, old, event.Job); err != nil {
 				return err
 			}
 		}
@@ -43,11 +43,11 @@ func (x *request) authorize(a Access) error {
 	return nil
 }
 
-func requiredRole(e *step.Event) Role {
+func requiredRole(event *step.Event) Role {
 	switch {
-	case e.Task && !e.Create: // cancels or reschedules a task
+	case event.Task && !event.Create: // cancels or reschedules a task
 		return RoleOperator
-	case e.Type == step.EventPut, e.Type == step.EventDelete, e.Type == step.EventRemovedFromSource:
+	case event.Type == step.EventPut, event.Type == step.EventDelete, event.Type == step.EventRemovedFromSource:
 		return RoleEditor
 	}
 	return RoleOperator
@@ -55,7 +55,7 @@ func requiredRole(e *step.Event) Role {
 
 // authorizeLinks checks the group and the downstream jobs that a definition adds. Through them, a job
 // could slow down or start the jobs of another team.
-func (x *request) authorizeLinks(a Access, old, j *jobdef.Job) error {
+func (req *request) authorizeLinks(a Access, old, j *jobdef.Job) error {
 	if old == nil {
 		old = &jobdef.Job{}
 	}
@@ -68,12 +68,12 @@ func (x *request) authorizeLinks(a Access, old, j *jobdef.Job) error {
 			if slices.Contains(lists[0], id) || a.allowsAnyJob(RoleOperator, id) {
 				continue
 			}
-			recs, err := x.calendars.get(GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
+			recs, err := req.calendars.get(GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
 			if err != nil {
 				return err
 			}
-			st, sp := step.DecodeRecord(&recs[0])
-			if exists := sp != nil && st.Mode != step.ModeDeleted; exists && !a.allowsJob(RoleOperator, &sp.Job) || !exists && !a.allowsName(RoleOperator, id) {
+			state, spec := step.DecodeRecord(&recs[0])
+			if exists := spec != nil && state.Mode != step.ModeDeleted; exists && !a.allowsJob(RoleOperator, &spec.Job) || !exists && !a.allowsName(RoleOperator, id) {
 				return a.deny(RoleOperator, "the downstream job %q", id)
 			}
 		}
@@ -105,8 +105,8 @@ func (v *visibility) of(ctx context.Context, id string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	st, sp := step.DecodeRecord(&rec)
-	v.known = lazymap.Set(v.known, id, sp != nil && (st.Mode != step.ModeDeleted || !st.Idle()) && v.access.allowsJob(RoleViewer, &sp.Job))
+	state, spec := step.DecodeRecord(&rec)
+	v.known = lazymap.Set(v.known, id, spec != nil && (state.Mode != step.ModeDeleted || !state.Idle()) && v.access.allowsJob(RoleViewer, &spec.Job))
 	return v.known[id], nil
 }
 

@@ -96,7 +96,9 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 	if err != nil {
 		return fail(err)
 	}
-	t.Created, t.By, t.Revoked = now, ActorOf(ctx), time.Time{}
+	t.Created = now
+	t.By = ActorOf(ctx)
+	t.Revoked = time.Time{}
 	next := storedToken{Token: t}
 	if len(t.Users)+len(t.Groups) == 0 {
 		secret = TokenPrefix + t.Name + "_" + strings.ToLower(rand.Text())
@@ -109,7 +111,8 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 		*old = next
 		return nil
 	})
-	if s.tokens.forget(); err != nil {
+	s.tokens.forget()
+	if err != nil {
 		return fail(err)
 	}
 	return secret, s.auditOther(ctx, AuditToken, t.Name, "created", string(format.MarshalPlain(&t.Grant)))
@@ -127,13 +130,15 @@ func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 			if t.Name == "" {
 				return ErrNotFound
 			}
-			if t.Hash = ""; t.Revoked.IsZero() {
+			t.Hash = ""
+			if t.Revoked.IsZero() {
 				t.Revoked = now
 			}
 			return nil
 		})
 	}
-	if s.tokens.forget(); err != nil {
+	s.tokens.forget()
+	if err != nil {
 		return fmt.Errorf("revoke token %q: %w", name, err)
 	}
 	return s.auditOther(ctx, AuditToken, name, "revoked", "")
@@ -153,7 +158,7 @@ func (s *Scheduler) Tokens(ctx context.Context) ([]Token, error) {
 }
 
 func (s *Scheduler) readTokens(ctx context.Context) ([]storedToken, error) {
-	mv, err := s.client.CurrentMove(ctx)
+	move, err := s.client.CurrentMove(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the tokens: %w", err)
 	}
@@ -163,7 +168,7 @@ func (s *Scheduler) readTokens(ctx context.Context) ([]storedToken, error) {
 	}
 	var tokens []storedToken
 	for i := range recs {
-		if t, err := records.DecodeShared[storedToken](&recs[i], mv); err == nil && t.Name != "" { // an unreadable token grants nothing
+		if t, err := records.DecodeShared[storedToken](&recs[i], move); err == nil && t.Name != "" { // an unreadable token grants nothing
 			tokens = append(tokens, t)
 		}
 	}
@@ -219,7 +224,8 @@ func (s *Scheduler) refreshTokens(ctx context.Context) error {
 		}
 		return ctx.Err()
 	}
-	c.reading, c.started = make(chan struct{}), c.started+1
+	c.reading = make(chan struct{})
+	c.started = c.started + 1
 	c.mu.Unlock()
 	sent := s.clock.Now().Mono
 	_, err := s.Now(ctx) // expiry uses the store's clock
@@ -229,8 +235,11 @@ func (s *Scheduler) refreshTokens(ctx context.Context) error {
 	}
 	c.mu.Lock()
 	close(c.reading)
-	if c.reading = nil; err == nil {
-		c.tokens, c.until, c.stored = all, sent+tokenRecheck, c.started
+	c.reading = nil
+	if err == nil {
+		c.tokens = all
+		c.until = sent + tokenRecheck
+		c.stored = c.started
 	}
 	return err
 }

@@ -97,21 +97,27 @@ func (e *AuditEntry) record() Record {
 	if e.isEdit() {
 		class = "e"
 	}
-	rec := Record{Key: auditSubject(e.Kind, e.Name) + class + e.ID, Queue: keyspace.AuditQueue, Due: (auditEpoch - clock.FromTime(e.Time)).Time()}
+	rec := Record{
+		Key:   auditSubject(e.Kind, e.Name) + class + e.ID,
+		Queue: keyspace.AuditQueue,
+		Due:   (auditEpoch - clock.FromTime(e.Time)).Time(),
+	}
 	if e.isEdit() {
-		if rec.Spec = slices.Concat(e.Before, []byte{'\n'}, e.After); len(rec.Spec) > MaxSpec {
+		rec.Spec = slices.Concat(e.Before, []byte{'\n'}, e.After)
+		if len(rec.Spec) > MaxSpec {
 			rec.Spec = e.Before
 		}
 	}
 	head := storedAudit{*e, e.Source}
-	head.Before, head.After = nil, nil
+	head.Before = nil
+	head.After = nil
 	rec.State = records.EncodeShared(head)
 	return rec
 }
 
 // decodeAudit is the inverse of record. The entry has no ID if the record does not exist.
-func decodeAudit(rec *Record, mv *meta.Move) (AuditEntry, error) {
-	stored, err := records.DecodeShared[storedAudit](rec, mv)
+func decodeAudit(rec *Record, move *meta.Move) (AuditEntry, error) {
+	stored, err := records.DecodeShared[storedAudit](rec, move)
 	e := stored.AuditEntry
 	e.Source = stored.Source
 	before, after, _ := bytes.Cut(rec.Spec, []byte{'\n'})
@@ -166,40 +172,53 @@ func (e *AuditEntry) Visible(ctx context.Context) bool {
 
 // auditEntry returns the entry for the request's latest state transition, or nil if it needs none. Tasks
 // are not audited, so that they cost no further write.
-func (x *request) auditEntry(e *step.Env) *AuditEntry {
-	if x.ef.Action == "" {
+func (req *request) auditEntry(env *step.Env) *AuditEntry {
+	if req.effects.Action == "" {
 		return nil
 	}
-	ev, sp := &x.events[0], x.ef.SpecOr(x.spec)
-	entry := &AuditEntry{Time: e.Now.Time(), By: e.Actor, Kind: AuditJob, Name: x.id, Did: x.ef.Action, Detail: ev.Reason}
-	existed := x.spec != nil && x.st.Mode != step.ModeDeleted
+	event, spec := &req.events[0], req.effects.SpecOr(req.spec)
+	entry := &AuditEntry{
+		Time:   env.Now.Time(),
+		By:     env.Actor,
+		Kind:   AuditJob,
+		Name:   req.id,
+		Did:    req.effects.Action,
+		Detail: event.Reason,
+	}
+	existed := req.spec != nil && req.state.Mode != step.ModeDeleted
 	switch {
-	case ev.Once:
-		entry.Name, entry.Detail = sp.Labels[LabelRunOf], "with another payload"
-	case sp.IsTask():
+	case event.Once:
+		entry.Name = spec.Labels[LabelRunOf]
+		entry.Detail = "with another payload"
+	case spec.IsTask():
 		return nil
-	case ev.Type == step.EventDelete:
-		if sp = x.spec; x.st.Mode == step.ModePaused && (x.st.Until == 0 || x.st.Until > e.Now) {
-			entry.Paused = &Paused{Reason: x.st.PauseReason}
-			if x.st.Until != 0 {
-				entry.Paused.Until = x.st.Until.Time()
+	case event.Type == step.EventDelete:
+		spec = req.spec
+		if req.state.Mode == step.ModePaused && (req.state.Until == 0 || req.state.Until > env.Now) {
+			entry.Paused = &Paused{Reason: req.state.PauseReason}
+			if req.state.Until != 0 {
+				entry.Paused.Until = req.state.Until.Time()
 			}
 		}
-		entry.Before, _ = format.Marshal(sp.Job) // an unreadable job has no definition to restore
-	case ev.Type == step.EventPut:
-		if entry.After, _ = format.Marshal(sp.Job); existed {
-			entry.Before, _ = format.Marshal(x.spec.Job)
+		entry.Before, _ = format.Marshal(spec.Job) // an unreadable job has no definition to restore
+	case event.Type == step.EventPut:
+		entry.After, _ = format.Marshal(spec.Job)
+		if existed {
+			entry.Before, _ = format.Marshal(req.spec.Job)
 		}
-	case x.ef.Fire != 0 || ev.Fire != 0:
-		entry.Detail = strings.TrimSuffix(fmt.Sprint(max(x.ef.Fire, ev.Fire).Time().Format(clock.TimeLayout), ": ", ev.Reason), ": ")
+	case req.effects.Fire != 0 || event.Fire != 0:
+		entry.Detail = strings.TrimSuffix(fmt.Sprint(max(req.effects.Fire, event.Fire).Time().Format(clock.TimeLayout), ": ", event.Reason), ": ")
 	}
-	if ev.Type == step.EventPut && existed && bytes.Equal(entry.Before, entry.After) {
-		if x.next.Mode == x.st.Mode {
+	if event.Type == step.EventPut && existed && bytes.Equal(entry.Before, entry.After) {
+		if req.next.Mode == req.state.Mode {
 			return nil
 		}
-		entry.Did, entry.Before, entry.After = "paused", nil, nil
+		entry.Did = "paused"
+		entry.Before = nil
+		entry.After = nil
 	}
-	entry.Queue, entry.Handler = sp.QueueName(), sp.HandlerName()
-	entry.Source = sp.Source
+	entry.Queue = spec.QueueName()
+	entry.Handler = spec.HandlerName()
+	entry.Source = spec.Source
 	return entry
 }

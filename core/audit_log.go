@@ -62,7 +62,8 @@ func (s *Scheduler) Audit(ctx context.Context, q AuditQuery) iter.Seq2[AuditEntr
 				if !q.Matches(&entries[i]) || !entries[i].Visible(ctx) {
 					continue
 				}
-				if left--; !yield(entries[i], nil) || left == 0 {
+				left--
+				if !yield(entries[i], nil) || left == 0 {
 					return
 				}
 			}
@@ -102,14 +103,14 @@ func (s *Scheduler) listKeys(ctx context.Context, prefix string) ([]string, erro
 
 // readAudit returns the entries with the given keys, and their records.
 func (s *Scheduler) readAudit(ctx context.Context, keys []string) ([]AuditEntry, []Record, error) {
-	mv, err := s.client.CurrentMove(ctx)
+	move, err := s.client.CurrentMove(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	recs, err := s.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
 	entries := make([]AuditEntry, len(recs))
 	for i := 0; i < len(recs) && err == nil; i++ {
-		entries[i], err = decodeAudit(&recs[i], mv)
+		entries[i], err = decodeAudit(&recs[i], move)
 	}
 	return entries, recs, err
 }
@@ -117,15 +118,15 @@ func (s *Scheduler) readAudit(ctx context.Context, keys []string) ([]AuditEntry,
 // auditRequests stores the entries of the requests that have changed their jobs.
 func (s *Scheduler) auditRequests(ctx context.Context, requests ...*request) error {
 	var entries, created []*AuditEntry
-	for _, x := range requests {
-		switch e := x.audit; {
-		case e == nil || !x.done:
+	for _, req := range requests {
+		switch e := req.audit; {
+		case e == nil || !req.done:
 		case e.Did == "created":
 			created = append(created, e)
 		default:
 			entries = append(entries, e)
 		}
-		x.audit = nil
+		req.audit = nil
 	}
 	if n := len(created); n > maxAuditCreated {
 		created[0].Detail = fmt.Sprintf("together with %d other jobs", n-1)
@@ -140,7 +141,12 @@ func (s *Scheduler) auditOther(ctx context.Context, kind, name, did, detail stri
 		return nil
 	}
 	return s.writeAudit(ctx, []*AuditEntry{{
-		Time: s.clock.StoreTime().Time(), By: ActorOf(ctx), Kind: kind, Name: name, Did: did, Detail: format.FirstBytes(detail, validate.MaxReason),
+		Time:   s.clock.StoreTime().Time(),
+		By:     ActorOf(ctx),
+		Kind:   kind,
+		Name:   name,
+		Did:    did,
+		Detail: format.FirstBytes(detail, validate.MaxReason),
 	}})
 }
 
@@ -168,7 +174,8 @@ func (s *Scheduler) writeAudit(ctx context.Context, entries []*AuditEntry) error
 	ops := make([]Op, len(entries))
 	for i, entry := range entries {
 		at := s.auditTime(clock.FromTime(entry.Time))
-		entry.ID, entry.Time = keyspace.NewTaskID(at), at.Time()
+		entry.ID = keyspace.NewTaskID(at)
+		entry.Time = at.Time()
 		rec := entry.record()
 		ops[i] = Op{Old: store.Absent(rec.Key), New: rec, Announce: i == 0}
 	}
@@ -201,7 +208,11 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 		case entry != "" && e.ID != entry:
 			continue
 		case e.Before == nil:
-			return Job{}, wrap(&FieldError{Field: "entry", Problem: "this edit created the job, so there is no earlier definition", Remedy: "choose another edit from the job's history, or delete the job"})
+			return Job{}, wrap(&FieldError{
+				Field:   "entry",
+				Problem: "this edit created the job, so there is no earlier definition",
+				Remedy:  "choose another edit from the job's history, or delete the job",
+			})
 		}
 		var job Job
 		if err := json.Unmarshal(e.Before, &job); err != nil {
@@ -211,19 +222,24 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 		if err := job.internal().ValidateStored(); err != nil {
 			return Job{}, wrap(err)
 		}
-		x := newRequest("roll back", id, step.Event{})
-		x.creates = true
-		x.makeEvent = func(sp *jobdef.Spec) (step.Event, error) {
-			put := step.Event{Type: step.EventPut, Job: job.internal(), Reason: "rollback of " + e.ID, Source: step.PutSource{Name: latest.Source, Past: true}}
+		req := newRequest("roll back", id, step.Event{})
+		req.creates = true
+		req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+			put := step.Event{
+				Type:   step.EventPut,
+				Job:    job.internal(),
+				Reason: "rollback of " + e.ID,
+				Source: step.PutSource{Name: latest.Source, Past: true},
+			}
 			if p := e.Paused; p != nil && (p.Until.IsZero() || clock.FromTime(p.Until) > s.clock.StoreTime()) {
 				put.Source.Paused = (*step.Paused)(p)
 			}
-			if sp != nil {
-				put.Source.Name = sp.Source
+			if spec != nil {
+				put.Source.Name = spec.Source
 			}
 			return put, nil
 		}
-		if err := s.request(ctx, x); err != nil || latest.Source == "" {
+		if err := s.request(ctx, req); err != nil || latest.Source == "" {
 			return job, err
 		}
 		set := storeio.Update{Keys: []string{records.SyncKey(latest.Source)}, Guard: storeio.Unguarded, Change: records.MarkPartial}

@@ -32,13 +32,23 @@ func (h *podHost) auditDuty() duty.Duty {
 		}
 		return duty.AfterInterval
 	}
-	return duty.Duty{On: duty.OnePod(hasArchive, knowsAudit), Interval: auditTrimInterval, Wake: h.auditAdded, WakeDelay: auditTrimDelay, Run: trim}
+	return duty.Duty{
+		On:        duty.OnePod(hasArchive, knowsAudit),
+		Interval:  auditTrimInterval,
+		Wake:      h.auditAdded,
+		WakeDelay: auditTrimDelay,
+		Run:       trim,
+	}
 }
 
 // trimAudit removes the expired entries, and the surplus entries of the subjects that have changed since
 // the given time.
 func (s *Scheduler) trimAudit(ctx context.Context, since, now clock.Micros) error {
-	for page, err := range s.client.IndexPages(ctx, DueQuery{Queue: keyspace.AuditQueue, From: (auditEpoch - now + auditRetention).Time(), Limit: auditPage}) {
+	for page, err := range s.client.IndexPages(ctx, DueQuery{
+		Queue: keyspace.AuditQueue,
+		From:  (auditEpoch - now + auditRetention).Time(),
+		Limit: auditPage,
+	}) {
 		if err == nil {
 			err = s.removeAudit(ctx, storeio.KeysOf(page))
 		}

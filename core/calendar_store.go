@@ -57,9 +57,9 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 		if err := s.requestAll(ctx, requests, false); err != nil {
 			return fail(err)
 		}
-		for _, x := range requests {
-			if x.err != nil && !errors.Is(x.err, ErrNotFound) {
-				return fail(x.err)
+		for _, req := range requests {
+			if req.err != nil && !errors.Is(req.err, ErrNotFound) {
+				return fail(req.err)
 			}
 			jobs++
 		}
@@ -93,7 +93,7 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 	if err != nil {
 		return fail(err)
 	}
-	if mv, err := s.client.CurrentMove(ctx); err != nil || mv.Incoming() {
+	if move, err := s.client.CurrentMove(ctx); err != nil || move.Incoming() {
 		return fail(cmp.Or(err, fmt.Errorf("%w, and jobs that use the calendar may still arrive; try again when it has finished", ErrMigrating)))
 	}
 	ids, err := s.jobsUsingCalendar(ctx, name)
@@ -101,7 +101,11 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 		return fail(err)
 	}
 	if len(ids) > 0 {
-		return fail(&FieldError{Field: "name", Problem: "the calendar is used by these jobs: " + format.Abbreviate(ids), Remedy: "remove the calendar from each job's \"days_off\" field, then try again"})
+		return fail(&FieldError{
+			Field:   "name",
+			Problem: "the calendar is used by these jobs: " + format.Abbreviate(ids),
+			Remedy:  "remove the calendar from each job's \"days_off\" field, then try again",
+		})
 	}
 	if err := s.writeCalendar(ctx, name, nil); err != nil {
 		return fail(err)
@@ -193,28 +197,28 @@ func decodeCalendar(r *Record) (Calendar, error) {
 
 // newCalendarRefresh returns a request that updates a job's excluded dates from its calendars.
 func newCalendarRefresh(id string) *request {
-	x := newRequest("update the excluded dates of", id, step.Event{})
-	x.makeEvent = func(sp *jobdef.Spec) (step.Event, error) {
-		if sp == nil {
+	req := newRequest("update the excluded dates of", id, step.Event{})
+	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+		if spec == nil {
 			return step.Event{}, ErrNotFound
 		}
-		return step.Event{Type: step.EventPut, Job: &sp.Job, Source: step.PutSource{Name: sp.Source}}, nil
+		return step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.PutSource{Name: spec.Source}}, nil
 	}
-	return x
+	return req
 }
 
 // resolveDays sets the excluded dates of each job that the request puts.
-func (x *request) resolveDays() error {
-	for i := range x.events {
-		e := &x.events[i]
-		if e.Job == nil {
+func (req *request) resolveDays() error {
+	for i := range req.events {
+		event := &req.events[i]
+		if event.Job == nil {
 			continue
 		}
-		j, err := x.calendars.resolve(e.Job, x.assumed)
+		j, err := req.calendars.resolve(event.Job, req.assumed)
 		if err != nil {
 			return err
 		}
-		e.Job = j
+		event.Job = j
 	}
 	return nil
 }
@@ -224,21 +228,21 @@ func (x *request) resolveDays() error {
 func (s *Scheduler) recheckCalendars(ctx context.Context, requests ...*request) error {
 	var looked *calendarCache // the last cache checked; requests in a batch share one cache
 	changed := false
-	for _, x := range requests {
-		if x.err != nil || !slices.ContainsFunc(x.events, func(e step.Event) bool { return e.Job != nil && len(e.Job.DaysOff) > 0 }) {
+	for _, req := range requests {
+		if req.err != nil || !slices.ContainsFunc(req.events, func(event step.Event) bool { return event.Job != nil && len(event.Job.DaysOff) > 0 }) {
 			continue
 		}
-		if x.calendars != looked {
+		if req.calendars != looked {
 			var err error
-			if changed, err = x.calendars.changed(); err != nil {
+			if changed, err = req.calendars.changed(); err != nil {
 				return err
 			}
-			looked = x.calendars
+			looked = req.calendars
 		}
 		if !changed {
 			continue
 		}
-		if err := s.request(ctx, newCalendarRefresh(x.id)); err != nil && !errors.Is(err, ErrNotFound) {
+		if err := s.request(ctx, newCalendarRefresh(req.id)); err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
 	}
@@ -312,7 +316,11 @@ func (c *calendarCache) load(missing []string, assumed []Calendar) error {
 			continue
 		}
 		if recs[i].Version == 0 {
-			return &FieldError{Field: "days_off", Problem: fmt.Sprintf("calendar %q does not exist", name), Remedy: `to create it, run "belfry calendar put ` + name + ` FILE"`}
+			return &FieldError{
+				Field:   "days_off",
+				Problem: fmt.Sprintf("calendar %q does not exist", name),
+				Remedy:  `to create it, run "belfry calendar put ` + name + ` FILE"`,
+			}
 		}
 		calendar, err := decodeCalendar(&recs[i])
 		if err != nil {

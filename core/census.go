@@ -86,24 +86,26 @@ func (t *tally) noteQueue(queue string) {
 }
 
 // add counts a job that is neither deleted nor a task.
-func (t *tally) add(sp *jobdef.Spec, st *step.State) {
+func (t *tally) add(spec *jobdef.Spec, state *step.State) {
 	t.Jobs++
-	i := classIndex(t.Classes, sp)
+	i := classIndex(t.Classes, spec)
 	if i < 0 {
-		class := JobCount{Queue: sp.QueueName(), Handler: sp.HandlerName(), EveryPod: sp.EveryPod}
-		if len(t.Classes) >= maxTallyClasses || len(sp.EveryPod) > validate.MaxName {
+		class := JobCount{Queue: spec.QueueName(), Handler: spec.HandlerName(), EveryPod: spec.EveryPod}
+		if len(t.Classes) >= maxTallyClasses || len(spec.EveryPod) > validate.MaxName {
 			class = JobCount{}
 		}
-		if i = slices.IndexFunc(t.Classes, func(c JobCount) bool { return c.Handler == "" }); i < 0 || class.Handler != "" {
-			i, t.Classes = len(t.Classes), append(t.Classes, class)
+		i = slices.IndexFunc(t.Classes, func(c JobCount) bool { return c.Handler == "" })
+		if i < 0 || class.Handler != "" {
+			i = len(t.Classes)
+			t.Classes = append(t.Classes, class)
 		}
 	}
-	*t.Classes[i].counterOf(sp, st)++
-	if g, known := t.Groups[sp.Group]; sp.Group != "" && (known || len(t.Groups) < maxTallyNames) {
-		g.add(&sp.Job)
-		t.Groups = lazymap.Set(t.Groups, sp.Group, g)
+	*t.Classes[i].counterOf(spec, state)++
+	if g, known := t.Groups[spec.Group]; spec.Group != "" && (known || len(t.Groups) < maxTallyNames) {
+		g.add(&spec.Job)
+		t.Groups = lazymap.Set(t.Groups, spec.Group, g)
 	}
-	for _, name := range sp.DaysOff {
+	for _, name := range spec.DaysOff {
 		if n, known := t.Calendars[name]; known || len(t.Calendars) < maxTallyNames {
 			t.Calendars = lazymap.Set(t.Calendars, name, n+1)
 		}
@@ -112,10 +114,10 @@ func (t *tally) add(sp *jobdef.Spec, st *step.State) {
 
 // classIndex returns the index of the class that has the job's queue, handler and pod selector, or
 // -1.
-func classIndex(classes []JobCount, sp *jobdef.Spec) int {
-	handler, queue := sp.HandlerName(), sp.QueueName()
+func classIndex(classes []JobCount, spec *jobdef.Spec) int {
+	handler, queue := spec.HandlerName(), spec.QueueName()
 	for i := range classes {
-		if c := &classes[i]; c.Handler == handler && c.Queue == queue && c.EveryPod == sp.EveryPod {
+		if c := &classes[i]; c.Handler == handler && c.Queue == queue && c.EveryPod == spec.EveryPod {
 			return i
 		}
 	}
@@ -123,50 +125,50 @@ func classIndex(classes []JobCount, sp *jobdef.Spec) int {
 }
 
 // counterOf returns the counter for a job's state.
-func (c *JobCount) counterOf(sp *jobdef.Spec, st *step.State) *int {
+func (c *JobCount) counterOf(spec *jobdef.Spec, state *step.State) *int {
 	switch {
-	case st.Mode == step.ModePaused:
+	case state.Mode == step.ModePaused:
 		return &c.Paused
-	case isFailing(sp, st):
+	case isFailing(spec, state):
 		return &c.Failing
-	case sp.Manual():
+	case spec.Manual():
 		return &c.Manual
-	case st.Idle() && sp.Problem == nil:
+	case state.Idle() && spec.Problem == nil:
 		return &c.Finished
 	}
 	return &c.Waiting
 }
 
 // isFailing reports whether the job has failed since its last success.
-func isFailing(sp *jobdef.Spec, st *step.State) bool {
-	for i := len(st.Recent) - 1; i >= 0 && st.Recent[i].Kind != step.Succeeded; i-- {
-		if st.Recent[i].Kind.IsFailure() {
+func isFailing(spec *jobdef.Spec, state *step.State) bool {
+	for i := len(state.Recent) - 1; i >= 0 && state.Recent[i].Kind != step.Succeeded; i-- {
+		if state.Recent[i].Kind.IsFailure() {
 			return true
 		}
 	}
-	return st.CurrentFailure(sp) != nil
+	return state.CurrentFailure(spec) != nil
 }
 
 // isUnusual reports whether the job needs a closer look for a reason other than a failure or a pause.
-func isUnusual(sp *jobdef.Spec, st *step.State) bool {
-	if st.Mode == step.ModeDeleted {
-		return len(st.Runs) > 0
+func isUnusual(spec *jobdef.Spec, state *step.State) bool {
+	if state.Mode == step.ModeDeleted {
+		return len(state.Runs) > 0
 	}
-	return sp.Problem != nil || sp.RemovedAt != 0 || len(st.Backfills)+len(st.Rollouts) > 0 || st.HasOutbox() || st.Check() != nil ||
-		slices.ContainsFunc(st.Runs, func(r step.Run) bool { return r.Claim == "" || r.Attempt > 1 }) ||
-		slices.ContainsFunc(st.Recent, func(o step.RecentOutcome) bool { return o.Kind == step.SkippedOverlap })
+	return spec.Problem != nil || spec.RemovedAt != 0 || len(state.Backfills)+len(state.Rollouts) > 0 || state.HasOutbox() || state.Check() != nil ||
+		slices.ContainsFunc(state.Runs, func(r step.Run) bool { return r.Claim == "" || r.Attempt > 1 }) ||
+		slices.ContainsFunc(state.Recent, func(o step.RecentOutcome) bool { return o.Kind == step.SkippedOverlap })
 }
 
-// classify adds a job to the lists to which it belongs, and removes it from the others. sp is nil
+// classify adds a job to the lists to which it belongs, and removes it from the others. spec is nil
 // if the job does not exist. classify reports whether it changed the result.
-func (c *census) classify(id string, sp *jobdef.Spec, st *step.State) (changed bool) {
+func (c *census) classify(id string, spec *jobdef.Spec, state *step.State) (changed bool) {
 	var member [listKinds]bool
-	if sp != nil && !sp.IsTask() {
-		live := st.Mode != step.ModeDeleted
-		member[listFailing] = st.Mode == step.ModeEnabled && isFailing(sp, st)
-		member[listPaused] = st.Mode == step.ModePaused
-		member[listUnusual] = isUnusual(sp, st)
-		member[listUpstream] = live && sp.HasDownstream()
+	if spec != nil && !spec.IsTask() {
+		live := state.Mode != step.ModeDeleted
+		member[listFailing] = state.Mode == step.ModeEnabled && isFailing(spec, state)
+		member[listPaused] = state.Mode == step.ModePaused
+		member[listUnusual] = isUnusual(spec, state)
+		member[listUpstream] = live && spec.HasDownstream()
 	}
 	for k := range c.Lists {
 		l := &c.Lists[k]
@@ -181,7 +183,8 @@ func (c *census) classify(id string, sp *jobdef.Spec, st *step.State) (changed b
 		case l.Refused == c.Pass.Began:
 			continue
 		default:
-			c.Hurry, l.Refused = c.Hurry || l.Refused == 0, c.Pass.Began
+			c.Hurry = c.Hurry || l.Refused == 0
+			l.Refused = c.Pass.Began
 		}
 		changed = true
 	}
@@ -189,19 +192,20 @@ func (c *census) classify(id string, sp *jobdef.Spec, st *step.State) (changed b
 }
 
 // count adds a record to the current pass, and returns the job. It returns a nil spec for a task.
-func (c *census) count(rec *Record) (st step.State, sp *jobdef.Spec, changed bool) {
+func (c *census) count(rec *Record) (state step.State, spec *jobdef.Spec, changed bool) {
 	c.Pass.noteQueue(rec.Queue)
 	if strings.Contains(rec.Key, keyspace.TaskMark) {
 		return step.State{}, nil, false
 	}
-	if st, sp = step.DecodeRecord(rec); sp == nil || sp.IsTask() {
+	state, spec = step.DecodeRecord(rec)
+	if spec == nil || spec.IsTask() {
 		return step.State{}, nil, false
 	}
-	if st.Mode != step.ModeDeleted {
-		c.Pass.add(sp, &st)
+	if state.Mode != step.ModeDeleted {
+		c.Pass.add(spec, &state)
 	}
-	changed = c.classify(sp.ID, sp, &st)
-	return st, sp, changed
+	changed = c.classify(spec.ID, spec, &state)
+	return state, spec, changed
 }
 
 // finishPass makes the current pass the result, and begins the next pass at now.
@@ -212,8 +216,11 @@ func (c *census) finishPass(now clock.Micros) {
 			c.Lists[k].Refused = 0
 		}
 	}
-	c.Done, c.Pass, c.After = &done, tally{Began: max(now, done.Began+1)}, ""
-	c.Hurry, c.Changes = c.manyChanges(), 0
+	c.Done = &done
+	c.Pass = tally{Began: max(now, done.Began+1)}
+	c.After = ""
+	c.Hurry = c.manyChanges()
+	c.Changes = 0
 }
 
 // manyChanges reports whether more than 1% of the jobs have changed during the current pass.
@@ -234,15 +241,18 @@ func decodeCensus(rec *Record) (*census, error) {
 		*c = census{}
 	}
 	c.rec = *rec
-	c.rec.Spec, c.rec.State = nil, nil
+	c.rec.Spec = nil
+	c.rec.State = nil
 	return c, nil
 }
 
 // op returns the operation that stores the census. It includes the result only if withResult is
 // true.
 func (c *census) op(now clock.Micros, stripes int, withResult bool) Op { //nolint:revive // the flag selects an optional part
-	c.Format, c.Saved = format.Version, now
-	c.rec.Key, c.rec.Stripe = keyspace.CensusKey, StripeOf(keyspace.CensusKey, stripes)
+	c.Format = format.Version
+	c.Saved = now
+	c.rec.Key = keyspace.CensusKey
+	c.rec.Stripe = StripeOf(keyspace.CensusKey, stripes)
 	op := Op{Old: c.rec, New: Record{State: format.MarshalPlain(&c.censusProgress)}}
 	if withResult {
 		op.New.Spec = format.MarshalPlain(&c.censusResult)

@@ -65,7 +65,10 @@ func (in *censusInbox) note(key string) {
 func (in *censusInbox) swap(next map[string]bool) (changed map[string]bool, dropped int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	changed, dropped, in.changed, in.dropped = in.changed, in.dropped, next, 0
+	changed = in.changed
+	dropped = in.dropped
+	in.changed = next
+	in.dropped = 0
 	return changed, dropped
 }
 
@@ -95,7 +98,9 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 	if c.Holder == "" {
 		t.incidents = 0
 	}
-	c.Holder, c.Pass.Began, t.dirty = status.Session, max(c.Pass.Began, 1), true
+	c.Holder = status.Session
+	c.Pass.Began = max(c.Pass.Began, 1)
+	t.dirty = true
 	h.census.swap(map[string]bool{})
 	defer h.census.swap(nil)
 	err = t.save(ctx)
@@ -153,7 +158,8 @@ func (t *censusTaker) follow(ctx context.Context) error {
 		return err
 	}
 	t.incidents = max(t.incidents, min(newest+1, t.host.s.clock.StoreTime()-step.IncidentOverlap))
-	if t.Changes += dropped; more {
+	t.Changes += dropped
+	if more {
 		t.Changes += len(failed)
 	}
 	for _, key := range slices.Concat(failed, t.nextListed()) {
@@ -165,9 +171,9 @@ func (t *censusTaker) follow(ctx context.Context) error {
 			return err
 		}
 		for i := range recs {
-			st, sp := step.DecodeRecord(&recs[i])
-			t.dirty = t.classify(strings.TrimPrefix(page[i], keyspace.JobPrefix), sp, &st) || t.dirty
-			if announced[page[i]] && t.mayHaveMissed(sp, &st) {
+			state, spec := step.DecodeRecord(&recs[i])
+			t.dirty = t.classify(strings.TrimPrefix(page[i], keyspace.JobPrefix), spec, &state) || t.dirty
+			if announced[page[i]] && t.mayHaveMissed(spec, &state) {
 				t.Changes++
 			}
 		}
@@ -181,9 +187,9 @@ func (t *censusTaker) follow(ctx context.Context) error {
 // A definition counts as missed if it was stored after the last complete pass began. The start of
 // the current pass would be too late, because a notification can arrive after the end of the pass
 // that missed its job.
-func (t *censusTaker) mayHaveMissed(sp *jobdef.Spec, st *step.State) bool {
+func (t *censusTaker) mayHaveMissed(spec *jobdef.Spec, state *step.State) bool {
 	counted := cmp.Or(t.Done, &t.Pass).Began
-	return sp == nil || st.Mode != step.ModeEnabled || sp.Rev >= uint64(counted) //nolint:gosec // a positive time
+	return spec == nil || state.Mode != step.ModeEnabled || spec.Rev >= uint64(counted) //nolint:gosec // a positive time
 }
 
 // nextListed returns the keys of the next few listed jobs, in rotation.
@@ -217,7 +223,9 @@ func (t *censusTaker) advance(ctx context.Context) error {
 			t.dirty = t.dirty || changed
 		}
 		now := t.host.s.clock.Now().Mono
-		t.After, t.credit, from = page[len(page)-1].Key, t.credit-max(now-from, censusPageTime), now
+		t.After = page[len(page)-1].Key
+		t.credit = t.credit - max(now-from, censusPageTime)
+		from = now
 		if t.credit <= 0 {
 			return nil
 		}
@@ -236,7 +244,8 @@ func (t *censusTaker) save(ctx context.Context) error {
 	op := t.op(t.host.s.clock.StoreTime(), t.host.stripes, t.dirty)
 	r, err := t.host.s.client.Resolve(ctx, &op, nil)
 	if err = errors.Join(err, r.Err); err == nil {
-		t.rec.Version, t.dirty = r.Version, false
+		t.rec.Version = r.Version
+		t.dirty = false
 	}
 	return err
 }

@@ -28,19 +28,24 @@ const MaxCheckpoint = step.MaxCheckpoint // 1 KiB
 // For a Run that a test has constructed, SaveCheckpoint only validates the payload.
 func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	var c validate.Errors
-	if c.Add(p.inner.Check()); len(c) == 0 && p.Len() > MaxCheckpoint {
+	c.Add(p.inner.Check())
+	if len(c) == 0 && p.Len() > MaxCheckpoint {
 		c.Field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()), fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
 	}
-	x := &request{verb: "save a checkpoint of", id: r.Job, events: []step.Event{{Type: step.EventCheckpoint, Saved: &step.Checkpoint{Token: r.Token, Data: p.Bytes()}}}}
+	req := &request{
+		verb:   "save a checkpoint of",
+		id:     r.Job,
+		events: []step.Event{{Type: step.EventCheckpoint, Saved: &step.Checkpoint{Token: r.Token, Data: p.Bytes()}}},
+	}
 	switch {
 	case len(c) > 0:
-		return x.wrap(c[0])
+		return req.wrap(c[0])
 	case r.scheduler == nil:
 		return nil
 	}
-	again := *x
-	err := r.scheduler.request(ctx, x)
-	if errors.Is(err, ErrFenced) && x.st.Token < r.Token {
+	again := *req
+	err := r.scheduler.request(ctx, req)
+	if errors.Is(err, ErrFenced) && req.state.Token < r.Token {
 		// The record is older than the claim. A read can miss a claim that another pod wrote for
 		// this pod, as it does for an every_pod job.
 		clock.Sleep(ctx, maxStaleness)

@@ -50,13 +50,13 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	if err != nil {
 		return fail(err)
 	}
-	gs, err := semaphore.Decode(&recs[0])
+	group, err := semaphore.Decode(&recs[0])
 	if err != nil {
 		return fail(err)
 	}
 	status := GroupStatus{Name: name, Places: []GroupPlace{}}
 	visible := s.newVisibility(ctx)
-	for _, m := range gs.Pods {
+	for _, m := range group.Pods {
 		if liveness(m.Session) == step.Dead {
 			continue
 		}
@@ -66,14 +66,16 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 			}
 			status.Places = append(status.Places, GroupPlace{Job: job, Pod: names[m.Session], Session: m.Session})
 		}
-		status.Waiting, status.Starts = status.Waiting+len(m.Waits), status.Starts+m.Pending
+		status.Waiting = status.Waiting + len(m.Waits)
+		status.Starts = status.Starts + m.Pending
 	}
-	starts, _ := gs.Starts.Within(jobdef.Rate{Per: gs.Starts.Window.Duration()}, s.clock.StoreTime())
+	starts, _ := group.Starts.Within(jobdef.Rate{Per: group.Starts.Window.Duration()}, s.clock.StoreTime())
 	parked, err := s.countParked(ctx, name)
 	if err != nil {
 		return fail(err)
 	}
-	status.Waiting, status.Starts = status.Waiting+parked, status.Starts+starts
+	status.Waiting = status.Waiting + parked
+	status.Starts = status.Starts + starts
 	return status, nil
 }
 
@@ -95,7 +97,7 @@ func (s *Scheduler) countParked(ctx context.Context, group string) (int, error) 
 		if err != nil {
 			return 0, err
 		}
-		if _, sp := step.DecodeRecord(&rec); sp == nil || sp.Group != group || total == maxParkedCount {
+		if _, spec := step.DecodeRecord(&rec); spec == nil || spec.Group != group || total == maxParkedCount {
 			continue
 		}
 		n, err := s.client.CountIndexed(ctx, step.LineAt(clock.FromTime(head.Due)).Query(0), maxParkedCount-total)

@@ -32,9 +32,9 @@ func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
 
 // runOf returns the Run that is passed to the handler.
 func (s *Scheduler) runOf(claimed *pod.ClaimedRun) Run {
-	sp, r := claimed.Spec, claimed.Run
+	spec, r := claimed.Spec, claimed.Run
 	return Run{
-		Trigger:     Trigger{Job: sp.ID, Fire: r.Fire.Time()},
+		Trigger:     Trigger{Job: spec.ID, Fire: r.Fire.Time()},
 		Nominal:     r.Nominal.Time(),
 		Attempt:     r.Attempt,
 		Token:       r.Token,
@@ -42,12 +42,12 @@ func (s *Scheduler) runOf(claimed *pod.ClaimedRun) Run {
 		After:       Trigger(r.Origin.Trigger()),
 		LastSuccess: claimed.LastSuccess.Time(),
 		Checkpoint:  Payload{claimed.Checkpoint.Payload()},
-		Handler:     sp.HandlerName(),
-		Payload:     Payload{sp.Payload},
-		Queue:       sp.QueueName(),
-		Labels:      sp.Labels,
-		Timeout:     sp.Timeout,
-		Disconnect:  Disconnect(sp.Disconnect),
+		Handler:     spec.HandlerName(),
+		Payload:     Payload{spec.Payload},
+		Queue:       spec.QueueName(),
+		Labels:      spec.Labels,
+		Timeout:     spec.Timeout,
+		Disconnect:  Disconnect(spec.Disconnect),
 		Pod:         s.opts.Name,
 		Session:     claimed.Session,
 		Claimed:     r.At.Time(),
@@ -65,7 +65,9 @@ func failureOf(err error) *pod.Failure {
 	}
 	f := &pod.Failure{Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
 	if v, ok := errors.AsType[*retryHintError](err); ok {
-		f.Permanent, f.Snooze, f.After = v.permanent, v.snooze, v.after
+		f.Permanent = v.permanent
+		f.Snooze = v.snooze
+		f.After = v.after
 	}
 	return f
 }

@@ -82,12 +82,12 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 				yield(PutResult{}, fmt.Errorf("put jobs: %w", err))
 				return
 			}
-			for i, x := range requests {
-				if x.err != nil && !errors.Is(x.err, ErrInvalid) && !errors.Is(x.err, ErrFormat) && !errors.Is(x.err, ErrForbidden) {
-					yield(PutResult{}, x.err)
+			for i, req := range requests {
+				if req.err != nil && !errors.Is(req.err, ErrInvalid) && !errors.Is(req.err, ErrFormat) && !errors.Is(req.err, ErrForbidden) {
+					yield(PutResult{}, req.err)
 					return
 				}
-				if !yield(x.result(&page[i]), nil) {
+				if !yield(req.result(&page[i]), nil) {
 					return
 				}
 			}
@@ -119,7 +119,8 @@ func pageOf(jobs []Job) []Job {
 	const most = 4 << 20 // bytes of payloads
 	size := 0
 	for i := range jobs {
-		if size += jobs[i].Payload.Len(); i == MaxBatch || i > 0 && size > most {
+		size += jobs[i].Payload.Len()
+		if i == MaxBatch || i > 0 && size > most {
 			return jobs[:i]
 		}
 	}
@@ -129,9 +130,9 @@ func pageOf(jobs []Job) []Job {
 // request returns the request that puts j with these options.
 func (o *PutOptions) request(j *Job) *request {
 	definition := j.internal()
-	x := newPut(definition)
+	req := newPut(definition)
 	if o.DryRun {
-		x.assumed = o.Calendars
+		req.assumed = o.Calendars
 	}
 	file := step.PutSource{Name: o.Source, Past: true}
 	if p, paused := o.Paused[j.ID]; paused {
@@ -139,31 +140,33 @@ func (o *PutOptions) request(j *Job) *request {
 	}
 	err := definition.ValidateStored()
 	if p, ok := o.Progress[j.ID]; ok {
-		file.Progress, err = p.internal(), errors.Join(err, p.Validate())
+		file.Progress = p.internal()
+		err = errors.Join(err, p.Validate())
 	}
-	x.events[0].Source, x.err = file, x.wrap(err)
-	return x
+	req.events[0].Source, req.err = file, req.wrap(err)
+	return req
 }
 
 // result returns the PutResult of a completed request.
-func (x *request) result(j *Job) PutResult {
-	r := PutResult{Job: j, Err: x.err}
-	if x.spec != nil && x.st.Mode != step.ModeDeleted {
-		r.Old, r.OldSource = new(publicJob(&x.spec.Job)), x.spec.Source
+func (req *request) result(j *Job) PutResult {
+	r := PutResult{Job: j, Err: req.err}
+	if req.spec != nil && req.state.Mode != step.ModeDeleted {
+		r.Old = new(publicJob(&req.spec.Job))
+		r.OldSource = req.spec.Source
 	}
 	switch {
-	case x.err != nil:
+	case req.err != nil:
 		r.Kind = PutRefused
 		return r
-	case r.Old == nil && x.spec != nil && !x.ef.Changed: // a cancelled task
+	case r.Old == nil && req.spec != nil && !req.effects.Changed: // a cancelled task
 		return r
 	case r.Old == nil:
 		r.Kind = PutCreated
-	case x.ef.Changed && (x.next.Mode != x.st.Mode || !x.spec.Equal(&x.ef.SpecOr(x.spec).Job)):
+	case req.effects.Changed && (req.next.Mode != req.state.Mode || !req.spec.Equal(&req.effects.SpecOr(req.spec).Job)):
 		r.Kind = PutChanged
 	}
-	r.Paused = x.next.Mode == step.ModePaused && (r.Old == nil || x.st.Mode != step.ModePaused)
-	r.Finished = x.next.Mode == step.ModeEnabled && x.next.Cursor == 0
+	r.Paused = req.next.Mode == step.ModePaused && (r.Old == nil || req.state.Mode != step.ModePaused)
+	r.Finished = req.next.Mode == step.ModeEnabled && req.next.Cursor == 0
 	return r
 }
 
@@ -182,24 +185,24 @@ func (s *Scheduler) MarkLeft(ctx context.Context, source string, ids []string) e
 	return err
 }
 
-func (s *Scheduler) applyToAll(ctx context.Context, ids []string, ev step.Event) (int, error) {
+func (s *Scheduler) applyToAll(ctx context.Context, ids []string, event step.Event) (int, error) {
 	n := 0
 	for len(ids) > 0 {
 		page := ids[:min(len(ids), MaxBatch)]
 		ids = ids[len(page):]
 		requests := make([]*request, len(page))
 		for i, id := range page {
-			requests[i] = newRequest("prune", id, ev)
+			requests[i] = newRequest("prune", id, event)
 		}
 		if err := s.requestAll(ctx, requests, false); err != nil {
 			return n, fmt.Errorf("prune jobs: %w", err)
 		}
-		for _, x := range requests {
+		for _, req := range requests {
 			switch {
-			case x.err == nil:
+			case req.err == nil:
 				n++
-			case !errors.Is(x.err, ErrNotFound):
-				return n, x.err
+			case !errors.Is(req.err, ErrNotFound):
+				return n, req.err
 			}
 		}
 	}

@@ -19,9 +19,9 @@ import (
 func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, error] {
 	return func(yield func(JobStatus, error) bool) {
 		var names map[string]string
-		mv, err := s.client.CurrentMove(ctx)
-		if mv.Gone() {
-			err = mv.MigratedError()
+		move, err := s.client.CurrentMove(ctx)
+		if move.Gone() {
+			err = move.MigratedError()
 		} else if err == nil {
 			names, err = s.podNames(ctx)
 		}
@@ -40,16 +40,17 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 				if q.SkipTasks && strings.Contains(recs[i].Key, keyspace.TaskMark) {
 					continue
 				}
-				st, sp := step.DecodeRecord(&recs[i])
-				if st.Mode == step.ModeDeleted && (!q.Deleted || len(st.Runs) == 0) || sp == nil || !q.selects(sp) || !access.allowsJob(RoleViewer, &sp.Job) {
+				state, spec := step.DecodeRecord(&recs[i])
+				if state.Mode == step.ModeDeleted && (!q.Deleted || len(state.Runs) == 0) || spec == nil || !q.selects(spec) || !access.allowsJob(RoleViewer, &spec.Job) {
 					continue
 				}
-				status := statusOf(recs[i].Version, sp, &st, now)
+				status := statusOf(recs[i].Version, spec, &state, now)
 				status.setPodNames(names)
 				if !yield(status, nil) {
 					return
 				}
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					return
 				}
 			}
@@ -75,15 +76,15 @@ func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) ite
 	return storeio.ListPages(ctx, list, q)
 }
 
-func (q *JobQuery) selects(sp *jobdef.Spec) bool {
-	if q.SkipTasks && sp.IsTask() {
+func (q *JobQuery) selects(spec *jobdef.Spec) bool {
+	if q.SkipTasks && spec.IsTask() {
 		return false
 	}
-	if q.Queue != "" && q.Queue != sp.QueueName() {
+	if q.Queue != "" && q.Queue != spec.QueueName() {
 		return false
 	}
 	for k, v := range q.Labels {
-		if sp.Labels[k] != v {
+		if spec.Labels[k] != v {
 			return false
 		}
 	}

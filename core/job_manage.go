@@ -57,10 +57,13 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 
 // reportExpiredOneOff emits EventSkipped if a one-off job was not stored because its time is older
 // than the retention period for finished one-off jobs.
-func (s *Scheduler) reportExpiredOneOff(x *request) {
-	if at := x.ef.Past.Time(); !at.IsZero() {
-		s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Pod: s.opts.Name, Trigger: Trigger{Job: x.id, Fire: at}, Outcome: Outcome{
-			Trigger: Trigger{Job: x.id, Fire: at}, Kind: SkippedMisfire, Count: 1, Reason: "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
+func (s *Scheduler) reportExpiredOneOff(req *request) {
+	if at := req.effects.Past.Time(); !at.IsZero() {
+		s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Pod: s.opts.Name, Trigger: Trigger{Job: req.id, Fire: at}, Outcome: Outcome{
+			Trigger: Trigger{Job: req.id, Fire: at},
+			Kind:    SkippedMisfire,
+			Count:   1,
+			Reason:  "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
 		}})
 	}
 }
@@ -74,12 +77,12 @@ func (s *Scheduler) putPage(ctx context.Context, requests []*request) []error {
 		return []error{fmt.Errorf("put jobs: %w", err)}
 	}
 	var errs []error
-	for _, x := range requests {
-		if x.err != nil {
-			errs = append(errs, x.err)
+	for _, req := range requests {
+		if req.err != nil {
+			errs = append(errs, req.err)
 			continue
 		}
-		s.reportExpiredOneOff(x)
+		s.reportExpiredOneOff(req)
 	}
 	return errs
 }
@@ -100,22 +103,26 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 // The change function must not modify the job's ID. If the function returns an error, Edit writes
 // nothing and returns that error. Edit returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error) error {
-	x := newRequest("edit", id, step.Event{})
-	x.makeEvent = func(sp *jobdef.Spec) (step.Event, error) {
-		if sp == nil {
+	req := newRequest("edit", id, step.Event{})
+	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+		if spec == nil {
 			return step.Event{}, ErrNotFound
 		}
-		j := publicJob(&sp.Job)
+		j := publicJob(&spec.Job)
 		j.Labels = maps.Clone(j.Labels)
 		if err := change(&j); err != nil {
 			return step.Event{}, err
 		}
-		if j.ID != sp.ID {
-			return step.Event{}, &FieldError{Field: "id", Problem: "a job's ID cannot be changed by an edit", Remedy: "create another job and delete this one"}
+		if j.ID != spec.ID {
+			return step.Event{}, &FieldError{
+				Field:   "id",
+				Problem: "a job's ID cannot be changed by an edit",
+				Remedy:  "create another job and delete this one",
+			}
 		}
-		return step.Event{Type: step.EventPut, Job: j.internal(), Source: step.PutSource{Name: sp.Source}}, j.Validate()
+		return step.Event{Type: step.EventPut, Job: j.internal(), Source: step.PutSource{Name: spec.Source}}, j.Validate()
 	}
-	return s.request(ctx, x)
+	return s.request(ctx, req)
 }
 
 // Delete deletes a job. The job's waiting triggers are cancelled. Running handlers continue, and
@@ -140,10 +147,18 @@ func (s *Scheduler) Delete(ctx context.Context, id string) error {
 // Pause returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Time) error {
 	if len(reason) > validate.MaxReason {
-		return fmt.Errorf("pause job %q: %w", id, &FieldError{Field: "reason", Problem: fmt.Sprintf("the text has %d bytes", len(reason)), Remedy: fmt.Sprintf("use at most %d", validate.MaxReason)})
+		return fmt.Errorf("pause job %q: %w", id, &FieldError{
+			Field:   "reason",
+			Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
+			Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
+		})
 	}
 	if !until.IsZero() && !until.After(s.clock.Now().Store.Time()) {
-		return fmt.Errorf("pause job %q: %w", id, &FieldError{Field: "until", Problem: until.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"})
+		return fmt.Errorf("pause job %q: %w", id, &FieldError{
+			Field:   "until",
+			Problem: until.Format(time.RFC3339) + " is in the past",
+			Remedy:  "use a future time, or omit it",
+		})
 	}
 	if err := validate.StorableTime("until", until); err != nil {
 		return fmt.Errorf("pause job %q: %w", id, err)
@@ -172,24 +187,29 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 // paused or has no fire time to skip.
 func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time) (Outcome, error) {
 	if len(reason) > validate.MaxReason {
-		return Outcome{}, fmt.Errorf("skip job %q: %w", id, &FieldError{Field: "reason", Problem: fmt.Sprintf("the text has %d bytes", len(reason)), Remedy: fmt.Sprintf("use at most %d", validate.MaxReason)})
+		return Outcome{}, fmt.Errorf("skip job %q: %w", id, &FieldError{
+			Field:   "reason",
+			Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
+			Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
+		})
 	}
 	if err := validate.StorableTime("until", until); err != nil {
 		return Outcome{}, fmt.Errorf("skip job %q: %w", id, err)
 	}
-	x := newRequest("skip", id, step.Event{Type: step.EventSkip, Reason: reason, Until: clock.FromTime(until)})
-	if err := s.request(ctx, x); err != nil {
+	req := newRequest("skip", id, step.Event{Type: step.EventSkip, Reason: reason, Until: clock.FromTime(until)})
+	if err := s.request(ctx, req); err != nil {
 		return Outcome{}, err
 	}
 	var all Outcome
-	for i := range x.ef.Ended {
-		e := &x.ef.Ended[i]
-		switch o := publicOutcome(*step.OutcomeOf(x.spec, e, step.NoPod)); {
+	for i := range req.effects.Ended {
+		e := &req.effects.Ended[i]
+		switch o := publicOutcome(*step.OutcomeOf(req.spec, e, step.NoPod)); {
 		case !o.OnRequest():
 		case all.Count == 0:
 			all = o
 		default:
-			all.Through, all.Count = max(e.Through, e.Run.Fire).Time(), all.Count+o.Count
+			all.Through = max(e.Through, e.Run.Fire).Time()
+			all.Count = all.Count + o.Count
 		}
 	}
 	return all, nil
@@ -203,15 +223,15 @@ func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time
 // Unskip returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Unskip(ctx context.Context, id string) ([]Skip, error) {
 	var cancelled []Skip
-	x := newRequest("unskip", id, step.Event{})
-	x.makeEvent = func(sp *jobdef.Spec) (step.Event, error) {
-		if sp == nil {
+	req := newRequest("unskip", id, step.Event{})
+	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+		if spec == nil {
 			return step.Event{}, ErrNotFound
 		}
-		cancelled = publicProgress(step.ProgressOf(sp, &x.st, s.clock.Now().Store)).Skips
+		cancelled = publicProgress(step.ProgressOf(spec, &req.state, s.clock.Now().Store)).Skips
 		return step.Event{Type: step.EventUnskip}, nil
 	}
-	if err := s.request(ctx, x); err != nil {
+	if err := s.request(ctx, req); err != nil {
 		return nil, err
 	}
 	return cancelled, nil
@@ -224,9 +244,9 @@ func (s *Scheduler) Unskip(ctx context.Context, id string) ([]Skip, error) {
 // RunNow returns [ErrNotFound] if the job does not exist, and [ErrInvalid] if the job already has
 // 64 active runs.
 func (s *Scheduler) RunNow(ctx context.Context, id string) (Trigger, error) {
-	x := newRequest("run", id, step.Event{Type: step.EventRunNow})
-	err := s.request(ctx, x)
-	return Trigger{Job: id, Fire: x.fire.Time()}, err
+	req := newRequest("run", id, step.Event{Type: step.EventRunNow})
+	err := s.request(ctx, req)
+	return Trigger{Job: id, Fire: req.fire.Time()}, err
 }
 
 // Backfill runs the job once for each fire time in the half-open range [from, to). It returns the
@@ -240,20 +260,29 @@ func (s *Scheduler) RunNow(ctx context.Context, id string) (Trigger, error) {
 // contains more than a million fire times, or if the job already has eight backfills in progress.
 func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time) (int, error) {
 	n := 0
-	x := newRequest("backfill", id, step.Event{})
-	x.makeEvent = func(sp *jobdef.Spec) (step.Event, error) {
-		if sp == nil {
+	req := newRequest("backfill", id, step.Event{})
+	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+		if spec == nil {
 			return step.Event{}, ErrNotFound
 		}
-		if n = sp.CountFires(sp.FirstFrom(clock.FromTime(from)), clock.FromTime(to)); n > jobdef.MaxBackfillFires {
-			return step.Event{}, &FieldError{Field: "to", Problem: fmt.Sprintf("the range contains more than %d fire times", jobdef.MaxBackfillFires), Remedy: "use a shorter range"}
+		n = spec.CountFires(spec.FirstFrom(clock.FromTime(from)), clock.FromTime(to))
+		if n > jobdef.MaxBackfillFires {
+			return step.Event{}, &FieldError{
+				Field:   "to",
+				Problem: fmt.Sprintf("the range contains more than %d fire times", jobdef.MaxBackfillFires),
+				Remedy:  "use a shorter range",
+			}
 		}
 		return step.Event{Type: step.EventBackfill, From: clock.FromTime(from), To: clock.FromTime(to)}, nil
 	}
 	if !from.Before(to) || from.IsZero() {
-		return 0, fmt.Errorf("backfill job %q: %w", id, &FieldError{Field: "to", Problem: "the range is empty", Remedy: "use an end time after the start time"})
+		return 0, fmt.Errorf("backfill job %q: %w", id, &FieldError{
+			Field:   "to",
+			Problem: "the range is empty",
+			Remedy:  "use an end time after the start time",
+		})
 	}
-	if err := s.request(ctx, x); err != nil {
+	if err := s.request(ctx, req); err != nil {
 		return 0, err
 	}
 	return n, nil
@@ -263,11 +292,11 @@ func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time)
 // Runs that the backfills have already created continue; use [Scheduler.Cancel] to stop those runs.
 // EndBackfills returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error) {
-	x := newRequest("end the backfills of", id, step.Event{Type: step.EventEndBackfills})
-	if err := s.request(ctx, x); err != nil {
+	req := newRequest("end the backfills of", id, step.Event{Type: step.EventEndBackfills})
+	if err := s.request(ctx, req); err != nil {
 		return nil, err
 	}
-	return x.backfills, nil
+	return req.backfills, nil
 }
 
 // Cancel cancels the active run for trigger t. It returns [ErrNotFound] if t has no active run.
@@ -286,7 +315,11 @@ func (s *Scheduler) Cancel(ctx context.Context, t Trigger, reason string) error 
 		reason = "cancelled"
 	}
 	if len(reason) > validate.MaxReason {
-		return fmt.Errorf("cancel %s: %w", t, &FieldError{Field: "reason", Problem: fmt.Sprintf("the text has %d bytes", len(reason)), Remedy: fmt.Sprintf("use at most %d", validate.MaxReason)})
+		return fmt.Errorf("cancel %s: %w", t, &FieldError{
+			Field:   "reason",
+			Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
+			Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
+		})
 	}
 	return s.request(ctx, newRequest("cancel", t.Job, step.Event{Type: step.EventCancel, Fire: clock.FromTime(t.Fire), Reason: reason}))
 }
@@ -309,12 +342,12 @@ func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]in
 			errs.add(fmt.Errorf("delete jobs: %w", err))
 			break
 		}
-		for _, x := range requests {
-			if x.err != nil && (!x.responseLost || !errors.Is(x.err, ErrNotFound)) { // ErrNotFound after a lost response means that the batch deleted the job
-				errs.add(x.err)
+		for _, req := range requests {
+			if req.err != nil && (!req.responseLost || !errors.Is(req.err, ErrNotFound)) { // ErrNotFound after a lost response means that the batch deleted the job
+				errs.add(req.err)
 				continue
 			}
-			deleted[x.id] = x.next.RunningHandlers(s.clock.Now().Store)
+			deleted[req.id] = req.next.RunningHandlers(s.clock.Now().Store)
 		}
 	}
 	return deleted, errs.err()

@@ -57,20 +57,21 @@ func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 // already held.
 func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	var c validate.Errors
-	if c.Name("name", name, validate.MaxID); len(c) > 0 {
+	c.Name("name", name, validate.MaxID)
+	if len(c) > 0 {
 		return nil, fmt.Errorf("lock %q: %w", name, errors.Join(c...))
 	}
-	p := s.pod.Load()
-	if p == nil {
+	pod := s.pod.Load()
+	if pod == nil {
 		return nil, fmt.Errorf("lock %q: %w", name, errNotRunning)
 	}
-	session, tenure, err := p.ValidSession()
+	session, tenure, err := pod.ValidSession()
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
 	l := &Lock{s: s, name: name, claim: session + "." + keyspace.NewID(), ctx: tenure}
 	s.trackLock(l.claim)
-	if err := l.take(ctx, p); err != nil {
+	if err := l.take(ctx, pod); err != nil {
 		s.untrackLock(l.claim)
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
@@ -83,23 +84,23 @@ func (l *Lock) take(ctx context.Context, p *pod.Pod) error {
 	deadline := l.s.clock.Now().Mono + lockHandoverWait
 	for range clock.Backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
 		elsewhere := false
-		err := l.update(ctx, func(ls *records.Lock, rec *Record, mv *meta.Move) (*Op, error) {
+		err := l.update(ctx, func(lock *records.Lock, rec *Record, move *meta.Move) (*Op, error) {
 			now := l.s.clock.Now()
-			yielding := ls.Claim == "" && now.Store < ls.Yield
-			elsewhere = ls.Claim != l.claim && (ls.IsAway(mv) || yielding)
+			yielding := lock.Claim == "" && now.Store < lock.Yield
+			elsewhere = lock.Claim != l.claim && (lock.IsAway(move) || yielding)
 			switch {
 			case !elsewhere:
-				return l.acquire(ls, p, now.Store)
-			case mv.Gone():
-				return nil, mv.MigratedError()
+				return l.acquire(lock, p, now.Store)
+			case move.Gone():
+				return nil, move.MigratedError()
 			case now.Mono > deadline:
 				return nil, fmt.Errorf("%w by the other backend of a migration", ErrLocked)
-			case !ls.IsAway(mv) || !rec.Due.IsZero(): // the lock is about to leave, or was already requested
+			case !lock.IsAway(move) || !rec.Due.IsZero(): // the lock is about to leave, or was already requested
 				return storeio.NoWrite()
 			}
-			ls.Format = format.Version
-			ls.Away = max(ls.Away, mv.IDOrZero())
-			return &Op{New: Record{State: format.MarshalPlain(ls), Queue: keyspace.IncomingQueue, Due: now.Store.Time()}}, nil
+			lock.Format = format.Version
+			lock.Away = max(lock.Away, move.IDOrZero())
+			return &Op{New: Record{State: format.MarshalPlain(lock), Queue: keyspace.IncomingQueue, Due: now.Store.Time()}}, nil
 		})
 		if err != nil || !elsewhere {
 			return err
@@ -109,17 +110,17 @@ func (l *Lock) take(ctx context.Context, p *pod.Pod) error {
 }
 
 // acquire returns the operation that makes l the holder of a lock in this store, and sets l's token.
-func (l *Lock) acquire(ls *records.Lock, p *pod.Pod, now clock.Micros) (*Op, error) {
-	if ls.Claim == l.claim { // an earlier write succeeded, although resending it was rejected
-		l.token = ls.Token
+func (l *Lock) acquire(lock *records.Lock, p *pod.Pod, now clock.Micros) (*Op, error) {
+	if lock.Claim == l.claim { // an earlier write succeeded, although resending it was rejected
+		l.token = lock.Token
 		return storeio.NoWrite()
 	}
-	hasHolder := ls.Claim != "" && !l.s.orphaned(ls.Claim, step.ClaimOwner(l.claim))
-	if hasHolder && p.Liveness(step.ClaimOwner(ls.Claim)) != step.Dead {
+	hasHolder := lock.Claim != "" && !l.s.orphaned(lock.Claim, step.ClaimOwner(l.claim))
+	if hasHolder && p.Liveness(step.ClaimOwner(lock.Claim)) != step.Dead {
 		return nil, ErrLocked
 	}
-	l.token = max(ls.Token+1, uint64(now)) //nolint:gosec // positive
-	held := records.Lock{Format: format.Version, Claim: l.claim, Pod: l.s.opts.Name, Token: l.token, Since: now, Turn: ls.Turn}
+	l.token = max(lock.Token+1, uint64(now)) //nolint:gosec // positive
+	held := records.Lock{Format: format.Version, Claim: l.claim, Pod: l.s.opts.Name, Token: l.token, Since: now, Turn: lock.Turn}
 	return &Op{New: Record{State: format.MarshalPlain(&held)}, Announce: true}, nil
 }
 
@@ -129,15 +130,15 @@ func (l *Lock) update(ctx context.Context, change func(*records.Lock, *Record, *
 		Keys:   []string{keyspace.LockPrefix + l.name},
 		Guard:  storeio.SharedByFleets,
 		Server: l.s.server,
-		Change: func(_ int, rec *Record, mv *meta.Move) (*Op, error) {
+		Change: func(_ int, rec *Record, move *meta.Move) (*Op, error) {
 			if rec.Version == 0 {
-				return change(&records.Lock{}, rec, mv)
+				return change(&records.Lock{}, rec, move)
 			}
-			ls, err := records.DecodeLock(rec.State)
+			lock, err := records.DecodeLock(rec.State)
 			if err != nil {
 				return nil, err
 			}
-			return change(&ls, rec, mv)
+			return change(&lock, rec, move)
 		},
 	})
 }
@@ -175,17 +176,17 @@ func (s *Scheduler) orphaned(claim, session string) bool {
 // Unlock releases the lock. It returns [ErrFenced] if another holder has acquired the lock in the
 // meantime.
 func (l *Lock) Unlock(ctx context.Context) error {
-	err := l.update(ctx, func(ls *records.Lock, _ *Record, _ *meta.Move) (*Op, error) {
+	err := l.update(ctx, func(lock *records.Lock, _ *Record, _ *meta.Move) (*Op, error) {
 		switch {
-		case ls.Claim == "" && ls.Token == l.token: // already released
+		case lock.Claim == "" && lock.Token == l.token: // already released
 			return storeio.NoWrite()
-		case ls.Claim != l.claim:
+		case lock.Claim != l.claim:
 			return nil, ErrFenced
 		}
-		ls.Claim = ""
-		ls.Pod = ""
-		ls.Since = 0
-		return &Op{New: Record{State: format.MarshalPlain(ls)}, Announce: true}, nil
+		lock.Claim = ""
+		lock.Pod = ""
+		lock.Since = 0
+		return &Op{New: Record{State: format.MarshalPlain(lock)}, Announce: true}, nil
 	})
 	if err != nil {
 		return fmt.Errorf("unlock %q: %w", l.name, err)
@@ -197,8 +198,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 // server returns the name of the store server that the pod is using. It returns "" if the pod is
 // not running or the server is unknown.
 func (s *Scheduler) server() string {
-	if p := s.pod.Load(); p != nil {
-		return p.StoreServer()
+	if pod := s.pod.Load(); pod != nil {
+		return pod.StoreServer()
 	}
 	return ""
 }
@@ -216,15 +217,19 @@ func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
 			return nil, fmt.Errorf("cannot list the locks: %w", err)
 		}
 		for i := range recs {
-			ls, err := records.DecodeLock(recs[i].State)
+			lock, err := records.DecodeLock(recs[i].State)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
 			}
-			if ls.Claim == "" || liveness(step.ClaimOwner(ls.Claim)) == step.Dead || !accessOf(ctx).allowsName(RoleViewer, strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)) {
+			if lock.Claim == "" || liveness(step.ClaimOwner(lock.Claim)) == step.Dead || !accessOf(ctx).allowsName(RoleViewer, strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)) {
 				continue
 			}
 			locks = append(locks, LockInfo{
-				Name: strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix), Pod: ls.Pod, Session: step.ClaimOwner(ls.Claim), Token: ls.Token, Since: ls.Since.Time(),
+				Name:    strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix),
+				Pod:     lock.Pod,
+				Session: step.ClaimOwner(lock.Claim),
+				Token:   lock.Token,
+				Since:   lock.Since.Time(),
 			})
 		}
 	}

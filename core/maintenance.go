@@ -79,14 +79,19 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.Reason, func(m *records.Maintenance, now clock.Micros) error {
 		h := records.Hold(h)
 		if h.Ended(now) {
-			return &FieldError{Field: "until", Problem: h.Until.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"}
+			return &FieldError{
+				Field:   "until",
+				Problem: h.Until.Format(time.RFC3339) + " is in the past",
+				Remedy:  "use a future time, or omit it",
+			}
 		}
 		for _, old := range m.Holds {
 			if old.Queue == h.Queue && !h.Until.IsZero() && (old.Until.IsZero() || old.Until.After(h.Until)) {
 				return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, old.Reason, old.By)
 			}
 		}
-		h.Since, h.By = now.Time(), ActorOf(ctx)
+		h.Since = now.Time()
+		h.By = ActorOf(ctx)
 		m.Holds = append(slices.DeleteFunc(m.Holds, func(old records.Hold) bool { return old.Queue == h.Queue }), h)
 		return errors.Join(c...)
 	})
@@ -152,7 +157,11 @@ func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reas
 		if err := change(m, clock.FromTime(now)); err != nil || len(m.Holds)+len(m.Cordons) <= maxMaintenance {
 			return err
 		}
-		return &FieldError{Field: "maintenance", Problem: fmt.Sprintf("there are already %d holds and cordons", maxMaintenance), Remedy: "end some of them, or hold the whole fleet"}
+		return &FieldError{
+			Field:   "maintenance",
+			Problem: fmt.Sprintf("there are already %d holds and cordons", maxMaintenance),
+			Remedy:  "end some of them, or hold the whole fleet",
+		}
 	})
 	if err != nil {
 		return err

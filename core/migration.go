@@ -35,11 +35,11 @@ type Migration struct {
 // Migration returns the store's migration status. It returns nil for a store in normal operation,
 // which includes a store that has received all of its jobs.
 func (s *Scheduler) Migration(ctx context.Context) (*Migration, error) {
-	mv, err := s.client.CurrentMove(ctx)
+	move, err := s.client.CurrentMove(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the migration status: %w", err)
 	}
-	return migrationOf(mv), nil
+	return migrationOf(move), nil
 }
 
 // migrationOf returns the public form of a move, or nil for a store in normal operation.
@@ -48,8 +48,15 @@ func migrationOf(m *meta.Move) *Migration {
 		return nil
 	}
 	return &Migration{
-		Role: m.Role, Peer: m.Peer, Started: m.ID.Time(), Updated: m.Updated.Time(), Finished: m.Finished.Time(), Reverses: m.Reverses,
-		Moved: m.Moved, Total: m.Total, Waiting: slices.Clone(m.Waiting),
+		Role:     m.Role,
+		Peer:     m.Peer,
+		Started:  m.ID.Time(),
+		Updated:  m.Updated.Time(),
+		Finished: m.Finished.Time(),
+		Reverses: m.Reverses,
+		Moved:    m.Moved,
+		Total:    m.Total,
+		Waiting:  slices.Clone(m.Waiting),
 	}
 }
 
@@ -107,7 +114,7 @@ func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateO
 		opts.Confirm = func(plan *migrate.Plan) error { return o.Confirm((*MigrationPlan)(plan)) }
 	}
 	if o.Progress != nil {
-		opts.Progress = func(mv *meta.Move) { o.Progress(migrationOf(mv)) }
+		opts.Progress = func(move *meta.Move) { o.Progress(migrationOf(move)) }
 	}
 	plan, err := migrate.Run(ctx, migrationHost{s}, migrationHost{target}, opts)
 	return (*MigrationPlan)(plan), err

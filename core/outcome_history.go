@@ -39,7 +39,8 @@ func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outc
 			if !yield(o, err) || err != nil {
 				return
 			}
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return
 			}
 		}
@@ -63,14 +64,14 @@ func (q *OutcomeQuery) selects(o *Outcome) bool {
 // history yields the outcomes of one job.
 func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, error] {
 	return func(yield func(Outcome, error) bool) {
-		js, err := s.Inspect(ctx, id)
+		status, err := s.Inspect(ctx, id)
 		if err != nil {
 			yield(Outcome{}, err)
 			return
 		}
 		// Concurrent runs can be stored in a different order than they ended, and callers page by end time.
-		slices.SortStableFunc(js.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
-		for _, o := range js.Recent {
+		slices.SortStableFunc(status.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
+		for _, o := range status.Recent {
 			if !yield(o, nil) {
 				return
 			}

@@ -69,9 +69,9 @@ func (h *podHost) Emit(event pod.Event) { h.notifier.emit(publicEvent(&event)) }
 func (h *podHost) Wants(kind pod.EventKind) bool { return h.notifier.wants(EventKind(kind)) }
 
 func (h *podHost) Request(ctx context.Context, r pod.Request) (pod.Reply, error) {
-	x := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
-	err := h.s.request(ctx, x)
-	return pod.Reply{Spec: x.spec, Before: x.st, After: x.next}, err
+	req := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
+	err := h.s.request(ctx, req)
+	return pod.Reply{Spec: req.spec, Before: req.state, After: req.next}, err
 }
 
 func (h *podHost) Describe(info *fleet.Info) {

@@ -57,7 +57,12 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 		if err != nil || !wasAssignable(&all[i], &info, definition.QueueName(), min(at, clock.FromTime(now))) {
 			continue
 		}
-		t := Turn{Pod: all[i].Pod, Session: all[i].ID, Able: info.HasHandler(definition.HandlerName()), Idle: idleReason(&all[i], &info, min(at, clock.FromTime(now)))}
+		t := Turn{
+			Pod:     all[i].Pod,
+			Session: all[i].ID,
+			Able:    info.HasHandler(definition.HandlerName()),
+			Idle:    idleReason(&all[i], &info, min(at, clock.FromTime(now))),
+		}
 		turns[t.Session] = t
 		pods = append(pods, assign.NewAssignee(t.Session, info.AssignmentVersion, info.Sticky))
 	}

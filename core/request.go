@@ -27,10 +27,10 @@ type request struct {
 
 	rec           Record
 	seal          *meta.Seal // set if the record is sealed; spec is then nil
-	st            step.State
+	state         step.State
 	spec          *jobdef.Spec
 	next          step.State
-	ef            step.Effects
+	effects       step.Effects
 	fire          clock.Micros // fire time of the trigger that the request created
 	backfills     []Fill       // the backfills that were ended
 	audit         *AuditEntry  // entry for the change that was sent last, unless that change was rejected
@@ -54,8 +54,8 @@ var errUnconfirmed = fmt.Errorf("the store's response was lost, so the request m
 
 // interrupted returns the error of a request that has stopped because of err. The error matches
 // [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a run.
-func (x *request) interrupted(err error) error {
-	if errors.Is(err, ErrUncertain) || x.unconfirmed == nil && !errors.Is(err, storeio.ErrResent) {
+func (req *request) interrupted(err error) error {
+	if errors.Is(err, ErrUncertain) || req.unconfirmed == nil && !errors.Is(err, storeio.ErrResent) {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, errUnconfirmed)
@@ -63,20 +63,20 @@ func (x *request) interrupted(err error) error {
 
 // unverifiable reports whether the record can no longer show that an unconfirmed request was not
 // applied. The record keeps only the latest request ids, and repeating the request could repeat a run.
-func (x *request) unverifiable() bool {
-	u := x.unconfirmed
-	if u == nil || x.rec.Version <= u.version {
+func (req *request) unverifiable() bool {
+	u := req.unconfirmed
+	if u == nil || req.rec.Version <= u.version {
 		return false
 	}
-	x.unconfirmed = nil
-	return len(x.st.RequestIDs) >= step.MaxRequestIDs && !slices.Contains(u.requestIDs, x.st.RequestIDs[0])
+	req.unconfirmed = nil
+	return len(req.state.RequestIDs) >= step.MaxRequestIDs && !slices.Contains(u.requestIDs, req.state.RequestIDs[0])
 }
 
-func newRequest(verb, id string, ev step.Event) *request {
-	x := &request{verb: verb, id: id, requestID: keyspace.NewID()}
-	ev.RequestID = x.requestID
-	x.events = []step.Event{ev}
-	return x
+func newRequest(verb, id string, event step.Event) *request {
+	req := &request{verb: verb, id: id, requestID: keyspace.NewID()}
+	event.RequestID = req.requestID
+	req.events = []step.Event{event}
+	return req
 }
 
 // newPut returns a request that puts a job. A put is idempotent, so it needs no request ID.
@@ -89,88 +89,90 @@ func newCreate(j *jobdef.Job) *request {
 	return newRequest("create", j.ID, step.Event{Type: step.EventPut, Job: j, Create: true})
 }
 
-func (x *request) wrap(err error) error {
+func (req *request) wrap(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s job %q: %w", x.verb, x.id, err)
+	return fmt.Errorf("%s job %q: %w", req.verb, req.id, err)
 }
 
 // read decodes the job's current record into the request.
-func (x *request) read(rec *Record) error {
-	x.rec = *rec
-	x.st, x.spec = step.DecodeRecord(rec)
-	x.seal, _ = meta.Unseal(rec)
-	if x.spec != nil && x.spec.Problem != nil && (x.spec.Newer || !x.replaces()) {
-		return x.wrap(x.spec.Problem)
+func (req *request) read(rec *Record) error {
+	req.rec = *rec
+	req.state, req.spec = step.DecodeRecord(rec)
+	req.seal, _ = meta.Unseal(rec)
+	if req.spec != nil && req.spec.Problem != nil && (req.spec.Newer || !req.replaces()) {
+		return req.wrap(req.spec.Problem)
 	}
 	return nil
 }
 
 // replaces reports whether the request only deletes or replaces the job, and so does not need to
 // read the stored definition.
-func (x *request) replaces() bool {
-	return x.makeEvent == nil && !slices.ContainsFunc(x.events, func(e step.Event) bool { return e.Type != step.EventDelete && e.Type != step.EventPut })
+func (req *request) replaces() bool {
+	return req.makeEvent == nil && !slices.ContainsFunc(req.events, func(event step.Event) bool { return event.Type != step.EventDelete && event.Type != step.EventPut })
 }
 
 // prepare builds the request's event from the current definition and resolves the calendars of the
 // jobs that it puts.
-func (x *request) prepare() error {
-	if x.makeEvent != nil {
-		sp := x.spec
-		if x.st.Mode == step.ModeDeleted {
-			sp = nil
+func (req *request) prepare() error {
+	if req.makeEvent != nil {
+		spec := req.spec
+		if req.state.Mode == step.ModeDeleted {
+			spec = nil
 		}
-		ev, err := x.makeEvent(sp)
+		event, err := req.makeEvent(spec)
 		if err != nil {
 			return err
 		}
-		ev.RequestID = x.requestID
-		x.events = []step.Event{ev}
+		event.RequestID = req.requestID
+		req.events = []step.Event{event}
 	}
-	return x.resolveDays()
+	return req.resolveDays()
 }
 
 // step computes the request's state transition. It returns the operation to write, and false if
 // there is nothing to write.
-func (x *request) step(e step.Env, access Access) (Op, bool) {
-	x.needsSessions = false
-	e.StoreFull = x.storeFull
-	if err := x.admit(e.Move, access); err != nil {
-		x.err = x.wrap(err)
+func (req *request) step(env step.Env, access Access) (Op, bool) {
+	req.needsSessions = false
+	env.StoreFull = req.storeFull
+	if err := req.admit(env.Move, access); err != nil {
+		req.err = req.wrap(err)
 		return Op{}, false
 	}
-	x.next, x.ef = step.Apply(x.spec, x.st, x.events, e)
-	if x.backfills = nil; len(x.next.Backfills) == 0 {
-		x.backfills = backfillsOf(x.spec, x.st.Backfills)
+	req.next, req.effects = step.Apply(req.spec, req.state, req.events, env)
+	req.backfills = nil
+	if len(req.next.Backfills) == 0 {
+		req.backfills = backfillsOf(req.spec, req.state.Backfills)
 	}
-	if x.ef.Fire != 0 {
-		x.fire = x.ef.Fire
+	if req.effects.Fire != 0 {
+		req.fire = req.effects.Fire
 	}
 	switch {
-	case x.ef.NeedsSessions:
-		x.needsSessions = true
+	case req.effects.NeedsSessions:
+		req.needsSessions = true
 		return Op{}, false
-	case x.ef.Err != nil:
-		x.err = x.wrap(x.ef.Err)
+	case req.effects.Err != nil:
+		req.err = req.wrap(req.effects.Err)
 		return Op{}, false
-	case !x.ef.Changed && !x.ef.Remove:
+	case !req.effects.Changed && !req.effects.Remove:
 		return Op{}, false
 	}
-	sp := x.spec
-	if x.ef.Spec != nil {
-		sp = x.ef.Spec
+	spec := req.spec
+	if req.effects.Spec != nil {
+		spec = req.effects.Spec
 	}
-	op := step.RecordOp(x.rec, sp, &x.ef, step.NoPod)
+	op := step.RecordOp(req.rec, spec, &req.effects, step.NoPod)
 	if !op.Delete {
-		op.New.State = step.EncodeState(&x.next)
-		op.History = x.eraseOutputs(x.spec, op.History)
+		op.New.State = step.EncodeState(&req.next)
+		op.History = req.eraseOutputs(req.spec, op.History)
 	}
-	op.Announce, x.audit = !x.quiet(e.Now), x.auditEntry(&e)
-	if x.ef.Spec != nil && !op.Delete {
-		b, err := jobdef.EncodeSpec(x.ef.Spec)
+	op.Announce = !req.quiet(env.Now)
+	req.audit = req.auditEntry(&env)
+	if req.effects.Spec != nil && !op.Delete {
+		b, err := jobdef.EncodeSpec(req.effects.Spec)
 		if err != nil {
-			x.err = x.wrap(err)
+			req.err = req.wrap(err)
 			return Op{}, false
 		}
 		op.New.Spec = b
@@ -179,23 +181,23 @@ func (x *request) step(e step.Env, access Access) (Op, bool) {
 }
 
 // admit prepares the request's events, and checks that the store's move and the caller's access allow them.
-func (x *request) admit(mv *meta.Move, access Access) error {
-	err := x.checkMove(mv)
-	if err == nil && x.makeEvent != nil { // makeEvent must not see a job outside the scope
-		x.events = []step.Event{{}}
-		err = x.authorize(access)
+func (req *request) admit(move *meta.Move, access Access) error {
+	err := req.checkMove(move)
+	if err == nil && req.makeEvent != nil { // makeEvent must not see a job outside the scope
+		req.events = []step.Event{{}}
+		err = req.authorize(access)
 	}
 	if err == nil {
-		err = x.prepare()
+		err = req.prepare()
 	}
 	if err != nil {
 		return err
 	}
-	return x.authorize(access)
+	return req.authorize(access)
 }
 
 // quiet reports whether the request's change needs no notification. That is the case for a new one-off
 // job that is due later than any pod reads ahead (see nextDue).
-func (x *request) quiet(now clock.Micros) bool {
-	return x.rec.Version == 0 && x.ef.Due > now+clock.FromDuration(step.MaxSessionTTL)+clock.Minute && x.ef.Spec.OneOff() != 0
+func (req *request) quiet(now clock.Micros) bool {
+	return req.rec.Version == 0 && req.effects.Due > now+clock.FromDuration(step.MaxSessionTTL)+clock.Minute && req.effects.Spec.OneOff() != 0
 }

@@ -25,10 +25,10 @@ func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry boo
 			return err
 		}
 	}
-	for _, x := range requests {
-		if x.err == nil && !x.done {
-			if err := s.request(ctx, x); err != nil {
-				x.err = err
+	for _, req := range requests {
+		if req.err == nil && !req.done {
+			if err := s.request(ctx, req); err != nil {
+				req.err = err
 			}
 		}
 	}
@@ -44,14 +44,14 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 		return nil
 	}
 	a, err := s.store.Apply(ctx, ops)
-	for i, x := range sent {
-		x.done = err == nil && a.Results[i].Err == nil && len(x.ef.Remaining) == 0
-		x.responseLost = !x.done && (err != nil || errors.Is(a.Results[i].Err, ErrUncertain))
-		if !x.done && !x.responseLost {
-			x.audit = nil
+	for i, req := range sent {
+		req.done = err == nil && a.Results[i].Err == nil && len(req.effects.Remaining) == 0
+		req.responseLost = !req.done && (err != nil || errors.Is(a.Results[i].Err, ErrUncertain))
+		if !req.done && !req.responseLost {
+			req.audit = nil
 		}
 	}
-	if slices.ContainsFunc(sent, func(x *request) bool { return x.rec.Version == 0 && (x.done || x.responseLost) }) {
+	if slices.ContainsFunc(sent, func(req *request) bool { return req.rec.Version == 0 && (req.done || req.responseLost) }) {
 		return s.client.ConfirmCreation(ctx)
 	}
 	return nil
@@ -61,39 +61,45 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 // It returns the requests that need a write, with their operations. If several requests refer to
 // the same job, only the first is included.
 func (s *Scheduler) stepRequests(ctx context.Context, requests []*request, stripes int) (sent []*request, ops []Op, err error) {
-	server, e, err := s.clientEnv(ctx)
+	server, env, err := s.clientEnv(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	keys := make([]string, len(requests))
-	for i, x := range requests {
-		keys[i] = keyspace.JobPrefix + x.id
+	for i, req := range requests {
+		keys[i] = keyspace.JobPrefix + req.id
 	}
 	recs, err := s.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
 	if err != nil {
 		return nil, nil, err
 	}
-	sent, ops = make([]*request, 0, len(requests)), make([]Op, 0, len(requests))
-	seen, days := make(map[string]bool, len(requests)), s.newCalendars(ctx)
-	for i, x := range requests {
-		recs[i].Key, recs[i].Stripe = keys[i], StripeOf(keys[i], stripes)
-		if x.err != nil || seen[x.id] {
+	sent = make([]*request, 0, len(requests))
+	ops = make([]Op, 0, len(requests))
+	seen := make(map[string]bool, len(requests))
+	days := s.newCalendars(ctx)
+	for i, req := range requests {
+		recs[i].Key = keys[i]
+		recs[i].Stripe = StripeOf(keys[i], stripes)
+		if req.err != nil || seen[req.id] {
 			continue
 		}
-		seen[x.id], x.calendars = true, days
-		if x.err = x.read(&recs[i]); x.err != nil {
+		seen[req.id] = true
+		req.calendars = days
+		req.err = req.read(&recs[i])
+		if req.err != nil {
 			continue
 		}
-		op, ok, err := s.stepRequest(ctx, x, &e)
+		op, ok, err := s.stepRequest(ctx, req, &env)
 		if err != nil {
 			return nil, nil, err
 		}
 		if !ok {
-			x.done = x.err == nil
+			req.done = req.err == nil
 			continue
 		}
 		op.Server = server
-		sent, ops = append(sent, x), append(ops, op)
+		sent = append(sent, req)
+		ops = append(ops, op)
 	}
 	return sent, ops, nil
 }

@@ -16,22 +16,22 @@ import (
 // pods, the earlier of the two middle values is used. If there is neither a backend clock nor a
 // pod, the result is the local clock's time.
 func (s *Scheduler) Now(ctx context.Context) (time.Time, error) {
-	_, e, err := s.clientEnv(ctx)
+	_, env, err := s.clientEnv(ctx)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("cannot read the backend's clock: %w", err)
 	}
-	return e.Now.Time(), nil
+	return env.Now.Time(), nil
 }
 
 // clientEnv returns the name of the responding server and the environment for a client's state
 // transition. The environment has the store's time and no capacity to claim runs.
-func (s *Scheduler) clientEnv(ctx context.Context) (server string, e step.Env, err error) {
+func (s *Scheduler) clientEnv(ctx context.Context) (server string, env step.Env, err error) {
 	stamp, err := s.client.Ping(ctx)
 	if err != nil {
 		return "", step.Env{}, err
 	}
-	e, err = s.envAt(ctx, stamp)
-	return stamp.Server, e, err
+	env, err = s.envAt(ctx, stamp)
+	return stamp.Server, env, err
 }
 
 // envAt returns a client's environment for the server and epoch in stamp.
@@ -41,15 +41,21 @@ func (s *Scheduler) envAt(ctx context.Context, stamp *storeio.Stamp) (step.Env, 
 			return step.Env{}, err
 		}
 	}
-	mv, err := s.client.CurrentMove(ctx)
+	move, err := s.client.CurrentMove(ctx)
 	if err != nil {
 		return step.Env{}, err
 	}
 	t := s.clock.StoreTime()
 	return step.Env{
-		Now: t, Since: t, TTL: clock.FromDuration(step.MaxSessionTTL), Epoch: stamp.Epoch, // a client cannot know how long the store was unreachable
-		Alive: func(string) step.Liveness { return step.Unknown }, Held: func(string) bool { return false }, NextClaim: func() string { return "" },
-		Actor: ActorOf(ctx), Move: mv,
+		Now:       t,
+		Since:     t,
+		TTL:       clock.FromDuration(step.MaxSessionTTL),
+		Epoch:     stamp.Epoch, // a client cannot know how long the store was unreachable
+		Alive:     func(string) step.Liveness { return step.Unknown },
+		Held:      func(string) bool { return false },
+		NextClaim: func() string { return "" },
+		Actor:     ActorOf(ctx),
+		Move:      move,
 	}, nil
 }
 

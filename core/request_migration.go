@@ -8,14 +8,14 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// checkMove returns an error if a migration forbids the request. x.read must have been called.
-func (x *request) checkMove(mv *meta.Move) error {
-	absent := x.rec.Version == 0 || x.seal != nil
-	creates := x.creates || x.makeEvent == nil && x.events[0].Type == step.EventPut
+// checkMove returns an error if a migration forbids the request. req.read must have been called.
+func (req *request) checkMove(move *meta.Move) error {
+	absent := req.rec.Version == 0 || req.seal != nil
+	creates := req.creates || req.makeEvent == nil && req.events[0].Type == step.EventPut
 	switch {
-	case absent && mv.Outgoing(), x.seal != nil && x.seal.Move > mv.IDOrZero():
-		return mv.MigratedError()
-	case x.seal != nil && !mv.Obsolete(x.seal), !creates && (absent && mv.Incoming() || x.st.Transit.Waits()):
+	case absent && move.Outgoing(), req.seal != nil && req.seal.Move > move.IDOrZero():
+		return move.MigratedError()
+	case req.seal != nil && !move.Obsolete(req.seal), !creates && (absent && move.Incoming() || req.state.Transit.Waits()):
 		return errNotArrived
 	}
 	return nil
@@ -23,13 +23,13 @@ func (x *request) checkMove(mv *meta.Move) error {
 
 // missingJob returns the error for a job that has no record or only a seal.
 func (s *Scheduler) missingJob(ctx context.Context, rec *Record) error {
-	mv, err := s.client.CurrentMove(ctx)
-	switch sl, _ := meta.Unseal(rec); {
+	move, err := s.client.CurrentMove(ctx)
+	switch seal, _ := meta.Unseal(rec); {
 	case err != nil:
 		return err
-	case mv.Gone(), sl != nil && (mv.Outgoing() || sl.Move > mv.IDOrZero()):
-		return mv.MigratedError()
-	case mv.Incoming():
+	case move.Gone(), seal != nil && (move.Outgoing() || seal.Move > move.IDOrZero()):
+		return move.MigratedError()
+	case move.Incoming():
 		return fmt.Errorf("%w, or %w", ErrNotFound, errNotArrived)
 	}
 	return ErrNotFound

@@ -42,7 +42,8 @@ func (c *outputCopy) Write(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	_, _ = c.tail.Write(p) // never fails
 	if c.open != nil {
-		c.to, c.open = c.open(), nil
+		c.to = c.open()
+		c.open = nil
 	}
 	if c.to != nil {
 		_, _ = c.to.Write(p) // a failed copy must not fail the run
@@ -56,5 +57,6 @@ func (c *outputCopy) close() {
 	if c.to != nil {
 		_ = c.to.Close() // a failed copy must not fail the run
 	}
-	c.to, c.open = nil, nil
+	c.to = nil
+	c.open = nil
 }

@@ -32,17 +32,19 @@ func (s *Scheduler) Output(ctx context.Context, run Run) (Output, error) {
 // eraseOutputs prepends history entries that overwrite the stored handler output when a request
 // deletes a job. The job's tombstone remains for several minutes, and the output should not remain
 // readable during that time.
-func (x *request) eraseOutputs(sp *jobdef.Spec, history []Entry) []Entry {
-	if x.next.Mode != step.ModeDeleted || x.st.Mode == step.ModeDeleted {
+func (req *request) eraseOutputs(spec *jobdef.Spec, history []Entry) []Entry {
+	if req.next.Mode != step.ModeDeleted || req.state.Mode == step.ModeDeleted {
 		return history
 	}
 	var lines []Entry
-	st, keep, room := &x.st, sp.HistorySize(), MaxEntries-len(history)
-	for i := len(st.Recent) - 1; i >= 0 && keep > 0; i-- {
-		back := uint64(len(st.Recent) - i) //nolint:gosec // positive
-		if r := &st.Recent[i]; r.HasDetails && back <= st.Seq && len(lines) < room {
-			o := step.SummaryOutcome(sp, r)
-			lines = append(lines, Entry{Slot: step.SlotOf(st.Seq-back, keep), Time: r.End.Time(), Data: step.EncodeBrief(&o)})
+	state := &req.state
+	keep := spec.HistorySize()
+	room := MaxEntries - len(history)
+	for i := len(state.Recent) - 1; i >= 0 && keep > 0; i-- {
+		back := uint64(len(state.Recent) - i) //nolint:gosec // positive
+		if r := &state.Recent[i]; r.HasDetails && back <= state.Seq && len(lines) < room {
+			o := step.SummaryOutcome(spec, r)
+			lines = append(lines, Entry{Slot: step.SlotOf(state.Seq-back, keep), Time: r.End.Time(), Data: step.EncodeBrief(&o)})
 		}
 	}
 	return append(lines, history...)

@@ -59,7 +59,14 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 		return nil, fmt.Errorf("new scheduler: %w", err)
 	}
 	clock := clock.New(o.Now)
-	return &Scheduler{store: store, opts: o, clock: clock, client: storeio.NewClient(store, clock, o.Standby), templates: jobdef.NewCache(), handlers: map[string]Handler{}}, nil
+	return &Scheduler{
+		store:     store,
+		opts:      o,
+		clock:     clock,
+		client:    storeio.NewClient(store, clock, o.Standby),
+		templates: jobdef.NewCache(),
+		handlers:  map[string]Handler{},
+	}, nil
 }
 
 // Handle registers h as the handler with the given name. It panics if name is empty or already
@@ -96,8 +103,8 @@ func (s *Scheduler) Handlers() []string {
 // Session returns the ID of the session under which the pod claims triggers and acquires locks. It
 // returns "" if the pod has no session.
 func (s *Scheduler) Session() string {
-	if p := s.pod.Load(); p != nil {
-		return p.SessionID()
+	if pod := s.pod.Load(); pod != nil {
+		return pod.SessionID()
 	}
 	return ""
 }
@@ -108,8 +115,8 @@ func (s *Scheduler) Session() string {
 // If the store is emptied or rolled back, the pod switches to a new epoch when it resumes work. A
 // change of epoch therefore means that jobs may be missing from the store.
 func (s *Scheduler) Epoch() string {
-	if p := s.pod.Load(); p != nil {
-		return p.StoreEpoch()
+	if pod := s.pod.Load(); pod != nil {
+		return pod.StoreEpoch()
 	}
 	return ""
 }

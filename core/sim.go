@@ -43,38 +43,56 @@ type SimRun struct {
 
 // SimDecode decodes the [Record.State] of a job.
 func SimDecode(b []byte) (SimState, error) {
-	st, err := step.DecodeState(b)
+	state, err := step.DecodeState(b)
 	if err != nil {
 		return SimState{}, err
 	}
 	out := SimState{
-		Rev: st.SpecRev, Mode: []string{"enabled", "paused", "deleted"}[st.Mode], Cursor: st.Cursor.Time(), Last: st.Last.Time(), Until: st.Until.Time(),
-		Token: st.Token, Claimed: st.Claimed, Seq: st.Seq, Fills: len(st.Backfills), Counts: countsOf(st.Counts, len(st.Runs)),
-		Checkpoint: string(st.Checkpoint.Payload().Bytes()),
+		Rev:        state.SpecRev,
+		Mode:       []string{"enabled", "paused", "deleted"}[state.Mode],
+		Cursor:     state.Cursor.Time(),
+		Last:       state.Last.Time(),
+		Until:      state.Until.Time(),
+		Token:      state.Token,
+		Claimed:    state.Claimed,
+		Seq:        state.Seq,
+		Fills:      len(state.Backfills),
+		Counts:     countsOf(state.Counts, len(state.Runs)),
+		Checkpoint: string(state.Checkpoint.Payload().Bytes()),
 	}
-	for i := range st.Runs {
-		r := &st.Runs[i]
+	for i := range state.Runs {
+		r := &state.Runs[i]
 		out.Runs = append(out.Runs, SimRun{
-			Fire: r.Fire.Time(), Nominal: r.Nominal.Time(), Attempt: r.Attempt, Moves: r.Takeovers, Cause: Cause(r.Cause), Claim: r.Claim,
-			Owner: r.Owner(), Token: r.Token, At: r.At.Time(), Due: r.Due.Time(), Cancel: r.Cancel, Retired: r.Retired != nil,
+			Fire:    r.Fire.Time(),
+			Nominal: r.Nominal.Time(),
+			Attempt: r.Attempt,
+			Moves:   r.Takeovers,
+			Cause:   Cause(r.Cause),
+			Claim:   r.Claim,
+			Owner:   r.Owner(),
+			Token:   r.Token,
+			At:      r.At.Time(),
+			Due:     r.Due.Time(),
+			Cancel:  r.Cancel,
+			Retired: r.Retired != nil,
 		})
 	}
-	for _, o := range st.Rollouts {
+	for _, o := range state.Rollouts {
 		out.Waiting = slices.AppendSeq(out.Waiting, maps.Values(o.Pods))
 	}
-	for i := range st.Recent {
-		out.Recent = append(out.Recent, publicOutcome(step.SummaryOutcome(&jobdef.Spec{}, &st.Recent[i])))
+	for i := range state.Recent {
+		out.Recent = append(out.Recent, publicOutcome(step.SummaryOutcome(&jobdef.Spec{}, &state.Recent[i])))
 	}
 	return out, nil
 }
 
 // SimJob decodes a [Record.Spec] and returns the job's definition and revision.
 func SimJob(b []byte) (Job, uint64, error) {
-	sp, err := jobdef.DecodeSpec(b)
+	spec, err := jobdef.DecodeSpec(b)
 	if err != nil {
 		return Job{}, 0, err
 	}
-	return publicJob(&sp.Job), sp.Rev, nil
+	return publicJob(&spec.Job), spec.Rev, nil
 }
 
 // SimDayOff reports whether t falls on one of the job's excluded dates.

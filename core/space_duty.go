@@ -61,8 +61,8 @@ func (h *podHost) removeExpired(ctx context.Context, queue string) error {
 			return err
 		}
 		page = slices.DeleteFunc(page, func(rec Record) bool {
-			st, err := step.DecodeState(rec.State)
-			return err != nil || !st.Idle()
+			state, err := step.DecodeState(rec.State)
+			return err != nil || !state.Idle()
 		})
 		if err := h.s.removeExpired(ctx, storeio.KeysOf(page)); err != nil {
 			return err
@@ -77,7 +77,7 @@ func (s *Scheduler) removeExpired(ctx context.Context, keys []string) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	server, e, err := s.clientEnv(ctx)
+	server, env, err := s.clientEnv(ctx)
 	if err != nil {
 		return err
 	}
@@ -87,12 +87,12 @@ func (s *Scheduler) removeExpired(ctx context.Context, keys []string) error {
 	}
 	var ops []Op
 	for i := range recs {
-		st, sp := step.DecodeRecord(&recs[i])
-		if sp == nil || sp.Problem != nil {
+		state, spec := step.DecodeRecord(&recs[i])
+		if spec == nil || spec.Problem != nil {
 			continue
 		}
-		if _, ef := step.Apply(sp, st, nil, e); ef.Remove && len(ef.Ended) == 0 {
-			op := step.RecordOp(recs[i], sp, &ef, step.NoPod)
+		if _, effects := step.Apply(spec, state, nil, env); effects.Remove && len(effects.Ended) == 0 {
+			op := step.RecordOp(recs[i], spec, &effects, step.NoPod)
 			op.Server = server
 			ops = append(ops, op)
 		}

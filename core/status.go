@@ -117,9 +117,23 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		return err //nolint:wrapcheck // the caller adds the job ID
 	}
 	*s = JobStatus{
-		Problem: v.Problem, Version: v.Version, Next: v.Next, Paused: v.Paused, Finished: v.Finished, Pending: v.Pending,
-		Fills: v.Fills, Recent: v.Recent, Counts: v.Counts, Behind: v.Behind, Source: v.Source, Acts: v.Acts,
-		Deleted: v.Deleted, Downstream: v.Downstream, PodFailure: v.PodFailure, Progress: v.Progress, LastSuccess: v.LastSuccess,
+		Problem:     v.Problem,
+		Version:     v.Version,
+		Next:        v.Next,
+		Paused:      v.Paused,
+		Finished:    v.Finished,
+		Pending:     v.Pending,
+		Fills:       v.Fills,
+		Recent:      v.Recent,
+		Counts:      v.Counts,
+		Behind:      v.Behind,
+		Source:      v.Source,
+		Acts:        v.Acts,
+		Deleted:     v.Deleted,
+		Downstream:  v.Downstream,
+		PodFailure:  v.PodFailure,
+		Progress:    v.Progress,
+		LastSuccess: v.LastSuccess,
 	}
 	return s.Job.UnmarshalJSON(b)
 }

@@ -13,76 +13,89 @@ import (
 const maxBehind = 10_080
 
 // statusOf converts a decoded record to a JobStatus.
-func statusOf(version uint64, sp *jobdef.Spec, st *step.State, now clock.Micros) JobStatus {
-	js := JobStatus{Job: publicJob(&sp.Job), Version: version, Counts: countsOf(st.Counts, len(st.Runs))}
-	js.Defined = clock.Micros(sp.Rev).Time() //nolint:gosec // revision numbers are timestamps; see nextRev
-	if sp.Source != "" {
-		js.Source = &Source{Name: sp.Source, Left: sp.RemovedAt.Time()}
+func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Micros) JobStatus {
+	status := JobStatus{Job: publicJob(&spec.Job), Version: version, Counts: countsOf(state.Counts, len(state.Runs))}
+	status.Defined = clock.Micros(spec.Rev).Time() //nolint:gosec // revision numbers are timestamps; see nextRev
+	if spec.Source != "" {
+		status.Source = &Source{Name: spec.Source, Left: spec.RemovedAt.Time()}
 	}
-	if sp.Problem != nil {
-		js.Problem = sp.Problem.Error()
+	if spec.Problem != nil {
+		status.Problem = spec.Problem.Error()
 	}
-	switch st.Mode {
+	switch state.Mode {
 	case step.ModePaused:
-		js.Paused = &Paused{Reason: st.PauseReason, Since: st.Since.Time(), Until: st.Until.Time()}
+		status.Paused = &Paused{Reason: state.PauseReason, Since: state.Since.Time(), Until: state.Until.Time()}
 	case step.ModeEnabled:
-		if !sp.Manual() {
-			js.Next = st.Cursor.Time()
+		if !spec.Manual() {
+			status.Next = state.Cursor.Time()
 		}
-		js.Finished = st.Cursor == 0 && sp.Problem == nil
-		if len(st.Runs) > 0 && sp.Overlap != jobdef.OverlapAllow && st.Cursor != 0 {
-			_, js.Behind = sp.CountDue(st.Cursor, now, maxBehind)
+		status.Finished = state.Cursor == 0 && spec.Problem == nil
+		if len(state.Runs) > 0 && spec.Overlap != jobdef.OverlapAllow && state.Cursor != 0 {
+			_, status.Behind = spec.CountDue(state.Cursor, now, maxBehind)
 		}
 	case step.ModeDeleted:
-		js.Deleted = true
+		status.Deleted = true
 	}
-	for i := range st.Runs {
-		js.Pending = append(js.Pending, runStatus(sp, &st.Runs[i], now))
+	for i := range state.Runs {
+		status.Pending = append(status.Pending, runStatus(spec, &state.Runs[i], now))
 	}
-	for _, o := range st.Rollouts {
+	for _, o := range state.Rollouts {
 		for _, k := range o.Offsets() {
 			r := o.Run(k)
-			rs := runStatus(sp, &r, now)
+			rs := runStatus(spec, &r, now)
 			rs.Session = o.Pods[k]
-			js.Pending = append(js.Pending, rs)
-			js.Counts.Fires++
-			js.Counts.Pending++
+			status.Pending = append(status.Pending, rs)
+			status.Counts.Fires++
+			status.Counts.Pending++
 		}
 	}
-	js.PodFailure, js.Progress = podFailureOf(sp, st), publicProgress(step.ProgressOf(sp, st, now))
-	js.LastSuccess, js.AwaitsMigration = st.LastSuccess().Time(), st.Transit.Waits() || st.Transit.Holds(now)
-	js.Fills, js.Downstream = backfillsOf(sp, st.Backfills), backlogOf(sp, st)
-	for _, h := range slices.Backward(st.Audit) {
-		js.Acts = append(js.Acts, Act{Time: h.At.Time(), By: h.Actor, Did: h.Action, Fire: h.Fire.Time()})
+	status.PodFailure = podFailureOf(spec, state)
+	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
+	status.LastSuccess = state.LastSuccess().Time()
+	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
+	status.Fills = backfillsOf(spec, state.Backfills)
+	status.Downstream = backlogOf(spec, state)
+	for _, h := range slices.Backward(state.Audit) {
+		status.Acts = append(status.Acts, Act{Time: h.At.Time(), By: h.Actor, Did: h.Action, Fire: h.Fire.Time()})
 	}
-	for i := range slices.Backward(st.Recent) {
-		js.Recent = append(js.Recent, publicOutcome(step.SummaryOutcome(sp, &st.Recent[i])))
+	for i := range slices.Backward(state.Recent) {
+		status.Recent = append(status.Recent, publicOutcome(step.SummaryOutcome(spec, &state.Recent[i])))
 	}
-	return js
+	return status
 }
 
-func backfillsOf(sp *jobdef.Spec, ranges []step.BackfillRange) []Fill {
+func backfillsOf(spec *jobdef.Spec, ranges []step.BackfillRange) []Fill {
 	var backfills []Fill
 	for _, f := range ranges {
-		backfills = append(backfills, Fill{Next: f.Next.Time(), To: f.To.Time(), Count: f.Spec(sp).CountFires(f.Next, f.To)})
+		backfills = append(backfills, Fill{Next: f.Next.Time(), To: f.To.Time(), Count: f.Spec(spec).CountFires(f.Next, f.To)})
 	}
 	return backfills
 }
 
-func runStatus(sp *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
+func runStatus(spec *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
 	rs := RunStatus{Cancel: r.Cancel, Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt), Run: Run{
-		Trigger: Trigger{Job: sp.ID, Fire: r.Fire.Time()}, Nominal: r.Nominal.Time(), Attempt: r.Attempt, Token: r.Token,
-		Cause: Cause(r.Cause), Handler: sp.HandlerName(), Queue: sp.QueueName(), Session: r.Owner(), Claimed: r.At.Time(),
-		After: Trigger(r.Origin.Trigger()),
+		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
+		Nominal: r.Nominal.Time(),
+		Attempt: r.Attempt,
+		Token:   r.Token,
+		Cause:   Cause(r.Cause),
+		Handler: spec.HandlerName(),
+		Queue:   spec.QueueName(),
+		Session: r.Owner(),
+		Claimed: r.At.Time(),
+		After:   Trigger(r.Origin.Trigger()),
 	}}
-	due := r.DueAt(sp)
+	due := r.DueAt(spec)
 	switch {
 	case r.Fresh():
-		rs.State, rs.At = RunQueued, r.Due.Time()
+		rs.State = RunQueued
+		rs.At = r.Due.Time()
 	case r.Claim == "":
-		rs.State, rs.At = RunWaiting, r.Due.Time()
+		rs.State = RunWaiting
+		rs.At = r.Due.Time()
 	case now < due:
-		rs.State, rs.At = RunClaimed, due.Time()
+		rs.State = RunClaimed
+		rs.At = due.Time()
 	default:
 		rs.State = RunStarted
 	}
@@ -90,27 +103,38 @@ func runStatus(sp *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
 }
 
 // backlogOf summarises the outbox for a JobStatus. It returns nil if the outbox is empty.
-func backlogOf(sp *jobdef.Spec, st *step.State) *DownstreamBacklog {
-	if !st.HasOutbox() {
+func backlogOf(spec *jobdef.Spec, state *step.State) *DownstreamBacklog {
+	if !state.HasOutbox() {
 		return nil
 	}
-	return &DownstreamBacklog{Runs: st.UndeliveredRuns(sp), Since: st.Chain.Outbox[0].ID.Time(), Blocking: st.OutboxFull(sp)}
+	return &DownstreamBacklog{
+		Runs:     state.UndeliveredRuns(spec),
+		Since:    state.Chain.Outbox[0].ID.Time(),
+		Blocking: state.OutboxFull(spec),
+	}
 
 }
 
 func countsOf(c step.Counts, pending int) Counts {
 	return Counts{
-		Fires: c.Fires, Pending: uint64(pending), Succeeded: c.Succeeded, Failed: c.Failed, TimedOut: c.TimedOut, //nolint:gosec // a length is never negative
-		Cancelled: c.Cancelled, Lost: c.Lost, SkippedMisfire: c.SkippedMisfire, SkippedOverlap: c.SkippedOverlap,
+		Fires:          c.Fires,
+		Pending:        uint64(pending),
+		Succeeded:      c.Succeeded,
+		Failed:         c.Failed,
+		TimedOut:       c.TimedOut, //nolint:gosec // a length is never negative
+		Cancelled:      c.Cancelled,
+		Lost:           c.Lost,
+		SkippedMisfire: c.SkippedMisfire,
+		SkippedOverlap: c.SkippedOverlap,
 	}
 }
 
-func podFailureOf(sp *jobdef.Spec, st *step.State) *PodFailure {
-	f := st.CurrentFailure(sp)
+func podFailureOf(spec *jobdef.Spec, state *step.State) *PodFailure {
+	f := state.CurrentFailure(spec)
 	if f == nil {
 		return nil
 	}
-	latest := step.SummaryOutcome(sp, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
+	latest := step.SummaryOutcome(spec, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
 	latest.Error = f.Error
 	return &PodFailure{Latest: publicOutcome(latest), Since: f.Since.Time(), Times: f.Triggers}
 }

@@ -29,22 +29,22 @@ func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
 	if err != nil {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
 	}
-	st, sp := step.DecodeRecord(&recs[0])
-	if a := accessOf(ctx); !a.admitsID(RoleViewer, id) || sp != nil && (st.Mode != step.ModeDeleted || len(st.Runs)+len(st.Recent) > 0) && !a.allowsJob(RoleViewer, &sp.Job) {
+	state, spec := step.DecodeRecord(&recs[0])
+	if a := accessOf(ctx); !a.admitsID(RoleViewer, id) || spec != nil && (state.Mode != step.ModeDeleted || len(state.Runs)+len(state.Recent) > 0) && !a.allowsJob(RoleViewer, &spec.Job) {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, forbidden(ctx, RoleViewer, "this job"))
 	}
-	if sp == nil {
+	if spec == nil {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, s.missingJob(ctx, &recs[0]))
 	}
-	if st.Mode == step.ModeDeleted && len(st.Runs)+len(st.Recent) == 0 {
+	if state.Mode == step.ModeDeleted && len(state.Runs)+len(state.Recent) == 0 {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, ErrNotFound)
 	}
-	status := statusOf(recs[0].Version, sp, &st, s.clock.Now().Store)
+	status := statusOf(recs[0].Version, spec, &state, s.clock.Now().Store)
 	names, err := s.podNames(ctx)
 	if err != nil {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
 	}
-	if err := s.addDetails(ctx, &status, &st, sp); err != nil {
+	if err := s.addDetails(ctx, &status, &state, spec); err != nil {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
 	}
 	if err := s.addRunsWith(ctx, &status); err != nil {
@@ -82,11 +82,11 @@ func nameAttempts(list []Attempt, names map[string]string) {
 }
 
 // addDetails adds the details that are stored only in the record's history to the recent outcomes.
-func (s *Scheduler) addDetails(ctx context.Context, js *JobStatus, st *step.State, sp *jobdef.Spec) error {
-	if !slices.ContainsFunc(st.Recent, func(r step.RecentOutcome) bool { return r.HasDetails }) {
+func (s *Scheduler) addDetails(ctx context.Context, status *JobStatus, state *step.State, spec *jobdef.Spec) error {
+	if !slices.ContainsFunc(state.Recent, func(r step.RecentOutcome) bool { return r.HasDetails }) {
 		return nil
 	}
-	entries, err := s.store.Log(ctx, LogQuery{Key: keyspace.JobPrefix + sp.ID, Limit: MaxSlots})
+	entries, err := s.store.Log(ctx, LogQuery{Key: keyspace.JobPrefix + spec.ID, Limit: MaxSlots})
 	if err != nil {
 		return err
 	}
@@ -95,9 +95,11 @@ func (s *Scheduler) addDetails(ctx context.Context, js *JobStatus, st *step.Stat
 		if err != nil {
 			continue // keep the abbreviated outcome
 		}
-		for j := range js.Recent {
-			if r := &js.Recent[j]; r.Fire.Equal(o.Fire) && r.Kind == OutcomeKind(o.Kind) && r.Attempt == o.Attempt {
-				o.Count, o.Through = r.Count, r.Through // the end of a skipped range may have been undone
+		for j := range status.Recent {
+			if r := &status.Recent[j]; r.Fire.Equal(o.Fire) && r.Kind == OutcomeKind(o.Kind) && r.Attempt == o.Attempt {
+				// The end of a skipped range may have been undone.
+				o.Count = r.Count
+				o.Through = r.Through
 				*r = publicOutcome(o)
 			}
 		}

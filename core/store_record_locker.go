@@ -79,7 +79,9 @@ func (l *RecordLocker) OpenSession(ctx context.Context, s Session) (Session, err
 	case err != nil:
 		return Session{}, fmt.Errorf("open session %s: %w", s.ID, err)
 	}
-	s.Beat, s.Ended, s.Now = res.Version, false, now
+	s.Beat = res.Version
+	s.Ended = false
+	s.Now = now
 	return s, nil
 }
 
@@ -112,7 +114,9 @@ func (l *RecordLocker) renew(ctx context.Context, s Session) (Session, error) {
 		}
 		res, now, err := l.apply(ctx, op)
 		if err == nil {
-			s.Beat, s.Ended, s.Now = res.Version, false, now
+			s.Beat = res.Version
+			s.Ended = false
+			s.Now = now
 			return s, nil
 		}
 		if !errors.Is(err, ErrConflict) {
@@ -221,7 +225,8 @@ func (l *RecordLocker) Sessions(ctx context.Context) ([]Session, error) {
 		slices.SortFunc(over, func(a, b endedSession) int { return a.at.Compare(b.at) })
 		gone := make(map[string]bool, many)
 		for _, s := range over[:many] {
-			gone[s.id], old = true, append(old, Op{Old: s.record, Delete: true})
+			gone[s.id] = true
+			old = append(old, Op{Old: s.record, Delete: true})
 		}
 		sessions = slices.DeleteFunc(sessions, func(s Session) bool { return gone[s.ID] })
 	}

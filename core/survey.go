@@ -110,7 +110,8 @@ type GroupCount struct {
 func (c *GroupCount) Add(j *Job) { c.add(j.internal()) }
 
 func (c *GroupCount) add(j *jobdef.Job) {
-	c.Jobs, c.Limit = c.Jobs+1, semaphore.LowerLimit(j.ConcurrencyLimit(), c.Limit)
+	c.Jobs = c.Jobs + 1
+	c.Limit = semaphore.LowerLimit(j.ConcurrencyLimit(), c.Limit)
 	if r := Rate(j.GroupRate); !r.IsZero() && (c.Rate.IsZero() || float64(r.Starts)*c.Rate.Per.Seconds() < float64(c.Rate.Starts)*r.Per.Seconds()) {
 		c.Rate = r
 	}

@@ -60,12 +60,14 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	if v.names, err = v.s.podNames(ctx); err != nil {
 		return err
 	}
-	maintenance, mv, err := records.ReadMaintenance(ctx, v.s.client)
-	if maintenance.DropEnded(v.now); len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
+	maintenance, move, err := records.ReadMaintenance(ctx, v.s.client)
+	maintenance.DropEnded(v.now)
+	if len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
 		v.stopped = maintenance
 		v.Maintenance = new(publicMaintenance(maintenance))
 	}
-	if v.Migration = migrationOf(mv); err != nil || mv.Gone() {
+	v.Migration = migrationOf(move)
+	if err != nil || move.Gone() {
 		return err
 	}
 	rec, err := v.s.client.Get(ctx, keyspace.CensusKey)
@@ -77,7 +79,8 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	}
 	current := v.census != nil && (v.counting() || v.now-v.census.Saved <= clock.Minute) // an abandoned census may describe deleted jobs
 	limited := !v.access.AllowsAll(RoleViewer)                                           // the counts of the census include other scopes
-	if current = current && !limited; v.q.CensusOnly {
+	current = current && !limited
+	if v.q.CensusOnly {
 		if current {
 			v.setCensus()
 		}
@@ -119,8 +122,8 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 			return false, err
 		}
 		for i := range page {
-			if st, sp, _ := fresh.count(&page[i]); sp != nil {
-				v.add(page[i].Version, sp, &st)
+			if state, spec, _ := fresh.count(&page[i]); spec != nil {
+				v.add(page[i].Version, spec, &state)
 			} else if meta.IsSealed(page[i].State) {
 				seals++
 			}
@@ -131,8 +134,10 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 			}
 			sampled = true
 		}
-		if fresh.After = page[len(page)-1].Key; large || fresh.Pass.Jobs+seals > MaxSurvey {
-			if v.Jobs = nil; !whole {
+		fresh.After = page[len(page)-1].Key
+		if large || fresh.Pass.Jobs+seals > MaxSurvey {
+			v.Jobs = nil
+			if !whole {
 				fresh = &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
 			}
 			return false, v.requestCensus(ctx, fresh)
@@ -152,13 +157,17 @@ func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, er
 	needed := max(3*MaxSurvey/stripes, storeio.PageSize)
 	for _, queue := range queues {
 		recs, err := v.s.store.Due(ctx, DueQuery{
-			Queue: queue, Stripes: []int{0}, From: clock.Micros(1).Time(), To: clock.MaxInstant.Time(), Limit: min(needed+storeio.PageSize, MaxPage),
+			Queue:   queue,
+			Stripes: []int{0},
+			From:    clock.Micros(1).Time(),
+			To:      clock.MaxInstant.Time(),
+			Limit:   min(needed+storeio.PageSize, MaxPage),
 		})
 		if err != nil {
 			return false, err
 		}
 		for i := range recs {
-			if st, err := step.DecodeState(recs[i].State); err == nil && st.Mode != step.ModeDeleted && !strings.Contains(recs[i].Key, keyspace.TaskMark) {
+			if state, err := step.DecodeState(recs[i].State); err == nil && state.Mode != step.ModeDeleted && !strings.Contains(recs[i].Key, keyspace.TaskMark) {
 				needed--
 			}
 		}
@@ -184,14 +193,14 @@ func (v *surveyor) requestCensus(ctx context.Context, c *census) error {
 }
 
 // add appends a job to the survey, unless it is deleted.
-func (v *surveyor) add(version uint64, sp *jobdef.Spec, st *step.State) {
-	if (st.Mode != step.ModeDeleted || v.q.Deleted && len(st.Runs) > 0) && v.access.allowsJob(RoleViewer, &sp.Job) {
-		v.Jobs = append(v.Jobs, v.statusOf(version, sp, st))
+func (v *surveyor) add(version uint64, spec *jobdef.Spec, state *step.State) {
+	if (state.Mode != step.ModeDeleted || v.q.Deleted && len(state.Runs) > 0) && v.access.allowsJob(RoleViewer, &spec.Job) {
+		v.Jobs = append(v.Jobs, v.statusOf(version, spec, state))
 	}
 }
 
-func (v *surveyor) statusOf(version uint64, sp *jobdef.Spec, st *step.State) JobStatus {
-	status := statusOf(version, sp, st, v.s.clock.StoreTime())
+func (v *surveyor) statusOf(version uint64, spec *jobdef.Spec, state *step.State) JobStatus {
+	status := statusOf(version, spec, state, v.s.clock.StoreTime())
 	status.setPodNames(v.names)
 	return status
 }
@@ -200,7 +209,13 @@ func (v *surveyor) statusOf(version uint64, sp *jobdef.Spec, st *step.State) Job
 func (v *surveyor) setCensus() {
 	c := v.census
 	counts := cmp.Or(c.Done, &c.Pass)
-	v.Census = &Census{Jobs: counts.Jobs, Counting: v.counting(), Others: counts.Classes, Groups: counts.Groups, Calendars: counts.Calendars}
+	v.Census = &Census{
+		Jobs:      counts.Jobs,
+		Counting:  v.counting(),
+		Others:    counts.Classes,
+		Groups:    counts.Groups,
+		Calendars: counts.Calendars,
+	}
 	if c.Done != nil {
 		v.Census.Counted = c.Done.Began.Time()
 	}
@@ -227,17 +242,17 @@ func (v *surveyor) readNotable(ctx context.Context) error {
 			return err
 		}
 		for i := range recs {
-			st, sp := step.DecodeRecord(&recs[i])
-			if sp == nil || sp.IsTask() {
+			state, spec := step.DecodeRecord(&recs[i])
+			if spec == nil || spec.IsTask() {
 				continue
 			}
-			v.add(recs[i].Version, sp, &st)
-			k := classIndex(counts.Classes, sp)
+			v.add(recs[i].Version, spec, &state)
+			k := classIndex(counts.Classes, spec)
 			if k < 0 {
 				k = mixed
 			}
-			if k >= 0 && st.Mode != step.ModeDeleted {
-				*listed[k].counterOf(sp, &st)++
+			if k >= 0 && state.Mode != step.ModeDeleted {
+				*listed[k].counterOf(spec, &state)++
 			}
 		}
 	}
@@ -269,8 +284,10 @@ func (v *surveyor) subtract(listed []JobCount) {
 		if v.census.Lists[listPaused].Refused == 0 {
 			c.Paused = 0
 		}
-		c.Failing, c.Paused = take(c.Failing-l.Failing), take(c.Paused-l.Paused)
-		c.Finished, c.Manual = take(c.Finished-l.Finished), take(c.Manual-l.Manual)
+		c.Failing = take(c.Failing - l.Failing)
+		c.Paused = take(c.Paused - l.Paused)
+		c.Finished = take(c.Finished - l.Finished)
+		c.Manual = take(c.Manual - l.Manual)
 		c.Waiting = left
 	}
 }
@@ -290,11 +307,16 @@ func (v *surveyor) notableKeys(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	keys = slices.Concat(keys, next, failed)
-	more := map[string]bool{"overdue": moreOverdue, "running": moreRunning, listFailing.String(): moreFailed && len(failed) >= maxListed/2}
+	more := map[string]bool{
+		"overdue":            moreOverdue,
+		"running":            moreRunning,
+		listFailing.String(): moreFailed && len(failed) >= maxListed/2,
+	}
 	ids := slices.Clone(v.q.Include)
 	for k, l := range v.census.Lists {
 		name := listKind(k).String()
-		ids, more[name] = append(ids, l.IDs...), more[name] || l.Refused != 0
+		ids = append(ids, l.IDs...)
+		more[name] = more[name] || l.Refused != 0
 	}
 	for _, id := range ids {
 		keys = append(keys, keyspace.JobPrefix+id)
@@ -330,7 +352,9 @@ func (v *surveyor) readIndex(ctx context.Context, from, to clock.Micros) (entrie
 				return nil, 0, err
 			}
 			page = page[:min(len(page), limit-n)]
-			if entries, n = append(entries, page...), n+len(page); n == limit {
+			entries = append(entries, page...)
+			n = n + len(page)
+			if n == limit {
 				complete = min(complete, clock.FromTime(page[len(page)-1].Due))
 				break
 			}
@@ -360,12 +384,14 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 			jobs = append(jobs, e.Key)
 			continue
 		}
-		if st, err := step.DecodeState(e.State); err != nil || st.Idle() {
+		if state, err := step.DecodeState(e.State); err != nil || state.Idle() {
 			continue // the task only waits to be removed
 		}
 		k, known := position[[2]string{e.Queue, family}]
 		if !known {
-			k, oldest, counts = len(oldest), append(oldest, e.Key), append(counts, 0)
+			k = len(oldest)
+			oldest = append(oldest, e.Key)
+			counts = append(counts, 0)
 			position[[2]string{e.Queue, family}] = k
 		}
 		counts[k]++
@@ -379,8 +405,8 @@ func (v *surveyor) addOverdueTasks(ctx context.Context, oldest []string, counts 
 	}
 	recs, err := v.s.store.Get(ctx, GetQuery{Keys: oldest, Spec: true})
 	for i := range recs {
-		if st, sp := step.DecodeRecord(&recs[i]); sp != nil && !st.Idle() && v.access.allowsJob(RoleViewer, &sp.Job) {
-			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, sp, &st), Count: counts[i]})
+		if state, spec := step.DecodeRecord(&recs[i]); spec != nil && !state.Idle() && v.access.allowsJob(RoleViewer, &spec.Job) {
+			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, spec, &state), Count: counts[i]})
 		}
 	}
 	return err
@@ -390,14 +416,16 @@ func (v *surveyor) addOverdueTasks(ctx context.Context, oldest []string, counts 
 // its claim expires. readUpcoming also reports whether running jobs may be missing.
 func (v *surveyor) readUpcoming(ctx context.Context) (jobs []string, more bool, err error) {
 	entries, complete, err := v.readIndex(ctx, v.now-surveyOverdue, clock.MaxInstant)
-	upcoming, running, reported := 0, 0, 0
+	upcoming := 0
+	running := 0
+	reported := 0
 	for i := range entries {
-		st, err := step.DecodeState(entries[i].State)
-		running += st.RunningHandlers(v.now)
+		state, err := step.DecodeState(entries[i].State)
+		running += state.RunningHandlers(v.now)
 		switch {
 		case strings.Contains(entries[i].Key, keyspace.TaskMark):
 			continue
-		case err != nil || len(st.Runs) > 0:
+		case err != nil || len(state.Runs) > 0:
 		case upcoming == surveyUpcoming || clock.FromTime(entries[i].Due) > complete:
 			continue
 		default:

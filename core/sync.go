@@ -122,15 +122,20 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 		return nil, err
 	}
 	o := &d.opts
-	o.Paused, o.Progress, o.Calendars = maps.Clone(o.Paused), maps.Clone(o.Progress), slices.Clone(o.Calendars)
+	o.Paused = maps.Clone(o.Paused)
+	o.Progress = maps.Clone(o.Progress)
+	o.Calendars = slices.Clone(o.Calendars)
 	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
 	if o.Report == nil {
 		o.Report = func(r SyncResult, err error) { logSync(cmp.Or(s.opts.Logger, slog.Default()), name, &r, err) }
 	}
 	for i := range d.jobs {
 		j := &d.jobs[i]
-		j.Labels, j.DaysOff = maps.Clone(j.Labels), slices.Clone(j.DaysOff)
-		j.OnSuccess, j.OnFailure, j.OnEnd = slices.Clone(j.OnSuccess), slices.Clone(j.OnFailure), slices.Clone(j.OnEnd)
+		j.Labels = maps.Clone(j.Labels)
+		j.DaysOff = slices.Clone(j.DaysOff)
+		j.OnSuccess = slices.Clone(j.OnSuccess)
+		j.OnFailure = slices.Clone(j.OnFailure)
+		j.OnEnd = slices.Clone(j.OnEnd)
 	}
 	text, err := format.Marshal([]any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars})
 	d.hash = records.ShortHash(text)

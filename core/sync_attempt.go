@@ -56,13 +56,15 @@ func (a *syncAttempt) run(ctx context.Context) error {
 		}
 		announce := r.Current == a.d.hash && !r.Announced && a.s.Session() != ""
 		r.Announced = r.Announced || announce
-		a.generation, a.announced = r.Generation, r.Announced
+		a.generation = r.Generation
+		a.announced = r.Announced
 		return apply || forgotten || announce, nil
 	})
 	if err != nil {
 		return err
 	}
-	a.rank, a.replaces = rank, ""
+	a.rank = rank
+	a.replaces = ""
 	if !apply {
 		return nil
 	}
@@ -115,9 +117,9 @@ func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 			return nil, err
 		}
 		a.progressed()
-		for i, x := range requests {
-			r := x.result(&page[i])
-			if r.Kind != PutSame || r.OldSource != a.name || x.spec.RemovedAt != 0 {
+		for i, req := range requests {
+			r := req.result(&page[i])
+			if r.Kind != PutSame || r.OldSource != a.name || req.spec.RemovedAt != 0 {
 				return nil, nil
 			}
 			results = append(results, r)
@@ -139,7 +141,8 @@ func (a *syncAttempt) apply(ctx context.Context) error {
 		}
 	}
 	return a.ifCurrent(ctx, func(r *records.Sync) bool {
-		r.Done, r.At = true, a.s.clock.Now().Store
+		r.Done = true
+		r.At = a.s.clock.Now().Store
 		r.Partial = rejected || a.d.opts.KeepRemoved && len(a.result.Removed) > 0
 		return true
 	})
@@ -197,7 +200,8 @@ func (a *syncAttempt) ifCurrent(ctx context.Context, change func(*records.Sync) 
 	overtaken := false
 	err := records.UpdateSync(ctx, a.s.client, a.name, func(r *records.Sync) (bool, error) {
 		a.progressed()
-		if overtaken = r.Generation != a.generation || r.Current != a.d.hash; !overtaken {
+		overtaken = r.Generation != a.generation || r.Current != a.d.hash
+		if !overtaken {
 			return change(r), nil
 		}
 		r.Generation++

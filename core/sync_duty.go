@@ -30,7 +30,11 @@ func (sets *jobSets) open(s *Scheduler, name string) (*jobSet, error) {
 		return sets.all[i], nil
 	}
 	if len(sets.all) == maxSets {
-		return nil, &FieldError{Field: "name", Problem: fmt.Sprintf("the scheduler already declares %d sets", maxSets), Remedy: "combine the jobs into fewer sets"}
+		return nil, &FieldError{
+			Field:   "name",
+			Problem: fmt.Sprintf("the scheduler already declares %d sets", maxSets),
+			Remedy:  "combine the jobs into fewer sets",
+		}
 	}
 	set := &jobSet{s: s, name: name, id: records.ShortHash([]byte(name)), busy: make(chan struct{}, 1)}
 	sets.all = append(sets.all, set)

@@ -58,7 +58,8 @@ func (set *jobSet) declare(d *declaration) {
 		if set.rank != 0 {
 			set.replaces = old.hash
 		}
-		set.rank, set.orphanedGeneration = 0, 0
+		set.rank = 0
+		set.orphanedGeneration = 0
 	}
 	set.requested = true
 }
@@ -88,7 +89,10 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 		}
 		return SyncResult{}, fmt.Errorf("sync %q: %w", set.name, err)
 	}
-	set.requested, set.failing, set.superseded, set.epoch = false, false, a.result.Superseded, a.storeEpoch
+	set.requested = false
+	set.failing = false
+	set.superseded = a.result.Superseded
+	set.epoch = a.storeEpoch
 	switch {
 	case set.superseded:
 	case a.announced:
@@ -144,7 +148,8 @@ func (set *jobSet) mayRollBack(ctx context.Context, r *records.Sync, rank clock.
 		return true, nil
 	}
 	if set.orphanedGeneration != r.Generation {
-		set.orphanedGeneration, set.orphanedAt = r.Generation, now.Mono
+		set.orphanedGeneration = r.Generation
+		set.orphanedAt = now.Mono
 	}
 	return now.Mono-set.orphanedAt >= records.SyncRollbackDelay, nil
 }

@@ -67,14 +67,26 @@ func TaskID(handler, id string) string { return handler + keyspace.TaskMark + id
 // job returns the validated definition under which the task is stored.
 func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
 	j := &jobdef.Job{
-		ID: TaskID(t.Handler, t.ID), Handler: t.Handler, Payload: t.Payload.inner, Schedule: taskSchedule(t.At),
-		Misfire: jobdef.Misfire{After: validate.MaxDuration}, Recover: jobdef.RecoverRerun, Retry: jobdef.Retry(t.Retry), Retention: t.Retention,
-		Timeout: t.Timeout, Priority: t.Priority, Queue: t.Queue, Labels: t.Labels,
-		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: jobdef.Rate(t.GroupRate),
+		ID:         TaskID(t.Handler, t.ID),
+		Handler:    t.Handler,
+		Payload:    t.Payload.inner,
+		Schedule:   taskSchedule(t.At),
+		Misfire:    jobdef.Misfire{After: validate.MaxDuration},
+		Recover:    jobdef.RecoverRerun,
+		Retry:      jobdef.Retry(t.Retry),
+		Retention:  t.Retention,
+		Timeout:    t.Timeout,
+		Priority:   t.Priority,
+		Queue:      t.Queue,
+		Labels:     t.Labels,
+		Group:      t.Group,
+		GroupLimit: t.GroupLimit,
+		GroupRate:  jobdef.Rate(t.GroupRate),
 	}
 	retention := namedTaskRetention
 	if t.ID == "" {
-		j.ID, retention = TaskID(t.Handler, keyspace.NewTaskID(now)), taskRetention
+		j.ID = TaskID(t.Handler, keyspace.NewTaskID(now))
+		retention = taskRetention
 	}
 	if j.Retention == 0 {
 		j.Retention = retention
@@ -84,7 +96,8 @@ func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
 	case t.AtMostOnce && t.Retry.Max > 0:
 		c.Field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
 	case t.AtMostOnce:
-		j.Recover, j.Retry = jobdef.RecoverAbandon, jobdef.Retry{}
+		j.Recover = jobdef.RecoverAbandon
+		j.Retry = jobdef.Retry{}
 	case t.Retry.Max < -1:
 		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, 0 for the default, or 1 to 1000")
 		j.Retry.Max = 0
@@ -134,6 +147,7 @@ func (t *Task) UnmarshalJSON(b []byte) error {
 		return err //nolint:wrapcheck // the caller adds the context
 	}
 	*t = Task(v.plainTask)
-	t.Timeout, t.Retention = time.Duration(v.Timeout), time.Duration(v.Retention)
+	t.Timeout = time.Duration(v.Timeout)
+	t.Retention = time.Duration(v.Retention)
 	return nil
 }

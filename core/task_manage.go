@@ -41,20 +41,21 @@ func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if err != nil {
 		return Enqueued{}, fmt.Errorf("enqueue task: %w", err)
 	}
-	x := newRequest("enqueue", job.ID, step.Event{Type: step.EventPut, Job: job, Create: true, Task: true, UniqueID: task.ID == ""})
-	switch err := s.request(ctx, x); {
+	req := newRequest("enqueue", job.ID, step.Event{Type: step.EventPut, Job: job, Create: true, Task: true, UniqueID: task.ID == ""})
+	switch err := s.request(ctx, req); {
 	case errors.Is(err, ErrExists):
-		return Enqueued{Trigger: Trigger{Job: job.ID, Fire: x.spec.OneOff().Time()}, Duplicate: true}, nil
+		return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.spec.OneOff().Time()}, Duplicate: true}, nil
 	case err != nil:
 		return Enqueued{}, err
 	}
-	return Enqueued{Trigger: Trigger{Job: job.ID, Fire: x.fire.Time()}}, nil
+	return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.fire.Time()}}, nil
 }
 
 // Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and
 // Payload fields of task. See [Scheduler.Enqueue].
 func (k Kind[P]) Enqueue(ctx context.Context, s *Scheduler, args P, task Task) (Enqueued, error) {
-	task.Handler, task.Payload = string(k), JSON(args)
+	task.Handler = string(k)
+	task.Payload = JSON(args)
 	return s.Enqueue(ctx, task)
 }
 
@@ -68,21 +69,25 @@ func (k Kind[P]) TaskID(id string) string { return TaskID(string(k), id) }
 // RescheduleTask returns [ErrNotFound] if the task does not exist or has finished. It returns
 // [ErrInvalid] if the task is running.
 func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time) (Trigger, error) {
-	x := newTaskRequest("reschedule", id, func(sp *jobdef.Spec, st *step.State) (step.Event, error) {
-		if st.Idle() {
+	req := newTaskRequest("reschedule", id, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
+		if state.Idle() {
 			return step.Event{}, errTaskFinished
 		}
-		if slices.ContainsFunc(st.Runs, func(r step.Run) bool { return r.Claim != "" }) {
-			return step.Event{}, &FieldError{Field: "id", Problem: "the task is running", Remedy: "wait for the attempt to end, or cancel the task"}
+		if slices.ContainsFunc(state.Runs, func(r step.Run) bool { return r.Claim != "" }) {
+			return step.Event{}, &FieldError{
+				Field:   "id",
+				Problem: "the task is running",
+				Remedy:  "wait for the attempt to end, or cancel the task",
+			}
 		}
-		j := sp.Job
+		j := spec.Job
 		j.Schedule = taskSchedule(at)
 		return step.Event{Type: step.EventPut, Job: &j, Task: true}, j.Validate()
 	})
-	if err := s.request(ctx, x); err != nil {
+	if err := s.request(ctx, req); err != nil {
 		return Trigger{}, err
 	}
-	return Trigger{Job: id, Fire: x.fire.Time()}, nil
+	return Trigger{Job: id, Fire: req.fire.Time()}, nil
 }
 
 // CancelTask deletes an unfinished task. The id argument is the task's job ID. A waiting task never
@@ -91,8 +96,8 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 //
 // CancelTask returns [ErrNotFound] if the task does not exist or has finished.
 func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
-	return s.request(ctx, newTaskRequest("cancel", id, func(_ *jobdef.Spec, st *step.State) (step.Event, error) {
-		if st.Idle() {
+	return s.request(ctx, newTaskRequest("cancel", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
+		if state.Idle() {
 			return step.Event{}, errTaskFinished
 		}
 		return step.Event{Type: step.EventDelete, Task: true}, nil
@@ -105,35 +110,43 @@ func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
 // RetryTask returns [ErrNotFound] if the task does not exist. It returns [ErrInvalid] if the task
 // has not failed, so a repeated call cannot run the task twice.
 func (s *Scheduler) RetryTask(ctx context.Context, id string) (Trigger, error) {
-	x := newTaskRequest("retry", id, func(_ *jobdef.Spec, st *step.State) (step.Event, error) {
-		if !st.EndedInFailure() {
-			return step.Event{}, &FieldError{Field: "id", Problem: "the task has not failed, or is already being retried", Remedy: "check the task's status"}
+	req := newTaskRequest("retry", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
+		if !state.EndedInFailure() {
+			return step.Event{}, &FieldError{
+				Field:   "id",
+				Problem: "the task has not failed, or is already being retried",
+				Remedy:  "check the task's status",
+			}
 		}
 		return step.Event{Type: step.EventRunNow}, nil
 	})
-	if err := s.request(ctx, x); err != nil {
+	if err := s.request(ctx, req); err != nil {
 		return Trigger{}, err
 	}
-	return Trigger{Job: id, Fire: x.fire.Time()}, nil
+	return Trigger{Job: id, Fire: req.fire.Time()}, nil
 }
 
 var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished", ErrNotFound)
 
 // newTaskRequest returns a request whose event depends on the current record of a task.
 func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (step.Event, error)) *request {
-	x := newRequest(verb, id, step.Event{})
-	x.makeEvent = func(sp *jobdef.Spec) (step.Event, error) {
+	req := newRequest(verb, id, step.Event{})
+	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
 		switch {
-		case sp == nil && !strings.Contains(id, keyspace.TaskMark):
+		case spec == nil && !strings.Contains(id, keyspace.TaskMark):
 			return step.Event{}, fmt.Errorf("%w; a task's job ID has the form HANDLER%sID", ErrNotFound, keyspace.TaskMark)
-		case sp == nil:
+		case spec == nil:
 			return step.Event{}, ErrNotFound
-		case !sp.IsTask():
-			return step.Event{}, &FieldError{Field: "id", Problem: "the job is not a task", Remedy: "use the job ID that was returned when the task was enqueued"}
+		case !spec.IsTask():
+			return step.Event{}, &FieldError{
+				Field:   "id",
+				Problem: "the job is not a task",
+				Remedy:  "use the job ID that was returned when the task was enqueued",
+			}
 		}
-		return makeEvent(sp, &x.st)
+		return makeEvent(spec, &req.state)
 	}
-	return x
+	return req
 }
 
 // FailedTasks returns an iterator over the tasks whose last attempt failed, timed out or was lost.
@@ -156,7 +169,8 @@ func (s *Scheduler) FailedTasks(ctx context.Context) iter.Seq2[JobStatus, error]
 					return
 				}
 			}
-			if q.After = next; next == "" {
+			q.After = next
+			if next == "" {
 				return
 			}
 		}
@@ -190,13 +204,13 @@ func (s *Scheduler) FailedTaskPage(ctx context.Context, q FailedTaskQuery) (task
 		return fail(err)
 	}
 	for i := range recs {
-		st, sp := step.DecodeRecord(&recs[i])
-		if sp == nil || !st.EndedInFailure() || !accessOf(ctx).allowsJob(RoleViewer, &sp.Job) {
+		state, spec := step.DecodeRecord(&recs[i])
+		if spec == nil || !state.EndedInFailure() || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
 			continue // the task may have been retried or deleted since the index was read
 		}
-		status := statusOf(recs[i].Version, sp, &st, s.clock.Now().Store)
+		status := statusOf(recs[i].Version, spec, &state, s.clock.Now().Store)
 		if !q.Brief {
-			if err := s.addDetails(ctx, &status, &st, sp); err != nil {
+			if err := s.addDetails(ctx, &status, &state, spec); err != nil {
 				return fail(err)
 			}
 		}
@@ -216,16 +230,22 @@ func (s *Scheduler) failedKeys(ctx context.Context, q FailedTaskQuery) (keys []s
 		at, err := strconv.ParseInt(expiry, 10, 64)
 		id, keyErr := base64.RawURLEncoding.DecodeString(key)
 		if err != nil || keyErr != nil || len(id) == 0 || at <= 0 || clock.Micros(at) > clock.MaxInstant {
-			return nil, "", &FieldError{Field: "after", Problem: "the cursor is not valid", Remedy: "use the cursor that was returned with the previous page"}
+			return nil, "", &FieldError{
+				Field:   "after",
+				Problem: "the cursor is not valid",
+				Remedy:  "use the cursor that was returned with the previous page",
+			}
 		}
-		index.From, index.AfterKey = clock.Micros(at).Time(), string(id)
+		index.From = clock.Micros(at).Time()
+		index.AfterKey = string(id)
 	}
 	var recs []Record
 	for page, err := range s.client.IndexPages(ctx, index) {
 		if err != nil {
 			return nil, "", err
 		}
-		if recs = append(recs, page...); len(recs) > limit {
+		recs = append(recs, page...)
+		if len(recs) > limit {
 			last := &recs[limit-1]
 			return storeio.KeysOf(recs[:limit]), fmt.Sprintf("%d-%s", last.Due.UnixMicro(), base64.RawURLEncoding.EncodeToString([]byte(last.Key))), nil
 		}

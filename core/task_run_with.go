@@ -35,11 +35,11 @@ func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Tr
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
 	once := oneOffWithPayload(&of.Job, payload, s.clock.StoreTime())
-	x := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: true})
-	if err := s.request(ctx, x); err != nil {
+	req := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: true})
+	if err := s.request(ctx, req); err != nil {
 		return Trigger{}, err
 	}
-	return Trigger{Job: x.id, Fire: x.fire.Time()}, nil
+	return Trigger{Job: req.id, Fire: req.fire.Time()}, nil
 }
 
 // template reads the current definition of a job for RunWith.
@@ -48,21 +48,21 @@ func (s *Scheduler) template(ctx context.Context, id string) (*jobdef.Spec, erro
 	if err != nil {
 		return nil, err
 	}
-	if st, err := step.DecodeState(rec.State); err == nil && st.Mode != step.ModeDeleted {
-		if sp := s.templates.Get(id, st.SpecRev); sp != nil {
-			return sp, nil
+	if state, err := step.DecodeState(rec.State); err == nil && state.Mode != step.ModeDeleted {
+		if spec := s.templates.Get(id, state.SpecRev); spec != nil {
+			return spec, nil
 		}
 	}
-	switch st, sp := step.DecodeRecord(&rec); {
-	case sp == nil:
+	switch state, spec := step.DecodeRecord(&rec); {
+	case spec == nil:
 		return nil, s.missingJob(ctx, &rec)
-	case st.Mode == step.ModeDeleted:
+	case state.Mode == step.ModeDeleted:
 		return nil, ErrNotFound
-	case sp.Problem != nil:
-		return nil, sp.Problem
+	case spec.Problem != nil:
+		return nil, spec.Problem
 	default:
-		s.templates.Put(id, sp)
-		return sp, nil
+		s.templates.Put(id, spec)
+		return spec, nil
 	}
 }
 
@@ -74,11 +74,24 @@ func oneOffWithPayload(of *jobdef.Job, payload Payload, now clock.Micros) *jobde
 		origin = o // the source job was itself created by RunWith
 	}
 	j := jobdef.Job{
-		ID: origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now), Handler: of.HandlerName(), Payload: payload.inner,
-		Recover: of.Recover, Disconnect: of.Disconnect, Retry: of.Retry, Retention: of.Retention,
-		Timeout: of.Timeout, Priority: of.Priority, Queue: of.Queue, Labels: maps.Clone(of.Labels),
-		Group: of.Group, GroupLimit: of.GroupLimit, GroupRate: of.GroupRate,
-		OnSuccess: of.OnSuccess, OnFailure: of.OnFailure, OnEnd: of.OnEnd, EveryPod: of.EveryPod,
+		ID:         origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now),
+		Handler:    of.HandlerName(),
+		Payload:    payload.inner,
+		Recover:    of.Recover,
+		Disconnect: of.Disconnect,
+		Retry:      of.Retry,
+		Retention:  of.Retention,
+		Timeout:    of.Timeout,
+		Priority:   of.Priority,
+		Queue:      of.Queue,
+		Labels:     maps.Clone(of.Labels),
+		Group:      of.Group,
+		GroupLimit: of.GroupLimit,
+		GroupRate:  of.GroupRate,
+		OnSuccess:  of.OnSuccess,
+		OnFailure:  of.OnFailure,
+		OnEnd:      of.OnEnd,
+		EveryPod:   of.EveryPod,
 	}
 	if j.Labels == nil {
 		j.Labels = map[string]string{}
@@ -94,8 +107,8 @@ const (
 )
 
 // addRunsWith adds the newest runs created by RunWith to the status of the original job.
-func (s *Scheduler) addRunsWith(ctx context.Context, js *JobStatus) error {
-	keys, err := s.runsWith(ctx, js.ID)
+func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
+	keys, err := s.runsWith(ctx, status.ID)
 	if err != nil || len(keys) == 0 {
 		return err
 	}
@@ -104,16 +117,16 @@ func (s *Scheduler) addRunsWith(ctx context.Context, js *JobStatus) error {
 		return err
 	}
 	for i := range recs {
-		st, sp := step.DecodeRecord(&recs[i])
-		if sp == nil || sp.Problem != nil || st.Mode == step.ModeDeleted || sp.Labels[LabelRunOf] != js.ID {
+		state, spec := step.DecodeRecord(&recs[i])
+		if spec == nil || spec.Problem != nil || state.Mode == step.ModeDeleted || spec.Labels[LabelRunOf] != status.ID {
 			continue // an unreadable job reports its problem in its own listing entry
 		}
-		once := statusOf(recs[i].Version, sp, &st, s.clock.Now().Store)
-		if err := s.addDetails(ctx, &once, &st, sp); err != nil {
+		once := statusOf(recs[i].Version, spec, &state, s.clock.Now().Store)
+		if err := s.addDetails(ctx, &once, &state, spec); err != nil {
 			return err
 		}
-		js.Pending = append(js.Pending, once.Pending...)
-		js.Recent = append(js.Recent, once.Recent...)
+		status.Pending = append(status.Pending, once.Pending...)
+		status.Recent = append(status.Recent, once.Recent...)
 		for _, a := range once.Acts {
 			switch { // link the audit entry to the run that it started
 			case !a.Fire.IsZero():
@@ -122,12 +135,12 @@ func (s *Scheduler) addRunsWith(ctx context.Context, js *JobStatus) error {
 			case len(once.Recent) > 0:
 				a.Fire = once.Recent[0].Fire
 			}
-			js.Acts = append(js.Acts, a)
+			status.Acts = append(status.Acts, a)
 		}
 	}
-	slices.SortStableFunc(js.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
-	slices.SortStableFunc(js.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
-	js.Acts = js.Acts[:min(len(js.Acts), step.MaxAuditEntries)]
+	slices.SortStableFunc(status.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
+	slices.SortStableFunc(status.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
+	status.Acts = status.Acts[:min(len(status.Acts), step.MaxAuditEntries)]
 	return nil
 }
 
@@ -151,13 +164,13 @@ func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 	var keys []string
 	var over []finished
 	for i := range recs {
-		st, err := step.DecodeState(recs[i].State)
+		state, err := step.DecodeState(recs[i].State)
 		switch {
-		case err != nil || st.Mode == step.ModeDeleted:
-		case len(st.Runs) > 0:
+		case err != nil || state.Mode == step.ModeDeleted:
+		case len(state.Runs) > 0:
 			keys = append(keys, recs[i].Key)
-		case len(st.Recent) > 0:
-			over = append(over, finished{recs[i].Key, st.Recent[len(st.Recent)-1].End})
+		case len(state.Recent) > 0:
+			over = append(over, finished{recs[i].Key, state.Recent[len(state.Recent)-1].End})
 		}
 	}
 	slices.SortFunc(over, func(a, b finished) int { return cmp.Compare(b.at, a.at) })

@@ -67,7 +67,12 @@ func (p *Assignee) leavesBy(bucket int64) bool {
 // (rendezvous hashing). To balance the load, no pod ranks first for more than ceil(stripes/pods)
 // stripes. A sticky assignment hashes the stripe's term number instead of the bucket.
 func New(k Key, stripes int, pods []Assignee) *assignment {
-	result := &assignment{bucket: k.Bucket, Sticky: !k.IgnoreSticky && isSticky(k.Bucket, pods), Pods: pods, Rank: make([][]int, stripes)}
+	result := &assignment{
+		bucket: k.Bucket,
+		Sticky: !k.IgnoreSticky && isSticky(k.Bucket, pods),
+		Pods:   pods,
+		Rank:   make([][]int, stripes),
+	}
 	if len(pods) == 0 {
 		return result
 	}
@@ -78,7 +83,8 @@ func New(k Key, stripes int, pods []Assignee) *assignment {
 		if result.Sticky {
 			time = (k.Bucket + int64(i)) / stickyTerm
 		}
-		order[i], hash[i] = i, keyspace.Mix(salt^keyspace.Mix(uint64(time))^uint64(i+1)) //nolint:gosec // overflow is harmless in a hash
+		order[i] = i
+		hash[i] = keyspace.Mix(salt ^ keyspace.Mix(uint64(time)) ^ uint64(i+1)) //nolint:gosec // overflow is harmless in a hash
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(hash[a], hash[b]) })
 	firsts := make([]int, len(pods))

@@ -37,7 +37,8 @@ type Set struct {
 }
 
 func (s *Set) Add(low, high Micros) {
-	s.lows, s.highs = append(s.lows, low), append(s.highs, high)
+	s.lows = append(s.lows, low)
+	s.highs = append(s.highs, high)
 }
 
 // MedianBounds returns the bounds of the median clock, or nil if the set is empty.

@@ -61,7 +61,8 @@ func readClocks(ctx context.Context, store storeio.Store, own *clock.Clock, cloc
 	open, pods := map[string]bool{}, map[process]bool{}
 	for i := range all {
 		if info, err := DecodeInfo(all[i].Info); err == nil && !all[i].Ended {
-			open[all[i].ID], pods[process{all[i].Pod, info.Started}] = true, true
+			open[all[i].ID] = true
+			pods[process{all[i].Pod, info.Started}] = true
 			clocks.observe(&all[i], &info, at)
 		}
 	}
@@ -79,7 +80,8 @@ func (c *peerClocks) clientBounds(mono time.Duration, waiting bool) (l *clock.Bo
 	for _, p := range c.byProcess {
 		low, high := p.bounds(mono)
 		if p.heartbeats == 0 {
-			sure, high = false, low+clock.FromDuration(SuspectAfter)+clock.Tolerance
+			sure = false
+			high = low + clock.FromDuration(SuspectAfter) + clock.Tolerance
 		}
 		if p.heartbeats > 0 || waiting {
 			all.Add(low, high)

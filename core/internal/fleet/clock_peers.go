@@ -71,14 +71,20 @@ func (c *peerClocks) observe(s *storetype.Session, info *Info, at sessionsRead) 
 		c.byProcess[id] = p
 	}
 	heard, uncertainty := at.received, unbounded
-	switch p.polled = s.Heard.IsZero(); {
+	p.polled = s.Heard.IsZero()
+	switch {
 	case !p.polled:
-		heard, uncertainty = min(heard, at.clock.MonoAt(s.Heard)), clock.Tolerance
+		heard = min(heard, at.clock.MonoAt(s.Heard))
+		uncertainty = clock.Tolerance
 	case c.readBefore && at.received-c.lastRequest <= HeartbeatInterval:
 		uncertainty = clock.FromDuration(at.received-c.lastRequest) + clock.Tolerance
 	}
 	p.detectStep(info.Clock, info.Mono)
-	p.addSample(clock.Sample{Second: max(0, int64(heard/time.Second)), Offset: info.Clock - clock.FromDuration(heard), Uncertainty: uncertainty})
+	p.addSample(clock.Sample{
+		Second:      max(0, int64(heard/time.Second)),
+		Offset:      info.Clock - clock.FromDuration(heard),
+		Uncertainty: uncertainty,
+	})
 }
 
 // detectStep discards the samples if the peer's wall clock was set since its previous heartbeat.
@@ -88,7 +94,9 @@ func (p *peerClock) detectStep(wall, mono clock.Micros) {
 	}
 	offset := wall - mono
 	if d := offset - p.wallOffset; p.wallOffset != 0 && max(d, -d) > clock.Tolerance {
-		p.samples, p.latest, p.heartbeats = clock.SampleWindow{}, clock.Sample{}, 0
+		p.samples = clock.SampleWindow{}
+		p.latest = clock.Sample{}
+		p.heartbeats = 0
 	}
 	p.wallOffset = offset
 }
@@ -107,7 +115,8 @@ func (p *peerClock) addSample(s clock.Sample) {
 // finishRead records the time of a read for comparison with the next read. It also drops the state
 // of sessions and processes that are gone.
 func (c *peerClocks) finishRead(at sessionsRead, session func(string) bool, kept map[process]bool) {
-	c.readBefore, c.lastRequest = true, at.sent
+	c.readBefore = true
+	c.lastRequest = at.sent
 	maps.DeleteFunc(c.heartbeats, func(id string, _ uint64) bool { return !session(id) })
 	maps.DeleteFunc(c.byProcess, func(id process, _ *peerClock) bool { return !kept[id] })
 }

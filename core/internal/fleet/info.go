@@ -69,8 +69,9 @@ func encodeInfo(p *Info) ([]byte, error) {
 	}
 	if len(b) > storetype.MaxInfo {
 		return nil, fmt.Errorf("encode session info: %w", &storetype.FieldError{
-			Field: "queues", Problem: fmt.Sprintf("the combined size of the pod's queue names, labels and version string is %d bytes", len(b)),
-			Remedy: fmt.Sprintf("reduce the size to at most %d bytes", storetype.MaxInfo),
+			Field:   "queues",
+			Problem: fmt.Sprintf("the combined size of the pod's queue names, labels and version string is %d bytes", len(b)),
+			Remedy:  fmt.Sprintf("reduce the size to at most %d bytes", storetype.MaxInfo),
 		})
 	}
 	return b, nil

@@ -105,8 +105,10 @@ func (m *SessionManager) findExpired(all []storetype.Session, at sessionsRead) [
 		}
 		if !listed[id] && !p.absent { // an unlisted session may have been renewed until just now, so restart its TTL
 			gone := *p
-			gone.absent, gone.since = true, max(p.since, m.reachableAt(at.received))
-			p, m.peers[id] = &gone, &gone
+			gone.absent = true
+			gone.since = max(p.since, m.reachableAt(at.received))
+			p = &gone
+			m.peers[id] = &gone
 		}
 		if id != m.sess.ID && !p.Ended && m.reachable-p.since >= p.TTL {
 			expired = append(expired, p)
@@ -148,7 +150,11 @@ func (m *SessionManager) declareDead(ctx context.Context, p *Peer) {
 func (m *SessionManager) buildView(now clock.Reading) *View {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	v := &View{live: make(map[string]step.Liveness, len(m.peers)+1), name: make(map[string]string, len(m.peers)), Pods: map[string][]assign.Assignee{}}
+	v := &View{
+		live: make(map[string]step.Liveness, len(m.peers)+1),
+		name: make(map[string]string, len(m.peers)),
+		Pods: map[string][]assign.Assignee{},
+	}
 	for _, p := range m.peers {
 		v.name[p.ID] = p.Pod
 		switch {
@@ -167,7 +173,8 @@ func (m *SessionManager) buildView(now clock.Reading) *View {
 		}
 		bypassed := wrong || p.Status.Full || p.Status.Draining && p.Status.ClaimsUntil == 0 || p.ID != m.sess.ID && now.Mono-p.seen > m.suspectAfter()
 		pod := assign.NewAssignee(p.ID, p.Status.AssignmentVersion, p.Status.Sticky)
-		pod.Bypassed, pod.ClaimsUntil = bypassed, p.Status.ClaimsUntil
+		pod.Bypassed = bypassed
+		pod.ClaimsUntil = p.Status.ClaimsUntil
 		for _, q := range p.Status.Queues {
 			v.Pods[q] = append(v.Pods[q], pod)
 		}

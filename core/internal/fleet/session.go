@@ -124,7 +124,9 @@ func (m *SessionManager) open(ctx context.Context) error {
 	}
 	m.clock.Observe(s.Now, sent.Mono, m.clock.Now().Mono)
 	m.mu.Lock()
-	m.sess, m.sent, m.lapsed = s, sent, false
+	m.sess = s
+	m.sent = sent
+	m.lapsed = false
 	m.mu.Unlock()
 	m.identifyServer(ctx)
 	m.OnOpen(s)
@@ -135,7 +137,9 @@ func (m *SessionManager) open(ctx context.Context) error {
 // encodeInfo encodes the pod's info for a heartbeat that is sent at now.
 func (m *SessionManager) encodeInfo(now clock.Reading) ([]byte, error) {
 	info := m.Self()
-	info.Clock, info.Mono, info.Skew = clock.FromTime(now.Wall), clock.FromDuration(now.Mono), now.Skew()
+	info.Clock = clock.FromTime(now.Wall)
+	info.Mono = clock.FromDuration(now.Mono)
+	info.Skew = now.Skew()
 	info.ClockOff = m.clock.Unreliable(now)
 	m.mu.Lock()
 	info.Former = slices.Clone(m.former)
@@ -235,7 +239,8 @@ func (m *SessionManager) renew(ctx context.Context) error {
 		m.mu.Unlock()
 		return fmt.Errorf("cannot renew session %s because the store's response arrived after the renewal deadline: %w", s.ID, errs.ErrSessionLost)
 	}
-	m.sess, m.sent = s, sent
+	m.sess = s
+	m.sent = sent
 	if m.lastHeartbeat != 0 && received.Mono-m.lastHeartbeat <= 3*m.Interval() {
 		m.reachable += received.Mono - m.lastHeartbeat
 	}
@@ -316,7 +321,8 @@ func (m *SessionManager) TrustRemaining(now clock.Reading) time.Duration {
 func (m *SessionManager) lose(err error) {
 	m.mu.Lock()
 	old := m.sess
-	m.sess, m.lastHeartbeat = storetype.Session{}, 0
+	m.sess = storetype.Session{}
+	m.lastHeartbeat = 0
 	m.mu.Unlock()
 	if old.ID == "" {
 		return

@@ -45,7 +45,11 @@ func (d DurationText) MarshalText() ([]byte, error) { return []byte(time.Duratio
 func (d *DurationText) UnmarshalText(b []byte) error {
 	v, err := time.ParseDuration(string(b))
 	if err != nil {
-		return &storetype.FieldError{Field: "duration", Problem: fmt.Sprintf("%q is not a valid duration", b), Remedy: `use a duration such as "30s", "1h30m" or "250ms"`}
+		return &storetype.FieldError{
+			Field:   "duration",
+			Problem: fmt.Sprintf("%q is not a valid duration", b),
+			Remedy:  `use a duration such as "30s", "1h30m" or "250ms"`,
+		}
 	}
 	*d = DurationText(v)
 	return nil

@@ -74,12 +74,16 @@ func (t *specTier) put(key string, s *Spec) {
 func (t *specTier) clear() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.young, t.old, t.size = nil, nil, 0
+	t.young = nil
+	t.old = nil
+	t.size = 0
 }
 
 func (t *specTier) add(key string, s *Spec) {
 	if t.size > t.limit || t.young == nil {
-		t.old, t.young, t.size = t.young, map[string]*Spec{}, 0
+		t.old = t.young
+		t.young = map[string]*Spec{}
+		t.size = 0
 	}
 	if old := t.young[key]; old != nil {
 		t.size -= old.size + specOverhead

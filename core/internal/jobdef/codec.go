@@ -31,7 +31,14 @@ type specJSON struct {
 // EncodeSpec returns the stored form of s. It fails only for a payload or schedule that Validate
 // rejects.
 func EncodeSpec(s *Spec) ([]byte, error) {
-	v := specJSON{Rev: s.Rev, Source: s.Source, RemovedAt: s.RemovedAt, Expires: s.Expires && s.Schedule.Fixed() != 0, ExcludedDates: s.Schedule.Exclusions().Texts(), JobJSON: s.ToJSON()}
+	v := specJSON{
+		Rev:           s.Rev,
+		Source:        s.Source,
+		RemovedAt:     s.RemovedAt,
+		Expires:       s.Expires && s.Schedule.Fixed() != 0,
+		ExcludedDates: s.Schedule.Exclusions().Texts(),
+		JobJSON:       s.ToJSON(),
+	}
 	if s.KeptFor() > OneOffRetention {
 		v.Expires = false // older pods would remove the job after a week
 	}
@@ -81,7 +88,8 @@ func DecodeSpec(b []byte) (*Spec, error) {
 	}
 	job.Schedule = job.Schedule.Kept().Excluding(excluded)
 	s := NewSpec(job, v.Rev)
-	s.Source, s.RemovedAt = v.Source, v.RemovedAt
+	s.Source = v.Source
+	s.RemovedAt = v.RemovedAt
 	s.Expires = v.Expires || job.Retention != 0 && s.OneOff() != 0
 	if err := s.Resolved.Err(); err != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, err)

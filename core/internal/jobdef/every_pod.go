@@ -19,8 +19,13 @@ func podLabels(text string) (map[string]string, error) {
 	labels := map[string]string{}
 	for pair := range strings.SplitSeq(text, ",") {
 		key, value, ok := strings.Cut(pair, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
-			return nil, &storetype.FieldError{Field: "every_pod", Problem: fmt.Sprintf("%q is not a key=value label", strings.TrimSpace(pair)), Remedy: `use "all", or labels such as "disk=ssd, zone=a"`}
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
+			return nil, &storetype.FieldError{
+				Field:   "every_pod",
+				Problem: fmt.Sprintf("%q is not a key=value label", strings.TrimSpace(pair)),
+				Remedy:  `use "all", or labels such as "disk=ssd, zone=a"`,
+			}
 		}
 		labels[key] = strings.TrimSpace(value)
 	}

@@ -84,14 +84,21 @@ type JobJSON struct {
 
 func (v *JobJSON) job() Job {
 	j := Job(v.plainJob)
-	j.Timeout, j.Jitter, j.Retention = time.Duration(v.Timeout), time.Duration(v.Jitter), time.Duration(v.Retention)
+	j.Timeout = time.Duration(v.Timeout)
+	j.Jitter = time.Duration(v.Jitter)
+	j.Retention = time.Duration(v.Retention)
 	return j
 }
 
 func (j *Job) ToJSON() JobJSON {
 	plain := plainJob(*j)
 	plain.Schedule = plain.Schedule.ForStore(j.ID)
-	return JobJSON{plainJob: plain, Timeout: format.DurationText(j.Timeout), Jitter: format.DurationText(j.Jitter), Retention: format.DurationText(j.Retention)}
+	return JobJSON{
+		plainJob:  plain,
+		Timeout:   format.DurationText(j.Timeout),
+		Jitter:    format.DurationText(j.Jitter),
+		Retention: format.DurationText(j.Retention),
+	}
 }
 
 // MarshalJSON encodes the job in the job file format. It omits fields that have their default

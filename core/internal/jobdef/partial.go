@@ -48,7 +48,13 @@ func FactsOf(rec *storetype.Record) Job {
 		f.Handler = level.Handler
 	}
 	return Job{
-		ID: strings.TrimPrefix(rec.Key, keyspace.JobPrefix), Handler: f.Handler, Queue: f.Queue, Group: f.Group, EveryPod: f.EveryPod,
-		OnSuccess: f.OnSuccess, OnFailure: f.OnFailure, OnEnd: f.OnEnd,
+		ID:        strings.TrimPrefix(rec.Key, keyspace.JobPrefix),
+		Handler:   f.Handler,
+		Queue:     f.Queue,
+		Group:     f.Group,
+		EveryPod:  f.EveryPod,
+		OnSuccess: f.OnSuccess,
+		OnFailure: f.OnFailure,
+		OnEnd:     f.OnEnd,
 	}
 }

@@ -55,12 +55,17 @@ func (p Payload) GoString() string { return p.String() }
 
 func (p Payload) Check() error {
 	if p.err != nil {
-		return &storetype.FieldError{Field: "payload", Problem: p.err.Error(), Remedy: "use a payload value that can be encoded as JSON"}
+		return &storetype.FieldError{
+			Field:   "payload",
+			Problem: p.err.Error(),
+			Remedy:  "use a payload value that can be encoded as JSON",
+		}
 	}
 	if len(p.data) > maxPayload {
 		return &storetype.FieldError{
-			Field: "payload", Problem: fmt.Sprintf("the payload has %d bytes", len(p.data)),
-			Remedy: fmt.Sprintf("use at most %d, and store larger data elsewhere", maxPayload),
+			Field:   "payload",
+			Problem: fmt.Sprintf("the payload has %d bytes", len(p.data)),
+			Remedy:  fmt.Sprintf("use at most %d, and store larger data elsewhere", maxPayload),
 		}
 	}
 	return nil
@@ -103,7 +108,11 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 	}
 	data, err := base64.StdEncoding.DecodeString(coded[base64Key])
 	if err != nil {
-		return &storetype.FieldError{Field: "payload", Problem: err.Error(), Remedy: "encode the payload as standard base64 with padding"}
+		return &storetype.FieldError{
+			Field:   "payload",
+			Problem: err.Error(),
+			Remedy:  "encode the payload as standard base64 with padding",
+		}
 	}
 	p.data = data
 	return nil

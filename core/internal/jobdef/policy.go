@@ -110,7 +110,8 @@ func (m *Misfire) UnmarshalJSON(b []byte) error {
 		return err //nolint:wrapcheck // the caller adds the job ID
 	}
 	*m = Misfire(v.plainMisfire)
-	m.After, m.Until = time.Duration(v.After), time.Duration(v.Until)
+	m.After = time.Duration(v.After)
+	m.Until = time.Duration(v.Until)
 	return nil
 }
 
@@ -134,7 +135,8 @@ func (r *Retry) UnmarshalJSON(b []byte) error {
 		return err //nolint:wrapcheck // the caller adds the job ID
 	}
 	*r = Retry(v.plainRetry)
-	r.Delay, r.Cap = time.Duration(v.Delay), time.Duration(v.Cap)
+	r.Delay = time.Duration(v.Delay)
+	r.Cap = time.Duration(v.Cap)
 	return nil
 }
 

@@ -47,7 +47,11 @@ func (r *Rate) UnmarshalText(b []byte) error {
 	starts, err := strconv.Atoi(strings.TrimSpace(count))
 	window, ok := parseRateWindow(strings.TrimSpace(per))
 	if err != nil || !ok {
-		return &storetype.FieldError{Field: "group_rate", Problem: fmt.Sprintf("%q is not a valid rate", timetext.Clip(string(b))), Remedy: `write the number of starts and a duration, such as "100/1m" or "5/s"`}
+		return &storetype.FieldError{
+			Field:   "group_rate",
+			Problem: fmt.Sprintf("%q is not a valid rate", timetext.Clip(string(b))),
+			Remedy:  `write the number of starts and a duration, such as "100/1m" or "5/s"`,
+		}
 	}
 	*r = Rate{Starts: starts, Per: window}
 	return nil

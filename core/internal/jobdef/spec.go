@@ -118,7 +118,8 @@ func (s *Spec) CountDue(f, t clock.Micros, limit int) (last clock.Micros, n int)
 		n = int((bound-f)/period) + 1
 		last = f + clock.Micros(n-1)*period
 		if s.DueAt(last) > t { // jitter is less than the period, so only the last can be delayed past t
-			last, n = last-period, n-1
+			last = last - period
+			n = n - 1
 		}
 		if n == 0 {
 			last = 0
@@ -126,7 +127,8 @@ func (s *Spec) CountDue(f, t clock.Micros, limit int) (last clock.Micros, n int)
 		return last, n
 	}
 	for f != 0 && n < limit && s.DueAt(f) <= t {
-		last, n = f, n+1
+		last = f
+		n = n + 1
 		f = s.Next(f)
 	}
 	return last, n
@@ -158,7 +160,9 @@ func (s *Spec) CountFires(first, to clock.Micros) int {
 // Backoff returns the delay before the n-th retry of a trigger. The jitter is derived from a hash,
 // so it differs between triggers but is the same on every pod.
 func (s *Spec) Backoff(fire clock.Micros, n int) clock.Micros {
-	delay, limit, jitter := s.Retry.Delay, s.Retry.Cap, s.Retry.Jitter
+	delay := s.Retry.Delay
+	limit := s.Retry.Cap
+	jitter := s.Retry.Jitter
 	if delay == 0 {
 		delay = 10 * time.Second
 	}
@@ -177,14 +181,14 @@ const MaxBackfillFires = 1_000_000
 
 // FireTimes returns an iterator over the job's scheduled fire times after t, in order.
 func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] {
-	sp := NewSpec(j, 0)
-	if sp.Manual() {
+	spec := NewSpec(j, 0)
+	if spec.Manual() {
 		return func(func(time.Time) bool) {}
 	}
 	return func(yield func(time.Time) bool) {
 		after := max(clock.FromTime(t), 0) // no schedule fires before 1970
-		for f := sp.Next(after); f != 0 && yield(f.Time()); {
-			f = sp.Next(f)
+		for f := spec.Next(after); f != 0 && yield(f.Time()); {
+			f = spec.Next(f)
 		}
 	}
 }

@@ -35,7 +35,8 @@ func Decode(b []byte) (Settings, error) {
 }
 
 func Encode(m Settings) []byte {
-	if m.Format = format.Version; m.Move.Active() || m.Move.Outgoing() {
+	m.Format = format.Version
+	if m.Move.Active() || m.Move.Outgoing() {
 		m.Format = MigratingFormat
 	}
 	return format.MarshalPlain(&m)

@@ -42,6 +42,8 @@ func Unseal(rec *storetype.Record) (*Seal, storetype.Record) {
 		return nil, *rec // a corrupt state
 	}
 	original := *rec
-	original.State, original.Queue, original.Due = state, s.Queue, s.Due.Time()
+	original.State = state
+	original.Queue = s.Queue
+	original.Due = s.Due.Time()
 	return &s, original
 }

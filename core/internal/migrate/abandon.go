@@ -19,32 +19,32 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	mv, err := e.readMove(ctx)
+	move, err := e.readMove(ctx)
 	switch {
 	case err != nil:
 		return 0, err
-	case mv.HasAllJobs():
+	case move.HasAllJobs():
 		return 0, fmt.Errorf("migration %w: the backend is in normal operation", errs.ErrNotFound)
 	}
-	was := mv.Describe()
-	if mv.Outgoing() {
-		mv = &meta.Move{ID: mv.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: mv.Origin, OldSeals: true}
-		if err := e.editMove(ctx, mv.ID, func(stored *meta.Move) error { *stored = *mv; return nil }); err != nil {
+	was := move.Describe()
+	if move.Outgoing() {
+		move = &meta.Move{ID: move.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: move.Origin, OldSeals: true}
+		if err := e.editMove(ctx, move.ID, func(stored *meta.Move) error { *stored = *move; return nil }); err != nil {
 			return 0, err
 		}
 		clock.Sleep(ctx, storeio.MoveSettle) // a running migration stops
 	}
-	if err := e.editMove(ctx, mv.ID, func(mv *meta.Move) error { mv.Abandoned = e.now(); return nil }); err != nil {
+	if err := e.editMove(ctx, move.ID, func(move *meta.Move) error { move.Abandoned = e.now(); return nil }); err != nil {
 		return 0, err
 	}
-	if mv.Evacuating() {
+	if move.Evacuating() {
 		clock.Sleep(ctx, storeio.MoveSettle) // a running evacuation stops
-		if jobs, err = e.takeEscrow(ctx, mv); err != nil {
+		if jobs, err = e.takeEscrow(ctx, move); err != nil {
 			return jobs, err
 		}
 	}
-	if mv.TakesBack() {
-		n, err := e.takeBack(ctx, mv)
+	if move.TakesBack() {
+		n, err := e.takeBack(ctx, move)
 		jobs += n
 		if err != nil {
 			return jobs, err
@@ -53,13 +53,13 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 	if err := host.Audit(ctx, "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
 		return jobs, err
 	}
-	return jobs, e.finish(ctx, mv.ID, nil)
+	return jobs, e.finish(ctx, move.ID, nil)
 }
 
 // takeBack removes the seals, and counts the jobs among them. It includes the seals of earlier moves,
 // because their jobs have not come back either.
-func (e *endpoint) takeBack(ctx context.Context, mv *meta.Move) (jobs int, err error) {
-	r := &receiver{endpoint: e, move: mv}
+func (e *endpoint) takeBack(ctx context.Context, move *meta.Move) (jobs int, err error) {
+	r := &receiver{endpoint: e, move: move}
 	r.prepare = (&restorer{receiver: r}).prepare
 	for page, err := range e.pages(ctx, storetype.ListQuery{Spec: true}) {
 		if err != nil {
@@ -79,7 +79,8 @@ func (e *endpoint) takeBack(ctx context.Context, mv *meta.Move) (jobs int, err e
 			}
 			return storeio.NoWrite()
 		})
-		if jobs += len(counted); err != nil {
+		jobs += len(counted)
+		if err != nil {
 			return jobs, err
 		}
 	}

@@ -53,10 +53,16 @@ func (m *migrator) check(ctx context.Context, source, target Host) (err error) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	m.from, m.to = ends[0], ends[1]
-	m.plan.SourcePods, m.plan.TargetPods = len(pods[0]), len(pods[1])
+	m.from = ends[0]
+	m.to = ends[1]
+	m.plan.SourcePods = len(pods[0])
+	m.plan.TargetPods = len(pods[1])
 	if same, err := m.sameStore(ctx, pods); err != nil || same {
-		return errors.Join(err, &storetype.FieldError{Field: "to", Problem: "the source and the target are the same store", Remedy: "use two different backends, or two different key prefixes"})
+		return errors.Join(err, &storetype.FieldError{
+			Field:   "to",
+			Problem: "the source and the target are the same store",
+			Remedy:  "use two different backends, or two different key prefixes",
+		})
 	}
 	if err := errors.Join(m.checkClocks(ctx), m.measureRoom(ctx), m.checkJobs(ctx, pods), m.checkCollisions(ctx)); err != nil {
 		return err
@@ -192,14 +198,15 @@ func (m *migrator) checkJobs(ctx context.Context, pods [2][]*fleet.Peer) error {
 			if meta.IsSealed(page[i].State) {
 				continue
 			}
-			st, err := step.DecodeState(page[i].State)
+			state, err := step.DecodeState(page[i].State)
 			if errors.Is(err, errs.ErrFormat) {
 				unreadable = append(unreadable, page[i].Key)
 			}
-			if err == nil && st.Mode == step.ModeDeleted && st.Idle() {
+			if err == nil && state.Mode == step.ModeDeleted && state.Idle() {
 				continue
 			}
-			if n++; err == nil && !st.Idle() || !strings.Contains(page[i].Key, keyspace.TaskMark) {
+			n++
+			if err == nil && !state.Idle() || !strings.Contains(page[i].Key, keyspace.TaskMark) {
 				job := jobdef.FactsOf(&page[i])
 				classes[jobClass{job.QueueName(), job.HandlerName(), job.EveryPod}] = true
 			}
@@ -207,7 +214,8 @@ func (m *migrator) checkJobs(ctx context.Context, pods [2][]*fleet.Peer) error {
 		mu.Lock()
 		defer mu.Unlock()
 		m.room.needed += size
-		m.plan.Jobs, newer = m.plan.Jobs+n, append(newer, unreadable[:min(len(unreadable), 1)]...)
+		m.plan.Jobs = m.plan.Jobs + n
+		newer = append(newer, unreadable[:min(len(unreadable), 1)]...)
 		for c := range classes {
 			if c.servedBy(pods[0]) {
 				queues[c.queue] = true
@@ -218,7 +226,8 @@ func (m *migrator) checkJobs(ctx context.Context, pods [2][]*fleet.Peer) error {
 		}
 		return nil
 	})
-	if m.queues = slices.Sorted(maps.Keys(queues)); len(pods[0]) == 0 { // only the target can run the due jobs
+	m.queues = slices.Sorted(maps.Keys(queues))
+	if len(pods[0]) == 0 { // only the target can run the due jobs
 		for i := range pods[1] {
 			m.queues = append(m.queues, pods[1][i].Status.Queues...)
 		}
@@ -264,7 +273,7 @@ func (m *migrator) checkCollisions(ctx context.Context) error {
 			return err
 		}
 		page = slices.DeleteFunc(page, func(rec storetype.Record) bool {
-			t := newParcel(&rec).st.Transit.OrZero()
+			t := newParcel(&rec).state.Transit.OrZero()
 			return !isOwnJob(&rec) || m.old[1].Incoming() && t.Arrived == m.old[1].ID && !t.Local
 		})
 		here, err := m.from.Get(ctx, storetype.GetQuery{Keys: storeio.KeysOf(page)})

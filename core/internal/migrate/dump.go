@@ -66,16 +66,16 @@ func (e *endpoint) dumpPage(ctx context.Context, page []storetype.Record, yield 
 
 // requireAllJobs returns the store's move, or an error if some jobs may be in another store.
 func (e *endpoint) requireAllJobs(ctx context.Context) (*meta.Move, error) {
-	mv, err := e.readMove(ctx)
+	move, err := e.readMove(ctx)
 	switch {
 	case err != nil:
 		return nil, err
-	case mv.Gone():
-		return nil, mv.MigratedError()
-	case mv.Active():
+	case move.Gone():
+		return nil, move.MigratedError()
+	case move.Active():
 		return nil, fmt.Errorf("%w, so it may not have all jobs; belfry doctor shows what to do", errs.ErrMigrating)
 	}
-	return mv, nil
+	return move, nil
 }
 
 // HoldsJob reports whether a record is a job or a task that has not been deleted.

@@ -90,15 +90,19 @@ func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]storetype.Record
 // the cursor. It advances the cursor, and resets it at the end of the range.
 func (e *endpoint) indexed(ctx context.Context, cursor *storetype.DueQuery, to clock.Micros, limit int) ([]storetype.Record, error) {
 	q := *cursor
-	q.To, q.Limit = to.Time(), limit
+	q.To = to.Time()
+	q.Limit = limit
 	recs, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, q storetype.DueQuery) ([]storetype.Record, error) {
 		for page, err := range e.Client.IndexPages(ctx, q) {
 			return page, err
 		}
 		return nil, nil
 	}, q)
-	if cursor.From, cursor.AfterKey = (time.Time{}), ""; len(recs) > 0 {
-		cursor.From, cursor.AfterKey = recs[len(recs)-1].Due, recs[len(recs)-1].Key
+	cursor.From = (time.Time{})
+	cursor.AfterKey = ""
+	if len(recs) > 0 {
+		cursor.From = recs[len(recs)-1].Due
+		cursor.AfterKey = recs[len(recs)-1].Key
 	}
 	return recs, err
 }
@@ -130,16 +134,16 @@ var errSuperseded = errors.New("another command has reversed, abandoned or repla
 
 // startMove replaces the move that has the ID old with next. It keeps a move that already has the ID of next.
 func (e *endpoint) startMove(ctx context.Context, old clock.Micros, next *meta.Move) error {
-	return e.writeMove(ctx, func(mv *meta.Move) (*meta.Move, error) {
-		if mv.IDOrZero() == next.ID {
-			return mv, nil
+	return e.writeMove(ctx, func(move *meta.Move) (*meta.Move, error) {
+		if move.IDOrZero() == next.ID {
+			return move, nil
 		}
-		if mv.IDOrZero() != old {
+		if move.IDOrZero() != old {
 			return nil, errSuperseded
 		}
-		if mv.Evacuating() && next.PeerFull != mv.PeerFull { // the records in escrow would be lost
+		if move.Evacuating() && next.PeerFull != move.PeerFull { // the records in escrow would be lost
 			return nil, fmt.Errorf("%w: the backend is taking its jobs back from %s, which was full; "+
-				"finish that migration first, or use belfry migrate --abandon if that backend is lost", errs.ErrRefused, mv.Peer)
+				"finish that migration first, or use belfry migrate --abandon if that backend is lost", errs.ErrRefused, move.Peer)
 		}
 		return next, nil
 	})
@@ -147,11 +151,11 @@ func (e *endpoint) startMove(ctx context.Context, old clock.Micros, next *meta.M
 
 // editMove changes the store's move, provided that it has the given ID.
 func (e *endpoint) editMove(ctx context.Context, id clock.Micros, edit func(*meta.Move) error) error {
-	return e.writeMove(ctx, func(mv *meta.Move) (*meta.Move, error) {
-		if mv.IDOrZero() != id {
+	return e.writeMove(ctx, func(move *meta.Move) (*meta.Move, error) {
+		if move.IDOrZero() != id {
 			return nil, errSuperseded
 		}
-		next := *mv
+		next := *move
 		return &next, edit(&next)
 	})
 }

@@ -44,23 +44,33 @@ func decodeEscrowed(rec *storetype.Record) escrowed {
 		return escrowed{}
 	}
 	key := strings.TrimPrefix(rec.Key, keyspace.EscrowPrefix)
-	c.parcel = newParcel(&storetype.Record{Key: key, Stripe: c.Stripe, Queue: c.Queue, Due: c.Due.Time(), Spec: rec.Spec, State: state})
+	c.parcel = newParcel(&storetype.Record{
+		Key:    key,
+		Stripe: c.Stripe,
+		Queue:  c.Queue,
+		Due:    c.Due.Time(),
+		Spec:   rec.Spec,
+		State:  state,
+	})
 	c.parcel.seal = &meta.Seal{Move: c.Move, At: c.At}
 	return c
 }
 
 // replacedBy reports whether a client has created the job p in the source after the original was deleted.
 func (c *escrowed) replacedBy(p *parcel) bool {
-	return p.st.Transit.Waits() && !c.parcel.st.Transit.Waits()
+	return p.state.Transit.Waits() && !c.parcel.state.Transit.Waits()
 }
 
 // deposit writes copies of the parcels into the target's escrow. It returns the parcels whose current
 // version the escrow holds.
 func (m *migrator) deposit(ctx context.Context, parcels []*parcel) ([]*parcel, error) {
-	keys, copies, byKey := make([]string, len(parcels)), make([]*parcel, len(parcels)), map[string]*parcel{}
+	keys := make([]string, len(parcels))
+	copies := make([]*parcel, len(parcels))
+	byKey := map[string]*parcel{}
 	for i, p := range parcels {
 		keys[i] = keyspace.EscrowPrefix + p.rec.Key
-		copies[i], byKey[keys[i]] = &parcel{rec: storetype.Record{Key: keys[i]}, history: withKey(p.history, keys[i])}, p
+		copies[i] = &parcel{rec: storetype.Record{Key: keys[i]}, history: withKey(p.history, keys[i])}
+		byKey[keys[i]] = p
 	}
 	outdated := func(rec *storetype.Record) bool {
 		c, p := decodeEscrowed(rec), byKey[rec.Key]
@@ -83,8 +93,13 @@ func (m *migrator) deposit(ctx context.Context, parcels []*parcel) ([]*parcel, e
 			return storeio.NoWrite()
 		}
 		head := escrow{
-			Format: meta.MigratingFormat, Move: m.move.ID, At: m.from.now(),
-			Version: p.rec.Version, Stripe: p.rec.Stripe, Queue: p.rec.Queue, Due: clock.FromTime(p.rec.Due),
+			Format:  meta.MigratingFormat,
+			Move:    m.move.ID,
+			At:      m.from.now(),
+			Version: p.rec.Version,
+			Stripe:  p.rec.Stripe,
+			Queue:   p.rec.Queue,
+			Due:     clock.FromTime(p.rec.Due),
 		}
 		if p.seal != nil {
 			head.At = p.seal.At
@@ -136,8 +151,8 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 	if err != nil {
 		return err
 	}
-	mv, err := storeio.Read(ctx, m.to.Conn, m.to.Client.MoveWithin, storeio.MoveRecheck)
-	if err != nil || !mv.Evacuating() {
+	move, err := storeio.Read(ctx, m.to.Conn, m.to.Client.MoveWithin, storeio.MoveRecheck)
+	if err != nil || !move.Evacuating() {
 		return err
 	}
 	var ready []*parcel
@@ -147,7 +162,7 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 		switch {
 		case c.Move == 0:
 			continue
-		case c.Move < mv.PeerFull: // a stalled migrator has written it after an earlier evacuation
+		case c.Move < move.PeerFull: // a stalled migrator has written it after an earlier evacuation
 		case original.rec.Version == 0, c.replacedBy(original), original.seal != nil && (original.seal.Move == 0 || original.rec.Version == c.Version):
 			ready = append(ready, c.parcel)
 		case original.rec.Version <= c.Version:
@@ -191,8 +206,8 @@ func (r *receiver) receiveEscrowed(ctx context.Context, parcels []*parcel) (jobs
 
 // takeEscrow empties the escrow of an abandoned move. The source may have run the jobs since they were
 // copied, so they arrive as in a restore. It returns the number of jobs.
-func (e *endpoint) takeEscrow(ctx context.Context, mv *meta.Move) (jobs int, err error) {
-	r, err := newReceiver(ctx, e, mv, nil)
+func (e *endpoint) takeEscrow(ctx context.Context, move *meta.Move) (jobs int, err error) {
+	r, err := newReceiver(ctx, e, move, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -203,7 +218,7 @@ func (e *endpoint) takeEscrow(ctx context.Context, mv *meta.Move) (jobs int, err
 		}
 		var parcels []*parcel
 		for i := range page {
-			if c := decodeEscrowed(&page[i]); c.Move >= mv.PeerFull {
+			if c := decodeEscrowed(&page[i]); c.Move >= move.PeerFull {
 				parcels = append(parcels, c.parcel)
 			}
 		}

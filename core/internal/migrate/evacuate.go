@@ -29,17 +29,18 @@ func (m *migrator) canEvacuate() bool {
 // evacuate carries out the target's move with the given ID without writing to the source. It returns
 // early, with finished set to false, if the source accepts writes again.
 func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool, err error) {
-	var mv meta.Move
+	var move meta.Move
 	err = m.to.editMove(ctx, id, func(stored *meta.Move) error {
 		stored.PeerFull = cmp.Or(stored.PeerFull, id)
-		mv = *stored
+		move = *stored
 		return nil
 	})
 	if err != nil {
 		return false, err
 	}
-	m.stopping, m.sessions.readOnly = mv.Stopping, true
-	if err := m.attach(ctx, &mv); err != nil {
+	m.stopping = move.Stopping
+	m.sessions.readOnly = true
+	if err := m.attach(ctx, &move); err != nil {
 		return false, err
 	}
 	if err := m.evacuateShared(ctx); err != nil {
@@ -165,7 +166,8 @@ func (m *migrator) evacuateRecords(ctx context.Context, recs []storetype.Record)
 			return 0, err
 		}
 		for _, p := range batch {
-			keys, saved = append(keys, p.rec.Key), append(saved, movable[p])
+			keys = append(keys, p.rec.Key)
+			saved = append(saved, movable[p])
 		}
 	}
 	if err := m.confirm(ctx); err != nil {
@@ -199,15 +201,16 @@ func (m *migrator) saveLock(ctx context.Context, rec *storetype.Record) (inUse s
 		return describeLock(rec.Key, source.Pod), nil
 	}
 	return "", m.to.updateKeys(ctx, []string{rec.Key}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-		ls, _, err := m.decodeLocks(rec, &storetype.Record{})
-		if err != nil || ls.Token >= source.Token {
+		lock, _, err := m.decodeLocks(rec, &storetype.Record{})
+		if err != nil || lock.Token >= source.Token {
 			return nil, err
 		}
-		if ls.IsAway(m.move) {
-			ls.Away = m.move.ID
+		if lock.IsAway(m.move) {
+			lock.Away = m.move.ID
 		}
-		ls.Format, ls.Token = format.Version, source.Token
-		return storeio.Rewrite(rec, format.MarshalPlain(&ls)), nil
+		lock.Format = format.Version
+		lock.Token = source.Token
+		return storeio.Rewrite(rec, format.MarshalPlain(&lock)), nil
 	})
 }
 
@@ -224,12 +227,13 @@ func (m *migrator) saveGroup(ctx context.Context, rec *storetype.Record) (inUse 
 		}
 	}
 	return "", m.to.updateKeys(ctx, []string{rec.Key}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-		gs, err := m.decodeGroup(rec)
+		group, err := m.decodeGroup(rec)
 		if err != nil || len(source.Starts.Entries) == 0 {
 			return nil, err
 		}
-		gs.Format, gs.Starts = format.Version, mergeStarts(gs.Starts, source.Starts)
-		return storeio.Rewrite(rec, format.MarshalPlain(&gs)), nil
+		group.Format = format.Version
+		group.Starts = mergeStarts(group.Starts, source.Starts)
+		return storeio.Rewrite(rec, format.MarshalPlain(&group)), nil
 	})
 }
 

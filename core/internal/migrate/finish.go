@@ -19,34 +19,36 @@ import (
 
 // releasedPosition returns the place in the due index of a job that has stopped waiting. The time
 // may be early (R22).
-func releasedPosition(rec *storetype.Record, st *step.State, now clock.Micros) (queue string, due time.Time) {
+func releasedPosition(rec *storetype.Record, state *step.State, now clock.Micros) (queue string, due time.Time) {
 	job := jobdef.FactsOf(rec)
-	if st.Cursor != 0 && len(st.Runs) == 0 {
-		now = st.Cursor
+	if state.Cursor != 0 && len(state.Runs) == 0 {
+		now = state.Cursor
 	}
 	return job.QueueName(), now.Time()
 }
 
 // release takes records out of the keyspace.IncomingQueue. The jobs among them start to run, so the source
 // must not have them. The move is checked after the read, because a record may wait for a newer move.
-func (e *endpoint) release(ctx context.Context, keys []string, mv *meta.Move) error {
-	r := &receiver{endpoint: e, move: mv}
+func (e *endpoint) release(ctx context.Context, keys []string, move *meta.Move) error {
+	r := &receiver{endpoint: e, move: move}
 	return e.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
 		p := newParcel(rec)
 		switch current, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck); {
 		case err != nil:
 			return nil, err
-		case rec.Queue != keyspace.IncomingQueue, current.IDOrZero() != mv.ID:
+		case rec.Queue != keyspace.IncomingQueue, current.IDOrZero() != move.ID:
 			return storeio.NoWrite()
 		case !p.readable:
 			return &storetype.Op{New: storetype.Record{State: rec.State}, Announce: true}, nil
 		}
-		a := &arrival{Record: p.rec, st: p.st}
+		a := &arrival{Record: p.rec, state: p.state}
 		r.stopWaiting(a, 0)
-		t := a.st.Transit.OrZero()
-		t.Arrived, t.Local = mv.ID, true
-		a.st.Transit, a.Spec = &t, nil
-		a.State = step.EncodeState(&a.st)
+		t := a.state.Transit.OrZero()
+		t.Arrived = move.ID
+		t.Local = true
+		a.state.Transit = &t
+		a.Spec = nil
+		a.State = step.EncodeState(&a.state)
 		return &storetype.Op{New: a.Record, History: a.history, Announce: true}, nil
 	})
 }
@@ -58,26 +60,30 @@ func (e *endpoint) release(ctx context.Context, keys []string, mv *meta.Move) er
 // wait does not make its fire time a misfire. The exception is a declared job that is past its retention,
 // because the source's pods declare it too, and may have run and removed it.
 func (r *receiver) stopWaiting(a *arrival, decided clock.Micros) {
-	a.st.Transit = &step.Transit{Arrived: r.move.ID}
-	a.Queue, a.Due = releasedPosition(&a.Record, &a.st, r.now())
+	a.state.Transit = &step.Transit{Arrived: r.move.ID}
+	a.Queue, a.Due = releasedPosition(&a.Record, &a.state, r.now())
 	now, until := r.now(), max(decided, r.move.ID, r.move.Abandoned)
-	if a.st.Cursor == 0 || a.st.Cursor > max(now, until) {
+	if a.state.Cursor == 0 || a.state.Cursor > max(now, until) {
 		return
 	}
-	sp, err := jobdef.DecodeSpec(a.Spec)
+	spec, err := jobdef.DecodeSpec(a.Spec)
 	if err != nil {
 		return // a pod applies the misfire policy
 	}
-	if sp.OneOff() != 0 {
-		a.st.Transit = &step.Transit{Arrived: r.move.ID, From: a.st.Cursor, To: now}
-		if r.move.ReadsSource() && (sp.Source == "" || now < a.st.Cursor+sp.KeptFor()) {
+	if spec.OneOff() != 0 {
+		a.state.Transit = &step.Transit{Arrived: r.move.ID, From: a.state.Cursor, To: now}
+		if r.move.ReadsSource() && (spec.Source == "" || now < a.state.Cursor+spec.KeptFor()) {
 			until = decided
 		}
 	}
-	if a.st.Cursor > until {
+	if a.state.Cursor > until {
 		return
 	}
-	if before := *a; r.advance(a, step.Alive, step.Event{Type: step.EventSkipPassed, Until: until, Reason: "the backend was waiting for a migration or restore"}) != nil {
+	if before := *a; r.advance(a, step.Alive, step.Event{
+		Type:   step.EventSkipPassed,
+		Until:  until,
+		Reason: "the backend was waiting for a migration or restore",
+	}) != nil {
 		*a = before
 	}
 }
@@ -95,11 +101,11 @@ func (e *endpoint) releaseAll(ctx context.Context, id clock.Micros) error {
 		if err != nil || len(recs) == 0 {
 			return err
 		}
-		mv, err := e.readMove(ctx)
-		if err != nil || mv.IDOrZero() != id { // the entries may wait for a newer move
+		move, err := e.readMove(ctx)
+		if err != nil || move.IDOrZero() != id { // the entries may wait for a newer move
 			return err
 		}
-		if err := e.release(ctx, storeio.KeysOf(recs), mv); err != nil {
+		if err := e.release(ctx, storeio.KeysOf(recs), move); err != nil {
 			return err
 		}
 	}
@@ -109,11 +115,12 @@ func (e *endpoint) releaseAll(ctx context.Context, id clock.Micros) error {
 // the arrived jobs were resolved with, by key. finish can be repeated.
 func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[string][]byte) error {
 	var finished meta.Move
-	err := e.editMove(ctx, id, func(mv *meta.Move) error {
-		if mv.Waiting = nil; mv.Finished == 0 {
-			mv.Finished = e.now()
+	err := e.editMove(ctx, id, func(move *meta.Move) error {
+		move.Waiting = nil
+		if move.Finished == 0 {
+			move.Finished = e.now()
 		}
-		finished = *mv
+		finished = *move
 		return nil
 	})
 	if err != nil || finished.Tidied {
@@ -130,8 +137,9 @@ func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[st
 	if err := e.releaseAll(ctx, id); err != nil {
 		return err
 	}
-	return e.editMove(ctx, id, func(mv *meta.Move) error {
-		mv.Tidied, mv.OldSeals = true, false
+	return e.editMove(ctx, id, func(move *meta.Move) error {
+		move.Tidied = true
+		move.OldSeals = false
 		return nil
 	})
 }
@@ -167,7 +175,9 @@ func (e *endpoint) repeatDeclarations(ctx context.Context) error {
 			if err != nil || !r.Early {
 				return storeio.NoWrite()
 			}
-			r.Generation, r.Done, r.Early = r.Generation+1, false, false
+			r.Generation = r.Generation + 1
+			r.Done = false
+			r.Early = false
 			return storeio.Rewrite(rec, format.MarshalPlain(r)), nil
 		})
 		if err != nil {
@@ -188,13 +198,13 @@ func (e *endpoint) dropCensus(ctx context.Context) error {
 }
 
 // dropSeals deletes the seals that no arriving record has replaced.
-func (e *endpoint) dropSeals(ctx context.Context, mv *meta.Move) error {
+func (e *endpoint) dropSeals(ctx context.Context, move *meta.Move) error {
 	for page, err := range e.pages(ctx, storetype.ListQuery{}) {
 		if err != nil {
 			return err
 		}
 		err = e.updateRecords(ctx, page, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-			if sl, _ := meta.Unseal(rec); sl != nil && mv.Obsolete(sl) {
+			if seal, _ := meta.Unseal(rec); seal != nil && move.Obsolete(seal) {
 				return &storetype.Op{Delete: true}, nil
 			}
 			return storeio.NoWrite()

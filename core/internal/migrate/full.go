@@ -71,9 +71,9 @@ func (m *migrator) stopAtFullTarget(ctx context.Context, full error) error {
 
 // recall winds up a move whose target is full. It unseals the records that have not arrived instead of
 // delivering them, and writes nothing to the target.
-func recall(ctx context.Context, source, target *endpoint, mv *meta.Move) error {
+func recall(ctx context.Context, source, target *endpoint, move *meta.Move) error {
 	m := &migrator{from: source, to: target, full: target, stopping: true}
-	return m.windUp(ctx, mv, m.unsealUndelivered)
+	return m.windUp(ctx, move, m.unsealUndelivered)
 }
 
 // unsealUndelivered puts the sealed records that have not arrived in the target back into effect.
@@ -107,7 +107,7 @@ func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Recor
 		switch err := m.confirm(ctx); {
 		case err != nil || !m.owes(p):
 			return nil, err
-		case p.st.Transit.Waits(): // its counterpart may be in the target
+		case p.state.Transit.Waits(): // its counterpart may be in the target
 			return &storetype.Op{New: p.rec}, nil
 		}
 		return home.arrive(p, rec)

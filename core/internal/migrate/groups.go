@@ -32,12 +32,16 @@ func (m *migrator) handOverGroups(ctx context.Context, keys []string) error {
 	}
 	closed := make([]semaphore.State, len(keys))
 	err := m.from.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
-		gs, err := m.decodeGroup(rec)
-		if closed[i] = gs; err != nil || gs.Closed == m.move.ID {
+		group, err := m.decodeGroup(rec)
+		closed[i] = group
+		if err != nil || group.Closed == m.move.ID {
 			return nil, err
 		}
-		gs.Format, gs.Closed, gs.Opened, gs.Other = format.Version, m.move.ID, 0, nil
-		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&gs)}}, m.confirm(ctx)
+		group.Format = format.Version
+		group.Closed = m.move.ID
+		group.Opened = 0
+		group.Other = nil
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&group)}}, m.confirm(ctx)
 	})
 	if err != nil {
 		return err
@@ -58,16 +62,16 @@ func (m *migrator) handOverGroups(ctx context.Context, keys []string) error {
 }
 
 func (m *migrator) decodeGroup(rec *storetype.Record) (semaphore.State, error) {
-	gs, err := semaphore.Decode(rec)
-	if err == nil && max(gs.Closed, gs.Opened) > m.move.ID {
+	group, err := semaphore.Decode(rec)
+	if err == nil && max(group.Closed, group.Opened) > m.move.ID {
 		err = errSuperseded
 	}
-	return gs, err
+	return group, err
 }
 
 // openGroup returns the operation that brings a group in the target up to date with the closed group.
 func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*storetype.Op, error) {
-	gs, err := m.decodeGroup(rec)
+	group, err := m.decodeGroup(rec)
 	if err != nil {
 		return nil, err
 	}
@@ -76,26 +80,39 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 	for _, pod := range closed.Pods {
 		starting += pod.Pending
 		if _, live := m.sessions.pod(pod.Session); live && len(pod.Jobs) > 0 {
-			held = semaphore.OtherFleet{Slots: held.Slots + len(pod.Jobs), Limit: semaphore.LowerLimit(pod.Limit, held.Limit), Pending: held.Pending + pod.Pending}
+			held = semaphore.OtherFleet{
+				Slots:   held.Slots + len(pod.Jobs),
+				Limit:   semaphore.LowerLimit(pod.Limit, held.Limit),
+				Pending: held.Pending + pod.Pending,
+			}
 		}
 	}
 	now := m.to.now()
 	switch {
-	case gs.Opened != m.move.ID:
-		gs.Format, gs.Closed, gs.Opened, gs.Starts = format.Version, 0, m.move.ID, mergeStarts(gs.Starts, closed.Starts)
-	case gs.Other == nil && rec.Due.IsZero(), gs.Other != nil && held.Slots >= gs.Other.Slots && held.Pending >= gs.Other.Pending:
+	case group.Opened != m.move.ID:
+		group.Format = format.Version
+		group.Closed = 0
+		group.Opened = m.move.ID
+		group.Starts = mergeStarts(group.Starts, closed.Starts)
+	case group.Other == nil && rec.Due.IsZero(), group.Other != nil && held.Slots >= group.Other.Slots && held.Pending >= group.Other.Pending:
 		return storeio.NoWrite()
-	case gs.Other == nil:
-		held, starting = semaphore.OtherFleet{}, 0
+	case group.Other == nil:
+		held = semaphore.OtherFleet{}
+		starting = 0
 	default: // the source grants no slots, so a higher count comes from an earlier read
-		held.Slots, held.Pending, starting = min(held.Slots, gs.Other.Slots), min(held.Pending, gs.Other.Pending), gs.Other.Pending
+		held.Slots = min(held.Slots, group.Other.Slots)
+		held.Pending = min(held.Pending, group.Other.Pending)
+		starting = group.Other.Pending
 	}
-	gs.Starts, gs.Other = gs.Starts.Advance(now, starting-held.Pending, starting, nil), nil
+	group.Starts = group.Starts.Advance(now, starting-held.Pending, starting, nil)
+	group.Other = nil
 	op := &storetype.Op{Announce: true}
 	if held.Slots > 0 {
-		gs.Other, op.New.Queue, op.New.Due = &held, keyspace.IncomingQueue, now.Time()
+		group.Other = &held
+		op.New.Queue = keyspace.IncomingQueue
+		op.New.Due = now.Time()
 	}
-	op.New.State = format.MarshalPlain(&gs)
+	op.New.State = format.MarshalPlain(&group)
 	return op, nil
 }
 

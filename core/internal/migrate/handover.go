@@ -91,9 +91,9 @@ func (m *migrator) owes(p *parcel) bool {
 func (m *migrator) verify(ctx context.Context, recs []storetype.Record) (int, error) {
 	var live, sealed []*parcel
 	for i := range recs {
-		if sl, original := meta.Unseal(&recs[i]); sl == nil {
+		if seal, original := meta.Unseal(&recs[i]); seal == nil {
 			live = append(live, &parcel{rec: original})
-		} else if sl.Move == m.move.ID {
+		} else if seal.Move == m.move.ID {
 			sealed = append(sealed, newParcel(&recs[i]))
 		}
 	}
@@ -131,13 +131,14 @@ func (m *migrator) holdBusy(ctx context.Context, parcels []*parcel) ([]*parcel, 
 		if reason == "" {
 			return false
 		}
-		if t := p.st.Transit.OrZero(); t.Hold < now+holdLength/2 {
+		if t := p.state.Transit.OrZero(); t.Hold < now+holdLength/2 {
 			if t.To < now {
 				t.From = now - clock.Second // a fire time may be due but not claimed yet
 			}
-			t.Hold, t.To = now+holdLength, now+holdLength
-			p.st.Transit = &t
-			op := storeio.Rewrite(&p.rec, step.EncodeState(&p.st))
+			t.Hold = now + holdLength
+			t.To = now + holdLength
+			p.state.Transit = &t
+			op := storeio.Rewrite(&p.rec, step.EncodeState(&p.state))
 			op.Old = p.rec
 			ops = append(ops, *op)
 		}
@@ -153,8 +154,8 @@ func (m *migrator) busy(p *parcel, now clock.Micros) string {
 		return ""
 	}
 	id := strings.TrimPrefix(p.rec.Key, keyspace.JobPrefix)
-	for i := range p.st.Runs {
-		r := &p.st.Runs[i]
+	for i := range p.state.Runs {
+		r := &p.state.Runs[i]
 		if r.Claim == "" && (len(r.PastAttempts) == 0 || p.links().EveryPod == "") {
 			continue
 		}
@@ -162,7 +163,7 @@ func (m *migrator) busy(p *parcel, now clock.Micros) string {
 			return fmt.Sprintf("job %s on pod %s", id, pod)
 		}
 	}
-	for _, o := range p.st.Rollouts {
+	for _, o := range p.state.Rollouts {
 		for _, session := range o.Pods {
 			if pod, live := m.sessions.pod(session); live {
 				return fmt.Sprintf("job %s on pod %s", id, pod)
@@ -187,7 +188,7 @@ func (m *migrator) deliver(ctx context.Context, parcels []*parcel) error {
 				m.retryLater(keyspace.JobPrefix+id, "")
 			}
 		}
-		failed = failed || slices.ContainsFunc(p.st.Recent, func(o step.RecentOutcome) bool {
+		failed = failed || slices.ContainsFunc(p.state.Recent, func(o step.RecentOutcome) bool {
 			return o.Kind != step.Succeeded && o.End > failedSince-step.IncidentOverlap
 		})
 	}
@@ -232,12 +233,14 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 		}
 		op := storetype.Op{Old: p.rec, New: storetype.Record{State: meta.SealState(&p.rec, m.move.ID, now)}}
 		if due := clock.FromTime(p.rec.Due); due != 0 && due < now+sealedSoon && !strings.HasPrefix(p.rec.Queue, keyspace.TaskMark) {
-			op.New.Queue, op.New.Due = keyspace.SealedQueue, now.Time()
+			op.New.Queue = keyspace.SealedQueue
+			op.New.Due = now.Time()
 		}
-		if rules.BreakSeal && p.isJob() && p.st.Transit.OrZero().Arrived == 0 {
+		if rules.BreakSeal && p.isJob() && p.state.Transit.OrZero().Arrived == 0 {
 			op.New = p.rec
 		}
-		ops, unsealed = append(ops, op), append(unsealed, p)
+		ops = append(ops, op)
+		unsealed = append(unsealed, p)
 	}
 	results, err := m.from.Apply(ctx, ops)
 	if err != nil {
@@ -264,17 +267,18 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 // unless the migrator was down for more than a minute.
 func (m *migrator) prepare(a *arrival) error {
 	now, sealed := m.to.now(), a.from.seal.At
-	if a.st.Epoch == m.from.Epoch || !a.st.WaitedBy(sealed-1) { // otherwise the fire times from before a rollback are still to be skipped
-		a.st.Epoch = m.to.Epoch
+	if a.state.Epoch == m.from.Epoch || !a.state.WaitedBy(sealed-1) { // otherwise the fire times from before a rollback are still to be skipped
+		a.state.Epoch = m.to.Epoch
 	}
-	if until := min(now, sealed+clock.Minute) + clock.Second; a.st.Cursor != 0 && a.st.Cursor <= until {
+	if until := min(now, sealed+clock.Minute) + clock.Second; a.state.Cursor != 0 && a.state.Cursor <= until {
 		t := &step.Transit{Arrived: m.move.ID, From: sealed - clock.Second, To: until}
-		for _, old := range []step.Transit{a.from.st.Transit.OrZero(), a.st.Transit.OrZero()} {
+		for _, old := range []step.Transit{a.from.state.Transit.OrZero(), a.state.Transit.OrZero()} {
 			if old.From != 0 {
-				t.From, t.To = min(t.From, old.From), max(t.To, old.To)
+				t.From = min(t.From, old.From)
+				t.To = max(t.To, old.To)
 			}
 		}
-		a.st.Transit = t
+		a.state.Transit = t
 	}
 	return nil
 }

@@ -56,7 +56,8 @@ func (p *pendingIncidents) add(entries []storetype.Entry) {
 	defer p.mu.Unlock()
 	for _, e := range entries {
 		if id := incidentIDOf(&e); !p.known[id] {
-			e.Incident, p.known[id] = true, true
+			e.Incident = true
+			p.known[id] = true
 			p.byKey[e.Key] = append(p.byKey[e.Key], e)
 		}
 	}
@@ -68,7 +69,8 @@ func (p *pendingIncidents) read(ctx context.Context, source *endpoint, since clo
 		if err != nil {
 			return err
 		}
-		if p.add(page); clock.FromTime(page[len(page)-1].Time) < since {
+		p.add(page)
+		if clock.FromTime(page[len(page)-1].Time) < since {
 			break
 		}
 	}
@@ -96,7 +98,7 @@ func (p *pendingIncidents) flush(ctx context.Context, target *endpoint) error {
 		return err
 	}
 	return target.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-		if sl, _ := meta.Unseal(rec); sl != nil && sl.Move == 0 {
+		if seal, _ := meta.Unseal(rec); seal != nil && seal.Move == 0 {
 			return &storetype.Op{Delete: true}, nil
 		}
 		return storeio.NoWrite()

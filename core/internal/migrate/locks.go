@@ -60,46 +60,53 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 	given := make([]records.Lock, len(keys))
 	held = map[string]string{}
 	err = from.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
-		ls, other, err := m.decodeLocks(rec, &there[i])
+		lock, other, err := m.decodeLocks(rec, &there[i])
 		delete(held, keys[i])
 		now := from.now()
-		switch given[i] = ls; {
+		given[i] = lock
+		switch {
 		case err != nil:
 			return nil, err
-		case ls.IsAway(m.move) && (!other.IsAway(m.move) || ls.Turn > other.Turn):
+		case lock.IsAway(m.move) && (!other.IsAway(m.move) || lock.Turn > other.Turn):
 			return storeio.NoWrite()
-		case !ls.IsAway(m.move) && lockInUse(&ls, sessions, now):
-			if held[keys[i]] = ls.Pod; ls.Claim == "" || ls.Yield > now+lockYield/2 {
+		case !lock.IsAway(m.move) && lockInUse(&lock, sessions, now):
+			held[keys[i]] = lock.Pod
+			if lock.Claim == "" || lock.Yield > now+lockYield/2 {
 				return storeio.NoWrite()
 			}
-			ls.Yield = now + lockYield
-			return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&ls)}}, nil
+			lock.Yield = now + lockYield
+			return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&lock)}}, nil
 		}
-		given[i] = records.Lock{Format: format.Version, Token: max(ls.Token, other.Token), Away: m.move.ID, Turn: max(ls.Turn, other.Turn) + 1}
+		given[i] = records.Lock{
+			Format: format.Version,
+			Token:  max(lock.Token, other.Token),
+			Away:   m.move.ID,
+			Turn:   max(lock.Turn, other.Turn) + 1,
+		}
 		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&given[i])}}, m.confirm(ctx)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return held, to.updateRecords(ctx, there, func(i int, rec *storetype.Record) (*storetype.Op, error) {
-		ls, _, err := m.decodeLocks(rec, &storetype.Record{})
-		if err != nil || !ls.IsAway(m.move) || given[i].Away == 0 || given[i].Turn <= ls.Turn {
+		lock, _, err := m.decodeLocks(rec, &storetype.Record{})
+		if err != nil || !lock.IsAway(m.move) || given[i].Away == 0 || given[i].Turn <= lock.Turn {
 			return nil, err
 		}
-		ls = records.Lock{Format: format.Version, Token: max(ls.Token, given[i].Token), Turn: given[i].Turn}
+		lock = records.Lock{Format: format.Version, Token: max(lock.Token, given[i].Token), Turn: given[i].Turn}
 		if !rec.Due.IsZero() {
-			ls.Since = to.now()
+			lock.Since = to.now()
 		}
-		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&ls)}}, nil
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&lock)}}, nil
 	})
 }
 
 // lockInUse reports whether a live pod holds the lock or is about to acquire it.
-func lockInUse(ls *records.Lock, sessions *sessionWatch, now clock.Micros) bool {
-	if ls.Claim == "" {
-		return now < ls.Since+lockStay
+func lockInUse(lock *records.Lock, sessions *sessionWatch, now clock.Micros) bool {
+	if lock.Claim == "" {
+		return now < lock.Since+lockStay
 	}
-	_, live := sessions.pod(step.ClaimOwner(ls.Claim))
+	_, live := sessions.pod(step.ClaimOwner(lock.Claim))
 	return live
 }
 

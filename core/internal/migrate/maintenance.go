@@ -21,7 +21,7 @@ func (m *migrator) moveMaintenance(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if sl, _ := meta.Unseal(&recs[0]); sl != nil && sl.Move != m.move.ID {
+	if seal, _ := meta.Unseal(&recs[0]); seal != nil && seal.Move != m.move.ID {
 		if recs, err = m.to.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}}); err != nil || meta.IsSealed(recs[0].State) {
 			return err
 		}
@@ -34,7 +34,8 @@ func (m *migrator) moveMaintenance(ctx context.Context) error {
 func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record) error {
 	_, original := meta.Unseal(rec)
 	arrived, err := records.DecodeShared[records.Maintenance](&original, nil)
-	if arrived.DropEnded(e.now()); err != nil || len(arrived.Holds)+len(arrived.Cordons) == 0 {
+	arrived.DropEnded(e.now())
+	if err != nil || len(arrived.Holds)+len(arrived.Cordons) == 0 {
 		return err
 	}
 	err = e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, cur *storetype.Record) (*storetype.Op, error) {
@@ -59,7 +60,12 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record
 		pods, err = storeio.Read(ctx, e.Conn, fleet.ListPeers, e.store)
 		scope := arrived.Scope(e.now())
 		unconfirmed := func(p *fleet.Peer) bool {
-			_, confirmed := scope.Check(holdscope.Pod{Name: p.Pod, Queues: p.Status.Queues, Held: p.Status.Held, Cordoned: p.Status.Cordoned})
+			_, confirmed := scope.Check(holdscope.Pod{
+				Name:     p.Pod,
+				Queues:   p.Status.Queues,
+				Held:     p.Status.Held,
+				Cordoned: p.Status.Cordoned,
+			})
 			return p.Status.Migrates && !confirmed // an older pod never confirms
 		}
 		if !slices.ContainsFunc(pods, unconfirmed) {

@@ -70,17 +70,17 @@ const (
 )
 
 func (m *migrator) run(ctx context.Context, action string) error {
-	mv := m.old[0]
+	move := m.old[0]
 	if action == ActionNothing {
-		return m.finish(ctx, mv)
+		return m.finish(ctx, move)
 	}
-	if action != ActionResume || mv.Stopping {
+	if action != ActionResume || move.Stopping {
 		var err error
-		if mv, err = m.start(ctx); err != nil {
+		if move, err = m.start(ctx); err != nil {
 			return err
 		}
 	}
-	if err := m.attach(ctx, mv); err != nil {
+	if err := m.attach(ctx, move); err != nil {
 		return err
 	}
 	if err := m.moveShared(ctx); err != nil {
@@ -92,7 +92,7 @@ func (m *migrator) run(ctx context.Context, action string) error {
 	if err := m.audit(ctx); err != nil {
 		return err
 	}
-	return m.finish(ctx, mv)
+	return m.finish(ctx, move)
 }
 
 // audit adds the migration to the target's audit log.
@@ -102,10 +102,11 @@ func (m *migrator) audit(ctx context.Context) error {
 
 // attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has left in
 // escrow.
-func (m *migrator) attach(ctx context.Context, mv *meta.Move) (err error) {
-	m.pending, m.groups = map[string]string{}, map[string]bool{}
-	m.moved.Store(int64(max(0, mv.Total-m.plan.jobs())))
-	if m.receiver, err = newReceiver(ctx, m.to, mv, m.prepare); err != nil {
+func (m *migrator) attach(ctx context.Context, move *meta.Move) (err error) {
+	m.pending = map[string]string{}
+	m.groups = map[string]bool{}
+	m.moved.Store(int64(max(0, move.Total-m.plan.jobs())))
+	if m.receiver, err = newReceiver(ctx, m.to, move, m.prepare); err != nil {
 		return err
 	}
 	m.incidentsRead.Store(int64(m.from.now()))
@@ -151,7 +152,7 @@ func (m *migrator) markShared(ctx context.Context) error {
 	next.Shared = m.from.now()
 	m.move = &next
 	// The target comes first, because a migrator that resumes the move reads the source's record.
-	return m.editMoves(ctx, next.ID, func(mv *meta.Move) { mv.Shared = cmp.Or(mv.Shared, next.Shared) }, m.to, m.from)
+	return m.editMoves(ctx, next.ID, func(move *meta.Move) { move.Shared = cmp.Or(move.Shared, next.Shared) }, m.to, m.from)
 }
 
 // moveJobs moves the jobs, the groups and the locks. A scan moves all records in key order. Meanwhile,
@@ -192,7 +193,7 @@ func (m *migrator) scanAndClose(ctx context.Context, r *rounds) error {
 // The wait before a scan has two purposes. A client that creates a record later notices Closing. And
 // a pod that missed a job in the target before the job arrived does not yet see the move as finished.
 func (m *migrator) close(ctx context.Context, r *rounds) error {
-	if err := m.editBoth(ctx, m.move.ID, func(mv *meta.Move) { mv.Closing = true }); err != nil {
+	if err := m.editBoth(ctx, m.move.ID, func(move *meta.Move) { move.Closing = true }); err != nil {
 		return err
 	}
 	for found := 1; found > 0; {
@@ -235,13 +236,15 @@ func (m *migrator) scan(ctx context.Context, q storetype.ListQuery, handle func(
 }
 
 // finish marks the move as finished, first in the source.
-func (m *migrator) finish(ctx context.Context, mv *meta.Move) error {
-	err := m.from.editMove(ctx, mv.ID, func(mv *meta.Move) error {
-		if mv.Stopping && mv.Active() || !mv.Outgoing() {
+func (m *migrator) finish(ctx context.Context, move *meta.Move) error {
+	err := m.from.editMove(ctx, move.ID, func(move *meta.Move) error {
+		if move.Stopping && move.Active() || !move.Outgoing() {
 			return errSuperseded
 		}
-		if mv.Finished == 0 {
-			mv.Finished, mv.Moved, mv.Waiting = m.from.now(), max(mv.Total, int(m.moved.Load())), nil
+		if move.Finished == 0 {
+			move.Finished = m.from.now()
+			move.Moved = max(move.Total, int(m.moved.Load()))
+			move.Waiting = nil
 		}
 		return nil
 	})
@@ -257,7 +260,7 @@ func (m *migrator) finish(ctx context.Context, mv *meta.Move) error {
 			calendars[page[i].Key] = page[i].Spec
 		}
 	}
-	return m.to.finish(ctx, mv.ID, calendars)
+	return m.to.finish(ctx, move.ID, calendars)
 }
 
 func (m *migrator) editBoth(ctx context.Context, id clock.Micros, edit func(*meta.Move)) error {
@@ -270,7 +273,7 @@ func (m *migrator) editMoves(ctx context.Context, id clock.Micros, edit func(*me
 		if e == m.full {
 			continue
 		}
-		if err := e.editMove(ctx, id, func(mv *meta.Move) error { edit(mv); return nil }); err != nil {
+		if err := e.editMove(ctx, id, func(move *meta.Move) error { edit(move); return nil }); err != nil {
 			return err
 		}
 	}
@@ -280,19 +283,19 @@ func (m *migrator) editMoves(ctx context.Context, id clock.Micros, edit func(*me
 // confirm returns an error unless the migrator's move is still current in both stores.
 func (m *migrator) confirm(ctx context.Context) error {
 	for _, e := range []*endpoint{m.from, m.to} {
-		mv, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
+		move, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
 		switch {
 		case err != nil:
 			return err
 		case e == m.full: // its record is out of date
-			if !mv.Active() || mv.ID != m.move.ID && mv.ID != m.move.Previous {
+			if !move.Active() || move.ID != m.move.ID && move.ID != m.move.Previous {
 				return errSuperseded
 			}
-		case mv.IDOrZero() != m.move.ID || mv.Stopping != m.stopping || mv.Outgoing() != (e == m.from):
+		case move.IDOrZero() != m.move.ID || move.Stopping != m.stopping || move.Outgoing() != (e == m.from):
 			return errSuperseded
-		case mv.Outgoing() && (mv.PeerFull != 0) != (m.full != nil): // a recall must not overlap with deliveries
+		case move.Outgoing() && (move.PeerFull != 0) != (m.full != nil): // a recall must not overlap with deliveries
 			return errSuperseded
-		case !mv.Active(), mv.Evacuating() && mv.Abandoned != 0:
+		case !move.Active(), move.Evacuating() && move.Abandoned != 0:
 			return errors.New("another command has finished or abandoned this migration; run the command again to check the result")
 		}
 	}

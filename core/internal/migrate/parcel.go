@@ -25,15 +25,17 @@ type parcel struct {
 
 	historyKey string // the record that holds the history, if that is not rec
 
-	st       step.State
-	readable bool // the record is a job, and st holds its state
+	state    step.State
+	readable bool // the record is a job, and state holds its state
 }
 
 func newParcel(rec *storetype.Record) *parcel {
 	p := &parcel{}
-	if p.seal, p.rec = meta.Unseal(rec); p.isJob() {
-		st, err := step.DecodeState(p.rec.State)
-		p.st, p.readable = st, err == nil
+	p.seal, p.rec = meta.Unseal(rec)
+	if p.isJob() {
+		state, err := step.DecodeState(p.rec.State)
+		p.state = state
+		p.readable = err == nil
 	}
 	return p
 }
@@ -41,7 +43,9 @@ func newParcel(rec *storetype.Record) *parcel {
 func (p *parcel) isJob() bool { return strings.HasPrefix(p.rec.Key, keyspace.JobPrefix) }
 
 // deleted reports whether the record is a tombstone that has no work left.
-func (p *parcel) deleted() bool { return p.readable && p.st.Mode == step.ModeDeleted && p.st.Idle() }
+func (p *parcel) deleted() bool {
+	return p.readable && p.state.Mode == step.ModeDeleted && p.state.Idle()
+}
 
 // maxHistory returns the number of history entries that the record can have in use.
 func (p *parcel) maxHistory() int {
@@ -50,8 +54,8 @@ func (p *parcel) maxHistory() int {
 		return 0
 	case !p.readable:
 		return storetype.MaxSlots
-	case slices.ContainsFunc(p.st.Recent, func(o step.RecentOutcome) bool { return o.HasDetails }):
-		return len(p.st.Recent)
+	case slices.ContainsFunc(p.state.Recent, func(o step.RecentOutcome) bool { return o.HasDetails }):
+		return len(p.state.Recent)
 	}
 	return 0
 }
@@ -103,10 +107,13 @@ func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
 		}
 		size := 0
 		for i := range page {
-			page[i].Key, page[i].Incident = p.rec.Key, false // the incident log is copied separately
+			// The incident log is copied separately.
+			page[i].Key = p.rec.Key
+			page[i].Incident = false
 			size += len(page[i].Data)
 		}
-		if p.history = append(p.history, page...); size < storeio.BatchBytes {
+		p.history = append(p.history, page...)
+		if size < storeio.BatchBytes {
 			break // the store did not shorten the page
 		}
 	}

@@ -36,9 +36,9 @@ type receiver struct {
 	collisions map[string]bool // IDs of those jobs, except for exact copies
 }
 
-func newReceiver(ctx context.Context, target *endpoint, mv *meta.Move, prepare func(*arrival) error) (*receiver, error) {
+func newReceiver(ctx context.Context, target *endpoint, move *meta.Move, prepare func(*arrival) error) (*receiver, error) {
 	incidents, err := newPendingIncidents(ctx, target)
-	return &receiver{endpoint: target, move: mv, incidents: incidents, prepare: prepare, collisions: map[string]bool{}}, err
+	return &receiver{endpoint: target, move: move, incidents: incidents, prepare: prepare, collisions: map[string]bool{}}, err
 }
 
 // An arrival is a job as it will be written to the target.
@@ -46,7 +46,7 @@ type arrival struct {
 	storetype.Record
 
 	from    *parcel
-	st      step.State
+	state   step.State
 	history []storetype.Entry
 }
 
@@ -55,7 +55,8 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 	recs := make([]storetype.Record, len(parcels))
 	for i, p := range parcels {
 		p.history = append(r.incidents.take(p.rec.Key), p.history...)
-		if recs[i] = r.Absent(p.rec.Key); !p.isJob() && p.rec.Stripe == 0 {
+		recs[i] = r.Absent(p.rec.Key)
+		if !p.isJob() && p.rec.Stripe == 0 {
 			recs[i].Stripe = 0 // not every record uses StripeOf
 		}
 	}
@@ -82,11 +83,11 @@ func (r *receiver) meet(p, here *parcel) (*storetype.Op, error) {
 	switch {
 	case !p.isJob() || p.deleted():
 		return storeio.NoWrite()
-	case here.readable && p.st.Transit.Waits():
+	case here.readable && p.state.Transit.Waits():
 		// The job was still waiting for its counterpart when the move was reversed.
 		return r.editOwn(here, func(a *arrival) error { return r.merge(a, p) })
-	case here.readable && here.st.Mode == step.ModeDeleted && r.move.Role == meta.RoleRestore &&
-		p.readable && p.st.Mode != step.ModeDeleted && !strings.Contains(p.rec.Key, keyspace.TaskMark):
+	case here.readable && here.state.Mode == step.ModeDeleted && r.move.Role == meta.RoleRestore &&
+		p.readable && p.state.Mode != step.ModeDeleted && !strings.Contains(p.rec.Key, keyspace.TaskMark):
 		// The deleted job still has runs, so its state must stay.
 		return r.editOwn(here, func(a *arrival) error { return r.redefine(a, p) })
 	}
@@ -115,7 +116,7 @@ func (r *receiver) occupant(cur *storetype.Record) occupant {
 		return vacant
 	}
 	p := newParcel(cur)
-	switch t := p.st.Transit.OrZero(); {
+	switch t := p.state.Transit.OrZero(); {
 	case p.seal != nil && r.move.Obsolete(p.seal):
 		return vacant
 	case p.seal != nil, t.Arrived > r.move.ID:
@@ -152,10 +153,13 @@ func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filte
 		if len(parcels) == 0 {
 			return nil
 		}
-		keys, parts := make([]string, len(parcels)), make([][]storetype.Entry, len(parcels))
+		keys := make([]string, len(parcels))
+		parts := make([][]storetype.Entry, len(parcels))
 		for i, p := range parcels {
 			n := min(len(p.history), storetype.MaxEntries/2)
-			keys[i], parts[i], p.history = p.rec.Key, p.history[:n], p.history[n:]
+			keys[i] = p.rec.Key
+			parts[i] = p.history[:n]
+			p.history = p.history[n:]
 		}
 		err := e.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
 			entries, err := filter(ctx, rec, parts[i])
@@ -180,51 +184,59 @@ func (r *receiver) arrive(p *parcel, cur *storetype.Record) (*storetype.Op, erro
 	if !p.readable {
 		return &storetype.Op{New: p.rec, History: p.history}, nil
 	}
-	a := &arrival{Record: p.rec, from: p, st: p.st, history: slices.Clip(p.history)}
-	a.st.Holder, a.st.Transit = "", &step.Transit{Arrived: r.move.ID}
-	if p.st.Transit.Waits() {
+	a := &arrival{Record: p.rec, from: p, state: p.state, history: slices.Clip(p.history)}
+	a.state.Holder = ""
+	a.state.Transit = &step.Transit{Arrived: r.move.ID}
+	if p.state.Transit.Waits() {
 		r.stopWaiting(a, 0)
 	}
 	if err := r.prepare(a); err != nil {
 		return nil, err
 	}
 	if here := newParcel(cur); here.readable && here.seal == nil {
-		if a.st.Token = max(a.st.Token, here.st.Token); here.st.Transit.Waits() {
+		a.state.Token = max(a.state.Token, here.state.Token)
+		if here.state.Transit.Waits() {
 			if err := r.merge(a, here); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if now := r.now(); a.st.HasOutbox() {
-		chain := *a.st.Chain
-		chain.RedeliverAt, a.st.Chain, a.Due = now, &chain, now.Time()
+	if now := r.now(); a.state.HasOutbox() {
+		chain := *a.state.Chain
+		chain.RedeliverAt = now
+		a.state.Chain = &chain
+		a.Due = now.Time()
 	}
-	a.State = step.EncodeState(&a.st)
+	a.State = step.EncodeState(&a.state)
 	soon := !a.Due.IsZero() && clock.FromTime(a.Due) < r.now()+clock.FromDuration(step.MaxSessionTTL)+clock.Minute
 	return &storetype.Op{New: a.Record, History: a.history, Announce: soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)}, nil
 }
 
 // editOwn returns the operation that changes a job of this store, and marks the job as delivered.
 func (r *receiver) editOwn(own *parcel, edit func(*arrival) error) (*storetype.Op, error) {
-	a := &arrival{Record: own.rec, st: own.st}
-	t := a.st.Transit.OrZero()
-	t.Arrived, t.Local, a.st.Transit = r.move.ID, false, &t
+	a := &arrival{Record: own.rec, state: own.state}
+	t := a.state.Transit.OrZero()
+	t.Arrived = r.move.ID
+	t.Local = false
+	a.state.Transit = &t
 	err := edit(a)
-	a.State = step.EncodeState(&a.st)
+	a.State = step.EncodeState(&a.state)
 	return &storetype.Op{New: a.Record, History: a.history, Announce: true}, err
 }
 
 // merge combines a job with a waiting job that has the same ID. The result has the state of the first
 // job and the newer of the two definitions. A waiting task counts as a duplicate.
 func (r *receiver) merge(a *arrival, here *parcel) error {
-	if a.st.Mode == step.ModeDeleted && len(a.st.Runs) == 0 {
-		deleted := a.st
-		a.Spec, a.st = here.rec.Spec, here.st
-		a.st.Token, a.st.Chain = deleted.Token, deleted.Chain
+	if a.state.Mode == step.ModeDeleted && len(a.state.Runs) == 0 {
+		deleted := a.state
+		a.Spec = here.rec.Spec
+		a.state = here.state
+		a.state.Token = deleted.Token
+		a.state.Chain = deleted.Chain
 		r.stopWaiting(a, deleted.Last)
 		return nil
 	}
-	if here.st.SpecRev < a.st.SpecRev || strings.Contains(a.Key, keyspace.TaskMark) {
+	if here.state.SpecRev < a.state.SpecRev || strings.Contains(a.Key, keyspace.TaskMark) {
 		return nil
 	}
 	return r.redefine(a, here)
@@ -232,13 +244,13 @@ func (r *receiver) merge(a *arrival, here *parcel) error {
 
 // redefine gives a job the definition and the pause of another job with the same ID.
 func (r *receiver) redefine(a *arrival, other *parcel) error {
-	sp, err := jobdef.DecodeSpec(other.rec.Spec)
+	spec, err := jobdef.DecodeSpec(other.rec.Spec)
 	if err != nil {
 		return fmt.Errorf("merge %s: %w", a.Key, err)
 	}
-	put := step.Event{Type: step.EventPut, Job: &sp.Job, Source: step.PutSource{Name: sp.Source, Past: true}}
-	if other.st.Mode == step.ModePaused {
-		put.Source.Paused = &step.Paused{Reason: other.st.PauseReason, Until: other.st.Until.Time()}
+	put := step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.PutSource{Name: spec.Source, Past: true}}
+	if other.state.Mode == step.ModePaused {
+		put.Source.Paused = &step.Paused{Reason: other.state.PauseReason, Until: other.state.Until.Time()}
 	}
 	return r.advance(a, step.Alive, put)
 }
@@ -246,29 +258,39 @@ func (r *receiver) redefine(a *arrival, other *parcel) error {
 // advance applies state transitions to an arriving job until the events are done. owners is the
 // liveness of the sessions that hold its claims.
 func (r *receiver) advance(a *arrival, owners step.Liveness, events ...step.Event) error {
-	sp, err := jobdef.DecodeSpec(a.Spec)
+	spec, err := jobdef.DecodeSpec(a.Spec)
 	if err != nil {
 		return fmt.Errorf("%s: %w", a.Key, err)
 	}
 	now := r.now()
 	env := step.Env{
-		Now: now, Since: now, TTL: clock.FromDuration(step.MaxSessionTTL), Move: r.move,
-		Alive: func(string) step.Liveness { return owners }, Held: func(string) bool { return false }, NextClaim: func() string { return "" },
+		Now:       now,
+		Since:     now,
+		TTL:       clock.FromDuration(step.MaxSessionTTL),
+		Move:      r.move,
+		Alive:     func(string) step.Liveness { return owners },
+		Held:      func(string) bool { return false },
+		NextClaim: func() string { return "" },
 	}
 	var ended []step.EndedRun
 	for more := true; more; more = len(events) > 0 {
-		var ef step.Effects
-		if a.st, ef = step.Apply(sp, a.st, events, env); ef.Err != nil {
-			return fmt.Errorf("%s: %w", a.Key, ef.Err)
+		var effects step.Effects
+		a.state, effects = step.Apply(spec, a.state, events, env)
+		if effects.Err != nil {
+			return fmt.Errorf("%s: %w", a.Key, effects.Err)
 		}
-		if sp, events, ended = ef.SpecOr(sp), ef.Remaining, append(ended, ef.Ended...); ef.Spec != nil {
-			if a.Spec, err = jobdef.EncodeSpec(sp); err != nil {
+		spec = effects.SpecOr(spec)
+		events = effects.Remaining
+		ended = append(ended, effects.Ended...)
+		if effects.Spec != nil {
+			if a.Spec, err = jobdef.EncodeSpec(spec); err != nil {
 				return err
 			}
 		}
-		a.Queue, a.Due = cmp.Or(ef.Queue, sp.QueueName()), ef.Due.Time()
+		a.Queue = cmp.Or(effects.Queue, spec.QueueName())
+		a.Due = effects.Due.Time()
 	}
-	a.history = append(a.history, step.HistoryOf(sp, ended, step.NoPod)...)
+	a.history = append(a.history, step.HistoryOf(spec, ended, step.NoPod)...)
 	a.history = a.history[max(0, len(a.history)-storetype.MaxEntries):]
 	return nil
 }

@@ -45,12 +45,12 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	if err != nil {
 		return err
 	}
-	mv, err := r.begin(ctx, e)
+	move, err := r.begin(ctx, e)
 	if err != nil {
 		return err
 	}
-	r.opts.Merge = r.opts.Merge || mv.Merge // an interrupted merge continues as a merge
-	if r.receiver, err = newReceiver(ctx, e, mv, r.prepare); err != nil {
+	r.opts.Merge = r.opts.Merge || move.Merge // an interrupted merge continues as a merge
+	if r.receiver, err = newReceiver(ctx, e, move, r.prepare); err != nil {
 		return err
 	}
 	if err := inParallel(ctx, transferWorkers, r.jobBatches(ctx, items), r.write); err != nil {
@@ -63,7 +63,7 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 		return err
 	}
 	clock.Sleep(ctx, storeio.MoveSettle) // see migrator.close
-	return e.finish(ctx, mv.ID, r.calendars)
+	return e.finish(ctx, move.ID, r.calendars)
 }
 
 // conclude adds the restore to the audit log. After a merge, it also lets the sets remove the jobs that
@@ -107,21 +107,26 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	if own != "" && !r.opts.Merge {
 		return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", own, errs.ErrExists)
 	}
-	mv := &meta.Move{
-		ID: max(e.now(), old.IDOrZero()+1), Role: meta.RoleRestore, Peer: r.opts.Name, Merge: r.opts.Merge,
-		Total: r.opts.Total, Updated: e.now(), OldSeals: old.HasSeals(),
+	move := &meta.Move{
+		ID:       max(e.now(), old.IDOrZero()+1),
+		Role:     meta.RoleRestore,
+		Peer:     r.opts.Name,
+		Merge:    r.opts.Merge,
+		Total:    r.opts.Total,
+		Updated:  e.now(),
+		OldSeals: old.HasSeals(),
 	}
 	if own == "" {
-		mv.Into = e.Epoch
+		move.Into = e.Epoch
 	}
 	if !old.Outgoing() {
-		mv.Origin = old.OriginOrZero()
+		move.Origin = old.OriginOrZero()
 	}
-	if err := e.startMove(ctx, old.IDOrZero(), mv); err != nil {
+	if err := e.startMove(ctx, old.IDOrZero(), move); err != nil {
 		return nil, err
 	}
 	clock.Sleep(ctx, storeio.MoveSettle) // pods must know that a missing downstream job may still arrive
-	return mv, ctx.Err()
+	return move, ctx.Err()
 }
 
 // firstOwnJob returns the ID of a job for which isOwnJob is true, or "" if there is none.
@@ -140,7 +145,7 @@ func (e *endpoint) firstOwnJob(ctx context.Context) (string, error) {
 // isOwnJob reports whether a record is a job that exists in its store regardless of any move.
 func isOwnJob(rec *storetype.Record) bool {
 	p := newParcel(rec)
-	return p.seal == nil && !p.deleted() && !p.st.Transit.Waits()
+	return p.seal == nil && !p.deleted() && !p.state.Transit.Waits()
 }
 
 // jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so that
@@ -151,7 +156,9 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 		size := 0
 		flush := func() bool {
 			full := batch
-			if batch, size = nil, 0; len(full) == 0 || full[0].isJob() {
+			batch = nil
+			size = 0
+			if len(full) == 0 || full[0].isJob() {
 				return yield(full, nil)
 			}
 			return yield(nil, r.receive(ctx, full))
@@ -175,7 +182,8 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 			if len(batch) > 0 && (len(batch) == storeio.BatchRecords || size > storeio.BatchBytes || p.isJob() != batch[0].isJob()) && !flush() {
 				return
 			}
-			batch, size = append(batch, p), size+storeio.OpSize(&storetype.Op{New: p.rec, History: p.history})
+			batch = append(batch, p)
+			size = size + storeio.OpSize(&storetype.Op{New: p.rec, History: p.history})
 		}
 		flush()
 	}
@@ -236,17 +244,26 @@ func (r *restorer) omitToken(ctx context.Context, rec *storetype.Record) error {
 // parcelOf returns the parcel for an item. It frees the locks and group slots of the old pods.
 func (r *restorer) parcelOf(it *Item) *parcel {
 	p := newParcel(&it.Record)
-	p.history, p.rec.Version = it.History, 1
+	p.history = it.History
+	p.rec.Version = 1
 	switch key := p.rec.Key; {
 	case strings.HasPrefix(key, keyspace.CalendarPrefix):
 		r.calendars[key] = p.rec.Spec
 	case strings.HasPrefix(key, keyspace.LockPrefix):
-		if ls, err := records.DecodeLock(p.rec.State); err == nil {
-			p.rec = storetype.Record{Key: key, Stripe: p.rec.Stripe, State: format.MarshalPlain(&records.Lock{Format: format.Version, Token: max(ls.Token, r.tokenFloor())})}
+		if lock, err := records.DecodeLock(p.rec.State); err == nil {
+			p.rec = storetype.Record{
+				Key:    key,
+				Stripe: p.rec.Stripe,
+				State:  format.MarshalPlain(&records.Lock{Format: format.Version, Token: max(lock.Token, r.tokenFloor())}),
+			}
 		}
 	case strings.HasPrefix(key, keyspace.GroupPrefix):
-		if gs, err := semaphore.Decode(&p.rec); err == nil {
-			p.rec = storetype.Record{Key: key, Stripe: p.rec.Stripe, State: format.MarshalPlain(&semaphore.State{Format: format.Version, Starts: gs.Starts})}
+		if group, err := semaphore.Decode(&p.rec); err == nil {
+			p.rec = storetype.Record{
+				Key:    key,
+				Stripe: p.rec.Stripe,
+				State:  format.MarshalPlain(&semaphore.State{Format: format.Version, Starts: group.Starts}),
+			}
 		}
 	}
 	return p
@@ -270,25 +287,28 @@ func (r *restorer) write(ctx context.Context, jobs []*parcel) error {
 	if last := r.reported.Load(); now-clock.Micros(last) < progressInterval || !r.reported.CompareAndSwap(last, int64(now)) {
 		return nil
 	}
-	return r.editMove(ctx, r.move.ID, func(mv *meta.Move) error {
-		mv.Updated, mv.Moved = now, int(done)
+	return r.editMove(ctx, r.move.ID, func(move *meta.Move) error {
+		move.Updated = now
+		move.Moved = int(done)
 		return nil
 	})
 }
 
 // prepare ends the runs of the old pods, and skips the fire times that have passed.
 func (r *restorer) prepare(a *arrival) error {
-	a.st.Token, a.st.Epoch = max(a.st.Token, r.tokenFloor()), r.Epoch
+	a.state.Token = max(a.state.Token, r.tokenFloor())
+	a.state.Epoch = r.Epoch
 	var events []step.Event
-	if !r.opts.RunMissed && (a.st.WaitedBy(r.now()) || a.st.Mode == step.ModePaused && a.st.Until != 0) {
+	if !r.opts.RunMissed && (a.state.WaitedBy(r.now()) || a.state.Mode == step.ModePaused && a.state.Until != 0) {
 		events = []step.Event{{Type: step.EventSkipPassed, Until: r.now(), Reason: "restored from a backup"}}
 	}
-	if events == nil && !slices.ContainsFunc(a.st.Runs, func(r step.Run) bool { return r.Claim != "" }) {
+	if events == nil && !slices.ContainsFunc(a.state.Runs, func(r step.Run) bool { return r.Claim != "" }) {
 		return nil
 	}
 	if before := *a; r.advance(a, step.Dead, events...) != nil { // a pod may be able to read the definition
-		if *a = before; events != nil {
-			a.st.Epoch = "backup" // the pod then skips the fire times, as after a rollback
+		*a = before
+		if events != nil {
+			a.state.Epoch = "backup" // the pod then skips the fire times, as after a rollback
 		}
 	}
 	return nil

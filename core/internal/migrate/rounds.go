@@ -118,7 +118,7 @@ func (r *rounds) serveTarget(ctx context.Context) error {
 	}
 	var known, unknown []string
 	for i := range recs {
-		if sl, _ := meta.Unseal(&recs[i]); recs[i].Version == 0 || sl != nil && r.move.Obsolete(sl) {
+		if seal, _ := meta.Unseal(&recs[i]); recs[i].Version == 0 || seal != nil && r.move.Obsolete(seal) {
 			unknown = append(unknown, jobs[i])
 		} else {
 			known = append(known, jobs[i])
@@ -185,14 +185,16 @@ func (r *rounds) report(ctx context.Context) error {
 	waiting := slices.DeleteFunc(slices.Sorted(maps.Values(r.pending)), func(reason string) bool { return reason == "" })
 	r.mu.Unlock()
 	now := r.from.now()
-	update := func(mv *meta.Move) {
-		mv.Updated, mv.Moved, mv.Waiting = now, min(mv.Total, int(r.moved.Load())), waiting[:min(len(waiting), format.MaxNamed)]
+	update := func(move *meta.Move) {
+		move.Updated = now
+		move.Moved = min(move.Total, int(r.moved.Load()))
+		move.Waiting = waiting[:min(len(waiting), format.MaxNamed)]
 	}
 	if mono := r.clock.Now().Mono; r.opts.Progress != nil && mono-r.shown >= time.Second/2 {
-		mv := *r.move
-		update(&mv)
+		move := *r.move
+		update(&move)
 		r.shown = mono
-		r.opts.Progress(&mv)
+		r.opts.Progress(&move)
 	}
 	if now-r.reported < progressInterval {
 		return nil

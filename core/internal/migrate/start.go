@@ -57,35 +57,43 @@ func (m *migrator) newMove() *meta.Move {
 	source, target := m.old[0], m.old[1]
 	now := max(m.from.now(), m.to.now())
 	id := max(now, source.IDOrZero()+1, target.IDOrZero()+1)
-	mv := &meta.Move{
-		ID: id, Role: meta.RoleTarget, Peer: m.opts.SourceName, Previous: source.IDOrZero(), Replaced: target.IDOrZero(),
-		Origin: cmp.Or(source.OriginOrZero(), target.OriginOrZero(), id), Epoch: m.from.Epoch, Follows: source.Active(),
+	move := &meta.Move{
+		ID:       id,
+		Role:     meta.RoleTarget,
+		Peer:     m.opts.SourceName,
+		Previous: source.IDOrZero(),
+		Replaced: target.IDOrZero(),
+		Origin:   cmp.Or(source.OriginOrZero(), target.OriginOrZero(), id),
+		Epoch:    m.from.Epoch,
+		Follows:  source.Active(),
 		Reverses: target.Active() && (target.Outgoing() || target.Reverses),
-		Updated:  now, Total: m.plan.Jobs, OldSeals: target.HasSeals(),
+		Updated:  now,
+		Total:    m.plan.Jobs,
+		OldSeals: target.HasSeals(),
 	}
 	if target.Evacuating() {
-		mv.PeerFull = target.PeerFull
+		move.PeerFull = target.PeerFull
 	}
-	return mv
+	return move
 }
 
 // windUpUnfinished winds up the unfinished move between the two stores, if there is one.
 func (m *migrator) windUpUnfinished(ctx context.Context) error {
 	ends := [2]*endpoint{m.from, m.to}
-	for i, mv := range m.old {
-		if other := m.old[1-i]; !mv.Outgoing() || !mv.Active() || mv.ID != other.IDOrZero() || other.Evacuated(mv) {
+	for i, move := range m.old {
+		if other := m.old[1-i]; !move.Outgoing() || !move.Active() || move.ID != other.IDOrZero() || other.Evacuated(move) {
 			continue
 		}
 		w := &migrator{from: ends[i], to: ends[1-i], stopping: true}
-		err := w.windUp(ctx, mv, func(ctx context.Context, sealed []storetype.Record) error {
+		err := w.windUp(ctx, move, func(ctx context.Context, sealed []storetype.Record) error {
 			_, err := w.handOver(ctx, sealed)
 			return err
 		})
-		if err == nil && mv.Shared == 0 { // the target's own record has won over the sealed one
+		if err == nil && move.Shared == 0 { // the target's own record has won over the sealed one
 			err = w.moveMaintenance(ctx)
 		}
 		if w.to.IsFull(err) && !m.old[1-i].Evacuating() {
-			return recall(ctx, w.from, w.to, mv)
+			return recall(ctx, w.from, w.to, move)
 		}
 		return err
 	}
@@ -95,20 +103,20 @@ func (m *migrator) windUpUnfinished(ctx context.Context) error {
 // windUp permanently stops an unfinished move, so that a new move can replace it. It passes the sealed
 // records to resolve, which must deliver or unseal those that have not arrived. windUp rewrites every other
 // record of the source, so that a stalled migrator cannot seal it later.
-func (m *migrator) windUp(ctx context.Context, mv *meta.Move, resolve func(context.Context, []storetype.Record) error) error {
-	err := m.editBoth(ctx, mv.ID, func(mv *meta.Move) {
-		mv.Stopping = true
+func (m *migrator) windUp(ctx context.Context, move *meta.Move, resolve func(context.Context, []storetype.Record) error) error {
+	err := m.editBoth(ctx, move.ID, func(move *meta.Move) {
+		move.Stopping = true
 		switch {
 		case m.full != nil:
-			mv.PeerFull = mv.ID
-		case mv.Outgoing():
-			mv.PeerFull = 0
+			move.PeerFull = move.ID
+		case move.Outgoing():
+			move.PeerFull = 0
 		}
 	})
 	if err != nil {
 		return err
 	}
-	if err := m.attach(ctx, mv); err != nil {
+	if err := m.attach(ctx, move); err != nil {
 		return err
 	}
 	clock.Sleep(ctx, storeio.MoveSettle)

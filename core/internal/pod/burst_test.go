@@ -47,7 +47,7 @@ func BenchmarkBurst(b *testing.B) {
 		due := p.clock.Now().Store + 50*clock.Millisecond
 		for i := range runs {
 			sp := jobdef.NewSpec(jobdef.Job{ID: strconv.Itoa(i), Handler: "work", Schedule: schedule.Every(time.Second)}, 1)
-			p.start(&heldJob{spec: sp, st: done}, step.Run{Claim: p.session.nextClaim(), Fire: due}, p.session.id, p.clock.Now())
+			p.start(&heldJob{spec: sp, state: done}, step.Run{Claim: p.session.nextClaim(), Fire: due}, p.session.id, p.clock.Now())
 		}
 		b.StartTimer()
 		<-all

@@ -159,37 +159,37 @@ func (p *claimPlanner) keepMargin() clock.Micros {
 }
 
 // claimableAt returns the time at which the job's entry should be claimed.
-func (p *claimPlanner) claimableAt(j *heldJob) clock.Micros {
-	if j.claimableAhead() {
-		return j.due - p.lead()
+func (p *claimPlanner) claimableAt(job *heldJob) clock.Micros {
+	if job.claimableAhead() {
+		return job.due - p.lead()
 	}
-	return j.due
+	return job.due
 }
 
 // hold queues a job's entry until it is time to claim it.
-func (p *claimPlanner) hold(j *heldJob) {
-	if j.claimableAhead() {
-		p.ahead.push(j, j.due)
+func (p *claimPlanner) hold(job *heldJob) {
+	if job.claimableAhead() {
+		p.ahead.push(job, job.due)
 		return
 	}
-	i := slices.Index(p.queues, j.rec.Queue)
+	i := slices.Index(p.queues, job.rec.Queue)
 	if i < 0 {
 		i = len(p.queues) - 1
 	}
-	p.atDue[i].push(j, j.due)
+	p.atDue[i].push(job, job.due)
 }
 
 // eventTime returns the deadline for writing a job's pending events. This is the end of the batch
 // window or shortly before the job's next fire time, whichever comes first.
-func (p *claimPlanner) eventTime(j *heldJob, now clock.Reading) clock.Micros {
-	if j.writeBy == 0 {
-		j.writeBy = now.Store
-		if ev := &j.events[0]; ev.Type == step.EventFinished {
-			j.writeBy = min(j.writeBy, ev.At) + p.completionBatchWindow() // time spent in the inbox counts towards the window
+func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
+	if job.writeBy == 0 {
+		job.writeBy = now.Store
+		if event := &job.events[0]; event.Type == step.EventFinished {
+			job.writeBy = min(job.writeBy, event.At) + p.completionBatchWindow() // time spent in the inbox counts towards the window
 		}
-		if c := j.st.Cursor; c != 0 && j.st.Mode == step.ModeEnabled && j.spec.Overlap != jobdef.OverlapAllow {
-			j.writeBy = max(now.Store, min(j.writeBy, j.spec.DueAt(c)-min(p.rate.worstCommit(), step.MaxLead)-5*clock.Millisecond))
+		if c := job.state.Cursor; c != 0 && job.state.Mode == step.ModeEnabled && job.spec.Overlap != jobdef.OverlapAllow {
+			job.writeBy = max(now.Store, min(job.writeBy, job.spec.DueAt(c)-min(p.rate.worstCommit(), step.MaxLead)-5*clock.Millisecond))
 		}
 	}
-	return j.writeBy
+	return job.writeBy
 }

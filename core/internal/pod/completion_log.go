@@ -36,14 +36,14 @@ type completionLog struct {
 const completionChunkSize = 512
 
 // add appends a completion. It expires old chunks whenever it starts a new one.
-func (l *completionLog) add(key string, ev *step.Event, now time.Duration) {
+func (l *completionLog) add(key string, event *step.Event, now time.Duration) {
 	last := len(l.chunks) - 1
 	if last < 0 || len(l.chunks[last]) == completionChunkSize {
 		l.expire(now)
 		l.chunks = append(l.chunks, make([]sentCompletion, 0, completionChunkSize))
 		last = len(l.chunks) - 1
 	}
-	l.chunks[last] = append(l.chunks[last], sentCompletion{key: key, at: now, ev: ev.RunResult})
+	l.chunks[last] = append(l.chunks[last], sentCompletion{key: key, at: now, ev: event.RunResult})
 	l.count++
 }
 
@@ -64,46 +64,46 @@ func (l *completionLog) expire(now time.Duration) {
 
 // resendCompletions checks the completions of the last minute against the store after a failover or
 // rollback, and resends those that were lost.
-func (g *Pod) resendCompletions(now clock.Reading) {
+func (pod *Pod) resendCompletions(now clock.Reading) {
 	byKey := map[string][]step.Event{}
-	for _, chunk := range g.commits.completed.chunks {
+	for _, chunk := range pod.commits.completed.chunks {
 		for i := range chunk {
 			if c := &chunk[i]; now.Mono-c.at <= completionRetention {
 				byKey[c.key] = append(byKey[c.key], step.Event{Type: step.EventFinished, RunResult: c.ev})
 			}
 		}
 	}
-	g.commits.completed = completionLog{}
+	pod.commits.completed = completionLog{}
 	keys := make([]string, 0, len(byKey))
 	for k := range byKey {
 		keys = append(keys, k)
 	}
 	slices.Sort(keys)
 	for page := range slices.Chunk(keys, pageSize) {
-		g.tasks.Go(func() { g.findLostCompletions(page, byKey) })
+		pod.tasks.Go(func() { pod.findLostCompletions(page, byKey) })
 	}
 }
 
 // findLostCompletions reads the records of recently completed runs and passes them to the event
 // loop, which resends the completions that a record lacks.
-func (g *Pod) findLostCompletions(keys []string, byKey map[string][]step.Event) {
-	r := dueReader{g: g}
+func (pod *Pod) findLostCompletions(keys []string, byKey map[string][]step.Event) {
+	r := dueReader{pod: pod}
 	get := func(ctx context.Context, q storetype.GetQuery) ([]storetype.Record, error) {
-		recs, err := g.store.Get(ctx, q)
+		recs, err := pod.store.Get(ctx, q)
 		if err != nil {
 			r.reportError(err)
 		}
 		return recs, err
 	}
-	recs, err := untilAnswered(get, g.opts.SessionTTL/2, g.fleet.sessions.Interval())(g.base, storetype.GetQuery{Keys: keys})
+	recs, err := untilAnswered(get, pod.opts.SessionTTL/2, pod.fleet.sessions.Interval())(pod.base, storetype.GetQuery{Keys: keys})
 	if err != nil {
 		return
 	}
-	all := r.decode(g.base, recs)
-	g.inbox.call(func(now clock.Reading) {
-		for _, j := range all {
-			if j.spec != nil {
-				g.addCompletions(j, byKey[j.rec.Key], now)
+	all := r.decode(pod.base, recs)
+	pod.inbox.call(func(now clock.Reading) {
+		for _, job := range all {
+			if job.spec != nil {
+				pod.addCompletions(job, byKey[job.rec.Key], now)
 			}
 		}
 	})

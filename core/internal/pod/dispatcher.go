@@ -23,11 +23,11 @@ type dispatcher struct {
 }
 
 // add schedules a run to start at t, or immediately if t has passed.
-func (d *dispatcher) add(h *heldRun, t clock.Micros) {
+func (d *dispatcher) add(held *heldRun, t clock.Micros) {
 	k := (t + clock.Millisecond - 1) / clock.Millisecond
 	d.mu.Lock()
 	first := d.groups[k] == nil
-	d.groups[k] = append(d.groups[k], h)
+	d.groups[k] = append(d.groups[k], held)
 	if first {
 		d.times = append(d.times, k)
 		for i := len(d.times) - 1; i > 0 && d.times[i] < d.times[(i-1)/2]; i = (i - 1) / 2 {
@@ -87,14 +87,17 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 					break
 				}
 				sleepExactly(wait)
-				now, napped, wait = d.clock.Now().Store, true, maxLoopSleep
+				now = d.clock.Now().Store
+				napped = true
+				wait = maxLoopSleep
 				continue
 			}
 			if !canRunInline(group) || !d.workers.enter() {
 				d.workers.push(group)
 				continue
 			}
-			if d.runInline(group, stop, &leads); !leads {
+			d.runInline(group, stop, &leads)
+			if !leads {
 				return
 			}
 		}
@@ -108,7 +111,7 @@ const maxInlineRuns = 512
 // canRunInline reports whether one goroutine can probably execute the whole group within a
 // millisecond. A single run of unknown duration also qualifies.
 func canRunInline(group []*heldRun) bool {
-	return len(group) == 1 && group[0].durationUnknown || len(group) <= maxInlineRuns && !slices.ContainsFunc(group, func(h *heldRun) bool { return !h.brief })
+	return len(group) == 1 && group[0].durationUnknown || len(group) <= maxInlineRuns && !slices.ContainsFunc(group, func(held *heldRun) bool { return !held.brief })
 }
 
 // runInline executes a group on the leader goroutine. If that takes more than a millisecond, it
@@ -143,10 +146,10 @@ func (d *dispatcher) runInline(group []*heldRun, stop <-chan struct{}, leads *bo
 			mu.Unlock()
 			return
 		}
-		h := left[0]
+		held := left[0]
 		left = left[1:]
 		mu.Unlock()
-		d.workers.run(h)
+		d.workers.run(held)
 	}
 }
 

@@ -16,32 +16,33 @@ import (
 // claiming until that time. It then waits until all handlers have returned and their outcomes are
 // stored. Handlers that exceed the drain timeout are cancelled, and their runs are recovered as if
 // the pod had died.
-func (p *Pod) drain() error {
-	p.call(func(now clock.Reading) {
-		p.drainState.at = p.handoffTime(now.Store)
-		p.drainState.mono = now.Mono + (p.drainState.at - now.Store).Duration()
-		p.publishStatus()
-		p.fleet.sessions.RequestHeartbeat()
+func (pod *Pod) drain() error {
+	pod.call(func(now clock.Reading) {
+		pod.drainState.at = pod.handoffTime(now.Store)
+		pod.drainState.mono = now.Mono + (pod.drainState.at - now.Store).Duration()
+		pod.publishStatus()
+		pod.fleet.sessions.RequestHeartbeat()
 	})
-	done := func(now clock.Reading) bool { return p.drainState.passed(now) && p.idle() }
-	if err := p.waitFor(max(p.opts.Drain, 0), done); err == nil || errors.Is(err, errs.ErrClosed) {
+	done := func(now clock.Reading) bool { return pod.drainState.passed(now) && pod.idle() }
+	if err := pod.waitFor(max(pod.opts.Drain, 0), done); err == nil || errors.Is(err, errs.ErrClosed) {
 		return err
 	}
-	p.call(func(now clock.Reading) {
-		p.drainState.at, p.drainState.mono = now.Store, now.Mono
-		for _, h := range p.runs.byClaim {
-			h.mu.Lock()
-			running := h.began && !h.done
-			h.mu.Unlock()
+	pod.call(func(now clock.Reading) {
+		pod.drainState.at = now.Store
+		pod.drainState.mono = now.Mono
+		for _, held := range pod.runs.byClaim {
+			held.mu.Lock()
+			running := held.began && !held.done
+			held.mu.Unlock()
 			if running {
-				p.cancelled++
+				pod.cancelled++
 			}
-			p.stop(h, errs.ErrDrained, now)
+			pod.stop(held, errs.ErrDrained, now)
 		}
 	})
-	err := p.waitFor(abandonAfter+3*time.Second, done)
+	err := pod.waitFor(abandonAfter+3*time.Second, done)
 	switch {
-	case p.cancelled > 0 && !errors.Is(err, errs.ErrClosed):
+	case pod.cancelled > 0 && !errors.Is(err, errs.ErrClosed):
 		return errs.ErrDrained
 	case errors.Is(err, errBusy):
 		return fmt.Errorf("the pod is stopping, but the store did not confirm that it saved the last run outcomes: %w", errs.ErrUncertain)
@@ -51,35 +52,36 @@ func (p *Pod) drain() error {
 
 // handoffTime returns the time at which the pod stops claiming if it starts to drain at now. This
 // is the start of the first bucket that the other pods will prefetch after they learn of the drain.
-func (g *Pod) handoffTime(now clock.Micros) clock.Micros {
-	if g.opts.Drain < 0 {
+func (pod *Pod) handoffTime(now clock.Micros) clock.Micros {
+	if pod.opts.Drain < 0 {
 		return now
 	}
-	if g.alone() {
+	if pod.alone() {
 		return assign.BucketStart(assign.BucketOf(now) + 1)
 	}
-	propagation := clock.FromDuration(fleet.HeartbeatInterval) + g.shared.clampLead(&g.shared.leads.most) + g.claims.keepMargin() // buckets prefetched earlier still count on this pod
-	return assign.BucketStart(assign.BucketOf(now+min(propagation, clock.FromDuration(g.opts.Drain)/4)) + 1)
+	propagation := clock.FromDuration(fleet.HeartbeatInterval) + pod.shared.clampLead(&pod.shared.leads.most) + pod.claims.keepMargin() // buckets prefetched earlier still count on this pod
+	return assign.BucketStart(assign.BucketOf(now+min(propagation, clock.FromDuration(pod.opts.Drain)/4)) + 1)
 }
 
 // alone reports whether no other pod is available to serve any of this pod's queues.
-func (g *Pod) alone() bool {
-	if g.fleet.view == nil {
+func (pod *Pod) alone() bool {
+	if pod.fleet.view == nil {
 		return true
 	}
-	other := func(p assign.Assignee) bool { return p.Session != g.session.id && !p.Bypassed && p.ClaimsUntil == 0 }
-	return !slices.ContainsFunc(g.opts.Queues, func(q string) bool { return slices.ContainsFunc(g.fleet.view.Pods[q], other) })
+	other := func(p assign.Assignee) bool { return p.Session != pod.session.id && !p.Bypassed && p.ClaimsUntil == 0 }
+	return !slices.ContainsFunc(pod.opts.Queues, func(q string) bool { return slices.ContainsFunc(pod.fleet.view.Pods[q], other) })
 }
 
 // abort cancels all runs immediately. It is called when the store has been closed.
-func (p *Pod) abort() {
-	p.call(func(now clock.Reading) {
-		p.drainState.at, p.drainState.mono = now.Store, now.Mono
-		for _, h := range p.runs.byClaim {
-			p.stop(h, errs.ErrSessionLost, now)
+func (pod *Pod) abort() {
+	pod.call(func(now clock.Reading) {
+		pod.drainState.at = now.Store
+		pod.drainState.mono = now.Mono
+		for _, held := range pod.runs.byClaim {
+			pod.stop(held, errs.ErrSessionLost, now)
 		}
 	})
-	_ = p.waitFor(abandonAfter, func(clock.Reading) bool { return p.runs.busy == 0 }) // handlers that take longer are abandoned
+	_ = pod.waitFor(abandonAfter, func(clock.Reading) bool { return pod.runs.busy == 0 }) // handlers that take longer are abandoned
 }
 
 // errBusy is returned by waitFor when its time limit expires.
@@ -87,12 +89,12 @@ var errBusy = errors.New("timed out while work was still in progress")
 
 // waitFor polls done on the event loop until it returns true. It returns errBusy if limit expires
 // first, and ErrClosed if the store is closed.
-func (p *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
+func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
 	for {
 		finished := false
-		p.call(func(now clock.Reading) { finished = done(now) })
+		pod.call(func(now clock.Reading) { finished = done(now) })
 		if finished {
 			return nil
 		}
@@ -101,7 +103,7 @@ func (p *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error 
 		case <-deadline.C:
 			t.Stop()
 			return errBusy
-		case err := <-p.fatal:
+		case err := <-pod.fatal:
 			t.Stop()
 			return err
 		case <-t.C:
@@ -110,12 +112,12 @@ func (p *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error 
 }
 
 // idle reports whether the pod has no runs and no pending writes.
-func (g *Pod) idle() bool {
-	if len(g.runs.byClaim) > 0 || g.commits.inFlight > 0 || g.runs.busy > 0 {
+func (pod *Pod) idle() bool {
+	if len(pod.runs.byClaim) > 0 || pod.commits.inFlight > 0 || pod.runs.busy > 0 {
 		return false
 	}
-	for _, j := range g.jobs.byKey {
-		if j.change != nil || len(j.events) > 0 {
+	for _, job := range pod.jobs.byKey {
+		if job.change != nil || len(job.events) > 0 {
 			return false
 		}
 	}

@@ -26,13 +26,13 @@ const (
 // A dueReader reads and decodes job records for the pod. Each reading goroutine has its own
 // dueReader.
 type dueReader struct {
-	g        *Pod
+	pod      *Pod
 	assigner assign.Assigner
 	view     *fleet.View
 }
 
-func (g *Pod) newReader() *dueReader {
-	return &dueReader{g: g, assigner: assign.NewAssigner(g.stripes)}
+func (pod *Pod) newReader() *dueReader {
+	return &dueReader{pod: pod, assigner: assign.NewAssigner(pod.stripes)}
 }
 
 // decode decodes records and fetches the definitions that are not cached. It reports and skips
@@ -49,28 +49,29 @@ func (r *dueReader) decode(ctx context.Context, recs []storetype.Record) []*held
 		if meta.IsSealed(rec.State) {
 			continue // a pod that holds the job finds the seal with its next write
 		}
-		st, err := step.DecodeState(rec.State)
+		state, err := step.DecodeState(rec.State)
 		if err != nil {
-			r.g.reportUnreadable(rec.Key, err)
+			r.pod.reportUnreadable(rec.Key, err)
 			continue
 		}
-		sp := r.spec(rec, st.SpecRev)
-		if sp == nil {
+		spec := r.spec(rec, state.SpecRev)
+		if spec == nil {
 			missing = append(missing, rec.Key)
 			continue
 		}
-		if sp.Problem != nil {
-			r.g.reportUnreadable(rec.Key, sp.Problem)
+		if spec.Problem != nil {
+			r.pod.reportUnreadable(rec.Key, spec.Problem)
 			continue
 		}
-		j := &heldJob{rec: *rec, st: st, spec: sp, due: clock.FromTime(rec.Due)}
-		j.rec.Spec, j.rec.State = nil, nil
-		out = append(out, j)
+		job := &heldJob{rec: *rec, state: state, spec: spec, due: clock.FromTime(rec.Due)}
+		job.rec.Spec = nil
+		job.rec.State = nil
+		out = append(out, job)
 	}
 	if len(missing) == 0 {
 		return out
 	}
-	full, err := r.g.store.Get(ctx, storetype.GetQuery{Keys: missing, Spec: true})
+	full, err := r.pod.store.Get(ctx, storetype.GetQuery{Keys: missing, Spec: true})
 	if err != nil {
 		r.reportError(err)
 		return out
@@ -93,31 +94,31 @@ func withSpec(recs []storetype.Record) []storetype.Record {
 // spec returns a record's definition from the cache or from the record itself. It returns nil if
 // neither has it.
 func (r *dueReader) spec(rec *storetype.Record, rev uint64) *jobdef.Spec {
-	if sp := r.g.specs.Get(rec.Key, rev); sp != nil {
-		return sp
+	if spec := r.pod.specs.Get(rec.Key, rev); spec != nil {
+		return spec
 	}
 	if len(rec.Spec) == 0 {
 		return nil
 	}
-	sp, err := jobdef.DecodeSpec(rec.Spec)
+	spec, err := jobdef.DecodeSpec(rec.Spec)
 	if err != nil {
-		sp = &jobdef.Spec{Rev: rev, Problem: err} // cache the failure to avoid repeated reads
+		spec = &jobdef.Spec{Rev: rev, Problem: err} // cache the failure to avoid repeated reads
 	}
-	r.g.specs.Put(rec.Key, sp)
-	return sp
+	r.pod.specs.Put(rec.Key, spec)
+	return spec
 }
 
 // reportError reports a failed read, unless the read was cancelled.
 func (r *dueReader) reportError(err error) {
 	if !errors.Is(err, context.Canceled) {
-		r.g.markStoreDown(err)
+		r.pod.markStoreDown(err)
 	}
 }
 
 // stripes returns up to n consecutive stripe numbers, starting at from.
 func (r *dueReader) stripes(from, n int) []int {
 	all := make([]int, 0, n)
-	for i := from; i < min(from+n, r.g.stripes); i++ {
+	for i := from; i < min(from+n, r.pod.stripes); i++ {
 		all = append(all, i)
 	}
 	return all
@@ -126,8 +127,8 @@ func (r *dueReader) stripes(from, n int) []int {
 // refreshView loads the latest cluster view. It returns false if there is no view yet or the pod is
 // not claiming.
 func (r *dueReader) refreshView() bool {
-	v := r.g.shared.view.Load()
-	if v == nil || r.g.shared.notClaiming.Load() {
+	v := r.pod.shared.view.Load()
+	if v == nil || r.pod.shared.notClaiming.Load() {
 		return false
 	}
 	if v != r.view {
@@ -146,24 +147,24 @@ const watchSetup = 200 * time.Millisecond
 func (r *dueReader) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		reread := time.AfterFunc(watchSetup, func() {
-			r.g.fleet.sessions.Refresh()
-			clock.Signal(r.g.controlChanged)
+			r.pod.fleet.sessions.Refresh()
+			clock.Signal(r.pod.controlChanged)
 		})
-		err := r.g.store.Watch(ctx, func(c storetype.Change) {
+		err := r.pod.store.Watch(ctx, func(c storetype.Change) {
 			if c.Key == "" {
-				r.g.fleet.sessions.Refresh()
+				r.pod.fleet.sessions.Refresh()
 				return
 			}
-			r.g.host.Changed(c.Key)
+			r.pod.host.Changed(c.Key)
 			switch {
 			case c.Key == keyspace.MetaKey, c.Key == keyspace.MaintenanceKey:
-				clock.Signal(r.g.controlChanged)
+				clock.Signal(r.pod.controlChanged)
 				return
 			case strings.HasPrefix(c.Key, keyspace.AuditPrefix):
 				return // an audit entry makes no job due
 			}
-			r.g.shared.idle.end(r.g.clock.Now().Mono)
-			r.g.inbox.hint(c)
+			r.pod.shared.idle.end(r.pod.clock.Now().Mono)
+			r.pod.inbox.hint(c)
 		})
 		reread.Stop()
 		if err != nil {
@@ -180,22 +181,22 @@ func (r *dueReader) watch(ctx context.Context) {
 //   - entries assigned to this pod in buckets that were already prefetched.
 //
 // The records are read in the background and passed to handleRecord.
-func (g *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
+func (pod *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
 	var keys, broadcasts []string
 	for i := range hints {
 		c := &hints[i]
 		due := clock.FromTime(c.Due)
-		if len(g.groups.byName) > 0 {
-			g.groups.markStale(c.Key)
+		if len(pod.groups.byName) > 0 {
+			pod.groups.markStale(c.Key)
 		}
-		if g.jobs.byKey[c.Key] == nil {
+		if pod.jobs.byKey[c.Key] == nil {
 			if due%clock.Millisecond == step.BroadcastMark {
 				broadcasts = append(broadcasts, c.Key)
 			}
-			if due == 0 || !g.shared.wasRead(due, now.Store) || g.session.id == "" {
+			if due == 0 || !pod.shared.wasRead(due, now.Store) || pod.session.id == "" {
 				continue
 			}
-			if g.fleet.assigner.ForBucket(c.Queue, assign.BucketOf(max(due, now.Store))).RankOf(keyspace.StripeOf(c.Key, g.stripes), g.session.id) != 0 {
+			if pod.fleet.assigner.ForBucket(c.Queue, assign.BucketOf(max(due, now.Store))).RankOf(keyspace.StripeOf(c.Key, pod.stripes), pod.session.id) != 0 {
 				continue
 			}
 		}
@@ -203,27 +204,29 @@ func (g *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
 	}
 	slices.Sort(keys)
 	for page := range slices.Chunk(slices.Compact(keys), storetype.MaxBatch) {
-		g.fetch(page)
+		pod.fetch(page)
 	}
 	for page := range slices.Chunk(broadcasts, storetype.MaxBatch) {
-		g.fetchWhere(page, func(r *storetype.Record) bool { return hasAssignedRunIn(r, g.fleet.sessions.Session().ID) })
+		pod.fetchWhere(page, func(r *storetype.Record) bool { return hasAssignedRunIn(r, pod.fleet.sessions.Session().ID) })
 	}
 }
 
 // fetch reads records in the background and posts them to the event loop.
-func (g *Pod) fetch(keys []string) { g.fetchWhere(keys, func(*storetype.Record) bool { return true }) }
+func (pod *Pod) fetch(keys []string) {
+	pod.fetchWhere(keys, func(*storetype.Record) bool { return true })
+}
 
 // fetchWhere is like fetch but posts only the records for which wanted returns true.
-func (g *Pod) fetchWhere(keys []string, wanted func(*storetype.Record) bool) {
-	g.tasks.Go(func() {
-		reader := dueReader{g: g}
-		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL)
+func (pod *Pod) fetchWhere(keys []string, wanted func(*storetype.Record) bool) {
+	pod.tasks.Go(func() {
+		reader := dueReader{pod: pod}
+		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL)
 		defer cancel()
-		recs, err := g.store.Get(ctx, storetype.GetQuery{Keys: keys, Spec: strings.Contains(keys[0], keyspace.TaskMark)}) // a new task's definition is never cached
+		recs, err := pod.store.Get(ctx, storetype.GetQuery{Keys: keys, Spec: strings.Contains(keys[0], keyspace.TaskMark)}) // a new task's definition is never cached
 		if err != nil {
 			reader.reportError(err)
 			return
 		}
-		g.inbox.read(reader.decode(ctx, slices.DeleteFunc(recs, func(r storetype.Record) bool { return !wanted(&r) })))
+		pod.inbox.read(reader.decode(ctx, slices.DeleteFunc(recs, func(r storetype.Record) bool { return !wanted(&r) })))
 	})
 }

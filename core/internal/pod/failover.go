@@ -14,53 +14,62 @@ import (
 
 // markStoreDown handles a store error. It emits one event per outage. If the store was closed, it
 // makes the pod stop.
-func (g *Pod) markStoreDown(err error) {
+func (pod *Pod) markStoreDown(err error) {
 	if errors.Is(err, errs.ErrClosed) {
-		g.fleet.sessions.RequestHeartbeat() // the session manager gets the same error and stops the pod
+		pod.fleet.sessions.RequestHeartbeat() // the session manager gets the same error and stops the pod
 		return
 	}
 	if errors.Is(err, errs.ErrEpoch) {
-		g.inbox.call(func(now clock.Reading) { g.blockOnEpochChange(err, now) })
+		pod.inbox.call(func(now clock.Reading) { pod.blockOnEpochChange(err, now) })
 		return
 	}
-	g.shared.storeFailed.Store(int64(g.clock.Now().Store))
-	if !g.shared.storeDown.Swap(true) {
-		g.host.Emit(Event{Kind: EventStore, Time: g.clock.Now().Store.Time(), Err: err})
+	pod.shared.storeFailed.Store(int64(pod.clock.Now().Store))
+	if !pod.shared.storeDown.Swap(true) {
+		pod.host.Emit(Event{Kind: EventStore, Time: pod.clock.Now().Store.Time(), Err: err})
 	}
 }
 
 // markStoreUp emits an event when the store is available again after an outage.
-func (g *Pod) markStoreUp() {
-	if g.shared.storeDown.Load() && g.shared.storeDown.Swap(false) {
-		g.host.Emit(Event{Kind: EventStore, Time: g.clock.Now().Store.Time()})
+func (pod *Pod) markStoreUp() {
+	if pod.shared.storeDown.Load() && pod.shared.storeDown.Swap(false) {
+		pod.host.Emit(Event{Kind: EventStore, Time: pod.clock.Now().Store.Time()})
 	}
 }
 
 // noteServer records the server and epoch from a store response. If either has changed, it
 // resynchronises the pod's concurrency groups and recent completions with the store.
-func (g *Pod) noteServer(server, epoch string, now clock.Reading) {
-	known, oldServer, oldEpoch := g.server.known, g.server.name, g.server.epoch
-	g.server.known, g.server.name, g.server.epoch = true, server, epoch
-	g.shared.server.Store(&server)
-	serverChanged, epochChanged := known && server != oldServer, known && oldEpoch != epoch
+func (pod *Pod) noteServer(server, epoch string, now clock.Reading) {
+	known := pod.server.known
+	oldServer := pod.server.name
+	oldEpoch := pod.server.epoch
+	pod.server.known = true
+	pod.server.name = server
+	pod.server.epoch = epoch
+	pod.shared.server.Store(&server)
+	serverChanged := known && server != oldServer
+	epochChanged := known && oldEpoch != epoch
 	if !known || epochChanged {
-		g.shared.epoch.Store(&epoch)
-		g.client.NoteEpoch(epoch)
+		pod.shared.epoch.Store(&epoch)
+		pod.client.NoteEpoch(epoch)
 	}
 	if epochChanged {
-		g.env.Since = now.Store // the other pods need time to renew their restored claims
+		pod.env.Since = now.Store // the other pods need time to renew their restored claims
 	}
 	if serverChanged {
 		// Wait two heartbeats before claiming, so that every pod can first check the new server for
 		// lost commits (R19).
-		g.server.noClaimsBefore = now.Store + 2*clock.FromDuration(g.fleet.sessions.Interval())
-		g.clock.ResetSamples()
-		g.fleet.sessions.RequestHeartbeat()
-		g.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: fmt.Errorf("the store failed over from server %s to server %s: %w", oldServer, server, errs.ErrMoved)})
+		pod.server.noClaimsBefore = now.Store + 2*clock.FromDuration(pod.fleet.sessions.Interval())
+		pod.clock.ResetSamples()
+		pod.fleet.sessions.RequestHeartbeat()
+		pod.host.Emit(Event{
+			Kind: EventStore,
+			Time: now.Store.Time(),
+			Err:  fmt.Errorf("the store failed over from server %s to server %s: %w", oldServer, server, errs.ErrMoved),
+		})
 	}
 	if serverChanged || epochChanged {
-		g.resyncGroups()
-		g.resendCompletions(now)
+		pod.resyncGroups()
+		pod.resendCompletions(now)
 	}
 }
 
@@ -68,29 +77,29 @@ func (g *Pod) noteServer(server, epoch string, now clock.Reading) {
 // A single response is not proof, because a server that was frozen during a failover can return
 // stale data. The pod therefore checks again. If the rollback is confirmed, the pod reports it and
 // waits until the store is adopted.
-func (g *Pod) blockOnEpochChange(err error, now clock.Reading) {
-	if g.server.blocked {
+func (pod *Pod) blockOnEpochChange(err error, now clock.Reading) {
+	if pod.server.blocked {
 		return
 	}
-	g.server.blocked = true
-	server, epoch := g.server.name, g.server.epoch
-	g.tasks.Go(func() {
-		if g.sameStore(server, epoch) {
-			g.inbox.call(func(clock.Reading) { g.server.blocked = false })
+	pod.server.blocked = true
+	server, epoch := pod.server.name, pod.server.epoch
+	pod.tasks.Go(func() {
+		if pod.sameStore(server, epoch) {
+			pod.inbox.call(func(clock.Reading) { pod.server.blocked = false })
 			return
 		}
-		g.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: fmt.Errorf(
+		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: fmt.Errorf(
 			`this pod stopped claiming runs because the store was emptied or rolled back: %w; to accept the store's current data and resume, run "belfry adopt"`, err)})
 		for {
-			clock.Sleep(g.base, g.fleet.sessions.Interval())
-			if g.base.Err() != nil {
+			clock.Sleep(pod.base, pod.fleet.sessions.Interval())
+			if pod.base.Err() != nil {
 				return
 			}
-			if g.probe() {
-				g.inbox.call(func(now clock.Reading) {
-					g.server.blocked = false
-					g.server.noClaimsBefore = now.Store + 2*clock.FromDuration(g.fleet.sessions.Interval())
-					g.host.Emit(Event{Kind: EventStore, Time: now.Store.Time()})
+			if pod.probe() {
+				pod.inbox.call(func(now clock.Reading) {
+					pod.server.blocked = false
+					pod.server.noClaimsBefore = now.Store + 2*clock.FromDuration(pod.fleet.sessions.Interval())
+					pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time()})
 				})
 				return
 			}
@@ -99,29 +108,29 @@ func (g *Pod) blockOnEpochChange(err error, now clock.Reading) {
 }
 
 // sameStore reports whether the store responds with the given server name and epoch.
-func (g *Pod) sameStore(server, epoch string) bool {
-	ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
+func (pod *Pod) sameStore(server, epoch string) bool {
+	ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
 	defer cancel()
-	a, err := g.store.Apply(ctx, nil)
+	a, err := pod.store.Apply(ctx, nil)
 	return err == nil && a.Server == server && a.Epoch == epoch
 }
 
 // probe reports whether the store accepts this pod's writes again. If Options.Adopt is set and no
 // other client has adopted the store, probe adopts it.
-func (g *Pod) probe() bool {
-	ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
+func (pod *Pod) probe() bool {
+	ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
 	defer cancel()
-	stamp, err := g.client.SendEmpty(ctx)
-	if s, ok := g.store.(adopter); ok && g.opts.Adopt && errors.Is(err, errs.ErrEpoch) {
+	stamp, err := pod.client.SendEmpty(ctx)
+	if s, ok := pod.store.(adopter); ok && pod.opts.Adopt && errors.Is(err, errs.ErrEpoch) {
 		if _, err := s.Adopt(ctx); err != nil {
 			return false
 		}
-		stamp, err = g.client.SendEmpty(ctx)
+		stamp, err = pod.client.SendEmpty(ctx)
 	}
 	if err != nil {
 		return false
 	}
-	g.inbox.call(func(now clock.Reading) { g.noteServer(stamp.Server, stamp.Epoch, now) })
+	pod.inbox.call(func(now clock.Reading) { pod.noteServer(stamp.Server, stamp.Epoch, now) })
 	return true
 }
 

@@ -21,88 +21,96 @@ import (
 const ()
 
 // requestGroupSlot limits a state transition to the concurrency group slots that the pod holds
-// (R23). It sets e.Free to allow one claim if a slot is reserved for the job, and none if the group
+// (R23). It sets env.Free to allow one claim if a slot is reserved for the job, and none if the group
 // is full. It returns false if the transition should wait for the response to the slot request. The
 // job's pending events never wait, because another pod repeats a run whose outcome or claim renewal
 // is not stored in time.
-func (g *Pod) requestGroupSlot(j *heldJob, e *step.Env) bool {
-	e.Free = min(e.Free, 1)
-	if j.rec.Queue == keyspace.WaitingQueue { // become the job's holder first, so that only one pod requests its slot
-		e.Free, e.GroupWait = 0, step.GroupWait
+func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env) bool {
+	env.Free = min(env.Free, 1)
+	if job.rec.Queue == keyspace.WaitingQueue { // become the job's holder first, so that only one pod requests its slot
+		env.Free = 0
+		env.GroupWait = step.GroupWait
 		return true
 	}
-	_, ef := step.Apply(j.spec, j.st, j.events, *e)
-	if len(ef.Start) == 0 {
-		g.groups.withdraw(j)
+	_, effects := step.Apply(job.spec, job.state, job.events, *env)
+	if len(effects.Start) == 0 {
+		pod.groups.withdraw(job)
 		return true
 	}
-	hg := g.groups.byName[j.spec.Group]
-	if hg == nil {
-		hg = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
-		g.groups.byName[j.spec.Group] = hg
+	group := pod.groups.byName[job.spec.Group]
+	if group == nil {
+		group = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
+		pod.groups.byName[job.spec.Group] = group
 	}
-	want := semaphore.Request{Job: j.spec.ID, Limit: j.spec.ConcurrencyLimit(), Since: ef.Start[0].DueAt(j.spec), Rate: j.spec.GroupRate}
-	if slot := hg.reservedSlot(j); slot != nil && slot.request.SameLimits(&want) {
+	want := semaphore.Request{
+		Job:   job.spec.ID,
+		Limit: job.spec.ConcurrencyLimit(),
+		Since: effects.Start[0].DueAt(job.spec),
+		Rate:  job.spec.GroupRate,
+	}
+	if slot := group.reservedSlot(job); slot != nil && slot.request.SameLimits(&want) {
 		return true
 	}
-	e.Free = 0
-	if j.lost { // another pod holds the job and requests the slot
+	env.Free = 0
+	if job.lost { // another pod holds the job and requests the slot
 		return true
 	}
-	e.GroupWait = step.GroupWait
-	if e.Park = g.groups.shouldPark(j, hg); e.Park {
-		if _, ef := step.Apply(j.spec, j.st, j.events, *e); ef.Queue == keyspace.WaitingQueue {
-			g.groups.withdraw(j)
+	env.GroupWait = step.GroupWait
+	env.Park = pod.groups.shouldPark(job, group)
+	if env.Park {
+		if _, effects := step.Apply(job.spec, job.state, job.events, *env); effects.Queue == keyspace.WaitingQueue {
+			pod.groups.withdraw(job)
 			return true
 		}
 	}
-	if req := hg.requests[j]; req != nil && req.SameLimits(&want) {
-		return req.refused || len(j.events) > 0
+	if req := group.requests[job]; req != nil && req.SameLimits(&want) {
+		return req.refused || len(job.events) > 0
 	}
-	g.groups.withdraw(j) // any earlier slot or request used different limits
-	hg.requests[j], hg.stale = &pendingSlotRequest{Request: want}, true
-	return len(j.events) > 0
+	pod.groups.withdraw(job) // any earlier slot or request used different limits
+	group.requests[job] = &pendingSlotRequest{Request: want}
+	group.stale = true
+	return len(job.events) > 0
 }
 
 // keepsWaiting reports whether a job that waits for a slot needs no write, because its record
 // already names this pod as the holder until a later time.
-func (g *Pod) keepsWaiting(j *heldJob, e *step.Env, ef *step.Effects) bool {
-	return e.GroupWait != 0 && !ef.Changed && ef.Queue == "" && len(j.events)+len(j.runs) == 0 && j.st.Holder == g.session.id &&
-		j.due > e.Now+step.GroupWait/2 && j.due <= ef.Due
+func (pod *Pod) keepsWaiting(job *heldJob, env *step.Env, effects *step.Effects) bool {
+	return env.GroupWait != 0 && !effects.Changed && effects.Queue == "" && len(job.events)+len(job.runs) == 0 && job.state.Holder == pod.session.id &&
+		job.due > env.Now+step.GroupWait/2 && job.due <= effects.Due
 }
 
 // syncGroups releases the group slots that the pod has finished with and sends pending slot
 // requests.
-func (g *Pod) syncGroups(now clock.Reading) {
-	if len(g.groups.byName)+len(g.groups.lines) == 0 || g.session.id == "" || !g.server.known || g.server.blocked {
+func (pod *Pod) syncGroups(now clock.Reading) {
+	if len(pod.groups.byName)+len(pod.groups.lines) == 0 || pod.session.id == "" || !pod.server.known || pod.server.blocked {
 		return
 	}
-	g.refillFromLines(now)
-	for name, hg := range g.groups.byName {
-		hg.releaseSlots(func(slot *groupSlot) bool { return !g.slotInUse(slot, now) })
-		for j := range hg.requests {
-			if g.jobs.byKey[j.rec.Key] != j || j.lost || j.spec.Group != name {
-				delete(hg.requests, j)
+	pod.refillFromLines(now)
+	for name, group := range pod.groups.byName {
+		group.releaseSlots(func(slot *groupSlot) bool { return !pod.slotInUse(slot, now) })
+		for job := range group.requests {
+			if pod.jobs.byKey[job.rec.Key] != job || job.lost || job.spec.Group != name {
+				delete(group.requests, job)
 			}
 		}
-		if hg.busy {
+		if group.busy {
 			continue
 		}
-		me, requests := g.desiredGroupEntry(hg, now)
-		pollDue := now.Mono >= hg.next
+		me, requests := pod.desiredGroupEntry(group, now)
+		pollDue := now.Mono >= group.next
 		switch {
-		case !slices.Equal(me.Jobs, hg.stored.Jobs), me.Pending != hg.stored.Pending, len(me.Jobs) > 0 && me.Session != hg.stored.Session, len(requests) == 0 && len(hg.stored.Waits) > 0:
-		case hg.uncertain && pollDue, len(requests) > 0 && (hg.stale || pollDue):
-		case len(me.Jobs)+len(hg.requests) == 0 && !hg.uncertain:
-			delete(g.groups.byName, name)
+		case !slices.Equal(me.Jobs, group.stored.Jobs), me.Pending != group.stored.Pending, len(me.Jobs) > 0 && me.Session != group.stored.Session, len(requests) == 0 && len(group.stored.Waits) > 0:
+		case group.uncertain && pollDue, len(requests) > 0 && (group.stale || pollDue):
+		case len(me.Jobs)+len(group.requests) == 0 && !group.uncertain:
+			delete(pod.groups.byName, name)
 			continue
 		default:
 			continue
 		}
-		if hg.uncertain && !pollDue {
+		if group.uncertain && !pollDue {
 			continue
 		}
-		g.syncGroup(name, hg, me, requests)
+		pod.syncGroup(name, group, me, requests)
 	}
 }
 
@@ -118,79 +126,84 @@ func (h *heldGroups) nextSync(now time.Duration) time.Duration {
 			wait = min(wait, t-now)
 		}
 	}
-	for _, hg := range h.byName {
-		if until(hg.next); hg.stored.Pending > 0 {
+	for _, group := range h.byName {
+		until(group.next)
+		if group.stored.Pending > 0 {
 			until(now + startPoll)
 		}
 	}
-	for _, hl := range h.lines {
-		until(hl.next)
+	for _, line := range h.lines {
+		until(line.next)
 	}
 	return wait
 }
 
 // slotInUse reports whether a run is using the slot or is about to use it.
-func (g *Pod) slotInUse(slot *groupSlot, now clock.Reading) bool {
+func (pod *Pod) slotInUse(slot *groupSlot, now clock.Reading) bool {
 	if slot.claim == "" {
 		return slot.job.change != nil || slot.job.inFlight || !slot.job.lost && now.Mono-slot.since < time.Second
 	}
-	h := g.runs.byClaim[slot.claim]
-	return h != nil && !h.finished()
+	held := pod.runs.byClaim[slot.claim]
+	return held != nil && !held.finished()
 }
 
 // desiredGroupEntry returns the slots that the pod holds in a group and its slot requests, oldest
 // first. The requests are limited to the pod's claim budget.
-func (g *Pod) desiredGroupEntry(hg *heldGroup, now clock.Reading) (semaphore.Member, []semaphore.Request) {
-	me := semaphore.Member{Pod: g.groups.pod, Session: g.session.id, Unused: hg.unused}
-	for _, slot := range hg.slots {
-		me.Jobs, me.Limit = append(me.Jobs, slot.request.Job), semaphore.LowerLimit(slot.request.Limit, me.Limit)
-		if !slot.request.Rate.IsZero() && (slot.claim == "" || !g.runs.byClaim[slot.claim].begun()) {
+func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) (semaphore.Member, []semaphore.Request) {
+	me := semaphore.Member{Pod: pod.groups.pod, Session: pod.session.id, Unused: group.unused}
+	for _, slot := range group.slots {
+		me.Jobs = append(me.Jobs, slot.request.Job)
+		me.Limit = semaphore.LowerLimit(slot.request.Limit, me.Limit)
+		if !slot.request.Rate.IsZero() && (slot.claim == "" || !pod.runs.byClaim[slot.claim].begun()) {
 			me.Pending++
 		}
 	}
 	slices.Sort(me.Jobs)
 	var requests []semaphore.Request
-	for _, req := range hg.requests {
+	for _, req := range group.requests {
 		requests = append(requests, req.Request)
 	}
 	slices.SortFunc(requests, func(a, b semaphore.Request) int {
 		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Job, b.Job))
 	})
-	return me, requests[:min(len(requests), max(0, g.claimBudget(now)))]
+	return me, requests[:min(len(requests), max(0, pod.claimBudget(now)))]
 }
 
 // syncGroup writes the pod's slots and requests to a group's record in the background.
-func (g *Pod) syncGroup(name string, hg *heldGroup, me semaphore.Member, requests []semaphore.Request) {
-	hg.busy, hg.stale = true, false
-	skipUnchanged := !hg.uncertain
-	g.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/2)
+func (pod *Pod) syncGroup(name string, group *heldGroup, me semaphore.Member, requests []semaphore.Request) {
+	group.busy = true
+	group.stale = false
+	skipUnchanged := !group.uncertain
+	pod.tasks.Go(func() {
+		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
 		defer cancel()
-		stored, granted, err := g.writeGroup(ctx, name, me, requests, skipUnchanged)
-		g.inbox.call(func(now clock.Reading) { g.handleGroupSync(hg, &stored, requests, granted, err, now) })
+		stored, granted, err := pod.writeGroup(ctx, name, me, requests, skipUnchanged)
+		pod.inbox.call(func(now clock.Reading) { pod.handleGroupSync(group, &stored, requests, granted, err, now) })
 	})
 }
 
 // writeGroup updates the pod's entry in a group's record. It returns the
 // stored state and the jobs that were granted a slot. If skipUnchanged is true, it omits a write
 // that would change nothing.
-func (g *Pod) writeGroup(ctx context.Context, name string, me semaphore.Member, requests []semaphore.Request, skipUnchanged bool) (semaphore.State, []string, error) { //nolint:revive // the flag is state that the caller tracks
-	alive := func(session string) step.Liveness { return g.fleet.sessions.LivenessIn(g.shared.view.Load(), session) }
+func (pod *Pod) writeGroup(ctx context.Context, name string, me semaphore.Member, requests []semaphore.Request, skipUnchanged bool) (semaphore.State, []string, error) { //nolint:revive // the flag is state that the caller tracks
+	alive := func(session string) step.Liveness {
+		return pod.fleet.sessions.LivenessIn(pod.shared.view.Load(), session)
+	}
 	var next semaphore.State
 	var granted []string
-	change := func(_ int, rec *storetype.Record, mv *meta.Move) (*storetype.Op, error) {
+	change := func(_ int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error) {
 		old, err := semaphore.Decode(rec)
 		if err != nil {
 			return nil, err
 		}
-		old.EndMove(mv)
+		old.EndMove(move)
 		grantable := requests
-		if old.Closed != 0 || old.Awaited(mv) { // the other store of a migration grants the slots
+		if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
 			grantable = nil
 		}
-		next, granted = old.Grant(me, grantable, g.clock.StoreTime(), alive)
+		next, granted = old.Grant(me, grantable, pod.clock.StoreTime(), alive)
 
-		requestsHandover := old.Awaited(mv) && mv.Incoming() && len(requests) > 0 && rec.Due.IsZero()
+		requestsHandover := old.Awaited(move) && move.Incoming() && len(requests) > 0 && rec.Due.IsZero()
 		unchanged := len(granted) == 0 && next.Starts.Window <= old.Starts.Window && reflect.DeepEqual(old.Pods, next.Pods)
 		if skipUnchanged && unchanged && !requestsHandover {
 			return storeio.NoWrite()
@@ -199,38 +212,45 @@ func (g *Pod) writeGroup(ctx context.Context, name string, me semaphore.Member, 
 		op.Announce = next.SlotsInUse() < old.SlotsInUse()
 		if requestsHandover {
 			op.New.Queue = keyspace.IncomingQueue
-			op.New.Due = g.clock.StoreTime().Time()
+			op.New.Due = pod.clock.StoreTime().Time()
 		}
 		return op, nil
 	}
-	err := g.client.Update(ctx, storeio.Update{Keys: []string{keyspace.GroupPrefix + name}, Guard: storeio.SharedByFleets, Server: g.shared.serverName, Change: change})
+	err := pod.client.Update(ctx, storeio.Update{
+		Keys:   []string{keyspace.GroupPrefix + name},
+		Guard:  storeio.SharedByFleets,
+		Server: pod.shared.serverName,
+		Change: change,
+	})
 	return next, granted, err
 }
 
 // handleGroupSync processes the result of writeGroup and requeues the jobs whose requests were
 // granted or refused.
-func (g *Pod) handleGroupSync(hg *heldGroup, stored *semaphore.State, requests []semaphore.Request, granted []string, err error, now clock.Reading) {
-	hg.busy, hg.next = false, now.Mono+semaphore.Poll
-	if hg.uncertain = err != nil; hg.uncertain {
-		hg.next = now.Mono + semaphore.Poll/4
+func (pod *Pod) handleGroupSync(group *heldGroup, stored *semaphore.State, requests []semaphore.Request, granted []string, err error, now clock.Reading) {
+	group.busy = false
+	group.next = now.Mono + semaphore.Poll
+	group.uncertain = err != nil
+	if group.uncertain {
+		group.next = now.Mono + semaphore.Poll/4
 		return
 	}
-	hg.stored = stored.Member(g.groups.pod)
+	group.stored = stored.Member(pod.groups.pod)
 	if len(granted) < len(requests) { // requests are granted in order
 		if at := stored.Starts.RetryAt(requests[len(granted)].Rate, now.Store); at != 0 {
-			hg.next = min(hg.next, now.Mono+max((at-now.Store).Duration(), startPoll))
+			group.next = min(group.next, now.Mono+max((at-now.Store).Duration(), startPoll))
 		}
 	}
-	for j, req := range hg.requests {
+	for job, req := range group.requests {
 		switch {
 		case slices.Contains(granted, req.Job):
-			delete(hg.requests, j)
-			hg.slots = append(hg.slots, &groupSlot{job: j, request: req.Request, since: now.Mono})
-			g.requeue(j, now)
+			delete(group.requests, job)
+			group.slots = append(group.slots, &groupSlot{job: job, request: req.Request, since: now.Mono})
+			pod.requeue(job, now)
 		case !req.refused && slices.Contains(requests, req.Request):
 			req.refused = true
-			if !j.inFlight && j.change == nil {
-				g.jobs.timed.push(j, now.Store)
+			if !job.inFlight && job.change == nil {
+				pod.jobs.timed.push(job, now.Store)
 			}
 		}
 	}
@@ -280,9 +300,9 @@ func (g *heldGroup) releaseSlots(selected func(*groupSlot) bool) {
 }
 
 // reservedSlot returns the slot reserved for the job's next run, or nil if there is none.
-func (g *heldGroup) reservedSlot(j *heldJob) *groupSlot {
+func (g *heldGroup) reservedSlot(job *heldJob) *groupSlot {
 	for _, slot := range g.slots {
-		if slot.job == j && slot.claim == "" {
+		if slot.job == job && slot.claim == "" {
 			return slot
 		}
 	}
@@ -290,27 +310,28 @@ func (g *heldGroup) reservedSlot(j *heldJob) *groupSlot {
 }
 
 // hasReservedSlot reports whether a slot is reserved for the job's next run.
-func (h *heldGroups) hasReservedSlot(j *heldJob) bool {
-	hg := h.byName[j.spec.Group]
-	return hg != nil && hg.reservedSlot(j) != nil
+func (h *heldGroups) hasReservedSlot(job *heldJob) bool {
+	group := h.byName[job.spec.Group]
+	return group != nil && group.reservedSlot(job) != nil
 }
 
 // bindSlot binds the job's reserved slot to a claimed run.
-func (h *heldGroups) bindSlot(j *heldJob, claim string, now time.Duration) {
-	j.line = nil
-	if hg := h.byName[j.spec.Group]; hg != nil {
-		if slot := hg.reservedSlot(j); slot != nil {
-			slot.claim, slot.since = claim, now
+func (h *heldGroups) bindSlot(job *heldJob, claim string, now time.Duration) {
+	job.line = nil
+	if group := h.byName[job.spec.Group]; group != nil {
+		if slot := group.reservedSlot(job); slot != nil {
+			slot.claim = claim
+			slot.since = now
 		}
 	}
 }
 
 // withdraw cancels the job's slot request and releases its reserved slot.
-func (h *heldGroups) withdraw(j *heldJob) {
-	if hg := h.byName[j.spec.Group]; hg != nil {
-		delete(hg.requests, j)
-		if slot := hg.reservedSlot(j); slot != nil {
-			hg.releaseSlots(func(o *groupSlot) bool { return o == slot })
+func (h *heldGroups) withdraw(job *heldJob) {
+	if group := h.byName[job.spec.Group]; group != nil {
+		delete(group.requests, job)
+		if slot := group.reservedSlot(job); slot != nil {
+			group.releaseSlots(func(o *groupSlot) bool { return o == slot })
 		}
 	}
 }
@@ -324,7 +345,7 @@ func (h *heldGroups) markStale(key string) {
 
 // markUncertain forces a sync of every group after a failover or rollback.
 func (h *heldGroups) markUncertain() {
-	for _, hg := range h.byName {
-		hg.uncertain = true
+	for _, group := range h.byName {
+		group.uncertain = true
 	}
 }

@@ -39,37 +39,37 @@ func (h *heldGroups) noteLine(l step.Line, now time.Duration) {
 
 // shouldPark reports whether a job that needs a slot must go to the end of its line instead of
 // requesting the slot.
-func (h *heldGroups) shouldPark(j *heldJob, hg *heldGroup) bool {
-	if j.line != nil || !j.spec.MayPark() {
+func (h *heldGroups) shouldPark(job *heldJob, group *heldGroup) bool {
+	if job.line != nil || !job.spec.MayPark() {
 		return false
 	}
-	if req := hg.requests[j]; req != nil {
-		return req.refused && !hg.busy && h.lines[step.LineOf(j.spec)] != nil // a slot that is being granted would go unused
+	if req := group.requests[job]; req != nil {
+		return req.refused && !group.busy && h.lines[step.LineOf(job.spec)] != nil // a slot that is being granted would go unused
 	}
-	return h.lines[step.LineOf(j.spec)] != nil || len(hg.requests) >= rules.MaxHeldWaiters
+	return h.lines[step.LineOf(job.spec)] != nil || len(group.requests) >= rules.MaxHeldWaiters
 }
 
 // refillFromLines reads the head of each line from which this pod holds too few jobs. A draining pod
 // takes none, because it would drop the jobs, and later jobs would overtake them.
-func (g *Pod) refillFromLines(now clock.Reading) {
-	if g.drainState.at != 0 {
+func (pod *Pod) refillFromLines(now clock.Reading) {
+	if pod.drainState.at != 0 {
 		return
 	}
-	for l, hl := range g.groups.lines {
-		if hl.reading || now.Mono < hl.next {
+	for l, line := range pod.groups.lines {
+		if line.reading || now.Mono < line.next {
 			continue
 		}
-		maps.DeleteFunc(hl.taken, func(j *heldJob, _ bool) bool { return j.line != hl || g.jobs.byKey[j.rec.Key] != j })
-		if len(hl.taken) > rules.MaxHeldWaiters/2 || g.claimBudget(now) <= 0 {
+		maps.DeleteFunc(line.taken, func(job *heldJob, _ bool) bool { return job.line != line || pod.jobs.byKey[job.rec.Key] != job })
+		if len(line.taken) > rules.MaxHeldWaiters/2 || pod.claimBudget(now) <= 0 {
 			continue
 		}
-		hl.reading = true
-		limit := rules.MaxHeldWaiters - len(hl.taken)
-		g.tasks.Go(func() {
-			ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL)
+		line.reading = true
+		limit := rules.MaxHeldWaiters - len(line.taken)
+		pod.tasks.Go(func() {
+			ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL)
 			defer cancel()
-			jobs, err := (&dueReader{g: g}).firstPage(ctx, l.Query(limit))
-			g.inbox.call(func(now clock.Reading) { g.takeFromLine(l, jobs, err, now) })
+			jobs, err := (&dueReader{pod: pod}).firstPage(ctx, l.Query(limit))
+			pod.inbox.call(func(now clock.Reading) { pod.takeFromLine(l, jobs, err, now) })
 		})
 	}
 }
@@ -77,29 +77,33 @@ func (g *Pod) refillFromLines(now clock.Reading) {
 // takeFromLine starts to hold the jobs at the head of a line. Each job's next change moves it back
 // to its own queue and names this pod as its holder. If several pods take the same job, that change
 // decides between them.
-func (g *Pod) takeFromLine(l step.Line, jobs []*heldJob, err error, now clock.Reading) {
-	hl, taken, runnable := g.groups.lines[l], false, false
-	for _, j := range jobs {
-		if j.rec.Queue != keyspace.WaitingQueue || !g.canRun(j.spec) {
+func (pod *Pod) takeFromLine(l step.Line, jobs []*heldJob, err error, now clock.Reading) {
+	line := pod.groups.lines[l]
+	taken := false
+	runnable := false
+	for _, job := range jobs {
+		if job.rec.Queue != keyspace.WaitingQueue || !pod.canRun(job.spec) {
 			continue
 		}
-		if runnable = true; g.jobs.byKey[j.rec.Key] == nil {
-			j.line, hl.taken[j], g.jobs.byKey[j.rec.Key], taken = hl, true, j, true
-			g.jobs.timed.push(j, now.Store)
+		runnable = true
+		if pod.jobs.byKey[job.rec.Key] == nil {
+			job.line, line.taken[job], pod.jobs.byKey[job.rec.Key], taken = line, true, job, true
+			pod.jobs.timed.push(job, now.Store)
 		}
 	}
-	switch hl.reading = false; {
+	line.reading = false
+	switch {
 	case taken:
-	case err == nil && !runnable && now.Mono-hl.parkedAt > lineLinger:
-		delete(g.groups.lines, l)
+	case err == nil && !runnable && now.Mono-line.parkedAt > lineLinger:
+		delete(pod.groups.lines, l)
 	default:
-		hl.next = now.Mono + lineRecheck
+		line.next = now.Mono + lineRecheck
 	}
 }
 
 // firstPage reads and decodes the first page of a query for all stripes.
 func (r *dueReader) firstPage(ctx context.Context, q storetype.DueQuery) ([]*heldJob, error) {
-	for recs, err := range storeio.IndexPages(ctx, r.g.store, r.g.stripes, q) {
+	for recs, err := range storeio.IndexPages(ctx, r.pod.store, r.pod.stripes, q) {
 		if err != nil {
 			r.reportError(err)
 			return nil, err
@@ -115,12 +119,12 @@ func (r *dueReader) discoverLines(ctx context.Context) time.Duration {
 	if rules.BreakLines {
 		return duty.AfterInterval
 	}
-	for head, err := range LineHeads(ctx, r.g.store, r.g.stripes) {
+	for head, err := range LineHeads(ctx, r.pod.store, r.pod.stripes) {
 		if err != nil {
 			r.reportError(err)
 			break
 		}
-		r.g.inbox.call(func(now clock.Reading) { r.g.groups.noteLine(step.LineAt(clock.FromTime(head.Due)), now.Mono) })
+		r.pod.inbox.call(func(now clock.Reading) { r.pod.groups.noteLine(step.LineAt(clock.FromTime(head.Due)), now.Mono) })
 	}
 	return duty.AfterInterval
 }
@@ -135,7 +139,8 @@ func LineHeads(ctx context.Context, store storeio.Store, stripes int) iter.Seq2[
 					yield(storetype.Record{}, err)
 					return
 				}
-				found, q.From = yield(recs[0], nil), (step.LineAt(clock.FromTime(recs[0].Due)) + 1).Position(0).Time()
+				found = yield(recs[0], nil)
+				q.From = (step.LineAt(clock.FromTime(recs[0].Due)) + 1).Position(0).Time()
 				break
 			}
 		}

@@ -15,52 +15,52 @@ import (
 )
 
 // sessionHooks returns the functions through which the session manager reaches the event loop.
-func (g *Pod) sessionHooks() fleet.Hooks {
-	started := sync.OnceValue(func() clock.Micros { return g.clock.Now().Store }) // by the first heartbeat, the store's time is known
-	handlers := jobdef.WithCapabilities(slices.Sorted(maps.Keys(g.handlers)))
+func (pod *Pod) sessionHooks() fleet.Hooks {
+	started := sync.OnceValue(func() clock.Micros { return pod.clock.Now().Store }) // by the first heartbeat, the store's time is known
+	handlers := jobdef.WithCapabilities(slices.Sorted(maps.Keys(pod.handlers)))
 	return fleet.Hooks{
-		Self:         func() fleet.Info { return g.describe(started(), handlers) },
-		OnStoreError: g.markStoreDown,
-		OnWrongClock: func(err error) { g.host.Emit(Event{Kind: EventClock, Err: err}) },
-		OnPeerDeath:  func(session string, err error) { g.host.Emit(Event{Kind: EventPod, Session: session, Err: err}) },
+		Self:         func() fleet.Info { return pod.describe(started(), handlers) },
+		OnStoreError: pod.markStoreDown,
+		OnWrongClock: func(err error) { pod.host.Emit(Event{Kind: EventClock, Err: err}) },
+		OnPeerDeath:  func(session string, err error) { pod.host.Emit(Event{Kind: EventPod, Session: session, Err: err}) },
 		OnView: func(v *fleet.View) {
-			g.inbox.call(func(now clock.Reading) { g.setView(v, now.Mono) })
+			pod.inbox.call(func(now clock.Reading) { pod.setView(v, now.Mono) })
 		},
 		OnServer: func(server, epoch string) {
-			g.inbox.call(func(now clock.Reading) { g.noteServer(server, epoch, now) })
+			pod.inbox.call(func(now clock.Reading) { pod.noteServer(server, epoch, now) })
 		},
 		OnOpen: func(session storetype.Session) {
-			g.inbox.call(func(now clock.Reading) {
-				g.newSession(session, now) // first, so that a listener can already take a lock
-				g.host.Emit(Event{Kind: EventSession, Session: session.ID})
+			pod.inbox.call(func(now clock.Reading) {
+				pod.newSession(session, now) // first, so that a listener can already take a lock
+				pod.host.Emit(Event{Kind: EventSession, Session: session.ID})
 			})
 		},
 		OnLost: func(session string, err error) {
-			g.inbox.call(func(now clock.Reading) {
-				g.loseSession(session, err, now)
-				g.host.Emit(Event{Kind: EventSession, Session: session, Err: err})
+			pod.inbox.call(func(now clock.Reading) {
+				pod.loseSession(session, err, now)
+				pod.host.Emit(Event{Kind: EventSession, Session: session, Err: err})
 			})
 		},
 	}
 }
 
 // describe returns the contents of the pod's next heartbeat.
-func (g *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
+func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 	info := fleet.Info{
 		Started:           started,
-		Version:           g.opts.Version,
-		Queues:            g.opts.Queues,
+		Version:           pod.opts.Version,
+		Queues:            pod.opts.Queues,
 		Handlers:          handlers,
-		Labels:            g.opts.Labels,
-		Slots:             g.opts.Concurrency,
-		Free:              g.opts.Concurrency,
+		Labels:            pod.opts.Labels,
+		Slots:             pod.opts.Concurrency,
+		Free:              pod.opts.Concurrency,
 		Format:            format.Version,
 		AssignmentVersion: assign.Version,
-		ReadLead:          g.shared.requiredLead(),
-		Sticky:            g.shared.stickyRequest(),
+		ReadLead:          pod.shared.requiredLead(),
+		Sticky:            pod.shared.stickyRequest(),
 		Migrates:          true,
 	}
-	if status := g.self.published.Load(); status != nil {
+	if status := pod.self.published.Load(); status != nil {
 		info.Running = status.busy
 		info.Free -= status.busy
 		info.Full = status.full
@@ -69,23 +69,29 @@ func (g *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.ClaimsUntil = status.claimsUntil
 		info.Finishing = status.finishing
 	}
-	g.addMaintenance(&info)
-	g.host.Describe(&info)
+	pod.addMaintenance(&info)
+	pod.host.Describe(&info)
 	return info
 }
 
 // setFull records whether the pod is out of worker slots. A change triggers a heartbeat, so that
 // the other pods learn of it immediately.
-func (g *Pod) setFull(full bool) { //nolint:revive // the parameter is the value to set
-	if g.self.full != full {
-		g.self.full = full
-		g.publishStatus()
-		g.fleet.sessions.RequestHeartbeat()
+func (pod *Pod) setFull(full bool) { //nolint:revive // the parameter is the value to set
+	if pod.self.full != full {
+		pod.self.full = full
+		pod.publishStatus()
+		pod.fleet.sessions.RequestHeartbeat()
 	}
 }
 
-func (g *Pod) publishStatus() {
-	g.self.published.Store(&podStatus{busy: g.runs.busy, full: g.self.full, claimsUntil: g.drainState.at, clockOff: g.self.clockOff, finishing: g.finishingQueues()})
+func (pod *Pod) publishStatus() {
+	pod.self.published.Store(&podStatus{
+		busy:        pod.runs.busy,
+		full:        pod.self.full,
+		claimsUntil: pod.drainState.at,
+		clockOff:    pod.self.clockOff,
+		finishing:   pod.finishingQueues(),
+	})
 }
 
 // A selfReport is the status that the pod publishes in its heartbeats.

@@ -15,7 +15,7 @@ import (
 // it has runs of the job.
 type heldJob struct {
 	rec        storetype.Record // last known record, without Spec and State
-	st         step.State
+	state      step.State
 	spec       *jobdef.Spec
 	due        clock.Micros
 	events     []step.Event // events that have not been stored yet
@@ -72,28 +72,30 @@ type heldRun struct {
 }
 
 // survivesDisconnect reports whether the run continues while its pod cannot reach the store.
-func (h *heldRun) survivesDisconnect() bool { return h.spec.Disconnect == jobdef.DisconnectContinue }
+func (held *heldRun) survivesDisconnect() bool {
+	return held.spec.Disconnect == jobdef.DisconnectContinue
+}
 
 // begun reports whether the handler has started.
-func (h *heldRun) begun() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.began
+func (held *heldRun) begun() bool {
+	held.mu.Lock()
+	defer held.mu.Unlock()
+	return held.began
 }
 
 // finished reports whether the handler has returned or was abandoned.
-func (h *heldRun) finished() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.done || h.abandoned
+func (held *heldRun) finished() bool {
+	held.mu.Lock()
+	defer held.mu.Unlock()
+	return held.done || held.abandoned
 }
 
 // A change is a job's state transition that has not been committed yet. It is resent until the
 // store returns a definite result (R1).
 type change struct {
 	op             *storetype.Op // the store operation, which points into a batch
-	st             step.State
-	ef             step.Effects
+	state          step.State
+	effects        step.Effects
 	events         int // number of the job's pending events that the change includes
 	session        string
 	tries          int           // number of sends that may have been applied
@@ -104,14 +106,14 @@ type change struct {
 
 // awaitsBatch reports whether the job has events that are only waiting for a batch and are due to
 // be written by t.
-func (j *heldJob) awaitsBatch(t clock.Micros) bool {
-	return j.change == nil && len(j.events) > 0 && j.when <= t
+func (job *heldJob) awaitsBatch(t clock.Micros) bool {
+	return job.change == nil && len(job.events) > 0 && job.when <= t
 }
 
 // claimableAhead reports whether the entry may be claimed before it is due. The entry must be for
 // the schedule's next fire time, and the job must allow early claims (R10).
-func (j *heldJob) claimableAhead() bool {
-	return j.st.Mode == step.ModeEnabled && j.st.Cursor != 0 && j.spec.ClaimsAhead() && j.due == j.spec.DueAt(j.st.Cursor)
+func (job *heldJob) claimableAhead() bool {
+	return job.state.Mode == step.ModeEnabled && job.state.Cursor != 0 && job.spec.ClaimsAhead() && job.due == job.spec.DueAt(job.state.Cursor)
 }
 
 // A record's time in the due index may be too early but never too late (R22). With exact times,
@@ -129,18 +131,18 @@ const (
 
 // earlyDue returns the job's next fire time if the change claims a run that will probably end well
 // before then. It returns 0 if the index entry must be exact.
-func (j *heldJob) earlyDue(st *step.State, ef *step.Effects) clock.Micros {
-	if len(ef.Start) != 1 || len(st.Runs) != 1 || st.Mode != step.ModeEnabled || st.Cursor == 0 || ef.Due == 0 {
+func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Micros {
+	if len(effects.Start) != 1 || len(state.Runs) != 1 || state.Mode != step.ModeEnabled || state.Cursor == 0 || effects.Due == 0 {
 		return 0
 	}
-	if o := j.spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
+	if o := job.spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
 		return 0 // the other overlap policies are due at the next fire time anyway
 	}
-	next := j.spec.DueAt(st.Cursor)
-	if next >= ef.Due || next-max(j.spec.DueAt(ef.Start[0].Fire), ef.Start[0].At) < earlyDueMinGap || len(st.Recent) == 0 {
+	next := job.spec.DueAt(state.Cursor)
+	if next >= effects.Due || next-max(job.spec.DueAt(effects.Start[0].Fire), effects.Start[0].At) < earlyDueMinGap || len(state.Recent) == 0 {
 		return 0
 	}
-	last := &st.Recent[len(st.Recent)-1]
+	last := &state.Recent[len(state.Recent)-1]
 	if last.Kind != step.Succeeded || last.Duration() > earlyDueMaxRun {
 		return 0
 	}
@@ -148,7 +150,7 @@ func (j *heldJob) earlyDue(st *step.State, ef *step.Effects) clock.Micros {
 }
 
 // lastRunLong reports whether the job's last run took longer than earlyDueMaxRun.
-func (j *heldJob) lastRunLong() bool {
-	n := len(j.st.Recent)
-	return n > 0 && j.st.Recent[n-1].Duration() > earlyDueMaxRun
+func (job *heldJob) lastRunLong() bool {
+	n := len(job.state.Recent)
+	return n > 0 && job.state.Recent[n-1].Duration() > earlyDueMaxRun
 }

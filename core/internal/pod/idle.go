@@ -92,7 +92,7 @@ func (p *idlePeriod) covers(t clock.Micros) bool {
 // checkIdle updates the idle period from the due index and returns the delay until the next check.
 func (r *dueReader) checkIdle(ctx context.Context, now clock.Reading) time.Duration {
 	until := r.nextDue(ctx, now)
-	r.g.shared.idle.begin(until, now.Mono)
+	r.pod.shared.idle.begin(until, now.Mono)
 	if until == 0 {
 		return busyCheckInterval
 	}
@@ -107,9 +107,14 @@ func (r *dueReader) nextDue(ctx context.Context, now clock.Reading) (until clock
 	for _, p := range r.view.All {
 		until = max(until, now.Store+clock.FromDuration(p.TTL)+idleMargin)
 	}
-	q := storetype.DueQuery{Stripes: r.stripes(0, r.g.stripes), From: time.Unix(0, 0).UTC(), To: until.Time(), Limit: idleMaxEntries}
-	for _, q.Queue = range r.g.opts.Queues {
-		recs, err := r.g.store.Due(ctx, q)
+	q := storetype.DueQuery{
+		Stripes: r.stripes(0, r.pod.stripes),
+		From:    time.Unix(0, 0).UTC(),
+		To:      until.Time(),
+		Limit:   idleMaxEntries,
+	}
+	for _, q.Queue = range r.pod.opts.Queues {
+		recs, err := r.pod.store.Due(ctx, q)
 		if err != nil {
 			r.reportError(err)
 			return 0
@@ -118,7 +123,7 @@ func (r *dueReader) nextDue(ctx context.Context, now clock.Reading) (until clock
 			return 0
 		}
 		for i := range recs {
-			if st, err := step.DecodeState(recs[i].State); err != nil || len(st.Runs) > 0 || len(st.Backfills) > 0 {
+			if state, err := step.DecodeState(recs[i].State); err != nil || len(state.Runs) > 0 || len(state.Backfills) > 0 {
 				return 0
 			}
 			until = min(until, clock.FromTime(recs[i].Due))

@@ -110,7 +110,11 @@ func (in *inbox) hint(c storetype.Change) {
 // because the lists are double-buffered.
 func (in *inbox) take() *inboxLists {
 	t := &in.taken
-	t.calls, t.batches, t.completions, t.reads, t.hints = resetSlice(t.calls), resetSlice(t.batches), resetSlice(t.completions), resetSlice(t.reads), resetSlice(t.hints)
+	t.calls = resetSlice(t.calls)
+	t.batches = resetSlice(t.batches)
+	t.completions = resetSlice(t.completions)
+	t.reads = resetSlice(t.reads)
+	t.hints = resetSlice(t.hints)
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.wakeRequested = false

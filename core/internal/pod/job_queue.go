@@ -31,34 +31,37 @@ func (q *jobQueue) count(t clock.Micros, by int) {
 	}
 	k := t / clock.Millisecond
 	c := q.bursts[k]
-	if c.waiting += by; c.waiting == 0 {
+	c.waiting += by
+	if c.waiting == 0 {
 		delete(q.bursts, k)
 		return
 	}
 	q.bursts[k] = burstCount{c.waiting, max(c.peak, c.waiting)}
 }
 
-// push adds j to q with time t. It first removes j from its current queue.
-func (q *jobQueue) push(j *heldJob, t clock.Micros) {
-	j.unqueue()
-	j.queue, j.when, j.pos = q, t, len(q.heap)
-	e := queueItem{when: t, job: j}
-	if j.spec != nil {
-		e.priority = j.spec.Priority
+// push adds job to q with time t. It first removes job from its current queue.
+func (q *jobQueue) push(job *heldJob, t clock.Micros) {
+	job.unqueue()
+	job.queue = q
+	job.when = t
+	job.pos = len(q.heap)
+	e := queueItem{when: t, job: job}
+	if job.spec != nil {
+		e.priority = job.spec.Priority
 	}
 	q.heap = append(q.heap, e)
-	q.up(j.pos)
+	q.up(job.pos)
 	q.count(t, 1)
 }
 
-// unqueue removes j from its queue, if it is in one.
-func (j *heldJob) unqueue() {
-	q := j.queue
+// unqueue removes job from its queue, if it is in one.
+func (job *heldJob) unqueue() {
+	q := job.queue
 	if q == nil {
 		return
 	}
 	last := len(q.heap) - 1
-	i := j.pos
+	i := job.pos
 	if i < last {
 		q.set(i, q.heap[last])
 	}
@@ -68,8 +71,8 @@ func (j *heldJob) unqueue() {
 		q.down(i)
 		q.up(i)
 	}
-	q.count(j.when, -1)
-	j.queue = nil
+	q.count(job.when, -1)
+	job.queue = nil
 }
 
 func (a *queueItem) before(b *queueItem) bool {

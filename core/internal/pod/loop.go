@@ -10,7 +10,7 @@ import (
 )
 
 // loop runs the pod's event loop until stop is closed.
-func (g *Pod) loop(stop <-chan struct{}) {
+func (pod *Pod) loop(stop <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var stale staleJobs
@@ -18,130 +18,135 @@ func (g *Pod) loop(stop <-chan struct{}) {
 		select {
 		case <-stop:
 			return
-		case <-g.inbox.wake:
+		case <-pod.inbox.wake:
 		case <-timer.C:
 		}
-		now := g.clock.Now()
-		g.handleClockRewind(now)
-		g.readInbox(now)
-		g.refreshStale(&stale)
-		g.checkClock(now)
-		g.checkSession(now)
-		g.checkRuns(now)
-		g.commitReady(now)
-		g.shared.behind.Store(g.claims.overdue(now.Store))
-		for i := range g.shared.queues {
-			g.shared.queues[i].waiting.Store(int64(len(g.claims.atDue[i].heap) + len(g.claims.ahead.heap)))
+		now := pod.clock.Now()
+		pod.handleClockRewind(now)
+		pod.readInbox(now)
+		pod.refreshStale(&stale)
+		pod.checkClock(now)
+		pod.checkSession(now)
+		pod.checkRuns(now)
+		pod.commitReady(now)
+		pod.shared.behind.Store(pod.claims.overdue(now.Store))
+		for i := range pod.shared.queues {
+			pod.shared.queues[i].waiting.Store(int64(len(pod.claims.atDue[i].heap) + len(pod.claims.ahead.heap)))
 		}
-		g.syncGroups(now)
-		wait := g.sleepTime(now)
-		window := g.claims.completionBatchWindow().Duration()
-		g.inbox.batchWindow.Store(int64(window))
-		g.inbox.skipWakeFrom.Store(int64(now.Mono + wait - window))
+		pod.syncGroups(now)
+		wait := pod.sleepTime(now)
+		window := pod.claims.completionBatchWindow().Duration()
+		pod.inbox.batchWindow.Store(int64(window))
+		pod.inbox.skipWakeFrom.Store(int64(now.Mono + wait - window))
 		timer.Reset(wait)
 	}
 }
 
 // readInbox processes the messages in the inbox and publishes the resulting state to the other
 // goroutines.
-func (g *Pod) readInbox(now clock.Reading) {
-	was := g.runs.poolProgress
-	if g.runs.poolProgress = g.runs.dispatcher.workers.progress(); !g.runs.full || g.runs.taken != was.taken {
-		g.runs.lastProgress = now.Mono
-	} else if now.Mono-g.runs.lastProgress > stallThreshold {
-		g.returnWaitingRuns(now)
+func (pod *Pod) readInbox(now clock.Reading) {
+	was := pod.runs.poolProgress
+	pod.runs.poolProgress = pod.runs.dispatcher.workers.progress()
+	if !pod.runs.full || pod.runs.taken != was.taken {
+		pod.runs.lastProgress = now.Mono
+	} else if now.Mono-pod.runs.lastProgress > stallThreshold {
+		pod.returnWaitingRuns(now)
 	}
-	m := g.inbox.take()
+	m := pod.inbox.take()
 	for _, f := range m.calls {
 		f(now)
 	}
 	for i := range m.batches {
-		g.handleResults(m.batches[i], now)
+		pod.handleResults(m.batches[i], now)
 	}
 	for _, c := range m.completions {
-		g.handleCompletion(c, now)
+		pod.handleCompletion(c, now)
 	}
-	for _, j := range m.reads {
-		g.handleRecord(j, now)
+	for _, job := range m.reads {
+		pod.handleRecord(job, now)
 	}
 	if len(m.hints) > 0 {
-		g.readChanged(m.hints, now)
+		pod.readChanged(m.hints, now)
 	}
-	g.claims.noteSpread(now.Store)
-	g.publishStatus()
-	if now.Store-g.claims.lateAt > 2*clock.Second {
-		g.claims.late = 0
+	pod.claims.noteSpread(now.Store)
+	pod.publishStatus()
+	if now.Store-pod.claims.lateAt > 2*clock.Second {
+		pod.claims.late = 0
 	}
-	g.shared.late.Store(int64(g.claims.late))
-	g.shared.grace.Store(int64(g.claims.grace()))
-	g.shared.notClaiming.Store(g.session.id == "" || g.server.blocked || g.self.clockOff || g.drainState.passed(now))
+	pod.shared.late.Store(int64(pod.claims.late))
+	pod.shared.grace.Store(int64(pod.claims.grace()))
+	pod.shared.notClaiming.Store(pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now))
 }
 
 // handleClockRewind shifts all deadlines when the store's time has stepped back. Otherwise each
 // deadline would be delayed by the size of the step. The time can step back after a failover to a
 // server with a different clock. For a store without a clock, it can step back when the median of
 // the pods' clocks changes.
-func (g *Pod) handleClockRewind(now clock.Reading) {
-	last := g.lastWake
-	g.lastWake = now
+func (pod *Pod) handleClockRewind(now clock.Reading) {
+	last := pod.lastWake
+	pod.lastWake = now
 	back := last.Store + clock.FromDuration(now.Mono-last.Mono) - now.Store
 	if max(back, -back) > idleClockStep {
-		g.shared.idle.end(now.Mono)
+		pod.shared.idle.end(now.Mono)
 	}
 	if last.Store == 0 || back < -clock.Second {
-		g.env.Since = now.Store
+		pod.env.Since = now.Store
 	}
 	if last.Store == 0 || back <= clock.Second {
 		return
 	}
-	g.env.Since -= back
-	for i := range g.jobs.timed.heap { // an equal shift preserves the heap order
-		g.jobs.timed.heap[i].when -= back
-		g.jobs.timed.heap[i].job.when -= back
+	pod.env.Since -= back
+	for i := range pod.jobs.timed.heap { // an equal shift preserves the heap order
+		pod.jobs.timed.heap[i].when -= back
+		pod.jobs.timed.heap[i].job.when -= back
 	}
-	for _, j := range g.jobs.byKey {
-		if j.writeBy != 0 {
-			j.writeBy -= back
+	for _, job := range pod.jobs.byKey {
+		if job.writeBy != 0 {
+			job.writeBy -= back
 		}
 	}
-	for _, h := range g.runs.byClaim {
-		if h.renewedUntil != 0 {
-			h.renewedUntil -= back
+	for _, held := range pod.runs.byClaim {
+		if held.renewedUntil != 0 {
+			held.renewedUntil -= back
 		}
 	}
-	g.server.noClaimsBefore, g.claims.claimed, g.claims.lateAt, g.claims.lastSpread = max(0, g.server.noClaimsBefore-back), 0, 0, 0
+	pod.server.noClaimsBefore = max(0, pod.server.noClaimsBefore-back)
+	pod.claims.claimed = 0
+	pod.claims.lateAt = 0
+	pod.claims.lastSpread = 0
 }
 
 // checkClock suspends claims while this pod's clock is unreliable. Active runs continue.
-func (g *Pod) checkClock(now clock.Reading) {
-	if !g.server.known {
+func (pod *Pod) checkClock(now clock.Reading) {
+	if !pod.server.known {
 		return // it is not yet known whether the store has a clock
 	}
-	if off := g.clock.Unreliable(now); g.self.clockOff != off {
-		g.self.clockOff = off
-		g.publishStatus()
-		g.fleet.sessions.RequestHeartbeat()
+	if off := pod.clock.Unreliable(now); pod.self.clockOff != off {
+		pod.self.clockOff = off
+		pod.publishStatus()
+		pod.fleet.sessions.RequestHeartbeat()
 	}
 }
 
 // checkSession calls loseSession if the pod's session may have expired.
-func (g *Pod) checkSession(now clock.Reading) {
-	if g.session.id != "" && !g.fleet.sessions.Holds(g.session.id, now) {
-		g.loseSession(g.session.id, errs.ErrSessionLost, now)
+func (pod *Pod) checkSession(now clock.Reading) {
+	if pod.session.id != "" && !pod.fleet.sessions.Holds(pod.session.id, now) {
+		pod.loseSession(pod.session.id, errs.ErrSessionLost, now)
 	}
 }
 
 // newSession switches the pod to a session that the session manager has opened.
-func (g *Pod) newSession(s storetype.Session, now clock.Reading) {
-	if g.session.id == s.ID || !g.fleet.sessions.Holds(s.ID, now) {
+func (pod *Pod) newSession(s storetype.Session, now clock.Reading) {
+	if pod.session.id == s.ID || !pod.fleet.sessions.Holds(s.ID, now) {
 		return
 	}
-	g.session.id, g.session.claims = s.ID, 0
-	g.session.end = g.shared.openScope(g.base, s.ID)
-	g.env.Since = now.Store            // after a store outage, other pods need time to renew their claims
-	for _, h := range g.runs.byClaim { // transfer the claims before the old session is declared dead
-		if j := h.job; !j.inFlight && j.change == nil {
-			g.requeue(j, now)
+	pod.session.id = s.ID
+	pod.session.claims = 0
+	pod.session.end = pod.shared.openScope(pod.base, s.ID)
+	pod.env.Since = now.Store               // after a store outage, other pods need time to renew their claims
+	for _, held := range pod.runs.byClaim { // transfer the claims before the old session is declared dead
+		if job := held.job; !job.inFlight && job.change == nil {
+			pod.requeue(job, now)
 		}
 	}
 }
@@ -155,46 +160,46 @@ func (g *Pod) newSession(s storetype.Session, now clock.Reading) {
 //
 // All other runs continue. The next session renews their claims, unless another pod has taken them
 // over.
-func (g *Pod) loseSession(id string, err error, now clock.Reading) {
-	if g.session.id == id {
-		g.session.id = ""
-		g.session.end(err)
+func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
+	if pod.session.id == id {
+		pod.session.id = ""
+		pod.session.end(err)
 	}
-	for _, h := range g.runs.byClaim {
-		if h.owner == id && (!h.begun() || !h.survivesDisconnect()) {
-			g.stop(h, err, now)
+	for _, held := range pod.runs.byClaim {
+		if held.owner == id && (!held.begun() || !held.survivesDisconnect()) {
+			pod.stop(held, err, now)
 		}
 	}
-	for _, j := range g.jobs.byKey {
-		if j.change != nil && !j.inFlight && j.change.session == id {
-			g.reread(j)
+	for _, job := range pod.jobs.byKey {
+		if job.change != nil && !job.inFlight && job.change.session == id {
+			pod.reread(job)
 		}
 	}
 }
 
 // setView installs a new cluster view.
-func (g *Pod) setView(v *fleet.View, now time.Duration) {
-	g.shared.leads.observe(v.ReadLead, now)
-	g.fleet.view = v
-	g.fleet.assigner.SetPods(v.Pods)
-	g.shared.view.Store(v)
+func (pod *Pod) setView(v *fleet.View, now time.Duration) {
+	pod.shared.leads.observe(v.ReadLead, now)
+	pod.fleet.view = v
+	pod.fleet.assigner.SetPods(v.Pods)
+	pod.shared.view.Store(v)
 }
 
 // sleepTime returns how long the event loop may sleep.
-func (g *Pod) sleepTime(now clock.Reading) time.Duration {
+func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	next := now.Store + clock.FromDuration(maxLoopSleep)
-	if g.server.known && g.commits.inFlight < maxCommits {
-		next = min(next, g.writeTime())
-		if g.claimBudget(now) > 0 {
-			next = min(next, g.claims.nextClaims(now.Store))
+	if pod.server.known && pod.commits.inFlight < maxCommits {
+		next = min(next, pod.writeTime())
+		if pod.claimBudget(now) > 0 {
+			next = min(next, pod.claims.nextClaims(now.Store))
 		}
 	}
-	if g.runs.busy > g.opts.Concurrency { // runs may be waiting for a worker slot
+	if pod.runs.busy > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
-	wait := min((next - now.Store).Duration(), g.groups.nextSync(now.Mono))
-	if g.session.id != "" { // wake in time to cancel handlers if the session lapses
-		wait = min(wait, g.fleet.sessions.TrustRemaining(now))
+	wait := min((next - now.Store).Duration(), pod.groups.nextSync(now.Mono))
+	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
+		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
 	}
 	return max(0, wait)
 }

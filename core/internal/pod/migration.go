@@ -14,20 +14,20 @@ import (
 )
 
 // logMove logs a change of the store's role.
-func (g *Pod) logMove(ctx context.Context, old, mv *meta.Move) {
-	if mv == nil || old.IDOrZero() == mv.ID && old.Active() == mv.Active() {
+func (pod *Pod) logMove(ctx context.Context, old, move *meta.Move) {
+	if move == nil || old.IDOrZero() == move.ID && old.Active() == move.Active() {
 		return
 	}
-	log := cmp.Or(g.opts.Logger, slog.Default()).With(slog.String("pod", g.opts.Name))
-	peer := slog.String("peer", mv.Peer)
+	log := cmp.Or(pod.opts.Logger, slog.Default()).With(slog.String("pod", pod.opts.Name))
+	peer := slog.String("peer", move.Peer)
 	switch {
-	case mv.Gone():
+	case move.Gone():
 		log.WarnContext(ctx, "all jobs have moved to another backend; this pod can be stopped", peer)
-	case mv.Outgoing():
+	case move.Outgoing():
 		log.InfoContext(ctx, "the jobs are moving to another backend", peer)
-	case mv.Role == meta.RoleStandby:
+	case move.Role == meta.RoleStandby:
 		log.InfoContext(ctx, "the backend is on standby; its jobs wait for belfry migrate or belfry restore")
-	case mv.Active():
+	case move.Active():
 		log.InfoContext(ctx, "jobs are arriving from another backend or a backup", peer)
 	case old.Active():
 		log.InfoContext(ctx, "all jobs have arrived", peer)
@@ -35,30 +35,33 @@ func (g *Pod) logMove(ctx context.Context, old, mv *meta.Move) {
 }
 
 // handleSealed gives up a job that has moved to another store. original is the record as it was sealed,
-// and c is the change that the store has rejected. The job keeps its old version number, so that no
+// and pending is the change that the store has rejected. The job keeps its old version number, so that no
 // later write can replace the seal.
 //
 // A job with a live claim is not sealed, so the pod has runs of the job only if it was presumed dead.
 // The pod keeps the job while a run survives the disconnect, so that a drain can still cancel that run.
-func (g *Pod) handleSealed(j *heldJob, original *storetype.Record, c *change, now clock.Reading) {
-	if st, err := step.DecodeState(original.State); err == nil && c != nil && c.tries > 1 {
-		if j.st = st; j.completionsApplied(c) {
-			c.ef.Outbox = nil // the other store delivers the outbox
-			g.report(j, &c.ef, now)
-			j.events = j.events[c.events:]
+func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *change, now clock.Reading) {
+	if state, err := step.DecodeState(original.State); err == nil && pending != nil && pending.tries > 1 {
+		job.state = state
+		if job.completionsApplied(pending) {
+			pending.effects.Outbox = nil // the other store delivers the outbox
+			pod.report(job, &pending.effects, now)
+			job.events = job.events[pending.events:]
 		}
 	}
-	j.runs = slices.DeleteFunc(j.runs, func(h *heldRun) bool {
-		if h.lost = h.survivesDisconnect() && h.begun() && !h.finished(); h.lost {
+	job.runs = slices.DeleteFunc(job.runs, func(held *heldRun) bool {
+		held.lost = held.survivesDisconnect() && held.begun() && !held.finished()
+		if held.lost {
 			return false
 		}
-		if slices.ContainsFunc(j.events, func(e step.Event) bool { return e.Type == step.EventFinished && e.Claim == h.run.Claim }) {
-			g.host.Emit(g.runEvent(EventRefused, h, now.Store))
+		if slices.ContainsFunc(job.events, func(event step.Event) bool { return event.Type == step.EventFinished && event.Claim == held.run.Claim }) {
+			pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
 		}
-		g.stop(h, errs.ErrSessionLost, now)
-		delete(g.runs.byClaim, h.run.Claim)
+		pod.stop(held, errs.ErrSessionLost, now)
+		delete(pod.runs.byClaim, held.run.Claim)
 		return true
 	})
-	j.events, j.lost = nil, true
-	g.release(j, now)
+	job.events = nil
+	job.lost = true
+	pod.release(job, now)
 }

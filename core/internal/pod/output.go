@@ -32,7 +32,7 @@ const (
 
 // An outputPublisher periodically writes the output of the pod's active runs to the store.
 type outputPublisher struct {
-	g         *Pod
+	pod       *Pod
 	runs      func() []*heldRun // returns the runs that are older than outputDelay
 	published map[*heldRun]*publishedOutput
 }
@@ -51,17 +51,17 @@ func (p *outputPublisher) publishLongRuns(context.Context) time.Duration {
 }
 
 // longRuns returns the runs that started at least outputDelay ago.
-func (g *Pod) longRuns(now clock.Reading) []*heldRun {
+func (pod *Pod) longRuns(now clock.Reading) []*heldRun {
 	var list []*heldRun
-	for _, h := range g.runs.byClaim {
-		if now.Store-h.run.Fire < outputDelay { // skips short runs without taking their locks
+	for _, held := range pod.runs.byClaim {
+		if now.Store-held.run.Fire < outputDelay { // skips short runs without taking their locks
 			continue
 		}
-		h.mu.Lock()
-		if h.began && now.Store-h.started >= outputDelay {
-			list = append(list, h)
+		held.mu.Lock()
+		if held.began && now.Store-held.started >= outputDelay {
+			list = append(list, held)
 		}
-		h.mu.Unlock()
+		held.mu.Unlock()
 	}
 	return list
 }
@@ -72,33 +72,38 @@ func (p *outputPublisher) publish(runs []*heldRun) {
 	var ops []storetype.Op
 	var of []*heldRun
 	active := make(map[*heldRun]bool, len(runs))
-	for _, h := range runs {
-		active[h] = true
+	for _, held := range runs {
+		active[held] = true
 	}
-	for h, t := range p.published {
+	for held, t := range p.published {
 		switch {
-		case active[h]:
+		case active[held]:
 		case t.rec.Version == 0: // no record is known; if one exists, a sweep deletes it
-			delete(p.published, h)
+			delete(p.published, held)
 		default:
-			ops, of = append(ops, storetype.Op{Old: t.rec, Delete: true}), append(of, h)
+			ops = append(ops, storetype.Op{Old: t.rec, Delete: true})
+			of = append(of, held)
 		}
 	}
 	ended := len(ops)
 	wrote := make([]int64, ended, ended+len(runs))
 	budget := p.budget()
-	for _, h := range p.stalestFirst(runs) {
-		t := p.published[h]
-		text, n := h.out.since(t.wrote)
+	for _, held := range p.stalestFirst(runs) {
+		t := p.published[held]
+		text, n := held.out.since(t.wrote)
 		if len(text) == 0 {
 			continue
 		}
-		if budget -= len(text); budget < 0 && len(ops) > ended {
+		budget -= len(text)
+		if budget < 0 && len(ops) > ended {
 			break // this run goes first in the next interval
 		}
-		next := step.EncodeOutput(text, n, p.g.clock.Now().Store)
-		next.Key, next.Stripe = t.rec.Key, t.rec.Stripe
-		ops, of, wrote = append(ops, storetype.Op{Old: t.rec, New: next}), append(of, h), append(wrote, n)
+		next := step.EncodeOutput(text, n, p.pod.clock.Now().Store)
+		next.Key = t.rec.Key
+		next.Stripe = t.rec.Stripe
+		ops = append(ops, storetype.Op{Old: t.rec, New: next})
+		of = append(of, held)
+		wrote = append(wrote, n)
 	}
 	if len(ops) > 0 {
 		p.send(ops, of, wrote)
@@ -108,7 +113,7 @@ func (p *outputPublisher) publish(runs []*heldRun) {
 // budget returns the number of output bytes that this pod may write per interval.
 func (p *outputPublisher) budget() int {
 	pods := 1
-	if v := p.g.shared.view.Load(); v != nil {
+	if v := p.pod.shared.view.Load(); v != nil {
 		pods = max(pods, len(v.All))
 	}
 	return max(outputMinBudget, outputFleetBudget/pods)
@@ -118,15 +123,15 @@ func (p *outputPublisher) budget() int {
 // maxOutputRuns runs.
 func (p *outputPublisher) stalestFirst(runs []*heldRun) []*heldRun {
 	list := make([]*heldRun, 0, len(runs))
-	for _, h := range runs {
-		if p.published[h] == nil {
+	for _, held := range runs {
+		if p.published[held] == nil {
 			if len(p.published) >= maxOutputRuns {
 				continue
 			}
-			key := step.OutputKey(h.spec.ID, h.run.Token)
-			p.published[h] = &publishedOutput{rec: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, p.g.stripes)}}
+			key := step.OutputKey(held.spec.ID, held.run.Token)
+			p.published[held] = &publishedOutput{rec: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, p.pod.stripes)}}
 		}
-		list = append(list, h)
+		list = append(list, held)
 	}
 	slices.SortFunc(list, func(a, b *heldRun) int { return cmp.Compare(p.published[a].at, p.published[b].at) })
 	return list
@@ -134,20 +139,22 @@ func (p *outputPublisher) stalestFirst(runs []*heldRun) []*heldRun {
 
 // send applies ops to the store and records which of them succeeded.
 func (p *outputPublisher) send(ops []storetype.Op, of []*heldRun, wrote []int64) {
-	ctx, cancel := context.WithTimeout(p.g.base, time.Second)
+	ctx, cancel := context.WithTimeout(p.pod.base, time.Second)
 	defer cancel()
-	a, err := p.g.store.Apply(ctx, ops)
+	a, err := p.pod.store.Apply(ctx, ops)
 	if err != nil {
 		return // retried in the next interval
 	}
-	now := p.g.clock.Now().Mono
-	for i, h := range of {
-		r, t := &a.Results[i], p.published[h]
+	now := p.pod.clock.Now().Mono
+	for i, held := range of {
+		r, t := &a.Results[i], p.published[held]
 		switch {
 		case ops[i].Delete && (r.Err == nil || errors.Is(r.Err, errs.ErrConflict) && r.Current.Version == 0):
-			delete(p.published, h)
+			delete(p.published, held)
 		case r.Err == nil:
-			t.rec.Version, t.wrote, t.at = r.Version, wrote[i], now
+			t.rec.Version = r.Version
+			t.wrote = wrote[i]
+			t.at = now
 		case errors.Is(r.Err, errs.ErrConflict): // the response to an earlier write was lost
 			t.rec.Version = r.Current.Version
 		}
@@ -157,9 +164,9 @@ func (p *outputPublisher) send(ops []storetype.Op, of []*heldRun, wrote []int64)
 // sweep deletes the output records that dead pods left behind. These belong to runs that their
 // job's record does not list.
 func (p *outputPublisher) sweep(ctx context.Context) time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, p.g.opts.SessionTTL)
+	ctx, cancel := context.WithTimeout(ctx, p.pod.opts.SessionTTL)
 	defer cancel()
-	for recs, err := range storeio.ListPages(ctx, p.g.store.List, storetype.ListQuery{Prefix: keyspace.OutputPrefix, Limit: storeio.PageSize}) {
+	for recs, err := range storeio.ListPages(ctx, p.pod.store.List, storetype.ListQuery{Prefix: keyspace.OutputPrefix, Limit: storeio.PageSize}) {
 		if err != nil {
 			break
 		}
@@ -168,7 +175,7 @@ func (p *outputPublisher) sweep(ctx context.Context) time.Duration {
 			break
 		}
 		if len(deletions) > 0 {
-			_, _ = p.g.store.Apply(ctx, deletions) // the next sweep retries failed deletions
+			_, _ = p.pod.store.Apply(ctx, deletions) // the next sweep retries failed deletions
 		}
 	}
 	return duty.AfterInterval
@@ -182,18 +189,18 @@ func (p *outputPublisher) orphanDeletions(ctx context.Context, outputs []storety
 			writers[keyspace.JobPrefix+job] = nil
 		}
 	}
-	jobs, err := p.g.store.Get(ctx, storetype.GetQuery{Keys: slices.Collect(maps.Keys(writers))})
+	jobs, err := p.pod.store.Get(ctx, storetype.GetQuery{Keys: slices.Collect(maps.Keys(writers))})
 	if err != nil {
 		return nil, err
 	}
 	for i := range jobs {
-		st, err := step.DecodeState(jobs[i].State)
+		state, err := step.DecodeState(jobs[i].State)
 		if jobs[i].Version != 0 && err != nil {
 			delete(writers, jobs[i].Key) // leave the decision to a pod that can decode the record
 			continue
 		}
-		for j := range st.Runs {
-			writers[jobs[i].Key] = append(writers[jobs[i].Key], st.Runs[j].Token)
+		for j := range state.Runs {
+			writers[jobs[i].Key] = append(writers[jobs[i].Key], state.Runs[j].Token)
 		}
 	}
 	var ops []storetype.Op
@@ -201,7 +208,8 @@ func (p *outputPublisher) orphanDeletions(ctx context.Context, outputs []storety
 		job, token, err := step.ParseOutputKey(outputs[i].Key)
 		if live, known := writers[keyspace.JobPrefix+job]; err == nil && known && !slices.Contains(live, token) {
 			old := outputs[i]
-			old.Spec, old.State = nil, nil
+			old.Spec = nil
+			old.State = nil
 			ops = append(ops, storetype.Op{Old: old, Delete: true})
 		}
 	}
@@ -229,44 +237,45 @@ func ReadOutputs(ctx context.Context, store storeio.Store, job string, tokens []
 // awaitOutputs reports whether a step that recovers runs must be repeated with their published
 // output. If so, it starts the read. If the read fails and the job has pending events, the runs are
 // recovered without their output, because the events must be stored in time.
-func (g *Pod) awaitOutputs(j *heldJob, tokens []uint64) bool {
+func (pod *Pod) awaitOutputs(job *heldJob, tokens []uint64) bool {
 	missing := false
 	for _, token := range tokens {
-		_, known := j.outputs[token]
+		_, known := job.outputs[token]
 		missing = missing || !known
 	}
 	if !missing {
 		return false
 	}
-	j.inFlight = true
-	id := j.spec.ID
-	g.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(g.base, g.opts.SessionTTL/4)
+	job.inFlight = true
+	id := job.spec.ID
+	pod.tasks.Go(func() {
+		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/4)
 		defer cancel()
-		outputs, err := ReadOutputs(ctx, g.store, id, tokens)
-		g.inbox.call(func(now clock.Reading) {
-			j.inFlight, j.outputs = false, outputs
+		outputs, err := ReadOutputs(ctx, pod.store, id, tokens)
+		pod.inbox.call(func(now clock.Reading) {
+			job.inFlight = false
+			job.outputs = outputs
 			switch {
-			case err != nil && len(j.events) > 0:
+			case err != nil && len(job.events) > 0:
 				for _, token := range tokens {
-					j.outputs = lazymap.Set(j.outputs, token, step.Output{})
+					job.outputs = lazymap.Set(job.outputs, token, step.Output{})
 				}
 			case err != nil:
 				now.Store += step.OwnerRecheckInterval
 			}
-			g.jobs.timed.push(j, now.Store)
+			pod.jobs.timed.push(job, now.Store)
 		})
 	})
 	return true
 }
 
 // publisher returns the outputPublisher for this pod's runs.
-func (p *Pod) publisher() *outputPublisher {
-	return &outputPublisher{g: p, published: map[*heldRun]*publishedOutput{}, runs: func() (long []*heldRun) {
-		if status := p.self.published.Load(); status != nil && status.busy == 0 {
+func (pod *Pod) publisher() *outputPublisher {
+	return &outputPublisher{pod: pod, published: map[*heldRun]*publishedOutput{}, runs: func() (long []*heldRun) {
+		if status := pod.self.published.Load(); status != nil && status.busy == 0 {
 			return nil // do not wake the event loop of an idle pod
 		}
-		p.call(func(now clock.Reading) { long = p.longRuns(now) })
+		pod.call(func(now clock.Reading) { long = pod.longRuns(now) })
 		return long
 	}}
 }

@@ -18,7 +18,7 @@ import (
 
 // New returns a pod that has not been started.
 func New(opts *Options, client *storeio.Client, stripes int, handlers map[string]Handler, host Host) *Pod {
-	g := &Pod{
+	pod := &Pod{
 		dependencies: dependencies{
 			opts:     opts,
 			host:     host,
@@ -43,94 +43,100 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		fatal:          make(chan error, 1),
 		groups:         heldGroups{pod: keyspace.NewID(), byName: map[string]*heldGroup{}, lines: map[step.Line]*heldLine{}},
 	}
-	g.env = step.Env{
+	pod.env = step.Env{
 		TTL:         clock.FromDuration(opts.SessionTTL),
-		Alive:       g.fleet.alive,
-		Reconnected: g.fleet.reconnected,
-		Pods:        g.eligiblePods,
-		Held:        g.runs.holds,
-		Cordoned:    g.isCordoned,
-		NextClaim:   g.session.nextClaim,
+		Alive:       pod.fleet.alive,
+		Reconnected: pod.fleet.reconnected,
+		Pods:        pod.eligiblePods,
+		Held:        pod.runs.holds,
+		Cordoned:    pod.isCordoned,
+		NextClaim:   pod.session.nextClaim,
 	}
-	g.fleet.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, g.sessionHooks())
-	workers := &workerPool{run: g.execute, idle: func() { g.inbox.flush(g.clock.Now().Mono) }, limit: opts.Concurrency}
-	g.runs.dispatcher = &dispatcher{clock: g.clock, workers: workers, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
-	return g
+	pod.fleet.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, pod.sessionHooks())
+	workers := &workerPool{run: pod.execute, idle: func() { pod.inbox.flush(pod.clock.Now().Mono) }, limit: opts.Concurrency}
+	pod.runs.dispatcher = &dispatcher{
+		clock:   pod.clock,
+		workers: workers,
+		wake:    make(chan struct{}, 1),
+		groups:  map[clock.Micros][]*heldRun{},
+	}
+	return pod
 }
 
 // Run starts the pod's goroutines and blocks until ctx ends or the store is closed. It then drains
 // the pod, stops the due-index readers and the duties, and ends the session. The event loop stops
 // last.
-func (p *Pod) Run(ctx context.Context) error {
-	_ = p.readControl(ctx) // followControl retries
+func (pod *Pod) Run(ctx context.Context) error {
+	_ = pod.readControl(ctx) // followControl retries
 	base, cancelBase := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelBase()
-	p.base, p.values = base, context.WithoutCancel(base)
+	pod.base = base
+	pod.values = context.WithoutCancel(base)
 	sessionCtx, stopSessions := context.WithCancel(base)
 	readCtx, stopReaders := context.WithCancel(base)
 
-	if store, ok := p.store.(rollbackReporter); ok && p.opts.Adopt {
-		p.adoptAtStart(ctx, store)
+	if store, ok := pod.store.(rollbackReporter); ok && pod.opts.Adopt {
+		pod.adoptAtStart(ctx, store)
 	}
-	p.loops.Go(func() { p.loop(p.stopLoop) })
-	p.loops.Go(func() { p.runs.dispatcher.loop(p.stopDispatcher) })
-	p.sessionWG.Go(func() {
-		if err := p.fleet.sessions.Run(sessionCtx); errors.Is(err, errs.ErrClosed) {
-			p.fatal <- err
+	pod.loops.Go(func() { pod.loop(pod.stopLoop) })
+	pod.loops.Go(func() { pod.runs.dispatcher.loop(pod.stopDispatcher) })
+	pod.sessionWG.Go(func() {
+		if err := pod.fleet.sessions.Run(sessionCtx); errors.Is(err, errs.ErrClosed) {
+			pod.fatal <- err
 		}
 	})
-	p.startReaders(readCtx)
-	output := p.publisher()
-	duties := duty.NewRunner(readCtx, p.DutyStatus)
-	duties.Start(p.duties(output)...)
+	pod.startReaders(readCtx)
+	output := pod.publisher()
+	duties := duty.NewRunner(readCtx, pod.DutyStatus)
+	duties.Start(pod.duties(output)...)
 
 	var err error
 	select {
 	case <-ctx.Done():
-		err = p.drain()
-	case err = <-p.fatal:
+		err = pod.drain()
+	case err = <-pod.fatal:
 	}
 	if errors.Is(err, errs.ErrClosed) {
-		p.abort()
+		pod.abort()
 	}
 	stopReaders()
-	p.readers.Wait()
+	pod.readers.Wait()
 	duties.Stop()
 	output.publish(nil) // deletes the output records
 	stopSessions()
-	p.sessionWG.Wait()
-	p.call(func(clock.Reading) {
-		if p.session.end != nil {
-			p.session.end(errs.ErrSessionLost) // cancel lock contexts before another pod can acquire the locks
+	pod.sessionWG.Wait()
+	pod.call(func(clock.Reading) {
+		if pod.session.end != nil {
+			pod.session.end(errs.ErrSessionLost) // cancel lock contexts before another pod can acquire the locks
 		}
 	})
 	if !errors.Is(err, errs.ErrClosed) {
 		end, cancel := context.WithTimeout(base, 2*time.Second)
-		_ = p.fleet.sessions.End(end) // on failure, the other pods expire the session after its TTL
+		_ = pod.fleet.sessions.End(end) // on failure, the other pods expire the session after its TTL
 		cancel()
 	}
 	cancelBase()
-	close(p.stopLoop)
-	close(p.stopDispatcher)
-	p.loops.Wait()
-	p.tasks.Wait()
+	close(pod.stopLoop)
+	close(pod.stopDispatcher)
+	pod.loops.Wait()
+	pod.tasks.Wait()
 	return err
 }
 
 // startReaders starts the goroutines that find due jobs until ctx ends.
-func (p *Pod) startReaders(ctx context.Context) {
-	p.readers.Go(func() { p.newReader().sweep(ctx) })
-	p.readers.Go(func() { p.newReader().watch(ctx) })
-	for i := range p.shared.queues {
-		p.readers.Go(func() { p.newReader().prefetch(ctx, &p.shared.queues[i]) })
-		p.readers.Go(func() { p.newReader().readBacklogs(ctx, &p.shared.queues[i]) })
+func (pod *Pod) startReaders(ctx context.Context) {
+	pod.readers.Go(func() { pod.newReader().sweep(ctx) })
+	pod.readers.Go(func() { pod.newReader().watch(ctx) })
+	for i := range pod.shared.queues {
+		pod.readers.Go(func() { pod.newReader().prefetch(ctx, &pod.shared.queues[i]) })
+		pod.readers.Go(func() { pod.newReader().readBacklogs(ctx, &pod.shared.queues[i]) })
 	}
 }
 
 // call runs f on the event loop and waits for it to return.
-func (p *Pod) call(f func(clock.Reading)) {
+func (pod *Pod) call(f func(clock.Reading)) {
 	done := make(chan struct{})
-	p.inbox.call(func(now clock.Reading) {
+	pod.inbox.call(func(now clock.Reading) {
 		f(now)
 		close(done)
 	})

@@ -25,7 +25,8 @@ type queueState struct {
 func newQueueStates(names []string) []queueState {
 	queues := make([]queueState, len(names))
 	for i, name := range names {
-		queues[i].name, queues[i].backlog = name, make(chan struct{}, 1)
+		queues[i].name = name
+		queues[i].backlog = make(chan struct{}, 1)
 	}
 	return queues
 }
@@ -36,25 +37,25 @@ func newQueueStates(names []string) []queueState {
 func (r *dueReader) prefetch(ctx context.Context, q *queueState) {
 	next := int64(0) // next bucket to read
 	for ctx.Err() == nil {
-		if r.g.shared.idle.sleep(ctx, r.g.clock.Now(), assign.BucketLength+maxReadLead, idleMaxSleep) {
-			next = assign.BucketOf(r.g.clock.Now().Store+r.g.shared.readLead()) + 1 // earlier entries are announced or found by a sweep
+		if r.pod.shared.idle.sleep(ctx, r.pod.clock.Now(), assign.BucketLength+maxReadLead, idleMaxSleep) {
+			next = assign.BucketOf(r.pod.clock.Now().Store+r.pod.shared.readLead()) + 1 // earlier entries are announced or found by a sweep
 			continue
 		}
-		now := r.g.clock.Now().Store
-		if b := assign.BucketOf(now + r.g.shared.readLead()); next < b || next > b+2 { // the store's clock may have stepped back
+		now := r.pod.clock.Now().Store
+		if b := assign.BucketOf(now + r.pod.shared.readLead()); next < b || next > b+2 { // the store's clock may have stepped back
 			next = b
 		}
-		if wait := assign.BucketStart(next) - r.g.shared.readLead() - now; wait > 0 {
+		if wait := assign.BucketStart(next) - r.pod.shared.readLead() - now; wait > 0 {
 			clock.Sleep(ctx, min(wait.Duration(), maxLoopSleep))
 			continue
 		}
-		if r.refreshView() && !r.g.shared.idle.covers(assign.BucketStart(next+1)) {
-			began := r.g.clock.Now().Mono
+		if r.refreshView() && !r.pod.shared.idle.covers(assign.BucketStart(next+1)) {
+			began := r.pod.clock.Now().Mono
 			r.readBucket(ctx, q, next)
-			took := min(clock.FromDuration(r.g.clock.Now().Mono-began), maxReadLead)
+			took := min(clock.FromDuration(r.pod.clock.Now().Mono-began), maxReadLead)
 			q.readTime.Store(int64(max(took, clock.Micros(q.readTime.Load())*3/4)))
-			if r.g.shared.requiredLead() > r.g.shared.readLead()+50*clock.Millisecond {
-				r.g.fleet.sessions.RequestHeartbeat()
+			if r.pod.shared.requiredLead() > r.pod.shared.readLead()+50*clock.Millisecond {
+				r.pod.fleet.sessions.RequestHeartbeat()
 			}
 		}
 		next++
@@ -63,14 +64,20 @@ func (r *dueReader) prefetch(ctx context.Context, q *queueState) {
 
 // readBucket reads a queue's entries in bucket b that are assigned to this pod.
 func (r *dueReader) readBucket(ctx context.Context, q *queueState, b int64) {
-	stripes := r.assigner.ForBucket(q.name, b).PrimaryStripes(r.g.fleet.sessions.Session().ID)
+	stripes := r.assigner.ForBucket(q.name, b).PrimaryStripes(r.pod.fleet.sessions.Session().ID)
 	if len(stripes) == 0 {
 		return
 	}
 	q.reading.Store(true)
 	defer q.reading.Store(false)
 	each := int(q.load.Load())/len(stripes) + 1
-	rr := rangeReader{dueReader: r, queue: q, from: assign.BucketStart(b), to: assign.BucketStart(b + 1), unthrottled: unthrottledEntries}
+	rr := rangeReader{
+		dueReader:   r,
+		queue:       q,
+		from:        assign.BucketStart(b),
+		to:          assign.BucketStart(b + 1),
+		unthrottled: unthrottledEntries,
+	}
 	for some := range slices.Chunk(stripes, max(1, prefetchPageSize/2/each)) { // half a page for each query, so that the store reads no entry twice
 		if !rr.readStripes(ctx, some) {
 			break
@@ -78,11 +85,11 @@ func (r *dueReader) readBucket(ctx context.Context, q *queueState, b int64) {
 	}
 	q.load.Store(int64(rr.entries))
 	all := int64(0)
-	for i := range r.g.shared.queues {
-		all += r.g.shared.queues[i].load.Load()
+	for i := range r.pod.shared.queues {
+		all += r.pod.shared.queues[i].load.Load()
 	}
 	if all >= rules.StickyThreshold {
-		r.g.shared.requestSticky(b)
+		r.pod.shared.requestSticky(b)
 	}
 }
 
@@ -101,8 +108,8 @@ func (r *dueReader) readBacklogs(ctx context.Context, q *queueState) {
 		if q.reading.Load() || !r.refreshView() {
 			continue
 		}
-		stripes := r.assigner.Get(assign.Key{Queue: q.name, IgnoreSticky: true}).PrimaryStripes(r.g.fleet.sessions.Session().ID)
-		rr := rangeReader{dueReader: r, queue: q, from: 1, to: r.g.clock.StoreTime() - backlogAge}
+		stripes := r.assigner.Get(assign.Key{Queue: q.name, IgnoreSticky: true}).PrimaryStripes(r.pod.fleet.sessions.Session().ID)
+		rr := rangeReader{dueReader: r, queue: q, from: 1, to: r.pod.clock.StoreTime() - backlogAge}
 		if len(stripes) > 0 {
 			rr.readStripes(ctx, stripes)
 		}
@@ -129,7 +136,13 @@ type rangeReader struct {
 
 // readStripes reads the entries of the given stripes, and reports whether it read all of them.
 func (r *rangeReader) readStripes(ctx context.Context, stripes []int) bool {
-	return r.read(ctx, storetype.DueQuery{Queue: r.queue.name, Stripes: stripes, From: r.from.Time(), To: r.to.Time(), Limit: prefetchPageSize})
+	return r.read(ctx, storetype.DueQuery{
+		Queue:   r.queue.name,
+		Stripes: stripes,
+		From:    r.from.Time(),
+		To:      r.to.Time(),
+		Limit:   prefetchPageSize,
+	})
 }
 
 // largeInstant is the number of entries with one due time after which the rest of them are read
@@ -138,7 +151,7 @@ const largeInstant = 3 * prefetchPageSize
 
 func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
 	for same := 0; r.awaitClaims(ctx); {
-		recs, err := r.g.store.Due(ctx, q)
+		recs, err := r.pod.store.Due(ctx, q)
 		if err != nil {
 			r.reportError(err)
 			return false
@@ -146,13 +159,16 @@ func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
 		if len(recs) == 0 {
 			return true
 		}
-		r.g.inbox.read(r.decode(ctx, recs))
+		r.pod.inbox.read(r.decode(ctx, recs))
 		r.entries += len(recs)
 		last := recs[len(recs)-1]
-		if same += len(recs); !last.Due.Equal(q.From) {
+		same += len(recs)
+		if !last.Due.Equal(q.From) {
 			same = 0
 		}
-		if q.From, q.AfterKey = last.Due, last.Key; same < largeInstant || len(q.Stripes) == 1 {
+		q.From = last.Due
+		q.AfterKey = last.Key
+		if same < largeInstant || len(q.Stripes) == 1 {
 			continue
 		}
 		one := q
@@ -162,7 +178,9 @@ func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
 				return false
 			}
 		}
-		q.From, q.AfterKey, same = one.To, "", 0
+		q.From = one.To
+		q.AfterKey = ""
+		same = 0
 	}
 	return false
 }
@@ -170,14 +188,14 @@ func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
 // awaitClaims waits while the pod is behind with the entries that it holds. It returns false if the
 // reader should stop.
 func (r *rangeReader) awaitClaims(ctx context.Context) bool {
-	for wait := throttlePoll; ctx.Err() == nil && !r.g.onHold(r.queue.name); wait = min(wait+throttlePoll, maxThrottlePoll) {
+	for wait := throttlePoll; ctx.Err() == nil && !r.pod.onHold(r.queue.name); wait = min(wait+throttlePoll, maxThrottlePoll) {
 		if r.entries < r.unthrottled {
 			return true
 		}
-		if r.g.shared.notClaiming.Load() {
+		if r.pod.shared.notClaiming.Load() {
 			return false
 		}
-		if r.queue.waiting.Load() < maxWaitingEntries || !r.g.shared.behind.Load() {
+		if r.queue.waiting.Load() < maxWaitingEntries || !r.pod.shared.behind.Load() {
 			return true
 		}
 		clock.Sleep(ctx, wait)

@@ -13,52 +13,53 @@ import (
 // requeue schedules the next action for a job after its state has changed. The action is to write
 // pending events, renew a claim or claim the job's entry. If there is nothing to do, requeue drops
 // the job.
-func (g *Pod) requeue(j *heldJob, now clock.Reading) {
-	j.unqueue()
-	if j.inFlight {
+func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
+	job.unqueue()
+	if job.inFlight {
 		return
 	}
-	if j.change != nil {
-		g.jobs.timed.push(j, now.Store)
+	if job.change != nil {
+		pod.jobs.timed.push(job, now.Store)
 		return
 	}
-	if j.rec.Queue == keyspace.WaitingQueue { // the due time is a position in a line
-		j.lost, j.line = true, nil
-		g.groups.noteLine(step.LineAt(j.due), now.Mono)
+	if job.rec.Queue == keyspace.WaitingQueue { // the due time is a position in a line
+		job.lost = true
+		job.line = nil
+		pod.groups.noteLine(step.LineAt(job.due), now.Mono)
 	}
-	if j.spec.Group != "" && !j.lost && g.groups.hasReservedSlot(j) {
-		g.jobs.timed.push(j, now.Store)
+	if job.spec.Group != "" && !job.lost && pod.groups.hasReservedSlot(job) {
+		pod.jobs.timed.push(job, now.Store)
 		return
 	}
-	isHolder := g.drainState.claimsAt(j.due) && g.session.id != "" && j.st.Holder == g.session.id // no other pod will claim the entry
-	held := j.due != 0 && !j.lost && (isHolder || g.keepsEntry(j.due, now.Store))
-	if len(j.events) > 0 {
-		at := g.claims.eventTime(j, now)
+	isHolder := pod.drainState.claimsAt(job.due) && pod.session.id != "" && job.state.Holder == pod.session.id // no other pod will claim the entry
+	held := job.due != 0 && !job.lost && (isHolder || pod.keepsEntry(job.due, now.Store))
+	if len(job.events) > 0 {
+		at := pod.claims.eventTime(job, now)
 		if held {
-			at = min(at, j.due)
+			at = min(at, job.due)
 		}
-		g.jobs.timed.push(j, at)
+		pod.jobs.timed.push(job, at)
 		return
 	}
-	renew := g.nextRenewal(j)
+	renew := pod.nextRenewal(job)
 	switch {
 	case renew != 0: // use the timed queue, so that a renewal never waits for a free worker slot
 		if held {
-			renew = min(renew, g.claims.claimableAt(j))
+			renew = min(renew, pod.claims.claimableAt(job))
 		}
-		g.jobs.timed.push(j, renew)
+		pod.jobs.timed.push(job, renew)
 	case held:
-		g.claims.hold(j)
-	case len(j.runs) == 0:
-		g.forget(j)
+		pod.claims.hold(job)
+	case len(job.runs) == 0:
+		pod.forget(job)
 	}
 }
 
 // keepsEntry reports whether this pod must keep an entry with the given due time (R18). That is the
 // case if the entry's bucket has already been prefetched, because the assigned pod would not find
 // the entry in time.
-func (g *Pod) keepsEntry(due, now clock.Micros) bool {
-	return g.drainState.claimsAt(due) && g.shared.wasRead(due, now+g.claims.keepMargin())
+func (pod *Pod) keepsEntry(due, now clock.Micros) bool {
+	return pod.drainState.claimsAt(due) && pod.shared.wasRead(due, now+pod.claims.keepMargin())
 }
 
 // shouldHandOff reports whether the pod should announce an entry to another pod instead of keeping
@@ -67,24 +68,24 @@ func (g *Pod) keepsEntry(due, now clock.Micros) bool {
 // Some jobs always become due in a bucket that was already prefetched, and would stay on one pod
 // forever. These are jobs that fire several times a second and jobs with long runs. Under sticky
 // assignment, the same would happen to any job that the pod once completed late.
-func (g *Pod) shouldHandOff(j *heldJob, due clock.Micros, now clock.Reading) bool {
-	if !g.drainState.claimsAt(due) { // the pod is draining, and the assigned pod has already prefetched without this entry
-		return due > now.Store && g.shared.wasRead(due, now.Store)
+func (pod *Pod) shouldHandOff(job *heldJob, due clock.Micros, now clock.Reading) bool {
+	if !pod.drainState.claimsAt(due) { // the pod is draining, and the assigned pod has already prefetched without this entry
+		return due > now.Store && pod.shared.wasRead(due, now.Store)
 	}
-	period := j.spec.Resolved.Period()
-	if period == 0 || due < now.Store+50*clock.Millisecond || assign.BucketOf(due) == assign.BucketOf(now.Store) || !g.keepsEntry(due, now.Store) {
+	period := job.spec.Resolved.Period()
+	if period == 0 || due < now.Store+50*clock.Millisecond || assign.BucketOf(due) == assign.BucketOf(now.Store) || !pod.keepsEntry(due, now.Store) {
 		return false
 	}
-	a := g.fleet.assigner.ForBucket(j.spec.QueueName(), assign.BucketOf(due))
-	return (period < assign.BucketLength || a.Sticky || j.lastRunLong()) && a.RankOf(j.rec.Stripe, g.session.id) > 0
+	a := pod.fleet.assigner.ForBucket(job.spec.QueueName(), assign.BucketOf(due))
+	return (period < assign.BucketLength || a.Sticky || job.lastRunLong()) && a.RankOf(job.rec.Stripe, pod.session.id) > 0
 }
 
 // nextRenewal returns the earliest renewal time of the job's claims, or 0 if no claim needs
 // renewal.
-func (g *Pod) nextRenewal(j *heldJob) clock.Micros {
+func (pod *Pod) nextRenewal(job *heldJob) clock.Micros {
 	next := clock.Micros(0)
-	for _, h := range j.runs {
-		if t := g.renewalTime(h); !h.lost && !h.finished() && (next == 0 || t < next) {
+	for _, held := range job.runs {
+		if t := pod.renewalTime(held); !held.lost && !held.finished() && (next == 0 || t < next) {
 			next = t
 		}
 	}
@@ -94,13 +95,13 @@ func (g *Pod) nextRenewal(j *heldJob) clock.Micros {
 // renewalTime returns when a run's claim should be renewed, which is normally half a TTL before it
 // expires. A claim from an earlier session is renewed immediately. A run assigned by another pod is
 // renewed within step.AcceptWithin, to confirm that this pod accepted it.
-func (g *Pod) renewalTime(h *heldRun) clock.Micros {
-	if g.session.id != "" && h.owner != g.session.id {
+func (pod *Pod) renewalTime(held *heldRun) clock.Micros {
+	if pod.session.id != "" && held.owner != pod.session.id {
 		return 1
 	}
-	t := h.renewedUntil - clock.FromDuration(g.opts.SessionTTL)/2
-	if h.unaccepted {
-		t = min(t, h.run.At+step.AcceptWithin)
+	t := held.renewedUntil - clock.FromDuration(pod.opts.SessionTTL)/2
+	if held.unaccepted {
+		t = min(t, held.run.At+step.AcceptWithin)
 	}
 	return t
 }
@@ -108,47 +109,47 @@ func (g *Pod) renewalTime(h *heldRun) clock.Micros {
 // release gives up an entry that this pod cannot act on at present. Another pod's sweep will find
 // the entry. The job stays queued if it has claims to renew or a future entry that this pod must
 // keep.
-func (g *Pod) release(j *heldJob, now clock.Reading) {
-	j.unqueue()
-	next := g.nextRenewal(j)
-	if j.due > now.Store && !j.lost && j.rec.Queue != keyspace.WaitingQueue && g.keepsEntry(j.due, now.Store) && (next == 0 || j.due < next) {
-		next = j.due
+func (pod *Pod) release(job *heldJob, now clock.Reading) {
+	job.unqueue()
+	next := pod.nextRenewal(job)
+	if job.due > now.Store && !job.lost && job.rec.Queue != keyspace.WaitingQueue && pod.keepsEntry(job.due, now.Store) && (next == 0 || job.due < next) {
+		next = job.due
 	}
 	if next != 0 {
-		g.jobs.timed.push(j, max(next, now.Store+10*clock.Millisecond))
+		pod.jobs.timed.push(job, max(next, now.Store+10*clock.Millisecond))
 		return
 	}
-	if len(j.runs) == 0 {
-		g.forget(j)
+	if len(job.runs) == 0 {
+		pod.forget(job)
 	}
 }
 
 // forget removes a job from the pod's job table and queues.
-func (g *Pod) forget(j *heldJob) {
-	j.unqueue()
-	if g.jobs.byKey[j.rec.Key] == j {
-		delete(g.jobs.byKey, j.rec.Key)
+func (pod *Pod) forget(job *heldJob) {
+	job.unqueue()
+	if pod.jobs.byKey[job.rec.Key] == job {
+		delete(pod.jobs.byKey, job.rec.Key)
 	}
 }
 
 // heldElsewhere reports whether another live pod holds the job's entry, or is running the previous
 // trigger and will hold the entry next. Claiming such an entry would cause a conflict. It returns
 // false once the entry is a grace period overdue, in case the other pod fails to claim it.
-func (g *Pod) heldElsewhere(j *heldJob, now clock.Micros) bool {
-	if now >= j.due+g.claims.grace() {
+func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
+	if now >= job.due+pod.claims.grace() {
 		return false
 	}
 	other := func(session string) bool {
-		return session != "" && session != g.session.id && g.fleet.view.Liveness(session) == step.Alive
+		return session != "" && session != pod.session.id && pod.fleet.view.Liveness(session) == step.Alive
 	}
-	if other(j.st.Holder) {
+	if other(job.state.Holder) {
 		return true
 	}
-	if j.spec == nil || j.spec.EveryPod != "" || j.spec.Overlap != jobdef.OverlapSkip && j.spec.Overlap != jobdef.OverlapQueue {
+	if job.spec == nil || job.spec.EveryPod != "" || job.spec.Overlap != jobdef.OverlapSkip && job.spec.Overlap != jobdef.OverlapQueue {
 		return false
 	}
-	for i := range j.st.Runs {
-		if r := &j.st.Runs[i]; r.Due > now && other(r.Owner()) {
+	for i := range job.state.Runs {
+		if r := &job.state.Runs[i]; r.Due > now && other(r.Owner()) {
 			return true
 		}
 	}
@@ -157,40 +158,40 @@ func (g *Pod) heldElsewhere(j *heldJob, now clock.Micros) bool {
 
 // canRun reports whether this pod has the handler, queue and labels that a job requires, and
 // whether the queue is not on hold.
-func (g *Pod) canRun(sp *jobdef.Spec) bool {
-	return g.handlers[sp.HandlerName()] != nil && slices.Contains(g.opts.Queues, sp.QueueName()) && sp.MatchesPod(g.opts.Labels) && !g.onHold(sp.QueueName())
+func (pod *Pod) canRun(spec *jobdef.Spec) bool {
+	return pod.handlers[spec.HandlerName()] != nil && slices.Contains(pod.opts.Queues, spec.QueueName()) && spec.MatchesPod(pod.opts.Labels) && !pod.onHold(spec.QueueName())
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the
 // job. If no pod has the job's handler, serves reports that at most once a minute.
-func (g *Pod) serves(j *heldJob, now clock.Reading) bool {
-	if j.spec == nil || j.st.Idle() {
-		return j.spec != nil // any pod can remove the record of an idle job
+func (pod *Pod) serves(job *heldJob, now clock.Reading) bool {
+	if job.spec == nil || job.state.Idle() {
+		return job.spec != nil // any pod can remove the record of an idle job
 	}
-	if g.canRun(j.spec) || j.st.HasOutbox() { // delivering the outbox needs no handler
+	if pod.canRun(job.spec) || job.state.HasOutbox() { // delivering the outbox needs no handler
 		return true
 	}
-	h := j.spec.HandlerName()
-	if last := g.fleet.unserved[h]; now.Store-last >= clock.Minute {
-		g.fleet.unserved[h] = now.Store
-		g.reportUnserved(h, j, now)
+	h := job.spec.HandlerName()
+	if last := pod.fleet.unserved[h]; now.Store-last >= clock.Minute {
+		pod.fleet.unserved[h] = now.Store
+		pod.reportUnserved(h, job, now)
 	}
 	return false
 }
 
 // addCompletions queues the completions whose runs the record still lists as active.
-func (g *Pod) addCompletions(read *heldJob, events []step.Event, now clock.Reading) {
-	events = slices.DeleteFunc(slices.Clone(events), func(e step.Event) bool { return read.st.ByClaim(e.Claim) == nil })
+func (pod *Pod) addCompletions(read *heldJob, events []step.Event, now clock.Reading) {
+	events = slices.DeleteFunc(slices.Clone(events), func(event step.Event) bool { return read.state.ByClaim(event.Claim) == nil })
 	if len(events) == 0 {
 		return
 	}
-	j := g.jobs.byKey[read.rec.Key]
-	if j == nil {
-		j = read
-		g.jobs.byKey[read.rec.Key] = j
+	job := pod.jobs.byKey[read.rec.Key]
+	if job == nil {
+		job = read
+		pod.jobs.byKey[read.rec.Key] = job
 	}
-	j.events = append(j.events, events...)
-	if !j.inFlight && j.change == nil {
-		g.requeue(j, now)
+	job.events = append(job.events, events...)
+	if !job.inFlight && job.change == nil {
+		pod.requeue(job, now)
 	}
 }

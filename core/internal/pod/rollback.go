@@ -23,39 +23,39 @@ import (
 
 // adoptAtStart adopts a reported rollback before the pod claims anything. Otherwise the pod would
 // repeat the fire times whose outcomes were lost.
-func (g *Pod) adoptAtStart(ctx context.Context, store rollbackReporter) {
-	if problem := g.reportedRollback(ctx, store); problem != "" {
-		g.adoptForOthers(ctx, store, problem)
+func (pod *Pod) adoptAtStart(ctx context.Context, store rollbackReporter) {
+	if problem := pod.reportedRollback(ctx, store); problem != "" {
+		pod.adoptForOthers(ctx, store, problem)
 	}
 }
 
 // rollbackDuty adopts reported rollbacks. It acts on the second report in a row, which gives a
 // rejected pod time to adopt the store itself.
-func (g *Pod) rollbackDuty(store rollbackReporter) duty.Duty {
+func (pod *Pod) rollbackDuty(store rollbackReporter) duty.Duty {
 	reported := false
 	check := func(ctx context.Context) time.Duration {
-		problem := g.reportedRollback(ctx, store)
+		problem := pod.reportedRollback(ctx, store)
 		if problem != "" && reported {
-			g.adoptForOthers(ctx, store, problem)
-			g.probe() // passes the new epoch to the loop
+			pod.adoptForOthers(ctx, store, problem)
+			pod.probe() // passes the new epoch to the loop
 		}
 		reported = problem != "" && !reported
 		return duty.AfterInterval
 	}
-	return duty.Duty{On: duty.EveryPod, Interval: 2 * g.fleet.sessions.Interval(), Run: check}
+	return duty.Duty{On: duty.EveryPod, Interval: 2 * pod.fleet.sessions.Interval(), Run: check}
 }
 
-func (g *Pod) reportedRollback(ctx context.Context, store rollbackReporter) string {
-	ctx, cancel := context.WithTimeout(ctx, g.opts.SessionTTL/2)
+func (pod *Pod) reportedRollback(ctx context.Context, store rollbackReporter) string {
+	ctx, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()
 	problem, _ := store.Rollback(ctx) // the session manager reports an unreachable store
 	return problem
 }
 
-func (g *Pod) adoptForOthers(ctx context.Context, store adopter, problem string) {
-	ctx, cancel := context.WithTimeout(ctx, g.opts.SessionTTL/2)
+func (pod *Pod) adoptForOthers(ctx context.Context, store adopter, problem string) {
+	ctx, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()
-	log := cmp.Or(g.opts.Logger, slog.Default()).With(slog.String("pod", g.opts.Name), slog.String("rollback", problem))
+	log := cmp.Or(pod.opts.Logger, slog.Default()).With(slog.String("pod", pod.opts.Name), slog.String("rollback", problem))
 	epoch, err := store.Adopt(ctx)
 	if err != nil {
 		log.WarnContext(ctx, "could not adopt the rolled-back store; retrying", slog.Any("error", err))
@@ -73,23 +73,23 @@ type staleJobs struct {
 
 // refreshStale drops or rereads every held job after the epoch has changed. A job with a request in
 // flight stays listed until the response arrives, because a failed request returns no record.
-func (g *Pod) refreshStale(stale *staleJobs) {
-	if epoch := g.shared.epoch.Load(); epoch != stale.epoch {
+func (pod *Pod) refreshStale(stale *staleJobs) {
+	if epoch := pod.shared.epoch.Load(); epoch != stale.epoch {
 		if stale.epoch != nil && !rules.BreakOldEpoch {
-			g.specs.Clear()
-			stale.jobs = slices.Collect(maps.Values(g.jobs.byKey))
+			pod.specs.Clear()
+			stale.jobs = slices.Collect(maps.Values(pod.jobs.byKey))
 		}
 		stale.epoch = epoch
 	}
-	stale.jobs = slices.DeleteFunc(stale.jobs, func(j *heldJob) bool {
+	stale.jobs = slices.DeleteFunc(stale.jobs, func(job *heldJob) bool {
 		switch {
-		case g.jobs.byKey[j.rec.Key] != j:
-		case j.inFlight:
+		case pod.jobs.byKey[job.rec.Key] != job:
+		case job.inFlight:
 			return false
-		case j.change == nil && len(j.runs) == 0 && len(j.events) == 0:
-			g.forget(j)
+		case job.change == nil && len(job.runs) == 0 && len(job.events) == 0:
+			pod.forget(job)
 		default:
-			g.reread(j)
+			pod.reread(job)
 		}
 		return true
 	})
@@ -99,18 +99,18 @@ func (g *Pod) refreshStale(stale *staleJobs) {
 // lost commits. A rollback can restore a slot or a slot request in a group that the pod has stopped
 // tracking. No other pod removes the entry of a live pod, so that entry would block the group
 // forever.
-func (g *Pod) resyncGroups() {
-	g.groups.markUncertain()
-	self := g.groups.pod
-	g.tasks.Go(func() {
-		list := untilAnswered(g.store.List, g.opts.SessionTTL/2, g.fleet.sessions.Interval())
-		for page, err := range storeio.ListPages(g.base, list, storetype.ListQuery{Prefix: keyspace.GroupPrefix, Limit: pageSize}) {
+func (pod *Pod) resyncGroups() {
+	pod.groups.markUncertain()
+	self := pod.groups.pod
+	pod.tasks.Go(func() {
+		list := untilAnswered(pod.store.List, pod.opts.SessionTTL/2, pod.fleet.sessions.Interval())
+		for page, err := range storeio.ListPages(pod.base, list, storetype.ListQuery{Prefix: keyspace.GroupPrefix, Limit: pageSize}) {
 			if err != nil {
 				return
 			}
 			for i := range page {
-				if gs, err := semaphore.Decode(&page[i]); err == nil && gs.Member(self).Pod != "" {
-					g.inbox.call(func(clock.Reading) { g.groups.rewrite(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix)) })
+				if group, err := semaphore.Decode(&page[i]); err == nil && group.Member(self).Pod != "" {
+					pod.inbox.call(func(clock.Reading) { pod.groups.rewrite(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix)) })
 				}
 			}
 		}

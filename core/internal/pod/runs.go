@@ -17,259 +17,282 @@ import (
 )
 
 // start registers a run that this pod has claimed and passes it to the dispatcher.
-func (g *Pod) start(j *heldJob, r step.Run, session string, now clock.Reading) {
-	if g.runs.byClaim[r.Claim] != nil {
+func (pod *Pod) start(job *heldJob, r step.Run, session string, now clock.Reading) {
+	if pod.runs.byClaim[r.Claim] != nil {
 		return
 	}
-	if session == "" || session != g.session.id {
+	if session == "" || session != pod.session.id {
 		// The session was lost while the claim was in flight. The handler has not started, so
 		// return the run for any pod to claim.
-		j.events = append(j.events, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: r.Claim}})
+		job.events = append(job.events, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: r.Claim}})
 		return
 	}
-	h := &heldRun{run: r, spec: j.spec, job: j, session: session, owner: session, renewedUntil: r.Due, unaccepted: step.IsUnaccepted(r.Claim)}
-	h.ready, h.lastSuccess, h.checkpoint = readyAt(j, &r), j.st.LastSuccessFire(j.spec), j.st.Checkpoint
-	h.brief, h.durationUnknown = j.lastRunBrief(), len(j.st.Recent) == 0
-	h.due, h.handler, h.priority = r.DueAt(j.spec), g.handlers[j.spec.HandlerName()], j.spec.Priority
-	period := j.spec.Resolved.Period()
-	h.awaited = period != 0 && period < clock.Second
-	h.ctx, h.cancel = context.WithCancelCause(g.values)
-	j.runs = append(j.runs, h)
-	g.runs.byClaim[r.Claim] = h
-	g.runs.busy++
-	if j.spec.Group != "" {
-		g.groups.bindSlot(j, r.Claim, now.Mono)
+	held := &heldRun{
+		run:          r,
+		spec:         job.spec,
+		job:          job,
+		session:      session,
+		owner:        session,
+		renewedUntil: r.Due,
+		unaccepted:   step.IsUnaccepted(r.Claim),
 	}
-	if g.host.Wants(EventClaimed) {
-		g.host.Emit(g.runEvent(EventClaimed, h, now.Store))
+	held.ready = readyAt(job, &r)
+	held.lastSuccess = job.state.LastSuccessFire(job.spec)
+	held.checkpoint = job.state.Checkpoint
+	held.brief = job.lastRunBrief()
+	held.durationUnknown = len(job.state.Recent) == 0
+	held.due = r.DueAt(job.spec)
+	held.handler = pod.handlers[job.spec.HandlerName()]
+	held.priority = job.spec.Priority
+	period := job.spec.Resolved.Period()
+	held.awaited = period != 0 && period < clock.Second
+	held.ctx, held.cancel = context.WithCancelCause(pod.values)
+	job.runs = append(job.runs, held)
+	pod.runs.byClaim[r.Claim] = held
+	pod.runs.busy++
+	if job.spec.Group != "" {
+		pod.groups.bindSlot(job, r.Claim, now.Mono)
 	}
-	g.runs.dispatcher.add(h, h.due)
+	if pod.host.Wants(EventClaimed) {
+		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))
+	}
+	pod.runs.dispatcher.add(held, held.due)
 }
 
 // readyAt returns when the job's policies stopped holding back a claimed run, or 0 if they never
 // did. It returns the claim time where the record does not show the end of the wait.
-func readyAt(j *heldJob, r *step.Run) clock.Micros {
-	switch sp := j.spec; {
-	case len(r.PastAttempts) > 0 && sp.Group == "":
+func readyAt(job *heldJob, r *step.Run) clock.Micros {
+	switch spec := job.spec; {
+	case len(r.PastAttempts) > 0 && spec.Group == "":
 		return r.PastAttempts[len(r.PastAttempts)-1].Next
-	case sp.Group != "" || sp.EveryPod != "" || r.Attempt > 1:
+	case spec.Group != "" || spec.EveryPod != "" || r.Attempt > 1:
 		return r.At
-	case sp.Overlap == jobdef.OverlapAllow:
+	case spec.Overlap == jobdef.OverlapAllow:
 		return 0
 	}
-	for i := len(j.st.Recent) - 1; i >= 0; i-- {
-		if previous := &j.st.Recent[i]; previous.Start != 0 {
+	for i := len(job.state.Recent) - 1; i >= 0; i-- {
+		if previous := &job.state.Recent[i]; previous.Start != 0 {
 			return previous.End
 		}
 	}
-	if j.st.Counts.Outcomes() > uint64(len(j.st.Recent)) && (j.spec.Overlap != jobdef.OverlapSkip || r.Manual()) {
+	if job.state.Counts.Outcomes() > uint64(len(job.state.Recent)) && (job.spec.Overlap != jobdef.OverlapSkip || r.Manual()) {
 		return r.At // the previous run is too old to be in Recent
 	}
 	return 0
 }
 
 // stop cancels a run's context. If the handler has not started, it never will.
-func (g *Pod) stop(h *heldRun, cause error, now clock.Reading) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.done || h.cancelledAt != 0 {
+func (pod *Pod) stop(held *heldRun, cause error, now clock.Reading) {
+	held.mu.Lock()
+	defer held.mu.Unlock()
+	if held.done || held.cancelledAt != 0 {
 		return
 	}
-	h.cancelledAt = max(now.Mono, 1)
-	h.cancel(cause)
-	if !h.began {
-		h.done = true
-		g.runs.busy--
-		ev := step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: h.run.Claim}}
+	held.cancelledAt = max(now.Mono, 1)
+	held.cancel(cause)
+	if !held.began {
+		held.done = true
+		pod.runs.busy--
+		event := step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: held.run.Claim}}
 		if errors.Is(cause, errs.ErrCancelled) {
-			ev = step.Event{Type: step.EventFinished, RunResult: step.RunResult{Claim: h.run.Claim, Kind: step.Cancelled, At: now.Store}}
+			event = step.Event{Type: step.EventFinished, RunResult: step.RunResult{Claim: held.run.Claim, Kind: step.Cancelled, At: now.Store}}
 		}
-		h.job.events = append(h.job.events, ev)
-		j := h.job
-		g.inbox.call(func(now clock.Reading) { g.requeue(j, now) })
+		held.job.events = append(held.job.events, event)
+		job := held.job
+		pod.inbox.call(func(now clock.Reading) { pod.requeue(job, now) })
 		return
 	}
-	g.runs.ending = append(g.runs.ending, h)
+	pod.runs.ending = append(pod.runs.ending, held)
 }
 
 // checkRuns abandons handlers that have not returned five seconds after cancellation. It also
 // cancels runs whose claims were not renewed in time, unless their disconnect policy lets them
 // continue.
-func (g *Pod) checkRuns(now clock.Reading) {
-	kept := g.runs.ending[:0]
-	for _, h := range g.runs.ending {
-		h.mu.Lock()
-		due := !h.done && now.Mono-h.cancelledAt >= abandonAfter
-		h.abandoned = h.abandoned || due
-		done := h.done || h.abandoned
-		h.mu.Unlock()
+func (pod *Pod) checkRuns(now clock.Reading) {
+	kept := pod.runs.ending[:0]
+	for _, held := range pod.runs.ending {
+		held.mu.Lock()
+		due := !held.done && now.Mono-held.cancelledAt >= abandonAfter
+		held.abandoned = held.abandoned || due
+		done := held.done || held.abandoned
+		held.mu.Unlock()
 		if due {
-			c := h.completion(&Failure{Text: context.Cause(h.ctx).Error()}, now.Store)
-			c.Started = h.started
-			g.queueCompletion(h, c.event(), now)
+			c := held.completion(&Failure{Text: context.Cause(held.ctx).Error()}, now.Store)
+			c.Started = held.started
+			pod.queueCompletion(held, c.event(), now)
 		}
 		if !done {
-			kept = append(kept, h)
+			kept = append(kept, held)
 		}
 	}
-	clear(g.runs.ending[len(kept):])
-	g.runs.ending = kept
-	if now.Mono-g.runs.checked < 250*time.Millisecond {
+	clear(pod.runs.ending[len(kept):])
+	pod.runs.ending = kept
+	if now.Mono-pod.runs.checked < 250*time.Millisecond {
 		return
 	}
-	g.runs.checked = now.Mono
-	margin := clock.FromDuration(g.opts.SessionTTL) - clock.FromDuration(g.opts.SessionTTL)/fleet.SessionMargin
-	for _, h := range g.runs.byClaim {
-		if now.Store > h.renewedUntil+margin && !h.survivesDisconnect() && !rules.BreakNoRenewal {
-			g.stop(h, fmt.Errorf("the run's claim could not be renewed in time: %w", errs.ErrSessionLost), now)
+	pod.runs.checked = now.Mono
+	margin := clock.FromDuration(pod.opts.SessionTTL) - clock.FromDuration(pod.opts.SessionTTL)/fleet.SessionMargin
+	for _, held := range pod.runs.byClaim {
+		if now.Store > held.renewedUntil+margin && !held.survivesDisconnect() && !rules.BreakNoRenewal {
+			pod.stop(held, fmt.Errorf("the run's claim could not be renewed in time: %w", errs.ErrSessionLost), now)
 		}
 	}
 }
 
 // handleCompletion processes a handler's result on the event loop.
-func (g *Pod) handleCompletion(c *completion, now clock.Reading) {
-	g.runs.busy--
+func (pod *Pod) handleCompletion(c *completion, now clock.Reading) {
+	pod.runs.busy--
 	if c.typ == step.EventFinished {
-		g.claims.rate.observeFinish(now.Mono, (c.At - c.Started).Duration())
+		pod.claims.rate.observeFinish(now.Mono, (c.At - c.Started).Duration())
 	}
 	c.run.mu.Lock()
 	abandoned := c.run.abandoned
 	c.run.mu.Unlock()
 	if !abandoned {
-		g.queueCompletion(c.run, c.event(), now)
+		pod.queueCompletion(c.run, c.event(), now)
 	}
 }
 
 // queueCompletion adds the event that ends a run to the job's pending events.
-func (g *Pod) queueCompletion(h *heldRun, ev step.Event, now clock.Reading) {
-	if g.runs.byClaim[h.run.Claim] == nil { // the run was taken over, or the job's record is gone
-		g.host.Emit(g.runEvent(EventRefused, h, now.Store))
+func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Reading) {
+	if pod.runs.byClaim[held.run.Claim] == nil { // the run was taken over, or the job's record is gone
+		pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
 		return
 	}
-	j := h.job
-	j.events = append(j.events, ev)
-	if !j.inFlight && j.change == nil {
-		g.requeue(j, now)
+	job := held.job
+	job.events = append(job.events, event)
+	if !job.inFlight && job.change == nil {
+		pod.requeue(job, now)
 	}
 }
 
 // execute performs one run on a worker goroutine. It checks the session a final time and then calls the
 // handler.
-func (g *Pod) execute(h *heldRun) {
-	now := g.clock.Now()
-	if now.Store < h.due { // the store's time stepped back after dispatch
-		g.runs.dispatcher.add(h, h.due)
+func (pod *Pod) execute(held *heldRun) {
+	now := pod.clock.Now()
+	if now.Store < held.due { // the store's time stepped back after dispatch
+		pod.runs.dispatcher.add(held, held.due)
 		return
 	}
-	if !g.fleet.sessions.Holds(h.session, now) {
-		g.inbox.call(func(now clock.Reading) { g.stop(h, errs.ErrSessionLost, now) })
+	if !pod.fleet.sessions.Holds(held.session, now) {
+		pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrSessionLost, now) })
 		return
 	}
-	h.mu.Lock()
-	if h.done || h.cancelledAt != 0 {
-		h.mu.Unlock()
+	held.mu.Lock()
+	if held.done || held.cancelledAt != 0 {
+		held.mu.Unlock()
 		return
 	}
-	h.began, h.started = true, now.Store
-	h.mu.Unlock()
-	if g.host.Wants(EventStarted) {
-		ev := g.runEvent(EventStarted, h, now.Store)
-		ev.Late = (now.Store - h.due).Duration()
-		ev.Waited = min(ev.Late, (max(h.ready, h.due) - h.due).Duration())
-		g.host.Emit(ev)
+	held.began = true
+	held.started = now.Store
+	held.mu.Unlock()
+	if pod.host.Wants(EventStarted) {
+		ev := pod.runEvent(EventStarted, held, now.Store)
+		ev.Late = (now.Store - held.due).Duration()
+		ev.Waited = min(ev.Late, (max(held.ready, held.due) - held.due).Duration())
+		pod.host.Emit(ev)
 	}
 	failed := &Failure{Text: "the handler called runtime.Goexit"}
-	defer func() { g.postCompletion(h, failed) }()
-	failed = g.callHandler(h)
+	defer func() { pod.postCompletion(held, failed) }()
+	failed = pod.callHandler(held)
 }
 
 // postCompletion sends a handler's result to the event loop.
-func (g *Pod) postCompletion(h *heldRun, failed *Failure) {
-	h.end = h.completion(failed, g.clock.StoreTime())
-	c := &h.end
-	h.mu.Lock()
-	c.Started = h.started
-	h.done = true
-	h.mu.Unlock()
-	h.cancel(nil)
-	g.inbox.complete(c, c.At-c.Started < briefRun && !h.awaited)
+func (pod *Pod) postCompletion(held *heldRun, failed *Failure) {
+	held.end = held.completion(failed, pod.clock.StoreTime())
+	c := &held.end
+	held.mu.Lock()
+	c.Started = held.started
+	held.done = true
+	held.mu.Unlock()
+	held.cancel(nil)
+	pod.inbox.complete(c, c.At-c.Started < briefRun && !held.awaited)
 }
 
 // callHandler runs the handler with the job's timeout.
-func (g *Pod) callHandler(h *heldRun) *Failure {
-	if d := h.spec.Timeout; d > 0 {
-		t := time.AfterFunc(d, func() { g.inbox.call(func(now clock.Reading) { g.stop(h, errs.ErrTimeout, now) }) })
+func (pod *Pod) callHandler(held *heldRun) *Failure {
+	if d := held.spec.Timeout; d > 0 {
+		t := time.AfterFunc(d, func() { pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrTimeout, now) }) })
 		defer t.Stop()
 	}
-	return h.handler(h.ctx, ClaimedRun{
-		Spec:        h.spec,
-		Run:         &h.run,
-		Session:     h.session,
-		LastSuccess: h.lastSuccess,
-		Checkpoint:  h.checkpoint,
-		Output:      &h.out,
+	return held.handler(held.ctx, ClaimedRun{
+		Spec:        held.spec,
+		Run:         &held.run,
+		Session:     held.session,
+		LastSuccess: held.lastSuccess,
+		Checkpoint:  held.checkpoint,
+		Output:      &held.out,
 	})
 }
 
 // completion classifies the result of a handler that returned or was abandoned. A handler has not
 // failed if it was interrupted by a lost session, by the drain timeout or by the signal that also
 // stops its pod. In those cases the job's Recover policy decides what happens to the run.
-func (h *heldRun) completion(failed *Failure, at clock.Micros) completion {
-	c := completion{run: h, typ: step.EventFinished, RunResult: step.RunResult{Claim: h.run.Claim, Kind: step.Succeeded, At: at}}
-	c.Output, c.Wrote = h.out.kept()
+func (held *heldRun) completion(failed *Failure, at clock.Micros) completion {
+	c := completion{
+		run:       held,
+		typ:       step.EventFinished,
+		RunResult: step.RunResult{Claim: held.run.Claim, Kind: step.Succeeded, At: at},
+	}
+	c.Output, c.Wrote = held.out.kept()
 	if failed == nil {
 		return c
 	}
-	c.Kind, c.Text, c.Permanent, c.After = step.Failed, failed.Text, failed.Permanent, failed.After
-	switch cause := context.Cause(h.ctx); {
+	c.Kind = step.Failed
+	c.Text = failed.Text
+	c.Permanent = failed.Permanent
+	c.After = failed.After
+	switch cause := context.Cause(held.ctx); {
 	case errors.Is(cause, errs.ErrTimeout):
 		c.Kind = step.TimedOut
 	case errors.Is(cause, errs.ErrCancelled):
 		c.Kind = step.Cancelled
 	case failed.Snooze:
-		c.Kind, c.Uncounted = step.Snoozed, true
+		c.Kind = step.Snoozed
+		c.Uncounted = true
 	case errors.Is(cause, errs.ErrSessionLost), errors.Is(cause, errs.ErrDrained), failed.Interrupted:
-		c.typ, c.Uncounted = step.EventReleased, errors.Is(cause, errs.ErrDrained)
+		c.typ = step.EventReleased
+		c.Uncounted = errors.Is(cause, errs.ErrDrained)
 	}
 	return c
 }
 
 // returnWaitingRuns releases the claims of runs that are waiting while long runs occupy all worker
 // slots. It keeps a run if no other pod has capacity for it.
-func (g *Pod) returnWaitingRuns(now clock.Reading) {
+func (pod *Pod) returnWaitingRuns(now clock.Reading) {
 	var kept []*heldRun
-	for _, h := range g.runs.dispatcher.workers.takeWaiting() {
-		if !g.othersServe(h.spec) {
-			kept = append(kept, h)
+	for _, held := range pod.runs.dispatcher.workers.takeWaiting() {
+		if !pod.othersServe(held.spec) {
+			kept = append(kept, held)
 			continue
 		}
-		h.mu.Lock()
-		stopped := h.done || h.cancelledAt != 0
-		h.done = true
-		h.mu.Unlock()
+		held.mu.Lock()
+		stopped := held.done || held.cancelledAt != 0
+		held.done = true
+		held.mu.Unlock()
 		if stopped {
 			continue // the run was already stopped
 		}
-		g.runs.busy--
-		h.cancel(nil)
-		g.queueCompletion(h, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: h.run.Claim}}, now)
+		pod.runs.busy--
+		held.cancel(nil)
+		pod.queueCompletion(held, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: held.run.Claim}}, now)
 	}
 	if len(kept) > 0 {
-		g.runs.dispatcher.workers.push(kept)
+		pod.runs.dispatcher.workers.push(kept)
 	}
 }
 
 // othersServe reports whether another pod can run the job and is not full, draining or suspected
 // dead.
-func (g *Pod) othersServe(sp *jobdef.Spec) bool {
-	if g.fleet.view == nil || sp.EveryPod != "" {
+func (pod *Pod) othersServe(spec *jobdef.Spec) bool {
+	if pod.fleet.view == nil || spec.EveryPod != "" {
 		return false
 	}
 	able := map[string]bool{}
-	for _, p := range g.fleet.view.All {
-		able[p.ID] = p.ID != g.session.id && p.Status.HasHandler(sp.HandlerName())
+	for _, p := range pod.fleet.view.All {
+		able[p.ID] = p.ID != pod.session.id && p.Status.HasHandler(spec.HandlerName())
 	}
-	return slices.ContainsFunc(g.fleet.view.Pods[sp.QueueName()], func(p assign.Assignee) bool { return able[p.Session] && !p.Bypassed && p.ClaimsUntil == 0 })
+	return slices.ContainsFunc(pod.fleet.view.Pods[spec.QueueName()], func(p assign.Assignee) bool { return able[p.Session] && !p.Bypassed && p.ClaimsUntil == 0 })
 }
 
 // stallThreshold is how long all worker slots may be busy without a run starting. After that, the

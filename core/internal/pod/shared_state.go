@@ -95,7 +95,8 @@ func (l *readLeads) observe(lead clock.Micros, now time.Duration) {
 	l.samples = append(slices.Delete(l.samples, 0, old), leadSample{now, lead})
 	least, most := lead, lead
 	for _, h := range l.samples {
-		least, most = min(least, h.lead), max(most, h.lead)
+		least = min(least, h.lead)
+		most = max(most, h.lead)
 	}
 	l.least.Store(int64(least))
 	l.most.Store(int64(most))

@@ -151,10 +151,10 @@ func (c *commitState) recycle(b *batch) {
 }
 
 // dropChange clears a job's pending change, whether or not it was applied.
-func (c *commitState) dropChange(j *heldJob) {
-	if j.change != nil {
-		c.pendingClaims -= j.change.claims
-		j.change = nil
+func (c *commitState) dropChange(job *heldJob) {
+	if job.change != nil {
+		c.pendingClaims -= job.change.claims
+		job.change = nil
 	}
 }
 

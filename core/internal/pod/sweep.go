@@ -70,13 +70,13 @@ type sweeper struct {
 
 // sweep scans each queue every assign.SweepInterval until ctx ends. It pauses during idle periods.
 func (r *dueReader) sweep(ctx context.Context) {
-	sweeps := make([]*sweeper, len(r.g.opts.Queues))
+	sweeps := make([]*sweeper, len(r.pod.opts.Queues))
 	for i := range sweeps {
-		sweeps[i] = &sweeper{reader: r, queue: &r.g.shared.queues[i]}
+		sweeps[i] = &sweeper{reader: r, queue: &r.pod.shared.queues[i]}
 	}
 	for nextIdleCheck := time.Duration(0); ctx.Err() == nil; {
-		now := r.g.clock.Now()
-		if !r.g.shared.idle.sleep(ctx, now, 2*clock.FromDuration(assign.SweepInterval), nextIdleCheck-now.Mono) {
+		now := r.pod.clock.Now()
+		if !r.pod.shared.idle.sleep(ctx, now, 2*clock.FromDuration(assign.SweepInterval), nextIdleCheck-now.Mono) {
 			clock.Sleep(ctx, assign.SweepInterval)
 			if r.overloaded() {
 				clock.Sleep(ctx, sweepBackoff-assign.SweepInterval)
@@ -85,15 +85,15 @@ func (r *dueReader) sweep(ctx context.Context) {
 		if !r.refreshView() {
 			continue
 		}
-		now = r.g.clock.Now()
+		now = r.pod.clock.Now()
 		if now.Mono >= nextIdleCheck && !slices.ContainsFunc(sweeps, (*sweeper).fullScanIsSlow) {
 			nextIdleCheck = now.Mono + r.checkIdle(ctx, now)
 		}
-		if r.g.shared.idle.covers(now.Store + 2*clock.FromDuration(assign.SweepInterval)) {
+		if r.pod.shared.idle.covers(now.Store + 2*clock.FromDuration(assign.SweepInterval)) {
 			continue
 		}
 		for _, s := range sweeps {
-			if !r.g.onHold(s.queue.name) {
+			if !r.pod.onHold(s.queue.name) {
 				s.round(ctx)
 			}
 		}
@@ -103,7 +103,7 @@ func (r *dueReader) sweep(ctx context.Context) {
 // overloaded reports whether claims are late because the pod or the store cannot keep up. Late
 // claims alone do not show that: a pod that takes over a backlog also claims late.
 func (r *dueReader) overloaded() bool {
-	s := &r.g.shared
+	s := &r.pod.shared
 	slowCommits := clock.Micros(s.grace.Load()) > minGrace
 	return clock.Micros(s.late.Load()) > assign.BacklogAfterGraces*minGrace && (slowCommits || s.behind.Load())
 }
@@ -113,10 +113,12 @@ func (r *dueReader) overloaded() bool {
 // entries reads only one page. Otherwise every pod would read the whole backlog after a store
 // outage.
 func (s *sweeper) round(ctx context.Context) {
-	g := s.reader.g
-	behind, end := g.shared.behind.Load(), g.clock.Now().Mono+backlogTime
+	pod := s.reader.pod
+	behind := pod.shared.behind.Load()
+	end := pod.clock.Now().Mono + backlogTime
 	for range backlogPages {
-		if s.scan(ctx); s.foundLargeBacklog() || behind || !s.foundWork || s.page.Stripes == nil || g.clock.Now().Mono >= end {
+		s.scan(ctx)
+		if s.foundLargeBacklog() || behind || !s.foundWork || s.page.Stripes == nil || pod.clock.Now().Mono >= end {
 			break
 		}
 	}
@@ -128,7 +130,8 @@ func (s *sweeper) round(ctx context.Context) {
 // foundLargeBacklog reports whether the last pages were all old and had work for this pod. If so,
 // it asks readBacklogs to read the rest.
 func (s *sweeper) foundLargeBacklog() bool {
-	if s.oldPages++; !s.foundWork || s.page.Stripes == nil || clock.FromTime(s.page.From) > s.reader.g.clock.StoreTime()-backlogAge {
+	s.oldPages++
+	if !s.foundWork || s.page.Stripes == nil || clock.FromTime(s.page.From) > s.reader.pod.clock.StoreTime()-backlogAge {
 		s.oldPages = 0
 	}
 	if s.oldPages < largeBacklogPages {
@@ -142,7 +145,7 @@ func (s *sweeper) foundLargeBacklog() bool {
 // them. A long backlog that this pod cannot run, such as tasks without a handler, would otherwise
 // delay the recovery of other jobs.
 func (s *sweeper) readRecent(ctx context.Context) {
-	from := (s.reader.g.clock.Now().Store - sweepOverlap).Time()
+	from := (s.reader.pod.clock.Now().Store - sweepOverlap).Time()
 	if s.page.From.After(from) {
 		return
 	}
@@ -155,21 +158,23 @@ func (s *sweeper) readRecent(ctx context.Context) {
 // scan reads one page of due entries. If full scans are cheap, each scan starts at the beginning of
 // the index. Otherwise it covers only recent entries and occasionally also calls fullScan.
 func (s *sweeper) scan(ctx context.Context) {
-	if epoch := s.reader.g.shared.epoch.Load(); epoch != s.epoch { // a rollback can restore entries older than the last scan
+	if epoch := s.reader.pod.shared.epoch.Load(); epoch != s.epoch { // a rollback can restore entries older than the last scan
 		*s = sweeper{reader: s.reader, queue: s.queue, epoch: epoch}
 	}
-	now := s.reader.g.clock.Now()
+	now := s.reader.pod.clock.Now()
 	cheap := !s.fullScanIsSlow()
 	full := false
 	if s.page.Stripes == nil {
-		s.began, s.page = now.Store, storetype.DueQuery{Stripes: s.reader.stripes(0, s.reader.g.stripes), From: time.Unix(0, 0).UTC()}
-		if full = cheap || s.clearedUpTo == 0; !full {
+		s.began = now.Store
+		s.page = storetype.DueQuery{Stripes: s.reader.stripes(0, s.reader.pod.stripes), From: time.Unix(0, 0).UTC()}
+		full = cheap || s.clearedUpTo == 0
+		if !full {
 			s.page.From = (s.clearedUpTo - sweepOverlap).Time()
 		}
 	}
 	s.foundWork = false
 	ok := s.read(ctx, &s.page)
-	after := s.reader.g.clock.Now()
+	after := s.reader.pod.clock.Now()
 	if !ok {
 		return // the duration of a failed read is not a useful measurement
 	}
@@ -178,7 +183,7 @@ func (s *sweeper) scan(ctx context.Context) {
 		s.rewind(after.Mono)
 	}
 	if took := after.Mono - now.Mono; full {
-		s.stripeCost = max(0, took-s.roundTrip) / time.Duration(s.reader.g.stripes)
+		s.stripeCost = max(0, took-s.roundTrip) / time.Duration(s.reader.pod.stripes)
 	} else if s.roundTrip = min(took, s.roundTrip+s.roundTrip/8); s.roundTrip == 0 { // raise the estimate gradually, so that one slow response has little effect
 		s.roundTrip = took
 	}
@@ -189,7 +194,7 @@ func (s *sweeper) scan(ctx context.Context) {
 
 // fullScanIsSlow reports whether a full scan of all stripes would take longer than cheapFullScan.
 func (s *sweeper) fullScanIsSlow() bool {
-	return s.stripeCost*time.Duration(s.reader.g.stripes) > cheapFullScan
+	return s.stripeCost*time.Duration(s.reader.pod.stripes) > cheapFullScan
 }
 
 // fullScan reads one page from the beginning of the index, for as many stripes as fit into
@@ -197,7 +202,7 @@ func (s *sweeper) fullScanIsSlow() bool {
 func (s *sweeper) fullScan(ctx context.Context, now time.Duration) {
 	if s.fullPage.Stripes == nil {
 		n := max(1, int(cheapFullScan/max(s.stripeCost, 1)))
-		s.stripe %= s.reader.g.stripes
+		s.stripe %= s.reader.pod.stripes
 		s.fullPage = storetype.DueQuery{Stripes: s.reader.stripes(s.stripe, n), From: time.Unix(0, 0).UTC()}
 		s.stripe += len(s.fullPage.Stripes)
 	}
@@ -205,8 +210,9 @@ func (s *sweeper) fullScan(ctx context.Context, now time.Duration) {
 	if !s.read(ctx, &s.fullPage) {
 		return
 	}
-	took := s.reader.g.clock.Now().Mono - now
-	s.stripeCost, s.nextFullScan = max(0, took-s.roundTrip)/time.Duration(n), now+fullScanBackoffFactor*took
+	took := s.reader.pod.clock.Now().Mono - now
+	s.stripeCost = max(0, took-s.roundTrip) / time.Duration(n)
+	s.nextFullScan = now + fullScanBackoffFactor*took
 	if s.page.Stripes == nil {
 		s.rewind(now)
 	}
@@ -216,11 +222,13 @@ func (s *sweeper) fullScan(ctx context.Context, now time.Duration) {
 // be unclaimed, because the pods that saw it may not have been allowed to take it yet.
 func (s *sweeper) rewind(now time.Duration) {
 	oldest := s.scanOldest
-	if s.scanOldest = 0; oldest == 0 {
+	s.scanOldest = 0
+	if oldest == 0 {
 		return
 	}
 	if oldest != s.oldest {
-		s.oldest, s.since = oldest, now
+		s.oldest = oldest
+		s.since = now
 	}
 	if now-s.since > stuckAfter {
 		s.stuck = oldest
@@ -234,15 +242,18 @@ func (s *sweeper) rewind(now time.Duration) {
 // entries could hide the entries behind it.
 func (s *sweeper) read(ctx context.Context, q *storetype.DueQuery) bool {
 	r := s.reader
-	now := r.g.clock.Now().Store
-	q.Queue, q.Limit, q.To = s.queue.name, pageSize, (now + 1).Time()
-	recs, err := r.g.store.Due(ctx, *q)
+	now := r.pod.clock.Now().Store
+	q.Queue = s.queue.name
+	q.Limit = pageSize
+	q.To = (now + 1).Time()
+	recs, err := r.pod.store.Due(ctx, *q)
 	if err != nil {
 		r.reportError(err)
 		*q = storetype.DueQuery{}
 		return false
 	}
-	session, grace := r.g.fleet.sessions.Session().ID, clock.Micros(r.g.shared.grace.Load())
+	session := r.pod.fleet.sessions.Session().ID
+	grace := clock.Micros(r.pod.shared.grace.Load())
 	mine := make([]storetype.Record, 0, len(recs))
 	size := 0
 	for i := range recs {
@@ -255,8 +266,8 @@ func (s *sweeper) read(ctx context.Context, q *storetype.DueQuery) bool {
 		}
 	}
 	found := r.decode(ctx, mine)
-	s.foundWork = s.foundWork || slices.ContainsFunc(found, func(j *heldJob) bool { return j.spec != nil && r.g.canRun(j.spec) })
-	r.g.inbox.read(found)
+	s.foundWork = s.foundWork || slices.ContainsFunc(found, func(job *heldJob) bool { return job.spec != nil && r.pod.canRun(job.spec) })
+	r.pod.inbox.read(found)
 	// Stop at entries that are less than a grace period overdue. They are probably being claimed,
 	// and if they are not, the next scan must not skip them.
 	if len(recs) < pageSize && size < sweepBytes || now-clock.FromTime(recs[len(recs)-1].Due) < grace {
@@ -264,6 +275,7 @@ func (s *sweeper) read(ctx context.Context, q *storetype.DueQuery) bool {
 		return true
 	}
 	last := recs[len(recs)-1]
-	q.From, q.AfterKey = last.Due, last.Key
+	q.From = last.Due
+	q.AfterKey = last.Key
 	return true
 }

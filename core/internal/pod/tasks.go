@@ -22,13 +22,13 @@ const failedExpiryInterval = time.Minute
 // expireFailed passes the expired entries of the keyspace.FailedQueue to the event loop, which
 // removes their records (R29).
 func (r *dueReader) expireFailed(ctx context.Context) time.Duration {
-	q := storetype.DueQuery{Queue: keyspace.FailedQueue, To: r.g.clock.StoreTime().Time(), Limit: pageSize}
-	for recs, err := range storeio.IndexPages(ctx, r.g.store, r.g.stripes, q) {
+	q := storetype.DueQuery{Queue: keyspace.FailedQueue, To: r.pod.clock.StoreTime().Time(), Limit: pageSize}
+	for recs, err := range storeio.IndexPages(ctx, r.pod.store, r.pod.stripes, q) {
 		if err != nil {
 			r.reportError(err)
 			break
 		}
-		r.g.inbox.read(r.decode(ctx, recs))
+		r.pod.inbox.read(r.decode(ctx, recs))
 		clock.Sleep(ctx, assign.SweepInterval/10) // leave capacity for claims
 	}
 	return duty.AfterInterval
@@ -36,24 +36,24 @@ func (r *dueReader) expireFailed(ctx context.Context) time.Duration {
 
 // Expects reports whether op creates a task that is due at once and is assigned to this pod. The
 // task then needs no change notification, because a client in the same process can offer it.
-func (p *Pod) Expects(op *storetype.Op, ef *step.Effects) bool {
-	now := p.clock.StoreTime()
-	dueAtOnce := ef.Due != 0 && ef.Due <= now && ef.Queue == ""
-	if op.Old.Version != 0 || !dueAtOnce || !ef.Spec.IsTask() || !p.canRun(ef.Spec) {
+func (pod *Pod) Expects(op *storetype.Op, effects *step.Effects) bool {
+	now := pod.clock.StoreTime()
+	dueAtOnce := effects.Due != 0 && effects.Due <= now && effects.Queue == ""
+	if op.Old.Version != 0 || !dueAtOnce || !effects.Spec.IsTask() || !pod.canRun(effects.Spec) {
 		return false
 	}
-	view, status := p.shared.view.Load(), p.self.published.Load()
+	view, status := pod.shared.view.Load(), pod.self.published.Load()
 	hasRoom := status != nil && !status.full && status.claimsUntil == 0
-	if view == nil || !hasRoom || p.shared.notClaiming.Load() {
+	if view == nil || !hasRoom || pod.shared.notClaiming.Load() {
 		return false
 	}
-	p.clients.mu.Lock()
-	defer p.clients.mu.Unlock()
-	if p.clients.view != view {
-		p.clients.view = view
-		p.clients.assigner.SetPods(view.Pods)
+	pod.clients.mu.Lock()
+	defer pod.clients.mu.Unlock()
+	if pod.clients.view != view {
+		pod.clients.view = view
+		pod.clients.assigner.SetPods(view.Pods)
 	}
-	return p.clients.assigner.ForBucket(op.New.Queue, assign.BucketOf(now)).RankOf(op.Old.Stripe, p.SessionID()) == 0
+	return pod.clients.assigner.ForBucket(op.New.Queue, assign.BucketOf(now)).RankOf(op.Old.Stripe, pod.SessionID()) == 0
 }
 
 // A sharedAssigner is an assigner for the goroutines that call the Scheduler's methods.
@@ -65,14 +65,17 @@ type sharedAssigner struct {
 
 // Offer passes a task that op has just created to the event loop. If the pod cannot claim the task
 // after all, a sweep finds it (R14).
-func (p *Pod) Offer(op *storetype.Op, version uint64, st *step.State, ef *step.Effects) {
-	ef.Spec.Labels = maps.Clone(ef.Spec.Labels) // the caller may modify its map
-	j := &heldJob{rec: op.New, st: *st, spec: ef.Spec, due: ef.Due}
-	j.rec.Version, j.rec.Spec, j.rec.State = version, nil, nil
+func (pod *Pod) Offer(op *storetype.Op, version uint64, state *step.State, effects *step.Effects) {
+	effects.Spec.Labels = maps.Clone(effects.Spec.Labels) // the caller may modify its map
+	job := &heldJob{rec: op.New, state: *state, spec: effects.Spec, due: effects.Due}
+	job.rec.Version = version
+	job.rec.Spec = nil
+	job.rec.State = nil
 	server := op.Server
-	p.inbox.call(func(now clock.Reading) {
-		if p.shared.idle.end(now.Mono); server == p.server.name && j.st.Epoch == p.server.epoch {
-			p.handleRecord(j, now)
+	pod.inbox.call(func(now clock.Reading) {
+		pod.shared.idle.end(now.Mono)
+		if server == pod.server.name && job.state.Epoch == pod.server.epoch {
+			pod.handleRecord(job, now)
 		}
 	})
 }

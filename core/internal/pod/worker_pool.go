@@ -36,9 +36,9 @@ const initialWorkers = 4
 const briefRun = clock.Millisecond
 
 // lastRunBrief reports whether the job's last run was shorter than briefRun.
-func (j *heldJob) lastRunBrief() bool {
-	n := len(j.st.Recent)
-	return n > 0 && j.st.Recent[n-1].Duration() < briefRun
+func (job *heldJob) lastRunBrief() bool {
+	n := len(job.state.Recent)
+	return n > 0 && job.state.Recent[n-1].Duration() < briefRun
 }
 
 // push queues runs for execution and starts workers for them.
@@ -49,7 +49,8 @@ func (p *workerPool) push(group []*heldRun) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.next == len(p.ready) {
-		p.ready, p.next = p.ready[:0], 0
+		p.ready = p.ready[:0]
+		p.next = 0
 	}
 	if p.next > len(p.ready)/2 {
 		p.ready = append(p.ready[:0], p.ready[p.next:]...)
@@ -58,8 +59,8 @@ func (p *workerPool) push(group []*heldRun) {
 	p.ready = append(p.ready, group...)
 	sortByPriority(p.ready[p.next:])
 	workers := initialWorkers
-	for _, h := range group {
-		if !h.brief {
+	for _, held := range group {
+		if !held.brief {
 			workers++
 		}
 	}
@@ -92,7 +93,8 @@ func (p *workerPool) watch() {
 		if p.taken < all {
 			p.grow(max(p.workers, 1))
 		}
-		if p.watched = p.next < len(p.ready) && p.workers < p.limit; p.watched {
+		p.watched = p.next < len(p.ready) && p.workers < p.limit
+		if p.watched {
 			p.watch()
 		}
 	})
@@ -120,7 +122,8 @@ func (p *workerPool) takeWaiting() []*heldRun {
 		return nil
 	}
 	all := slices.Clone(p.ready[p.next:])
-	p.ready, p.next = p.ready[:0], 0
+	p.ready = p.ready[:0]
+	p.next = 0
 	return all
 }
 
@@ -164,12 +167,12 @@ func (p *workerPool) work() {
 			normal = true
 			return
 		}
-		h := p.ready[p.next]
+		held := p.ready[p.next]
 		p.ready[p.next] = nil
 		p.next++
 		p.taken++
 		p.mu.Unlock()
-		p.run(h)
+		p.run(held)
 	}
 }
 

@@ -26,17 +26,17 @@ type Lock struct {
 }
 
 // IsAway reports whether the lock may be held through another store.
-func (ls *Lock) IsAway(mv *meta.Move) bool {
-	return (ls.Away > mv.IDOrZero() || mv.TwoFleets() && (ls.Away != 0 || ls.Format == 0)) && !rules.BreakLockMove
+func (lock *Lock) IsAway(move *meta.Move) bool {
+	return (lock.Away > move.IDOrZero() || move.TwoFleets() && (lock.Away != 0 || lock.Format == 0)) && !rules.BreakLockMove
 }
 
 func DecodeLock(b []byte) (Lock, error) {
-	var ls Lock
-	if err := json.Unmarshal(b, &ls); err != nil {
+	var lock Lock
+	if err := json.Unmarshal(b, &lock); err != nil {
 		return Lock{}, fmt.Errorf("decode lock: %w", err)
 	}
-	if ls.Format > format.Version {
+	if lock.Format > format.Version {
 		return Lock{}, fmt.Errorf("decode lock: %w", errs.ErrFormat)
 	}
-	return ls, nil
+	return lock, nil
 }

@@ -76,10 +76,10 @@ func (m *Maintenance) Scope(now clock.Micros) holdscope.Scope {
 
 // ReadMaintenance reads the holds and cordons together with the store's move.
 func ReadMaintenance(ctx context.Context, client *storeio.Client) (Maintenance, *meta.Move, error) {
-	recs, mv, err := client.FailFast().GetWithMove(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+	recs, move, err := client.FailFast().GetWithMove(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
 	if err != nil {
 		return Maintenance{}, nil, err
 	}
-	m, err := DecodeShared[Maintenance](&recs[0], mv)
-	return m, mv, err
+	m, err := DecodeShared[Maintenance](&recs[0], move)
+	return m, move, err
 }

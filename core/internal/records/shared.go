@@ -20,10 +20,10 @@ type versioned[T any] struct {
 
 // DecodeShared returns the value of a shared record, or the zero value if the record does not exist. The
 // source of a migration keeps using its sealed copy, also while the migration is reversed or abandoned.
-func DecodeShared[T any](rec *storetype.Record, mv *meta.Move) (T, error) {
+func DecodeShared[T any](rec *storetype.Record, move *meta.Move) (T, error) {
 	var stored versioned[T]
-	sl, original := meta.Unseal(rec)
-	if rec.Version == 0 || sl != nil && !mv.KeepsCopies() && mv.Obsolete(sl) {
+	seal, original := meta.Unseal(rec)
+	if rec.Version == 0 || seal != nil && !move.KeepsCopies() && move.Obsolete(seal) {
 		return stored.Value, nil
 	}
 	err := json.Unmarshal(original.State, &stored)
@@ -45,12 +45,12 @@ func EncodeShared[T any](value T) []byte {
 func UpdateShared[T any](ctx context.Context, client *storeio.Client, key string, change func(*T) error) error {
 	return client.Update(ctx, storeio.Update{
 		Keys: []string{key},
-		Change: func(_ int, rec *storetype.Record, mv *meta.Move) (*storetype.Op, error) {
-			if mv.Incoming() && mv.Role == meta.RoleTarget && mv.Shared == 0 {
+		Change: func(_ int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error) {
+			if move.Incoming() && move.Role == meta.RoleTarget && move.Shared == 0 {
 				return nil, fmt.Errorf("%w, and the other backend's holds and tokens have not arrived yet; "+
 					"try again in a few seconds, or repeat the latest belfry migrate command if it has stopped", errs.ErrMigrating)
 			}
-			value, err := DecodeShared[T](rec, mv)
+			value, err := DecodeShared[T](rec, move)
 			if err != nil {
 				return nil, err
 			}

@@ -72,12 +72,14 @@ func (r *Sync) Begin(hash string, rank, now clock.Micros) {
 		if r.Current != "" && (!r.Done || r.RepeatAt != 0 || now-r.At < clock.FromDuration(syncStaleReads)) {
 			r.RepeatAt = now + clock.FromDuration(SyncRollbackDelay)
 		}
-		r.Current, r.Announced = hash, false
+		r.Current = hash
+		r.Announced = false
 		r.Generation++
 	} else if r.RepeatAt <= now {
 		r.RepeatAt = 0
 	}
-	r.At, r.Done = now, false
+	r.At = now
+	r.Done = false
 	r.SetRank(hash, rank)
 }
 

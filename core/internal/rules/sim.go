@@ -21,9 +21,15 @@ var MaxLiveRuns, MaxOutbox, MaxReceipts, MaxHeldWaiters = StoredRuns, storedOutb
 
 // LowerLimits lowers four limits so that the simulation can reach them:   - The number of active runs.   - The number of triggers waiting to be sent to downstream jobs.   - The number of receipts, which record the triggers received from upstream jobs.   - The number of jobs that a pod holds while they wait for a slot in one group.
 func LowerLimits() (restore func()) {
-	MaxLiveRuns, MaxOutbox, MaxReceipts, MaxHeldWaiters = 4, 2, 2, 2
+	MaxLiveRuns = 4
+	MaxOutbox = 2
+	MaxReceipts = 2
+	MaxHeldWaiters = 2
 	return func() {
-		MaxLiveRuns, MaxOutbox, MaxReceipts, MaxHeldWaiters = StoredRuns, storedOutbox, storedReceipts, defaultHeldWaiters
+		MaxLiveRuns = StoredRuns
+		MaxOutbox = storedOutbox
+		MaxReceipts = storedReceipts
+		MaxHeldWaiters = defaultHeldWaiters
 	}
 }
 
@@ -32,12 +38,28 @@ const StickyThreshold = 4
 // Break makes the scheduler violate some of its correctness rules, so that tests can verify that the simulation detects the violations.
 func Break(names string) error {
 	return SetSwitches(names, map[string]*bool{
-		"readback": &BreakReadBack, "nolast": &BreakNoLast, "eager": &BreakEager, "norenew": &BreakNoRenewal,
-		"anypod": &BreakAnyPod, "absentdead": &BreakAbsentDead, "cross": &BreakCrossServers, "ownclock": &BreakOwnClock,
-		"oldlife": &BreakOldEpoch, "noretire": &BreakRetire, "skiponce": &BreakOneOffWaits,
-		"dropfull": &BreakBackpressure, "forgetreceipts": &BreakReceipts, "skiptasks": &BreakTaskRollback,
-		"forgetstarts": &BreakRate, "nolines": &BreakLines, "countsnooze": &BreakSnooze, "anycheckpoint": &BreakCheckpoint,
-		"noseal": &BreakSeal, "nowait": &BreakWaiting, "twogroups": &BreakGroupMove, "twolocks": &BreakLockMove,
+		"readback":       &BreakReadBack,
+		"nolast":         &BreakNoLast,
+		"eager":          &BreakEager,
+		"norenew":        &BreakNoRenewal,
+		"anypod":         &BreakAnyPod,
+		"absentdead":     &BreakAbsentDead,
+		"cross":          &BreakCrossServers,
+		"ownclock":       &BreakOwnClock,
+		"oldlife":        &BreakOldEpoch,
+		"noretire":       &BreakRetire,
+		"skiponce":       &BreakOneOffWaits,
+		"dropfull":       &BreakBackpressure,
+		"forgetreceipts": &BreakReceipts,
+		"skiptasks":      &BreakTaskRollback,
+		"forgetstarts":   &BreakRate,
+		"nolines":        &BreakLines,
+		"countsnooze":    &BreakSnooze,
+		"anycheckpoint":  &BreakCheckpoint,
+		"noseal":         &BreakSeal,
+		"nowait":         &BreakWaiting,
+		"twogroups":      &BreakGroupMove,
+		"twolocks":       &BreakLockMove,
 	})
 }
 

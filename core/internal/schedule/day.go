@@ -24,7 +24,11 @@ func DayOf(year int, month time.Month, day int) Day {
 func ParseDay(text string) (Day, error) {
 	t, err := time.Parse(dayLayout, text)
 	if err != nil || t.Year() < 1970 {
-		return 0, &storetype.FieldError{Field: "day", Problem: fmt.Sprintf("%q is not a valid date", text), Remedy: `use a date in 1970 or later, such as "2026-12-25"`}
+		return 0, &storetype.FieldError{
+			Field:   "day",
+			Problem: fmt.Sprintf("%q is not a valid date", text),
+			Remedy:  `use a date in 1970 or later, such as "2026-12-25"`,
+		}
 	}
 	return DayOf(t.Date()), nil
 }

@@ -30,7 +30,9 @@ func MergeDays(days []DayRange) (excludedDates, error) {
 	}
 	sorted := slices.SortedFunc(slices.Values(days), func(a, b DayRange) int { return cmp.Compare(a.Day, b.Day) })
 	var b []byte
-	n, first, last := 0, Day(0), Day(-1)
+	n := 0
+	first := Day(0)
+	last := Day(-1)
 	add := func() {
 		if last >= first {
 			b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(first)), uint32(last)) //nolint:gosec // not negative
@@ -46,7 +48,11 @@ func MergeDays(days []DayRange) (excludedDates, error) {
 	}
 	add()
 	if n > maxRanges {
-		return excludedDates{}, &storetype.FieldError{Field: "days_off", Problem: fmt.Sprintf("the calendars contain %d separate dates or ranges in total", n), Remedy: fmt.Sprintf("use at most %d", maxRanges)}
+		return excludedDates{}, &storetype.FieldError{
+			Field:   "days_off",
+			Problem: fmt.Sprintf("the calendars contain %d separate dates or ranges in total", n),
+			Remedy:  fmt.Sprintf("use at most %d", maxRanges),
+		}
 	}
 	return excludedDates{unique.Make(string(b))}, nil
 }
@@ -82,7 +88,8 @@ func (o excludedDates) Texts() []string {
 	list := make([]string, len(ranges)/8)
 	for i := range list {
 		first, last := rangeAt(ranges, i)
-		if list[i] = first.String(); last != first {
+		list[i] = first.String()
+		if last != first {
 			list[i] += "/" + last.String()
 		}
 	}

@@ -54,7 +54,8 @@ func parse(text string) Schedule {
 func parseEvery(words []string) Schedule {
 	length, anchor := words, ""
 	if i := slices.Index(words, "from"); i >= 0 {
-		length, anchor = words[:i], strings.Join(words[i+1:], " ")
+		length = words[:i]
+		anchor = strings.Join(words[i+1:], " ")
 	}
 	if len(length) == 0 || len(length) < len(words) && anchor == "" {
 		return Schedule{}.withError(`"every" requires a duration, optionally followed by "from" and a start time`,

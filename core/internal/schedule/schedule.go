@@ -115,7 +115,9 @@ func Cron(expr, zone string) Schedule {
 	if unknown != nil {
 		return s.withError("cron "+unknown.Problem, unknown.Remedy)
 	}
-	s.zone, s.unresolvedHash, s.cron = zone, spread, unique.Make(spec)
+	s.zone = zone
+	s.unresolvedHash = spread
+	s.cron = unique.Make(spec)
 	if bad := cron.StrayMark(expr); bad != nil {
 		s.expr = cron.WithoutStrayMarks(s.expr)
 		s = s.withLegacyError(bad.Problem, bad.Remedy)
@@ -129,7 +131,8 @@ func Cron(expr, zone string) Schedule {
 // withError records a problem unless s already has one.
 func (s Schedule) withError(problem, remedy string) Schedule {
 	if s.problem == "" {
-		s.problem, s.remedy = problem, remedy
+		s.problem = problem
+		s.remedy = remedy
 	}
 	return s
 }
@@ -144,7 +147,9 @@ func (s Schedule) withLegacyError(problem, remedy string) Schedule {
 // Kept returns a copy of s that is exempt from validation rules added by newer versions of belfry.
 func (s Schedule) Kept() Schedule {
 	if s.legacy {
-		s.problem, s.remedy, s.legacy = "", "", false
+		s.problem = ""
+		s.remedy = ""
+		s.legacy = false
 	}
 	return s
 }
@@ -153,8 +158,9 @@ func (s Schedule) Kept() Schedule {
 func (s Schedule) Err() error {
 	if s.problem == "" && s.unresolvedHash {
 		return &storetype.FieldError{
-			Field: "schedule", Problem: fmt.Sprintf("the hash placeholder \"H\" in cron expression %q depends on the job's ID", s.expr),
-			Remedy: "call Schedule.For first to supply the ID",
+			Field:   "schedule",
+			Problem: fmt.Sprintf("the hash placeholder \"H\" in cron expression %q depends on the job's ID", s.expr),
+			Remedy:  "call Schedule.For first to supply the ID",
 		}
 	}
 	return s.definitionErr()
@@ -219,7 +225,8 @@ func (s Schedule) nextIgnoringExclusions(t time.Time) time.Time {
 	case scheduleEvery:
 		next = s.nextEvery(after)
 	case scheduleAt:
-		next, ok = s.at, s.at > after && s != Manual()
+		next = s.at
+		ok = s.at > after && s != Manual()
 	case scheduleCron:
 		spec := s.cron.Value()
 		next, ok = spec.Next(time.UnixMilli(after).Unix())

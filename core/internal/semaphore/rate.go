@@ -81,7 +81,8 @@ func (l StartLog) admits(rate jobdef.Rate, now clock.Micros, others int) bool {
 func (l StartLog) Within(rate jobdef.Rate, now clock.Micros) (n int, expiry clock.Micros) {
 	for _, e := range slices.Backward(l.Entries) {
 		if end := e.At + clock.FromDuration(rate.Per); end > now {
-			n, expiry = n+e.N, end
+			n = n + e.N
+			expiry = end
 		}
 	}
 	return n, expiry

@@ -40,17 +40,19 @@ type OtherFleet struct {
 
 // Awaited reports whether this store must not grant slots, because the group may be in use in the other
 // store. That also applies to a source, if its previous move ended before the group had arrived.
-func (gs *State) Awaited(mv *meta.Move) bool {
-	if mv.Outgoing() {
-		return mv.Follows && gs.Opened < mv.Previous
+func (group *State) Awaited(move *meta.Move) bool {
+	if move.Outgoing() {
+		return move.Follows && group.Opened < move.Previous
 	}
-	return mv.TwoFleets() && gs.Opened < mv.ID && !rules.BreakGroupMove
+	return move.TwoFleets() && group.Opened < move.ID && !rules.BreakGroupMove
 }
 
 // EndMove drops the fields of a migration that has ended.
-func (gs *State) EndMove(mv *meta.Move) {
-	if !mv.TwoFleets() && max(gs.Closed, gs.Opened) <= mv.IDOrZero() {
-		gs.Closed, gs.Opened, gs.Other = 0, 0, nil
+func (group *State) EndMove(move *meta.Move) {
+	if !move.TwoFleets() && max(group.Closed, group.Opened) <= move.IDOrZero() {
+		group.Closed = 0
+		group.Opened = 0
+		group.Other = nil
 	}
 }
 
@@ -91,14 +93,17 @@ func (r *Request) SameLimits(o *Request) bool { return r.Limit == o.Limit && r.R
 // A request with a rate limit must also fit into that rate. A slot counts towards the rate from the
 // moment it is granted. It is logged as a start only when its pod reports that the handler has
 // started or never will, so a delay between the grant and the start cannot break the limit.
-func (gs *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {
-	next = State{Format: format.Version, Closed: gs.Closed, Opened: gs.Opened, Other: gs.Other}
-	taken, most := len(me.Jobs), LowerLimit(jobdef.MaxGroupSlots, me.Limit)
+func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {
+	next = State{Format: format.Version, Closed: group.Closed, Opened: group.Opened, Other: group.Other}
+	taken := len(me.Jobs)
+	most := LowerLimit(jobdef.MaxGroupSlots, me.Limit)
 	pending, started := me.Pending, 0
-	if o := gs.Other; o != nil && !rules.BreakGroupMove {
-		taken, most, pending = taken+o.Slots, LowerLimit(most, o.Limit), pending+o.Pending
+	if o := group.Other; o != nil && !rules.BreakGroupMove {
+		taken = taken + o.Slots
+		most = LowerLimit(most, o.Limit)
+		pending = pending + o.Pending
 	}
-	for _, m := range gs.Pods {
+	for _, m := range group.Pods {
 		switch {
 		case m.Pod == me.Pod:
 			started += max(0, m.Pending-me.Pending-max(0, me.Unused-m.Unused))
@@ -106,19 +111,26 @@ func (gs *State) Grant(me Member, requests []Request, now clock.Micros, alive fu
 			started += m.Pending
 		default:
 			next.Pods = append(next.Pods, m)
-			taken, most, pending = taken+len(m.Jobs), LowerLimit(most, m.Limit), pending+m.Pending
+			taken = taken + len(m.Jobs)
+			most = LowerLimit(most, m.Limit)
+			pending = pending + m.Pending
 		}
 	}
-	next.Starts = gs.Starts.Advance(now, started, pending, requests)
-	me.Jobs, me.Waits, me.WaitLimit = slices.Clone(me.Jobs), nil, 0
+	next.Starts = group.Starts.Advance(now, started, pending, requests)
+	me.Jobs = slices.Clone(me.Jobs)
+	me.Waits = nil
+	me.WaitLimit = 0
 	for _, w := range requests {
 		before, limit := next.waitersBefore(w.Since, me.Pod)
 		if len(me.Waits) == 0 && taken+before < min(w.Limit, limit, most) && next.Starts.admits(w.Rate, now, pending+before) {
 			if !w.Rate.IsZero() {
-				me.Pending, pending = me.Pending+1, pending+1
+				me.Pending = me.Pending + 1
+				pending = pending + 1
 			}
-			me.Limit, most = LowerLimit(w.Limit, me.Limit), min(w.Limit, most)
-			me.Jobs, granted = append(me.Jobs, w.Job), append(granted, w.Job)
+			me.Limit = LowerLimit(w.Limit, me.Limit)
+			most = min(w.Limit, most)
+			me.Jobs = append(me.Jobs, w.Job)
+			granted = append(granted, w.Job)
 			slices.Sort(me.Jobs)
 			taken++
 			continue
@@ -144,13 +156,14 @@ func LowerLimit(a, b int) int {
 
 // waitersBefore returns the number of waiting runs that were due before t, and the lowest limit
 // among them. Ties are broken by pod ID.
-func (gs *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
+func (group *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
 	limit = jobdef.MaxGroupSlots
-	for i := range gs.Pods {
-		m := &gs.Pods[i]
+	for i := range group.Pods {
+		m := &group.Pods[i]
 		for _, w := range m.Waits {
 			if w < t || w == t && m.Pod < pod {
-				n, limit = n+1, min(limit, m.WaitLimit)
+				n = n + 1
+				limit = min(limit, m.WaitLimit)
 			}
 		}
 	}
@@ -158,8 +171,8 @@ func (gs *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
 }
 
 // Member returns the entry for pod, or the zero value if the pod has none.
-func (gs *State) Member(pod string) Member {
-	for _, m := range gs.Pods {
+func (group *State) Member(pod string) Member {
+	for _, m := range group.Pods {
 		if m.Pod == pod {
 			return m
 		}
@@ -168,26 +181,26 @@ func (gs *State) Member(pod string) Member {
 }
 
 // SlotsInUse returns the number of slots held by all pods.
-func (gs *State) SlotsInUse() int {
+func (group *State) SlotsInUse() int {
 	n := 0
-	for i := range gs.Pods {
-		n += len(gs.Pods[i].Jobs)
+	for i := range group.Pods {
+		n += len(group.Pods[i].Jobs)
 	}
 	return n
 }
 
 func Decode(r *storetype.Record) (State, error) {
-	var gs State
+	var group State
 	if r.Version == 0 {
-		return gs, nil
+		return group, nil
 	}
-	if err := json.Unmarshal(r.State, &gs); err != nil {
-		return gs, fmt.Errorf("decode group: %w", err)
+	if err := json.Unmarshal(r.State, &group); err != nil {
+		return group, fmt.Errorf("decode group: %w", err)
 	}
-	if gs.Format > format.Version {
-		return gs, fmt.Errorf("decode group: %w", errs.ErrFormat)
+	if group.Format > format.Version {
+		return group, fmt.Errorf("decode group: %w", errs.ErrFormat)
 	}
-	return gs, nil
+	return group, nil
 }
 
 const Poll = time.Second // interval for polling a group's record, because change notifications can be lost

@@ -17,21 +17,21 @@ func TestAttemptsAreBounded(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "short", strings.Repeat("long ", 1000), strings.Repeat("\x01", 5000)} {
 		for _, runs := range []int{1, 5, rules.MaxLiveRuns} {
-			s := &stepper{st: State{Format: 1}, spec: jobdef.NewSpec(jobdef.Job{}, 1)}
+			s := &stepper{state: State{Format: 1}, spec: jobdef.NewSpec(jobdef.Job{}, 1)}
 			for i := range runs {
-				s.st.Runs = append(s.st.Runs, Run{Fire: clock.Micros(i+1) * clock.Second, Attempt: 1, Claim: "s1.1"})
+				s.state.Runs = append(s.state.Runs, Run{Fire: clock.Micros(i+1) * clock.Second, Attempt: 1, Claim: "s1.1"})
 			}
 			for n := range 15 {
 				for i := range runs {
-					s.st.Runs[i].Claim = "s1.1"
+					s.state.Runs[i].Claim = "s1.1"
 					s.scheduleRetry(i, PastAttempt{Kind: Failed, Start: 1, End: clock.Micros(n*runs + i + 1), Error: "first " + text, Output: text + " last"}, 2, &RunResult{})
 				}
 			}
 			name := fmt.Sprintf("%d runs, text of %d", runs, len(text))
-			if n := len(appendPastAttempts(nil, "", s.st.Runs)); n > pastAttemptsBytes {
+			if n := len(appendPastAttempts(nil, "", s.state.Runs)); n > pastAttemptsBytes {
 				t.Errorf("%s: attempts take %d bytes", name, n)
 			}
-			newest := s.st.Runs[runs-1].PastAttempts
+			newest := s.state.Runs[runs-1].PastAttempts
 			if len(newest) == 0 || newest[len(newest)-1].Attempt != 15 {
 				t.Fatalf("%s: the latest attempt is not kept: %+v", name, newest)
 			}
@@ -51,23 +51,23 @@ func TestAttemptsAreBounded(t *testing.T) {
 // however many runs fail. That attempt identifies the pod that must retry the run.
 func TestAttemptsKnowTheirPods(t *testing.T) {
 	t.Parallel()
-	s := &stepper{st: State{Format: 1}, spec: jobdef.NewSpec(jobdef.Job{EveryPod: jobdef.AllPods}, 1)}
+	s := &stepper{state: State{Format: 1}, spec: jobdef.NewSpec(jobdef.Job{EveryPod: jobdef.AllPods}, 1)}
 	for i := range rules.MaxLiveRuns {
-		s.st.Runs = append(s.st.Runs, Run{Fire: clock.Micros(i+1) * clock.Second, Attempt: 1})
+		s.state.Runs = append(s.state.Runs, Run{Fire: clock.Micros(i+1) * clock.Second, Attempt: 1})
 	}
 	long := strings.Repeat("\x01", 1000)
 	for n := range 3 {
-		for i := range s.st.Runs {
-			s.st.Runs[i].Claim = fmt.Sprintf("0123456789abcd%02d.1", i)
+		for i := range s.state.Runs {
+			s.state.Runs[i].Claim = fmt.Sprintf("0123456789abcd%02d.1", i)
 			s.scheduleRetry(i, PastAttempt{Kind: Failed, Start: clock.Day, End: clock.Day + clock.Micros(n), Error: long, Output: long}, clock.Day, &RunResult{})
 		}
 	}
-	for i := range s.st.Runs {
-		if tr := s.st.Runs[i].PastAttempts; len(tr) == 0 || tr[len(tr)-1].Session != fmt.Sprintf("0123456789abcd%02d", i) {
+	for i := range s.state.Runs {
+		if tr := s.state.Runs[i].PastAttempts; len(tr) == 0 || tr[len(tr)-1].Session != fmt.Sprintf("0123456789abcd%02d", i) {
 			t.Fatalf("run %d keeps %+v", i, tr)
 		}
 	}
-	if n := len(EncodeState(&s.st)); n > storetype.MaxState/2 {
+	if n := len(EncodeState(&s.state)); n > storetype.MaxState/2 {
 		t.Errorf("the state takes %d bytes", n)
 	}
 }

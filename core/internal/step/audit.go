@@ -2,15 +2,15 @@ package step
 
 import "slices"
 
-// auditAction returns the action name to record in the audit entry for e, or "" if e is not
+// auditAction returns the action name to record in the audit entry for event, or "" if event is not
 // audited. The names are stored and shown to users.
-func (s *stepper) auditAction(e *Event) string {
-	switch e.Type {
+func (s *stepper) auditAction(event *Event) string {
+	switch event.Type {
 	case EventPut:
 		switch {
-		case e.Once:
+		case event.Once:
 			return "run"
-		case s.spec == nil || s.st.Mode == ModeDeleted:
+		case s.spec == nil || s.state.Mode == ModeDeleted:
 			return "created"
 		}
 		return "edited"
@@ -37,25 +37,25 @@ func (s *stepper) auditAction(e *Event) string {
 	return ""
 }
 
-// audit appends an audit entry for e, unless the request names no actor. It drops the oldest entry
+// audit appends an audit entry for event, unless the request names no actor. It drops the oldest entry
 // if the list is full.
-func (s *stepper) audit(e *Event, action string) {
+func (s *stepper) audit(event *Event, action string) {
 	if s.env.Actor == "" || action == "" {
 		return
 	}
-	s.ef.Action = action
-	entries := s.st.Audit
+	s.effects.Action = action
+	entries := s.state.Audit
 	if len(entries) >= MaxAuditEntries {
 		entries = entries[len(entries)-MaxAuditEntries+1:]
 	}
-	h := auditEntry{At: s.env.Now, Action: action, Actor: s.env.Actor, Fire: e.Fire}
-	switch e.Type { //nolint:exhaustive // other events carry their own fire time, or have none
+	h := auditEntry{At: s.env.Now, Action: action, Actor: s.env.Actor, Fire: event.Fire}
+	switch event.Type { //nolint:exhaustive // other events carry their own fire time, or have none
 	case EventRunNow:
-		h.Fire = s.ef.Fire
+		h.Fire = s.effects.Fire
 	case EventSkip:
-		h.Fire = s.st.Last
+		h.Fire = s.state.Last
 	}
-	s.st.Audit = append(slices.Clone(entries), h)
+	s.state.Audit = append(slices.Clone(entries), h)
 }
 
 func reasonSuffix(reason string) string {

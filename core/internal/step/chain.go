@@ -32,8 +32,8 @@ const (
 // downstreamLinks lists the downstream jobs of a definition.
 type downstreamLinks struct{ success, failure, end []string }
 
-func linksOf(sp *jobdef.Spec) downstreamLinks {
-	return downstreamLinks{sp.OnSuccess, sp.OnFailure, sp.OnEnd}
+func linksOf(spec *jobdef.Spec) downstreamLinks {
+	return downstreamLinks{spec.OnSuccess, spec.OnFailure, spec.OnEnd}
 }
 
 // triggeredBy returns the jobs that an outcome triggers, sorted and without duplicates.
@@ -65,10 +65,11 @@ func (l downstreamLinks) targets(item *outboxEntry) []string {
 // editChain replaces the chain state with a copy that the step may modify, and returns the copy.
 func (s *stepper) editChain() *ChainState {
 	f := ChainState{}
-	if s.st.Chain != nil {
-		f = *s.st.Chain
+	if s.state.Chain != nil {
+		f = *s.state.Chain
 	}
-	s.st.Chain, s.ef.Changed = &f, true
+	s.state.Chain = &f
+	s.effects.Changed = true
 	return &f
 }
 
@@ -84,31 +85,35 @@ func (s *stepper) addToOutbox(o *EndedRun, corrects OutcomeKind) {
 		l = o.Run.Retired.links
 	}
 	item := outboxEntry{Fire: o.Run.Fire, Nominal: o.Run.Nominal, Kind: o.Kind, Corrects: corrects, Depth: 1}
-	if item.To = l.targets(&item); len(item.To) == 0 {
+	item.To = l.targets(&item)
+	if len(item.To) == 0 {
 		return
 	}
 	if a := o.Run.Origin; a != nil {
-		item.Depth, item.Entry = a.depth+1, a.entry
+		item.Depth = a.depth + 1
+		item.Entry = a.entry
 	}
 	f := s.editChain()
-	f.Newest, f.RedeliverAt = max(f.Newest+1, s.env.Now), s.env.Now
+	f.Newest = max(f.Newest+1, s.env.Now)
+	f.RedeliverAt = s.env.Now
 	item.ID = f.Newest
 	f.Outbox = append(slices.Clip(f.Outbox), item)
 }
 
 // OutboxFull reports whether the job must start no runs until its downstream jobs catch up.
-func (st *State) OutboxFull(sp *jobdef.Spec) bool {
-	return st.HasOutbox() && len(st.Chain.Outbox) >= rules.MaxOutbox && sp.HasDownstream()
+func (state *State) OutboxFull(spec *jobdef.Spec) bool {
+	return state.HasOutbox() && len(state.Chain.Outbox) >= rules.MaxOutbox && spec.HasDownstream()
 }
 
 // sendOutbox asks the pod to deliver the outbox once the step is committed.
 func (s *stepper) sendOutbox() {
-	if s.env.Self == "" || !s.st.HasOutbox() || s.st.Chain.RedeliverAt > s.env.Now {
+	if s.env.Self == "" || !s.state.HasOutbox() || s.state.Chain.RedeliverAt > s.env.Now {
 		return
 	}
 	f := s.editChain()
-	f.RedeliverAt, f.Sent = s.env.Now+RedeliverAfter, max(f.Sent+1, s.env.Now)
-	s.ef.Outbox = f
+	f.RedeliverAt = s.env.Now + RedeliverAfter
+	f.Sent = max(f.Sent+1, s.env.Now)
+	s.effects.Outbox = f
 }
 
 // A DeliveryAck reports the result of a delivery to the upstream job.
@@ -120,12 +125,12 @@ type DeliveryAck struct {
 
 // acknowledge removes delivered entries from the outbox.
 func (s *stepper) acknowledge(a *DeliveryAck) {
-	if !s.st.HasOutbox() {
+	if !s.state.HasOutbox() {
 		return
 	}
 	var out []outboxEntry
 	changed := a.Backoff != 0
-	for _, item := range s.st.Chain.Outbox {
+	for _, item := range s.state.Chain.Outbox {
 		all := linksOf(s.spec).targets(&item)
 		item.To = slices.DeleteFunc(all, func(id string) bool { return a.Accepted[id] >= item.ID })
 		if len(item.To) > 0 {
@@ -137,7 +142,8 @@ func (s *stepper) acknowledge(a *DeliveryAck) {
 		return
 	}
 	f := s.editChain()
-	f.Outbox, f.Sent = out, max(f.Sent, a.Floor)
+	f.Outbox = out
+	f.Sent = max(f.Sent, a.Floor)
 	if len(out) == 0 {
 		f.RedeliverAt = 0
 	} else if a.Backoff != 0 {
@@ -178,15 +184,15 @@ func (f *ChainState) Receipt(job string) clock.Micros {
 // accept queues a delivery's runs in order, until the job's queue is full. It records the last
 // accepted run in the receipt for the upstream job.
 func (s *stepper) accept(d *Delivery) {
-	if s.st.Chain != nil && s.st.Chain.Receipt(d.From) == 0 && !s.makeRoomForReceipt(d) {
+	if s.state.Chain != nil && s.state.Chain.Receipt(d.From) == 0 && !s.makeRoomForReceipt(d) {
 		return
 	}
 	for i := range d.Runs {
 		r := &d.Runs[i]
-		if r.ID <= s.st.Chain.Receipt(d.From) {
+		if r.ID <= s.state.Chain.Receipt(d.From) {
 			continue
 		}
-		if len(s.ef.Ended) >= storetype.MaxEntries || !s.queueDownstream(d, r) {
+		if len(s.effects.Ended) >= storetype.MaxEntries || !s.queueDownstream(d, r) {
 			return
 		}
 		f := s.editChain()
@@ -202,15 +208,15 @@ func (s *stepper) makeRoomForReceipt(d *Delivery) bool {
 		f.Receipts = f.Receipts[max(0, len(f.Receipts)+1-rules.MaxReceipts):]
 		return true
 	}
-	if d.Sent <= s.st.Chain.Floor {
+	if d.Sent <= s.state.Chain.Floor {
 		return false
 	}
-	if len(s.st.Chain.Receipts) >= rules.MaxReceipts && len(d.Evict) > 0 {
+	if len(s.state.Chain.Receipts) >= rules.MaxReceipts && len(d.Evict) > 0 {
 		f := s.editChain()
 		f.Receipts = slices.DeleteFunc(slices.Clone(f.Receipts), func(t DeliveryReceipt) bool { return slices.Contains(d.Evict, t) })
 		f.Floor = max(f.Floor, d.Floor)
 	}
-	return len(s.st.Chain.Receipts) < rules.MaxReceipts
+	return len(s.state.Chain.Receipts) < rules.MaxReceipts
 }
 
 // queueDownstream queues one downstream run, or records why it does not run. It returns false if
@@ -218,22 +224,30 @@ func (s *stepper) makeRoomForReceipt(d *Delivery) bool {
 func (s *stepper) queueDownstream(d *Delivery, r *downstreamRun) bool {
 	var skip EndedRun
 	switch {
-	case s.st.Mode == ModePaused:
-		skip = EndedRun{Kind: SkippedMisfire, Reason: "paused" + reasonSuffix(s.st.PauseReason)}
+	case s.state.Mode == ModePaused:
+		skip = EndedRun{Kind: SkippedMisfire, Reason: "paused" + reasonSuffix(s.state.PauseReason)}
 	case r.cycleExhausted:
 		skip = EndedRun{Kind: SkippedOverlap, Reason: fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns)}
-	case !s.st.QueueFull():
+	case !s.state.QueueFull():
 	case d.deadlock || rules.BreakBackpressure:
 		skip = EndedRun{Kind: SkippedOverlap, Reason: "the jobs form a cycle and all of their queues are full"}
 	default:
 		return false
 	}
 	fire := s.manualFire()
-	s.st.Runs = append(s.st.Runs, Run{Fire: fire, Nominal: cmp.Or(r.nominal, r.Origin.fire), Attempt: 1, Cause: CauseManual, Due: s.env.Now, Origin: &r.Origin})
-	s.st.Counts.Fires++
+	s.state.Runs = append(s.state.Runs, Run{
+		Fire:    fire,
+		Nominal: cmp.Or(r.nominal, r.Origin.fire),
+		Attempt: 1,
+		Cause:   CauseManual,
+		Due:     s.env.Now,
+		Origin:  &r.Origin,
+	})
+	s.state.Counts.Fires++
 	if skip.Kind != 0 {
-		skip.End, skip.Reason = max(s.env.Now, fire), "after "+r.Origin.Trigger().String()+": "+skip.Reason
-		s.end(len(s.st.Runs)-1, skip)
+		skip.End = max(s.env.Now, fire)
+		skip.Reason = "after " + r.Origin.Trigger().String() + ": " + skip.Reason
+		s.end(len(s.state.Runs)-1, skip)
 	}
 	return true
 }
@@ -247,10 +261,10 @@ func (o *origin) Trigger() Trigger {
 }
 
 // UndeliveredRuns counts the entries of the outbox by downstream job. The job must have an outbox.
-func (st *State) UndeliveredRuns(sp *jobdef.Spec) map[string]int {
+func (state *State) UndeliveredRuns(spec *jobdef.Spec) map[string]int {
 	runs := map[string]int{}
-	for i := range st.Chain.Outbox {
-		for _, id := range linksOf(sp).targets(&st.Chain.Outbox[i]) {
+	for i := range state.Chain.Outbox {
+		for _, id := range linksOf(spec).targets(&state.Chain.Outbox[i]) {
 			runs[id]++
 		}
 	}

@@ -14,17 +14,18 @@ type Checkpoint struct {
 
 // saveCheckpoint stores a checkpoint if its attempt still holds a claim and no newer attempt has
 // saved one (R30).
-func (s *stepper) saveCheckpoint(e *Event) {
+func (s *stepper) saveCheckpoint(event *Event) {
 	live := false
-	for i := range s.st.Runs {
-		r := &s.st.Runs[i]
-		live = live || r.Claim != "" && r.Token == e.Saved.Token && r.Retired == nil
+	for i := range s.state.Runs {
+		r := &s.state.Runs[i]
+		live = live || r.Claim != "" && r.Token == event.Saved.Token && r.Retired == nil
 	}
-	if old := s.st.Checkpoint; s.spec == nil || (!live || old != nil && old.Token > e.Saved.Token) && !rules.BreakCheckpoint {
-		s.ef.Err = errs.ErrFenced
+	if old := s.state.Checkpoint; s.spec == nil || (!live || old != nil && old.Token > event.Saved.Token) && !rules.BreakCheckpoint {
+		s.effects.Err = errs.ErrFenced
 		return
 	}
-	s.st.Checkpoint, s.ef.Changed = e.Saved, true
+	s.state.Checkpoint = event.Saved
+	s.effects.Changed = true
 }
 
 func (c *Checkpoint) Payload() jobdef.Payload {

@@ -72,36 +72,38 @@ func (d *decoder) jobIDs(indexes []int) []string {
 }
 
 // extended reports whether the state needs an extension.
-func (st *State) extended() bool {
-	if len(st.Rollouts) > 0 || st.Failure != nil || st.Skips != nil || st.OldSuccess != 0 {
+func (state *State) extended() bool {
+	if len(state.Rollouts) > 0 || state.Failure != nil || state.Skips != nil || state.OldSuccess != 0 {
 		return true
 	}
-	for i := range st.Runs {
-		if st.Runs[i].Retired != nil || st.Runs[i].Uncounted != 0 {
+	for i := range state.Runs {
+		if state.Runs[i].Retired != nil || state.Runs[i].Uncounted != 0 {
 			return true
 		}
 	}
-	f := st.Chain
+	f := state.Chain
 	return f != nil && (f.Sent != 0 || f.Floor != 0 || slices.ContainsFunc(f.Outbox, func(item outboxEntry) bool { return item.To != nil }))
 }
 
-func encodeExtension(st *State) []byte {
-	x := extension{Failure: st.Failure, Skips: st.Skips, Success: st.OldSuccess}
-	for _, o := range st.Rollouts {
+func encodeExtension(state *State) []byte {
+	x := extension{Failure: state.Failure, Skips: state.Skips, Success: state.OldSuccess}
+	for _, o := range state.Rollouts {
 		a := cmp.Or(o.Origin, &origin{})
 		x.Rollouts = append(x.Rollouts, storedRollout{o, a.job, a.fire, a.depth, a.entry})
 	}
-	for i := range st.Runs {
-		if r := &st.Runs[i]; r.Uncounted != 0 {
+	for i := range state.Runs {
+		if r := &state.Runs[i]; r.Uncounted != 0 {
 			x.Uncounted = lazymap.Set(x.Uncounted, r.Fire, r.Uncounted)
 		}
-		if r := st.Runs[i].Retired; r != nil {
+		if r := state.Runs[i].Retired; r != nil {
 			to := [3][]int{x.Names.indexes(r.links.success), x.Names.indexes(r.links.failure), x.Names.indexes(r.links.end)}
-			x.Retired = append(x.Retired, retiredRun{Fire: st.Runs[i].Fire, Reason: r.reason, Links: to})
+			x.Retired = append(x.Retired, retiredRun{Fire: state.Runs[i].Fire, Reason: r.reason, Links: to})
 		}
 	}
-	if f := st.Chain; f != nil {
-		x.Sent, x.Floor, x.Targets = f.Sent, f.Floor, map[clock.Micros][]int{}
+	if f := state.Chain; f != nil {
+		x.Sent = f.Sent
+		x.Floor = f.Floor
+		x.Targets = map[clock.Micros][]int{}
 		for i := range f.Outbox {
 			x.Targets[f.Outbox[i].ID] = x.Names.indexes(f.Outbox[i].To)
 		}
@@ -119,28 +121,31 @@ func decodeJSON[T any](d *decoder) *T {
 	return &v
 }
 
-// mergeExtension copies the decoded extension into st. It ignores data about runs and outbox
+// mergeExtension copies the decoded extension into state. It ignores data about runs and outbox
 // entries that an older pod has removed.
-func (d *decoder) mergeExtension(st *State) {
+func (d *decoder) mergeExtension(state *State) {
 	x := d.ext
-	st.Failure, st.Skips, st.OldSuccess = x.Failure, x.Skips, x.Success
+	state.Failure = x.Failure
+	state.Skips = x.Skips
+	state.OldSuccess = x.Success
 	for _, o := range x.Rollouts {
 		if o.Job != "" {
 			o.Origin = &origin{o.Job, o.JobFire, o.Depth, o.Entry}
 		}
-		st.Rollouts = append(st.Rollouts, o.rollout)
+		state.Rollouts = append(state.Rollouts, o.rollout)
 	}
-	if f := st.Chain; f != nil {
-		f.Sent, f.Floor = x.Sent, x.Floor
+	if f := state.Chain; f != nil {
+		f.Sent = x.Sent
+		f.Floor = x.Floor
 		for i := range f.Outbox {
 			f.Outbox[i].To = d.jobIDs(x.Targets[f.Outbox[i].ID])
 		}
 	}
-	for i := range st.Runs {
-		st.Runs[i].Uncounted = x.Uncounted[st.Runs[i].Fire]
+	for i := range state.Runs {
+		state.Runs[i].Uncounted = x.Uncounted[state.Runs[i].Fire]
 	}
 	for _, v := range x.Retired {
-		if r := st.find(v.Fire); r != nil {
+		if r := state.find(v.Fire); r != nil {
 			r.Retired = &retirement{v.Reason, downstreamLinks{d.jobIDs(v.Links[0]), d.jobIDs(v.Links[1]), d.jobIDs(v.Links[2])}}
 		}
 	}

@@ -21,8 +21,8 @@ const (
 // output handlers produce. Both entries use the same slot and the later write wins, so the brief
 // entry comes first. If an Op has no room for all entries, the oldest outcomes get only the brief one,
 // because the history keeps the newest.
-func HistoryOf(sp *jobdef.Spec, outcomes []EndedRun, pod func(session string) string) []storetype.Entry {
-	keep := sp.HistorySize()
+func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) string) []storetype.Entry {
+	keep := spec.HistorySize()
 	if len(outcomes) > storetype.MaxEntries { // first drop the details of runs that never started
 		outcomes = slices.DeleteFunc(slices.Clone(outcomes), func(o EndedRun) bool { return o.Run.Fresh() && o.Kind != Lost })
 	}
@@ -34,7 +34,7 @@ func HistoryOf(sp *jobdef.Spec, outcomes []EndedRun, pod func(session string) st
 		if !o.hasDetails() || keep == 0 && o.Kind == Succeeded {
 			continue // no history entry is needed
 		}
-		out := OutcomeOf(sp, o, pod)
+		out := OutcomeOf(spec, o, pod)
 		entry := storetype.Entry{Slot: SlotOf(o.Seq, max(keep, 1)), Time: o.End.Time(), Incident: o.Kind != Succeeded}
 		if brief, truncated := out.brief(); truncated && entry.Incident {
 			if room > 0 && keep > 0 {
@@ -56,12 +56,24 @@ func SlotOf(seq uint64, keep int) int { return int(seq % uint64(keep)) } //nolin
 
 // OutcomeOf converts o to a public Outcome. The pod function returns the pod name for a session, or
 // "" if the name is unknown.
-func OutcomeOf(sp *jobdef.Spec, o *EndedRun, pod func(session string) string) *Outcome {
+func OutcomeOf(spec *jobdef.Spec, o *EndedRun, pod func(session string) string) *Outcome {
 	out := &Outcome{
-		Trigger: Trigger{Job: sp.ID, Fire: o.Run.Fire.Time()}, Count: o.Count, Kind: o.Kind, Nominal: o.Run.Nominal.Time(),
-		Attempt: o.Run.Attempt, Token: o.Run.Token, Cause: o.Run.Cause, Session: o.Session,
-		Started: o.Start.Time(), Ended: o.End.Time(), Reason: o.Reason, Error: o.Error, Output: o.Output, Wrote: o.Wrote,
-		Pod: pod(o.Session), Attempts: AttemptsOf(&o.Run, pod),
+		Trigger:  Trigger{Job: spec.ID, Fire: o.Run.Fire.Time()},
+		Count:    o.Count,
+		Kind:     o.Kind,
+		Nominal:  o.Run.Nominal.Time(),
+		Attempt:  o.Run.Attempt,
+		Token:    o.Run.Token,
+		Cause:    o.Run.Cause,
+		Session:  o.Session,
+		Started:  o.Start.Time(),
+		Ended:    o.End.Time(),
+		Reason:   o.Reason,
+		Error:    o.Error,
+		Output:   o.Output,
+		Wrote:    o.Wrote,
+		Pod:      pod(o.Session),
+		Attempts: AttemptsOf(&o.Run, pod),
 	}
 	if o.Count > 1 {
 		out.Through = o.Through.Time()
@@ -71,14 +83,16 @@ func OutcomeOf(sp *jobdef.Spec, o *EndedRun, pod func(session string) string) *O
 
 // RecordOp builds the store operation for a state transition of rec. The caller fills in the
 // encoded state. The pod function returns the pod name for a session, or "" if the name is unknown.
-func RecordOp(rec storetype.Record, sp *jobdef.Spec, ef *Effects, pod func(session string) string) storetype.Op {
-	rec.Spec, rec.State = nil, nil
-	op := storetype.Op{Old: rec, New: rec, Announce: ef.Announce, Delete: ef.Remove}
-	if ef.Remove {
+func RecordOp(rec storetype.Record, spec *jobdef.Spec, effects *Effects, pod func(session string) string) storetype.Op {
+	rec.Spec = nil
+	rec.State = nil
+	op := storetype.Op{Old: rec, New: rec, Announce: effects.Announce, Delete: effects.Remove}
+	if effects.Remove {
 		return op
 	}
-	op.New.Queue, op.New.Due = cmp.Or(ef.Queue, sp.QueueName()), ef.Due.Time()
-	op.History = HistoryOf(sp, ef.Ended, pod)
+	op.New.Queue = cmp.Or(effects.Queue, spec.QueueName())
+	op.New.Due = effects.Due.Time()
+	op.History = HistoryOf(spec, effects.Ended, pod)
 	return op
 }
 
@@ -86,8 +100,11 @@ func RecordOp(rec storetype.Record, sp *jobdef.Spec, ef *Effects, pod func(sessi
 // whether anything was removed.
 func (o *Outcome) brief() (b Outcome, truncated bool) {
 	b = *o
-	b.Reason, b.Error = format.FirstBytes(o.Reason, maxBriefText), format.FirstBytes(o.Error, maxBriefText)
-	b.Output, b.Wrote, b.Attempts = "", 0, nil
+	b.Reason = format.FirstBytes(o.Reason, maxBriefText)
+	b.Error = format.FirstBytes(o.Error, maxBriefText)
+	b.Output = ""
+	b.Wrote = 0
+	b.Attempts = nil
 	return b, b.Reason != o.Reason || b.Error != o.Error || o.Output != "" || len(o.Attempts) > 0
 }
 

@@ -66,11 +66,24 @@ func EncodeBrief(o *Outcome) []byte {
 
 func outcomeToJSON(o *Outcome) outcomeJSON {
 	return outcomeJSON{
-		Job: o.Job, Fire: clock.InstantText(o.Fire), Through: clock.InstantText(o.Through), Count: o.Count, Kind: o.Kind.String(),
-		Nominal: clock.InstantText(o.Nominal), Attempt: o.Attempt, Token: o.Token, Cause: o.Cause.String(),
-		Pod: o.Pod, Session: o.Session, Started: clock.InstantText(o.Started), Ended: clock.InstantText(o.Ended),
-		Reason: format.FirstBytes(o.Reason, maxError), Error: format.FirstBytes(o.Error, maxError),
-		Output: format.LastBytes(o.Output, MaxOutput), Wrote: o.Wrote, Attempts: attemptsToJSON(o.Attempts),
+		Job:      o.Job,
+		Fire:     clock.InstantText(o.Fire),
+		Through:  clock.InstantText(o.Through),
+		Count:    o.Count,
+		Kind:     o.Kind.String(),
+		Nominal:  clock.InstantText(o.Nominal),
+		Attempt:  o.Attempt,
+		Token:    o.Token,
+		Cause:    o.Cause.String(),
+		Pod:      o.Pod,
+		Session:  o.Session,
+		Started:  clock.InstantText(o.Started),
+		Ended:    clock.InstantText(o.Ended),
+		Reason:   format.FirstBytes(o.Reason, maxError),
+		Error:    format.FirstBytes(o.Error, maxError),
+		Output:   format.LastBytes(o.Output, MaxOutput),
+		Wrote:    o.Wrote,
+		Attempts: attemptsToJSON(o.Attempts),
 	}
 }
 
@@ -92,16 +105,27 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 	var at clock.InstantReader
 	o = Outcome{
 		Trigger: Trigger{Job: e.Job, Fire: at.Read("fire", e.Fire)},
-		Through: at.Read("through", e.Through), Count: e.Count,
-		Nominal: at.Read("nominal", e.Nominal), Attempt: e.Attempt, Token: e.Token,
-		Pod: e.Pod, Session: e.Session, Started: at.Read("started", e.Started), Ended: at.Read("ended", e.Ended),
-		Reason: e.Reason, Error: e.Error, Output: e.Output, Wrote: e.Wrote,
+		Through: at.Read("through", e.Through),
+		Count:   e.Count,
+		Nominal: at.Read("nominal", e.Nominal),
+		Attempt: e.Attempt,
+		Token:   e.Token,
+		Pod:     e.Pod,
+		Session: e.Session,
+		Started: at.Read("started", e.Started),
+		Ended:   at.Read("ended", e.Ended),
+		Reason:  e.Reason,
+		Error:   e.Error,
+		Output:  e.Output,
+		Wrote:   e.Wrote,
 	}
 	attempts, err := attemptsFromJSON(e.Attempts)
 	if err := errors.Join(err, at.Err, kind.UnmarshalText([]byte(e.Kind)), cause.UnmarshalText([]byte(e.Cause))); err != nil {
 		return Outcome{}, false, fmt.Errorf("cannot decode an outcome of job %q: %w", e.Job, err)
 	}
-	o.Kind, o.Cause, o.Attempts = kind, cause, attempts
+	o.Kind = kind
+	o.Cause = cause
+	o.Attempts = attempts
 	return o, e.Truncated, nil
 }
 
@@ -122,8 +146,15 @@ func attemptsToJSON(list []Attempt) []attemptJSON {
 	var out []attemptJSON
 	for _, a := range list {
 		out = append(out, attemptJSON{
-			Number: a.Number, Kind: a.Kind.String(), Pod: a.Pod, Session: a.Session, Started: clock.InstantText(a.Started),
-			Ended: clock.InstantText(a.Ended), Error: a.Error, Output: a.Output, Retry: clock.InstantText(a.Retry),
+			Number:  a.Number,
+			Kind:    a.Kind.String(),
+			Pod:     a.Pod,
+			Session: a.Session,
+			Started: clock.InstantText(a.Started),
+			Ended:   clock.InstantText(a.Ended),
+			Error:   a.Error,
+			Output:  a.Output,
+			Retry:   clock.InstantText(a.Retry),
 		})
 	}
 	return out
@@ -135,8 +166,14 @@ func attemptsFromJSON(list []attemptJSON) ([]Attempt, error) {
 	var err error
 	for _, t := range list {
 		a := Attempt{
-			Number: t.Number, Pod: t.Pod, Session: t.Session, Started: at.Read("started", t.Started), Ended: at.Read("ended", t.Ended),
-			Error: t.Error, Output: t.Output, Retry: at.Read("retry", t.Retry),
+			Number:  t.Number,
+			Pod:     t.Pod,
+			Session: t.Session,
+			Started: at.Read("started", t.Started),
+			Ended:   at.Read("ended", t.Ended),
+			Error:   t.Error,
+			Output:  t.Output,
+			Retry:   at.Read("retry", t.Retry),
 		}
 		err = errors.Join(err, a.Kind.UnmarshalText([]byte(t.Kind)))
 		a.Snoozed = a.Kind == Snoozed

@@ -20,15 +20,15 @@ func DecodeRecord(r *storetype.Record) (State, *jobdef.Spec) {
 	if r.Version == 0 || meta.IsSealed(r.State) {
 		return State{}, nil
 	}
-	st, stateErr := DecodeState(r.State)
-	sp, err := jobdef.DecodeSpec(r.Spec)
+	state, stateErr := DecodeState(r.State)
+	spec, err := jobdef.DecodeSpec(r.Spec)
 	if err != nil {
-		sp = jobdef.SalvageSpec(r, st.SpecRev)
+		spec = jobdef.SalvageSpec(r, state.SpecRev)
 	}
 	if stateErr != nil {
-		st = State{Format: format.Version, SpecRev: sp.Rev}
+		state = State{Format: format.Version, SpecRev: spec.Rev}
 	}
-	sp.Problem = errors.Join(stateErr, err)
-	sp.Newer = errors.Is(stateErr, errs.ErrFormat)
-	return st, sp
+	spec.Problem = errors.Join(stateErr, err)
+	spec.Newer = errors.Is(stateErr, errs.ErrFormat)
+	return state, spec
 }

@@ -22,59 +22,59 @@ import (
 //
 // To add a field to state, add a line to AppendState and a case to decoder.stateField.
 
-// EncodeState returns the stored form of st.
-func EncodeState(st *State) []byte {
-	size := 192 + 160*len(st.Runs) + 24*len(st.Recent)
-	for i := range st.extra {
-		size += len(st.extra[i].name) + len(st.extra[i].value) + 4
+// EncodeState returns the stored form of state.
+func EncodeState(state *State) []byte {
+	size := 192 + 160*len(state.Runs) + 24*len(state.Recent)
+	for i := range state.extra {
+		size += len(state.extra[i].name) + len(state.extra[i].value) + 4
 	}
-	return AppendState(make([]byte, 0, size), st)
+	return AppendState(make([]byte, 0, size), state)
 }
 
-// AppendState appends the stored form of st to b. It does not check list lengths; DecodeState
+// AppendState appends the stored form of state to b. It does not check list lengths; DecodeState
 // rejects a list that exceeds its limit.
-func AppendState(b []byte, st *State) []byte {
-	b = strconv.AppendInt(append(b, `{"f":`...), int64(st.Format), 10)
-	b = strconv.AppendUint(append(b, `,"r":`...), st.SpecRev, 10)
-	b = fastjson.AppendText(b, `,"e":`, st.Epoch)
-	b = fastjson.AppendNumber(b, `,"m":`, uint64(st.Mode))
-	b = fastjson.AppendText(b, `,"why":`, st.PauseReason)
-	b = fastjson.AppendInt(b, `,"since":`, int64(st.Since))
-	b = fastjson.AppendInt(b, `,"until":`, int64(st.Until))
-	b = fastjson.AppendInt(b, `,"g":`, int64(st.RemoveAt))
-	b = fastjson.AppendInt(b, `,"c":`, int64(st.Cursor))
-	b = fastjson.AppendInt(b, `,"l":`, int64(st.Last))
-	b = fastjson.AppendInt(b, `,"ma":`, int64(st.Manual))
-	b = fastjson.AppendInt(b, `,"b":`, int64(st.BusySince))
-	b = fastjson.AppendInt(b, `,"ov":`, int64(st.OverlapUntil))
-	b = fastjson.AppendNumber(b, `,"t":`, st.Token)
-	b = fastjson.AppendNumber(b, `,"cl":`, st.Claimed)
-	b = fastjson.AppendNumber(b, `,"s":`, st.Seq)
-	b = fastjson.AppendInt(b, `,"ls":`, int64(st.SuccessFire))
-	b = fastjson.AppendText(b, `,"h":`, st.Holder)
-	b = fastjson.AppendList(b, `,"runs":`, st.Runs, appendRun)
-	b = appendPastAttempts(b, `,"tr":`, st.Runs)
-	b = appendOrigins(b, `,"af":`, st.Runs)
-	b = fastjson.AppendList(b, `,"bf":`, st.Backfills, appendBackfill)
-	b = fastjson.AppendList(b, `,"acts":`, st.RequestIDs, appendRequestID)
-	b = fastjson.AppendList(b, `,"by":`, st.Audit, appendAuditEntry)
-	b = appendRecents(b, `,"o":`, st.Recent)
-	b = appendCounts(append(b, `,"n":`...), &st.Counts)
-	if st.Checkpoint != nil {
-		b = append(append(b, `,"cp":`...), format.MarshalPlain(st.Checkpoint)...)
+func AppendState(b []byte, state *State) []byte {
+	b = strconv.AppendInt(append(b, `{"f":`...), int64(state.Format), 10)
+	b = strconv.AppendUint(append(b, `,"r":`...), state.SpecRev, 10)
+	b = fastjson.AppendText(b, `,"e":`, state.Epoch)
+	b = fastjson.AppendNumber(b, `,"m":`, uint64(state.Mode))
+	b = fastjson.AppendText(b, `,"why":`, state.PauseReason)
+	b = fastjson.AppendInt(b, `,"since":`, int64(state.Since))
+	b = fastjson.AppendInt(b, `,"until":`, int64(state.Until))
+	b = fastjson.AppendInt(b, `,"g":`, int64(state.RemoveAt))
+	b = fastjson.AppendInt(b, `,"c":`, int64(state.Cursor))
+	b = fastjson.AppendInt(b, `,"l":`, int64(state.Last))
+	b = fastjson.AppendInt(b, `,"ma":`, int64(state.Manual))
+	b = fastjson.AppendInt(b, `,"b":`, int64(state.BusySince))
+	b = fastjson.AppendInt(b, `,"ov":`, int64(state.OverlapUntil))
+	b = fastjson.AppendNumber(b, `,"t":`, state.Token)
+	b = fastjson.AppendNumber(b, `,"cl":`, state.Claimed)
+	b = fastjson.AppendNumber(b, `,"s":`, state.Seq)
+	b = fastjson.AppendInt(b, `,"ls":`, int64(state.SuccessFire))
+	b = fastjson.AppendText(b, `,"h":`, state.Holder)
+	b = fastjson.AppendList(b, `,"runs":`, state.Runs, appendRun)
+	b = appendPastAttempts(b, `,"tr":`, state.Runs)
+	b = appendOrigins(b, `,"af":`, state.Runs)
+	b = fastjson.AppendList(b, `,"bf":`, state.Backfills, appendBackfill)
+	b = fastjson.AppendList(b, `,"acts":`, state.RequestIDs, appendRequestID)
+	b = fastjson.AppendList(b, `,"by":`, state.Audit, appendAuditEntry)
+	b = appendRecents(b, `,"o":`, state.Recent)
+	b = appendCounts(append(b, `,"n":`...), &state.Counts)
+	if state.Checkpoint != nil {
+		b = append(append(b, `,"cp":`...), format.MarshalPlain(state.Checkpoint)...)
 	}
-	if st.Chain != nil {
-		b = append(append(b, `,"fo":`...), format.MarshalPlain(st.Chain)...)
+	if state.Chain != nil {
+		b = append(append(b, `,"fo":`...), format.MarshalPlain(state.Chain)...)
 	}
-	if st.Transit != nil {
-		b = appendTransit(append(b, `,"mv":`...), st.Transit)
+	if state.Transit != nil {
+		b = appendTransit(append(b, `,"mv":`...), state.Transit)
 	}
-	if st.extended() {
-		b = append(append(b, `,"ext":`...), encodeExtension(st)...)
+	if state.extended() {
+		b = append(append(b, `,"ext":`...), encodeExtension(state)...)
 	}
-	for i := range st.extra {
-		b = append(fastjson.AppendString(append(b, ','), st.extra[i].name), ':')
-		b = append(b, st.extra[i].value...)
+	for i := range state.extra {
+		b = append(fastjson.AppendString(append(b, ','), state.extra[i].name), ':')
+		b = append(b, state.extra[i].value...)
 	}
 	return append(b, '}')
 }

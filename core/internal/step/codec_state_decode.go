@@ -46,100 +46,100 @@ func (d *decoder) wholeMillis() (clock.Micros, bool) {
 // The slices in the result share no memory with b. They have no spare capacity, so appending to one
 // copy of the state cannot affect another copy.
 func DecodeState(b []byte) (State, error) {
-	var st State
+	var state State
 	d := decoder{Decoder: fastjson.Decode(b)}
 	for n := 0; d.Item(n, '{', '}'); n++ {
 		name := d.Key()
-		d.stateField(&st, name)
-		if st.Format > format.Version {
-			return State{}, fmt.Errorf("the job's state has format version %d, but this build supports only versions up to %d: %w", st.Format, format.Version, errs.ErrFormat)
+		d.stateField(&state, name)
+		if state.Format > format.Version {
+			return State{}, fmt.Errorf("the job's state has format version %d, but this build supports only versions up to %d: %w", state.Format, format.Version, errs.ErrFormat)
 		}
 		d.Within(name)
 	}
 	d.End()
 	for i := range d.attempts {
-		d.attempts[i].attach(st.Runs)
+		d.attempts[i].attach(state.Runs)
 	}
 	for i := range d.origins {
-		d.origins[i].attach(st.Runs)
+		d.origins[i].attach(state.Runs)
 	}
 	if d.ext != nil && d.Err() == nil {
-		d.mergeExtension(&st)
+		d.mergeExtension(&state)
 	}
-	if d.Err() == nil && st.Format < 1 {
+	if d.Err() == nil && state.Format < 1 {
 		d.Fail("the field is missing")
 		d.Within([]byte("f"))
 	}
 	if err := d.Err(); err != nil {
 		return State{}, fmt.Errorf("cannot decode the job's state: %w", err)
 	}
-	return st, nil
+	return state, nil
 }
 
-func (d *decoder) stateField(st *State, name []byte) { //nolint:funlen // one case per field
+func (d *decoder) stateField(state *State, name []byte) { //nolint:funlen // one case per field
 	switch string(name) {
 	case "f":
-		st.Format = d.Int(1 << 30)
+		state.Format = d.Int(1 << 30)
 	case "r":
-		st.SpecRev = d.Uint(math.MaxUint64)
+		state.SpecRev = d.Uint(math.MaxUint64)
 	case "e":
-		st.Epoch = d.Text()
+		state.Epoch = d.Text()
 	case "m":
-		st.Mode = Mode(d.Uint(uint64(ModeDeleted))) //nolint:gosec // Uint checks the range
+		state.Mode = Mode(d.Uint(uint64(ModeDeleted))) //nolint:gosec // Uint checks the range
 	case "why":
-		st.PauseReason = d.Text()
+		state.PauseReason = d.Text()
 	case "since":
-		st.Since = d.instant()
+		state.Since = d.instant()
 	case "until":
-		st.Until = d.instant()
+		state.Until = d.instant()
 	case "g":
-		st.RemoveAt = d.instant()
+		state.RemoveAt = d.instant()
 	case "c":
-		st.Cursor = d.instant()
+		state.Cursor = d.instant()
 	case "l":
-		st.Last = d.instant()
+		state.Last = d.instant()
 	case "ma":
-		st.Manual = d.instant()
+		state.Manual = d.instant()
 	case "b":
-		st.BusySince = d.instant()
+		state.BusySince = d.instant()
 	case "ov":
-		st.OverlapUntil = d.instant()
+		state.OverlapUntil = d.instant()
 	case "t":
-		st.Token = d.Uint(math.MaxUint64)
+		state.Token = d.Uint(math.MaxUint64)
 	case "cl":
-		st.Claimed = d.Uint(math.MaxUint64)
+		state.Claimed = d.Uint(math.MaxUint64)
 	case "s":
-		st.Seq = d.Uint(math.MaxUint64)
+		state.Seq = d.Uint(math.MaxUint64)
 	case "ls":
-		st.SuccessFire = d.instant()
+		state.SuccessFire = d.instant()
 	case "cp":
-		st.Checkpoint = decodeJSON[Checkpoint](d)
+		state.Checkpoint = decodeJSON[Checkpoint](d)
 	case "h":
-		st.Holder = d.session()
+		state.Holder = d.session()
 	case "runs":
-		st.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
+		state.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
 	case "tr":
 		d.attempts = decodeList(d, rules.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
 	case "af":
 		d.origins = decodeList(d, rules.StoredRuns, 0, (*decoder).origin)
 	case "fo":
-		st.Chain = decodeJSON[ChainState](d)
+		state.Chain = decodeJSON[ChainState](d)
 	case "mv":
-		st.Transit = decodeJSON[Transit](d)
+		state.Transit = decodeJSON[Transit](d)
 	case "ext":
 		d.ext = decodeJSON[extension](d)
 	case "bf":
-		st.Backfills = decodeList(d, maxBackfills, 0, (*decoder).backfill)
+		state.Backfills = decodeList(d, maxBackfills, 0, (*decoder).backfill)
 	case "acts":
-		st.RequestIDs = decodeList(d, MaxRequestIDs, 0, (*decoder).Text)
+		state.RequestIDs = decodeList(d, MaxRequestIDs, 0, (*decoder).Text)
 	case "by":
-		st.Audit = decodeList(d, MaxAuditEntries, 0, (*decoder).auditEntry)
+		state.Audit = decodeList(d, MaxAuditEntries, 0, (*decoder).auditEntry)
 	case "o":
-		st.Recent = d.recents()
+		state.Recent = d.recents()
 	case "n":
-		st.Counts = d.counts()
+		state.Counts = d.counts()
 	default:
-		st.extra = append(st.extra, rawField{string(name), d.Raw()})
+		state.extra = append(state.extra, rawField{string(name), d.Raw()})
 	}
 }
 
@@ -245,7 +245,10 @@ func (d *decoder) session() string {
 func (d *decoder) recent() RecentOutcome {
 	o := RecentOutcome{Count: 1}
 	var late, took, through clock.Micros
-	started, ended, attempted, n := true, true, false, 0
+	started := true
+	ended := true
+	attempted := false
+	n := 0
 	for ; d.Item(n, '[', ']'); n++ {
 		switch n {
 		case recentFire:
@@ -263,7 +266,8 @@ func (d *decoder) recent() RecentOutcome {
 		case recentText:
 			o.HasDetails = d.Uint(1) == 1
 		case recentAttempt:
-			o.Attempt, attempted = d.Int(1<<30), true
+			o.Attempt = d.Int(1 << 30)
+			attempted = true
 		case recentCount:
 			o.Count = d.Int(1 << 53)
 		case recentThrough:

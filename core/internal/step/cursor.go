@@ -18,52 +18,54 @@ func (s *stepper) decidePassed(action string) bool { return s.decideThrough(s.en
 
 // decideThrough is like decidePassed, but skips the fire times up to t.
 func (s *stepper) decideThrough(t clock.Micros, action string) bool {
-	if s.st.Mode != ModeEnabled {
+	if s.state.Mode != ModeEnabled {
 		return true
 	}
-	sp := *s.spec
-	sp.Jitter = 0 // a fire time counts as passed even if jitter delays its start
-	return s.skipBy(&sp, t, SkippedMisfire, action)
+	spec := *s.spec
+	spec.Jitter = 0 // a fire time counts as passed even if jitter delays its start
+	return s.skipBy(&spec, t, SkippedMisfire, action)
 }
 
 // resetCursor moves the cursor to the first fire time that is later than both t and the last
 // decided fire time.
 func (s *stepper) resetCursor(t clock.Micros) {
 	if !rules.BreakNoLast {
-		t = max(t, s.st.Last)
+		t = max(t, s.state.Last)
 	}
-	s.st.Cursor = s.spec.Next(t)
+	s.state.Cursor = s.spec.Next(t)
 	if s.maxRunsReached() {
-		s.st.Cursor = 0
+		s.state.Cursor = 0
 	}
-	s.ef.Changed = true
+	s.effects.Changed = true
 }
 
 // onExcludedDate reports whether the cursor falls on one of the job's excluded dates.
 func (s *stepper) onExcludedDate() bool {
-	_, excluded := s.spec.Resolved.ExcludedUntil(s.st.Cursor.Time())
+	_, excluded := s.spec.Resolved.ExcludedUntil(s.state.Cursor.Time())
 	return excluded
 }
 
 // maxRunsReached reports whether the job has reached MaxRuns.
-func (s *stepper) maxRunsReached() bool { return s.spec.Exhausted(s.st.Claimed) }
+func (s *stepper) maxRunsReached() bool { return s.spec.Exhausted(s.state.Claimed) }
 
 // refundRun subtracts a skipped trigger from the count that MaxRuns limits. If the job had reached
 // MaxRuns, its schedule resumes.
 func (s *stepper) refundRun() {
 	finished := s.maxRunsReached()
-	if s.st.Claimed = max(s.st.Claimed, 1) - 1; finished && s.st.Mode == ModeEnabled {
+	s.state.Claimed = max(s.state.Claimed, 1) - 1
+	if finished && s.state.Mode == ModeEnabled {
 		s.resetCursor(s.env.Now)
 	}
 }
 
 // advance moves the cursor past f, which has been decided.
 func (s *stepper) advance(f clock.Micros) {
-	s.st.Last, s.st.Cursor = f, s.spec.Next(f)
+	s.state.Last = f
+	s.state.Cursor = s.spec.Next(f)
 	if s.maxRunsReached() {
-		s.st.Cursor = 0
+		s.state.Cursor = 0
 	}
-	s.ef.Changed = true
+	s.effects.Changed = true
 }
 
 // skipTo skips every undecided fire time that is due by t, and records them as one range. It
@@ -72,16 +74,16 @@ func (s *stepper) skipTo(t clock.Micros, kind OutcomeKind, reason string) bool {
 	return s.skipBy(s.spec, t, kind, reason)
 }
 
-// skipBy is like skipTo, but computes due times from sp.
-func (s *stepper) skipBy(sp *jobdef.Spec, t clock.Micros, kind OutcomeKind, reason string) bool {
-	for s.st.Cursor != 0 && s.budget > 0 {
-		last, n := sp.CountDue(s.st.Cursor, t, s.budget)
+// skipBy is like skipTo, but computes due times from spec.
+func (s *stepper) skipBy(spec *jobdef.Spec, t clock.Micros, kind OutcomeKind, reason string) bool {
+	for s.state.Cursor != 0 && s.budget > 0 {
+		last, n := spec.CountDue(s.state.Cursor, t, s.budget)
 		if n == 0 {
 			break
 		}
 		s.skipRange(last, n, kind, reason)
 	}
-	return s.st.Cursor == 0 || sp.DueAt(s.st.Cursor) > t
+	return s.state.Cursor == 0 || spec.DueAt(s.state.Cursor) > t
 }
 
 // skipRange records one skipped outcome for the n fire times from the cursor through last, and
@@ -92,24 +94,25 @@ func (s *stepper) skipRange(last clock.Micros, n int, kind OutcomeKind, reason s
 	} else {
 		s.budget -= min(n, s.budget)
 	}
-	s.st.Counts.Fires += uint64(n) //nolint:gosec // the value is positive
-	s.record(EndedRun{Run: Run{Fire: s.st.Cursor}, Through: last, Count: n, Kind: kind, End: s.env.Now, Reason: reason})
+	s.state.Counts.Fires += uint64(n) //nolint:gosec // the value is positive
+	s.record(EndedRun{Run: Run{Fire: s.state.Cursor}, Through: last, Count: n, Kind: kind, End: s.env.Now, Reason: reason})
 	s.advance(last)
 }
 
 // end removes the run at index i and records o as its outcome. It sets o.Run and o.Count, and fills
 // in the session and the reason if they are empty.
 func (s *stepper) end(i int, o EndedRun) {
-	o.Run, o.Count = s.st.Runs[i], 1
+	o.Run = s.state.Runs[i]
+	o.Count = 1
 	if o.Session == "" {
 		o.Session = o.Run.Owner()
 	}
 	if o.Reason == "" && o.Run.Origin != nil {
 		o.Reason = "after " + o.Run.Origin.Trigger().String()
 	}
-	s.st.Runs = slices.Delete(s.st.Runs, i, i+1)
-	if s.st.Mode == ModeDeleted {
-		s.st.RemoveAt = max(s.st.RemoveAt, s.env.Now+outcomeRetention)
+	s.state.Runs = slices.Delete(s.state.Runs, i, i+1)
+	if s.state.Mode == ModeDeleted {
+		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+outcomeRetention)
 	}
 	s.trackFailure(&o) // must precede record, because the failure determines which successes count
 	s.trackSuccess(&o)
@@ -119,32 +122,41 @@ func (s *stepper) end(i int, o EndedRun) {
 
 // record adds an outcome to the counters, the effects and the recent outcomes.
 func (s *stepper) record(o EndedRun) {
-	*s.st.Counts.of(o.Kind) += uint64(o.Count) //nolint:gosec // the value is positive
-	o.Seq = s.st.Seq
-	s.st.Seq++
-	s.ef.Ended = append(s.ef.Ended, o)
-	s.ef.Changed = true
+	*s.state.Counts.of(o.Kind) += uint64(o.Count) //nolint:gosec // the value is positive
+	o.Seq = s.state.Seq
+	s.state.Seq++
+	s.effects.Ended = append(s.effects.Ended, o)
+	s.effects.Changed = true
 	s.addRecent(&o)
 }
 
 // addRecent appends a summary of o to the recent outcomes, and drops the oldest if the list is
 // full.
 func (s *stepper) addRecent(o *EndedRun) {
-	switch old, keep := s.st.Recent, s.spec.HistorySize(); {
+	switch old, keep := s.state.Recent, s.spec.HistorySize(); {
 	case keep > 0:
 		n := max(0, len(old)-keep+1)
 		kept := append(make([]RecentOutcome, 0, len(old)-n+1), old[n:]...) // copy, because the input state shares the slice
-		s.st.setHistory(old[:n], append(kept, s.recentOf(o)))
+		s.state.setHistory(old[:n], append(kept, s.recentOf(o)))
 	case s.spec.Fast(): // storing the last success would cost more than disabling the history saves
-		s.st.Recent, s.st.OldSuccess = nil, 0
+		s.state.Recent = nil
+		s.state.OldSuccess = 0
 	default:
-		s.st.setHistory([]RecentOutcome{s.recentOf(o)}, nil)
+		s.state.setHistory([]RecentOutcome{s.recentOf(o)}, nil)
 	}
 }
 
 // recentOf returns the summary of o that is stored in the state.
 func (s *stepper) recentOf(o *EndedRun) RecentOutcome {
-	r := RecentOutcome{Fire: o.Run.Fire, Kind: o.Kind, Count: o.Count, Attempt: o.Run.Attempt, Start: o.Start, End: o.End, HasDetails: o.hasDetails()}
+	r := RecentOutcome{
+		Fire:       o.Run.Fire,
+		Kind:       o.Kind,
+		Count:      o.Count,
+		Attempt:    o.Run.Attempt,
+		Start:      o.Start,
+		End:        o.End,
+		HasDetails: o.hasDetails(),
+	}
 	if o.Count > 1 {
 		r.Through = o.Through
 	}
@@ -158,8 +170,8 @@ func (s *stepper) recentOf(o *EndedRun) RecentOutcome {
 // runs except manual triggers that have never been claimed.
 func (s *stepper) activeRuns() int {
 	n := 0
-	for i := range s.st.Runs {
-		if r := &s.st.Runs[i]; !r.Fresh() || !r.Manual() {
+	for i := range s.state.Runs {
+		if r := &s.state.Runs[i]; !r.Fresh() || !r.Manual() {
 			n++
 		}
 	}
@@ -169,8 +181,8 @@ func (s *stepper) activeRuns() int {
 // claimedRuns returns the number of runs that are claimed by a pod.
 func (s *stepper) claimedRuns() int {
 	n := 0
-	for i := range s.st.Runs {
-		if s.st.Runs[i].Claim != "" {
+	for i := range s.state.Runs {
+		if s.state.Runs[i].Claim != "" {
 			n++
 		}
 	}
@@ -185,7 +197,7 @@ func (s *stepper) hasRoom() bool {
 // atCapacity reports whether a new trigger must wait, whatever the overlap policy.
 func (s *stepper) atCapacity() bool {
 	queued := func(r Run) bool { return r.Fresh() && !r.Manual() }
-	return len(s.st.Runs) >= rules.MaxLiveRuns || s.spec.EveryPod != "" && (s.rolloutsFirst() || slices.ContainsFunc(s.st.Runs, queued))
+	return len(s.state.Runs) >= rules.MaxLiveRuns || s.spec.EveryPod != "" && (s.rolloutsFirst() || slices.ContainsFunc(s.state.Runs, queued))
 }
 
 // waitsForOthers reports whether the waiting run r cannot be claimed until another run ends. In
@@ -202,16 +214,16 @@ func (s *stepper) waitsForOthers(r *Run) bool {
 }
 
 // claimIndex returns the index of the run with the given original claim ID, or -1 if there is none.
-func (s *stepper) claimIndex(claim string) int { return s.st.claimIndex(claim) }
+func (s *stepper) claimIndex(claim string) int { return s.state.claimIndex(claim) }
 
 // manualFire allocates a fire time for a manual trigger. These fire times are unique and increasing
 // within a job. They are never a whole millisecond, so they cannot collide with a scheduled fire
 // time.
 func (s *stepper) manualFire() clock.Micros {
 	f := s.env.Now - s.env.Now%clock.Millisecond + clock.Millisecond/2
-	for f <= s.st.Manual {
+	for f <= s.state.Manual {
 		f += clock.Millisecond
 	}
-	s.st.Manual = f
+	s.state.Manual = f
 	return f
 }

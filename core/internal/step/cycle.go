@@ -25,8 +25,8 @@ type ChainNode struct {
 	stalled bool // the job's queue and outbox are both full
 }
 
-func ChainNodeOf(sp *jobdef.Spec, st *State) ChainNode {
-	return ChainNode{Next: slices.Concat(sp.OnSuccess, sp.OnFailure, sp.OnEnd), stalled: st.OutboxFull(sp) && st.QueueFull()}
+func ChainNodeOf(spec *jobdef.Spec, state *State) ChainNode {
+	return ChainNode{Next: slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd), stalled: state.OutboxFull(spec) && state.QueueFull()}
 }
 
 // postorder numbers the jobs that a depth-first search reaches from root, starting at 1. It visits
@@ -67,31 +67,31 @@ func (g ChainGraph) firstLap(entry int, from, to string) bool {
 
 // Deliveries splits an outbox into one delivery per downstream job. Links that are part of a cycle
 // are charged to the cycle budget.
-func (g ChainGraph) Deliveries(sp *jobdef.Spec, outbox *ChainState) map[string]*Delivery {
+func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string]*Delivery {
 	cyclic := map[string]bool{}
-	for _, id := range g[sp.ID].Next {
-		cyclic[id] = g.postorder(id, nil)[sp.ID] != 0
+	for _, id := range g[spec.ID].Next {
+		cyclic[id] = g.postorder(id, nil)[spec.ID] != 0
 	}
 	all := map[string]*Delivery{}
 	for i := range outbox.Outbox {
 		item := &outbox.Outbox[i]
-		branches := len(slices.DeleteFunc(linksOf(sp).triggeredBy(item.Kind), func(id string) bool { return !cyclic[id] }))
+		branches := len(slices.DeleteFunc(linksOf(spec).triggeredBy(item.Kind), func(id string) bool { return !cyclic[id] }))
 		entry := item.Entry
 		if item.Depth <= 1 {
-			entry = entryHash(sp.ID)
+			entry = entryHash(spec.ID)
 		}
-		for _, id := range linksOf(sp).targets(item) {
-			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: sp.ID, fire: item.Fire}}
+		for _, id := range linksOf(spec).targets(item) {
+			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: spec.ID, fire: item.Fire}}
 			if cyclic[id] {
 				r.Origin.depth = splitBudget(item.Depth-1, max(branches, 1))
-				if g.firstLap(entry, sp.ID, id) {
+				if g.firstLap(entry, spec.ID, id) {
 					r.Origin.entry = entry
 				}
 				r.cycleExhausted = r.Origin.depth > maxCycleRuns && r.Origin.entry == 0
 			}
 			if all[id] == nil {
 				stalled := g.postorder(id, func(n ChainNode) bool { return n.stalled })
-				all[id] = &Delivery{From: sp.ID, Sent: outbox.Sent, deadlock: stalled[sp.ID] != 0}
+				all[id] = &Delivery{From: spec.ID, Sent: outbox.Sent, deadlock: stalled[spec.ID] != 0}
 			}
 			all[id].Runs = append(all[id].Runs, r)
 		}

@@ -30,42 +30,52 @@ func (s *stepper) remove() bool {
 		return false
 	}
 	s.forgetSkips()
-	s.st.RemoveAt = s.lastActivity() + tombstoneRetention
-	s.st.Mode, s.st.Cursor, s.st.OverlapUntil, s.st.Backfills = ModeDeleted, 0, 0, nil
-	s.st.PauseReason, s.st.Since, s.st.Until = "", 0, 0
-	if s.cancelQueued("deleted"); len(s.ef.Ended) > 0 {
-		s.st.RemoveAt = max(s.st.RemoveAt, s.env.Now+tombstoneRetention) // keep the record, which stores the new outcomes
+	s.state.RemoveAt = s.lastActivity() + tombstoneRetention
+	s.state.Mode = ModeDeleted
+	s.state.Cursor = 0
+	s.state.OverlapUntil = 0
+	s.state.Backfills = nil
+	s.state.PauseReason = ""
+	s.state.Since = 0
+	s.state.Until = 0
+	s.cancelQueued("deleted")
+	if len(s.effects.Ended) > 0 {
+		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+tombstoneRetention) // keep the record, which stores the new outcomes
 	}
-	if len(s.st.Runs) == 0 && !s.st.HasOutbox() { // drop the definition, which can be large
-		rest := jobdef.NewSpec(jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: schedule.At(time.Unix(1, 0))}, s.st.SpecRev)
-		s.spec, s.ef.Spec, s.st.Recent, s.st.OldSuccess, s.st.Checkpoint = rest, rest, nil, 0, nil
+	if len(s.state.Runs) == 0 && !s.state.HasOutbox() { // drop the definition, which can be large
+		rest := jobdef.NewSpec(jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: schedule.At(time.Unix(1, 0))}, s.state.SpecRev)
+		s.spec = rest
+		s.effects.Spec = rest
+		s.state.Recent = nil
+		s.state.OldSuccess = 0
+		s.state.Checkpoint = nil
 		if s.env.StoreFull {
-			s.st.RemoveAt = s.env.Now
+			s.state.RemoveAt = s.env.Now
 		}
 	}
-	s.ef.Changed = true
+	s.effects.Changed = true
 	return true
 }
 
 // lastActivity returns the time of the job's latest fire time, edit or claim. Revision numbers and
 // fencing tokens are derived from the clock, so they serve as timestamps.
 func (s *stepper) lastActivity() clock.Micros {
-	return max(s.st.Last, s.st.Manual, clock.Micros(min(s.st.SpecRev, uint64(clock.MaxInstant))), clock.Micros(min(s.st.Token, uint64(clock.MaxInstant))))
+	return max(s.state.Last, s.state.Manual, clock.Micros(min(s.state.SpecRev, uint64(clock.MaxInstant))), clock.Micros(min(s.state.Token, uint64(clock.MaxInstant))))
 }
 
 // removalTime returns the time at which the record can be removed from the store, or 0 if the
 // record is still needed.
 func (s *stepper) removalTime() clock.Micros {
 	switch {
-	case !s.st.Idle():
-	case s.st.Mode == ModeDeleted:
-		return s.st.RemoveAt
+	case !s.state.Idle():
+	case s.state.Mode == ModeDeleted:
+		return s.state.RemoveAt
 	case s.spec.Expires && s.spec.Resolved.Fixed() != 0:
 		last := s.lastActivity()
-		if n := len(s.st.Recent); n > 0 {
-			last = max(last, s.st.Recent[n-1].End)
+		if n := len(s.state.Recent); n > 0 {
+			last = max(last, s.state.Recent[n-1].End)
 		}
-		if s.st.EndedInFailure() {
+		if s.state.EndedInFailure() {
 			return last + max(s.spec.KeptFor(), jobdef.OneOffRetention)
 		}
 		return last + s.spec.KeptFor()

@@ -13,27 +13,28 @@ import (
 
 // put creates a job, updates its definition, or re-creates a deleted job. It returns false if the
 // step must be repeated because the old schedule has too many undecided fire times.
-func (s *stepper) put(e *Event) bool {
-	j := *e.Job
-	if e.Once {
+func (s *stepper) put(event *Event) bool {
+	j := *event.Job
+	if event.Once {
 		j.Schedule = schedule.At((s.env.Now - s.env.Now%clock.Millisecond).Time())
 	}
-	if e.Task {
-		s.ef.Fire = s.taskFire(j.Schedule.Fixed())
-		j.Schedule = schedule.At(s.ef.Fire.Time())
+	if event.Task {
+		s.effects.Fire = s.taskFire(j.Schedule.Fixed())
+		j.Schedule = schedule.At(s.effects.Fire.Time())
 	}
-	if e.Source.Past && s.spec != nil && j.IsTask() {
+	if event.Source.Past && s.spec != nil && j.IsTask() {
 		return true // an import must not undo a cancellation or a new start time
 	}
 	exists := s.exists()
-	if j.Schedule = j.Schedule.ForStore(j.ID); j.Schedule.IsLegacy() && (!exists || s.spec.Schedule.WithoutExclusions() != j.Schedule.Kept().WithoutExclusions()) {
-		s.ef.Err = j.Schedule.Err()
+	j.Schedule = j.Schedule.ForStore(j.ID)
+	if j.Schedule.IsLegacy() && (!exists || s.spec.Schedule.WithoutExclusions() != j.Schedule.Kept().WithoutExclusions()) {
+		s.effects.Err = j.Schedule.Err()
 		return true
 	}
 	j.Schedule = j.Schedule.Kept()
 	if exists {
-		if e.Create {
-			s.ef.Err = errs.ErrExists
+		if event.Create {
+			s.effects.Err = errs.ErrExists
 			return true
 		}
 		if j.Revision != 0 && j.Revision < s.spec.Revision {
@@ -43,25 +44,26 @@ func (s *stepper) put(e *Event) bool {
 			j.Revision = s.spec.Revision
 		}
 		if s.spec.Problem == nil && s.spec.Equal(&j) {
-			s.updateSource(&e.Source)
-			return s.pauseAs(e.Source.Paused)
+			s.updateSource(&event.Source)
+			return s.pauseAs(event.Source.Paused)
 		}
 	}
 	next := jobdef.NewSpec(j, s.nextRev())
-	next.Source, next.Expires = e.Source.Name, true
-	return s.define(next, e)
+	next.Source = event.Source.Name
+	next.Expires = true
+	return s.define(next, event)
 }
 
 // exists reports whether the record holds a job that is not deleted.
-func (s *stepper) exists() bool { return s.spec != nil && s.st.Mode != ModeDeleted }
+func (s *stepper) exists() bool { return s.spec != nil && s.state.Mode != ModeDeleted }
 
 // define installs a new or changed definition and positions the cursor. It returns false if the
 // step must be repeated.
-func (s *stepper) define(next *jobdef.Spec, e *Event) bool {
+func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	exists := s.exists()
 	rescheduled := exists && s.spec.Schedule.WithoutExclusions() != next.Schedule.WithoutExclusions()
 	moved := !exists || rescheduled || !s.spec.NotBefore.Equal(next.NotBefore) || !s.spec.NotAfter.Equal(next.NotAfter)
-	exhausted := next.Exhausted(s.st.Claimed)
+	exhausted := next.Exhausted(s.state.Claimed)
 	if exists && (moved || exhausted) && !s.decidePassed("edited") {
 		return false
 	}
@@ -71,17 +73,17 @@ func (s *stepper) define(next *jobdef.Spec, e *Event) bool {
 	case exists && (moved || s.spec.Schedule.Exclusions() != next.Schedule.Exclusions()):
 		s.rewindSkips()
 	}
-	datesChanged := exists && s.spec.Schedule.Exclusions() != next.Schedule.Exclusions() && s.st.Cursor > s.env.Now // due fire times stay due
+	datesChanged := exists && s.spec.Schedule.Exclusions() != next.Schedule.Exclusions() && s.state.Cursor > s.env.Now // due fire times stay due
 
 	from := s.env.Now
-	if at := next.OneOff(); at != 0 && moved && !e.Once {
-		switch store, runs := s.admitOneOff(next, e); {
+	if at := next.OneOff(); at != 0 && moved && !event.Once {
+		switch store, runs := s.admitOneOff(next, event); {
 		case !store:
 			return true
 		case runs:
 			from = min(from, at-1)
-		case e.Source.Paused == nil:
-			s.st.Last = max(s.st.Last, at) // mark it finished, so that a later pause and resume cannot run it
+		case event.Source.Paused == nil:
+			s.state.Last = max(s.state.Last, at) // mark it finished, so that a later pause and resume cannot run it
 		}
 	}
 
@@ -89,78 +91,98 @@ func (s *stepper) define(next *jobdef.Spec, e *Event) bool {
 	case !exists:
 		s.retire("deleted", anyRun)
 		s.resetCounters()
-		s.awaitMigration(e)
-		s.restoreProgress(next, e.Source.Progress)
+		s.awaitMigration(event)
+		s.restoreProgress(next, event.Source.Progress)
 	case rescheduled && (s.spec.OneOff() != 0 || next.OneOff() != 0):
-		s.retire("rescheduled", func(r *Run) bool { return !r.Manual() || e.Task })
+		s.retire("rescheduled", func(r *Run) bool { return !r.Manual() || event.Task })
 	}
 	if moved {
 		s.pinBackfills()
 	}
 	s.redefine(next)
-	if s.st.Mode == ModeEnabled && (moved || exhausted || datesChanged || s.st.Cursor == 0) {
+	if s.state.Mode == ModeEnabled && (moved || exhausted || datesChanged || s.state.Cursor == 0) {
 		s.resetCursor(from)
 	}
-	if e.Once {
+	if event.Once {
 		s.runAsScheduled(next.OneOff())
 	}
-	return s.pauseAs(e.Source.Paused)
+	return s.pauseAs(event.Source.Paused)
 }
 
 // runAsScheduled starts a one-off job immediately. It marks the job's fire time as decided, so that
 // the job does not run a second time.
 func (s *stepper) runAsScheduled(at clock.Micros) {
-	s.st.Last = max(s.st.Last, at)
+	s.state.Last = max(s.state.Last, at)
 	s.runNow()
 }
 
 // resetCounters clears the counters and history left by a deleted job with the same ID.
 func (s *stepper) resetCounters() {
-	s.st.Mode, s.st.RemoveAt, s.st.Claimed, s.st.BusySince, s.st.OverlapUntil = ModeEnabled, 0, 0, 0, 0
-	s.st.Failure, s.st.Skips, s.st.OldSuccess, s.st.SuccessFire, s.st.Checkpoint = nil, nil, 0, 0, nil
-	s.st.Counts, s.st.Recent = Counts{Fires: uint64(len(s.st.Runs))}, nil // runs of the deleted job may still be live
+	s.state.Mode = ModeEnabled
+	s.state.RemoveAt = 0
+	s.state.Claimed = 0
+	s.state.BusySince = 0
+	s.state.OverlapUntil = 0
+	s.state.Failure = nil
+	s.state.Skips = nil
+	s.state.OldSuccess = 0
+	s.state.SuccessFire = 0
+	s.state.Checkpoint = nil
+	// Runs of the deleted job may still be live.
+	s.state.Counts = Counts{Fires: uint64(len(s.state.Runs))}
+	s.state.Recent = nil
 }
 
 // nextRev returns the revision number for a new definition. Pods cache definitions by this number,
 // so it must never be reused. It is derived from the clock, because the previous number is lost
 // when a tombstone is removed or a failover discards the latest write.
-func (s *stepper) nextRev() uint64 { return max(s.st.SpecRev+1, uint64(s.env.Now)) } //nolint:gosec // the value is positive
+func (s *stepper) nextRev() uint64 { return max(s.state.SpecRev+1, uint64(s.env.Now)) } //nolint:gosec // the value is positive
 
 // redefine makes next the job's current definition.
 func (s *stepper) redefine(next *jobdef.Spec) {
 	if s.spec != nil && (s.spec.EveryPod != next.EveryPod || s.spec.QueueName() != next.QueueName()) {
 		s.cancelWaiting("edited", anyRun) // the job now runs on other pods
-		s.st.Failure = nil
+		s.state.Failure = nil
 	}
-	s.spec, s.ef.Spec = next, next
-	s.st.Format, s.st.SpecRev = format.Version, next.Rev
-	if s.st.Epoch == "" {
-		s.st.Epoch = s.env.Epoch
+	s.spec = next
+	s.effects.Spec = next
+	s.state.Format = format.Version
+	s.state.SpecRev = next.Rev
+	if s.state.Epoch == "" {
+		s.state.Epoch = s.env.Epoch
 	}
-	if keep := next.HistorySize(); len(s.st.Recent) > keep {
-		s.st.dropOldest(len(s.st.Recent) - keep)
+	if keep := next.HistorySize(); len(s.state.Recent) > keep {
+		s.state.dropOldest(len(s.state.Recent) - keep)
 	}
-	s.ef.Changed = true
+	s.effects.Changed = true
 }
 
 // pause stops the job's schedule. Runs that are already claimed or queued are not affected. It
 // returns false if the step must be repeated.
-func (s *stepper) pause(e *Event) bool {
-	if e.Until != 0 && e.Until <= s.env.Now {
-		s.ef.Err = &storetype.FieldError{Field: "until", Problem: e.Until.Time().Format(clock.TimeLayout) + " is in the past", Remedy: "use a future time, or omit it"}
+func (s *stepper) pause(event *Event) bool {
+	if event.Until != 0 && event.Until <= s.env.Now {
+		s.effects.Err = &storetype.FieldError{
+			Field:   "until",
+			Problem: event.Until.Time().Format(clock.TimeLayout) + " is in the past",
+			Remedy:  "use a future time, or omit it",
+		}
 		return true
 	}
-	if s.st.Mode == ModePaused && e.Until != 0 && (s.st.Until == 0 || e.Until < s.st.Until) {
+	if s.state.Mode == ModePaused && event.Until != 0 && (s.state.Until == 0 || event.Until < s.state.Until) {
 		return true // the longer pause already covers this one
 	}
-	if s.spec.Resolved.Fixed() == 0 && !s.decidePassed("paused"+reasonSuffix(e.Reason)) { // a one-off job keeps its only fire time
+	if s.spec.Resolved.Fixed() == 0 && !s.decidePassed("paused"+reasonSuffix(event.Reason)) { // a one-off job keeps its only fire time
 		return false
 	}
-	if s.st.Mode == ModeEnabled {
-		s.st.Since = s.env.Now
+	if s.state.Mode == ModeEnabled {
+		s.state.Since = s.env.Now
 	}
-	s.st.Mode, s.st.PauseReason, s.st.Until, s.st.Cursor, s.st.OverlapUntil = ModePaused, cmp.Or(e.Reason, s.st.PauseReason), e.Until, 0, 0
-	s.ef.Changed = true
+	s.state.Mode = ModePaused
+	s.state.PauseReason = cmp.Or(event.Reason, s.state.PauseReason)
+	s.state.Until = event.Until
+	s.state.Cursor = 0
+	s.state.OverlapUntil = 0
+	s.effects.Changed = true
 	return true
 }
 
@@ -168,10 +190,13 @@ func (s *stepper) pause(e *Event) bool {
 // outcome. The exception is the fire time of a one-off job, which would otherwise never run. The
 // job's misfire policy applies to that fire time.
 func (s *stepper) resumeAt(t clock.Micros) {
-	if s.st.Mode != ModePaused {
+	if s.state.Mode != ModePaused {
 		return
 	}
-	s.st.Mode, s.st.PauseReason, s.st.Since, s.st.Until = ModeEnabled, "", 0, 0
+	s.state.Mode = ModeEnabled
+	s.state.PauseReason = ""
+	s.state.Since = 0
+	s.state.Until = 0
 	if at := s.spec.Resolved.Fixed(); at != 0 {
 		t = min(t, at-1)
 	}
@@ -185,7 +210,8 @@ func (s *stepper) updateSource(f *PutSource) {
 		return
 	}
 	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
-	next.Source, next.Expires = f.Name, s.spec.Expires
+	next.Source = f.Name
+	next.Expires = s.spec.Expires
 	s.redefine(next)
 }
 
@@ -195,14 +221,16 @@ func (s *stepper) markRemovedFromSource(file string) {
 		return
 	}
 	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
-	next.Source, next.RemovedAt, next.Expires = file, s.env.Now, s.spec.Expires
+	next.Source = file
+	next.RemovedAt = s.env.Now
+	next.Expires = s.spec.Expires
 	s.redefine(next)
 }
 
 // pauseAs applies the pause p that accompanies a put. It does nothing if p is nil or has expired,
 // or if the job is already paused.
 func (s *stepper) pauseAs(p *Paused) bool {
-	if p == nil || s.st.Mode == ModePaused || !p.Until.IsZero() && clock.FromTime(p.Until) <= s.env.Now {
+	if p == nil || s.state.Mode == ModePaused || !p.Until.IsZero() && clock.FromTime(p.Until) <= s.env.Now {
 		return true
 	}
 	return s.pause(&Event{Reason: p.Reason, Until: clock.FromTime(p.Until)})

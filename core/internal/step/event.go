@@ -164,9 +164,9 @@ func (o *EndedRun) hasDetails() bool {
 }
 
 // SpecOr returns the new definition, or old if the step did not change the definition.
-func (ef *Effects) SpecOr(old *jobdef.Spec) *jobdef.Spec {
-	if ef.Spec != nil {
-		return ef.Spec
+func (effects *Effects) SpecOr(old *jobdef.Spec) *jobdef.Spec {
+	if effects.Spec != nil {
+		return effects.Spec
 	}
 	return old
 }

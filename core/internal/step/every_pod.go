@@ -48,13 +48,22 @@ const (
 // claimRetryOnSamePod claims the next attempt of an every_pod run for the pod that made the
 // previous attempt. If that pod is dead, the run ends with the result of the previous attempt.
 func (s *stepper) claimRetryOnSamePod(i int) {
-	last := s.st.Runs[i].PastAttempts[len(s.st.Runs[i].PastAttempts)-1]
+	last := s.state.Runs[i].PastAttempts[len(s.state.Runs[i].PastAttempts)-1]
 	if s.env.Alive(last.Session) == Dead {
-		s.end(i, EndedRun{Kind: last.Kind, Session: last.Session, Start: last.Start, End: last.End, Error: last.Error, Output: last.Output, Reason: "its pod has gone, and no other tries again"})
+		s.end(i, EndedRun{
+			Kind:    last.Kind,
+			Session: last.Session,
+			Start:   last.Start,
+			End:     last.End,
+			Error:   last.Error,
+			Output:  last.Output,
+			Reason:  "its pod has gone, and no other tries again",
+		})
 		return
 	}
 	if s.cordoned(last.Session) {
-		s.st.Runs[i].Due, s.ef.Changed = s.env.Now+cordonRecheck, true
+		s.state.Runs[i].Due = s.env.Now + cordonRecheck
+		s.effects.Changed = true
 		return
 	}
 	s.claimFor(i, last.Session)
@@ -70,9 +79,11 @@ func (s *stepper) cordoned(session string) bool {
 // reannounceUnaccepted requests another announcement if an assigned run has not been accepted
 // within reannounceAfter.
 func (s *stepper) reannounceUnaccepted() {
-	for i := range s.st.Runs {
-		if r := &s.st.Runs[i]; s.waitsForPod(r) && s.env.Now >= r.At+reannounceAfter {
-			r.At, s.ef.Announce, s.ef.Changed = s.env.Now, true, true
+	for i := range s.state.Runs {
+		if r := &s.state.Runs[i]; s.waitsForPod(r) && s.env.Now >= r.At+reannounceAfter {
+			r.At = s.env.Now
+			s.effects.Announce = true
+			s.effects.Changed = true
 		}
 	}
 }
@@ -83,8 +94,8 @@ func (s *stepper) waitsForPod(r *Run) bool { return IsUnaccepted(r.Claim) && r.O
 // broadcastDue adjusts the record's due time if another pod has not accepted its run. The adjusted
 // time is brought forward to the accept timeout and carries BroadcastMark.
 func (s *stepper) broadcastDue(due clock.Micros) clock.Micros {
-	for i := range s.st.Runs {
-		if r := &s.st.Runs[i]; s.waitsForPod(r) {
+	for i := range s.state.Runs {
+		if r := &s.state.Runs[i]; s.waitsForPod(r) {
 			due = min(due, r.At+acceptTimeout)
 			return due - due%clock.Millisecond + BroadcastMark
 		}

@@ -35,53 +35,64 @@ const shortHistory = 5
 // trackFailure updates state.Failure after an outcome. The failure is cleared when a later trigger
 // has ended on all of its pods without failing.
 func (s *stepper) trackFailure(o *EndedRun) {
-	old, trigger := s.st.Failure, triggerOf(o.Run.Fire)
+	old, trigger := s.state.Failure, triggerOf(o.Run.Fire)
 	switch {
 	case s.spec.EveryPod == "" && (o.Kind == Succeeded || s.spec.HistorySize() >= shortHistory):
-		s.st.Failure = nil
+		s.state.Failure = nil
 	case o.Run.Retired != nil:
 	case o.Kind.IsFailure():
 		f := &podFailure{
-			Fire: o.Run.Fire, Kind: o.Kind, Attempt: o.Run.Attempt, Session: o.Session, End: o.End, Error: format.FirstBytes(o.Error, maxBriefText),
-			Since: trigger, Triggers: 1, Runs: 1, Succeeded: s.st.Counts.Succeeded,
+			Fire:      o.Run.Fire,
+			Kind:      o.Kind,
+			Attempt:   o.Run.Attempt,
+			Session:   o.Session,
+			End:       o.End,
+			Error:     format.FirstBytes(o.Error, maxBriefText),
+			Since:     trigger,
+			Triggers:  1,
+			Runs:      1,
+			Succeeded: s.state.Counts.Succeeded,
 		}
 		if old != nil {
-			f.Since, f.Triggers, f.Runs = old.Since, old.Triggers, old.Runs+1
+			f.Since = old.Since
+			f.Triggers = old.Triggers
+			f.Runs = old.Runs + 1
 			if trigger > triggerOf(old.Fire) {
 				f.Triggers++
 			}
 		}
-		s.st.Failure = f
+		s.state.Failure = f
 	case o.Kind != Succeeded || old == nil || trigger <= old.Fire:
 	case !o.Run.Manual() && !s.spec.MustRun() && trigger <= old.End: // the failing pod may have skipped this trigger
-	case slices.ContainsFunc(s.st.Runs, func(r Run) bool { return triggerOf(r.Fire) <= trigger }):
-	case slices.ContainsFunc(s.st.Rollouts, func(r rollout) bool { return r.Fire <= trigger }):
+	case slices.ContainsFunc(s.state.Runs, func(r Run) bool { return triggerOf(r.Fire) <= trigger }):
+	case slices.ContainsFunc(s.state.Rollouts, func(r rollout) bool { return r.Fire <= trigger }):
 	default:
-		s.st.Failure = nil
+		s.state.Failure = nil
 	}
 }
 
 // withdrawFailure removes a run from state.Failure if the run was recorded as lost but actually
 // succeeded.
 func (s *stepper) withdrawFailure(o *EndedRun) {
-	if old := s.st.Failure; old != nil && o.Kind == Succeeded && o.Run.Fire >= old.Since {
+	if old := s.state.Failure; old != nil && o.Kind == Succeeded && o.Run.Fire >= old.Since {
 		f := *old
-		if f.Runs--; f.Runs == 0 {
-			s.st.Failure = nil
+		f.Runs--
+		if f.Runs == 0 {
+			s.state.Failure = nil
 			return
 		}
-		s.st.Failure = &f
+		s.state.Failure = &f
 	}
 }
 
 // CurrentFailure returns the failure that the recent outcomes do not show, or nil if there is none.
-func (st *State) CurrentFailure(sp *jobdef.Spec) *podFailure {
-	failure := st.Failure
-	if failure == nil || sp.EveryPod != "" {
+func (state *State) CurrentFailure(spec *jobdef.Spec) *podFailure {
+	failure := state.Failure
+	if failure == nil || spec.EveryPod != "" {
 		return failure
 	}
-	stale := failure.Succeeded != st.Counts.Succeeded
-	if stale || slices.ContainsFunc(st.Recent, func(o RecentOutcome) bool { return o.Fire == failure.Fire }) {
+	stale := failure.Succeeded != state.Counts.Succeeded
+	if stale || slices.ContainsFunc(state.Recent, func(o RecentOutcome) bool { return o.Fire == failure.Fire }) {
 		return nil
 	}
 	return failure

@@ -45,7 +45,8 @@ func triggerOf(fire clock.Micros) clock.Micros { return fire - fire%maxPods }
 // the step, because a client has no list of pods.
 func (s *stepper) pods() []string {
 	if s.podCache == nil && s.env.Self != "" {
-		if s.podCache = s.env.Pods(s.spec); len(s.podCache) == 0 {
+		s.podCache = s.env.Pods(s.spec)
+		if len(s.podCache) == 0 {
 			s.podCache = []string{s.env.Self}
 		}
 	}
@@ -54,8 +55,8 @@ func (s *stepper) pods() []string {
 
 // available reports whether the overlap policy lets a pod start another run of the job.
 func (s *stepper) available(pod string) bool {
-	for i := 0; i < len(s.st.Runs) && s.spec.Overlap != jobdef.OverlapAllow; i++ {
-		if s.st.Runs[i].PodOf() == pod {
+	for i := 0; i < len(s.state.Runs) && s.spec.Overlap != jobdef.OverlapAllow; i++ {
+		if s.state.Runs[i].PodOf() == pod {
 			return false
 		}
 	}
@@ -66,21 +67,28 @@ func (s *stepper) available(pod string) bool {
 // pod. Manual triggers and one-off jobs wait. So do fire times that were due before the live runs
 // were claimed.
 func (s *stepper) waitsForBusyPods(r *Run) bool {
-	return r.Manual() || s.spec.MustRun() || r.Fire <= s.st.BusySince
+	return r.Manual() || s.spec.MustRun() || r.Fire <= s.state.BusySince
 }
 
 // fanOut turns the waiting run at index i into one run per pod.
 func (s *stepper) fanOut(i int) {
-	first, pods := s.st.Runs[i], slices.Clone(s.pods())
+	first, pods := s.state.Runs[i], slices.Clone(s.pods())
 	if len(pods) > maxPods {
 		problem := fmt.Sprintf("every_pod matches %d pods, and the limit is %d; split the job by pod labels", len(pods), maxPods)
 		s.end(i, EndedRun{Kind: Failed, End: s.env.Now, Error: problem})
 		return
 	}
-	o := rollout{Fire: first.Fire, Nominal: cmp.Or(first.Nominal, first.Fire), Cause: first.Cause, Origin: first.Origin, Pods: map[int]string{}}
+	o := rollout{
+		Fire:    first.Fire,
+		Nominal: cmp.Or(first.Nominal, first.Fire),
+		Cause:   first.Cause,
+		Origin:  first.Origin,
+		Pods:    map[int]string{},
+	}
 	if o.Origin != nil && o.Origin.depth > 0 { // each pod's run is a branch of the cycle
 		after := *o.Origin
-		after.depth, o.Origin = splitBudget(after.depth-1, len(pods)), &after
+		after.depth = splitBudget(after.depth-1, len(pods))
+		o.Origin = &after
 	}
 	waits := s.waitsForBusyPods(&first)
 	if k := slices.IndexFunc(pods, s.available); waits && k > 0 {
@@ -91,7 +99,7 @@ func (s *stepper) fanOut(i int) {
 		s.refundRun()
 	}
 
-	s.st.Runs[i] = o.Run(0)
+	s.state.Runs[i] = o.Run(0)
 	for k, pod := range pods {
 		switch {
 		case !waits && !s.available(pod):
@@ -106,24 +114,24 @@ func (s *stepper) fanOut(i int) {
 		}
 	}
 	if len(o.Pods) > 0 {
-		s.st.Rollouts = append(slices.Clip(s.st.Rollouts), o)
+		s.state.Rollouts = append(slices.Clip(s.state.Rollouts), o)
 		s.continueRollouts()
-		s.ef.Rollout = len(s.st.Rollouts) > 0
+		s.effects.Rollout = len(s.state.Rollouts) > 0
 	}
 }
 
 // addRun appends r to the live runs, counts its fire time and returns its index.
 func (s *stepper) addRun(r Run) int {
-	s.st.Runs = append(s.st.Runs, r)
-	s.st.Counts.Fires++
-	return len(s.st.Runs) - 1
+	s.state.Runs = append(s.state.Runs, r)
+	s.state.Counts.Fires++
+	return len(s.state.Runs) - 1
 }
 
 // takeWaiting calls take for each run that waits in a rollout, oldest first. It removes the runs
 // for which take returns true.
 func (s *stepper) takeWaiting(take func(r Run, pod string) bool) {
 	var left []rollout
-	for _, o := range s.st.Rollouts {
+	for _, o := range s.state.Rollouts {
 		o.Pods = maps.Clone(o.Pods)
 		for _, k := range o.Offsets() {
 			if take(o.Run(k), o.Pods[k]) {
@@ -134,7 +142,7 @@ func (s *stepper) takeWaiting(take func(r Run, pod string) bool) {
 			left = append(left, o)
 		}
 	}
-	s.st.Rollouts = left
+	s.state.Rollouts = left
 }
 
 // continueRollouts assigns runs to the waiting pods that can start one now.
@@ -144,12 +152,17 @@ func (s *stepper) continueRollouts() {
 	}
 	s.takeWaiting(func(r Run, pod string) bool {
 		switch {
-		case !s.rolloutHasRoom() || !s.available(pod) || len(s.ef.Ended) >= storetype.MaxEntries || s.st.OutboxFull(s.spec):
+		case !s.rolloutHasRoom() || !s.available(pod) || len(s.effects.Ended) >= storetype.MaxEntries || s.state.OutboxFull(s.spec):
 			return false
 		case s.env.Alive(pod) == Dead:
 			s.end(s.addRun(r), EndedRun{Kind: Lost, Session: pod, End: s.env.Now, Reason: "its pod stopped before the run could start"})
 		case s.cordoned(pod):
-			s.end(s.addRun(r), EndedRun{Kind: Cancelled, Session: pod, End: s.env.Now, Reason: "its pod was cordoned before the run could start"})
+			s.end(s.addRun(r), EndedRun{
+				Kind:    Cancelled,
+				Session: pod,
+				End:     s.env.Now,
+				Reason:  "its pod was cordoned before the run could start",
+			})
 		default:
 			s.claimFor(s.addRun(r), pod)
 		}
@@ -160,16 +173,16 @@ func (s *stepper) continueRollouts() {
 // cancelWaiting cancels the selected runs that wait in rollouts, and reports whether there were
 // any.
 func (s *stepper) cancelWaiting(reason string, selected func(*Run) bool) bool {
-	before := len(s.ef.Ended)
+	before := len(s.effects.Ended)
 	s.takeWaiting(func(r Run, pod string) bool {
 		if !selected(&r) {
 			return false
 		}
-		s.st.Counts.Fires++
+		s.state.Counts.Fires++
 		s.record(EndedRun{Run: r, Count: 1, Kind: Cancelled, Session: pod, End: s.env.Now, Reason: reason})
 		return true
 	})
-	return len(s.ef.Ended) > before
+	return len(s.effects.Ended) > before
 }
 
 func anyRun(*Run) bool { return true }
@@ -178,14 +191,14 @@ func anyRun(*Run) bool { return true }
 // than rules.MaxLiveRuns, a quarter of that limit is kept free, so that the job still accepts manual and
 // downstream runs.
 func (s *stepper) rolloutHasRoom() bool {
-	return len(s.st.Runs) < rules.MaxLiveRuns && (len(s.pods()) <= rules.MaxLiveRuns || s.claimedRuns() < rules.MaxLiveRuns*3/4)
+	return len(s.state.Runs) < rules.MaxLiveRuns && (len(s.pods()) <= rules.MaxLiveRuns || s.claimedRuns() < rules.MaxLiveRuns*3/4)
 }
 
 // waitingPods counts the runs in rollouts, and reports whether any of their pods is available.
 func (s *stepper) waitingPods() (n int, available bool) {
-	for i := range s.st.Rollouts {
-		n += len(s.st.Rollouts[i].Pods)
-		for _, pod := range s.st.Rollouts[i].Pods {
+	for i := range s.state.Rollouts {
+		n += len(s.state.Rollouts[i].Pods)
+		for _, pod := range s.state.Rollouts[i].Pods {
 			available = available || s.available(pod)
 		}
 	}
@@ -201,7 +214,7 @@ func (s *stepper) rolloutsFirst() bool {
 // waitsForPods reports whether a waiting run of an every_pod job cannot be claimed yet.
 func (s *stepper) waitsForPods(r *Run) bool {
 	if len(r.PastAttempts) > 0 { // a retry stays on its pod
-		return s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.st.Runs, func(o Run) bool { return o.Owner() == r.PodOf() })
+		return s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, func(o Run) bool { return o.Owner() == r.PodOf() })
 	}
 	return s.rolloutsFirst() || s.waitsForBusyPods(r) && s.pods() != nil && !slices.ContainsFunc(s.pods(), s.available)
 }

@@ -11,44 +11,53 @@ import (
 // finish applies the result of a handler. The result is accepted if its claim is still in the
 // record, which shows that no other pod has taken over the run. It is also accepted if the run was
 // recorded as lost and was not run again. Any other result is added to effects.Refused.
-func (s *stepper) finish(e *Event) {
-	i := s.claimIndex(e.Claim)
+func (s *stepper) finish(event *Event) {
+	i := s.claimIndex(event.Claim)
 	if i < 0 {
-		if !s.correctLostOutcome(e) {
-			s.ef.Refused = append(s.ef.Refused, *e)
+		if !s.correctLostOutcome(event) {
+			s.effects.Refused = append(s.effects.Refused, *event)
 		}
 		return
 	}
-	r := &s.st.Runs[i]
-	s.noHandlerRan(r.At, e.Started)
-	kind, reason := e.Kind, ""
+	r := &s.state.Runs[i]
+	s.noHandlerRan(r.At, event.Started)
+	kind, reason := event.Kind, ""
 	if r.Cancel != "" && kind != Succeeded {
-		kind, reason = Cancelled, r.Cancel
+		kind = Cancelled
+		reason = r.Cancel
 	}
 	if r.Retired != nil && kind != Succeeded && reason == "" {
 		reason = "the job was " + r.Retired.reason + " during this attempt"
 	}
-	s.ef.Changed = true
-	if e.Uncounted && r.Cancel == "" && s.snooze(i, e) {
+	s.effects.Changed = true
+	if event.Uncounted && r.Cancel == "" && s.snooze(i, event) {
 		return
 	}
-	if (kind == Failed || kind == TimedOut) && s.retry(i, e) {
+	if (kind == Failed || kind == TimedOut) && s.retry(i, event) {
 		return
 	}
-	s.end(i, EndedRun{Kind: kind, Start: e.Started, End: e.At, Reason: reason, Error: e.Text, Output: e.Output, Wrote: e.Wrote})
-	s.runEnded(e.At)
+	s.end(i, EndedRun{
+		Kind:   kind,
+		Start:  event.Started,
+		End:    event.At,
+		Reason: reason,
+		Error:  event.Text,
+		Output: event.Output,
+		Wrote:  event.Wrote,
+	})
+	s.runEnded(event.At)
 }
 
 // retry schedules the next attempt of the run at index i if the retry policy allows one, and
 // reports whether it did.
-func (s *stepper) retry(i int, e *Event) bool {
-	r := &s.st.Runs[i]
+func (s *stepper) retry(i int, event *Event) bool {
+	r := &s.state.Runs[i]
 	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
-	if s.lastAttempt(r) != "" || e.Permanent || n > s.spec.Retry.Max {
+	if s.lastAttempt(r) != "" || event.Permanent || n > s.spec.Retry.Max {
 		return false
 	}
-	wait := max(s.spec.Backoff(r.Fire, n), clock.FromDuration(e.After))
-	s.scheduleRetry(i, PastAttempt{Kind: e.Kind, Start: e.Started, End: e.At, Error: e.Text, Output: e.Output}, e.At+wait, &e.RunResult)
+	wait := max(s.spec.Backoff(r.Fire, n), clock.FromDuration(event.After))
+	s.scheduleRetry(i, PastAttempt{Kind: event.Kind, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}, event.At+wait, &event.RunResult)
 	return true
 }
 
@@ -56,11 +65,11 @@ func (s *stepper) retry(i int, e *Event) bool {
 const maxAttempt = 1 << 30
 
 // snooze queues the run at index i again without using a retry, and reports whether it did.
-func (s *stepper) snooze(i int, e *Event) bool {
-	if r := &s.st.Runs[i]; s.lastAttempt(r) != "" || r.Attempt >= maxAttempt/2 {
+func (s *stepper) snooze(i int, event *Event) bool {
+	if r := &s.state.Runs[i]; s.lastAttempt(r) != "" || r.Attempt >= maxAttempt/2 {
 		return false
 	}
-	s.scheduleRetry(i, PastAttempt{Kind: Snoozed, Start: e.Started, End: e.At, Error: e.Text, Output: e.Output}, e.At+clock.FromDuration(e.After), &e.RunResult)
+	s.scheduleRetry(i, PastAttempt{Kind: Snoozed, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}, event.At+clock.FromDuration(event.After), &event.RunResult)
 	return true
 }
 
@@ -71,10 +80,21 @@ const Snoozed = Cancelled
 // scheduleRetry records the ended attempt t, and queues the run at index i for another attempt at
 // due.
 func (s *stepper) scheduleRetry(i int, t PastAttempt, due clock.Micros, result *RunResult) {
-	r := &s.st.Runs[i]
-	t.Attempt, t.Session, t.Next = r.Attempt, r.Owner(), due
+	r := &s.state.Runs[i]
+	t.Attempt = r.Attempt
+	t.Session = r.Owner()
+	t.Next = due
 	t.shorten(latestAttemptBytes)
-	next := Run{Fire: r.Fire, Nominal: r.Nominal, Attempt: r.Attempt + 1, Takeovers: r.Takeovers, Uncounted: r.Uncounted, Cause: r.Cause, Due: due, Origin: r.Origin}
+	next := Run{
+		Fire:      r.Fire,
+		Nominal:   r.Nominal,
+		Attempt:   r.Attempt + 1,
+		Takeovers: r.Takeovers,
+		Uncounted: r.Uncounted,
+		Cause:     r.Cause,
+		Due:       due,
+		Origin:    r.Origin,
+	}
 	switch {
 	case result.Uncounted && !rules.BreakSnooze:
 		next.Uncounted++
@@ -86,13 +106,14 @@ func (s *stepper) scheduleRetry(i int, t PastAttempt, due clock.Micros, result *
 		next.PastAttempts[j].shorten(olderAttemptBytes)
 	}
 	*r = next
-	s.ef.Retries = append(s.ef.Retries, next)
-	s.ef.Changed = true
-	trimPastAttempts(s.st.Runs, s.spec.EveryPod != "")
+	s.effects.Retries = append(s.effects.Retries, next)
+	s.effects.Changed = true
+	trimPastAttempts(s.state.Runs, s.spec.EveryPod != "")
 }
 
 func (t *PastAttempt) shorten(n int) {
-	t.Error, t.Output = format.FirstBytes(t.Error, n), format.LastBytes(t.Output, n)
+	t.Error = format.FirstBytes(t.Error, n)
+	t.Output = format.LastBytes(t.Output, n)
 }
 
 // trimPastAttempts drops the oldest past attempts until the rest fit in pastAttemptsBytes. If
@@ -115,7 +136,8 @@ func trimPastAttempts(runs []Run, keepLatest bool) { //nolint:revive // the flag
 			}
 		}
 		if left > 1 && oldest != nil {
-			if oldest.PastAttempts = oldest.PastAttempts[1:]; len(oldest.PastAttempts) == 0 {
+			oldest.PastAttempts = oldest.PastAttempts[1:]
+			if len(oldest.PastAttempts) == 0 {
 				oldest.PastAttempts = nil
 			}
 			continue
@@ -136,24 +158,33 @@ func trimPastAttempts(runs []Run, keepLatest bool) { //nolint:revive // the flag
 // correctLostOutcome replaces a "lost" outcome with the run's real result. This happens when a pod
 // that was declared dead was only partitioned. It returns false if the run has no recent "lost"
 // outcome, for example because the trigger was run again.
-func (s *stepper) correctLostOutcome(e *Event) bool {
-	if e.Run == nil {
+func (s *stepper) correctLostOutcome(event *Event) bool {
+	if event.Run == nil {
 		return false
 	}
-	i := s.st.PresumedLost(e.Run)
+	i := s.state.PresumedLost(event.Run)
 	if i < 0 {
 		return false
 	}
-	back := uint64(len(s.st.Recent) - i) //nolint:gosec // the value is positive
+	back := uint64(len(s.state.Recent) - i) //nolint:gosec // the value is positive
 	o := EndedRun{
-		Run: *e.Run, Count: 1, Kind: e.Kind, Session: e.Run.Owner(), Start: e.Started, End: e.At, Error: e.Text, Output: e.Output, Wrote: e.Wrote, Seq: s.st.Seq - back,
+		Run:     *event.Run,
+		Count:   1,
+		Kind:    event.Kind,
+		Session: event.Run.Owner(),
+		Start:   event.Started,
+		End:     event.At,
+		Error:   event.Text,
+		Output:  event.Output,
+		Wrote:   event.Wrote,
+		Seq:     s.state.Seq - back,
 	}
-	s.st.Counts.Lost--
-	*s.st.Counts.of(o.Kind)++
-	s.st.Recent = slices.Clone(s.st.Recent) // copy, because the input state shares the slice
-	s.st.Recent[i] = s.recentOf(&o)
-	s.ef.Ended = append(s.ef.Ended, o)
-	s.ef.Changed = true
+	s.state.Counts.Lost--
+	*s.state.Counts.of(o.Kind)++
+	s.state.Recent = slices.Clone(s.state.Recent) // copy, because the input state shares the slice
+	s.state.Recent[i] = s.recentOf(&o)
+	s.effects.Ended = append(s.effects.Ended, o)
+	s.effects.Changed = true
 	s.withdrawFailure(&o)
 	s.trackSuccess(&o)
 	s.addToOutbox(&o, Lost)

@@ -21,8 +21,8 @@ const (
 )
 
 // LineOf returns the line in which a job waits.
-func LineOf(sp *jobdef.Spec) Line {
-	return Line(1 + keyspace.Hash(sp.Group+"\n"+sp.QueueName()+"\n"+sp.HandlerName())%lineCount)
+func LineOf(spec *jobdef.Spec) Line {
+	return Line(1 + keyspace.Hash(spec.Group+"\n"+spec.QueueName()+"\n"+spec.HandlerName())%lineCount)
 }
 
 // LineAt returns the line that contains a position.
@@ -40,5 +40,5 @@ func (l Line) Query(limit int) storetype.DueQuery {
 
 // onlyWaitsForSlot reports whether the record needs no further step until it gets a group slot.
 func (s *stepper) onlyWaitsForSlot() bool {
-	return !s.timed && len(s.st.Runs) > 0 && s.claimedRuns() == 0 && !s.st.HasOutbox() && len(s.ef.Remaining) == 0 && s.st.OverlapUntil == 0
+	return !s.timed && len(s.state.Runs) > 0 && s.claimedRuns() == 0 && !s.state.HasOutbox() && len(s.effects.Remaining) == 0 && s.state.OverlapUntil == 0
 }

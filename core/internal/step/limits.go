@@ -22,30 +22,30 @@ const (
 )
 
 // QueueFull reports whether the job has no room for another manual or downstream run.
-func (st *State) QueueFull() bool {
-	if len(st.Runs)+len(st.Rollouts) >= rules.MaxLiveRuns {
+func (state *State) QueueFull() bool {
+	if len(state.Runs)+len(state.Rollouts) >= rules.MaxLiveRuns {
 		return true
 	}
-	if len(st.Runs)+len(st.Rollouts) == 0 {
+	if len(state.Runs)+len(state.Rollouts) == 0 {
 		return false
 	}
-	work := *st
+	work := *state
 	work.Recent = nil
 	return len(EncodeState(&work)) >= queueBytes
 }
 
 // fit shrinks the state until it is within the store's size limit. It first shortens cancel
 // reasons, and then drops old outcomes. It never removes pending work.
-func (st *State) fit() {
+func (state *State) fit() {
 	const alwaysFit = 8 // a state with this many runs and no extension always fits
-	if len(st.Runs) <= alwaysFit && !st.extended() || len(EncodeState(st)) <= storetype.MaxState-storetype.MaxKey {
+	if len(state.Runs) <= alwaysFit && !state.extended() || len(EncodeState(state)) <= storetype.MaxState-storetype.MaxKey {
 		return
 	}
-	for i := range st.Runs {
-		st.Runs[i].Cancel = format.FirstBytes(st.Runs[i].Cancel, shortCancel)
+	for i := range state.Runs {
+		state.Runs[i].Cancel = format.FirstBytes(state.Runs[i].Cancel, shortCancel)
 	}
-	for len(st.Recent) > 1 && len(EncodeState(st)) > storetype.MaxState-storetype.MaxKey { // the margin is for fields that the pod adds
-		st.dropOldest(len(st.Recent) / 2)
+	for len(state.Recent) > 1 && len(EncodeState(state)) > storetype.MaxState-storetype.MaxKey { // the margin is for fields that the pod adds
+		state.dropOldest(len(state.Recent) / 2)
 	}
 }
 

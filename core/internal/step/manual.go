@@ -12,33 +12,48 @@ import (
 )
 
 func (s *stepper) runNow() {
-	if s.st.QueueFull() {
-		s.ef.Err = &storetype.FieldError{Field: "job", Problem: fmt.Sprintf("the job already has %d pending runs", len(s.st.Runs)+len(s.st.Rollouts)), Remedy: "wait for some of them to finish, or cancel them"}
+	if s.state.QueueFull() {
+		s.effects.Err = &storetype.FieldError{
+			Field:   "job",
+			Problem: fmt.Sprintf("the job already has %d pending runs", len(s.state.Runs)+len(s.state.Rollouts)),
+			Remedy:  "wait for some of them to finish, or cancel them",
+		}
 		return
 	}
 	f := s.manualFire()
-	s.st.Runs = append(s.st.Runs, Run{Fire: f, Nominal: s.env.Now - s.env.Now%clock.Millisecond, Attempt: 1, Cause: CauseManual, Due: s.env.Now})
-	s.st.Counts.Fires++
-	s.ef.Fire, s.ef.Changed = f, true
+	s.state.Runs = append(s.state.Runs, Run{
+		Fire:    f,
+		Nominal: s.env.Now - s.env.Now%clock.Millisecond,
+		Attempt: 1,
+		Cause:   CauseManual,
+		Due:     s.env.Now,
+	})
+	s.state.Counts.Fires++
+	s.effects.Fire = f
+	s.effects.Changed = true
 }
 
 func (s *stepper) backfill(from, to clock.Micros) {
-	if len(s.st.Backfills) >= maxBackfills {
-		s.ef.Err = &storetype.FieldError{Field: "job", Problem: fmt.Sprintf("the job already has %d backfills in progress", maxBackfills), Remedy: "wait for one of them to finish"}
+	if len(s.state.Backfills) >= maxBackfills {
+		s.effects.Err = &storetype.FieldError{
+			Field:   "job",
+			Problem: fmt.Sprintf("the job already has %d backfills in progress", maxBackfills),
+			Remedy:  "wait for one of them to finish",
+		}
 		return
 	}
 	if first := s.spec.FirstFrom(from); first != 0 && first < to {
-		s.st.Backfills = append(slices.Clone(s.st.Backfills), BackfillRange{Next: first, To: to})
-		s.ef.Changed = true
+		s.state.Backfills = append(slices.Clone(s.state.Backfills), BackfillRange{Next: first, To: to})
+		s.effects.Changed = true
 	}
 }
 
 // pinBackfills copies the current schedule and its end date into each backfill in progress. It is
 // called before an edit, so that the edit does not change which fire times the backfills run.
 func (s *stepper) pinBackfills() {
-	s.st.Backfills = slices.Clone(s.st.Backfills)
-	for i := range s.st.Backfills {
-		if f := &s.st.Backfills[i]; f.Schedule == "" {
+	s.state.Backfills = slices.Clone(s.state.Backfills)
+	for i := range s.state.Backfills {
+		if f := &s.state.Backfills[i]; f.Schedule == "" {
 			f.Schedule = s.spec.Resolved.WithoutExclusions().String()
 			if end := clock.FromTime(s.spec.NotAfter); end != 0 {
 				f.To = min(f.To, end+1)
@@ -63,44 +78,46 @@ func (f *BackfillRange) Spec(current *jobdef.Spec) *jobdef.Spec {
 // endBackfills stops all backfills in progress. Runs that they have already created are not
 // affected.
 func (s *stepper) endBackfills() {
-	if len(s.st.Backfills) > 0 {
-		s.st.Backfills, s.ef.Changed = nil, true
+	if len(s.state.Backfills) > 0 {
+		s.state.Backfills = nil
+		s.effects.Changed = true
 	}
 }
 
 // claimBackfill creates and claims runs for the oldest backfill. It starts one run at a time,
 // unless the overlap policy is "allow".
 func (s *stepper) claimBackfill() {
-	for len(s.st.Backfills) > 0 && s.free > 0 && s.env.CanRun && !s.held() && s.budget > 0 && s.hasRoom() {
+	for len(s.state.Backfills) > 0 && s.free > 0 && s.env.CanRun && !s.held() && s.budget > 0 && s.hasRoom() {
 		s.budget--
-		g := s.st.Backfills[0]
-		s.st.Runs = append(s.st.Runs, Run{Fire: s.manualFire(), Nominal: g.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
-		s.st.Counts.Fires++
+		g := s.state.Backfills[0]
+		s.state.Runs = append(s.state.Runs, Run{Fire: s.manualFire(), Nominal: g.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
+		s.state.Counts.Fires++
 		if s.spec.Overlap != jobdef.OverlapAllow {
-			s.st.BusySince = max(s.st.BusySince, s.env.Now)
+			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
-		s.claim(len(s.st.Runs) - 1)
-		s.st.Backfills = slices.Clone(s.st.Backfills)
-		if g.Next = g.Spec(s.spec).Next(g.Next); g.Next == 0 || g.Next >= g.To {
-			s.st.Backfills = s.st.Backfills[1:]
+		s.claim(len(s.state.Runs) - 1)
+		s.state.Backfills = slices.Clone(s.state.Backfills)
+		g.Next = g.Spec(s.spec).Next(g.Next)
+		if g.Next == 0 || g.Next >= g.To {
+			s.state.Backfills = s.state.Backfills[1:]
 			continue
 		}
-		s.st.Backfills[0] = g
+		s.state.Backfills[0] = g
 	}
 }
 
 // cancel cancels the run with the given fire time. A waiting run ends immediately. A claimed run is
 // marked, so that its pod cancels the handler.
 func (s *stepper) cancel(fire clock.Micros, reason string) {
-	for i := range s.st.Runs {
-		r := &s.st.Runs[i]
+	for i := range s.state.Runs {
+		r := &s.state.Runs[i]
 		if r.Fire != fire {
 			continue
 		}
-		s.ef.Changed = true
+		s.effects.Changed = true
 		if r.Claim != "" {
 			r.Cancel = reason
-			s.ef.Announce = true
+			s.effects.Announce = true
 			return
 		}
 		queuedManual := r.Fresh() && r.Manual() // a queued manual trigger causes no overlaps
@@ -113,13 +130,13 @@ func (s *stepper) cancel(fire clock.Micros, reason string) {
 	if s.cancelWaiting(reason, func(r *Run) bool { return r.Fire == fire }) {
 		return
 	}
-	s.ef.Err = fmt.Errorf("no pending run has fire time %s: %w", fire.Time().Format(clock.TimeLayout), errs.ErrNotFound)
+	s.effects.Err = fmt.Errorf("no pending run has fire time %s: %w", fire.Time().Format(clock.TimeLayout), errs.ErrNotFound)
 }
 
 // cancelClaimed marks all claimed runs, so that their pods cancel the handlers.
 func (s *stepper) cancelClaimed(reason string) {
-	for i := range s.st.Runs {
-		if r := &s.st.Runs[i]; r.Claim != "" && r.Cancel == "" {
+	for i := range s.state.Runs {
+		if r := &s.state.Runs[i]; r.Claim != "" && r.Cancel == "" {
 			r.Cancel = reason
 		}
 	}

@@ -8,7 +8,7 @@ import (
 // isMisfire reports whether fire time f is late enough to be a misfire. due is f plus its jitter.
 func (s *stepper) isMisfire(f, due clock.Micros) bool {
 	late := s.env.Now - due
-	if s.spec.Misfire.After == 0 && late <= jobdef.MinMisfireAfter || s.st.Transit.excuses(due) {
+	if s.spec.Misfire.After == 0 && late <= jobdef.MinMisfireAfter || s.state.Transit.excuses(due) {
 		return false // fast path that avoids evaluating the schedule
 	}
 	return late > s.spec.MisfireThreshold(f) && (s.spec.Misfire != jobdef.Misfire{} || !s.spec.IsTask()) // an imported RunWith run never expires
@@ -22,17 +22,17 @@ func (s *stepper) isMisfire(f, due clock.Micros) bool {
 // budget has run out.
 func (s *stepper) misfire() (run, again bool) {
 	m := &s.spec.Misfire
-	cutoff := s.env.Now - s.spec.MisfireThreshold(s.st.Cursor) - 1 // fire times due by this time are misfires
+	cutoff := s.env.Now - s.spec.MisfireThreshold(s.state.Cursor) - 1 // fire times due by this time are misfires
 	missed := cutoff
 	if m.Mode == jobdef.MisfireOnce {
 		missed = s.env.Now
 	}
-	last, n := s.spec.CountDue(s.st.Cursor, missed, s.budget)
+	last, n := s.spec.CountDue(s.state.Cursor, missed, s.budget)
 	more := n > 0 && n >= s.budget && s.spec.Resolved.Stride() == 0
 	keep := m.RunLimit()
 	if drop := n - keep; drop > 0 {
 		if keep > 0 {
-			last = s.spec.NthAfter(s.st.Cursor, drop-1)
+			last = s.spec.NthAfter(s.state.Cursor, drop-1)
 		}
 		s.skipRange(last, drop, SkippedMisfire, "")
 		return false, !more
@@ -41,8 +41,8 @@ func (s *stepper) misfire() (run, again bool) {
 		s.budget = 0
 		return false, false
 	}
-	if until := s.misfireMaxAge(); s.env.Now-s.spec.DueAt(s.st.Cursor) >= until {
-		last, n := s.spec.CountDue(s.st.Cursor, min(s.env.Now-until, cutoff), s.budget)
+	if until := s.misfireMaxAge(); s.env.Now-s.spec.DueAt(s.state.Cursor) >= until {
+		last, n := s.spec.CountDue(s.state.Cursor, min(s.env.Now-until, cutoff), s.budget)
 		s.skipRange(last, n, SkippedMisfire, "too old to run")
 		return false, true
 	}
@@ -52,14 +52,14 @@ func (s *stepper) misfire() (run, again bool) {
 // misfireMaxAge returns the age at which the misfire at the cursor is skipped as too old to run.
 func (s *stepper) misfireMaxAge() clock.Micros {
 	m := &s.spec.Misfire
-	due := s.spec.DueAt(s.st.Cursor)
+	due := s.spec.DueAt(s.state.Cursor)
 	until := clock.FromDuration(m.Until)
 	switch {
 	case until > 0:
 		return until
 	case m.Mode == jobdef.MisfireOnce:
 		until = clock.Day
-		if next := s.spec.Next(s.st.Cursor); next != 0 {
+		if next := s.spec.Next(s.state.Cursor); next != 0 {
 			until = min(until, s.spec.DueAt(next)-due)
 		}
 		return until

@@ -11,26 +11,30 @@ import (
 
 // admitOneOff checks a put that changes the schedule or bounds of a one-off job. It reports whether
 // to store the definition, and whether the fire time should still run.
-func (s *stepper) admitOneOff(next *jobdef.Spec, e *Event) (store, runs bool) {
+func (s *stepper) admitOneOff(next *jobdef.Spec, event *Event) (store, runs bool) {
 	at, exists := next.OneOff(), s.exists()
 	sameTime := exists && s.spec.OneOff() == at
-	stillDue := !exists && e.Source.Progress != nil && clock.FromTime(e.Source.Progress.Due) == at
+	stillDue := !exists && event.Source.Progress != nil && clock.FromTime(event.Source.Progress.Due) == at
 	recent := !sameTime && s.env.Now-at <= jobdef.LateOneOff || stillDue
 	switch {
-	case sameTime && at > s.env.Now, recent && at > s.st.Last:
+	case sameTime && at > s.env.Now, recent && at > s.state.Last:
 		return true, true
-	case e.Source.Past && (!recent || at == s.st.Last):
+	case event.Source.Past && (!recent || at == s.state.Last):
 		return true, false
 	case recent:
-		s.ef.Err = &storetype.FieldError{
+		s.effects.Err = &storetype.FieldError{
 			Field:   "schedule",
-			Problem: "the time " + at.Time().Format(clock.TimeLayout) + " is not later than the job's previous fire time (" + s.st.Last.Time().Format(clock.TimeLayout) + ")",
+			Problem: "the time " + at.Time().Format(clock.TimeLayout) + " is not later than the job's previous fire time (" + s.state.Last.Time().Format(clock.TimeLayout) + ")",
 			Remedy:  "specify a later time, or use a different job ID",
 		}
-	case !exists && !e.Create && s.env.Now-at >= next.KeptFor():
-		s.ef.Past = at // not an error: programs put their jobs on every start, and this job may have run and expired
+	case !exists && !event.Create && s.env.Now-at >= next.KeptFor():
+		s.effects.Past = at // not an error: programs put their jobs on every start, and this job may have run and expired
 	default:
-		s.ef.Err = &storetype.FieldError{Field: "schedule", Problem: at.Time().Format(clock.TimeLayout) + " is in the past", Remedy: "specify a later time, or run the job now"}
+		s.effects.Err = &storetype.FieldError{
+			Field:   "schedule",
+			Problem: at.Time().Format(clock.TimeLayout) + " is in the past",
+			Remedy:  "specify a later time, or run the job now",
+		}
 	}
 	return false, false
 }
@@ -50,8 +54,8 @@ func (s *stepper) retire(reason string, selected func(*Run) bool) {
 		return
 	}
 	s.cancelWaiting(reason, selected)
-	for i := range slices.Backward(s.st.Runs) {
-		switch r := &s.st.Runs[i]; {
+	for i := range slices.Backward(s.state.Runs) {
+		switch r := &s.state.Runs[i]; {
 		case r.Retired != nil || !selected(r):
 		case r.Claim == "":
 			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
@@ -67,7 +71,7 @@ func (s *stepper) lastAttempt(r *Run) string {
 	switch {
 	case r.Retired != nil:
 		return r.Retired.reason
-	case s.st.Mode == ModeDeleted:
+	case s.state.Mode == ModeDeleted:
 		return "deleted"
 	}
 	return ""

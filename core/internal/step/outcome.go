@@ -56,12 +56,18 @@ type Attempt struct {
 // read for the whole result.
 func NoPod(string) string { return "" }
 
-func SummaryOutcome(sp *jobdef.Spec, r *RecentOutcome) Outcome {
+func SummaryOutcome(spec *jobdef.Spec, r *RecentOutcome) Outcome {
 	o := Outcome{
-		Trigger: Trigger{Job: sp.ID, Fire: r.Fire.Time()}, Through: r.Through.Time(), Count: max(r.Count, 1), Kind: r.Kind,
-		Attempt: r.Attempt, Session: r.Session, Started: r.Start.Time(), Ended: r.End.Time(),
+		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
+		Through: r.Through.Time(),
+		Count:   max(r.Count, 1),
+		Kind:    r.Kind,
+		Attempt: r.Attempt,
+		Session: r.Session,
+		Started: r.Start.Time(),
+		Ended:   r.End.Time(),
 	}
-	if sp.EveryPod != "" {
+	if spec.EveryPod != "" {
 		o.Nominal = (r.Fire - r.Fire%clock.Millisecond).Time()
 	}
 	return o
@@ -79,8 +85,16 @@ func AttemptsOf(r *Run, pod func(session string) string) []Attempt {
 
 func (t *PastAttempt) Describe(pod func(session string) string) Attempt {
 	return Attempt{
-		Number: t.Attempt, Kind: t.Kind, Snoozed: t.Kind == Snoozed, Pod: pod(t.Session), Session: t.Session, Started: t.Start.Time(), Ended: t.End.Time(),
-		Error: t.Error, Output: t.Output, Retry: t.Next.Time(),
+		Number:  t.Attempt,
+		Kind:    t.Kind,
+		Snoozed: t.Kind == Snoozed,
+		Pod:     pod(t.Session),
+		Session: t.Session,
+		Started: t.Start.Time(),
+		Ended:   t.End.Time(),
+		Error:   t.Error,
+		Output:  t.Output,
+		Retry:   t.Next.Time(),
 	}
 }
 

@@ -20,7 +20,8 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 		if f := s.overlapping(); s.activeRuns() == 0 || f == 0 || s.spec.DueAt(f) > s.env.Now {
 			return false // backlog does not replace a run
 		}
-		if s.replace(); len(s.st.Runs) >= rules.MaxLiveRuns {
+		s.replace()
+		if len(s.state.Runs) >= rules.MaxLiveRuns {
 			return false // the fire time waits until a cancelled run has ended
 		}
 		s.addLatest(s.env.Now)
@@ -28,7 +29,7 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 		return true
 	case jobdef.OverlapSkip:
 		if rules.BreakEager {
-			s.skipRange(s.st.Cursor, 1, SkippedOverlap, "")
+			s.skipRange(s.state.Cursor, 1, SkippedOverlap, "")
 			return true
 		}
 	case jobdef.OverlapQueue, jobdef.OverlapAllow:
@@ -38,12 +39,13 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 
 // replace cancels the live runs that a new fire time replaces. Queued manual runs stay.
 func (s *stepper) replace() {
-	for i := len(s.st.Runs) - 1; i >= 0; i-- {
-		r := &s.st.Runs[i]
+	for i := len(s.state.Runs) - 1; i >= 0; i-- {
+		r := &s.state.Runs[i]
 		switch {
 		case r.Claim != "" && r.Cancel == "":
 			r.Cancel = "replaced"
-			s.ef.Announce, s.ef.Changed = true, true
+			s.effects.Announce = true
+			s.effects.Changed = true
 		case r.Claim != "" || r.Fresh() && r.Manual():
 		case r.Fresh():
 			s.end(i, EndedRun{Kind: SkippedOverlap, End: s.env.Now, Reason: "replaced"})
@@ -56,10 +58,10 @@ func (s *stepper) replace() {
 // addLatest queues the latest fire time that is due by t. It skips all earlier undecided fire
 // times, including backlog.
 func (s *stepper) addLatest(t clock.Micros) {
-	_, n := s.spec.CountDue(s.st.Cursor, t, s.budget)
+	_, n := s.spec.CountDue(s.state.Cursor, t, s.budget)
 	more := n >= s.budget && s.spec.Resolved.Stride() == 0 // the budget ran out before the latest fire time was found
 	if n > 1 {
-		s.skipRange(s.spec.NthAfter(s.st.Cursor, n-2), n-1, SkippedOverlap, "replaced")
+		s.skipRange(s.spec.NthAfter(s.state.Cursor, n-2), n-1, SkippedOverlap, "replaced")
 	}
 	if more {
 		s.budget = 0
@@ -71,12 +73,12 @@ func (s *stepper) addLatest(t clock.Micros) {
 // overlapping returns the first undecided fire time that is due after BusySince, and so is an
 // overlap rather than backlog. It returns 0 if there is none.
 func (s *stepper) overlapping() clock.Micros {
-	f := s.st.Cursor
-	if s.spec.DueAt(f) > s.st.BusySince {
+	f := s.state.Cursor
+	if s.spec.DueAt(f) > s.state.BusySince {
 		return f
 	}
-	f = s.spec.Next(max(f, s.st.BusySince-clock.FromDuration(s.spec.Jitter)))
-	for f != 0 && s.spec.DueAt(f) <= s.st.BusySince {
+	f = s.spec.Next(max(f, s.state.BusySince-clock.FromDuration(s.spec.Jitter)))
+	for f != 0 && s.spec.DueAt(f) <= s.state.BusySince {
 		f = s.spec.Next(f)
 	}
 	return f
@@ -87,11 +89,11 @@ func (s *stepper) overlapping() clock.Micros {
 // the pod was dead. If earlier fire times did overlap with the handler, the job cannot keep up
 // anyway, and noHandlerRan does nothing.
 func (s *stepper) noHandlerRan(from, to clock.Micros) {
-	if s.st.Cursor == 0 || s.st.Cursor > to || s.spec.Overlap == jobdef.OverlapReplace || s.activeRuns() != 1 {
+	if s.state.Cursor == 0 || s.state.Cursor > to || s.spec.Overlap == jobdef.OverlapReplace || s.activeRuns() != 1 {
 		return
 	}
 	if f := s.overlapping(); f != 0 && s.spec.DueAt(f) > from {
-		s.st.BusySince = max(s.st.BusySince, to)
+		s.state.BusySince = max(s.state.BusySince, to)
 	}
 }
 
@@ -101,11 +103,11 @@ func (s *stepper) noHandlerRan(from, to clock.Micros) {
 // Deciding overlaps at the end of a run has two benefits. Only fire times that were really due
 // before the handler returned count as overlaps. They can also be recorded as a single outcome.
 func (s *stepper) runEnded(t clock.Micros) {
-	if s.spec.Overlap == jobdef.OverlapAllow || s.spec.EveryPod != "" || s.activeRuns() > 0 || s.st.Mode != ModeEnabled || s.st.Cursor == 0 {
+	if s.spec.Overlap == jobdef.OverlapAllow || s.spec.EveryPod != "" || s.activeRuns() > 0 || s.state.Mode != ModeEnabled || s.state.Cursor == 0 {
 		return
 	}
 	if s.spec.MustRun() {
-		if s.spec.DueAt(s.st.Cursor) <= s.env.Now {
+		if s.spec.DueAt(s.state.Cursor) <= s.env.Now {
 			s.add(CauseSchedule) // waiting for a run does not make the fire time a misfire
 		}
 		return
@@ -120,26 +122,26 @@ func (s *stepper) runEnded(t clock.Micros) {
 		return
 	case jobdef.OverlapQueue, jobdef.OverlapSkip, jobdef.OverlapAllow:
 	}
-	if f != s.st.Cursor {
+	if f != s.state.Cursor {
 		s.behind = true // older backlog runs first
 		return
 	}
 	if s.spec.Overlap == jobdef.OverlapQueue { // queue the first overlap and skip the rest
 		s.add(CauseSchedule)
 	}
-	s.st.OverlapUntil = max(s.st.OverlapUntil, t)
+	s.state.OverlapUntil = max(s.state.OverlapUntil, t)
 	if s.skipTo(t, SkippedOverlap, "") {
-		s.st.OverlapUntil = 0
+		s.state.OverlapUntil = 0
 	}
 }
 
 // cancelQueued cancels all waiting runs, including those in rollouts.
 func (s *stepper) cancelQueued(reason string) {
-	for i, r := range slices.Backward(s.st.Runs) {
+	for i, r := range slices.Backward(s.state.Runs) {
 		if r.Claim == "" {
 			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
 		}
 	}
 	s.cancelWaiting(reason, anyRun)
-	s.st.Runs = slices.Clip(s.st.Runs)
+	s.state.Runs = slices.Clip(s.state.Runs)
 }

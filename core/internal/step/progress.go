@@ -10,26 +10,26 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-func ProgressOf(sp *jobdef.Spec, st *State, now clock.Micros) Progress {
+func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 	var p Progress
 	queued := 0 // scheduled runs that have not started; these are not exported
-	for i := range st.Runs {
-		if st.Runs[i].Fresh() && !st.Runs[i].Manual() {
+	for i := range state.Runs {
+		if state.Runs[i].Fresh() && !state.Runs[i].Manual() {
 			queued++
 		}
 	}
-	if sp.MaxRuns > 0 {
-		p.Runs = max(0, int(st.Claimed)-queued) //nolint:gosec // a count
+	if spec.MaxRuns > 0 {
+		p.Runs = max(0, int(state.Claimed)-queued) //nolint:gosec // a count
 	}
-	for _, r := range st.activeSkips(now).Ranges {
+	for _, r := range state.activeSkips(now).Ranges {
 		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
 	}
-	at := sp.OneOff()
+	at := spec.OneOff()
 	switch {
 	case at == 0 || len(p.Skips) > 0:
-	case queued > 0 || st.Cursor == at && at <= now, sp.IsTask() && st.taskStillDue(sp):
+	case queued > 0 || state.Cursor == at && at <= now, spec.IsTask() && state.taskStillDue(spec):
 		p.Due = at.Time()
-	case at <= st.Last || st.Mode == ModeEnabled && st.Cursor == 0 && at <= now:
+	case at <= state.Last || state.Mode == ModeEnabled && state.Cursor == 0 && at <= now:
 		p.Fired = at.Time()
 	}
 	return p
@@ -37,12 +37,12 @@ func ProgressOf(sp *jobdef.Spec, st *State, now clock.Micros) Progress {
 
 // taskStillDue reports whether a copy of the task in another store must run, however late that copy
 // is created. A started attempt is repeated only if the task's recovery policy allows that.
-func (st *State) taskStillDue(sp *jobdef.Spec) bool {
-	if len(st.Runs) == 0 {
-		return st.Cursor != 0
+func (state *State) taskStillDue(spec *jobdef.Spec) bool {
+	if len(state.Runs) == 0 {
+		return state.Cursor != 0
 	}
-	return sp.EveryPod == "" && slices.ContainsFunc(st.Runs, func(r Run) bool {
-		return r.Cancel == "" && r.Retired == nil && (r.Claim == "" || sp.Recover == jobdef.RecoverRerun)
+	return spec.EveryPod == "" && slices.ContainsFunc(state.Runs, func(r Run) bool {
+		return r.Cancel == "" && r.Retired == nil && (r.Claim == "" || spec.Recover == jobdef.RecoverRerun)
 	})
 }
 
@@ -51,15 +51,19 @@ func (s *stepper) restoreProgress(next *jobdef.Spec, p *Progress) {
 	if p == nil {
 		return
 	}
-	s.st.Claimed = uint64(p.Runs) //nolint:gosec // validated
+	s.state.Claimed = uint64(p.Runs) //nolint:gosec // validated
 	if at := next.OneOff(); at == clock.FromTime(p.Fired) {
-		s.st.Last = max(s.st.Last, at)
+		s.state.Last = max(s.state.Last, at)
 	}
 	var k skips
 	for _, r := range p.Skips {
-		k.Ranges = append(k.Ranges, skipRange{From: clock.FromTime(r.From), Through: clock.FromTime(r.Through), Reason: format.FirstBytes(r.Reason, validate.MaxName)})
+		k.Ranges = append(k.Ranges, skipRange{
+			From:    clock.FromTime(r.From),
+			Through: clock.FromTime(r.Through),
+			Reason:  format.FirstBytes(r.Reason, validate.MaxName),
+		})
 	}
-	s.st.Skips = &k
+	s.state.Skips = &k
 }
 
 // Progress is the part of a job's state that determines which fire times still have to run.

@@ -15,8 +15,8 @@ const maxTakeovers = 3
 
 // takeOver recovers the claimed runs that have been abandoned by their pods.
 func (s *stepper) takeOver() {
-	for i := len(s.st.Runs) - 1; i >= 0; i-- {
-		r := &s.st.Runs[i]
+	for i := len(s.state.Runs) - 1; i >= 0; i-- {
+		r := &s.state.Runs[i]
 		if r.Claim == "" || !s.abandoned(r) {
 			continue
 		}
@@ -25,7 +25,7 @@ func (s *stepper) takeOver() {
 			why = "its pod does not hold it"
 		}
 		out := s.env.Outputs[r.Token]
-		s.ef.Recovered = append(s.ef.Recovered, r.Token)
+		s.effects.Recovered = append(s.effects.Recovered, r.Token)
 		renewed := min(r.Due-s.env.TTL, s.env.Now) // the last time that the handler is known to have run
 		s.recover(i, why, &RunResult{At: renewed, Output: format.ValidText(out.Text), Wrote: out.Wrote})
 	}
@@ -64,7 +64,7 @@ func (s *stepper) returnRun(claim string) {
 	if i < 0 {
 		return
 	}
-	r := &s.st.Runs[i]
+	r := &s.state.Runs[i]
 	r.Cancel = cmp.Or(r.Cancel, s.lastAttempt(r))
 	if r.Cancel != "" {
 		s.recover(i, "", &RunResult{})
@@ -75,19 +75,26 @@ func (s *stepper) returnRun(claim string) {
 		return
 	}
 	s.noHandlerRan(r.At, s.env.Now)
-	r.Claim, r.Token, r.At, r.Due = "", 0, 0, s.env.Now
-	s.free, s.ef.Changed = 0, true // prevent this pod from claiming the run again in this step
+	r.Claim = ""
+	r.Token = 0
+	r.At = 0
+	r.Due = s.env.Now
+	// Prevent this pod from claiming the run again in this step.
+	s.free = 0
+	s.effects.Changed = true
 }
 
 // recover applies the recovery policy to the abandoned run at index i. known holds the run's output
 // and the last time at which its handler is known to have been running.
 func (s *stepper) recover(i int, why string, known *RunResult) {
-	r := &s.st.Runs[i]
+	r := &s.state.Runs[i]
 	ranUntil := max(known.At, r.At)
 	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Output: known.Output, Wrote: known.Wrote}
 	switch {
 	case r.Cancel != "":
-		o.Kind, o.Reason, ranUntil = Cancelled, r.Cancel, s.env.Now
+		o.Kind = Cancelled
+		o.Reason = r.Cancel
+		ranUntil = s.env.Now
 	case s.spec.Recover == jobdef.RecoverRerun && s.lastAttempt(r) == "" && (r.Takeovers < maxTakeovers || known.Uncounted):
 		s.noHandlerRan(ranUntil, s.env.Now)
 		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
@@ -107,10 +114,10 @@ func (s *stepper) renewClaim(claim string) {
 	if i < 0 || rules.BreakNoRenewal {
 		return
 	}
-	r := &s.st.Runs[i]
+	r := &s.state.Runs[i]
 	if s.env.Self != "" && (r.Owner() != s.env.Self || IsUnaccepted(r.Claim)) {
 		r.Claim = carryOverClaim(r.Claim, s.env.Self)
 	}
 	r.Due = max(r.Due, s.env.Now+s.env.TTL)
-	s.ef.Changed = true
+	s.effects.Changed = true
 }

@@ -50,21 +50,24 @@ type skipRange struct {
 
 // activeSkips returns a copy of the skip requests that have not expired. Older versions do not store skip
 // ranges, so their skips are reconstructed from the recent outcomes.
-func (st *State) activeSkips(now clock.Micros) skips {
+func (state *State) activeSkips(now clock.Micros) skips {
 	var k skips
-	if st.Skips != nil {
-		k = *st.Skips
-		k.Ranges = slices.DeleteFunc(slices.Clone(k.Ranges), func(r skipRange) bool { return r.Through <= now && (st.Cursor == 0 || r.Through < st.Cursor) })
+	if state.Skips != nil {
+		k = *state.Skips
+		k.Ranges = slices.DeleteFunc(slices.Clone(k.Ranges), func(r skipRange) bool { return r.Through <= now && (state.Cursor == 0 || r.Through < state.Cursor) })
 	}
-	if k.Last == st.Last || st.Last <= now+maxAhead {
+	if k.Last == state.Last || state.Last <= now+maxAhead {
 		return k
 	}
-	k.Before, k.First, k.Last = 0, 0, 0
-	for i := range st.Recent {
-		o := &st.Recent[i]
-		if through := max(o.Fire, o.Through); o.skippedAfter(now) && through <= st.Last {
+	k.Before = 0
+	k.First = 0
+	k.Last = 0
+	for i := range state.Recent {
+		o := &state.Recent[i]
+		if through := max(o.Fire, o.Through); o.skippedAfter(now) && through <= state.Last {
 			k.Ranges = append(k.Ranges, skipRange{From: o.Fire, Through: through})
-			k.First, k.Last = min(cmp.Or(k.First, o.Fire), o.Fire), st.Last
+			k.First = min(cmp.Or(k.First, o.Fire), o.Fire)
+			k.Last = state.Last
 			k.Before = min(k.First-1, max(now, o.End+MaxLead))
 		}
 	}
@@ -78,53 +81,65 @@ func (o *RecentOutcome) skippedAfter(t clock.Micros) bool {
 }
 
 // skip handles a skip request. It returns false if the step must be repeated.
-func (s *stepper) skip(e *Event) bool {
-	if s.st.Mode == ModePaused {
-		s.ef.Err = &storetype.FieldError{Field: "job", Problem: "the job is paused, so it has no next fire time", Remedy: "resume it first"}
+func (s *stepper) skip(event *Event) bool {
+	if s.state.Mode == ModePaused {
+		s.effects.Err = &storetype.FieldError{
+			Field:   "job",
+			Problem: "the job is paused, so it has no next fire time",
+			Remedy:  "resume it first",
+		}
 		return true
 	}
-	queued := s.skipQueued(e)
-	if queued > 0 && e.Until == 0 && (s.spec.Overlap == jobdef.OverlapAllow || s.spec.Overlap == jobdef.OverlapQueue) {
+	queued := s.skipQueued(event)
+	if queued > 0 && event.Until == 0 && (s.spec.Overlap == jobdef.OverlapAllow || s.spec.Overlap == jobdef.OverlapQueue) {
 		s.runEnded(s.env.Now) // the next due fire time can take the skipped run's position in the queue
 		return true
 	}
-	r := s.rangeToSkip(e, queued)
-	k := s.st.activeSkips(s.env.Now)
-	switch none := s.st.Cursor == 0 || s.spec.Manual(); {
-	case queued > 0 && (none || s.st.Cursor > r.Through):
+	r := s.rangeToSkip(event, queued)
+	k := s.state.activeSkips(s.env.Now)
+	switch none := s.state.Cursor == 0 || s.spec.Manual(); {
+	case queued > 0 && (none || s.state.Cursor > r.Through):
 	case none:
-		s.ef.Err = &storetype.FieldError{Field: "job", Problem: "the job has no next fire time", Remedy: "check its schedule"}
-	case s.st.Cursor > r.Through:
-		s.ef.Err = &storetype.FieldError{
-			Field: "until", Problem: "the time is before the job's next fire time (" + s.st.Cursor.Time().Format(clock.TimeLayout) + ")", Remedy: "specify a time at or after the next fire time",
+		s.effects.Err = &storetype.FieldError{Field: "job", Problem: "the job has no next fire time", Remedy: "check its schedule"}
+	case s.state.Cursor > r.Through:
+		s.effects.Err = &storetype.FieldError{
+			Field:   "until",
+			Problem: "the time is before the job's next fire time (" + s.state.Cursor.Time().Format(clock.TimeLayout) + ")",
+			Remedy:  "specify a time at or after the next fire time",
 		}
 	default:
 		if n := len(k.Ranges); n >= MaxSkips { // extend the latest range instead of adding one
-			r.From, r.Through, k.Ranges = min(r.From, k.Ranges[n-1].From), max(r.Through, k.Ranges[n-1].Through), k.Ranges[:n-1]
+			r.From = min(r.From, k.Ranges[n-1].From)
+			r.Through = max(r.Through, k.Ranges[n-1].Through)
+			k.Ranges = k.Ranges[:n-1]
 		}
 		if !s.applyRange(&k, r) {
-			if e.Until == 0 {
+			if event.Until == 0 {
 				return false // the backlog is too long for one step
 			}
-			s.ef.Err = &storetype.FieldError{Field: "until", Problem: "the range contains too many fire times to skip", Remedy: "pause the job instead"}
+			s.effects.Err = &storetype.FieldError{
+				Field:   "until",
+				Problem: "the range contains too many fire times to skip",
+				Remedy:  "pause the job instead",
+			}
 		}
 		r.Reason = format.FirstBytes(r.Reason, validate.MaxName)
 		k.Ranges = append(k.Ranges, r)
-		s.st.Skips = &k
+		s.state.Skips = &k
 	}
 	return true
 }
 
 // skipQueued skips the scheduled runs that wait for their first attempt, and returns how many it
 // skipped. A request without an end time skips only the oldest such run.
-func (s *stepper) skipQueued(e *Event) int {
+func (s *stepper) skipQueued(event *Event) int {
 	n := 0
-	for i := 0; i < len(s.st.Runs) && (n == 0 || e.Until != 0); {
-		if r := &s.st.Runs[i]; !r.Fresh() || r.Manual() || e.Until != 0 && r.Fire > e.Until {
+	for i := 0; i < len(s.state.Runs) && (n == 0 || event.Until != 0); {
+		if r := &s.state.Runs[i]; !r.Fresh() || r.Manual() || event.Until != 0 && r.Fire > event.Until {
 			i++
 			continue
 		}
-		s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: SkipReasonPrefix + reasonSuffix(e.Reason)})
+		s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: SkipReasonPrefix + reasonSuffix(event.Reason)})
 		s.refundRun()
 		n++
 	}
@@ -134,48 +149,52 @@ func (s *stepper) skipQueued(e *Event) int {
 // rangeToSkip returns the time range that a skip request covers. A request without an end time
 // covers the fire time that would run next, and any overdue fire times that would not get their own
 // run.
-func (s *stepper) rangeToSkip(e *Event, queued int) skipRange {
-	if e.Until != 0 {
-		return skipRange{From: min(s.st.Cursor, s.env.Now), Through: e.Until, Reason: e.Reason}
+func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
+	if event.Until != 0 {
+		return skipRange{From: min(s.state.Cursor, s.env.Now), Through: event.Until, Reason: event.Reason}
 	}
-	last, due := s.spec.CountDue(s.st.Cursor, s.env.Now, s.budget)
+	last, due := s.spec.CountDue(s.state.Cursor, s.env.Now, s.budget)
 	switch {
 	case queued > 0:
 	case due == 0, s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll: // each overdue fire time gets its own run
-		last = s.st.Cursor
+		last = s.state.Cursor
 	case due >= s.budget && s.spec.Resolved.Stride() == 0, // more fire times are due than this step can count
 		s.activeRuns() > 0 && s.spec.Overlap == jobdef.OverlapSkip: // the due fire times are overlaps and would not run anyway
 		last = cmp.Or(s.spec.Next(last), last)
 	}
-	return skipRange{From: s.st.Cursor, Through: last, Reason: e.Reason}
+	return skipRange{From: s.state.Cursor, Through: last, Reason: event.Reason}
 }
 
 // applyRange skips the fire times from the cursor to the end of r. It returns false if the step's
 // budget ran out first.
 func (s *stepper) applyRange(k *skips, r skipRange) bool {
-	if k.First == 0 || k.Last != s.st.Last || k.Last <= s.env.Now {
-		k.Before, k.First = s.st.Last, s.st.Cursor
+	if k.First == 0 || k.Last != s.state.Last || k.Last <= s.env.Now {
+		k.Before = s.state.Last
+		k.First = s.state.Cursor
 	}
 	plain := *s.spec
 	plain.Jitter = 0 // ranges apply to fire times before jitter
 	done := s.skipBy(&plain, r.Through, SkippedMisfire, SkipReasonPrefix+reasonSuffix(r.Reason))
-	k.Last = s.st.Last
+	k.Last = s.state.Last
 	return done
 }
 
 // applySkips applies the ranges that the cursor has reached, and reports whether there were any.
 func (s *stepper) applySkips() bool {
-	if s.st.Skips == nil {
+	if s.state.Skips == nil {
 		return false
 	}
-	k, reached := s.st.activeSkips(s.env.Now), false
+	k, reached := s.state.activeSkips(s.env.Now), false
 	for more := true; more; {
-		i := slices.IndexFunc(k.Ranges, func(r skipRange) bool { return s.st.Cursor != 0 && r.From <= s.st.Cursor && s.st.Cursor <= r.Through })
+		i := slices.IndexFunc(k.Ranges, func(r skipRange) bool {
+			return s.state.Cursor != 0 && r.From <= s.state.Cursor && s.state.Cursor <= r.Through
+		})
 		reached = reached || i >= 0
 		more = i >= 0 && s.applyRange(&k, k.Ranges[i])
 	}
-	if s.st.Skips = &k; len(k.Ranges) == 0 {
-		s.st.Skips = nil
+	s.state.Skips = &k
+	if len(k.Ranges) == 0 {
+		s.state.Skips = nil
 	}
 	return reached
 }
@@ -183,43 +202,48 @@ func (s *stepper) applySkips() bool {
 // rewindSkips removes the skipped outcomes of future fire times, and moves the cursor back to the
 // first of those fire times. It keeps the skip ranges.
 func (s *stepper) rewindSkips() {
-	k, now := s.st.activeSkips(s.env.Now), s.env.Now
-	if k.First == 0 || k.Last != s.st.Last || k.Last <= now {
+	k, now := s.state.activeSkips(s.env.Now), s.env.Now
+	if k.First == 0 || k.Last != s.state.Last || k.Last <= now {
 		return
 	}
 	first := s.spec.Next(max(k.First-1, now))
-	n := min(uint64(s.spec.CountFires(first, k.Last+1)), s.st.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
-	s.st.Counts.Fires -= n
-	s.st.Counts.SkippedMisfire -= n
+	n := min(uint64(s.spec.CountFires(first, k.Last+1)), s.state.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
+	s.state.Counts.Fires -= n
+	s.state.Counts.SkippedMisfire -= n
 
 	plain := *s.spec
 	plain.Jitter = 0
 	var history []RecentOutcome
-	for _, o := range s.st.Recent {
+	for _, o := range s.state.Recent {
 		if o.skippedAfter(max(k.First-1, now)) {
-			if o.Through, o.Count = plain.CountDue(o.Fire, now, o.Count); o.Count == 0 {
+			o.Through, o.Count = plain.CountDue(o.Fire, now, o.Count)
+			if o.Count == 0 {
 				continue
 			}
 		}
 		history = append(history, o)
 	}
 	passed, _ := plain.CountDue(k.First, now, jobdef.MaxBackfillFires)
-	s.st.Last, s.st.Recent, s.st.Skips = max(k.Before, passed), history, &skips{Ranges: k.Ranges}
-	if s.ef.Changed = true; s.st.Mode == ModeEnabled {
+	s.state.Last = max(k.Before, passed)
+	s.state.Recent = history
+	s.state.Skips = &skips{Ranges: k.Ranges}
+	s.effects.Changed = true
+	if s.state.Mode == ModeEnabled {
 		s.resetCursor(now)
 	}
 }
 
 // unskip cancels all skip requests for future fire times.
 func (s *stepper) unskip() {
-	if len(s.st.activeSkips(s.env.Now).Ranges) > 0 {
+	if len(s.state.activeSkips(s.env.Now).Ranges) > 0 {
 		s.rewindSkips()
-		s.st.Skips, s.ef.Changed = nil, true
+		s.state.Skips = nil
+		s.effects.Changed = true
 	}
 }
 
 // forgetSkips discards the skips of the old schedule, so that they do not delay a new schedule.
 func (s *stepper) forgetSkips() {
 	s.unskip()
-	s.st.Last = min(s.st.Last, s.env.Now+maxAhead)
+	s.state.Last = min(s.state.Last, s.env.Now+maxAhead)
 }

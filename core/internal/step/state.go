@@ -123,11 +123,11 @@ func OriginalClaimID(claim string) string {
 func (r *Run) Manual() bool { return r.Cause == CauseManual || r.Cause == CauseBackfill }
 
 // DueAt returns when the run's trigger is due.
-func (r *Run) DueAt(sp *jobdef.Spec) clock.Micros {
+func (r *Run) DueAt(spec *jobdef.Spec) clock.Micros {
 	if r.Manual() {
 		return r.Fire
 	}
-	return sp.DueAt(r.Fire)
+	return spec.DueAt(r.Fire)
 }
 
 // Fresh reports whether the run is waiting for its first attempt.
@@ -197,27 +197,27 @@ func (c *Counts) of(k OutcomeKind) *uint64 {
 }
 
 // find returns the live run with that fire time, or nil.
-func (st *State) find(fire clock.Micros) *Run {
-	for i := range st.Runs {
-		if st.Runs[i].Fire == fire {
-			return &st.Runs[i]
+func (state *State) find(fire clock.Micros) *Run {
+	for i := range state.Runs {
+		if state.Runs[i].Fire == fire {
+			return &state.Runs[i]
 		}
 	}
 	return nil
 }
 
 // ByClaim returns the run with the given original claim ID, or nil if there is none.
-func (st *State) ByClaim(id string) *Run {
-	if i := st.claimIndex(id); i >= 0 {
-		return &st.Runs[i]
+func (state *State) ByClaim(id string) *Run {
+	if i := state.claimIndex(id); i >= 0 {
+		return &state.Runs[i]
 	}
 	return nil
 }
 
 // claimIndex returns the index of the run with the given original claim ID, or -1 if there is none.
-func (st *State) claimIndex(id string) int {
-	for i := range st.Runs {
-		if id != "" && OriginalClaimID(st.Runs[i].Claim) == id {
+func (state *State) claimIndex(id string) int {
+	for i := range state.Runs {
+		if id != "" && OriginalClaimID(state.Runs[i].Claim) == id {
 			return i
 		}
 	}
@@ -226,8 +226,8 @@ func (st *State) claimIndex(id string) int {
 
 // PresumedLost returns the index of the recent outcome that records r as lost, or -1 if there is
 // none.
-func (st *State) PresumedLost(r *Run) int {
-	return slices.IndexFunc(st.Recent, func(o RecentOutcome) bool { return o.Kind == Lost && o.Fire == r.Fire && o.Attempt == r.Attempt })
+func (state *State) PresumedLost(r *Run) int {
+	return slices.IndexFunc(state.Recent, func(o RecentOutcome) bool { return o.Kind == Lost && o.Fire == r.Fire && o.Attempt == r.Attempt })
 }
 
 // A PastAttempt is the form in which the state stores an [Attempt].
@@ -260,15 +260,15 @@ type runAttempt struct {
 
 // Idle reports whether the job has no pending work and no future fire times. A paused job is never
 // idle.
-func (st *State) Idle() bool {
-	return st.Mode != ModePaused && st.Cursor == 0 && len(st.Runs) == 0 && len(st.Backfills)+len(st.Rollouts) == 0 && !st.HasOutbox()
+func (state *State) Idle() bool {
+	return state.Mode != ModePaused && state.Cursor == 0 && len(state.Runs) == 0 && len(state.Backfills)+len(state.Rollouts) == 0 && !state.HasOutbox()
 }
 
 // RunningHandlers returns the number of claimed runs whose fire time has been reached.
-func (st *State) RunningHandlers(now clock.Micros) int {
+func (state *State) RunningHandlers(now clock.Micros) int {
 	n := 0
-	for i := range st.Runs {
-		if r := &st.Runs[i]; r.Claim != "" && r.Fire <= now {
+	for i := range state.Runs {
+		if r := &state.Runs[i]; r.Claim != "" && r.Fire <= now {
 			n++
 		}
 	}
@@ -277,14 +277,14 @@ func (st *State) RunningHandlers(now clock.Micros) int {
 
 // Check verifies the invariants that must hold after every step. The main invariant is that every
 // counted fire time has either an outcome or a live run.
-func (st *State) Check() error {
+func (state *State) Check() error {
 	switch {
-	case st.Counts.Fires != st.Counts.Outcomes()+uint64(len(st.Runs)):
-		return fmt.Errorf("the job's counters are inconsistent: the number of fire times (%d) is not the sum of outcomes (%d) and live runs (%d)", st.Counts.Fires, st.Counts.Outcomes(), len(st.Runs))
-	case st.Cursor != 0 && st.Cursor <= st.Last && !rules.BreakNoLast:
-		return fmt.Errorf("the job's next fire time (%s) is not later than its last processed fire time (%s)", st.Cursor.Time().Format(time.RFC3339Nano), st.Last.Time().Format(time.RFC3339Nano))
-	case len(st.Runs) > rules.MaxLiveRuns || len(st.Backfills) > maxBackfills || len(st.RequestIDs) > MaxRequestIDs || len(st.Audit) > MaxAuditEntries:
-		return fmt.Errorf("the job's state exceeds a size limit; it holds %d runs, %d backfills and %d request IDs", len(st.Runs), len(st.Backfills), len(st.RequestIDs))
+	case state.Counts.Fires != state.Counts.Outcomes()+uint64(len(state.Runs)):
+		return fmt.Errorf("the job's counters are inconsistent: the number of fire times (%d) is not the sum of outcomes (%d) and live runs (%d)", state.Counts.Fires, state.Counts.Outcomes(), len(state.Runs))
+	case state.Cursor != 0 && state.Cursor <= state.Last && !rules.BreakNoLast:
+		return fmt.Errorf("the job's next fire time (%s) is not later than its last processed fire time (%s)", state.Cursor.Time().Format(time.RFC3339Nano), state.Last.Time().Format(time.RFC3339Nano))
+	case len(state.Runs) > rules.MaxLiveRuns || len(state.Backfills) > maxBackfills || len(state.RequestIDs) > MaxRequestIDs || len(state.Audit) > MaxAuditEntries:
+		return fmt.Errorf("the job's state exceeds a size limit; it holds %d runs, %d backfills and %d request IDs", len(state.Runs), len(state.Backfills), len(state.RequestIDs))
 	}
 	return nil
 }
@@ -338,7 +338,7 @@ type auditEntry struct {
 }
 
 // HasOutbox reports whether the job has outbox entries that are not acknowledged yet.
-func (st *State) HasOutbox() bool { return st.Chain != nil && len(st.Chain.Outbox) > 0 }
+func (state *State) HasOutbox() bool { return state.Chain != nil && len(state.Chain.Outbox) > 0 }
 
 // PodOf returns the session that an every_pod run belongs to. This is the owner of the claim or,
 // while the run waits for a retry, the session of the previous attempt.

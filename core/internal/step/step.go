@@ -16,8 +16,8 @@ import (
 type stepper struct {
 	env      Env
 	spec     *jobdef.Spec
-	st       State
-	ef       Effects
+	state    State
+	effects  Effects
 	budget   int      // how many more fire times may be decided individually
 	free     int      // how many more triggers may be claimed
 	podCache []string // cached result of env.Pods
@@ -25,29 +25,30 @@ type stepper struct {
 	behind   bool     // a run ended in this step, and its overlaps must wait behind older backlog
 }
 
-// Apply is the state transition function of a job. It applies events and the passage of time to st,
+// Apply is the state transition function of a job. It applies events and the passage of time to state,
 // and returns the new state and the effects that the caller must carry out. It is a pure function.
-// sp is nil if the job does not exist.
+// spec is nil if the job does not exist.
 //
 // DESIGN.md explains the order of the decisions.
-func Apply(sp *jobdef.Spec, st State, events []Event, e Env) (State, Effects) {
-	s := &stepper{env: e, spec: sp, st: st, budget: maxDecided, free: e.Free}
-	s.st.Runs = slices.Clone(st.Runs)
-	s.st.Holder = "" // the pod sets Holder after the step
+func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effects) {
+	s := &stepper{env: env, spec: spec, state: state, budget: maxDecided, free: env.Free}
+	s.state.Runs = slices.Clone(state.Runs)
+	s.state.Holder = "" // the pod sets Holder after the step
 	if s.needsSessions() && !slices.ContainsFunc(events, concernsOwnRun) {
-		return st, Effects{NeedsSessions: true}
+		return state, Effects{NeedsSessions: true}
 	}
 	done := s.catchUp()
 	if !done {
-		s.ef.Remaining = events
+		s.effects.Remaining = events
 	}
 	for i := 0; i < len(events) && done; i++ {
-		if done = s.applyEvent(&events[i]); !done {
-			s.ef.Remaining = events[i:]
+		done = s.applyEvent(&events[i])
+		if !done {
+			s.effects.Remaining = events[i:]
 		}
 	}
-	if s.ef.Err != nil {
-		return st, s.ef
+	if s.effects.Err != nil {
+		return state, s.effects
 	}
 	if done && s.spec != nil {
 		s.takeOver()
@@ -59,13 +60,13 @@ func Apply(sp *jobdef.Spec, st State, events []Event, e Env) (State, Effects) {
 	s.reannounceUnaccepted()
 	s.sendOutbox()
 	s.endTransit()
-	s.st.fit()
-	s.ef.Due = s.nextDue(done)
+	s.state.fit()
+	s.effects.Due = s.nextDue(done)
 	s.chooseQueue()
-	if err := s.st.Check(); err != nil && s.spec != nil {
-		return st, Effects{Err: fmt.Errorf("step %s: %w", s.spec.ID, err)}
+	if err := s.state.Check(); err != nil && s.spec != nil {
+		return state, Effects{Err: fmt.Errorf("step %s: %w", s.spec.ID, err)}
 	}
-	return s.st, s.ef
+	return s.state, s.effects
 }
 
 // catchUp handles changes that became due since the last step. It ends an expired pause, adopts a
@@ -75,24 +76,24 @@ func (s *stepper) catchUp() bool {
 	if s.spec == nil {
 		return true
 	}
-	if s.st.Mode == ModePaused && s.st.Until != 0 && s.env.Now >= s.st.Until {
-		s.resumeAt(s.st.Until - 1) // a fire time exactly at the end of the pause still runs
+	if s.state.Mode == ModePaused && s.state.Until != 0 && s.env.Now >= s.state.Until {
+		s.resumeAt(s.state.Until - 1) // a fire time exactly at the end of the pause still runs
 	}
-	if s.st.Mode == ModeEnabled && s.st.Cursor != 0 && s.onExcludedDate() { // version 0.1.0 ignores excluded dates when it sets the cursor
-		s.resetCursor(s.st.Cursor)
+	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.onExcludedDate() { // version 0.1.0 ignores excluded dates when it sets the cursor
+		s.resetCursor(s.state.Cursor)
 	}
-	if s.env.Epoch != "" && s.st.Epoch != s.env.Epoch {
-		if s.st.Epoch != "" && !s.skipRolledBack() {
+	if s.env.Epoch != "" && s.state.Epoch != s.env.Epoch {
+		if s.state.Epoch != "" && !s.skipRolledBack() {
 			return false
 		}
-		s.st.Epoch = s.env.Epoch
-		s.ef.Changed = true
+		s.state.Epoch = s.env.Epoch
+		s.effects.Changed = true
 	}
-	if s.st.OverlapUntil != 0 {
-		if !s.skipTo(s.st.OverlapUntil, SkippedOverlap, "") {
+	if s.state.OverlapUntil != 0 {
+		if !s.skipTo(s.state.OverlapUntil, SkippedOverlap, "") {
 			return false
 		}
-		s.st.OverlapUntil = 0
+		s.state.OverlapUntil = 0
 	}
 	return true
 }
@@ -107,8 +108,8 @@ func (s *stepper) skipRolledBack() bool {
 // needsSessions reports whether an expired claim belongs to a session that is missing from the
 // pod's view. The caller must then read the sessions before anything is decided.
 func (s *stepper) needsSessions() bool {
-	for i := range s.st.Runs {
-		r := &s.st.Runs[i]
+	for i := range s.state.Runs {
+		r := &s.state.Runs[i]
 		if o := r.Owner(); o != "" && o != s.env.Self && r.Due <= s.env.Now && s.env.Alive(o) == Unknown && !rules.BreakAbsentDead {
 			return true
 		}
@@ -116,118 +117,119 @@ func (s *stepper) needsSessions() bool {
 	return false
 }
 
-// concernsOwnRun reports whether a pod has created e for one of its own runs. Such an event never
+// concernsOwnRun reports whether a pod has created event for one of its own runs. Such an event never
 // waits for the liveness of a session. That wait can last a whole TTL, during which the run's claim
 // would expire and another pod would repeat the run.
-func concernsOwnRun(e Event) bool {
-	return e.Claim != ""
+func concernsOwnRun(event Event) bool {
+	return event.Claim != ""
 }
 
 // applyEvent applies one event. It returns false if the step's budget ran out and the event must be
 // applied again.
-func (s *stepper) applyEvent(e *Event) bool {
-	switch e.Type {
+func (s *stepper) applyEvent(event *Event) bool {
+	switch event.Type {
 	case EventFinished:
-		s.finish(e)
+		s.finish(event)
 	case EventClaimRenewed:
-		s.renewClaim(e.Claim)
+		s.renewClaim(event.Claim)
 	case EventReleased:
-		if i := s.claimIndex(e.Claim); i >= 0 {
-			s.recover(i, "its pod stopped", &e.RunResult)
+		if i := s.claimIndex(event.Claim); i >= 0 {
+			s.recover(i, "its pod stopped", &event.RunResult)
 		}
 	case EventReturned:
-		s.returnRun(e.Claim)
+		s.returnRun(event.Claim)
 	case EventFence:
-		s.ef.Changed = true
+		s.effects.Changed = true
 	case EventWake:
-		s.ef.Changed = s.ef.Changed || len(s.st.Rollouts) > 0 && s.claimedRuns() == 0
+		s.effects.Changed = s.effects.Changed || len(s.state.Rollouts) > 0 && s.claimedRuns() == 0
 	case EventDeliveryAck:
-		s.acknowledge(e.Ack)
+		s.acknowledge(event.Ack)
 	case EventSkipPassed:
-		return s.skipPassed(e.Until, e.Reason)
+		return s.skipPassed(event.Until, event.Reason)
 	case EventCheckpoint:
-		s.saveCheckpoint(e)
+		s.saveCheckpoint(event)
 	case EventPut, EventPause, EventResume, EventDelete, EventRunNow, EventBackfill, EventEndBackfills, EventCancel, EventRemovedFromSource, EventSkip, EventUnskip, EventDelivery:
-		return s.applyOnce(e)
+		return s.applyOnce(event)
 	}
 	return true
 }
 
 // applyOnce applies an administrative request, unless the state shows that it was already applied.
-func (s *stepper) applyOnce(e *Event) bool {
-	if slices.Contains(s.st.RequestIDs, e.RequestID) {
+func (s *stepper) applyOnce(event *Event) bool {
+	if slices.Contains(s.state.RequestIDs, event.RequestID) {
 		return true // a retry of a request that was already applied
 	}
-	if !s.exists() && e.Type != EventPut && (s.spec == nil || e.Type != EventCancel) { // a deleted job can have live runs
-		s.ef.Err = errs.ErrNotFound
+	if !s.exists() && event.Type != EventPut && (s.spec == nil || event.Type != EventCancel) { // a deleted job can have live runs
+		s.effects.Err = errs.ErrNotFound
 		return true
 	}
-	if e.Type == EventDelete && e.Source.Name != "" && s.spec.Source != e.Source.Name {
-		s.ef.Err = errs.ErrNotFound // the job does not belong to that job file
+	if event.Type == EventDelete && event.Source.Name != "" && s.spec.Source != event.Source.Name {
+		s.effects.Err = errs.ErrNotFound // the job does not belong to that job file
 		return true
 	}
-	if s.ef.Err = cmp.Or(s.ef.Err, s.checkTaskRequest(e)); s.ef.Err != nil {
+	s.effects.Err = cmp.Or(s.effects.Err, s.checkTaskRequest(event))
+	if s.effects.Err != nil {
 		return true
 	}
-	if !s.applyAndAudit(e) {
+	if !s.applyAndAudit(event) {
 		return false
 	}
-	if !s.ef.Changed || s.ef.Err != nil {
+	if !s.effects.Changed || s.effects.Err != nil {
 		return true
 	}
-	s.ef.Announce = true
-	if e.RequestID != "" {
-		requests := s.st.RequestIDs
+	s.effects.Announce = true
+	if event.RequestID != "" {
+		requests := s.state.RequestIDs
 		if len(requests) >= MaxRequestIDs {
 			requests = requests[len(requests)-MaxRequestIDs+1:]
 		}
-		s.st.RequestIDs = append(slices.Clip(slices.Clone(requests)), e.RequestID)
+		s.state.RequestIDs = append(slices.Clip(slices.Clone(requests)), event.RequestID)
 	}
 	return true
 }
 
 // applyAndAudit applies an administrative request. If the request changes the state, it also adds
 // an audit entry.
-func (s *stepper) applyAndAudit(e *Event) bool {
-	action, before := s.auditAction(e), s.ef.Changed
-	s.ef.Changed = false
-	done := s.applyRequest(e)
-	if done && s.ef.Changed && s.ef.Err == nil {
-		s.audit(e, action)
+func (s *stepper) applyAndAudit(event *Event) bool {
+	action, before := s.auditAction(event), s.effects.Changed
+	s.effects.Changed = false
+	done := s.applyRequest(event)
+	if done && s.effects.Changed && s.effects.Err == nil {
+		s.audit(event, action)
 	}
-	s.ef.Changed = s.ef.Changed || before
+	s.effects.Changed = s.effects.Changed || before
 	return done
 }
 
-func (s *stepper) applyRequest(e *Event) bool {
-	switch e.Type {
+func (s *stepper) applyRequest(event *Event) bool {
+	switch event.Type {
 	case EventPut:
-		return s.put(e)
+		return s.put(event)
 	case EventPause:
-		return s.pause(e)
+		return s.pause(event)
 	case EventResume:
 		s.resumeAt(s.env.Now)
 	case EventDelete:
-		if e.Task {
+		if event.Task {
 			s.cancelClaimed("cancelled")
 		}
 		return s.remove()
 	case EventRunNow:
 		s.runNow()
 	case EventBackfill:
-		s.backfill(e.From, e.To)
+		s.backfill(event.From, event.To)
 	case EventEndBackfills:
 		s.endBackfills()
 	case EventCancel:
-		s.cancel(e.Fire, e.Reason)
+		s.cancel(event.Fire, event.Reason)
 	case EventRemovedFromSource:
-		s.markRemovedFromSource(e.Source.Name)
+		s.markRemovedFromSource(event.Source.Name)
 	case EventSkip:
-		return s.skip(e)
+		return s.skip(event)
 	case EventUnskip:
 		s.unskip()
 	case EventDelivery:
-		s.accept(e.Delivery)
+		s.accept(event.Delivery)
 	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventDeliveryAck, EventFence, EventWake, EventCheckpoint, EventSkipPassed:
 	}
 	return true
@@ -240,7 +242,7 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 	if s.spec == nil {
 		return 0
 	}
-	if !done || s.st.OverlapUntil != 0 {
+	if !done || s.state.OverlapUntil != 0 {
 		return s.env.Now
 	}
 	due := clock.Micros(0)
@@ -253,12 +255,12 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 			due = t
 		}
 	}
-	starts := !s.st.OutboxFull(s.spec) // otherwise the next acknowledgement wakes the job
+	starts := !s.state.OutboxFull(s.spec) // otherwise the next acknowledgement wakes the job
 	if starts {
 		soonest(s.cursorDue())
 	}
-	for i := range s.st.Runs {
-		r := &s.st.Runs[i]
+	for i := range s.state.Runs {
+		r := &s.state.Runs[i]
 		switch {
 		case r.Claim != "" && r.Due <= s.env.Now:
 			soonest(s.env.Now + OwnerRecheckInterval)
@@ -266,20 +268,20 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 			soonest(r.Due)
 		}
 	}
-	if _, pods := s.waitingPods(); starts && (len(s.st.Backfills) > 0 && s.hasRoom() || pods && s.rolloutHasRoom()) {
+	if _, pods := s.waitingPods(); starts && (len(s.state.Backfills) > 0 && s.hasRoom() || pods && s.rolloutHasRoom()) {
 		soonest(s.env.Now)
 	}
-	if s.st.Mode == ModePaused {
-		soonest(s.st.Until)
+	if s.state.Mode == ModePaused {
+		soonest(s.state.Until)
 	}
-	if s.st.HasOutbox() {
-		soonest(s.st.Chain.RedeliverAt)
+	if s.state.HasOutbox() {
+		soonest(s.state.Chain.RedeliverAt)
 	}
 	if t := s.removalTime(); t != 0 {
 		if t <= s.env.Now && s.keptForMove() {
 			t = s.env.Now + transitRecheck
 		}
-		s.ef.Remove = s.env.Now >= t
+		s.effects.Remove = s.env.Now >= t
 		soonest(t)
 	}
 	return s.broadcastDue(due)
@@ -288,13 +290,15 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 // chooseQueue moves the record to an internal queue of the due index if it belongs there.
 func (s *stepper) chooseQueue() {
 	switch {
-	case s.st.Transit.Waits():
-		s.ef.Queue, s.ef.Due = keyspace.IncomingQueue, s.env.Now
-	case s.spec == nil || s.ef.Due == 0:
-	case s.st.EndedInFailure() && s.spec.IsTask():
-		s.ef.Queue = keyspace.FailedQueue
+	case s.state.Transit.Waits():
+		s.effects.Queue = keyspace.IncomingQueue
+		s.effects.Due = s.env.Now
+	case s.spec == nil || s.effects.Due == 0:
+	case s.state.EndedInFailure() && s.spec.IsTask():
+		s.effects.Queue = keyspace.FailedQueue
 	case s.env.Park && s.onlyWaitsForSlot():
-		s.ef.Queue, s.ef.Due = keyspace.WaitingQueue, LineOf(s.spec).Position(s.st.Runs[0].DueAt(s.spec))
+		s.effects.Queue = keyspace.WaitingQueue
+		s.effects.Due = LineOf(s.spec).Position(s.state.Runs[0].DueAt(s.spec))
 	}
 }
 
@@ -305,19 +309,20 @@ const OwnerRecheckInterval = 250 * clock.Millisecond
 // cursorDue returns the time at which the next scheduled fire time must be decided. It returns 0 if
 // there is no such fire time, or if the decision must wait for a run to end.
 func (s *stepper) cursorDue() clock.Micros {
-	if s.st.Mode != ModeEnabled || s.st.Cursor == 0 {
+	if s.state.Mode != ModeEnabled || s.state.Cursor == 0 {
 		return 0
 	}
 	replaceable := func(r Run) bool { return r.Cancel == "" && (!r.Fresh() || !r.Manual()) }
-	if s.atCapacity() && (s.spec.Overlap != jobdef.OverlapReplace || !slices.ContainsFunc(s.st.Runs, replaceable)) {
+	if s.atCapacity() && (s.spec.Overlap != jobdef.OverlapReplace || !slices.ContainsFunc(s.state.Runs, replaceable)) {
 		return 0
 	}
-	f := s.st.Cursor
+	f := s.state.Cursor
 	if s.activeRuns() > 0 && s.spec.EveryPod == "" && s.spec.Overlap != jobdef.OverlapAllow && (!rules.BreakEager || s.spec.Overlap != jobdef.OverlapSkip) {
 		if s.spec.Overlap != jobdef.OverlapReplace {
 			return 0
 		}
-		if f = s.overlapping(); f == 0 {
+		f = s.overlapping()
+		if f == 0 {
 			return 0
 		}
 	}

@@ -42,11 +42,11 @@ func (t *Transit) OrZero() Transit {
 const transitRecheck = 2 * clock.Minute
 
 // held reports whether a migration keeps the job from starting new triggers.
-func (s *stepper) held() bool { return s.st.Transit.Holds(s.env.Now) }
+func (s *stepper) held() bool { return s.state.Transit.Holds(s.env.Now) }
 
 // inTransit reports whether the record must be kept for a migration.
 func (s *stepper) inTransit() bool {
-	t := s.st.Transit
+	t := s.state.Transit
 	return t != nil && (t.Waiting || !s.env.Move.Settled(t.Arrived, s.env.Now, tombstoneRetention))
 }
 
@@ -59,16 +59,16 @@ func (s *stepper) keptForMove() bool {
 
 // endTransit drops the job's transit once it has no effect.
 func (s *stepper) endTransit() {
-	if t := s.st.Transit; t != nil && !s.inTransit() && !s.held() && (s.st.Cursor == 0 || s.st.Cursor > t.To) {
-		s.st.Transit = nil
+	if t := s.state.Transit; t != nil && !s.inTransit() && !s.held() && (s.state.Cursor == 0 || s.state.Cursor > t.To) {
+		s.state.Transit = nil
 	}
 }
 
 // awaitMigration marks a job that is being created as waiting, if the source of a migration could
 // have a job with the same ID.
-func (s *stepper) awaitMigration(e *Event) {
-	if s.env.Move.Incoming() && !e.UniqueID && s.st.Transit.OrZero().Arrived != s.env.Move.ID && !rules.BreakWaiting {
-		s.st.Transit = &Transit{Waiting: true}
+func (s *stepper) awaitMigration(event *Event) {
+	if s.env.Move.Incoming() && !event.UniqueID && s.state.Transit.OrZero().Arrived != s.env.Move.ID && !rules.BreakWaiting {
+		s.state.Transit = &Transit{Waiting: true}
 	}
 }
 
@@ -79,8 +79,8 @@ func (s *stepper) skipPassed(t clock.Micros, reason string) bool {
 	if s.spec.AtLeastOnceTask() {
 		return true
 	}
-	for i := 0; i < len(s.st.Runs); {
-		if r := &s.st.Runs[i]; r.Claim == "" && r.Due <= t && r.startsAtMostOnce(s.spec) {
+	for i := 0; i < len(s.state.Runs); {
+		if r := &s.state.Runs[i]; r.Claim == "" && r.Due <= t && r.startsAtMostOnce(s.spec) {
 			s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: reason})
 		} else {
 			i++
@@ -91,11 +91,11 @@ func (s *stepper) skipPassed(t clock.Micros, reason string) bool {
 
 // startsAtMostOnce reports whether the waiting run r must be skipped if it may have started already.
 // Retries, manual runs, backfills and downstream runs are repeated instead, except for those of a task.
-func (r *Run) startsAtMostOnce(sp *jobdef.Spec) bool {
-	return sp.Recover != jobdef.RecoverRerun && (sp.Enqueued() || r.Fresh() && !r.Manual())
+func (r *Run) startsAtMostOnce(spec *jobdef.Spec) bool {
+	return spec.Recover != jobdef.RecoverRerun && (spec.Enqueued() || r.Fresh() && !r.Manual())
 }
 
 // WaitedBy reports whether the job had a fire time or an unclaimed run that was due by t.
-func (st *State) WaitedBy(t clock.Micros) bool {
-	return st.Cursor != 0 && st.Cursor <= t || slices.ContainsFunc(st.Runs, func(r Run) bool { return r.Claim == "" && r.Due <= t })
+func (state *State) WaitedBy(t clock.Micros) bool {
+	return state.Cursor != 0 && state.Cursor <= t || slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Claim == "" && r.Due <= t })
 }

@@ -42,7 +42,9 @@ const stampLifetime = 100 * time.Millisecond
 // access puts a store without jobs on standby.
 func NewClient(store Store, clock *clock.Clock, standby bool) *Client {
 	c := &Client{Store: store, Clock: clock, standby: standby}
-	c.pings.send, c.reads.send, c.writes.send = c.sendPings, c.sendReads, c.sendWrites
+	c.pings.send = c.sendPings
+	c.reads.send = c.sendReads
+	c.writes.send = c.sendWrites
 	return c
 }
 
@@ -93,10 +95,12 @@ func (c *Client) sendPings(ctx context.Context, pings []struct{}) ([]*Stamp, err
 }
 
 func (c *Client) sendReads(ctx context.Context, keys []string) ([]storetype.Record, error) {
-	q, position := storetype.GetQuery{Spec: true}, make(map[string]int, len(keys))
+	q := storetype.GetQuery{Spec: true}
+	position := make(map[string]int, len(keys))
 	for _, key := range keys {
 		if _, seen := position[key]; !seen {
-			position[key], q.Keys = len(q.Keys), append(q.Keys, key)
+			position[key] = len(q.Keys)
+			q.Keys = append(q.Keys, key)
 		}
 	}
 	distinct, err := c.Store.Get(ctx, q)

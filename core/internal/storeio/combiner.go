@@ -73,7 +73,8 @@ func (c *combiner[In, Out]) do(ctx context.Context, in In, key string, size int)
 	defer c.callers.Add(-1)
 	call := &combinedCall[In, Out]{in: in}
 	b := c.batchFor(ctx, key)
-	b.calls, b.bytes = append(b.calls, call), b.bytes+size
+	b.calls = append(b.calls, call)
+	b.bytes = b.bytes + size
 	if c.inFlight < combinedInFlight {
 		c.inFlight++
 		go func() { c.drain(c.next()) }() // other calls can join until the goroutine runs
@@ -99,7 +100,8 @@ func (c *combiner[In, Out]) batchFor(ctx context.Context, key string) *combinedB
 	if i < 0 {
 		b := &combinedBatch[In, Out]{done: make(chan struct{}), keys: make(map[string]bool, smallBatch)}
 		b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx)) //nolint:gosec // cancelled by abandon or drain
-		i, c.queue = len(c.queue), append(c.queue, b)
+		i = len(c.queue)
+		c.queue = append(c.queue, b)
 	}
 	if key != "" {
 		c.queue[i].keys[key] = true
@@ -111,7 +113,8 @@ func (c *combiner[In, Out]) batchFor(ctx context.Context, key string) *combinedB
 func (c *combiner[In, Out]) abandon(b *combinedBatch[In, Out], call *combinedCall[In, Out], err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if b.calls = slices.DeleteFunc(b.calls, func(o *combinedCall[In, Out]) bool { return o == call }); len(b.calls) == 0 {
+	b.calls = slices.DeleteFunc(b.calls, func(o *combinedCall[In, Out]) bool { return o == call })
+	if len(b.calls) == 0 {
 		b.cancel()
 		c.queue = slices.DeleteFunc(c.queue, func(o *combinedBatch[In, Out]) bool { return o == b })
 	}
@@ -138,7 +141,8 @@ func (c *combiner[In, Out]) next() (*combinedBatch[In, Out], []*combinedCall[In,
 		return nil, nil
 	}
 	b := c.queue[0]
-	c.queue, b.sending = slices.Delete(c.queue, 0, 1), true
+	c.queue = slices.Delete(c.queue, 0, 1)
+	b.sending = true
 	return b, slices.Clone(b.calls)
 }
 
@@ -151,7 +155,8 @@ func (c *combiner[In, Out]) drain(b *combinedBatch[In, Out], calls []*combinedCa
 		}
 		outs, err := c.send(b.ctx, ins)
 		for i, call := range calls {
-			if call.err = err; err == nil {
+			call.err = err
+			if err == nil {
 				call.out = outs[i]
 			}
 		}

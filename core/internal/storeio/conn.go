@@ -124,8 +124,8 @@ func (c *Conn) GetWithMove(ctx context.Context, q storetype.GetQuery) ([]storety
 	if err != nil {
 		return nil, nil, err
 	}
-	mv, err := meta.MoveIn(&recs[n])
-	return recs[:n], mv, err
+	move, err := meta.MoveIn(&recs[n])
+	return recs[:n], move, err
 }
 
 // Absent returns the record that stands for a key that does not exist. Its stripe is 0 until the

@@ -47,7 +47,8 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 // initialMeta returns the metadata that the record holds or must get. It reports whether it has
 // added the standby role.
 func (c *Client) initialMeta(ctx context.Context, rec *storetype.Record) (m meta.Settings, standby bool, err error) {
-	if m = (meta.Settings{Stripes: keyspace.DefaultStripes}); rec.Version != 0 {
+	m = (meta.Settings{Stripes: keyspace.DefaultStripes})
+	if rec.Version != 0 {
 		m, err = meta.Decode(rec.State)
 	}
 	if err != nil || !c.standby || m.Move != nil {
@@ -90,20 +91,20 @@ func (c *Client) MoveWithin(ctx context.Context, age time.Duration) (*meta.Move,
 	if err != nil {
 		return nil, err
 	}
-	mv, err := meta.MoveIn(&rec)
+	move, err := meta.MoveIn(&rec)
 	if err == nil {
-		c.move.Store(&knownMove{mv, sent})
+		c.move.Store(&knownMove{move, sent})
 	}
-	return mv, err
+	return move, err
 }
 
 // ConfirmCreation is called after a record was created. The client may have stalled after it checked
 // the move, so that the record was created too late for the last scan of a migration.
 func (c *Client) ConfirmCreation(ctx context.Context) error {
-	var mv *meta.Move
+	var move *meta.Move
 	var err error
 	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
-		mv, err = c.MoveWithin(ctx, moveTrust)
+		move, err = c.MoveWithin(ctx, moveTrust)
 		if err == nil || errors.Is(err, errs.ErrClosed) {
 			break
 		}
@@ -111,8 +112,8 @@ func (c *Client) ConfirmCreation(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return errors.Join(errs.ErrUncertain, err, ctx.Err())
-	case mv.Outgoing() && mv.Closing:
-		return fmt.Errorf("%w; this write may have been left in the old backend, so run belfry migrate again (%w)", mv.MigratedError(), errs.ErrUncertain)
+	case move.Outgoing() && move.Closing:
+		return fmt.Errorf("%w; this write may have been left in the old backend, so run belfry migrate again (%w)", move.MigratedError(), errs.ErrUncertain)
 	}
 	return nil
 }

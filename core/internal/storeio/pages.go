@@ -116,7 +116,8 @@ func (c *Client) CountIndexed(ctx context.Context, q storetype.DueQuery, limit i
 		if err != nil {
 			return 0, err
 		}
-		if n += len(page); n >= limit {
+		n += len(page)
+		if n >= limit {
 			return limit, nil
 		}
 	}

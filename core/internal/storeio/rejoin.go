@@ -46,6 +46,6 @@ func (c *Client) restoredSinceEpoch(ctx context.Context) bool {
 	if known == nil || err != nil {
 		return false
 	}
-	mv, err := meta.MoveIn(&rec)
-	return err == nil && mv != nil && mv.Into != "" && mv.Into != known.name && mv.ID > known.since
+	move, err := meta.MoveIn(&rec)
+	return err == nil && move != nil && move.Into != "" && move.Into != known.name && move.ID > known.since
 }

@@ -29,9 +29,9 @@ type Update struct {
 	Server func() string
 
 	// Change returns the operation for the i-th record, or nil if the record needs no write. It need
-	// not set Op.Old. It is called again after each conflict. mv is the store's move, or nil for an
+	// not set Op.Old. It is called again after each conflict. move is the store's move, or nil for an
 	// unguarded update.
-	Change func(i int, rec *storetype.Record, mv *meta.Move) (*storetype.Op, error)
+	Change func(i int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error)
 }
 
 // A Guard selects how an update takes a migration into account (R33).
@@ -52,14 +52,14 @@ const (
 )
 
 // admit returns an error if the move forbids a write to rec.
-func (g Guard) admit(rec *storetype.Record, mv *meta.Move) error {
+func (g Guard) admit(rec *storetype.Record, move *meta.Move) error {
 	if g != SealedByMove {
 		return nil
 	}
-	switch sl, _ := meta.Unseal(rec); {
-	case mv.Outgoing(), sl != nil && sl.Move > mv.IDOrZero():
-		return mv.MigratedError()
-	case sl != nil && !mv.Obsolete(sl):
+	switch seal, _ := meta.Unseal(rec); {
+	case move.Outgoing(), seal != nil && seal.Move > move.IDOrZero():
+		return move.MigratedError()
+	case seal != nil && !move.Obsolete(seal):
 		return errs.ErrMigrating
 	}
 	return nil

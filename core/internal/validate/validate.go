@@ -108,7 +108,11 @@ func (c *Errors) Labels(field string, l map[string]string) {
 // StorableTime returns an error if t cannot be encoded, in its own time zone or in UTC.
 func StorableTime(field string, t time.Time) error {
 	if _, err := t.MarshalText(); err != nil || t.After(clock.MaxInstant.Time()) {
-		return &storetype.FieldError{Field: field, Problem: fmt.Sprintf("%v is out of range", t), Remedy: "use a time before the year 10000"}
+		return &storetype.FieldError{
+			Field:   field,
+			Problem: fmt.Sprintf("%v is out of range", t),
+			Remedy:  "use a time before the year 10000",
+		}
 	}
 	return nil
 }
