@@ -1,5 +1,17 @@
-// Package core is the scheduling engine of belfry, a distributed job scheduler. It defines jobs,
-// schedules and handlers, and the [Store] interface that backends implement.
+// Package core runs recurring jobs and background tasks on a set of processes that share a store.
+//
+// # What most programs need
+//
+//  1. [New] creates a [Scheduler] on a [Store], with [Options].
+//  2. [Scheduler.Handle] registers a [Handler], and a [Kind] does so with a typed payload.
+//  3. A [Job] names a handler and a [Schedule], such as [Every] or [Cron].
+//  4. [Scheduler.Put] stores jobs, and [Scheduler.Sync] also deletes those that left the list.
+//  5. [Scheduler.Enqueue] stores a [Task], which calls a handler once.
+//  6. [Scheduler.Run] runs jobs and tasks until its context ends.
+//  7. A [Run] gives the handler its payload, its logger and an idempotency key.
+//  8. [Retry] sets how a failed run is repeated, and [Permanent] marks an error as final.
+//  9. [Scheduler.RunNow] starts a job outside its schedule.
+//  10. [Scheduler.Job] returns a job's status and recent outcomes.
 //
 // # Getting started
 //
@@ -25,6 +37,31 @@
 // A Scheduler on which Run is never called acts as a client. It can manage jobs and read their
 // status, but it runs no handlers and cannot acquire locks.
 //
+// # The other methods, by purpose
+//
+//   - Define jobs: [Scheduler.Create], [Scheduler.Edit], [Scheduler.Delete], [Scheduler.DeleteAll];
+//     from a file, [Scheduler.PutAll], [Scheduler.Prune], [Scheduler.MarkLeft].
+//   - Control jobs: [Scheduler.Pause], [Scheduler.Resume], [Scheduler.Skip], [Scheduler.Unskip],
+//     [Scheduler.RunWith], [Scheduler.Backfill], [Scheduler.EndBackfills], [Scheduler.Cancel].
+//   - Manage tasks: [Scheduler.RescheduleTask], [Scheduler.CancelTask], [Scheduler.RetryTask],
+//     [Scheduler.FailedTasks], [Scheduler.FailedTaskPage], [Scheduler.CountFailedTasks].
+//   - Exclude dates: [Scheduler.PutCalendar], [Scheduler.Calendars], [Scheduler.DeleteCalendar],
+//     [Scheduler.Resolve].
+//   - Read jobs and runs: [Scheduler.Jobs], [Scheduler.Inspect], [Scheduler.Outcomes],
+//     [Scheduler.Output], [Scheduler.Group].
+//   - Monitor the cluster: [Scheduler.Survey], [Scheduler.Pods], [Scheduler.Order],
+//     [Scheduler.Space], [Scheduler.Now]. [Options.OnEvent] receives events as they happen.
+//   - Describe this pod: [Scheduler.Handlers], [Scheduler.Session], [Scheduler.Epoch],
+//     [Scheduler.Store].
+//   - Use distributed locks: [Scheduler.Lock], [Scheduler.TryLock], [Scheduler.Locks].
+//   - Stop work for maintenance: [Scheduler.Hold], [Scheduler.EndHold], [Scheduler.Cordon],
+//     [Scheduler.Uncordon], [Scheduler.Maintenance].
+//   - Control access: [Scheduler.CreateToken], [Scheduler.RevokeToken], [Scheduler.Tokens],
+//     [Scheduler.Authenticate], [Scheduler.AccessOf], [Scheduler.CheckVisible].
+//   - Audit changes: [Scheduler.Audit], [Scheduler.Rollback], [Scheduler.ArchiveAudit].
+//   - Back up and migrate: [Scheduler.Dump], [Scheduler.Load], [Scheduler.MigrateTo],
+//     [Scheduler.Migration], [Scheduler.AbandonMigration].
+//
 // # Terminology
 //
 //   - A [Job] specifies which handler to run and when.
@@ -43,13 +80,6 @@
 // fires once. A [Manual] job runs only on request. [ParseSchedule] parses the text format used by
 // job files and the command line. A [Calendar] excludes dates, such as public holidays, from a
 // schedule.
-//
-// # Tasks
-//
-// A [Task] calls a handler once, now or at a given time, and runs at least once by default. Store
-// it with [Kind.Enqueue] or [Scheduler.Enqueue]. [Scheduler.RescheduleTask] and
-// [Scheduler.CancelTask] change a waiting task. [Scheduler.FailedTasks] lists the tasks that have
-// failed, and [Scheduler.RetryTask] runs such a task again.
 //
 // # Handlers and retries
 //
@@ -72,16 +102,6 @@
 // [Job.Group] limits the concurrent runs of several jobs across the cluster, and [Job.GroupRate]
 // limits how often they start. [Job.OnSuccess], [Job.OnFailure] and [Job.OnEnd] chain jobs
 // together. [Job.EveryPod] runs a job on all pods instead of one.
-//
-// # Managing and monitoring jobs
-//
-// [Scheduler.Put] creates or updates jobs. It is idempotent, so every pod can call it at startup.
-// [Scheduler.Sync] declares a complete list of jobs, and also deletes the jobs that left the list.
-// [Scheduler.Pause], [Scheduler.Skip], [Scheduler.RunNow], [Scheduler.Backfill] and
-// [Scheduler.Cancel] control a job without changing its definition.
-//
-// [Scheduler.Job], [Scheduler.Jobs], [Scheduler.Outcomes] and [Scheduler.Pods] read the current
-// state and the history from the store. [Options.OnEvent] receives a pod's events as they happen.
 //
 // # Guarantees
 //
