@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"cmp"
+	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -155,7 +156,7 @@ func decode(data []byte, v any) error {
 		return wrong
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return &core.FieldError{Field: wrong.Field, Problem: "this field does not accept a JSON " + wrong.Value, Remedy: "use a value of type " + wrong.Type.String()}
+		return &core.FieldError{Field: wrong.Field, Problem: "this field does not accept a JSON " + wrong.Value, Remedy: "use a value of type " + jsonTypeOf(wrong.Type)}
 	}
 	if wrong, ok := errors.AsType[*time.ParseError](err); ok {
 		return invalidTimestamp("body", strconv.Quote(wrong.Value))
@@ -205,4 +206,18 @@ func (q *request) reason(text string) string {
 		return "by " + q.user.name
 	}
 	return "by " + q.user.name + ": " + text
+}
+
+// jsonTypeOf names the type that a client must send for a Go type. The names of belfry's own types
+// would mean nothing to that client.
+func jsonTypeOf(t reflect.Type) string {
+	switch {
+	case t.Kind() == reflect.Pointer:
+		return jsonTypeOf(t.Elem())
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+		return "string"
+	case t.Kind() == reflect.Struct:
+		return "object"
+	}
+	return t.String()
 }
