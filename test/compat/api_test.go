@@ -25,6 +25,8 @@ func testAPI(t *testing.T, commit string) {
 	if len(before) < 8 {
 		t.Fatalf("only %d packages in the release", len(before))
 	}
+	adoptAliases(after["github.com/belfry-io/belfry/core"])
+	adoptAliases(before["github.com/belfry-io/belfry/core"])
 	for path, old := range before {
 		now := after[path]
 		if now == nil {
@@ -77,4 +79,19 @@ func packages(t *testing.T, dir string) map[string]*types.Package {
 		}
 	}
 	return all
+}
+
+// adoptAliases makes pkg the owner of each type that it re-exports under the same name. apidiff would
+// otherwise report the move itself, which is source compatible, and would not compare the type's
+// fields and methods. testSource confirms the result with the compiler.
+func adoptAliases(pkg *types.Package) {
+	for _, name := range pkg.Scope().Names() {
+		alias, ok := pkg.Scope().Lookup(name).(*types.TypeName)
+		if !ok || !alias.IsAlias() {
+			continue
+		}
+		if target, ok := types.Unalias(alias.Type()).(*types.Named); ok && target.Obj().Name() == name {
+			*target.Obj() = *types.NewTypeName(alias.Pos(), pkg, name, target)
+		}
+	}
 }
