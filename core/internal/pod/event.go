@@ -42,4 +42,5 @@ const (
 	EventStore
 	EventUnserved
 	EventUnreadable
+	EventSpace
 )

@@ -66,7 +66,7 @@ func (c *Client) Get(ctx context.Context, key string) (storetype.Record, error) 
 	return c.reads.do(ctx, key, "", 0)
 }
 
-// Apply sends one operation, with the same contract as [Store.Apply].
+// Apply sends one operation, with the same contract as core.Store.Apply.
 func (c *Client) Apply(ctx context.Context, op *storetype.Op) (storetype.Result, error) {
 	r, err := c.writes.do(ctx, op, op.Old.Key, len(op.New.Spec)+len(op.New.State))
 	switch {
@@ -130,7 +130,8 @@ func (c *Client) sendWrites(ctx context.Context, writes []*storetype.Op) ([]stor
 func (c *Client) send(ctx context.Context, ops []storetype.Op) ([]storetype.Result, *Stamp, error) {
 	sent := c.Clock.Now().Mono
 	a, err := c.Store.Apply(ctx, ops)
-	if err != nil || len(ops) > 0 && errors.Is(a.Results[0].Err, errs.ErrUncertain) {
+	replyLost := err == nil && len(ops) > 0 && errors.Is(a.Results[0].Err, errs.ErrUncertain)
+	if err != nil || replyLost {
 		c.latest.Store(nil)
 		return a.Results, nil, err
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// Limits of a conn.
+// Limits of a Conn.
 const (
-	CallTimeout  = 10 * time.Second // time limit of one call by a persistent conn
-	maxOutage    = 30 * time.Second // how long a persistent conn lets the store keep failing
+	CallTimeout  = 10 * time.Second // time limit of one call by a persistent Conn
+	maxOutage    = 30 * time.Second // how long a persistent Conn lets the store keep failing
 	BatchRecords = 500              // records in one call
 	BatchBytes   = 2 << 20          // bytes in one write, unless it has only one record
 )
@@ -30,15 +30,15 @@ type Conn struct {
 	Epoch string
 }
 
-// FailFast returns a conn that repeats only writes whose result is unknown. It suits a caller that
+// FailFast returns a Conn that repeats only writes whose result is unknown. It suits a caller that
 // waits for the result and can try again.
 func (c *Client) FailFast() *Conn { return &Conn{Client: c} }
 
-// Persistent returns a conn that also rides out a short outage of the store. It suits work that is
+// Persistent returns a Conn that also rides out a short outage of the store. It suits work that is
 // costly to repeat, such as a migration.
 func (c *Client) Persistent() *Conn { return &Conn{Client: c, persistent: true} }
 
-// Retry repeats call until it succeeds, ctx ends or the conn gives up.
+// Retry repeats call until it succeeds, ctx ends or the Conn gives up.
 func (c *Conn) Retry(ctx context.Context, call func(context.Context) error) error {
 	began := c.Client.Clock.Now().Mono
 	var err error
@@ -116,7 +116,7 @@ func (c *Conn) Get(ctx context.Context, q storetype.GetQuery) ([]storetype.Recor
 	return all, nil
 }
 
-// GetWithMove is like get, but also reads the store's move in the same request.
+// GetWithMove is like Get, but also reads the store's move in the same request.
 func (c *Conn) GetWithMove(ctx context.Context, q storetype.GetQuery) ([]storetype.Record, *meta.Move, error) {
 	n := len(q.Keys)
 	q.Keys = append(slices.Clip(q.Keys), keyspace.MetaKey)
@@ -128,8 +128,12 @@ func (c *Conn) GetWithMove(ctx context.Context, q storetype.GetQuery) ([]storety
 	return recs[:n], move, err
 }
 
-// Absent returns the record that stands for a key that does not exist. Its stripe is 0 until the
-// client knows the number of stripes, so the metadata record is always in stripe 0.
+// Absent returns the record that stands for a key that does not exist. The record can be created only
+// after [Client.StripeCount] has succeeded, except for the metadata record, which is in stripe 0.
 func (c *Conn) Absent(key string) storetype.Record {
-	return storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, max(1, int(c.Client.stripes.Load())))}
+	stripes := int(c.Client.stripes.Load())
+	if stripes == 0 || key == keyspace.MetaKey {
+		return storetype.Record{Key: key}
+	}
+	return storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, stripes)}
 }

@@ -82,6 +82,7 @@ func (c *Client) CurrentMove(ctx context.Context) (*meta.Move, error) {
 	return c.MoveWithin(ctx, MoveRecheck)
 }
 
+// MoveWithin returns the store's move as it was at most age ago.
 func (c *Client) MoveWithin(ctx context.Context, age time.Duration) (*meta.Move, error) {
 	sent := c.Clock.Now().Mono
 	if k := c.move.Load(); k != nil && sent-k.sent < age {

@@ -88,6 +88,7 @@ func ListAll(ctx context.Context, store Store, q storetype.ListQuery) ([]storety
 	return ListFirst(ctx, store, q, math.MaxInt)
 }
 
+// KeysOf returns the keys of the records.
 func KeysOf(recs []storetype.Record) []string {
 	keys := make([]string, len(recs))
 	for i := range recs {

@@ -47,5 +47,9 @@ func (c *Client) restoredSinceEpoch(ctx context.Context) bool {
 		return false
 	}
 	move, err := meta.MoveIn(&rec)
-	return err == nil && move != nil && move.Into != "" && move.Into != known.name && move.ID > known.since
+	if err != nil || move == nil {
+		return false
+	}
+	intoOtherEpoch := move.Into != "" && move.Into != known.name
+	return intoOtherEpoch && move.ID > known.since
 }

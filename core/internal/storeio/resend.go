@@ -25,8 +25,9 @@ func (c *Client) Resolve(ctx context.Context, op *storetype.Op, tooLate func() b
 		r, err := c.Apply(ctx, op)
 		switch {
 		case err == nil && !errors.Is(r.Err, errs.ErrUncertain):
-			if op.Delete && lost != nil && errors.Is(r.Err, errs.ErrConflict) && r.Current.Version == 0 {
-				return storetype.Result{}, nil // an earlier attempt deleted the record
+			deletedEarlier := op.Delete && lost != nil && errors.Is(r.Err, errs.ErrConflict) && isResultOf(&r.Current, op)
+			if deletedEarlier {
+				return storetype.Result{}, nil
 			}
 			if lost != nil && r.Err != nil {
 				r.Err = fmt.Errorf("%w (%w)", r.Err, ErrResent)

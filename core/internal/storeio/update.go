@@ -17,11 +17,11 @@ import (
 type Update struct {
 	Keys []string
 
-	// Known replaces keys if the caller has already read the records. It is for unguarded updates,
+	// Known replaces Keys if the caller has already read the records. It is for unguarded updates,
 	// because a guard must read the move together with the records.
 	Known []storetype.Record
 
-	WithSpec bool // change needs each record's Spec
+	WithSpec bool // Change needs each record's Spec
 	Guard    Guard
 
 	// Server is optional, and returns the name of the store's current server. With it, a change that
@@ -65,7 +65,7 @@ func (g Guard) admit(rec *storetype.Record, move *meta.Move) error {
 	return nil
 }
 
-// Update is like the method of conn, for a caller that wants to fail fast.
+// Update is like the method of Conn, for a caller that wants to fail fast.
 func (c *Client) Update(ctx context.Context, u Update) error { return c.FailFast().Update(ctx, u) }
 
 // Update changes records with compare-and-set. It resends a write whose response was lost, and
