@@ -37,11 +37,11 @@ func (r *Role) UnmarshalText(b []byte) error {
 	return err
 }
 
-// A Grant gives a role for the jobs in a scope. A job is in the scope if it matches each list that is
-// not empty.
+// A Grant gives a role for the jobs in a scope. A job is in the scope if it matches each list that
+// is not empty.
 //
-// Groups, calendars and locks have no queue or handler. They are in a limited scope only if their names
-// start with one of its Prefixes.
+// Groups, calendars and locks have no queue or handler. They are in a limited scope only if their
+// names start with one of its Prefixes.
 type Grant struct {
 	Role     Role     `json:"role"`
 	Prefixes []string `json:"prefixes,omitempty"` // prefixes of job IDs
@@ -61,6 +61,20 @@ func (g *Grant) admitsID(id string) bool { return len(g.Prefixes) == 0 || g.hasP
 func (g *Grant) covers(j *jobdef.Job) bool {
 	listed := func(list []string, name string) bool { return len(list) == 0 || slices.Contains(list, name) }
 	return g.admitsID(j.ID) && listed(g.Queues, j.QueueName()) && listed(g.Handlers, j.HandlerName())
+}
+
+// describe returns the role and the scope for an error message.
+func (g *Grant) describe() string {
+	parts := []string{g.Role.String()}
+	add := func(label string, list []string) {
+		if len(list) > 0 {
+			parts = append(parts, label+" "+strings.Join(list, " or "))
+		}
+	}
+	add("prefix", g.Prefixes)
+	add("queue", g.Queues)
+	add("handler", g.Handlers)
+	return "(" + strings.Join(parts, ", ") + ")"
 }
 
 // An Access is the union of some grants. An empty Access allows nothing.
@@ -123,9 +137,9 @@ func (a Access) prefixes(within string) []string {
 
 type accessKey struct{}
 
-// WithAccess returns a copy of ctx that limits the methods of a [Scheduler] to the given access (R34).
-// Lists, counts and surveys then omit the jobs outside the scope. Other operations on such jobs return
-// [ErrForbidden]. A context without an Access may do everything.
+// WithAccess returns a copy of ctx that limits the methods of a [Scheduler] to the given access
+// (R34). Lists, counts and surveys then omit the jobs outside the scope. Other operations on such
+// jobs return [ErrForbidden]. A context without an Access may do everything.
 func WithAccess(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, accessKey{}, a)
 }
@@ -144,19 +158,14 @@ func accessOf(ctx context.Context) Access {
 func (a Access) deny(role Role, format string, args ...any) error {
 	var has []string
 	for _, g := range a {
-		parts := []string{g.Role.String()}
-		for i, list := range [][]string{g.Prefixes, g.Queues, g.Handlers} {
-			if len(list) > 0 {
-				parts = append(parts, [...]string{"prefix ", "queue ", "handler "}[i]+strings.Join(list, " or "))
-			}
-		}
-		has = append(has, "("+strings.Join(parts, ", ")+")")
+		has = append(has, g.describe())
 	}
 	problem := "this needs the %s role for %s"
 	if a.Allows(role) {
 		problem = "the token's scope does not include %[2]s"
 	}
-	return fmt.Errorf("%w: %s; the token has %s", ErrForbidden, fmt.Sprintf(problem, role, fmt.Sprintf(format, args...)), strings.Join(has, " and "))
+	missing := fmt.Sprintf(problem, role, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s; the token has %s", ErrForbidden, missing, strings.Join(has, " and "))
 }
 
 func forbidden(ctx context.Context, role Role, format string, args ...any) error {

@@ -11,36 +11,46 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// authorize returns an error unless a allows the request's events on the job as it is stored now. The
-// write that follows is a compare-and-set, so the job cannot leave the scope in between.
-func (req *request) authorize(a Access) error {
-	if a.AllowsAll(RoleEditor) {
+// authorize returns an error unless access allows the request's events on the job as it is stored
+// now. The write that follows is a compare-and-set, so the job cannot leave the scope in between.
+func (req *request) authorize(access Access) error {
+	if access.AllowsAll(RoleEditor) {
 		return nil
 	}
 	var old *jobdef.Job
-	if req.spec != nil && (req.state.Mode != step.ModeDeleted || !req.state.Idle()) {
+	if hasScope(req.spec, &req.state) {
 		old = &req.spec.Job
 	}
 	for i := range req.events {
 		event := &req.events[i]
 		role := requiredRole(event)
-		if !a.admitsID(role, req.id) || old != nil && !a.allowsJob(role, old) {
+		outOfScope := old != nil && !access.allowsJob(role, old)
+		if !access.admitsID(role, req.id) || outOfScope {
 			req.spec = nil // results must not reveal the definition
-			return a.deny(role, "this job")
+			return access.deny(role, "this job")
 		}
 		if event.Job == nil {
 			continue
 		}
-		if !a.allowsJob(role, event.Job) {
-			return a.deny(role, "a job in the queue %q with the handler %q", event.Job.QueueName(), event.Job.HandlerName())
+		if !access.allowsJob(role, event.Job) {
+			return access.deny(role, "a job in the queue %q with the handler %q", event.Job.QueueName(), event.Job.HandlerName())
 		}
 		if !event.Once { // RunWith copies the links of a job that is in the scope
-			if err := req.authorizeLinks(a, old, event.Job); err != nil {
+			if err := req.authorizeLinks(access, old, event.Job); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// hasScope reports whether a stored definition determines who has access to its job. The definition
+// of a deleted job does so until the job is idle.
+func hasScope(spec *jobdef.Spec, state *step.State) bool {
+	if spec == nil {
+		return false
+	}
+	return state.Mode != step.ModeDeleted || !state.Idle()
 }
 
 func requiredRole(event *step.Event) Role {
@@ -53,29 +63,43 @@ func requiredRole(event *step.Event) Role {
 	return RoleOperator
 }
 
-// authorizeLinks checks the group and the downstream jobs that a definition adds. Through them, a job
-// could slow down or start the jobs of another team.
-func (req *request) authorizeLinks(a Access, old, j *jobdef.Job) error {
+// authorizeLinks checks the group and the downstream jobs that a definition adds. Through them, a
+// job could slow down or start the jobs of another team.
+func (req *request) authorizeLinks(access Access, old, job *jobdef.Job) error {
 	if old == nil {
 		old = &jobdef.Job{}
 	}
-	sameGroup := j.Group == old.Group && j.GroupLimit == old.GroupLimit && j.GroupRate == old.GroupRate
-	if j.Group != "" && !sameGroup && !a.allowsName(RoleEditor, j.Group) {
-		return a.deny(RoleEditor, "the group %q", j.Group)
+	sameGroup := job.Group == old.Group && job.GroupLimit == old.GroupLimit && job.GroupRate == old.GroupRate
+	if job.Group != "" && !sameGroup && !access.allowsName(RoleEditor, job.Group) {
+		return access.deny(RoleEditor, "the group %q", job.Group)
 	}
-	for _, lists := range [][2][]string{{old.OnSuccess, j.OnSuccess}, {old.OnFailure, j.OnFailure}, {old.OnEnd, j.OnEnd}} {
-		for _, id := range lists[1] {
-			if slices.Contains(lists[0], id) || a.allowsAnyJob(RoleOperator, id) {
-				continue
-			}
-			recs, err := req.calendars.get(GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
-			if err != nil {
-				return err
-			}
-			state, spec := step.DecodeRecord(&recs[0])
-			if exists := spec != nil && state.Mode != step.ModeDeleted; exists && !a.allowsJob(RoleOperator, &spec.Job) || !exists && !a.allowsName(RoleOperator, id) {
-				return a.deny(RoleOperator, "the downstream job %q", id)
-			}
+
+	if err := req.authorizeDownstream(access, old.OnSuccess, job.OnSuccess); err != nil {
+		return err
+	}
+	if err := req.authorizeDownstream(access, old.OnFailure, job.OnFailure); err != nil {
+		return err
+	}
+	return req.authorizeDownstream(access, old.OnEnd, job.OnEnd)
+}
+
+// authorizeDownstream checks the IDs that a change adds to one list of downstream jobs.
+func (req *request) authorizeDownstream(access Access, before, after []string) error {
+	for _, id := range after {
+		if slices.Contains(before, id) || access.allowsAnyJob(RoleOperator, id) {
+			continue
+		}
+		recs, err := req.calendars.get(GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
+		if err != nil {
+			return err
+		}
+		state, spec := step.DecodeRecord(&recs[0])
+		allowed := access.allowsName(RoleOperator, id) // a missing job has no queue or handler to check
+		if spec != nil && state.Mode != step.ModeDeleted {
+			allowed = access.allowsJob(RoleOperator, &spec.Job)
+		}
+		if !allowed {
+			return access.deny(RoleOperator, "the downstream job %q", id)
 		}
 	}
 	return nil
@@ -83,35 +107,38 @@ func (req *request) authorizeLinks(a Access, old, j *jobdef.Job) error {
 
 // A visibility decides which jobs a reader may see, given only their IDs. It remembers its answers.
 type visibility struct {
-	s      *Scheduler
-	access Access
-	known  map[string]bool
+	scheduler *Scheduler
+	access    Access
+	known     map[string]bool
 }
 
 func (s *Scheduler) newVisibility(ctx context.Context) *visibility {
-	return &visibility{s: s, access: accessOf(ctx)}
+	return &visibility{scheduler: s, access: accessOf(ctx)}
 }
 
-// of reports whether the job is visible. If the scope depends on a queue or a handler, a job that no
-// longer exists is not visible.
+// of reports whether the job is visible. If the scope depends on a queue or a handler, a job that
+// no longer exists is not visible.
 func (v *visibility) of(ctx context.Context, id string) (bool, error) {
-	if all := v.access.allowsAnyJob(RoleViewer, id); all || !v.access.admitsID(RoleViewer, id) {
-		return all, nil
+	if v.access.allowsAnyJob(RoleViewer, id) {
+		return true, nil
+	}
+	if !v.access.admitsID(RoleViewer, id) {
+		return false, nil
 	}
 	if visible, ok := v.known[id]; ok {
 		return visible, nil
 	}
-	rec, err := v.s.client.Get(ctx, keyspace.JobPrefix+id)
+	rec, err := v.scheduler.client.Get(ctx, keyspace.JobPrefix+id)
 	if err != nil {
 		return false, err
 	}
 	state, spec := step.DecodeRecord(&rec)
-	v.known = lazymap.Set(v.known, id, spec != nil && (state.Mode != step.ModeDeleted || !state.Idle()) && v.access.allowsJob(RoleViewer, &spec.Job))
+	v.known = lazymap.Set(v.known, id, hasScope(spec, &state) && v.access.allowsJob(RoleViewer, &spec.Job))
 	return v.known[id], nil
 }
 
-// CheckVisible returns [ErrForbidden] unless the [Access] of ctx may read the job with the given ID. Use
-// it to protect data about the job that is kept outside the store.
+// CheckVisible returns [ErrForbidden] unless the [Access] of ctx may read the job with the given
+// ID. Use it to protect data about the job that is kept outside the store.
 func (s *Scheduler) CheckVisible(ctx context.Context, id string) error {
 	visible, err := s.newVisibility(ctx).of(ctx, id)
 	if err == nil && !visible {
@@ -120,11 +147,11 @@ func (s *Scheduler) CheckVisible(ctx context.Context, id string) error {
 	return err
 }
 
-// visiblePages is like jobPages, but leaves out the key ranges that a cannot see. The caller must still
-// check each job.
-func visiblePages(ctx context.Context, store Store, a Access, q JobQuery) iter.Seq2[[]Record, error] {
+// visiblePages is like jobPages, but leaves out the key ranges that access cannot see. The caller
+// must still check each job.
+func visiblePages(ctx context.Context, store Store, access Access, q JobQuery) iter.Seq2[[]Record, error] {
 	return func(yield func([]Record, error) bool) {
-		for _, prefix := range a.prefixes(q.Prefix) {
+		for _, prefix := range access.prefixes(q.Prefix) {
 			list := ListQuery{Prefix: keyspace.JobPrefix + prefix}
 			if q.After != "" {
 				list.After = keyspace.JobPrefix + q.After
@@ -138,21 +165,22 @@ func visiblePages(ctx context.Context, store Store, a Access, q JobQuery) iter.S
 	}
 }
 
-// authorizeCalendar returns an error unless ctx may change the calendar and every job that uses it. It
-// returns a context that may read and update those jobs.
+// authorizeCalendar returns an error unless ctx may change the calendar and every job that uses it.
+// It returns a context that may read and update those jobs.
 func (s *Scheduler) authorizeCalendar(ctx context.Context, name string) (context.Context, error) {
-	a, all := accessOf(ctx), WithAccess(ctx, fullAccess)
-	if a.AllowsAll(RoleEditor) {
+	access := accessOf(ctx)
+	all := WithAccess(ctx, fullAccess)
+	if access.AllowsAll(RoleEditor) {
 		return all, nil
 	}
-	if !a.allowsName(RoleEditor, name) {
+	if !access.allowsName(RoleEditor, name) {
 		return nil, forbidden(ctx, RoleEditor, "the calendar %q", name)
 	}
 	for job, err := range s.Jobs(all, JobQuery{SkipTasks: true}) {
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(job.DaysOff, name) && !a.AllowsJob(RoleEditor, &job.Job) {
+		if slices.Contains(job.DaysOff, name) && !access.AllowsJob(RoleEditor, &job.Job) {
 			return nil, forbidden(ctx, RoleEditor, "all jobs that use the calendar %q", name)
 		}
 	}

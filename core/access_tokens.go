@@ -4,13 +4,11 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -39,11 +37,12 @@ type Token struct {
 
 // Valid reports whether the token is neither revoked nor expired at the given time.
 func (t *Token) Valid(now time.Time) bool {
-	return t.Name != "" && t.Revoked.IsZero() && (t.Expires.IsZero() || now.Before(t.Expires))
+	expired := !t.Expires.IsZero() && !now.Before(t.Expires)
+	return t.Name != "" && t.Revoked.IsZero() && !expired
 }
 
-// A storedToken is the value of a token's record. A revoked token keeps its record, so that a restore
-// with Merge cannot bring it back.
+// A storedToken is the value of a token's record. A revoked token keeps its record, so that a
+// restore with Merge cannot bring it back.
 type storedToken struct {
 	Token
 
@@ -74,17 +73,24 @@ func (t *Token) validate(now time.Time) error {
 	if !t.Expires.IsZero() && !t.Expires.After(now) {
 		c.Field("expires", t.Expires.Format(time.RFC3339)+" is in the past", "use a future time, or omit it")
 	}
-	for i, list := range [][]string{t.Prefixes, t.Queues, t.Handlers, t.Users, t.Groups} {
-		field := [...]string{"prefixes", "queues", "handlers", "users", "groups"}[i]
-		if len(list) > maxTokenItems || slices.ContainsFunc(list, func(s string) bool { return s == "" || len(s) > validate.MaxID }) {
-			c.Field(field, "the list is too long, or has an empty or overlong item", fmt.Sprintf("use at most %d items of 1 to %d bytes", maxTokenItems, validate.MaxID))
+
+	badItem := func(item string) bool { return item == "" || len(item) > validate.MaxID }
+	checkList := func(field string, list []string) {
+		if len(list) > maxTokenItems || slices.ContainsFunc(list, badItem) {
+			c.Field(field, "the list is too long, or has an empty or overlong item",
+				fmt.Sprintf("use at most %d items of 1 to %d bytes", maxTokenItems, validate.MaxID))
 		}
 	}
+	checkList("prefixes", t.Prefixes)
+	checkList("queues", t.Queues)
+	checkList("handlers", t.Handlers)
+	checkList("users", t.Users)
+	checkList("groups", t.Groups)
 	return errors.Join(c...)
 }
 
-// CreateToken stores a token and returns its secret. Only a hash is stored, so the secret cannot be read
-// again. The secret is empty if the token has Users or Groups.
+// CreateToken stores a token and returns its secret. Only a hash is stored, so the secret cannot be
+// read again. The secret is empty if the token has Users or Groups.
 //
 // CreateToken returns [ErrExists] if a valid token has the same name.
 func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, err error) {
@@ -96,6 +102,7 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 	if err != nil {
 		return fail(err)
 	}
+
 	t.Created = now
 	t.By = ActorOf(ctx)
 	t.Revoked = time.Time{}
@@ -104,6 +111,7 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 		secret = TokenPrefix + t.Name + "_" + strings.ToLower(rand.Text())
 		next.Hash = hashSecret(secret)
 	}
+
 	err = records.UpdateShared(ctx, s.client, keyspace.TokenPrefix+t.Name, func(old *storedToken) error {
 		if old.Valid(now) {
 			return fmt.Errorf("%w; revoke it first, or choose another name", ErrExists)
@@ -118,8 +126,8 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 	return secret, s.auditOther(ctx, AuditToken, t.Name, "created", string(format.MarshalPlain(&t.Grant)))
 }
 
-// RevokeToken makes a token invalid on all servers within a few seconds. It returns [ErrNotFound] if the
-// token does not exist.
+// RevokeToken makes a token invalid on all servers within a few seconds. It returns [ErrNotFound]
+// if the token does not exist.
 func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 	now, err := s.Now(ctx)
 	if err == nil {
@@ -168,104 +176,10 @@ func (s *Scheduler) readTokens(ctx context.Context) ([]storedToken, error) {
 	}
 	var tokens []storedToken
 	for i := range recs {
-		if t, err := records.DecodeShared[storedToken](&recs[i], move); err == nil && t.Name != "" { // an unreadable token grants nothing
+		t, err := records.DecodeShared[storedToken](&recs[i], move)
+		if err == nil && t.Name != "" { // an unreadable token grants nothing
 			tokens = append(tokens, t)
 		}
 	}
 	return tokens, nil
-}
-
-// A tokenCache holds the result of the latest read of all tokens.
-type tokenCache struct {
-	mu      sync.Mutex
-	tokens  []storedToken
-	until   time.Duration // monotonic time
-	reading chan struct{} // closed when the read in progress ends; nil if there is none
-	started int           // number of reads that have started
-	stored  int           // number of the read that returned tokens
-}
-
-func (c *tokenCache) forget() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.until = 0
-}
-
-// validTokens returns the tokens that were valid a moment ago and that match. If there are none, it asks
-// the store, so that a new token works at once. Only one read is in flight at a time.
-func (s *Scheduler) validTokens(ctx context.Context, match func(*storedToken) bool) (found []Token, err error) {
-	c := &s.tokens
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for before := c.started; err == nil; err = s.refreshTokens(ctx) {
-		current := c.stored > before
-		for i, now := 0, s.clock.StoreTime().Time(); i < len(c.tokens) && (current || s.clock.Now().Mono < c.until); i++ {
-			if c.tokens[i].Valid(now) && match(&c.tokens[i]) {
-				found = append(found, c.tokens[i].Token)
-			}
-		}
-		if current || len(found) > 0 {
-			return found, nil
-		}
-	}
-	return nil, err
-}
-
-// refreshTokens reads the tokens, or waits for the read in progress. The caller holds the cache's lock,
-// which refreshTokens releases meanwhile.
-func (s *Scheduler) refreshTokens(ctx context.Context) error {
-	c := &s.tokens
-	if done := c.reading; done != nil {
-		c.mu.Unlock()
-		defer c.mu.Lock()
-		select {
-		case <-done:
-		case <-ctx.Done():
-		}
-		return ctx.Err()
-	}
-	c.reading = make(chan struct{})
-	c.started = c.started + 1
-	c.mu.Unlock()
-	sent := s.clock.Now().Mono
-	_, err := s.Now(ctx) // expiry uses the store's clock
-	var all []storedToken
-	if err == nil {
-		all, err = s.readTokens(ctx)
-	}
-	c.mu.Lock()
-	close(c.reading)
-	c.reading = nil
-	if err == nil {
-		c.tokens = all
-		c.until = sent + tokenRecheck
-		c.stored = c.started
-	}
-	return err
-}
-
-// Authenticate returns the valid token that has the given secret, or [ErrNotFound]. It notices a
-// revoked token within three seconds.
-func (s *Scheduler) Authenticate(ctx context.Context, secret string) (Token, error) {
-	hash := []byte(hashSecret(secret))
-	found, err := s.validTokens(ctx, func(t *storedToken) bool { return subtle.ConstantTimeCompare([]byte(t.Hash), hash) == 1 })
-	switch {
-	case err != nil:
-		return Token{}, err
-	case len(found) == 0:
-		return Token{}, fmt.Errorf("token %w", ErrNotFound)
-	}
-	return found[0], nil
-}
-
-// AccessOf returns the grants of the valid tokens that name the user or one of the groups.
-func (s *Scheduler) AccessOf(ctx context.Context, user string, groups []string) (Access, error) {
-	found, err := s.validTokens(ctx, func(t *storedToken) bool {
-		return slices.Contains(t.Users, user) || slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(t.Groups, g) })
-	})
-	access := Access{}
-	for i := range found {
-		access = append(access, found[i].Grant)
-	}
-	return access, err
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -45,8 +44,8 @@ type AuditEntry struct {
 
 	Paused *Paused `json:"paused,omitempty"` // the pause of a deleted job
 
-	// Before and After hold the definitions in JSON if a job was created, edited or deleted. After is
-	// omitted if the two definitions exceed 1 MiB together.
+	// Before and After hold the definitions in JSON if a job was created, edited or deleted. After
+	// is omitted if the two definitions exceed 1 MiB together.
 	Before json.RawMessage `json:"before,omitempty"`
 	After  json.RawMessage `json:"after,omitempty"`
 
@@ -56,23 +55,25 @@ type AuditEntry struct {
 	Source string `json:"-"`
 }
 
-// A storedAudit is the State of an entry's record. Unlike the JSON of an AuditEntry, it includes the source.
+// A storedAudit is the State of an entry's record. Unlike the JSON of an AuditEntry, it includes
+// the source.
 type storedAudit struct {
 	AuditEntry
 
 	Source string `json:"source,omitempty"`
 }
 
-// A FieldChange is one difference between two job definitions. The values are JSON, or empty if the field
-// is not set.
+// A FieldChange is one difference between two job definitions. The values are JSON, or empty if the
+// field is not set.
 type FieldChange struct {
 	Field string `json:"field"` // such as "schedule" or "retry.max"
 	Old   string `json:"old"`
 	New   string `json:"new"`
 }
 
-// Each entry is a record (R35). Its key starts with the subject, so that one job's entries are adjacent.
-// It is also in the keyspace.AuditQueue of the due index, where newer entries have earlier times.
+// Each entry is a record (R35). Its key starts with the subject, so that one job's entries are
+// adjacent. It is also in the keyspace.AuditQueue of the due index, where newer entries have
+// earlier times.
 const (
 	auditMark  = "\x01" // ends the subject, and sorts before every character of an ID
 	auditEpoch = clock.Micros(1) << 52
@@ -90,6 +91,8 @@ func auditSubject(kind, name string) string {
 }
 
 func (e *AuditEntry) isEdit() bool { return e.Before != nil || e.After != nil }
+
+func (e *AuditEntry) isAboutJob(id string) bool { return e.Kind == AuditJob && e.Name == id }
 
 // record returns the stored form of e.
 func (e *AuditEntry) record() Record {
@@ -138,16 +141,17 @@ func diffJSON(field string, a, b json.RawMessage) (changes []FieldChange) {
 	if bytes.Equal(a, b) {
 		return nil
 	}
-	objects := [2]map[string]json.RawMessage{{}, {}}
-	for i, v := range []json.RawMessage{a, b} {
-		if v != nil && (v[0] != '{' || json.Unmarshal(v, &objects[i]) != nil) {
-			return []FieldChange{{field, string(a), string(b)}}
-		}
+	before, wasObject := membersOf(a)
+	after, isObject := membersOf(b)
+	if !wasObject || !isObject {
+		return []FieldChange{{field, string(a), string(b)}}
 	}
-	names := maps.Clone(objects[0])
-	maps.Copy(names, objects[1])
+
+	names := maps.Clone(before)
+	maps.Copy(names, after)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		changes = append(changes, diffJSON(strings.TrimPrefix(field+"."+name, "."), objects[0][name], objects[1][name])...)
+		path := strings.TrimPrefix(field+"."+name, ".")
+		changes = append(changes, diffJSON(path, before[name], after[name])...)
 	}
 	if changes == nil { // only the order of the members differs, or an object is empty
 		return []FieldChange{{field, string(a), string(b)}}
@@ -155,28 +159,41 @@ func diffJSON(field string, a, b json.RawMessage) (changes []FieldChange) {
 	return changes
 }
 
+// membersOf decodes a JSON object. A missing value counts as an empty object.
+func membersOf(value json.RawMessage) (members map[string]json.RawMessage, isObject bool) {
+	members = map[string]json.RawMessage{}
+	if value == nil {
+		return members, true
+	}
+	isObject = bytes.HasPrefix(value, []byte("{")) && json.Unmarshal(value, &members) == nil
+	return members, isObject
+}
+
 // Visible reports whether the [Access] of ctx may read the entry.
 func (e *AuditEntry) Visible(ctx context.Context) bool {
-	switch a := accessOf(ctx); {
+	a := accessOf(ctx)
+	switch {
 	case e.Kind == AuditToken:
 		return a.AllowsAll(RoleAdmin)
 	case e.Kind != AuditJob || a.AllowsAll(RoleViewer):
 		return a.Allows(RoleViewer)
 	case e.Before != nil:
-		if old := jobdef.FactsOf(&Record{Key: e.Name, Spec: e.Before}); !a.allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: old.Queue, Handler: old.Handler}) {
+		old := jobdef.FactsOf(&Record{Key: e.Name, Spec: e.Before})
+		if !a.allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: old.Queue, Handler: old.Handler}) {
 			return false
 		}
 	}
 	return accessOf(ctx).allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: e.Queue, Handler: e.Handler})
 }
 
-// auditEntry returns the entry for the request's latest state transition, or nil if it needs none. Tasks
-// are not audited, so that they cost no further write.
+// auditEntry returns the entry for the request's latest state transition, or nil if it needs none.
+// Tasks are not audited, so that they cost no further write.
 func (req *request) auditEntry(env *step.Env) *AuditEntry {
 	if req.effects.Action == "" {
 		return nil
 	}
-	event, spec := &req.events[0], req.effects.SpecOr(req.spec)
+	event := &req.events[0]
+	spec := req.effects.SpecOr(req.spec)
 	entry := &AuditEntry{
 		Time:   env.Now.Time(),
 		By:     env.Actor,
@@ -185,6 +202,7 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		Did:    req.effects.Action,
 		Detail: event.Reason,
 	}
+
 	existed := req.spec != nil && req.state.Mode != step.ModeDeleted
 	switch {
 	case event.Once:
@@ -194,7 +212,8 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		return nil
 	case event.Type == step.EventDelete:
 		spec = req.spec
-		if req.state.Mode == step.ModePaused && (req.state.Until == 0 || req.state.Until > env.Now) {
+		pauseEnded := req.state.Until != 0 && req.state.Until <= env.Now
+		if req.state.Mode == step.ModePaused && !pauseEnded {
 			entry.Paused = &Paused{Reason: req.state.PauseReason}
 			if req.state.Until != 0 {
 				entry.Paused.Until = req.state.Until.Time()
@@ -207,8 +226,10 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 			entry.Before, _ = format.Marshal(req.spec.Job)
 		}
 	case req.effects.Fire != 0 || event.Fire != 0:
-		entry.Detail = strings.TrimSuffix(fmt.Sprint(max(req.effects.Fire, event.Fire).Time().Format(clock.TimeLayout), ": ", event.Reason), ": ")
+		fire := max(req.effects.Fire, event.Fire).Time().Format(clock.TimeLayout)
+		entry.Detail = strings.TrimSuffix(fire+": "+event.Reason, ": ")
 	}
+
 	if event.Type == step.EventPut && existed && bytes.Equal(entry.Before, entry.After) {
 		if req.next.Mode == req.state.Mode {
 			return nil
@@ -217,6 +238,7 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		entry.Before = nil
 		entry.After = nil
 	}
+
 	entry.Queue = spec.QueueName()
 	entry.Handler = spec.HandlerName()
 	entry.Source = spec.Source

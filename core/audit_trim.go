@@ -19,15 +19,25 @@ const (
 	auditTrimInterval = time.Hour   // how often the log is trimmed otherwise
 )
 
+// ArchiveAudit makes the pod pass audit entries to keep before it removes them from the store. If
+// keep returns an error, the entries stay. While any pod has such a function, the other pods remove
+// no entries. Call ArchiveAudit before [Scheduler.Run].
+func (s *Scheduler) ArchiveAudit(keep func(context.Context, []AuditEntry) error) {
+	s.archiveAudit = keep
+}
+
 // auditDuty keeps the audit log within its limits (R35). A pod with an archive comes first, because
 // any other pod would discard the entries.
 func (h *podHost) auditDuty() duty.Duty {
 	hasArchive := func(info *fleet.Info) bool { return info.ArchivesAudit }
 	knowsAudit := func(info *fleet.Info) bool { return info.Migrates } // both features came with the same version
-	since := h.s.clock.StoreTime() - clock.Day
+	since := h.scheduler.clock.StoreTime() - clock.Day
 	trim := func(ctx context.Context) time.Duration {
-		now := h.s.clock.StoreTime()
-		if h.pod.StoreMove().HasAllJobs() && h.s.trimAudit(ctx, since, now) == nil { // after an error, the next turn covers the same entries
+		now := h.scheduler.clock.StoreTime()
+		if !h.pod.StoreMove().HasAllJobs() {
+			return duty.AfterInterval
+		}
+		if err := h.scheduler.trimAudit(ctx, since, now); err == nil { // after an error, the next turn covers the same entries
 			since = now - clock.Minute
 		}
 		return duty.AfterInterval
@@ -41,14 +51,11 @@ func (h *podHost) auditDuty() duty.Duty {
 	}
 }
 
-// trimAudit removes the expired entries, and the surplus entries of the subjects that have changed since
-// the given time.
+// trimAudit removes the expired entries, and the surplus entries of the subjects that have changed
+// since the given time.
 func (s *Scheduler) trimAudit(ctx context.Context, since, now clock.Micros) error {
-	for page, err := range s.client.IndexPages(ctx, DueQuery{
-		Queue: keyspace.AuditQueue,
-		From:  (auditEpoch - now + auditRetention).Time(),
-		Limit: auditPage,
-	}) {
+	expired := DueQuery{Queue: keyspace.AuditQueue, From: (auditEpoch - now + auditRetention).Time(), Limit: auditPage}
+	for page, err := range s.client.IndexPages(ctx, expired) {
 		if err == nil {
 			err = s.removeAudit(ctx, storeio.KeysOf(page))
 		}
@@ -56,7 +63,9 @@ func (s *Scheduler) trimAudit(ctx context.Context, since, now clock.Micros) erro
 			return err
 		}
 	}
-	for page, err := range s.client.IndexPages(ctx, DueQuery{Queue: keyspace.AuditQueue, To: (auditEpoch - since).Time(), Limit: MaxBatch}) {
+
+	recent := DueQuery{Queue: keyspace.AuditQueue, To: (auditEpoch - since).Time(), Limit: MaxBatch}
+	for page, err := range s.client.IndexPages(ctx, recent) {
 		if err != nil {
 			return err
 		}

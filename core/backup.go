@@ -39,8 +39,9 @@ type LoadOptions struct {
 	// Total is the number of jobs in the dump, for [Migration.Total].
 	Total int
 
-	// Merge allows a store that already has jobs. Those jobs stay unchanged, and Load adds the others.
-	// It adds no holds, cordons or tokens, because they may have ended or been revoked since the dump.
+	// Merge allows a store that already has jobs. Those jobs stay unchanged, and Load adds the
+	// others. It adds no holds, cordons or tokens, because they may have ended or been revoked
+	// since the dump.
 	Merge bool
 
 	// RunMissed leaves the fire times that have passed since the dump to each job's misfire policy.
@@ -57,8 +58,8 @@ type Loaded struct {
 	Jobs int `json:"jobs"` // jobs and tasks in the dump
 	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
 
-	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a merge,
-	// one per line.
+	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a
+	// merge, one per line.
 	Omitted string `json:"omitted,omitempty"`
 }
 

@@ -48,9 +48,8 @@ func (c *Calendar) On(d Day) (DayOff, bool) {
 	return c.Days[i], true
 }
 
-const (
-	maxDaysOff = 2000 // dates or date ranges per calendar
-)
+// maxDaysOff is the maximum number of dates or date ranges in a calendar.
+const maxDaysOff = 2000
 
 // Validate checks the calendar. It returns one [*FieldError] for each of the first 100 problems,
 // combined with [errors.Join].
@@ -58,7 +57,8 @@ func (c *Calendar) Validate() error {
 	var bad validate.Errors
 	bad.Name("name", c.Name, validate.MaxName)
 	if len(c.Days) > maxDaysOff {
-		bad.Field("days", fmt.Sprintf("the calendar has %d entries", len(c.Days)), fmt.Sprintf("use at most %d, and combine consecutive dates into ranges", maxDaysOff))
+		bad.Field("days", fmt.Sprintf("the calendar has %d entries", len(c.Days)),
+			fmt.Sprintf("use at most %d, and combine consecutive dates into ranges", maxDaysOff))
 		return errors.Join(bad...)
 	}
 	for i := 0; i < len(c.Days) && len(bad) < maxListedErrors; i++ {

@@ -7,15 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/schedule"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
@@ -34,9 +30,11 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 	if err := c.Validate(); err != nil {
 		return fail(err)
 	}
-	if ctx, err = s.authorizeCalendar(ctx, c.Name); err != nil {
+	ctx, err = s.authorizeCalendar(ctx, c.Name)
+	if err != nil {
 		return fail(err)
 	}
+
 	c.Days = c.sorted()
 	text, err := format.Marshal(c)
 	if err != nil {
@@ -45,6 +43,7 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 	if err := s.writeCalendar(ctx, c.Name, text); err != nil {
 		return fail(err)
 	}
+
 	ids, err := s.jobsUsingCalendar(ctx, c.Name)
 	if err != nil {
 		return fail(err)
@@ -70,7 +69,8 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 // Calendars returns all calendars, sorted by name.
 func (s *Scheduler) Calendars(ctx context.Context) ([]Calendar, error) {
 	var all []Calendar
-	for recs, err := range storeio.ListPages(ctx, s.store.List, ListQuery{Prefix: keyspace.CalendarPrefix, Limit: storeio.PageSize, Spec: true}) {
+	query := ListQuery{Prefix: keyspace.CalendarPrefix, Limit: storeio.PageSize, Spec: true}
+	for recs, err := range storeio.ListPages(ctx, s.store.List, query) {
 		if err != nil {
 			return nil, fmt.Errorf("list calendars: %w", err)
 		}
@@ -93,9 +93,14 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 	if err != nil {
 		return fail(err)
 	}
-	if move, err := s.client.CurrentMove(ctx); err != nil || move.Incoming() {
-		return fail(cmp.Or(err, fmt.Errorf("%w, and jobs that use the calendar may still arrive; try again when it has finished", ErrMigrating)))
+	move, err := s.client.CurrentMove(ctx)
+	if err != nil {
+		return fail(err)
 	}
+	if move.Incoming() {
+		return fail(fmt.Errorf("%w, and jobs that use the calendar may still arrive; try again when it has finished", ErrMigrating))
+	}
+
 	ids, err := s.jobsUsingCalendar(ctx, name)
 	if err != nil {
 		return fail(err)
@@ -154,13 +159,15 @@ func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte)
 		},
 	})
 	leftBehind := errors.Is(err, ErrMigrated) && errors.Is(err, ErrUncertain) // written, but too late for a migration
-	if written := err == nil || leftBehind; !written || did == "" {
+	written := err == nil || leftBehind
+	if !written || did == "" {
 		return err
 	}
 	return errors.Join(err, s.auditOther(ctx, AuditCalendar, name, did, detail))
 }
 
-// describeCalendarChange compares two stored calendars for the audit log. did is empty if they are equal.
+// describeCalendarChange compares two stored calendars for the audit log. did is empty if they are
+// equal.
 func describeCalendarChange(old, next []byte) (did, detail string) {
 	before, _ := decodeCalendar(&Record{Spec: old})
 	after, _ := decodeCalendar(&Record{Spec: next})
@@ -184,7 +191,9 @@ func describeCalendarChange(old, next []byte) (did, detail string) {
 	case next == nil:
 		return "deleted", ""
 	}
-	return "edited", fmt.Sprintf("added: %s; removed: %s", cmp.Or(format.Abbreviate(only(after.Days, before.Days)), "none"), cmp.Or(format.Abbreviate(only(before.Days, after.Days)), "none"))
+	added := cmp.Or(format.Abbreviate(only(after.Days, before.Days)), "none")
+	removed := cmp.Or(format.Abbreviate(only(before.Days, after.Days)), "none")
+	return "edited", fmt.Sprintf("added: %s; removed: %s", added, removed)
 }
 
 func decodeCalendar(r *Record) (Calendar, error) {
@@ -193,158 +202,4 @@ func decodeCalendar(r *Record) (Calendar, error) {
 		return c, fmt.Errorf("decode %s: %w", r.Key, err)
 	}
 	return c, nil
-}
-
-// newCalendarRefresh returns a request that updates a job's excluded dates from its calendars.
-func newCalendarRefresh(id string) *request {
-	req := newRequest("update the excluded dates of", id, step.Event{})
-	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
-		if spec == nil {
-			return step.Event{}, ErrNotFound
-		}
-		return step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.PutSource{Name: spec.Source}}, nil
-	}
-	return req
-}
-
-// resolveDays sets the excluded dates of each job that the request puts.
-func (req *request) resolveDays() error {
-	for i := range req.events {
-		event := &req.events[i]
-		if event.Job == nil {
-			continue
-		}
-		j, err := req.calendars.resolve(event.Job, req.assumed)
-		if err != nil {
-			return err
-		}
-		event.Job = j
-	}
-	return nil
-}
-
-// recheckCalendars refreshes the excluded dates of jobs that were just put, if one of their
-// calendars changed concurrently.
-func (s *Scheduler) recheckCalendars(ctx context.Context, requests ...*request) error {
-	var looked *calendarCache // the last cache checked; requests in a batch share one cache
-	changed := false
-	for _, req := range requests {
-		if req.err != nil || !slices.ContainsFunc(req.events, func(event step.Event) bool { return event.Job != nil && len(event.Job.DaysOff) > 0 }) {
-			continue
-		}
-		if req.calendars != looked {
-			var err error
-			if changed, err = req.calendars.changed(); err != nil {
-				return err
-			}
-			looked = req.calendars
-		}
-		if !changed {
-			continue
-		}
-		if err := s.request(ctx, newCalendarRefresh(req.id)); err != nil && !errors.Is(err, ErrNotFound) {
-			return err
-		}
-	}
-	return nil
-}
-
-// A calendarCache reads calendars for requests that put jobs. It reads each calendar only once.
-type calendarCache struct {
-	get   func(GetQuery) ([]Record, error)
-	known map[string]knownCalendar
-}
-
-// A knownCalendar is a cached calendar and the version of its record.
-type knownCalendar struct {
-	version uint64
-	days    []DayOff
-}
-
-func (s *Scheduler) newCalendars(ctx context.Context) *calendarCache {
-	return &calendarCache{get: func(q GetQuery) ([]Record, error) { return s.store.Get(ctx, q) }}
-}
-
-func calendarKeys(names []string) []string {
-	keys := make([]string, len(names))
-	for i, name := range names {
-		keys[i] = keyspace.CalendarPrefix + name
-	}
-	return keys
-}
-
-// resolve returns the job with the dates of its calendars excluded. It looks in assumed for
-// calendars that are not stored.
-func (c *calendarCache) resolve(j *jobdef.Job, assumed []Calendar) (*jobdef.Job, error) {
-	if len(j.DaysOff) == 0 && j.Schedule.Exclusions().Empty() {
-		return j, nil
-	}
-	missing := slices.DeleteFunc(slices.Clone(j.DaysOff), func(name string) bool { return c.known[name].version != 0 })
-	if err := c.load(missing, assumed); err != nil {
-		return nil, err
-	}
-	var all []schedule.DayRange
-	for _, name := range j.DaysOff {
-		for _, off := range c.known[name].days {
-			all = append(all, schedule.DayRange{Day: schedule.Day(off.Day), Last: schedule.Day(off.Last)})
-		}
-	}
-	off, err := schedule.MergeDays(all)
-	if err != nil {
-		return nil, err
-	}
-	resolved := *j
-	resolved.Schedule = j.Schedule.Excluding(off)
-	return &resolved, nil
-}
-
-// load reads the missing calendars into the cache.
-func (c *calendarCache) load(missing []string, assumed []Calendar) error {
-	if len(missing) == 0 {
-		return nil
-	}
-	recs, err := c.get(GetQuery{Keys: calendarKeys(missing), Spec: true})
-	if err != nil {
-		return err
-	}
-	if c.known == nil {
-		c.known = map[string]knownCalendar{}
-	}
-	for i, name := range missing {
-		if k := slices.IndexFunc(assumed, func(a Calendar) bool { return a.Name == name }); k >= 0 && recs[i].Version == 0 {
-			c.known[name] = knownCalendar{version: 1, days: assumed[k].Days}
-			continue
-		}
-		if recs[i].Version == 0 {
-			return &FieldError{
-				Field:   "days_off",
-				Problem: fmt.Sprintf("calendar %q does not exist", name),
-				Remedy:  `to create it, run "belfry calendar put ` + name + ` FILE"`,
-			}
-		}
-		calendar, err := decodeCalendar(&recs[i])
-		if err != nil {
-			return err
-		}
-		c.known[name] = knownCalendar{recs[i].Version, calendar.Days}
-	}
-	return nil
-}
-
-// changed reports whether any cached calendar has changed in the store since it was read.
-func (c *calendarCache) changed() (bool, error) {
-	if len(c.known) == 0 {
-		return false, nil
-	}
-	names := slices.Sorted(maps.Keys(c.known))
-	recs, err := c.get(GetQuery{Keys: calendarKeys(names)})
-	if err != nil {
-		return false, err
-	}
-	for i, name := range names {
-		if recs[i].Version != c.known[name].version {
-			return true, nil
-		}
-	}
-	return false, nil
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-// A census is the decoded record. Its result changes rarely and is stored as the record's Spec. Its
-// progress is stored as the State.
+// A census is the decoded census record (R32). Its result changes rarely and is stored as the
+// record's Spec. Its progress is stored as the State.
 type census struct {
 	censusProgress
 	censusResult
@@ -80,7 +80,8 @@ type tally struct {
 
 // noteQueue records the queue of a job or a task.
 func (t *tally) noteQueue(queue string) {
-	if len(t.Queues) < maxTallyNames && queue != "" && !strings.HasPrefix(queue, keyspace.TaskMark) && !slices.Contains(t.Queues, queue) {
+	isUserQueue := queue != "" && !strings.HasPrefix(queue, keyspace.TaskMark)
+	if isUserQueue && len(t.Queues) < maxTallyNames && !slices.Contains(t.Queues, queue) {
 		t.Queues = append(t.Queues, queue)
 	}
 }
@@ -92,7 +93,7 @@ func (t *tally) add(spec *jobdef.Spec, state *step.State) {
 	if i < 0 {
 		class := JobCount{Queue: spec.QueueName(), Handler: spec.HandlerName(), EveryPod: spec.EveryPod}
 		if len(t.Classes) >= maxTallyClasses || len(spec.EveryPod) > validate.MaxName {
-			class = JobCount{}
+			class = JobCount{} // the shared class for all further jobs
 		}
 		i = slices.IndexFunc(t.Classes, func(c JobCount) bool { return c.Handler == "" })
 		if i < 0 || class.Handler != "" {
@@ -101,9 +102,12 @@ func (t *tally) add(spec *jobdef.Spec, state *step.State) {
 		}
 	}
 	*t.Classes[i].counterOf(spec, state)++
-	if g, known := t.Groups[spec.Group]; spec.Group != "" && (known || len(t.Groups) < maxTallyNames) {
-		g.add(&spec.Job)
-		t.Groups = lazymap.Set(t.Groups, spec.Group, g)
+
+	group, known := t.Groups[spec.Group]
+	hasRoom := known || len(t.Groups) < maxTallyNames
+	if spec.Group != "" && hasRoom {
+		group.add(&spec.Job)
+		t.Groups = lazymap.Set(t.Groups, spec.Group, group)
 	}
 	for _, name := range spec.DaysOff {
 		if n, known := t.Calendars[name]; known || len(t.Calendars) < maxTallyNames {
@@ -115,7 +119,8 @@ func (t *tally) add(spec *jobdef.Spec, state *step.State) {
 // classIndex returns the index of the class that has the job's queue, handler and pod selector, or
 // -1.
 func classIndex(classes []JobCount, spec *jobdef.Spec) int {
-	handler, queue := spec.HandlerName(), spec.QueueName()
+	handler := spec.HandlerName()
+	queue := spec.QueueName()
 	for i := range classes {
 		if c := &classes[i]; c.Handler == handler && c.Queue == queue && c.EveryPod == spec.EveryPod {
 			return i
@@ -149,14 +154,22 @@ func isFailing(spec *jobdef.Spec, state *step.State) bool {
 	return state.CurrentFailure(spec) != nil
 }
 
-// isUnusual reports whether the job needs a closer look for a reason other than a failure or a pause.
+// isUnusual reports whether the job needs a closer look for a reason other than a failure or a
+// pause.
 func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 	if state.Mode == step.ModeDeleted {
 		return len(state.Runs) > 0
 	}
-	return spec.Problem != nil || spec.RemovedAt != 0 || len(state.Backfills)+len(state.Rollouts) > 0 || state.HasOutbox() || state.Check() != nil ||
-		slices.ContainsFunc(state.Runs, func(r step.Run) bool { return r.Claim == "" || r.Attempt > 1 }) ||
-		slices.ContainsFunc(state.Recent, func(o step.RecentOutcome) bool { return o.Kind == step.SkippedOverlap })
+	if spec.Problem != nil || spec.RemovedAt != 0 {
+		return true
+	}
+	hasBacklog := len(state.Backfills)+len(state.Rollouts) > 0 || state.HasOutbox()
+	if hasBacklog || state.Check() != nil {
+		return true
+	}
+	waitsOrRetries := func(r step.Run) bool { return r.Claim == "" || r.Attempt > 1 }
+	overlapped := func(o step.RecentOutcome) bool { return o.Kind == step.SkippedOverlap }
+	return slices.ContainsFunc(state.Runs, waitsOrRetries) || slices.ContainsFunc(state.Recent, overlapped)
 }
 
 // classify adds a job to the lists to which it belongs, and removes it from the others. spec is nil
@@ -170,14 +183,18 @@ func (c *census) classify(id string, spec *jobdef.Spec, state *step.State) (chan
 		member[listUnusual] = isUnusual(spec, state)
 		member[listUpstream] = live && spec.HasDownstream()
 	}
+
 	for k := range c.Lists {
 		l := &c.Lists[k]
-		switch i, listed := slices.BinarySearch(l.IDs, id); {
+		i, listed := slices.BinarySearch(l.IDs, id)
+		switch {
 		case listed == member[k]:
 			continue
 		case listed:
 			l.IDs = slices.Delete(l.IDs, i, i+1)
-			c.Hurry = c.Hurry || l.Refused != 0 && len(l.IDs) == maxListed/2 // many of the unlisted jobs have probably changed too
+			if l.Refused != 0 && len(l.IDs) == maxListed/2 {
+				c.Hurry = true // many of the unlisted jobs have probably changed too
+			}
 		case len(l.IDs) < maxListed:
 			l.IDs = slices.Insert(l.IDs, i, id)
 		case l.Refused == c.Pass.Began:

@@ -53,7 +53,7 @@ func (in *censusInbox) note(key string) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	switch {
-	case in.changed == nil:
+	case in.changed == nil: // this pod does not maintain the census
 	case len(in.changed) < censusHints:
 		in.changed[key] = true
 	case !in.changed[key]:
@@ -80,7 +80,7 @@ func (h *podHost) censusDuty() duty.Duty {
 
 // takeCensus maintains the census for as long as this pod may. It returns when to try again.
 func (h *podHost) takeCensus(ctx context.Context) time.Duration {
-	recs, err := h.s.store.Get(ctx, GetQuery{Keys: []string{keyspace.CensusKey}, Spec: true})
+	recs, err := h.scheduler.store.Get(ctx, GetQuery{Keys: []string{keyspace.CensusKey}, Spec: true})
 	if err != nil {
 		h.pod.ReportStoreError(err)
 		return censusRound
@@ -89,11 +89,13 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 	if c == nil || err != nil {
 		return censusAbsent
 	}
+
 	status := h.pod.DutyStatus()
 	heldByOther := c.Holder != status.Session && status.View.Liveness(c.Holder) == step.Alive
-	if heldByOther && h.s.clock.StoreTime()-c.Saved < clock.Minute {
+	if heldByOther && h.scheduler.clock.StoreTime()-c.Saved < clock.Minute {
 		return censusStandby
 	}
+
 	t := &censusTaker{host: h, census: c, incidents: c.Saved - step.IncidentOverlap}
 	if c.Holder == "" {
 		t.incidents = 0
@@ -103,6 +105,7 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 	t.dirty = true
 	h.census.swap(map[string]bool{})
 	defer h.census.swap(nil)
+
 	err = t.save(ctx)
 	for err == nil && status.Claiming && status.Session == c.Holder {
 		err = t.round(ctx)
@@ -127,10 +130,11 @@ var errCensusEnded = errors.New("the census is not needed")
 
 // round updates the lists, continues the pass and waits for the next round.
 func (t *censusTaker) round(ctx context.Context) error {
-	began := t.host.s.clock.Now().Mono
+	began := t.host.scheduler.clock.Now().Mono
 	if err := t.follow(ctx); err != nil {
 		return err
 	}
+
 	share := censusIdleShare
 	if t.Done == nil || t.Hurry || t.manyChanges() {
 		share = censusHurryShare
@@ -139,12 +143,13 @@ func (t *censusTaker) round(ctx context.Context) error {
 	if err := t.advance(ctx); err != nil {
 		return err
 	}
-	if t.dirty || t.host.s.clock.StoreTime()-t.Saved >= censusSave {
+
+	if t.dirty || t.host.scheduler.clock.StoreTime()-t.Saved >= censusSave {
 		if err := t.save(ctx); err != nil {
 			return err
 		}
 	}
-	clock.Sleep(ctx, censusRound-(t.host.s.clock.Now().Mono-began))
+	clock.Sleep(ctx, censusRound-(t.host.scheduler.clock.Now().Mono-began))
 	return ctx.Err()
 }
 
@@ -153,26 +158,28 @@ func (t *censusTaker) round(ctx context.Context) error {
 func (t *censusTaker) follow(ctx context.Context) error {
 	keys, dropped := t.host.census.swap(map[string]bool{})
 	announced := maps.Clone(keys)
-	failed, newest, more, err := incidentKeys(ctx, t.host.s.store, t.incidents)
+	failed, newest, more, err := incidentKeys(ctx, t.host.scheduler.store, t.incidents)
 	if err != nil {
 		return err
 	}
-	t.incidents = max(t.incidents, min(newest+1, t.host.s.clock.StoreTime()-step.IncidentOverlap))
+	t.incidents = max(t.incidents, min(newest+1, t.host.scheduler.clock.StoreTime()-step.IncidentOverlap))
 	t.Changes += dropped
 	if more {
 		t.Changes += len(failed)
 	}
+
 	for _, key := range slices.Concat(failed, t.nextListed()) {
 		keys[key] = true
 	}
 	for page := range slices.Chunk(slices.Sorted(maps.Keys(keys)), MaxBatch) {
-		recs, err := t.host.s.store.Get(ctx, GetQuery{Keys: page, Spec: true})
+		recs, err := t.host.scheduler.store.Get(ctx, GetQuery{Keys: page, Spec: true})
 		if err != nil {
 			return err
 		}
 		for i := range recs {
 			state, spec := step.DecodeRecord(&recs[i])
-			t.dirty = t.classify(strings.TrimPrefix(page[i], keyspace.JobPrefix), spec, &state) || t.dirty
+			changed := t.classify(strings.TrimPrefix(page[i], keyspace.JobPrefix), spec, &state)
+			t.dirty = t.dirty || changed
 			if announced[page[i]] && t.mayHaveMissed(spec, &state) {
 				t.Changes++
 			}
@@ -181,8 +188,8 @@ func (t *censusTaker) follow(ctx context.Context) error {
 	return nil
 }
 
-// mayHaveMissed reports whether the counts may lack an announced change of a job. Pods also announce
-// changes that do not affect the counts.
+// mayHaveMissed reports whether the counts may lack an announced change of a job. Pods also
+// announce changes that do not affect the counts.
 //
 // A definition counts as missed if it was stored after the last complete pass began. The start of
 // the current pass would be too late, because a notification can arrive after the end of the pass
@@ -213,8 +220,9 @@ func (t *censusTaker) advance(ctx context.Context) error {
 	if t.credit <= 0 || t.host.pod.Behind() {
 		return nil
 	}
-	from := t.host.s.clock.Now().Mono
-	for page, err := range jobPages(ctx, t.host.s.store, ListQuery{Prefix: keyspace.JobPrefix, After: t.After, Limit: MaxBatch}, true) {
+	from := t.host.scheduler.clock.Now().Mono
+	rest := ListQuery{Prefix: keyspace.JobPrefix, After: t.After, Limit: MaxBatch}
+	for page, err := range jobPages(ctx, t.host.scheduler.store, rest, true) {
 		if err != nil {
 			return err
 		}
@@ -222,28 +230,30 @@ func (t *censusTaker) advance(ctx context.Context) error {
 			_, _, changed := t.count(&page[i])
 			t.dirty = t.dirty || changed
 		}
-		now := t.host.s.clock.Now().Mono
+		now := t.host.scheduler.clock.Now().Mono
 		t.After = page[len(page)-1].Key
-		t.credit = t.credit - max(now-from, censusPageTime)
+		t.credit -= max(now-from, censusPageTime)
 		from = now
 		if t.credit <= 0 {
 			return nil
 		}
 	}
-	t.finishPass(t.host.s.clock.StoreTime())
+
+	t.finishPass(t.host.scheduler.clock.StoreTime())
 	t.dirty = true
 	if t.Done.Jobs > MaxSurvey {
 		return nil
 	}
-	_, err := t.host.s.client.Resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
+	_, err := t.host.scheduler.client.Resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
 	return errors.Join(err, errCensusEnded)
 }
 
 // save writes the census. It fails if another pod has written the census in the meantime.
 func (t *censusTaker) save(ctx context.Context) error {
-	op := t.op(t.host.s.clock.StoreTime(), t.host.stripes, t.dirty)
-	r, err := t.host.s.client.Resolve(ctx, &op, nil)
-	if err = errors.Join(err, r.Err); err == nil {
+	op := t.op(t.host.scheduler.clock.StoreTime(), t.host.stripes, t.dirty)
+	r, err := t.host.scheduler.client.Resolve(ctx, &op, nil)
+	err = errors.Join(err, r.Err)
+	if err == nil {
 		t.rec.Version = r.Version
 		t.dirty = false
 	}

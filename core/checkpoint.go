@@ -23,14 +23,16 @@ const MaxCheckpoint = step.MaxCheckpoint // 1 KiB
 // attempt has saved a checkpoint. The handler should then stop. SaveCheckpoint returns [ErrInvalid]
 // if the payload is larger than [MaxCheckpoint].
 //
-// A job has one checkpoint. Concurrent runs of a job, including the runs of [Job.EveryPod], share it.
+// A job has one checkpoint. Concurrent runs of a job, including the runs of [Job.EveryPod], share
+// it.
 //
 // For a Run that a test has constructed, SaveCheckpoint only validates the payload.
 func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	var c validate.Errors
 	c.Add(p.inner.Check())
 	if len(c) == 0 && p.Len() > MaxCheckpoint {
-		c.Field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()), fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
+		c.Field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()),
+			fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
 	}
 	req := &request{
 		verb:   "save a checkpoint of",

@@ -24,7 +24,8 @@ func (l *errorList) add(errs ...error) {
 			continue
 		}
 		l.omitted++
-		if l.example == nil || isRejection(l.example) && !isRejection(err) {
+		takesPrecedence := isRejection(l.example) && !isRejection(err)
+		if l.example == nil || takesPrecedence {
 			l.example = err
 		}
 	}

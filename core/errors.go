@@ -98,6 +98,6 @@ var (
 	ErrClosed = errs.ErrClosed
 )
 
-// A FieldError describes an invalid field and how to fix it, in the strings Field, Problem and Remedy.
-// It wraps [ErrInvalid]. See [storetype.FieldError].
+// A FieldError describes an invalid field and how to fix it, in the strings Field, Problem and
+// Remedy. It wraps [ErrInvalid]. See [storetype.FieldError].
 type FieldError = storetype.FieldError

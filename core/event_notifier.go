@@ -27,7 +27,7 @@ func newNotifier(o *Options) *notifier {
 	n := &notifier{pod: o.Name, panics: cmp.Or(o.Logger, slog.Default()), listen: o.OnEvent, wake: make(chan struct{}, 1)}
 	if n.listen == nil {
 		n.log = o.Logger
-		n.listen = func(ev Event) { ev.Log(n.log) }
+		n.listen = func(event Event) { event.Log(n.log) }
 	}
 	return n
 }
@@ -39,14 +39,14 @@ func (n *notifier) wants(kind EventKind) bool {
 		return true
 	}
 	defer func() { _ = recover() }() // the log handler is user code
-	ev := Event{Kind: kind, Outcome: Outcome{Kind: Succeeded}}
-	return n.log.Enabled(context.Background(), ev.level()) //nolint:forbidigo // an event outlives the call that caused it
+	event := Event{Kind: kind, Outcome: Outcome{Kind: Succeeded}}
+	return n.log.Enabled(context.Background(), event.level()) //nolint:forbidigo // an event outlives the call that caused it
 }
 
-func (n *notifier) emit(ev Event) {
-	ev.Pod = n.pod
+func (n *notifier) emit(event Event) {
+	event.Pod = n.pod
 	n.mu.Lock()
-	n.queue = append(n.queue, ev)
+	n.queue = append(n.queue, event)
 	n.mu.Unlock()
 	clock.Signal(n.wake)
 }
@@ -90,9 +90,9 @@ func (n *notifier) deliver(events []Event) {
 				}
 			}()
 			for len(events) > 0 {
-				ev := &events[0]
+				event := &events[0]
 				events = events[1:]
-				n.listen(*ev)
+				n.listen(*event)
 			}
 		}()
 		<-done

@@ -54,6 +54,7 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	if err != nil {
 		return fail(err)
 	}
+
 	status := GroupStatus{Name: name, Places: []GroupPlace{}}
 	visible := s.newVisibility(ctx)
 	for _, m := range group.Pods {
@@ -66,16 +67,17 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 			}
 			status.Places = append(status.Places, GroupPlace{Job: job, Pod: names[m.Session], Session: m.Session})
 		}
-		status.Waiting = status.Waiting + len(m.Waits)
-		status.Starts = status.Starts + m.Pending
+		status.Waiting += len(m.Waits)
+		status.Starts += m.Pending
 	}
+
 	starts, _ := group.Starts.Within(jobdef.Rate{Per: group.Starts.Window.Duration()}, s.clock.StoreTime())
 	parked, err := s.countParked(ctx, name)
 	if err != nil {
 		return fail(err)
 	}
-	status.Waiting = status.Waiting + parked
-	status.Starts = status.Starts + starts
+	status.Waiting += parked
+	status.Starts += starts
 	return status, nil
 }
 

@@ -99,3 +99,16 @@ type Kind[P any] string
 func (k Kind[P]) Job(id string, args P) Job {
 	return Job{ID: id, Handler: string(k), Payload: JSON(args)}
 }
+
+// Handle registers h with the scheduler s, using string(k) as the handler's name. For each run, the
+// scheduler decodes the JSON payload into a value of type P and passes that value to h. If decoding
+// fails, the run fails and is not retried.
+func (k Kind[P]) Handle(s *Scheduler, h func(ctx context.Context, run Run, args P) error) {
+	s.Handle(string(k), func(ctx context.Context, run Run) error {
+		var args P
+		if err := run.Payload.Decode(&args); err != nil {
+			return Permanent(fmt.Errorf("cannot decode the payload of job %s: %w", run.Job, err))
+		}
+		return h(ctx, run, args)
+	})
+}

@@ -32,7 +32,8 @@ func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
 
 // runOf returns the Run that is passed to the handler.
 func (s *Scheduler) runOf(claimed *pod.ClaimedRun) Run {
-	spec, r := claimed.Spec, claimed.Run
+	spec := claimed.Spec
+	r := claimed.Run
 	return Run{
 		Trigger:     Trigger{Job: spec.ID, Fire: r.Fire.Time()},
 		Nominal:     r.Nominal.Time(),

@@ -83,7 +83,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 				return
 			}
 			for i, req := range requests {
-				if req.err != nil && !errors.Is(req.err, ErrInvalid) && !errors.Is(req.err, ErrFormat) && !errors.Is(req.err, ErrForbidden) {
+				if req.err != nil && !concernsOneJob(req.err) {
 					yield(PutResult{}, req.err)
 					return
 				}
@@ -94,6 +94,11 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 			from += len(page)
 		}
 	}
+}
+
+// concernsOneJob reports whether PutAll can continue with the other jobs after err.
+func concernsOneJob(err error) bool {
+	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrFormat) || errors.Is(err, ErrForbidden)
 }
 
 // createCalendars stores the calendars of o that do not exist yet.
@@ -120,7 +125,8 @@ func pageOf(jobs []Job) []Job {
 	size := 0
 	for i := range jobs {
 		size += jobs[i].Payload.Len()
-		if i == MaxBatch || i > 0 && size > most {
+		tooLarge := i > 0 && size > most // a page holds at least one job
+		if i == MaxBatch || tooLarge {
 			return jobs[:i]
 		}
 	}
@@ -143,7 +149,8 @@ func (o *PutOptions) request(j *Job) *request {
 		file.Progress = p.internal()
 		err = errors.Join(err, p.Validate())
 	}
-	req.events[0].Source, req.err = file, req.wrap(err)
+	req.events[0].Source = file
+	req.err = req.wrap(err)
 	return req
 }
 
@@ -162,12 +169,18 @@ func (req *request) result(j *Job) PutResult {
 		return r
 	case r.Old == nil:
 		r.Kind = PutCreated
-	case req.effects.Changed && (req.next.Mode != req.state.Mode || !req.spec.Equal(&req.effects.SpecOr(req.spec).Job)):
+	case req.effects.Changed && req.changesModeOrDefinition():
 		r.Kind = PutChanged
 	}
-	r.Paused = req.next.Mode == step.ModePaused && (r.Old == nil || req.state.Mode != step.ModePaused)
+	wasPaused := r.Old != nil && req.state.Mode == step.ModePaused
+	r.Paused = req.next.Mode == step.ModePaused && !wasPaused
 	r.Finished = req.next.Mode == step.ModeEnabled && req.next.Cursor == 0
 	return r
+}
+
+// changesModeOrDefinition compares an existing job before and after the request.
+func (req *request) changesModeOrDefinition() bool {
+	return req.next.Mode != req.state.Mode || !req.spec.Equal(&req.effects.SpecOr(req.spec).Job)
 }
 
 // Prune deletes the jobs with the given IDs and returns the number of jobs deleted. The source

@@ -13,6 +13,21 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
+// A JobQuery filters the jobs returned by [Scheduler.Jobs]. Empty fields match all jobs.
+type JobQuery struct {
+	Prefix string // prefix of the job ID
+	Queue  string
+	Labels map[string]string // labels that a job must all have
+	After  string            // return only IDs greater than this, for pagination
+	Limit  int               // maximum number of jobs; 0 means no limit
+
+	Deleted bool // also return deleted jobs that still have live runs
+
+	// SkipTasks omits the tasks (see [Job.IsTask]). The cost of the query then does not depend on
+	// the number of tasks.
+	SkipTasks bool
+}
+
 // Jobs returns an iterator over the jobs that match q, ordered by ID. It reads the store page by
 // page and stops after the first error. The outcomes in [JobStatus.Recent] omit their reason, error
 // and output. Use [Scheduler.Job] to read those details.
@@ -29,7 +44,9 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 			yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
 			return
 		}
-		left, access := q.Limit, accessOf(ctx)
+
+		left := q.Limit
+		access := accessOf(ctx)
 		for recs, err := range visiblePages(ctx, s.store, access, q) {
 			if err != nil {
 				yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
@@ -41,7 +58,7 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 					continue
 				}
 				state, spec := step.DecodeRecord(&recs[i])
-				if state.Mode == step.ModeDeleted && (!q.Deleted || len(state.Runs) == 0) || spec == nil || !q.selects(spec) || !access.allowsJob(RoleViewer, &spec.Job) {
+				if spec == nil || !q.selects(spec, &state) || !access.allowsJob(RoleViewer, &spec.Job) {
 					continue
 				}
 				status := statusOf(recs[i].Version, spec, &state, now)
@@ -59,8 +76,8 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 }
 
 // jobPages returns an iterator over the pages of a listing of jobs, with their definitions. The
-// first page is small unless q.Limit is set, and later pages grow. If skipTasks is true, a page that
-// ends with a task is followed by the first record after all tasks with the same prefix.
+// first page is small unless q.Limit is set, and later pages grow. If skipTasks is true, a page
+// that ends with a task is followed by the first record after all tasks with the same prefix.
 func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) iter.Seq2[[]Record, error] { //nolint:revive // the flag is part of the query
 	size := cmp.Or(q.Limit, storeio.PageSize)
 	list := func(ctx context.Context, q ListQuery) ([]Record, error) {
@@ -76,7 +93,11 @@ func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) ite
 	return storeio.ListPages(ctx, list, q)
 }
 
-func (q *JobQuery) selects(spec *jobdef.Spec) bool {
+func (q *JobQuery) selects(spec *jobdef.Spec, state *step.State) bool {
+	wantedIfDeleted := q.Deleted && len(state.Runs) > 0
+	if state.Mode == step.ModeDeleted && !wantedIfDeleted {
+		return false
+	}
 	if q.SkipTasks && spec.IsTask() {
 		return false
 	}

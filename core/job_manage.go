@@ -43,6 +43,7 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 		}
 		valid = append(valid, &jobs[i])
 	}
+
 	room := make([]request, min(len(valid), putPage)) // requests are large, so all pages reuse this slice
 	for page := range slices.Chunk(valid, putPage) {
 		requests := make([]*request, len(page))
@@ -58,14 +59,18 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 // reportExpiredOneOff emits EventSkipped if a one-off job was not stored because its time is older
 // than the retention period for finished one-off jobs.
 func (s *Scheduler) reportExpiredOneOff(req *request) {
-	if at := req.effects.Past.Time(); !at.IsZero() {
-		s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Pod: s.opts.Name, Trigger: Trigger{Job: req.id, Fire: at}, Outcome: Outcome{
-			Trigger: Trigger{Job: req.id, Fire: at},
-			Kind:    SkippedMisfire,
-			Count:   1,
-			Reason:  "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
-		}})
+	at := req.effects.Past.Time()
+	if at.IsZero() {
+		return
 	}
+	trigger := Trigger{Job: req.id, Fire: at}
+	outcome := Outcome{
+		Trigger: trigger,
+		Kind:    SkippedMisfire,
+		Count:   1,
+		Reason:  "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
+	}
+	s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Pod: s.opts.Name, Trigger: trigger, Outcome: outcome})
 }
 
 // putPage is the maximum number of jobs written in one batch.
@@ -200,16 +205,18 @@ func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time
 	if err := s.request(ctx, req); err != nil {
 		return Outcome{}, err
 	}
+
 	var all Outcome
 	for i := range req.effects.Ended {
 		e := &req.effects.Ended[i]
-		switch o := publicOutcome(*step.OutcomeOf(req.spec, e, step.NoPod)); {
-		case !o.OnRequest():
+		o := publicOutcome(*step.OutcomeOf(req.spec, e, step.NoPod))
+		switch {
+		case !o.OnRequest(): // the same state transition can record other outcomes too
 		case all.Count == 0:
 			all = o
 		default:
 			all.Through = max(e.Through, e.Run.Fire).Time()
-			all.Count = all.Count + o.Count
+			all.Count += o.Count
 		}
 	}
 	return all, nil
@@ -343,7 +350,9 @@ func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]in
 			break
 		}
 		for _, req := range requests {
-			if req.err != nil && (!req.responseLost || !errors.Is(req.err, ErrNotFound)) { // ErrNotFound after a lost response means that the batch deleted the job
+			// ErrNotFound after a lost response means that the batch deleted the job.
+			deletedByBatch := req.responseLost && errors.Is(req.err, ErrNotFound)
+			if req.err != nil && !deletedByBatch {
 				errs.add(req.err)
 				continue
 			}

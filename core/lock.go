@@ -20,11 +20,11 @@ import (
 
 // A Lock is a named distributed lock held by this pod. Its methods are safe for concurrent use.
 type Lock struct {
-	s     *Scheduler
-	name  string
-	claim string
-	token uint64
-	ctx   context.Context //nolint:containedctx // the context represents the lock's validity
+	scheduler *Scheduler
+	name      string
+	claim     string
+	token     uint64
+	ctx       context.Context //nolint:containedctx // the context represents the lock's validity
 }
 
 // Token returns the lock's fencing token, which is greater than the token of every previous holder.
@@ -34,8 +34,13 @@ func (l *Lock) Token() uint64 { return l.token }
 // its session. After that, another pod may acquire the lock.
 func (l *Lock) Context() context.Context { return l.ctx }
 
-// lockPoll is the interval at which Lock retries a lock that is already held.
-const lockPoll = 200 * time.Millisecond
+const (
+	lockPoll         = 200 * time.Millisecond // how often Lock retries a lock that is already held
+	lockHandoverWait = 2 * time.Second        // how long TryLock waits for a lock that is in another store
+	lockHandoverPoll = 25 * time.Millisecond
+)
+
+var errNotRunning = errors.New("the scheduler is not running")
 
 // Lock acquires the named distributed lock for this pod. It blocks until the lock is free or ctx is
 // done. A lock becomes free when its holder unlocks it, or when the holder's pod is declared dead.
@@ -69,7 +74,8 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
-	l := &Lock{s: s, name: name, claim: session + "." + keyspace.NewID(), ctx: tenure}
+
+	l := &Lock{scheduler: s, name: name, claim: session + "." + keyspace.NewID(), ctx: tenure}
 	s.trackLock(l.claim)
 	if err := l.take(ctx, pod); err != nil {
 		s.untrackLock(l.claim)
@@ -78,16 +84,17 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	return l, nil
 }
 
-// take records l as the holder in the lock's record. If the other store of a migration has the lock,
-// take asks the migration for it and waits briefly.
+// take records l as the holder in the lock's record. If the other store of a migration has the
+// lock, take asks the migration for it and waits briefly.
 func (l *Lock) take(ctx context.Context, p *pod.Pod) error {
-	deadline := l.s.clock.Now().Mono + lockHandoverWait
+	deadline := l.scheduler.clock.Now().Mono + lockHandoverWait
 	for range clock.Backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
 		elsewhere := false
 		err := l.update(ctx, func(lock *records.Lock, rec *Record, move *meta.Move) (*Op, error) {
-			now := l.s.clock.Now()
+			now := l.scheduler.clock.Now()
 			yielding := lock.Claim == "" && now.Store < lock.Yield
-			elsewhere = lock.Claim != l.claim && (lock.IsAway(move) || yielding)
+			unavailable := lock.IsAway(move) || yielding
+			elsewhere = lock.Claim != l.claim && unavailable
 			switch {
 			case !elsewhere:
 				return l.acquire(lock, p, now.Store)
@@ -109,27 +116,28 @@ func (l *Lock) take(ctx context.Context, p *pod.Pod) error {
 	return context.Cause(ctx)
 }
 
-// acquire returns the operation that makes l the holder of a lock in this store, and sets l's token.
+// acquire returns the operation that makes l the holder of a lock in this store, and sets l's
+// token.
 func (l *Lock) acquire(lock *records.Lock, p *pod.Pod, now clock.Micros) (*Op, error) {
 	if lock.Claim == l.claim { // an earlier write succeeded, although resending it was rejected
 		l.token = lock.Token
 		return storeio.NoWrite()
 	}
-	hasHolder := lock.Claim != "" && !l.s.orphaned(lock.Claim, step.ClaimOwner(l.claim))
+	hasHolder := lock.Claim != "" && !l.scheduler.orphaned(lock.Claim, step.ClaimOwner(l.claim))
 	if hasHolder && p.Liveness(step.ClaimOwner(lock.Claim)) != step.Dead {
 		return nil, ErrLocked
 	}
 	l.token = max(lock.Token+1, uint64(now)) //nolint:gosec // positive
-	held := records.Lock{Format: format.Version, Claim: l.claim, Pod: l.s.opts.Name, Token: l.token, Since: now, Turn: lock.Turn}
+	held := records.Lock{Format: format.Version, Claim: l.claim, Pod: l.scheduler.opts.Name, Token: l.token, Since: now, Turn: lock.Turn}
 	return &Op{New: Record{State: format.MarshalPlain(&held)}, Announce: true}, nil
 }
 
 // update changes the lock's record. The state is zero if the record does not exist.
 func (l *Lock) update(ctx context.Context, change func(*records.Lock, *Record, *meta.Move) (*Op, error)) error {
-	return l.s.client.Update(ctx, storeio.Update{
+	return l.scheduler.client.Update(ctx, storeio.Update{
 		Keys:   []string{keyspace.LockPrefix + l.name},
 		Guard:  storeio.SharedByFleets,
-		Server: l.s.server,
+		Server: l.scheduler.server,
 		Change: func(_ int, rec *Record, move *meta.Move) (*Op, error) {
 			if rec.Version == 0 {
 				return change(&records.Lock{}, rec, move)
@@ -142,11 +150,6 @@ func (l *Lock) update(ctx context.Context, change func(*records.Lock, *Record, *
 		},
 	})
 }
-
-const (
-	lockHandoverWait = 2 * time.Second // how long TryLock waits for a lock that is in another store
-	lockHandoverPoll = 25 * time.Millisecond
-)
 
 // trackLock records that this pod holds or is acquiring the lock with the given claim ID.
 func (s *Scheduler) trackLock(claim string) {
@@ -191,7 +194,7 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("unlock %q: %w", l.name, err)
 	}
-	l.s.untrackLock(l.claim)
+	l.scheduler.untrackLock(l.claim)
 	return nil
 }
 
@@ -202,6 +205,15 @@ func (s *Scheduler) server() string {
 		return pod.StoreServer()
 	}
 	return ""
+}
+
+// LockInfo describes a held lock.
+type LockInfo struct {
+	Name    string    `json:"name"`
+	Pod     string    `json:"pod,omitempty"`
+	Session string    `json:"session"`
+	Token   uint64    `json:"token"`
+	Since   time.Time `json:"since"`
 }
 
 // Locks returns the locks that are currently held, sorted by name. A lock whose holder is dead
@@ -221,11 +233,13 @@ func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
 			if err != nil {
 				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
 			}
-			if lock.Claim == "" || liveness(step.ClaimOwner(lock.Claim)) == step.Dead || !accessOf(ctx).allowsName(RoleViewer, strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)) {
+			name := strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)
+			free := lock.Claim == "" || liveness(step.ClaimOwner(lock.Claim)) == step.Dead
+			if free || !accessOf(ctx).allowsName(RoleViewer, name) {
 				continue
 			}
 			locks = append(locks, LockInfo{
-				Name:    strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix),
+				Name:    name,
 				Pod:     lock.Pod,
 				Session: step.ClaimOwner(lock.Claim),
 				Token:   lock.Token,

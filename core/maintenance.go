@@ -20,10 +20,12 @@ type Maintenance struct {
 	Cordons []Cordon `json:"cordons"`
 }
 
-// A Hold stops all new starts in one queue or in the whole fleet. That includes retries, manual runs,
-// downstream runs and tasks, which wait. Runs in progress continue, and no job's own pause changes.
+// A Hold stops all new starts in one queue or in the whole fleet. That includes retries, manual
+// runs, downstream runs and tasks, which wait. Runs in progress continue, and no job's own pause
+// changes.
 //
-// Fire times that pass during a hold are late when it ends, so each job's misfire policy applies to them.
+// Fire times that pass during a hold are late when it ends, so each job's misfire policy applies to
+// them.
 type Hold struct {
 	Queue  string    `json:"queue,omitempty"` // empty for the whole fleet
 	Reason string    `json:"reason"`
@@ -37,8 +39,8 @@ type Hold struct {
 // Covers reports whether the hold applies to the queue.
 func (h *Hold) Covers(queue string) bool { return (*records.Hold)(h).Covers(queue) }
 
-// A Cordon stops the pods with a given name from starting runs. The other pods take over their share. A
-// cordon outlasts a restart of the pod.
+// A Cordon stops the pods with a given name from starting runs. The other pods take over their
+// share. A cordon outlasts a restart of the pod.
 type Cordon struct {
 	Pod    string    `json:"pod"`
 	Reason string    `json:"reason,omitempty"`
@@ -46,11 +48,12 @@ type Cordon struct {
 	By     string    `json:"by,omitempty"`
 }
 
-// maxMaintenance is the maximum number of holds and cordons together. It keeps them within one record.
+// maxMaintenance is the maximum number of holds and cordons together. It keeps them within one
+// record.
 const maxMaintenance = 60
 
-// Maintenance returns the holds and cordons that are in effect. [Pod.Held] and [Pod.Cordoned] show which
-// pods obey them.
+// Maintenance returns the holds and cordons that are in effect. [Pod.Held] and [Pod.Cordoned] show
+// which pods obey them.
 func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	now, err := s.Now(ctx)
 	var stored records.Maintenance
@@ -65,8 +68,9 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	return Maintenance{Holds: append([]Hold{}, m.Holds...), Cordons: append([]Cordon{}, m.Cordons...)}, nil
 }
 
-// Hold starts a hold, or replaces the hold on the same queue. It returns [ErrExists] if that hold ends
-// later. Pods usually obey a hold within a second. Pods of version 0.2.0 or earlier ignore it (see [Pod.Outdated]).
+// Hold starts a hold, or replaces the hold on the same queue. It returns [ErrExists] if that hold
+// ends later. Pods usually obey a hold within a second. Pods of version 0.2.0 or earlier ignore it
+// (see [Pod.Outdated]).
 func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	var c validate.Errors
 	if h.Queue != "" {
@@ -74,8 +78,10 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	}
 	c.Add(validate.StorableTime("until", h.Until))
 	if h.Reason == "" || len(h.Reason) > validate.MaxReason {
-		c.Field("reason", fmt.Sprintf("the text has %d bytes", len(h.Reason)), fmt.Sprintf("give a reason of at most %d bytes", validate.MaxReason))
+		c.Field("reason", fmt.Sprintf("the text has %d bytes", len(h.Reason)),
+			fmt.Sprintf("give a reason of at most %d bytes", validate.MaxReason))
 	}
+
 	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.Reason, func(m *records.Maintenance, now clock.Micros) error {
 		h := records.Hold(h)
 		if h.Ended(now) {
@@ -86,7 +92,8 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 			}
 		}
 		for _, old := range m.Holds {
-			if old.Queue == h.Queue && !h.Until.IsZero() && (old.Until.IsZero() || old.Until.After(h.Until)) {
+			oldEndsLater := old.Until.IsZero() || old.Until.After(h.Until)
+			if old.Queue == h.Queue && !h.Until.IsZero() && oldEndsLater {
 				return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, old.Reason, old.By)
 			}
 		}
@@ -121,8 +128,8 @@ func (s *Scheduler) Cordon(ctx context.Context, pod, reason string) error {
 	})
 }
 
-// Uncordon lets the pods with the given name start runs again. It returns [ErrNotFound] if they are not
-// cordoned.
+// Uncordon lets the pods with the given name start runs again. It returns [ErrNotFound] if they are
+// not cordoned.
 func (s *Scheduler) Uncordon(ctx context.Context, pod string) error {
 	return s.changeMaintenance(ctx, AuditPod, pod, "uncordoned", "", func(m *records.Maintenance, _ clock.Micros) error {
 		return removeOne(&m.Cordons, "cordon", func(c records.Cordon) bool { return c.Pod == pod })
@@ -137,7 +144,8 @@ func removeOne[T any](list *[]T, what string, match func(T) bool) error {
 	return nil
 }
 
-// changeMaintenance authorizes, stores and audits a change. name is a queue or a pod, depending on kind.
+// changeMaintenance authorizes, stores and audits a change. name is a queue or a pod, depending on
+// kind.
 func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reason string, change func(*records.Maintenance, clock.Micros) error) error {
 	ownsQueue := kind == AuditMaintenance && accessOf(ctx).some(RoleAdmin, func(g *Grant) bool {
 		return slices.Contains(g.Queues, name) && len(g.Prefixes)+len(g.Handlers) == 0
@@ -148,14 +156,18 @@ func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reas
 		}
 		return err
 	}
+
 	now, err := s.Now(ctx)
 	if err != nil {
 		return err
 	}
 	err = records.UpdateShared(ctx, s.client, keyspace.MaintenanceKey, func(m *records.Maintenance) error {
 		m.DropEnded(clock.FromTime(now))
-		if err := change(m, clock.FromTime(now)); err != nil || len(m.Holds)+len(m.Cordons) <= maxMaintenance {
+		if err := change(m, clock.FromTime(now)); err != nil {
 			return err
+		}
+		if len(m.Holds)+len(m.Cordons) <= maxMaintenance {
+			return nil
 		}
 		return &FieldError{
 			Field:   "maintenance",

@@ -62,15 +62,15 @@ func migrationOf(m *meta.Move) *Migration {
 
 // MigrateOptions configures [Scheduler.MigrateTo].
 type MigrateOptions struct {
-	// SourceName and TargetName identify the stores in messages. They are saved in the stores, so they
-	// must not contain passwords.
+	// SourceName and TargetName identify the stores in messages. They are saved in the stores, so
+	// they must not contain passwords.
 	SourceName, TargetName string
 
 	// AllowUnserved starts the migration even if no pod of the target can run some of the jobs.
 	AllowUnserved bool
 
-	// Confirm is called once the checks have passed. If it returns an error, MigrateTo changes nothing
-	// and returns that error.
+	// Confirm is called once the checks have passed. If it returns an error, MigrateTo changes
+	// nothing and returns that error.
 	Confirm func(*MigrationPlan) error
 
 	// Progress is called about twice a second.
@@ -95,9 +95,9 @@ type MigrationPlan struct {
 	Warnings   []string `json:"warnings,omitempty"`
 }
 
-// MigrateTo moves everything in the store of s to the store of target, while the pods of both stores
-// keep running. Each fire time is claimed in only one of the stores. A job moves when none of its
-// runs is in progress, so MigrateTo waits for long runs and for held locks.
+// MigrateTo moves everything in the store of s to the store of target, while the pods of both
+// stores keep running. Each fire time is claimed in only one of the stores. A job moves when none
+// of its runs is in progress, so MigrateTo waits for long runs and for held locks.
 //
 // MigrateTo first checks both stores. If a check fails, it changes nothing and returns the plan
 // together with an error that wraps [ErrRefused].
@@ -106,8 +106,8 @@ type MigrationPlan struct {
 // migration, call it with the stores swapped. Afterwards, writes to the old store return
 // [ErrMigrated].
 //
-// If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived stay in
-// the store of s. Reversing that migration needs no free space in the full store.
+// If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived
+// stay in the store of s. Reversing that migration needs no free space in the full store.
 func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
 	opts := migrate.Options{SourceName: o.SourceName, TargetName: o.TargetName, AllowUnserved: o.AllowUnserved}
 	if o.Confirm != nil {
@@ -125,9 +125,10 @@ func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateO
 //
 // A store that was receiving jobs continues with the jobs that it has. A source takes back the jobs
 // that it has handed over, as they were at that moment, and skips the fire times that have passed
-// since. Tasks, retries and other runs that were waiting at that moment run again, unless they must start
-// at most once. While an unfinished migration is being reversed, its original source also takes back its
-// jobs. Stop the pods of the other store first, or those jobs will run in both stores.
+// since. Tasks, retries and other runs that were waiting at that moment run again, unless they must
+// start at most once. While an unfinished migration is being reversed, its original source also
+// takes back its jobs. Stop the pods of the other store first, or those jobs will run in both
+// stores.
 //
 // AbandonMigration returns the number of jobs that it took back. It returns [ErrNotFound] if the
 // store is in normal operation. It can be repeated after an interruption.

@@ -10,24 +10,24 @@ import (
 )
 
 // A migrationHost gives a migration, a backup or a restore access to a Scheduler's store.
-type migrationHost struct{ s *Scheduler }
+type migrationHost struct{ scheduler *Scheduler }
 
-func (h migrationHost) Client() *storeio.Client { return h.s.client }
+func (h migrationHost) Client() *storeio.Client { return h.scheduler.client }
 
 func (migrationHost) Authorize(ctx context.Context) error { return requireAdmin(ctx) }
 
 func (h migrationHost) Connect(ctx context.Context) (epoch string, err error) {
-	_, env, err := h.s.clientEnv(ctx)
+	_, env, err := h.scheduler.clientEnv(ctx)
 	return env.Epoch, err
 }
 
 func (h migrationHost) Space(ctx context.Context) (migrate.Space, error) {
-	space, err := h.s.Space(ctx)
+	space, err := h.scheduler.Space(ctx)
 	return migrate.Space(space), err
 }
 
 func (h migrationHost) Audit(ctx context.Context, did, detail string) error {
-	return h.s.auditOther(ctx, AuditBackend, "", did, detail)
+	return h.scheduler.auditOther(ctx, AuditBackend, "", did, detail)
 }
 
 func (h migrationHost) RefreshCalendar(ctx context.Context, rec *Record) error {
@@ -35,7 +35,7 @@ func (h migrationHost) RefreshCalendar(ctx context.Context, rec *Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.s.PutCalendar(ctx, calendar)
+	_, err = h.scheduler.PutCalendar(ctx, calendar)
 	return err
 }
 

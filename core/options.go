@@ -25,14 +25,15 @@ type Options struct {
 
 	Labels map[string]string // up to 32 pod labels, which [Job.EveryPod] can select
 
-	// Standby prepares a store without jobs for a migration or a restore. Jobs that are stored in the
-	// meantime do not run until their counterparts have arrived, so they cannot run in two stores at
-	// once. Standby has no effect on a store that has jobs or has taken part in a migration.
+	// Standby prepares a store without jobs for a migration or a restore. Jobs that are stored in
+	// the meantime do not run until their counterparts have arrived, so they cannot run in two
+	// stores at once. Standby has no effect on a store that has jobs or has taken part in a
+	// migration.
 	Standby bool
 
 	// OpenOutput is an optional function that returns a writer for the whole output of an attempt.
-	// The pod calls it when the handler first writes to [Run.Output], and closes the writer when the
-	// handler returns. The writer must not block, and its errors are ignored. Package archive
+	// The pod calls it when the handler first writes to [Run.Output], and closes the writer when
+	// the handler returns. The writer must not block, and its errors are ignored. Package archive
 	// provides an implementation.
 	OpenOutput func(Run) io.WriteCloser
 
@@ -67,6 +68,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil && o.OnEvent == nil {
 		o.Logger = slog.Default()
 	}
+
 	var c validate.Errors
 	if len(o.Name) > validate.MaxID || strings.ContainsFunc(o.Name, func(r rune) bool { return r < ' ' }) {
 		c.Field("name", "the name is too long or has control characters", fmt.Sprintf("use at most %d printable bytes", validate.MaxID))

@@ -157,5 +157,9 @@ func (a *Attempts) UnmarshalJSON(b []byte) error {
 // [Scheduler.Skip]. It normally checks the outcome's Reason field, but job listings omit that
 // field. OnRequest therefore also returns true for any fire time that was skipped in advance.
 func (o *Outcome) OnRequest() bool {
-	return o.Kind == SkippedMisfire && (strings.HasPrefix(o.Reason, step.SkipReasonPrefix) || o.Ended.Before(o.Fire) || o.Ended.Before(o.Through))
+	if o.Kind != SkippedMisfire {
+		return false
+	}
+	inAdvance := o.Ended.Before(o.Fire) || o.Ended.Before(o.Through)
+	return strings.HasPrefix(o.Reason, step.SkipReasonPrefix) || inAdvance
 }

@@ -13,6 +13,23 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
+// An OutcomeQuery filters the outcomes returned by [Scheduler.Outcomes]. Empty fields apply no
+// filter.
+type OutcomeQuery struct {
+	Job   string
+	Kinds []OutcomeKind
+	Since time.Time // only outcomes that ended at or after this time
+	Until time.Time // only outcomes that ended before this time
+	Limit int       // maximum number of outcomes; 0 means no limit
+
+	// If Brief is true, the outcomes have truncated error messages and no handler output.
+	// Otherwise, the full error message and the output are read from the job's history when
+	// available. Brief has no effect if [OutcomeQuery.Job] is set.
+	Brief bool
+
+	SkipTasks bool // omit the outcomes of tasks, except for runs that RunWith created in version 0.2.0
+}
+
 // Outcomes returns an iterator over the outcomes that match q. The newest outcome comes first. The
 // iteration stops after the first error.
 //
@@ -27,7 +44,8 @@ func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outc
 		all = s.history(ctx, q.Job)
 	}
 	return func(yield func(Outcome, error) bool) {
-		left, visible := q.Limit, s.newVisibility(ctx)
+		left := q.Limit
+		visible := s.newVisibility(ctx)
 		for o, err := range all {
 			selected := err != nil || q.selects(&o)
 			if err == nil && selected && q.Job == "" {
@@ -69,7 +87,8 @@ func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, e
 			yield(Outcome{}, err)
 			return
 		}
-		// Concurrent runs can be stored in a different order than they ended, and callers page by end time.
+		// Concurrent runs can be stored in a different order than they ended, and callers page by
+		// end time.
 		slices.SortStableFunc(status.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
 		for _, o := range status.Recent {
 			if !yield(o, nil) {
@@ -81,24 +100,24 @@ func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, e
 
 // incidents yields the unsuccessful outcomes of all jobs in the query's time range. The incident
 // log is ordered by end time, so reading stops at the edge of the range.
-func (s *Scheduler) incidents(ctx context.Context, asked *OutcomeQuery) iter.Seq2[Outcome, error] {
+func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq2[Outcome, error] {
 	return func(yield func(Outcome, error) bool) {
 		names, err := s.podNames(ctx)
 		if err != nil {
 			yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
 			return
 		}
-		for entries, err := range storeio.LogPages(ctx, s.store.Log, LogQuery{Limit: storeio.PageSize, Before: asked.Until}) {
+		for entries, err := range storeio.LogPages(ctx, s.store.Log, LogQuery{Limit: storeio.PageSize, Before: query.Until}) {
 			if err != nil {
 				yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
 				return
 			}
 			page := incidentPage{store: s.store, entries: entries}
 			for i := range entries {
-				if entries[i].Time.Before(asked.Since) {
+				if entries[i].Time.Before(query.Since) {
 					return
 				}
-				o, err := page.outcome(ctx, i, asked)
+				o, err := page.outcome(ctx, i, query)
 				o.setPodNames(names)
 				if !yield(o, err) || err != nil {
 					return
@@ -124,12 +143,16 @@ type incidentRef struct {
 
 // outcome returns the outcome of the page's i-th incident. The outcome is abbreviated if the query
 // asks for that, or if it has dropped out of the job's history.
-func (p *incidentPage) outcome(ctx context.Context, i int, asked *OutcomeQuery) (Outcome, error) {
+func (p *incidentPage) outcome(ctx context.Context, i int, query *OutcomeQuery) (Outcome, error) {
 	e := &p.entries[i]
 	stored, cut, err := step.DecodeBrief(e.Data)
 	o := publicOutcome(stored)
-	if err != nil || !cut || asked.Brief || !asked.selects(&o) {
+	if err != nil {
 		return o, err
+	}
+	needsHistory := cut && !query.Brief && query.selects(&o)
+	if !needsHistory {
+		return o, nil
 	}
 	if p.full[e.Key] == nil {
 		if err := p.read(ctx, e.Key); err != nil {

@@ -14,9 +14,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A pod.Host connects a Scheduler to its pod during [Scheduler.Run].
+// A podHost connects a Scheduler to its pod during [Scheduler.Run]. It implements [pod.Host].
 type podHost struct {
-	s          *Scheduler
+	scheduler  *Scheduler
 	pod        *pod.Pod
 	stripes    int
 	notifier   *notifier
@@ -26,7 +26,7 @@ type podHost struct {
 
 func newPodHost(s *Scheduler, stripes int) *podHost {
 	h := &podHost{
-		s:          s,
+		scheduler:  s,
 		stripes:    stripes,
 		notifier:   newNotifier(&s.opts),
 		census:     censusInbox{wake: make(chan struct{}, 1)},
@@ -42,8 +42,8 @@ func newPodHost(s *Scheduler, stripes int) *podHost {
 
 // run runs the pod. The notifier outlives the pod, so that it delivers the last events.
 func (h *podHost) run(ctx context.Context) error {
-	h.s.pod.Store(h.pod)
-	defer h.s.pod.Store(nil)
+	h.scheduler.pod.Store(h.pod)
+	defer h.scheduler.pod.Store(nil)
 
 	stopNotifier := make(chan struct{})
 	var notifying sync.WaitGroup
@@ -54,7 +54,7 @@ func (h *podHost) run(ctx context.Context) error {
 	// The duties of job sets end with ctx, because a draining pod must not apply its declarations.
 	declarations := duty.NewRunner(ctx, h.pod.DutyStatus)
 	defer declarations.Stop()
-	h.s.sets.maintain(declarations)
+	h.scheduler.sets.maintain(declarations)
 
 	return h.pod.Run(ctx)
 }
@@ -70,13 +70,13 @@ func (h *podHost) Wants(kind pod.EventKind) bool { return h.notifier.wants(Event
 
 func (h *podHost) Request(ctx context.Context, r pod.Request) (pod.Reply, error) {
 	req := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
-	err := h.s.request(ctx, req)
+	err := h.scheduler.request(ctx, req)
 	return pod.Reply{Spec: req.spec, Before: req.state, After: req.next}, err
 }
 
 func (h *podHost) Describe(info *fleet.Info) {
-	info.ArchivesAudit = h.s.archiveAudit != nil
-	info.Sets = h.s.sets.hashes()
+	info.ArchivesAudit = h.scheduler.archiveAudit != nil
+	info.Sets = h.scheduler.sets.hashes()
 }
 
 func (h *podHost) Changed(key string) {
@@ -87,5 +87,5 @@ func (h *podHost) Changed(key string) {
 }
 
 func (h *podHost) MoveFinished(ctx context.Context, id clock.Micros) {
-	_ = migrate.ReleaseWaiting(ctx, migrationHost{h.s}, id) // the next poll tries again
+	_ = migrate.ReleaseWaiting(ctx, migrationHost{h.scheduler}, id) // the next poll tries again
 }

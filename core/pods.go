@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -48,6 +49,7 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 	if err != nil {
 		return fail(err)
 	}
+
 	at := clock.FromTime(due)
 	definition := job.internal()
 	var pods []assign.Assignee
@@ -66,6 +68,7 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 		turns[t.Session] = t
 		pods = append(pods, assign.NewAssignee(t.Session, info.AssignmentVersion, info.Sticky))
 	}
+
 	d := assign.New(assign.Key{Queue: definition.QueueName(), Bucket: assign.BucketOf(at)}, stripes, pods)
 	order := make([]Turn, 0, len(pods))
 	for _, p := range d.Rank[StripeOf(keyspace.JobPrefix+job.ID, stripes)] {
@@ -85,7 +88,8 @@ func wasAssignable(s *Session, info *fleet.Info, queue string, at clock.Micros) 
 	case s.Ended:
 		at -= clock.FromDuration(s.TTL)
 	}
-	return slices.Contains(info.Queues, queue) && (!s.Ended || at <= info.HeartbeatTime())
+	wasOpen := !s.Ended || at <= info.HeartbeatTime()
+	return slices.Contains(info.Queues, queue) && wasOpen
 }
 
 // idleReason returns the reason why a pod was not claiming at the given time, or "" if there is
@@ -105,6 +109,47 @@ func idleReason(s *Session, info *fleet.Info, at clock.Micros) string {
 		return "clock off"
 	}
 	return ""
+}
+
+// A Pod describes a running [Scheduler] as of its latest heartbeat.
+type Pod struct {
+	Name     string            `json:"name"`
+	Session  string            `json:"session"`
+	Started  time.Time         `json:"started"`
+	Version  string            `json:"version,omitempty"` // Options.Version
+	Queues   []string          `json:"queues"`
+	Handlers []string          `json:"handlers"`
+	Labels   map[string]string `json:"labels,omitempty"` // Options.Labels
+	Running  int               `json:"running"`          // number of running handlers
+	Slots    int               `json:"slots"`            // maximum number of concurrent handlers
+	Skew     time.Duration     `json:"skew"`             // the pod's clock minus the backend's clock
+	Beat     time.Time         `json:"beat"`             // time of the latest heartbeat (sent every second), by the pod's estimate of the backend's clock
+	Draining bool              `json:"draining,omitzero"`
+	ClockOff bool              `json:"clock_off,omitzero"` // the pod is not claiming because its clock disagrees with its peers or is not yet verified; only for backends without a clock
+
+	Held      []string `json:"held,omitempty"`      // the pod's queues that are on [Hold]
+	Finishing []string `json:"finishing,omitempty"` // the queues with a hold of their own in which the pod still has runs
+	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
+	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
+
+	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
+}
+
+// Serves reports whether the pod serves the given queue and has the given handler.
+//
+// The pod lists its handlers in its heartbeat, which has room for only a few hundred names. If that
+// list was truncated, the pod is assumed to have every handler.
+func (p *Pod) Serves(queue, handler string) bool {
+	if !slices.Contains(p.Queues, queue) {
+		return false
+	}
+	return p.HandlersTruncated || slices.Contains(p.Handlers, handler)
+}
+
+// CanRun reports whether the pod can run the job. The pod must serve the job's queue and have the
+// job's handler. It must also have any labels that [Job.EveryPod] requires.
+func (p *Pod) CanRun(job *Job) bool {
+	return p.Serves(cmp.Or(job.Queue, DefaultQueue), cmp.Or(job.Handler, job.ID)) && job.internal().MatchesPod(p.Labels)
 }
 
 // Pods returns the pods that have an open session, sorted by name.

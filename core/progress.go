@@ -41,9 +41,10 @@ func (p Progress) Validate() error {
 	if len(p.Skips) > step.MaxSkips {
 		c.Field("progress.skips", fmt.Sprintf("the list has %d entries", len(p.Skips)), fmt.Sprintf("use at most %d", step.MaxSkips))
 	}
-	if slices.ContainsFunc(p.Skips, func(k Skip) bool {
+	invalid := func(k Skip) bool {
 		return k.From.Unix() <= 0 || k.Through.Before(k.From) || k.Through.Unix() > schedule.MaxFire
-	}) {
+	}
+	if slices.ContainsFunc(p.Skips, invalid) {
 		c.Field("progress.skips", "a range is empty or outside the years 1970 to 9999", "set both from and through, with from no later than through")
 	}
 	return errors.Join(c...)

@@ -53,16 +53,19 @@ type unconfirmed struct {
 var errUnconfirmed = fmt.Errorf("the store's response was lost, so the request may or may not have been applied; check the job before you repeat the request: %w", ErrUncertain)
 
 // interrupted returns the error of a request that has stopped because of err. The error matches
-// [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a run.
+// [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a
+// run.
 func (req *request) interrupted(err error) error {
-	if errors.Is(err, ErrUncertain) || req.unconfirmed == nil && !errors.Is(err, storeio.ErrResent) {
+	mayBeApplied := req.unconfirmed != nil || errors.Is(err, storeio.ErrResent)
+	if errors.Is(err, ErrUncertain) || !mayBeApplied {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, errUnconfirmed)
 }
 
 // unverifiable reports whether the record can no longer show that an unconfirmed request was not
-// applied. The record keeps only the latest request ids, and repeating the request could repeat a run.
+// applied. The record keeps only the latest request ids, and repeating the request could repeat a
+// run.
 func (req *request) unverifiable() bool {
 	u := req.unconfirmed
 	if u == nil || req.rec.Version <= u.version {
@@ -101,7 +104,10 @@ func (req *request) read(rec *Record) error {
 	req.rec = *rec
 	req.state, req.spec = step.DecodeRecord(rec)
 	req.seal, _ = meta.Unseal(rec)
-	if req.spec != nil && req.spec.Problem != nil && (req.spec.Newer || !req.replaces()) {
+	if req.spec == nil || req.spec.Problem == nil {
+		return nil
+	}
+	if req.spec.Newer || !req.replaces() {
 		return req.wrap(req.spec.Problem)
 	}
 	return nil
@@ -110,7 +116,8 @@ func (req *request) read(rec *Record) error {
 // replaces reports whether the request only deletes or replaces the job, and so does not need to
 // read the stored definition.
 func (req *request) replaces() bool {
-	return req.makeEvent == nil && !slices.ContainsFunc(req.events, func(event step.Event) bool { return event.Type != step.EventDelete && event.Type != step.EventPut })
+	needsDefinition := func(event step.Event) bool { return event.Type != step.EventDelete && event.Type != step.EventPut }
+	return req.makeEvent == nil && !slices.ContainsFunc(req.events, needsDefinition)
 }
 
 // prepare builds the request's event from the current definition and resolves the calendars of the
@@ -140,6 +147,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 		req.err = req.wrap(err)
 		return Op{}, false
 	}
+
 	req.next, req.effects = step.Apply(req.spec, req.state, req.events, env)
 	req.backfills = nil
 	if len(req.next.Backfills) == 0 {
@@ -158,6 +166,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	case !req.effects.Changed && !req.effects.Remove:
 		return Op{}, false
 	}
+
 	spec := req.spec
 	if req.effects.Spec != nil {
 		spec = req.effects.Spec
@@ -180,7 +189,29 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	return op, true
 }
 
-// admit prepares the request's events, and checks that the store's move and the caller's access allow them.
+// eraseOutputs prepends history entries that overwrite the stored handler output when a request
+// deletes a job. The job's tombstone remains for several minutes, and the output should not remain
+// readable during that time.
+func (req *request) eraseOutputs(spec *jobdef.Spec, history []Entry) []Entry {
+	if req.next.Mode != step.ModeDeleted || req.state.Mode == step.ModeDeleted {
+		return history
+	}
+	var lines []Entry
+	state := &req.state
+	keep := spec.HistorySize()
+	room := MaxEntries - len(history)
+	for i := len(state.Recent) - 1; i >= 0 && keep > 0; i-- {
+		back := uint64(len(state.Recent) - i) //nolint:gosec // positive
+		if r := &state.Recent[i]; r.HasDetails && back <= state.Seq && len(lines) < room {
+			o := step.SummaryOutcome(spec, r)
+			lines = append(lines, Entry{Slot: step.SlotOf(state.Seq-back, keep), Time: r.End.Time(), Data: step.EncodeBrief(&o)})
+		}
+	}
+	return append(lines, history...)
+}
+
+// admit prepares the request's events, and checks that the store's move and the caller's access
+// allow them.
 func (req *request) admit(move *meta.Move, access Access) error {
 	err := req.checkMove(move)
 	if err == nil && req.makeEvent != nil { // makeEvent must not see a job outside the scope
@@ -196,8 +227,9 @@ func (req *request) admit(move *meta.Move, access Access) error {
 	return req.authorize(access)
 }
 
-// quiet reports whether the request's change needs no notification. That is the case for a new one-off
-// job that is due later than any pod reads ahead (see nextDue).
+// quiet reports whether the request's change needs no notification. That is the case for a new
+// one-off job that is due later than any pod prefetches.
 func (req *request) quiet(now clock.Micros) bool {
-	return req.rec.Version == 0 && req.effects.Due > now+clock.FromDuration(step.MaxSessionTTL)+clock.Minute && req.effects.Spec.OneOff() != 0
+	prefetchHorizon := now + clock.FromDuration(step.MaxSessionTTL) + clock.Minute
+	return req.rec.Version == 0 && req.effects.Due > prefetchHorizon && req.effects.Spec.OneOff() != 0
 }

@@ -46,15 +46,22 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 	a, err := s.store.Apply(ctx, ops)
 	for i, req := range sent {
 		req.done = err == nil && a.Results[i].Err == nil && len(req.effects.Remaining) == 0
-		req.responseLost = !req.done && (err != nil || errors.Is(a.Results[i].Err, ErrUncertain))
+		uncertain := err != nil || errors.Is(a.Results[i].Err, ErrUncertain)
+		req.responseLost = !req.done && uncertain
 		if !req.done && !req.responseLost {
 			req.audit = nil
 		}
 	}
-	if slices.ContainsFunc(sent, func(req *request) bool { return req.rec.Version == 0 && (req.done || req.responseLost) }) {
+	if slices.ContainsFunc(sent, (*request).mayHaveCreated) {
 		return s.client.ConfirmCreation(ctx)
 	}
 	return nil
+}
+
+// mayHaveCreated reports whether the request's write in a batch may have created the job's record.
+func (req *request) mayHaveCreated() bool {
+	mayBeWritten := req.done || req.responseLost
+	return req.rec.Version == 0 && mayBeWritten
 }
 
 // stepRequests reads the records of all requests in one call and computes their state transitions.
@@ -73,6 +80,7 @@ func (s *Scheduler) stepRequests(ctx context.Context, requests []*request, strip
 	if err != nil {
 		return nil, nil, err
 	}
+
 	sent = make([]*request, 0, len(requests))
 	ops = make([]Op, 0, len(requests))
 	seen := make(map[string]bool, len(requests))

@@ -48,9 +48,9 @@ func (s *Scheduler) envAt(ctx context.Context, stamp *storeio.Stamp) (step.Env, 
 	t := s.clock.StoreTime()
 	return step.Env{
 		Now:       t,
-		Since:     t,
+		Since:     t, // a client cannot know how long the store was unreachable
 		TTL:       clock.FromDuration(step.MaxSessionTTL),
-		Epoch:     stamp.Epoch, // a client cannot know how long the store was unreachable
+		Epoch:     stamp.Epoch,
 		Alive:     func(string) step.Liveness { return step.Unknown },
 		Held:      func(string) bool { return false },
 		NextClaim: func() string { return "" },

@@ -8,14 +8,21 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
+var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend yet; try again later, or check the progress with belfry doctor", ErrMigrating)
+
 // checkMove returns an error if a migration forbids the request. req.read must have been called.
 func (req *request) checkMove(move *meta.Move) error {
 	absent := req.rec.Version == 0 || req.seal != nil
-	creates := req.creates || req.makeEvent == nil && req.events[0].Type == step.EventPut
+	isPut := req.makeEvent == nil && req.events[0].Type == step.EventPut
+	creates := req.creates || isPut
 	switch {
 	case absent && move.Outgoing(), req.seal != nil && req.seal.Move > move.IDOrZero():
 		return move.MigratedError()
-	case req.seal != nil && !move.Obsolete(req.seal), !creates && (absent && move.Incoming() || req.state.Transit.Waits()):
+	case req.seal != nil && !move.Obsolete(req.seal):
+		return errNotArrived
+	case creates:
+		return nil
+	case absent && move.Incoming(), req.state.Transit.Waits():
 		return errNotArrived
 	}
 	return nil
@@ -24,15 +31,17 @@ func (req *request) checkMove(move *meta.Move) error {
 // missingJob returns the error for a job that has no record or only a seal.
 func (s *Scheduler) missingJob(ctx context.Context, rec *Record) error {
 	move, err := s.client.CurrentMove(ctx)
-	switch seal, _ := meta.Unseal(rec); {
-	case err != nil:
+	if err != nil {
 		return err
-	case move.Gone(), seal != nil && (move.Outgoing() || seal.Move > move.IDOrZero()):
+	}
+	seal, _ := meta.Unseal(rec)
+	switch {
+	case move.Gone():
+		return move.MigratedError()
+	case seal != nil && move.Outgoing(), seal != nil && seal.Move > move.IDOrZero():
 		return move.MigratedError()
 	case move.Incoming():
 		return fmt.Errorf("%w, or %w", ErrNotFound, errNotArrived)
 	}
 	return ErrNotFound
 }
-
-var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend yet; try again later, or check the progress with belfry doctor", ErrMigrating)

@@ -21,20 +21,21 @@ import (
 // response was lost is resent unchanged. After a conflict, the write is recomputed from the current
 // record.
 func (s *Scheduler) request(ctx context.Context, req *request) error {
-	n, err := s.client.StripeCount(ctx)
+	stripes, err := s.client.StripeCount(ctx)
 	if err != nil {
 		return req.wrap(err)
 	}
 	if req.probablyNew() {
-		if err := s.createUnread(ctx, req, n); err != nil {
+		if err := s.createUnread(ctx, req, stripes); err != nil {
 			return req.interrupted(err)
 		}
 		if req.done {
 			return s.finishRequests(ctx, req)
 		}
 	}
+
 	for range clock.Backoff(ctx, time.Millisecond, time.Second) {
-		if err := s.attempt(ctx, req, n); err != nil {
+		if err := s.attempt(ctx, req, stripes); err != nil {
 			return req.interrupted(err)
 		}
 		switch {
@@ -56,6 +57,7 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	if req.server != "" && req.server != server {
 		return req.wrap(ErrMoved)
 	}
+
 	key := keyspace.JobPrefix + req.id
 	rec, err := s.client.Get(ctx, key)
 	if err != nil {
@@ -67,16 +69,18 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 		return err
 	}
 	req.calendars = s.newCalendars(ctx)
+
 	if slices.Contains(req.state.RequestIDs, req.requestID) || req.appliedBeforeSeal() {
 		req.done = true
 		return nil
 	}
-	if u := req.unconfirmed; u != nil && u.server == server && req.rec.Version != 0 && req.rec.Version <= u.version {
-		return nil // a stale read; another step would replace the result of the request that may have been applied
+	if req.readIsStale(server) {
+		return nil // another state transition would replace the result of the request that may have been applied
 	}
 	if req.unverifiable() {
 		return req.wrap(errUnconfirmed)
 	}
+
 	op, ok, err := s.stepRequest(ctx, req, &env)
 	if err != nil {
 		return req.wrap(err)
@@ -87,6 +91,16 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	}
 	op.Server = server
 	return s.write(ctx, req, &op)
+}
+
+// readIsStale reports whether the record that server returned is no newer than the version on which
+// that server rejected the request's resent write.
+func (req *request) readIsStale(server string) bool {
+	sent := req.unconfirmed
+	if sent == nil || sent.server != server {
+		return false
+	}
+	return req.rec.Version != 0 && req.rec.Version <= sent.version
 }
 
 // appliedBeforeSeal reports whether the request was applied just before its job moved to another
@@ -103,20 +117,29 @@ func (req *request) appliedBeforeSeal() bool {
 // probablyNew reports whether the request creates a job that is unlikely to exist. A recurring job
 // does not qualify, because programs put their recurring jobs again at every start.
 func (req *request) probablyNew() bool {
-	if req.makeEvent != nil || req.server != "" || req.responseLost || req.rec.Key != "" || req.events[0].Type != step.EventPut {
+	attempted := req.responseLost || req.rec.Key != ""
+	needsRead := req.makeEvent != nil || req.server != ""
+	if needsRead || attempted || req.events[0].Type != step.EventPut {
 		return false
 	}
 	event := &req.events[0]
-	return event.Create || event.Source == (step.PutSource{}) && event.Job.Schedule.Fixed() != 0 && event.Job.Schedule != schedule.Manual()
+	if event.Create {
+		return true
+	}
+	hasSource := event.Source != (step.PutSource{})
+	return !hasSource && event.Job.Schedule.Fixed() != 0 && event.Job.Schedule != schedule.Manual()
 }
 
 // createUnread tries to create a job without reading its record first. If the record exists, the
 // store rejects the write, and the request stays unfinished.
 func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int) error {
 	stamp := s.client.RecentStamp()
-	if epoch := s.Epoch(); stamp == nil || epoch != "" && epoch != stamp.Epoch {
+	epoch := s.Epoch()
+	otherEpoch := stamp != nil && epoch != "" && epoch != stamp.Epoch
+	if stamp == nil || otherEpoch {
 		var err error
-		if stamp, err = s.client.Ping(ctx); err != nil {
+		stamp, err = s.client.Ping(ctx)
+		if err != nil {
 			return req.wrap(err)
 		}
 	}
@@ -124,6 +147,7 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 	if err != nil {
 		return req.wrap(err)
 	}
+
 	key := keyspace.JobPrefix + req.id
 	req.rec = Record{Key: key, Stripe: StripeOf(key, stripes)}
 	req.calendars = s.newCalendars(ctx)
@@ -140,12 +164,15 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	var tooLate func() bool
 	if op.Old.Version == 0 && req.effects.Spec.Retention != 0 {
-		until := s.clock.Now().Mono + req.effects.Spec.Retention/2 // later, the job may have run and expired, and a resend would run it again
+		// Later, the job may have run and expired, and a resend would run it again.
+		until := s.clock.Now().Mono + req.effects.Spec.Retention/2
 		tooLate = func() bool { return s.clock.Now().Mono > until }
 	}
+
 	own := s.pod.Load()
 	local := own != nil && own.Expects(op, &req.effects)
 	op.Announce = op.Announce && !local
+
 	r, err := s.client.Resolve(ctx, op, tooLate)
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && req.next.Mode == step.ModeDeleted && !op.Delete:
@@ -161,16 +188,17 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 			return req.wrap(s.client.ConfirmCreation(ctx))
 		}
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
-		if !errors.Is(r.Err, storeio.ErrResent) && !req.responseLost {
+		resent := errors.Is(r.Err, storeio.ErrResent)
+		if !resent && !req.responseLost {
 			req.audit = nil
 		}
-		if errors.Is(r.Err, storeio.ErrResent) && op.Old.Version == 0 { // an earlier transmission may have created the job
+		if resent && op.Old.Version == 0 { // an earlier transmission may have created the job
 			if err := s.client.ConfirmCreation(ctx); err != nil {
 				return req.wrap(err)
 			}
 		}
-		if errors.Is(r.Err, storeio.ErrResent) && req.requestID != "" {
-			req.unconfirmed = &unconfirmed{op.Server, req.rec.Version, req.state.RequestIDs}
+		if resent && req.requestID != "" {
+			req.unconfirmed = &unconfirmed{server: op.Server, version: req.rec.Version, requestIDs: req.state.RequestIDs}
 		}
 	default:
 		return req.wrap(r.Err)
@@ -196,13 +224,15 @@ func (req *request) retryWithoutTombstone(full error) error {
 func (s *Scheduler) stepRequest(ctx context.Context, req *request, env *step.Env) (op Op, write bool, err error) {
 	op, write = req.step(*env, accessOf(ctx))
 	if req.needsSessions {
-		if env.Alive, err = s.liveness(ctx); err != nil {
+		env.Alive, err = s.liveness(ctx)
+		if err != nil {
 			return Op{}, false, err
 		}
 		op, write = req.step(*env, accessOf(ctx))
 	}
 	if write && len(req.effects.Recovered) > 0 {
-		if env.Outputs, err = pod.ReadOutputs(ctx, s.store, req.id, req.effects.Recovered); err != nil {
+		env.Outputs, err = pod.ReadOutputs(ctx, s.store, req.id, req.effects.Recovered)
+		if err != nil {
 			return Op{}, false, err
 		}
 		op, write = req.step(*env, accessOf(ctx))

@@ -162,8 +162,8 @@ func (s Schedule) MarshalText() ([]byte, error) { return s.inner.MarshalText() }
 // version of belfry. If that schedule breaks the current rules, [Schedule.Err] reports the problem.
 func (s *Schedule) UnmarshalText(text []byte) error { return s.inner.UnmarshalText(text) }
 
-// MarshalBinary encodes the schedule for another process. Unlike [Schedule.MarshalText], it includes the
-// excluded dates, and it also encodes an invalid schedule.
+// MarshalBinary encodes the schedule for another process. Unlike [Schedule.MarshalText], it
+// includes the excluded dates, and it also encodes an invalid schedule.
 func (s Schedule) MarshalBinary() ([]byte, error) { return s.inner.MarshalBinary() }
 
 // UnmarshalBinary decodes the result of MarshalBinary.

@@ -178,21 +178,6 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 
 // notify delivers an event synchronously. It is used when the pod's notifier goroutine may not be
 // running.
-func (s *Scheduler) notify(ev Event) {
-	newNotifier(&s.opts).deliver([]Event{ev})
+func (s *Scheduler) notify(event Event) {
+	newNotifier(&s.opts).deliver([]Event{event})
 }
-
-// Handle registers h with the scheduler s, using string(k) as the handler's name. For each run, the
-// scheduler decodes the JSON payload into a value of type P and passes that value to h. If decoding
-// fails, the run fails and is not retried.
-func (k Kind[P]) Handle(s *Scheduler, h func(ctx context.Context, run Run, args P) error) {
-	s.Handle(string(k), func(ctx context.Context, run Run) error {
-		var args P
-		if err := run.Payload.Decode(&args); err != nil {
-			return Permanent(fmt.Errorf("cannot decode the payload of job %s: %w", run.Job, err))
-		}
-		return h(ctx, run, args)
-	})
-}
-
-var errNotRunning = errors.New("the scheduler is not running")

@@ -23,14 +23,14 @@ func (h *podHost) spaceDuty() duty.Duty {
 }
 
 func (h *podHost) checkSpace(ctx context.Context) time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, h.s.opts.SessionTTL)
+	ctx, cancel := context.WithTimeout(ctx, h.scheduler.opts.SessionTTL)
 	defer cancel()
-	space, err := h.s.Space(ctx)
+	space, err := h.scheduler.Space(ctx)
 	if err != nil || !space.Low { // other calls report an unreachable store
 		return duty.AfterInterval
 	}
 	usage := fmt.Errorf("the store uses %d MiB of %d MiB", space.Used>>20, space.Limit>>20)
-	h.notifier.emit(Event{Kind: EventSpace, Time: h.s.clock.StoreTime().Time(), Err: usage})
+	h.notifier.emit(Event{Kind: EventSpace, Time: h.scheduler.clock.StoreTime().Time(), Err: usage})
 	return spaceWarningInterval
 }
 
@@ -42,7 +42,7 @@ const sessionlessExpiryInterval = 15 * time.Second
 // without a session.
 func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 	expire := func(ctx context.Context) time.Duration {
-		for _, queue := range slices.Concat(h.s.opts.Queues, []string{keyspace.FailedQueue}) {
+		for _, queue := range slices.Concat(h.scheduler.opts.Queues, []string{keyspace.FailedQueue}) {
 			if h.removeExpired(ctx, queue) != nil {
 				break // the session manager reports an unreachable store
 			}
@@ -55,8 +55,8 @@ func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 // removeExpired deletes the records in a queue of the due index whose retention has ended. It stops
 // when the pod has a session again.
 func (h *podHost) removeExpired(ctx context.Context, queue string) error {
-	q := DueQuery{Queue: queue, To: h.s.clock.StoreTime().Time(), Limit: storeio.PageSize}
-	for page, err := range h.s.client.IndexPages(ctx, q) {
+	q := DueQuery{Queue: queue, To: h.scheduler.clock.StoreTime().Time(), Limit: storeio.PageSize}
+	for page, err := range h.scheduler.client.IndexPages(ctx, q) {
 		if err != nil || h.pod.SessionID() != "" {
 			return err
 		}
@@ -64,7 +64,7 @@ func (h *podHost) removeExpired(ctx context.Context, queue string) error {
 			state, err := step.DecodeState(rec.State)
 			return err != nil || !state.Idle()
 		})
-		if err := h.s.removeExpired(ctx, storeio.KeysOf(page)); err != nil {
+		if err := h.scheduler.removeExpired(ctx, storeio.KeysOf(page)); err != nil {
 			return err
 		}
 	}

@@ -1,9 +1,7 @@
 package core
 
 import (
-	"cmp"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -38,7 +36,8 @@ type JobStatus struct {
 	Behind int     `json:"behind,omitempty"`
 	Source *Source `json:"source,omitempty"` // the file from which [Scheduler.PutAll] loaded the job, if any
 
-	// AwaitsMigration is true if the job starts no runs until a migration or a restore has processed it.
+	// AwaitsMigration is true if the job starts no runs until a migration or a restore has
+	// processed it.
 	AwaitsMigration bool `json:"awaits_migration,omitzero"`
 
 	Acts []Act `json:"acts,omitempty"` // the latest eight audit entries, newest first
@@ -138,6 +137,14 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 	return s.Job.UnmarshalJSON(b)
 }
 
+// A Source identifies the file that a job was loaded from (see [PutOptions.Source]). Storing the
+// job again without a source, as [Scheduler.Put] does, clears the job's Source. Editing the job
+// with [Scheduler.Edit] keeps the Source.
+type Source struct {
+	Name string    `json:"name"`
+	Left time.Time `json:"left,omitzero"` // when the job was found to be missing from the file; the job keeps running
+}
+
 // A DownstreamBacklog describes the triggers that a job has yet to deliver to its downstream jobs.
 // A trigger counts as delivered once the downstream job has queued it. The usual cause of a backlog
 // is that a downstream job's queue is full.
@@ -207,92 +214,4 @@ func (r *RunState) UnmarshalText(b []byte) error {
 	v, err := format.EnumValue("state", runStateNames, b)
 	*r = RunState(v)
 	return err
-}
-
-// A JobQuery filters the jobs returned by [Scheduler.Jobs]. Empty fields match all jobs.
-type JobQuery struct {
-	Prefix string // prefix of the job ID
-	Queue  string
-	Labels map[string]string // labels that a job must all have
-	After  string            // return only IDs greater than this, for pagination
-	Limit  int               // maximum number of jobs; 0 means no limit
-
-	Deleted bool // also return deleted jobs that still have live runs
-
-	// SkipTasks omits the tasks (see [Job.IsTask]). The cost of the query then does not depend on
-	// the number of tasks.
-	SkipTasks bool
-}
-
-// An OutcomeQuery filters the outcomes returned by [Scheduler.Outcomes]. Empty fields apply no
-// filter.
-type OutcomeQuery struct {
-	Job   string
-	Kinds []OutcomeKind
-	Since time.Time // only outcomes that ended at or after this time
-	Until time.Time // only outcomes that ended before this time
-	Limit int       // maximum number of outcomes; 0 means no limit
-
-	// If Brief is true, the outcomes have truncated error messages and no handler output.
-	// Otherwise, the full error message and the output are read from the job's history when
-	// available. Brief has no effect if [OutcomeQuery.Job] is set.
-	Brief bool
-
-	SkipTasks bool // omit the outcomes of tasks, except for runs that RunWith created in version 0.2.0
-}
-
-// A Pod describes a running [Scheduler] as of its latest heartbeat.
-type Pod struct {
-	Name     string            `json:"name"`
-	Session  string            `json:"session"`
-	Started  time.Time         `json:"started"`
-	Version  string            `json:"version,omitempty"` // Options.Version
-	Queues   []string          `json:"queues"`
-	Handlers []string          `json:"handlers"`
-	Labels   map[string]string `json:"labels,omitempty"` // Options.Labels
-	Running  int               `json:"running"`          // number of running handlers
-	Slots    int               `json:"slots"`            // maximum number of concurrent handlers
-	Skew     time.Duration     `json:"skew"`             // the pod's clock minus the backend's clock
-	Beat     time.Time         `json:"beat"`             // time of the latest heartbeat (sent every second), by the pod's estimate of the backend's clock
-	Draining bool              `json:"draining,omitzero"`
-	ClockOff bool              `json:"clock_off,omitzero"` // the pod is not claiming because its clock disagrees with its peers or is not yet verified; only for backends without a clock
-
-	Held      []string `json:"held,omitempty"`      // the pod's queues that are on [Hold]
-	Finishing []string `json:"finishing,omitempty"` // the queues with a hold of their own in which the pod still has runs
-	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
-	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
-
-	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
-
-}
-
-// Serves reports whether the pod serves the given queue and has the given handler.
-//
-// The pod lists its handlers in its heartbeat, which has room for only a few hundred names. If that
-// list was truncated, the pod is assumed to have every handler.
-func (p *Pod) Serves(queue, handler string) bool {
-	return slices.Contains(p.Queues, queue) && (p.HandlersTruncated || slices.Contains(p.Handlers, handler))
-}
-
-// CanRun reports whether the pod can run the job. The pod must serve the job's queue and have the
-// job's handler. It must also have any labels that [Job.EveryPod] requires.
-func (p *Pod) CanRun(job *Job) bool {
-	return p.Serves(cmp.Or(job.Queue, DefaultQueue), cmp.Or(job.Handler, job.ID)) && job.internal().MatchesPod(p.Labels)
-}
-
-// LockInfo describes a held lock.
-type LockInfo struct {
-	Name    string    `json:"name"`
-	Pod     string    `json:"pod,omitempty"`
-	Session string    `json:"session"`
-	Token   uint64    `json:"token"`
-	Since   time.Time `json:"since"`
-}
-
-// A Source identifies the file that a job was loaded from (see [PutOptions.Source]). Storing the
-// job again without a source, as [Scheduler.Put] does, clears the job's Source. Editing the job
-// with [Scheduler.Edit] keeps the Source.
-type Source struct {
-	Name string    `json:"name"`
-	Left time.Time `json:"left,omitzero"` // when the job was found to be missing from the file; the job keeps running
 }

@@ -15,13 +15,14 @@ const maxBehind = 10_080
 // statusOf converts a decoded record to a JobStatus.
 func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Micros) JobStatus {
 	status := JobStatus{Job: publicJob(&spec.Job), Version: version, Counts: countsOf(state.Counts, len(state.Runs))}
-	status.Defined = clock.Micros(spec.Rev).Time() //nolint:gosec // revision numbers are timestamps; see nextRev
+	status.Defined = clock.Micros(spec.Rev).Time() //nolint:gosec // revision numbers are timestamps
 	if spec.Source != "" {
 		status.Source = &Source{Name: spec.Source, Left: spec.RemovedAt.Time()}
 	}
 	if spec.Problem != nil {
 		status.Problem = spec.Problem.Error()
 	}
+
 	switch state.Mode {
 	case step.ModePaused:
 		status.Paused = &Paused{Reason: state.PauseReason, Since: state.Since.Time(), Until: state.Until.Time()}
@@ -36,6 +37,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	case step.ModeDeleted:
 		status.Deleted = true
 	}
+
 	for i := range state.Runs {
 		status.Pending = append(status.Pending, runStatus(spec, &state.Runs[i], now))
 	}
@@ -49,6 +51,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 			status.Counts.Pending++
 		}
 	}
+
 	status.PodFailure = podFailureOf(spec, state)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
@@ -112,16 +115,15 @@ func backlogOf(spec *jobdef.Spec, state *step.State) *DownstreamBacklog {
 		Since:    state.Chain.Outbox[0].ID.Time(),
 		Blocking: state.OutboxFull(spec),
 	}
-
 }
 
 func countsOf(c step.Counts, pending int) Counts {
 	return Counts{
 		Fires:          c.Fires,
-		Pending:        uint64(pending),
+		Pending:        uint64(pending), //nolint:gosec // a length is never negative
 		Succeeded:      c.Succeeded,
 		Failed:         c.Failed,
-		TimedOut:       c.TimedOut, //nolint:gosec // a length is never negative
+		TimedOut:       c.TimedOut,
 		Cancelled:      c.Cancelled,
 		Lost:           c.Lost,
 		SkippedMisfire: c.SkippedMisfire,

@@ -30,15 +30,20 @@ func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
 	}
 	state, spec := step.DecodeRecord(&recs[0])
-	if a := accessOf(ctx); !a.admitsID(RoleViewer, id) || spec != nil && (state.Mode != step.ModeDeleted || len(state.Runs)+len(state.Recent) > 0) && !a.allowsJob(RoleViewer, &spec.Job) {
+	gone := state.Mode == step.ModeDeleted && len(state.Runs)+len(state.Recent) == 0
+
+	access := accessOf(ctx)
+	outOfScope := spec != nil && !gone && !access.allowsJob(RoleViewer, &spec.Job)
+	if !access.admitsID(RoleViewer, id) || outOfScope {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, forbidden(ctx, RoleViewer, "this job"))
 	}
 	if spec == nil {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, s.missingJob(ctx, &recs[0]))
 	}
-	if state.Mode == step.ModeDeleted && len(state.Runs)+len(state.Recent) == 0 {
+	if gone {
 		return JobStatus{}, fmt.Errorf("get job %q: %w", id, ErrNotFound)
 	}
+
 	status := statusOf(recs[0].Version, spec, &state, s.clock.Now().Store)
 	names, err := s.podNames(ctx)
 	if err != nil {

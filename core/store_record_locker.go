@@ -1,9 +1,7 @@
 package core
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -15,6 +13,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
+
+// SessionPrefix is the key prefix of the records in which a [RecordLocker] stores sessions. These
+// records have stripe 0, no queue and no due time.
+const SessionPrefix = keyspace.SessionPrefix // "session/"
 
 const (
 	sessionPage      = 1000             // session records read per page
@@ -158,20 +160,23 @@ func (l *RecordLocker) end(ctx context.Context, id string, heartbeat uint64) err
 	}
 	s := Session{ID: id}
 	if recs[0].Version != 0 {
-		if s, err = sessionOf(recs[0]); err != nil {
+		s, err = sessionOf(recs[0])
+		if err != nil {
 			return err
 		}
 	}
 	if s.Ended {
 		return nil
 	}
+
 	now, err := l.now(ctx)
 	if err != nil {
 		return err
 	}
 	cur, err := l.writeEnded(ctx, s, heartbeat, heartbeat, now)
 	if heartbeat != 0 && errors.Is(err, ErrConflict) && cur.Version == 0 {
-		cur, err = l.writeEnded(ctx, s, heartbeat, 0, now) // the record is missing; mark the session as ended so that it cannot be reopened
+		// The record is missing. Mark the session as ended, so that it cannot be reopened.
+		cur, err = l.writeEnded(ctx, s, heartbeat, 0, now)
 	}
 	if !errors.Is(err, ErrConflict) || cur.Version == 0 {
 		return err
@@ -221,6 +226,7 @@ func (l *RecordLocker) Sessions(ctx context.Context) ([]Session, error) {
 			sessions = append(sessions, s)
 		}
 	}
+
 	if many := len(over) - maxEndedSessions; many > 0 {
 		slices.SortFunc(over, func(a, b endedSession) int { return a.at.Compare(b.at) })
 		gone := make(map[string]bool, many)
@@ -326,92 +332,12 @@ func validSessionID(id string) error {
 		return &FieldError{Field: "session", Problem: fmt.Sprintf("the ID has %d bytes, but must have 1 to %d", len(id), MaxSessionID)}
 	}
 	for _, c := range []byte(id) {
-		if (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
+		digit := '0' <= c && c <= '9'
+		lower := 'a' <= c && c <= 'z'
+		upper := 'A' <= c && c <= 'Z'
+		if !digit && !lower && !upper {
 			return &FieldError{Field: "session", Problem: fmt.Sprintf("%q must contain only letters and digits", id)}
 		}
 	}
 	return nil
 }
-
-// A sessionHeader is the first line of a session record's State, encoded as JSON. The session's
-// Info follows it unencoded, so that an operator can read both directly in the store.
-type sessionHeader struct {
-	Pod       string    `json:"pod,omitempty"`
-	TTL       string    `json:"ttl,omitempty"`
-	Ended     bool      `json:"ended,omitempty"`
-	EndedAt   time.Time `json:"ended_at,omitzero"`
-	Heartbeat uint64    `json:"beat,omitempty"` // last heartbeat of an ended session; the ended record's version is not a heartbeat
-}
-
-// openOp returns the operation that writes s as an open session if the stored heartbeat matches. A
-// heartbeat of 0 requires that the record does not exist.
-func openOp(s Session, heartbeat uint64) (Op, error) {
-	return sessionOp(s, sessionHeader{Pod: s.Pod, TTL: s.TTL.String()}, heartbeat)
-}
-
-// endOp returns the operation that writes s as an ended session if the stored version matches. last
-// is the final heartbeat, and at is the end time according to the store's clock.
-func endOp(s Session, last, version uint64, at time.Time) (Op, error) {
-	h := sessionHeader{Pod: s.Pod, Ended: true, EndedAt: at, Heartbeat: last}
-	if s.TTL > 0 {
-		h.TTL = s.TTL.String()
-	}
-	op, err := sessionOp(s, h, version)
-	op.Announce = true
-	return op, err
-}
-
-// sessionOp returns the operation that writes head and s.Info if the record's version equals
-// heartbeat.
-func sessionOp(s Session, head sessionHeader, heartbeat uint64) (Op, error) {
-	state, err := json.Marshal(head)
-	if err != nil {
-		return Op{}, fmt.Errorf("encode session: %w", err)
-	}
-	state = append(append(state, '\n'), s.Info...)
-	key := SessionPrefix + s.ID
-	return Op{Old: Record{Key: key, Version: heartbeat}, New: Record{Key: key, State: state}}, nil
-}
-
-// sessionOf decodes a session record.
-func sessionOf(r Record) (Session, error) {
-	s, _, err := decodeSession(r)
-	return s, err
-}
-
-// decodeSession decodes a session record. It also returns the session's end time according to the
-// store's clock.
-func decodeSession(r Record) (Session, time.Time, error) {
-	line, info, ok := bytes.Cut(r.State, []byte{'\n'})
-	if !ok {
-		return Session{}, time.Time{}, fmt.Errorf("cannot decode session record %s: %w", r.Key, ErrFormat)
-	}
-	var h sessionHeader
-	if err := json.Unmarshal(line, &h); err != nil {
-		return Session{}, time.Time{}, fmt.Errorf("cannot decode session record %s (%w): %w", r.Key, err, ErrFormat)
-	}
-	s := Session{
-		ID:    strings.TrimPrefix(r.Key, SessionPrefix),
-		Pod:   h.Pod,
-		Beat:  r.Version,
-		Ended: h.Ended,
-	}
-	if h.Ended {
-		s.Beat = h.Heartbeat
-	}
-	if len(info) > 0 {
-		s.Info = info
-	}
-	if h.TTL != "" {
-		ttl, err := time.ParseDuration(h.TTL)
-		if err != nil {
-			return Session{}, time.Time{}, fmt.Errorf("cannot decode session record %s (%w): %w", r.Key, err, ErrFormat)
-		}
-		s.TTL = ttl
-	}
-	return s, h.EndedAt, nil
-}
-
-// SessionPrefix is the key prefix of the records in which a [RecordLocker] stores sessions. These
-// records have stripe 0, no queue and no due time.
-const SessionPrefix = keyspace.SessionPrefix // "session/"

@@ -16,8 +16,8 @@ type SurveyQuery struct {
 	Deleted bool     // also include deleted jobs that still have live runs
 
 	// CensusOnly limits the survey to Now, Pods and Census, so that it reads no job. Census.Others
-	// then counts all jobs. Census is nil if the store has no current census. In that case the store
-	// is either small or has not been surveyed yet.
+	// then counts all jobs. Census is nil if the store has no current census. In that case the
+	// store is either small or has not been surveyed yet.
 	CensusOnly bool
 }
 
@@ -110,9 +110,15 @@ type GroupCount struct {
 func (c *GroupCount) Add(j *Job) { c.add(j.internal()) }
 
 func (c *GroupCount) add(j *jobdef.Job) {
-	c.Jobs = c.Jobs + 1
+	c.Jobs++
 	c.Limit = semaphore.LowerLimit(j.ConcurrencyLimit(), c.Limit)
-	if r := Rate(j.GroupRate); !r.IsZero() && (c.Rate.IsZero() || float64(r.Starts)*c.Rate.Per.Seconds() < float64(c.Rate.Starts)*r.Per.Seconds()) {
-		c.Rate = r
+
+	rate := Rate(j.GroupRate)
+	if rate.IsZero() {
+		return
+	}
+	slower := float64(rate.Starts)*c.Rate.Per.Seconds() < float64(c.Rate.Starts)*rate.Per.Seconds()
+	if c.Rate.IsZero() || slower {
+		c.Rate = rate
 	}
 }

@@ -28,7 +28,7 @@ const (
 //
 // The first survey that finds more than [MaxSurvey] jobs asks the pods to keep a [Census].
 func (s *Scheduler) Survey(ctx context.Context, q SurveyQuery) (*Survey, error) {
-	v := &surveyor{s: s, q: q, access: accessOf(ctx)}
+	v := &surveyor{scheduler: s, query: q, access: accessOf(ctx)}
 	if err := v.run(ctx); err != nil {
 		return nil, fmt.Errorf("survey the jobs: %w", err)
 	}
@@ -39,28 +39,32 @@ func (s *Scheduler) Survey(ctx context.Context, q SurveyQuery) (*Survey, error) 
 type surveyor struct {
 	Survey
 
-	s       *Scheduler
-	q       SurveyQuery
-	now     clock.Micros
-	access  Access
-	names   map[string]string // pod names, by session
-	census  *census
-	stopped records.Maintenance
-	queued  []string // queues that tasks have used
+	scheduler *Scheduler
+	query     SurveyQuery
+	now       clock.Micros
+	access    Access
+	names     map[string]string // pod names, by session
+	census    *census
+	stopped   records.Maintenance
+	queued    []string // queues that tasks have used
 }
 
 func (v *surveyor) run(ctx context.Context) (err error) {
-	if v.Now, err = v.s.Now(ctx); err != nil {
+	v.Now, err = v.scheduler.Now(ctx)
+	if err != nil {
 		return err
 	}
 	v.now = clock.FromTime(v.Now)
-	if v.Pods, err = v.s.Pods(ctx); err != nil {
+	v.Pods, err = v.scheduler.Pods(ctx)
+	if err != nil {
 		return err
 	}
-	if v.names, err = v.s.podNames(ctx); err != nil {
+	v.names, err = v.scheduler.podNames(ctx)
+	if err != nil {
 		return err
 	}
-	maintenance, move, err := records.ReadMaintenance(ctx, v.s.client)
+
+	maintenance, move, err := records.ReadMaintenance(ctx, v.scheduler.client)
 	maintenance.DropEnded(v.now)
 	if len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
 		v.stopped = maintenance
@@ -70,23 +74,31 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	if err != nil || move.Gone() {
 		return err
 	}
-	rec, err := v.s.client.Get(ctx, keyspace.CensusKey)
+	return v.readJobs(ctx)
+}
+
+// readJobs adds all jobs of a small store, or the census and the notable jobs of a large store.
+func (v *surveyor) readJobs(ctx context.Context) error {
+	rec, err := v.scheduler.client.Get(ctx, keyspace.CensusKey)
 	if err != nil {
 		return err
 	}
-	if v.census, err = decodeCensus(&rec); err != nil {
+	v.census, err = decodeCensus(&rec)
+	if err != nil {
 		return err
 	}
-	current := v.census != nil && (v.counting() || v.now-v.census.Saved <= clock.Minute) // an abandoned census may describe deleted jobs
-	limited := !v.access.AllowsAll(RoleViewer)                                           // the counts of the census include other scopes
-	current = current && !limited
-	if v.q.CensusOnly {
+
+	limited := !v.access.AllowsAll(RoleViewer) // the counts of the census include other scopes
+	current := v.hasCurrentCensus() && !limited
+	if v.query.CensusOnly {
 		if current {
 			v.setCensus()
 		}
 		return nil
 	}
-	if v.queued, err = v.s.registeredQueues(ctx); err != nil {
+
+	v.queued, err = v.scheduler.registeredQueues(ctx)
+	if err != nil {
 		return err
 	}
 	if !current {
@@ -99,10 +111,20 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err = v.readNotable(ctx); err == nil && limited {
+	err = v.readNotable(ctx)
+	if err == nil && limited {
 		v.Census = &Census{Jobs: len(v.Jobs), Counting: v.Census.Counting, Truncated: v.Census.Truncated}
 	}
 	return err
+}
+
+// hasCurrentCensus reports whether a pod maintains the census or has saved it recently. An
+// abandoned census may describe deleted jobs.
+func (v *surveyor) hasCurrentCensus() bool {
+	if v.census == nil {
+		return false
+	}
+	return v.counting() || v.now-v.census.Saved <= clock.Minute
 }
 
 func (v *surveyor) counting() bool {
@@ -113,23 +135,27 @@ func (v *surveyor) counting() bool {
 // partial count as a new census, unless there is one.
 func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 	whole := v.access.AllowsAll(RoleViewer)
-	defer func() { v.s.fewJobs.Store(all && whole) }()
+	defer func() { v.scheduler.fewJobs.Store(all && whole) }()
 	fresh := &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
-	sampled, large := v.s.fewJobs.Load() || !whole, false
+	sampled := v.scheduler.fewJobs.Load() || !whole
+	large := false
 	seals := 0
-	for page, err := range visiblePages(ctx, v.s.store, v.access, JobQuery{SkipTasks: true}) {
+
+	for page, err := range visiblePages(ctx, v.scheduler.store, v.access, JobQuery{SkipTasks: true}) {
 		if err != nil {
 			return false, err
 		}
 		for i := range page {
-			if state, spec, _ := fresh.count(&page[i]); spec != nil {
+			state, spec, _ := fresh.count(&page[i])
+			if spec != nil {
 				v.add(page[i].Version, spec, &state)
 			} else if meta.IsSealed(page[i].State) {
 				seals++
 			}
 		}
 		if !sampled && fresh.Pass.Jobs >= storeio.PageSize {
-			if large, err = v.sampleIsLarge(ctx, fresh.Pass.Queues); err != nil {
+			large, err = v.sampleIsLarge(ctx, fresh.Pass.Queues)
+			if err != nil {
 				return false, err
 			}
 			sampled = true
@@ -150,13 +176,13 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 // sampleIsLarge reports whether one stripe of the due index shows that the given queues hold
 // several times MaxSurvey jobs. A scan of MaxSurvey jobs would then be wasted.
 func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, error) {
-	stripes, err := v.s.client.StripeCount(ctx)
+	stripes, err := v.scheduler.client.StripeCount(ctx)
 	if err != nil {
 		return false, err
 	}
 	needed := max(3*MaxSurvey/stripes, storeio.PageSize)
 	for _, queue := range queues {
-		recs, err := v.s.store.Due(ctx, DueQuery{
+		recs, err := v.scheduler.store.Due(ctx, DueQuery{
 			Queue:   queue,
 			Stripes: []int{0},
 			From:    clock.Micros(1).Time(),
@@ -167,7 +193,8 @@ func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, er
 			return false, err
 		}
 		for i := range recs {
-			if state, err := step.DecodeState(recs[i].State); err == nil && state.Mode != step.ModeDeleted && !strings.Contains(recs[i].Key, keyspace.TaskMark) {
+			state, err := step.DecodeState(recs[i].State)
+			if err == nil && state.Mode != step.ModeDeleted && !strings.Contains(recs[i].Key, keyspace.TaskMark) {
 				needed--
 			}
 		}
@@ -181,26 +208,28 @@ func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, er
 // requestCensus stores c as the start of a census. A failed write is not an error, because a survey
 // must also work with a store that is full or read-only.
 func (v *surveyor) requestCensus(ctx context.Context, c *census) error {
-	stripes, err := v.s.client.StripeCount(ctx)
+	stripes, err := v.scheduler.client.StripeCount(ctx)
 	if err != nil || v.census != nil {
 		return err
 	}
 	v.census = c
 	op := c.op(v.now, stripes, true)
 	op.Announce = true
-	_, _ = v.s.client.Apply(ctx, &op)
+	_, _ = v.scheduler.client.Apply(ctx, &op)
 	return nil
 }
 
 // add appends a job to the survey, unless it is deleted.
 func (v *surveyor) add(version uint64, spec *jobdef.Spec, state *step.State) {
-	if (state.Mode != step.ModeDeleted || v.q.Deleted && len(state.Runs) > 0) && v.access.allowsJob(RoleViewer, &spec.Job) {
+	wantedIfDeleted := v.query.Deleted && len(state.Runs) > 0
+	wanted := state.Mode != step.ModeDeleted || wantedIfDeleted
+	if wanted && v.access.allowsJob(RoleViewer, &spec.Job) {
 		v.Jobs = append(v.Jobs, v.statusOf(version, spec, state))
 	}
 }
 
 func (v *surveyor) statusOf(version uint64, spec *jobdef.Spec, state *step.State) JobStatus {
-	status := statusOf(version, spec, state, v.s.clock.StoreTime())
+	status := statusOf(version, spec, state, v.scheduler.clock.StoreTime())
 	status.setPodNames(v.names)
 	return status
 }
@@ -234,10 +263,11 @@ func (v *surveyor) readNotable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	listed := make([]JobCount, len(counts.Classes)) // parallel to Others
 	mixed := slices.IndexFunc(counts.Classes, func(c JobCount) bool { return c.Handler == "" })
 	for page := range slices.Chunk(keys, MaxBatch) {
-		recs, err := v.s.store.Get(ctx, GetQuery{Keys: page, Spec: true})
+		recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: page, Spec: true})
 		if err != nil {
 			return err
 		}
@@ -270,7 +300,8 @@ func (v *surveyor) subtract(listed []JobCount) {
 		}
 	}
 	for i := range v.Census.Others {
-		c, l := &v.Census.Others[i], &listed[i]
+		c := &v.Census.Others[i]
+		l := &listed[i]
 		left := max(0, c.Total()-l.Total())
 		v.Census.Jobs += left
 		take := func(n int) int {
@@ -302,17 +333,18 @@ func (v *surveyor) notableKeys(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	failed, _, moreFailed, err := incidentKeys(ctx, v.s.store, v.census.Saved-step.IncidentOverlap)
+	failed, _, moreFailed, err := incidentKeys(ctx, v.scheduler.store, v.census.Saved-step.IncidentOverlap)
 	if err != nil {
 		return nil, err
 	}
 	keys = slices.Concat(keys, next, failed)
+
 	more := map[string]bool{
 		"overdue":            moreOverdue,
 		"running":            moreRunning,
 		listFailing.String(): moreFailed && len(failed) >= maxListed/2,
 	}
-	ids := slices.Clone(v.q.Include)
+	ids := slices.Clone(v.query.Include)
 	for k, l := range v.census.Lists {
 		name := listKind(k).String()
 		ids = append(ids, l.IDs...)
@@ -346,14 +378,16 @@ func (v *surveyor) readIndex(ctx context.Context, from, to clock.Micros) (entrie
 	queues := v.queues()
 	complete = to
 	for _, queue := range queues {
-		n, limit := 0, max(surveyEntries/len(queues), surveyEntries/20)
-		for page, err := range v.s.client.IndexPages(ctx, DueQuery{Queue: queue, From: from.Time(), To: to.Time(), Limit: limit}) {
+		n := 0
+		limit := max(surveyEntries/len(queues), surveyEntries/20)
+		query := DueQuery{Queue: queue, From: from.Time(), To: to.Time(), Limit: limit}
+		for page, err := range v.scheduler.client.IndexPages(ctx, query) {
 			if err != nil {
 				return nil, 0, err
 			}
 			page = page[:min(len(page), limit-n)]
 			entries = append(entries, page...)
-			n = n + len(page)
+			n += len(page)
 			if n == limit {
 				complete = min(complete, clock.FromTime(page[len(page)-1].Due))
 				break
@@ -371,9 +405,11 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 	if err != nil {
 		return nil, false, err
 	}
+
+	type taskClass struct{ queue, family string }
 	var oldest []string
 	var counts []int
-	position := map[[2]string]int{}
+	position := map[taskClass]int{} // index into oldest and counts
 	for i := range entries {
 		e := &entries[i]
 		family, _, isTask := strings.Cut(e.Key, keyspace.TaskMark)
@@ -387,12 +423,13 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 		if state, err := step.DecodeState(e.State); err != nil || state.Idle() {
 			continue // the task only waits to be removed
 		}
-		k, known := position[[2]string{e.Queue, family}]
+		class := taskClass{queue: e.Queue, family: family}
+		k, known := position[class]
 		if !known {
 			k = len(oldest)
 			oldest = append(oldest, e.Key)
 			counts = append(counts, 0)
-			position[[2]string{e.Queue, family}] = k
+			position[class] = k
 		}
 		counts[k]++
 	}
@@ -403,9 +440,10 @@ func (v *surveyor) addOverdueTasks(ctx context.Context, oldest []string, counts 
 	if len(oldest) == 0 {
 		return nil
 	}
-	recs, err := v.s.store.Get(ctx, GetQuery{Keys: oldest, Spec: true})
+	recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: oldest, Spec: true})
 	for i := range recs {
-		if state, spec := step.DecodeRecord(&recs[i]); spec != nil && !state.Idle() && v.access.allowsJob(RoleViewer, &spec.Job) {
+		state, spec := step.DecodeRecord(&recs[i])
+		if spec != nil && !state.Idle() && v.access.allowsJob(RoleViewer, &spec.Job) {
 			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, spec, &state), Count: counts[i]})
 		}
 	}
@@ -425,7 +463,7 @@ func (v *surveyor) readUpcoming(ctx context.Context) (jobs []string, more bool, 
 		switch {
 		case strings.Contains(entries[i].Key, keyspace.TaskMark):
 			continue
-		case err != nil || len(state.Runs) > 0:
+		case err != nil || len(state.Runs) > 0: // notable, so it does not count towards surveyUpcoming
 		case upcoming == surveyUpcoming || clock.FromTime(entries[i].Due) > complete:
 			continue
 		default:
@@ -436,7 +474,7 @@ func (v *surveyor) readUpcoming(ctx context.Context) (jobs []string, more bool, 
 	for i := range v.Pods {
 		reported += v.Pods[i].Running
 	}
-	return jobs, running < reported && complete < v.now+clock.FromDuration(v.s.opts.SessionTTL), err
+	return jobs, running < reported && complete < v.now+clock.FromDuration(v.scheduler.opts.SessionTTL), err
 }
 
 // incidentKeys returns the keys of the jobs with an incident since the given time, and the time of

@@ -92,6 +92,7 @@ func (s *Scheduler) Sync(ctx context.Context, name string, jobs []Job, opts *Syn
 	if err != nil {
 		return SyncResult{}, fmt.Errorf("sync %q: %w", name, err)
 	}
+
 	set.declare(d)
 	result, err := set.reconcile(ctx)
 	set.unlock()
@@ -121,6 +122,7 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 	if err := d.validate(name); err != nil {
 		return nil, err
 	}
+
 	o := &d.opts
 	o.Paused = maps.Clone(o.Paused)
 	o.Progress = maps.Clone(o.Progress)
@@ -137,6 +139,7 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 		j.OnFailure = slices.Clone(j.OnFailure)
 		j.OnEnd = slices.Clone(j.OnEnd)
 	}
+
 	text, err := format.Marshal([]any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars})
 	d.hash = records.ShortHash(text)
 	return d, err

@@ -18,13 +18,13 @@ var errOvertaken = errors.New("another pod changed the set")
 // The set's record and its jobs cannot be written atomically. An attempt therefore marks the record
 // as not done before it writes any job, and marks the record as done at the end. If the attempt is
 // interrupted, any pod with the same declaration repeats it. If the attempt is overtaken by a newer
-// declaration, it may have overwritten newer jobs. It then starts a new generation, so that the pods
-// with the newer declaration apply that declaration again.
+// declaration, it may have overwritten newer jobs. It then starts a new generation, so that the
+// pods with the newer declaration apply that declaration again.
 type syncAttempt struct {
 	*jobSet
 
-	d          *declaration
-	progressed func() // restarts the timeout
+	declaration *declaration
+	progressed  func() // restarts the timeout
 
 	generation uint64
 	storeEpoch string
@@ -33,36 +33,40 @@ type syncAttempt struct {
 }
 
 func (a *syncAttempt) run(ctx context.Context) error {
-	_, env, err := a.s.clientEnv(ctx)
+	_, env, err := a.scheduler.clientEnv(ctx)
 	if err != nil {
 		return err
 	}
 	a.storeEpoch = env.Epoch
+
 	var apply bool
 	var rank clock.Micros
-	err = records.UpdateSync(ctx, a.s.client, a.name, func(r *records.Sync) (write bool, err error) {
+	err = records.UpdateSync(ctx, a.scheduler.client, a.name, func(record *records.Sync) (write bool, err error) {
 		a.progressed()
-		now := a.s.clock.Now().Store
-		rank = a.rankIn(r, a.d.hash, now)
-		if apply, err = a.decide(ctx, r, rank); err != nil {
+		now := a.scheduler.clock.Now().Store
+		rank = a.rankIn(record, a.declaration.hash, now)
+		apply, err = a.decide(ctx, record, rank)
+		if err != nil {
 			return false, err
 		}
-		forgotten := r.Ranks[a.d.hash] == 0 // unless the rank is restored, a restart would make the declaration the newest
+		// Unless a forgotten rank is restored, a restart would make the declaration the newest.
+		forgotten := record.Ranks[a.declaration.hash] == 0
 		if apply {
-			r.Begin(a.d.hash, rank, now)
-			r.Early = env.Move.Incoming()
+			record.Begin(a.declaration.hash, rank, now)
+			record.Early = env.Move.Incoming()
 		} else if forgotten {
-			r.SetRank(a.d.hash, rank)
+			record.SetRank(a.declaration.hash, rank)
 		}
-		announce := r.Current == a.d.hash && !r.Announced && a.s.Session() != ""
-		r.Announced = r.Announced || announce
-		a.generation = r.Generation
-		a.announced = r.Announced
+		announce := record.Current == a.declaration.hash && !record.Announced && a.scheduler.Session() != ""
+		record.Announced = record.Announced || announce
+		a.generation = record.Generation
+		a.announced = record.Announced
 		return apply || forgotten || announce, nil
 	})
 	if err != nil {
 		return err
 	}
+
 	a.rank = rank
 	a.replaces = ""
 	if !apply {
@@ -72,16 +76,20 @@ func (a *syncAttempt) run(ctx context.Context) error {
 }
 
 // decide reports whether the declaration must be applied. If not, it sets the attempt's result.
-func (a *syncAttempt) decide(ctx context.Context, r *records.Sync, rank clock.Micros) (apply bool, err error) {
+func (a *syncAttempt) decide(ctx context.Context, record *records.Sync, rank clock.Micros) (apply bool, err error) {
 	a.result = SyncResult{}
 	switch {
-	case r.Current != a.d.hash && rank > r.Ranks[r.Current]:
+	case record.Current != a.declaration.hash && rank > record.Ranks[record.Current]:
 		return true, nil
-	case r.Current != a.d.hash:
-		apply, err = a.mayRollBack(ctx, r, rank)
+	case record.Current != a.declaration.hash:
+		apply, err = a.mayRollBack(ctx, record, rank)
 		a.result.Superseded = !apply
 		return apply, err
-	case !r.Done, a.newEpoch(), r.RepeatAt != 0 && r.RepeatAt <= a.s.clock.Now().Store, a.requested && r.Partial:
+	case !record.Done, a.newEpoch():
+		return true, nil
+	case record.RepeatAt != 0 && record.RepeatAt <= a.scheduler.clock.Now().Store:
+		return true, nil
+	case a.requested && record.Partial:
 		return true, nil
 	case a.requested:
 		a.result.Jobs, err = a.unchanged(ctx)
@@ -94,7 +102,8 @@ func (a *syncAttempt) decide(ctx context.Context, r *records.Sync, rank clock.Mi
 func (a *syncAttempt) newEpoch() bool { return a.epoch != "" && a.epoch != a.storeEpoch }
 
 func (a *syncAttempt) putOptions() PutOptions {
-	return PutOptions{Source: a.name, Paused: a.d.opts.Paused, Progress: a.d.opts.Progress, Calendars: a.d.opts.Calendars}
+	opts := &a.declaration.opts
+	return PutOptions{Source: a.name, Paused: opts.Paused, Progress: opts.Progress, Calendars: opts.Calendars}
 }
 
 // unchanged returns the results of a dry run if all declared jobs are already stored. It returns
@@ -102,18 +111,20 @@ func (a *syncAttempt) putOptions() PutOptions {
 func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 	o := a.putOptions()
 	for _, c := range o.Calendars {
-		if recs, err := a.s.store.Get(ctx, GetQuery{Keys: []string{keyspace.CalendarPrefix + c.Name}}); err != nil || recs[0].Version == 0 {
+		recs, err := a.scheduler.store.Get(ctx, GetQuery{Keys: []string{keyspace.CalendarPrefix + c.Name}})
+		if err != nil || recs[0].Version == 0 {
 			return nil, err
 		}
 	}
-	results := make([]PutResult, 0, len(a.d.jobs))
-	for len(results) < len(a.d.jobs) {
-		page := pageOf(a.d.jobs[len(results):])
+
+	results := make([]PutResult, 0, len(a.declaration.jobs))
+	for len(results) < len(a.declaration.jobs) {
+		page := pageOf(a.declaration.jobs[len(results):])
 		requests := make([]*request, len(page))
 		for i := range page {
 			requests[i] = o.request(&page[i])
 		}
-		if err := a.s.requestAll(ctx, requests, true); err != nil {
+		if err := a.scheduler.requestAll(ctx, requests, true); err != nil {
 			return nil, err
 		}
 		a.progressed()
@@ -130,7 +141,7 @@ func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 
 // apply stores the declared jobs, removes the set's other jobs and marks the record as done.
 func (a *syncAttempt) apply(ctx context.Context) error {
-	a.result = SyncResult{Restored: a.newEpoch(), Jobs: make([]PutResult, 0, len(a.d.jobs))}
+	a.result = SyncResult{Restored: a.newEpoch(), Jobs: make([]PutResult, 0, len(a.declaration.jobs))}
 	if err := a.put(ctx); err != nil {
 		return err
 	}
@@ -140,25 +151,28 @@ func (a *syncAttempt) apply(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.ifCurrent(ctx, func(r *records.Sync) bool {
-		r.Done = true
-		r.At = a.s.clock.Now().Store
-		r.Partial = rejected || a.d.opts.KeepRemoved && len(a.result.Removed) > 0
+	return a.ifCurrent(ctx, func(record *records.Sync) bool {
+		record.Done = true
+		record.At = a.scheduler.clock.Now().Store
+		keptRemoved := a.declaration.opts.KeepRemoved && len(a.result.Removed) > 0
+		record.Partial = rejected || keptRemoved
 		return true
 	})
 }
 
 func (a *syncAttempt) put(ctx context.Context) error {
 	o := a.putOptions()
-	for rest := a.d.jobs; ; o.Calendars = nil {
+	rest := a.declaration.jobs
+	for {
 		page := pageOf(rest)
-		for r, err := range a.s.PutAll(ctx, page, o) {
+		for r, err := range a.scheduler.PutAll(ctx, page, o) {
 			if err != nil {
 				return err
 			}
 			a.result.Jobs = append(a.result.Jobs, r)
 		}
 		rest = rest[len(page):]
+		o.Calendars = nil // the first page has created them
 		if err := a.ifCurrent(ctx, func(*records.Sync) bool { return false }); err != nil || len(rest) == 0 {
 			return err
 		}
@@ -167,12 +181,12 @@ func (a *syncAttempt) put(ctx context.Context) error {
 
 // remove deletes or marks the set's jobs that are not declared.
 func (a *syncAttempt) remove(ctx context.Context) error {
-	for job, err := range a.s.Jobs(ctx, JobQuery{SkipTasks: true}) {
+	for job, err := range a.scheduler.Jobs(ctx, JobQuery{SkipTasks: true}) {
 		if err != nil {
 			return err
 		}
 		a.progressed()
-		if job.Source != nil && job.Source.Name == a.name && !a.d.has(job.ID) {
+		if job.Source != nil && job.Source.Name == a.name && !a.declaration.has(job.ID) {
 			a.result.Removed = append(a.result.Removed, job.ID)
 		}
 	}
@@ -180,12 +194,13 @@ func (a *syncAttempt) remove(ctx context.Context) error {
 		// The scan may have seen the jobs of a newer declaration. A read of the record could be
 		// stale, so only a write proves that there is no such declaration.
 		err := a.ifCurrent(ctx, func(*records.Sync) bool { return true })
-		switch {
-		case err != nil:
-		case a.d.opts.KeepRemoved:
-			err = a.s.MarkLeft(ctx, a.name, page)
-		default:
-			_, err = a.s.Prune(ctx, a.name, page)
+		if err != nil {
+			return err
+		}
+		if a.declaration.opts.KeepRemoved {
+			err = a.scheduler.MarkLeft(ctx, a.name, page)
+		} else {
+			_, err = a.scheduler.Prune(ctx, a.name, page)
 		}
 		if err != nil {
 			return err
@@ -198,15 +213,15 @@ func (a *syncAttempt) remove(ctx context.Context) error {
 // the record if change returns true. If the generation differs, ifCurrent returns errOvertaken.
 func (a *syncAttempt) ifCurrent(ctx context.Context, change func(*records.Sync) bool) error {
 	overtaken := false
-	err := records.UpdateSync(ctx, a.s.client, a.name, func(r *records.Sync) (bool, error) {
+	err := records.UpdateSync(ctx, a.scheduler.client, a.name, func(record *records.Sync) (bool, error) {
 		a.progressed()
-		overtaken = r.Generation != a.generation || r.Current != a.d.hash
+		overtaken = record.Generation != a.generation || record.Current != a.declaration.hash
 		if !overtaken {
-			return change(r), nil
+			return change(record), nil
 		}
-		r.Generation++
-		r.Done = false
-		return r.Current != a.d.hash, nil
+		record.Generation++
+		record.Done = false
+		return record.Current != a.declaration.hash, nil
 	})
 	if err == nil && overtaken {
 		return errOvertaken

@@ -36,7 +36,7 @@ func (sets *jobSets) open(s *Scheduler, name string) (*jobSet, error) {
 			Remedy:  "combine the jobs into fewer sets",
 		}
 	}
-	set := &jobSet{s: s, name: name, id: records.ShortHash([]byte(name)), busy: make(chan struct{}, 1)}
+	set := &jobSet{scheduler: s, name: name, id: records.ShortHash([]byte(name)), busy: make(chan struct{}, 1)}
 	sets.all = append(sets.all, set)
 	if sets.duties != nil {
 		sets.duties.Start(set.duty())
@@ -75,8 +75,6 @@ func (sets *jobSets) maintain(duties *duty.Runner) {
 	}
 }
 
-// watch checks the set whenever a check is due or the pod adopts a new epoch. It makes no checks
-// while the pod has no session, because other pods cannot see the pod's declaration then.
 const (
 	syncSessionPoll = 50 * time.Millisecond // how often a set's duty checks whether the pod has a session yet
 	syncEpochPoll   = time.Second           // how often it checks for a new epoch afterwards
@@ -90,14 +88,16 @@ func (set *jobSet) duty() duty.Duty {
 		if set.lock(ctx) != nil {
 			return syncEpochPoll
 		}
-		d, epoch := set.declared.Load(), set.s.Epoch()
-		due := epoch != known || set.s.clock.Now().Mono >= set.checkAt
+		d := set.declared.Load()
+		epoch := set.scheduler.Epoch()
+		due := epoch != known || set.scheduler.clock.Now().Mono >= set.checkAt
 		if d == nil || !due {
 			set.unlock()
 			return syncEpochPoll
 		}
 		known = epoch
-		wasSuperseded, wasFailing := set.superseded, set.failing
+		wasSuperseded := set.superseded
+		wasFailing := set.failing
 		result, err := set.reconcile(ctx)
 		failed := err != nil && result.Jobs == nil
 		set.failing = failed

@@ -19,10 +19,10 @@ const (
 
 // A jobSet is a Scheduler's state for one name that was passed to Sync.
 type jobSet struct {
-	s        *Scheduler
-	name     string
-	id       string // hash of name
-	declared atomic.Pointer[declaration]
+	scheduler *Scheduler
+	name      string
+	id        string // hash of name
+	declared  atomic.Pointer[declaration]
 
 	busy chan struct{} // a lock that guards the following fields and is held during an attempt
 
@@ -34,9 +34,9 @@ type jobSet struct {
 	failing    bool
 	checkAt    time.Duration // monotonic time of the next check
 
-	// Since the monotonic time orphanedAt, no pod has had a newer declaration than this pod, and the
-	// record has had the generation orphanedGeneration. A generation of 0 means that there is no
-	// such period.
+	// Since the monotonic time orphanedAt, no pod has had a newer declaration than this pod, and
+	// the record has had the generation orphanedGeneration. A generation of 0 means that there is
+	// no such period.
 	orphanedAt         time.Duration
 	orphanedGeneration uint64
 }
@@ -54,7 +54,8 @@ func (set *jobSet) unlock() { <-set.busy }
 
 // declare replaces the Scheduler's declaration of the set.
 func (set *jobSet) declare(d *declaration) {
-	if old := set.declared.Swap(d); old != nil && old.hash != d.hash {
+	old := set.declared.Swap(d)
+	if old != nil && old.hash != d.hash {
 		if set.rank != 0 {
 			set.replaces = old.hash
 		}
@@ -69,18 +70,19 @@ func (set *jobSet) declare(d *declaration) {
 func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	d := set.declared.Load()
 	if ActorOf(parent) == "" {
-		parent = WithActor(parent, "pod "+set.s.opts.Name)
+		parent = WithActor(parent, "pod "+set.scheduler.opts.Name)
 	}
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	idle := time.AfterFunc(d.opts.Timeout, cancel)
 	defer idle.Stop()
-	a := syncAttempt{jobSet: set, d: d, progressed: func() { idle.Reset(d.opts.Timeout) }}
+
+	a := syncAttempt{jobSet: set, declaration: d, progressed: func() { idle.Reset(d.opts.Timeout) }}
 	err := a.run(ctx)
 	for errors.Is(err, errOvertaken) {
 		err = a.run(ctx)
 	}
-	now := set.s.clock.Now().Mono
+	now := set.scheduler.clock.Now().Mono
 	set.checkAt = now + syncFastCheck
 	if err != nil {
 		set.orphanedGeneration = 0
@@ -89,17 +91,19 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 		}
 		return SyncResult{}, fmt.Errorf("sync %q: %w", set.name, err)
 	}
+
 	set.requested = false
 	set.failing = false
 	set.superseded = a.result.Superseded
 	set.epoch = a.storeEpoch
 	switch {
-	case set.superseded:
+	case set.superseded: // keep the fast check
 	case a.announced:
 		set.checkAt = now + syncSlowCheck
 	default:
 		set.checkAt = now
 	}
+
 	var rejected []error
 	for i := range a.result.Jobs {
 		rejected = append(rejected, a.result.Jobs[i].Err)
@@ -113,42 +117,46 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 // rankIn returns the rank of the declaration with the given hash. A declaration is the newest if
 // the store has never seen it, or if it replaces this Scheduler's declaration while that
 // declaration is in effect.
-func (set *jobSet) rankIn(r *records.Sync, hash string, now clock.Micros) clock.Micros {
-	rank := max(set.rank, r.Ranks[hash])
-	if rank == 0 || set.replaces != "" && set.replaces == r.Current && r.Current != hash {
-		return r.NextRank(now)
+func (set *jobSet) rankIn(record *records.Sync, hash string, now clock.Micros) clock.Micros {
+	rank := max(set.rank, record.Ranks[hash])
+	replacesCurrent := set.replaces != "" && set.replaces == record.Current && record.Current != hash
+	if rank == 0 || replacesCurrent {
+		return record.NextRank(now)
 	}
 	return rank
 }
 
 // mayRollBack reports whether a declaration of the given rank may replace the newer declaration
 // that is in effect.
-func (set *jobSet) mayRollBack(ctx context.Context, r *records.Sync, rank clock.Micros) (bool, error) {
-	sessions, err := set.s.store.Sessions(ctx)
+func (set *jobSet) mayRollBack(ctx context.Context, record *records.Sync, rank clock.Micros) (bool, error) {
+	sessions, err := set.scheduler.store.Sessions(ctx)
 	if err != nil {
 		return false, err
 	}
-	alone, own := true, set.s.Session()
+	alone := true
+	own := set.scheduler.Session()
 	for i := range sessions {
 		if sessions[i].Ended || sessions[i].ID == own {
 			continue
 		}
 		info, _ := fleet.DecodeInfo(sessions[i].Info) // unreadable info declares nothing
 		hash, declares := info.Sets[set.id]
-		if r.Ranks[hash] > rank {
+		if record.Ranks[hash] > rank {
 			set.orphanedGeneration = 0
 			return false, nil
 		}
 		alone = alone && !declares
 	}
-	now := set.s.clock.Now()
-	// A running pod always waits, because the pod with the newer declaration may only be restarting.
-	// Without Announced, that pod may be between its calls of Sync and Run.
-	if alone && set.s.pod.Load() == nil && (r.Announced || now.Store-r.At >= clock.FromDuration(records.SyncRollbackDelay)) {
+
+	now := set.scheduler.clock.Now()
+	// A running pod always waits, because the pod with the newer declaration may only be
+	// restarting. Without Announced, that pod may be between its calls of Sync and Run.
+	hadTimeToStart := record.Announced || now.Store-record.At >= clock.FromDuration(records.SyncRollbackDelay)
+	if alone && set.scheduler.pod.Load() == nil && hadTimeToStart {
 		return true, nil
 	}
-	if set.orphanedGeneration != r.Generation {
-		set.orphanedGeneration = r.Generation
+	if set.orphanedGeneration != record.Generation {
+		set.orphanedGeneration = record.Generation
 		set.orphanedAt = now.Mono
 	}
 	return now.Mono-set.orphanedAt >= records.SyncRollbackDelay, nil

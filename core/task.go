@@ -91,6 +91,7 @@ func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
 	if j.Retention == 0 {
 		j.Retention = retention
 	}
+
 	var c validate.Errors
 	switch {
 	case t.AtMostOnce && t.Retry.Max > 0:
@@ -106,12 +107,14 @@ func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
 	case t.Retry.Max == 0:
 		j.Retry.Max = taskRetries
 	}
+
 	if t.Handler == "" {
 		c.Field("handler", "the name is empty", "name the handler that runs the task")
 		return nil, errors.Join(c...)
 	}
 	if t.ID != "" && len(j.ID) > validate.MaxID {
-		c.Field("id", fmt.Sprintf("the handler name and the ID have %d bytes together", len(j.ID)-len(keyspace.TaskMark)), fmt.Sprintf("use at most %d", validate.MaxID-len(keyspace.TaskMark)))
+		c.Field("id", fmt.Sprintf("the handler name and the ID have %d bytes together", len(j.ID)-len(keyspace.TaskMark)),
+			fmt.Sprintf("use at most %d", validate.MaxID-len(keyspace.TaskMark)))
 		return nil, errors.Join(c...)
 	}
 	c.Add(j.Validate())

@@ -39,7 +39,8 @@ func (s *Scheduler) registerQueue(ctx context.Context, queue string) error {
 		return err
 	}
 	if rec.Version == 0 {
-		if err := s.client.Update(ctx, storeio.Update{Keys: []string{key}, Guard: storeio.Unguarded, Change: createQueue}); err != nil {
+		create := storeio.Update{Keys: []string{key}, Guard: storeio.Unguarded, Change: createQueue}
+		if err := s.client.Update(ctx, create); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
+// LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
+// the original job.
+const LabelRunOf = jobdef.LabelRunOf // "run-of"
+
 // RunWith runs the job once with the given payload and returns the run's trigger. The run starts
 // immediately, even if the job is paused or already running. The run uses the job's handler, queue,
 // timeout, group, retention, retry policy and recovery policy.
@@ -30,11 +34,11 @@ func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Tr
 	if err := payload.inner.Check(); err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
-	of, err := s.template(ctx, id)
+	original, err := s.template(ctx, id)
 	if err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
-	once := oneOffWithPayload(&of.Job, payload, s.clock.StoreTime())
+	once := oneOffWithPayload(&original.Job, payload, s.clock.StoreTime())
 	req := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: true})
 	if err := s.request(ctx, req); err != nil {
 		return Trigger{}, err
@@ -53,7 +57,8 @@ func (s *Scheduler) template(ctx context.Context, id string) (*jobdef.Spec, erro
 			return spec, nil
 		}
 	}
-	switch state, spec := step.DecodeRecord(&rec); {
+	state, spec := step.DecodeRecord(&rec)
+	switch {
 	case spec == nil:
 		return nil, s.missingJob(ctx, &rec)
 	case state.Mode == step.ModeDeleted:
@@ -68,30 +73,30 @@ func (s *Scheduler) template(ctx context.Context, id string) (*jobdef.Spec, erro
 
 // oneOffWithPayload returns the definition of the one-off job that RunWith creates. Its schedule is
 // set when it is put.
-func oneOffWithPayload(of *jobdef.Job, payload Payload, now clock.Micros) *jobdef.Job {
-	origin := of.ID
-	if o := of.Labels[LabelRunOf]; o != "" && strings.HasPrefix(of.ID, o+jobdef.RunOfInfix) {
+func oneOffWithPayload(original *jobdef.Job, payload Payload, now clock.Micros) *jobdef.Job {
+	origin := original.ID
+	if o := original.Labels[LabelRunOf]; o != "" && strings.HasPrefix(original.ID, o+jobdef.RunOfInfix) {
 		origin = o // the source job was itself created by RunWith
 	}
 	j := jobdef.Job{
 		ID:         origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now),
-		Handler:    of.HandlerName(),
+		Handler:    original.HandlerName(),
 		Payload:    payload.inner,
-		Recover:    of.Recover,
-		Disconnect: of.Disconnect,
-		Retry:      of.Retry,
-		Retention:  of.Retention,
-		Timeout:    of.Timeout,
-		Priority:   of.Priority,
-		Queue:      of.Queue,
-		Labels:     maps.Clone(of.Labels),
-		Group:      of.Group,
-		GroupLimit: of.GroupLimit,
-		GroupRate:  of.GroupRate,
-		OnSuccess:  of.OnSuccess,
-		OnFailure:  of.OnFailure,
-		OnEnd:      of.OnEnd,
-		EveryPod:   of.EveryPod,
+		Recover:    original.Recover,
+		Disconnect: original.Disconnect,
+		Retry:      original.Retry,
+		Retention:  original.Retention,
+		Timeout:    original.Timeout,
+		Priority:   original.Priority,
+		Queue:      original.Queue,
+		Labels:     maps.Clone(original.Labels),
+		Group:      original.Group,
+		GroupLimit: original.GroupLimit,
+		GroupRate:  original.GroupRate,
+		OnSuccess:  original.OnSuccess,
+		OnFailure:  original.OnFailure,
+		OnEnd:      original.OnEnd,
+		EveryPod:   original.EveryPod,
 	}
 	if j.Labels == nil {
 		j.Labels = map[string]string{}
@@ -118,8 +123,11 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 	}
 	for i := range recs {
 		state, spec := step.DecodeRecord(&recs[i])
-		if spec == nil || spec.Problem != nil || state.Mode == step.ModeDeleted || spec.Labels[LabelRunOf] != status.ID {
+		if spec == nil || spec.Problem != nil {
 			continue // an unreadable job reports its problem in its own listing entry
+		}
+		if state.Mode == step.ModeDeleted || spec.Labels[LabelRunOf] != status.ID {
+			continue
 		}
 		once := statusOf(recs[i].Version, spec, &state, s.clock.Now().Store)
 		if err := s.addDetails(ctx, &once, &state, spec); err != nil {
@@ -129,7 +137,7 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 		status.Recent = append(status.Recent, once.Recent...)
 		for _, a := range once.Acts {
 			switch { // link the audit entry to the run that it started
-			case !a.Fire.IsZero():
+			case !a.Fire.IsZero(): // already linked
 			case len(once.Pending) > 0:
 				a.Fire = once.Pending[0].Fire
 			case len(once.Recent) > 0:
@@ -138,6 +146,7 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 			status.Acts = append(status.Acts, a)
 		}
 	}
+
 	slices.SortStableFunc(status.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
 	slices.SortStableFunc(status.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
 	status.Acts = status.Acts[:min(len(status.Acts), step.MaxAuditEntries)]
@@ -149,14 +158,16 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 	prefix := keyspace.JobPrefix + id + jobdef.RunOfInfix
 	recs, err := storeio.ListFirst(ctx, s.store, ListQuery{Prefix: prefix}, runsWithRead)
-	if err == nil && len(recs) == runsWithRead && !strings.HasPrefix(recs[0].Key, prefix+keyspace.TaskMark) {
+	hasTaskID := func(r Record) bool { return strings.HasPrefix(r.Key, prefix+keyspace.TaskMark) }
+	if err == nil && len(recs) == runsWithRead && !hasTaskID(recs[0]) {
 		var newest []Record // the IDs that version 0.2.0 generates sort first, and may have filled the page
 		newest, err = storeio.ListFirst(ctx, s.store, ListQuery{Prefix: prefix + keyspace.TaskMark}, runsWithRead)
-		recs = append(slices.DeleteFunc(recs, func(r Record) bool { return strings.HasPrefix(r.Key, prefix+keyspace.TaskMark) }), newest...)
+		recs = append(slices.DeleteFunc(recs, hasTaskID), newest...)
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	type finished struct {
 		key string
 		at  clock.Micros
@@ -166,7 +177,7 @@ func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 	for i := range recs {
 		state, err := step.DecodeState(recs[i].State)
 		switch {
-		case err != nil || state.Mode == step.ModeDeleted:
+		case err != nil || state.Mode == step.ModeDeleted: // left out of the status
 		case len(state.Runs) > 0:
 			keys = append(keys, recs[i].Key)
 		case len(state.Recent) > 0:
@@ -179,7 +190,3 @@ func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 	}
 	return keys, nil
 }
-
-// LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
-// the original job.
-const LabelRunOf = jobdef.LabelRunOf // "run-of"

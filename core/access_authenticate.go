@@ -1,0 +1,118 @@
+package core
+
+import (
+	"context"
+	"crypto/subtle"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A tokenCache holds the result of the latest read of all tokens.
+type tokenCache struct {
+	mu      sync.Mutex
+	tokens  []storedToken
+	until   time.Duration // monotonic time
+	reading chan struct{} // closed when the read in progress ends; nil if there is none
+	started int           // number of reads that have started
+	stored  int           // number of the read that returned tokens
+}
+
+func (c *tokenCache) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.until = 0
+}
+
+// validTokens returns the tokens that were valid a moment ago and that match. If there are none, it
+// asks the store, so that a new token works at once. Only one read is in flight at a time.
+func (s *Scheduler) validTokens(ctx context.Context, match func(*storedToken) bool) ([]Token, error) {
+	c := &s.tokens
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	before := c.started
+	for {
+		current := c.stored > before // the tokens come from a read that began during this call
+		now := s.clock.StoreTime().Time()
+		var found []Token
+		for i := range c.tokens {
+			if !current && s.clock.Now().Mono >= c.until {
+				break
+			}
+			if c.tokens[i].Valid(now) && match(&c.tokens[i]) {
+				found = append(found, c.tokens[i].Token)
+			}
+		}
+		if current || len(found) > 0 {
+			return found, nil
+		}
+		if err := s.refreshTokens(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// refreshTokens reads the tokens, or waits for the read in progress. The caller holds the cache's
+// lock, which refreshTokens releases meanwhile.
+func (s *Scheduler) refreshTokens(ctx context.Context) error {
+	c := &s.tokens
+	if done := c.reading; done != nil {
+		c.mu.Unlock()
+		defer c.mu.Lock()
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	}
+
+	c.reading = make(chan struct{})
+	c.started++
+	c.mu.Unlock()
+
+	sent := s.clock.Now().Mono
+	_, err := s.Now(ctx) // expiry uses the store's clock
+	var all []storedToken
+	if err == nil {
+		all, err = s.readTokens(ctx)
+	}
+
+	c.mu.Lock()
+	close(c.reading)
+	c.reading = nil
+	if err == nil {
+		c.tokens = all
+		c.until = sent + tokenRecheck
+		c.stored = c.started
+	}
+	return err
+}
+
+// Authenticate returns the valid token that has the given secret, or [ErrNotFound]. It notices a
+// revoked token within three seconds.
+func (s *Scheduler) Authenticate(ctx context.Context, secret string) (Token, error) {
+	hash := []byte(hashSecret(secret))
+	found, err := s.validTokens(ctx, func(t *storedToken) bool { return subtle.ConstantTimeCompare([]byte(t.Hash), hash) == 1 })
+	switch {
+	case err != nil:
+		return Token{}, err
+	case len(found) == 0:
+		return Token{}, fmt.Errorf("token %w", ErrNotFound)
+	}
+	return found[0], nil
+}
+
+// AccessOf returns the grants of the valid tokens that name the user or one of the groups.
+func (s *Scheduler) AccessOf(ctx context.Context, user string, groups []string) (Access, error) {
+	found, err := s.validTokens(ctx, func(t *storedToken) bool {
+		listed := func(group string) bool { return slices.Contains(t.Groups, group) }
+		return slices.Contains(t.Users, user) || slices.ContainsFunc(groups, listed)
+	})
+	access := Access{}
+	for i := range found {
+		access = append(access, found[i].Grant)
+	}
+	return access, err
+}
