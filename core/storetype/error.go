@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 )
 
-// A FieldError describes an invalid field and how to fix it. It wraps [ErrInvalid].
+// A FieldError describes an invalid field and how to fix it. It wraps core.ErrInvalid.
 type FieldError struct {
 	Field   string // field name as written in job files, such as "schedule" or "retry.max"
 	Problem string // the problem, including the invalid value: `cron field 2: "25" is not in the range 0-23`
@@ -21,5 +21,5 @@ func (e *FieldError) Error() string {
 	return fmt.Sprintf("%s: %s; %s", e.Field, e.Problem, e.Remedy)
 }
 
-// Unwrap returns [ErrInvalid].
+// Unwrap returns core.ErrInvalid.
 func (*FieldError) Unwrap() error { return errs.ErrInvalid }

@@ -1,6 +1,6 @@
 package storetype
 
-// Limits of the Store contract.
+// Limits of the core.Store contract.
 const (
 	MaxBatch   = 1000     // operations in one Apply, keys in one Get
 	MaxKey     = 512      // bytes
@@ -12,7 +12,7 @@ const (
 	MaxPage    = 10000    // items per page
 )
 
-// Limits of the Locker contract.
+// Limits of the core.Locker contract.
 const (
 	MaxSessionID = 64       // letters and digits
 	MaxInfo      = 16 << 10 // bytes

@@ -16,7 +16,6 @@ var (
 	ErrTimeout     = errors.New("run timed out")
 	ErrCancelled   = errors.New("run cancelled")
 	ErrDrained     = errors.New("drain limit reached")
-	//
 	ErrInterrupted = errors.New("interrupted")
 	ErrEpoch       = errors.New("store epoch changed")
 	ErrFormat      = errors.New("the data was written by a newer belfry version")
@@ -28,6 +27,6 @@ var (
 	ErrClosed      = errors.New("store closed")
 )
 
-// ErrDownstreamNotRun marks an EventStore that reports a problem with a downstream job, as opposed
-// to a store failure.
+// ErrDownstreamNotRun marks a core.EventStore that reports a problem with a downstream job, as
+// opposed to a store failure.
 var ErrDownstreamNotRun = errors.New("a downstream job was not triggered")

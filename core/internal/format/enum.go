@@ -7,17 +7,20 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-func EnumText(kind string, names []string, v uint8) ([]byte, error) {
-	if int(v) >= len(names) {
+// EnumText returns the name of an enum's value. names is indexed by value, and kind names the field
+// in an error.
+func EnumText(kind string, names []string, value uint8) ([]byte, error) {
+	if int(value) >= len(names) {
 		return nil, &storetype.FieldError{
 			Field:   kind,
-			Problem: fmt.Sprintf("%d is not a valid value", v),
+			Problem: fmt.Sprintf("%d is not a valid value", value),
 			Remedy:  "use one of the declared constants",
 		}
 	}
-	return []byte(names[v]), nil
+	return []byte(names[value]), nil
 }
 
+// EnumValue is the inverse of [EnumText].
 func EnumValue(kind string, names []string, text []byte) (uint8, error) {
 	for i, n := range names {
 		if n == string(text) {
@@ -31,9 +34,10 @@ func EnumValue(kind string, names []string, text []byte) (uint8, error) {
 	}
 }
 
-func EnumString(kind string, names []string, v uint8) string {
-	if int(v) >= len(names) {
-		return fmt.Sprintf("%s(%d)", kind, v)
+// EnumString is like [EnumText], but formats an invalid value as "kind(value)".
+func EnumString(kind string, names []string, value uint8) string {
+	if int(value) >= len(names) {
+		return fmt.Sprintf("%s(%d)", kind, value)
 	}
-	return names[v]
+	return names[value]
 }

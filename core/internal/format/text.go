@@ -42,6 +42,7 @@ func ValidText(s string) string {
 // MaxNamed is the number of items that a message lists.
 const MaxNamed = 5
 
+// Abbreviate lists the first [MaxNamed] names, followed by the number of the others.
 func Abbreviate(names []string) string {
 	text := strings.Join(names[:min(len(names), MaxNamed)], ", ")
 	if len(names) > MaxNamed {

@@ -1,39 +1,28 @@
 package keyspace
 
-// Keys and key prefixes of the engine's records. Session keys begin with [SessionPrefix].
+// Keys and key prefixes of the engine's records.
 const (
-	MetaKey    = "belfry"
-	JobPrefix  = "job/"
-	LockPrefix = "lock/"
-
-	GroupPrefix = "group/"
-
-	CalendarPrefix = "calendar/"
-	QueuePrefix    = "queue/"
-	TokenPrefix    = "token/"
-	MaintenanceKey = "maintenance"
+	MetaKey        = "belfry"      // the settings that all pods agree on, and the latest move
+	MaintenanceKey = "maintenance" // the holds and cordons (R36)
+	CensusKey      = "census"      // a summary; exists only above core.MaxSurvey jobs (R32)
+	JobPrefix      = "job/"        // a job or a task, by job ID
+	OutputPrefix   = "output/"     // the live output of a run, by job ID and fencing token
+	QueuePrefix    = "queue/"      // a task queue other than the default one, by name
+	LockPrefix     = "lock/"       // a lock, by name
+	GroupPrefix    = "group/"      // a concurrency group, by name
+	CalendarPrefix = "calendar/"   // a calendar, by name
+	SyncPrefix     = "sync/"       // a set of declared jobs, by the hash of its name
+	TokenPrefix    = "token/"      // an access token, by name
+	AuditPrefix    = "audit/"      // an entry of the audit log (R35)
+	SessionPrefix  = "session/"    // a session that a core.RecordLocker stores
+	EscrowPrefix   = "escrow/"     // a copy of a record that leaves a full store, by original key
 )
 
-const AuditPrefix = "audit/"
+const (
+	// TaskMark ends the first part of a task's job ID. No other job ID contains it. All tasks with
+	// the same first part are adjacent in the store, so a listing can skip them in one step.
+	TaskMark = "~"
 
-const SyncPrefix = "sync/" // followed by the hash of the set's name
-
-// CensusKey is the key of the record that summarizes a store with more than MaxSurvey jobs (R32).
-// The record does not exist in a smaller store.
-const CensusKey = "census"
-
-// OutputPrefix is the key prefix of the records that hold the live output of runs. The prefix is
-// followed by the job ID and the run's fencing token, which together identify the run.
-const OutputPrefix = "output/"
-
-// SessionPrefix is the key prefix of the records in which a [RecordLocker] stores sessions.
-const SessionPrefix = "session/"
-
-// TaskMark ends the first part of a task's job ID. No other job ID contains it. All tasks with the
-// same first part are adjacent in the store, so a listing can skip them in one step.
-const TaskMark = "~"
-
-// AfterTaskMark is the character that follows TaskMark. No ID contains it.
-const AfterTaskMark = "\x7f"
-
-const EscrowPrefix = "escrow/"
+	// AfterTaskMark is the character that follows TaskMark. No ID contains it.
+	AfterTaskMark = "\x7f"
+)

@@ -15,6 +15,7 @@ const (
 	// AuditQueue lists the entries of the audit log, newest first (R35).
 	AuditQueue = "~audit"
 
-	// SealedQueue lists the sealed jobs that were due soon, so that a resumed migration finds them first.
+	// SealedQueue lists the sealed jobs that were due soon, so that a resumed migration finds them
+	// first.
 	SealedQueue = "~sealed"
 )

@@ -20,12 +20,14 @@ type Settings struct {
 // jobs have left. It stops older versions from opening the store.
 const MigratingFormat = 2
 
-func Decode(b []byte) (Settings, error) {
+// Decode decodes and validates the State of the metadata record.
+func Decode(state []byte) (Settings, error) {
 	var m Settings
-	if err := json.Unmarshal(b, &m); err != nil {
+	if err := json.Unmarshal(state, &m); err != nil {
 		return m, fmt.Errorf("the store's metadata record is corrupt: %w", err)
 	}
-	if m.Format > format.Version && (m.Format > MigratingFormat || m.Move == nil) {
+	migrating := m.Format <= MigratingFormat && m.Move != nil
+	if m.Format > format.Version && !migrating {
 		return m, fmt.Errorf("the store has format version %d, but this program supports only version %d and earlier: %w", m.Format, format.Version, errs.ErrFormat)
 	}
 	if m.Stripes < 1 || m.Stripes > 4096 {
@@ -34,12 +36,13 @@ func Decode(b []byte) (Settings, error) {
 	return m, nil
 }
 
-func Encode(m Settings) []byte {
-	m.Format = format.Version
-	if m.Move.Active() || m.Move.Outgoing() {
-		m.Format = MigratingFormat
+// Encode returns the State of the metadata record, with the format number that fits the move.
+func Encode(settings Settings) []byte {
+	settings.Format = format.Version
+	if !settings.Move.HasAllJobs() {
+		settings.Format = MigratingFormat
 	}
-	return format.MarshalPlain(&m)
+	return format.MarshalPlain(&settings)
 }
 
 // MoveIn returns the move in a metadata record, which may be missing after the store was emptied.

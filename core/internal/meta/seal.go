@@ -11,8 +11,8 @@ import (
 )
 
 // A Seal marks a record that has been handed over to another store (R33). The sealed record keeps
-// its Spec. Its State is the seal, a newline and the original State. Every version of belfry refuses
-// to change a state with the seal's format number.
+// its Spec. Its State is the seal, a newline and the original State. Every version of belfry
+// refuses to change a state with the seal's format number.
 type Seal struct {
 	Format int          `json:"f"`
 	Move   clock.Micros `json:"moved"` // ID of the move; 0 for a placeholder that only holds history
@@ -23,6 +23,7 @@ type Seal struct {
 
 const sealPrefix = `{"f":2,"moved":`
 
+// IsSealed reports whether a record's State begins with a seal.
 func IsSealed(state []byte) bool { return bytes.HasPrefix(state, []byte(sealPrefix)) }
 
 // SealState returns the State that seals rec.

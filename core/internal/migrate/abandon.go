@@ -26,20 +26,32 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 	case move.HasAllJobs():
 		return 0, fmt.Errorf("migration %w: the backend is in normal operation", errs.ErrNotFound)
 	}
+
 	was := move.Describe()
 	if move.Outgoing() {
 		move = &meta.Move{ID: move.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: move.Origin, OldSeals: true}
-		if err := e.editMove(ctx, move.ID, func(stored *meta.Move) error { *stored = *move; return nil }); err != nil {
+		err := e.editMove(ctx, move.ID, func(stored *meta.Move) error {
+			*stored = *move
+			return nil
+		})
+		if err != nil {
 			return 0, err
 		}
 		clock.Sleep(ctx, storeio.MoveSettle) // a running migration stops
 	}
-	if err := e.editMove(ctx, move.ID, func(move *meta.Move) error { move.Abandoned = e.now(); return nil }); err != nil {
+
+	err = e.editMove(ctx, move.ID, func(move *meta.Move) error {
+		move.Abandoned = e.now()
+		return nil
+	})
+	if err != nil {
 		return 0, err
 	}
+
 	if move.Evacuating() {
 		clock.Sleep(ctx, storeio.MoveSettle) // a running evacuation stops
-		if jobs, err = e.takeEscrow(ctx, move); err != nil {
+		jobs, err = e.takeEscrow(ctx, move)
+		if err != nil {
 			return jobs, err
 		}
 	}
@@ -50,14 +62,15 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 			return jobs, err
 		}
 	}
+
 	if err := host.Audit(ctx, "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
 		return jobs, err
 	}
 	return jobs, e.finish(ctx, move.ID, nil)
 }
 
-// takeBack removes the seals, and counts the jobs among them. It includes the seals of earlier moves,
-// because their jobs have not come back either.
+// takeBack removes the seals, and counts the jobs among them. It includes the seals of earlier
+// moves, because their jobs have not come back either.
 func (e *endpoint) takeBack(ctx context.Context, move *meta.Move) (jobs int, err error) {
 	r := &receiver{endpoint: e, move: move}
 	r.prepare = (&restorer{receiver: r}).prepare

@@ -20,6 +20,7 @@ func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 	if err != nil {
 		return err
 	}
+
 	for page, err := range e.logPages(ctx, storetype.LogQuery{Limit: storeio.PageSize}) {
 		if err != nil || !yield(Item{History: page}) {
 			return err
@@ -33,15 +34,21 @@ func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 			return err
 		}
 	}
+
 	after, err := e.requireAllJobs(ctx)
 	if err != nil {
 		return err
 	}
-	stamp, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, c *storeio.Client) (*storeio.Stamp, error) { return c.Ping(ctx) }, e.Client)
-	if err == nil && (after.IDOrZero() != before.IDOrZero() || stamp.Epoch != e.Epoch) {
+	stamp, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, client *storeio.Client) (*storeio.Stamp, error) {
+		return client.Ping(ctx)
+	}, e.Client)
+	if err != nil {
+		return err
+	}
+	if after.IDOrZero() != before.IDOrZero() || stamp.Epoch != e.Epoch {
 		return fmt.Errorf("the store's data was replaced while it was being read; try again: %w", errs.ErrConflict)
 	}
-	return err
+	return nil
 }
 
 func (e *endpoint) dumpPage(ctx context.Context, page []storetype.Record, yield func(Item) bool) (more bool, err error) {

@@ -32,7 +32,8 @@ func endpointOf(host Host) *endpoint {
 	return &endpoint{Conn: client.Persistent(), host: host, store: client.Store, clock: client.Clock}
 }
 
-// newEndpoint connects to the host's store. The endpoint's writes fail if the epoch changes afterwards.
+// newEndpoint connects to the host's store. The endpoint's writes fail if the epoch changes
+// afterwards.
 func newEndpoint(ctx context.Context, host Host) (*endpoint, error) {
 	if err := host.Authorize(ctx); err != nil {
 		return nil, err
@@ -51,11 +52,11 @@ func newEndpoint(ctx context.Context, host Host) (*endpoint, error) {
 func (e *endpoint) now() clock.Micros { return e.clock.StoreTime() }
 
 // pages returns an iterator over the records with a key prefix.
-func (e *endpoint) pages(ctx context.Context, q storetype.ListQuery) iter.Seq2[[]storetype.Record, error] {
-	q.Limit = storetype.MaxBatch
+func (e *endpoint) pages(ctx context.Context, query storetype.ListQuery) iter.Seq2[[]storetype.Record, error] {
+	query.Limit = storetype.MaxBatch
 	return storeio.ListPages(ctx, func(ctx context.Context, q storetype.ListQuery) ([]storetype.Record, error) {
 		return storeio.Read(ctx, e.Conn, e.store.List, q)
-	}, q)
+	}, query)
 }
 
 // sharedPages returns an iterator over the durable records that are not jobs. A new kind of record
@@ -86,6 +87,18 @@ func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]storetype.Record
 	}
 }
 
+// allPages returns an iterator over all durable records, with the jobs last.
+func (e *endpoint) allPages(ctx context.Context) iter.Seq2[[]storetype.Record, error] {
+	return func(yield func([]storetype.Record, error) bool) {
+		for page, err := range e.sharedPages(ctx) {
+			if !yield(page, err) || err != nil {
+				return
+			}
+		}
+		e.pages(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix, Spec: true})(yield)
+	}
+}
+
 // indexed returns up to limit entries of an index queue that are due before to, after the entry at
 // the cursor. It advances the cursor, and resets it at the end of the range.
 func (e *endpoint) indexed(ctx context.Context, cursor *storetype.DueQuery, to clock.Micros, limit int) ([]storetype.Record, error) {
@@ -98,7 +111,8 @@ func (e *endpoint) indexed(ctx context.Context, cursor *storetype.DueQuery, to c
 		}
 		return nil, nil
 	}, q)
-	cursor.From = (time.Time{})
+
+	cursor.From = time.Time{}
 	cursor.AfterKey = ""
 	if len(recs) > 0 {
 		cursor.From = recs[len(recs)-1].Due
@@ -132,7 +146,8 @@ func (e *endpoint) readMove(ctx context.Context) (*meta.Move, error) {
 // errSuperseded stops a process whose move is no longer the store's current move.
 var errSuperseded = errors.New("another command has reversed, abandoned or replaced this migration; check the state of both backends with belfry doctor")
 
-// startMove replaces the move that has the ID old with next. It keeps a move that already has the ID of next.
+// startMove replaces the move that has the ID old with next. It keeps a move that already has the
+// ID of next.
 func (e *endpoint) startMove(ctx context.Context, old clock.Micros, next *meta.Move) error {
 	return e.writeMove(ctx, func(move *meta.Move) (*meta.Move, error) {
 		if move.IDOrZero() == next.ID {
@@ -168,22 +183,11 @@ func (e *endpoint) writeMove(ctx context.Context, change func(*meta.Move) (*meta
 			return nil, err
 		}
 		old := m.Move
-		if m.Move, err = change(old); err != nil {
+		m.Move, err = change(old)
+		if err != nil {
 			return nil, err
 		}
 		announce := old.IDOrZero() != m.Move.ID || old.Active() != m.Move.Active()
 		return &storetype.Op{New: storetype.Record{State: meta.Encode(m)}, Announce: announce}, nil
 	})
-}
-
-// allPages returns an iterator over all durable records, with the jobs last.
-func (e *endpoint) allPages(ctx context.Context) iter.Seq2[[]storetype.Record, error] {
-	return func(yield func([]storetype.Record, error) bool) {
-		for page, err := range e.sharedPages(ctx) {
-			if !yield(page, err) || err != nil {
-				return
-			}
-		}
-		e.pages(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix, Spec: true})(yield)
-	}
 }

@@ -15,11 +15,13 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// A full store cannot seal a record, so an evacuation deletes the record instead. A copy in the target's
-// escrow survives an interruption between that deletion and the delivery. No pod reads the escrow.
+// A full store cannot seal a record, so an evacuation deletes the record instead. A copy in the
+// target's escrow survives an interruption between that deletion and the delivery. No pod reads the
+// escrow.
 
-// An escrow describes a copy. The copy's key is keyspace.EscrowPrefix and the original key. Its State is the escrow,
-// a newline and the original State. The JSON names are part of the stored format.
+// An escrow describes a copy. The copy's key is keyspace.EscrowPrefix and the original key. Its
+// State is the escrow, a newline and the original State. The JSON names are part of the stored
+// format.
 type escrow struct {
 	Format  int          `json:"f"`
 	Move    clock.Micros `json:"escrow"` // ID of the move; 0 if the record is absent or only holds history
@@ -56,13 +58,27 @@ func decodeEscrowed(rec *storetype.Record) escrowed {
 	return c
 }
 
-// replacedBy reports whether a client has created the job p in the source after the original was deleted.
+// replacedBy reports whether a client has created the job p in the source after the original was
+// deleted.
 func (c *escrowed) replacedBy(p *parcel) bool {
 	return p.state.Transit.Waits() && !c.parcel.state.Transit.Waits()
 }
 
-// deposit writes copies of the parcels into the target's escrow. It returns the parcels whose current
-// version the escrow holds.
+// originalLeft reports whether the copied record has left the source, which now holds original
+// under its key.
+func (c *escrowed) originalLeft(original *parcel) bool {
+	if original.rec.Version == 0 || c.replacedBy(original) {
+		return true
+	}
+	if original.seal == nil {
+		return false
+	}
+	placeholder := original.seal.Move == 0
+	return placeholder || original.rec.Version == c.Version
+}
+
+// deposit writes copies of the parcels into the target's escrow. It returns the parcels whose
+// current version the escrow holds.
 func (m *migrator) deposit(ctx context.Context, parcels []*parcel) ([]*parcel, error) {
 	keys := make([]string, len(parcels))
 	copies := make([]*parcel, len(parcels))
@@ -72,19 +88,25 @@ func (m *migrator) deposit(ctx context.Context, parcels []*parcel) ([]*parcel, e
 		copies[i] = &parcel{rec: storetype.Record{Key: keys[i]}, history: withKey(p.history, keys[i])}
 		byKey[keys[i]] = p
 	}
+
 	outdated := func(rec *storetype.Record) bool {
 		c, p := decodeEscrowed(rec), byKey[rec.Key]
-		return c.Move < m.move.PeerFull || c.Version < p.rec.Version && !c.replacedBy(p)
+		if c.Move < m.move.PeerFull { // there is no copy, or it belongs to an earlier evacuation
+			return true
+		}
+		return c.Version < p.rec.Version && !c.replacedBy(p)
 	}
-	err := m.to.stage(ctx, copies, storetype.MaxEntries/2, func(_ context.Context, rec *storetype.Record, part []storetype.Entry) ([]storetype.Entry, error) {
+	ifOutdated := func(_ context.Context, rec *storetype.Record, part []storetype.Entry) ([]storetype.Entry, error) {
 		if !outdated(rec) {
 			return nil, nil
 		}
 		return part, nil
-	})
+	}
+	err := m.to.stage(ctx, copies, storetype.MaxEntries/2, ifOutdated)
 	if err != nil {
 		return nil, err
 	}
+
 	refused := map[*parcel]bool{}
 	err = m.to.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
 		p := parcels[i]
@@ -136,10 +158,12 @@ func (m *migrator) collectAll(ctx context.Context) error {
 	return nil
 }
 
-// collect delivers the copies of those records that have left the source, and deletes outdated copies. It
-// keeps the copy of an unchanged record, because another migrator may be about to delete that record.
+// collect delivers the copies of those records that have left the source, and deletes outdated
+// copies. It keeps the copy of an unchanged record, because another migrator may be about to delete
+// that record.
 func (m *migrator) collect(ctx context.Context, keys []string) error {
-	originals, err := m.from.Get(ctx, storetype.GetQuery{Keys: keys}) // first, because a copy is final once its original is gone
+	// The originals are read first, because a copy is final once its original is gone.
+	originals, err := m.from.Get(ctx, storetype.GetQuery{Keys: keys})
 	if err != nil {
 		return err
 	}
@@ -155,6 +179,7 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 	if err != nil || !move.Evacuating() {
 		return err
 	}
+
 	var ready []*parcel
 	var done []storetype.Record
 	for i := range recs {
@@ -163,13 +188,14 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 		case c.Move == 0:
 			continue
 		case c.Move < move.PeerFull: // a stalled migrator has written it after an earlier evacuation
-		case original.rec.Version == 0, c.replacedBy(original), original.seal != nil && (original.seal.Move == 0 || original.rec.Version == c.Version):
+		case c.originalLeft(original):
 			ready = append(ready, c.parcel)
 		case original.rec.Version <= c.Version:
 			continue
 		}
 		done = append(done, recs[i])
 	}
+
 	if err := m.confirm(ctx); err != nil {
 		return err
 	}
@@ -204,8 +230,8 @@ func (r *receiver) receiveEscrowed(ctx context.Context, parcels []*parcel) (jobs
 	return jobs, nil
 }
 
-// takeEscrow empties the escrow of an abandoned move. The source may have run the jobs since they were
-// copied, so they arrive as in a restore. It returns the number of jobs.
+// takeEscrow empties the escrow of an abandoned move. The source may have run the jobs since they
+// were copied, so they arrive as in a restore. It returns the number of jobs.
 func (e *endpoint) takeEscrow(ctx context.Context, move *meta.Move) (jobs int, err error) {
 	r, err := newReceiver(ctx, e, move, nil)
 	if err != nil {

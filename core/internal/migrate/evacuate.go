@@ -16,18 +16,21 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// An evacuation moves the records of an unfinished migration back from a store that accepts only reads
-// and deletions. The full store keeps its old move. See "A full store" in DESIGN.md.
+// An evacuation moves the records of an unfinished migration back from a store that accepts only
+// reads and deletions. The full store keeps its old move. See "A full store" in DESIGN.md.
 
 // canEvacuate reports whether the target expects the jobs of a source that can be evacuated.
 func (m *migrator) canEvacuate() bool {
-	source, target := m.old[0], m.old[1]
-	return source.Evacuable() && target.Incoming() &&
-		(source.Outgoing() && source.ID == target.ID || target.AwaitsSource(source, m.from.Epoch))
+	source, target := m.sourceMove, m.targetMove
+	if !source.Evacuable() || !target.Incoming() {
+		return false
+	}
+	started := source.Outgoing() && source.ID == target.ID
+	return started || target.AwaitsSource(source, m.from.Epoch)
 }
 
-// evacuate carries out the target's move with the given ID without writing to the source. It returns
-// early, with finished set to false, if the source accepts writes again.
+// evacuate carries out the target's move with the given ID without writing to the source. It
+// returns early, with finished set to false, if the source accepts writes again.
 func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool, err error) {
 	var move meta.Move
 	err = m.to.editMove(ctx, id, func(stored *meta.Move) error {
@@ -38,6 +41,7 @@ func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool
 	if err != nil {
 		return false, err
 	}
+
 	m.stopping = move.Stopping
 	m.sessions.readOnly = true
 	if err := m.attach(ctx, &move); err != nil {
@@ -46,7 +50,9 @@ func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool
 	if err := m.evacuateShared(ctx); err != nil {
 		return false, err
 	}
-	for progress := (&rounds{migrator: m}); ; clock.Sleep(ctx, sessionPoll) {
+
+	progress := &rounds{migrator: m}
+	for {
 		left, err := m.evacuateAll(ctx)
 		if err != nil {
 			return false, err
@@ -60,12 +66,15 @@ func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool
 		if err := progress.report(ctx); err != nil {
 			return false, err
 		}
+		clock.Sleep(ctx, sessionPoll)
 	}
 }
 
 // probe returns an error if the store rejects writes. It changes nothing.
 func (e *endpoint) probe(ctx context.Context) error {
-	return e.updateKeys(ctx, []string{keyspace.MetaKey}, func(_ int, rec *storetype.Record) (*storetype.Op, error) { return storeio.Rewrite(rec, rec.State), nil })
+	return e.updateKeys(ctx, []string{keyspace.MetaKey}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+		return storeio.Rewrite(rec, rec.State), nil
+	})
 }
 
 // evacuateShared moves the records that are not jobs, locks or groups. It only copies the holds and
@@ -128,13 +137,15 @@ func (m *migrator) evacuateAll(ctx context.Context) (left int, err error) {
 	return left, m.collectAll(ctx)
 }
 
-// evacuateRecords moves records out of the source, and returns the number of those that remain there.
+// evacuateRecords moves records out of the source, and returns the number of those that remain
+// there.
 func (m *migrator) evacuateRecords(ctx context.Context, recs []storetype.Record) (left int, err error) {
 	var parcels []*parcel
 	movable := map[*parcel]storetype.Record{} // as stored, which differs from the parcel if there is a seal
 	var saved []storetype.Record              // the target has everything that it needs from these records
 	for i := range recs {
-		p, reason := newParcel(&recs[i]), ""
+		p := newParcel(&recs[i])
+		reason := "" // why the record must stay
 		switch key := p.rec.Key; {
 		case strings.HasPrefix(key, keyspace.LockPrefix):
 			reason, err = m.saveLock(ctx, &recs[i])
@@ -157,6 +168,7 @@ func (m *migrator) evacuateRecords(ctx context.Context, recs []storetype.Record)
 			saved = append(saved, recs[i])
 		}
 	}
+
 	var keys []string
 	for batch, err := range m.from.withHistory(ctx, parcels) {
 		if err == nil {
@@ -170,6 +182,7 @@ func (m *migrator) evacuateRecords(ctx context.Context, recs []storetype.Record)
 			saved = append(saved, movable[p])
 		}
 	}
+
 	if err := m.confirm(ctx); err != nil {
 		return 0, err
 	}
@@ -190,8 +203,8 @@ func (e *endpoint) deleteUnchanged(ctx context.Context, recs []storetype.Record)
 	return len(slices.DeleteFunc(results, func(r storetype.Result) bool { return r.Err != nil })), err
 }
 
-// saveLock copies the fencing token of a free lock to the target, where the lock becomes available when
-// the move finishes. If the lock is in use, saveLock describes it instead.
+// saveLock copies the fencing token of a free lock to the target, where the lock becomes available
+// when the move finishes. If the lock is in use, saveLock describes it instead.
 func (m *migrator) saveLock(ctx context.Context, rec *storetype.Record) (inUse string, err error) {
 	source, err := records.DecodeLock(rec.State)
 	if err != nil {
@@ -214,8 +227,8 @@ func (m *migrator) saveLock(ctx context.Context, rec *storetype.Record) (inUse s
 	})
 }
 
-// saveGroup copies the rate-limit window of an idle group to the target, where the group opens when the
-// move finishes. If the group is in use, saveGroup describes it instead.
+// saveGroup copies the rate-limit window of an idle group to the target, where the group opens when
+// the move finishes. If the group is in use, saveGroup describes it instead.
 func (m *migrator) saveGroup(ctx context.Context, rec *storetype.Record) (inUse string, err error) {
 	source, err := semaphore.Decode(rec)
 	if err != nil {
@@ -248,6 +261,7 @@ func (m *migrator) finishEvacuation(ctx context.Context) error {
 	if err := m.audit(ctx); err != nil {
 		return err
 	}
+
 	calendars := map[string][]byte{} // the source's versions are gone, so each calendar counts as changed
 	for page, err := range m.to.pages(ctx, storetype.ListQuery{Prefix: keyspace.CalendarPrefix}) {
 		if err != nil {
@@ -259,6 +273,7 @@ func (m *migrator) finishEvacuation(ctx context.Context) error {
 			}
 		}
 	}
+
 	m.plan.Warnings = append(m.plan.Warnings, "the source is full, so it cannot record that its jobs have left; "+
 		"empty it, or run the command again once it has free space")
 	return m.to.finish(ctx, m.move.ID, calendars)

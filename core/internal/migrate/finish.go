@@ -4,115 +4,18 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// releasedPosition returns the place in the due index of a job that has stopped waiting. The time
-// may be early (R22).
-func releasedPosition(rec *storetype.Record, state *step.State, now clock.Micros) (queue string, due time.Time) {
-	job := jobdef.FactsOf(rec)
-	if state.Cursor != 0 && len(state.Runs) == 0 {
-		now = state.Cursor
-	}
-	return job.QueueName(), now.Time()
-}
-
-// release takes records out of the keyspace.IncomingQueue. The jobs among them start to run, so the source
-// must not have them. The move is checked after the read, because a record may wait for a newer move.
-func (e *endpoint) release(ctx context.Context, keys []string, move *meta.Move) error {
-	r := &receiver{endpoint: e, move: move}
-	return e.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-		p := newParcel(rec)
-		switch current, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck); {
-		case err != nil:
-			return nil, err
-		case rec.Queue != keyspace.IncomingQueue, current.IDOrZero() != move.ID:
-			return storeio.NoWrite()
-		case !p.readable:
-			return &storetype.Op{New: storetype.Record{State: rec.State}, Announce: true}, nil
-		}
-		a := &arrival{Record: p.rec, state: p.state}
-		r.stopWaiting(a, 0)
-		t := a.state.Transit.OrZero()
-		t.Arrived = move.ID
-		t.Local = true
-		a.state.Transit = &t
-		a.Spec = nil
-		a.State = step.EncodeState(&a.state)
-		return &storetype.Op{New: a.Record, History: a.history, Announce: true}, nil
-	})
-}
-
-// stopWaiting prepares a waiting job to run without the state of a counterpart. It skips the fire times
-// that a counterpart may have run, including those up to decided.
-//
-// A migration knows that the source has not run a one-off job with this ID, so that job still runs. The
-// wait does not make its fire time a misfire. The exception is a declared job that is past its retention,
-// because the source's pods declare it too, and may have run and removed it.
-func (r *receiver) stopWaiting(a *arrival, decided clock.Micros) {
-	a.state.Transit = &step.Transit{Arrived: r.move.ID}
-	a.Queue, a.Due = releasedPosition(&a.Record, &a.state, r.now())
-	now, until := r.now(), max(decided, r.move.ID, r.move.Abandoned)
-	if a.state.Cursor == 0 || a.state.Cursor > max(now, until) {
-		return
-	}
-	spec, err := jobdef.DecodeSpec(a.Spec)
-	if err != nil {
-		return // a pod applies the misfire policy
-	}
-	if spec.OneOff() != 0 {
-		a.state.Transit = &step.Transit{Arrived: r.move.ID, From: a.state.Cursor, To: now}
-		if r.move.ReadsSource() && (spec.Source == "" || now < a.state.Cursor+spec.KeptFor()) {
-			until = decided
-		}
-	}
-	if a.state.Cursor > until {
-		return
-	}
-	if before := *a; r.advance(a, step.Alive, step.Event{
-		Type:   step.EventSkipPassed,
-		Until:  until,
-		Reason: "the backend was waiting for a migration or restore",
-	}) != nil {
-		*a = before
-	}
-}
-
-// ReleaseWaiting lets the jobs run that still wait for the finished move with the given ID. A client
-// that stalled can create such a job after the migration has ended.
-func ReleaseWaiting(ctx context.Context, host Host, id clock.Micros) error {
-	return endpointOf(host).releaseAll(ctx, id)
-}
-
-// releaseAll empties the keyspace.IncomingQueue after the move with the given ID has finished.
-func (e *endpoint) releaseAll(ctx context.Context, id clock.Micros) error {
-	for cursor := (storetype.DueQuery{Queue: keyspace.IncomingQueue}); ; {
-		recs, err := e.indexed(ctx, &cursor, clock.MaxInstant, storeio.BatchRecords)
-		if err != nil || len(recs) == 0 {
-			return err
-		}
-		move, err := e.readMove(ctx)
-		if err != nil || move.IDOrZero() != id { // the entries may wait for a newer move
-			return err
-		}
-		if err := e.release(ctx, storeio.KeysOf(recs), move); err != nil {
-			return err
-		}
-	}
-}
-
-// finish marks an incoming move as finished and tidies the store. calendars holds the calendars that
-// the arrived jobs were resolved with, by key. finish can be repeated.
+// finish marks an incoming move as finished and tidies the store. calendars holds the calendars
+// that the arrived jobs were resolved with, by key. finish can be repeated.
 func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[string][]byte) error {
 	var finished meta.Move
 	err := e.editMove(ctx, id, func(move *meta.Move) error {
@@ -126,6 +29,7 @@ func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[st
 	if err != nil || finished.Tidied {
 		return err
 	}
+
 	err = errors.Join(e.releaseAll(ctx, id), e.refreshCalendars(ctx, calendars), e.repeatDeclarations(ctx), e.dropCensus(ctx))
 	if err == nil && finished.OldSeals {
 		err = e.dropSeals(ctx, &finished)
@@ -133,6 +37,7 @@ func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[st
 	if err != nil {
 		return err
 	}
+
 	clock.Sleep(ctx, storeio.MoveSettle-(e.now()-finished.Finished).Duration()) // clients may still create waiting jobs
 	if err := e.releaseAll(ctx, id); err != nil {
 		return err
@@ -175,7 +80,7 @@ func (e *endpoint) repeatDeclarations(ctx context.Context) error {
 			if err != nil || !r.Early {
 				return storeio.NoWrite()
 			}
-			r.Generation = r.Generation + 1
+			r.Generation++
 			r.Done = false
 			r.Early = false
 			return storeio.Rewrite(rec, format.MarshalPlain(r)), nil

@@ -10,10 +10,12 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// runDespiteFullStores runs the migration, and handles a store that runs out of space. A move back from
-// a full store alternates between an evacuation and the ordinary steps, depending on that store's space.
+// runDespiteFullStores runs the migration, and handles a store that runs out of space. A move back
+// from a full store alternates between an evacuation and the ordinary steps, depending on that
+// store's space.
 func (m *migrator) runDespiteFullStores(ctx context.Context) error {
-	for action := m.plan.Action; ; {
+	action := m.plan.Action
+	for {
 		full := m.run(ctx, action)
 		if !m.to.IsFull(full) && !m.from.IsFull(full) {
 			return full
@@ -24,11 +26,12 @@ func (m *migrator) runDespiteFullStores(ctx context.Context) error {
 		if m.to.IsFull(full) {
 			return m.stopAtFullTarget(ctx, full)
 		}
+
 		if !m.canEvacuate() {
 			return fmt.Errorf("%w\nthe source is full, and this migration must write to it; free space in the source, then run the command again", full)
 		}
-		evacuator := &migrator{opts: m.opts, plan: m.plan, from: m.from, to: m.to, full: m.from}
-		if finished, err := evacuator.evacuate(ctx, m.old[1].ID); finished || err != nil {
+		evacuator := &migrator{options: m.options, plan: m.plan, from: m.from, to: m.to, full: m.from}
+		if finished, err := evacuator.evacuate(ctx, m.targetMove.ID); finished || err != nil {
 			return err
 		}
 		if err := m.readMoves(ctx); err != nil {
@@ -43,19 +46,21 @@ func (m *migrator) runDespiteFullStores(ctx context.Context) error {
 
 // readMoves updates the moves that the checks have read.
 func (m *migrator) readMoves(ctx context.Context) (err error) {
-	for i, e := range []*endpoint{m.from, m.to} {
-		if m.old[i], err = e.readMove(ctx); err != nil {
-			return err
-		}
+	m.sourceMove, err = m.from.readMove(ctx)
+	if err != nil {
+		return err
 	}
-	return nil
+	m.targetMove, err = m.to.readMove(ctx)
+	return err
 }
 
-// stopAtFullTarget takes back the records that the target has rejected, and adds the remedy to full.
+// stopAtFullTarget takes back the records that the target has rejected, and adds the remedy to
+// full.
 func (m *migrator) stopAtFullTarget(ctx context.Context, full error) error {
 	const again = "free space in the target and run the command again"
-	source, target := m.old[0], m.old[1]
-	switch paired := source.Outgoing() && source.ID == target.IDOrZero(); {
+	source, target := m.sourceMove, m.targetMove
+	paired := source.Outgoing() && source.ID == target.IDOrZero()
+	switch {
 	case !paired:
 		return fmt.Errorf("%w\nthe target is full; %s", full, again)
 	case !target.Active():
@@ -69,8 +74,8 @@ func (m *migrator) stopAtFullTarget(ctx context.Context, full error) error {
 		"%s, or move back by swapping the source and the target, which needs no free space", full, again)
 }
 
-// recall winds up a move whose target is full. It unseals the records that have not arrived instead of
-// delivering them, and writes nothing to the target.
+// recall winds up a move whose target is full. It unseals the records that have not arrived instead
+// of delivering them, and writes nothing to the target.
 func recall(ctx context.Context, source, target *endpoint, move *meta.Move) error {
 	m := &migrator{from: source, to: target, full: target, stopping: true}
 	return m.windUp(ctx, move, m.unsealUndelivered)
@@ -82,20 +87,24 @@ func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Recor
 	if err != nil {
 		return err
 	}
+
 	var sealed, missing []*parcel
 	for i := range recs {
-		switch p := newParcel(&recs[i]); {
-		case !m.owes(p):
+		p := newParcel(&recs[i])
+		switch {
+		case !m.owes(p): // this move has nothing to take back
 		case p.rec.Key == keyspace.MaintenanceKey && target.Starting(): // the target's own record may lack the source's holds
 			missing = append(missing, p)
 		default:
 			sealed = append(sealed, p)
 		}
 	}
-	if sealed, err = m.undelivered(ctx, sealed); err != nil {
+	sealed, err = m.undelivered(ctx, sealed)
+	if err != nil {
 		return err
 	}
 	missing = append(missing, sealed...)
+
 	keys := make([]string, len(missing))
 	for i, p := range missing {
 		keys[i] = p.rec.Key
@@ -104,7 +113,8 @@ func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Recor
 	home.receiver = &receiver{endpoint: m.from, move: m.move, prepare: home.prepare}
 	return m.from.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
 		p := newParcel(rec)
-		switch err := m.confirm(ctx); {
+		err := m.confirm(ctx)
+		switch {
 		case err != nil || !m.owes(p):
 			return nil, err
 		case p.state.Transit.Waits(): // its counterpart may be in the target

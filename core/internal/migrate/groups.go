@@ -23,9 +23,9 @@ func (m *migrator) newGroups(keys []string) []string {
 	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return m.groups[key] })
 }
 
-// handOverGroups closes groups in the source and opens them in the target. The slots that the source's
-// pods still hold count towards the limit in the target. Such a group stays in the keyspace.IncomingQueue, so
-// that each round updates that count.
+// handOverGroups closes groups in the source and opens them in the target. The slots that the
+// source's pods still hold count towards the limit in the target. Such a group stays in
+// keyspace.IncomingQueue, so that each round updates that count.
 func (m *migrator) handOverGroups(ctx context.Context, keys []string) error {
 	if len(keys) == 0 || m.stopping {
 		return nil
@@ -46,10 +46,14 @@ func (m *migrator) handOverGroups(ctx context.Context, keys []string) error {
 	if err != nil {
 		return err
 	}
-	err = m.to.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) { return m.openGroup(rec, &closed[i]) })
+
+	err = m.to.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+		return m.openGroup(rec, &closed[i])
+	})
 	if err != nil {
 		return err
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.groups) > maxHandedGroups {
@@ -69,12 +73,14 @@ func (m *migrator) decodeGroup(rec *storetype.Record) (semaphore.State, error) {
 	return group, err
 }
 
-// openGroup returns the operation that brings a group in the target up to date with the closed group.
+// openGroup returns the operation that brings a group in the target up to date with the closed
+// group.
 func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*storetype.Op, error) {
 	group, err := m.decodeGroup(rec)
 	if err != nil {
 		return nil, err
 	}
+
 	var held semaphore.OtherFleet
 	starting := 0
 	for _, pod := range closed.Pods {
@@ -87,14 +93,17 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 			}
 		}
 	}
+
 	now := m.to.now()
+	drained := group.Other == nil && rec.Due.IsZero()
+	noneReleased := group.Other != nil && held.Slots >= group.Other.Slots && held.Pending >= group.Other.Pending
 	switch {
 	case group.Opened != m.move.ID:
 		group.Format = format.Version
 		group.Closed = 0
 		group.Opened = m.move.ID
 		group.Starts = mergeStarts(group.Starts, closed.Starts)
-	case group.Other == nil && rec.Due.IsZero(), group.Other != nil && held.Slots >= group.Other.Slots && held.Pending >= group.Other.Pending:
+	case drained, noneReleased:
 		return storeio.NoWrite()
 	case group.Other == nil:
 		held = semaphore.OtherFleet{}
@@ -104,6 +113,7 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 		held.Pending = min(held.Pending, group.Other.Pending)
 		starting = group.Other.Pending
 	}
+
 	group.Starts = group.Starts.Advance(now, starting-held.Pending, starting, nil)
 	group.Other = nil
 	op := &storetype.Op{Announce: true}
@@ -121,7 +131,8 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 func mergeStarts(a, b semaphore.StartLog) semaphore.StartLog {
 	all := slices.Concat(a.Entries, b.Entries)
 	slices.SortFunc(all, func(x, y semaphore.StartCount) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.N, y.N)) })
-	for all = slices.Compact(all); len(all) > semaphore.MaxStartCounts; {
+	all = slices.Compact(all)
+	for len(all) > semaphore.MaxStartCounts {
 		all = semaphore.MergeClosest(all)
 	}
 	return semaphore.StartLog{Window: max(a.Window, b.Window), Entries: all}

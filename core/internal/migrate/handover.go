@@ -19,14 +19,15 @@ import (
 )
 
 const (
-	// holdLength is how long a job stays held without a renewal. It bounds the delay if the migrator
-	// dies.
+	// holdLength is how long a job stays held without a renewal. It bounds the delay if the
+	// migrator dies.
 	holdLength = 4 * clock.Second
 
-	// sealedSoon selects the seals that go into the keyspace.SealedQueue.
+	// sealedSoon selects the seals that go into keyspace.SealedQueue.
 	sealedSoon = 10 * clock.Minute
 
-	// interruptGrace is how long an interrupted migrator keeps delivering the jobs that it has sealed.
+	// interruptGrace is how long an interrupted migrator keeps delivering the jobs that it has
+	// sealed.
 	interruptGrace = 5 * time.Second
 )
 
@@ -44,14 +45,15 @@ func (m *migrator) handOverKeys(ctx context.Context, keys []string) error {
 	return nil
 }
 
-// handOver moves the given records of the source to the target. It adds those that cannot move yet to
-// the pending keys. It returns the number of records that had not arrived.
+// handOver moves the given records of the source to the target. It adds those that cannot move yet
+// to the pending keys. It returns the number of records that had not arrived.
 func (m *migrator) handOver(ctx context.Context, recs []storetype.Record) (int, error) {
 	var parcels, sealed []*parcel
 	var locks, groups []string
 	for i := range recs {
-		switch p := newParcel(&recs[i]); {
-		case recs[i].Version == 0:
+		p := newParcel(&recs[i])
+		switch {
+		case recs[i].Version == 0: // the source has no such record
 		case strings.HasPrefix(p.rec.Key, keyspace.LockPrefix):
 			locks = append(locks, p.rec.Key)
 		case strings.HasPrefix(p.rec.Key, keyspace.GroupPrefix):
@@ -62,32 +64,38 @@ func (m *migrator) handOver(ctx context.Context, recs []storetype.Record) (int, 
 			sealed = append(sealed, p)
 		}
 	}
+
 	if err := m.handOverLocks(ctx, locks); err != nil {
 		return 0, err
 	}
 	if err := m.handOverGroups(ctx, groups); err != nil {
 		return 0, err
 	}
+
 	sealed, err := m.undelivered(ctx, sealed)
 	if err != nil {
 		return 0, err
 	}
 	parcels = append(parcels, sealed...)
 	found := len(parcels)
-	if parcels, err = m.holdBusy(ctx, parcels); err != nil {
+	parcels, err = m.holdBusy(ctx, parcels)
+	if err != nil {
 		return 0, err
 	}
 	return found, m.deliver(ctx, parcels)
 }
 
-// owes reports whether the move has sealed p, and must deliver p if the target lacks it. A shared record
-// that was sealed before the jobs began to move may have been deleted in the target.
+// owes reports whether the move has sealed p, and must deliver p if the target lacks it. A shared
+// record that was sealed before the jobs began to move may have been deleted in the target.
 func (m *migrator) owes(p *parcel) bool {
-	return p.seal != nil && p.seal.Move == m.move.ID && (p.isJob() || p.seal.At > m.move.Shared)
+	if p.seal == nil || p.seal.Move != m.move.ID {
+		return false
+	}
+	return p.isJob() || p.seal.At > m.move.Shared
 }
 
-// verify is like handOver for jobs that were read without their definitions. It only adds the jobs that
-// have not arrived to the pending keys.
+// verify is like handOver for jobs that were read without their definitions. It only adds the jobs
+// that have not arrived to the pending keys.
 func (m *migrator) verify(ctx context.Context, recs []storetype.Record) (int, error) {
 	var live, sealed []*parcel
 	for i := range recs {
@@ -114,15 +122,18 @@ func (m *migrator) undelivered(ctx context.Context, sealed []*parcel) ([]*parcel
 	var missing []*parcel
 	for i := range there {
 		p := sealed[i]
-		if o := m.occupant(&there[i]); o != delivered && (o != unrelated || p.readable && !p.deleted()) {
+		found := m.occupant(&there[i])
+		liveJob := p.readable && !p.deleted()
+		targetWins := found == unrelated && !liveJob
+		if found != delivered && !targetWins {
 			missing = append(missing, p)
 		}
 	}
 	return missing, err
 }
 
-// holdBusy returns the parcels that can move. It keeps the other jobs from starting new runs, so that
-// they can move once their current runs have ended.
+// holdBusy returns the parcels that can move. It keeps the other jobs from starting new runs, so
+// that they can move once their current runs have ended.
 func (m *migrator) holdBusy(ctx context.Context, parcels []*parcel) ([]*parcel, error) {
 	var ops []storetype.Op
 	now := m.from.now()
@@ -142,7 +153,8 @@ func (m *migrator) holdBusy(ctx context.Context, parcels []*parcel) ([]*parcel, 
 			op.Old = p.rec
 			ops = append(ops, *op)
 		}
-		return m.retryLater(p.rec.Key, reason)
+		m.retryLater(p.rec.Key, reason)
+		return true
 	})
 	_, err := m.from.Apply(ctx, ops) // the next round repeats a hold that had a conflict
 	return parcels, err
@@ -156,10 +168,14 @@ func (m *migrator) busy(p *parcel, now clock.Micros) string {
 	id := strings.TrimPrefix(p.rec.Key, keyspace.JobPrefix)
 	for i := range p.state.Runs {
 		r := &p.state.Runs[i]
-		if r.Claim == "" && (len(r.PastAttempts) == 0 || p.links().EveryPod == "") {
+		claimed := r.Claim != ""
+		boundToPod := claimed || len(r.PastAttempts) > 0 && p.links().EveryPod != ""
+		if !boundToPod {
 			continue
 		}
-		if pod, live := m.sessions.pod(r.PodOf()); live || r.Claim != "" && r.Due > now {
+		pod, live := m.sessions.pod(r.PodOf())
+		claimUnexpired := claimed && r.Due > now
+		if live || claimUnexpired {
 			return fmt.Sprintf("job %s on pod %s", id, pod)
 		}
 	}
@@ -192,12 +208,14 @@ func (m *migrator) deliver(ctx context.Context, parcels []*parcel) error {
 			return o.Kind != step.Succeeded && o.End > failedSince-step.IncidentOverlap
 		})
 	}
+
 	if failed {
 		m.incidentsRead.Store(int64(m.from.now()))
 		if err := m.incidents.read(ctx, m.from, failedSince-step.IncidentOverlap); err != nil {
 			return err
 		}
 	}
+
 	if err := m.handOverGroups(ctx, m.newGroups(groups)); err != nil {
 		return err
 	}
@@ -212,6 +230,8 @@ func (m *migrator) deliver(ctx context.Context, parcels []*parcel) error {
 	return nil
 }
 
+// sealAndSend seals one batch and writes it to the target. No pod can run a job between those two
+// writes, so the work continues for interruptGrace after parent has ended.
 func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 	if err := m.confirm(parent); err != nil { // must follow the read of the records; see windUp
 		return err
@@ -223,6 +243,25 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 		cancel()
 	})()
 
+	ready, err := m.seal(ctx, batch)
+	if err != nil {
+		return err
+	}
+	if err := m.confirm(ctx); err != nil { // the target may have forgotten a job long after the move
+		return err
+	}
+	if err := m.receive(ctx, ready); err != nil {
+		return err
+	}
+
+	jobs := slices.DeleteFunc(ready, func(p *parcel) bool { return !p.isJob() || p.deleted() })
+	m.moved.Add(int64(len(jobs)))
+	return nil
+}
+
+// seal seals the parcels in the source, and returns those that have a seal afterwards. It adds the
+// others to the pending keys.
+func (m *migrator) seal(ctx context.Context, batch []*parcel) ([]*parcel, error) {
 	var ready, unsealed []*parcel
 	var ops []storetype.Op
 	now := m.from.now()
@@ -232,7 +271,9 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 			continue
 		}
 		op := storetype.Op{Old: p.rec, New: storetype.Record{State: meta.SealState(&p.rec, m.move.ID, now)}}
-		if due := clock.FromTime(p.rec.Due); due != 0 && due < now+sealedSoon && !strings.HasPrefix(p.rec.Queue, keyspace.TaskMark) {
+		due := clock.FromTime(p.rec.Due)
+		dueSoon := due != 0 && due < now+sealedSoon
+		if dueSoon && !strings.HasPrefix(p.rec.Queue, keyspace.TaskMark) {
 			op.New.Queue = keyspace.SealedQueue
 			op.New.Due = now.Time()
 		}
@@ -242,35 +283,33 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 		ops = append(ops, op)
 		unsealed = append(unsealed, p)
 	}
+
 	results, err := m.from.Apply(ctx, ops)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for i, p := range unsealed {
 		if results[i].Err != nil {
 			m.retryLater(p.rec.Key, "")
 			continue
 		}
-		p.seal, ready = &meta.Seal{Move: m.move.ID, At: now}, append(ready, p)
+		p.seal = &meta.Seal{Move: m.move.ID, At: now}
+		ready = append(ready, p)
 	}
-	if err := m.confirm(ctx); err != nil { // the target may have forgotten a job long after the move
-		return err
-	}
-	if err := m.receive(ctx, ready); err != nil {
-		return err
-	}
-	m.moved.Add(int64(len(slices.DeleteFunc(ready, func(p *parcel) bool { return !p.isJob() || p.deleted() }))))
-	return nil
+	return ready, nil
 }
 
-// prepare adapts a job to the target. The fire times that the handover has delayed are not misfires,
-// unless the migrator was down for more than a minute.
+// prepare adapts a job to the target. The fire times that the handover has delayed are not
+// misfires, unless the migrator was down for more than a minute.
 func (m *migrator) prepare(a *arrival) error {
 	now, sealed := m.to.now(), a.from.seal.At
-	if a.state.Epoch == m.from.Epoch || !a.state.WaitedBy(sealed-1) { // otherwise the fire times from before a rollback are still to be skipped
+	// A job keeps an old epoch if its fire times from before a rollback are still to be skipped.
+	if a.state.Epoch == m.from.Epoch || !a.state.WaitedBy(sealed-1) {
 		a.state.Epoch = m.to.Epoch
 	}
-	if until := min(now, sealed+clock.Minute) + clock.Second; a.state.Cursor != 0 && a.state.Cursor <= until {
+
+	until := min(now, sealed+clock.Minute) + clock.Second
+	if a.state.Cursor != 0 && a.state.Cursor <= until {
 		t := &step.Transit{Arrived: m.move.ID, From: sealed - clock.Second, To: until}
 		for _, old := range []step.Transit{a.from.state.Transit.OrZero(), a.state.Transit.OrZero()} {
 			if old.From != 0 {
@@ -283,13 +322,12 @@ func (m *migrator) prepare(a *arrival) error {
 	return nil
 }
 
-// retryLater adds a key to the pending keys and returns true. reason describes what must end first,
+// retryLater adds a key to the pending keys. reason describes what must end first,
 // if anything.
-func (m *migrator) retryLater(key, reason string) bool {
+func (m *migrator) retryLater(key, reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.pending[key] = cmp.Or(reason, m.pending[key])
-	return true
 }
 
 // takePending removes and returns the pending keys.

@@ -22,7 +22,8 @@ type pendingIncidents struct {
 	known map[incidentID]bool // incidents that are pending or in the target
 }
 
-// An incidentID identifies an incident in any store. It leaves out the data, which a store may shorten.
+// An incidentID identifies an incident in any store. It leaves out the data, which a store may
+// shorten.
 type incidentID struct {
 	key        string
 	slot       int
@@ -86,8 +87,8 @@ func (p *pendingIncidents) take(key string) []storetype.Entry {
 	return entries
 }
 
-// flush writes the incidents that have not arrived with their jobs. For a job that no longer exists,
-// it uses a placeholder record and deletes that record again.
+// flush writes the incidents that have not arrived with their jobs. For a job that no longer
+// exists, it uses a placeholder record and deletes that record again.
 func (p *pendingIncidents) flush(ctx context.Context, target *endpoint) error {
 	keys := slices.Sorted(maps.Keys(p.byKey))
 	parcels := make([]*parcel, len(keys))
@@ -105,8 +106,9 @@ func (p *pendingIncidents) flush(ctx context.Context, target *endpoint) error {
 	})
 }
 
-// keepHistory returns the entries that add incidents to the log and leave the history of rec as it is.
-// Each incident overwrites a slot of the history, so the slot's present entry is written again after it.
+// keepHistory returns the entries that add incidents to the log and leave the history of rec as it
+// is. Each incident overwrites a slot of the history, so the slot's present entry is written again
+// after it.
 func (e *endpoint) keepHistory(ctx context.Context, rec *storetype.Record, incidents []storetype.Entry) ([]storetype.Entry, error) {
 	if rec.Version == 0 {
 		return incidents, nil

@@ -14,9 +14,10 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// During a migration, each lock is in at most one of the two stores, and the pods of the other store
-// ask for it. A handover has two steps. The store that has the lock marks it as away and increases its
-// turn. The store with the lower turn then receives the lock and takes over that turn.
+// During a migration, each lock is in at most one of the two stores, and the pods of the other
+// store ask for it. A handover has two steps. The store that has the lock marks it as away and
+// increases its turn. The store with the lower turn then receives the lock and takes over that
+// turn.
 
 const (
 	lockYield = clock.Second            // how long a held lock stays reserved for the other store
@@ -40,8 +41,8 @@ func describeLock(key, pod string) string {
 	return fmt.Sprintf("lock %s on pod %s", strings.TrimPrefix(key, keyspace.LockPrefix), pod)
 }
 
-// passLocks passes the free locks among keys from one store to the other. It returns the other keys,
-// each with the name of the pod that holds the lock.
+// passLocks passes the free locks among keys from one store to the other. It returns the other
+// keys, each with the name of the pod that holds the lock.
 func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []string) (held map[string]string, err error) {
 	if len(keys) == 0 {
 		return nil, nil //nolint:nilnil // an empty map
@@ -57,6 +58,8 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 	if err != nil {
 		return nil, err
 	}
+
+	// Step one: mark the free locks as away.
 	given := make([]records.Lock, len(keys))
 	held = map[string]string{}
 	err = from.updateKeys(ctx, keys, func(i int, rec *storetype.Record) (*storetype.Op, error) {
@@ -64,12 +67,16 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 		delete(held, keys[i])
 		now := from.now()
 		given[i] = lock
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case lock.IsAway(m.move) && (!other.IsAway(m.move) || lock.Turn > other.Turn):
+		}
+
+		away := lock.IsAway(m.move)
+		alreadyGiven := away && (!other.IsAway(m.move) || lock.Turn > other.Turn)
+		switch {
+		case alreadyGiven:
 			return storeio.NoWrite()
-		case !lock.IsAway(m.move) && lockInUse(&lock, sessions, now):
+		case !away && lockInUse(&lock, sessions, now):
 			held[keys[i]] = lock.Pod
 			if lock.Claim == "" || lock.Yield > now+lockYield/2 {
 				return storeio.NoWrite()
@@ -88,10 +95,16 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 	if err != nil {
 		return nil, err
 	}
+
+	// Step two: the store with the lower turn receives them.
 	return held, to.updateRecords(ctx, there, func(i int, rec *storetype.Record) (*storetype.Op, error) {
 		lock, _, err := m.decodeLocks(rec, &storetype.Record{})
-		if err != nil || !lock.IsAway(m.move) || given[i].Away == 0 || given[i].Turn <= lock.Turn {
+		if err != nil || !lock.IsAway(m.move) {
 			return nil, err
+		}
+		offered := given[i].Away != 0 && given[i].Turn > lock.Turn
+		if !offered {
+			return storeio.NoWrite()
 		}
 		lock = records.Lock{Format: format.Version, Token: max(lock.Token, given[i].Token), Turn: given[i].Turn}
 		if !rec.Due.IsZero() {

@@ -14,23 +14,25 @@ import (
 	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
-// moveMaintenance puts the source's holds and cordons into effect in the target. If an earlier move has
-// delivered them, the target's record is the current one, and the source's copy may list ended holds.
+// moveMaintenance puts the source's holds and cordons into effect in the target. If an earlier move
+// has delivered them, the target's record is the current one, and the source's copy may list ended
+// holds.
 func (m *migrator) moveMaintenance(ctx context.Context) error {
 	recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
 	if err != nil {
 		return err
 	}
 	if seal, _ := meta.Unseal(&recs[0]); seal != nil && seal.Move != m.move.ID {
-		if recs, err = m.to.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}}); err != nil || meta.IsSealed(recs[0].State) {
+		recs, err = m.to.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+		if err != nil || meta.IsSealed(recs[0].State) {
 			return err
 		}
 	}
 	return m.to.receiveMaintenance(ctx, &recs[0])
 }
 
-// receiveMaintenance adds the holds and cordons in rec to those of the store, and waits until the live pods
-// obey them. It must return before any job arrives (R36).
+// receiveMaintenance adds the holds and cordons in rec to those of the store, and waits until the
+// live pods obey them. It must return before any job arrives (R36).
 func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record) error {
 	_, original := meta.Unseal(rec)
 	arrived, err := records.DecodeShared[records.Maintenance](&original, nil)
@@ -38,10 +40,12 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record
 	if err != nil || len(arrived.Holds)+len(arrived.Cordons) == 0 {
 		return err
 	}
-	err = e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, cur *storetype.Record) (*storetype.Op, error) {
+
+	err = e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
 		var m records.Maintenance
-		if !meta.IsSealed(cur.State) {
-			if m, err = records.DecodeShared[records.Maintenance](cur, nil); err != nil {
+		if !meta.IsSealed(current.State) {
+			m, err = records.DecodeShared[records.Maintenance](current, nil)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -54,8 +58,18 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record
 		}
 		return &storetype.Op{New: storetype.Record{State: records.EncodeShared(m)}, Announce: true}, nil
 	})
-	// A pod that has not confirmed within two polls is not reading the store, so it claims nothing either.
-	for end := e.now() + 2*clock.FromDuration(records.MaintenancePoll); err == nil && e.now() < end; clock.Sleep(ctx, migrationRound) {
+	if err != nil {
+		return err
+	}
+	return e.awaitObeyed(ctx, &arrived)
+}
+
+// awaitObeyed waits until the live pods have confirmed the holds and cordons. It gives up after two
+// polls, because a pod that has not confirmed by then is not reading the store, and so claims
+// nothing either.
+func (e *endpoint) awaitObeyed(ctx context.Context, arrived *records.Maintenance) (err error) {
+	end := e.now() + 2*clock.FromDuration(records.MaintenancePoll)
+	for err == nil && e.now() < end {
 		var pods []*fleet.Peer
 		pods, err = storeio.Read(ctx, e.Conn, fleet.ListPeers, e.store)
 		scope := arrived.Scope(e.now())
@@ -71,6 +85,7 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record
 		if !slices.ContainsFunc(pods, unconfirmed) {
 			break
 		}
+		clock.Sleep(ctx, migrationRound)
 	}
 	return err
 }

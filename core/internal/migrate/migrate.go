@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -22,29 +18,29 @@ import (
 
 // Run checks both stores, and then moves everything from the source to the target. It always
 // returns the plan.
-func Run(ctx context.Context, source, target Host, o Options) (*Plan, error) {
-	m := &migrator{opts: o, plan: &Plan{}}
-	err := m.check(ctx, source, target)
-	if err == nil && o.Confirm != nil {
-		if err := o.Confirm(m.plan); err != nil {
+func Run(ctx context.Context, source, target Host, options Options) (*Plan, error) {
+	m := &migrator{options: options, plan: &Plan{}}
+	if err := m.check(ctx, source, target); err != nil {
+		return m.plan, err
+	}
+	if options.Confirm != nil {
+		if err := options.Confirm(m.plan); err != nil {
 			return m.plan, err
 		}
 	}
-	if err == nil {
-		err = m.runDespiteFullStores(ctx)
-	}
-	return m.plan, err
+	return m.plan, m.runDespiteFullStores(ctx)
 }
 
-// A migrator carries out one call of MigrateTo (R33). Everything that it needs to continue is in the
+// A migrator carries out one call of [Run] (R33). Everything that it needs to continue is in the
 // two stores, and every step is a compare-and-set. Several migrators can therefore run at once.
 type migrator struct {
-	opts     Options
+	options  Options
 	plan     *Plan
 	from, to *endpoint
-	old      [2]*meta.Move // the moves of the source and the target during the checks
-	queues   []string      // job queues of the source
+	queues   []string // job queues of the source
 	room     room
+
+	sourceMove, targetMove *meta.Move // as the checks or readMoves have read them
 
 	*receiver // writes to the target
 
@@ -70,16 +66,18 @@ const (
 )
 
 func (m *migrator) run(ctx context.Context, action string) error {
-	move := m.old[0]
+	move := m.sourceMove
 	if action == ActionNothing {
 		return m.finish(ctx, move)
 	}
 	if action != ActionResume || move.Stopping {
 		var err error
-		if move, err = m.start(ctx); err != nil {
+		move, err = m.start(ctx)
+		if err != nil {
 			return err
 		}
 	}
+
 	if err := m.attach(ctx, move); err != nil {
 		return err
 	}
@@ -97,22 +95,24 @@ func (m *migrator) run(ctx context.Context, action string) error {
 
 // audit adds the migration to the target's audit log.
 func (m *migrator) audit(ctx context.Context) error {
-	return m.to.host.Audit(ctx, "migrated", "from "+cmp.Or(m.opts.SourceName, "another backend"))
+	return m.to.host.Audit(ctx, "migrated", "from "+cmp.Or(m.options.SourceName, "another backend"))
 }
 
-// attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has left in
-// escrow.
+// attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has
+// left in escrow.
 func (m *migrator) attach(ctx context.Context, move *meta.Move) (err error) {
 	m.pending = map[string]string{}
 	m.groups = map[string]bool{}
 	m.moved.Store(int64(max(0, move.Total-m.plan.jobs())))
-	if m.receiver, err = newReceiver(ctx, m.to, move, m.prepare); err != nil {
+	m.receiver, err = newReceiver(ctx, m.to, move, m.prepare)
+	if err != nil {
 		return err
 	}
 	m.incidentsRead.Store(int64(m.from.now()))
 	if err := m.incidents.read(ctx, m.from, 0); err != nil {
 		return err
 	}
+
 	if target, err := m.to.readMove(ctx); err != nil || !target.Evacuating() {
 		return err
 	}
@@ -135,11 +135,16 @@ func (m *migrator) moveShared(ctx context.Context) error {
 			return err
 		}
 	}
-	for keys := m.takePending(); len(keys) > 0; keys = m.takePending() {
+	for {
+		keys := m.takePending()
+		if len(keys) == 0 {
+			break
+		}
 		if err := m.handOverKeys(ctx, keys); err != nil {
 			return err
 		}
 	}
+
 	if err := m.moveMaintenance(ctx); err != nil {
 		return err
 	}
@@ -155,8 +160,8 @@ func (m *migrator) markShared(ctx context.Context) error {
 	return m.editMoves(ctx, next.ID, func(move *meta.Move) { move.Shared = cmp.Or(move.Shared, next.Shared) }, m.to, m.from)
 }
 
-// moveJobs moves the jobs, the groups and the locks. A scan moves all records in key order. Meanwhile,
-// short rounds move whatever cannot wait for the scan.
+// moveJobs moves the jobs, the groups and the locks. A scan moves all records in key order.
+// Meanwhile, short rounds move whatever cannot wait for the scan.
 func (m *migrator) moveJobs(ctx context.Context) error {
 	r := &rounds{migrator: m}
 	if err := r.resumeSealed(ctx); err != nil {
@@ -165,6 +170,7 @@ func (m *migrator) moveJobs(ctx context.Context) error {
 	if err := r.round(ctx); err != nil {
 		return err
 	}
+
 	ctx, stop := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { stop(r.run(ctx)) })
@@ -187,25 +193,29 @@ func (m *migrator) scanAndClose(ctx context.Context, r *rounds) error {
 	return m.close(ctx, r)
 }
 
-// close verifies that the source has nothing left. It repeats its scans until they find every record
-// sealed and present in the target.
+// close verifies that the source has nothing left. It repeats its scans until they find every
+// record sealed and present in the target.
 //
-// The wait before a scan has two purposes. A client that creates a record later notices Closing. And
-// a pod that missed a job in the target before the job arrived does not yet see the move as finished.
+// The wait before a scan has two purposes. A client that creates a record later notices Closing.
+// And a pod that missed a job in the target before the job arrived does not yet see the move as
+// finished.
 func (m *migrator) close(ctx context.Context, r *rounds) error {
 	if err := m.editBoth(ctx, m.move.ID, func(move *meta.Move) { move.Closing = true }); err != nil {
 		return err
 	}
+
 	for found := 1; found > 0; {
 		clock.Sleep(ctx, storeio.MoveSettle)
 		var err error
-		if found, err = m.scan(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix}, m.verify); err != nil {
+		found, err = m.scan(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix}, m.verify)
+		if err != nil {
 			return err
 		}
 		if err := errors.Join(r.awaitPending(ctx), m.collisionError()); err != nil {
 			return err
 		}
 	}
+
 	r.final.Store(true)
 	for page, err := range m.from.sharedPages(ctx) {
 		if err == nil {
@@ -225,9 +235,9 @@ func (m *migrator) close(ctx context.Context, r *rounds) error {
 }
 
 // scan passes the listed records to handle, and returns how many had not arrived in the target.
-func (m *migrator) scan(ctx context.Context, q storetype.ListQuery, handle func(context.Context, []storetype.Record) (int, error)) (int, error) {
+func (m *migrator) scan(ctx context.Context, query storetype.ListQuery, handle func(context.Context, []storetype.Record) (int, error)) (int, error) {
 	var found atomic.Int64
-	err := inParallel(ctx, transferWorkers, m.from.pages(ctx, q), func(ctx context.Context, page []storetype.Record) error {
+	err := inParallel(ctx, transferWorkers, m.from.pages(ctx, query), func(ctx context.Context, page []storetype.Record) error {
 		n, err := handle(ctx, page)
 		found.Add(int64(n))
 		return err
@@ -238,7 +248,8 @@ func (m *migrator) scan(ctx context.Context, q storetype.ListQuery, handle func(
 // finish marks the move as finished, first in the source.
 func (m *migrator) finish(ctx context.Context, move *meta.Move) error {
 	err := m.from.editMove(ctx, move.ID, func(move *meta.Move) error {
-		if move.Stopping && move.Active() || !move.Outgoing() {
+		windingUp := move.Stopping && move.Active()
+		if windingUp || !move.Outgoing() {
 			return errSuperseded
 		}
 		if move.Finished == 0 {
@@ -251,6 +262,7 @@ func (m *migrator) finish(ctx context.Context, move *meta.Move) error {
 	if err != nil {
 		return err
 	}
+
 	calendars := map[string][]byte{}
 	for page, err := range m.from.pages(ctx, storetype.ListQuery{Prefix: keyspace.CalendarPrefix, Spec: true}) {
 		if err != nil {
@@ -273,7 +285,11 @@ func (m *migrator) editMoves(ctx context.Context, id clock.Micros, edit func(*me
 		if e == m.full {
 			continue
 		}
-		if err := e.editMove(ctx, id, func(move *meta.Move) error { edit(move); return nil }); err != nil {
+		err := e.editMove(ctx, id, func(move *meta.Move) error {
+			edit(move)
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -288,27 +304,26 @@ func (m *migrator) confirm(ctx context.Context) error {
 		case err != nil:
 			return err
 		case e == m.full: // its record is out of date
-			if !move.Active() || move.ID != m.move.ID && move.ID != m.move.Previous {
+			if !move.Active() || !m.move.Continues(move) {
 				return errSuperseded
 			}
-		case move.IDOrZero() != m.move.ID || move.Stopping != m.stopping || move.Outgoing() != (e == m.from):
+		case !m.worksOn(move, e):
 			return errSuperseded
-		case move.Outgoing() && (move.PeerFull != 0) != (m.full != nil): // a recall must not overlap with deliveries
+		case move.Outgoing() && move.Recalling() != m.recalling(): // a recall must not overlap with deliveries
 			return errSuperseded
-		case !move.Active(), move.Evacuating() && move.Abandoned != 0:
+		case !move.Active(), move.EvacuationAbandoned():
 			return errors.New("another command has finished or abandoned this migration; run the command again to check the result")
 		}
 	}
 	return nil
 }
 
-// collisionError reports the jobs that could not be delivered.
-func (r *receiver) collisionError() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.collisions) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: the target has its own jobs with these IDs: %s; delete those jobs from the target, then run the command again",
-		errs.ErrRefused, format.Abbreviate(slices.Sorted(maps.Keys(r.collisions))))
+// worksOn reports whether the move recorded in a store is the migrator's move, in the same phase
+// and direction.
+func (m *migrator) worksOn(recorded *meta.Move, store *endpoint) bool {
+	isSource := store == m.from
+	return recorded.IDOrZero() == m.move.ID && recorded.Stopping == m.stopping && recorded.Outgoing() == isSource
 }
+
+// recalling reports whether the migrator takes back the records that a full target has rejected.
+func (m *migrator) recalling() bool { return m.full == m.to }

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -50,7 +49,7 @@ func (p *parcel) deleted() bool {
 // maxHistory returns the number of history entries that the record can have in use.
 func (p *parcel) maxHistory() int {
 	switch key := p.rec.Key; {
-	case strings.HasPrefix(key, keyspace.LockPrefix), strings.HasPrefix(key, keyspace.GroupPrefix), strings.HasPrefix(key, keyspace.QueuePrefix), strings.HasPrefix(key, keyspace.AuditPrefix):
+	case isLockOrGroup(key), strings.HasPrefix(key, keyspace.QueuePrefix), strings.HasPrefix(key, keyspace.AuditPrefix):
 		return 0
 	case !p.readable:
 		return storetype.MaxSlots
@@ -60,8 +59,8 @@ func (p *parcel) maxHistory() int {
 	return 0
 }
 
-// links returns the job's group, downstream jobs and pod selector. Most jobs have none of these, and
-// their definitions are not decoded: a job that has one is hidden from older pods (R12).
+// links returns the job's group, downstream jobs and pod selector. Most jobs have none of these,
+// and their definitions are not decoded: a job that has one is hidden from older pods (R12).
 func (p *parcel) links() jobdef.Job {
 	if !bytes.Contains(p.rec.Spec, []byte(`"newer"`)) {
 		return jobdef.Job{}
@@ -101,15 +100,15 @@ func (e *endpoint) withHistory(ctx context.Context, parcels []*parcel) iter.Seq2
 }
 
 func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
-	for page, err := range e.logPages(ctx, storetype.LogQuery{Key: cmp.Or(p.historyKey, p.rec.Key), Limit: storetype.MaxSlots + 1}) {
+	query := storetype.LogQuery{Key: cmp.Or(p.historyKey, p.rec.Key), Limit: storetype.MaxSlots + 1}
+	for page, err := range e.logPages(ctx, query) {
 		if err != nil {
 			return err
 		}
 		size := 0
 		for i := range page {
-			// The incident log is copied separately.
 			page[i].Key = p.rec.Key
-			page[i].Incident = false
+			page[i].Incident = false // the incident log is copied separately
 			size += len(page[i].Data)
 		}
 		p.history = append(p.history, page...)
@@ -122,37 +121,8 @@ func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
 }
 
 // logPages returns an iterator over the pages of a history or of the incident log.
-func (e *endpoint) logPages(ctx context.Context, q storetype.LogQuery) iter.Seq2[[]storetype.Entry, error] {
+func (e *endpoint) logPages(ctx context.Context, query storetype.LogQuery) iter.Seq2[[]storetype.Entry, error] {
 	return storeio.LogPages(ctx, func(ctx context.Context, q storetype.LogQuery) ([]storetype.Entry, error) {
 		return storeio.Read(ctx, e.Conn, e.store.Log, q)
-	}, q)
-}
-
-// inParallel calls work for each item, on n goroutines. It stops at the first error.
-func inParallel[T any](ctx context.Context, n int, items iter.Seq2[T, error], work func(context.Context, T) error) error {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	queue := make(chan T)
-	var workers sync.WaitGroup
-	for range n {
-		workers.Go(func() {
-			for item := range queue {
-				if err := work(ctx, item); err != nil {
-					fail(err)
-				}
-			}
-		})
-	}
-	for item, err := range items {
-		if err != nil {
-			fail(err)
-		}
-		if ctx.Err() != nil {
-			break
-		}
-		queue <- item
-	}
-	close(queue)
-	workers.Wait()
-	return context.Cause(ctx)
+	}, query)
 }

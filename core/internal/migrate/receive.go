@@ -5,12 +5,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -63,16 +66,16 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 	if err := r.stage(ctx, parcels, storetype.MaxEntries/2, r.unlessPresent); err != nil {
 		return err
 	}
-	return r.updateRecords(ctx, recs, func(i int, cur *storetype.Record) (*storetype.Op, error) {
+	return r.updateRecords(ctx, recs, func(i int, current *storetype.Record) (*storetype.Op, error) {
 		p := parcels[i]
-		switch r.occupant(cur) {
+		switch r.occupant(current) {
 		case superseding:
 			return nil, errSuperseded
 		case unrelated:
-			return r.meet(p, newParcel(cur))
+			return r.meet(p, newParcel(current))
 		case vacant, waiting:
-			return r.arrive(p, cur)
-		case delivered:
+			return r.arrive(p, current)
+		case delivered: // a repeated delivery has no effect
 		}
 		return storeio.NoWrite()
 	})
@@ -86,8 +89,7 @@ func (r *receiver) meet(p, here *parcel) (*storetype.Op, error) {
 	case here.readable && p.state.Transit.Waits():
 		// The job was still waiting for its counterpart when the move was reversed.
 		return r.editOwn(here, func(a *arrival) error { return r.merge(a, p) })
-	case here.readable && here.state.Mode == step.ModeDeleted && r.move.Role == meta.RoleRestore &&
-		p.readable && p.state.Mode != step.ModeDeleted && !strings.Contains(p.rec.Key, keyspace.TaskMark):
+	case r.restoresDeleted(p, here):
 		// The deleted job still has runs, so its state must stay.
 		return r.editOwn(here, func(a *arrival) error { return r.redefine(a, p) })
 	}
@@ -98,6 +100,25 @@ func (r *receiver) meet(p, here *parcel) (*storetype.Op, error) {
 		r.collisions[strings.TrimPrefix(p.rec.Key, keyspace.JobPrefix)] = true
 	}
 	return storeio.NoWrite()
+}
+
+// restoresDeleted reports whether p brings back from a backup a job, other than a task, that has
+// been deleted here.
+func (r *receiver) restoresDeleted(p, here *parcel) bool {
+	deletedHere := here.readable && here.state.Mode == step.ModeDeleted
+	inBackup := r.move.Role == meta.RoleRestore && p.readable && p.state.Mode != step.ModeDeleted
+	return deletedHere && inBackup && !strings.Contains(p.rec.Key, keyspace.TaskMark)
+}
+
+// collisionError reports the jobs that could not be delivered.
+func (r *receiver) collisionError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.collisions) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: the target has its own jobs with these IDs: %s; delete those jobs from the target, then run the command again",
+		errs.ErrRefused, format.Abbreviate(slices.Sorted(maps.Keys(r.collisions))))
 }
 
 // An occupant describes what the target holds under the key of a parcel.
@@ -111,11 +132,11 @@ const (
 	superseding                 // a record that a later move has written
 )
 
-func (r *receiver) occupant(cur *storetype.Record) occupant {
-	if cur.Version == 0 {
+func (r *receiver) occupant(current *storetype.Record) occupant {
+	if current.Version == 0 {
 		return vacant
 	}
-	p := newParcel(cur)
+	p := newParcel(current)
 	switch t := p.state.Transit.OrZero(); {
 	case p.seal != nil && r.move.Obsolete(p.seal):
 		return vacant
@@ -131,8 +152,8 @@ func (r *receiver) occupant(cur *storetype.Record) occupant {
 	return unrelated
 }
 
-// A historyFilter returns the entries to write to rec in place of the given part of a history. It may
-// return at most twice as many entries.
+// A historyFilter returns the entries to write to rec in place of the given part of a history. It
+// may return at most twice as many entries.
 type historyFilter func(ctx context.Context, rec *storetype.Record, part []storetype.Entry) ([]storetype.Entry, error)
 
 // unlessPresent is a historyFilter that writes nothing to a record that the target already has.
@@ -144,8 +165,8 @@ func (r *receiver) unlessPresent(_ context.Context, rec *storetype.Record, part 
 }
 
 // stage writes history entries ahead of their records, until each parcel has at most keep entries
-// left. One operation can hold only a part of a long history. stage writes a placeholder for a record
-// that does not exist.
+// left. One operation can hold only a part of a long history. stage writes a placeholder for a
+// record that does not exist.
 func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filter historyFilter) error {
 	placeholder := meta.SealState(&storetype.Record{}, 0, 0)
 	for {
@@ -153,6 +174,7 @@ func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filte
 		if len(parcels) == 0 {
 			return nil
 		}
+
 		keys := make([]string, len(parcels))
 		parts := make([][]storetype.Entry, len(parcels))
 		for i, p := range parcels {
@@ -179,11 +201,12 @@ func (e *endpoint) stage(ctx context.Context, parcels []*parcel, keep int, filte
 	}
 }
 
-// arrive returns the operation that replaces cur with the parcel.
-func (r *receiver) arrive(p *parcel, cur *storetype.Record) (*storetype.Op, error) {
+// arrive returns the operation that replaces current with the parcel.
+func (r *receiver) arrive(p *parcel, current *storetype.Record) (*storetype.Op, error) {
 	if !p.readable {
 		return &storetype.Op{New: p.rec, History: p.history}, nil
 	}
+
 	a := &arrival{Record: p.rec, from: p, state: p.state, history: slices.Clip(p.history)}
 	a.state.Holder = ""
 	a.state.Transit = &step.Transit{Arrived: r.move.ID}
@@ -193,7 +216,8 @@ func (r *receiver) arrive(p *parcel, cur *storetype.Record) (*storetype.Op, erro
 	if err := r.prepare(a); err != nil {
 		return nil, err
 	}
-	if here := newParcel(cur); here.readable && here.seal == nil {
+
+	if here := newParcel(current); here.readable && here.seal == nil {
 		a.state.Token = max(a.state.Token, here.state.Token)
 		if here.state.Transit.Waits() {
 			if err := r.merge(a, here); err != nil {
@@ -201,12 +225,14 @@ func (r *receiver) arrive(p *parcel, cur *storetype.Record) (*storetype.Op, erro
 			}
 		}
 	}
+
 	if now := r.now(); a.state.HasOutbox() {
 		chain := *a.state.Chain
 		chain.RedeliverAt = now
 		a.state.Chain = &chain
 		a.Due = now.Time()
 	}
+
 	a.State = step.EncodeState(&a.state)
 	soon := !a.Due.IsZero() && clock.FromTime(a.Due) < r.now()+clock.FromDuration(step.MaxSessionTTL)+clock.Minute
 	return &storetype.Op{New: a.Record, History: a.history, Announce: soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)}, nil
@@ -224,8 +250,8 @@ func (r *receiver) editOwn(own *parcel, edit func(*arrival) error) (*storetype.O
 	return &storetype.Op{New: a.Record, History: a.history, Announce: true}, err
 }
 
-// merge combines a job with a waiting job that has the same ID. The result has the state of the first
-// job and the newer of the two definitions. A waiting task counts as a duplicate.
+// merge combines a job with a waiting job that has the same ID. The result has the state of the
+// first job and the newer of the two definitions. A waiting task counts as a duplicate.
 func (r *receiver) merge(a *arrival, here *parcel) error {
 	if a.state.Mode == step.ModeDeleted && len(a.state.Runs) == 0 {
 		deleted := a.state
@@ -272,8 +298,9 @@ func (r *receiver) advance(a *arrival, owners step.Liveness, events ...step.Even
 		Held:      func(string) bool { return false },
 		NextClaim: func() string { return "" },
 	}
+
 	var ended []step.EndedRun
-	for more := true; more; more = len(events) > 0 {
+	for {
 		var effects step.Effects
 		a.state, effects = step.Apply(spec, a.state, events, env)
 		if effects.Err != nil {
@@ -283,13 +310,18 @@ func (r *receiver) advance(a *arrival, owners step.Liveness, events ...step.Even
 		events = effects.Remaining
 		ended = append(ended, effects.Ended...)
 		if effects.Spec != nil {
-			if a.Spec, err = jobdef.EncodeSpec(spec); err != nil {
+			a.Spec, err = jobdef.EncodeSpec(spec)
+			if err != nil {
 				return err
 			}
 		}
 		a.Queue = cmp.Or(effects.Queue, spec.QueueName())
 		a.Due = effects.Due.Time()
+		if len(events) == 0 {
+			break
+		}
 	}
+
 	a.history = append(a.history, step.HistoryOf(spec, ended, step.NoPod)...)
 	a.history = a.history[max(0, len(a.history)-storetype.MaxEntries):]
 	return nil

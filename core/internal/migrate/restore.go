@@ -21,19 +21,19 @@ import (
 )
 
 // Restore writes the items of a dump to the store.
-func Restore(ctx context.Context, host Host, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
-	r := &restorer{opts: o, calendars: map[string][]byte{}}
+func Restore(ctx context.Context, host Host, items iter.Seq2[Item, error], options LoadOptions) (Loaded, error) {
+	r := &restorer{options: options, calendars: map[string][]byte{}}
 	if err := r.run(ctx, host, items); err != nil {
 		return Loaded{}, err
 	}
 	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: strings.Join(r.omitted, "\n")}, nil
 }
 
-// A restorer carries out one call of Load. It treats the dump as the source of a move (R33).
+// A restorer carries out one call of [Restore]. It treats the dump as the source of a move (R33).
 type restorer struct {
 	*receiver
 
-	opts      LoadOptions
+	options   LoadOptions
 	calendars map[string][]byte
 	omitted   []string
 	jobs      atomic.Int64
@@ -49,16 +49,19 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	if err != nil {
 		return err
 	}
-	r.opts.Merge = r.opts.Merge || move.Merge // an interrupted merge continues as a merge
-	if r.receiver, err = newReceiver(ctx, e, move, r.prepare); err != nil {
+	r.options.Merge = r.options.Merge || move.Merge // an interrupted merge continues as a merge
+	r.receiver, err = newReceiver(ctx, e, move, r.prepare)
+	if err != nil {
 		return err
 	}
+
 	if err := inParallel(ctx, transferWorkers, r.jobBatches(ctx, items), r.write); err != nil {
 		return err
 	}
 	if err := r.incidents.flush(ctx, e); err != nil {
 		return err
 	}
+
 	if err := r.conclude(ctx); err != nil {
 		return err
 	}
@@ -66,12 +69,12 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	return e.finish(ctx, move.ID, r.calendars)
 }
 
-// conclude adds the restore to the audit log. After a merge, it also lets the sets remove the jobs that
-// have come back but are no longer declared.
+// conclude adds the restore to the audit log. After a merge, it also lets the sets remove the jobs
+// that have come back but are no longer declared.
 func (r *restorer) conclude(ctx context.Context) error {
 	kept := r.kept.Load()
-	detail := fmt.Sprintf("from %s; jobs added: %d", r.opts.Name, r.jobs.Load()-kept)
-	if !r.opts.Merge {
+	detail := fmt.Sprintf("from %s; jobs added: %d", r.options.Name, r.jobs.Load()-kept)
+	if !r.options.Merge {
 		return r.host.Audit(ctx, "restored", detail)
 	}
 	for page, err := range r.pages(ctx, storetype.ListQuery{Prefix: keyspace.SyncPrefix}) {
@@ -91,28 +94,30 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case old != nil && old.Role == meta.RoleRestore && old.Peer == r.opts.Name && !old.Tidied:
+	case r.resumes(old):
 		return old, nil
 	case old.Active() && old.KeepsCopies():
 		return nil, fmt.Errorf("%w: it is %s; finish that, or run belfry migrate --abandon", errs.ErrMigrating, old.Describe())
-	case old.Active() && old.Role != meta.RoleStandby && !r.opts.Merge:
+	case old.Active() && old.Role != meta.RoleStandby && !r.options.Merge:
 		return nil, fmt.Errorf("%w: it is %s; finish that, or use --merge to add the missing jobs from this backup instead", errs.ErrMigrating, old.Describe())
-	case old.Gone() && !r.opts.Merge:
+	case old.Gone() && !r.options.Merge:
 		return nil, fmt.Errorf("%w, and this backend holds their sealed copies; empty it first, or use --merge to replace the copies", old.MigratedError())
 	}
+
 	own, err := e.firstOwnJob(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if own != "" && !r.opts.Merge {
+	if own != "" && !r.options.Merge {
 		return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", own, errs.ErrExists)
 	}
+
 	move := &meta.Move{
 		ID:       max(e.now(), old.IDOrZero()+1),
 		Role:     meta.RoleRestore,
-		Peer:     r.opts.Name,
-		Merge:    r.opts.Merge,
-		Total:    r.opts.Total,
+		Peer:     r.options.Name,
+		Merge:    r.options.Merge,
+		Total:    r.options.Total,
 		Updated:  e.now(),
 		OldSeals: old.HasSeals(),
 	}
@@ -127,6 +132,12 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	}
 	clock.Sleep(ctx, storeio.MoveSettle) // pods must know that a missing downstream job may still arrive
 	return move, ctx.Err()
+}
+
+// resumes reports whether move is an interrupted restore of the same backup.
+func (r *restorer) resumes(move *meta.Move) bool {
+	sameBackup := move != nil && move.Role == meta.RoleRestore && move.Peer == r.options.Name
+	return sameBackup && !move.Tidied
 }
 
 // firstOwnJob returns the ID of a job for which isOwnJob is true, or "" if there is none.
@@ -148,8 +159,8 @@ func isOwnJob(rec *storetype.Record) bool {
 	return p.seal == nil && !p.deleted() && !p.state.Transit.Waits()
 }
 
-// jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so that
-// they are in the store before the jobs that follow them.
+// jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so
+// that they are in the store before the jobs that follow them.
 func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error]) iter.Seq2[[]*parcel, error] {
 	return func(yield func([]*parcel, error) bool) {
 		var batch []*parcel
@@ -163,41 +174,57 @@ func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error])
 			}
 			return yield(nil, r.receive(ctx, full))
 		}
-		for it, err := range items {
+
+		for item, err := range items {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			if it.Record.Key == "" {
-				r.incidents.add(it.History)
+			if item.Record.Key == "" {
+				r.incidents.add(item.History)
 				continue
 			}
-			p := r.parcelOf(&it)
-			if handled, err := r.receiveControl(ctx, &p.rec); err != nil {
+			p := r.parcelOf(&item)
+			handled, err := r.receiveControl(ctx, &p.rec)
+			if err != nil {
 				yield(nil, err)
 				return
-			} else if handled {
+			}
+			if handled {
 				continue
 			}
-			if len(batch) > 0 && (len(batch) == storeio.BatchRecords || size > storeio.BatchBytes || p.isJob() != batch[0].isJob()) && !flush() {
-				return
+
+			if startsNewBatch(p, batch, size) {
+				if more := flush(); !more {
+					return
+				}
 			}
 			batch = append(batch, p)
-			size = size + storeio.OpSize(&storetype.Op{New: p.rec, History: p.history})
+			size += storeio.OpSize(&storetype.Op{New: p.rec, History: p.history})
 		}
 		flush()
 	}
+}
+
+// startsNewBatch reports whether next does not fit into a batch of the given size in bytes. A batch
+// holds either only jobs or only other records.
+func startsNewBatch(next *parcel, batch []*parcel, size int) bool {
+	if len(batch) == 0 {
+		return false
+	}
+	full := len(batch) == storeio.BatchRecords || size > storeio.BatchBytes
+	return full || next.isJob() != batch[0].isJob()
 }
 
 // receiveControl handles the records of holds, cordons and tokens, and reports whether rec needs no
 // further write. A merge leaves those records out.
 func (r *restorer) receiveControl(ctx context.Context, rec *storetype.Record) (handled bool, err error) {
 	switch {
-	case rec.Key == keyspace.MaintenanceKey && r.opts.Merge:
+	case rec.Key == keyspace.MaintenanceKey && r.options.Merge:
 		return true, r.omitMaintenance(ctx, rec)
 	case rec.Key == keyspace.MaintenanceKey:
 		return true, r.receiveMaintenance(ctx, rec)
-	case strings.HasPrefix(rec.Key, keyspace.TokenPrefix) && r.opts.Merge:
+	case strings.HasPrefix(rec.Key, keyspace.TokenPrefix) && r.options.Merge:
 		return true, r.omitToken(ctx, rec)
 	}
 	return false, nil
@@ -242,9 +269,9 @@ func (r *restorer) omitToken(ctx context.Context, rec *storetype.Record) error {
 }
 
 // parcelOf returns the parcel for an item. It frees the locks and group slots of the old pods.
-func (r *restorer) parcelOf(it *Item) *parcel {
-	p := newParcel(&it.Record)
-	p.history = it.History
+func (r *restorer) parcelOf(item *Item) *parcel {
+	p := newParcel(&item.Record)
+	p.history = item.History
 	p.rec.Version = 1
 	switch key := p.rec.Key; {
 	case strings.HasPrefix(key, keyspace.CalendarPrefix):
@@ -272,7 +299,7 @@ func (r *restorer) parcelOf(it *Item) *parcel {
 // tokenFloor returns the highest fencing token that the dumped store can have issued. It returns 0
 // if this store's clock, from which new tokens are derived, is ahead of that.
 func (r *restorer) tokenFloor() uint64 {
-	if old := clock.FromTime(r.opts.OldTime); old > r.now() {
+	if old := clock.FromTime(r.options.OldTime); old > r.now() {
 		return uint64(old) //nolint:gosec // the value is positive
 	}
 	return 0
@@ -283,9 +310,15 @@ func (r *restorer) write(ctx context.Context, jobs []*parcel) error {
 		return err
 	}
 	done := r.jobs.Add(int64(len(slices.DeleteFunc(jobs, (*parcel).deleted))))
+
 	now := r.now()
-	if last := r.reported.Load(); now-clock.Micros(last) < progressInterval || !r.reported.CompareAndSwap(last, int64(now)) {
+	last := r.reported.Load()
+	if now-clock.Micros(last) < progressInterval {
 		return nil
+	}
+	won := r.reported.CompareAndSwap(last, int64(now))
+	if !won {
+		return nil // another worker stores the progress
 	}
 	return r.editMove(ctx, r.move.ID, func(move *meta.Move) error {
 		move.Updated = now
@@ -298,14 +331,19 @@ func (r *restorer) write(ctx context.Context, jobs []*parcel) error {
 func (r *restorer) prepare(a *arrival) error {
 	a.state.Token = max(a.state.Token, r.tokenFloor())
 	a.state.Epoch = r.Epoch
+
 	var events []step.Event
-	if !r.opts.RunMissed && (a.state.WaitedBy(r.now()) || a.state.Mode == step.ModePaused && a.state.Until != 0) {
+	timedPause := a.state.Mode == step.ModePaused && a.state.Until != 0
+	skipPassed := !r.options.RunMissed && (a.state.WaitedBy(r.now()) || timedPause)
+	if skipPassed {
 		events = []step.Event{{Type: step.EventSkipPassed, Until: r.now(), Reason: "restored from a backup"}}
 	}
 	if events == nil && !slices.ContainsFunc(a.state.Runs, func(r step.Run) bool { return r.Claim != "" }) {
 		return nil
 	}
-	if before := *a; r.advance(a, step.Dead, events...) != nil { // a pod may be able to read the definition
+
+	before := *a
+	if err := r.advance(a, step.Dead, events...); err != nil { // a pod may be able to read the definition
 		*a = before
 		if events != nil {
 			a.state.Epoch = "backup" // the pod then skips the fire times, as after a rollback

@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	// recordOverhead is the number of bytes that every store needs for a record beyond its contents.
+	// recordOverhead is the number of bytes that every store needs for a record beyond its
+	// contents.
 	recordOverhead = 64
 
-	// roomMargin is the multiple of the estimated size below which free space gets a warning. Stores
-	// need more than the estimate for their indexes, their allocators and old revisions.
+	// roomMargin is the multiple of the estimated size below which free space gets a warning.
+	// Stores need more than the estimate for their indexes, their allocators and old revisions.
 	roomMargin = 3
 
 	historySamples = 8 // histories that are read to estimate the size of all histories in a page
@@ -27,12 +28,13 @@ type room struct {
 	needed int64
 }
 
-// measureRoom reads the target's free space, and measures the source's shared records. checkJobs adds
-// the jobs. A target that cannot report its space only causes a warning.
+// measureRoom reads the target's free space, and measures the source's shared records. checkJobs
+// adds the jobs. A target that cannot report its space only causes a warning.
 func (m *migrator) measureRoom(ctx context.Context) (err error) {
 	once, cancel := context.WithTimeout(ctx, storeio.CallTimeout)
 	defer cancel()
-	if m.room.space, err = m.to.host.Space(once); err != nil {
+	m.room.space, err = m.to.host.Space(once)
+	if err != nil {
 		m.plan.Warnings = append(m.plan.Warnings, fmt.Sprintf("the jobs may not fit into the target: %v", err))
 	}
 	if m.room.space.Limit == 0 {
@@ -51,19 +53,21 @@ func (m *migrator) measureRoom(ctx context.Context) (err error) {
 	return nil
 }
 
-// sizeInTarget returns a low estimate of the bytes that records of the source will add to the target. It
-// returns 0 if the target has no limit.
+// sizeInTarget returns a low estimate of the bytes that records of the source will add to the
+// target. It returns 0 if the target has no limit.
 func (m *migrator) sizeInTarget(ctx context.Context, recs []storetype.Record) (size int64, err error) {
 	if m.room.space.Limit == 0 {
 		return 0, nil
 	}
 	recs = slices.DeleteFunc(slices.Clone(recs), func(rec storetype.Record) bool { return meta.IsSealed(rec.State) })
 	there := make([]storetype.Record, len(recs))
-	if m.old[1].HasSeals() { // a record replaces its sealed copy
-		if there, err = m.to.Get(ctx, storetype.GetQuery{Keys: storeio.KeysOf(recs)}); err != nil {
+	if m.targetMove.HasSeals() { // a record replaces its sealed copy
+		there, err = m.to.Get(ctx, storetype.GetQuery{Keys: storeio.KeysOf(recs)})
+		if err != nil {
 			return 0, err
 		}
 	}
+
 	var withHistory []*parcel
 	for i := range recs {
 		if there[i].Version != 0 {
@@ -95,7 +99,8 @@ func (e *endpoint) historySize(ctx context.Context, parcels []*parcel) (int64, e
 	return size * int64(len(parcels)) / int64(samples), nil
 }
 
-// checkRoom adds a problem if the records cannot fit into the target, and a warning if they may not fit.
+// checkRoom adds a problem if the records cannot fit into the target, and a warning if they may not
+// fit.
 func (m *migrator) checkRoom() {
 	space, needed := m.room.space, m.room.needed
 	if space.Limit == 0 || m.plan.Action == ActionNothing {

@@ -19,16 +19,22 @@ import (
 
 // rounds does the part of a migration that cannot wait for the scan. Each round moves the jobs that
 // are due soon, retries the pending keys, and serves the requests that pods of both stores have put
-// into the keyspace.IncomingQueue.
+// into keyspace.IncomingQueue.
 type rounds struct {
 	*migrator
 
 	final atomic.Bool // the source has no jobs left, so it gets no more locks
 
 	drained  chan struct{} // closed when a round leaves no pending keys; guarded by mu
-	cursors  map[string]*storetype.DueQuery
-	reported clock.Micros
-	shown    time.Duration
+	cursors  map[cursorKey]*storetype.DueQuery
+	reported clock.Micros  // when the progress was last stored
+	shown    time.Duration // monotonic time at which the caller last got the progress
+}
+
+// A cursorKey identifies an index queue of one store.
+type cursorKey struct {
+	store *endpoint
+	queue string
 }
 
 // run repeats rounds until ctx ends.
@@ -47,6 +53,7 @@ func (r *rounds) round(ctx context.Context) error {
 	if err := r.sessions.refresh(ctx, r.from); err != nil {
 		return err
 	}
+
 	keys := r.takePending()
 	for _, queue := range r.queues {
 		due, err := r.next(ctx, r.from, queue, r.from.now()+migrationHorizon)
@@ -59,6 +66,7 @@ func (r *rounds) round(ctx context.Context) error {
 	if err := r.handOverKeys(ctx, slices.Compact(keys)); err != nil {
 		return err
 	}
+
 	if err := r.serveTarget(ctx); err != nil {
 		return err
 	}
@@ -75,15 +83,12 @@ const roundEntries = 2000
 // next returns the keys of the next entries of an index queue. It starts over after the last entry,
 // so entries that stay in the index cannot hide the others.
 func (r *rounds) next(ctx context.Context, e *endpoint, queue string, to clock.Micros) (keys []string, err error) {
-	name := queue
-	if e == r.to {
-		name = "\n" + queue
-	}
-	if r.cursors[name] == nil {
-		r.cursors = lazymap.Set(r.cursors, name, &storetype.DueQuery{Queue: queue})
+	key := cursorKey{store: e, queue: queue}
+	if r.cursors[key] == nil {
+		r.cursors = lazymap.Set(r.cursors, key, &storetype.DueQuery{Queue: queue})
 	}
 	for len(keys) < roundEntries {
-		recs, err := e.indexed(ctx, r.cursors[name], to, storetype.MaxBatch)
+		recs, err := e.indexed(ctx, r.cursors[key], to, storetype.MaxBatch)
 		if err != nil || len(recs) == 0 {
 			return keys, err
 		}
@@ -94,7 +99,9 @@ func (r *rounds) next(ctx context.Context, e *endpoint, queue string, to clock.M
 
 // resumeSealed delivers the jobs that an interrupted migrator has sealed and that are due soon.
 func (r *rounds) resumeSealed(ctx context.Context) error {
-	for cursor := (storetype.DueQuery{Queue: keyspace.SealedQueue, From: max(r.move.ID, r.move.Updated-clock.Minute).Time().Add(-clock.MaxSkew)}); ; {
+	since := max(r.move.ID, r.move.Updated-clock.Minute).Time().Add(-clock.MaxSkew)
+	cursor := storetype.DueQuery{Queue: keyspace.SealedQueue, From: since}
+	for {
 		recs, err := r.from.indexed(ctx, &cursor, clock.MaxInstant, storetype.MaxBatch)
 		if err != nil || len(recs) == 0 {
 			return err
@@ -111,6 +118,7 @@ func (r *rounds) serveTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	jobs := withPrefix(keys, keyspace.JobPrefix)
 	recs, err := r.from.Get(ctx, storetype.GetQuery{Keys: jobs})
 	if err != nil {
@@ -118,7 +126,9 @@ func (r *rounds) serveTarget(ctx context.Context) error {
 	}
 	var known, unknown []string
 	for i := range recs {
-		if seal, _ := meta.Unseal(&recs[i]); recs[i].Version == 0 || seal != nil && r.move.Obsolete(seal) {
+		seal, _ := meta.Unseal(&recs[i])
+		obsolete := seal != nil && r.move.Obsolete(seal)
+		if recs[i].Version == 0 || obsolete {
 			unknown = append(unknown, jobs[i])
 		} else {
 			known = append(known, jobs[i])
@@ -133,6 +143,7 @@ func (r *rounds) serveTarget(ctx context.Context) error {
 	if err := r.to.release(ctx, unknown, r.move); err != nil {
 		return err
 	}
+
 	if err := r.handOverGroups(ctx, withPrefix(keys, keyspace.GroupPrefix)); err != nil {
 		return err
 	}
@@ -190,12 +201,13 @@ func (r *rounds) report(ctx context.Context) error {
 		move.Moved = min(move.Total, int(r.moved.Load()))
 		move.Waiting = waiting[:min(len(waiting), format.MaxNamed)]
 	}
-	if mono := r.clock.Now().Mono; r.opts.Progress != nil && mono-r.shown >= time.Second/2 {
+	if mono := r.clock.Now().Mono; r.options.Progress != nil && mono-r.shown >= time.Second/2 {
 		move := *r.move
 		update(&move)
 		r.shown = mono
-		r.opts.Progress(&move)
+		r.options.Progress(&move)
 	}
+
 	if now-r.reported < progressInterval {
 		return nil
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// A sessionWatch tracks the sessions of one store for a migration. Like a pod, it ends a session that
-// has sent no heartbeat for its TTL (R15), because the store may have no pod left to do that.
+// A sessionWatch tracks the sessions of one store for a migration. Like a pod, it ends a session
+// that has sent no heartbeat for its TTL (R15), because the store may have no pod left to do that.
 type sessionWatch struct {
 	readOnly bool // the store is full, so an expired session only counts as ended
 
@@ -40,11 +40,15 @@ func (w *sessionWatch) refresh(ctx context.Context, e *endpoint) error {
 	if w.readAt != 0 && e.clock.Now().Mono-w.readAt < sessionPoll {
 		return nil
 	}
-	all, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, s storeio.Store) ([]storetype.Session, error) { return s.Sessions(ctx) }, e.store)
+	all, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, s storeio.Store) ([]storetype.Session, error) {
+		return s.Sessions(ctx)
+	}, e.store)
 	if err != nil {
 		return err
 	}
-	for _, s := range w.observe(all, max(1, e.clock.Now().Mono)) {
+
+	expired := w.observe(all, max(1, e.clock.Now().Mono)) // a readAt of 0 would mean "never"
+	for _, s := range expired {
 		err := e.Retry(ctx, func(ctx context.Context) error {
 			err := e.store.EndSession(ctx, s.ID, s.Beat)
 			if errors.Is(err, errs.ErrConflict) {
@@ -59,7 +63,8 @@ func (w *sessionWatch) refresh(ctx context.Context, e *endpoint) error {
 	return nil
 }
 
-// observe records a read of the sessions, and returns the expired sessions that must be ended in the store.
+// observe records a read of the sessions, and returns the expired sessions that must be ended in
+// the store.
 func (w *sessionWatch) observe(all []storetype.Session, mono time.Duration) (expired []storetype.Session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -67,14 +72,16 @@ func (w *sessionWatch) observe(all []storetype.Session, mono time.Duration) (exp
 		w.now += gap
 	}
 	w.readAt = mono
+
 	for _, s := range all {
 		if old := w.known[s.ID]; old == nil || old.Beat != s.Beat || s.Ended {
 			w.known = lazymap.Set(w.known, s.ID, &watchedSession{s, w.now})
 		}
 	}
+
 	for _, s := range w.known {
 		switch {
-		case s.Ended || w.now-s.since <= s.TTL+maxSessionGap:
+		case s.Ended || w.now-s.since <= s.TTL+maxSessionGap: // there is nothing to end
 		case w.readOnly:
 			s.Ended = true
 		default:

@@ -13,14 +13,16 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// start records a move in both stores, and returns the source's record. The target comes first, so that
-// it already expects jobs when the source stops accepting them.
+// start records a move in both stores, and returns the source's record. The target comes first, so
+// that it already expects jobs when the source stops accepting them.
 //
-// A new move makes the seals of all earlier moves obsolete. It must therefore never replace a move that
-// has undelivered seals or can still seal records, even if this migrator stalls between two steps.
+// A new move makes the seals of all earlier moves obsolete. It must therefore never replace a move
+// that has undelivered seals or can still seal records, even if this migrator stalls between two
+// steps.
 func (m *migrator) start(ctx context.Context) (*meta.Move, error) {
-	source, target := m.old[0], m.old[1]
-	again, err := m.from.readMove(ctx) // if the ID is unchanged, the source had this move when the target's move was read
+	source, target := m.sourceMove, m.targetMove
+	// If the ID is unchanged, the source had this move when the target's move was read.
+	again, err := m.from.readMove(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -34,8 +36,10 @@ func (m *migrator) start(ctx context.Context) (*meta.Move, error) {
 			return nil, err
 		}
 	}
+
+	// A half-recorded start is not replaced, because another migrator may complete it.
 	in := target
-	if !target.AwaitsSource(source, m.from.Epoch) { // a half-recorded start is not replaced, because another migrator may complete it
+	if !target.AwaitsSource(source, m.from.Epoch) {
 		if err := m.windUpUnfinished(ctx); err != nil {
 			return nil, err
 		}
@@ -44,9 +48,10 @@ func (m *migrator) start(ctx context.Context) (*meta.Move, error) {
 			return nil, err
 		}
 	}
+
 	out := *in
 	out.Role = meta.RoleSource
-	out.Peer = m.opts.TargetName
+	out.Peer = m.options.TargetName
 	out.Replaced = source.IDOrZero()
 	out.PeerFull = 0 // in a source's record, it would mean that the target is full
 	return &out, m.from.startMove(ctx, source.IDOrZero(), &out)
@@ -54,13 +59,13 @@ func (m *migrator) start(ctx context.Context) (*meta.Move, error) {
 
 // newMove returns the target's record of a new move.
 func (m *migrator) newMove() *meta.Move {
-	source, target := m.old[0], m.old[1]
+	source, target := m.sourceMove, m.targetMove
 	now := max(m.from.now(), m.to.now())
 	id := max(now, source.IDOrZero()+1, target.IDOrZero()+1)
 	move := &meta.Move{
 		ID:       id,
 		Role:     meta.RoleTarget,
-		Peer:     m.opts.SourceName,
+		Peer:     m.options.SourceName,
 		Previous: source.IDOrZero(),
 		Replaced: target.IDOrZero(),
 		Origin:   cmp.Or(source.OriginOrZero(), target.OriginOrZero(), id),
@@ -79,35 +84,46 @@ func (m *migrator) newMove() *meta.Move {
 
 // windUpUnfinished winds up the unfinished move between the two stores, if there is one.
 func (m *migrator) windUpUnfinished(ctx context.Context) error {
-	ends := [2]*endpoint{m.from, m.to}
-	for i, move := range m.old {
-		if other := m.old[1-i]; !move.Outgoing() || !move.Active() || move.ID != other.IDOrZero() || other.Evacuated(move) {
-			continue
-		}
-		w := &migrator{from: ends[i], to: ends[1-i], stopping: true}
-		err := w.windUp(ctx, move, func(ctx context.Context, sealed []storetype.Record) error {
-			_, err := w.handOver(ctx, sealed)
-			return err
-		})
-		if err == nil && move.Shared == 0 { // the target's own record has won over the sealed one
-			err = w.moveMaintenance(ctx)
-		}
-		if w.to.IsFull(err) && !m.old[1-i].Evacuating() {
-			return recall(ctx, w.from, w.to, move)
-		}
-		return err
+	switch {
+	case needsWindUp(m.sourceMove, m.targetMove):
+		return deliverOrRecall(ctx, m.from, m.to, m.sourceMove, m.targetMove)
+	case needsWindUp(m.targetMove, m.sourceMove):
+		return deliverOrRecall(ctx, m.to, m.from, m.targetMove, m.sourceMove)
 	}
 	return nil
 }
 
-// windUp permanently stops an unfinished move, so that a new move can replace it. It passes the sealed
-// records to resolve, which must deliver or unseal those that have not arrived. windUp rewrites every other
-// record of the source, so that a stalled migrator cannot seal it later.
+// needsWindUp reports whether outgoing and incoming are the source's and the target's record of one
+// unfinished move.
+func needsWindUp(outgoing, incoming *meta.Move) bool {
+	return outgoing.Sending() && outgoing.ID == incoming.IDOrZero() && !incoming.Evacuated(outgoing)
+}
+
+// deliverOrRecall winds up the move that source has recorded as outgoing and target as incoming. It
+// delivers the sealed records, or recalls them if the target is full.
+func deliverOrRecall(ctx context.Context, source, target *endpoint, outgoing, incoming *meta.Move) error {
+	m := &migrator{from: source, to: target, stopping: true}
+	err := m.windUp(ctx, outgoing, func(ctx context.Context, sealed []storetype.Record) error {
+		_, err := m.handOver(ctx, sealed)
+		return err
+	})
+	if err == nil && outgoing.Shared == 0 { // the target's own record has won over the sealed one
+		err = m.moveMaintenance(ctx)
+	}
+	if target.IsFull(err) && !incoming.Evacuating() {
+		return recall(ctx, source, target, outgoing)
+	}
+	return err
+}
+
+// windUp permanently stops an unfinished move, so that a new move can replace it. It passes the
+// sealed records to resolve, which must deliver or unseal those that have not arrived. windUp
+// rewrites every other record of the source, so that a stalled migrator cannot seal it later.
 func (m *migrator) windUp(ctx context.Context, move *meta.Move, resolve func(context.Context, []storetype.Record) error) error {
 	err := m.editBoth(ctx, move.ID, func(move *meta.Move) {
 		move.Stopping = true
 		switch {
-		case m.full != nil:
+		case m.recalling():
 			move.PeerFull = move.ID
 		case move.Outgoing():
 			move.PeerFull = 0
@@ -119,6 +135,7 @@ func (m *migrator) windUp(ctx context.Context, move *meta.Move, resolve func(con
 	if err := m.attach(ctx, move); err != nil {
 		return err
 	}
+
 	clock.Sleep(ctx, storeio.MoveSettle)
 	err = inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []storetype.Record) error {
 		sealed := map[int]storetype.Record{}

@@ -27,12 +27,20 @@ type Lock struct {
 
 // IsAway reports whether the lock may be held through another store.
 func (lock *Lock) IsAway(move *meta.Move) bool {
-	return (lock.Away > move.IDOrZero() || move.TwoFleets() && (lock.Away != 0 || lock.Format == 0)) && !rules.BreakLockMove
+	if rules.BreakLockMove {
+		return false
+	}
+	if lock.Away > move.IDOrZero() { // the lock has left with a move that the caller has not seen
+		return true
+	}
+	leftOrMissing := lock.Away != 0 || lock.Format == 0
+	return move.TwoFleets() && leftOrMissing
 }
 
-func DecodeLock(b []byte) (Lock, error) {
+// DecodeLock decodes the State of a lock's record.
+func DecodeLock(state []byte) (Lock, error) {
 	var lock Lock
-	if err := json.Unmarshal(b, &lock); err != nil {
+	if err := json.Unmarshal(state, &lock); err != nil {
 		return Lock{}, fmt.Errorf("decode lock: %w", err)
 	}
 	if lock.Format > format.Version {

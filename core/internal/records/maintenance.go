@@ -13,6 +13,10 @@ import (
 	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
+// MaintenancePoll is how often a pod reads the maintenance state and the move, in case a
+// notification was lost.
+const MaintenancePoll = 15 * time.Second
+
 // Maintenance lists the holds and cordons that are in effect.
 type Maintenance struct {
 	Holds   []Hold   `json:"holds"`
@@ -39,9 +43,7 @@ type Cordon struct {
 // Covers reports whether the hold applies to the queue.
 func (h *Hold) Covers(queue string) bool { return h.Queue == "" || h.Queue == queue }
 
-// MaintenancePoll is how often a pod reads the maintenance state and the move, in case a notification was lost.
-const MaintenancePoll = 15 * time.Second
-
+// Ended reports whether the hold has an end time and has reached it.
 func (h *Hold) Ended(now clock.Micros) bool {
 	return !h.Until.IsZero() && clock.FromTime(h.Until) <= now
 }
@@ -56,6 +58,7 @@ func (m *Maintenance) Cordoned(pod string) bool {
 	return m != nil && slices.ContainsFunc(m.Cordons, func(c Cordon) bool { return c.Pod == pod })
 }
 
+// DropEnded removes the holds that have ended.
 func (m *Maintenance) DropEnded(now clock.Micros) {
 	m.Holds = slices.DeleteFunc(m.Holds, func(h Hold) bool { return h.Ended(now) })
 }

@@ -18,12 +18,14 @@ type versioned[T any] struct {
 	Value  T   `json:"v"`
 }
 
-// DecodeShared returns the value of a shared record, or the zero value if the record does not exist. The
-// source of a migration keeps using its sealed copy, also while the migration is reversed or abandoned.
+// DecodeShared returns the value of a shared record, or the zero value if the record does not
+// exist. The source of a migration keeps using its sealed copy, also while the migration is
+// reversed or abandoned.
 func DecodeShared[T any](rec *storetype.Record, move *meta.Move) (T, error) {
 	var stored versioned[T]
 	seal, original := meta.Unseal(rec)
-	if rec.Version == 0 || seal != nil && !move.KeepsCopies() && move.Obsolete(seal) {
+	obsolete := seal != nil && !move.KeepsCopies() && move.Obsolete(seal)
+	if rec.Version == 0 || obsolete {
 		return stored.Value, nil
 	}
 	err := json.Unmarshal(original.State, &stored)

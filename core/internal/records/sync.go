@@ -25,6 +25,13 @@ const (
 
 	// maxRanks is the number of declarations that a set's record remembers.
 	maxRanks = 500
+
+	// SyncRollbackDelay is how long newer declarations must have no pod before an older one is
+	// applied.
+	SyncRollbackDelay = time.Minute
+
+	// syncStaleReads is the age below which a scan may miss a write; see core.Store.
+	syncStaleReads = 2 * time.Second
 )
 
 // A Sync says which declaration of a set is in effect. The record is not in the due index.
@@ -69,7 +76,8 @@ func (r *Sync) NextRank(now clock.Micros) clock.Micros {
 // Begin records the start of an attempt to apply the given declaration.
 func (r *Sync) Begin(hash string, rank, now clock.Micros) {
 	if r.Current != hash {
-		if r.Current != "" && (!r.Done || r.RepeatAt != 0 || now-r.At < clock.FromDuration(syncStaleReads)) {
+		writesInFlight := !r.Done || r.RepeatAt != 0 || now-r.At < clock.FromDuration(syncStaleReads)
+		if r.Current != "" && writesInFlight {
 			r.RepeatAt = now + clock.FromDuration(SyncRollbackDelay)
 		}
 		r.Current = hash
@@ -94,7 +102,7 @@ func (r *Sync) SetRank(hash string, rank clock.Micros) {
 }
 
 // MarkPartial is the change function of an update of the record of a set. It makes the
-// next call of Sync look for jobs to remove, even if the declaration is unchanged.
+// next call of core.Scheduler.Sync look for jobs to remove, even if the declaration is unchanged.
 func MarkPartial(_ int, rec *storetype.Record, _ *meta.Move) (*storetype.Op, error) {
 	r, err := DecodeSync(rec)
 	if err != nil || r.Name == "" || r.Partial { // a set without a readable record has nothing to mark
@@ -141,7 +149,3 @@ func UpdateSync(ctx context.Context, client *storeio.Client, name string, change
 		},
 	})
 }
-
-const SyncRollbackDelay = time.Minute // how long newer declarations must have no pod before an older one is applied
-
-const syncStaleReads = 2 * time.Second // a scan may miss writes that are more recent than this; see [Store]

@@ -7,19 +7,48 @@ import (
 	"strings"
 )
 
-//nolint:gochecknoglobals // exists only in simulation builds
-var BreakReadBack, BreakNoLast, BreakEager, BreakNoRenewal, BreakAnyPod, BreakAbsentDead, BreakCrossServers, BreakOwnClock, BreakOldEpoch bool
-
-//nolint:gochecknoglobals // exists only in simulation builds
-var BreakRetire, BreakOneOffWaits, BreakBackpressure, BreakReceipts, BreakTaskRollback, BreakRate, BreakLines, BreakSnooze, BreakCheckpoint bool
-
-//nolint:gochecknoglobals // exists only in simulation builds
-var BreakSeal, BreakWaiting, BreakGroupMove, BreakLockMove bool
-
+// These are the switches that [Break] sets. They are described in rules.go.
+//
 //nolint:gochecknoglobals // variable only in simulation builds
-var MaxLiveRuns, MaxOutbox, MaxReceipts, MaxHeldWaiters = StoredRuns, storedOutbox, storedReceipts, defaultHeldWaiters
+var (
+	BreakReadBack     bool
+	BreakNoLast       bool
+	BreakEager        bool
+	BreakNoRenewal    bool
+	BreakAnyPod       bool
+	BreakAbsentDead   bool
+	BreakCrossServers bool
+	BreakOwnClock     bool
+	BreakRetire       bool
+	BreakOneOffWaits  bool
+	BreakBackpressure bool
+	BreakReceipts     bool
+	BreakOldEpoch     bool
+	BreakTaskRollback bool
+	BreakRate         bool
+	BreakLines        bool
+	BreakSnooze       bool
+	BreakCheckpoint   bool
+	BreakSeal         bool
+	BreakWaiting      bool
+	BreakGroupMove    bool
+	BreakLockMove     bool
+)
 
-// LowerLimits lowers four limits so that the simulation can reach them:   - The number of active runs.   - The number of triggers waiting to be sent to downstream jobs.   - The number of receipts, which record the triggers received from upstream jobs.   - The number of jobs that a pod holds while they wait for a slot in one group.
+// StickyThreshold is lower than in rules.go, because the simulation has fewer jobs.
+const StickyThreshold = 4
+
+// These are the limits that [LowerLimits] changes. They are described in limits.go.
+//
+//nolint:gochecknoglobals // variable only in simulation builds
+var (
+	MaxLiveRuns    = StoredRuns
+	MaxOutbox      = storedOutbox
+	MaxReceipts    = storedReceipts
+	MaxHeldWaiters = defaultHeldWaiters
+)
+
+// LowerLimits lowers the limits so that the simulation can reach them.
 func LowerLimits() (restore func()) {
 	MaxLiveRuns = 4
 	MaxOutbox = 2
@@ -33,9 +62,8 @@ func LowerLimits() (restore func()) {
 	}
 }
 
-const StickyThreshold = 4
-
-// Break makes the scheduler violate some of its correctness rules, so that tests can verify that the simulation detects the violations.
+// Break turns on the switches in the comma-separated list names, and turns off all others. Do not
+// call it while pods are running.
 func Break(names string) error {
 	return SetSwitches(names, map[string]*bool{
 		"readback":       &BreakReadBack,
@@ -63,7 +91,7 @@ func Break(names string) error {
 	})
 }
 
-// SetSwitches selects which correctness rules are violated during a simulation.
+// SetSwitches is like [Break] for the given switches. It returns an error for an unknown name.
 func SetSwitches(names string, switches map[string]*bool) error {
 	for _, s := range switches {
 		*s = false
