@@ -71,13 +71,13 @@ func parseSources(t *testing.T, pattern string) []*ast.File {
 func recordKeys(t *testing.T) []string {
 	t.Helper()
 	isKey := regexp.MustCompile(`^key$|(Key|Prefix)$`)
-	others := []string{"base64Key", "TokenPrefix", "SkipReasonPrefix"}
+	others := []string{"jobdef.base64Key", "core.TokenPrefix", "step.SkipReasonPrefix"}
 	var keys []string
 	for _, pkg := range []string{"core", "core/internal/*", "notify", "archive"} {
 		for _, file := range parseSources(t, filepath.Join("..", pkg, "*.go")) {
 			for node := range ast.Preorder(file) {
 				spec, ok := node.(*ast.ValueSpec)
-				if !ok || len(spec.Values) != 1 || !isKey.MatchString(spec.Names[0].Name) || slices.Contains(others, spec.Names[0].Name) {
+				if !ok || len(spec.Values) != 1 || !isKey.MatchString(spec.Names[0].Name) || slices.Contains(others, file.Name.Name+"."+spec.Names[0].Name) {
 					continue
 				}
 				if literal, ok := spec.Values[0].(*ast.BasicLit); ok && strings.HasPrefix(literal.Value, `"`) {

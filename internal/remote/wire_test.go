@@ -98,7 +98,7 @@ func TestMethodsLoseNoField(t *testing.T) {
 			for f := range typ.Fields() {
 				if f.IsExported() {
 					visit(f.Type)
-				} else if name := typ.Name() + "." + f.Name; !slices.Contains([]string{"Pod.ttl", "Run.log", "Run.out", "Run.request"}, name) { // only a pod uses these
+				} else if name := typ.Name() + "." + f.Name; !slices.Contains([]string{"Run.log", "Run.out", "Run.scheduler"}, name) { // only a pod uses these
 					t.Errorf("%s is lost", name)
 				}
 			}

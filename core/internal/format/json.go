@@ -30,7 +30,7 @@ func Marshal(v any) ([]byte, error) {
 func MarshalPlain(v any) []byte {
 	b, err := Marshal(v)
 	if err != nil {
-		panic("core: marshalPlain cannot encode the value: " + err.Error())
+		panic("format: MarshalPlain cannot encode the value: " + err.Error())
 	}
 	return b
 }
