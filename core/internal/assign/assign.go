@@ -19,20 +19,23 @@ const BucketLength = clock.Second
 // different algorithms are still safe, but they compete for the same entries.
 const Version = stickyAssignmentVersion
 
+// SweepInterval is how often each pod scans the due index for overdue entries (R14).
+const SweepInterval = 300 * time.Millisecond
+
 // BucketOf returns the number of the bucket that contains a due time.
 func BucketOf(due clock.Micros) int64 { return int64(due / BucketLength) }
 
 // BucketStart returns the start time of bucket b.
 func BucketStart(b int64) clock.Micros { return clock.Micros(b) * BucketLength }
 
-// An assignment ranks the pods for each stripe of one queue and one bucket. The ranking is the
+// An Assignment ranks the pods for each stripe of one queue and one bucket. The ranking is the
 // order in which pods may claim the stripe's due entries (R13). Every pod computes the assignment
 // independently. If two pods disagree and claim the same entry, one of them gets a conflict.
-type assignment struct {
+type Assignment struct {
 	bucket int64
 	Sticky bool       // stripes keep their ranking for stickyTerm buckets
 	Pods   []Assignee // pods that serve the queue, in no particular order
-	Rank   [][]int    // for each stripe, indices into pods in rank order
+	Rank   [][]int    // for each stripe, indices into Pods in rank order
 }
 
 // A Key identifies an assignment.
@@ -66,46 +69,48 @@ func (p *Assignee) leavesBy(bucket int64) bool {
 // New ranks the pods for each stripe by a hash of the pod, the stripe and the bucket
 // (rendezvous hashing). To balance the load, no pod ranks first for more than ceil(stripes/pods)
 // stripes. A sticky assignment hashes the stripe's term number instead of the bucket.
-func New(k Key, stripes int, pods []Assignee) *assignment {
-	result := &assignment{
-		bucket: k.Bucket,
-		Sticky: !k.IgnoreSticky && isSticky(k.Bucket, pods),
+func New(key Key, stripes int, pods []Assignee) *Assignment {
+	result := &Assignment{
+		bucket: key.Bucket,
+		Sticky: !key.IgnoreSticky && isSticky(key.Bucket, pods),
 		Pods:   pods,
 		Rank:   make([][]int, stripes),
 	}
 	if len(pods) == 0 {
 		return result
 	}
-	salt := keyspace.Hash(k.Queue)
+
+	salt := keyspace.Hash(key.Queue)
 	order, hash := make([]int, stripes), make([]uint64, stripes)
 	for i := range order {
-		time := k.Bucket
+		period := key.Bucket
 		if result.Sticky {
-			time = (k.Bucket + int64(i)) / stickyTerm
+			period = (key.Bucket + int64(i)) / stickyTerm
 		}
 		order[i] = i
-		hash[i] = keyspace.Mix(salt ^ keyspace.Mix(uint64(time)) ^ uint64(i+1)) //nolint:gosec // overflow is harmless in a hash
+		hash[i] = keyspace.Mix(salt ^ keyspace.Mix(uint64(period)) ^ uint64(i+1)) //nolint:gosec // overflow is harmless in a hash
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(hash[a], hash[b]) })
+
 	firsts := make([]int, len(pods))
 	limit := (stripes + len(pods) - 1) / len(pods)
 	for _, stripe := range order {
-		r := result.hashOrder(hash[stripe])
-		for i, p := range r {
+		ranking := result.hashOrder(hash[stripe])
+		for i, p := range ranking {
 			if firsts[p] < limit {
 				firsts[p]++
-				r = slices.Insert(slices.Delete(r, i, i+1), 0, p)
+				ranking = slices.Insert(slices.Delete(ranking, i, i+1), 0, p)
 				break
 			}
 		}
-		result.Rank[stripe] = r
+		result.Rank[stripe] = ranking
 	}
 	return result
 }
 
 // hashOrder returns the indices of all pods, sorted by each pod's hash combined with the stripe's
 // hash.
-func (a *assignment) hashOrder(stripe uint64) []int {
+func (a *Assignment) hashOrder(stripe uint64) []int {
 	order := make([]int, len(a.Pods))
 	for i := range order {
 		order[i] = i
@@ -120,7 +125,7 @@ func (a *assignment) hashOrder(stripe uint64) []int {
 // RankOf returns the number of pods that rank before session for a stripe, not counting bypassed
 // pods. It returns -1 if the session is not in the assignment or stops claiming before the bucket
 // ends.
-func (a *assignment) RankOf(stripe int, session string) int {
+func (a *Assignment) RankOf(stripe int, session string) int {
 	if stripe < 0 || stripe >= len(a.Rank) {
 		return -1
 	}
@@ -140,7 +145,7 @@ func (a *assignment) RankOf(stripe int, session string) int {
 }
 
 // PrimaryStripes returns the stripes for which session ranks first.
-func (a *assignment) PrimaryStripes(session string) []int {
+func (a *Assignment) PrimaryStripes(session string) []int {
 	var s []int
 	for stripe := range a.Rank {
 		if a.RankOf(stripe, session) == 0 {
@@ -154,34 +159,35 @@ func (a *assignment) PrimaryStripes(session string) []int {
 type Assigner struct {
 	stripes     int
 	pods        map[string][]Assignee // by queue
-	assignments map[Key]*assignment
+	assignments map[Key]*Assignment
 }
 
 // NewAssigner returns an assigner that knows no pods yet.
 func NewAssigner(stripes int) Assigner {
-	return Assigner{stripes: stripes, assignments: map[Key]*assignment{}}
+	return Assigner{stripes: stripes, assignments: map[Key]*Assignment{}}
 }
 
 // SetPods replaces the set of pods and clears the cache.
 func (a *Assigner) SetPods(pods map[string][]Assignee) {
 	a.pods = pods
-	a.assignments = map[Key]*assignment{}
+	a.assignments = map[Key]*Assignment{}
 }
 
 // ForBucket returns the assignment for a queue and a bucket.
-func (a *Assigner) ForBucket(queue string, bucket int64) *assignment {
+func (a *Assigner) ForBucket(queue string, bucket int64) *Assignment {
 	return a.Get(Key{Queue: queue, Bucket: bucket})
 }
 
-func (a *Assigner) Get(k Key) *assignment {
-	if cached := a.assignments[k]; cached != nil {
+// Get returns the assignment for a key. The result is cached, so the caller must not modify it.
+func (a *Assigner) Get(key Key) *Assignment {
+	if cached := a.assignments[key]; cached != nil {
 		return cached
 	}
 	if len(a.assignments) > 64 { // evict old buckets
 		clear(a.assignments)
 	}
-	cached := New(k, a.stripes, a.pods[k.Queue])
-	a.assignments[k] = cached
+	cached := New(key, a.stripes, a.pods[key.Queue])
+	a.assignments[key] = cached
 	return cached
 }
 
@@ -200,6 +206,7 @@ func (a *Assigner) MayTake(rec *storetype.Record, session string, now, grace clo
 	if rules.BreakAnyPod && over >= grace {
 		return true
 	}
+
 	rank := func() int { return a.ForBucket(rec.Queue, BucketOf(due)).RankOf(rec.Stripe, session) }
 	if over < BacklogAfterGraces*grace {
 		r := rank()
@@ -210,57 +217,5 @@ func (a *Assigner) MayTake(rec *storetype.Record, session string, now, grace clo
 			return true
 		}
 	}
-	return a.Get(Key{rec.Queue, BucketOf(now), true}).RankOf(rec.Stripe, session) == 0
+	return a.Get(Key{Queue: rec.Queue, Bucket: BucketOf(now), IgnoreSticky: true}).RankOf(rec.Stripe, session) == 0
 }
-
-// Under high load the assignment is sticky: a stripe stays with the same pod for a minute.
-//
-// A pod that completes a run late keeps the job's next fire time (R18). If stripes were reassigned
-// every second, that pod would also receive its share of the jobs that other pods completed. It
-// would fall further behind and end up with most of the work.
-
-const (
-	stickyAssignmentVersion = 2                  // first Version that supports sticky assignment
-	stickyTerm              = 60                 // number of buckets for which a stripe keeps its pod; terms are staggered by stripe
-	stickyDelay             = 4 * clock.Second   // time for a request to reach all pods before it takes effect
-	stickyDuration          = 2 * clock.Minute   // how far into the future a request extends
-	stickyRenewBefore       = stickyDuration / 2 // a request is extended when less than this remains
-)
-
-// A StickyPeriod is the time range for which a pod requests sticky assignment.
-type StickyPeriod struct {
-	From clock.Micros `json:"from"`
-	To   clock.Micros `json:"to"`
-}
-
-// covers reports whether the period contains the whole bucket.
-func (p StickyPeriod) covers(bucket int64) bool {
-	return p.From <= BucketStart(bucket) && BucketStart(bucket+1) <= p.To
-}
-
-// Next returns the period to request after the pod has found many entries in a bucket.
-func (p StickyPeriod) Next(bucket int64) StickyPeriod {
-	at := BucketStart(bucket)
-	switch {
-	case p.To <= at+stickyDelay || at+stickyDelay < p.From: // the period is ending, or the store's clock stepped back
-		return StickyPeriod{From: at + stickyDelay, To: at + stickyDuration}
-	case p.To-at < stickyRenewBefore:
-		p.To = at + stickyDuration
-	}
-	return p
-}
-
-// isSticky reports whether a bucket uses sticky assignment. At least one pod must request it, and
-// all pods must support it, because older pods would compute a different assignment.
-func isSticky(bucket int64, pods []Assignee) bool {
-	requested := false
-	for i := range pods {
-		if pods[i].version < stickyAssignmentVersion {
-			return false
-		}
-		requested = requested || pods[i].sticky.covers(bucket)
-	}
-	return requested
-}
-
-const SweepInterval = 300 * time.Millisecond

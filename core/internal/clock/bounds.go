@@ -12,7 +12,7 @@ import (
 // clocks.
 const Tolerance = 20 * Millisecond
 
-// Bounds bounds the store's time when the store has no clock. The store's time is then defined
+// Bounds limits the store's time when the store has no clock. The store's time is then defined
 // as the lower median of the live pods' clocks. A pod knows its own clock exactly, and a lower and
 // an upper bound for every other clock. The true median lies between the median of the lower bounds
 // and the median of the upper bounds.
@@ -36,6 +36,7 @@ type Set struct {
 	lows, highs []Micros
 }
 
+// Add adds the bounds of one clock.
 func (s *Set) Add(low, high Micros) {
 	s.lows = append(s.lows, low)
 	s.highs = append(s.highs, high)
@@ -51,8 +52,8 @@ func (s *Set) MedianBounds() *Bounds {
 
 // lowerMedian returns the median of the values. For an even count it returns the lower of the two
 // middle values, so that runs do not start early.
-func lowerMedian(of []Micros) Micros {
-	sorted := slices.Sorted(slices.Values(of))
+func lowerMedian(values []Micros) Micros {
+	sorted := slices.Sorted(slices.Values(values))
 	return sorted[(len(sorted)-1)/2]
 }
 

@@ -8,12 +8,12 @@ import (
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
 
-const (
-	MaxSkew = 2 * time.Second // a clock that is off by more is considered wrong
-)
+// MaxSkew is how far a clock may be off before it is considered wrong.
+const MaxSkew = 2 * time.Second
 
 // A Clock is the engine's only source of time. It reads the pod's wall and monotonic clocks and
-// estimates the store's time from them (R16). Callers must not hold a lock while they call now.
+// estimates the store's time from them (R16). Callers must not hold a lock while they call
+// [Clock.Now].
 //
 // If the store has no clock, the store's time is the pod's wall clock, clamped to bounds derived
 // from the other pods' clocks. See [Bounds].
@@ -38,28 +38,32 @@ type Reading struct {
 	Store Micros        // this pod's estimate of the store's time
 }
 
+// Skew returns the wall clock minus the store's time.
+func (r *Reading) Skew() Micros { return FromTime(r.Wall) - r.Store }
+
+// New returns a clock that reads the wall time from wall, or from time.Now if wall is nil.
 func New(wall func() time.Time) *Clock { return &Clock{wall: wall, start: time.Now()} }
 
 // Now returns the current time. By default the wall and monotonic times come from a single time.Now
 // call, because the process could be paused between two calls.
 func (c *Clock) Now() Reading {
-	var m Reading
+	var now Reading
 	if c.wall != nil {
-		m.Wall = c.wall().Round(0)
+		now.Wall = c.wall().Round(0)
 	}
 	t := time.Now()
 	if c.wall == nil {
-		m.Wall = t.Round(0)
+		now.Wall = t.Round(0)
 	}
-	m.Mono = t.Sub(c.start)
-	m.Store = c.at(m.Mono)
-	if m.Store == 0 {
-		m.Store = c.bounds.Load().clamp(FromTime(m.Wall), m.Mono)
+	now.Mono = t.Sub(c.start)
+	now.Store = c.at(now.Mono)
+	if now.Store == 0 {
+		now.Store = c.bounds.Load().clamp(FromTime(now.Wall), now.Mono)
 	}
-	return m
+	return now
 }
 
-// StoreTime returns now().store. If the store has a clock, it skips reading the wall clock, which
+// StoreTime returns Now().Store. If the store has a clock, it skips reading the wall clock, which
 // halves the cost.
 func (c *Clock) StoreTime() Micros {
 	if c.Synced() {
@@ -91,6 +95,7 @@ func (c *Clock) Observe(t time.Time, sent, received time.Duration) {
 	if t.IsZero() {
 		return
 	}
+
 	store := FromTime(t)
 	low, high := store-FromDuration(received), store-FromDuration(sent)
 	ahead := c.detectJump(low)
@@ -103,6 +108,7 @@ func (c *Clock) Observe(t time.Time, sent, received time.Duration) {
 	if high+Millisecond < Micros(c.offset.Load()) { // the store's clock stepped back, or the server changed
 		c.samples = SampleWindow{}
 	}
+
 	now := int64(received / time.Second)
 	c.samples.Add(Sample{Second: now, Offset: low})
 	c.offset.Store(int64(c.samples.Best(now).Offset))
@@ -116,8 +122,8 @@ func (c *Clock) detectJump(offset Micros) Micros {
 	if known == 0 || offset-known <= bound {
 		return 0
 	}
-	m := c.Now()
-	if skew := m.Skew(); max(skew, -skew) > bound {
+	now := c.Now()
+	if skew := now.Skew(); max(skew, -skew) > bound {
 		return 0
 	}
 	return offset - known
@@ -134,58 +140,23 @@ func (c *Clock) ResetSamples() {
 	c.samples = SampleWindow{}
 }
 
-// Window is the number of seconds for which a clock sample stays valid.
-const Window = 10
-
-// A SampleWindow keeps the best clock sample for each of the last Window seconds.
-type SampleWindow [Window]Sample
-
-// A Sample is a measurement of the offset between a remote clock and this pod's monotonic
-// clock.
-type Sample struct {
-	Second      int64  // monotonic second of the measurement; never negative
-	Offset      Micros // lower bound of the offset; 0 means no sample
-	Uncertainty Micros // the true offset is at most offset + uncertainty
-}
-
-// Add keeps s if it is the best sample of its second. The largest offset is the best, because
-// network delay can only make an offset too small.
-func (w *SampleWindow) Add(s Sample) {
-	if old := &w[s.Second%Window]; old.Second != s.Second || s.Offset > old.Offset || old.Offset == 0 {
-		*old = s
-	}
-}
-
-// Best returns the best sample in the window that ends at now.
-func (w *SampleWindow) Best(now int64) Sample {
-	var best Sample
-	for _, s := range w {
-		if s.Offset != 0 && s.Second > now-Window && (best.Offset == 0 || s.Offset > best.Offset) {
-			best = s
-		}
-	}
-	return best
-}
-
-// Skew returns the wall clock minus the store's time.
-func (r *Reading) Skew() Micros { return FromTime(r.Wall) - r.Store }
-
 // Unreliable reports whether this pod must not claim because of its clock. That is the case if the
 // store has no clock and the pod's clock is wrong or has not been compared with the other pods'
 // clocks yet. To avoid flapping, a wrong clock must come within half of MaxSkew before it
 // counts as correct again.
-func (c *Clock) Unreliable(m Reading) bool {
+func (c *Clock) Unreliable(now Reading) bool {
 	switch {
 	case c.Synced() || rules.BreakOwnClock:
 		return false
 	case !c.compared.Load():
 		return true
 	}
+
 	bound := FromDuration(MaxSkew)
 	if c.wrong.Load() {
 		bound /= 2
 	}
-	wrong := max(m.Skew(), -m.Skew()) > bound
+	wrong := max(now.Skew(), -now.Skew()) > bound
 	c.wrong.Store(wrong)
 	return wrong
 }

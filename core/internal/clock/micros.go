@@ -10,6 +10,7 @@ import (
 // them.
 type Micros int64
 
+// Common durations.
 const (
 	Millisecond = Micros(1000)
 	Second      = 1000 * Millisecond
@@ -24,6 +25,7 @@ const MaxInstant = Micros(253402300799999999)
 // TimeLayout is the format of times in messages.
 const TimeLayout = time.RFC3339Nano
 
+// FromTime converts t to microseconds. The zero time becomes 0.
 func FromTime(t time.Time) Micros {
 	if t.IsZero() {
 		return 0
@@ -31,8 +33,10 @@ func FromTime(t time.Time) Micros {
 	return Micros(t.UnixMicro())
 }
 
+// FromDuration truncates d to whole microseconds.
 func FromDuration(d time.Duration) Micros { return Micros(d.Microseconds()) }
 
+// Time returns m as a time in UTC, or the zero time if m is 0.
 func (m Micros) Time() time.Time {
 	if m == 0 {
 		return time.Time{}
@@ -40,6 +44,7 @@ func (m Micros) Time() time.Time {
 	return time.UnixMicro(int64(m)).UTC()
 }
 
+// Duration interprets m as a length of time.
 func (m Micros) Duration() time.Duration { return time.Duration(m) * time.Microsecond }
 
 // InstantText formats t in UTC, truncated to microseconds. It returns "" for the zero time.
@@ -53,6 +58,8 @@ func InstantText(t time.Time) string {
 // An InstantReader parses a series of times and remembers the first error.
 type InstantReader struct{ Err error }
 
+// Read parses a time in RFC 3339 format, and returns the zero time if text is empty or invalid.
+// field names the value in the error.
 func (r *InstantReader) Read(field, text string) time.Time {
 	if text == "" {
 		return time.Time{}

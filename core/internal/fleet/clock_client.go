@@ -33,17 +33,19 @@ func (c *ClockPoller) Poll(ctx context.Context, store storeio.Store, own *clock.
 	if last := c.polledAt.Load(); last != 0 && began-time.Duration(last) < clockPollTTL {
 		return nil
 	}
+
 	clocks := newPeerClocks()
 	for {
 		if err := readClocks(ctx, store, own, &clocks); err != nil {
 			return err
 		}
-		m := own.Now()
-		waiting := m.Mono-began < clockPollTimeout && ctx.Err() == nil
-		l, sure := clocks.clientBounds(m.Mono, waiting)
-		if sure || !waiting || l == nil || clock.FromTime(m.Wall) <= l.High+clock.FromDuration(m.Mono) {
-			own.SetBounds(l)
-			c.polledAt.Store(max(1, int64(m.Mono)))
+		now := own.Now()
+		waiting := now.Mono-began < clockPollTimeout && ctx.Err() == nil
+		bounds, sure := clocks.clientBounds(now.Mono, waiting)
+		mayBeAhead := bounds != nil && clock.FromTime(now.Wall) > bounds.High+clock.FromDuration(now.Mono)
+		if sure || !waiting || !mayBeAhead {
+			own.SetBounds(bounds)
+			c.polledAt.Store(max(1, int64(now.Mono)))
 			return nil
 		}
 		clock.Sleep(ctx, clockPollInterval)
@@ -57,6 +59,7 @@ func readClocks(ctx context.Context, store storeio.Store, own *clock.Clock, cloc
 	if err != nil {
 		return err
 	}
+
 	at := sessionsRead{clock: own, sent: asked, received: own.Now().Mono}
 	open, pods := map[string]bool{}, map[process]bool{}
 	for i := range all {
@@ -74,7 +77,9 @@ func readClocks(ctx context.Context, store storeio.Store, own *clock.Clock, cloc
 // reports whether the client has seen a new heartbeat from every pod. A pod without a new heartbeat
 // is assumed to be alive, with the oldest heartbeat that a live pod can have. Once the client stops
 // waiting, such a pod is treated as dead and ignored.
-func (c *peerClocks) clientBounds(mono time.Duration, waiting bool) (l *clock.Bounds, sure bool) { //nolint:revive // the flag describes the client's state
+//
+//nolint:revive // the flag describes the client's state
+func (c *peerClocks) clientBounds(mono time.Duration, waiting bool) (bounds *clock.Bounds, sure bool) {
 	var all clock.Set
 	sure = true
 	for _, p := range c.byProcess {

@@ -53,34 +53,36 @@ type sessionsRead struct {
 //
 // The sender read its clock before this pod saw the heartbeat, so the sample is a lower bound on
 // the offset. The upper bound depends on how the heartbeat arrived. A heartbeat that the store
-// pushed is assumed to be at most clock.Tolerance old. A heartbeat found by polling is no older than
-// the previous poll. Without a recent poll the sample has no upper bound, and earlier bounded
+// pushed is assumed to be at most clock.Tolerance old. A heartbeat found by polling is no older
+// than the previous poll. Without a recent poll the sample has no upper bound, and earlier bounded
 // samples take precedence.
-func (c *peerClocks) observe(s *storetype.Session, info *Info, at sessionsRead) {
-	if info.Clock == 0 || s.Ended {
+func (c *peerClocks) observe(session *storetype.Session, info *Info, at sessionsRead) {
+	if info.Clock == 0 || session.Ended {
 		return
 	}
-	if c.heartbeats[s.ID] == s.Beat {
+	if c.heartbeats[session.ID] == session.Beat {
 		return
 	}
-	c.heartbeats[s.ID] = s.Beat
-	id := process{s.Pod, info.Started}
-	p := c.byProcess[id]
-	if p == nil {
-		p = &peerClock{}
-		c.byProcess[id] = p
+	c.heartbeats[session.ID] = session.Beat
+	id := process{session.Pod, info.Started}
+	peer := c.byProcess[id]
+	if peer == nil {
+		peer = &peerClock{}
+		c.byProcess[id] = peer
 	}
+
 	heard, uncertainty := at.received, unbounded
-	p.polled = s.Heard.IsZero()
+	peer.polled = session.Heard.IsZero()
 	switch {
-	case !p.polled:
-		heard = min(heard, at.clock.MonoAt(s.Heard))
+	case !peer.polled:
+		heard = min(heard, at.clock.MonoAt(session.Heard))
 		uncertainty = clock.Tolerance
 	case c.readBefore && at.received-c.lastRequest <= HeartbeatInterval:
 		uncertainty = clock.FromDuration(at.received-c.lastRequest) + clock.Tolerance
 	}
-	p.detectStep(info.Clock, info.Mono)
-	p.addSample(clock.Sample{
+
+	peer.detectStep(info.Clock, info.Mono)
+	peer.addSample(clock.Sample{
 		Second:      max(0, int64(heard/time.Second)),
 		Offset:      info.Clock - clock.FromDuration(heard),
 		Uncertainty: uncertainty,
@@ -114,10 +116,10 @@ func (p *peerClock) addSample(s clock.Sample) {
 
 // finishRead records the time of a read for comparison with the next read. It also drops the state
 // of sessions and processes that are gone.
-func (c *peerClocks) finishRead(at sessionsRead, session func(string) bool, kept map[process]bool) {
+func (c *peerClocks) finishRead(at sessionsRead, isKnown func(session string) bool, kept map[process]bool) {
 	c.readBefore = true
 	c.lastRequest = at.sent
-	maps.DeleteFunc(c.heartbeats, func(id string, _ uint64) bool { return !session(id) })
+	maps.DeleteFunc(c.heartbeats, func(id string, _ uint64) bool { return !isKnown(id) })
 	maps.DeleteFunc(c.byProcess, func(id process, _ *peerClock) bool { return !kept[id] })
 }
 
@@ -173,11 +175,13 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 	}
 	bounds := all.MedianBounds()
 	m.clock.SetBounds(bounds)
+
 	// A live pod has normally sent a heartbeat after 2.5 intervals. If heartbeats are late, the
-	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits for
-	// the heartbeats, or for one TTL, after which the silent pods no longer count.
+	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits
+	// for the heartbeats, or for one TTL, after which the silent pods no longer count.
 	unconfirmed := bounds != nil && own <= bounds.High && own-bounds.Low > clock.FromDuration(m.ttl+clock.MaxSkew)
-	if compared || m.reachable > m.Interval()*5/2 && !unconfirmed {
+	waitedEnough := m.reachable > m.Interval()*5/2 && !unconfirmed
+	if compared || waitedEnough {
 		m.clock.MarkCompared()
 	}
 	return m.flagWrongClocks(clocks, bounds, now.Mono)
@@ -191,7 +195,8 @@ func (m *SessionManager) liveClocks() map[process]*peerClock {
 	self := process{m.name, m.Self().Started} // excludes this pod's earlier sessions
 	for _, p := range m.peers {
 		id := process{p.Pod, p.Status.Started}
-		if c := m.clocks.byProcess[id]; c != nil && id != self && !p.Ended && m.reachable-p.since < m.ttl {
+		mayBeAlive := !p.Ended && m.reachable-p.since < m.ttl
+		if c := m.clocks.byProcess[id]; c != nil && id != self && mayBeAlive {
 			live[id] = c
 		}
 	}

@@ -16,11 +16,11 @@ import (
 // are part of the stored format.
 type Info struct {
 	Started           clock.Micros        `json:"at"`          // start time, by the store's clock
-	Version           string              `json:"v,omitempty"` // Options.Version
+	Version           string              `json:"v,omitempty"` // core.Options.Version
 	Queues            []string            `json:"q"`
 	Handlers          []string            `json:"h"`
 	Labels            map[string]string   `json:"l,omitempty"`
-	Truncated         bool                `json:"cut,omitempty"` // whether Handlers was shortened to fit MaxInfo
+	Truncated         bool                `json:"cut,omitempty"` // whether Handlers was shortened to fit storetype.MaxInfo
 	Slots             int                 `json:"n"`
 	Running           int                 `json:"run,omitempty"`
 	Free              int                 `json:"free,omitempty"`
@@ -38,52 +38,54 @@ type Info struct {
 	Held              []string            `json:"held,omitempty"`
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
-	ArchivesAudit     bool                `json:"aa,omitempty"`  // see [Scheduler.ArchiveAudit]
+	ArchivesAudit     bool                `json:"aa,omitempty"`  // see core.Scheduler.ArchiveAudit
 	Former            []string            `json:"was,omitempty"` // the latest sessions that this process has lost
 	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
-	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see [Scheduler.Sync]
+	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see core.Scheduler.Sync
 }
 
 // HeartbeatTime returns the time of the heartbeat, according to the pod's estimate of the store's
 // clock.
 func (p *Info) HeartbeatTime() clock.Micros { return p.Clock - p.Skew }
 
-// encodeInfo returns the stored form of p. If the result would exceed MaxInfo, it drops handlers
-// from the end of the list and sets Truncated. Queues are never dropped, so it returns an
-// [ErrInvalid] if the result is still too long.
-func encodeInfo(p *Info) ([]byte, error) {
-	b := format.MarshalPlain(p)
-	if len(b) <= storetype.MaxInfo {
-		return b, nil
+// encodeInfo returns the stored form of info. If the result would exceed storetype.MaxInfo, it
+// drops handlers from the end of the list and sets Truncated. Queues are never dropped, so it
+// returns an errs.ErrInvalid if the result is still too long.
+func encodeInfo(info *Info) ([]byte, error) {
+	data := format.MarshalPlain(info)
+	if len(data) <= storetype.MaxInfo {
+		return data, nil
 	}
-	short := *p
+
+	short := *info
 	short.Truncated = true
-	for len(b) > storetype.MaxInfo && len(short.Handlers) > 0 {
-		over := len(b) - storetype.MaxInfo
+	for len(data) > storetype.MaxInfo && len(short.Handlers) > 0 {
+		over := len(data) - storetype.MaxInfo
 		for over > 0 && len(short.Handlers) > 0 {
 			last := len(short.Handlers) - 1
 			over -= len(short.Handlers[last]) + len(`,""`)
 			short.Handlers = short.Handlers[:last]
 		}
-		b = format.MarshalPlain(&short)
+		data = format.MarshalPlain(&short)
 	}
-	if len(b) > storetype.MaxInfo {
+
+	if len(data) > storetype.MaxInfo {
 		return nil, fmt.Errorf("encode session info: %w", &storetype.FieldError{
 			Field:   "queues",
-			Problem: fmt.Sprintf("the combined size of the pod's queue names, labels and version string is %d bytes", len(b)),
+			Problem: fmt.Sprintf("the combined size of the pod's queue names, labels and version string is %d bytes", len(data)),
 			Remedy:  fmt.Sprintf("reduce the size to at most %d bytes", storetype.MaxInfo),
 		})
 	}
-	return b, nil
+	return data, nil
 }
 
 // DecodeInfo decodes the result of encodeInfo. It ignores unknown fields.
-func DecodeInfo(b []byte) (Info, error) {
-	var p Info
-	if err := json.Unmarshal(b, &p); err != nil {
+func DecodeInfo(data []byte) (Info, error) {
+	var info Info
+	if err := json.Unmarshal(data, &info); err != nil {
 		return Info{}, fmt.Errorf("decode session info: %w", err)
 	}
-	return p, nil
+	return info, nil
 }
 
 // HasHandler reports whether the pod has a handler. A pod whose list was truncated may have any.

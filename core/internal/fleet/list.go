@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
-// ListPeers returns the pods that have an open session, sorted by name. Their lists of handlers omit
-// the pseudo-handlers.
+// ListPeers returns the pods that have an open session, sorted by name. Their lists of handlers
+// omit the pseudo-handlers.
 func ListPeers(ctx context.Context, store storeio.Store) ([]*Peer, error) {
 	sessions, err := store.Sessions(ctx)
 	if err != nil {

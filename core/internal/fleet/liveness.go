@@ -25,6 +25,12 @@ type Peer struct {
 	absent bool          // the store does not list the session
 }
 
+// outdatedBy reports whether the peer's session has been renewed, ended or listed again.
+func (p *Peer) outdatedBy(listed *storetype.Session) bool {
+	justEnded := listed.Ended && !p.Ended
+	return p.Beat != listed.Beat || p.absent || justEnded
+}
+
 // A View is an immutable snapshot of all sessions that a pod knows.
 type View struct {
 	live     map[string]step.Liveness
@@ -35,6 +41,7 @@ type View struct {
 	ReadLead clock.Micros                 // the longest prefetch lead time that any pod needs
 }
 
+// Liveness returns the liveness of a session. A nil view knows no sessions.
 func (v *View) Liveness(session string) step.Liveness {
 	if v == nil {
 		return step.Unknown
@@ -42,6 +49,7 @@ func (v *View) Liveness(session string) step.Liveness {
 	return v.live[session]
 }
 
+// NameOf returns the name of the pod that owns a session, or "" if it is unknown.
 func (v *View) NameOf(session string) string {
 	if v == nil {
 		return ""
@@ -49,11 +57,9 @@ func (v *View) NameOf(session string) string {
 	return v.name[session]
 }
 
-const (
-	SuspectAfter  = 2500 * time.Millisecond
-	openBackoff   = 200 * time.Millisecond
-	SessionMargin = 5 // a pod stops trusting its session TTL/SessionMargin before it expires
-)
+// SuspectAfter is how long a pod may send no heartbeat before the assignment bypasses it. A quarter
+// of the session TTL applies if that is shorter.
+const SuspectAfter = 2500 * time.Millisecond
 
 func (m *SessionManager) suspectAfter() time.Duration {
 	return min(SuspectAfter, m.ttl/4)
@@ -68,6 +74,7 @@ func (m *SessionManager) readSessions(ctx context.Context) {
 	if err != nil {
 		return // keep the old view; a session is declared dead only after a successful read
 	}
+
 	now := m.clock.Now()
 	expired := m.findExpired(all, sessionsRead{clock: m.clock, sent: sent, received: now.Mono})
 	m.checkClocks(now)
@@ -86,16 +93,19 @@ func (m *SessionManager) findExpired(all []storetype.Session, at sessionsRead) [
 	for _, s := range all {
 		listed[s.ID] = true
 		old := m.peers[s.ID]
-		if old == nil || old.Beat != s.Beat || old.absent || s.Ended && !old.Ended {
+		if old == nil || old.outdatedBy(&s) {
 			info, _ := DecodeInfo(s.Info) // a pod is alive even if its info cannot be decoded
 			m.peers[s.ID] = &Peer{Session: s, Status: info, since: m.reachableAt(at.received), seen: at.received}
-			if s.ID != m.sess.ID {
+			if s.ID != m.session.ID {
 				m.clocks.observe(&s, &info, at)
 			}
 		}
 	}
-	m.ownMissing = m.sess.ID != "" && (!listed[m.sess.ID] || m.peers[m.sess.ID].Ended)
+
+	ownOpen := listed[m.session.ID] && !m.peers[m.session.ID].Ended
+	m.ownMissing = m.session.ID != "" && !ownOpen
 	m.clocks.finishRead(at, func(id string) bool { return m.peers[id] != nil }, m.processes())
+
 	var expired []*Peer
 	for _, id := range slices.Sorted(maps.Keys(m.peers)) {
 		p := m.peers[id]
@@ -108,9 +118,9 @@ func (m *SessionManager) findExpired(all []storetype.Session, at sessionsRead) [
 			gone.absent = true
 			gone.since = max(p.since, m.reachableAt(at.received))
 			p = &gone
-			m.peers[id] = &gone
+			m.peers[id] = p
 		}
-		if id != m.sess.ID && !p.Ended && m.reachable-p.since >= p.TTL {
+		if id != m.session.ID && !p.Ended && m.reachable-p.since >= p.TTL {
 			expired = append(expired, p)
 		}
 	}
@@ -128,21 +138,21 @@ func (m *SessionManager) reachableAt(mono time.Duration) time.Duration {
 }
 
 // declareDead ends an expired session, unless the session was renewed in the meantime.
-func (m *SessionManager) declareDead(ctx context.Context, p *Peer) {
+func (m *SessionManager) declareDead(ctx context.Context, peer *Peer) {
 	call, cancel := context.WithTimeout(ctx, max(m.ttl/4, 100*time.Millisecond))
 	defer cancel()
-	err := m.store.EndSession(call, p.ID, p.Beat)
+	err := m.store.EndSession(call, peer.ID, peer.Beat)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	updated := *p // copy, because cluster views share the peer
+	updated := *peer // copy, because cluster views share the peer
 	switch {
 	case err == nil:
 		updated.Ended = true
-		m.peers[p.ID] = &updated
-		m.OnPeerDeath(p.ID, fmt.Errorf("pod %s (session %s) sent no heartbeat for %v and was declared dead", p.Pod, p.ID, p.TTL))
+		m.peers[peer.ID] = &updated
+		m.OnPeerDeath(peer.ID, fmt.Errorf("pod %s (session %s) sent no heartbeat for %v and was declared dead", peer.Pod, peer.ID, peer.TTL))
 	case errors.Is(err, errs.ErrConflict):
 		updated.since = m.reachable + 3*m.Interval() // the session was renewed after the read
-		m.peers[p.ID] = &updated
+		m.peers[peer.ID] = &updated
 	}
 }
 
@@ -150,47 +160,52 @@ func (m *SessionManager) declareDead(ctx context.Context, p *Peer) {
 func (m *SessionManager) buildView(now clock.Reading) *View {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	v := &View{
+	view := &View{
 		live: make(map[string]step.Liveness, len(m.peers)+1),
 		name: make(map[string]string, len(m.peers)),
 		Pods: map[string][]assign.Assignee{},
 	}
-	for _, p := range m.peers {
-		v.name[p.ID] = p.Pod
+	for _, peer := range m.peers {
+		view.name[peer.ID] = peer.Pod
 		switch {
-		case p.Ended:
-			v.live[p.ID] = step.Dead
+		case peer.Ended:
+			view.live[peer.ID] = step.Dead
 			continue
-		case p.absent:
+		case peer.absent:
 			continue
 		}
-		v.live[p.ID] = step.Alive
-		v.All = append(v.All, p)
-		v.ReadLead = max(v.ReadLead, p.Status.ReadLead)
-		wrong := p.Status.ClockOff || m.wrongClocks[process{p.Pod, p.Status.Started}]
-		if !wrong && !p.Status.Draining && !p.Status.Cordoned {
-			v.Eligible = append(v.Eligible, p)
+
+		view.live[peer.ID] = step.Alive
+		view.All = append(view.All, peer)
+		view.ReadLead = max(view.ReadLead, peer.Status.ReadLead)
+		wrongClock := peer.Status.ClockOff || m.wrongClocks[process{peer.Pod, peer.Status.Started}]
+		if !wrongClock && !peer.Status.Draining && !peer.Status.Cordoned {
+			view.Eligible = append(view.Eligible, peer)
 		}
-		bypassed := wrong || p.Status.Full || p.Status.Draining && p.Status.ClaimsUntil == 0 || p.ID != m.sess.ID && now.Mono-p.seen > m.suspectAfter()
-		pod := assign.NewAssignee(p.ID, p.Status.AssignmentVersion, p.Status.Sticky)
-		pod.Bypassed = bypassed
-		pod.ClaimsUntil = p.Status.ClaimsUntil
-		for _, q := range p.Status.Queues {
-			v.Pods[q] = append(v.Pods[q], pod)
+
+		leavesAtOnce := peer.Status.Draining && peer.Status.ClaimsUntil == 0
+		notClaiming := wrongClock || peer.Status.Full || leavesAtOnce
+		suspected := peer.ID != m.session.ID && now.Mono-peer.seen > m.suspectAfter()
+		pod := assign.NewAssignee(peer.ID, peer.Status.AssignmentVersion, peer.Status.Sticky)
+		pod.Bypassed = notClaiming || suspected
+		pod.ClaimsUntil = peer.Status.ClaimsUntil
+		for _, q := range peer.Status.Queues {
+			view.Pods[q] = append(view.Pods[q], pod)
 		}
 	}
-	if m.sess.ID != "" {
-		v.live[m.sess.ID] = step.Alive
+
+	if m.session.ID != "" {
+		view.live[m.session.ID] = step.Alive
 	}
-	slices.SortFunc(v.All, byName)
-	slices.SortFunc(v.Eligible, byName)
-	return v
+	slices.SortFunc(view.All, byName)
+	slices.SortFunc(view.Eligible, byName)
+	return view
 }
 
-// LivenessIn returns the liveness of a session in v. If v does not know the session, LivenessIn
-// starts to track it.
-func (m *SessionManager) LivenessIn(v *View, session string) step.Liveness {
-	l := v.Liveness(session)
+// LivenessIn returns the liveness of a session in view. If view does not know the session,
+// LivenessIn starts to track it.
+func (m *SessionManager) LivenessIn(view *View, session string) step.Liveness {
+	l := view.Liveness(session)
 	if l == step.Unknown {
 		m.track(session)
 	}
@@ -201,7 +216,7 @@ func (m *SessionManager) LivenessIn(v *View, session string) step.Liveness {
 // the sessions.
 func (m *SessionManager) track(id string) {
 	m.mu.Lock()
-	if m.peers[id] == nil && id != m.sess.ID {
+	if m.peers[id] == nil && id != m.session.ID {
 		m.peers[id] = &Peer{Session: storetype.Session{ID: id, TTL: m.ttl}, since: m.reachable + 3*m.Interval(), absent: true}
 	}
 	m.mu.Unlock()

@@ -16,6 +16,25 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+const (
+	// HeartbeatInterval is the interval between session renewals, unless the TTL is short. See
+	// [SessionManager.Interval].
+	HeartbeatInterval = time.Second
+
+	// SessionMargin is a divisor: a pod stops trusting its session TTL/SessionMargin before it
+	// expires.
+	SessionMargin = 5
+
+	// openBackoff is the delay after a failed attempt to open a session.
+	openBackoff = 200 * time.Millisecond
+
+	// endAttempts is how often a stopping pod tries to end its session after a conflict.
+	endAttempts = 64
+
+	// maxFormerSessions is the number of lost sessions that a pod names in its heartbeats.
+	maxFormerSessions = 4
+)
+
 // A SessionManager maintains the pod's session and its view of the other pods. It sends heartbeats,
 // monitors the peers' heartbeats and ends expired sessions (R15). A peer's TTL elapses only while
 // this pod can reach the store, so a partitioned pod never declares its peers dead.
@@ -38,7 +57,7 @@ type SessionManager struct {
 	wrongClocks           map[process]bool // processes whose clocks are wrong
 
 	mu            sync.Mutex
-	sess          storetype.Session
+	session       storetype.Session
 	sent          clock.Reading // when the last acknowledged renewal was sent
 	lapsed        bool          // the session may have expired and must not be used again
 	peers         map[string]*Peer
@@ -76,12 +95,6 @@ func NewSessionManager(store storeio.Store, clock *clock.Clock, name string, ttl
 		peers:           map[string]*Peer{},
 	}
 }
-
-// endAttempts is how often a stopping pod tries to end its session after a conflict.
-const endAttempts = 64
-
-// maxFormerSessions is the number of lost sessions that a pod names in its heartbeats.
-const maxFormerSessions = 4
 
 // Interval returns the heartbeat interval: one second or a fifth of the TTL, whichever is shorter.
 func (m *SessionManager) Interval() time.Duration {
@@ -122,9 +135,10 @@ func (m *SessionManager) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	m.clock.Observe(s.Now, sent.Mono, m.clock.Now().Mono)
 	m.mu.Lock()
-	m.sess = s
+	m.session = s
 	m.sent = sent
 	m.lapsed = false
 	m.mu.Unlock()
@@ -192,6 +206,7 @@ func (m *SessionManager) heartbeatLoop(ctx context.Context) error {
 		case <-m.heartbeatSignal:
 		case <-tick.C:
 		}
+
 		wait := m.Interval()
 		err := m.renew(ctx)
 		switch {
@@ -233,13 +248,14 @@ func (m *SessionManager) renew(ctx context.Context) error {
 		}
 		return err
 	}
+
 	m.clock.Observe(s.Now, sent.Mono, received.Mono)
 	m.mu.Lock()
 	if !m.trustedLocked(received) { // the session lapsed first, and the work under it was already given up
 		m.mu.Unlock()
 		return fmt.Errorf("cannot renew session %s because the store's response arrived after the renewal deadline: %w", s.ID, errs.ErrSessionLost)
 	}
-	m.sess = s
+	m.session = s
 	m.sent = sent
 	if m.lastHeartbeat != 0 && received.Mono-m.lastHeartbeat <= 3*m.Interval() {
 		m.reachable += received.Mono - m.lastHeartbeat
@@ -254,7 +270,8 @@ func (m *SessionManager) renew(ctx context.Context) error {
 // jumped forward.
 func (m *SessionManager) checkClock(now clock.Reading) {
 	skew, ahead := now.Skew().Duration(), m.clock.Jump().Duration()
-	if max(skew.Abs(), ahead) <= clock.MaxSkew || m.warned != 0 && now.Mono-m.warned < time.Minute {
+	warnedRecently := m.warned != 0 && now.Mono-m.warned < time.Minute
+	if max(skew.Abs(), ahead) <= clock.MaxSkew || warnedRecently {
 		return
 	}
 	m.warned = now.Mono
@@ -266,10 +283,12 @@ func (m *SessionManager) checkClock(now clock.Reading) {
 	m.OnWrongClock(wrongClockError(m.name, skew))
 }
 
+// Session returns the pod's current session, whose ID is empty if there is none. The session may
+// have lapsed; see [SessionManager.Holds].
 func (m *SessionManager) Session() storetype.Session {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.sess
+	return m.session
 }
 
 // trusted reports whether the session is certain not to have expired. A session is trusted for its
@@ -286,20 +305,20 @@ func (m *SessionManager) trustedLocked(now clock.Reading) bool {
 	if now.Mono-m.sent.Mono >= trust || now.Wall.Sub(m.sent.Wall) >= trust {
 		m.lapsed = true // permanent, because cancelled runs and locks cannot be resumed
 	}
-	return m.sess.ID != "" && !m.lapsed
+	return m.session.ID != "" && !m.lapsed
 }
 
 // Holds reports whether id is the pod's current session and that session is still trusted.
 func (m *SessionManager) Holds(id string, now clock.Reading) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.sess.ID == id && m.trustedLocked(now)
+	return m.session.ID == id && m.trustedLocked(now)
 }
 
 // MarkLapsed stops trusting session id, so that the pod opens a new session.
 func (m *SessionManager) MarkLapsed(id string) {
 	m.mu.Lock()
-	if m.sess.ID == id {
+	if m.session.ID == id {
 		m.lapsed = true
 	}
 	m.mu.Unlock()
@@ -310,7 +329,7 @@ func (m *SessionManager) MarkLapsed(id string) {
 func (m *SessionManager) TrustRemaining(now clock.Reading) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.sess.ID == "" {
+	if m.session.ID == "" {
 		return math.MaxInt64 // there is no session that could lapse
 	}
 	trust := m.ttl - m.ttl/SessionMargin
@@ -320,8 +339,8 @@ func (m *SessionManager) TrustRemaining(now clock.Reading) time.Duration {
 // lose abandons the current session and notifies the pod.
 func (m *SessionManager) lose(err error) {
 	m.mu.Lock()
-	old := m.sess
-	m.sess = storetype.Session{}
+	old := m.session
+	m.session = storetype.Session{}
 	m.lastHeartbeat = 0
 	m.mu.Unlock()
 	if old.ID == "" {
@@ -335,7 +354,8 @@ func (m *SessionManager) lose(err error) {
 	}
 	m.OnLost(old.ID, err)
 	m.mu.Lock()
-	m.peers[old.ID] = &Peer{Session: old, since: m.reachable + 3*m.Interval()} // the old session expires after its TTL, like any peer's
+	// The old session expires after its TTL, like any peer's.
+	m.peers[old.ID] = &Peer{Session: old, since: m.reachable + 3*m.Interval()}
 	m.former = append(m.former, old.ID)
 	if len(m.former) > maxFormerSessions {
 		m.former = m.former[1:]
@@ -349,15 +369,18 @@ func (m *SessionManager) End(ctx context.Context) error {
 	if s.ID == "" {
 		return nil
 	}
+
 	err := m.store.EndSession(ctx, s.ID, s.Beat)
-	// The store may have applied a heartbeat that the shutdown interrupted. A renewal returns the current number.
+	// The store may have applied a heartbeat that the shutdown interrupted. A renewal returns the
+	// current number.
 	for try := 0; try < endAttempts && errors.Is(err, errs.ErrConflict); try++ {
-		if s, err = m.store.RenewSession(ctx, s); err == nil {
+		s, err = m.store.RenewSession(ctx, s)
+		if err == nil {
 			err = m.store.EndSession(ctx, s.ID, s.Beat)
 		}
 	}
 	m.mu.Lock()
-	m.sess = storetype.Session{}
+	m.session = storetype.Session{}
 	m.mu.Unlock()
 	return err
 }
@@ -380,5 +403,3 @@ func (m *SessionManager) pollsBetweenHeartbeats() bool {
 	defer m.mu.Unlock()
 	return m.pollBetweenHeartbeats
 }
-
-const HeartbeatInterval = time.Second // interval between session renewals

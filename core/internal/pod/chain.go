@@ -20,7 +20,8 @@ const (
 	// minDeliveryBackoff is the shortest wait before a rejected delivery is repeated.
 	minDeliveryBackoff = 50 * clock.Millisecond
 
-	// settledAfter is the age at which a write is visible to every read, with a margin for clock skew.
+	// settledAfter is the age at which a write is visible to every read, with a margin for clock
+	// skew.
 	settledAfter = 10 * clock.Second
 
 	deliveryLanes = 64
@@ -58,31 +59,31 @@ func (pod *Pod) deliverOutbox(job *heldJob, outbox *step.ChainState) {
 			return
 		}
 
-		a := &step.DeliveryAck{Accepted: map[string]clock.Micros{}}
+		ack := &step.DeliveryAck{Accepted: map[string]clock.Micros{}}
 		all := graph.Deliveries(spec, outbox)
 		for _, id := range slices.Sorted(maps.Keys(all)) {
-			pod.deliver(ctx, server, id, all[id], a)
+			pod.deliver(ctx, server, id, all[id], ack)
 		}
-		pod.inbox.call(func(now clock.Reading) { pod.acknowledge(spec.ID, a, now) })
+		pod.inbox.call(func(now clock.Reading) { pod.acknowledge(spec.ID, ack, now) })
 	})
 }
 
 // acknowledge writes the result of a delivery to the upstream job's record.
-func (pod *Pod) acknowledge(id string, a *step.DeliveryAck, now clock.Reading) {
+func (pod *Pod) acknowledge(id string, ack *step.DeliveryAck, now clock.Reading) {
 	if job := pod.jobs.byKey[keyspace.JobPrefix+id]; job != nil {
-		job.events = append(job.events, step.Event{Type: step.EventDeliveryAck, Ack: a})
+		job.events = append(job.events, step.Event{Type: step.EventDeliveryAck, Ack: ack})
 		pod.requeue(job, now)
 		return
 	}
 	pod.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(pod.base, step.RedeliverAfter.Duration())
 		defer cancel()
-		_, _ = pod.host.Request(ctx, newAck(id, a))
+		_, _ = pod.host.Request(ctx, newAck(id, ack))
 	})
 }
 
-func newAck(id string, a *step.DeliveryAck) Request {
-	return Request{Verb: "acknowledge the downstream runs of", Job: id, Event: step.Event{Type: step.EventDeliveryAck, Ack: a}}
+func newAck(id string, ack *step.DeliveryAck) Request {
+	return Request{Verb: "acknowledge the downstream runs of", Job: id, Event: step.Event{Type: step.EventDeliveryAck, Ack: ack}}
 }
 
 // readChain reads every job that is reachable from root, so that cycles can be detected.
@@ -90,15 +91,18 @@ func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode)
 	graph := step.ChainGraph{root: node}
 	for next := slices.Clone(node.Next); len(next) > 0; {
 		var keys []string
-		for ; len(next) > 0 && len(keys) < storeio.PageSize; next = next[1:] {
-			if _, seen := graph[next[0]]; !seen {
-				graph[next[0]] = step.ChainNode{}
-				keys = append(keys, keyspace.JobPrefix+next[0])
+		for len(next) > 0 && len(keys) < storeio.PageSize {
+			id := next[0]
+			next = next[1:]
+			if _, seen := graph[id]; !seen {
+				graph[id] = step.ChainNode{}
+				keys = append(keys, keyspace.JobPrefix+id)
 			}
 		}
 		if len(keys) == 0 {
 			break
 		}
+
 		recs, err := pod.store.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
 		if err != nil {
 			return nil, err
@@ -113,55 +117,65 @@ func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode)
 	return graph, nil
 }
 
-// deliver sends a delivery to one downstream job and adds the result to a. The request is bound to
-// the server that stored the outcome, because a failover may have lost that write.
-func (pod *Pod) deliver(ctx context.Context, server, id string, d *step.Delivery, a *step.DeliveryAck) {
+// deliver sends a delivery to one downstream job and adds the result to ack. The request is bound
+// to the server that stored the outcome, because a failover may have lost that write.
+func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.Delivery, ack *step.DeliveryAck) {
 	select {
 	case pod.lanes.of(id) <- struct{}{}:
 		defer func() { <-pod.lanes.of(id) }()
 	case <-ctx.Done():
 		return
 	}
-	request := Request{Verb: "run", Job: id, Server: server, Event: step.Event{Type: step.EventDelivery, Delivery: d}}
+
+	request := Request{Verb: "run", Job: id, Server: server, Event: step.Event{Type: step.EventDelivery, Delivery: delivery}}
 	reply, err := pod.host.Request(ctx, request)
-	if f := reply.After.Chain; err == nil && f != nil && f.Receipt(d.From) == 0 && len(f.Receipts) >= rules.MaxReceipts && d.Sent > f.Floor {
-		pod.findEvictable(ctx, server, id, f.Receipts, d)
+	if err == nil && needsEviction(reply.After.Chain, delivery) {
+		pod.findEvictable(ctx, server, id, reply.After.Chain.Receipts, delivery)
 		reply, err = pod.host.Request(ctx, request)
 	}
 
-	now, last := pod.clock.Now().Store, &d.Runs[len(d.Runs)-1]
-	wait := min(max(minDeliveryBackoff, (now-d.Runs[0].ID)/8), step.RedeliverAfter/2)
-	switch f := reply.After.Chain; {
+	now := pod.clock.Now().Store
+	last := &delivery.Runs[len(delivery.Runs)-1]
+	wait := min(max(minDeliveryBackoff, (now-delivery.Runs[0].ID)/8), step.RedeliverAfter/2)
+	switch chain := reply.After.Chain; {
 	case errors.Is(err, errs.ErrNotFound):
-		pod.dropUndeliverable(id, d, a, err)
+		pod.dropUndeliverable(id, delivery, ack, err)
 	case errors.Is(err, errs.ErrMigrating): // the downstream job has not arrived yet
 	case err != nil:
 		if reply.Spec != nil && reply.Spec.Problem != nil {
 			pod.reportUnreadable(keyspace.JobPrefix+id, reply.Spec.Problem) // another pod may be able to read it
 		}
 		return
-	case f != nil:
-		a.Accepted[id] = f.Receipt(d.From)
-		a.Floor = max(a.Floor, f.Floor)
-		if !reply.After.QueueFull() && d.Sent <= f.Floor {
+	case chain != nil:
+		ack.Accepted[id] = chain.Receipt(delivery.From)
+		ack.Floor = max(ack.Floor, chain.Floor)
+		if !reply.After.QueueFull() && delivery.Sent <= chain.Floor {
 			wait = minDeliveryBackoff // only the sequence number was too old
 		}
 	}
-	if a.Accepted[id] < last.ID {
-		a.Backoff = wait + clock.Micros(keyspace.Mix(keyspace.Hash(d.From)^uint64(now))%uint64(wait)) //nolint:gosec // both are positive
+	if ack.Accepted[id] < last.ID {
+		ack.Backoff = wait + clock.Micros(keyspace.Mix(keyspace.Hash(delivery.From)^uint64(now))%uint64(wait)) //nolint:gosec // both are positive
 	}
+}
+
+// needsEviction reports whether a downstream job has no room for the receipt of a delivery.
+func needsEviction(chain *step.ChainState, delivery *step.Delivery) bool {
+	if chain == nil || chain.Receipt(delivery.From) != 0 {
+		return false
+	}
+	return len(chain.Receipts) >= rules.MaxReceipts && delivery.Sent > chain.Floor
 }
 
 // dropUndeliverable acknowledges and logs the runs of a downstream job that does not exist. Recent
 // entries stay in the outbox, because a stale read can miss a job that was just created.
-func (pod *Pod) dropUndeliverable(id string, d *step.Delivery, a *step.DeliveryAck, err error) {
+func (pod *Pod) dropUndeliverable(id string, delivery *step.Delivery, ack *step.DeliveryAck, err error) {
 	now := pod.clock.Now().Store
-	for i := range d.Runs {
-		r := &d.Runs[i]
-		if now-r.ID < 2*clock.Second && len(d.Runs) < rules.MaxOutbox/2 {
+	for i := range delivery.Runs {
+		r := &delivery.Runs[i]
+		if now-r.ID < 2*clock.Second && len(delivery.Runs) < rules.MaxOutbox/2 {
 			return
 		}
-		a.Accepted[id] = r.ID
+		ack.Accepted[id] = r.ID
 		after := r.Origin.Trigger()
 		pod.host.Emit(Event{
 			Kind:    EventStore,
@@ -172,26 +186,29 @@ func (pod *Pod) dropUndeliverable(id string, d *step.Delivery, a *step.DeliveryA
 	}
 }
 
-// findEvictable adds to d the older receipts of job id that can be evicted. It first writes each
-// acknowledgement to the upstream job, in case the pod that should have written it has died.
-func (pod *Pod) findEvictable(ctx context.Context, server, id string, receipts []step.DeliveryReceipt, d *step.Delivery) {
-	for _, t := range receipts {
-		if 2*len(d.Evict) >= len(receipts) {
+// findEvictable adds to delivery the older receipts of job id that can be evicted. It first writes
+// each acknowledgement to the upstream job, in case the pod that should have written it has died.
+func (pod *Pod) findEvictable(ctx context.Context, server, id string, receipts []step.DeliveryReceipt, delivery *step.Delivery) {
+	for _, receipt := range receipts {
+		if 2*len(delivery.Evict) >= len(receipts) {
 			return
 		}
-		ack := newAck(t.Job, &step.DeliveryAck{Accepted: map[string]clock.Micros{id: t.ID}})
+		ack := newAck(receipt.Job, &step.DeliveryAck{Accepted: map[string]clock.Micros{id: receipt.ID}})
 		ack.Server = server
 		reply, err := pod.host.Request(ctx, ack)
 		if err != nil {
 			continue
 		}
-		switch f, now := reply.After.Chain, pod.clock.Now().Store; {
-		case f != nil && f.Newest >= t.ID:
-			d.Evict = append(d.Evict, t)
-			d.Floor = max(d.Floor, f.Sent)
-		case now-t.ID > settledAfter: // the upstream record is gone
-			d.Evict = append(d.Evict, t)
-			d.Floor = max(d.Floor, now+clock.FromDuration(clock.MaxSkew))
+
+		chain := reply.After.Chain
+		now := pod.clock.Now().Store
+		switch {
+		case chain != nil && chain.Newest >= receipt.ID:
+			delivery.Evict = append(delivery.Evict, receipt)
+			delivery.Floor = max(delivery.Floor, chain.Sent)
+		case now-receipt.ID > settledAfter: // the upstream record is gone
+			delivery.Evict = append(delivery.Evict, receipt)
+			delivery.Floor = max(delivery.Floor, now+clock.FromDuration(clock.MaxSkew))
 		}
 	}
 }

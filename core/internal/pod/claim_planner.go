@@ -25,6 +25,11 @@ type claimPlanner struct {
 	lateAt     clock.Micros // time of the most recent claim
 }
 
+func newClaimPlanner(queues []string) claimPlanner {
+	queues = append(slices.Clone(queues), "")
+	return claimPlanner{ahead: jobQueue{bursts: map[clock.Micros]burstCount{}}, atDue: make([]jobQueue, len(queues)), queues: queues}
+}
+
 // spreadThreshold separates a burst from a spread-out load. The load is spread out if the queued
 // due times fall into more distinct milliseconds than this.
 const spreadThreshold = 20
@@ -40,19 +45,20 @@ const (
 func (p *claimPlanner) overdue(now clock.Micros) bool {
 	limit := now - 20*clock.Millisecond
 	first := p.earliest()
-	return len(p.ahead.heap) > 0 && p.ahead.heap[0].when < limit || first != nil && first.when < limit
-}
-
-func newClaimPlanner(queues []string) claimPlanner {
-	queues = append(slices.Clone(queues), "")
-	return claimPlanner{ahead: jobQueue{bursts: map[clock.Micros]burstCount{}}, atDue: make([]jobQueue, len(queues)), queues: queues}
+	aheadOverdue := len(p.ahead.heap) > 0 && p.ahead.heap[0].when < limit
+	atDueOverdue := first != nil && first.when < limit
+	return aheadOverdue || atDueOverdue
 }
 
 // earliest returns the first entry of all atDue queues, or nil if they are empty.
 func (p *claimPlanner) earliest() (first *queueItem) {
 	for i := range p.atDue {
-		if h := p.atDue[i].heap; len(h) > 0 && (first == nil || h[0].before(first)) {
-			first = &h[0]
+		heap := p.atDue[i].heap
+		if len(heap) == 0 {
+			continue
+		}
+		if first == nil || heap[0].before(first) {
+			first = &heap[0]
 		}
 	}
 	return first
@@ -60,7 +66,9 @@ func (p *claimPlanner) earliest() (first *queueItem) {
 
 // nextDue returns the due job to claim next, or nil. If inTurns is true, the job queues take turns,
 // so that a burst in one queue does not delay the others.
-func (p *claimPlanner) nextDue(now clock.Micros, inTurns bool) *heldJob { //nolint:revive // the flag describes the pod's load
+//
+//nolint:revive // the flag describes the pod's load
+func (p *claimPlanner) nextDue(now clock.Micros, inTurns bool) *heldJob {
 	if !inTurns {
 		if first := p.earliest(); first != nil && first.when <= now {
 			return first.job
@@ -69,8 +77,8 @@ func (p *claimPlanner) nextDue(now clock.Micros, inTurns bool) *heldJob { //noli
 	}
 	for range p.atDue {
 		p.turn = (p.turn + 1) % len(p.atDue)
-		if h := p.atDue[p.turn].heap; len(h) > 0 && h[0].when <= now {
-			return h[0].job
+		if queue := &p.atDue[p.turn]; queue.hasDue(now) {
+			return queue.heap[0].job
 		}
 	}
 	return nil
@@ -102,7 +110,8 @@ func (p *claimPlanner) nextClaims(now clock.Micros) clock.Micros {
 func (p *claimPlanner) claimTime() clock.Micros {
 	head := p.ahead.heap[0].when
 	lead := p.lead()
-	needed := min(p.claimDuration(head)+2*clock.Millisecond, lead-p.claimBatchWindow()) // leave time to fill the batch even if commits are slow
+	// Leave time to fill the batch even if commits are slow.
+	needed := min(p.claimDuration(head)+2*clock.Millisecond, lead-p.claimBatchWindow())
 	return max(head-lead, min(p.claimed+lead/2, head-needed))
 }
 
@@ -185,10 +194,12 @@ func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
 	if job.writeBy == 0 {
 		job.writeBy = now.Store
 		if event := &job.events[0]; event.Type == step.EventFinished {
-			job.writeBy = min(job.writeBy, event.At) + p.completionBatchWindow() // time spent in the inbox counts towards the window
+			// Time spent in the inbox counts towards the window.
+			job.writeBy = min(job.writeBy, event.At) + p.completionBatchWindow()
 		}
-		if c := job.state.Cursor; c != 0 && job.state.Mode == step.ModeEnabled && job.spec.Overlap != jobdef.OverlapAllow {
-			job.writeBy = max(now.Store, min(job.writeBy, job.spec.DueAt(c)-min(p.rate.worstCommit(), step.MaxLead)-5*clock.Millisecond))
+		if cursor := job.state.Cursor; cursor != 0 && job.state.Mode == step.ModeEnabled && job.spec.Overlap != jobdef.OverlapAllow {
+			beforeNextFire := job.spec.DueAt(cursor) - min(p.rate.worstCommit(), step.MaxLead) - 5*clock.Millisecond
+			job.writeBy = max(now.Store, min(job.writeBy, beforeNextFire))
 		}
 	}
 	return job.writeBy

@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	maxCommits   = 2   // maximum batches in flight; more would only add latency
-	maxBatchOps  = 512 // maximum operations in a batch
-	abandonAfter = 5 * time.Second
+	maxCommits  = 2   // maximum batches in flight; more would only add latency
+	maxBatchOps = 512 // maximum operations in a batch
 )
 
 // A batch is a group commit: changes to several jobs that are sent to the store in one request.
@@ -76,8 +75,11 @@ func (pod *Pod) writeTime() clock.Micros {
 func (pod *Pod) addEvents(b *batch, size int, now clock.Reading) {
 	for len(b.ops) < size && len(pod.jobs.timed.heap) > 0 {
 		job := pod.jobs.timed.heap[0].job
-		if pod.writeTime() > now.Store && (len(b.ops) == 0 || !job.awaitsBatch(now.Store+pod.claims.completionBatchWindow())) {
-			break
+		if pod.writeTime() > now.Store {
+			joinsEarly := len(b.ops) > 0 && job.awaitsBatch(now.Store+pod.claims.completionBatchWindow())
+			if !joinsEarly {
+				break
+			}
 		}
 		if job.change != nil {
 			pod.resend(b, job)
@@ -94,12 +96,14 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 	if pod.awaitDefinition(job, now) {
 		return 0
 	}
+
 	pod.queueClaimRenewals(job, now)
 	env := pod.envFor(job, budget, lead, now)
 	if job.spec.Group != "" && !pod.requestGroupSlot(job, &env) {
 		pod.jobs.timed.push(job, now.Store+clock.Second) // or earlier, when the slot request returns
 		return 0
 	}
+
 	state, effects := step.Apply(job.spec, job.state, job.events, env)
 	switch {
 	case effects.NeedsSessions:
@@ -117,7 +121,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 	case pod.keepsWaiting(job, &env, &effects):
 		pod.requeue(job, now)
 		return 0
-	case !effects.Changed && !effects.Remove && effects.Queue != keyspace.WaitingQueue && (effects.Due == job.due || job.due != 0 && job.due <= effects.Due && effects.Due <= now.Store):
+	case job.needsNoWrite(&effects, now.Store):
 		pod.reportRefused(job, &effects, now)
 		job.events = nil
 		job.writeBy = 0
@@ -125,13 +129,24 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		pod.release(job, now)
 		return 0
 	}
+
 	pod.addChange(b, job, &state, &effects, &env, now)
 	return len(effects.Start)
 }
 
-// awaitDefinition reports whether a conflict has returned a state for a definition that the pod has not
-// read yet. If so, it starts the read. That read ignores a sealed or deleted record, so the pod checks
-// for those after a second.
+// needsNoWrite reports whether a state transition leaves the job's record as it is. An index entry
+// may be early (R22), so an entry is not moved to a later time that is also due.
+func (job *heldJob) needsNoWrite(effects *step.Effects, now clock.Micros) bool {
+	if effects.Changed || effects.Remove || effects.Queue == keyspace.WaitingQueue {
+		return false
+	}
+	staysDue := job.due != 0 && job.due <= effects.Due && effects.Due <= now
+	return effects.Due == job.due || staysDue
+}
+
+// awaitDefinition reports whether a conflict has returned a state for a definition that the pod has
+// not read yet. If so, it starts the read. That read ignores a sealed or deleted record, so the pod
+// checks for those after a second.
 func (pod *Pod) awaitDefinition(job *heldJob, now clock.Reading) bool {
 	switch {
 	case job.spec.Rev == job.state.SpecRev:
@@ -157,6 +172,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 		pod.claims.late = now.Store - job.due
 		pod.claims.lateAt = now.Store
 	}
+
 	pending := takeSpare(&pod.commits.spareChanges)
 	pending.state = *state
 	pending.effects = *effects
@@ -164,9 +180,13 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.session = pod.session.id
 	pending.claims = len(effects.Start)
 	pending.handoff = effects.Queue == "" && pod.shouldHandOff(job, effects.Due, now)
-	if effects.Queue == "" && !pending.handoff && (env.GroupWait != 0 || pod.keepsAfterChange(pending, now.Store)) {
-		pending.state.Holder = pod.session.id
+	if effects.Queue == "" && !pending.handoff {
+		waitsForSlot := env.GroupWait != 0
+		if waitsForSlot || pod.keepsAfterChange(pending, now.Store) {
+			pending.state.Holder = pod.session.id
+		}
 	}
+
 	op := pod.opOf(b, job, pending)
 	pod.commits.pendingClaims += pending.claims
 	job.change = pending
@@ -194,8 +214,8 @@ func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Re
 	return env
 }
 
-// keepsAfterChange reports whether this pod must keep the job's entry after pending, because no other pod
-// would read the entry in time.
+// keepsAfterChange reports whether this pod must keep the job's entry after the pending change,
+// because no other pod would read the entry in time.
 func (pod *Pod) keepsAfterChange(pending *change, now clock.Micros) bool {
 	return len(pending.state.Runs) == 0 && pending.effects.Due != 0 && pod.keepsEntry(pending.effects.Due, now)
 }
@@ -219,16 +239,16 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 // queueClaimRenewals queues a renewal for each of the job's claims that is due for one.
 func (pod *Pod) queueClaimRenewals(job *heldJob, now clock.Reading) {
 	for _, held := range job.runs {
-		if now.Store >= pod.renewalTime(held) && !held.lost && !held.finished() {
+		if now.Store >= pod.renewalTime(held) && held.needsRenewal() {
 			job.queueClaimRenewal(held)
 		}
 	}
 }
 
-// queueClaimRenewal makes the job's next change renew the claim of held.
+// queueClaimRenewal makes the job's next change renew the run's claim.
 func (job *heldJob) queueClaimRenewal(held *heldRun) {
 	claim := held.run.Claim
-	if !slices.ContainsFunc(job.events, func(event step.Event) bool { return event.Type == step.EventClaimRenewed && event.Claim == claim }) {
+	if !job.hasEvent(step.EventClaimRenewed, claim) {
 		job.events = append(job.events, step.Event{Type: step.EventClaimRenewed, RunResult: step.RunResult{Claim: claim}})
 	}
 }

@@ -14,9 +14,9 @@ import (
 // acknowledged write. The record would then show a live pod holding a run that the pod has already
 // forgotten, so pods keep recent completions and resend them (R8).
 type sentCompletion struct {
-	key string
-	at  time.Duration // monotonic time of the acknowledgement
-	ev  step.RunResult
+	key    string
+	at     time.Duration // monotonic time of the acknowledgement
+	result step.RunResult
 }
 
 // Limits of the completion log. The count is approximate.
@@ -43,7 +43,7 @@ func (l *completionLog) add(key string, event *step.Event, now time.Duration) {
 		l.chunks = append(l.chunks, make([]sentCompletion, 0, completionChunkSize))
 		last = len(l.chunks) - 1
 	}
-	l.chunks[last] = append(l.chunks[last], sentCompletion{key: key, at: now, ev: event.RunResult})
+	l.chunks[last] = append(l.chunks[last], sentCompletion{key: key, at: now, result: event.RunResult})
 	l.count++
 }
 
@@ -69,11 +69,12 @@ func (pod *Pod) resendCompletions(now clock.Reading) {
 	for _, chunk := range pod.commits.completed.chunks {
 		for i := range chunk {
 			if c := &chunk[i]; now.Mono-c.at <= completionRetention {
-				byKey[c.key] = append(byKey[c.key], step.Event{Type: step.EventFinished, RunResult: c.ev})
+				byKey[c.key] = append(byKey[c.key], step.Event{Type: step.EventFinished, RunResult: c.result})
 			}
 		}
 	}
 	pod.commits.completed = completionLog{}
+
 	keys := make([]string, 0, len(byKey))
 	for k := range byKey {
 		keys = append(keys, k)
@@ -99,6 +100,7 @@ func (pod *Pod) findLostCompletions(keys []string, byKey map[string][]step.Event
 	if err != nil {
 		return
 	}
+
 	all := r.decode(pod.base, recs)
 	pod.inbox.call(func(now clock.Reading) {
 		for _, job := range all {
@@ -107,4 +109,21 @@ func (pod *Pod) findLostCompletions(keys []string, byKey map[string][]step.Event
 			}
 		}
 	})
+}
+
+// addCompletions queues the completions whose runs the record still lists as active.
+func (pod *Pod) addCompletions(read *heldJob, events []step.Event, now clock.Reading) {
+	events = slices.DeleteFunc(slices.Clone(events), func(event step.Event) bool { return read.state.ByClaim(event.Claim) == nil })
+	if len(events) == 0 {
+		return
+	}
+	job := pod.jobs.byKey[read.rec.Key]
+	if job == nil {
+		job = read
+		pod.jobs.byKey[read.rec.Key] = job
+	}
+	job.events = append(job.events, events...)
+	if !job.awaitsStore() {
+		pod.requeue(job, now)
+	}
 }

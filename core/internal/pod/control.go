@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 )
 
-// followControl updates the pod's view of the maintenance state and of the store's move. After a move
-// has finished, it has the host release the jobs that still wait for that move.
+// followControl updates the pod's view of the maintenance state and of the store's move. After a
+// move has finished, it has the host release the jobs that still wait for that move.
 func (pod *Pod) followControl(ctx context.Context) time.Duration {
 	if pod.readControl(ctx) != nil {
 		return fleet.HeartbeatInterval
@@ -24,19 +24,22 @@ func (pod *Pod) followControl(ctx context.Context) time.Duration {
 	return duty.AfterInterval
 }
 
-// readControl reads the maintenance state and the move. A pod claims nothing until this has succeeded once.
+// readControl reads the maintenance state and the move. A pod claims nothing until this has
+// succeeded once.
 func (pod *Pod) readControl(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()
-	m, move, err := records.ReadMaintenance(call, pod.client)
+	maintenance, move, err := records.ReadMaintenance(call, pod.client)
 	if err != nil {
 		if ctx.Err() == nil {
 			pod.markStoreDown(err)
 		}
 		return err
 	}
+
 	pod.logMove(ctx, pod.shared.move.Swap(move), move)
-	if old := pod.shared.maintenance.Swap(&m); old != nil && !reflect.DeepEqual(*old, m) {
+	old := pod.shared.maintenance.Swap(&maintenance)
+	if old != nil && !reflect.DeepEqual(*old, maintenance) {
 		pod.inbox.call(func(clock.Reading) {
 			pod.publishStatus()
 			pod.fleet.sessions.RequestHeartbeat() // confirms the change
@@ -48,28 +51,36 @@ func (pod *Pod) readControl(ctx context.Context) error {
 
 // onHold reports whether the pod must start no runs from the queue (R36).
 func (pod *Pod) onHold(queue string) bool {
-	m := pod.shared.maintenance.Load()
-	return m == nil || m.Cordoned(pod.opts.Name) || len(m.Holds) > 0 && m.OnHold(queue, pod.clock.StoreTime())
+	maintenance := pod.shared.maintenance.Load()
+	if maintenance == nil || maintenance.Cordoned(pod.opts.Name) {
+		return true
+	}
+	return len(maintenance.Holds) > 0 && maintenance.OnHold(queue, pod.clock.StoreTime())
 }
 
 // isCordoned reports whether the pod with the given session obeys a cordon.
 func (pod *Pod) isCordoned(session string) bool {
-	return pod.fleet.view != nil && slices.ContainsFunc(pod.fleet.view.All, func(p *fleet.Peer) bool { return p.ID == session && p.Status.Cordoned })
+	cordoned := func(peer *fleet.Peer) bool { return peer.ID == session && peer.Status.Cordoned }
+	return pod.fleet.view != nil && slices.ContainsFunc(pod.fleet.view.All, cordoned)
 }
 
 // addMaintenance adds the holds and the cordon that the pod obeys to its heartbeat.
 func (pod *Pod) addMaintenance(info *fleet.Info) {
-	m, now := pod.shared.maintenance.Load(), pod.clock.StoreTime()
-	info.Held = slices.DeleteFunc(slices.Clone(pod.opts.Queues), func(queue string) bool { return !m.OnHold(queue, now) })
-	info.Cordoned = m.Cordoned(pod.opts.Name)
+	maintenance, now := pod.shared.maintenance.Load(), pod.clock.StoreTime()
+	info.Held = slices.DeleteFunc(slices.Clone(pod.opts.Queues), func(queue string) bool { return !maintenance.OnHold(queue, now) })
+	info.Cordoned = maintenance.Cordoned(pod.opts.Name)
 	info.Full = info.Full || info.Cordoned // pods of every version bypass a full pod
 }
 
-// finishingQueues returns the value for [Pod.Finishing]. Only the event loop may call it.
+// finishingQueues returns the queues on hold in which the pod still has runs, for
+// core.Pod.Finishing. Only the event loop may call it.
 func (pod *Pod) finishingQueues() (queues []string) {
-	m := pod.shared.maintenance.Load()
-	for i := 0; m != nil && i < len(m.Holds); i++ {
-		if queue := m.Holds[i].Queue; slices.Contains(pod.opts.Queues, queue) {
+	maintenance := pod.shared.maintenance.Load()
+	if maintenance == nil {
+		return nil
+	}
+	for i := range maintenance.Holds {
+		if queue := maintenance.Holds[i].Queue; slices.Contains(pod.opts.Queues, queue) {
 			for _, held := range pod.runs.byClaim {
 				if held.spec.QueueName() == queue {
 					queues = append(queues, queue)

@@ -8,6 +8,14 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
+// Go timers fire up to a millisecond late, because epoll waits in whole milliseconds. Before a
+// burst, the dispatcher therefore spends the last millisecond in a precise sleep system call. For
+// fewer than minBurstSize runs, the call costs more than it gains.
+const (
+	timerSlack   = 1100 * time.Microsecond
+	minBurstSize = 16
+)
+
 // A dispatcher holds claimed runs until their fire times. It groups the runs by millisecond and
 // uses a single timer.
 type dispatcher struct {
@@ -24,15 +32,12 @@ type dispatcher struct {
 
 // add schedules a run to start at t, or immediately if t has passed.
 func (d *dispatcher) add(held *heldRun, t clock.Micros) {
-	k := (t + clock.Millisecond - 1) / clock.Millisecond
+	millisecond := (t + clock.Millisecond - 1) / clock.Millisecond
 	d.mu.Lock()
-	first := d.groups[k] == nil
-	d.groups[k] = append(d.groups[k], held)
+	first := d.groups[millisecond] == nil
+	d.groups[millisecond] = append(d.groups[millisecond], held)
 	if first {
-		d.times = append(d.times, k)
-		for i := len(d.times) - 1; i > 0 && d.times[i] < d.times[(i-1)/2]; i = (i - 1) / 2 {
-			d.times[i], d.times[(i-1)/2] = d.times[(i-1)/2], d.times[i]
-		}
+		d.pushTime(millisecond)
 	}
 	d.mu.Unlock()
 	if first {
@@ -51,6 +56,7 @@ func (d *dispatcher) loop(stop <-chan struct{}) {
 	<-d.done
 }
 
+// lead runs the leader goroutine until stop is closed or another goroutine becomes the leader.
 func (d *dispatcher) lead(stop <-chan struct{}) {
 	leads := true
 	defer func() {
@@ -58,6 +64,7 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 			go d.lead(stop)
 		}
 	}()
+
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -69,9 +76,11 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 		case <-d.wake:
 		case <-timer.C:
 		}
+
 		now := d.clock.Now().Store
 		wait := maxLoopSleep
-		for napped := false; ; {
+		napped := false // at most one precise sleep for each wake-up
+		for {
 			group, next, size := d.pop(now)
 			if group == nil {
 				if next == 0 { // nothing is scheduled; add will signal wake
@@ -92,6 +101,7 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 				wait = maxLoopSleep
 				continue
 			}
+
 			if !canRunInline(group) || !d.workers.enter() {
 				d.workers.push(group)
 				continue
@@ -111,7 +121,10 @@ const maxInlineRuns = 512
 // canRunInline reports whether one goroutine can probably execute the whole group within a
 // millisecond. A single run of unknown duration also qualifies.
 func canRunInline(group []*heldRun) bool {
-	return len(group) == 1 && group[0].durationUnknown || len(group) <= maxInlineRuns && !slices.ContainsFunc(group, func(held *heldRun) bool { return !held.brief })
+	if len(group) == 1 && group[0].durationUnknown {
+		return true
+	}
+	return len(group) <= maxInlineRuns && !slices.ContainsFunc(group, func(held *heldRun) bool { return !held.brief })
 }
 
 // runInline executes a group on the leader goroutine. If that takes more than a millisecond, it
@@ -121,6 +134,7 @@ func (d *dispatcher) runInline(group []*heldRun, stop <-chan struct{}, leads *bo
 	var mu sync.Mutex
 	left := group
 	done := false
+
 	handover := time.AfterFunc(time.Millisecond, func() {
 		mu.Lock()
 		defer mu.Unlock()
@@ -161,36 +175,47 @@ func (d *dispatcher) pop(now clock.Micros) (group []*heldRun, next clock.Micros,
 	if len(d.times) == 0 {
 		return nil, 0, 0
 	}
-	k := d.times[0]
-	if k*clock.Millisecond > now {
-		return nil, k, len(d.groups[k])
+	millisecond := d.times[0]
+	if millisecond*clock.Millisecond > now {
+		return nil, millisecond, len(d.groups[millisecond])
 	}
+
+	d.removeFirstTime()
+	group = d.groups[millisecond]
+	delete(d.groups, millisecond)
+	return group, 0, 0
+}
+
+// pushTime adds a key to the heap of times. The caller must hold d.mu.
+func (d *dispatcher) pushTime(millisecond clock.Micros) {
+	d.times = append(d.times, millisecond)
+	for i := len(d.times) - 1; i > 0; {
+		parent := (i - 1) / 2
+		if d.times[i] >= d.times[parent] {
+			break
+		}
+		d.times[i], d.times[parent] = d.times[parent], d.times[i]
+		i = parent
+	}
+}
+
+// removeFirstTime removes the smallest key from the heap of times. The caller must hold d.mu.
+func (d *dispatcher) removeFirstTime() {
 	last := len(d.times) - 1
 	d.times[0] = d.times[last]
 	d.times = d.times[:last]
 	for i := 0; ; {
-		c := 2*i + 1
-		if c >= last {
+		child := 2*i + 1
+		if child >= last {
 			break
 		}
-		if c+1 < last && d.times[c+1] < d.times[c] {
-			c++
+		if child+1 < last && d.times[child+1] < d.times[child] {
+			child++
 		}
-		if d.times[i] <= d.times[c] {
+		if d.times[i] <= d.times[child] {
 			break
 		}
-		d.times[i], d.times[c] = d.times[c], d.times[i]
-		i = c
+		d.times[i], d.times[child] = d.times[child], d.times[i]
+		i = child
 	}
-	group = d.groups[k]
-	delete(d.groups, k)
-	return group, 0, 0
 }
-
-// Go timers fire up to a millisecond late, because epoll waits in whole milliseconds. Before a
-// burst, the dispatcher therefore spends the last millisecond in a precise sleep system call. For
-// fewer than minBurstSize runs, the call costs more than it gains.
-const (
-	timerSlack   = 1100 * time.Microsecond
-	minBurstSize = 16
-)

@@ -23,6 +23,7 @@ func (pod *Pod) drain() error {
 		pod.publishStatus()
 		pod.fleet.sessions.RequestHeartbeat()
 	})
+
 	done := func(now clock.Reading) bool { return pod.drainState.passed(now) && pod.idle() }
 	if err := pod.waitFor(max(pod.opts.Drain, 0), done); err == nil || errors.Is(err, errs.ErrClosed) {
 		return err
@@ -40,6 +41,7 @@ func (pod *Pod) drain() error {
 			pod.stop(held, errs.ErrDrained, now)
 		}
 	})
+
 	err := pod.waitFor(abandonAfter+3*time.Second, done)
 	switch {
 	case pod.cancelled > 0 && !errors.Is(err, errs.ErrClosed):
@@ -59,7 +61,8 @@ func (pod *Pod) handoffTime(now clock.Micros) clock.Micros {
 	if pod.alone() {
 		return assign.BucketStart(assign.BucketOf(now) + 1)
 	}
-	propagation := clock.FromDuration(fleet.HeartbeatInterval) + pod.shared.clampLead(&pod.shared.leads.most) + pod.claims.keepMargin() // buckets prefetched earlier still count on this pod
+	// Buckets prefetched earlier still count on this pod.
+	propagation := clock.FromDuration(fleet.HeartbeatInterval) + pod.shared.clampLead(&pod.shared.leads.most) + pod.claims.keepMargin()
 	return assign.BucketStart(assign.BucketOf(now+min(propagation, clock.FromDuration(pod.opts.Drain)/4)) + 1)
 }
 
@@ -81,14 +84,15 @@ func (pod *Pod) abort() {
 			pod.stop(held, errs.ErrSessionLost, now)
 		}
 	})
-	_ = pod.waitFor(abandonAfter, func(clock.Reading) bool { return pod.runs.busy == 0 }) // handlers that take longer are abandoned
+	// Handlers that take longer are abandoned.
+	_ = pod.waitFor(abandonAfter, func(clock.Reading) bool { return pod.runs.busy == 0 })
 }
 
 // errBusy is returned by waitFor when its time limit expires.
 var errBusy = errors.New("timed out while work was still in progress")
 
 // waitFor polls done on the event loop until it returns true. It returns errBusy if limit expires
-// first, and ErrClosed if the store is closed.
+// first, and errs.ErrClosed if the store is closed.
 func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
@@ -132,7 +136,8 @@ type drainDeadline struct {
 
 // passed reports whether the pod is draining and has stopped claiming.
 func (d *drainDeadline) passed(now clock.Reading) bool {
-	return d.at != 0 && (now.Store >= d.at || now.Mono >= d.mono)
+	reached := now.Store >= d.at || now.Mono >= d.mono
+	return d.at != 0 && reached
 }
 
 // claimsAt reports whether the pod will still be claiming at time t.

@@ -5,8 +5,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 )
 
-// duties returns the background work that the pod needs for claiming and running jobs. The host adds
-// the duties of other features.
+// duties returns the background work that the pod needs for claiming and running jobs. The host
+// adds the duties of other features.
 func (pod *Pod) duties(output *outputPublisher) []duty.Duty {
 	all := []duty.Duty{
 		{On: duty.EveryPod, Interval: records.MaintenancePoll, AtStart: true, Wake: pod.controlChanged, Run: pod.followControl},

@@ -6,7 +6,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// An Event describes something that a pod did or observed. core.Event documents the fields and kinds.
+// An Event describes something that a pod did or observed. core.Event documents the fields and
+// kinds.
 type Event struct {
 	Kind    EventKind
 	Time    time.Time

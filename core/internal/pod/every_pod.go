@@ -34,11 +34,11 @@ func (pod *Pod) hasAssignedRun(job *heldJob) bool {
 	return slices.ContainsFunc(job.state.Runs, func(r step.Run) bool { return pod.assignedToSelf(&r) })
 }
 
-func (pod *Pod) assignedToSelf(r *step.Run) bool {
-	if !r.WaitsFor(pod.session.id) {
+func (pod *Pod) assignedToSelf(run *step.Run) bool {
+	if !run.WaitsFor(pod.session.id) {
 		return false
 	}
-	_, known := pod.runs.adopted[r.Claim]
+	_, known := pod.runs.adopted[run.Claim]
 	return !known
 }
 
@@ -51,30 +51,31 @@ func (pod *Pod) startAssignedRuns(job *heldJob, now clock.Reading) {
 		return
 	}
 	for i := range job.state.Runs {
-		switch r := &job.state.Runs[i]; {
-		case !pod.assignedToSelf(r):
-		case r.Retired != nil || r.Cancel != "":
-			pod.runs.adopted.add(r.Claim, now.Mono)
-			job.events = append(job.events, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: r.Claim}})
+		switch run := &job.state.Runs[i]; {
+		case !pod.assignedToSelf(run): // not this pod's run, or already accepted
+		case run.Retired != nil || run.Cancel != "":
+			pod.runs.adopted.add(run.Claim, now.Mono)
+			job.events = append(job.events, returnedEvent(run.Claim))
 		case pod.handlers[job.spec.HandlerName()] != nil:
-			pod.runs.adopted.add(r.Claim, now.Mono)
-			pod.start(job, *r, pod.session.id, now)
+			pod.runs.adopted.add(run.Claim, now.Mono)
+			pod.start(job, *run, pod.session.id, now)
 		}
 	}
 }
 
 // hasAssignedRunIn reports whether a record has a run that is assigned to session and not yet
 // accepted. The sweep uses it to find such runs when the change notification was lost.
-func hasAssignedRunIn(r *storetype.Record, session string) bool {
-	if r.Version == 0 || clock.FromTime(r.Due)%clock.Millisecond != step.BroadcastMark || !bytes.Contains(r.State, []byte(session+"."+step.AssignedClaimMark)) {
+func hasAssignedRunIn(record *storetype.Record, session string) bool {
+	broadcast := record.Version != 0 && clock.FromTime(record.Due)%clock.Millisecond == step.BroadcastMark
+	if !broadcast || !bytes.Contains(record.State, []byte(session+"."+step.AssignedClaimMark)) {
 		return false
 	}
-	state, err := step.DecodeState(r.State)
-	return err == nil && slices.ContainsFunc(state.Runs, func(r step.Run) bool { return r.WaitsFor(session) })
+	state, err := step.DecodeState(record.State)
+	return err == nil && slices.ContainsFunc(state.Runs, func(run step.Run) bool { return run.WaitsFor(session) })
 }
 
-// watchRollouts polls a job until its rollouts are complete. An older pod does not know rollouts, so
-// when it ends the last live run it leaves the record without the due time that they need.
+// watchRollouts polls a job until its rollouts are complete. An older pod does not know rollouts,
+// so when it ends the last live run it leaves the record without the due time that they need.
 func (pod *Pod) watchRollouts(id string) {
 	if _, watched := pod.rollouts.LoadOrStore(id, true); watched {
 		return

@@ -24,7 +24,8 @@ func (pod *Pod) markStoreDown(err error) {
 		return
 	}
 	pod.shared.storeFailed.Store(int64(pod.clock.Now().Store))
-	if !pod.shared.storeDown.Swap(true) {
+	wasDown := pod.shared.storeDown.Swap(true)
+	if !wasDown {
 		pod.host.Emit(Event{Kind: EventStore, Time: pod.clock.Now().Store.Time(), Err: err})
 	}
 }
@@ -46,6 +47,7 @@ func (pod *Pod) noteServer(server, epoch string, now clock.Reading) {
 	pod.server.name = server
 	pod.server.epoch = epoch
 	pod.shared.server.Store(&server)
+
 	serverChanged := known && server != oldServer
 	epochChanged := known && oldEpoch != epoch
 	if !known || epochChanged {
@@ -90,21 +92,27 @@ func (pod *Pod) blockOnEpochChange(err error, now clock.Reading) {
 		}
 		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: fmt.Errorf(
 			`this pod stopped claiming runs because the store was emptied or rolled back: %w; to accept the store's current data and resume, run "belfry adopt"`, err)})
-		for {
-			clock.Sleep(pod.base, pod.fleet.sessions.Interval())
-			if pod.base.Err() != nil {
-				return
-			}
-			if pod.probe() {
-				pod.inbox.call(func(now clock.Reading) {
-					pod.server.blocked = false
-					pod.server.noClaimsBefore = now.Store + 2*clock.FromDuration(pod.fleet.sessions.Interval())
-					pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time()})
-				})
-				return
-			}
-		}
+		pod.awaitAdoption()
 	})
+}
+
+// awaitAdoption blocks until the store accepts this pod's writes again, and then lets the event
+// loop resume claiming. It returns early if the pod stops.
+func (pod *Pod) awaitAdoption() {
+	for {
+		clock.Sleep(pod.base, pod.fleet.sessions.Interval())
+		if pod.base.Err() != nil {
+			return
+		}
+		if pod.probe() {
+			pod.inbox.call(func(now clock.Reading) {
+				pod.server.blocked = false
+				pod.server.noClaimsBefore = now.Store + 2*clock.FromDuration(pod.fleet.sessions.Interval())
+				pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time()})
+			})
+			return
+		}
+	}
 }
 
 // sameStore reports whether the store responds with the given server name and epoch.

@@ -30,11 +30,11 @@ type heldLine struct {
 }
 
 // noteLine records that a line has jobs.
-func (h *heldGroups) noteLine(l step.Line, now time.Duration) {
-	if h.lines[l] == nil {
-		h.lines[l] = &heldLine{taken: map[*heldJob]bool{}}
+func (h *heldGroups) noteLine(id step.Line, now time.Duration) {
+	if h.lines[id] == nil {
+		h.lines[id] = &heldLine{taken: map[*heldJob]bool{}}
 	}
-	h.lines[l].parkedAt = now
+	h.lines[id].parkedAt = now
 }
 
 // shouldPark reports whether a job that needs a slot must go to the end of its line instead of
@@ -43,19 +43,20 @@ func (h *heldGroups) shouldPark(job *heldJob, group *heldGroup) bool {
 	if job.line != nil || !job.spec.MayPark() {
 		return false
 	}
-	if req := group.requests[job]; req != nil {
-		return req.refused && !group.busy && h.lines[step.LineOf(job.spec)] != nil // a slot that is being granted would go unused
+	if request := group.requests[job]; request != nil {
+		// A slot that is being granted would go unused.
+		return request.refused && !group.busy && h.lines[step.LineOf(job.spec)] != nil
 	}
 	return h.lines[step.LineOf(job.spec)] != nil || len(group.requests) >= rules.MaxHeldWaiters
 }
 
-// refillFromLines reads the head of each line from which this pod holds too few jobs. A draining pod
-// takes none, because it would drop the jobs, and later jobs would overtake them.
+// refillFromLines reads the head of each line from which this pod holds too few jobs. A draining
+// pod takes none, because it would drop the jobs, and later jobs would overtake them.
 func (pod *Pod) refillFromLines(now clock.Reading) {
 	if pod.drainState.at != 0 {
 		return
 	}
-	for l, line := range pod.groups.lines {
+	for id, line := range pod.groups.lines {
 		if line.reading || now.Mono < line.next {
 			continue
 		}
@@ -63,13 +64,14 @@ func (pod *Pod) refillFromLines(now clock.Reading) {
 		if len(line.taken) > rules.MaxHeldWaiters/2 || pod.claimBudget(now) <= 0 {
 			continue
 		}
+
 		line.reading = true
 		limit := rules.MaxHeldWaiters - len(line.taken)
 		pod.tasks.Go(func() {
 			ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL)
 			defer cancel()
-			jobs, err := (&dueReader{pod: pod}).firstPage(ctx, l.Query(limit))
-			pod.inbox.call(func(now clock.Reading) { pod.takeFromLine(l, jobs, err, now) })
+			jobs, err := (&dueReader{pod: pod}).firstPage(ctx, id.Query(limit))
+			pod.inbox.call(func(now clock.Reading) { pod.takeFromLine(id, jobs, err, now) })
 		})
 	}
 }
@@ -77,8 +79,8 @@ func (pod *Pod) refillFromLines(now clock.Reading) {
 // takeFromLine starts to hold the jobs at the head of a line. Each job's next change moves it back
 // to its own queue and names this pod as its holder. If several pods take the same job, that change
 // decides between them.
-func (pod *Pod) takeFromLine(l step.Line, jobs []*heldJob, err error, now clock.Reading) {
-	line := pod.groups.lines[l]
+func (pod *Pod) takeFromLine(id step.Line, jobs []*heldJob, err error, now clock.Reading) {
+	line := pod.groups.lines[id]
 	taken := false
 	runnable := false
 	for _, job := range jobs {
@@ -87,23 +89,27 @@ func (pod *Pod) takeFromLine(l step.Line, jobs []*heldJob, err error, now clock.
 		}
 		runnable = true
 		if pod.jobs.byKey[job.rec.Key] == nil {
-			job.line, line.taken[job], pod.jobs.byKey[job.rec.Key], taken = line, true, job, true
+			job.line = line
+			line.taken[job] = true
+			pod.jobs.byKey[job.rec.Key] = job
+			taken = true
 			pod.jobs.timed.push(job, now.Store)
 		}
 	}
+
 	line.reading = false
 	switch {
-	case taken:
+	case taken: // the line may have more jobs, so the next read need not wait
 	case err == nil && !runnable && now.Mono-line.parkedAt > lineLinger:
-		delete(pod.groups.lines, l)
+		delete(pod.groups.lines, id)
 	default:
 		line.next = now.Mono + lineRecheck
 	}
 }
 
 // firstPage reads and decodes the first page of a query for all stripes.
-func (r *dueReader) firstPage(ctx context.Context, q storetype.DueQuery) ([]*heldJob, error) {
-	for recs, err := range storeio.IndexPages(ctx, r.pod.store, r.pod.stripes, q) {
+func (r *dueReader) firstPage(ctx context.Context, query storetype.DueQuery) ([]*heldJob, error) {
+	for recs, err := range storeio.IndexPages(ctx, r.pod.store, r.pod.stripes, query) {
 		if err != nil {
 			r.reportError(err)
 			return nil, err
@@ -113,8 +119,8 @@ func (r *dueReader) firstPage(ctx context.Context, q storetype.DueQuery) ([]*hel
 	return nil, nil
 }
 
-// discoverLines looks for lines that have jobs. It guarantees that
-// parked jobs are found after the pod that parked them has stopped.
+// discoverLines looks for lines that have jobs. It guarantees that parked jobs are found after the
+// pod that parked them has stopped.
 func (r *dueReader) discoverLines(ctx context.Context) time.Duration {
 	if rules.BreakLines {
 		return duty.AfterInterval
@@ -132,7 +138,8 @@ func (r *dueReader) discoverLines(ctx context.Context) time.Duration {
 // LineHeads returns an iterator over the first record of each line. It makes one query per line.
 func LineHeads(ctx context.Context, store storeio.Store, stripes int) iter.Seq2[storetype.Record, error] {
 	return func(yield func(storetype.Record, error) bool) {
-		for q, found := (storetype.DueQuery{Queue: keyspace.WaitingQueue, Limit: 1}), true; found; {
+		q := storetype.DueQuery{Queue: keyspace.WaitingQueue, Limit: 1}
+		for found := true; found; {
 			found = false
 			for recs, err := range storeio.IndexPages(ctx, store, stripes, q) {
 				if err != nil {

@@ -16,7 +16,8 @@ import (
 
 // sessionHooks returns the functions through which the session manager reaches the event loop.
 func (pod *Pod) sessionHooks() fleet.Hooks {
-	started := sync.OnceValue(func() clock.Micros { return pod.clock.Now().Store }) // by the first heartbeat, the store's time is known
+	// By the first heartbeat, the store's time is known.
+	started := sync.OnceValue(func() clock.Micros { return pod.clock.Now().Store })
 	handlers := jobdef.WithCapabilities(slices.Sorted(maps.Keys(pod.handlers)))
 	return fleet.Hooks{
 		Self:         func() fleet.Info { return pod.describe(started(), handlers) },
@@ -76,7 +77,9 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 
 // setFull records whether the pod is out of worker slots. A change triggers a heartbeat, so that
 // the other pods learn of it immediately.
-func (pod *Pod) setFull(full bool) { //nolint:revive // the parameter is the value to set
+//
+//nolint:revive // the parameter is the value to set
+func (pod *Pod) setFull(full bool) {
 	if pod.self.full != full {
 		pod.self.full = full
 		pod.publishStatus()
@@ -98,7 +101,7 @@ func (pod *Pod) publishStatus() {
 type selfReport struct {
 	published atomic.Pointer[podStatus]
 	full      bool // all worker slots are in use
-	clockOff  bool // the pod's clock is unreliable; see clock.unreliable
+	clockOff  bool // the pod's clock is unreliable; see clock.Clock.Unreliable
 }
 
 // A podStatus is a snapshot of the pod's status that the event loop passes to the session manager.
@@ -106,5 +109,5 @@ type podStatus struct {
 	busy           int
 	full, clockOff bool
 	claimsUntil    clock.Micros // 0 if the pod is not draining
-	finishing      []string     // see Pod.Finishing
+	finishing      []string     // see core.Pod.Finishing
 }

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,9 +31,9 @@ type heldJob struct {
 
 	definitionReads uint8 // see awaitDefinition
 
-	queue *jobQueue    // the queue that contains the job, or nil
-	when  clock.Micros // the job's sort key in queue
-	pos   int
+	queue     *jobQueue    // the queue that contains the job, or nil
+	when      clock.Micros // the job's sort key in queue
+	heapIndex int          // the job's position in queue
 }
 
 // A heldRun is a run that this pod holds.
@@ -47,9 +48,9 @@ type heldRun struct {
 	lost            bool         // recorded as lost; the claim is not renewed, but the outcome can still count
 	brief           bool         // expected to finish at once, so it can share a goroutine with other runs
 	durationUnknown bool         // the job has no recent run to estimate the duration from
-	lastSuccess     clock.Micros // see Run.LastSuccess
+	lastSuccess     clock.Micros // see core.Run.LastSuccess
 	checkpoint      *step.Checkpoint
-	out             tailBuffer
+	output          tailBuffer
 
 	// These fields are precomputed from the definition. When thousands of runs start at once,
 	// looking them up in each definition would dominate the cost.
@@ -90,6 +91,14 @@ func (held *heldRun) finished() bool {
 	return held.done || held.abandoned
 }
 
+// needsRenewal reports whether the pod must keep renewing the run's claim (R8).
+func (held *heldRun) needsRenewal() bool { return !held.lost && !held.finished() }
+
+// outlivesClaim reports whether the handler is running and may continue without its claim.
+func (held *heldRun) outlivesClaim() bool {
+	return held.survivesDisconnect() && held.begun() && !held.finished()
+}
+
 // A change is a job's state transition that has not been committed yet. It is resent until the
 // store returns a definite result (R1).
 type change struct {
@@ -104,6 +113,20 @@ type change struct {
 	handoff        bool          // the change is announced so that another pod takes the entry
 }
 
+// awaitsStore reports whether the job has a request in flight or a change whose result is unknown.
+// No other change of the job may be computed in that time (R11).
+func (job *heldJob) awaitsStore() bool { return job.inFlight || job.change != nil }
+
+// hasEvent reports whether an event of the given type is pending for a claim.
+func (job *heldJob) hasEvent(eventType step.EventType, claim string) bool {
+	return slices.ContainsFunc(job.events, func(event step.Event) bool { return event.Type == eventType && event.Claim == claim })
+}
+
+// returnedEvent returns the event that gives up the claim of a run whose handler has not started.
+func returnedEvent(claim string) step.Event {
+	return step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: claim}}
+}
+
 // awaitsBatch reports whether the job has events that are only waiting for a batch and are due to
 // be written by t.
 func (job *heldJob) awaitsBatch(t clock.Micros) bool {
@@ -113,7 +136,8 @@ func (job *heldJob) awaitsBatch(t clock.Micros) bool {
 // claimableAhead reports whether the entry may be claimed before it is due. The entry must be for
 // the schedule's next fire time, and the job must allow early claims (R10).
 func (job *heldJob) claimableAhead() bool {
-	return job.state.Mode == step.ModeEnabled && job.state.Cursor != 0 && job.spec.ClaimsAhead() && job.due == job.spec.DueAt(job.state.Cursor)
+	scheduled := job.state.Mode == step.ModeEnabled && job.state.Cursor != 0
+	return scheduled && job.spec.ClaimsAhead() && job.due == job.spec.DueAt(job.state.Cursor)
 }
 
 // A record's time in the due index may be too early but never too late (R22). With exact times,
@@ -132,21 +156,35 @@ const (
 // earlyDue returns the job's next fire time if the change claims a run that will probably end well
 // before then. It returns 0 if the index entry must be exact.
 func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Micros {
-	if len(effects.Start) != 1 || len(state.Runs) != 1 || state.Mode != step.ModeEnabled || state.Cursor == 0 || effects.Due == 0 {
+	claimsOnlyRun := len(effects.Start) == 1 && len(state.Runs) == 1
+	scheduled := state.Mode == step.ModeEnabled && state.Cursor != 0
+	if !claimsOnlyRun || !scheduled || effects.Due == 0 {
 		return 0
 	}
 	if o := job.spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
 		return 0 // the other overlap policies are due at the next fire time anyway
 	}
+
 	next := job.spec.DueAt(state.Cursor)
-	if next >= effects.Due || next-max(job.spec.DueAt(effects.Start[0].Fire), effects.Start[0].At) < earlyDueMinGap || len(state.Recent) == 0 {
+	if next >= effects.Due {
 		return 0
 	}
+	start := max(job.spec.DueAt(effects.Start[0].Fire), effects.Start[0].At)
+	if next-start < earlyDueMinGap || len(state.Recent) == 0 {
+		return 0
+	}
+
 	last := &state.Recent[len(state.Recent)-1]
 	if last.Kind != step.Succeeded || last.Duration() > earlyDueMaxRun {
 		return 0
 	}
 	return next
+}
+
+// lastRunBrief reports whether the job's last run was shorter than briefRun.
+func (job *heldJob) lastRunBrief() bool {
+	n := len(job.state.Recent)
+	return n > 0 && job.state.Recent[n-1].Duration() < briefRun
 }
 
 // lastRunLong reports whether the job's last run took longer than earlyDueMaxRun.

@@ -13,17 +13,18 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A Host connects a pod to the program that runs it. Any of the pod's goroutines may call its methods.
+// A Host connects a pod to the program that runs it. Any of the pod's goroutines may call its
+// methods.
 type Host interface {
 	// Emit delivers an event. It must not block.
 	Emit(event Event)
 
-	// Wants reports whether events of a kind have a listener, so that the pod need not build frequent
-	// events that would be discarded.
+	// Wants reports whether events of a kind have a listener, so that the pod need not build
+	// frequent events that would be discarded.
 	Wants(kind EventKind) bool
 
-	// Request changes a job through the same code path as a client. The reply is valid even if there
-	// is an error.
+	// Request changes a job through the same code path as a client. The reply is valid even if
+	// there is an error.
 	Request(ctx context.Context, request Request) (Reply, error)
 
 	// Describe adds the host's part to a heartbeat.

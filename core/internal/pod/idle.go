@@ -72,6 +72,7 @@ func (p *idlePeriod) sleep(ctx context.Context, now clock.Reading, margin clock.
 	}
 	shortened := p.shortened
 	p.mu.Unlock()
+
 	t := time.NewTimer(wait)
 	defer t.Stop()
 	select {
@@ -107,13 +108,15 @@ func (r *dueReader) nextDue(ctx context.Context, now clock.Reading) (until clock
 	for _, p := range r.view.All {
 		until = max(until, now.Store+clock.FromDuration(p.TTL)+idleMargin)
 	}
+
 	q := storetype.DueQuery{
 		Stripes: r.stripes(0, r.pod.stripes),
 		From:    time.Unix(0, 0).UTC(),
 		To:      until.Time(),
 		Limit:   idleMaxEntries,
 	}
-	for _, q.Queue = range r.pod.opts.Queues {
+	for _, queue := range r.pod.opts.Queues {
+		q.Queue = queue
 		recs, err := r.pod.store.Due(ctx, q)
 		if err != nil {
 			r.reportError(err)
@@ -129,6 +132,7 @@ func (r *dueReader) nextDue(ctx context.Context, now clock.Reading) (until clock
 			until = min(until, clock.FromTime(recs[i].Due))
 		}
 	}
+
 	if until <= now.Store+clock.Second {
 		return 0
 	}

@@ -42,12 +42,12 @@ const maxHints = 10000
 type completion struct {
 	run *heldRun
 	step.RunResult
-	typ step.EventType // step.EventFinished or step.EventReleased
+	eventType step.EventType // step.EventFinished or step.EventReleased
 }
 
 // event converts the completion to an event for the job's state transition.
 func (c *completion) event() step.Event {
-	return step.Event{Type: c.typ, RunResult: c.RunResult, Run: &c.run.run}
+	return step.Event{Type: c.eventType, RunResult: c.RunResult, Run: &c.run.run}
 }
 
 func (in *inbox) call(f func(clock.Reading)) {
@@ -66,7 +66,9 @@ func (in *inbox) batch(b *batch) {
 
 // complete posts a handler's result. Results of short handlers do not wake the event loop until
 // their worker goes idle, because a wake-up costs more than such a handler.
-func (in *inbox) complete(c *completion, short bool) { //nolint:revive // the flag describes the handler call
+//
+//nolint:revive // the flag describes the handler call
+func (in *inbox) complete(c *completion, short bool) {
 	in.mu.Lock()
 	in.completions = append(in.completions, c)
 	in.mu.Unlock()

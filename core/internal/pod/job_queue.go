@@ -24,6 +24,9 @@ type burstCount struct{ waiting, peak int }
 // makes them late.
 func (q *jobQueue) burstSize(t clock.Micros) int { return q.bursts[t/clock.Millisecond].peak }
 
+// hasDue reports whether the queue has a job whose time is t or earlier.
+func (q *jobQueue) hasDue(t clock.Micros) bool { return len(q.heap) > 0 && q.heap[0].when <= t }
+
 // count adds by, which is 1 or -1, to the number of jobs in the millisecond of t.
 func (q *jobQueue) count(t clock.Micros, by int) {
 	if q.bursts == nil {
@@ -44,13 +47,13 @@ func (q *jobQueue) push(job *heldJob, t clock.Micros) {
 	job.unqueue()
 	job.queue = q
 	job.when = t
-	job.pos = len(q.heap)
-	e := queueItem{when: t, job: job}
+	job.heapIndex = len(q.heap)
+	item := queueItem{when: t, job: job}
 	if job.spec != nil {
-		e.priority = job.spec.Priority
+		item.priority = job.spec.Priority
 	}
-	q.heap = append(q.heap, e)
-	q.up(job.pos)
+	q.heap = append(q.heap, item)
+	q.up(job.heapIndex)
 	q.count(t, 1)
 }
 
@@ -61,7 +64,7 @@ func (job *heldJob) unqueue() {
 		return
 	}
 	last := len(q.heap) - 1
-	i := job.pos
+	i := job.heapIndex
 	if i < last {
 		q.set(i, q.heap[last])
 	}
@@ -85,42 +88,42 @@ func (a *queueItem) before(b *queueItem) bool {
 // heapArity is the number of children of a heap node. Four items fit into two cache lines.
 const heapArity = 4
 
-func (q *jobQueue) set(i int, e queueItem) {
-	q.heap[i] = e
-	e.job.pos = i
+func (q *jobQueue) set(i int, item queueItem) {
+	q.heap[i] = item
+	item.job.heapIndex = i
 }
 
 func (q *jobQueue) up(i int) {
-	e := q.heap[i]
+	item := q.heap[i]
 	for i > 0 {
-		p := (i - 1) / heapArity
-		if !e.before(&q.heap[p]) {
+		parent := (i - 1) / heapArity
+		if !item.before(&q.heap[parent]) {
 			break
 		}
-		q.set(i, q.heap[p])
-		i = p
+		q.set(i, q.heap[parent])
+		i = parent
 	}
-	q.set(i, e)
+	q.set(i, item)
 }
 
 func (q *jobQueue) down(i int) {
-	e := q.heap[i]
+	item := q.heap[i]
 	for {
 		first := heapArity*i + 1
 		if first >= len(q.heap) {
 			break
 		}
-		c := first
+		child := first
 		for k := first + 1; k < min(first+heapArity, len(q.heap)); k++ {
-			if q.heap[k].before(&q.heap[c]) {
-				c = k
+			if q.heap[k].before(&q.heap[child]) {
+				child = k
 			}
 		}
-		if !q.heap[c].before(&e) {
+		if !q.heap[child].before(&item) {
 			break
 		}
-		q.set(i, q.heap[c])
-		i = c
+		q.set(i, q.heap[child])
+		i = child
 	}
-	q.set(i, e)
+	q.set(i, item)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+const maxLoopSleep = 3 * fleet.HeartbeatInterval / 2 // longer than a heartbeat, which wakes most loops anyway
+
 // loop runs the pod's event loop until stop is closed.
 func (pod *Pod) loop(stop <-chan struct{}) {
 	timer := time.NewTimer(0)
@@ -21,6 +23,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		case <-pod.inbox.wake:
 		case <-timer.C:
 		}
+
 		now := pod.clock.Now()
 		pod.handleClockRewind(now)
 		pod.readInbox(now)
@@ -29,16 +32,23 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkSession(now)
 		pod.checkRuns(now)
 		pod.commitReady(now)
-		pod.shared.behind.Store(pod.claims.overdue(now.Store))
-		for i := range pod.shared.queues {
-			pod.shared.queues[i].waiting.Store(int64(len(pod.claims.atDue[i].heap) + len(pod.claims.ahead.heap)))
-		}
+		pod.publishBacklog(now)
 		pod.syncGroups(now)
+
 		wait := pod.sleepTime(now)
 		window := pod.claims.completionBatchWindow().Duration()
 		pod.inbox.batchWindow.Store(int64(window))
 		pod.inbox.skipWakeFrom.Store(int64(now.Mono + wait - window))
 		timer.Reset(wait)
+	}
+}
+
+// publishBacklog reports the unclaimed entries to the due-index readers, which pause if there are
+// too many.
+func (pod *Pod) publishBacklog(now clock.Reading) {
+	pod.shared.behind.Store(pod.claims.overdue(now.Store))
+	for i := range pod.shared.queues {
+		pod.shared.queues[i].waiting.Store(int64(len(pod.claims.atDue[i].heap) + len(pod.claims.ahead.heap)))
 	}
 }
 
@@ -52,22 +62,24 @@ func (pod *Pod) readInbox(now clock.Reading) {
 	} else if now.Mono-pod.runs.lastProgress > stallThreshold {
 		pod.returnWaitingRuns(now)
 	}
-	m := pod.inbox.take()
-	for _, f := range m.calls {
+
+	messages := pod.inbox.take()
+	for _, f := range messages.calls {
 		f(now)
 	}
-	for i := range m.batches {
-		pod.handleResults(m.batches[i], now)
+	for i := range messages.batches {
+		pod.handleResults(messages.batches[i], now)
 	}
-	for _, c := range m.completions {
+	for _, c := range messages.completions {
 		pod.handleCompletion(c, now)
 	}
-	for _, job := range m.reads {
+	for _, job := range messages.reads {
 		pod.handleRecord(job, now)
 	}
-	if len(m.hints) > 0 {
-		pod.readChanged(m.hints, now)
+	if len(messages.hints) > 0 {
+		pod.readChanged(messages.hints, now)
 	}
+
 	pod.claims.noteSpread(now.Store)
 	pod.publishStatus()
 	if now.Store-pod.claims.lateAt > 2*clock.Second {
@@ -75,7 +87,7 @@ func (pod *Pod) readInbox(now clock.Reading) {
 	}
 	pod.shared.late.Store(int64(pod.claims.late))
 	pod.shared.grace.Store(int64(pod.claims.grace()))
-	pod.shared.notClaiming.Store(pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now))
+	pod.shared.notClaiming.Store(pod.claimsSuspended(now))
 }
 
 // handleClockRewind shifts all deadlines when the store's time has stepped back. Otherwise each
@@ -95,6 +107,7 @@ func (pod *Pod) handleClockRewind(now clock.Reading) {
 	if last.Store == 0 || back <= clock.Second {
 		return
 	}
+
 	pod.env.Since -= back
 	for i := range pod.jobs.timed.heap { // an equal shift preserves the heap order
 		pod.jobs.timed.heap[i].when -= back
@@ -136,16 +149,16 @@ func (pod *Pod) checkSession(now clock.Reading) {
 }
 
 // newSession switches the pod to a session that the session manager has opened.
-func (pod *Pod) newSession(s storetype.Session, now clock.Reading) {
-	if pod.session.id == s.ID || !pod.fleet.sessions.Holds(s.ID, now) {
+func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
+	if pod.session.id == session.ID || !pod.fleet.sessions.Holds(session.ID, now) {
 		return
 	}
-	pod.session.id = s.ID
+	pod.session.id = session.ID
 	pod.session.claims = 0
-	pod.session.end = pod.shared.openScope(pod.base, s.ID)
+	pod.session.end = pod.shared.openScope(pod.base, session.ID)
 	pod.env.Since = now.Store               // after a store outage, other pods need time to renew their claims
 	for _, held := range pod.runs.byClaim { // transfer the claims before the old session is declared dead
-		if job := held.job; !job.inFlight && job.change == nil {
+		if job := held.job; !job.awaitsStore() {
 			pod.requeue(job, now)
 		}
 	}
@@ -166,7 +179,10 @@ func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
 		pod.session.end(err)
 	}
 	for _, held := range pod.runs.byClaim {
-		if held.owner == id && (!held.begun() || !held.survivesDisconnect()) {
+		if held.owner != id {
+			continue
+		}
+		if !held.begun() || !held.survivesDisconnect() {
 			pod.stop(held, err, now)
 		}
 	}
@@ -178,11 +194,11 @@ func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
 }
 
 // setView installs a new cluster view.
-func (pod *Pod) setView(v *fleet.View, now time.Duration) {
-	pod.shared.leads.observe(v.ReadLead, now)
-	pod.fleet.view = v
-	pod.fleet.assigner.SetPods(v.Pods)
-	pod.shared.view.Store(v)
+func (pod *Pod) setView(view *fleet.View, now time.Duration) {
+	pod.shared.leads.observe(view.ReadLead, now)
+	pod.fleet.view = view
+	pod.fleet.assigner.SetPods(view.Pods)
+	pod.shared.view.Store(view)
 }
 
 // sleepTime returns how long the event loop may sleep.
@@ -203,5 +219,3 @@ func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	}
 	return max(0, wait)
 }
-
-const maxLoopSleep = 3 * fleet.HeartbeatInterval / 2 // longer than a heartbeat, which wakes most loops anyway

@@ -15,9 +15,13 @@ import (
 
 // logMove logs a change of the store's role.
 func (pod *Pod) logMove(ctx context.Context, old, move *meta.Move) {
-	if move == nil || old.IDOrZero() == move.ID && old.Active() == move.Active() {
+	if move == nil {
 		return
 	}
+	if old.IDOrZero() == move.ID && old.Active() == move.Active() {
+		return
+	}
+
 	log := cmp.Or(pod.opts.Logger, slog.Default()).With(slog.String("pod", pod.opts.Name))
 	peer := slog.String("peer", move.Peer)
 	switch {
@@ -34,12 +38,13 @@ func (pod *Pod) logMove(ctx context.Context, old, move *meta.Move) {
 	}
 }
 
-// handleSealed gives up a job that has moved to another store. original is the record as it was sealed,
-// and pending is the change that the store has rejected. The job keeps its old version number, so that no
-// later write can replace the seal.
+// handleSealed gives up a job that has moved to another store. original is the record as it was
+// sealed, and pending is the change that the store has rejected. The job keeps its old version
+// number, so that no later write can replace the seal.
 //
-// A job with a live claim is not sealed, so the pod has runs of the job only if it was presumed dead.
-// The pod keeps the job while a run survives the disconnect, so that a drain can still cancel that run.
+// A job with a live claim is not sealed, so the pod has runs of the job only if it was presumed
+// dead. The pod keeps the job while a run survives the disconnect, so that a drain can still cancel
+// that run.
 func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *change, now clock.Reading) {
 	if state, err := step.DecodeState(original.State); err == nil && pending != nil && pending.tries > 1 {
 		job.state = state
@@ -49,18 +54,20 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 			job.events = job.events[pending.events:]
 		}
 	}
+
 	job.runs = slices.DeleteFunc(job.runs, func(held *heldRun) bool {
-		held.lost = held.survivesDisconnect() && held.begun() && !held.finished()
+		held.lost = held.outlivesClaim()
 		if held.lost {
 			return false
 		}
-		if slices.ContainsFunc(job.events, func(event step.Event) bool { return event.Type == step.EventFinished && event.Claim == held.run.Claim }) {
+		if job.hasEvent(step.EventFinished, held.run.Claim) {
 			pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
 		}
 		pod.stop(held, errs.ErrSessionLost, now)
 		delete(pod.runs.byClaim, held.run.Claim)
 		return true
 	})
+
 	job.events = nil
 	job.lost = true
 	pod.release(job, now)

@@ -12,7 +12,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -44,6 +43,17 @@ type publishedOutput struct {
 	at    time.Duration // monotonic time of the last write
 }
 
+// publisher returns the outputPublisher for this pod's runs.
+func (pod *Pod) publisher() *outputPublisher {
+	return &outputPublisher{pod: pod, published: map[*heldRun]*publishedOutput{}, runs: func() (long []*heldRun) {
+		if status := pod.self.published.Load(); status != nil && status.busy == 0 {
+			return nil // do not wake the event loop of an idle pod
+		}
+		pod.call(func(now clock.Reading) { long = pod.longRuns(now) })
+		return long
+	}}
+}
+
 // publishLongRuns publishes the new output of the runs that are older than outputDelay.
 func (p *outputPublisher) publishLongRuns(context.Context) time.Duration {
 	p.publish(p.runs())
@@ -70,27 +80,28 @@ func (pod *Pod) longRuns(now clock.Reading) []*heldRun {
 // pod.
 func (p *outputPublisher) publish(runs []*heldRun) {
 	var ops []storetype.Op
-	var of []*heldRun
+	var owners []*heldRun
 	active := make(map[*heldRun]bool, len(runs))
 	for _, held := range runs {
 		active[held] = true
 	}
-	for held, t := range p.published {
+	for held, output := range p.published {
 		switch {
-		case active[held]:
-		case t.rec.Version == 0: // no record is known; if one exists, a sweep deletes it
+		case active[held]: // keep the record
+		case output.rec.Version == 0: // no record is known; if one exists, a sweep deletes it
 			delete(p.published, held)
 		default:
-			ops = append(ops, storetype.Op{Old: t.rec, Delete: true})
-			of = append(of, held)
+			ops = append(ops, storetype.Op{Old: output.rec, Delete: true})
+			owners = append(owners, held)
 		}
 	}
+
 	ended := len(ops)
 	wrote := make([]int64, ended, ended+len(runs))
 	budget := p.budget()
 	for _, held := range p.stalestFirst(runs) {
-		t := p.published[held]
-		text, n := held.out.since(t.wrote)
+		output := p.published[held]
+		text, n := held.output.since(output.wrote)
 		if len(text) == 0 {
 			continue
 		}
@@ -99,14 +110,15 @@ func (p *outputPublisher) publish(runs []*heldRun) {
 			break // this run goes first in the next interval
 		}
 		next := step.EncodeOutput(text, n, p.pod.clock.Now().Store)
-		next.Key = t.rec.Key
-		next.Stripe = t.rec.Stripe
-		ops = append(ops, storetype.Op{Old: t.rec, New: next})
-		of = append(of, held)
+		next.Key = output.rec.Key
+		next.Stripe = output.rec.Stripe
+		ops = append(ops, storetype.Op{Old: output.rec, New: next})
+		owners = append(owners, held)
 		wrote = append(wrote, n)
 	}
+
 	if len(ops) > 0 {
-		p.send(ops, of, wrote)
+		p.send(ops, owners, wrote)
 	}
 }
 
@@ -137,26 +149,31 @@ func (p *outputPublisher) stalestFirst(runs []*heldRun) []*heldRun {
 	return list
 }
 
-// send applies ops to the store and records which of them succeeded.
-func (p *outputPublisher) send(ops []storetype.Op, of []*heldRun, wrote []int64) {
+// send applies ops to the store and records which of them succeeded. For each operation, owners
+// holds the run, and wrote holds the total number of bytes that the run had written.
+func (p *outputPublisher) send(ops []storetype.Op, owners []*heldRun, wrote []int64) {
 	ctx, cancel := context.WithTimeout(p.pod.base, time.Second)
 	defer cancel()
-	a, err := p.pod.store.Apply(ctx, ops)
+	applied, err := p.pod.store.Apply(ctx, ops)
 	if err != nil {
 		return // retried in the next interval
 	}
+
 	now := p.pod.clock.Now().Mono
-	for i, held := range of {
-		r, t := &a.Results[i], p.published[held]
+	for i, held := range owners {
+		result := &applied.Results[i]
+		output := p.published[held]
+		alreadyDeleted := errors.Is(result.Err, errs.ErrConflict) && result.Current.Version == 0
+		deletionDone := result.Err == nil || alreadyDeleted
 		switch {
-		case ops[i].Delete && (r.Err == nil || errors.Is(r.Err, errs.ErrConflict) && r.Current.Version == 0):
+		case ops[i].Delete && deletionDone:
 			delete(p.published, held)
-		case r.Err == nil:
-			t.rec.Version = r.Version
-			t.wrote = wrote[i]
-			t.at = now
-		case errors.Is(r.Err, errs.ErrConflict): // the response to an earlier write was lost
-			t.rec.Version = r.Current.Version
+		case result.Err == nil:
+			output.rec.Version = result.Version
+			output.wrote = wrote[i]
+			output.at = now
+		case errors.Is(result.Err, errs.ErrConflict): // the response to an earlier write was lost
+			output.rec.Version = result.Current.Version
 		}
 	}
 }
@@ -166,7 +183,8 @@ func (p *outputPublisher) send(ops []storetype.Op, of []*heldRun, wrote []int64)
 func (p *outputPublisher) sweep(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, p.pod.opts.SessionTTL)
 	defer cancel()
-	for recs, err := range storeio.ListPages(ctx, p.pod.store.List, storetype.ListQuery{Prefix: keyspace.OutputPrefix, Limit: storeio.PageSize}) {
+	query := storetype.ListQuery{Prefix: keyspace.OutputPrefix, Limit: storeio.PageSize}
+	for recs, err := range storeio.ListPages(ctx, p.pod.store.List, query) {
 		if err != nil {
 			break
 		}
@@ -189,6 +207,7 @@ func (p *outputPublisher) orphanDeletions(ctx context.Context, outputs []storety
 			writers[keyspace.JobPrefix+job] = nil
 		}
 	}
+
 	jobs, err := p.pod.store.Get(ctx, storetype.GetQuery{Keys: slices.Collect(maps.Keys(writers))})
 	if err != nil {
 		return nil, err
@@ -214,68 +233,4 @@ func (p *outputPublisher) orphanDeletions(ctx context.Context, outputs []storety
 		}
 	}
 	return ops, nil
-}
-
-// ReadOutputs reads what the runs with the given fencing tokens have published. The result has an
-// entry for each token, which is empty if the run published nothing.
-func ReadOutputs(ctx context.Context, store storeio.Store, job string, tokens []uint64) (map[uint64]step.Output, error) {
-	keys := make([]string, len(tokens))
-	for i, token := range tokens {
-		keys[i] = step.OutputKey(job, token)
-	}
-	recs, err := store.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
-	if err != nil {
-		return nil, err
-	}
-	outputs := make(map[uint64]step.Output, len(tokens))
-	for i, token := range tokens {
-		outputs[token], _ = step.DecodeOutput(&recs[i]) // a corrupt record must not block the recovery
-	}
-	return outputs, nil
-}
-
-// awaitOutputs reports whether a step that recovers runs must be repeated with their published
-// output. If so, it starts the read. If the read fails and the job has pending events, the runs are
-// recovered without their output, because the events must be stored in time.
-func (pod *Pod) awaitOutputs(job *heldJob, tokens []uint64) bool {
-	missing := false
-	for _, token := range tokens {
-		_, known := job.outputs[token]
-		missing = missing || !known
-	}
-	if !missing {
-		return false
-	}
-	job.inFlight = true
-	id := job.spec.ID
-	pod.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/4)
-		defer cancel()
-		outputs, err := ReadOutputs(ctx, pod.store, id, tokens)
-		pod.inbox.call(func(now clock.Reading) {
-			job.inFlight = false
-			job.outputs = outputs
-			switch {
-			case err != nil && len(job.events) > 0:
-				for _, token := range tokens {
-					job.outputs = lazymap.Set(job.outputs, token, step.Output{})
-				}
-			case err != nil:
-				now.Store += step.OwnerRecheckInterval
-			}
-			pod.jobs.timed.push(job, now.Store)
-		})
-	})
-	return true
-}
-
-// publisher returns the outputPublisher for this pod's runs.
-func (pod *Pod) publisher() *outputPublisher {
-	return &outputPublisher{pod: pod, published: map[*heldRun]*publishedOutput{}, runs: func() (long []*heldRun) {
-		if status := pod.self.published.Load(); status != nil && status.busy == 0 {
-			return nil // do not wake the event loop of an idle pod
-		}
-		pod.call(func(now clock.Reading) { long = pod.longRuns(now) })
-		return long
-	}}
 }

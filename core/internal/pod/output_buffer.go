@@ -7,14 +7,13 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-const (
-	minLiveOutput = 4 << 10 // minimum bytes of recent output available during the run
-)
+// minLiveOutput is the minimum number of bytes of recent output that are available during a run.
+const minLiveOutput = 4 << 10
 
 // A tailBuffer keeps the last step.MaxOutput bytes written to it.
 type tailBuffer struct {
 	mu    sync.Mutex
-	buf   []byte
+	data  []byte
 	wrote int64 // total bytes written
 }
 
@@ -22,9 +21,9 @@ func (t *tailBuffer) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.wrote += int64(len(p))
-	t.buf = append(t.buf, p...)
-	if len(t.buf) > 2*step.MaxOutput { // trim rarely, so that many small writes stay cheap
-		t.buf = append(t.buf[:0], t.buf[len(t.buf)-step.MaxOutput:]...)
+	t.data = append(t.data, p...)
+	if len(t.data) > 2*step.MaxOutput { // trim rarely, so that many small writes stay cheap
+		t.data = append(t.data[:0], t.data[len(t.data)-step.MaxOutput:]...)
 	}
 	return len(p), nil
 }
@@ -37,7 +36,7 @@ func (t *tailBuffer) kept() (text string, wrote int64) {
 }
 
 // last returns up to n bytes from the end of the buffer. The caller must hold t.mu.
-func (t *tailBuffer) last(n int) []byte { return t.buf[max(0, len(t.buf)-n):] }
+func (t *tailBuffer) last(n int) []byte { return t.data[max(0, len(t.data)-n):] }
 
 // since returns the output after the first reported bytes, and the new total. If there is new
 // output, the result is extended back to the last minLiveOutput bytes and limited to the last

@@ -43,6 +43,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		fatal:          make(chan error, 1),
 		groups:         heldGroups{pod: keyspace.NewID(), byName: map[string]*heldGroup{}, lines: map[step.Line]*heldLine{}},
 	}
+
 	pod.env = step.Env{
 		TTL:         clock.FromDuration(opts.SessionTTL),
 		Alive:       pod.fleet.alive,
@@ -53,6 +54,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		NextClaim:   pod.session.nextClaim,
 	}
 	pod.fleet.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, pod.sessionHooks())
+
 	workers := &workerPool{run: pod.execute, idle: func() { pod.inbox.flush(pod.clock.Now().Mono) }, limit: opts.Concurrency}
 	pod.runs.dispatcher = &dispatcher{
 		clock:   pod.clock,
@@ -78,6 +80,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 	if store, ok := pod.store.(rollbackReporter); ok && pod.opts.Adopt {
 		pod.adoptAtStart(ctx, store)
 	}
+
 	pod.loops.Go(func() { pod.loop(pod.stopLoop) })
 	pod.loops.Go(func() { pod.runs.dispatcher.loop(pod.stopDispatcher) })
 	pod.sessionWG.Go(func() {
@@ -99,10 +102,12 @@ func (pod *Pod) Run(ctx context.Context) error {
 	if errors.Is(err, errs.ErrClosed) {
 		pod.abort()
 	}
+
 	stopReaders()
 	pod.readers.Wait()
 	duties.Stop()
 	output.publish(nil) // deletes the output records
+
 	stopSessions()
 	pod.sessionWG.Wait()
 	pod.call(func(clock.Reading) {
@@ -115,6 +120,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 		_ = pod.fleet.sessions.End(end) // on failure, the other pods expire the session after its TTL
 		cancel()
 	}
+
 	cancelBase()
 	close(pod.stopLoop)
 	close(pod.stopDispatcher)

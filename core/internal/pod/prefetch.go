@@ -34,26 +34,30 @@ func newQueueStates(names []string) []queueState {
 // prefetch reads a queue's entries that are assigned to this pod in each bucket, shortly before the
 // bucket starts. It runs until ctx ends. Each queue has its own goroutine, so that a burst in one
 // queue does not delay the others.
-func (r *dueReader) prefetch(ctx context.Context, q *queueState) {
+func (r *dueReader) prefetch(ctx context.Context, queue *queueState) {
 	next := int64(0) // next bucket to read
 	for ctx.Err() == nil {
 		if r.pod.shared.idle.sleep(ctx, r.pod.clock.Now(), assign.BucketLength+maxReadLead, idleMaxSleep) {
-			next = assign.BucketOf(r.pod.clock.Now().Store+r.pod.shared.readLead()) + 1 // earlier entries are announced or found by a sweep
+			// Earlier entries are announced or found by a sweep.
+			next = assign.BucketOf(r.pod.clock.Now().Store+r.pod.shared.readLead()) + 1
 			continue
 		}
+
 		now := r.pod.clock.Now().Store
-		if b := assign.BucketOf(now + r.pod.shared.readLead()); next < b || next > b+2 { // the store's clock may have stepped back
-			next = b
+		if bucket := assign.BucketOf(now + r.pod.shared.readLead()); next < bucket || next > bucket+2 {
+			// The store's clock may have stepped back.
+			next = bucket
 		}
 		if wait := assign.BucketStart(next) - r.pod.shared.readLead() - now; wait > 0 {
 			clock.Sleep(ctx, min(wait.Duration(), maxLoopSleep))
 			continue
 		}
+
 		if r.refreshView() && !r.pod.shared.idle.covers(assign.BucketStart(next+1)) {
 			began := r.pod.clock.Now().Mono
-			r.readBucket(ctx, q, next)
+			r.readBucket(ctx, queue, next)
 			took := min(clock.FromDuration(r.pod.clock.Now().Mono-began), maxReadLead)
-			q.readTime.Store(int64(max(took, clock.Micros(q.readTime.Load())*3/4)))
+			queue.readTime.Store(int64(max(took, clock.Micros(queue.readTime.Load())*3/4)))
 			if r.pod.shared.requiredLead() > r.pod.shared.readLead()+50*clock.Millisecond {
 				r.pod.fleet.sessions.RequestHeartbeat()
 			}
@@ -62,34 +66,37 @@ func (r *dueReader) prefetch(ctx context.Context, q *queueState) {
 	}
 }
 
-// readBucket reads a queue's entries in bucket b that are assigned to this pod.
-func (r *dueReader) readBucket(ctx context.Context, q *queueState, b int64) {
-	stripes := r.assigner.ForBucket(q.name, b).PrimaryStripes(r.pod.fleet.sessions.Session().ID)
+// readBucket reads a queue's entries in a bucket that are assigned to this pod.
+func (r *dueReader) readBucket(ctx context.Context, queue *queueState, bucket int64) {
+	stripes := r.assigner.ForBucket(queue.name, bucket).PrimaryStripes(r.pod.fleet.sessions.Session().ID)
 	if len(stripes) == 0 {
 		return
 	}
-	q.reading.Store(true)
-	defer q.reading.Store(false)
-	each := int(q.load.Load())/len(stripes) + 1
-	rr := rangeReader{
+
+	queue.reading.Store(true)
+	defer queue.reading.Store(false)
+	perStripe := int(queue.load.Load())/len(stripes) + 1
+	reader := rangeReader{
 		dueReader:   r,
-		queue:       q,
-		from:        assign.BucketStart(b),
-		to:          assign.BucketStart(b + 1),
+		queue:       queue,
+		from:        assign.BucketStart(bucket),
+		to:          assign.BucketStart(bucket + 1),
 		unthrottled: unthrottledEntries,
 	}
-	for some := range slices.Chunk(stripes, max(1, prefetchPageSize/2/each)) { // half a page for each query, so that the store reads no entry twice
-		if !rr.readStripes(ctx, some) {
+	// Each query covers about half a page, so that the store reads no entry twice.
+	for some := range slices.Chunk(stripes, max(1, prefetchPageSize/2/perStripe)) {
+		if !reader.readStripes(ctx, some) {
 			break
 		}
 	}
-	q.load.Store(int64(rr.entries))
+
+	queue.load.Store(int64(reader.entries))
 	all := int64(0)
 	for i := range r.pod.shared.queues {
 		all += r.pod.shared.queues[i].load.Load()
 	}
 	if all >= rules.StickyThreshold {
-		r.pod.shared.requestSticky(b)
+		r.pod.shared.requestSticky(bucket)
 	}
 }
 
@@ -98,20 +105,20 @@ func (r *dueReader) readBucket(ctx context.Context, q *queueState, b int64) {
 //
 // The sweep divides a backlog anew every second, and each pod reads all of it. Here the pods divide
 // the stripes once, so that each entry is read and claimed by only one pod.
-func (r *dueReader) readBacklogs(ctx context.Context, q *queueState) {
+func (r *dueReader) readBacklogs(ctx context.Context, queue *queueState) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-q.backlog:
+		case <-queue.backlog:
 		}
-		if q.reading.Load() || !r.refreshView() {
+		if queue.reading.Load() || !r.refreshView() {
 			continue
 		}
-		stripes := r.assigner.Get(assign.Key{Queue: q.name, IgnoreSticky: true}).PrimaryStripes(r.pod.fleet.sessions.Session().ID)
-		rr := rangeReader{dueReader: r, queue: q, from: 1, to: r.pod.clock.StoreTime() - backlogAge}
+		stripes := r.assigner.Get(assign.Key{Queue: queue.name, IgnoreSticky: true}).PrimaryStripes(r.pod.fleet.sessions.Session().ID)
+		reader := rangeReader{dueReader: r, queue: queue, from: 1, to: r.pod.clock.StoreTime() - backlogAge}
 		if len(stripes) > 0 {
-			rr.readStripes(ctx, stripes)
+			reader.readStripes(ctx, stripes)
 		}
 	}
 }
@@ -149,9 +156,11 @@ func (r *rangeReader) readStripes(ctx context.Context, stripes []int) bool {
 // stripe by stripe. On some stores, a page costs more the more entries the query's range holds.
 const largeInstant = 3 * prefetchPageSize
 
-func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
-	for same := 0; r.awaitClaims(ctx); {
-		recs, err := r.pod.store.Due(ctx, q)
+// read passes each page of a query to the event loop, and reports whether it reached the end.
+func (r *rangeReader) read(ctx context.Context, query storetype.DueQuery) bool {
+	same := 0 // entries in consecutive pages that ended at the same due time
+	for r.awaitClaims(ctx) {
+		recs, err := r.pod.store.Due(ctx, query)
 		if err != nil {
 			r.reportError(err)
 			return false
@@ -161,25 +170,28 @@ func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
 		}
 		r.pod.inbox.read(r.decode(ctx, recs))
 		r.entries += len(recs)
+
 		last := recs[len(recs)-1]
 		same += len(recs)
-		if !last.Due.Equal(q.From) {
+		if !last.Due.Equal(query.From) {
 			same = 0
 		}
-		q.From = last.Due
-		q.AfterKey = last.Key
-		if same < largeInstant || len(q.Stripes) == 1 {
+		query.From = last.Due
+		query.AfterKey = last.Key
+		if same < largeInstant || len(query.Stripes) == 1 {
 			continue
 		}
-		one := q
-		one.To = q.From.Add(time.Microsecond)
-		for one.Stripes = range slices.Chunk(q.Stripes, 1) {
-			if !r.read(ctx, one) {
+
+		instant := query
+		instant.To = query.From.Add(time.Microsecond)
+		for stripe := range slices.Chunk(query.Stripes, 1) {
+			instant.Stripes = stripe
+			if !r.read(ctx, instant) {
 				return false
 			}
 		}
-		q.From = one.To
-		q.AfterKey = ""
+		query.From = instant.To
+		query.AfterKey = ""
 		same = 0
 	}
 	return false
@@ -188,7 +200,8 @@ func (r *rangeReader) read(ctx context.Context, q storetype.DueQuery) bool {
 // awaitClaims waits while the pod is behind with the entries that it holds. It returns false if the
 // reader should stop.
 func (r *rangeReader) awaitClaims(ctx context.Context) bool {
-	for wait := throttlePoll; ctx.Err() == nil && !r.pod.onHold(r.queue.name); wait = min(wait+throttlePoll, maxThrottlePoll) {
+	wait := throttlePoll
+	for ctx.Err() == nil && !r.pod.onHold(r.queue.name) {
 		if r.entries < r.unthrottled {
 			return true
 		}
@@ -199,6 +212,7 @@ func (r *rangeReader) awaitClaims(ctx context.Context) bool {
 			return true
 		}
 		clock.Sleep(ctx, wait)
+		wait = min(wait+throttlePoll, maxThrottlePoll)
 	}
 	return false
 }

@@ -14,7 +14,7 @@ type podRates struct {
 	typicalCommit float64                // moving average of the commit latency, in microseconds
 	opsPerSecond  float64                // moving average of the commit throughput
 	finishes      [finishWindowsKept]int // ring buffer of short runs finished per finishWindow
-	since         int64                  // number of the current finishWindow
+	window        int64                  // number of the current finishWindow
 }
 
 // A slowestCommit records the highest commit latency in one second.
@@ -31,25 +31,25 @@ const (
 	finishWindowsKept   = 20 // three seconds in total
 )
 
-// observeCommit records that the store took d to commit a batch.
-func (r *podRates) observeCommit(mono, d time.Duration) {
+// observeCommit records how long the store took to commit a batch.
+func (r *podRates) observeCommit(mono, elapsed time.Duration) {
 	now := int64(mono / time.Second)
 	w := &r.commits[now%commitsKept]
 	if w.second != now {
 		*w = slowestCommit{second: now}
 	}
-	w.took = max(w.took, clock.FromDuration(d))
-	r.typicalCommit += (float64(clock.FromDuration(d)) - r.typicalCommit) / 8
+	w.took = max(w.took, clock.FromDuration(elapsed))
+	r.typicalCommit += (float64(clock.FromDuration(elapsed)) - r.typicalCommit) / 8
 	r.latest = now
 }
 
-// observeBatch records that a batch of size operations took d, from building the batch to receiving
-// its results. With a fast store, most of that time is the pod's own processing.
-func (r *podRates) observeBatch(d time.Duration, size int) {
-	if size < 32 || d <= 0 {
+// observeBatch records how long a batch of size operations took, from building the batch to
+// receiving its results. With a fast store, most of that time is the pod's own processing.
+func (r *podRates) observeBatch(elapsed time.Duration, size int) {
+	if size < 32 || elapsed <= 0 {
 		return // a small batch measures latency, not throughput
 	}
-	speed := float64(size) / d.Seconds()
+	speed := float64(size) / elapsed.Seconds()
 	if r.opsPerSecond == 0 {
 		r.opsPerSecond = speed
 	}
@@ -86,7 +86,7 @@ func (r *podRates) timeForClaims(n int) clock.Micros {
 func (r *podRates) observeFinish(mono, took time.Duration) {
 	r.advanceWindows(mono)
 	if took < finishWindow {
-		r.finishes[r.since%finishWindowsKept]++
+		r.finishes[r.window%finishWindowsKept]++
 	}
 }
 
@@ -97,7 +97,7 @@ func (r *podRates) recentFinishes(mono time.Duration) int {
 	r.advanceWindows(mono)
 	most := 0
 	for i := range int64(finishWindowsKept - 1) {
-		w := r.since + 1 + i // oldest window first
+		w := r.window + 1 + i // oldest window first
 		most = max(most, r.finishes[w%finishWindowsKept]+r.finishes[(w+1)%finishWindowsKept])
 	}
 	return most
@@ -107,8 +107,9 @@ func (r *podRates) recentFinishes(mono time.Duration) int {
 // enters.
 func (r *podRates) advanceWindows(mono time.Duration) {
 	now := int64(mono / finishWindow)
-	for r.since = max(r.since, now-finishWindowsKept); r.since < now; {
-		r.since++
-		r.finishes[r.since%finishWindowsKept] = 0
+	r.window = max(r.window, now-finishWindowsKept)
+	for r.window < now {
+		r.window++
+		r.finishes[r.window%finishWindowsKept] = 0
 	}
 }

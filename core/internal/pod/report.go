@@ -21,43 +21,53 @@ func (pod *Pod) report(job *heldJob, effects *step.Effects, now clock.Reading) {
 	if effects.Outbox != nil {
 		pod.deliverOutbox(job, effects.Outbox)
 	}
+	pod.reportEnded(job, effects, now)
+	pod.reportRetries(job, effects, now)
+}
+
+// reportEnded emits an event for each trigger that a state transition ended or skipped.
+func (pod *Pod) reportEnded(job *heldJob, effects *step.Effects, now clock.Reading) {
 	for i := range effects.Ended {
-		o := &effects.Ended[i]
-		if o.Kind == step.Succeeded && !pod.host.Wants(EventEnded) {
+		outcome := &effects.Ended[i]
+		if outcome.Kind == step.Succeeded && !pod.host.Wants(EventEnded) {
 			continue
 		}
-		ev := Event{
+		event := Event{
 			Kind:    EventEnded,
 			Time:    now.Store.Time(),
-			Outcome: *step.OutcomeOf(job.spec, o, pod.podOf),
+			Outcome: *step.OutcomeOf(job.spec, outcome, pod.podOf),
 			Handler: job.spec.HandlerName(),
-			Attempt: o.Run.Attempt,
-			Token:   o.Run.Token,
+			Attempt: outcome.Run.Attempt,
+			Token:   outcome.Run.Token,
 		}
-		ev.Trigger = ev.Outcome.Trigger
+		event.Trigger = event.Outcome.Trigger
 		switch {
-		case o.Kind == step.SkippedMisfire || o.Kind == step.SkippedOverlap:
-			ev.Kind = EventSkipped
-		case o.Start != 0:
-			ev.Took = (o.End - o.Start).Duration()
+		case outcome.Kind == step.SkippedMisfire || outcome.Kind == step.SkippedOverlap:
+			event.Kind = EventSkipped
+		case outcome.Start != 0:
+			event.Took = (outcome.End - outcome.Start).Duration()
 		}
-		pod.host.Emit(ev)
+		pod.host.Emit(event)
 	}
+}
+
+// reportRetries emits an event for each retry that a state transition scheduled.
+func (pod *Pod) reportRetries(job *heldJob, effects *step.Effects, now clock.Reading) {
 	for i := range effects.Retries {
-		r := &effects.Retries[i]
-		ev := Event{
+		run := &effects.Retries[i]
+		event := Event{
 			Kind:    EventRetry,
 			Time:    now.Store.Time(),
-			Trigger: step.Trigger{Job: job.spec.ID, Fire: r.Fire.Time()},
+			Trigger: step.Trigger{Job: job.spec.ID, Fire: run.Fire.Time()},
 			Handler: job.spec.HandlerName(),
-			Attempt: r.Attempt,
-			Retry:   r.Due.Time(),
+			Attempt: run.Attempt,
+			Retry:   run.Due.Time(),
 		}
-		if n := len(r.PastAttempts); n > 0 {
-			ev.Tried = r.PastAttempts[n-1].Describe(pod.podOf)
-			ev.Err = ev.Tried.Err()
+		if n := len(run.PastAttempts); n > 0 {
+			event.Tried = run.PastAttempts[n-1].Describe(pod.podOf)
+			event.Err = event.Tried.Err()
 		}
-		pod.host.Emit(ev)
+		pod.host.Emit(event)
 	}
 }
 

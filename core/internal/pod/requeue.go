@@ -22,6 +22,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		pod.jobs.timed.push(job, now.Store)
 		return
 	}
+
 	if job.rec.Queue == keyspace.WaitingQueue { // the due time is a position in a line
 		job.lost = true
 		job.line = nil
@@ -31,8 +32,8 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		pod.jobs.timed.push(job, now.Store)
 		return
 	}
-	isHolder := pod.drainState.claimsAt(job.due) && pod.session.id != "" && job.state.Holder == pod.session.id // no other pod will claim the entry
-	held := job.due != 0 && !job.lost && (isHolder || pod.keepsEntry(job.due, now.Store))
+
+	held := pod.willClaim(job, now.Store)
 	if len(job.events) > 0 {
 		at := pod.claims.eventTime(job, now)
 		if held {
@@ -41,6 +42,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		pod.jobs.timed.push(job, at)
 		return
 	}
+
 	renew := pod.nextRenewal(job)
 	switch {
 	case renew != 0: // use the timed queue, so that a renewal never waits for a free worker slot
@@ -53,6 +55,16 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	case len(job.runs) == 0:
 		pod.forget(job)
 	}
+}
+
+// willClaim reports whether it is up to this pod to claim the job's entry.
+func (pod *Pod) willClaim(job *heldJob, now clock.Micros) bool {
+	if job.due == 0 || job.lost {
+		return false
+	}
+	// No other pod will claim an entry whose record names this pod as the holder.
+	isHolder := pod.drainState.claimsAt(job.due) && pod.session.id != "" && job.state.Holder == pod.session.id
+	return isHolder || pod.keepsEntry(job.due, now)
 }
 
 // keepsEntry reports whether this pod must keep an entry with the given due time (R18). That is the
@@ -72,12 +84,16 @@ func (pod *Pod) shouldHandOff(job *heldJob, due clock.Micros, now clock.Reading)
 	if !pod.drainState.claimsAt(due) { // the pod is draining, and the assigned pod has already prefetched without this entry
 		return due > now.Store && pod.shared.wasRead(due, now.Store)
 	}
+
 	period := job.spec.Resolved.Period()
-	if period == 0 || due < now.Store+50*clock.Millisecond || assign.BucketOf(due) == assign.BucketOf(now.Store) || !pod.keepsEntry(due, now.Store) {
+	tooSoon := due < now.Store+50*clock.Millisecond || assign.BucketOf(due) == assign.BucketOf(now.Store)
+	if period == 0 || tooSoon || !pod.keepsEntry(due, now.Store) {
 		return false
 	}
-	a := pod.fleet.assigner.ForBucket(job.spec.QueueName(), assign.BucketOf(due))
-	return (period < assign.BucketLength || a.Sticky || job.lastRunLong()) && a.RankOf(job.rec.Stripe, pod.session.id) > 0
+
+	assignment := pod.fleet.assigner.ForBucket(job.spec.QueueName(), assign.BucketOf(due))
+	wouldStayForever := period < assign.BucketLength || assignment.Sticky || job.lastRunLong()
+	return wouldStayForever && assignment.RankOf(job.rec.Stripe, pod.session.id) > 0
 }
 
 // nextRenewal returns the earliest renewal time of the job's claims, or 0 if no claim needs
@@ -85,7 +101,10 @@ func (pod *Pod) shouldHandOff(job *heldJob, due clock.Micros, now clock.Reading)
 func (pod *Pod) nextRenewal(job *heldJob) clock.Micros {
 	next := clock.Micros(0)
 	for _, held := range job.runs {
-		if t := pod.renewalTime(held); !held.lost && !held.finished() && (next == 0 || t < next) {
+		if !held.needsRenewal() {
+			continue
+		}
+		if t := pod.renewalTime(held); next == 0 || t < next {
 			next = t
 		}
 	}
@@ -97,7 +116,7 @@ func (pod *Pod) nextRenewal(job *heldJob) clock.Micros {
 // renewed within step.AcceptWithin, to confirm that this pod accepted it.
 func (pod *Pod) renewalTime(held *heldRun) clock.Micros {
 	if pod.session.id != "" && held.owner != pod.session.id {
-		return 1
+		return 1 // the earliest time, because 0 means no renewal
 	}
 	t := held.renewedUntil - clock.FromDuration(pod.opts.SessionTTL)/2
 	if held.unaccepted {
@@ -112,7 +131,9 @@ func (pod *Pod) renewalTime(held *heldRun) clock.Micros {
 func (pod *Pod) release(job *heldJob, now clock.Reading) {
 	job.unqueue()
 	next := pod.nextRenewal(job)
-	if job.due > now.Store && !job.lost && job.rec.Queue != keyspace.WaitingQueue && pod.keepsEntry(job.due, now.Store) && (next == 0 || job.due < next) {
+	hasFutureEntry := job.due > now.Store && !job.lost && job.rec.Queue != keyspace.WaitingQueue
+	dueBeforeRenewal := next == 0 || job.due < next
+	if hasFutureEntry && pod.keepsEntry(job.due, now.Store) && dueBeforeRenewal {
 		next = job.due
 	}
 	if next != 0 {
@@ -145,7 +166,11 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 	if other(job.state.Holder) {
 		return true
 	}
-	if job.spec == nil || job.spec.EveryPod != "" || job.spec.Overlap != jobdef.OverlapSkip && job.spec.Overlap != jobdef.OverlapQueue {
+
+	if job.spec == nil || job.spec.EveryPod != "" {
+		return false
+	}
+	if job.spec.Overlap != jobdef.OverlapSkip && job.spec.Overlap != jobdef.OverlapQueue {
 		return false
 	}
 	for i := range job.state.Runs {
@@ -159,7 +184,8 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 // canRun reports whether this pod has the handler, queue and labels that a job requires, and
 // whether the queue is not on hold.
 func (pod *Pod) canRun(spec *jobdef.Spec) bool {
-	return pod.handlers[spec.HandlerName()] != nil && slices.Contains(pod.opts.Queues, spec.QueueName()) && spec.MatchesPod(pod.opts.Labels) && !pod.onHold(spec.QueueName())
+	hasHandlerAndQueue := pod.handlers[spec.HandlerName()] != nil && slices.Contains(pod.opts.Queues, spec.QueueName())
+	return hasHandlerAndQueue && spec.MatchesPod(pod.opts.Labels) && !pod.onHold(spec.QueueName())
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the
@@ -171,27 +197,10 @@ func (pod *Pod) serves(job *heldJob, now clock.Reading) bool {
 	if pod.canRun(job.spec) || job.state.HasOutbox() { // delivering the outbox needs no handler
 		return true
 	}
-	h := job.spec.HandlerName()
-	if last := pod.fleet.unserved[h]; now.Store-last >= clock.Minute {
-		pod.fleet.unserved[h] = now.Store
-		pod.reportUnserved(h, job, now)
+	handler := job.spec.HandlerName()
+	if last := pod.fleet.unserved[handler]; now.Store-last >= clock.Minute {
+		pod.fleet.unserved[handler] = now.Store
+		pod.reportUnserved(handler, job, now)
 	}
 	return false
-}
-
-// addCompletions queues the completions whose runs the record still lists as active.
-func (pod *Pod) addCompletions(read *heldJob, events []step.Event, now clock.Reading) {
-	events = slices.DeleteFunc(slices.Clone(events), func(event step.Event) bool { return read.state.ByClaim(event.Claim) == nil })
-	if len(events) == 0 {
-		return
-	}
-	job := pod.jobs.byKey[read.rec.Key]
-	if job == nil {
-		job = read
-		pod.jobs.byKey[read.rec.Key] = job
-	}
-	job.events = append(job.events, events...)
-	if !job.inFlight && job.change == nil {
-		pod.requeue(job, now)
-	}
 }

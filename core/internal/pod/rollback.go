@@ -18,6 +18,17 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+// An adopter is a core.Adopter.
+type adopter interface {
+	Adopt(ctx context.Context) (epoch string, err error)
+}
+
+// A rollbackReporter is a core.RollbackReporter.
+type rollbackReporter interface {
+	adopter
+	Rollback(ctx context.Context) (string, error)
+}
+
 // After a rollback, the store does not reject a pod that never saw the lost commits. With
 // Options.Adopt, such a pod still adopts the store on behalf of the pods that are rejected.
 
@@ -83,7 +94,7 @@ func (pod *Pod) refreshStale(stale *staleJobs) {
 	}
 	stale.jobs = slices.DeleteFunc(stale.jobs, func(job *heldJob) bool {
 		switch {
-		case pod.jobs.byKey[job.rec.Key] != job:
+		case pod.jobs.byKey[job.rec.Key] != job: // the pod has already dropped the job
 		case job.inFlight:
 			return false
 		case job.change == nil && len(job.runs) == 0 && len(job.events) == 0:
@@ -123,15 +134,4 @@ func (h *heldGroups) rewrite(name string) {
 		h.byName[name] = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
 	}
 	h.byName[name].uncertain = true
-}
-
-// An adopter is a core.Adopter.
-type adopter interface {
-	Adopt(ctx context.Context) (epoch string, err error)
-}
-
-// A rollbackReporter is a core.RollbackReporter.
-type rollbackReporter interface {
-	adopter
-	Rollback(ctx context.Context) (string, error)
 }

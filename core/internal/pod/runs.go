@@ -16,42 +16,51 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
+// stallThreshold is how long all worker slots may be busy without a run starting. After that, the
+// pod claims only for free slots and releases the runs that are waiting.
+const stallThreshold = 50 * time.Millisecond
+
+// abandonAfter is how long the pod waits for a cancelled handler to return.
+const abandonAfter = 5 * time.Second
+
 // start registers a run that this pod has claimed and passes it to the dispatcher.
-func (pod *Pod) start(job *heldJob, r step.Run, session string, now clock.Reading) {
-	if pod.runs.byClaim[r.Claim] != nil {
+func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Reading) {
+	if pod.runs.byClaim[run.Claim] != nil {
 		return
 	}
 	if session == "" || session != pod.session.id {
 		// The session was lost while the claim was in flight. The handler has not started, so
 		// return the run for any pod to claim.
-		job.events = append(job.events, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: r.Claim}})
+		job.events = append(job.events, returnedEvent(run.Claim))
 		return
 	}
+
 	held := &heldRun{
-		run:          r,
+		run:          run,
 		spec:         job.spec,
 		job:          job,
 		session:      session,
 		owner:        session,
-		renewedUntil: r.Due,
-		unaccepted:   step.IsUnaccepted(r.Claim),
+		renewedUntil: run.Due,
+		unaccepted:   step.IsUnaccepted(run.Claim),
 	}
-	held.ready = readyAt(job, &r)
+	held.ready = readyAt(job, &run)
 	held.lastSuccess = job.state.LastSuccessFire(job.spec)
 	held.checkpoint = job.state.Checkpoint
 	held.brief = job.lastRunBrief()
 	held.durationUnknown = len(job.state.Recent) == 0
-	held.due = r.DueAt(job.spec)
+	held.due = run.DueAt(job.spec)
 	held.handler = pod.handlers[job.spec.HandlerName()]
 	held.priority = job.spec.Priority
 	period := job.spec.Resolved.Period()
 	held.awaited = period != 0 && period < clock.Second
 	held.ctx, held.cancel = context.WithCancelCause(pod.values)
+
 	job.runs = append(job.runs, held)
-	pod.runs.byClaim[r.Claim] = held
+	pod.runs.byClaim[run.Claim] = held
 	pod.runs.busy++
 	if job.spec.Group != "" {
-		pod.groups.bindSlot(job, r.Claim, now.Mono)
+		pod.groups.bindSlot(job, run.Claim, now.Mono)
 	}
 	if pod.host.Wants(EventClaimed) {
 		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))
@@ -61,22 +70,25 @@ func (pod *Pod) start(job *heldJob, r step.Run, session string, now clock.Readin
 
 // readyAt returns when the job's policies stopped holding back a claimed run, or 0 if they never
 // did. It returns the claim time where the record does not show the end of the wait.
-func readyAt(job *heldJob, r *step.Run) clock.Micros {
+func readyAt(job *heldJob, run *step.Run) clock.Micros {
 	switch spec := job.spec; {
-	case len(r.PastAttempts) > 0 && spec.Group == "":
-		return r.PastAttempts[len(r.PastAttempts)-1].Next
-	case spec.Group != "" || spec.EveryPod != "" || r.Attempt > 1:
-		return r.At
+	case len(run.PastAttempts) > 0 && spec.Group == "":
+		return run.PastAttempts[len(run.PastAttempts)-1].Next
+	case spec.Group != "" || spec.EveryPod != "" || run.Attempt > 1:
+		return run.At
 	case spec.Overlap == jobdef.OverlapAllow:
 		return 0
 	}
+
 	for i := len(job.state.Recent) - 1; i >= 0; i-- {
 		if previous := &job.state.Recent[i]; previous.Start != 0 {
 			return previous.End
 		}
 	}
-	if job.state.Counts.Outcomes() > uint64(len(job.state.Recent)) && (job.spec.Overlap != jobdef.OverlapSkip || r.Manual()) {
-		return r.At // the previous run is too old to be in Recent
+	hasOlderOutcomes := job.state.Counts.Outcomes() > uint64(len(job.state.Recent))
+	mayHaveWaited := job.spec.Overlap != jobdef.OverlapSkip || run.Manual()
+	if hasOlderOutcomes && mayHaveWaited {
+		return run.At // the previous run is too old to be in Recent
 	}
 	return 0
 }
@@ -88,12 +100,13 @@ func (pod *Pod) stop(held *heldRun, cause error, now clock.Reading) {
 	if held.done || held.cancelledAt != 0 {
 		return
 	}
+
 	held.cancelledAt = max(now.Mono, 1)
 	held.cancel(cause)
 	if !held.began {
 		held.done = true
 		pod.runs.busy--
-		event := step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: held.run.Claim}}
+		event := returnedEvent(held.run.Claim)
 		if errors.Is(cause, errs.ErrCancelled) {
 			event = step.Event{Type: step.EventFinished, RunResult: step.RunResult{Claim: held.run.Claim, Kind: step.Cancelled, At: now.Store}}
 		}
@@ -105,10 +118,15 @@ func (pod *Pod) stop(held *heldRun, cause error, now clock.Reading) {
 	pod.runs.ending = append(pod.runs.ending, held)
 }
 
-// checkRuns abandons handlers that have not returned five seconds after cancellation. It also
-// cancels runs whose claims were not renewed in time, unless their disconnect policy lets them
-// continue.
+// checkRuns enforces the deadlines of cancelled handlers and of claim renewals.
 func (pod *Pod) checkRuns(now clock.Reading) {
+	pod.abandonStuckHandlers(now)
+	pod.stopUnrenewedRuns(now)
+}
+
+// abandonStuckHandlers records the outcomes of handlers that have ignored their cancellation for
+// abandonAfter.
+func (pod *Pod) abandonStuckHandlers(now clock.Reading) {
 	kept := pod.runs.ending[:0]
 	for _, held := range pod.runs.ending {
 		held.mu.Lock()
@@ -127,6 +145,11 @@ func (pod *Pod) checkRuns(now clock.Reading) {
 	}
 	clear(pod.runs.ending[len(kept):])
 	pod.runs.ending = kept
+}
+
+// stopUnrenewedRuns cancels runs whose claims were not renewed in time, unless their disconnect
+// policy lets them continue.
+func (pod *Pod) stopUnrenewedRuns(now clock.Reading) {
 	if now.Mono-pod.runs.checked < 250*time.Millisecond {
 		return
 	}
@@ -142,7 +165,7 @@ func (pod *Pod) checkRuns(now clock.Reading) {
 // handleCompletion processes a handler's result on the event loop.
 func (pod *Pod) handleCompletion(c *completion, now clock.Reading) {
 	pod.runs.busy--
-	if c.typ == step.EventFinished {
+	if c.eventType == step.EventFinished {
 		pod.claims.rate.observeFinish(now.Mono, (c.At - c.Started).Duration())
 	}
 	c.run.mu.Lock()
@@ -161,100 +184,9 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 	}
 	job := held.job
 	job.events = append(job.events, event)
-	if !job.inFlight && job.change == nil {
+	if !job.awaitsStore() {
 		pod.requeue(job, now)
 	}
-}
-
-// execute performs one run on a worker goroutine. It checks the session a final time and then calls the
-// handler.
-func (pod *Pod) execute(held *heldRun) {
-	now := pod.clock.Now()
-	if now.Store < held.due { // the store's time stepped back after dispatch
-		pod.runs.dispatcher.add(held, held.due)
-		return
-	}
-	if !pod.fleet.sessions.Holds(held.session, now) {
-		pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrSessionLost, now) })
-		return
-	}
-	held.mu.Lock()
-	if held.done || held.cancelledAt != 0 {
-		held.mu.Unlock()
-		return
-	}
-	held.began = true
-	held.started = now.Store
-	held.mu.Unlock()
-	if pod.host.Wants(EventStarted) {
-		ev := pod.runEvent(EventStarted, held, now.Store)
-		ev.Late = (now.Store - held.due).Duration()
-		ev.Waited = min(ev.Late, (max(held.ready, held.due) - held.due).Duration())
-		pod.host.Emit(ev)
-	}
-	failed := &Failure{Text: "the handler called runtime.Goexit"}
-	defer func() { pod.postCompletion(held, failed) }()
-	failed = pod.callHandler(held)
-}
-
-// postCompletion sends a handler's result to the event loop.
-func (pod *Pod) postCompletion(held *heldRun, failed *Failure) {
-	held.end = held.completion(failed, pod.clock.StoreTime())
-	c := &held.end
-	held.mu.Lock()
-	c.Started = held.started
-	held.done = true
-	held.mu.Unlock()
-	held.cancel(nil)
-	pod.inbox.complete(c, c.At-c.Started < briefRun && !held.awaited)
-}
-
-// callHandler runs the handler with the job's timeout.
-func (pod *Pod) callHandler(held *heldRun) *Failure {
-	if d := held.spec.Timeout; d > 0 {
-		t := time.AfterFunc(d, func() { pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrTimeout, now) }) })
-		defer t.Stop()
-	}
-	return held.handler(held.ctx, ClaimedRun{
-		Spec:        held.spec,
-		Run:         &held.run,
-		Session:     held.session,
-		LastSuccess: held.lastSuccess,
-		Checkpoint:  held.checkpoint,
-		Output:      &held.out,
-	})
-}
-
-// completion classifies the result of a handler that returned or was abandoned. A handler has not
-// failed if it was interrupted by a lost session, by the drain timeout or by the signal that also
-// stops its pod. In those cases the job's Recover policy decides what happens to the run.
-func (held *heldRun) completion(failed *Failure, at clock.Micros) completion {
-	c := completion{
-		run:       held,
-		typ:       step.EventFinished,
-		RunResult: step.RunResult{Claim: held.run.Claim, Kind: step.Succeeded, At: at},
-	}
-	c.Output, c.Wrote = held.out.kept()
-	if failed == nil {
-		return c
-	}
-	c.Kind = step.Failed
-	c.Text = failed.Text
-	c.Permanent = failed.Permanent
-	c.After = failed.After
-	switch cause := context.Cause(held.ctx); {
-	case errors.Is(cause, errs.ErrTimeout):
-		c.Kind = step.TimedOut
-	case errors.Is(cause, errs.ErrCancelled):
-		c.Kind = step.Cancelled
-	case failed.Snooze:
-		c.Kind = step.Snoozed
-		c.Uncounted = true
-	case errors.Is(cause, errs.ErrSessionLost), errors.Is(cause, errs.ErrDrained), failed.Interrupted:
-		c.typ = step.EventReleased
-		c.Uncounted = errors.Is(cause, errs.ErrDrained)
-	}
-	return c
 }
 
 // returnWaitingRuns releases the claims of runs that are waiting while long runs occupy all worker
@@ -275,7 +207,7 @@ func (pod *Pod) returnWaitingRuns(now clock.Reading) {
 		}
 		pod.runs.busy--
 		held.cancel(nil)
-		pod.queueCompletion(held, step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: held.run.Claim}}, now)
+		pod.queueCompletion(held, returnedEvent(held.run.Claim), now)
 	}
 	if len(kept) > 0 {
 		pod.runs.dispatcher.workers.push(kept)
@@ -292,9 +224,6 @@ func (pod *Pod) othersServe(spec *jobdef.Spec) bool {
 	for _, p := range pod.fleet.view.All {
 		able[p.ID] = p.ID != pod.session.id && p.Status.HasHandler(spec.HandlerName())
 	}
-	return slices.ContainsFunc(pod.fleet.view.Pods[spec.QueueName()], func(p assign.Assignee) bool { return able[p.Session] && !p.Bypassed && p.ClaimsUntil == 0 })
+	available := func(p assign.Assignee) bool { return able[p.Session] && !p.Bypassed && p.ClaimsUntil == 0 }
+	return slices.ContainsFunc(pod.fleet.view.Pods[spec.QueueName()], available)
 }
-
-// stallThreshold is how long all worker slots may be busy without a run starting. After that, the
-// pod claims only for free slots and releases the runs that are waiting.
-const stallThreshold = 50 * time.Millisecond

@@ -88,8 +88,9 @@ const leadPropagation = 1500 * time.Millisecond
 
 // observe records the read lead of a new cluster view. Only the event loop may call it.
 func (l *readLeads) observe(lead clock.Micros, now time.Duration) {
+	// A sample expires leadPropagation after it was superseded.
 	old := 0
-	for old+1 < len(l.samples) && now-l.samples[old+1].at > leadPropagation { // a sample expires leadPropagation after it was superseded
+	for old+1 < len(l.samples) && now-l.samples[old+1].at > leadPropagation {
 		old++
 	}
 	l.samples = append(slices.Delete(l.samples, 0, old), leadSample{now, lead})

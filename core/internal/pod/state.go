@@ -106,7 +106,8 @@ func (f *fleetState) alive(session string) step.Liveness {
 
 // reconnected reports whether the pod that has lost a session is alive under a newer one.
 func (f *fleetState) reconnected(session string) bool {
-	return f.view != nil && slices.ContainsFunc(f.view.All, func(p *fleet.Peer) bool { return slices.Contains(p.Status.Former, session) })
+	lostSession := func(peer *fleet.Peer) bool { return slices.Contains(peer.Status.Former, session) }
+	return f.view != nil && slices.ContainsFunc(f.view.All, lostSession)
 }
 
 // A jobTable contains the jobs that the pod holds.

@@ -18,8 +18,8 @@ func (pod *Pod) SessionID() string {
 	return ""
 }
 
-// ValidSession returns the pod's session and a context that ends with it. It returns ErrSessionLost
-// if the session may have expired.
+// ValidSession returns the pod's session and a context that ends with it. It returns
+// errs.ErrSessionLost if the session may have expired.
 func (pod *Pod) ValidSession() (string, context.Context, error) {
 	scope := pod.shared.scope.Load()
 	if scope == nil || scope.ctx.Err() != nil || !pod.fleet.sessions.Holds(scope.session, pod.clock.Now()) {
@@ -42,7 +42,8 @@ func (pod *Pod) StoreServer() string { return pod.shared.serverName() }
 // StoreMove returns the store's latest migration as of the pod's last poll.
 func (pod *Pod) StoreMove() *meta.Move { return pod.shared.move.Load() }
 
-// Liveness returns the liveness of a session. The pod starts to watch a session that it does not know.
+// Liveness returns the liveness of a session. The pod starts to watch a session that it does not
+// know.
 func (pod *Pod) Liveness(session string) step.Liveness {
 	return pod.fleet.sessions.LivenessIn(pod.shared.view.Load(), session)
 }

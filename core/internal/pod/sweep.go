@@ -21,7 +21,8 @@ const (
 	backlogTime  = assign.SweepInterval / 2
 	backlogPages = 40
 
-	// A sweep that finds work in this many pages of entries older than backlogAge calls readBacklogs.
+	// A sweep that finds work in this many pages of entries older than backlogAge calls
+	// readBacklogs.
 	largeBacklogPages = 4
 	backlogAge        = 2 * clock.Second
 
@@ -74,9 +75,11 @@ func (r *dueReader) sweep(ctx context.Context) {
 	for i := range sweeps {
 		sweeps[i] = &sweeper{reader: r, queue: &r.pod.shared.queues[i]}
 	}
-	for nextIdleCheck := time.Duration(0); ctx.Err() == nil; {
+	nextIdleCheck := time.Duration(0)
+	for ctx.Err() == nil {
 		now := r.pod.clock.Now()
-		if !r.pod.shared.idle.sleep(ctx, now, 2*clock.FromDuration(assign.SweepInterval), nextIdleCheck-now.Mono) {
+		slept := r.pod.shared.idle.sleep(ctx, now, 2*clock.FromDuration(assign.SweepInterval), nextIdleCheck-now.Mono)
+		if !slept {
 			clock.Sleep(ctx, assign.SweepInterval)
 			if r.overloaded() {
 				clock.Sleep(ctx, sweepBackoff-assign.SweepInterval)
@@ -85,6 +88,7 @@ func (r *dueReader) sweep(ctx context.Context) {
 		if !r.refreshView() {
 			continue
 		}
+
 		now = r.pod.clock.Now()
 		if now.Mono >= nextIdleCheck && !slices.ContainsFunc(sweeps, (*sweeper).fullScanIsSlow) {
 			nextIdleCheck = now.Mono + r.checkIdle(ctx, now)
@@ -92,6 +96,7 @@ func (r *dueReader) sweep(ctx context.Context) {
 		if r.pod.shared.idle.covers(now.Store + 2*clock.FromDuration(assign.SweepInterval)) {
 			continue
 		}
+
 		for _, s := range sweeps {
 			if !r.pod.onHold(s.queue.name) {
 				s.round(ctx)
@@ -105,7 +110,10 @@ func (r *dueReader) sweep(ctx context.Context) {
 func (r *dueReader) overloaded() bool {
 	s := &r.pod.shared
 	slowCommits := clock.Micros(s.grace.Load()) > minGrace
-	return clock.Micros(s.late.Load()) > assign.BacklogAfterGraces*minGrace && (slowCommits || s.behind.Load())
+	if clock.Micros(s.late.Load()) <= assign.BacklogAfterGraces*minGrace {
+		return false
+	}
+	return slowCommits || s.behind.Load()
 }
 
 // round reads one page, and continues through a backlog while the pages have work for this pod. A
@@ -118,7 +126,11 @@ func (s *sweeper) round(ctx context.Context) {
 	end := pod.clock.Now().Mono + backlogTime
 	for range backlogPages {
 		s.scan(ctx)
-		if s.foundLargeBacklog() || behind || !s.foundWork || s.page.Stripes == nil || pod.clock.Now().Mono >= end {
+		if s.foundLargeBacklog() {
+			break
+		}
+		moreWork := s.foundWork && s.page.Stripes != nil
+		if behind || !moreWork || pod.clock.Now().Mono >= end {
 			break
 		}
 	}
@@ -158,9 +170,11 @@ func (s *sweeper) readRecent(ctx context.Context) {
 // scan reads one page of due entries. If full scans are cheap, each scan starts at the beginning of
 // the index. Otherwise it covers only recent entries and occasionally also calls fullScan.
 func (s *sweeper) scan(ctx context.Context) {
-	if epoch := s.reader.pod.shared.epoch.Load(); epoch != s.epoch { // a rollback can restore entries older than the last scan
+	if epoch := s.reader.pod.shared.epoch.Load(); epoch != s.epoch {
+		// A rollback can restore entries older than the last scan.
 		*s = sweeper{reader: s.reader, queue: s.queue, epoch: epoch}
 	}
+
 	now := s.reader.pod.clock.Now()
 	cheap := !s.fullScanIsSlow()
 	full := false
@@ -172,6 +186,7 @@ func (s *sweeper) scan(ctx context.Context) {
 			s.page.From = (s.clearedUpTo - sweepOverlap).Time()
 		}
 	}
+
 	s.foundWork = false
 	ok := s.read(ctx, &s.page)
 	after := s.reader.pod.clock.Now()
@@ -182,10 +197,16 @@ func (s *sweeper) scan(ctx context.Context) {
 		s.clearedUpTo = s.began
 		s.rewind(after.Mono)
 	}
-	if took := after.Mono - now.Mono; full {
+
+	took := after.Mono - now.Mono
+	if full {
 		s.stripeCost = max(0, took-s.roundTrip) / time.Duration(s.reader.pod.stripes)
-	} else if s.roundTrip = min(took, s.roundTrip+s.roundTrip/8); s.roundTrip == 0 { // raise the estimate gradually, so that one slow response has little effect
-		s.roundTrip = took
+	} else {
+		// Raise the estimate gradually, so that one slow response has little effect.
+		s.roundTrip = min(took, s.roundTrip+s.roundTrip/8)
+		if s.roundTrip == 0 {
+			s.roundTrip = took
+		}
 	}
 	if !cheap && after.Mono >= s.nextFullScan {
 		s.fullScan(ctx, after.Mono)
@@ -206,6 +227,7 @@ func (s *sweeper) fullScan(ctx context.Context, now time.Duration) {
 		s.fullPage = storetype.DueQuery{Stripes: s.reader.stripes(s.stripe, n), From: time.Unix(0, 0).UTC()}
 		s.stripe += len(s.fullPage.Stripes)
 	}
+
 	n := len(s.fullPage.Stripes)
 	if !s.read(ctx, &s.fullPage) {
 		return
@@ -237,45 +259,52 @@ func (s *sweeper) rewind(now time.Duration) {
 	s.clearedUpTo = min(s.clearedUpTo, oldest+sweepOverlap)
 }
 
-// read reads one page of overdue entries and reports whether it succeeded. It advances q to the
-// next page, or resets q after the last page. Paging is needed because a full page of other pods'
-// entries could hide the entries behind it.
-func (s *sweeper) read(ctx context.Context, q *storetype.DueQuery) bool {
+// read reads one page of overdue entries and reports whether it succeeded. It advances query to the
+// next page, or resets query after the last page. Paging is needed because a full page of other
+// pods' entries could hide the entries behind it.
+func (s *sweeper) read(ctx context.Context, query *storetype.DueQuery) bool {
 	r := s.reader
 	now := r.pod.clock.Now().Store
-	q.Queue = s.queue.name
-	q.Limit = pageSize
-	q.To = (now + 1).Time()
-	recs, err := r.pod.store.Due(ctx, *q)
+	query.Queue = s.queue.name
+	query.Limit = pageSize
+	query.To = (now + 1).Time()
+	recs, err := r.pod.store.Due(ctx, *query)
 	if err != nil {
 		r.reportError(err)
-		*q = storetype.DueQuery{}
+		*query = storetype.DueQuery{}
 		return false
 	}
+
 	session := r.pod.fleet.sessions.Session().ID
 	grace := clock.Micros(r.pod.shared.grace.Load())
 	mine := make([]storetype.Record, 0, len(recs))
 	size := 0
 	for i := range recs {
 		size += len(recs[i].State)
-		if due := clock.FromTime(recs[i].Due); due > s.stuck && (s.scanOldest == 0 || due < s.scanOldest) {
+		due := clock.FromTime(recs[i].Due)
+		oldestSoFar := s.scanOldest == 0 || due < s.scanOldest
+		if due > s.stuck && oldestSoFar {
 			s.scanOldest = due
 		}
 		if r.assigner.MayTake(&recs[i], session, now, grace) || hasAssignedRunIn(&recs[i], session) {
 			mine = append(mine, recs[i])
 		}
 	}
+
 	found := r.decode(ctx, mine)
-	s.foundWork = s.foundWork || slices.ContainsFunc(found, func(job *heldJob) bool { return job.spec != nil && r.pod.canRun(job.spec) })
+	runnable := func(job *heldJob) bool { return job.spec != nil && r.pod.canRun(job.spec) }
+	s.foundWork = s.foundWork || slices.ContainsFunc(found, runnable)
 	r.pod.inbox.read(found)
+
+	lastPage := len(recs) < pageSize && size < sweepBytes
 	// Stop at entries that are less than a grace period overdue. They are probably being claimed,
 	// and if they are not, the next scan must not skip them.
-	if len(recs) < pageSize && size < sweepBytes || now-clock.FromTime(recs[len(recs)-1].Due) < grace {
-		*q = storetype.DueQuery{}
+	if lastPage || now-clock.FromTime(recs[len(recs)-1].Due) < grace {
+		*query = storetype.DueQuery{}
 		return true
 	}
 	last := recs[len(recs)-1]
-	q.From = last.Due
-	q.AfterKey = last.Key
+	query.From = last.Due
+	query.AfterKey = last.Key
 	return true
 }

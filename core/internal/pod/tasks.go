@@ -19,7 +19,7 @@ import (
 // failedExpiryInterval is how often a pod removes the failed tasks whose retention has ended.
 const failedExpiryInterval = time.Minute
 
-// expireFailed passes the expired entries of the keyspace.FailedQueue to the event loop, which
+// expireFailed passes the expired entries of keyspace.FailedQueue to the event loop, which
 // removes their records (R29).
 func (r *dueReader) expireFailed(ctx context.Context) time.Duration {
 	q := storetype.DueQuery{Queue: keyspace.FailedQueue, To: r.pod.clock.StoreTime().Time(), Limit: pageSize}
@@ -39,14 +39,17 @@ func (r *dueReader) expireFailed(ctx context.Context) time.Duration {
 func (pod *Pod) Expects(op *storetype.Op, effects *step.Effects) bool {
 	now := pod.clock.StoreTime()
 	dueAtOnce := effects.Due != 0 && effects.Due <= now && effects.Queue == ""
-	if op.Old.Version != 0 || !dueAtOnce || !effects.Spec.IsTask() || !pod.canRun(effects.Spec) {
+	newDueTask := op.Old.Version == 0 && dueAtOnce && effects.Spec.IsTask()
+	if !newDueTask || !pod.canRun(effects.Spec) {
 		return false
 	}
+
 	view, status := pod.shared.view.Load(), pod.self.published.Load()
 	hasRoom := status != nil && !status.full && status.claimsUntil == 0
 	if view == nil || !hasRoom || pod.shared.notClaiming.Load() {
 		return false
 	}
+
 	pod.clients.mu.Lock()
 	defer pod.clients.mu.Unlock()
 	if pod.clients.view != view {
@@ -56,7 +59,7 @@ func (pod *Pod) Expects(op *storetype.Op, effects *step.Effects) bool {
 	return pod.clients.assigner.ForBucket(op.New.Queue, assign.BucketOf(now)).RankOf(op.Old.Stripe, pod.SessionID()) == 0
 }
 
-// A sharedAssigner is an assigner for the goroutines that call the Scheduler's methods.
+// A sharedAssigner is an assigner for the goroutines that call the methods of core.Scheduler.
 type sharedAssigner struct {
 	mu       sync.Mutex
 	view     *fleet.View

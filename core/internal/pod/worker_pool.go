@@ -25,7 +25,7 @@ type workerPool struct {
 	workers int
 	taken   uint64
 	watched bool
-	wg      sync.WaitGroup
+	running sync.WaitGroup
 }
 
 // initialWorkers is the number of goroutines started for a group of brief runs.
@@ -34,12 +34,6 @@ const initialWorkers = 4
 // briefRun is the duration below which a run counts as brief. A brief run needs neither its own
 // goroutine nor an immediate wake-up of the event loop.
 const briefRun = clock.Millisecond
-
-// lastRunBrief reports whether the job's last run was shorter than briefRun.
-func (job *heldJob) lastRunBrief() bool {
-	n := len(job.state.Recent)
-	return n > 0 && job.state.Recent[n-1].Duration() < briefRun
-}
 
 // push queues runs for execution and starts workers for them.
 func (p *workerPool) push(group []*heldRun) {
@@ -58,13 +52,15 @@ func (p *workerPool) push(group []*heldRun) {
 	}
 	p.ready = append(p.ready, group...)
 	sortByPriority(p.ready[p.next:])
+
 	workers := initialWorkers
 	for _, held := range group {
 		if !held.brief {
 			workers++
 		}
 	}
-	if started := p.grow(workers); !p.watched && len(p.ready)-p.next > started {
+	started := p.grow(workers)
+	if !p.watched && len(p.ready)-p.next > started {
 		p.watched = true
 		p.watch()
 	}
@@ -76,7 +72,7 @@ func (p *workerPool) grow(n int) (started int) {
 	started = max(0, min(n, len(p.ready)-p.next, p.limit-p.workers))
 	for range started {
 		p.workers++
-		p.wg.Go(p.work)
+		p.running.Go(p.work)
 	}
 	return started
 }
@@ -85,9 +81,9 @@ func (p *workerPool) grow(n int) (started int) {
 // millisecond.
 func (p *workerPool) watch() {
 	all := p.taken + uint64(len(p.ready)-p.next) //nolint:gosec // never negative
-	p.wg.Add(1)
+	p.running.Add(1)
 	time.AfterFunc(time.Millisecond, func() {
-		defer p.wg.Done()
+		defer p.running.Done()
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.taken < all {

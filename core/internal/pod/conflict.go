@@ -1,0 +1,220 @@
+package pod
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// handleConflict processes a version conflict. current is the record as currently stored. If the
+// change was sent more than once, current may already include the change.
+func (pod *Pod) handleConflict(job *heldJob, current *storetype.Record, now clock.Reading) {
+	pending := job.change
+	pod.commits.dropChange(job)
+	if current.Version == 0 {
+		pod.handleDeleted(job, now)
+		return
+	}
+	if seal, original := meta.Unseal(current); seal != nil {
+		pod.handleSealed(job, &original, pending, now)
+		return
+	}
+	state, err := step.DecodeState(current.State)
+	if err != nil {
+		pod.reportUnreadable(current.Key, err)
+		pod.handleDeleted(job, now)
+		return
+	}
+
+	job.rec = *current
+	job.state = state
+	job.due = clock.FromTime(current.Due)
+	job.rec.Spec = nil
+	job.rec.State = nil
+	if !job.lost && job.spec.Group != "" {
+		// Two pods that request a group slot for one job would block each other.
+		job.lost = pod.heldElsewhere(job, now.Store)
+	}
+
+	if pending != nil {
+		pod.resolveClaims(job, pending, now)
+	}
+	// Renewals are recomputed.
+	job.events = slices.DeleteFunc(job.events, func(event step.Event) bool { return event.Type == step.EventClaimRenewed })
+	pod.reconcileRuns(job, now)
+	pod.requeue(job, now)
+	if job.handedBack {
+		job.handedBack = false
+		pod.inbox.hint(storetype.Change{Key: job.rec.Key, Version: job.rec.Version, Queue: job.rec.Queue, Due: job.rec.Due})
+	}
+}
+
+// resolveClaims determines after a conflict whether the change was applied. If so, it starts the
+// claimed runs. Otherwise it reports that another pod claimed them first.
+func (pod *Pod) resolveClaims(job *heldJob, pending *change, now clock.Reading) {
+	applied := pending.tries > 1 && job.completionsApplied(pending)
+	for i := range pending.effects.Start {
+		for k := range job.state.Runs {
+			if job.state.Runs[k].Claim == pending.effects.Start[i].Claim {
+				applied = true
+				pod.start(job, job.state.Runs[k], pending.session, now)
+			}
+		}
+	}
+	switch {
+	case applied:
+		if pending.effects.Outbox != nil { // another pod may have ended the runs, so only the stored outbox counts
+			pending.effects.Outbox = job.state.Chain
+		}
+		pod.consumeEvents(job, pending, now)
+		pod.report(job, &pending.effects, now)
+	case len(pending.effects.Start) > 0:
+		job.lost = true
+		pod.host.Emit(Event{
+			Kind:    EventConflict,
+			Time:    now.Store.Time(),
+			Trigger: step.Trigger{Job: job.spec.ID, Fire: pending.effects.Start[0].Fire.Time()},
+		})
+	}
+}
+
+// completionsApplied reports whether the change completes at least one run and the record contains
+// none of those runs. For a resent change, this shows that an earlier send was applied.
+func (job *heldJob) completionsApplied(pending *change) bool {
+	completions := 0
+	for i := range pending.events {
+		if event := &job.events[i]; event.Type == step.EventFinished {
+			if job.state.ByClaim(event.Claim) != nil {
+				return false
+			}
+			if event.Run != nil && job.wasRecovered(event.Run, pending) {
+				return false
+			}
+			completions++
+		}
+	}
+	return completions > 0
+}
+
+// wasRecovered reports whether the record shows that another pod recovered the run's attempt, so
+// that the pending change cannot have completed it. The attempt is then recorded as lost, or it was
+// followed by another attempt although the change would have ended the run.
+func (job *heldJob) wasRecovered(run *step.Run, pending *change) bool {
+	if job.state.PresumedLost(run) >= 0 {
+		return true
+	}
+
+	sameTrigger := func(other step.Run) bool { return other.Fire == run.Fire }
+	changeEndsRun := !slices.ContainsFunc(pending.state.Runs, sameTrigger)
+	if changeEndsRun {
+		laterAttempt := func(o step.RecentOutcome) bool { return o.Fire == run.Fire && o.Attempt > run.Attempt }
+		return slices.ContainsFunc(job.state.Runs, sameTrigger) || slices.ContainsFunc(job.state.Recent, laterAttempt)
+	}
+	lost := func(a step.PastAttempt) bool { return a.Attempt == run.Attempt && a.Kind == step.Lost }
+	followsLostAttempt := func(next step.Run) bool { return sameTrigger(next) && slices.ContainsFunc(next.PastAttempts, lost) }
+	return slices.ContainsFunc(job.state.Runs, followsLostAttempt)
+}
+
+// handleDeleted drops a job whose record is missing from the store. It cancels the job's runs,
+// because their outcomes cannot be stored.
+func (pod *Pod) handleDeleted(job *heldJob, now clock.Reading) {
+	for _, held := range job.runs {
+		pod.host.Emit(Event{
+			Kind:    EventStore,
+			Time:    now.Store.Time(),
+			Trigger: step.Trigger{Job: job.spec.ID, Fire: held.run.Fire.Time()},
+			Err:     errors.New("a job is running, but its record is missing from the store; check whether the store was emptied or rolled back"),
+		})
+		pod.stop(held, errs.ErrSessionLost, now)
+		delete(pod.runs.byClaim, held.run.Claim)
+	}
+	job.runs = nil
+	job.events = nil
+	pod.forget(job)
+}
+
+// reconcileRuns compares the pod's runs of a job with the job's record. It stops runs that were
+// cancelled or taken over by another pod. A run that was recorded as lost while this pod was
+// partitioned continues, because no other pod was given that run.
+func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
+	kept := job.runs[:0]
+	for _, held := range job.runs {
+		stored := job.state.ByClaim(held.run.Claim)
+		if stored == nil && held.outlivesClaim() && job.recordedAsLost(held) {
+			if !held.lost {
+				held.lost = true
+				job.lost = true // leave the entry to the pod that holds it
+			}
+			kept = append(kept, held)
+			continue
+		}
+		if stored == nil {
+			delete(pod.runs.byClaim, held.run.Claim)
+			if !held.finished() {
+				pod.stop(held, fmt.Errorf("the run was taken over by another pod: %w", errs.ErrSessionLost), now)
+			}
+			continue
+		}
+
+		held.renewedUntil = stored.Due
+		held.owner = stored.Owner()
+		held.unaccepted = step.IsUnaccepted(stored.Claim)
+		if stored.Cancel != "" {
+			pod.stop(held, errs.ErrCancelled, now)
+		}
+		kept = append(kept, held)
+	}
+	clear(job.runs[len(kept):])
+	job.runs = kept
+	pod.startAssignedRuns(job, now)
+}
+
+// recordedAsLost reports whether the job's record shows the run as lost, or did so earlier.
+func (job *heldJob) recordedAsLost(held *heldRun) bool {
+	return held.lost || job.state.PresumedLost(&held.run) >= 0
+}
+
+// reread reads the job's record to find out whether its pending change was applied. It is used when
+// the change must not be resent.
+func (pod *Pod) reread(job *heldJob) {
+	pending := job.change
+	job.unqueue()
+	job.inFlight = true // blocks other changes to the job until the read returns
+	pod.tasks.Go(func() {
+		get := untilAnswered(pod.store.Get, 2*time.Second, 200*time.Millisecond)
+		if recs, err := get(pod.base, storetype.GetQuery{Keys: []string{job.rec.Key}}); err == nil {
+			pod.inbox.call(func(now clock.Reading) { pod.handleReread(job, pending, &recs[0], now) })
+		}
+	})
+}
+
+// handleReread processes the record that reread fetched.
+func (pod *Pod) handleReread(job *heldJob, pending *change, current *storetype.Record, now clock.Reading) {
+	job.inFlight = false
+	job.change = pending
+	if pending != nil && pending.session != pod.session.id {
+		job.returnClaims(pending, current)
+	}
+	pod.handleConflict(job, current, now)
+}
+
+// returnClaims gives up the runs that the pending change may have claimed under a session that has
+// ended. They have not started, so they must not be recovered as lost. If the current record is
+// unchanged, the change may still be on its way to the store, and only another write rules that out
+// (R1).
+func (job *heldJob) returnClaims(pending *change, current *storetype.Record) {
+	for i := range pending.effects.Start {
+		job.events = append(job.events, returnedEvent(pending.effects.Start[i].Claim))
+	}
+	if len(pending.effects.Start) > 0 && current.Version == job.rec.Version {
+		job.events = append(job.events, step.Event{Type: step.EventFence})
+	}
+	pending.effects.Start = nil
+}

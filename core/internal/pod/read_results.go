@@ -1,0 +1,69 @@
+package pod
+
+import (
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// handleRecord processes a record that was read by a prefetch, by a sweep or after a change
+// notification.
+func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
+	job := pod.jobs.byKey[read.rec.Key]
+	if job == nil {
+		pod.holdNewJob(read, now)
+		return
+	}
+
+	switch {
+	case job.awaitsStore():
+		job.handedBack = job.handedBack || read.rec.Version > job.rec.Version
+		return
+	case read.rec.Version == 0:
+		pod.handleMissing(job, now)
+		return
+	case read.rec.Version < job.rec.Version:
+		return
+	}
+
+	newer := read.rec.Version > job.rec.Version
+	if newer || job.spec.Rev != read.spec.Rev {
+		job.rec = read.rec
+		job.state = read.state
+		job.spec = read.spec
+		job.due = read.due
+		pod.reconcileRuns(job, now)
+	}
+	job.lost = job.spec.Group != "" && pod.heldElsewhere(job, now.Store)
+	mayHaveNewRun := newer && len(job.runs) > 0 // a run that was just assigned must be accepted in time
+	if job.queue == nil || job.due < job.when || mayHaveNewRun {
+		pod.requeue(job, now)
+	}
+}
+
+// holdNewJob starts to hold a job that the pod has just read, if the job has work for this pod.
+func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
+	if job.rec.Version == 0 || job.rec.Due.IsZero() {
+		return
+	}
+	job.lost = pod.hasAssignedRun(job) // the pod then holds the job for that run, not for its entry
+	if !job.lost {
+		if pod.heldElsewhere(job, now.Store) || !pod.serves(job, now) {
+			return
+		}
+	}
+
+	pod.jobs.byKey[job.rec.Key] = job
+	pod.startAssignedRuns(job, now)
+	pod.requeue(job, now)
+}
+
+// handleMissing processes a read that did not find a held job's record. The read may be stale, so
+// only a write can confirm the deletion. The job's claims are renewed immediately. A job without
+// runs is claimed as usual when it is due.
+func (pod *Pod) handleMissing(job *heldJob, now clock.Reading) {
+	for _, held := range job.runs {
+		if held.needsRenewal() {
+			job.queueClaimRenewal(held)
+			pod.jobs.timed.push(job, now.Store)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package pod
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// watchSetup is the time allowed for a watch to subscribe. A Store does not report when it has.
+const watchSetup = 200 * time.Millisecond
+
+// watch receives change notifications from the store. It rereads the sessions once the watch has
+// subscribed, because no notification arrives for a pod that joined just before. Pods with
+// different views of the membership can leave a stripe unassigned until the next heartbeat.
+func (r *dueReader) watch(ctx context.Context) {
+	for ctx.Err() == nil {
+		reread := time.AfterFunc(watchSetup, func() {
+			r.pod.fleet.sessions.Refresh()
+			clock.Signal(r.pod.controlChanged)
+		})
+		err := r.pod.store.Watch(ctx, func(c storetype.Change) {
+			if c.Key == "" {
+				r.pod.fleet.sessions.Refresh()
+				return
+			}
+			r.pod.host.Changed(c.Key)
+			switch {
+			case c.Key == keyspace.MetaKey, c.Key == keyspace.MaintenanceKey:
+				clock.Signal(r.pod.controlChanged)
+				return
+			case strings.HasPrefix(c.Key, keyspace.AuditPrefix):
+				return // an audit entry makes no job due
+			}
+			r.pod.shared.idle.end(r.pod.clock.Now().Mono)
+			r.pod.inbox.hint(c)
+		})
+		reread.Stop()
+		if err != nil {
+			r.reportError(err)
+			clock.Sleep(ctx, time.Second)
+		}
+	}
+}
+
+// readChanged fetches the records named in change notifications, if they concern this pod:
+//
+//   - jobs that the pod holds;
+//   - every-pod jobs that may have a run for this pod;
+//   - entries assigned to this pod in buckets that were already prefetched.
+//
+// The records are read in the background and passed to handleRecord.
+func (pod *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
+	var keys, broadcasts []string
+	for i := range hints {
+		c := &hints[i]
+		due := clock.FromTime(c.Due)
+		if len(pod.groups.byName) > 0 {
+			pod.groups.markStale(c.Key)
+		}
+		if pod.jobs.byKey[c.Key] == nil {
+			if due%clock.Millisecond == step.BroadcastMark {
+				broadcasts = append(broadcasts, c.Key)
+			}
+			if due == 0 || !pod.shared.wasRead(due, now.Store) || pod.session.id == "" {
+				continue
+			}
+			assignment := pod.fleet.assigner.ForBucket(c.Queue, assign.BucketOf(max(due, now.Store)))
+			if assignment.RankOf(keyspace.StripeOf(c.Key, pod.stripes), pod.session.id) != 0 {
+				continue
+			}
+		}
+		keys = append(keys, c.Key)
+	}
+
+	slices.Sort(keys)
+	for page := range slices.Chunk(slices.Compact(keys), storetype.MaxBatch) {
+		pod.fetch(page)
+	}
+	for page := range slices.Chunk(broadcasts, storetype.MaxBatch) {
+		pod.fetchWhere(page, func(r *storetype.Record) bool { return hasAssignedRunIn(r, pod.fleet.sessions.Session().ID) })
+	}
+}
