@@ -7,6 +7,7 @@ import "sync"
 // usually evicted before they are needed again.
 type Cache struct{ fast, slow specTier }
 
+// NewCache returns an empty cache, which is safe for concurrent use.
 func NewCache() *Cache {
 	return &Cache{fast: specTier{limit: fastSpecBytes}, slow: specTier{limit: slowSpecBytes}}
 }
@@ -17,6 +18,10 @@ const (
 	slowSpecBytes = 4 << 20
 )
 
+// specOverhead is the approximate number of bytes that a decoded definition uses in addition to its
+// encoded size.
+const specOverhead = 600
+
 // Get returns the cached definition for key, or nil if revision rev is not cached.
 func (c *Cache) Get(key string, rev uint64) *Spec {
 	if s := c.fast.get(key, rev); s != nil {
@@ -25,14 +30,16 @@ func (c *Cache) Get(key string, rev uint64) *Spec {
 	return c.slow.get(key, rev)
 }
 
-func (c *Cache) Put(key string, s *Spec) {
-	if s.Fast() {
-		c.fast.put(key, s)
+// Put caches a definition under key.
+func (c *Cache) Put(key string, spec *Spec) {
+	if spec.Fast() {
+		c.fast.put(key, spec)
 		return
 	}
-	c.slow.put(key, s)
+	c.slow.put(key, spec)
 }
 
+// Clear removes all definitions.
 func (c *Cache) Clear() {
 	c.fast.clear()
 	c.slow.clear()
@@ -65,10 +72,10 @@ func (t *specTier) get(key string, rev uint64) *Spec {
 	return nil
 }
 
-func (t *specTier) put(key string, s *Spec) {
+func (t *specTier) put(key string, spec *Spec) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.add(key, s)
+	t.add(key, spec)
 }
 
 func (t *specTier) clear() {
@@ -79,7 +86,7 @@ func (t *specTier) clear() {
 	t.size = 0
 }
 
-func (t *specTier) add(key string, s *Spec) {
+func (t *specTier) add(key string, spec *Spec) {
 	if t.size > t.limit || t.young == nil {
 		t.old = t.young
 		t.young = map[string]*Spec{}
@@ -88,10 +95,6 @@ func (t *specTier) add(key string, s *Spec) {
 	if old := t.young[key]; old != nil {
 		t.size -= old.size + specOverhead
 	}
-	t.young[key] = s
-	t.size += s.size + specOverhead
+	t.young[key] = spec
+	t.size += spec.size + specOverhead
 }
-
-// specOverhead is the approximate number of bytes that a decoded definition uses in addition to its
-// encoded size.
-const specOverhead = 600

@@ -22,45 +22,45 @@ type specJSON struct {
 	Rev           uint64       `json:"rev"`
 	Source        string       `json:"from,omitempty"`
 	RemovedAt     clock.Micros `json:"out,omitempty"`
-	Expires       bool         `json:"passes,omitempty"` // set only for one-off jobs; see spec.expires
+	Expires       bool         `json:"passes,omitempty"` // set only for one-off jobs; see Spec.Expires
 	ExcludedDates []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
 	JobJSON
 	Newer *newerJSON `json:"newer,omitempty"` // set if version 0.1.0 must not run the job
 }
 
-// EncodeSpec returns the stored form of s. It fails only for a payload or schedule that Validate
+// EncodeSpec returns the stored form of spec. It fails only for a payload or schedule that Validate
 // rejects.
-func EncodeSpec(s *Spec) ([]byte, error) {
+func EncodeSpec(spec *Spec) ([]byte, error) {
 	v := specJSON{
-		Rev:           s.Rev,
-		Source:        s.Source,
-		RemovedAt:     s.RemovedAt,
-		Expires:       s.Expires && s.Schedule.Fixed() != 0,
-		ExcludedDates: s.Schedule.Exclusions().Texts(),
-		JobJSON:       s.ToJSON(),
+		Rev:           spec.Rev,
+		Source:        spec.Source,
+		RemovedAt:     spec.RemovedAt,
+		Expires:       spec.Expires && spec.Schedule.Fixed() != 0,
+		ExcludedDates: spec.Schedule.Exclusions().Texts(),
+		JobJSON:       spec.ToJSON(),
 	}
-	if s.KeptFor() > OneOffRetention {
+	if spec.KeptFor() > OneOffRetention {
 		v.Expires = false // older pods would remove the job after a week
 	}
-	if s.Schedule == schedule.Manual() {
+	if spec.Schedule == schedule.Manual() {
 		v.Expires = false
 		v.Schedule = schedule.StoredManual()
 	}
-	if s.needsNewerPod() {
+	if spec.needsNewerPod() {
 		v.hideFromOldPods()
 	}
-	if s.needsCurrentPod() {
-		v.hideFromOldPods()
+	if spec.needsCurrentPod() {
+		v.hideFromOldPods() // the second level hides the job from version 0.2.0
 	}
 	b, err := format.Marshal(v)
 	if err != nil {
-		return nil, fmt.Errorf("cannot encode the definition of job %s: %w", s.ID, err)
+		return nil, fmt.Errorf("cannot encode the definition of job %s: %w", spec.ID, err)
 	}
 	return b, nil
 }
 
-// DecodeSpec decodes the result of EncodeSpec. It ignores unknown fields. It returns an [ErrFormat]
-// if the definition has a newer format.
+// DecodeSpec decodes the result of EncodeSpec. It ignores unknown fields. It returns
+// [errs.ErrFormat] if the definition has a newer format.
 //
 // A schedule that cannot be evaluated, for example because its time zone is unknown on this
 // machine, is also an error. Otherwise the job would have no fire times and would appear to be
@@ -69,28 +69,35 @@ func DecodeSpec(b []byte) (*Spec, error) {
 	var v specJSON
 	err := json.Unmarshal(b, &v)
 	if f := laterFormat(b, v.Format, err); f > specFormat {
-		return nil, fmt.Errorf("the job's definition has format version %d, but this build supports only versions up to %d: %w", f, specFormat, errs.ErrFormat)
+		return nil, fmt.Errorf("the job's definition has format version %d, but this build supports only versions up to %d: %w",
+			f, specFormat, errs.ErrFormat)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", err)
 	}
+
 	hidden := v.unhide()
 	job := v.job()
 	if hidden != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, hidden)
 	}
 	if job.ID == "" {
-		return nil, fmt.Errorf("cannot decode the job's definition: %w", &fastjson.Error{Field: "id", Problem: "the field is missing", At: len(b)})
+		return nil, fmt.Errorf("cannot decode the job's definition: %w", &fastjson.Error{
+			Field: "id", Problem: "the field is missing",
+			At: len(b),
+		})
 	}
 	excluded, err := schedule.ParseExcludedDates(v.ExcludedDates)
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the excluded dates of job %s: %w", job.ID, err)
 	}
 	job.Schedule = job.Schedule.Kept().Excluding(excluded)
+
 	s := NewSpec(job, v.Rev)
 	s.Source = v.Source
 	s.RemovedAt = v.RemovedAt
-	s.Expires = v.Expires || job.Retention != 0 && s.OneOff() != 0
+	ownRetention := job.Retention != 0 && s.OneOff() != 0 // EncodeSpec clears Expires for a long retention
+	s.Expires = v.Expires || ownRetention
 	if err := s.Resolved.Err(); err != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, err)
 	}

@@ -23,7 +23,11 @@ const newerHandler = "newer pods only"
 // Old clients can still write the job's state. For example, their resume command sets the cursor
 // without regard to excluded dates.
 func (j *Job) needsNewerPod() bool {
-	return j.Group != "" || len(j.DaysOff) > 0 || j.EveryPod != "" || j.HasDownstream() || j.usesSecrets() || j.needsCurrentPod()
+	newerScheduling := j.Group != "" || len(j.DaysOff) > 0 || j.EveryPod != ""
+	if newerScheduling || j.HasDownstream() {
+		return true
+	}
+	return j.usesSecrets() || j.needsCurrentPod()
 }
 
 // needsCurrentPod reports whether the job uses a feature that version 0.2.0 lacks too.
@@ -33,14 +37,16 @@ func (j *Job) needsCurrentPod() bool { return j.MayPark() || j.usesHTTPOptions()
 // version 0.1.0 would reject such a payload and fail the run permanently.
 func (j *Job) usesSecrets() bool {
 	h := j.HandlerName()
-	return (h == "exec" || h == "http") && bytes.Contains(j.Payload.data, []byte(`"secrets":`))
+	builtIn := h == "exec" || h == "http"
+	return builtIn && bytes.Contains(j.Payload.data, []byte(`"secrets":`))
 }
 
 // httpOptionsHandler is the pseudo-handler that a pod advertises if its http handler supports the
 // follow_redirects and expect_status fields.
 const httpOptionsHandler = "http response options"
 
-// WithCapabilities returns a pod's handlers, followed by the pseudo-handlers that the pod advertises.
+// WithCapabilities returns a pod's handlers, followed by the pseudo-handlers that the pod
+// advertises.
 func WithCapabilities(handlers []string) []string {
 	if slices.Contains(handlers, "http") {
 		return append(handlers, newerHandler, httpOptionsHandler)
@@ -69,7 +75,10 @@ func (j *Job) usesHTTPOptions() bool {
 		Follow json.RawMessage `json:"follow_redirects"`
 		Expect json.RawMessage `json:"expect_status"`
 	}
-	return json.Unmarshal(j.Payload.data, &p) == nil && (p.Follow != nil || p.Expect != nil)
+	if json.Unmarshal(j.Payload.data, &p) != nil {
+		return false
+	}
+	return p.Follow != nil || p.Expect != nil
 }
 
 // newerJSON holds the real handler of a definition that is hidden from older pods.

@@ -33,11 +33,11 @@ func podLabels(text string) (map[string]string, error) {
 }
 
 // everyPod validates [Job.EveryPod] and rejects policies that cannot be combined with it.
-func (c *jobValidator) everyPod(j *Job) {
-	if j.EveryPod == "" {
+func (c *jobValidator) everyPod(job *Job) {
+	if job.EveryPod == "" {
 		return
 	}
-	labels, err := podLabels(j.EveryPod)
+	labels, err := podLabels(job.EveryPod)
 	c.Add(err)
 	c.Labels("every_pod", labels)
 	for _, f := range []struct {
@@ -45,9 +45,9 @@ func (c *jobValidator) everyPod(j *Job) {
 		given bool
 		why   string
 	}{
-		{"group", j.Group != "", "a slot in a concurrency group covers only one run"},
-		{"recover", j.Recover != RecoverAbandon, "one pod cannot take over another pod's run"},
-		{"overlap", j.Overlap != OverlapSkip && j.Overlap != OverlapAllow, "only the policies skip and allow are supported"},
+		{"group", job.Group != "", "a slot in a concurrency group covers only one run"},
+		{"recover", job.Recover != RecoverAbandon, "one pod cannot take over another pod's run"},
+		{"overlap", job.Overlap != OverlapSkip && job.Overlap != OverlapAllow, "only the policies skip and allow are supported"},
 	} {
 		if f.given {
 			c.Field(f.name, "this field cannot be combined with every_pod: "+f.why, "remove it")

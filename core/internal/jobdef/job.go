@@ -25,34 +25,25 @@ type Job struct {
 	Timeout    time.Duration     `json:"timeout,omitempty"`
 	Jitter     time.Duration     `json:"jitter,omitempty"`
 	Priority   int               `json:"priority,omitempty"`
-	//
-	//
-	Group      string `json:"group,omitempty"`
-	GroupLimit int    `json:"group_limit,omitempty"`
-	//
-	GroupRate Rate `json:"group_rate,omitzero"`
-	//
-	OnSuccess []string `json:"on_success,omitempty"`
-	OnFailure []string `json:"on_failure,omitempty"`
-	OnEnd     []string `json:"on_end,omitempty"`
-	//
-	//
-	//
-	EveryPod string `json:"every_pod,omitempty"`
-	//
-	DaysOff   []string  `json:"days_off,omitempty"`
-	NotBefore time.Time `json:"not_before,omitzero"`
-	NotAfter  time.Time `json:"not_after,omitzero"`
-	MaxRuns   int       `json:"max_runs,omitempty"`
-	//
-	Revision uint64 `json:"revision,omitempty"`
-	Keep     int    `json:"keep,omitempty"`
-	//
-	Retention time.Duration     `json:"retention,omitempty"`
-	Queue     string            `json:"queue,omitempty"`
-	Labels    map[string]string `json:"labels,omitempty"`
+	Group      string            `json:"group,omitempty"`
+	GroupLimit int               `json:"group_limit,omitempty"`
+	GroupRate  Rate              `json:"group_rate,omitzero"`
+	OnSuccess  []string          `json:"on_success,omitempty"`
+	OnFailure  []string          `json:"on_failure,omitempty"`
+	OnEnd      []string          `json:"on_end,omitempty"`
+	EveryPod   string            `json:"every_pod,omitempty"`
+	DaysOff    []string          `json:"days_off,omitempty"`
+	NotBefore  time.Time         `json:"not_before,omitzero"`
+	NotAfter   time.Time         `json:"not_after,omitzero"`
+	MaxRuns    int               `json:"max_runs,omitempty"`
+	Revision   uint64            `json:"revision,omitempty"`
+	Keep       int               `json:"keep,omitempty"`
+	Retention  time.Duration     `json:"retention,omitempty"`
+	Queue      string            `json:"queue,omitempty"`
+	Labels     map[string]string `json:"labels,omitempty"`
 }
 
+// HandlerName returns the name of the job's handler, which defaults to the job's ID.
 func (j *Job) HandlerName() string {
 	if j.Handler == "" {
 		return j.ID
@@ -60,6 +51,7 @@ func (j *Job) HandlerName() string {
 	return j.Handler
 }
 
+// QueueName returns the name of the job's queue, which defaults to [DefaultQueue].
 func (j *Job) QueueName() string {
 	if j.Queue == "" {
 		return DefaultQueue
@@ -67,7 +59,7 @@ func (j *Job) QueueName() string {
 	return j.Queue
 }
 
-// DefaultQueue is the queue used when [Job.Queue] or [Options.Queues] is empty.
+// DefaultQueue is the queue used when [Job.Queue] or core.Options.Queues is empty.
 const DefaultQueue = "default"
 
 // plainJob is Job without its methods.
@@ -90,6 +82,7 @@ func (v *JobJSON) job() Job {
 	return j
 }
 
+// ToJSON returns the job's JSON representation, with the schedule in its stored format.
 func (j *Job) ToJSON() JobJSON {
 	plain := plainJob(*j)
 	plain.Schedule = plain.Schedule.ForStore(j.ID)
@@ -120,11 +113,12 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 func (j *Job) Equal(other *Job) bool {
 	a, errA := j.MarshalJSON()
 	b, errB := other.MarshalJSON()
-	return errA == nil && errB == nil && bytes.Equal(a, b) && j.Schedule.Exclusions() == other.Schedule.Exclusions()
+	sameJSON := errA == nil && errB == nil && bytes.Equal(a, b)
+	return sameJSON && j.Schedule.Exclusions() == other.Schedule.Exclusions()
 }
 
-// ConcurrencyLimit returns the job's limit on concurrent runs in its group. The default is 1, unless the
-// job has a rate limit.
+// ConcurrencyLimit returns the job's limit on concurrent runs in its group. The default is 1,
+// unless the job has a rate limit.
 func (j *Job) ConcurrencyLimit() int {
 	if j.GroupLimit == 0 && !j.GroupRate.IsZero() {
 		return MaxGroupSlots
@@ -133,7 +127,7 @@ func (j *Job) ConcurrencyLimit() int {
 }
 
 // MayPark reports whether the job may wait in a line. Pods of version 0.2.0 and earlier do not read
-// the keyspace.WaitingQueue, so these jobs are hidden from them.
+// keyspace.WaitingQueue, so these jobs are hidden from them.
 func (j *Job) MayPark() bool { return !j.GroupRate.IsZero() || j.Enqueued() }
 
 // HasDownstream reports whether the job has downstream jobs.

@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-// LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
-// the original job.
+// LabelRunOf is the label on a one-off job created by core.Scheduler.RunWith. Its value is the ID
+// of the original job.
 const LabelRunOf = "run-of"
 
 // RunOfInfix separates the original job's ID from the unique suffix in the ID of a job created by
@@ -22,7 +22,7 @@ const RunOfInfix = ":run:"
 // adds to the longest job ID.
 const maxTaskID = validate.MaxID + 32
 
-// IsTask reports whether the job was created by [Scheduler.Enqueue] or [Scheduler.RunWith].
+// IsTask reports whether the job was created by core.Scheduler.Enqueue or core.Scheduler.RunWith.
 func (j *Job) IsTask() bool {
 	if strings.Contains(j.ID, keyspace.TaskMark) {
 		return true
@@ -31,7 +31,7 @@ func (j *Job) IsTask() bool {
 	return of != "" && strings.HasPrefix(j.ID, of+RunOfInfix)
 }
 
-// Enqueued reports whether the job was created by [Scheduler.Enqueue].
+// Enqueued reports whether the job was created by core.Scheduler.Enqueue.
 func (j *Job) Enqueued() bool {
 	return strings.Contains(j.ID, keyspace.TaskMark) && j.Labels[LabelRunOf] == ""
 }
@@ -45,6 +45,9 @@ func (s *Spec) AtLeastOnceTask() bool {
 // LateOneOff is how far in the past the fire time of a new one-off job may be. It allows for the
 // caller's latency and clock skew.
 const LateOneOff = clock.Minute
+
+// OneOffRetention is the default of [Job.Retention], and its minimum for a job that failed.
+const OneOffRetention = 7 * clock.Day
 
 // OneOff returns the only fire time of a one-off job, and 0 for any other job.
 func (s *Spec) OneOff() clock.Micros {
@@ -62,6 +65,3 @@ func (s *Spec) MustRun() bool { return s.OneOff() != 0 && !rules.BreakOneOffWait
 func (s *Spec) KeptFor() clock.Micros {
 	return cmp.Or(clock.FromDuration(s.Retention), OneOffRetention)
 }
-
-// OneOffRetention is the default of [Job.Retention], and its minimum for a job that failed.
-const OneOffRetention = 7 * clock.Day

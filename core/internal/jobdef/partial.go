@@ -11,16 +11,16 @@ import (
 )
 
 // SalvageSpec decodes a definition field by field, skipping the fields that cannot be decoded.
-func SalvageSpec(r *storetype.Record, rev uint64) *Spec {
+func SalvageSpec(record *storetype.Record, rev uint64) *Spec {
 	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(r.Spec, &fields)
+	_ = json.Unmarshal(record.Spec, &fields)
 	var v specJSON
 	for name, value := range fields {
 		_ = json.Unmarshal(format.MarshalPlain(map[string]json.RawMessage{name: value}), &v)
 	}
 	_ = v.unhide()
 	job := v.job()
-	job.ID = strings.TrimPrefix(r.Key, keyspace.JobPrefix)
+	job.ID = strings.TrimPrefix(record.Key, keyspace.JobPrefix)
 	var text string
 	_ = json.Unmarshal(fields["schedule"], &text)
 	job.Schedule = schedule.Unsupported(text)
@@ -40,7 +40,7 @@ type specFacts struct {
 	Newer     *newerJSON `json:"newer"`
 }
 
-// FactsOf returns a job with only those fields set.
+// FactsOf decodes only the job's ID and the fields in specFacts.
 func FactsOf(rec *storetype.Record) Job {
 	var f specFacts
 	_ = json.Unmarshal(rec.Spec, &f) // a corrupt definition moves unchanged

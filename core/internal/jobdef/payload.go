@@ -12,6 +12,9 @@ import (
 	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
+// maxPayload is the maximum size of a payload in bytes.
+const maxPayload = 256 << 10
+
 // A Payload is the argument that a job passes to its handler.
 type Payload struct {
 	data []byte
@@ -53,6 +56,7 @@ func (p Payload) String() string { return fmt.Sprintf("payload(%d bytes)", len(p
 // GoString returns the same text as String, so that %#v does not reveal the contents.
 func (p Payload) GoString() string { return p.String() }
 
+// Check returns an error if the payload could not be encoded or is too large.
 func (p Payload) Check() error {
 	if p.err != nil {
 		return &storetype.FieldError{
@@ -137,5 +141,3 @@ func isBase64Object(b []byte) bool {
 	var coded map[string]json.RawMessage
 	return json.Unmarshal(b, &coded) == nil && len(coded) == 1 && coded[base64Key] != nil
 }
-
-const maxPayload = 256 << 10

@@ -7,7 +7,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 )
 
-// Overlap is the policy that applies when a job is due but an earlier run of the job is still active.
+// Overlap is the policy that applies when a job is due but an earlier run of the job is still
+// active.
 type Overlap uint8
 
 // Overlap policies.
@@ -50,7 +51,6 @@ const (
 type Misfire struct {
 	Mode  MisfireMode   `json:"mode,omitempty"`
 	After time.Duration `json:"after,omitempty"`
-	//
 	Until time.Duration `json:"until,omitempty"`
 	Limit int           `json:"limit,omitempty"`
 }
@@ -77,7 +77,7 @@ func (m *Misfire) RunLimit() int {
 			return 100
 		}
 		return m.Limit
-	case MisfireOnce:
+	case MisfireOnce: // the default
 	}
 	return 1
 }

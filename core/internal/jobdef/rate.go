@@ -72,12 +72,12 @@ func parseRateWindow(text string) (time.Duration, bool) {
 	return d, ok && d > 0
 }
 
-func (c *jobValidator) rate(j *Job) {
-	r := j.GroupRate
+func (c *jobValidator) rate(job *Job) {
+	r := job.GroupRate
 	if r.IsZero() {
 		return
 	}
-	if j.Group == "" {
+	if job.Group == "" {
 		c.Field("group_rate", "a rate is set, but the job has no group", "set group as well")
 	}
 	if r.Starts < 1 || r.Starts > maxRateStarts {

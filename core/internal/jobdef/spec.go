@@ -15,7 +15,7 @@ import (
 type Spec struct {
 	Job
 
-	Rev       uint64            // increases with every change; see nextRev
+	Rev       uint64            // increases with every change; see nextRev in package step
 	Source    string            // name of the job file that defined the job; "" if none
 	RemovedAt clock.Micros      // when the job was removed from that file; 0 if it was not
 	Resolved  schedule.Schedule // the schedule with cron H fields resolved
@@ -27,17 +27,24 @@ type Spec struct {
 	Newer   bool  // the state has a newer format and must not be modified
 }
 
-func NewSpec(j Job, rev uint64) *Spec { return &Spec{Job: j, Rev: rev, Resolved: j.Schedule.For(j.ID)} }
+// NewSpec returns revision rev of a definition, with its schedule resolved for the job's ID.
+func NewSpec(job Job, rev uint64) *Spec {
+	return &Spec{Job: job, Rev: rev, Resolved: job.Schedule.For(job.ID)}
+}
 
 // Fast reports whether the job fires more often than once a minute. The defaults in ClaimsAhead and
-// historySize depend on it.
+// HistorySize depend on it.
 func (s *Spec) Fast() bool { return s.Resolved.Fast() }
 
+// ClaimsAhead reports whether a pod may claim the job's triggers before their fire times (R10).
 func (s *Spec) ClaimsAhead() bool {
 	if s.Group != "" {
 		return false // the run would hold a group slot before it starts
 	}
-	return s.Claim == ClaimAhead || s.Claim == ClaimAuto && s.Fast()
+	if s.Claim == ClaimAuto {
+		return s.Fast()
+	}
+	return s.Claim == ClaimAhead
 }
 
 // HistorySize returns the number of recent outcomes that the job keeps.
@@ -90,17 +97,18 @@ func (s *Spec) FirstFrom(t clock.Micros) clock.Micros {
 // fire time, because older pods read its schedule as a one-off at that time.
 func (s *Spec) Manual() bool { return s.Schedule == schedule.Manual() }
 
-// DueAt returns the time at which fire time f is due, which is f plus its jitter. The jitter is
+// DueAt returns the time at which fire is due, which is fire plus its jitter. The jitter is
 // less than the gap to the next fire time, so due times are in the same order as fire times.
-func (s *Spec) DueAt(f clock.Micros) clock.Micros {
-	j := clock.FromDuration(s.Jitter)
-	if j == 0 || s.EveryPod != "" && f%clock.Millisecond == 0 { // the first pod's run has no jitter
-		return f
+func (s *Spec) DueAt(fire clock.Micros) clock.Micros {
+	jitter := clock.FromDuration(s.Jitter)
+	firstPodsRun := s.EveryPod != "" && fire%clock.Millisecond == 0
+	if jitter == 0 || firstPodsRun {
+		return fire
 	}
-	if gap := clock.FromTime(s.Resolved.Next(f.Time())) - f; gap > 0 {
-		j = min(j, gap)
+	if gap := clock.FromTime(s.Resolved.Next(fire.Time())) - fire; gap > 0 {
+		jitter = min(jitter, gap)
 	}
-	return f + clock.Micros(keyspace.Mix(keyspace.Hash(s.ID)^uint64(f))%uint64(j)) //nolint:gosec // both are positive
+	return fire + clock.Micros(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire))%uint64(jitter)) //nolint:gosec // both are positive
 }
 
 // CountDue counts the fire times from f onwards that are due by t, and returns the last of them. It
@@ -118,8 +126,8 @@ func (s *Spec) CountDue(f, t clock.Micros, limit int) (last clock.Micros, n int)
 		n = int((bound-f)/period) + 1
 		last = f + clock.Micros(n-1)*period
 		if s.DueAt(last) > t { // jitter is less than the period, so only the last can be delayed past t
-			last = last - period
-			n = n - 1
+			last -= period
+			n--
 		}
 		if n == 0 {
 			last = 0
@@ -128,7 +136,7 @@ func (s *Spec) CountDue(f, t clock.Micros, limit int) (last clock.Micros, n int)
 	}
 	for f != 0 && n < limit && s.DueAt(f) <= t {
 		last = f
-		n = n + 1
+		n++
 		f = s.Next(f)
 	}
 	return last, n
@@ -144,6 +152,9 @@ func (s *Spec) NthAfter(f clock.Micros, n int) clock.Micros {
 	}
 	return f
 }
+
+// MaxBackfillFires is the maximum number of fire times in one backfill.
+const MaxBackfillFires = 1_000_000
 
 // CountFires counts the fire times in [first, to). first must be a fire time or 0. The count stops
 // at MaxBackfillFires+1, except for Every schedules without excluded dates.
@@ -177,8 +188,6 @@ func (s *Spec) Backoff(fire clock.Micros, n int) clock.Micros {
 	return clock.FromDuration(time.Duration(d * (1 + jitter*(2*u-1))))
 }
 
-const MaxBackfillFires = 1_000_000
-
 // FireTimes returns an iterator over the job's scheduled fire times after t, in order.
 func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] {
 	spec := NewSpec(j, 0)
@@ -187,8 +196,10 @@ func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] {
 	}
 	return func(yield func(time.Time) bool) {
 		after := max(clock.FromTime(t), 0) // no schedule fires before 1970
-		for f := spec.Next(after); f != 0 && yield(f.Time()); {
-			f = spec.Next(f)
+		for f := spec.Next(after); f != 0; f = spec.Next(f) {
+			if !yield(f.Time()) {
+				return
+			}
 		}
 	}
 }
@@ -208,14 +219,14 @@ const (
 	maxMisfireAfter  = clock.Minute
 )
 
-// MisfireThreshold returns how late fire time f can be before it counts as a misfire.
-func (s *Spec) MisfireThreshold(f clock.Micros) clock.Micros {
+// MisfireThreshold returns how late fire can be before it counts as a misfire.
+func (s *Spec) MisfireThreshold(fire clock.Micros) clock.Micros {
 	if s.Misfire.After != 0 {
 		return clock.FromDuration(s.Misfire.After)
 	}
-	next := clock.FromTime(s.Resolved.Next(f.Time()))
+	next := clock.FromTime(s.Resolved.Next(fire.Time()))
 	if next == 0 {
 		return maxMisfireAfter
 	}
-	return max(MinMisfireAfter, min(misfireIntervals*(next-f), maxMisfireAfter))
+	return max(MinMisfireAfter, min(misfireIntervals*(next-fire), maxMisfireAfter))
 }

@@ -12,6 +12,13 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+// Limits of a definition.
+const (
+	MaxDownstreamJobs = 8   // jobs in each of on_success, on_failure and on_end
+	MaxGroupSlots     = 200 // slots in a group
+	maxCalendars      = 8   // calendars per job
+)
+
 // Validate checks the job's definition.
 func (j Job) Validate() error {
 	var c jobValidator
@@ -25,6 +32,7 @@ func (j Job) Validate() error {
 	if j.Queue != "" {
 		c.Name("queue", j.Queue, validate.MaxName)
 	}
+
 	c.Add(j.Payload.Check())
 	c.schedule(j)
 	c.bounds(&j)
@@ -37,6 +45,7 @@ func (j Job) Validate() error {
 	if j.Retention != 0 {
 		c.Between("retention", j.Retention, LateOneOff.Duration(), validate.MaxDuration)
 	}
+
 	c.group(j)
 	c.rate(&j)
 	c.calendars(&j)
@@ -61,56 +70,62 @@ func (j Job) ValidateStored() error {
 	return j.Validate()
 }
 
-func (c *jobValidator) schedule(j Job) {
-	if err := j.Schedule.For(j.ID).Err(); err != nil {
+func (c *jobValidator) schedule(job Job) {
+	if err := job.Schedule.For(job.ID).Err(); err != nil {
 		c.Add(err)
 	}
-	for _, b := range []struct {
-		name string
-		t    time.Time
-	}{{"not_before", j.NotBefore}, {"not_after", j.NotAfter}} {
-		if !b.t.IsZero() && (b.t.Year() < 1970 || b.t.Year() > 2200) {
-			c.Field(b.name, fmt.Sprintf("year %d is out of range", b.t.Year()), "use a year from 1970 to 2200")
-		}
+	c.year("not_before", job.NotBefore)
+	c.year("not_after", job.NotAfter)
+}
+
+func (c *jobValidator) year(field string, t time.Time) {
+	outOfRange := t.Year() < 1970 || t.Year() > 2200
+	if !t.IsZero() && outOfRange {
+		c.Field(field, fmt.Sprintf("year %d is out of range", t.Year()), "use a year from 1970 to 2200")
 	}
 }
 
 // bounds rejects settings that apply to fire times if the job has a manual schedule.
-func (c *jobValidator) bounds(j *Job) {
+func (c *jobValidator) bounds(job *Job) {
 	for _, f := range []struct {
 		name  string
 		given bool
-	}{{"not_before", !j.NotBefore.IsZero()}, {"not_after", !j.NotAfter.IsZero()}, {"max_runs", j.MaxRuns != 0}, {"jitter", j.Jitter != 0}} {
-		if f.given && j.Schedule == schedule.Manual() {
+	}{
+		{"not_before", !job.NotBefore.IsZero()},
+		{"not_after", !job.NotAfter.IsZero()},
+		{"max_runs", job.MaxRuns != 0},
+		{"jitter", job.Jitter != 0},
+	} {
+		if f.given && job.Schedule == schedule.Manual() {
 			c.Field(f.name, "this field does not apply to a manual schedule, which has no fire times", "remove the field")
 		}
 	}
 }
 
-func (c *jobValidator) policies(j Job) {
-	c.Enum("overlap", int(j.Overlap), int(OverlapReplace))
-	c.Enum("recover", int(j.Recover), int(RecoverRerun))
-	c.Enum("claim", int(j.Claim), int(ClaimAt))
-	c.Enum("disconnect", int(j.Disconnect), int(DisconnectStop))
-	c.Enum("misfire.mode", int(j.Misfire.Mode), int(MisfireAll))
-	c.Between("misfire.after", j.Misfire.After, 0, validate.MaxDuration)
-	c.Between("misfire.until", j.Misfire.Until, 0, validate.MaxDuration)
-	c.Within("misfire.limit", j.Misfire.Limit, 0, maxMisfireLimit)
-	c.Within("retry.max", j.Retry.Max, 0, 1000)
-	c.Between("retry.delay", j.Retry.Delay, 0, validate.MaxDuration)
-	c.Between("retry.cap", j.Retry.Cap, 0, validate.MaxDuration)
-	if j.Retry.Jitter < 0 || j.Retry.Jitter > 1 {
-		c.Field("retry.jitter", fmt.Sprintf("%v is out of range", j.Retry.Jitter), "use 0 to 1")
+func (c *jobValidator) policies(job Job) {
+	c.Enum("overlap", int(job.Overlap), int(OverlapReplace))
+	c.Enum("recover", int(job.Recover), int(RecoverRerun))
+	c.Enum("claim", int(job.Claim), int(ClaimAt))
+	c.Enum("disconnect", int(job.Disconnect), int(DisconnectStop))
+	c.Enum("misfire.mode", int(job.Misfire.Mode), int(MisfireAll))
+	c.Between("misfire.after", job.Misfire.After, 0, validate.MaxDuration)
+	c.Between("misfire.until", job.Misfire.Until, 0, validate.MaxDuration)
+	c.Within("misfire.limit", job.Misfire.Limit, 0, maxMisfireLimit)
+	c.Within("retry.max", job.Retry.Max, 0, 1000)
+	c.Between("retry.delay", job.Retry.Delay, 0, validate.MaxDuration)
+	c.Between("retry.cap", job.Retry.Cap, 0, validate.MaxDuration)
+	if job.Retry.Jitter < 0 || job.Retry.Jitter > 1 {
+		c.Field("retry.jitter", fmt.Sprintf("%v is out of range", job.Retry.Jitter), "use 0 to 1")
 	}
 }
 
-func (c *jobValidator) group(j Job) {
-	if j.Group != "" {
-		c.IDOf("group", j.Group, validate.MaxName, validate.IDPunctuation)
-	} else if j.GroupLimit != 0 {
+func (c *jobValidator) group(job Job) {
+	if job.Group != "" {
+		c.IDOf("group", job.Group, validate.MaxName, validate.IDPunctuation)
+	} else if job.GroupLimit != 0 {
 		c.Field("group_limit", "a limit is set, but the job has no group", "set group as well")
 	}
-	c.Within("group_limit", j.GroupLimit, 0, MaxGroupSlots)
+	c.Within("group_limit", job.GroupLimit, 0, MaxGroupSlots)
 }
 
 func (c *jobValidator) downstreamJobs(field string, jobs []string, id string) {
@@ -127,35 +142,30 @@ func (c *jobValidator) downstreamJobs(field string, jobs []string, id string) {
 }
 
 // jobID validates the ID of a job or a task.
-func (c *jobValidator) jobID(j *Job) {
+func (c *jobValidator) jobID(job *Job) {
+	recurring := job.Schedule.Fixed() == 0 && !job.Schedule.Malformed()
 	switch {
-	case !strings.Contains(j.ID, keyspace.TaskMark):
-		c.ID("id", j.ID)
-	case j.Schedule.Fixed() == 0 && !j.Schedule.Malformed() || j.Schedule == schedule.Manual():
-		c.Field("id", fmt.Sprintf("%q contains %q, which is reserved for tasks", j.ID, keyspace.TaskMark), "use another character, or give the job a one-off schedule")
-	case len(j.DaysOff) > 0:
+	case !strings.Contains(job.ID, keyspace.TaskMark):
+		c.ID("id", job.ID)
+	case recurring || job.Schedule == schedule.Manual():
+		c.Field("id", fmt.Sprintf("%q contains %q, which is reserved for tasks", job.ID, keyspace.TaskMark), "use another character, or give the job a one-off schedule")
+	case len(job.DaysOff) > 0:
 		c.Field("days_off", "a task cannot use a calendar", "remove days_off")
 	default:
-		c.IDOf("id", j.ID, maxTaskID, validate.IDPunctuation+keyspace.TaskMark)
+		c.IDOf("id", job.ID, maxTaskID, validate.IDPunctuation+keyspace.TaskMark)
 	}
 }
 
 // calendars validates [Job.DaysOff].
-func (c *jobValidator) calendars(j *Job) {
-	if len(j.DaysOff) > maxCalendars {
-		c.Field("days_off", fmt.Sprintf("the job lists %d calendars", len(j.DaysOff)), fmt.Sprintf("list at most %d", maxCalendars))
+func (c *jobValidator) calendars(job *Job) {
+	if len(job.DaysOff) > maxCalendars {
+		c.Field("days_off", fmt.Sprintf("the job lists %d calendars", len(job.DaysOff)), fmt.Sprintf("list at most %d", maxCalendars))
 		return
 	}
-	for _, name := range j.DaysOff {
+	for _, name := range job.DaysOff {
 		c.Name("days_off", name, validate.MaxName)
 	}
-	if len(j.DaysOff) > 0 && j.Schedule.IsInstant() {
+	if len(job.DaysOff) > 0 && job.Schedule.IsInstant() {
 		c.Field("days_off", "this field does not apply to a one-off or manual schedule", "remove it")
 	}
 }
-
-const maxCalendars = 8 // calendars per job
-
-const MaxDownstreamJobs = 8 // maximum number of jobs in each of on_success, on_failure and on_end
-
-const MaxGroupSlots = 200 // maximum number of slots in a group

@@ -18,7 +18,8 @@ type scheduleData struct {
 // MarshalBinary encodes the schedule for another process.
 func (s Schedule) MarshalBinary() ([]byte, error) {
 	d := scheduleData{Excluded: s.excluded.Texts(), Problem: s.problem, Remedy: s.remedy}
-	d.Unusable = s.kind == scheduleUnsupported || s.problem != "" && !s.legacy
+	invalid := s.problem != "" && !s.legacy
+	d.Unusable = s.kind == scheduleUnsupported || invalid
 	if s.kind == scheduleUnsupported {
 		d.Text = s.expr
 	} else if s.kind != scheduleNone {

@@ -12,7 +12,9 @@ type Day int32
 
 const (
 	dayLayout = time.DateOnly
-	MaxDay    = Day(MaxFire / (24 * 60 * 60))
+
+	// MaxDay is the date of [MaxFire].
+	MaxDay = Day(MaxFire / (24 * 60 * 60))
 )
 
 // DayOf returns the Day for the given date.

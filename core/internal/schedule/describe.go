@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/internal/cron"
 )
 
-// Words describes the schedule in plain English, for example:
+// Words describes the schedule in plain English. It returns "" if the schedule is invalid.
 func (s Schedule) Words() string {
 	if s.problem != "" {
 		return ""
@@ -27,7 +27,7 @@ func (s Schedule) Words() string {
 			return "manual runs only"
 		}
 		return "once, on " + describeInstant(s.at) + ", UTC"
-	case scheduleNone, scheduleUnsupported:
+	case scheduleNone, scheduleUnsupported: // nothing to describe
 	}
 	return ""
 }

@@ -14,19 +14,19 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// excludedDates is a sorted list of merged date ranges on which a schedule does not fire. Each
+// ExcludedDates is a sorted list of merged date ranges on which a schedule does not fire. Each
 // range is encoded as two 4-byte numbers in an interned string. This keeps schedules comparable and
 // costs nothing for a schedule without exclusions. The zero value excludes no dates.
-type excludedDates struct{ ranges unique.Handle[string] }
+type ExcludedDates struct{ ranges unique.Handle[string] }
 
 // maxRanges limits the merged date ranges of a job's calendars, because each job definition stores
 // its own copy.
 const maxRanges = 4000
 
 // MergeDays sorts calendar entries and merges overlapping or adjacent ranges.
-func MergeDays(days []DayRange) (excludedDates, error) {
+func MergeDays(days []DayRange) (ExcludedDates, error) {
 	if len(days) == 0 {
-		return excludedDates{}, nil
+		return ExcludedDates{}, nil
 	}
 	sorted := slices.SortedFunc(slices.Values(days), func(a, b DayRange) int { return cmp.Compare(a.Day, b.Day) })
 	var b []byte
@@ -48,16 +48,17 @@ func MergeDays(days []DayRange) (excludedDates, error) {
 	}
 	add()
 	if n > maxRanges {
-		return excludedDates{}, &storetype.FieldError{
+		return ExcludedDates{}, &storetype.FieldError{
 			Field:   "days_off",
 			Problem: fmt.Sprintf("the calendars contain %d separate dates or ranges in total", n),
 			Remedy:  fmt.Sprintf("use at most %d", maxRanges),
 		}
 	}
-	return excludedDates{unique.Make(string(b))}, nil
+	return ExcludedDates{unique.Make(string(b))}, nil
 }
 
-func (o excludedDates) Empty() bool { return o == excludedDates{} }
+// Empty reports whether no date is excluded.
+func (o ExcludedDates) Empty() bool { return o == ExcludedDates{} }
 
 // rangeAt returns the i-th range.
 func rangeAt(ranges string, i int) (first, last Day) {
@@ -69,9 +70,12 @@ func rangeAt(ranges string, i int) (first, last Day) {
 }
 
 // rangeEnd reports whether d is excluded and, if so, returns the last date of its range.
-func (o excludedDates) rangeEnd(d Day) (last Day, off bool) {
+func (o ExcludedDates) rangeEnd(d Day) (last Day, off bool) {
 	ranges := o.ranges.Value()
-	i := sort.Search(len(ranges)/8, func(i int) bool { _, last := rangeAt(ranges, i); return last >= d })
+	i := sort.Search(len(ranges)/8, func(i int) bool {
+		_, last := rangeAt(ranges, i)
+		return last >= d
+	})
 	if 8*i == len(ranges) {
 		return 0, false
 	}
@@ -80,7 +84,7 @@ func (o excludedDates) rangeEnd(d Day) (last Day, off bool) {
 }
 
 // Texts returns the ranges in their stored format: "2026-12-25" or "2026-12-24/2026-12-26".
-func (o excludedDates) Texts() []string {
+func (o ExcludedDates) Texts() []string {
 	if o.Empty() {
 		return nil
 	}
@@ -96,30 +100,34 @@ func (o excludedDates) Texts() []string {
 	return list
 }
 
-// ParseExcludedDates parses the format returned by texts.
-func ParseExcludedDates(texts []string) (excludedDates, error) {
+// ParseExcludedDates parses the format returned by [ExcludedDates.Texts].
+func ParseExcludedDates(texts []string) (ExcludedDates, error) {
 	days := make([]DayRange, len(texts))
 	for i, text := range texts {
 		first, last, several := strings.Cut(text, "/")
 		var err error
-		if days[i].Day, err = ParseDay(first); err == nil && several {
+		days[i].Day, err = ParseDay(first)
+		if err == nil && several {
 			days[i].Last, err = ParseDay(last)
 		}
 		if err != nil {
-			return excludedDates{}, err
+			return ExcludedDates{}, err
 		}
 	}
 	return MergeDays(days)
 }
 
-// Excluding returns s with its excluded dates replaced by o.
-func (s Schedule) Excluding(o excludedDates) Schedule {
-	s.excluded = o
+// Exclusions returns the dates on which s does not fire.
+func (s Schedule) Exclusions() ExcludedDates { return s.excluded }
+
+// Excluding returns s with its excluded dates replaced by dates.
+func (s Schedule) Excluding(dates ExcludedDates) Schedule {
+	s.excluded = dates
 	return s
 }
 
 // WithoutExclusions returns s without any excluded dates.
-func (s Schedule) WithoutExclusions() Schedule { return s.Excluding(excludedDates{}) }
+func (s Schedule) WithoutExclusions() Schedule { return s.Excluding(ExcludedDates{}) }
 
 // ExcludedUntil reports whether t falls on an excluded date and, if so, returns the time at which
 // the excluded range ends.
@@ -160,6 +168,3 @@ func (s Schedule) Stride() clock.Micros {
 	}
 	return s.Period()
 }
-
-// Exclusions returns the dates on which s does not fire.
-func (s Schedule) Exclusions() excludedDates { return s.excluded }

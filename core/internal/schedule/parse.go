@@ -11,11 +11,11 @@ import (
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
-// maxScheduleText is the maximum input length for ParseSchedule. It allows for the longest
+// maxScheduleText is the maximum input length for Parse. It allows for the longest
 // expression, the longest zone and the keyword "cron".
 const maxScheduleText = cron.MaxLength + timetext.MaxZone + 8
 
-// Parse parses a schedule in one of these formats:
+// Parse parses a schedule in one of the formats that core.ParseSchedule documents.
 func Parse(text string) (Schedule, error) {
 	s := parse(text)
 	if err := s.definitionErr(); err != nil {
@@ -52,12 +52,14 @@ func parse(text string) Schedule {
 }
 
 func parseEvery(words []string) Schedule {
-	length, anchor := words, ""
+	length := words
+	anchor := ""
 	if i := slices.Index(words, "from"); i >= 0 {
 		length = words[:i]
 		anchor = strings.Join(words[i+1:], " ")
 	}
-	if len(length) == 0 || len(length) < len(words) && anchor == "" {
+	missingAnchor := len(length) < len(words) && anchor == ""
+	if len(length) == 0 || missingAnchor {
 		return Schedule{}.withError(`"every" requires a duration, optionally followed by "from" and a start time`,
 			`write "every 5m" or "every 1h from 2026-01-02T03:04:05Z"`)
 	}
@@ -109,7 +111,7 @@ func parseCronText(words []string) Schedule {
 	return Cron(strings.Join(words, " "), "")
 }
 
-// String returns the schedule in the format accepted by [ParseSchedule].
+// String returns the schedule in the format accepted by [Parse].
 func (s Schedule) String() string {
 	switch s.kind {
 	case scheduleEvery:
@@ -127,7 +129,7 @@ func (s Schedule) String() string {
 		return "at " + formatInstant(s.at)
 	case scheduleUnsupported:
 		return s.expr
-	case scheduleNone:
+	case scheduleNone: // the zero Schedule has no text
 	}
 	return ""
 }

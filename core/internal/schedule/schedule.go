@@ -24,7 +24,7 @@ type Schedule struct {
 	zone           string
 	cron           unique.Handle[cron.Spec] // compiled expr and zone, interned so that equal schedules have equal handles
 
-	excluded excludedDates // dates without fire times; see Job.DaysOff
+	excluded ExcludedDates // dates without fire times; see core.Job.DaysOff
 
 	problem, remedy string // reported by Err; an empty problem means no error
 	legacy          bool   // an earlier version accepted the schedule despite the problem; see Kept
@@ -80,6 +80,17 @@ func At(t time.Time) Schedule {
 // Manual returns a schedule without fire times.
 func Manual() Schedule { return Schedule{kind: scheduleAt, at: maxFireMs} }
 
+// Unsupported returns a schedule that keeps a text which this process cannot evaluate.
+func Unsupported(text string) Schedule {
+	problem := fmt.Sprintf("%q cannot be evaluated on this machine", timetext.Clip(text))
+	return Schedule{kind: scheduleUnsupported, expr: text}.withError(problem, scheduleSyntaxHint)
+}
+
+// StoredManual returns a schedule whose text is [Manual] in a syntax that older pods can parse.
+func StoredManual() Schedule {
+	return Schedule{kind: scheduleUnsupported, expr: "at " + formatInstant(maxFireMs)}
+}
+
 // withInstant sets s.at to t, rounded up to a whole millisecond. word is the keyword to use in the
 // error message.
 func (s Schedule) withInstant(word string, t time.Time) Schedule {
@@ -105,6 +116,7 @@ func Cron(expr, zone string) Schedule {
 	if bad := cron.Check(expr); bad != nil {
 		return s.withError(bad.Problem, bad.Remedy)
 	}
+
 	s.expr = cron.Canonical(expr)
 	loc, unknown := timetext.Known(zone)
 	spec, spread, bad := cron.Compile(s.expr, cmp.Or(loc, time.UTC), hashOf(""))
@@ -115,6 +127,7 @@ func Cron(expr, zone string) Schedule {
 	if unknown != nil {
 		return s.withError("cron "+unknown.Problem, unknown.Remedy)
 	}
+
 	s.zone = zone
 	s.unresolvedHash = spread
 	s.cron = unique.Make(spec)
@@ -154,7 +167,7 @@ func (s Schedule) Kept() Schedule {
 	return s
 }
 
-// Err returns a [*FieldError] if the schedule is invalid, and nil otherwise.
+// Err returns a [*storetype.FieldError] if the schedule is invalid, and nil otherwise.
 func (s Schedule) Err() error {
 	if s.problem == "" && s.unresolvedHash {
 		return &storetype.FieldError{
@@ -177,7 +190,7 @@ func (s Schedule) definitionErr() error {
 	return nil
 }
 
-// For returns a copy of s for the job with the given ID.
+// For returns a copy of s in which each H of a cron expression is resolved for the given job ID.
 func (s Schedule) For(id string) Schedule {
 	if !s.unresolvedHash || s.problem != "" {
 		return s
@@ -219,6 +232,7 @@ func (s Schedule) nextIgnoringExclusions(t time.Time) time.Time {
 	if t.Unix() >= 0 {
 		after = t.UnixMilli()
 	}
+
 	var next int64
 	ok := true
 	switch s.kind {
@@ -252,14 +266,16 @@ func (s Schedule) nextEvery(after int64) int64 {
 // After returns an iterator over the fire times after t, in order.
 func (s Schedule) After(t time.Time) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
-		for t := s.Next(t); !t.IsZero() && yield(t); {
-			t = s.Next(t)
+		for fire := s.Next(t); !fire.IsZero(); fire = s.Next(fire) {
+			if !yield(fire) {
+				return
+			}
 		}
 	}
 }
 
-// Fast reports whether the schedule can fire more often than once a minute. Such jobs are claimed ahead of their fire
-// times by default, and keep a shorter history.
+// Fast reports whether the schedule can fire more often than once a minute. Such jobs are claimed
+// ahead of their fire times by default, and keep a shorter history.
 func (s Schedule) Fast() bool {
 	switch s.kind {
 	case scheduleEvery:
@@ -269,7 +285,7 @@ func (s Schedule) Fast() bool {
 			spec := s.cron.Value()
 			return spec.Fast()
 		}
-	case scheduleNone, scheduleAt, scheduleUnsupported:
+	case scheduleNone, scheduleAt, scheduleUnsupported: // at most one fire time
 	}
 	return false
 }
@@ -298,17 +314,6 @@ func (s Schedule) Location() *time.Location {
 		}
 	}
 	return time.UTC
-}
-
-// Unsupported returns a schedule that keeps a text which this process cannot evaluate.
-func Unsupported(text string) Schedule {
-	problem := fmt.Sprintf("%q cannot be evaluated on this machine", timetext.Clip(text))
-	return Schedule{kind: scheduleUnsupported, expr: text}.withError(problem, scheduleSyntaxHint)
-}
-
-// StoredManual returns a schedule whose text is [Manual] in a syntax that older pods can parse.
-func StoredManual() Schedule {
-	return Schedule{kind: scheduleUnsupported, expr: "at " + formatInstant(maxFireMs)}
 }
 
 // IsLegacy reports whether only an earlier version accepted the schedule. See [Schedule.Kept].

@@ -36,6 +36,7 @@ func (l StartLog) Advance(now clock.Micros, started, pending int, requests []Req
 			next.Entries = append(next.Entries, e)
 		}
 	}
+
 	if started > 0 && !rules.BreakRate {
 		if n := len(next.Entries); n > 0 {
 			now = max(now, next.Entries[n-1].At) // another pod's clock may be ahead
@@ -45,6 +46,7 @@ func (l StartLog) Advance(now clock.Micros, started, pending int, requests []Req
 	if len(next.Entries) > MaxStartCounts {
 		next.Entries = MergeClosest(next.Entries)
 	}
+
 	if len(next.Entries)+pending == 0 {
 		next.Window = 0
 	}
@@ -81,7 +83,7 @@ func (l StartLog) admits(rate jobdef.Rate, now clock.Micros, others int) bool {
 func (l StartLog) Within(rate jobdef.Rate, now clock.Micros) (n int, expiry clock.Micros) {
 	for _, e := range slices.Backward(l.Entries) {
 		if end := e.At + clock.FromDuration(rate.Per); end > now {
-			n = n + e.N
+			n += e.N
 			expiry = end
 		}
 	}
@@ -95,7 +97,9 @@ func (l StartLog) RetryAt(rate jobdef.Rate, now clock.Micros) clock.Micros {
 		return 0
 	}
 	soon := now + min(clock.FromDuration(rate.Per)/20, clock.FromDuration(Poll))
-	if n, expiry := l.Within(rate, now); expiry != 0 && (n >= rate.Starts || expiry < soon) {
+	n, expiry := l.Within(rate, now)
+	waitForExpiry := n >= rate.Starts || expiry < soon
+	if expiry != 0 && waitForExpiry {
 		return expiry
 	}
 	return soon // other pods hold the remaining starts or are first in line

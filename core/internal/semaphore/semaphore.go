@@ -16,6 +16,13 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+const (
+	// Poll is the interval for polling a group's record, because change notifications can be lost.
+	Poll = time.Second
+
+	maxGroupWaiters = 20 // maximum number of waiting runs that one pod lists
+)
+
 // A State is the record of a concurrency group, which acts as a cluster-wide semaphore. Each
 // pod has one entry, which lists the slots that the pod holds and waits for. A pod replaces its
 // whole entry on every write, so the next write repairs the effect of a lost response or a leaked
@@ -38,8 +45,9 @@ type OtherFleet struct {
 	Pending int `json:"p,omitempty"`
 }
 
-// Awaited reports whether this store must not grant slots, because the group may be in use in the other
-// store. That also applies to a source, if its previous move ended before the group had arrived.
+// Awaited reports whether this store must not grant slots, because the group may be in use in the
+// other store. That also applies to a source, if its previous move ended before the group had
+// arrived.
 func (group *State) Awaited(move *meta.Move) bool {
 	if move.Outgoing() {
 		return move.Follows && group.Opened < move.Previous
@@ -68,10 +76,6 @@ type Member struct {
 	Unused    int            `json:"u,omitempty"` // running total of those slots that the pod released without a claim
 }
 
-const (
-	maxGroupWaiters = 20 // maximum number of waiting runs that one pod lists
-)
-
 // A Request asks for a slot in a concurrency group for one run.
 type Request struct {
 	Job   string
@@ -80,7 +84,10 @@ type Request struct {
 	Rate  jobdef.Rate
 }
 
-func (r *Request) SameLimits(o *Request) bool { return r.Limit == o.Limit && r.Rate == o.Rate }
+// SameLimits reports whether two requests have the same concurrency limit and rate limit.
+func (r *Request) SameLimits(other *Request) bool {
+	return r.Limit == other.Limit && r.Rate == other.Rate
+}
 
 // Grant hands out free slots to a pod's requests, oldest first. me holds the slots that the pod
 // already has. It returns the new group state and the jobs that received a slot. Slots held by dead
@@ -95,50 +102,58 @@ func (r *Request) SameLimits(o *Request) bool { return r.Limit == o.Limit && r.R
 // started or never will, so a delay between the grant and the start cannot break the limit.
 func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {
 	next = State{Format: format.Version, Closed: group.Closed, Opened: group.Opened, Other: group.Other}
+
+	// Count the slots in use, and log the pending starts that have happened or whose pod is dead.
 	taken := len(me.Jobs)
 	most := LowerLimit(jobdef.MaxGroupSlots, me.Limit)
-	pending, started := me.Pending, 0
+	pending := me.Pending
+	started := 0
 	if o := group.Other; o != nil && !rules.BreakGroupMove {
-		taken = taken + o.Slots
+		taken += o.Slots
 		most = LowerLimit(most, o.Limit)
-		pending = pending + o.Pending
+		pending += o.Pending
 	}
 	for _, m := range group.Pods {
 		switch {
 		case m.Pod == me.Pod:
-			started += max(0, m.Pending-me.Pending-max(0, me.Unused-m.Unused))
+			unused := max(0, me.Unused-m.Unused) // a slot that was released without a claim started nothing
+			started += max(0, m.Pending-me.Pending-unused)
 		case alive(m.Session) == step.Dead:
 			started += m.Pending
 		default:
 			next.Pods = append(next.Pods, m)
-			taken = taken + len(m.Jobs)
+			taken += len(m.Jobs)
 			most = LowerLimit(most, m.Limit)
-			pending = pending + m.Pending
+			pending += m.Pending
 		}
 	}
 	next.Starts = group.Starts.Advance(now, started, pending, requests)
+
+	// Grant the requests in order. Once one request waits, all later requests wait behind it.
 	me.Jobs = slices.Clone(me.Jobs)
 	me.Waits = nil
 	me.WaitLimit = 0
-	for _, w := range requests {
-		before, limit := next.waitersBefore(w.Since, me.Pod)
-		if len(me.Waits) == 0 && taken+before < min(w.Limit, limit, most) && next.Starts.admits(w.Rate, now, pending+before) {
-			if !w.Rate.IsZero() {
-				me.Pending = me.Pending + 1
-				pending = pending + 1
+	for _, request := range requests {
+		before, limit := next.waitersBefore(request.Since, me.Pod)
+		slotFree := taken+before < min(request.Limit, limit, most)
+		if len(me.Waits) == 0 && slotFree && next.Starts.admits(request.Rate, now, pending+before) {
+			if !request.Rate.IsZero() {
+				me.Pending++
+				pending++
 			}
-			me.Limit = LowerLimit(w.Limit, me.Limit)
-			most = min(w.Limit, most)
-			me.Jobs = append(me.Jobs, w.Job)
-			granted = append(granted, w.Job)
+			me.Limit = LowerLimit(request.Limit, me.Limit)
+			most = min(request.Limit, most)
+			me.Jobs = append(me.Jobs, request.Job)
+			granted = append(granted, request.Job)
 			slices.Sort(me.Jobs)
 			taken++
 			continue
 		}
-		if len(me.Waits) < max(1, maxGroupWaiters-len(next.Pods)/2) { // list fewer waiters in a large cluster, to bound the record size
-			me.Waits = append(me.Waits, w.Since)
+		// List fewer waiters in a large cluster, to bound the record size.
+		if len(me.Waits) < max(1, maxGroupWaiters-len(next.Pods)/2) {
+			me.Waits = append(me.Waits, request.Since)
 		}
-		me.WaitLimit = LowerLimit(w.Limit, me.WaitLimit)
+		me.WaitLimit = LowerLimit(request.Limit, me.WaitLimit)
 	}
 	if len(me.Jobs)+len(me.Waits) > 0 {
 		next.Pods = append(next.Pods, me)
@@ -161,8 +176,9 @@ func (group *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
 	for i := range group.Pods {
 		m := &group.Pods[i]
 		for _, w := range m.Waits {
-			if w < t || w == t && m.Pod < pod {
-				n = n + 1
+			winsTie := w == t && m.Pod < pod
+			if w < t || winsTie {
+				n++
 				limit = min(limit, m.WaitLimit)
 			}
 		}
@@ -189,12 +205,13 @@ func (group *State) SlotsInUse() int {
 	return n
 }
 
-func Decode(r *storetype.Record) (State, error) {
+// Decode decodes a group's record. It returns the zero State if the record does not exist.
+func Decode(record *storetype.Record) (State, error) {
 	var group State
-	if r.Version == 0 {
+	if record.Version == 0 {
 		return group, nil
 	}
-	if err := json.Unmarshal(r.State, &group); err != nil {
+	if err := json.Unmarshal(record.State, &group); err != nil {
 		return group, fmt.Errorf("decode group: %w", err)
 	}
 	if group.Format > format.Version {
@@ -202,5 +219,3 @@ func Decode(r *storetype.Record) (State, error) {
 	}
 	return group, nil
 }
-
-const Poll = time.Second // interval for polling a group's record, because change notifications can be lost

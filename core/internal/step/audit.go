@@ -32,13 +32,15 @@ func (s *stepper) auditAction(event *Event) string {
 		return "backfills ended"
 	case EventCancel:
 		return "run cancelled"
-	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventRemovedFromSource, EventDelivery, EventDeliveryAck, EventFence, EventWake, EventCheckpoint, EventSkipPassed:
+	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventRemovedFromSource, EventDelivery,
+		EventDeliveryAck, EventFence, EventWake, EventCheckpoint, EventSkipPassed:
+		// not audited
 	}
 	return ""
 }
 
-// audit appends an audit entry for event, unless the request names no actor. It drops the oldest entry
-// if the list is full.
+// audit appends an audit entry for event, unless the request names no actor. It drops the oldest
+// entry if the list is full.
 func (s *stepper) audit(event *Event, action string) {
 	if s.env.Actor == "" || action == "" {
 		return
@@ -48,14 +50,14 @@ func (s *stepper) audit(event *Event, action string) {
 	if len(entries) >= MaxAuditEntries {
 		entries = entries[len(entries)-MaxAuditEntries+1:]
 	}
-	h := auditEntry{At: s.env.Now, Action: action, Actor: s.env.Actor, Fire: event.Fire}
+	entry := auditEntry{At: s.env.Now, Action: action, Actor: s.env.Actor, Fire: event.Fire}
 	switch event.Type { //nolint:exhaustive // other events carry their own fire time, or have none
 	case EventRunNow:
-		h.Fire = s.effects.Fire
+		entry.Fire = s.effects.Fire
 	case EventSkip:
-		h.Fire = s.state.Last
+		entry.Fire = s.state.Last
 	}
-	s.state.Audit = append(slices.Clone(entries), h)
+	s.state.Audit = append(slices.Clone(entries), entry)
 }
 
 func reasonSuffix(reason string) string {

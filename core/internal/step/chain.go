@@ -23,11 +23,8 @@ import (
 // number, and each eviction raises a floor. A delivery that has no receipt and is not above the
 // floor is rejected, and is sent again with a higher number.
 
-const (
-
-	// RedeliverAfter is how long a pod has to complete a delivery before another pod repeats it.
-	RedeliverAfter = 5 * clock.Second
-)
+// RedeliverAfter is how long a pod has to complete a delivery before another pod repeats it.
+const RedeliverAfter = 5 * clock.Second
 
 // downstreamLinks lists the downstream jobs of a definition.
 type downstreamLinks struct{ success, failure, end []string }
@@ -37,16 +34,16 @@ func linksOf(spec *jobdef.Spec) downstreamLinks {
 }
 
 // triggeredBy returns the jobs that an outcome triggers, sorted and without duplicates.
-func (l downstreamLinks) triggeredBy(k OutcomeKind) []string {
+func (l downstreamLinks) triggeredBy(kind OutcomeKind) []string {
 	var ids []string
-	switch k {
+	switch kind {
 	case Succeeded:
 		ids = slices.Concat(l.success, l.end)
 	case Failed, TimedOut, Lost:
 		ids = slices.Concat(l.failure, l.end)
 	case Cancelled:
 		ids = slices.Clone(l.end)
-	case SkippedMisfire, SkippedOverlap:
+	case SkippedMisfire, SkippedOverlap: // a skip triggers nothing
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -64,40 +61,44 @@ func (l downstreamLinks) targets(item *outboxEntry) []string {
 
 // editChain replaces the chain state with a copy that the step may modify, and returns the copy.
 func (s *stepper) editChain() *ChainState {
-	f := ChainState{}
+	chain := ChainState{}
 	if s.state.Chain != nil {
-		f = *s.state.Chain
+		chain = *s.state.Chain
 	}
-	s.state.Chain = &f
+	s.state.Chain = &chain
 	s.effects.Changed = true
-	return &f
+	return &chain
 }
 
-// addToOutbox adds an outbox entry if the outcome triggers downstream jobs. If o corrects an
+// addToOutbox adds an outbox entry if the outcome triggers downstream jobs. If ended corrects an
 // earlier outcome, corrects is the kind of that outcome; otherwise it is 0. A run that was never
 // claimed triggers nothing.
-func (s *stepper) addToOutbox(o *EndedRun, corrects OutcomeKind) {
-	if !s.spec.HasDownstream() && o.Run.Retired == nil || o.Session == "" && len(o.Run.PastAttempts) == 0 {
+func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
+	mayHaveLinks := s.spec.HasDownstream() || ended.Run.Retired != nil
+	neverClaimed := ended.Session == "" && len(ended.Run.PastAttempts) == 0
+	if !mayHaveLinks || neverClaimed {
 		return
 	}
+
 	l := linksOf(s.spec)
-	if o.Run.Retired != nil {
-		l = o.Run.Retired.links
+	if ended.Run.Retired != nil {
+		l = ended.Run.Retired.links
 	}
-	item := outboxEntry{Fire: o.Run.Fire, Nominal: o.Run.Nominal, Kind: o.Kind, Corrects: corrects, Depth: 1}
+	item := outboxEntry{Fire: ended.Run.Fire, Nominal: ended.Run.Nominal, Kind: ended.Kind, Corrects: corrects, Depth: 1}
 	item.To = l.targets(&item)
 	if len(item.To) == 0 {
 		return
 	}
-	if a := o.Run.Origin; a != nil {
+	if a := ended.Run.Origin; a != nil {
 		item.Depth = a.depth + 1
 		item.Entry = a.entry
 	}
-	f := s.editChain()
-	f.Newest = max(f.Newest+1, s.env.Now)
-	f.RedeliverAt = s.env.Now
-	item.ID = f.Newest
-	f.Outbox = append(slices.Clip(f.Outbox), item)
+
+	chain := s.editChain()
+	chain.Newest = max(chain.Newest+1, s.env.Now)
+	chain.RedeliverAt = s.env.Now
+	item.ID = chain.Newest
+	chain.Outbox = append(slices.Clip(chain.Outbox), item)
 }
 
 // OutboxFull reports whether the job must start no runs until its downstream jobs catch up.
@@ -110,10 +111,10 @@ func (s *stepper) sendOutbox() {
 	if s.env.Self == "" || !s.state.HasOutbox() || s.state.Chain.RedeliverAt > s.env.Now {
 		return
 	}
-	f := s.editChain()
-	f.RedeliverAt = s.env.Now + RedeliverAfter
-	f.Sent = max(f.Sent+1, s.env.Now)
-	s.effects.Outbox = f
+	chain := s.editChain()
+	chain.RedeliverAt = s.env.Now + RedeliverAfter
+	chain.Sent = max(chain.Sent+1, s.env.Now)
+	s.effects.Outbox = chain
 }
 
 // A DeliveryAck reports the result of a delivery to the upstream job.
@@ -124,15 +125,15 @@ type DeliveryAck struct {
 }
 
 // acknowledge removes delivered entries from the outbox.
-func (s *stepper) acknowledge(a *DeliveryAck) {
+func (s *stepper) acknowledge(ack *DeliveryAck) {
 	if !s.state.HasOutbox() {
 		return
 	}
 	var out []outboxEntry
-	changed := a.Backoff != 0
+	changed := ack.Backoff != 0
 	for _, item := range s.state.Chain.Outbox {
 		all := linksOf(s.spec).targets(&item)
-		item.To = slices.DeleteFunc(all, func(id string) bool { return a.Accepted[id] >= item.ID })
+		item.To = slices.DeleteFunc(all, func(id string) bool { return ack.Accepted[id] >= item.ID })
 		if len(item.To) > 0 {
 			out = append(out, item)
 		}
@@ -141,13 +142,14 @@ func (s *stepper) acknowledge(a *DeliveryAck) {
 	if !changed {
 		return
 	}
-	f := s.editChain()
-	f.Outbox = out
-	f.Sent = max(f.Sent, a.Floor)
+
+	chain := s.editChain()
+	chain.Outbox = out
+	chain.Sent = max(chain.Sent, ack.Floor)
 	if len(out) == 0 {
-		f.RedeliverAt = 0
-	} else if a.Backoff != 0 {
-		f.RedeliverAt = min(f.RedeliverAt, s.env.Now+a.Backoff)
+		chain.RedeliverAt = 0
+	} else if ack.Backoff != 0 {
+		chain.RedeliverAt = min(chain.RedeliverAt, s.env.Now+ack.Backoff)
 	}
 }
 
@@ -183,70 +185,75 @@ func (f *ChainState) Receipt(job string) clock.Micros {
 
 // accept queues a delivery's runs in order, until the job's queue is full. It records the last
 // accepted run in the receipt for the upstream job.
-func (s *stepper) accept(d *Delivery) {
-	if s.state.Chain != nil && s.state.Chain.Receipt(d.From) == 0 && !s.makeRoomForReceipt(d) {
+func (s *stepper) accept(delivery *Delivery) {
+	if s.state.Chain != nil && s.state.Chain.Receipt(delivery.From) == 0 && !s.makeRoomForReceipt(delivery) {
 		return
 	}
-	for i := range d.Runs {
-		r := &d.Runs[i]
-		if r.ID <= s.state.Chain.Receipt(d.From) {
+	for i := range delivery.Runs {
+		r := &delivery.Runs[i]
+		if r.ID <= s.state.Chain.Receipt(delivery.From) {
 			continue
 		}
-		if len(s.effects.Ended) >= storetype.MaxEntries || !s.queueDownstream(d, r) {
+		if len(s.effects.Ended) >= storetype.MaxEntries {
 			return
 		}
-		f := s.editChain()
-		f.Receipts = append(slices.DeleteFunc(slices.Clone(f.Receipts), func(t DeliveryReceipt) bool { return t.Job == d.From }), DeliveryReceipt{d.From, r.ID})
+		if !s.queueDownstream(delivery, r) {
+			return
+		}
+		chain := s.editChain()
+		chain.Receipts = slices.DeleteFunc(slices.Clone(chain.Receipts), func(t DeliveryReceipt) bool { return t.Job == delivery.From })
+		chain.Receipts = append(chain.Receipts, DeliveryReceipt{Job: delivery.From, ID: r.ID})
 	}
 }
 
 // makeRoomForReceipt reports whether a delivery from a job that has no receipt can be accepted. If
-// the receipt list is full, it first evicts the receipts in d.evict.
-func (s *stepper) makeRoomForReceipt(d *Delivery) bool {
+// the receipt list is full, it first evicts the receipts in delivery.Evict.
+func (s *stepper) makeRoomForReceipt(delivery *Delivery) bool {
 	if rules.BreakReceipts {
-		f := s.editChain()
-		f.Receipts = f.Receipts[max(0, len(f.Receipts)+1-rules.MaxReceipts):]
+		chain := s.editChain()
+		chain.Receipts = chain.Receipts[max(0, len(chain.Receipts)+1-rules.MaxReceipts):]
 		return true
 	}
-	if d.Sent <= s.state.Chain.Floor {
+	if delivery.Sent <= s.state.Chain.Floor {
 		return false
 	}
-	if len(s.state.Chain.Receipts) >= rules.MaxReceipts && len(d.Evict) > 0 {
-		f := s.editChain()
-		f.Receipts = slices.DeleteFunc(slices.Clone(f.Receipts), func(t DeliveryReceipt) bool { return slices.Contains(d.Evict, t) })
-		f.Floor = max(f.Floor, d.Floor)
+	if len(s.state.Chain.Receipts) >= rules.MaxReceipts && len(delivery.Evict) > 0 {
+		chain := s.editChain()
+		chain.Receipts = slices.DeleteFunc(slices.Clone(chain.Receipts), func(t DeliveryReceipt) bool { return slices.Contains(delivery.Evict, t) })
+		chain.Floor = max(chain.Floor, delivery.Floor)
 	}
 	return len(s.state.Chain.Receipts) < rules.MaxReceipts
 }
 
 // queueDownstream queues one downstream run, or records why it does not run. It returns false if
 // the run has to stay in the upstream job's outbox.
-func (s *stepper) queueDownstream(d *Delivery, r *downstreamRun) bool {
+func (s *stepper) queueDownstream(delivery *Delivery, run *downstreamRun) bool {
 	var skip EndedRun
 	switch {
 	case s.state.Mode == ModePaused:
 		skip = EndedRun{Kind: SkippedMisfire, Reason: "paused" + reasonSuffix(s.state.PauseReason)}
-	case r.cycleExhausted:
+	case run.cycleExhausted:
 		skip = EndedRun{Kind: SkippedOverlap, Reason: fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns)}
-	case !s.state.QueueFull():
-	case d.deadlock || rules.BreakBackpressure:
+	case !s.state.QueueFull(): // the run is queued
+	case delivery.deadlock || rules.BreakBackpressure:
 		skip = EndedRun{Kind: SkippedOverlap, Reason: "the jobs form a cycle and all of their queues are full"}
 	default:
 		return false
 	}
+
 	fire := s.manualFire()
 	s.state.Runs = append(s.state.Runs, Run{
 		Fire:    fire,
-		Nominal: cmp.Or(r.nominal, r.Origin.fire),
+		Nominal: cmp.Or(run.nominal, run.Origin.fire),
 		Attempt: 1,
 		Cause:   CauseManual,
 		Due:     s.env.Now,
-		Origin:  &r.Origin,
+		Origin:  &run.Origin,
 	})
 	s.state.Counts.Fires++
 	if skip.Kind != 0 {
 		skip.End = max(s.env.Now, fire)
-		skip.Reason = "after " + r.Origin.Trigger().String() + ": " + skip.Reason
+		skip.Reason = "after " + run.Origin.Trigger().String() + ": " + skip.Reason
 		s.end(len(s.state.Runs)-1, skip)
 	}
 	return true

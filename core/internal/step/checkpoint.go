@@ -6,6 +6,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
 
+// MaxCheckpoint is the maximum size of a checkpoint in bytes.
+const MaxCheckpoint = 1 << 10
+
 // A Checkpoint is the progress that a handler has saved in its job's state.
 type Checkpoint struct {
 	Token uint64 `json:"t"` // fencing token of the attempt that saved it
@@ -15,12 +18,7 @@ type Checkpoint struct {
 // saveCheckpoint stores a checkpoint if its attempt still holds a claim and no newer attempt has
 // saved one (R30).
 func (s *stepper) saveCheckpoint(event *Event) {
-	live := false
-	for i := range s.state.Runs {
-		r := &s.state.Runs[i]
-		live = live || r.Claim != "" && r.Token == event.Saved.Token && r.Retired == nil
-	}
-	if old := s.state.Checkpoint; s.spec == nil || (!live || old != nil && old.Token > event.Saved.Token) && !rules.BreakCheckpoint {
+	if s.spec == nil || s.fenced(event.Saved) {
 		s.effects.Err = errs.ErrFenced
 		return
 	}
@@ -28,12 +26,23 @@ func (s *stepper) saveCheckpoint(event *Event) {
 	s.effects.Changed = true
 }
 
+// fenced reports whether the attempt that saved a checkpoint has lost the right to do so.
+func (s *stepper) fenced(saved *Checkpoint) bool {
+	if rules.BreakCheckpoint {
+		return false
+	}
+	for i := range s.state.Runs {
+		if r := &s.state.Runs[i]; r.Claim != "" && r.Token == saved.Token && r.Retired == nil {
+			return s.state.Checkpoint != nil && s.state.Checkpoint.Token > saved.Token
+		}
+	}
+	return true
+}
+
+// Payload returns a copy of the saved data, which is empty if c is nil.
 func (c *Checkpoint) Payload() jobdef.Payload {
 	if c == nil {
 		return jobdef.Payload{}
 	}
 	return jobdef.Bytes(c.Data)
 }
-
-// MaxCheckpoint is the maximum size of a checkpoint in bytes.
-const MaxCheckpoint = 1 << 10

@@ -31,7 +31,7 @@ func (s *stepper) claimDue() {
 		if due > s.env.Now+s.lead() {
 			return
 		}
-		if s.spec.EveryPod != "" && (s.atCapacity() || s.olderTriggerReady(due)) {
+		if s.spec.EveryPod != "" && s.fanOutWaits(due) {
 			return
 		}
 		if s.spec.EveryPod == "" && !s.hasRoom() {
@@ -40,6 +40,7 @@ func (s *stepper) claimDue() {
 			}
 			continue
 		}
+
 		cause := CauseSchedule
 		if s.isMisfire(s.state.Cursor, due) {
 			run, again := s.misfire()
@@ -51,17 +52,23 @@ func (s *stepper) claimDue() {
 			}
 			cause = CauseMisfire
 		}
-		if s.free <= 0 && s.env.GroupWait == 0 || !s.env.CanRun || s.held() {
+
+		canClaimOrQueue := s.free > 0 || s.env.GroupWait != 0
+		if !canClaimOrQueue || !s.env.CanRun || s.held() {
 			return
 		}
 		s.claimCursor(cause, due)
 	}
 }
 
-// olderTriggerReady reports whether a waiting trigger that was due before t can be claimed. Such a
-// trigger takes priority, because scheduled triggers could otherwise starve it in a large cluster.
-func (s *stepper) olderTriggerReady(t clock.Micros) bool {
-	return slices.ContainsFunc(s.state.Runs, func(r Run) bool { return r.Fresh() && r.Due < t && r.Due <= s.env.Now && !s.waitsForPods(&r) })
+// fanOutWaits reports whether a scheduled every_pod trigger with the given due time must wait. An
+// older trigger that can be claimed takes priority, because scheduled triggers could otherwise
+// starve it in a large cluster.
+func (s *stepper) fanOutWaits(due clock.Micros) bool {
+	return s.atCapacity() || slices.ContainsFunc(s.state.Runs, func(r Run) bool {
+		older := r.Fresh() && r.Due < due
+		return older && r.Due <= s.env.Now && !s.waitsForPods(&r)
+	})
 }
 
 // claimWaiting claims waiting runs, oldest first. If manual is true, it claims only first attempts
@@ -69,7 +76,7 @@ func (s *stepper) olderTriggerReady(t clock.Micros) bool {
 func (s *stepper) claimWaiting(manual bool) { //nolint:revive // both passes share one loop
 	for i := 0; i < len(s.state.Runs) && s.free > 0 && s.env.CanRun; i++ {
 		r := &s.state.Runs[i]
-		if r.Claim != "" || r.Due > s.env.Now || (r.Fresh() && r.Manual()) != manual {
+		if r.Claim != "" || r.Due > s.env.Now || r.queuedManual() != manual {
 			continue
 		}
 		if s.waitsForOthers(r) {
@@ -88,16 +95,20 @@ func (s *stepper) claimWaiting(manual bool) { //nolint:revive // both passes sha
 // claimCursor claims the fire time at the cursor. If the run cannot start yet, for example because
 // its concurrency group has no free slot, it is queued instead.
 func (s *stepper) claimCursor(cause Cause, due clock.Micros) {
-	if s.activeRuns() == 0 && (!s.behind || due > s.state.BusySince) {
+	backlogBeforeOverlaps := s.behind && due <= s.state.BusySince
+	if s.activeRuns() == 0 && !backlogBeforeOverlaps {
 		// Fire times that were due before this claim are backlog. The exception is fire times that
 		// came due during a run that ended in this step. They remain overlaps, even while older
 		// backlog runs first.
 		s.state.BusySince = max(due, s.env.Now)
 	}
-	if !s.add(cause) {
+
+	added := s.add(cause)
+	if !added || s.free <= 0 {
 		return
 	}
-	if last := len(s.state.Runs) - 1; s.free > 0 && (s.spec.EveryPod == "" || !s.waitsForPods(&s.state.Runs[last])) {
+	last := len(s.state.Runs) - 1
+	if s.spec.EveryPod == "" || !s.waitsForPods(&s.state.Runs[last]) {
 		s.claim(last)
 	}
 }
@@ -107,8 +118,13 @@ func (s *stepper) claimCursor(cause Cause, due clock.Micros) {
 // It is also 0 while a manual trigger waits for its turn, because a busy job would otherwise starve
 // that trigger.
 func (s *stepper) lead() clock.Micros {
-	manual := func(r Run) bool { return r.Fresh() && r.Manual() && r.Due <= s.env.Now }
-	if !s.spec.ClaimsAhead() || s.spec.EveryPod != "" && s.activeRuns() > 0 || s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, manual) {
+	manualDue := func(r Run) bool { return r.queuedManual() && r.Due <= s.env.Now }
+	switch {
+	case !s.spec.ClaimsAhead():
+		return 0
+	case s.spec.EveryPod != "" && s.activeRuns() > 0:
+		return 0
+	case s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, manualDue):
 		return 0
 	}
 	return s.env.Lead

@@ -21,10 +21,10 @@ type extension struct {
 	Sent      clock.Micros           `json:"sent,omitempty"`
 	Floor     clock.Micros           `json:"floor,omitempty"`
 	Rollouts  []storedRollout        `json:"rollouts,omitempty"`
-	Failure   *podFailure            `json:"failure,omitempty"`
+	Failure   *PodFailure            `json:"failure,omitempty"`
 	Skips     *skips                 `json:"skips,omitempty"`
 	Success   clock.Micros           `json:"success,omitempty"`
-	Uncounted map[clock.Micros]int   `json:"uncounted,omitempty"` // run.Uncounted, keyed by fire time
+	Uncounted map[clock.Micros]int   `json:"uncounted,omitempty"` // Run.Uncounted, keyed by fire time
 }
 
 // A storedRollout is the stored form of a rollout. It includes the upstream run that triggered the
@@ -62,18 +62,19 @@ func (n *jobNames) indexes(ids []string) []int {
 func (d *decoder) jobIDs(indexes []int) []string {
 	var ids []string
 	for _, i := range indexes {
-		if i < 0 || i >= len(d.ext.Names) {
+		if i < 0 || i >= len(d.extension.Names) {
 			d.Fail("ext refers to a job name that it does not list")
 			return nil
 		}
-		ids = append(ids, d.ext.Names[i])
+		ids = append(ids, d.extension.Names[i])
 	}
 	return ids
 }
 
 // extended reports whether the state needs an extension.
 func (state *State) extended() bool {
-	if len(state.Rollouts) > 0 || state.Failure != nil || state.Skips != nil || state.OldSuccess != 0 {
+	everyPodData := len(state.Rollouts) > 0 || state.Failure != nil
+	if everyPodData || state.Skips != nil || state.OldSuccess != 0 {
 		return true
 	}
 	for i := range state.Runs {
@@ -81,8 +82,12 @@ func (state *State) extended() bool {
 			return true
 		}
 	}
-	f := state.Chain
-	return f != nil && (f.Sent != 0 || f.Floor != 0 || slices.ContainsFunc(f.Outbox, func(item outboxEntry) bool { return item.To != nil }))
+	chain := state.Chain
+	if chain == nil {
+		return false
+	}
+	hasTargets := func(item outboxEntry) bool { return item.To != nil }
+	return chain.Sent != 0 || chain.Floor != 0 || slices.ContainsFunc(chain.Outbox, hasTargets)
 }
 
 func encodeExtension(state *State) []byte {
@@ -100,12 +105,12 @@ func encodeExtension(state *State) []byte {
 			x.Retired = append(x.Retired, retiredRun{Fire: state.Runs[i].Fire, Reason: r.reason, Links: to})
 		}
 	}
-	if f := state.Chain; f != nil {
-		x.Sent = f.Sent
-		x.Floor = f.Floor
+	if chain := state.Chain; chain != nil {
+		x.Sent = chain.Sent
+		x.Floor = chain.Floor
 		x.Targets = map[clock.Micros][]int{}
-		for i := range f.Outbox {
-			x.Targets[f.Outbox[i].ID] = x.Names.indexes(f.Outbox[i].To)
+		for i := range chain.Outbox {
+			x.Targets[chain.Outbox[i].ID] = x.Names.indexes(chain.Outbox[i].To)
 		}
 	}
 	return format.MarshalPlain(&x)
@@ -124,7 +129,7 @@ func decodeJSON[T any](d *decoder) *T {
 // mergeExtension copies the decoded extension into state. It ignores data about runs and outbox
 // entries that an older pod has removed.
 func (d *decoder) mergeExtension(state *State) {
-	x := d.ext
+	x := d.extension
 	state.Failure = x.Failure
 	state.Skips = x.Skips
 	state.OldSuccess = x.Success
@@ -134,11 +139,11 @@ func (d *decoder) mergeExtension(state *State) {
 		}
 		state.Rollouts = append(state.Rollouts, o.rollout)
 	}
-	if f := state.Chain; f != nil {
-		f.Sent = x.Sent
-		f.Floor = x.Floor
-		for i := range f.Outbox {
-			f.Outbox[i].To = d.jobIDs(x.Targets[f.Outbox[i].ID])
+	if chain := state.Chain; chain != nil {
+		chain.Sent = x.Sent
+		chain.Floor = x.Floor
+		for i := range chain.Outbox {
+			chain.Outbox[i].To = d.jobIDs(x.Targets[chain.Outbox[i].ID])
 		}
 	}
 	for i := range state.Runs {
@@ -146,7 +151,8 @@ func (d *decoder) mergeExtension(state *State) {
 	}
 	for _, v := range x.Retired {
 		if r := state.find(v.Fire); r != nil {
-			r.Retired = &retirement{v.Reason, downstreamLinks{d.jobIDs(v.Links[0]), d.jobIDs(v.Links[1]), d.jobIDs(v.Links[2])}}
+			links := downstreamLinks{success: d.jobIDs(v.Links[0]), failure: d.jobIDs(v.Links[1]), end: d.jobIDs(v.Links[2])}
+			r.Retired = &retirement{reason: v.Reason, links: links}
 		}
 	}
 }

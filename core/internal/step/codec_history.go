@@ -19,20 +19,22 @@ const (
 // An unsuccessful outcome with long details is written twice. The full form goes into the job's own
 // history. A brief form goes into the incident list, which must hold 10,000 incidents however much
 // output handlers produce. Both entries use the same slot and the later write wins, so the brief
-// entry comes first. If an Op has no room for all entries, the oldest outcomes get only the brief one,
-// because the history keeps the newest.
+// entry comes first. If an Op has no room for all entries, the oldest outcomes get only the brief
+// one, because the history keeps the newest.
 func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) string) []storetype.Entry {
 	keep := spec.HistorySize()
 	if len(outcomes) > storetype.MaxEntries { // first drop the details of runs that never started
 		outcomes = slices.DeleteFunc(slices.Clone(outcomes), func(o EndedRun) bool { return o.Run.Fresh() && o.Kind != Lost })
 	}
 	outcomes = outcomes[max(0, len(outcomes)-storetype.MaxEntries):]
+
 	room := storetype.MaxEntries - len(outcomes)
 	var entries []storetype.Entry // in reverse order
 	for i := range slices.Backward(outcomes) {
 		o := &outcomes[i]
-		if !o.hasDetails() || keep == 0 && o.Kind == Succeeded {
-			continue // no history entry is needed
+		hasDestination := keep != 0 || o.Kind != Succeeded // the history or the incident list
+		if !o.hasDetails() || !hasDestination {
+			continue
 		}
 		out := OutcomeOf(spec, o, pod)
 		entry := storetype.Entry{Slot: SlotOf(o.Seq, max(keep, 1)), Time: o.End.Time(), Incident: o.Kind != Succeeded}
@@ -54,29 +56,29 @@ func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) 
 // SlotOf returns the slot of outcome number seq in a ring buffer of keep entries.
 func SlotOf(seq uint64, keep int) int { return int(seq % uint64(keep)) } //nolint:gosec // both are positive
 
-// OutcomeOf converts o to a public Outcome. The pod function returns the pod name for a session, or
+// OutcomeOf converts ended to an [Outcome]. The pod function returns the pod name for a session, or
 // "" if the name is unknown.
-func OutcomeOf(spec *jobdef.Spec, o *EndedRun, pod func(session string) string) *Outcome {
+func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) string) *Outcome {
 	out := &Outcome{
-		Trigger:  Trigger{Job: spec.ID, Fire: o.Run.Fire.Time()},
-		Count:    o.Count,
-		Kind:     o.Kind,
-		Nominal:  o.Run.Nominal.Time(),
-		Attempt:  o.Run.Attempt,
-		Token:    o.Run.Token,
-		Cause:    o.Run.Cause,
-		Session:  o.Session,
-		Started:  o.Start.Time(),
-		Ended:    o.End.Time(),
-		Reason:   o.Reason,
-		Error:    o.Error,
-		Output:   o.Output,
-		Wrote:    o.Wrote,
-		Pod:      pod(o.Session),
-		Attempts: AttemptsOf(&o.Run, pod),
+		Trigger:  Trigger{Job: spec.ID, Fire: ended.Run.Fire.Time()},
+		Count:    ended.Count,
+		Kind:     ended.Kind,
+		Nominal:  ended.Run.Nominal.Time(),
+		Attempt:  ended.Run.Attempt,
+		Token:    ended.Run.Token,
+		Cause:    ended.Run.Cause,
+		Session:  ended.Session,
+		Started:  ended.Start.Time(),
+		Ended:    ended.End.Time(),
+		Reason:   ended.Reason,
+		Error:    ended.Error,
+		Output:   ended.Output,
+		Wrote:    ended.Wrote,
+		Pod:      pod(ended.Session),
+		Attempts: AttemptsOf(&ended.Run, pod),
 	}
-	if o.Count > 1 {
-		out.Through = o.Through.Time()
+	if ended.Count > 1 {
+		out.Through = ended.Through.Time()
 	}
 	return out
 }
@@ -105,7 +107,8 @@ func (o *Outcome) brief() (b Outcome, truncated bool) {
 	b.Output = ""
 	b.Wrote = 0
 	b.Attempts = nil
-	return b, b.Reason != o.Reason || b.Error != o.Error || o.Output != "" || len(o.Attempts) > 0
+	shortened := b.Reason != o.Reason || b.Error != o.Error
+	return b, shortened || o.Output != "" || len(o.Attempts) > 0
 }
 
 // ShortIncident returns a compact version of an entry in the incident log.

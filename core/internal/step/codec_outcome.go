@@ -10,6 +10,9 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+// MaxOutput is the maximum number of bytes of handler output that are stored with an outcome.
+const MaxOutput = 16 << 10
+
 // maxError is the maximum number of bytes of a handler's error, and of a reason, that are stored
 // with an outcome.
 const maxError = 1 << 10
@@ -40,14 +43,14 @@ type outcomeJSON struct {
 	Attempts []attemptJSON `json:"attempts,omitempty"`
 }
 
-// encodeOutcome returns the stored form of o, which is at most MaxEntry bytes long. It keeps the
-// first 1 KiB of the reason and of the error, and the last 16 KiB of the output. If the result is
-// still too long, it shortens the output further and then drops the oldest attempts. Invalid UTF-8
-// is replaced by U+FFFD.
+// encodeOutcome returns the stored form of o, which is at most storetype.MaxEntry bytes long. It
+// keeps the first 1 KiB of the reason and of the error, and the last 16 KiB of the output. If the
+// result is still too long, it shortens the output further and then drops the oldest attempts.
+// Invalid UTF-8 is replaced by U+FFFD.
 func encodeOutcome(o *Outcome) []byte {
 	e := outcomeToJSON(o)
 	b := format.MarshalPlain(&e)
-	for len(b) > storetype.MaxEntry && (e.Output != "" || len(e.Attempts) > 0) {
+	for len(b) > storetype.MaxEntry && e.canShrink() {
 		if e.Output == "" {
 			e.Attempts = e.Attempts[1:]
 		}
@@ -56,6 +59,8 @@ func encodeOutcome(o *Outcome) []byte {
 	}
 	return b
 }
+
+func (e *outcomeJSON) canShrink() bool { return e.Output != "" || len(e.Attempts) > 0 }
 
 // EncodeBrief encodes an outcome that Outcome.brief has shortened, and marks it as truncated.
 func EncodeBrief(o *Outcome) []byte {
@@ -120,7 +125,9 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 		Wrote:   e.Wrote,
 	}
 	attempts, err := attemptsFromJSON(e.Attempts)
-	if err := errors.Join(err, at.Err, kind.UnmarshalText([]byte(e.Kind)), cause.UnmarshalText([]byte(e.Cause))); err != nil {
+	kindErr := kind.UnmarshalText([]byte(e.Kind))
+	causeErr := cause.UnmarshalText([]byte(e.Cause))
+	if err := errors.Join(err, at.Err, kindErr, causeErr); err != nil {
 		return Outcome{}, false, fmt.Errorf("cannot decode an outcome of job %q: %w", e.Job, err)
 	}
 	o.Kind = kind
@@ -181,5 +188,3 @@ func attemptsFromJSON(list []attemptJSON) ([]Attempt, error) {
 	}
 	return out, errors.Join(err, at.Err)
 }
-
-const MaxOutput = 16 << 10 // bytes of handler output stored with the outcome

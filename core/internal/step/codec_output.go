@@ -15,6 +15,14 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+// Output is the recent output of a run that is in progress.
+type Output struct {
+	Text  string
+	Wrote int64
+	At    time.Time
+}
+
+// OutputKey returns the key of the output record for the attempt with the given fencing token.
 func OutputKey(job string, token uint64) string {
 	return keyspace.OutputPrefix + job + "/" + strconv.FormatUint(token, 10)
 }
@@ -26,7 +34,8 @@ func ParseOutputKey(key string) (job string, token uint64, err error) {
 	if !ok || at < 0 {
 		return "", 0, fmt.Errorf("%q is not the key of a run's output record", key)
 	}
-	if token, err = strconv.ParseUint(rest[at+1:], 10, 64); err != nil {
+	token, err = strconv.ParseUint(rest[at+1:], 10, 64)
+	if err != nil {
 		return "", 0, fmt.Errorf("%q is not the key of a run's output record: %w", key, err)
 	}
 	return rest[:at], token, nil
@@ -40,30 +49,26 @@ type outputHeader struct {
 	At     clock.Micros `json:"at"`
 }
 
+// EncodeOutput returns an output record without its key. text is the most recent output, and wrote
+// is the total number of bytes that the run has written.
 func EncodeOutput(text []byte, wrote int64, at clock.Micros) storetype.Record {
 	return storetype.Record{State: format.MarshalPlain(&outputHeader{Format: format.Version, Wrote: wrote, At: at}), Spec: text}
 }
 
-func DecodeOutput(r *storetype.Record) (Output, error) {
+// DecodeOutput decodes an output record. It returns the zero Output if the record does not exist.
+func DecodeOutput(record *storetype.Record) (Output, error) {
 	var h outputHeader
-	if r.Version == 0 {
+	if record.Version == 0 {
 		return Output{}, nil
 	}
-	if err := json.Unmarshal(r.State, &h); err != nil {
+	if err := json.Unmarshal(record.State, &h); err != nil {
 		return Output{}, fmt.Errorf("cannot decode a run's output: %w", err)
 	}
 	if h.Format > format.Version {
 		return Output{}, fmt.Errorf("cannot decode a run's output: %w", errs.ErrFormat)
 	}
-	if h.Wrote < int64(len(r.Spec)) {
+	if h.Wrote < int64(len(record.Spec)) {
 		return Output{}, errors.New("cannot decode a run's output: the record holds more text than its header says the run wrote")
 	}
-	return Output{Text: string(r.Spec), Wrote: h.Wrote, At: h.At.Time()}, nil
-}
-
-// Output is the recent output of a run that is in progress.
-type Output struct {
-	Text  string
-	Wrote int64
-	At    time.Time
+	return Output{Text: string(record.Spec), Wrote: h.Wrote, At: h.At.Time()}, nil
 }

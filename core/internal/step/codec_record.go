@@ -15,15 +15,15 @@ import (
 //
 // A record is unreadable if it is corrupt, has a newer format, or names a time zone that this
 // machine does not know. In that case DecodeRecord returns the parts that it can read, and stores
-// the error in the spec's problem field.
-func DecodeRecord(r *storetype.Record) (State, *jobdef.Spec) {
-	if r.Version == 0 || meta.IsSealed(r.State) {
+// the error in the spec's Problem field.
+func DecodeRecord(record *storetype.Record) (State, *jobdef.Spec) {
+	if record.Version == 0 || meta.IsSealed(record.State) {
 		return State{}, nil
 	}
-	state, stateErr := DecodeState(r.State)
-	spec, err := jobdef.DecodeSpec(r.Spec)
+	state, stateErr := DecodeState(record.State)
+	spec, err := jobdef.DecodeSpec(record.Spec)
 	if err != nil {
-		spec = jobdef.SalvageSpec(r, state.SpecRev)
+		spec = jobdef.SalvageSpec(record, state.SpecRev)
 	}
 	if stateErr != nil {
 		state = State{Format: format.Version, SpecRev: spec.Rev}

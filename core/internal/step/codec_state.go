@@ -20,7 +20,7 @@ import (
 //   - Unknown nested data is not preserved. A new field in a run or a backfill, a new outcome kind
 //     or a ninth counter needs a new format number.
 //
-// To add a field to state, add a line to AppendState and a case to decoder.stateField.
+// To add a field to State, add a line to AppendState and a case to decoder.stateField.
 
 // EncodeState returns the stored form of state.
 func EncodeState(state *State) []byte {
@@ -79,24 +79,24 @@ func AppendState(b []byte, state *State) []byte {
 	return append(b, '}')
 }
 
-func appendRun(b []byte, r *Run) []byte {
-	b = strconv.AppendInt(append(b, `{"f":`...), int64(r.Fire), 10)
-	b = fastjson.AppendInt(b, `,"n":`, int64(r.Nominal))
-	b = strconv.AppendInt(append(b, `,"a":`...), int64(r.Attempt), 10)
-	b = fastjson.AppendNumber(b, `,"k":`, uint64(r.Takeovers)) //nolint:gosec // never negative
-	b = fastjson.AppendNumber(b, `,"c":`, uint64(r.Cause))
-	b = fastjson.AppendText(b, `,"id":`, r.Claim)
-	b = fastjson.AppendNumber(b, `,"t":`, r.Token)
-	b = fastjson.AppendInt(b, `,"at":`, int64(r.At))
-	b = strconv.AppendInt(append(b, `,"d":`...), int64(r.Due), 10)
-	b = fastjson.AppendText(b, `,"x":`, r.Cancel)
+func appendRun(b []byte, run *Run) []byte {
+	b = strconv.AppendInt(append(b, `{"f":`...), int64(run.Fire), 10)
+	b = fastjson.AppendInt(b, `,"n":`, int64(run.Nominal))
+	b = strconv.AppendInt(append(b, `,"a":`...), int64(run.Attempt), 10)
+	b = fastjson.AppendNumber(b, `,"k":`, uint64(run.Takeovers)) //nolint:gosec // never negative
+	b = fastjson.AppendNumber(b, `,"c":`, uint64(run.Cause))
+	b = fastjson.AppendText(b, `,"id":`, run.Claim)
+	b = fastjson.AppendNumber(b, `,"t":`, run.Token)
+	b = fastjson.AppendInt(b, `,"at":`, int64(run.At))
+	b = strconv.AppendInt(append(b, `,"d":`...), int64(run.Due), 10)
+	b = fastjson.AppendText(b, `,"x":`, run.Cancel)
 	return append(b, '}')
 }
 
-func appendBackfill(b []byte, f *BackfillRange) []byte {
-	b = strconv.AppendInt(append(b, `{"n":`...), int64(f.Next), 10)
-	b = strconv.AppendInt(append(b, `,"to":`...), int64(f.To), 10)
-	b = fastjson.AppendText(b, `,"s":`, f.Schedule)
+func appendBackfill(b []byte, backfill *BackfillRange) []byte {
+	b = strconv.AppendInt(append(b, `{"n":`...), int64(backfill.Next), 10)
+	b = strconv.AppendInt(append(b, `,"to":`...), int64(backfill.To), 10)
+	b = fastjson.AppendText(b, `,"s":`, backfill.Schedule)
 	return append(b, '}')
 }
 
@@ -115,11 +115,11 @@ func appendTransit(b []byte, t *Transit) []byte {
 
 func appendRequestID(b []byte, id *string) []byte { return fastjson.AppendString(b, *id) }
 
-func appendAuditEntry(b []byte, h *auditEntry) []byte {
-	b = strconv.AppendInt(append(b, `{"at":`...), int64(h.At), 10)
-	b = fastjson.AppendString(append(b, `,"d":`...), h.Action)
-	b = fastjson.AppendString(append(b, `,"by":`...), h.Actor)
-	b = fastjson.AppendInt(b, `,"f":`, int64(h.Fire))
+func appendAuditEntry(b []byte, entry *auditEntry) []byte {
+	b = strconv.AppendInt(append(b, `{"at":`...), int64(entry.At), 10)
+	b = fastjson.AppendString(append(b, `,"d":`...), entry.Action)
+	b = fastjson.AppendString(append(b, `,"by":`...), entry.Actor)
+	b = fastjson.AppendInt(b, `,"f":`, int64(entry.Fire))
 	return append(b, '}')
 }
 
@@ -294,16 +294,16 @@ func appendPastAttempts(b []byte, key string, runs []Run) []byte {
 	return b
 }
 
-func appendAttempt(b []byte, fire clock.Micros, t *PastAttempt) []byte {
+func appendAttempt(b []byte, fire clock.Micros, attempt *PastAttempt) []byte {
 	b = strconv.AppendInt(append(b, `{"f":`...), int64(fire), 10)
-	b = strconv.AppendInt(append(b, `,"a":`...), int64(t.Attempt), 10)
-	b = strconv.AppendUint(append(b, `,"k":`...), uint64(t.Kind), 10)
-	b = fastjson.AppendText(b, `,"s":`, t.Session)
-	b = fastjson.AppendInt(b, `,"b":`, int64(t.Start))
-	b = fastjson.AppendInt(b, `,"e":`, int64(t.End))
-	b = fastjson.AppendInt(b, `,"d":`, int64(t.Next))
-	b = fastjson.AppendText(b, `,"x":`, t.Error)
-	b = fastjson.AppendText(b, `,"o":`, t.Output)
+	b = strconv.AppendInt(append(b, `,"a":`...), int64(attempt.Attempt), 10)
+	b = strconv.AppendUint(append(b, `,"k":`...), uint64(attempt.Kind), 10)
+	b = fastjson.AppendText(b, `,"s":`, attempt.Session)
+	b = fastjson.AppendInt(b, `,"b":`, int64(attempt.Start))
+	b = fastjson.AppendInt(b, `,"e":`, int64(attempt.End))
+	b = fastjson.AppendInt(b, `,"d":`, int64(attempt.Next))
+	b = fastjson.AppendText(b, `,"x":`, attempt.Error)
+	b = fastjson.AppendText(b, `,"o":`, attempt.Output)
 	return append(b, '}')
 }
 

@@ -21,9 +21,9 @@ type decoder struct {
 	lastSession string       // most recently decoded session ID
 	lastFire    clock.Micros // fire time of the most recently decoded outcome
 
-	attempts []runAttempt // earlier attempts, not yet attached to their runs
-	origins  []runOrigin
-	ext      *extension
+	attempts  []runAttempt // earlier attempts, not yet attached to their runs
+	origins   []runOrigin
+	extension *extension
 }
 
 // instant reads a time in integer microseconds.
@@ -40,8 +40,8 @@ func (d *decoder) wholeMillis() (clock.Micros, bool) {
 	return clock.Micros(d.Signed(int64(clock.MaxInstant/clock.Millisecond))) * clock.Millisecond, true
 }
 
-// DecodeState decodes the result of EncodeState. It returns an [ErrFormat] if the state has a newer
-// format. Any other error names the invalid field and its byte offset.
+// DecodeState decodes the result of EncodeState. It returns [errs.ErrFormat] if the state has a
+// newer format. Any other error names the invalid field and its byte offset.
 //
 // The slices in the result share no memory with b. They have no spare capacity, so appending to one
 // copy of the state cannot affect another copy.
@@ -52,20 +52,23 @@ func DecodeState(b []byte) (State, error) {
 		name := d.Key()
 		d.stateField(&state, name)
 		if state.Format > format.Version {
-			return State{}, fmt.Errorf("the job's state has format version %d, but this build supports only versions up to %d: %w", state.Format, format.Version, errs.ErrFormat)
+			return State{}, fmt.Errorf("the job's state has format version %d, but this build supports only versions up to %d: %w",
+				state.Format, format.Version, errs.ErrFormat)
 		}
 		d.Within(name)
 	}
 	d.End()
+
 	for i := range d.attempts {
 		d.attempts[i].attach(state.Runs)
 	}
 	for i := range d.origins {
 		d.origins[i].attach(state.Runs)
 	}
-	if d.ext != nil && d.Err() == nil {
+	if d.extension != nil && d.Err() == nil {
 		d.mergeExtension(&state)
 	}
+
 	if d.Err() == nil && state.Format < 1 {
 		d.Fail("the field is missing")
 		d.Within([]byte("f"))
@@ -76,7 +79,7 @@ func DecodeState(b []byte) (State, error) {
 	return state, nil
 }
 
-func (d *decoder) stateField(state *State, name []byte) { //nolint:funlen // one case per field
+func (d *decoder) stateField(state *State, name []byte) {
 	switch string(name) {
 	case "f":
 		state.Format = d.Int(1 << 30)
@@ -127,7 +130,7 @@ func (d *decoder) stateField(state *State, name []byte) { //nolint:funlen // one
 	case "mv":
 		state.Transit = decodeJSON[Transit](d)
 	case "ext":
-		d.ext = decodeJSON[extension](d)
+		d.extension = decodeJSON[extension](d)
 	case "bf":
 		state.Backfills = decodeList(d, maxBackfills, 0, (*decoder).backfill)
 	case "acts":
@@ -153,28 +156,28 @@ func (d *decoder) run() Run {
 	return r
 }
 
-func (d *decoder) runField(r *Run, name []byte) {
+func (d *decoder) runField(run *Run, name []byte) {
 	switch string(name) {
 	case "f":
-		r.Fire = d.instant()
+		run.Fire = d.instant()
 	case "n":
-		r.Nominal = d.instant()
+		run.Nominal = d.instant()
 	case "a":
-		r.Attempt = d.Int(maxAttempt)
+		run.Attempt = d.Int(maxAttempt)
 	case "k":
-		r.Takeovers = d.Int(1 << 30)
+		run.Takeovers = d.Int(1 << 30)
 	case "c":
-		r.Cause = Cause(d.Uint(uint64(CauseBackfill))) //nolint:gosec // Uint checks the range
+		run.Cause = Cause(d.Uint(uint64(CauseBackfill))) //nolint:gosec // Uint checks the range
 	case "id":
-		r.Claim = d.Text()
+		run.Claim = d.Text()
 	case "t":
-		r.Token = d.Uint(math.MaxUint64)
+		run.Token = d.Uint(math.MaxUint64)
 	case "at":
-		r.At = d.instant()
+		run.At = d.instant()
 	case "d":
-		r.Due = d.instant()
+		run.Due = d.instant()
 	case "x":
-		r.Cancel = d.Text()
+		run.Cancel = d.Text()
 	default:
 		d.Raw()
 	}
@@ -200,24 +203,24 @@ func (d *decoder) backfill() BackfillRange {
 }
 
 func (d *decoder) auditEntry() auditEntry {
-	var h auditEntry
+	var entry auditEntry
 	for n := 0; d.Item(n, '{', '}'); n++ {
 		name := d.Key()
 		switch string(name) {
 		case "at":
-			h.At = d.instant()
+			entry.At = d.instant()
 		case "d":
-			h.Action = d.Text()
+			entry.Action = d.Text()
 		case "by":
-			h.Actor = d.Text()
+			entry.Actor = d.Text()
 		case "f":
-			h.Fire = d.instant()
+			entry.Fire = d.instant()
 		default:
 			d.Raw()
 		}
 		d.Within(name)
 	}
-	return h
+	return entry
 }
 
 // recents reads the recent outcomes. They make up most of a record, so it counts them first and
@@ -279,6 +282,7 @@ func (d *decoder) recent() RecentOutcome {
 		}
 		d.WithinItem(n)
 	}
+
 	if started {
 		o.Start = o.Fire + late
 	}
@@ -289,8 +293,11 @@ func (d *decoder) recent() RecentOutcome {
 		o.Attempt = o.defaultAttempt()
 	}
 	o.Through = through
+
 	d.Check(n > recentKind && o.Kind != 0, "the value is missing its fire time or kind")
-	d.Check((!started || o.Start > 0) && (!ended || o.End > 0) && o.Through >= 0, "the value has a time before 1970")
+	validStart := !started || o.Start > 0
+	validEnd := !ended || o.End > 0
+	d.Check(validStart && validEnd && o.Through >= 0, "the value has a time before 1970")
 	return o
 }
 
@@ -328,6 +335,12 @@ func decodeList[T any](d *decoder, limit, room int, item func(*decoder) T) []T {
 	return slices.Clip(list)
 }
 
+// A runAttempt pairs a past attempt with the fire time of its run.
+type runAttempt struct {
+	fire clock.Micros
+	PastAttempt
+}
+
 // attach adds the attempt to its run. If an older pod has ended the run and left the attempt
 // behind, the attempt is dropped.
 func (t *runAttempt) attach(runs []Run) {
@@ -349,26 +362,26 @@ func (d *decoder) attempt() runAttempt {
 	return t
 }
 
-func (d *decoder) attemptField(t *runAttempt, name []byte) {
+func (d *decoder) attemptField(attempt *runAttempt, name []byte) {
 	switch string(name) {
 	case "f":
-		t.fire = d.instant()
+		attempt.fire = d.instant()
 	case "a":
-		t.Attempt = d.Int(1 << 30)
+		attempt.Attempt = d.Int(1 << 30)
 	case "k":
-		t.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap))) //nolint:gosec // Uint checks the range
+		attempt.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap))) //nolint:gosec // Uint checks the range
 	case "s":
-		t.Session = d.Text()
+		attempt.Session = d.Text()
 	case "b":
-		t.Start = d.instant()
+		attempt.Start = d.instant()
 	case "e":
-		t.End = d.instant()
+		attempt.End = d.instant()
 	case "d":
-		t.Next = d.instant()
+		attempt.Next = d.instant()
 	case "x":
-		t.Error = d.Text()
+		attempt.Error = d.Text()
 	case "o":
-		t.Output = d.Text()
+		attempt.Output = d.Text()
 	default:
 		d.Raw()
 	}

@@ -1,8 +1,6 @@
 package step
 
 import (
-	"slices"
-
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/rules"
@@ -58,10 +56,10 @@ func (s *stepper) refundRun() {
 	}
 }
 
-// advance moves the cursor past f, which has been decided.
-func (s *stepper) advance(f clock.Micros) {
-	s.state.Last = f
-	s.state.Cursor = s.spec.Next(f)
+// advance moves the cursor past fire, which has been decided.
+func (s *stepper) advance(fire clock.Micros) {
+	s.state.Last = fire
+	s.state.Cursor = s.spec.Next(fire)
 	if s.maxRunsReached() {
 		s.state.Cursor = 0
 	}
@@ -98,123 +96,6 @@ func (s *stepper) skipRange(last clock.Micros, n int, kind OutcomeKind, reason s
 	s.record(EndedRun{Run: Run{Fire: s.state.Cursor}, Through: last, Count: n, Kind: kind, End: s.env.Now, Reason: reason})
 	s.advance(last)
 }
-
-// end removes the run at index i and records o as its outcome. It sets o.Run and o.Count, and fills
-// in the session and the reason if they are empty.
-func (s *stepper) end(i int, o EndedRun) {
-	o.Run = s.state.Runs[i]
-	o.Count = 1
-	if o.Session == "" {
-		o.Session = o.Run.Owner()
-	}
-	if o.Reason == "" && o.Run.Origin != nil {
-		o.Reason = "after " + o.Run.Origin.Trigger().String()
-	}
-	s.state.Runs = slices.Delete(s.state.Runs, i, i+1)
-	if s.state.Mode == ModeDeleted {
-		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+outcomeRetention)
-	}
-	s.trackFailure(&o) // must precede record, because the failure determines which successes count
-	s.trackSuccess(&o)
-	s.record(o)
-	s.addToOutbox(&o, 0)
-}
-
-// record adds an outcome to the counters, the effects and the recent outcomes.
-func (s *stepper) record(o EndedRun) {
-	*s.state.Counts.of(o.Kind) += uint64(o.Count) //nolint:gosec // the value is positive
-	o.Seq = s.state.Seq
-	s.state.Seq++
-	s.effects.Ended = append(s.effects.Ended, o)
-	s.effects.Changed = true
-	s.addRecent(&o)
-}
-
-// addRecent appends a summary of o to the recent outcomes, and drops the oldest if the list is
-// full.
-func (s *stepper) addRecent(o *EndedRun) {
-	switch old, keep := s.state.Recent, s.spec.HistorySize(); {
-	case keep > 0:
-		n := max(0, len(old)-keep+1)
-		kept := append(make([]RecentOutcome, 0, len(old)-n+1), old[n:]...) // copy, because the input state shares the slice
-		s.state.setHistory(old[:n], append(kept, s.recentOf(o)))
-	case s.spec.Fast(): // storing the last success would cost more than disabling the history saves
-		s.state.Recent = nil
-		s.state.OldSuccess = 0
-	default:
-		s.state.setHistory([]RecentOutcome{s.recentOf(o)}, nil)
-	}
-}
-
-// recentOf returns the summary of o that is stored in the state.
-func (s *stepper) recentOf(o *EndedRun) RecentOutcome {
-	r := RecentOutcome{
-		Fire:       o.Run.Fire,
-		Kind:       o.Kind,
-		Count:      o.Count,
-		Attempt:    o.Run.Attempt,
-		Start:      o.Start,
-		End:        o.End,
-		HasDetails: o.hasDetails(),
-	}
-	if o.Count > 1 {
-		r.Through = o.Through
-	}
-	if !s.spec.Fast() || s.spec.EveryPod != "" {
-		r.Session = o.Session
-	}
-	return r
-}
-
-// activeRuns returns the number of runs that a new fire time can overlap with. These are all live
-// runs except manual triggers that have never been claimed.
-func (s *stepper) activeRuns() int {
-	n := 0
-	for i := range s.state.Runs {
-		if r := &s.state.Runs[i]; !r.Fresh() || !r.Manual() {
-			n++
-		}
-	}
-	return n
-}
-
-// claimedRuns returns the number of runs that are claimed by a pod.
-func (s *stepper) claimedRuns() int {
-	n := 0
-	for i := range s.state.Runs {
-		if s.state.Runs[i].Claim != "" {
-			n++
-		}
-	}
-	return n
-}
-
-// hasRoom reports whether the job's capacity and overlap policy allow another run to start.
-func (s *stepper) hasRoom() bool {
-	return !s.atCapacity() && (s.spec.Overlap == jobdef.OverlapAllow || s.activeRuns() == 0)
-}
-
-// atCapacity reports whether a new trigger must wait, whatever the overlap policy.
-func (s *stepper) atCapacity() bool {
-	queued := func(r Run) bool { return r.Fresh() && !r.Manual() }
-	return len(s.state.Runs) >= rules.MaxLiveRuns || s.spec.EveryPod != "" && (s.rolloutsFirst() || slices.ContainsFunc(s.state.Runs, queued))
-}
-
-// waitsForOthers reports whether the waiting run r cannot be claimed until another run ends. In
-// general only claimed runs block r, because two waiting runs that blocked each other would
-// deadlock. A new manual trigger also waits for queued fire times and retries.
-func (s *stepper) waitsForOthers(r *Run) bool {
-	switch {
-	case s.spec.EveryPod != "":
-		return s.waitsForPods(r)
-	case s.spec.Overlap == jobdef.OverlapAllow:
-		return false
-	}
-	return s.claimedRuns() > 0 || r.Fresh() && r.Manual() && s.activeRuns() > 0
-}
-
-// claimIndex returns the index of the run with the given original claim ID, or -1 if there is none.
-func (s *stepper) claimIndex(claim string) int { return s.state.claimIndex(claim) }
 
 // manualFire allocates a fire time for a manual trigger. These fire times are unique and increasing
 // within a job. They are never a whole millisecond, so they cannot collide with a scheduled fire

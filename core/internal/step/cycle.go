@@ -20,22 +20,31 @@ func splitBudget(depth, n int) int { return maxCycleRuns + 1 - max(0, maxCycleRu
 // A ChainGraph holds the jobs that are reachable from one upstream job.
 type ChainGraph map[string]ChainNode
 
+// A ChainNode is one job in a [ChainGraph].
 type ChainNode struct {
-	Next    []string
-	stalled bool // the job's queue and outbox are both full
+	Next    []string // IDs of the downstream jobs
+	stalled bool     // the job's queue and outbox are both full
 }
 
+// ChainNodeOf returns the node for a job.
 func ChainNodeOf(spec *jobdef.Spec, state *State) ChainNode {
-	return ChainNode{Next: slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd), stalled: state.OutboxFull(spec) && state.QueueFull()}
+	return ChainNode{
+		Next:    slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd),
+		stalled: state.OutboxFull(spec) && state.QueueFull(),
+	}
 }
 
 // postorder numbers the jobs that a depth-first search reaches from root, starting at 1. It visits
 // only the jobs that pass the filter.
 func (g ChainGraph) postorder(root string, filter func(ChainNode) bool) map[string]int {
-	order, n := map[string]int{}, 0
+	order := map[string]int{}
+	n := 0
 	var visit func(string)
 	visit = func(id string) {
-		if _, seen := order[id]; seen || filter != nil && !filter(g[id]) {
+		if _, seen := order[id]; seen {
+			return
+		}
+		if filter != nil && !filter(g[id]) {
 			return
 		}
 		order[id] = 0
@@ -72,6 +81,7 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 	for _, id := range g[spec.ID].Next {
 		cyclic[id] = g.postorder(id, nil)[spec.ID] != 0
 	}
+
 	all := map[string]*Delivery{}
 	for i := range outbox.Outbox {
 		item := &outbox.Outbox[i]

@@ -9,7 +9,6 @@ import (
 )
 
 const (
-
 	// outcomeRetention is the minimum time for which the last outcome of a deleted job stays
 	// readable.
 	outcomeRetention = 5 * clock.Minute
@@ -29,6 +28,7 @@ func (s *stepper) remove() bool {
 	if !s.decidePassed("deleted") {
 		return false
 	}
+
 	s.forgetSkips()
 	s.state.RemoveAt = s.lastActivity() + tombstoneRetention
 	s.state.Mode = ModeDeleted
@@ -42,8 +42,10 @@ func (s *stepper) remove() bool {
 	if len(s.effects.Ended) > 0 {
 		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+tombstoneRetention) // keep the record, which stores the new outcomes
 	}
+
 	if len(s.state.Runs) == 0 && !s.state.HasOutbox() { // drop the definition, which can be large
-		rest := jobdef.NewSpec(jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: schedule.At(time.Unix(1, 0))}, s.state.SpecRev)
+		job := jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: schedule.At(time.Unix(1, 0))}
+		rest := jobdef.NewSpec(job, s.state.SpecRev)
 		s.spec = rest
 		s.effects.Spec = rest
 		s.state.Recent = nil
@@ -60,7 +62,9 @@ func (s *stepper) remove() bool {
 // lastActivity returns the time of the job's latest fire time, edit or claim. Revision numbers and
 // fencing tokens are derived from the clock, so they serve as timestamps.
 func (s *stepper) lastActivity() clock.Micros {
-	return max(s.state.Last, s.state.Manual, clock.Micros(min(s.state.SpecRev, uint64(clock.MaxInstant))), clock.Micros(min(s.state.Token, uint64(clock.MaxInstant))))
+	edited := clock.Micros(min(s.state.SpecRev, uint64(clock.MaxInstant)))
+	claimed := clock.Micros(min(s.state.Token, uint64(clock.MaxInstant)))
+	return max(s.state.Last, s.state.Manual, edited, claimed)
 }
 
 // removalTime returns the time at which the record can be removed from the store, or 0 if the
@@ -68,6 +72,7 @@ func (s *stepper) lastActivity() clock.Micros {
 func (s *stepper) removalTime() clock.Micros {
 	switch {
 	case !s.state.Idle():
+		return 0
 	case s.state.Mode == ModeDeleted:
 		return s.state.RemoveAt
 	case s.spec.Expires && s.spec.Resolved.Fixed() != 0:

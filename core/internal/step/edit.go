@@ -25,13 +25,15 @@ func (s *stepper) put(event *Event) bool {
 	if event.Source.Past && s.spec != nil && j.IsTask() {
 		return true // an import must not undo a cancellation or a new start time
 	}
+
 	exists := s.exists()
 	j.Schedule = j.Schedule.ForStore(j.ID)
-	if j.Schedule.IsLegacy() && (!exists || s.spec.Schedule.WithoutExclusions() != j.Schedule.Kept().WithoutExclusions()) {
+	if j.Schedule.IsLegacy() && !s.hasSchedule(j.Schedule.Kept()) {
 		s.effects.Err = j.Schedule.Err()
 		return true
 	}
 	j.Schedule = j.Schedule.Kept()
+
 	if exists {
 		if event.Create {
 			s.effects.Err = errs.ErrExists
@@ -48,6 +50,7 @@ func (s *stepper) put(event *Event) bool {
 			return s.pauseAs(event.Source.Paused)
 		}
 	}
+
 	next := jobdef.NewSpec(j, s.nextRev())
 	next.Source = event.Source.Name
 	next.Expires = true
@@ -57,27 +60,36 @@ func (s *stepper) put(event *Event) bool {
 // exists reports whether the record holds a job that is not deleted.
 func (s *stepper) exists() bool { return s.spec != nil && s.state.Mode != ModeDeleted }
 
+// hasSchedule reports whether the job exists and has the given schedule, apart from excluded dates.
+func (s *stepper) hasSchedule(other schedule.Schedule) bool {
+	return s.exists() && s.spec.Schedule.WithoutExclusions() == other.WithoutExclusions()
+}
+
 // define installs a new or changed definition and positions the cursor. It returns false if the
 // step must be repeated.
 func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	exists := s.exists()
-	rescheduled := exists && s.spec.Schedule.WithoutExclusions() != next.Schedule.WithoutExclusions()
-	moved := !exists || rescheduled || !s.spec.NotBefore.Equal(next.NotBefore) || !s.spec.NotAfter.Equal(next.NotAfter)
-	exhausted := next.Exhausted(s.state.Claimed)
-	if exists && (moved || exhausted) && !s.decidePassed("edited") {
+	rescheduled := exists && !s.hasSchedule(next.Schedule)
+	sameBounds := exists && s.spec.NotBefore.Equal(next.NotBefore) && s.spec.NotAfter.Equal(next.NotAfter)
+	moved := rescheduled || !sameBounds // also true for a new job
+	scheduleEnds := moved || next.Exhausted(s.state.Claimed)
+	if exists && scheduleEnds && !s.decidePassed("edited") {
 		return false
 	}
+
+	datesChanged := exists && s.spec.Schedule.Exclusions() != next.Schedule.Exclusions()
 	switch {
 	case rescheduled:
 		s.forgetSkips()
-	case exists && (moved || s.spec.Schedule.Exclusions() != next.Schedule.Exclusions()):
+	case exists && moved, datesChanged:
 		s.rewindSkips()
 	}
-	datesChanged := exists && s.spec.Schedule.Exclusions() != next.Schedule.Exclusions() && s.state.Cursor > s.env.Now // due fire times stay due
+	datesMoveCursor := datesChanged && s.state.Cursor > s.env.Now // due fire times stay due
 
 	from := s.env.Now
 	if at := next.OneOff(); at != 0 && moved && !event.Once {
-		switch store, runs := s.admitOneOff(next, event); {
+		store, runs := s.admitOneOff(next, event)
+		switch {
 		case !store:
 			return true
 		case runs:
@@ -93,14 +105,18 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 		s.resetCounters()
 		s.awaitMigration(event)
 		s.restoreProgress(next, event.Source.Progress)
-	case rescheduled && (s.spec.OneOff() != 0 || next.OneOff() != 0):
+	case !rescheduled: // the live runs continue under the new definition
+	case s.spec.OneOff() != 0 || next.OneOff() != 0:
 		s.retire("rescheduled", func(r *Run) bool { return !r.Manual() || event.Task })
 	}
+
 	if moved {
 		s.pinBackfills()
 	}
 	s.redefine(next)
-	if s.state.Mode == ModeEnabled && (moved || exhausted || datesChanged || s.state.Cursor == 0) {
+
+	needsCursor := scheduleEnds || datesMoveCursor || s.state.Cursor == 0
+	if s.state.Mode == ModeEnabled && needsCursor {
 		s.resetCursor(from)
 	}
 	if event.Once {
@@ -140,8 +156,8 @@ func (s *stepper) nextRev() uint64 { return max(s.state.SpecRev+1, uint64(s.env.
 
 // redefine makes next the job's current definition.
 func (s *stepper) redefine(next *jobdef.Spec) {
-	if s.spec != nil && (s.spec.EveryPod != next.EveryPod || s.spec.QueueName() != next.QueueName()) {
-		s.cancelWaiting("edited", anyRun) // the job now runs on other pods
+	if s.spec != nil && !runOnSamePods(s.spec, next) {
+		s.cancelWaiting("edited", anyRun)
 		s.state.Failure = nil
 	}
 	s.spec = next
@@ -157,6 +173,10 @@ func (s *stepper) redefine(next *jobdef.Spec) {
 	s.effects.Changed = true
 }
 
+func runOnSamePods(a, b *jobdef.Spec) bool {
+	return a.EveryPod == b.EveryPod && a.QueueName() == b.QueueName()
+}
+
 // pause stops the job's schedule. Runs that are already claimed or queued are not affected. It
 // returns false if the step must be repeated.
 func (s *stepper) pause(event *Event) bool {
@@ -168,12 +188,15 @@ func (s *stepper) pause(event *Event) bool {
 		}
 		return true
 	}
-	if s.state.Mode == ModePaused && event.Until != 0 && (s.state.Until == 0 || event.Until < s.state.Until) {
+	endsEarlier := s.state.Until == 0 || event.Until < s.state.Until
+	if s.state.Mode == ModePaused && event.Until != 0 && endsEarlier {
 		return true // the longer pause already covers this one
 	}
-	if s.spec.Resolved.Fixed() == 0 && !s.decidePassed("paused"+reasonSuffix(event.Reason)) { // a one-off job keeps its only fire time
+	recurring := s.spec.Resolved.Fixed() == 0 // a one-off job keeps its only fire time
+	if recurring && !s.decidePassed("paused"+reasonSuffix(event.Reason)) {
 		return false
 	}
+
 	if s.state.Mode == ModeEnabled {
 		s.state.Since = s.env.Now
 	}
@@ -205,12 +228,13 @@ func (s *stepper) resumeAt(t clock.Micros) {
 
 // updateSource records which job file the definition comes from. It is called when a put changes
 // nothing else.
-func (s *stepper) updateSource(f *PutSource) {
-	if f.Name == "" || s.spec.Source == f.Name && s.spec.RemovedAt == 0 {
+func (s *stepper) updateSource(source *PutSource) {
+	unchanged := s.spec.Source == source.Name && s.spec.RemovedAt == 0
+	if source.Name == "" || unchanged {
 		return
 	}
 	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
-	next.Source = f.Name
+	next.Source = source.Name
 	next.Expires = s.spec.Expires
 	s.redefine(next)
 }
@@ -227,11 +251,14 @@ func (s *stepper) markRemovedFromSource(file string) {
 	s.redefine(next)
 }
 
-// pauseAs applies the pause p that accompanies a put. It does nothing if p is nil or has expired,
-// or if the job is already paused.
-func (s *stepper) pauseAs(p *Paused) bool {
-	if p == nil || s.state.Mode == ModePaused || !p.Until.IsZero() && clock.FromTime(p.Until) <= s.env.Now {
+// pauseAs applies the pause that accompanies a put. It does nothing if paused is nil or has
+// expired, or if the job is already paused.
+func (s *stepper) pauseAs(paused *Paused) bool {
+	if paused == nil || s.state.Mode == ModePaused {
 		return true
 	}
-	return s.pause(&Event{Reason: p.Reason, Until: clock.FromTime(p.Until)})
+	if !paused.Until.IsZero() && clock.FromTime(paused.Until) <= s.env.Now {
+		return true
+	}
+	return s.pause(&Event{Reason: paused.Reason, Until: clock.FromTime(paused.Until)})
 }

@@ -22,10 +22,10 @@ type Env struct {
 	Actor     string            // who made the request, for the audit entry; "" if unknown
 	CanRun    bool              // whether the pod serves the job's queue and has its handler
 	GroupWait clock.Micros      // recheck delay while the job's concurrency group is full; otherwise 0
-	Park      bool              // move the job to the keyspace.WaitingQueue if it only waits for a group slot
+	Park      bool              // move the job to keyspace.WaitingQueue if it only waits for a group slot
 	StoreFull bool              // the store has no room for a tombstone
 	Move      *meta.Move        // the store's latest migration; nil if there was none
-	Outputs   map[uint64]Output // published output of the runs in effects.Recovered, by token
+	Outputs   map[uint64]Output // published output of the runs in Effects.Recovered, by token
 
 	Alive       func(session string) Liveness
 	Pods        func(*jobdef.Spec) []string // returns the sessions of all live pods that can run the job, including this pod
@@ -38,6 +38,7 @@ type Env struct {
 // Liveness is the status of a session as seen by one pod.
 type Liveness uint8
 
+// Session statuses.
 const (
 	Unknown Liveness = iota // missing from the pod's view, which may be stale
 	Alive
@@ -69,12 +70,12 @@ type Event struct {
 }
 
 // RunResult describes how an attempt ended. Events that only refer to a claim, such as a renewal,
-// set just the claim field.
+// set just the Claim field.
 type RunResult struct {
 	Claim     string
 	Kind      OutcomeKind // Succeeded, Failed, TimedOut or Cancelled
 	Permanent bool        // the failure must not be retried
-	Uncounted bool        // the handler snoozed, or a shutdown interrupted it; see run.Uncounted
+	Uncounted bool        // the handler snoozed, or a shutdown interrupted it; see Run.Uncounted
 	After     time.Duration
 	Started   clock.Micros
 	At        clock.Micros // when the handler returned
@@ -86,6 +87,7 @@ type RunResult struct {
 // EventType identifies the kind of an event.
 type EventType uint8
 
+// Event types.
 const (
 	EventFinished     EventType = iota + 1 // a handler returned
 	EventClaimRenewed                      // the owner confirms that it still holds the run
@@ -118,6 +120,13 @@ type PutSource struct {
 	Paused   *Paused   // if not nil, pause the job
 }
 
+// A Paused value records why a job is paused, when the pause began and when it ends.
+type Paused struct {
+	Reason string
+	Since  time.Time
+	Until  time.Time
+}
+
 // Effects holds the results of a step other than the new state.
 type Effects struct {
 	Changed       bool         // the state changed and must be written
@@ -136,7 +145,7 @@ type Effects struct {
 	Outbox        *ChainState  // outbox that the pod delivers after the commit
 	Past          clock.Micros // fire time of a one-off job that was not stored because it is too old
 	Rollout       bool         // a new every_pod trigger has pods that wait
-	Recovered     []uint64     // tokens of runs taken from other pods; step again with env.Outputs to keep their output
+	Recovered     []uint64     // tokens of runs taken from other pods; step again with Env.Outputs to keep their output
 	Action        string       // the audited action that the step has carried out, if any
 	Announce      bool         // other pods must be notified of the change
 }
@@ -160,7 +169,8 @@ type EndedRun struct {
 // hasDetails reports whether the outcome has data that a RecentOutcome cannot hold: an error, a
 // reason, output, earlier attempts or the nominal time of a backfill.
 func (o *EndedRun) hasDetails() bool {
-	return o.Kind != Succeeded || o.Output != "" || o.Reason != "" || len(o.Run.PastAttempts) > 0 || o.Run.Cause == CauseBackfill
+	hasText := o.Output != "" || o.Reason != "" || len(o.Run.PastAttempts) > 0
+	return o.Kind != Succeeded || hasText || o.Run.Cause == CauseBackfill
 }
 
 // SpecOr returns the new definition, or old if the step did not change the definition.
@@ -169,11 +179,4 @@ func (effects *Effects) SpecOr(old *jobdef.Spec) *jobdef.Spec {
 		return effects.Spec
 	}
 	return old
-}
-
-// A Paused value records why a job is paused, when the pause began and when it ends.
-type Paused struct {
-	Reason string
-	Since  time.Time
-	Until  time.Time
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// A job can run on every pod (see [Job.EveryPod]). The pod that claims the trigger creates one run
-// per pod, and claims each run on behalf of that pod's session. It then announces the change. Each
-// pod reads the record, starts its own run, and accepts the claim by renewing it. While a claim
-// remains unaccepted, other pods repeat the announcement.
+// A job can run on every pod (see core.Job.EveryPod). The pod that claims the trigger creates one
+// run per pod, and claims each run on behalf of that pod's session. It then announces the change.
+// Each pod reads the record, starts its own run, and accepts the claim by renewing it. While a
+// claim remains unaccepted, other pods repeat the announcement.
 
 // AssignedClaimMark marks the ID of a claim that one pod made on behalf of another.
 const AssignedClaimMark = "+"
@@ -31,12 +31,15 @@ func IsUnaccepted(claim string) bool {
 func (r *Run) WaitsFor(session string) bool { return IsUnaccepted(r.Claim) && r.Owner() == session }
 
 const (
-	// acceptTimeout is how long a pod has to accept a run that was assigned to it. If the run is
-	// still in progress after AcceptWithin, the pod accepts it by renewing the claim. After
-	// acceptTimeout the record becomes due, so that the pod's sweep finds it. After reannounceAfter
-	// the change is announced again.
-	acceptTimeout   = clock.Second
-	AcceptWithin    = acceptTimeout / 2
+	// acceptTimeout is how long a pod has to accept a run that was assigned to it. The record then
+	// becomes due, so that the pod's sweep finds it.
+	acceptTimeout = clock.Second
+
+	// AcceptWithin is the time after which a pod accepts a run that is still in progress, by
+	// renewing the claim.
+	AcceptWithin = acceptTimeout / 2
+
+	// reannounceAfter is the time after which an unaccepted run is announced again.
 	reannounceAfter = acceptTimeout * 3 / 2
 
 	// BroadcastMark is a special value for the microsecond part of a due time. When a change with
@@ -88,8 +91,10 @@ func (s *stepper) reannounceUnaccepted() {
 	}
 }
 
-// waitsForPod reports whether r is assigned to another pod that has not accepted it yet.
-func (s *stepper) waitsForPod(r *Run) bool { return IsUnaccepted(r.Claim) && r.Owner() != s.env.Self }
+// waitsForPod reports whether run is assigned to another pod that has not accepted it yet.
+func (s *stepper) waitsForPod(run *Run) bool {
+	return IsUnaccepted(run.Claim) && run.Owner() != s.env.Self
+}
 
 // broadcastDue adjusts the record's due time if another pod has not accepted its run. The adjusted
 // time is brought forward to the accept timeout and carries BroadcastMark.

@@ -8,10 +8,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
-// A podFailure records that an every_pod job failed on at least one pod. The history cannot show
-// this reliably, because later successes on other pods push the failure out. A podFailure is also
+// A PodFailure records that an every_pod job failed on at least one pod. The history cannot show
+// this reliably, because later successes on other pods push the failure out. A PodFailure is also
 // kept for ordinary jobs whose history is so short that a skip can push out a failure.
-type podFailure struct {
+type PodFailure struct {
 	Fire    clock.Micros `json:"f"` // fire time of the latest failed run
 	Kind    OutcomeKind  `json:"k"`
 	Attempt int          `json:"a"`
@@ -24,57 +24,69 @@ type podFailure struct {
 	Runs     int          `json:"r"`     // number of failed runs since then
 
 	// The Succeeded field holds the job's success count at the time of the failure. If the count
-	// has changed since then, this podFailure is stale. The comparison is needed because older
-	// belfry versions do not clear the podFailure after a success.
+	// has changed since then, this PodFailure is stale. The comparison is needed because older
+	// belfry versions do not clear the PodFailure after a success.
 	Succeeded uint64 `json:"ok,omitempty"`
 }
 
-// shortHistory is the history size below which ordinary jobs also keep a podFailure.
+// shortHistory is the history size below which ordinary jobs also keep a PodFailure.
 const shortHistory = 5
 
 // trackFailure updates state.Failure after an outcome. The failure is cleared when a later trigger
 // has ended on all of its pods without failing.
-func (s *stepper) trackFailure(o *EndedRun) {
-	old, trigger := s.state.Failure, triggerOf(o.Run.Fire)
+func (s *stepper) trackFailure(ended *EndedRun) {
+	old := s.state.Failure
+	trigger := triggerOf(ended.Run.Fire)
+	historySuffices := ended.Kind == Succeeded || s.spec.HistorySize() >= shortHistory
 	switch {
-	case s.spec.EveryPod == "" && (o.Kind == Succeeded || s.spec.HistorySize() >= shortHistory):
+	case s.spec.EveryPod == "" && historySuffices:
 		s.state.Failure = nil
-	case o.Run.Retired != nil:
-	case o.Kind.IsFailure():
-		f := &podFailure{
-			Fire:      o.Run.Fire,
-			Kind:      o.Kind,
-			Attempt:   o.Run.Attempt,
-			Session:   o.Session,
-			End:       o.End,
-			Error:     format.FirstBytes(o.Error, maxBriefText),
+	case ended.Run.Retired != nil: // the run belongs to a replaced definition
+	case ended.Kind.IsFailure():
+		failure := &PodFailure{
+			Fire:      ended.Run.Fire,
+			Kind:      ended.Kind,
+			Attempt:   ended.Run.Attempt,
+			Session:   ended.Session,
+			End:       ended.End,
+			Error:     format.FirstBytes(ended.Error, maxBriefText),
 			Since:     trigger,
 			Triggers:  1,
 			Runs:      1,
 			Succeeded: s.state.Counts.Succeeded,
 		}
 		if old != nil {
-			f.Since = old.Since
-			f.Triggers = old.Triggers
-			f.Runs = old.Runs + 1
+			failure.Since = old.Since
+			failure.Triggers = old.Triggers
+			failure.Runs = old.Runs + 1
 			if trigger > triggerOf(old.Fire) {
-				f.Triggers++
+				failure.Triggers++
 			}
 		}
-		s.state.Failure = f
-	case o.Kind != Succeeded || old == nil || trigger <= old.Fire:
-	case !o.Run.Manual() && !s.spec.MustRun() && trigger <= old.End: // the failing pod may have skipped this trigger
-	case slices.ContainsFunc(s.state.Runs, func(r Run) bool { return triggerOf(r.Fire) <= trigger }):
-	case slices.ContainsFunc(s.state.Rollouts, func(r rollout) bool { return r.Fire <= trigger }):
-	default:
+		s.state.Failure = failure
+	case ended.Kind == Succeeded && old != nil && s.clearsFailure(&ended.Run, old):
 		s.state.Failure = nil
 	}
 }
 
+// clearsFailure reports whether the success of run shows that every pod has recovered from failure.
+func (s *stepper) clearsFailure(run *Run, failure *PodFailure) bool {
+	trigger := triggerOf(run.Fire)
+	if trigger <= failure.Fire {
+		return false
+	}
+	if !run.Manual() && !s.spec.MustRun() && trigger <= failure.End {
+		return false // the failing pod may have skipped this trigger
+	}
+	unfinished := slices.ContainsFunc(s.state.Runs, func(r Run) bool { return triggerOf(r.Fire) <= trigger }) ||
+		slices.ContainsFunc(s.state.Rollouts, func(r rollout) bool { return r.Fire <= trigger })
+	return !unfinished
+}
+
 // withdrawFailure removes a run from state.Failure if the run was recorded as lost but actually
 // succeeded.
-func (s *stepper) withdrawFailure(o *EndedRun) {
-	if old := s.state.Failure; old != nil && o.Kind == Succeeded && o.Run.Fire >= old.Since {
+func (s *stepper) withdrawFailure(ended *EndedRun) {
+	if old := s.state.Failure; old != nil && ended.Kind == Succeeded && ended.Run.Fire >= old.Since {
 		f := *old
 		f.Runs--
 		if f.Runs == 0 {
@@ -86,7 +98,7 @@ func (s *stepper) withdrawFailure(o *EndedRun) {
 }
 
 // CurrentFailure returns the failure that the recent outcomes do not show, or nil if there is none.
-func (state *State) CurrentFailure(spec *jobdef.Spec) *podFailure {
+func (state *State) CurrentFailure(spec *jobdef.Spec) *PodFailure {
 	failure := state.Failure
 	if failure == nil || spec.EveryPod != "" {
 		return failure

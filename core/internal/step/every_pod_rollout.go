@@ -31,6 +31,7 @@ type rollout struct {
 	Pods    map[int]string `json:"p"` // waiting sessions, keyed by their run's offset from Fire in microseconds
 }
 
+// Offsets returns the offsets of the waiting pods in ascending order.
 func (o *rollout) Offsets() []int { return slices.Sorted(maps.Keys(o.Pods)) }
 
 // Run returns the waiting run for the pod at the given offset.
@@ -55,7 +56,10 @@ func (s *stepper) pods() []string {
 
 // available reports whether the overlap policy lets a pod start another run of the job.
 func (s *stepper) available(pod string) bool {
-	for i := 0; i < len(s.state.Runs) && s.spec.Overlap != jobdef.OverlapAllow; i++ {
+	if s.spec.Overlap == jobdef.OverlapAllow {
+		return true
+	}
+	for i := range s.state.Runs {
 		if s.state.Runs[i].PodOf() == pod {
 			return false
 		}
@@ -66,18 +70,20 @@ func (s *stepper) available(pod string) bool {
 // waitsForBusyPods reports whether a trigger waits for a busy pod instead of being skipped on that
 // pod. Manual triggers and one-off jobs wait. So do fire times that were due before the live runs
 // were claimed.
-func (s *stepper) waitsForBusyPods(r *Run) bool {
-	return r.Manual() || s.spec.MustRun() || r.Fire <= s.state.BusySince
+func (s *stepper) waitsForBusyPods(run *Run) bool {
+	return run.Manual() || s.spec.MustRun() || run.Fire <= s.state.BusySince
 }
 
 // fanOut turns the waiting run at index i into one run per pod.
 func (s *stepper) fanOut(i int) {
-	first, pods := s.state.Runs[i], slices.Clone(s.pods())
+	first := s.state.Runs[i]
+	pods := slices.Clone(s.pods())
 	if len(pods) > maxPods {
 		problem := fmt.Sprintf("every_pod matches %d pods, and the limit is %d; split the job by pod labels", len(pods), maxPods)
 		s.end(i, EndedRun{Kind: Failed, End: s.env.Now, Error: problem})
 		return
 	}
+
 	o := rollout{
 		Fire:    first.Fire,
 		Nominal: cmp.Or(first.Nominal, first.Fire),
@@ -152,7 +158,9 @@ func (s *stepper) continueRollouts() {
 	}
 	s.takeWaiting(func(r Run, pod string) bool {
 		switch {
-		case !s.rolloutHasRoom() || !s.available(pod) || len(s.effects.Ended) >= storetype.MaxEntries || s.state.OutboxFull(s.spec):
+		case !s.rolloutHasRoom() || !s.available(pod):
+			return false
+		case len(s.effects.Ended) >= storetype.MaxEntries || s.state.OutboxFull(s.spec): // no room for an outcome
 			return false
 		case s.env.Alive(pod) == Dead:
 			s.end(s.addRun(r), EndedRun{Kind: Lost, Session: pod, End: s.env.Now, Reason: "its pod stopped before the run could start"})
@@ -188,10 +196,13 @@ func (s *stepper) cancelWaiting(reason string, selected func(*Run) bool) bool {
 func anyRun(*Run) bool { return true }
 
 // rolloutHasRoom reports whether the record has room for another pod's run. If there are more pods
-// than rules.MaxLiveRuns, a quarter of that limit is kept free, so that the job still accepts manual and
-// downstream runs.
+// than rules.MaxLiveRuns, a quarter of that limit is kept free, so that the job still accepts
+// manual and downstream runs.
 func (s *stepper) rolloutHasRoom() bool {
-	return len(s.state.Runs) < rules.MaxLiveRuns && (len(s.pods()) <= rules.MaxLiveRuns || s.claimedRuns() < rules.MaxLiveRuns*3/4)
+	if len(s.state.Runs) >= rules.MaxLiveRuns {
+		return false
+	}
+	return len(s.pods()) <= rules.MaxLiveRuns || s.claimedRuns() < rules.MaxLiveRuns*3/4
 }
 
 // waitingPods counts the runs in rollouts, and reports whether any of their pods is available.
@@ -212,9 +223,13 @@ func (s *stepper) rolloutsFirst() bool {
 }
 
 // waitsForPods reports whether a waiting run of an every_pod job cannot be claimed yet.
-func (s *stepper) waitsForPods(r *Run) bool {
-	if len(r.PastAttempts) > 0 { // a retry stays on its pod
-		return s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, func(o Run) bool { return o.Owner() == r.PodOf() })
+func (s *stepper) waitsForPods(run *Run) bool {
+	if len(run.PastAttempts) > 0 { // a retry stays on its pod
+		onSamePod := func(other Run) bool { return other.Owner() == run.PodOf() }
+		return s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, onSamePod)
 	}
-	return s.rolloutsFirst() || s.waitsForBusyPods(r) && s.pods() != nil && !slices.ContainsFunc(s.pods(), s.available)
+	if s.rolloutsFirst() {
+		return true
+	}
+	return s.waitsForBusyPods(run) && s.pods() != nil && !slices.ContainsFunc(s.pods(), s.available)
 }

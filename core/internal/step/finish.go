@@ -21,7 +21,8 @@ func (s *stepper) finish(event *Event) {
 	}
 	r := &s.state.Runs[i]
 	s.noHandlerRan(r.At, event.Started)
-	kind, reason := event.Kind, ""
+	kind := event.Kind
+	reason := ""
 	if r.Cancel != "" && kind != Succeeded {
 		kind = Cancelled
 		reason = r.Cancel
@@ -29,11 +30,13 @@ func (s *stepper) finish(event *Event) {
 	if r.Retired != nil && kind != Succeeded && reason == "" {
 		reason = "the job was " + r.Retired.reason + " during this attempt"
 	}
+
 	s.effects.Changed = true
 	if event.Uncounted && r.Cancel == "" && s.snooze(i, event) {
 		return
 	}
-	if (kind == Failed || kind == TimedOut) && s.retry(i, event) {
+	retryable := kind == Failed || kind == TimedOut
+	if retryable && s.retry(i, event) {
 		return
 	}
 	s.end(i, EndedRun{
@@ -57,7 +60,8 @@ func (s *stepper) retry(i int, event *Event) bool {
 		return false
 	}
 	wait := max(s.spec.Backoff(r.Fire, n), clock.FromDuration(event.After))
-	s.scheduleRetry(i, PastAttempt{Kind: event.Kind, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}, event.At+wait, &event.RunResult)
+	attempt := PastAttempt{Kind: event.Kind, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}
+	s.scheduleRetry(i, attempt, event.At+wait, &event.RunResult)
 	return true
 }
 
@@ -69,22 +73,23 @@ func (s *stepper) snooze(i int, event *Event) bool {
 	if r := &s.state.Runs[i]; s.lastAttempt(r) != "" || r.Attempt >= maxAttempt/2 {
 		return false
 	}
-	s.scheduleRetry(i, PastAttempt{Kind: Snoozed, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}, event.At+clock.FromDuration(event.After), &event.RunResult)
+	attempt := PastAttempt{Kind: Snoozed, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}
+	s.scheduleRetry(i, attempt, event.At+clock.FromDuration(event.After), &event.RunResult)
 	return true
 }
 
-// Snoozed is the kind of an attempt that ended with [Snooze]. It reuses Cancelled, because older
+// Snoozed is the kind of an attempt that ended with core.Snooze. It reuses Cancelled, because older
 // pods cannot decode a new kind. This is unambiguous, because a cancelled attempt is never retried.
 const Snoozed = Cancelled
 
-// scheduleRetry records the ended attempt t, and queues the run at index i for another attempt at
+// scheduleRetry records the ended attempt, and queues the run at index i for another attempt at
 // due.
-func (s *stepper) scheduleRetry(i int, t PastAttempt, due clock.Micros, result *RunResult) {
+func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, result *RunResult) {
 	r := &s.state.Runs[i]
-	t.Attempt = r.Attempt
-	t.Session = r.Owner()
-	t.Next = due
-	t.shorten(latestAttemptBytes)
+	attempt.Attempt = r.Attempt
+	attempt.Session = r.Owner()
+	attempt.Next = due
+	attempt.shorten(latestAttemptBytes)
 	next := Run{
 		Fire:      r.Fire,
 		Nominal:   r.Nominal,
@@ -95,13 +100,16 @@ func (s *stepper) scheduleRetry(i int, t PastAttempt, due clock.Micros, result *
 		Due:       due,
 		Origin:    r.Origin,
 	}
+
 	switch {
 	case result.Uncounted && !rules.BreakSnooze:
 		next.Uncounted++
-	case t.Kind == Lost:
+	case attempt.Kind == Lost:
 		next.Takeovers++
 	}
-	next.PastAttempts = append(slices.Clone(r.PastAttempts[max(0, len(r.PastAttempts)+1-maxPastAttempts):]), t) // copy, because the input state shares the slice
+
+	kept := r.PastAttempts[max(0, len(r.PastAttempts)+1-maxPastAttempts):]
+	next.PastAttempts = append(slices.Clone(kept), attempt) // copy, because the input state shares the slice
 	for j := range len(next.PastAttempts) - 1 {
 		next.PastAttempts[j].shorten(olderAttemptBytes)
 	}
@@ -125,13 +133,17 @@ func trimPastAttempts(runs []Run, keepLatest bool) { //nolint:revive // the flag
 	if keepLatest {
 		least = 1
 	}
-	for short := latestAttemptBytes / 2; len(appendPastAttempts(nil, "", runs)) > pastAttemptsBytes; {
+	short := latestAttemptBytes / 2
+	for len(appendPastAttempts(nil, "", runs)) > pastAttemptsBytes {
 		var oldest *Run
 		left := 0
 		for i := range runs {
 			r := &runs[i]
 			left += len(r.PastAttempts)
-			if len(r.PastAttempts) > least && (oldest == nil || r.PastAttempts[0].End < oldest.PastAttempts[0].End) {
+			if len(r.PastAttempts) <= least {
+				continue
+			}
+			if oldest == nil || r.PastAttempts[0].End < oldest.PastAttempts[0].End {
 				oldest = r
 			}
 		}
@@ -166,6 +178,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 	if i < 0 {
 		return false
 	}
+
 	back := uint64(len(s.state.Recent) - i) //nolint:gosec // the value is positive
 	o := EndedRun{
 		Run:     *event.Run,
@@ -179,6 +192,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 		Wrote:   event.Wrote,
 		Seq:     s.state.Seq - back,
 	}
+
 	s.state.Counts.Lost--
 	*s.state.Counts.of(o.Kind)++
 	s.state.Recent = slices.Clone(s.state.Recent) // copy, because the input state shares the slice

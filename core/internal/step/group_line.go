@@ -8,8 +8,9 @@ import (
 )
 
 // A Line is the sequence of parked jobs that share a group, a queue and a handler (R28). All lines
-// are stored in the keyspace.WaitingQueue of the due index. An entry's "due time" is a position: its high
-// bits identify the line, and its low bits are the second in which the run became due.
+// are stored in the queue keyspace.WaitingQueue of the due index. An entry's "due time" is a
+// position: its high bits identify the line, and its low bits are the second in which the run
+// became due.
 //
 // Two lines can have the same number. Their jobs then share one line, which only affects the order.
 type Line int64
@@ -40,5 +41,7 @@ func (l Line) Query(limit int) storetype.DueQuery {
 
 // onlyWaitsForSlot reports whether the record needs no further step until it gets a group slot.
 func (s *stepper) onlyWaitsForSlot() bool {
-	return !s.timed && len(s.state.Runs) > 0 && s.claimedRuns() == 0 && !s.state.HasOutbox() && len(s.effects.Remaining) == 0 && s.state.OverlapUntil == 0
+	allRunsWait := len(s.state.Runs) > 0 && s.claimedRuns() == 0
+	otherWork := s.state.HasOutbox() || len(s.effects.Remaining) > 0 || s.state.OverlapUntil != 0
+	return !s.timed && allRunsWait && !otherWork
 }

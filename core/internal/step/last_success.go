@@ -21,11 +21,16 @@ func (state *State) LastSuccess() clock.Micros {
 func (state *State) newestSuccess(outcomes []RecentOutcome) clock.Micros {
 	for i := len(outcomes) - 1; i >= 0; i-- {
 		o := &outcomes[i]
-		if o.Kind == Succeeded && (state.Failure == nil || o.Fire < state.Failure.Since) && !state.triggerIsLive(triggerOf(o.Fire)) {
+		if o.Kind == Succeeded && !state.failingAt(o.Fire) && !state.triggerIsLive(triggerOf(o.Fire)) {
 			return o.End
 		}
 	}
 	return 0
+}
+
+// failingAt reports whether the job has a failure that began at or before the given fire time.
+func (state *State) failingAt(fire clock.Micros) bool {
+	return state.Failure != nil && fire >= state.Failure.Since
 }
 
 func (state *State) triggerIsLive(trigger clock.Micros) bool {
@@ -36,7 +41,8 @@ func (state *State) triggerIsLive(trigger clock.Micros) bool {
 // setHistory replaces the recent outcomes with kept. It stores the time of the last success in
 // OldSuccess only if kept contains no success, so a healthy job needs no extension.
 func (state *State) setHistory(dropped, kept []RecentOutcome) {
-	state.Recent, state.OldSuccess = kept, max(state.OldSuccess, state.newestSuccess(dropped))
+	state.OldSuccess = max(state.OldSuccess, state.newestSuccess(dropped))
+	state.Recent = kept
 	if state.OldSuccess != 0 && state.newestSuccess(kept) != 0 {
 		state.OldSuccess = 0
 	}
@@ -49,27 +55,37 @@ func (state *State) dropOldest(n int) {
 
 // trackSuccess updates SuccessFire for a run that has ended. A backfill does not count, because its
 // run covers an earlier time than its fire time.
-func (s *stepper) trackSuccess(o *EndedRun) {
-	fire := o.Run.Fire
-	switch {
-	case o.Kind != Succeeded || o.Run.Cause == CauseBackfill || o.Run.Retired != nil || s.spec.Enqueued():
+func (s *stepper) trackSuccess(ended *EndedRun) {
+	counts := ended.Kind == Succeeded && ended.Run.Cause != CauseBackfill && ended.Run.Retired == nil
+	if !counts || s.spec.Enqueued() {
 		return
-	case s.spec.EveryPod == "":
-	case s.state.triggerIsLive(triggerOf(fire)) || s.state.Failure != nil && fire >= s.state.Failure.Since:
-		return
-	default:
+	}
+	fire := ended.Run.Fire
+	if s.spec.EveryPod != "" {
+		if s.state.triggerIsLive(triggerOf(fire)) || s.state.failingAt(fire) {
+			return
+		}
 		fire = triggerOf(fire)
 	}
 	s.state.SuccessFire = max(s.state.SuccessFire, fire)
 }
 
-// LastSuccessFire returns the value of [Run.LastSuccess].
+// LastSuccessFire returns the value of core.Run.LastSuccess.
 func (state *State) LastSuccessFire(spec *jobdef.Spec) clock.Micros {
 	if state.Counts.Succeeded == 0 {
 		return 0 // an older pod may have re-created the job and kept the field
 	}
-	for i := len(state.Recent) - 1; i >= 0 && spec.EveryPod == ""; i-- { // older pods do not update SuccessFire; an earlier run may be that of a deleted job
-		if o := &state.Recent[i]; o.Kind == Succeeded && o.Fire%clock.Millisecond == 0 && uint64(o.Fire) > spec.Rev { //nolint:gosec // a positive time
+	if spec.EveryPod != "" {
+		return state.SuccessFire
+	}
+
+	// Older pods do not update SuccessFire, so the recent outcomes may contain a later success. A
+	// run from before the last edit is ignored, because it may belong to a deleted job.
+	for i := len(state.Recent) - 1; i >= 0; i-- {
+		o := &state.Recent[i]
+		scheduled := o.Fire%clock.Millisecond == 0
+		afterEdit := uint64(o.Fire) > spec.Rev //nolint:gosec // a positive time
+		if o.Kind == Succeeded && scheduled && afterEdit {
 			return max(state.SuccessFire, o.Fire)
 		}
 	}

@@ -9,13 +9,27 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// These constants limit the size of a job's record. docs/reference/limits.md describes what happens
-// at each limit. Other code uses the first three through rules.MaxLiveRuns, rules.MaxOutbox and rules.MaxReceipts,
-// which the simulation can lower.
 const (
+	// MaxSessionTTL is the largest allowed core.Options.SessionTTL.
+	MaxSessionTTL = 10 * time.Minute
 
-	// queueBytes is the state size, without history, at which a job accepts no more runs. The rest of
-	// MaxState is reserved for the claims, attempts and outbox entries of the accepted runs.
+	// IncidentOverlap is how much earlier than a newer incident an older one may have ended.
+	IncidentOverlap = 10 * clock.Second
+
+	// MaxLead is the longest claim lead time that a pod uses.
+	MaxLead = 500 * clock.Millisecond
+
+	// GroupWait is how long a pod holds a job that waits for a slot before it renews the hold.
+	GroupWait = 5 * clock.Second
+)
+
+// These constants limit the size of a job's record, together with rules.MaxLiveRuns,
+// rules.MaxOutbox and rules.MaxReceipts, which the simulation can lower. docs/reference/limits.md
+// describes what happens at each limit.
+const (
+	// queueBytes is the state size, without history, at which a job accepts no more runs. The rest
+	// of storetype.MaxState is reserved for the claims, attempts and outbox entries of the accepted
+	// runs.
 	queueBytes = 30 << 10
 
 	shortCancel = 16 // bytes kept of a cancel reason when the state is too large
@@ -38,23 +52,18 @@ func (state *State) QueueFull() bool {
 // reasons, and then drops old outcomes. It never removes pending work.
 func (state *State) fit() {
 	const alwaysFit = 8 // a state with this many runs and no extension always fits
-	if len(state.Runs) <= alwaysFit && !state.extended() || len(EncodeState(state)) <= storetype.MaxState-storetype.MaxKey {
+	small := len(state.Runs) <= alwaysFit && !state.extended()
+	if small || !state.oversized() {
 		return
 	}
 	for i := range state.Runs {
 		state.Runs[i].Cancel = format.FirstBytes(state.Runs[i].Cancel, shortCancel)
 	}
-	for len(state.Recent) > 1 && len(EncodeState(state)) > storetype.MaxState-storetype.MaxKey { // the margin is for fields that the pod adds
+	for len(state.Recent) > 1 && state.oversized() {
 		state.dropOldest(len(state.Recent) / 2)
 	}
 }
 
-// MaxSessionTTL is the largest allowed [Options.SessionTTL].
-const MaxSessionTTL = 10 * time.Minute
-
-// IncidentOverlap is how much earlier than a newer incident an older one may have ended.
-const IncidentOverlap = 10 * clock.Second
-
-const MaxLead = 500 * clock.Millisecond
-
-const GroupWait = 5 * clock.Second // how long the pod holds a job that waits for a slot before it renews the hold
+func (state *State) oversized() bool {
+	return len(EncodeState(state)) > storetype.MaxState-storetype.MaxKey // the margin is for fields that the pod adds
+}

@@ -68,11 +68,11 @@ func (f *BackfillRange) Spec(current *jobdef.Spec) *jobdef.Spec {
 	if f.Schedule == "" {
 		return current
 	}
-	schedule, err := schedule.Parse(f.Schedule)
+	pinned, err := schedule.Parse(f.Schedule)
 	if err != nil {
 		return current
 	}
-	return jobdef.NewSpec(jobdef.Job{ID: current.ID, Schedule: schedule.Excluding(current.Resolved.Exclusions())}, 0)
+	return jobdef.NewSpec(jobdef.Job{ID: current.ID, Schedule: pinned.Excluding(current.Resolved.Exclusions())}, 0)
 }
 
 // endBackfills stops all backfills in progress. Runs that they have already created are not
@@ -87,23 +87,29 @@ func (s *stepper) endBackfills() {
 // claimBackfill creates and claims runs for the oldest backfill. It starts one run at a time,
 // unless the overlap policy is "allow".
 func (s *stepper) claimBackfill() {
-	for len(s.state.Backfills) > 0 && s.free > 0 && s.env.CanRun && !s.held() && s.budget > 0 && s.hasRoom() {
+	for len(s.state.Backfills) > 0 && s.canStartBackfillRun() {
 		s.budget--
-		g := s.state.Backfills[0]
-		s.state.Runs = append(s.state.Runs, Run{Fire: s.manualFire(), Nominal: g.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
+		backfill := s.state.Backfills[0]
+		s.state.Runs = append(s.state.Runs, Run{Fire: s.manualFire(), Nominal: backfill.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
 		s.state.Counts.Fires++
 		if s.spec.Overlap != jobdef.OverlapAllow {
 			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
 		s.claim(len(s.state.Runs) - 1)
+
 		s.state.Backfills = slices.Clone(s.state.Backfills)
-		g.Next = g.Spec(s.spec).Next(g.Next)
-		if g.Next == 0 || g.Next >= g.To {
+		backfill.Next = backfill.Spec(s.spec).Next(backfill.Next)
+		if backfill.Next == 0 || backfill.Next >= backfill.To {
 			s.state.Backfills = s.state.Backfills[1:]
 			continue
 		}
-		s.state.Backfills[0] = g
+		s.state.Backfills[0] = backfill
 	}
+}
+
+func (s *stepper) canStartBackfillRun() bool {
+	canClaim := s.free > 0 && s.env.CanRun && !s.held()
+	return canClaim && s.budget > 0 && s.hasRoom()
 }
 
 // cancel cancels the run with the given fire time. A waiting run ends immediately. A claimed run is
@@ -120,7 +126,7 @@ func (s *stepper) cancel(fire clock.Micros, reason string) {
 			s.effects.Announce = true
 			return
 		}
-		queuedManual := r.Fresh() && r.Manual() // a queued manual trigger causes no overlaps
+		queuedManual := r.queuedManual() // a queued manual trigger causes no overlaps
 		s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
 		if !queuedManual {
 			s.runEnded(s.env.Now)

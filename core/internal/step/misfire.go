@@ -5,13 +5,18 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
-// isMisfire reports whether fire time f is late enough to be a misfire. due is f plus its jitter.
-func (s *stepper) isMisfire(f, due clock.Micros) bool {
+// isMisfire reports whether fire is late enough to be a misfire. due is fire plus its jitter.
+func (s *stepper) isMisfire(fire, due clock.Micros) bool {
 	late := s.env.Now - due
-	if s.spec.Misfire.After == 0 && late <= jobdef.MinMisfireAfter || s.state.Transit.excuses(due) {
+	withinAnyDefault := s.spec.Misfire.After == 0 && late <= jobdef.MinMisfireAfter
+	if withinAnyDefault || s.state.Transit.excuses(due) {
 		return false // fast path that avoids evaluating the schedule
 	}
-	return late > s.spec.MisfireThreshold(f) && (s.spec.Misfire != jobdef.Misfire{} || !s.spec.IsTask()) // an imported RunWith run never expires
+	if late <= s.spec.MisfireThreshold(fire) {
+		return false
+	}
+	neverExpires := s.spec.Misfire == jobdef.Misfire{} && s.spec.IsTask() // an imported RunWith run
+	return !neverExpires
 }
 
 // misfire applies the job's misfire policy when the fire time at the cursor is a misfire. With the
@@ -41,6 +46,7 @@ func (s *stepper) misfire() (run, again bool) {
 		s.budget = 0
 		return false, false
 	}
+
 	if until := s.misfireMaxAge(); s.env.Now-s.spec.DueAt(s.state.Cursor) >= until {
 		last, n := s.spec.CountDue(s.state.Cursor, min(s.env.Now-until, cutoff), s.budget)
 		s.skipRange(last, n, SkippedMisfire, "too old to run")

@@ -12,14 +12,18 @@ import (
 // admitOneOff checks a put that changes the schedule or bounds of a one-off job. It reports whether
 // to store the definition, and whether the fire time should still run.
 func (s *stepper) admitOneOff(next *jobdef.Spec, event *Event) (store, runs bool) {
-	at, exists := next.OneOff(), s.exists()
+	at := next.OneOff()
+	exists := s.exists()
 	sameTime := exists && s.spec.OneOff() == at
 	stillDue := !exists && event.Source.Progress != nil && clock.FromTime(event.Source.Progress.Due) == at
-	recent := !sameTime && s.env.Now-at <= jobdef.LateOneOff || stillDue
+	newAndTimely := !sameTime && s.env.Now-at <= jobdef.LateOneOff
+	recent := newAndTimely || stillDue
+	finished := !recent || at == s.state.Last
+
 	switch {
 	case sameTime && at > s.env.Now, recent && at > s.state.Last:
 		return true, true
-	case event.Source.Past && (!recent || at == s.state.Last):
+	case event.Source.Past && finished:
 		return true, false
 	case recent:
 		s.effects.Err = &storetype.FieldError{
@@ -56,7 +60,7 @@ func (s *stepper) retire(reason string, selected func(*Run) bool) {
 	s.cancelWaiting(reason, selected)
 	for i := range slices.Backward(s.state.Runs) {
 		switch r := &s.state.Runs[i]; {
-		case r.Retired != nil || !selected(r):
+		case r.Retired != nil || !selected(r): // left unchanged
 		case r.Claim == "":
 			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
 		default:
@@ -65,12 +69,12 @@ func (s *stepper) retire(reason string, selected func(*Run) bool) {
 	}
 }
 
-// lastAttempt returns the reason why r must not be attempted again. It returns "" if the job's
+// lastAttempt returns the reason why run must not be attempted again. It returns "" if the job's
 // retry and recovery policies apply as usual.
-func (s *stepper) lastAttempt(r *Run) string {
+func (s *stepper) lastAttempt(run *Run) string {
 	switch {
-	case r.Retired != nil:
-		return r.Retired.reason
+	case run.Retired != nil:
+		return run.Retired.reason
 	case s.state.Mode == ModeDeleted:
 		return "deleted"
 	}

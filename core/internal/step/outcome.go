@@ -56,6 +56,7 @@ type Attempt struct {
 // read for the whole result.
 func NoPod(string) string { return "" }
 
+// SummaryOutcome converts a recent outcome to an [Outcome], without the details in the history.
 func SummaryOutcome(spec *jobdef.Spec, r *RecentOutcome) Outcome {
 	o := Outcome{
 		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
@@ -73,16 +74,17 @@ func SummaryOutcome(spec *jobdef.Spec, r *RecentOutcome) Outcome {
 	return o
 }
 
-// AttemptsOf converts the past attempts of r to public Attempts. The pod function returns the pod
+// AttemptsOf converts the past attempts of run to Attempts. The pod function returns the pod
 // name for a session, or "" if the name is unknown.
-func AttemptsOf(r *Run, pod func(session string) string) []Attempt {
+func AttemptsOf(run *Run, pod func(session string) string) []Attempt {
 	var list []Attempt
-	for i := range r.PastAttempts {
-		list = append(list, r.PastAttempts[i].Describe(pod))
+	for i := range run.PastAttempts {
+		list = append(list, run.PastAttempts[i].Describe(pod))
 	}
 	return list
 }
 
+// Describe converts t to an [Attempt]. The pod function is the same as for [AttemptsOf].
 func (t *PastAttempt) Describe(pod func(session string) string) Attempt {
 	return Attempt{
 		Number:  t.Attempt,

@@ -34,6 +34,9 @@ func (k *OutcomeKind) UnmarshalText(b []byte) error {
 	return err
 }
 
+// IsFailure reports whether the run failed, timed out or was lost.
+func (k OutcomeKind) IsFailure() bool { return k == Failed || k == TimedOut || k == Lost }
+
 // Cause is the reason why a trigger was created.
 type Cause uint8
 
@@ -60,6 +63,3 @@ func (c *Cause) UnmarshalText(b []byte) error {
 	*c = Cause(v)
 	return err
 }
-
-// IsFailure reports whether the run failed, timed out or was lost.
-func (k OutcomeKind) IsFailure() bool { return k == Failed || k == TimedOut || k == Lost }

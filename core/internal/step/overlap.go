@@ -8,11 +8,16 @@ import (
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
 
+// skipsEagerly reports whether the simulation breaks R5 by skipping overlaps before the run ends.
+func (s *stepper) skipsEagerly() bool {
+	return rules.BreakEager && s.spec.Overlap == jobdef.OverlapSkip
+}
+
 // applyOverlapPolicy handles a due fire time that is blocked by live runs, and reports whether it
 // decided the fire time. Only the "replace" policy acts immediately. The other policies are applied
 // by runEnded.
 func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
-	if due > s.env.Now && (!rules.BreakEager || s.spec.Overlap != jobdef.OverlapSkip) {
+	if due > s.env.Now && !s.skipsEagerly() {
 		return false
 	}
 	switch s.spec.Overlap {
@@ -32,7 +37,7 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 			s.skipRange(s.state.Cursor, 1, SkippedOverlap, "")
 			return true
 		}
-	case jobdef.OverlapQueue, jobdef.OverlapAllow:
+	case jobdef.OverlapQueue, jobdef.OverlapAllow: // the fire time waits
 	}
 	return false // decided when the run ends
 }
@@ -46,7 +51,7 @@ func (s *stepper) replace() {
 			r.Cancel = "replaced"
 			s.effects.Announce = true
 			s.effects.Changed = true
-		case r.Claim != "" || r.Fresh() && r.Manual():
+		case r.Claim != "" || r.queuedManual(): // already cancelled, or not replaceable
 		case r.Fresh():
 			s.end(i, EndedRun{Kind: SkippedOverlap, End: s.env.Now, Reason: "replaced"})
 		default:
@@ -89,12 +94,19 @@ func (s *stepper) overlapping() clock.Micros {
 // the pod was dead. If earlier fire times did overlap with the handler, the job cannot keep up
 // anyway, and noHandlerRan does nothing.
 func (s *stepper) noHandlerRan(from, to clock.Micros) {
-	if s.state.Cursor == 0 || s.state.Cursor > to || s.spec.Overlap == jobdef.OverlapReplace || s.activeRuns() != 1 {
+	anyDue := s.state.Cursor != 0 && s.state.Cursor <= to
+	if !anyDue || s.spec.Overlap == jobdef.OverlapReplace || s.activeRuns() != 1 {
 		return
 	}
 	if f := s.overlapping(); f != 0 && s.spec.DueAt(f) > from {
 		s.state.BusySince = max(s.state.BusySince, to)
 	}
+}
+
+// runsOneAtATime reports whether an active run blocks the job's next fire time. An every_pod job
+// decides its overlaps for each pod instead, in fanOut.
+func (s *stepper) runsOneAtATime() bool {
+	return s.spec.Overlap != jobdef.OverlapAllow && s.spec.EveryPod == ""
 }
 
 // runEnded applies the overlap policy to the fire times that came due during a run that ended at t.
@@ -103,7 +115,8 @@ func (s *stepper) noHandlerRan(from, to clock.Micros) {
 // Deciding overlaps at the end of a run has two benefits. Only fire times that were really due
 // before the handler returned count as overlaps. They can also be recorded as a single outcome.
 func (s *stepper) runEnded(t clock.Micros) {
-	if s.spec.Overlap == jobdef.OverlapAllow || s.spec.EveryPod != "" || s.activeRuns() > 0 || s.state.Mode != ModeEnabled || s.state.Cursor == 0 {
+	hasNextFire := s.state.Mode == ModeEnabled && s.state.Cursor != 0
+	if !s.runsOneAtATime() || s.activeRuns() > 0 || !hasNextFire {
 		return
 	}
 	if s.spec.MustRun() {
@@ -112,6 +125,7 @@ func (s *stepper) runEnded(t clock.Micros) {
 		}
 		return
 	}
+
 	f := s.overlapping()
 	if f == 0 || s.spec.DueAt(f) > t {
 		return // no fire time came due during the run
@@ -120,7 +134,7 @@ func (s *stepper) runEnded(t clock.Micros) {
 	case jobdef.OverlapReplace: // no step ran when they came due, so queue the latest one here
 		s.addLatest(t)
 		return
-	case jobdef.OverlapQueue, jobdef.OverlapSkip, jobdef.OverlapAllow:
+	case jobdef.OverlapQueue, jobdef.OverlapSkip, jobdef.OverlapAllow: // decided below
 	}
 	if f != s.state.Cursor {
 		s.behind = true // older backlog runs first

@@ -10,62 +10,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
-	var p Progress
-	queued := 0 // scheduled runs that have not started; these are not exported
-	for i := range state.Runs {
-		if state.Runs[i].Fresh() && !state.Runs[i].Manual() {
-			queued++
-		}
-	}
-	if spec.MaxRuns > 0 {
-		p.Runs = max(0, int(state.Claimed)-queued) //nolint:gosec // a count
-	}
-	for _, r := range state.activeSkips(now).Ranges {
-		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
-	}
-	at := spec.OneOff()
-	switch {
-	case at == 0 || len(p.Skips) > 0:
-	case queued > 0 || state.Cursor == at && at <= now, spec.IsTask() && state.taskStillDue(spec):
-		p.Due = at.Time()
-	case at <= state.Last || state.Mode == ModeEnabled && state.Cursor == 0 && at <= now:
-		p.Fired = at.Time()
-	}
-	return p
-}
-
-// taskStillDue reports whether a copy of the task in another store must run, however late that copy
-// is created. A started attempt is repeated only if the task's recovery policy allows that.
-func (state *State) taskStillDue(spec *jobdef.Spec) bool {
-	if len(state.Runs) == 0 {
-		return state.Cursor != 0
-	}
-	return spec.EveryPod == "" && slices.ContainsFunc(state.Runs, func(r Run) bool {
-		return r.Cancel == "" && r.Retired == nil && (r.Claim == "" || spec.Recover == jobdef.RecoverRerun)
-	})
-}
-
-// restoreProgress gives a newly created job the progress that it had in another store.
-func (s *stepper) restoreProgress(next *jobdef.Spec, p *Progress) {
-	if p == nil {
-		return
-	}
-	s.state.Claimed = uint64(p.Runs) //nolint:gosec // validated
-	if at := next.OneOff(); at == clock.FromTime(p.Fired) {
-		s.state.Last = max(s.state.Last, at)
-	}
-	var k skips
-	for _, r := range p.Skips {
-		k.Ranges = append(k.Ranges, skipRange{
-			From:    clock.FromTime(r.From),
-			Through: clock.FromTime(r.Through),
-			Reason:  format.FirstBytes(r.Reason, validate.MaxName),
-		})
-	}
-	s.state.Skips = &k
-}
-
 // Progress is the part of a job's state that determines which fire times still have to run.
 type Progress struct {
 	Runs  int
@@ -79,4 +23,67 @@ type Skip struct {
 	From    time.Time
 	Through time.Time
 	Reason  string
+}
+
+// ProgressOf returns the progress that is exported with a job.
+func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
+	var p Progress
+	queued := 0 // scheduled runs that have not started; these are not exported
+	for i := range state.Runs {
+		if state.Runs[i].queuedScheduled() {
+			queued++
+		}
+	}
+	if spec.MaxRuns > 0 {
+		p.Runs = max(0, int(state.Claimed)-queued) //nolint:gosec // a count
+	}
+	for _, r := range state.activeSkips(now).Ranges {
+		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
+	}
+
+	at := spec.OneOff()
+	if at == 0 || len(p.Skips) > 0 {
+		return p
+	}
+	overdue := state.Cursor == at && at <= now
+	passed := state.Mode == ModeEnabled && state.Cursor == 0 && at <= now
+	switch {
+	case queued > 0, overdue, spec.IsTask() && state.taskStillDue(spec):
+		p.Due = at.Time()
+	case at <= state.Last, passed:
+		p.Fired = at.Time()
+	}
+	return p
+}
+
+// taskStillDue reports whether a copy of the task in another store must run, however late that copy
+// is created. A started attempt is repeated only if the task's recovery policy allows that.
+func (state *State) taskStillDue(spec *jobdef.Spec) bool {
+	if len(state.Runs) == 0 {
+		return state.Cursor != 0
+	}
+	return spec.EveryPod == "" && slices.ContainsFunc(state.Runs, func(r Run) bool {
+		mayStart := r.Claim == "" || spec.Recover == jobdef.RecoverRerun
+		return r.Cancel == "" && r.Retired == nil && mayStart
+	})
+}
+
+// restoreProgress gives a newly created job the progress that it had in another store.
+func (s *stepper) restoreProgress(next *jobdef.Spec, progress *Progress) {
+	if progress == nil {
+		return
+	}
+	s.state.Claimed = uint64(progress.Runs) //nolint:gosec // validated
+	if at := next.OneOff(); at == clock.FromTime(progress.Fired) {
+		s.state.Last = max(s.state.Last, at)
+	}
+	var active skips
+	for _, r := range progress.Skips {
+		active.Ranges = append(active.Ranges, skipRange{
+			From:    clock.FromTime(r.From),
+			Through: clock.FromTime(r.Through),
+			Reason:  format.FirstBytes(r.Reason, validate.MaxName),
+		})
+	}
+	s.state.Skips = &active
 }

@@ -31,30 +31,31 @@ func (s *stepper) takeOver() {
 	}
 }
 
-// abandoned reports whether no pod is working on the claimed run r. That is the case if the owner
+// abandoned reports whether no pod is working on the claimed run. That is the case if the owner
 // is dead, or is alive but has lost track of the claim.
-func (s *stepper) abandoned(r *Run) bool {
-	owner := r.Owner()
+func (s *stepper) abandoned(run *Run) bool {
+	owner := run.Owner()
 	if owner == s.env.Self {
-		if IsUnaccepted(r.Claim) && s.env.Now <= r.Due {
+		if IsUnaccepted(run.Claim) && s.env.Now <= run.Due {
 			return false // this pod may be about to start it
 		}
-		return !s.env.Held(r.Claim)
+		return !s.env.Held(run.Claim)
 	}
 	switch s.env.Alive(owner) {
 	case Dead:
-		// A pod that has reconnected transfers its claims to its new session as soon as it can write.
+		// A pod that has reconnected transfers its claims to its new session as soon as it can
+		// write.
 		if s.env.Reconnected == nil || !s.env.Reconnected(owner) {
 			return true
 		}
 	case Unknown:
 		return rules.BreakAbsentDead
-	case Alive:
+	case Alive: // the age of the claim decides
 	}
 	// A live pod renews its claims every half TTL. If a claim has been expired for a whole TTL, the
 	// pod is not working on the run, and the run's completion was probably lost. Time before a
 	// failure of the store does not count, because that failure may have prevented the renewals.
-	return s.env.Now > max(r.Due, s.env.Since, s.env.Disturbed)+s.env.TTL && !rules.BreakNoRenewal
+	return s.env.Now > max(run.Due, s.env.Since, s.env.Disturbed)+s.env.TTL && !rules.BreakNoRenewal
 }
 
 // returnRun releases the claim on a run that its pod has not started. Another pod can then claim
@@ -90,12 +91,13 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 	r := &s.state.Runs[i]
 	ranUntil := max(known.At, r.At)
 	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Output: known.Output, Wrote: known.Wrote}
+	withinTakeoverLimit := r.Takeovers < maxTakeovers || known.Uncounted
 	switch {
 	case r.Cancel != "":
 		o.Kind = Cancelled
 		o.Reason = r.Cancel
 		ranUntil = s.env.Now
-	case s.spec.Recover == jobdef.RecoverRerun && s.lastAttempt(r) == "" && (r.Takeovers < maxTakeovers || known.Uncounted):
+	case s.spec.Recover == jobdef.RecoverRerun && s.lastAttempt(r) == "" && withinTakeoverLimit:
 		s.noHandlerRan(ranUntil, s.env.Now)
 		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
 		return
@@ -115,7 +117,8 @@ func (s *stepper) renewClaim(claim string) {
 		return
 	}
 	r := &s.state.Runs[i]
-	if s.env.Self != "" && (r.Owner() != s.env.Self || IsUnaccepted(r.Claim)) {
+	needsNewID := r.Owner() != s.env.Self || IsUnaccepted(r.Claim)
+	if s.env.Self != "" && needsNewID {
 		r.Claim = carryOverClaim(r.Claim, s.env.Self)
 	}
 	r.Due = max(r.Due, s.env.Now+s.env.TTL)

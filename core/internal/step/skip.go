@@ -48,36 +48,40 @@ type skipRange struct {
 	Reason  string       `json:"why,omitempty"`
 }
 
-// activeSkips returns a copy of the skip requests that have not expired. Older versions do not store skip
-// ranges, so their skips are reconstructed from the recent outcomes.
+// activeSkips returns a copy of the skip requests that have not expired. Older versions do not
+// store skip ranges, so their skips are reconstructed from the recent outcomes.
 func (state *State) activeSkips(now clock.Micros) skips {
-	var k skips
+	var active skips
 	if state.Skips != nil {
-		k = *state.Skips
-		k.Ranges = slices.DeleteFunc(slices.Clone(k.Ranges), func(r skipRange) bool { return r.Through <= now && (state.Cursor == 0 || r.Through < state.Cursor) })
+		active = *state.Skips
+		active.Ranges = slices.DeleteFunc(slices.Clone(active.Ranges), func(r skipRange) bool {
+			decided := state.Cursor == 0 || r.Through < state.Cursor
+			return r.Through <= now && decided
+		})
 	}
-	if k.Last == state.Last || state.Last <= now+maxAhead {
-		return k
+	if active.Last == state.Last || state.Last <= now+maxAhead {
+		return active
 	}
-	k.Before = 0
-	k.First = 0
-	k.Last = 0
+	active.Before = 0
+	active.First = 0
+	active.Last = 0
 	for i := range state.Recent {
 		o := &state.Recent[i]
 		if through := max(o.Fire, o.Through); o.skippedAfter(now) && through <= state.Last {
-			k.Ranges = append(k.Ranges, skipRange{From: o.Fire, Through: through})
-			k.First = min(cmp.Or(k.First, o.Fire), o.Fire)
-			k.Last = state.Last
-			k.Before = min(k.First-1, max(now, o.End+MaxLead))
+			active.Ranges = append(active.Ranges, skipRange{From: o.Fire, Through: through})
+			active.First = min(cmp.Or(active.First, o.Fire), o.Fire)
+			active.Last = state.Last
+			active.Before = min(active.First-1, max(now, o.End+MaxLead))
 		}
 	}
-	return k
+	return active
 }
 
 // skippedAfter reports whether the outcome was recorded in advance and skips a fire time after t.
 func (o *RecentOutcome) skippedAfter(t clock.Micros) bool {
 	through := max(o.Fire, o.Through)
-	return o.Kind == SkippedMisfire && o.Attempt == 0 && through > t && through >= o.End
+	inAdvance := o.Kind == SkippedMisfire && o.Attempt == 0 && through >= o.End
+	return inAdvance && through > t
 }
 
 // skip handles a skip request. It returns false if the step must be repeated.
@@ -90,16 +94,20 @@ func (s *stepper) skip(event *Event) bool {
 		}
 		return true
 	}
+
 	queued := s.skipQueued(event)
-	if queued > 0 && event.Until == 0 && (s.spec.Overlap == jobdef.OverlapAllow || s.spec.Overlap == jobdef.OverlapQueue) {
+	overlapsRun := s.spec.Overlap == jobdef.OverlapAllow || s.spec.Overlap == jobdef.OverlapQueue
+	if queued > 0 && event.Until == 0 && overlapsRun {
 		s.runEnded(s.env.Now) // the next due fire time can take the skipped run's position in the queue
 		return true
 	}
+
 	r := s.rangeToSkip(event, queued)
-	k := s.state.activeSkips(s.env.Now)
-	switch none := s.state.Cursor == 0 || s.spec.Manual(); {
-	case queued > 0 && (none || s.state.Cursor > r.Through):
-	case none:
+	noNextFire := s.state.Cursor == 0 || s.spec.Manual()
+	emptyRange := noNextFire || s.state.Cursor > r.Through
+	switch {
+	case queued > 0 && emptyRange: // the request covered only queued runs
+	case noNextFire:
 		s.effects.Err = &storetype.FieldError{Field: "job", Problem: "the job has no next fire time", Remedy: "check its schedule"}
 	case s.state.Cursor > r.Through:
 		s.effects.Err = &storetype.FieldError{
@@ -108,25 +116,33 @@ func (s *stepper) skip(event *Event) bool {
 			Remedy:  "specify a time at or after the next fire time",
 		}
 	default:
-		if n := len(k.Ranges); n >= MaxSkips { // extend the latest range instead of adding one
-			r.From = min(r.From, k.Ranges[n-1].From)
-			r.Through = max(r.Through, k.Ranges[n-1].Through)
-			k.Ranges = k.Ranges[:n-1]
-		}
-		if !s.applyRange(&k, r) {
-			if event.Until == 0 {
-				return false // the backlog is too long for one step
-			}
-			s.effects.Err = &storetype.FieldError{
-				Field:   "until",
-				Problem: "the range contains too many fire times to skip",
-				Remedy:  "pause the job instead",
-			}
-		}
-		r.Reason = format.FirstBytes(r.Reason, validate.MaxName)
-		k.Ranges = append(k.Ranges, r)
-		s.state.Skips = &k
+		return s.addSkipRange(event, r)
 	}
+	return true
+}
+
+// addSkipRange skips the fire times in span and stores the range. It returns false if the step must
+// be repeated.
+func (s *stepper) addSkipRange(event *Event, span skipRange) bool {
+	active := s.state.activeSkips(s.env.Now)
+	if n := len(active.Ranges); n >= MaxSkips { // extend the latest range instead of adding one
+		span.From = min(span.From, active.Ranges[n-1].From)
+		span.Through = max(span.Through, active.Ranges[n-1].Through)
+		active.Ranges = active.Ranges[:n-1]
+	}
+	if !s.applyRange(&active, span) {
+		if event.Until == 0 {
+			return false // the backlog is too long for one step
+		}
+		s.effects.Err = &storetype.FieldError{
+			Field:   "until",
+			Problem: "the range contains too many fire times to skip",
+			Remedy:  "pause the job instead",
+		}
+	}
+	span.Reason = format.FirstBytes(span.Reason, validate.MaxName)
+	active.Ranges = append(active.Ranges, span)
+	s.state.Skips = &active
 	return true
 }
 
@@ -134,14 +150,19 @@ func (s *stepper) skip(event *Event) bool {
 // skipped. A request without an end time skips only the oldest such run.
 func (s *stepper) skipQueued(event *Event) int {
 	n := 0
-	for i := 0; i < len(s.state.Runs) && (n == 0 || event.Until != 0); {
-		if r := &s.state.Runs[i]; !r.Fresh() || r.Manual() || event.Until != 0 && r.Fire > event.Until {
+	for i := 0; i < len(s.state.Runs); {
+		r := &s.state.Runs[i]
+		afterRange := event.Until != 0 && r.Fire > event.Until
+		if !r.queuedScheduled() || afterRange {
 			i++
 			continue
 		}
 		s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: SkipReasonPrefix + reasonSuffix(event.Reason)})
 		s.refundRun()
 		n++
+		if event.Until == 0 {
+			break
+		}
 	}
 	return n
 }
@@ -155,7 +176,7 @@ func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
 	}
 	last, due := s.spec.CountDue(s.state.Cursor, s.env.Now, s.budget)
 	switch {
-	case queued > 0:
+	case queued > 0: // a queued run was next, so only overdue fire times are left to skip
 	case due == 0, s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll: // each overdue fire time gets its own run
 		last = s.state.Cursor
 	case due >= s.budget && s.spec.Resolved.Stride() == 0, // more fire times are due than this step can count
@@ -165,17 +186,17 @@ func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
 	return skipRange{From: s.state.Cursor, Through: last, Reason: event.Reason}
 }
 
-// applyRange skips the fire times from the cursor to the end of r. It returns false if the step's
-// budget ran out first.
-func (s *stepper) applyRange(k *skips, r skipRange) bool {
-	if k.First == 0 || k.Last != s.state.Last || k.Last <= s.env.Now {
-		k.Before = s.state.Last
-		k.First = s.state.Cursor
+// applyRange skips the fire times from the cursor to the end of span. It returns false if the
+// step's budget ran out first.
+func (s *stepper) applyRange(active *skips, span skipRange) bool {
+	if active.First == 0 || active.Last != s.state.Last || active.Last <= s.env.Now {
+		active.Before = s.state.Last
+		active.First = s.state.Cursor
 	}
 	plain := *s.spec
 	plain.Jitter = 0 // ranges apply to fire times before jitter
-	done := s.skipBy(&plain, r.Through, SkippedMisfire, SkipReasonPrefix+reasonSuffix(r.Reason))
-	k.Last = s.state.Last
+	done := s.skipBy(&plain, span.Through, SkippedMisfire, SkipReasonPrefix+reasonSuffix(span.Reason))
+	active.Last = s.state.Last
 	return done
 }
 
@@ -184,16 +205,22 @@ func (s *stepper) applySkips() bool {
 	if s.state.Skips == nil {
 		return false
 	}
-	k, reached := s.state.activeSkips(s.env.Now), false
-	for more := true; more; {
-		i := slices.IndexFunc(k.Ranges, func(r skipRange) bool {
+	active := s.state.activeSkips(s.env.Now)
+	reached := false
+	for {
+		i := slices.IndexFunc(active.Ranges, func(r skipRange) bool {
 			return s.state.Cursor != 0 && r.From <= s.state.Cursor && s.state.Cursor <= r.Through
 		})
-		reached = reached || i >= 0
-		more = i >= 0 && s.applyRange(&k, k.Ranges[i])
+		if i < 0 {
+			break
+		}
+		reached = true
+		if !s.applyRange(&active, active.Ranges[i]) {
+			break
+		}
 	}
-	s.state.Skips = &k
-	if len(k.Ranges) == 0 {
+	s.state.Skips = &active
+	if len(active.Ranges) == 0 {
 		s.state.Skips = nil
 	}
 	return reached
@@ -202,12 +229,14 @@ func (s *stepper) applySkips() bool {
 // rewindSkips removes the skipped outcomes of future fire times, and moves the cursor back to the
 // first of those fire times. It keeps the skip ranges.
 func (s *stepper) rewindSkips() {
-	k, now := s.state.activeSkips(s.env.Now), s.env.Now
-	if k.First == 0 || k.Last != s.state.Last || k.Last <= now {
+	now := s.env.Now
+	active := s.state.activeSkips(now)
+	if active.First == 0 || active.Last != s.state.Last || active.Last <= now {
 		return
 	}
-	first := s.spec.Next(max(k.First-1, now))
-	n := min(uint64(s.spec.CountFires(first, k.Last+1)), s.state.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
+
+	first := s.spec.Next(max(active.First-1, now))
+	n := min(uint64(s.spec.CountFires(first, active.Last+1)), s.state.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
 	s.state.Counts.Fires -= n
 	s.state.Counts.SkippedMisfire -= n
 
@@ -215,7 +244,7 @@ func (s *stepper) rewindSkips() {
 	plain.Jitter = 0
 	var history []RecentOutcome
 	for _, o := range s.state.Recent {
-		if o.skippedAfter(max(k.First-1, now)) {
+		if o.skippedAfter(max(active.First-1, now)) {
 			o.Through, o.Count = plain.CountDue(o.Fire, now, o.Count)
 			if o.Count == 0 {
 				continue
@@ -223,10 +252,11 @@ func (s *stepper) rewindSkips() {
 		}
 		history = append(history, o)
 	}
-	passed, _ := plain.CountDue(k.First, now, jobdef.MaxBackfillFires)
-	s.state.Last = max(k.Before, passed)
+
+	passed, _ := plain.CountDue(active.First, now, jobdef.MaxBackfillFires)
+	s.state.Last = max(active.Before, passed)
 	s.state.Recent = history
-	s.state.Skips = &skips{Ranges: k.Ranges}
+	s.state.Skips = &skips{Ranges: active.Ranges}
 	s.effects.Changed = true
 	if s.state.Mode == ModeEnabled {
 		s.resetCursor(now)

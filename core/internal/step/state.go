@@ -15,6 +15,7 @@ import (
 // Mode specifies whether a job is enabled, paused or deleted.
 type Mode uint8
 
+// Job modes.
 const (
 	ModeEnabled Mode = iota
 	ModePaused
@@ -61,7 +62,7 @@ type State struct {
 	// new value; do not modify the old value in place.
 	Rollouts   []rollout    `json:"-"`
 	Skips      *skips       `json:"-"`
-	Failure    *podFailure  `json:"-"`
+	Failure    *PodFailure  `json:"-"`
 	OldSuccess clock.Micros `json:"-"` // end time of the last success, if Recent does not contain it
 
 	extra []rawField // unknown fields from a newer build, preserved unchanged
@@ -73,6 +74,7 @@ type rawField struct {
 	value []byte // raw JSON
 }
 
+// Maximum lengths of the lists in a State.
 const (
 	maxBackfills    = 8
 	MaxRequestIDs   = 8
@@ -103,6 +105,7 @@ type Run struct {
 // form "session.number".
 func (r *Run) Owner() string { return ClaimOwner(r.Claim) }
 
+// ClaimOwner returns the session that holds the claim with the given ID.
 func ClaimOwner(claim string) string {
 	s, _, _ := strings.Cut(claim, ".")
 	return s
@@ -120,6 +123,8 @@ func OriginalClaimID(claim string) string {
 	return claim
 }
 
+// Manual reports whether the run was triggered by a request, a backfill or an upstream job, and not
+// by the schedule.
 func (r *Run) Manual() bool { return r.Cause == CauseManual || r.Cause == CauseBackfill }
 
 // DueAt returns when the run's trigger is due.
@@ -132,6 +137,21 @@ func (r *Run) DueAt(spec *jobdef.Spec) clock.Micros {
 
 // Fresh reports whether the run is waiting for its first attempt.
 func (r *Run) Fresh() bool { return r.Claim == "" && r.Attempt == 1 && r.Takeovers == 0 }
+
+// queuedManual reports whether the run is a manual trigger that waits for its first attempt.
+func (r *Run) queuedManual() bool { return r.Fresh() && r.Manual() }
+
+// queuedScheduled reports whether the run is a scheduled trigger that waits for its first attempt.
+func (r *Run) queuedScheduled() bool { return r.Fresh() && !r.Manual() }
+
+// PodOf returns the session that an every_pod run belongs to. This is the owner of the claim or,
+// while the run waits for a retry, the session of the previous attempt.
+func (r *Run) PodOf() string {
+	if n := len(r.PastAttempts); r.Claim == "" && n > 0 {
+		return r.PastAttempts[n-1].Session
+	}
+	return r.Owner()
+}
 
 // A BackfillRange is a backfill in progress. It is stored as a time range with a cursor, never as a
 // list of fire times.
@@ -167,17 +187,18 @@ func (o *RecentOutcome) Duration() clock.Micros {
 	return o.End - o.Start
 }
 
-// Counts is the stored form of [Counts]. It omits Pending, which is the number of live runs.
+// Counts is the stored form of core.Counts. It omits Pending, which is the number of live runs.
 type Counts struct {
 	Fires, Succeeded, Failed, TimedOut, Cancelled, Lost, SkippedMisfire, SkippedOverlap uint64
 }
 
+// Outcomes returns the number of fire times that have an outcome.
 func (c *Counts) Outcomes() uint64 {
 	return c.Succeeded + c.Failed + c.TimedOut + c.Cancelled + c.Lost + c.SkippedMisfire + c.SkippedOverlap
 }
 
-func (c *Counts) of(k OutcomeKind) *uint64 {
-	switch k {
+func (c *Counts) of(kind OutcomeKind) *uint64 {
+	switch kind {
 	case Succeeded:
 		return &c.Succeeded
 	case Failed:
@@ -193,7 +214,7 @@ func (c *Counts) of(k OutcomeKind) *uint64 {
 	case SkippedOverlap:
 		return &c.SkippedOverlap
 	}
-	panic("core: unknown outcome kind: " + k.String())
+	panic("core: unknown outcome kind: " + kind.String())
 }
 
 // find returns the live run with that fire time, or nil.
@@ -224,10 +245,12 @@ func (state *State) claimIndex(id string) int {
 	return -1
 }
 
-// PresumedLost returns the index of the recent outcome that records r as lost, or -1 if there is
+// PresumedLost returns the index of the recent outcome that records run as lost, or -1 if there is
 // none.
-func (state *State) PresumedLost(r *Run) int {
-	return slices.IndexFunc(state.Recent, func(o RecentOutcome) bool { return o.Kind == Lost && o.Fire == r.Fire && o.Attempt == r.Attempt })
+func (state *State) PresumedLost(run *Run) int {
+	return slices.IndexFunc(state.Recent, func(o RecentOutcome) bool {
+		return o.Kind == Lost && o.Fire == run.Fire && o.Attempt == run.Attempt
+	})
 }
 
 // A PastAttempt is the form in which the state stores an [Attempt].
@@ -252,16 +275,14 @@ const (
 	olderAttemptBytes  = 256     // the same limit for earlier attempts
 )
 
-// A runAttempt pairs a past attempt with the fire time of its run.
-type runAttempt struct {
-	fire clock.Micros
-	PastAttempt
-}
+// HasOutbox reports whether the job has outbox entries that are not acknowledged yet.
+func (state *State) HasOutbox() bool { return state.Chain != nil && len(state.Chain.Outbox) > 0 }
 
 // Idle reports whether the job has no pending work and no future fire times. A paused job is never
 // idle.
 func (state *State) Idle() bool {
-	return state.Mode != ModePaused && state.Cursor == 0 && len(state.Runs) == 0 && len(state.Backfills)+len(state.Rollouts) == 0 && !state.HasOutbox()
+	pending := len(state.Runs)+len(state.Backfills)+len(state.Rollouts) > 0 || state.HasOutbox()
+	return state.Mode != ModePaused && state.Cursor == 0 && !pending
 }
 
 // RunningHandlers returns the number of claimed runs whose fire time has been reached.
@@ -278,13 +299,18 @@ func (state *State) RunningHandlers(now clock.Micros) int {
 // Check verifies the invariants that must hold after every step. The main invariant is that every
 // counted fire time has either an outcome or a live run.
 func (state *State) Check() error {
+	tooMuchWork := len(state.Runs) > rules.MaxLiveRuns || len(state.Backfills) > maxBackfills
+	tooManyRequests := len(state.RequestIDs) > MaxRequestIDs || len(state.Audit) > MaxAuditEntries
 	switch {
 	case state.Counts.Fires != state.Counts.Outcomes()+uint64(len(state.Runs)):
-		return fmt.Errorf("the job's counters are inconsistent: the number of fire times (%d) is not the sum of outcomes (%d) and live runs (%d)", state.Counts.Fires, state.Counts.Outcomes(), len(state.Runs))
+		return fmt.Errorf("the job's counters are inconsistent: the number of fire times (%d) is not the sum of outcomes (%d) and live runs (%d)",
+			state.Counts.Fires, state.Counts.Outcomes(), len(state.Runs))
 	case state.Cursor != 0 && state.Cursor <= state.Last && !rules.BreakNoLast:
-		return fmt.Errorf("the job's next fire time (%s) is not later than its last processed fire time (%s)", state.Cursor.Time().Format(time.RFC3339Nano), state.Last.Time().Format(time.RFC3339Nano))
-	case len(state.Runs) > rules.MaxLiveRuns || len(state.Backfills) > maxBackfills || len(state.RequestIDs) > MaxRequestIDs || len(state.Audit) > MaxAuditEntries:
-		return fmt.Errorf("the job's state exceeds a size limit; it holds %d runs, %d backfills and %d request IDs", len(state.Runs), len(state.Backfills), len(state.RequestIDs))
+		return fmt.Errorf("the job's next fire time (%s) is not later than its last processed fire time (%s)",
+			state.Cursor.Time().Format(time.RFC3339Nano), state.Last.Time().Format(time.RFC3339Nano))
+	case tooMuchWork || tooManyRequests:
+		return fmt.Errorf("the job's state exceeds a size limit; it holds %d runs, %d backfills and %d request IDs",
+			len(state.Runs), len(state.Backfills), len(state.RequestIDs))
 	}
 	return nil
 }
@@ -329,22 +355,10 @@ type origin struct {
 	entry int // the entryHash during the first lap of a cycle, otherwise 0
 }
 
-// An auditEntry is the form in which the state stores an [Act].
+// An auditEntry is the form in which the state stores a core.Act.
 type auditEntry struct {
 	At     clock.Micros `json:"at"`
 	Action string       `json:"d"`
 	Actor  string       `json:"by"`
 	Fire   clock.Micros `json:"f,omitempty"` // fire time that was started or cancelled, or the last one skipped
-}
-
-// HasOutbox reports whether the job has outbox entries that are not acknowledged yet.
-func (state *State) HasOutbox() bool { return state.Chain != nil && len(state.Chain.Outbox) > 0 }
-
-// PodOf returns the session that an every_pod run belongs to. This is the owner of the claim or,
-// while the run waits for a retry, the session of the previous attempt.
-func (r *Run) PodOf() string {
-	if n := len(r.PastAttempts); r.Claim == "" && n > 0 {
-		return r.PastAttempts[n-1].Session
-	}
-	return r.Owner()
 }

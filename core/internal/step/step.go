@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
 
@@ -25,9 +23,9 @@ type stepper struct {
 	behind   bool     // a run ended in this step, and its overlaps must wait behind older backlog
 }
 
-// Apply is the state transition function of a job. It applies events and the passage of time to state,
-// and returns the new state and the effects that the caller must carry out. It is a pure function.
-// spec is nil if the job does not exist.
+// Apply is the state transition function of a job. It applies events and the passage of time to
+// state, and returns the new state and the effects that the caller must carry out. It is a pure
+// function. spec is nil if the job does not exist.
 //
 // DESIGN.md explains the order of the decisions.
 func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effects) {
@@ -37,6 +35,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	if s.needsSessions() && !slices.ContainsFunc(events, concernsOwnRun) {
 		return state, Effects{NeedsSessions: true}
 	}
+
 	done := s.catchUp()
 	if !done {
 		s.effects.Remaining = events
@@ -50,12 +49,14 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	if s.effects.Err != nil {
 		return state, s.effects
 	}
+
 	if done && s.spec != nil {
 		s.takeOver()
 		s.applySkips()
 		s.claimAll()
 		s.applySkips()
 	}
+
 	s.unpauseFinishedTask()
 	s.reannounceUnaccepted()
 	s.sendOutbox()
@@ -79,7 +80,8 @@ func (s *stepper) catchUp() bool {
 	if s.state.Mode == ModePaused && s.state.Until != 0 && s.env.Now >= s.state.Until {
 		s.resumeAt(s.state.Until - 1) // a fire time exactly at the end of the pause still runs
 	}
-	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.onExcludedDate() { // version 0.1.0 ignores excluded dates when it sets the cursor
+	// Version 0.1.0 ignores excluded dates when it sets the cursor.
+	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.onExcludedDate() {
 		s.resetCursor(s.state.Cursor)
 	}
 	if s.env.Epoch != "" && s.state.Epoch != s.env.Epoch {
@@ -110,16 +112,18 @@ func (s *stepper) skipRolledBack() bool {
 func (s *stepper) needsSessions() bool {
 	for i := range s.state.Runs {
 		r := &s.state.Runs[i]
-		if o := r.Owner(); o != "" && o != s.env.Self && r.Due <= s.env.Now && s.env.Alive(o) == Unknown && !rules.BreakAbsentDead {
+		owner := r.Owner()
+		expiredElsewhere := owner != "" && owner != s.env.Self && r.Due <= s.env.Now
+		if expiredElsewhere && s.env.Alive(owner) == Unknown && !rules.BreakAbsentDead {
 			return true
 		}
 	}
 	return false
 }
 
-// concernsOwnRun reports whether a pod has created event for one of its own runs. Such an event never
-// waits for the liveness of a session. That wait can last a whole TTL, during which the run's claim
-// would expire and another pod would repeat the run.
+// concernsOwnRun reports whether a pod has created event for one of its own runs. Such an event
+// never waits for the liveness of a session. That wait can last a whole TTL, during which the run's
+// claim would expire and another pod would repeat the run.
 func concernsOwnRun(event Event) bool {
 	return event.Claim != ""
 }
@@ -141,14 +145,17 @@ func (s *stepper) applyEvent(event *Event) bool {
 	case EventFence:
 		s.effects.Changed = true
 	case EventWake:
-		s.effects.Changed = s.effects.Changed || len(s.state.Rollouts) > 0 && s.claimedRuns() == 0
+		if len(s.state.Rollouts) > 0 && s.claimedRuns() == 0 {
+			s.effects.Changed = true
+		}
 	case EventDeliveryAck:
 		s.acknowledge(event.Ack)
 	case EventSkipPassed:
 		return s.skipPassed(event.Until, event.Reason)
 	case EventCheckpoint:
 		s.saveCheckpoint(event)
-	case EventPut, EventPause, EventResume, EventDelete, EventRunNow, EventBackfill, EventEndBackfills, EventCancel, EventRemovedFromSource, EventSkip, EventUnskip, EventDelivery:
+	case EventPut, EventPause, EventResume, EventDelete, EventRunNow, EventBackfill, EventEndBackfills,
+		EventCancel, EventRemovedFromSource, EventSkip, EventUnskip, EventDelivery:
 		return s.applyOnce(event)
 	}
 	return true
@@ -159,7 +166,8 @@ func (s *stepper) applyOnce(event *Event) bool {
 	if slices.Contains(s.state.RequestIDs, event.RequestID) {
 		return true // a retry of a request that was already applied
 	}
-	if !s.exists() && event.Type != EventPut && (s.spec == nil || event.Type != EventCancel) { // a deleted job can have live runs
+	cancelsRun := s.spec != nil && event.Type == EventCancel // a deleted job can have live runs
+	if !s.exists() && event.Type != EventPut && !cancelsRun {
 		s.effects.Err = errs.ErrNotFound
 		return true
 	}
@@ -171,12 +179,14 @@ func (s *stepper) applyOnce(event *Event) bool {
 	if s.effects.Err != nil {
 		return true
 	}
+
 	if !s.applyAndAudit(event) {
 		return false
 	}
 	if !s.effects.Changed || s.effects.Err != nil {
 		return true
 	}
+
 	s.effects.Announce = true
 	if event.RequestID != "" {
 		requests := s.state.RequestIDs
@@ -191,7 +201,8 @@ func (s *stepper) applyOnce(event *Event) bool {
 // applyAndAudit applies an administrative request. If the request changes the state, it also adds
 // an audit entry.
 func (s *stepper) applyAndAudit(event *Event) bool {
-	action, before := s.auditAction(event), s.effects.Changed
+	action := s.auditAction(event)
+	before := s.effects.Changed
 	s.effects.Changed = false
 	done := s.applyRequest(event)
 	if done && s.effects.Changed && s.effects.Err == nil {
@@ -230,101 +241,9 @@ func (s *stepper) applyRequest(event *Event) bool {
 		s.unskip()
 	case EventDelivery:
 		s.accept(event.Delivery)
-	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventDeliveryAck, EventFence, EventWake, EventCheckpoint, EventSkipPassed:
+	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventDeliveryAck, EventFence,
+		EventWake, EventCheckpoint, EventSkipPassed:
+		// not requests; applyEvent handles them
 	}
 	return true
-}
-
-// nextDue returns the time at which the record needs its next step, or 0 if it needs none. It also
-// sets effects.Remove if the record can be deleted. done reports whether this step finished all of
-// its work.
-func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is input data, not a mode switch
-	if s.spec == nil {
-		return 0
-	}
-	if !done || s.state.OverlapUntil != 0 {
-		return s.env.Now
-	}
-	due := clock.Micros(0)
-	soonest := func(t clock.Micros) {
-		s.timed = s.timed || t > s.env.Now
-		if t != 0 && t <= s.env.Now && s.env.GroupWait != 0 {
-			t = s.env.Now + s.env.GroupWait
-		}
-		if t != 0 && (due == 0 || t < due) {
-			due = t
-		}
-	}
-	starts := !s.state.OutboxFull(s.spec) // otherwise the next acknowledgement wakes the job
-	if starts {
-		soonest(s.cursorDue())
-	}
-	for i := range s.state.Runs {
-		r := &s.state.Runs[i]
-		switch {
-		case r.Claim != "" && r.Due <= s.env.Now:
-			soonest(s.env.Now + OwnerRecheckInterval)
-		case r.Claim != "" || starts && !s.waitsForOthers(r):
-			soonest(r.Due)
-		}
-	}
-	if _, pods := s.waitingPods(); starts && (len(s.state.Backfills) > 0 && s.hasRoom() || pods && s.rolloutHasRoom()) {
-		soonest(s.env.Now)
-	}
-	if s.state.Mode == ModePaused {
-		soonest(s.state.Until)
-	}
-	if s.state.HasOutbox() {
-		soonest(s.state.Chain.RedeliverAt)
-	}
-	if t := s.removalTime(); t != 0 {
-		if t <= s.env.Now && s.keptForMove() {
-			t = s.env.Now + transitRecheck
-		}
-		s.effects.Remove = s.env.Now >= t
-		soonest(t)
-	}
-	return s.broadcastDue(due)
-}
-
-// chooseQueue moves the record to an internal queue of the due index if it belongs there.
-func (s *stepper) chooseQueue() {
-	switch {
-	case s.state.Transit.Waits():
-		s.effects.Queue = keyspace.IncomingQueue
-		s.effects.Due = s.env.Now
-	case s.spec == nil || s.effects.Due == 0:
-	case s.state.EndedInFailure() && s.spec.IsTask():
-		s.effects.Queue = keyspace.FailedQueue
-	case s.env.Park && s.onlyWaitsForSlot():
-		s.effects.Queue = keyspace.WaitingQueue
-		s.effects.Due = LineOf(s.spec).Position(s.state.Runs[0].DueAt(s.spec))
-	}
-}
-
-// OwnerRecheckInterval is how often an expired claim is checked while its owner is not known to be
-// dead.
-const OwnerRecheckInterval = 250 * clock.Millisecond
-
-// cursorDue returns the time at which the next scheduled fire time must be decided. It returns 0 if
-// there is no such fire time, or if the decision must wait for a run to end.
-func (s *stepper) cursorDue() clock.Micros {
-	if s.state.Mode != ModeEnabled || s.state.Cursor == 0 {
-		return 0
-	}
-	replaceable := func(r Run) bool { return r.Cancel == "" && (!r.Fresh() || !r.Manual()) }
-	if s.atCapacity() && (s.spec.Overlap != jobdef.OverlapReplace || !slices.ContainsFunc(s.state.Runs, replaceable)) {
-		return 0
-	}
-	f := s.state.Cursor
-	if s.activeRuns() > 0 && s.spec.EveryPod == "" && s.spec.Overlap != jobdef.OverlapAllow && (!rules.BreakEager || s.spec.Overlap != jobdef.OverlapSkip) {
-		if s.spec.Overlap != jobdef.OverlapReplace {
-			return 0
-		}
-		f = s.overlapping()
-		if f == 0 {
-			return 0
-		}
-	}
-	return s.spec.DueAt(f)
 }

@@ -11,8 +11,8 @@ func (s *stepper) taskFire(at clock.Micros) clock.Micros {
 	return max(at, s.env.Now-s.env.Now%clock.Millisecond, s.state.Last-s.state.Last%clock.Millisecond+clock.Millisecond)
 }
 
-// EndedInFailure reports whether the job has nothing left to run and its last run failed, timed out,
-// was lost or was missed.
+// EndedInFailure reports whether the job has nothing left to run and its last run failed, timed
+// out, was lost or was missed.
 func (state *State) EndedInFailure() bool {
 	if state.Mode != ModeEnabled || !state.Idle() {
 		return false
@@ -47,7 +47,8 @@ func (s *stepper) checkTaskRequest(event *Event) error {
 // unpauseFinishedTask ends the pause of a task that has nothing left to run. A paused task would
 // neither expire nor be listed as failed.
 func (s *stepper) unpauseFinishedTask() {
-	if s.state.Mode == ModePaused && s.spec != nil && s.spec.IsTask() && len(s.state.Runs) == 0 && s.spec.OneOff() <= s.state.Last {
+	pausedTask := s.state.Mode == ModePaused && s.spec != nil && s.spec.IsTask()
+	if pausedTask && len(s.state.Runs) == 0 && s.spec.OneOff() <= s.state.Last {
 		s.resumeAt(s.env.Now)
 	}
 }

@@ -16,8 +16,8 @@ type Transit struct {
 	Arrived clock.Micros `json:"in,omitempty"`
 	Local   bool         `json:"own,omitempty"` // the job was created in this store during the move
 
-	// Waiting marks a job that was created while the store was receiving jobs. The source may have a
-	// job with the same ID, so the job does not run until the migration has checked that.
+	// Waiting marks a job that was created while the store was receiving jobs. The source may have
+	// a job with the same ID, so the job does not run until the migration has checked that.
 	Waiting bool `json:"wait,omitempty"`
 
 	Hold clock.Micros `json:"hold,omitempty"` // no run starts before this time, so that the job can be sealed
@@ -27,10 +27,16 @@ type Transit struct {
 	To   clock.Micros `json:"to,omitempty"`
 }
 
-func (t *Transit) Waits() bool                   { return t != nil && t.Waiting }
-func (t *Transit) Holds(now clock.Micros) bool   { return t != nil && now < t.Hold }
+// Waits reports whether the job must not run until the migration has checked its ID.
+func (t *Transit) Waits() bool { return t != nil && t.Waiting }
+
+// Holds reports whether the migration keeps the job from starting runs at now.
+func (t *Transit) Holds(now clock.Micros) bool { return t != nil && now < t.Hold }
+
+// excuses reports whether the migration has delayed a fire time with the given due time.
 func (t *Transit) excuses(due clock.Micros) bool { return t != nil && t.From <= due && due <= t.To }
 
+// OrZero returns a copy of t, or the zero Transit if t is nil.
 func (t *Transit) OrZero() Transit {
 	if t == nil {
 		return Transit{}
@@ -47,19 +53,28 @@ func (s *stepper) held() bool { return s.state.Transit.Holds(s.env.Now) }
 // inTransit reports whether the record must be kept for a migration.
 func (s *stepper) inTransit() bool {
 	t := s.state.Transit
-	return t != nil && (t.Waiting || !s.env.Move.Settled(t.Arrived, s.env.Now, tombstoneRetention))
+	if t == nil {
+		return false
+	}
+	return t.Waiting || !s.env.Move.Settled(t.Arrived, s.env.Now, tombstoneRetention)
 }
 
-// keptForMove reports whether a migration postpones the removal of the record. An evacuation needs that for
-// every record, because it takes a missing record for one that it has deleted itself. A client can still
-// delete a job that is not in transit from a full store.
+// keptForMove reports whether a migration postpones the removal of the record. An evacuation needs
+// that for every record, because it takes a missing record for one that it has deleted itself. A
+// client can still delete a job that is not in transit from a full store.
 func (s *stepper) keptForMove() bool {
-	return s.inTransit() || s.env.Move.Evacuable() && !s.env.StoreFull
+	if s.inTransit() {
+		return true
+	}
+	return s.env.Move.Evacuable() && !s.env.StoreFull
 }
 
 // endTransit drops the job's transit once it has no effect.
 func (s *stepper) endTransit() {
-	if t := s.state.Transit; t != nil && !s.inTransit() && !s.held() && (s.state.Cursor == 0 || s.state.Cursor > t.To) {
+	if s.state.Transit == nil || s.inTransit() || s.held() {
+		return
+	}
+	if s.state.Cursor == 0 || s.state.Cursor > s.state.Transit.To {
 		s.state.Transit = nil
 	}
 }
@@ -67,14 +82,15 @@ func (s *stepper) endTransit() {
 // awaitMigration marks a job that is being created as waiting, if the source of a migration could
 // have a job with the same ID.
 func (s *stepper) awaitMigration(event *Event) {
-	if s.env.Move.Incoming() && !event.UniqueID && s.state.Transit.OrZero().Arrived != s.env.Move.ID && !rules.BreakWaiting {
+	mayExistInSource := s.env.Move.Incoming() && !event.UniqueID && s.state.Transit.OrZero().Arrived != s.env.Move.ID
+	if mayExistInSource && !rules.BreakWaiting {
 		s.state.Transit = &Transit{Waiting: true}
 	}
 }
 
-// skipPassed skips the fire times up to t, because they may have run in another store or in writes that
-// the store has lost. That includes the runs that were queued, for example for a group slot. It reports
-// whether it decided all fire times.
+// skipPassed skips the fire times up to t, because they may have run in another store or in writes
+// that the store has lost. That includes the runs that were queued, for example for a group slot.
+// It reports whether it decided all fire times.
 func (s *stepper) skipPassed(t clock.Micros, reason string) bool {
 	if s.spec.AtLeastOnceTask() {
 		return true
@@ -89,13 +105,18 @@ func (s *stepper) skipPassed(t clock.Micros, reason string) bool {
 	return s.decideThrough(t, reason)
 }
 
-// startsAtMostOnce reports whether the waiting run r must be skipped if it may have started already.
-// Retries, manual runs, backfills and downstream runs are repeated instead, except for those of a task.
+// startsAtMostOnce reports whether the waiting run r must be skipped if it may have started
+// already. Retries, manual runs, backfills and downstream runs are repeated instead, except for
+// those of a task.
 func (r *Run) startsAtMostOnce(spec *jobdef.Spec) bool {
-	return spec.Recover != jobdef.RecoverRerun && (spec.Enqueued() || r.Fresh() && !r.Manual())
+	if spec.Recover == jobdef.RecoverRerun {
+		return false
+	}
+	return spec.Enqueued() || r.queuedScheduled()
 }
 
 // WaitedBy reports whether the job had a fire time or an unclaimed run that was due by t.
 func (state *State) WaitedBy(t clock.Micros) bool {
-	return state.Cursor != 0 && state.Cursor <= t || slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Claim == "" && r.Due <= t })
+	cursorDue := state.Cursor != 0 && state.Cursor <= t
+	return cursorDue || slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Claim == "" && r.Due <= t })
 }

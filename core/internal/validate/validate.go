@@ -13,34 +13,40 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
+// Limits of user input. Lengths are in bytes.
 const (
-	MaxID       = 200
-	MaxName     = 100
-	maxLabels   = 32
-	MaxLabel    = 200
+	MaxID     = 200 // length of a job ID or a handler name
+	MaxName   = 100 // length of other names, such as a queue name
+	MaxLabel  = 200 // length of a label's value
+	MaxReason = 500 // length of the reason for a pause, skip or cancellation
+	maxLabels = 32  // labels per job or pod
+
 	MaxDuration = 10 * 365 * 24 * time.Hour
 )
 
-// MaxReason is the maximum length in bytes of the reason for a pause, skip or cancellation.
-const MaxReason = 500
-
-// An Errors collects validation errors.
+// Errors collects validation errors.
 type Errors []error
 
+// Add adds err unless it is nil.
 func (c *Errors) Add(err error) {
 	if err != nil {
 		*c = append(*c, err)
 	}
 }
 
+// Field adds a [storetype.FieldError].
 func (c *Errors) Field(name, problem, remedy string) {
 	*c = append(*c, &storetype.FieldError{Field: name, Problem: problem, Remedy: remedy})
 }
 
 // Name validates the name of a queue, label, calendar or lock.
-func (c *Errors) Name(field, v string, limit int) {
-	c.chars(field, v, limit, "letters, digits and ._/:@-", func(r rune) bool {
-		return r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r)) || strings.ContainsRune("._/:@-", r)
+func (c *Errors) Name(field, value string, limit int) {
+	c.chars(field, value, limit, "letters, digits and ._/:@-", func(r rune) bool {
+		alphanumeric := unicode.IsLetter(r) || unicode.IsDigit(r)
+		if alphanumeric {
+			return r < unicode.MaxASCII
+		}
+		return strings.ContainsRune("._/:@-", r)
 	})
 }
 
@@ -48,58 +54,63 @@ func (c *Errors) Name(field, v string, limit int) {
 const IDPunctuation = "._/:@+-|=#$%&!?*'()"
 
 // ID validates a handler name, or the ID of a job that is not a task.
-func (c *Errors) ID(field, v string) { c.IDOf(field, v, MaxID, IDPunctuation) }
+func (c *Errors) ID(field, value string) { c.IDOf(field, value, MaxID, IDPunctuation) }
 
-func (c *Errors) IDOf(field, v string, limit int, punctuation string) {
-	c.chars(field, v, limit, "letters, digits, spaces and "+IDPunctuation, func(r rune) bool {
-		return unicode.IsLetter(r) || unicode.IsDigit(r) || r == ' ' || strings.ContainsRune(punctuation, r) || unicode.IsMark(r)
+// IDOf is like ID, with the given length limit and allowed punctuation.
+func (c *Errors) IDOf(field, value string, limit int, punctuation string) {
+	c.chars(field, value, limit, "letters, digits, spaces and "+IDPunctuation, func(r rune) bool {
+		wordPart := unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r)
+		return wordPart || r == ' ' || strings.ContainsRune(punctuation, r)
 	})
-	if v != strings.TrimSpace(v) {
-		c.Field(field, fmt.Sprintf("%q has a leading or trailing space", v), "remove it")
+	if value != strings.TrimSpace(value) {
+		c.Field(field, fmt.Sprintf("%q has a leading or trailing space", value), "remove it")
 	}
 }
 
-func (c *Errors) chars(field, v string, limit int, allowed string, ok func(rune) bool) {
+func (c *Errors) chars(field, value string, limit int, allowed string, ok func(rune) bool) {
 	switch {
-	case v == "":
+	case value == "":
 		c.Field(field, "the name is empty", "use a name made of "+allowed)
-	case len(v) > limit:
-		c.Field(field, fmt.Sprintf("the value has %d bytes", len(v)), fmt.Sprintf("use at most %d", limit))
-	case strings.ContainsFunc(v, func(r rune) bool { return !ok(r) }):
-		c.Field(field, fmt.Sprintf("%q contains an invalid character", v), "use "+allowed)
+	case len(value) > limit:
+		c.Field(field, fmt.Sprintf("the value has %d bytes", len(value)), fmt.Sprintf("use at most %d", limit))
+	case strings.ContainsFunc(value, func(r rune) bool { return !ok(r) }):
+		c.Field(field, fmt.Sprintf("%q contains an invalid character", value), "use "+allowed)
 	}
 }
 
-func (c *Errors) Within(field string, v, low, high int) {
-	if v < low || v > high {
-		c.Field(field, fmt.Sprintf("%d is out of range", v), fmt.Sprintf("use %d to %d", low, high))
+// Within checks that a number is in the range from low to high, inclusive.
+func (c *Errors) Within(field string, value, low, high int) {
+	if value < low || value > high {
+		c.Field(field, fmt.Sprintf("%d is out of range", value), fmt.Sprintf("use %d to %d", low, high))
 	}
 }
 
+// Between checks that a duration is in the range from low to high, inclusive.
 func (c *Errors) Between(field string, d, low, high time.Duration) {
 	if d < low || d > high {
 		c.Field(field, fmt.Sprintf("%v is out of range", d), fmt.Sprintf("use %v to %v", low, high))
 	}
 }
 
-func (c *Errors) Enum(field string, v, high int) {
-	if v > high {
-		c.Field(field, fmt.Sprintf("%d is not a valid value", v), "use one of the declared constants")
+// Enum checks that a value does not exceed high, the last constant of its type.
+func (c *Errors) Enum(field string, value, high int) {
+	if value > high {
+		c.Field(field, fmt.Sprintf("%d is not a valid value", value), "use one of the declared constants")
 	}
 }
 
 // Labels validates the labels of a job or a pod.
-func (c *Errors) Labels(field string, l map[string]string) {
-	if len(l) == 0 {
+func (c *Errors) Labels(field string, labels map[string]string) {
+	if len(labels) == 0 {
 		return // sorting would allocate even for an empty map
 	}
-	if len(l) > maxLabels {
-		c.Field(field, fmt.Sprintf("the map has %d entries", len(l)), fmt.Sprintf("use at most %d", maxLabels))
+	if len(labels) > maxLabels {
+		c.Field(field, fmt.Sprintf("the map has %d entries", len(labels)), fmt.Sprintf("use at most %d", maxLabels))
 		return
 	}
-	for _, k := range slices.Sorted(maps.Keys(l)) {
+	for _, k := range slices.Sorted(maps.Keys(labels)) {
 		c.Name(field+"."+k, k, MaxName)
-		if v := l[k]; len(v) > MaxLabel || !utf8.ValidString(v) {
+		if v := labels[k]; len(v) > MaxLabel || !utf8.ValidString(v) {
 			c.Field(field+"."+k, "value is too long or is not valid UTF-8", fmt.Sprintf("use at most %d bytes of UTF-8", MaxLabel))
 		}
 	}
