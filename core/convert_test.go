@@ -1,6 +1,7 @@
 package core
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -159,5 +160,16 @@ func TestCounterpartsHaveTheSameConstants(t *testing.T) {
 	}
 	if !slices.Equal(texts, want) {
 		t.Errorf("the public names of roles and actions are %q, want %q", texts, want)
+	}
+}
+
+// Backends and other programs decode the entries of a history as an Outcome.
+func TestStoredOutcomeDecodesAsAnOutcome(t *testing.T) {
+	stored := filled[step.Outcome]()
+	stored.Cause = step.CauseManual
+	stored.Attempts[0].Snoozed = false // only its kind marks a snoozed attempt in the store
+	var got Outcome
+	if err := json.Unmarshal(step.EncodeBrief(stored), &got); err != nil || got != publicOutcome(*stored) {
+		t.Errorf("got %#v (%v), want %#v", got, err, publicOutcome(*stored))
 	}
 }

@@ -46,7 +46,7 @@ type Runner struct {
 
 // NewRunner returns a runner whose duties end with ctx. status returns the pod's current status.
 func NewRunner(ctx context.Context, status func() Status) *Runner {
-	ctx, cancel := context.WithCancel(ctx) //nolint:gosec // Stop cancels it
+	ctx, cancel := context.WithCancel(ctx)
 	return &Runner{status: status, ctx: ctx, cancel: cancel}
 }
 

@@ -33,10 +33,6 @@ func TestOutcomeGolden(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, o) {
 		t.Errorf("decodeOutcome: %v\n got %+v\nwant %+v", err, got, o)
 	}
-	var api Outcome                                                                          // encoding/json must decode the stored form as an Outcome too
-	if err := json.Unmarshal([]byte(want), &api); err != nil || !reflect.DeepEqual(api, o) { //nolint:musttag // checks that the stored names match the Go field names
-		t.Errorf("json.Unmarshal: %v\n got %+v\nwant %+v", err, api, o)
-	}
 }
 
 func TestOutcomeLimits(t *testing.T) {

@@ -74,7 +74,7 @@ func (c *combiner[In, Out]) do(ctx context.Context, in In, key string, size int)
 	call := &combinedCall[In, Out]{in: in}
 	b := c.batchFor(ctx, key)
 	b.calls = append(b.calls, call)
-	b.bytes = b.bytes + size
+	b.bytes += size
 	if c.inFlight < combinedInFlight {
 		c.inFlight++
 		go func() { c.drain(c.next()) }() // other calls can join until the goroutine runs

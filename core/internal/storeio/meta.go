@@ -68,6 +68,7 @@ type knownMove struct {
 	sent time.Duration // monotonic time of the request
 }
 
+// These times bound how long a client can act on an outdated move.
 const (
 	MoveRecheck = 500 * time.Millisecond // how long a client uses a knownMove
 	moveTrust   = time.Second            // how long a knownMove proves that a finished write will be migrated
