@@ -3,6 +3,7 @@ package core_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -95,4 +96,11 @@ func TestTimesBeyondTheLastYearAreRejected(t *testing.T) {
 			t.Errorf("the job is paused: %+v", js.Paused)
 		}
 	})
+}
+
+func TestRetryJitterMustBeANumber(t *testing.T) {
+	err := core.Job{ID: "job", Schedule: core.Manual(), Retry: core.Retry{Jitter: math.NaN()}}.Validate()
+	if bad, ok := errors.AsType[*core.FieldError](err); !ok || bad.Field != "retry.jitter" {
+		t.Errorf("Validate returned %v, want an error for retry.jitter", err)
+	}
 }

@@ -96,6 +96,8 @@ type statusJSON struct {
 	PodFailure  *PodFailure        `json:"pod_failure,omitempty"`
 	Progress    Progress           `json:"progress,omitzero"`
 	LastSuccess time.Time          `json:"last_success,omitzero"`
+
+	AwaitsMigration bool `json:"awaits_migration,omitzero"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
@@ -105,7 +107,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 		statusJSON
 	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
-		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess,
+		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration,
 	}})
 }
 
@@ -116,23 +118,24 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		return err //nolint:wrapcheck // the caller adds the job ID
 	}
 	*s = JobStatus{
-		Problem:     v.Problem,
-		Version:     v.Version,
-		Next:        v.Next,
-		Paused:      v.Paused,
-		Finished:    v.Finished,
-		Pending:     v.Pending,
-		Fills:       v.Fills,
-		Recent:      v.Recent,
-		Counts:      v.Counts,
-		Behind:      v.Behind,
-		Source:      v.Source,
-		Acts:        v.Acts,
-		Deleted:     v.Deleted,
-		Downstream:  v.Downstream,
-		PodFailure:  v.PodFailure,
-		Progress:    v.Progress,
-		LastSuccess: v.LastSuccess,
+		Problem:         v.Problem,
+		Version:         v.Version,
+		Next:            v.Next,
+		Paused:          v.Paused,
+		Finished:        v.Finished,
+		Pending:         v.Pending,
+		Fills:           v.Fills,
+		Recent:          v.Recent,
+		Counts:          v.Counts,
+		Behind:          v.Behind,
+		Source:          v.Source,
+		Acts:            v.Acts,
+		Deleted:         v.Deleted,
+		Downstream:      v.Downstream,
+		PodFailure:      v.PodFailure,
+		Progress:        v.Progress,
+		LastSuccess:     v.LastSuccess,
+		AwaitsMigration: v.AwaitsMigration,
 	}
 	return s.Job.UnmarshalJSON(b)
 }

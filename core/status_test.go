@@ -17,6 +17,7 @@ func TestJobStatusSurvivesJSON(t *testing.T) {
 		c.must(err)
 		want := c.job("job")
 		want.Defined = time.Time{} // not part of the JSON
+		want.AwaitsMigration = true
 		text, err := json.Marshal(want)
 		c.must(err)
 		var got core.JobStatus

@@ -3,6 +3,7 @@ package jobdef
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -114,7 +115,7 @@ func (c *jobValidator) policies(job Job) {
 	c.Within("retry.max", job.Retry.Max, 0, 1000)
 	c.Between("retry.delay", job.Retry.Delay, 0, validate.MaxDuration)
 	c.Between("retry.cap", job.Retry.Cap, 0, validate.MaxDuration)
-	if job.Retry.Jitter < 0 || job.Retry.Jitter > 1 {
+	if job.Retry.Jitter < 0 || job.Retry.Jitter > 1 || math.IsNaN(job.Retry.Jitter) {
 		c.Field("retry.jitter", fmt.Sprintf("%v is out of range", job.Retry.Jitter), "use 0 to 1")
 	}
 }
