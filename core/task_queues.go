@@ -2,13 +2,12 @@ package core
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // queueRecheck is how long a client assumes that the record of a queue still exists.
@@ -39,8 +38,7 @@ func (s *Scheduler) registerQueue(ctx context.Context, queue string) error {
 		return err
 	}
 	if rec.Version == 0 {
-		create := storeio.Update{Keys: []string{key}, Guard: storeio.Unguarded, Change: createQueue}
-		if err := s.client.Update(ctx, create); err != nil {
+		if err := s.createQueue(ctx, key); err != nil {
 			return err
 		}
 	}
@@ -59,10 +57,17 @@ func (s *Scheduler) registeredQueues(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// createQueue is the change function that creates a queue's record unless another client has.
-func createQueue(_ int, rec *Record, _ *meta.Move) (*Op, error) {
-	if rec.Version != 0 {
-		return storeio.NoWrite()
+// createQueue creates a queue's record unless another client has. The first tasks of a queue often
+// arrive together, so the write shares batches and is resent like the tasks' own writes.
+func (s *Scheduler) createQueue(ctx context.Context, key string) error {
+	stripes, err := s.client.StripeCount(ctx)
+	if err != nil {
+		return err
 	}
-	return &Op{New: Record{State: []byte("{}")}}, nil
+	op := Op{Old: Record{Key: key, Stripe: StripeOf(key, stripes)}, New: Record{State: []byte("{}")}}
+	result, err := s.client.Resolve(ctx, &op, nil)
+	if errors.Is(result.Err, ErrConflict) {
+		return nil
+	}
+	return errors.Join(err, result.Err)
 }
