@@ -120,10 +120,14 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 		return nil
 	})
 	s.tokens.forget()
-	if err != nil {
+	if !storeio.Written(err) {
 		return fail(err)
 	}
-	return secret, s.auditOther(ctx, AuditToken, t.Name, "created", string(format.MarshalPlain(&t.Grant)))
+	auditErr := s.auditOther(ctx, AuditToken, t.Name, "created", string(format.MarshalPlain(&t.Grant)))
+	if err != nil {
+		return fail(errors.Join(err, auditErr))
+	}
+	return secret, auditErr
 }
 
 // RevokeToken makes a token invalid on all servers within a few seconds. It returns [ErrNotFound]

@@ -158,9 +158,7 @@ func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte)
 			return &Op{New: Record{Spec: text, State: fmt.Appendf(nil, `{"f":%d}`, format.Version)}, Delete: text == nil}, nil
 		},
 	})
-	leftBehind := errors.Is(err, ErrMigrated) && errors.Is(err, ErrUncertain) // written, but too late for a migration
-	written := err == nil || leftBehind
-	if !written || did == "" {
+	if !storeio.Written(err) || did == "" {
 		return err
 	}
 	return errors.Join(err, s.auditOther(ctx, AuditCalendar, name, did, detail))

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
@@ -175,8 +176,8 @@ func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reas
 			Remedy:  "end some of them, or hold the whole fleet",
 		}
 	})
-	if err != nil {
+	if !storeio.Written(err) {
 		return err
 	}
-	return s.auditOther(ctx, kind, name, did, reason)
+	return errors.Join(err, s.auditOther(ctx, kind, name, did, reason))
 }

@@ -2,11 +2,16 @@ package core_test
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // A replyLoser applies every write, but loses the next reply to a write of a key with the prefix.
@@ -67,4 +72,63 @@ func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A closingStore stalls after a write of a key with the prefix, and then fails one read of the
+// metadata.
+type closingStore struct {
+	core.Store
+	prefix string
+	closed atomic.Bool
+}
+
+func (s *closingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	applied, err := s.Store.Apply(ctx, ops)
+	if len(ops) == 1 && strings.HasPrefix(ops[0].Old.Key, s.prefix) {
+		<-time.After(storeio.MoveSettle)
+		s.closed.Store(true)
+	}
+	return applied, err
+}
+
+func (s *closingStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if slices.Contains(q.Keys, keyspace.MetaKey) && s.closed.Swap(false) {
+		return nil, core.ErrClosed
+	}
+	return s.Store.Get(ctx, q)
+}
+
+// TestUnconfirmedCreationIsAudited fails the migration check that follows the creation of a record.
+// The record exists, so the audit log must show it although the call returns an error.
+func TestUnconfirmedCreationIsAudited(t *testing.T) {
+	for kind, create := range map[string]func(context.Context, *core.Scheduler) error{
+		core.AuditCalendar: func(ctx context.Context, s *core.Scheduler) error {
+			_, err := s.PutCalendar(ctx, core.Calendar{Name: "holidays", Days: []core.DayOff{{Day: 20000}}})
+			return err
+		},
+		core.AuditToken: func(ctx context.Context, s *core.Scheduler) error {
+			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Grant: core.Grant{Role: core.RoleViewer}})
+			return err
+		},
+		core.AuditMaintenance: func(ctx context.Context, s *core.Scheduler) error {
+			return s.Hold(ctx, core.Hold{Reason: "upgrade"})
+		},
+	} {
+		withPods(t, 0, nil, func(t *testing.T, c *cluster) {
+			s, err := core.New(&closingStore{Store: c.store, prefix: kind}, nil)
+			c.must(err)
+			ctx := core.WithActor(t.Context(), "operator")
+			if err := create(ctx, s); !errors.Is(err, core.ErrUncertain) {
+				t.Fatalf("%s: got the error %v, want ErrUncertain", kind, err)
+			}
+			var log []string
+			for entry, err := range s.Audit(ctx, core.AuditQuery{}) {
+				c.must(err)
+				log = append(log, entry.Kind)
+			}
+			if !slices.Equal(log, []string{kind}) {
+				t.Fatalf("the audit log is %q, want one entry of the kind %q", log, kind)
+			}
+		})
+	}
 }

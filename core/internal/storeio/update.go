@@ -88,12 +88,26 @@ func (c *Conn) Update(ctx context.Context, u Update) error {
 			continue
 		}
 		if run.created && u.Guard != Unguarded {
-			return c.Client.ConfirmCreation(ctx)
+			if err := c.Client.ConfirmCreation(ctx); err != nil {
+				return &unconfirmedError{err}
+			}
 		}
 		return nil
 	}
 	return context.Cause(ctx)
 }
+
+// Written reports whether an update that returned err is known to have made all of its writes. An
+// update can fail after them, because it must confirm that a migration will find a new record.
+func Written(err error) bool {
+	var unconfirmed *unconfirmedError
+	return err == nil || errors.As(err, &unconfirmed)
+}
+
+// An unconfirmedError is the error of an update that has failed after its last write.
+type unconfirmedError struct{ error }
+
+func (e *unconfirmedError) Unwrap() error { return e.error }
 
 // An updater is the state of one update.
 type updater struct {
