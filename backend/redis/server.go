@@ -32,10 +32,14 @@ type server struct {
 const unidentified = "unidentified"
 
 // A serverChangedError reports that a new connection reached a different server process than the
-// pool expects. It wraps no other error, because go-redis unwraps errors returned by OnConnect.
-type serverChangedError struct{ to server }
+// pool expects, or that the pool expects none yet. It wraps no other error, because go-redis unwraps
+// errors returned by OnConnect.
+type serverChangedError struct{ from, to server }
 
 func (e *serverChangedError) Error() string {
+	if e.from.runID == "" {
+		return "the connection was still being set up; try again"
+	}
 	return "connected to a different server process, with run_id " + e.to.runID
 }
 
@@ -76,7 +80,7 @@ func (s *Store) newNodePool(addr string, srv server) *nodePool {
 			return err
 		}
 		if got.runID != srv.runID {
-			return &serverChangedError{to: got}
+			return &serverChangedError{from: srv, to: got}
 		}
 		if theirs != nil {
 			return theirs(ctx, cn)
