@@ -167,7 +167,7 @@ func (p *incidentPage) outcome(ctx context.Context, i int, query *OutcomeQuery) 
 
 // read loads a record's history and caches the complete outcomes of the incidents on this page.
 func (p *incidentPage) read(ctx context.Context, key string) error {
-	lines, err := p.store.Log(ctx, LogQuery{Key: key, Limit: MaxSlots})
+	lines, err := storeio.History(ctx, p.store.Log, key)
 	if err != nil {
 		return err
 	}

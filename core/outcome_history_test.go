@@ -177,3 +177,63 @@ func TestSimultaneousFailuresKeepTheNewestOutput(t *testing.T) {
 		}
 	})
 }
+
+// TestHistoryLargerThanOnePage fills a job's history with more than the 4 MiB that a store returns
+// at once. The output consists of quotes, which double in size when they are stored. Several runs
+// end at each instant, so a page ends between entries that have the same time.
+func TestHistoryLargerThanOnePage(t *testing.T) {
+	const keep, together = core.MaxSlots, 8
+	output := strings.Repeat(`"`, 14<<10)
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		p := c.start(core.Options{}, func(_ context.Context, run core.Run) error {
+			_, err := run.Output().Write([]byte(output))
+			time.Sleep(time.Until(time.Now().Truncate(10 * time.Second).Add(10 * time.Second)))
+			return errors.Join(err, errors.New("failed"))
+		})
+		time.Sleep(time.Second)
+		c.put(core.Job{ID: "loud", Handler: "work", Schedule: core.Manual(), Keep: keep, Overlap: core.OverlapAllow})
+		for range keep / together {
+			for range together {
+				if _, err := c.client().RunNow(t.Context(), "loud"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(10 * time.Second)
+		}
+		if _, size := c.stored("loud"); size < 5<<20 {
+			t.Errorf("the history has %d bytes, want over 5 MiB", size)
+		}
+
+		outcomes := func(q core.OutcomeQuery) (all []core.Outcome) {
+			for o, err := range c.client().Outcomes(t.Context(), q) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				all = append(all, o)
+			}
+			return all
+		}
+		status, err := c.client().Job(t.Context(), "loud")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for reader, got := range map[string][]core.Outcome{
+			"the job's status":   status.Recent,
+			"the job's outcomes": outcomes(core.OutcomeQuery{Job: "loud"}),
+			"the incident log":   outcomes(core.OutcomeQuery{}),
+		} {
+			whole := 0
+			for _, o := range got {
+				if o.Output == output {
+					whole++
+				}
+			}
+			if whole != keep {
+				t.Errorf("%s: %d of %d outcomes have their output, want %d", reader, whole, len(got), keep)
+			}
+		}
+		p.stop()
+		c.wg.Wait()
+	})
+}

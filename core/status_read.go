@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // Job returns a job's definition and current status. It returns [ErrNotFound] if the job does not
@@ -91,7 +92,7 @@ func (s *Scheduler) addDetails(ctx context.Context, status *JobStatus, state *st
 	if !slices.ContainsFunc(state.Recent, func(r step.RecentOutcome) bool { return r.HasDetails }) {
 		return nil
 	}
-	entries, err := s.store.Log(ctx, LogQuery{Key: keyspace.JobPrefix + spec.ID, Limit: MaxSlots})
+	entries, err := storeio.History(ctx, s.store.Log, keyspace.JobPrefix+spec.ID)
 	if err != nil {
 		return err
 	}

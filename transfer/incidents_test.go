@@ -2,6 +2,7 @@ package transfer_test
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
@@ -69,5 +70,45 @@ func TestTransfersKeepSimultaneousIncidents(t *testing.T) {
 		if lost != runs {
 			t.Errorf("the incident log has %d of the %d lost runs", lost, runs)
 		}
+	})
+}
+
+// Each restore ends seven runs of a job at once, and seven does not divide the size of a page. A page
+// of the incident log therefore ends between incidents that have the same time and the same job.
+func TestTransfersKeepIncidentsAcrossPages(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const jobs, runs = 70, 7
+		a := newSite(t, core.Options{Concurrency: jobs * runs}).start()
+		for i := range jobs {
+			stuck := job("stuck/"+strconv.Itoa(i), core.Every(time.Second), "hang")
+			stuck.Keep = 1
+			stuck.Overlap = core.OverlapAllow
+			stuck.MaxRuns = runs
+			a.put(stuck)
+		}
+		time.Sleep(2 * runs * time.Second)
+
+		source, restored, migrated := newSite(t, core.Options{}), newSite(t, core.Options{}), newSite(t, core.Options{})
+		check := func(name string, s *site) {
+			t.Helper()
+			stored, err := s.Store().Log(t.Context(), core.LogQuery{Limit: core.MaxPage})
+			must(t, err)
+			listed := 0
+			for _, err := range s.Outcomes(t.Context(), core.OutcomeQuery{}) {
+				must(t, err)
+				listed++
+			}
+			if len(stored) != jobs*runs || listed != jobs*runs {
+				t.Errorf("%s: %d incidents are stored and %d are listed, want %d", name, len(stored), listed, jobs*runs)
+			}
+		}
+		_, err := source.restore(a.backup(), transfer.RestoreOptions{})
+		must(t, err)
+		check("the source", source)
+		_, err = restored.restore(source.backup(), transfer.RestoreOptions{})
+		must(t, err)
+		check("after a restore", restored)
+		must(t, source.migrateTo(migrated))
+		check("after a migration", migrated)
 	})
 }

@@ -21,7 +21,7 @@ func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 		return err
 	}
 
-	for page, err := range e.logPages(ctx, storetype.LogQuery{Limit: storeio.PageSize}) {
+	for page, err := range storeio.LogPages(ctx, e.readLog, storetype.LogQuery{Limit: storeio.PageSize}) {
 		if err != nil || !yield(Item{History: page}) {
 			return err
 		}

@@ -42,7 +42,7 @@ func incidentIDOf(e *storetype.Entry) incidentID {
 // them again.
 func newPendingIncidents(ctx context.Context, target *endpoint) (*pendingIncidents, error) {
 	p := &pendingIncidents{byKey: map[string][]storetype.Entry{}, known: map[incidentID]bool{}}
-	for page, err := range target.logPages(ctx, storetype.LogQuery{Limit: storetype.MaxBatch}) {
+	for page, err := range storeio.LogPages(ctx, target.readLog, storetype.LogQuery{Limit: storetype.MaxBatch}) {
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func (p *pendingIncidents) add(entries []storetype.Entry) {
 
 // read adds the source's incidents from the given time on.
 func (p *pendingIncidents) read(ctx context.Context, source *endpoint, since clock.Micros) error {
-	for page, err := range source.logPages(ctx, storetype.LogQuery{Limit: storeio.PageSize}) {
+	for page, err := range storeio.LogPages(ctx, source.readLog, storetype.LogQuery{Limit: storeio.PageSize}) {
 		if err != nil {
 			return err
 		}

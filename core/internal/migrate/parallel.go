@@ -34,3 +34,14 @@ func inParallel[T any](ctx context.Context, n int, items iter.Seq2[T, error], wo
 	workers.Wait()
 	return context.Cause(ctx)
 }
+
+// itemsOf adapts a slice to inParallel.
+func itemsOf[T any](items []T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for _, item := range items {
+			if !yield(item, nil) {
+				return
+			}
+		}
+	}
+}

@@ -85,10 +85,7 @@ func (e *endpoint) withHistory(ctx context.Context, parcels []*parcel) iter.Seq2
 			batch := parcels[:n]
 			parcels = parcels[n:]
 			needed := slices.DeleteFunc(slices.Clone(batch), func(p *parcel) bool { return p.maxHistory() == 0 })
-			all := func(yield func(*parcel, error) bool) {
-				slices.Values(needed)(func(p *parcel) bool { return yield(p, nil) })
-			}
-			err := inParallel(ctx, min(historyReaders, len(needed)), all, e.readHistory)
+			err := inParallel(ctx, min(historyReaders, len(needed)), itemsOf(needed), e.readHistory)
 			if !yield(batch, err) || err != nil {
 				return
 			}
@@ -100,29 +97,20 @@ func (e *endpoint) withHistory(ctx context.Context, parcels []*parcel) iter.Seq2
 }
 
 func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
-	query := storetype.LogQuery{Key: cmp.Or(p.historyKey, p.rec.Key), Limit: storetype.MaxSlots + 1}
-	for page, err := range e.logPages(ctx, query) {
-		if err != nil {
-			return err
-		}
-		size := 0
-		for i := range page {
-			page[i].Key = p.rec.Key
-			page[i].Incident = false // the incident log is copied separately
-			size += len(page[i].Data)
-		}
-		p.history = append(p.history, page...)
-		if size < storeio.BatchBytes {
-			break // the store did not shorten the page
-		}
+	history, err := storeio.History(ctx, e.readLog, cmp.Or(p.historyKey, p.rec.Key))
+	if err != nil {
+		return err
 	}
-	slices.Reverse(p.history)
+	for i := range history {
+		history[i].Key = p.rec.Key
+		history[i].Incident = false // the incident log is copied separately
+	}
+	slices.Reverse(history)
+	p.history = history
 	return nil
 }
 
-// logPages returns an iterator over the pages of a history or of the incident log.
-func (e *endpoint) logPages(ctx context.Context, query storetype.LogQuery) iter.Seq2[[]storetype.Entry, error] {
-	return storeio.LogPages(ctx, func(ctx context.Context, q storetype.LogQuery) ([]storetype.Entry, error) {
-		return storeio.Read(ctx, e.Conn, e.store.Log, q)
-	}, query)
+// readLog reads one page of a history or of the incident log, and rides out a short outage.
+func (e *endpoint) readLog(ctx context.Context, query storetype.LogQuery) ([]storetype.Entry, error) {
+	return storeio.Read(ctx, e.Conn, e.store.Log, query)
 }

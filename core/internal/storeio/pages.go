@@ -19,14 +19,6 @@ func ListPages(ctx context.Context, list ReadFunc[storetype.ListQuery, storetype
 	return paginate(ctx, list, q, func(q *storetype.ListQuery, last *storetype.Record) { q.After = last.Key })
 }
 
-// LogPages returns an iterator over the pages of a history or of the incident log, newest first.
-func LogPages(ctx context.Context, log ReadFunc[storetype.LogQuery, storetype.Entry], q storetype.LogQuery) iter.Seq2[[]storetype.Entry, error] {
-	return paginate(ctx, log, q, func(q *storetype.LogQuery, last *storetype.Entry) {
-		q.Before = last.Time
-		q.BeforeKey = last.Key
-	})
-}
-
 // IndexPages returns an iterator over the pages of a due-index query for all stripes. A zero q.From
 // or q.To leaves that end of the range open.
 func IndexPages(ctx context.Context, store Store, stripes int, q storetype.DueQuery) iter.Seq2[[]storetype.Record, error] {
