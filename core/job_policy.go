@@ -28,6 +28,8 @@ const (
 )
 
 // Claim is the policy that determines whether a pod may claim a trigger before its fire time.
+// A job in a concurrency group is never claimed ahead, even with [ClaimAhead], because its run
+// would hold a slot before it starts.
 type Claim uint8
 
 // Claim policies.

@@ -45,16 +45,16 @@ func scheduleFlags() []cli.Flag {
 func policyFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "overlap", Usage: "`POLICY` for a run that becomes due before the previous run has ended: skip (default), allow, queue or replace"},
-		&cli.StringFlag{Name: "misfire", Usage: "`POLICY` for missed fire times (misfires): \"once\" (the default) runs only the latest, \"skip\" runs none, and \"all\" runs each of them"},
+		&cli.StringFlag{Name: "misfire", Usage: "`POLICY` for missed fire times (misfires): \"once\" (the default) runs only the latest due fire time, \"skip\" runs none, and \"all\" runs each missed fire time"},
 		&cli.DurationFlag{Name: "misfire-after", Usage: "treat a run as missed if it is more than `DURATION` late. The default is three times the job's interval, but at least 5s and at most 1m"},
 		&cli.DurationFlag{Name: "misfire-until", Usage: "skip missed runs that are more than `DURATION` late. The default is 24h. If the misfire policy is \"once\" and the job's interval is shorter than 24h, the default is that interval"},
 		&cli.IntFlag{Name: "misfire-limit", Usage: "maximum `NUMBER` of missed runs to execute when the misfire policy is \"all\". The most recent runs are executed, and the rest are skipped. The default is 100"},
 		&cli.StringFlag{Name: "recover", Usage: "`POLICY` for a run whose pod died: \"abandon\" (the default) gives at-most-once execution, and \"rerun\" gives at-least-once execution"},
 		&cli.StringFlag{Name: "disconnect", Usage: "`POLICY` for a run whose pod cannot reach the backend: \"continue\" (the default) lets the handler run, and \"stop\" cancels the handler before another pod can take over"},
-		&cli.StringFlag{Name: "claim", Usage: "`POLICY` that decides when a pod reserves a run: \"ahead\" (just before the fire time), \"at\" (at the fire time) or \"auto\" (the default). The \"auto\" policy selects \"ahead\" if the job fires more than once a minute, and \"at\" otherwise"},
+		&cli.StringFlag{Name: "claim", Usage: "`POLICY` that decides when a pod reserves a run: \"ahead\" (just before the fire time), \"at\" (at the fire time) or \"auto\" (the default). The \"auto\" policy selects \"ahead\" if the job fires more than once a minute, and \"at\" otherwise. A job in a concurrency group is never claimed ahead"},
 		&cli.IntFlag{Name: "retry-max", Usage: "maximum `NUMBER` of retries after a failure or timeout; default 0"},
 		&cli.DurationFlag{Name: "retry-delay", Usage: "`DURATION` to wait before the first retry; the delay doubles for each further retry; default 10s"},
-		&cli.DurationFlag{Name: "retry-cap", Usage: "maximum `DURATION` between retries; default 1h"},
+		&cli.DurationFlag{Name: "retry-cap", Usage: "maximum `DURATION` between retries; default 1h, or --retry-delay if that is longer"},
 		&cli.Float64Flag{Name: "retry-jitter", Usage: "maximum random variation of each retry delay, as a `FRACTION` of the delay (range: 0 to 1); if the flag is omitted or 0, the fraction is 0.1"},
 		&cli.DurationFlag{Name: "timeout", Usage: "maximum `DURATION` of one attempt; by default there is no limit"},
 		&cli.StringFlag{Name: "group", Usage: "`NAME` of a concurrency group; the jobs in a group share a cluster-wide limit on concurrent runs (see --group-limit)"},
@@ -64,7 +64,7 @@ func policyFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "on-failure", Usage: "`ID` of a downstream job to run after each failed run. A run has failed if its last attempt returned an error, timed out or was lost. This flag may be repeated"},
 		&cli.StringSliceFlag{Name: "on-end", Usage: "`ID` of a downstream job to run after each run, whatever its outcome; may be repeated"},
 		&cli.StringFlag{Name: cmdutil.FlagEveryPod, Usage: "run the job on every pod that has the job's handler and serves the job's queue. To run it only on pods with certain labels, give a list of `LABELS` such as \"disk=ssd,zone=a\""},
-		&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; a pod at its concurrency limit starts higher-priority runs first"},
+		&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among a pod's runs that are due at the same time or already claimed, the highest priority starts first"},
 	}
 }
 

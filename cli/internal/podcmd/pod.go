@@ -28,8 +28,8 @@ func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "pod",
 		Usage: "run a pod (a scheduler instance that claims and runs jobs)",
-		Description: `Start any number of pods on one backend. Pod names are only for display and need not be unique,
-because each start opens a new session.
+		Description: `Start any number of pods on one backend. Pod names need not be unique, because each start opens a
+new session. However, a cordon applies to all pods with the same name.
 
 On SIGTERM, SIGINT or SIGHUP, the pod drains. The pod keeps claiming runs for up to three seconds
 while the other pods take over its jobs, and waits up to --drain for its running handlers. The exit

@@ -16,9 +16,10 @@ func removeCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "remove",
 		Usage:     "remove a permanently lost member from the Raft cluster",
 		ArgsUsage: "MEMBER",
-		Description: `Use this command for a member that will not return but still counts as a voter. It is rarely needed:
-a pod leaves the cluster when it is stopped, and an unreachable member is removed automatically
-after a minute if the cluster does not need that member.
+		Description: `Use this command for a member that will not return but still counts as a voter. The leader removes
+an unreachable member after dead_after (default 1m), but it removes a voter only if at least three
+members remain that are eligible to vote. A cluster of three therefore keeps a dead voter until you
+remove it. A pod that stops gracefully leaves the cluster by itself, unless its URL has leave=false.
 
 If the member is reachable, the command asks for confirmation, because the member rejoins as long as
 its pod is running.

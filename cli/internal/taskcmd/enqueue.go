@@ -44,7 +44,7 @@ and ID is stored.
 			&cli.StringFlag{Name: "group", Usage: "`NAME` of a group whose jobs and tasks share cluster-wide limits (see --group-limit and --group-rate)"},
 			&cli.IntFlag{Name: "group-limit", Usage: "maximum `NUMBER` of concurrent runs in the group; default 1, or 200 with --group-rate"},
 			&cli.StringFlag{Name: "group-rate", Usage: "maximum `RATE` at which attempts start in the group, such as \"100/1m\""},
-			&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; a pod at its concurrency limit starts higher-priority runs first"},
+			&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among a pod's runs that are due at the same time or already claimed, the highest priority starts first"},
 		),
 		Action: env.Action(runEnqueue),
 	}
