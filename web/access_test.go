@@ -200,7 +200,8 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 			for name, scope := range scopes {
 				c := reflect.ValueOf(b.remote(b.as(name+"-"+role.String(), role, scope)))
 				for m := range c.Type().Methods() {
-					need, known := remote.Methods()[m.Name]
+					performed, known := remote.Methods()[m.Name]
+					need := performed.Role()
 					if !known && m.Name != "Edit" {
 						t.Fatalf("%s has no access rule", m.Name)
 					}

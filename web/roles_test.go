@@ -25,8 +25,8 @@ func requiredRoles() []string {
 		}
 		lines = append(lines, r.method+" "+r.path+" "+role)
 	}
-	for method, role := range remote.Methods() {
-		lines = append(lines, "RPC "+method+" "+role.String())
+	for method, performed := range remote.Methods() {
+		lines = append(lines, "RPC "+method+" "+performed.Role().String())
 	}
 	slices.Sort(lines)
 	return lines
@@ -96,7 +96,7 @@ func TestRunWithPayloadNeedsTheSameRole(t *testing.T) {
 		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
 			w := b.stream(http.MethodPost, "/api/v1/jobs/job/runs", `{"payload": 1}`, b.as(role.String(), role, core.Grant{}))
 			denied := w.Code == http.StatusForbidden
-			wantDenied := role < remote.Methods()["RunWith"]
+			wantDenied := role < remote.Methods()["RunWith"].Role()
 			if denied != wantDenied {
 				t.Errorf("%v: %d %s", role, w.Code, w.Body)
 			}

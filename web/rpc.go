@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/operation"
 	"github.com/belfry-io/belfry/internal/remote"
 )
 
-// maxEditorCall is the size limit of a call that can hold many jobs.
-const maxEditorCall = 32 << 20
+// maxEditCall is the size limit of a call that can hold many jobs.
+const maxEditCall = 32 << 20
 
 // call serves a request of the belfry command. See package remote. Such a request has no time limit,
 // because it may list any number of jobs.
@@ -21,8 +22,8 @@ func (a *api) call(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	q := &request{Request: r, w: w, api: a, user: userOf(r.Context())}
 	method := r.PathValue("method")
-	role := remote.Methods()[method]
-	call, err := q.decodeCall(method, role)
+	performed := remote.Methods()[method]
+	call, err := q.decodeCall(method, performed)
 	if err != nil {
 		writeError(w, err)
 		return
@@ -31,7 +32,7 @@ func (a *api) call(w http.ResponseWriter, r *http.Request) {
 	actor := cmp.Or(q.user.name, claimed, q.actor())
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's read timeout would cancel a long call
 	err = call.Serve(core.WithActor(r.Context(), actor), w)
-	if role > core.RoleViewer && len(call.Args) > 0 { // Tokens has no arguments and changes nothing
+	if performed.Writes() && len(call.Args) > 0 { // Tokens has no arguments and changes nothing
 		a.logCall(r.Context(), call, method, []slog.Attr{slog.String("user", actor), slog.String("from", r.RemoteAddr), slog.Any("error", err)})
 	}
 }
@@ -43,20 +44,21 @@ func (a *api) logCall(ctx context.Context, call *remote.Call, method string, att
 	a.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "change requested through the HTTP API", attrs...)
 }
 
-func (q *request) decodeCall(method string, role core.Role) (*remote.Call, error) {
-	if role == 0 {
+func (q *request) decodeCall(method string, performed operation.Operation) (*remote.Call, error) {
+	if performed.Role() == 0 {
 		return nil, &pathError{q.URL.Path}
 	}
-	if err := q.user.authorize(role); err != nil {
+	if err := q.user.authorize(performed.Role()); err != nil {
 		return nil, err
 	}
 	limit := int64(maxBody)
-	if role == core.RoleEditor {
-		limit = maxEditorCall
+	if performed.Edits() {
+		limit = maxEditCall
 	}
 	local := &remote.Local{Scheduler: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
 	call, err := local.Decode(method, http.MaxBytesReader(q.w, q.Body, limit))
-	if err != nil || role != core.RoleEditor || q.api.opts.CheckJob == nil || q.api.opts.TrustCLI {
+	needsCheck := performed.Edits() && q.api.opts.CheckJob != nil && !q.api.opts.TrustCLI
+	if err != nil || !needsCheck {
 		return call, err
 	}
 	return call, q.checkArguments(call.Args)

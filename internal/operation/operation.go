@@ -39,35 +39,58 @@ const (
 	CordonPod    // cordon or uncordon a pod
 )
 
-var roles = map[Operation]core.Role{
-	ReadJobs:      core.RoleViewer,
-	ReadRuns:      core.RoleViewer,
-	ReadTasks:     core.RoleViewer,
-	ReadCalendars: core.RoleViewer,
-	ReadCluster:   core.RoleViewer,
-	ReadStore:     core.RoleViewer,
-	ReadAudit:     core.RoleViewer,
-	ReadArchive:   core.RoleViewer,
-	ReadOpenAPI:   core.RoleViewer,
+// An effect is what an operation does to the store.
+type effect int
 
-	PauseJob:      core.RoleOperator,
-	SkipFireTimes: core.RoleOperator,
-	RunJob:        core.RoleOperator,
-	CancelRun:     core.RoleOperator,
-	Backfill:      core.RoleOperator,
-	ControlTask:   core.RoleOperator,
+const (
+	reading     effect = iota // changes nothing
+	controlling               // changes the state of jobs, tasks, pods or tokens
+	editing                   // stores or deletes definitions and payloads
+)
 
-	EditJobs:       core.RoleEditor,
-	DeleteJobs:     core.RoleEditor,
-	RunWithPayload: core.RoleEditor,
-	EnqueueTask:    core.RoleEditor,
-	EditCalendars:  core.RoleEditor,
+// A rule describes an operation. The role and the effect are separate, so that a change of the role
+// does not change how a request is limited, checked or logged.
+type rule struct {
+	role   core.Role
+	effect effect
+}
 
-	ManageTokens: core.RoleAdmin,
-	HoldStarts:   core.RoleAdmin,
-	CordonPod:    core.RoleAdmin,
+var rules = map[Operation]rule{
+	ReadJobs:      {role: core.RoleViewer, effect: reading},
+	ReadRuns:      {role: core.RoleViewer, effect: reading},
+	ReadTasks:     {role: core.RoleViewer, effect: reading},
+	ReadCalendars: {role: core.RoleViewer, effect: reading},
+	ReadCluster:   {role: core.RoleViewer, effect: reading},
+	ReadStore:     {role: core.RoleViewer, effect: reading},
+	ReadAudit:     {role: core.RoleViewer, effect: reading},
+	ReadArchive:   {role: core.RoleViewer, effect: reading},
+	ReadOpenAPI:   {role: core.RoleViewer, effect: reading},
+
+	PauseJob:      {role: core.RoleOperator, effect: controlling},
+	SkipFireTimes: {role: core.RoleOperator, effect: controlling},
+	RunJob:        {role: core.RoleOperator, effect: controlling},
+	CancelRun:     {role: core.RoleOperator, effect: controlling},
+	Backfill:      {role: core.RoleOperator, effect: controlling},
+	ControlTask:   {role: core.RoleOperator, effect: controlling},
+
+	EditJobs:       {role: core.RoleEditor, effect: editing},
+	DeleteJobs:     {role: core.RoleEditor, effect: editing},
+	RunWithPayload: {role: core.RoleEditor, effect: editing},
+	EnqueueTask:    {role: core.RoleEditor, effect: editing},
+	EditCalendars:  {role: core.RoleEditor, effect: editing},
+
+	ManageTokens: {role: core.RoleAdmin, effect: controlling},
+	HoldStarts:   {role: core.RoleAdmin, effect: controlling},
+	CordonPod:    {role: core.RoleAdmin, effect: controlling},
 }
 
 // Role returns the lowest role that may perform the operation. For an unknown operation it returns
 // the zero role, which the caller must deny to everyone.
-func (o Operation) Role() core.Role { return roles[o] }
+func (o Operation) Role() core.Role { return rules[o].role }
+
+// Writes reports whether the operation can change the store.
+func (o Operation) Writes() bool { return rules[o].effect != reading }
+
+// Edits reports whether the operation stores or deletes definitions or payloads. Such a request can
+// be large, and it can decide what a handler runs.
+func (o Operation) Edits() bool { return rules[o].effect == editing }

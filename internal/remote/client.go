@@ -44,7 +44,7 @@ func (c *Client) exchange(ctx context.Context, method string, args []any, handle
 		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err
 		}
-		if sent.Load() && Methods()[method] > core.RoleViewer {
+		if sent.Load() && Methods()[method].Writes() {
 			return fmt.Errorf("%w; check the result before you repeat the command: %w", core.ErrUncertain, c.Unreachable(err))
 		}
 		return c.Unreachable(err)

@@ -43,13 +43,13 @@ var methodsByOperation = map[operation.Operation][]string{
 	operation.CordonPod:      {"Cordon", "Uncordon"},
 }
 
-// Methods returns the methods of [Local] that a client may call, and the role that each one needs. The
-// Scheduler checks the scope.
-func Methods() map[string]core.Role {
-	all := map[string]core.Role{}
+// Methods returns the methods of [Local] that a client may call, and the operation that each one
+// performs.
+func Methods() map[string]operation.Operation {
+	all := map[string]operation.Operation{}
 	for performed, names := range methodsByOperation {
 		for _, name := range names {
-			all[name] = performed.Role()
+			all[name] = performed
 		}
 	}
 	return all
@@ -107,7 +107,8 @@ func (l *Local) Decode(method string, body io.Reader) (*Call, error) {
 		case err != nil:
 			return nil, invalid(err)
 		}
-		c.args, c.Args = append(c.args, arg), append(c.Args, arg.Interface())
+		c.args = append(c.args, arg)
+		c.Args = append(c.Args, arg.Interface())
 	}
 	return c, nil
 }
