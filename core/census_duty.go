@@ -96,9 +96,9 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 		return censusStandby
 	}
 
-	t := &censusTaker{host: h, census: c, incidents: c.Saved - step.IncidentOverlap}
+	t := &censusTaker{host: h, census: c, incidentsSince: c.Saved - step.IncidentOverlap}
 	if c.Holder == "" {
-		t.incidents = 0
+		t.incidentsSince = 0
 	}
 	c.Holder = status.Session
 	c.Pass.Began = max(c.Pass.Began, 1)
@@ -118,11 +118,11 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 type censusTaker struct {
 	*census
 
-	host      *podHost
-	dirty     bool          // the result has changed since it was saved
-	incidents clock.Micros  // incidents from this time on have not been processed
-	credit    time.Duration // time that the pass may still use
-	rechecked int           // position among the listed jobs
+	host           *podHost
+	dirty          bool          // the result has changed since it was saved
+	incidentsSince clock.Micros  // incidents from this time on have not been processed
+	credit         time.Duration // time that the pass may still use
+	rechecked      int           // position among the listed jobs
 }
 
 // errCensusEnded means that the store is small enough to need no census.
@@ -158,11 +158,15 @@ func (t *censusTaker) round(ctx context.Context) error {
 func (t *censusTaker) follow(ctx context.Context) error {
 	keys, dropped := t.host.census.swap(map[string]bool{})
 	announced := maps.Clone(keys)
-	failed, newest, more, err := incidentKeys(ctx, t.host.scheduler.store, t.incidents)
+	failed, newest, more, err := incidentKeys(ctx, t.host.scheduler.store, t.incidentsSince)
 	if err != nil {
 		return err
 	}
-	t.incidents = max(t.incidents, min(newest+1, t.host.scheduler.clock.StoreTime()-step.IncidentOverlap))
+	// An incident can be stored after a newer one, so the most recent ones are read again next round.
+	settled := t.host.scheduler.clock.StoreTime() - step.IncidentOverlap
+	if processed := min(newest+1, settled); processed > t.incidentsSince {
+		t.incidentsSince = processed
+	}
 	t.Changes += dropped
 	if more {
 		t.Changes += len(failed)

@@ -161,19 +161,19 @@ func (s *Scheduler) Run(ctx context.Context) error {
 
 // waitForStore waits until the store responds, and returns its number of stripes.
 func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
-	for {
+	for range clock.Backoff(ctx, time.Second, time.Second) {
 		n, err := s.client.StripeCount(ctx)
 		switch {
 		case err == nil:
 			return n, nil
 		case ctx.Err() != nil:
-			return 0, nil //nolint:nilerr // cancellation while waiting is not a failure
+			return 0, nil // cancellation while waiting is not a failure
 		case errors.Is(err, ErrClosed), errors.Is(err, ErrFormat):
 			return 0, err
 		}
 		s.notify(Event{Kind: EventStore, Pod: s.opts.Name, Err: err})
-		clock.Sleep(ctx, time.Second)
 	}
+	return 0, nil
 }
 
 // notify delivers an event synchronously. It is used when the pod's notifier goroutine may not be

@@ -173,7 +173,8 @@ func (l *RecordLocker) end(ctx context.Context, id string, heartbeat uint64) err
 	if err != nil {
 		return err
 	}
-	cur, err := l.writeEnded(ctx, s, heartbeat, heartbeat, now)
+	version := heartbeat // the number of a heartbeat is the version that it gave the record
+	cur, err := l.writeEnded(ctx, s, heartbeat, version, now)
 	if heartbeat != 0 && errors.Is(err, ErrConflict) && cur.Version == 0 {
 		// The record is missing. Mark the session as ended, so that it cannot be reopened.
 		cur, err = l.writeEnded(ctx, s, heartbeat, 0, now)
@@ -181,8 +182,14 @@ func (l *RecordLocker) end(ctx context.Context, id string, heartbeat uint64) err
 	if !errors.Is(err, ErrConflict) || cur.Version == 0 {
 		return err
 	}
-	if s, bad := sessionOf(cur); bad != nil || s.Ended {
-		return bad
+
+	// The conflict is harmless if another caller has ended the session.
+	stored, decodeErr := sessionOf(cur)
+	if decodeErr != nil {
+		return decodeErr
+	}
+	if stored.Ended {
+		return nil
 	}
 	return err
 }

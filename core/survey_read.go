@@ -134,12 +134,13 @@ func (v *surveyor) counting() bool {
 // scan reads up to MaxSurvey jobs, and reports whether those were all jobs. Otherwise it stores its
 // partial count as a new census, unless there is one.
 func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
-	whole := v.access.AllowsAll(RoleViewer)
-	defer func() { v.scheduler.fewJobs.Store(all && whole) }()
+	unscoped := v.access.AllowsAll(RoleViewer)
+	defer func() { v.scheduler.fewJobs.Store(all && unscoped) }()
 	fresh := &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
-	sampled := v.scheduler.fewJobs.Load() || !whole
-	large := false
-	seals := 0
+	// A sample is useless if the last scan found few jobs, or if it would count other scopes.
+	needsSample := unscoped && !v.scheduler.fewJobs.Load()
+	sampleWasLarge := false
+	seals := 0 // records of migrated jobs, which take as long to scan as jobs
 
 	for page, err := range visiblePages(ctx, v.scheduler.store, v.access, JobQuery{SkipTasks: true}) {
 		if err != nil {
@@ -153,17 +154,17 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 				seals++
 			}
 		}
-		if !sampled && fresh.Pass.Jobs >= storeio.PageSize {
-			large, err = v.sampleIsLarge(ctx, fresh.Pass.Queues)
+		if needsSample && fresh.Pass.Jobs >= storeio.PageSize {
+			sampleWasLarge, err = v.sampleIsLarge(ctx, fresh.Pass.Queues)
 			if err != nil {
 				return false, err
 			}
-			sampled = true
+			needsSample = false
 		}
 		fresh.After = page[len(page)-1].Key
-		if large || fresh.Pass.Jobs+seals > MaxSurvey {
+		if sampleWasLarge || fresh.Pass.Jobs+seals > MaxSurvey {
 			v.Jobs = nil
-			if !whole {
+			if !unscoped { // the counts of one scope cannot start the census of the whole store
 				fresh = &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
 			}
 			return false, v.requestCensus(ctx, fresh)
@@ -474,7 +475,9 @@ func (v *surveyor) readUpcoming(ctx context.Context) (jobs []string, more bool, 
 	for i := range v.Pods {
 		reported += v.Pods[i].Running
 	}
-	return jobs, running < reported && complete < v.now+clock.FromDuration(v.scheduler.opts.SessionTTL), err
+	latestClaimExpiry := v.now + clock.FromDuration(v.scheduler.opts.SessionTTL)
+	stoppedEarly := complete < latestClaimExpiry
+	return jobs, stoppedEarly && running < reported, err
 }
 
 // incidentKeys returns the keys of the jobs with an incident since the given time, and the time of

@@ -173,8 +173,14 @@ func (a *syncAttempt) put(ctx context.Context) error {
 		}
 		rest = rest[len(page):]
 		o.Calendars = nil // the first page has created them
-		if err := a.ifCurrent(ctx, func(*records.Sync) bool { return false }); err != nil || len(rest) == 0 {
+
+		// A newer declaration may have overtaken this one while the page was written.
+		changeNothing := func(*records.Sync) bool { return false }
+		if err := a.ifCurrent(ctx, changeNothing); err != nil {
 			return err
+		}
+		if len(rest) == 0 {
+			return nil
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // queueRecheck is how long a client assumes that the record of a queue still exists.
@@ -49,7 +50,7 @@ func (s *Scheduler) registerQueue(ctx context.Context, queue string) error {
 // registeredQueues returns the names of up to MaxBatch queues that tasks have used, and the default
 // queue.
 func (s *Scheduler) registeredQueues(ctx context.Context) ([]string, error) {
-	recs, err := s.store.List(ctx, ListQuery{Prefix: keyspace.QueuePrefix, Limit: MaxBatch})
+	recs, err := storeio.ListFirst(ctx, s.store, ListQuery{Prefix: keyspace.QueuePrefix}, MaxBatch)
 	names := []string{DefaultQueue}
 	for i := range recs {
 		names = append(names, strings.TrimPrefix(recs[i].Key, keyspace.QueuePrefix))
@@ -58,7 +59,8 @@ func (s *Scheduler) registeredQueues(ctx context.Context) ([]string, error) {
 }
 
 // createQueue creates a queue's record unless another client has. The first tasks of a queue often
-// arrive together, so the write shares batches and is resent like the tasks' own writes.
+// arrive together, so the write shares batches and is resent like the tasks' own writes. It
+// needs no migration check, because the record only names a queue and the task's write is checked.
 func (s *Scheduler) createQueue(ctx context.Context, key string) error {
 	stripes, err := s.client.StripeCount(ctx)
 	if err != nil {

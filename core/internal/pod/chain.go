@@ -136,7 +136,7 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 
 	now := pod.clock.Now().Store
 	last := &delivery.Runs[len(delivery.Runs)-1]
-	wait := min(max(minDeliveryBackoff, (now-delivery.Runs[0].ID)/8), step.RedeliverAfter/2)
+	wait := deliveryBackoff(now - delivery.Runs[0].ID)
 	switch chain := reply.After.Chain; {
 	case errors.Is(err, errs.ErrNotFound):
 		pod.dropUndeliverable(id, delivery, ack, err)
@@ -154,8 +154,20 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 		}
 	}
 	if ack.Accepted[id] < last.ID {
-		ack.Backoff = wait + clock.Micros(keyspace.Mix(keyspace.Hash(delivery.From)^uint64(now))%uint64(wait)) //nolint:gosec // both are positive
+		ack.Backoff = wait + deliveryJitter(delivery.From, now, wait)
 	}
+}
+
+// deliveryBackoff returns the delay before a refused delivery is sent again. The outbox stores no
+// count of attempts, so the delay grows with the age of the oldest undelivered run instead.
+func deliveryBackoff(age clock.Micros) clock.Micros {
+	return min(max(minDeliveryBackoff, age/8), step.RedeliverAfter/2)
+}
+
+// deliveryJitter returns a delay below limit that differs between upstream jobs, so that the jobs
+// that wait for one downstream job do not all try again at once.
+func deliveryJitter(upstream string, now, limit clock.Micros) clock.Micros {
+	return clock.Micros(keyspace.Mix(keyspace.Hash(upstream)^uint64(now)) % uint64(limit)) //nolint:gosec // both are positive
 }
 
 // needsEviction reports whether a downstream job has no room for the receipt of a delivery.

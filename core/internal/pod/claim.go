@@ -2,12 +2,17 @@ package pod
 
 import "github.com/belfry-io/belfry/core/internal/clock"
 
+// noLead is the claim lead time for an entry that is already due.
+const noLead clock.Micros = 0
+
 // addClaims adds the queued entries that are ready to be claimed to b.
 func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 	budget := pod.claimBudget(now)
 	inTurns := budget > maxBatchOps // the size of the batch is the limit, not the worker slots
 	if inTurns && len(pod.claims.ahead.heap) > 0 && pod.claims.claimTime() <= now.Store {
-		budget -= pod.addAhead(b, (len(b.ops)+maxBatchOps)/2, budget, now)
+		// Upcoming triggers get half of the remaining room, so that overdue entries cannot make them late.
+		halfFull := (len(b.ops) + maxBatchOps) / 2
+		budget -= pod.addAhead(b, halfFull, budget, now)
 	}
 
 	for budget > 0 && len(b.ops) < maxBatchOps {
@@ -15,7 +20,7 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 		if job == nil {
 			break
 		}
-		budget -= pod.add(b, job, budget, 0, now)
+		budget -= pod.add(b, job, budget, noLead, now)
 	}
 
 	if len(pod.claims.ahead.heap) > 0 {
@@ -38,7 +43,7 @@ func (pod *Pod) addAhead(b *batch, size, budget int, now clock.Reading) (claims 
 	lead, ahead := pod.claims.lead(), &pod.claims.ahead
 	for claims < budget && len(b.ops) < size && ahead.hasDue(now.Store+lead) {
 		claims += pod.add(b, ahead.heap[0].job, budget-claims, lead, now)
-		pod.claims.claimed = now.Store
+		pod.claims.lastEarlyClaim = now.Store
 	}
 	return claims
 }

@@ -18,11 +18,11 @@ type claimPlanner struct {
 	turn   int        // the element of atDue that supplied the previous entry
 	rate   podRates
 
-	claimed    clock.Micros // when a trigger was last claimed ahead of its due time
-	lastSpread clock.Micros // when the queued due times last exceeded spreadThreshold
-	spread     bool         // lastSpread is less than one bucket ago
-	late       clock.Micros // lateness of the most recent claim
-	lateAt     clock.Micros // time of the most recent claim
+	lastEarlyClaim clock.Micros // when a trigger was last claimed ahead of its due time
+	lastSpread     clock.Micros // when the queued due times last exceeded spreadThreshold
+	spread         bool         // lastSpread is less than one bucket ago
+	late           clock.Micros // lateness of the most recent claim
+	lateAt         clock.Micros // time of the most recent claim
 }
 
 func newClaimPlanner(queues []string) claimPlanner {
@@ -112,7 +112,7 @@ func (p *claimPlanner) claimTime() clock.Micros {
 	lead := p.lead()
 	// Leave time to fill the batch even if commits are slow.
 	needed := min(p.claimDuration(head)+2*clock.Millisecond, lead-p.claimBatchWindow())
-	return max(head-lead, min(p.claimed+lead/2, head-needed))
+	return max(head-lead, min(p.lastEarlyClaim+lead/2, head-needed))
 }
 
 // claimDuration estimates the time needed to claim all entries that are due in the same millisecond

@@ -117,9 +117,16 @@ func (pod *Pod) handleUncertain(job *heldJob, now clock.Reading) {
 	if now.Mono-pending.uncertainSince > 2*pod.opts.SessionTTL {
 		pod.fleet.sessions.MarkLapsed(pending.session) // give up the session if the result stays unknown
 	}
-	backoff := min(clock.FromDuration(50*time.Millisecond)<<min(pending.tries-1, 4), clock.Second)
-	pod.jobs.timed.push(job, now.Store+backoff)
+	// The event loop cannot sleep, so the job waits in the timer queue instead of a backoff loop.
+	doublings := min(pending.tries-1, maxResendDoublings)
+	pod.jobs.timed.push(job, now.Store+firstResendDelay<<doublings)
 }
+
+// The delay before a pod resends a change doubles from 50 ms to 800 ms.
+const (
+	firstResendDelay   = 50 * clock.Millisecond
+	maxResendDoublings = 4
+)
 
 // handleRejected schedules a retry after the store has rejected a change. The change is kept for
 // resending only if an earlier send of it may have been applied.

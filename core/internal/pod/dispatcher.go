@@ -77,41 +77,52 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 		case <-timer.C:
 		}
 
-		now := d.clock.Now().Store
-		wait := maxLoopSleep
-		napped := false // at most one precise sleep for each wake-up
-		for {
-			group, next, size := d.pop(now)
-			if group == nil {
-				if next == 0 { // nothing is scheduled; add will signal wake
-					wait = time.Hour
-					break
-				}
-				wait = min(wait, (next*clock.Millisecond - now).Duration())
-				if size < minBurstSize || napped {
-					break
-				}
-				if wait > timerSlack {
-					wait -= timerSlack
-					break
-				}
-				sleepExactly(wait)
-				now = d.clock.Now().Store
-				napped = true
-				wait = maxLoopSleep
-				continue
-			}
-
-			if !canRunInline(group) || !d.workers.enter() {
-				d.workers.push(group)
-				continue
-			}
-			d.runInline(group, stop, &leads)
-			if !leads {
-				return
-			}
+		wait := d.dispatchDue(stop, &leads)
+		if !leads {
+			return
 		}
 		timer.Reset(wait)
+	}
+}
+
+// dispatchDue starts every group that is due, and returns how long the leader may wait afterwards.
+// It returns early if *leads becomes false.
+func (d *dispatcher) dispatchDue(stop <-chan struct{}, leads *bool) time.Duration {
+	now := d.clock.Now().Store
+	napped := false // at most one precise sleep for each wake-up
+	for {
+		group, next, size := d.pop(now)
+		if group != nil {
+			d.dispatch(group, stop, leads)
+			if !*leads {
+				return 0
+			}
+			continue
+		}
+		if next == 0 {
+			return time.Hour // nothing is scheduled; add will signal wake
+		}
+
+		wait := min(maxLoopSleep, (next*clock.Millisecond - now).Duration())
+		if size < minBurstSize || napped {
+			return wait
+		}
+		if wait > timerSlack {
+			return wait - timerSlack
+		}
+		sleepExactly(wait)
+		now = d.clock.Now().Store
+		napped = true
+	}
+}
+
+// dispatch executes a group on the leader goroutine if it is brief and a worker slot is free.
+// Otherwise it passes the group to the worker pool.
+func (d *dispatcher) dispatch(group []*heldRun, stop <-chan struct{}, leads *bool) {
+	if canRunInline(group) && d.workers.enter() {
+		d.runInline(group, stop, leads)
+	} else {
+		d.workers.push(group)
 	}
 }
 

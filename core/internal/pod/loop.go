@@ -124,7 +124,7 @@ func (pod *Pod) handleClockRewind(now clock.Reading) {
 		}
 	}
 	pod.server.noClaimsBefore = max(0, pod.server.noClaimsBefore-back)
-	pod.claims.claimed = 0
+	pod.claims.lastEarlyClaim = 0
 	pod.claims.lateAt = 0
 	pod.claims.lastSpread = 0
 }

@@ -158,7 +158,7 @@ const largeInstant = 3 * prefetchPageSize
 
 // read passes each page of a query to the event loop, and reports whether it reached the end.
 func (r *rangeReader) read(ctx context.Context, query storetype.DueQuery) bool {
-	same := 0 // entries in consecutive pages that ended at the same due time
+	atOneInstant := 0 // entries in consecutive pages that ended at the same due time
 	for r.awaitClaims(ctx) {
 		recs, err := r.pod.store.Due(ctx, query)
 		if err != nil {
@@ -172,29 +172,39 @@ func (r *rangeReader) read(ctx context.Context, query storetype.DueQuery) bool {
 		r.entries += len(recs)
 
 		last := recs[len(recs)-1]
-		same += len(recs)
-		if !last.Due.Equal(query.From) {
-			same = 0
+		if last.Due.Equal(query.From) {
+			atOneInstant += len(recs)
+		} else {
+			atOneInstant = 0
 		}
 		query.From = last.Due
 		query.AfterKey = last.Key
-		if same < largeInstant || len(query.Stripes) == 1 {
+		if atOneInstant < largeInstant || len(query.Stripes) == 1 {
 			continue
 		}
 
-		instant := query
-		instant.To = query.From.Add(time.Microsecond)
-		for stripe := range slices.Chunk(query.Stripes, 1) {
-			instant.Stripes = stripe
-			if !r.read(ctx, instant) {
-				return false
-			}
+		nextInstant := query.From.Add(time.Microsecond)
+		if !r.readByStripe(ctx, query, nextInstant) {
+			return false
 		}
-		query.From = instant.To
+		query.From = nextInstant
 		query.AfterKey = ""
-		same = 0
+		atOneInstant = 0
 	}
 	return false
+}
+
+// readByStripe reads the entries of a query that are due before end, with a separate query for each
+// stripe. It reports whether it read all of them.
+func (r *rangeReader) readByStripe(ctx context.Context, query storetype.DueQuery, end time.Time) bool {
+	query.To = end
+	for stripe := range slices.Chunk(query.Stripes, 1) {
+		query.Stripes = stripe
+		if !r.read(ctx, query) {
+			return false
+		}
+	}
+	return true
 }
 
 // awaitClaims waits while the pod is behind with the entries that it holds. It returns false if the

@@ -42,6 +42,12 @@ type skips struct {
 	Last   clock.Micros `json:"l,omitempty"`
 }
 
+// recordedAhead reports whether the latest fire times of the job were recorded as skipped in
+// advance, and whether the last of them is still in the future.
+func (active *skips) recordedAhead(state *State, now clock.Micros) bool {
+	return active.First != 0 && active.Last == state.Last && active.Last > now
+}
+
 type skipRange struct {
 	From    clock.Micros `json:"f"`
 	Through clock.Micros `json:"t"`
@@ -175,12 +181,14 @@ func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
 		return skipRange{From: min(s.state.Cursor, s.env.Now), Through: event.Until, Reason: event.Reason}
 	}
 	last, due := s.spec.CountDue(s.state.Cursor, s.env.Now, s.budget)
+	eachGetsItsOwnRun := s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll
+	tooManyToCount := due >= s.budget && s.spec.Resolved.Stride() == 0
+	allAreOverlaps := s.activeRuns() > 0 && s.spec.Overlap == jobdef.OverlapSkip // they would not run anyway
 	switch {
 	case queued > 0: // a queued run was next, so only overdue fire times are left to skip
-	case due == 0, s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll: // each overdue fire time gets its own run
+	case due == 0 || eachGetsItsOwnRun:
 		last = s.state.Cursor
-	case due >= s.budget && s.spec.Resolved.Stride() == 0, // more fire times are due than this step can count
-		s.activeRuns() > 0 && s.spec.Overlap == jobdef.OverlapSkip: // the due fire times are overlaps and would not run anyway
+	case tooManyToCount || allAreOverlaps:
 		last = cmp.Or(s.spec.Next(last), last)
 	}
 	return skipRange{From: s.state.Cursor, Through: last, Reason: event.Reason}
@@ -189,7 +197,7 @@ func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
 // applyRange skips the fire times from the cursor to the end of span. It returns false if the
 // step's budget ran out first.
 func (s *stepper) applyRange(active *skips, span skipRange) bool {
-	if active.First == 0 || active.Last != s.state.Last || active.Last <= s.env.Now {
+	if !active.recordedAhead(&s.state, s.env.Now) {
 		active.Before = s.state.Last
 		active.First = s.state.Cursor
 	}
@@ -231,7 +239,7 @@ func (s *stepper) applySkips() bool {
 func (s *stepper) rewindSkips() {
 	now := s.env.Now
 	active := s.state.activeSkips(now)
-	if active.First == 0 || active.Last != s.state.Last || active.Last <= now {
+	if !active.recordedAhead(&s.state, now) {
 		return
 	}
 

@@ -177,7 +177,9 @@ func (u *updater) write(ctx context.Context) error {
 	u.positions = nil
 	for i, r := range results {
 		mayBeApplied := r.Err == nil || errors.Is(r.Err, ErrResent)
-		u.created = u.created || mayBeApplied && createsData(&ops[i])
+		if mayBeApplied && createsData(&ops[i]) {
+			u.created = true
+		}
 		if r.Err == nil {
 			continue
 		}
