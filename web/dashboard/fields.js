@@ -28,7 +28,7 @@ export const rare = {
 		['group', 'Concurrency group', 'text', 'Jobs in a group share a cluster-wide limit on concurrent runs.'],
 		['group_limit', 'Group limit', 'number', 'Default: 1, or 200 with a rate limit. If jobs in the group set different limits, the lowest applies.'],
 		['group_rate', 'Group rate limit', 'text', 'Starts per duration in the whole cluster, such as 100/1m. Default: none.'],
-		['priority', 'Priority', 'number', '-100 to 100. When a pod is full, runs with a higher priority start first.'],
+		['priority', 'Priority', 'number', '-100 to 100. Among runs that are due at the same time or already claimed, the highest priority starts first.'],
 	],
 	'Timing': [
 		['not_before', 'Not before', 'time', ''],
@@ -38,7 +38,7 @@ export const rare = {
 		['claim', 'When a pod claims the run', { auto: 'automatic, based on how often the job fires', ahead: 'slightly early, so the run starts on time', at: 'at the fire time, so an earlier crash loses no run' }],
 	],
 	'Missed runs (misfires)': [
-		['misfire.mode', 'If fire times were missed', { once: 'run only the latest missed fire time', skip: 'skip all missed fire times', all: 'run all missed fire times' }],
+		['misfire.mode', 'If fire times were missed', { once: 'run only the latest due fire time', skip: 'skip all missed fire times', all: 'run all missed fire times' }],
 		['misfire.after', 'Misfire threshold', 'text', 'A fire time counts as missed after this delay. Default: three intervals, from 5s to 1m.'],
 		['misfire.until', 'Maximum age of a missed run', 'text', 'Older ones are skipped. Default: 24h, or until the next fire time if only the latest runs.'],
 		['misfire.limit', 'Maximum missed runs to catch up', 'number', 'The most recent ones run. Default: 100.'],
