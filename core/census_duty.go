@@ -164,9 +164,8 @@ func (t *censusTaker) follow(ctx context.Context) error {
 	}
 	// An incident can be stored after a newer one, so the most recent ones are read again next round.
 	settled := t.host.scheduler.clock.StoreTime() - step.IncidentOverlap
-	if processed := min(newest+1, settled); processed > t.incidentsSince {
-		t.incidentsSince = processed
-	}
+	processed := min(newest+1, settled)
+	t.incidentsSince = max(t.incidentsSince, processed)
 	t.Changes += dropped
 	if more {
 		t.Changes += len(failed)

@@ -134,11 +134,11 @@ func (v *surveyor) counting() bool {
 // scan reads up to MaxSurvey jobs, and reports whether those were all jobs. Otherwise it stores its
 // partial count as a new census, unless there is one.
 func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
-	unscoped := v.access.AllowsAll(RoleViewer)
-	defer func() { v.scheduler.fewJobs.Store(all && unscoped) }()
+	seesAllJobs := v.access.AllowsAll(RoleViewer)
+	defer func() { v.scheduler.fewJobs.Store(all && seesAllJobs) }()
 	fresh := &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
 	// A sample is useless if the last scan found few jobs, or if it would count other scopes.
-	needsSample := unscoped && !v.scheduler.fewJobs.Load()
+	needsSample := seesAllJobs && !v.scheduler.fewJobs.Load()
 	sampleWasLarge := false
 	seals := 0 // records of migrated jobs, which take as long to scan as jobs
 
@@ -164,7 +164,7 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 		fresh.After = page[len(page)-1].Key
 		if sampleWasLarge || fresh.Pass.Jobs+seals > MaxSurvey {
 			v.Jobs = nil
-			if !unscoped { // the counts of one scope cannot start the census of the whole store
+			if !seesAllJobs { // the counts of one scope cannot start the census of the whole store
 				fresh = &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
 			}
 			return false, v.requestCensus(ctx, fresh)

@@ -110,7 +110,7 @@ func (e *endpoint) readHistory(ctx context.Context, p *parcel) error {
 	return nil
 }
 
-// readLog reads one page of a history or of the incident log, and rides out a short outage.
+// readLog reads one page of a history or of the incident log. It retries during a short outage.
 func (e *endpoint) readLog(ctx context.Context, query storetype.LogQuery) ([]storetype.Entry, error) {
 	return storeio.Read(ctx, e.Conn, e.store.Log, query)
 }

@@ -10,7 +10,7 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 	budget := pod.claimBudget(now)
 	inTurns := budget > maxBatchOps // the size of the batch is the limit, not the worker slots
 	if inTurns && len(pod.claims.ahead.heap) > 0 && pod.claims.claimTime() <= now.Store {
-		// Upcoming triggers get half of the remaining room, so that overdue entries cannot make them late.
+		// Upcoming triggers get half of the remaining room, so that overdue entries cannot fill the batch.
 		halfFull := (len(b.ops) + maxBatchOps) / 2
 		budget -= pod.addAhead(b, halfFull, budget, now)
 	}

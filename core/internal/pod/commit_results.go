@@ -118,8 +118,8 @@ func (pod *Pod) handleUncertain(job *heldJob, now clock.Reading) {
 		pod.fleet.sessions.MarkLapsed(pending.session) // give up the session if the result stays unknown
 	}
 	// The event loop cannot sleep, so the job waits in the timer queue instead of a backoff loop.
-	doublings := min(pending.tries-1, maxResendDoublings)
-	pod.jobs.timed.push(job, now.Store+firstResendDelay<<doublings)
+	delay := firstResendDelay << min(pending.tries-1, maxResendDoublings)
+	pod.jobs.timed.push(job, now.Store+delay)
 }
 
 // The delay before a pod resends a change doubles from 50 ms to 800 ms.

@@ -10,7 +10,8 @@ import (
 // A LogFunc reads one page of a history or of the incident log.
 type LogFunc = ReadFunc[storetype.LogQuery, storetype.Entry]
 
-// LogPages returns an iterator over the pages of a history or of the incident log, newest first.
+// LogPages returns an iterator over the pages of a history or of the incident log, newest first. If
+// log lowers the query's limit, a page can end within a tie, and the rest of that tie is skipped.
 func LogPages(ctx context.Context, log LogFunc, q storetype.LogQuery) iter.Seq2[[]storetype.Entry, error] {
 	return paginate(ctx, keepingTiesTogether(log), q, func(q *storetype.LogQuery, last *storetype.Entry) {
 		q.Before = last.Time
@@ -40,9 +41,10 @@ func History(ctx context.Context, log LogFunc, key string) ([]storetype.Entry, e
 	return all, nil
 }
 
-// keepingTiesTogether wraps log so that no page ends between tied entries. Runs of one job that end
-// together leave entries with the same time and key. A query cannot continue between those, so the
-// next page would skip the ones that did not fit.
+// keepingTiesTogether wraps log so that a page does not end within a tie. A tie is a series of
+// entries with the same time and key, which runs of one job leave when they end together. A query
+// cannot continue within a tie, so the next page would skip the entries that did not fit. That still
+// happens if one tie exceeds the largest page that the store returns.
 func keepingTiesTogether(log LogFunc) LogFunc {
 	return func(ctx context.Context, q storetype.LogQuery) ([]storetype.Entry, error) {
 		for {
