@@ -69,6 +69,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 // edit. A job that still exists keeps its source, and a deleted job gets lastSource.
 func (s *Scheduler) newRollback(id string, job *Job, undone *AuditEntry, lastSource string) *request {
 	req := newRequest("roll back", id, step.Event{})
+	req.makes = step.EventPut
 	req.creates = true
 	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
 		put := step.Event{

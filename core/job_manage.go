@@ -109,6 +109,7 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 // nothing and returns that error. Edit returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error) error {
 	req := newRequest("edit", id, step.Event{})
+	req.makes = step.EventPut
 	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
 		if spec == nil {
 			return step.Event{}, ErrNotFound

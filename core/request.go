@@ -21,6 +21,7 @@ type request struct {
 	server    string // store server whose data the request is based on and that must apply it; empty means any
 	events    []step.Event
 	makeEvent func(*jobdef.Spec) (step.Event, error) // if set, builds the event from the current definition on every attempt
+	makes     step.EventType                         // EventPut if makeEvent changes the definition, which needs a higher role
 	creates   bool                                   // makeEvent may create the job
 	calendars *calendarCache                         // calendars of the jobs that the request puts
 	assumed   []Calendar                             // calendars that a dry run would have created
@@ -215,7 +216,7 @@ func (req *request) eraseOutputs(spec *jobdef.Spec, history []Entry) []Entry {
 func (req *request) admit(move *meta.Move, access Access) error {
 	err := req.checkMove(move)
 	if err == nil && req.makeEvent != nil { // makeEvent must not see a job outside the scope
-		req.events = []step.Event{{}}
+		req.events = []step.Event{{Type: req.makes}}
 		err = req.authorize(access)
 	}
 	if err == nil {
