@@ -20,7 +20,7 @@ type Event struct {
 	Session string // for EventSession and EventPod: the session that was opened or ended
 	Trigger Trigger
 	Handler string // the job's handler name; set in events about runs and skipped fire times
-	Attempt int
+	Attempt int    // for EventRetry: the next attempt
 	Token   uint64
 	Outcome Outcome       // set for EventEnded and EventSkipped
 	Late    time.Duration // for EventStarted: the delay between the due time (fire time plus jitter) and the start
@@ -193,7 +193,11 @@ func (e *Event) attrs() []slog.Attr {
 	if !e.Trigger.Fire.IsZero() {
 		a = append(a, slog.Time("fire", e.Trigger.Fire))
 	}
-	if e.Attempt > 0 {
+	switch {
+	case e.Kind == EventRetry && e.Tried.Number > 0:
+		// The message, error and output describe the attempt that ended. The next one has no token yet.
+		a = append(a, slog.Int("attempt", e.Tried.Number), slog.Int("next_attempt", e.Attempt))
+	case e.Attempt > 0:
 		a = append(a, slog.Int("attempt", e.Attempt), slog.Uint64("token", e.Token))
 	}
 	if e.Outcome.Kind != 0 {

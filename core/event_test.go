@@ -44,3 +44,13 @@ func TestEventsAreLoggedAsSentences(t *testing.T) {
 		t.Errorf("%d events produced only %d distinct messages", len(events), len(reported))
 	}
 }
+
+func TestRetryIsLoggedWithTheAttemptThatEnded(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	event := Event{Kind: EventRetry, Attempt: 2, Tried: Attempt{Number: 1, Kind: Lost}}
+	event.Log(slog.New(slog.NewTextHandler(&out, nil)))
+	if line := out.String(); !strings.Contains(line, " attempt=1 next_attempt=2") || strings.Contains(line, "token=") {
+		t.Errorf("the retry is logged as %s", line)
+	}
+}
