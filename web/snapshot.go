@@ -191,7 +191,7 @@ func (f *snapshotCache) readIncidents(ctx context.Context, x, old *snapshot) err
 	all := slices.Concat(x.incidents, kept)
 	x.incidents = all[:0]
 	for i := range all {
-		if k, ok := x.find(all[i].Job); !ok || explain.TrimSkip(&x.jobs[k], &all[i]) {
+		if k, ok := x.find(all[i].Job); !ok || explain.Reconcile(&x.jobs[k], &all[i]) {
 			x.incidents = append(x.incidents, all[i])
 		}
 	}

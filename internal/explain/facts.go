@@ -161,7 +161,7 @@ func (f *Facts) findIncident(ctx context.Context, s *core.Scheduler) error {
 		if err != nil {
 			return err
 		}
-		if o.Job == f.job.ID && TrimSkip(&f.job, &o) && covers(&o, f.fire) {
+		if o.Job == f.job.ID && Reconcile(&f.job, &o) && covers(&o, f.fire) {
 			f.outcome = &o
 			return nil
 		}

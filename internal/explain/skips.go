@@ -1,47 +1,11 @@
 package explain
 
 import (
-	"context"
-	"errors"
-	"iter"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
-
-// Outcomes is like [core.Scheduler.Outcomes], but it omits skips that were undone. The incident log
-// is immutable, so it still holds them.
-func Outcomes(ctx context.Context, s *core.Scheduler, q core.OutcomeQuery) iter.Seq2[core.Outcome, error] {
-	if q.Job != "" {
-		return s.Outcomes(ctx, q)
-	}
-	limit := q.Limit
-	q.Limit = 0
-	return func(yield func(core.Outcome, error) bool) {
-		n := 0
-		for o, err := range s.Outcomes(ctx, q) {
-			applies := true
-			if err == nil && skippedAhead(&o) {
-				applies, err = checkSkip(ctx, s, &o)
-			}
-			if err == nil && !applies {
-				continue
-			}
-			if n++; !yield(o, err) || err != nil || n == limit {
-				return
-			}
-		}
-	}
-}
-
-func checkSkip(ctx context.Context, s *core.Scheduler, o *core.Outcome) (bool, error) {
-	j, err := s.Job(ctx, o.Job)
-	if errors.Is(err, core.ErrNotFound) {
-		return true, nil
-	}
-	return err == nil && TrimSkip(&j, o), err
-}
 
 // skippedAhead reports whether o records fire times that were skipped in advance. Only such skips
 // can be undone.
@@ -49,12 +13,9 @@ func skippedAhead(o *core.Outcome) bool {
 	return o.Kind == core.SkippedMisfire && o.Fire.Nanosecond()%int(time.Millisecond) == 0 && Later(o.Fire, o.Through).After(o.Ended)
 }
 
-// TrimSkip updates the incident o of job j by removing the fire times whose skip was undone. It
-// reports whether any fire time remains. An incident that is not an advance skip is left unchanged.
-func TrimSkip(j *core.JobStatus, o *core.Outcome) bool {
-	if !skippedAhead(o) || j.Problem != "" {
-		return true
-	}
+// trimSkip updates the advance skip o of job j by removing the fire times whose skip was undone. It
+// reports whether any fire time remains.
+func trimSkip(j *core.JobStatus, o *core.Outcome) bool {
 	ended := o.Ended.Truncate(time.Millisecond) // a job's history has millisecond precision
 	older := false
 	for i := range j.Recent {
@@ -92,4 +53,14 @@ func trimAfter(j *core.Job, o *core.Outcome, t time.Time) bool {
 		o.Count, o.Through = o.Count+1, fire
 	}
 	return o.Count > 0
+}
+
+// RestoredFireTimes returns the first and the last fire time that job j regains if skip is undone at
+// the time now. Both are zero if the skip covers no future fire time.
+func RestoredFireTimes(j *core.Job, skip core.Skip, now time.Time) (first, last time.Time) {
+	first = nextFire(j, Later(now, skip.From.Add(-time.Microsecond)))
+	if first.IsZero() || first.After(skip.Through) {
+		return time.Time{}, time.Time{}
+	}
+	return first, previousFire(j, skip.Through.Add(time.Microsecond))
 }

@@ -19,7 +19,7 @@ type Local struct {
 	Archive Archive    // may be nil
 }
 
-// EffectiveOutcomes is like Outcomes, but it omits skips that were undone. See [explain.Outcomes].
+// EffectiveOutcomes is like Outcomes, but it omits outdated incidents. See [explain.Outcomes].
 func (l *Local) EffectiveOutcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error] {
 	return explain.Outcomes(ctx, l.Scheduler, q)
 }

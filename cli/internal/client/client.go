@@ -76,7 +76,7 @@ type RunReader interface {
 	Outcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
 	Output(ctx context.Context, run core.Run) (core.Output, error)
 
-	// EffectiveOutcomes is like Outcomes, but it omits skips that were undone. See [explain.Outcomes].
+	// EffectiveOutcomes is like Outcomes, but it omits outdated incidents. See [explain.Outcomes].
 	EffectiveOutcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
 
 	// ReadLog returns the output of a live or finished run. See [explain.ReadLog].
