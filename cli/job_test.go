@@ -84,7 +84,7 @@ func TestUnskip(t *testing.T) {
 		f.run(0, "job get a", "\nskip ")
 		f.run(0, "runs", "first", "second")
 		time.Sleep(time.Second)
-		f.run(0, "job unskip a", "unskipped a")
+		f.run(0, "job unskip a", "unskipped a: 2000-01-01T00:00:10Z, 2000-01-01T00:00:20Z\n")
 		f.run(0, "job unskip a", "unchanged a")
 		f.run(0, "runs", "!skipped")
 		time.Sleep(40 * time.Second)
@@ -92,10 +92,34 @@ func TestUnskip(t *testing.T) {
 
 		f.run(0, "job skip a --until +60s --reason third")
 		time.Sleep(20 * time.Second)
-		f.run(0, "job unskip a")
+		f.run(0, "job unskip a", "unskipped a: 2000-01-01T00:01:10Z to 2000-01-01T00:01:40Z\n")
 		f.run(0, "runs", "2 fire times", "!first")
 		time.Sleep(time.Minute) // the skips leave the job's history
 		f.run(0, "runs", "2 fire times", "!first")
+	})
+}
+
+func TestCancelOfUnclaimedWorkNamesTheRemedy(t *testing.T) {
+	withFleet(t, 0, nil, func(f *virtualFleet) {
+		f.run(0, "job add a --handler work --every 10s")
+		f.run(1, "job cancel a", "nothing to cancel")
+		time.Sleep(10 * time.Second)
+		f.run(1, "job cancel a", "2000-01-01T00:00:10Z", "belfry job skip a")
+		f.run(1, "job cancel a --all", "belfry job skip a")
+		f.run(0, "job skip a")
+		f.run(1, "job cancel a", "nothing to cancel")
+
+		f.run(0, "task enqueue work --id b")
+		f.run(1, "job cancel work~b", "belfry task cancel")
+		f.run(0, "task cancel work~b")
+	})
+}
+
+func TestLogsOfAnOldRunSuggestTheArchive(t *testing.T) {
+	withFleet(t, 1, noWork, func(f *virtualFleet) {
+		f.run(0, "job add a --handler work --every 10s --keep 1")
+		time.Sleep(30 * time.Second)
+		f.run(1, "job logs a --run 2000-01-01T00:00:10Z", "no such run", "--full")
 	})
 }
 

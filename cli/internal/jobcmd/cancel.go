@@ -109,7 +109,7 @@ func (x *canceller) cancel(ctx context.Context, named []time.Time, all, backfill
 				return err
 			}
 		}
-		return x.requireCancelled("no run is running or waiting")
+		return x.requireCancelledRun(ctx, &status)
 	case len(named) == 0:
 		return x.only(ctx, &status)
 	}
@@ -123,6 +123,31 @@ func (x *canceller) requireCancelled(reason string) error {
 	}
 	return fmt.Errorf("there is nothing to cancel for job %q, because %s; use \"belfry runs %s\" to see finished runs", x.job, reason, output.ShellWord(x.job))
 }
+
+// requireCancelledRun is like requireCancelled for a job without live runs. A fire time becomes a run
+// only when a pod claims it, so the error names the command that stops an unclaimed one.
+func (x *canceller) requireCancelledRun(ctx context.Context, status *core.JobStatus) error {
+	if len(x.list) > 0 {
+		return nil
+	}
+	if status.Next.IsZero() {
+		return x.requireCancelled(noLiveRun)
+	}
+	if status.IsTask() {
+		return fmt.Errorf("task %q has no run yet; use \"belfry task cancel %s\" to cancel the task", x.job, output.ShellWord(x.job))
+	}
+	now, err := x.s.Now(ctx)
+	if err != nil {
+		return err
+	}
+	if status.Next.After(now) {
+		return x.requireCancelled(noLiveRun)
+	}
+	return fmt.Errorf("job %q has no run to cancel, because no pod has claimed its fire time %s yet; use \"belfry job skip %s\" to skip it",
+		x.job, explain.UTC(status.Next), output.ShellWord(x.job))
+}
+
+const noLiveRun = "no run is running or waiting"
 
 func (x *canceller) endBackfills(ctx context.Context) error {
 	fills, err := x.s.EndBackfills(ctx, x.job)
@@ -142,7 +167,7 @@ func (x *canceller) only(ctx context.Context, status *core.JobStatus) error {
 	case len(status.Fills) > 0:
 		return cmdutil.Usagef("job %q has no current run, but a backfill is in progress; stop the backfill with --backfills or --all", x.job)
 	}
-	return x.requireCancelled("no run is running or waiting")
+	return x.requireCancelledRun(ctx, status)
 }
 
 // named cancels the runs with the given fire times. It continues after an error.

@@ -96,6 +96,8 @@ func printLog(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Cl
 	}
 	log, err := s.ReadLog(ctx, asked)
 	switch {
+	case errors.Is(err, explain.ErrNoRun) && !asked.Fire.IsZero():
+		return fmt.Errorf("%w; use \"belfry runs %s\" to see the job's runs, or add --full to read an older run from the archive", err, output.ShellWord(asked.Job))
 	case errors.Is(err, explain.ErrNoRun):
 		return fmt.Errorf("%w; use \"belfry runs %s\" to see the job's runs", err, output.ShellWord(asked.Job))
 	case err != nil:

@@ -1,8 +1,10 @@
 package jobcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,19 +70,38 @@ already passed, use belfry job backfill. To list a job's skips, use belfry job g
 	}
 }
 
-func unskipJob(ctx context.Context, s client.Client, ch *change) (err error) {
+func unskipJob(ctx context.Context, s client.Client, ch *change) error {
+	now, err := s.Now(ctx)
+	if err != nil {
+		return err
+	}
 	if ch.Unskipped, err = s.Unskip(ctx, ch.Job); err != nil {
 		return err
 	}
-	var ranges []string
-	for _, k := range ch.Unskipped {
-		ranges = append(ranges, skipRange(k))
+	if len(ch.Unskipped) == 0 {
+		ch.Change = "unchanged"
+		ch.detail = noFutureSkips
+		return nil
 	}
-	ch.detail = strings.Join(ranges, ", ")
-	if len(ranges) == 0 {
-		ch.Change, ch.detail = "unchanged", "no future fire time is skipped"
+	// A failed read must not fail the command, because the skips are already undone.
+	ch.detail = "the restored fire times could not be read"
+	if j, err := s.Job(ctx, ch.Job); err == nil {
+		ch.detail = restoredRanges(&j.Job, ch.Unskipped, now)
 	}
 	return nil
+}
+
+const noFutureSkips = "no future fire time is skipped"
+
+// restoredRanges describes the fire times that job regains if skips are undone at the time now.
+func restoredRanges(job *core.Job, skips []core.Skip, now time.Time) string {
+	var ranges []string
+	for _, skip := range skips {
+		if first, last := explain.RestoredFireTimes(job, skip, now); !first.IsZero() {
+			ranges = append(ranges, skipRange(core.Skip{From: first, Through: last}))
+		}
+	}
+	return cmp.Or(strings.Join(slices.Compact(ranges), ", "), noFutureSkips)
 }
 
 func skipRange(k core.Skip) string {

@@ -54,7 +54,7 @@ prints one object per line.
   belfry runs --follow --label team=sales --output json`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "failed", Usage: "show only failed, timed-out and lost runs"},
-			&cli.BoolFlag{Name: "live", Usage: "show only running and waiting runs"},
+			&cli.BoolFlag{Name: "live", Usage: "show only running and waiting runs; for tasks, use belfry task list"},
 			&cli.StringSliceFlag{Name: "outcome", Usage: "show only runs with this `OUTCOME`: succeeded, failed, timed-out, cancelled, lost, skipped-misfire or skipped-overlap; may be repeated"},
 			&cli.StringFlag{Name: "prefix", Usage: "show only runs of jobs whose ID starts with `PREFIX`"},
 			&cli.BoolFlag{Name: "all", Usage: "read every job, even if there are more than 10,000; --wait then limits each read"},
