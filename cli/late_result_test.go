@@ -41,87 +41,82 @@ func (p *partitionedStore) RenewSession(ctx context.Context, s core.Session) (co
 	return p.Store.RenewSession(ctx, s)
 }
 
-// loseRun adds the job a and has its only run marked lost, because its pod is partitioned. That pod's
-// handler returns result. Later runs succeed on a second pod. The returned function ends the partition.
-func (f *virtualFleet) loseRun(result error) (reconnect func()) {
+// startPartitionedPod starts a pod that is partitioned during its first run. That run's handler returns
+// result, and later runs succeed.
+func (f *virtualFleet) startPartitionedPod(result error) *partitionedStore {
 	f.t.Helper()
 	store := &partitionedStore{Store: f.store.Connect()}
-	first, err := core.New(store, &core.Options{Name: "first", OnEvent: func(core.Event) {}})
+	pod, err := core.New(store, &core.Options{Name: "first", OnEvent: func(core.Event) {}})
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	var partitioned atomic.Bool
-	first.Handle("work", func(context.Context, core.Run) error {
-		if partitioned.Swap(true) {
+	var hasRun atomic.Bool
+	pod.Handle("work", func(context.Context, core.Run) error {
+		if hasRun.Swap(true) {
 			return nil
 		}
 		store.cut.Store(true)
 		return result
 	})
 	done := make(chan error, 1)
-	go func() { done <- first.Run(f.t.Context()) }()
+	go func() { done <- pod.Run(f.t.Context()) }()
 	f.t.Cleanup(func() {
 		store.cut.Store(false)
 		if err := <-done; err != nil {
 			f.t.Error(err)
 		}
 	})
+	return store
+}
 
-	f.run(0, "job add a --handler work --at "+lostFireTime+" --keep 2")
-	time.Sleep(10 * time.Second)
-	_, stop := clitest.StartPod(f.t, f.store, "second", noWork)
-	f.t.Cleanup(stop)
-	time.Sleep(time.Minute)
-	f.run(0, "runs --failed", "lost")
-	return func() {
-		store.cut.Store(false)
-		time.Sleep(time.Minute)
+// A run is listed as lost until its pod reports a result, also after it has left the job's history.
+func TestLateResultReplacesTheLostIncident(t *testing.T) {
+	const fire = "2000-01-01T00:00:10Z"
+	for _, c := range []struct {
+		name       string
+		result     error
+		reconnects bool
+		want       []string
+	}{
+		{name: "late success", reconnects: true, want: []string{"!lost"}},
+		{name: "late failure", result: errors.New("disk full"), reconnects: true, want: []string{"disk full", "!lost"}},
+		{name: "no result", want: []string{"lost"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withFleet(t, 0, nil, func(f *virtualFleet) {
+				displaceHistory := func() {
+					for range 3 {
+						f.run(0, "job run a")
+						time.Sleep(5 * time.Second)
+					}
+				}
+				store := f.startPartitionedPod(c.result)
+				f.run(0, "job add a --handler work --at "+fire+" --keep 2")
+				time.Sleep(10 * time.Second)
+				_, stop := clitest.StartPod(f.t, f.store, "second", noWork)
+				f.t.Cleanup(stop)
+				time.Sleep(time.Minute)
+				f.run(0, "runs --failed", "lost")
+
+				store.cut.Store(!c.reconnects)
+				time.Sleep(time.Minute)
+				f.run(0, "runs", c.want...)
+				f.run(0, "runs --failed", c.want...)
+
+				displaceHistory()
+				f.run(0, "runs a --failed", c.want...)
+				f.run(0, "why a "+fire, c.want...)
+				if c.reconnects {
+					return
+				}
+
+				// A new job with the same ID has counted no lost run, which must not hide the incident.
+				f.run(0, "job delete a")
+				f.run(0, "runs --failed", "lost")
+				f.run(0, "job add a --handler work --schedule manual --keep 2")
+				displaceHistory()
+				f.run(0, "runs --failed", "lost")
+			})
+		})
 	}
-}
-
-const lostFireTime = "2000-01-01T00:00:10Z"
-
-// displaceHistory runs the job a until its history holds only new runs.
-func (f *virtualFleet) displaceHistory() {
-	f.t.Helper()
-	for range 3 {
-		f.run(0, "job run a")
-		time.Sleep(5 * time.Second)
-	}
-}
-
-func TestLateSuccessReplacesTheLostIncident(t *testing.T) {
-	withFleet(t, 0, nil, func(f *virtualFleet) {
-		f.loseRun(nil)()
-		f.run(0, "runs --failed", "!lost")
-		f.run(0, "runs", "succeeded", "!lost")
-		f.displaceHistory()
-		f.run(0, "runs a --failed", "!lost")
-		f.run(0, "why a "+lostFireTime, "!lost")
-	})
-}
-
-func TestLateFailureReplacesTheLostIncident(t *testing.T) {
-	withFleet(t, 0, nil, func(f *virtualFleet) {
-		f.loseRun(errors.New("disk full"))()
-		f.run(0, "runs --failed", "disk full", "!lost")
-		f.displaceHistory()
-		f.run(0, "runs --failed", "disk full", "!lost")
-	})
-}
-
-func TestLostRunWithoutAResultStaysListed(t *testing.T) {
-	withFleet(t, 0, nil, func(f *virtualFleet) {
-		f.loseRun(nil)
-		f.displaceHistory()
-		f.run(0, "runs --failed", "lost")
-		f.run(0, "why a "+lostFireTime, "lost")
-
-		// A new job with the same ID has counted no lost run.
-		f.run(0, "job delete a")
-		f.run(0, "runs --failed", "lost")
-		f.run(0, "job add a --handler work --schedule manual --keep 2")
-		f.displaceHistory()
-		f.run(0, "runs --failed", "lost")
-	})
 }
