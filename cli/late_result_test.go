@@ -9,43 +9,14 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/partition"
 )
-
-// A partitionedStore rejects a pod's writes and heartbeats while cut is set.
-type partitionedStore struct {
-	core.Store
-
-	cut atomic.Bool
-}
-
-var errPartitioned = errors.New("no route to host")
-
-func (p *partitionedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if p.cut.Load() {
-		return core.Applied{}, errPartitioned
-	}
-	return p.Store.Apply(ctx, ops)
-}
-
-func (p *partitionedStore) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if p.cut.Load() {
-		return core.Session{}, errPartitioned
-	}
-	return p.Store.OpenSession(ctx, s)
-}
-
-func (p *partitionedStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if p.cut.Load() {
-		return core.Session{}, errPartitioned
-	}
-	return p.Store.RenewSession(ctx, s)
-}
 
 // startPartitionedPod starts a pod that is partitioned during its first run. That run's handler returns
 // result, and later runs succeed.
-func (f *virtualFleet) startPartitionedPod(result error) *partitionedStore {
+func (f *virtualFleet) startPartitionedPod(result error) *partition.Store {
 	f.t.Helper()
-	store := &partitionedStore{Store: f.store.Connect()}
+	store := &partition.Store{Store: f.store.Connect()}
 	pod, err := core.New(store, &core.Options{Name: "first", OnEvent: func(core.Event) {}})
 	if err != nil {
 		f.t.Fatal(err)
@@ -55,13 +26,13 @@ func (f *virtualFleet) startPartitionedPod(result error) *partitionedStore {
 		if hasRun.Swap(true) {
 			return nil
 		}
-		store.cut.Store(true)
+		store.Down.Store(true)
 		return result
 	})
 	done := make(chan error, 1)
 	go func() { done <- pod.Run(f.t.Context()) }()
 	f.t.Cleanup(func() {
-		store.cut.Store(false)
+		store.Down.Store(false)
 		if err := <-done; err != nil {
 			f.t.Error(err)
 		}
@@ -98,7 +69,7 @@ func TestLateResultReplacesTheLostIncident(t *testing.T) {
 				time.Sleep(time.Minute)
 				f.run(0, "runs --failed", "lost")
 
-				store.cut.Store(!c.reconnects)
+				store.Down.Store(!c.reconnects)
 				time.Sleep(time.Minute)
 				f.run(0, "runs", c.want...)
 				f.run(0, "runs --failed", c.want...)

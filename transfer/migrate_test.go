@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/partition"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -233,43 +234,13 @@ func TestMigrateFromDeadPods(t *testing.T) {
 	})
 }
 
-// A partitionedStore fails all writes and heartbeats while down is set.
-type partitionedStore struct {
-	core.Store
-
-	down atomic.Bool
-}
-
-var errPartitioned = errors.New("no route to host")
-
-func (s *partitionedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if s.down.Load() {
-		return core.Applied{}, errPartitioned
-	}
-	return s.Store.Apply(ctx, ops)
-}
-
-func (s *partitionedStore) RenewSession(ctx context.Context, session core.Session) (core.Session, error) {
-	if s.down.Load() {
-		return core.Session{}, errPartitioned
-	}
-	return s.Store.RenewSession(ctx, session)
-}
-
-func (s *partitionedStore) OpenSession(ctx context.Context, session core.Session) (core.Session, error) {
-	if s.down.Load() {
-		return core.Session{}, errPartitioned
-	}
-	return s.Store.OpenSession(ctx, session)
-}
-
 // A pod is presumed dead, and its job moves while the handler keeps running.
 func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 	for name, cancelled := range map[string]bool{"the handler returns": false, "the pod stops": true} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				a, b := newSite(t, core.Options{}), newSite(t, core.Options{}).start()
-				store, done := &partitionedStore{Store: a.store.Connect()}, make(chan struct{})
+				store, done := &partition.Store{Store: a.store.Connect()}, make(chan struct{})
 				var ended, refused atomic.Bool
 				pod, err := core.New(store, &core.Options{Drain: time.Second, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
 					refused.CompareAndSwap(false, e.Kind == core.EventRefused)
@@ -286,9 +257,9 @@ func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 				a.Scheduler = pod
 				a.start().put(job("long", core.At(time.Now().Add(time.Second)), ""))
 				time.Sleep(2 * time.Second)
-				store.down.Store(true)
+				store.Down.Store(true)
 				must(t, a.migrateTo(b))
-				store.down.Store(false)
+				store.Down.Store(false)
 				if time.Sleep(time.Minute); ended.Load() {
 					t.Error("the run did not survive the partition")
 				}
