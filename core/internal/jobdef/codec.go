@@ -3,10 +3,12 @@ package jobdef
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/internal/fastjson"
 )
@@ -46,10 +48,14 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 		v.Expires = false
 		v.Schedule = schedule.StoredManual()
 	}
-	if spec.needsNewerPod() {
+	if spec.Ordered {
+		v.Handler += newerSuffix
+	}
+	runnable := spec.Handler != "" || !spec.Enqueued() // what remains of a deleted or discarded task has no handler
+	if runnable && spec.needsNewerPod() {
 		v.hideFromOldPods()
 	}
-	if spec.needsCurrentPod() {
+	if runnable && spec.needsCurrentPod() {
 		v.hideFromOldPods() // the second level hides the job from version 0.2.0
 	}
 	b, err := format.Marshal(v)
@@ -86,6 +92,9 @@ func DecodeSpec(b []byte) (*Spec, error) {
 			Field: "id", Problem: "the field is missing",
 			At: len(b),
 		})
+	}
+	if job.Handler == "" && job.Enqueued() {
+		job.Handler, _, _ = strings.Cut(job.ID, keyspace.TaskMark)
 	}
 	excluded, err := schedule.ParseExcludedDates(v.ExcludedDates)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 )
 
 // Version 0.1.0 ignores definition fields that it does not know. It would, for example, run a job
@@ -16,6 +17,10 @@ import (
 // newerHandler is the placeholder handler that hides a job from older pods. Current pods advertise
 // this handler, so that version 0.1.0 does not warn that no pod serves the job.
 const newerHandler = "newer pods only"
+
+// newerSuffix hides a task from version 0.3.0, which reads every level of newerJSON. It is appended
+// to the real handler, whose name cannot contain it.
+const newerSuffix = ", " + newerHandler
 
 // needsNewerPod reports whether the job uses a feature that version 0.1.0 lacks. If you add a Job
 // field that affects whether, when or where a job runs, check for it here.
@@ -100,6 +105,7 @@ func (v *specJSON) unhide() error {
 	for level := v.Newer; level != nil; level = level.Newer {
 		v.Handler = level.Handler
 	}
+	v.Handler = strings.TrimSuffix(v.Handler, newerSuffix)
 	if v.Handler == newerHandler {
 		return errors.New("the job lost some fields when it was saved by an older belfry version that does not support them; save the job's full definition again")
 	}

@@ -41,6 +41,8 @@ type Job struct {
 	Retention  time.Duration     `json:"retention,omitempty"`
 	Queue      string            `json:"queue,omitempty"`
 	Labels     map[string]string `json:"labels,omitempty"`
+	Ordered    bool              `json:"ordered,omitempty"`
+	Discard    bool              `json:"discard,omitempty"`
 }
 
 // HandlerName returns the name of the job's handler, which defaults to the job's ID.
@@ -118,17 +120,21 @@ func (j *Job) Equal(other *Job) bool {
 }
 
 // ConcurrencyLimit returns the job's limit on concurrent runs in its group. The default is 1,
-// unless the job has a rate limit.
+// unless the job has a rate limit and is not ordered.
 func (j *Job) ConcurrencyLimit() int {
-	if j.GroupLimit == 0 && !j.GroupRate.IsZero() {
+	if j.GroupLimit == 0 && !j.GroupRate.IsZero() && !j.Ordered {
 		return MaxGroupSlots
 	}
 	return max(j.GroupLimit, 1)
 }
 
-// MayPark reports whether the job may wait in a line. Pods of version 0.2.0 and earlier do not read
+// MayPark reports whether the job may wait in a lane. Pods of version 0.2.0 and earlier do not read
 // keyspace.WaitingQueue, so these jobs are hidden from them.
 func (j *Job) MayPark() bool { return !j.GroupRate.IsZero() || j.Enqueued() }
 
 // HasDownstream reports whether the job has downstream jobs.
 func (j *Job) HasDownstream() bool { return len(j.OnSuccess)+len(j.OnFailure)+len(j.OnEnd) > 0 }
+
+// NeedsWorker reports whether the job's runs count towards a pod's concurrency. belfry's own job
+// does not, because alerts must also be sent while every worker is busy.
+func (j *Job) NeedsWorker() bool { return j.ID != "belfry:notify" || j.HandlerName() != j.ID }

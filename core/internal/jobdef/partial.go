@@ -49,7 +49,7 @@ func FactsOf(rec *storetype.Record) Job {
 	}
 	return Job{
 		ID:        strings.TrimPrefix(rec.Key, keyspace.JobPrefix),
-		Handler:   f.Handler,
+		Handler:   strings.TrimSuffix(f.Handler, newerSuffix),
 		Queue:     f.Queue,
 		Group:     f.Group,
 		EveryPod:  f.EveryPod,

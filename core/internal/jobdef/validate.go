@@ -17,6 +17,7 @@ import (
 const (
 	MaxDownstreamJobs = 8   // jobs in each of on_success, on_failure and on_end
 	MaxGroupSlots     = 200 // slots in a group
+	MaxPriority       = 100 // the lowest priority is its negative
 	maxCalendars      = 8   // calendars per job
 )
 
@@ -40,11 +41,15 @@ func (j Job) Validate() error {
 	c.policies(j)
 	c.Between("timeout", j.Timeout, 0, validate.MaxDuration)
 	c.Between("jitter", j.Jitter, 0, validate.MaxDuration)
-	c.Within("priority", j.Priority, -100, 100)
+	c.Within("priority", j.Priority, -MaxPriority, MaxPriority)
 	c.Within("max_runs", j.MaxRuns, 0, 1<<40)
 	c.Within("keep", j.Keep, -1, storetype.MaxSlots)
 	if j.Retention != 0 {
 		c.Between("retention", j.Retention, LateOneOff.Duration(), validate.MaxDuration)
+	}
+
+	if j.Discard && !j.WaitsInLane() {
+		c.Field("discard", "only an enqueued task can be discarded", "remove discard, and set a short retention")
 	}
 
 	c.group(j)
@@ -127,6 +132,16 @@ func (c *jobValidator) group(job Job) {
 		c.Field("group_limit", "a limit is set, but the job has no group", "set group as well")
 	}
 	c.Within("group_limit", job.GroupLimit, 0, MaxGroupSlots)
+
+	switch {
+	case !job.Ordered: // the other cases apply only to ordered tasks
+	case !job.WaitsInLane():
+		c.Field("ordered", "only an enqueued task can be ordered", "remove ordered")
+	case job.Group == "":
+		c.Field("ordered", "the task has no group within which to keep its order", "set group as well")
+	case job.GroupLimit > 1:
+		c.Field("ordered", fmt.Sprintf("ordered tasks run one at a time, but group_limit is %d", job.GroupLimit), "remove group_limit or ordered")
+	}
 }
 
 func (c *jobValidator) downstreamJobs(field string, jobs []string, id string) {

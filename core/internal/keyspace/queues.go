@@ -6,7 +6,7 @@ const (
 	// FailedQueue lists the failed tasks by the time at which they expire (R29).
 	FailedQueue = "~failed"
 
-	// WaitingQueue lists the jobs that wait in a long line for a slot in a group (R28).
+	// WaitingQueue holds the lanes of waiting tasks, and the finished tasks (R28).
 	WaitingQueue = "~waiting"
 
 	// IncomingQueue lists the jobs, locks and groups that wait for a migration (R33).
