@@ -83,9 +83,13 @@ func (s *watchedStore) allQueues() []string {
 	return slices.Clone(s.queues)
 }
 
-// waitingQueue is the engine's queue for runs that wait for a slot in a group. Its entries hold
-// positions instead of due times, so any entry needs a pod.
-const waitingQueue = "~waiting"
+// waitingQueue is the engine's queue for tasks. Its entries hold positions instead of due times. A
+// position below firstLane is the second in which a finished task expires, and any other entry needs
+// a pod soon.
+const (
+	waitingQueue = "~waiting"
+	firstLane    = 1 << 32
+)
 
 // idle returns the time until any record needs a pod. The due index lists every kind of work, such
 // as fire times, retries, active runs and the removal of expired jobs.
@@ -103,7 +107,12 @@ func (s *watchedStore) idle(ctx context.Context) (time.Duration, error) {
 		switch {
 		case len(first) == 0:
 		case q.Queue == waitingQueue:
-			return 0, nil
+			lanes := q
+			lanes.From = time.UnixMicro(firstLane)
+			if waiting, err := s.Due(ctx, lanes); err != nil || len(waiting) > 0 {
+				return 0, err
+			}
+			idle = min(idle, time.Until(time.Unix(first[0].Due.UnixMicro(), 0)))
 		default:
 			idle = min(idle, time.Until(first[0].Due))
 		}

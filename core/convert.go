@@ -43,6 +43,8 @@ func (j *Job) internal() *jobdef.Job {
 		Retention:  j.Retention,
 		Queue:      j.Queue,
 		Labels:     j.Labels,
+		Ordered:    j.Ordered,
+		Discard:    j.Discard,
 	}
 }
 
@@ -77,6 +79,8 @@ func publicJob(j *jobdef.Job) Job {
 		Retention:  j.Retention,
 		Queue:      j.Queue,
 		Labels:     j.Labels,
+		Ordered:    j.Ordered,
+		Discard:    j.Discard,
 	}
 }
 
@@ -172,6 +176,10 @@ func (o *Options) internal() *pod.Options {
 		Labels:      o.Labels,
 		Logger:      o.Logger,
 		Adopt:       o.Adopt,
+
+		ReservedWorkers: o.ReservedWorkers,
+		QueueWeights:    o.QueueWeights,
+		QueueLimits:     o.QueueLimits,
 	}
 }
 

@@ -3,11 +3,13 @@ package core
 import (
 	"context"
 	"fmt"
+	"iter"
+	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -72,7 +74,7 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	}
 
 	starts, _ := group.Starts.Within(jobdef.Rate{Per: group.Starts.Window.Duration()}, s.clock.StoreTime())
-	parked, err := s.countParked(ctx, name)
+	parked, err := s.countWaiting(ctx, name, &group)
 	if err != nil {
 		return fail(err)
 	}
@@ -81,32 +83,69 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	return status, nil
 }
 
-// maxParkedCount is the number of parked jobs at which Group stops counting.
-const maxParkedCount = 10_000
+// maxWaitingCount is the number of runs in lanes at which Group stops counting.
+const maxWaitingCount = 10_000
 
-// countParked counts the jobs that wait in the lines of a group.
-func (s *Scheduler) countParked(ctx context.Context, group string) (int, error) {
-	stripes, err := s.client.StripeCount(ctx)
+// countWaiting counts the due runs in the lanes of a group. It omits those for which a pod has a
+// request in the group's record.
+func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaphore.State) (int, error) {
+	queues, err := s.registeredQueues(ctx)
 	if err != nil {
 		return 0, err
 	}
-	total := 0
-	for head, err := range pod.LineHeads(ctx, s.store, stripes) {
-		if err != nil {
-			return 0, err
+	pods, err := s.Pods(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for i := range pods {
+		queues = append(queues, pods[i].Queues...)
+	}
+	slices.Sort(queues)
+
+	requested := map[clock.Micros]int{} // by the millisecond of the request
+	for _, m := range group.Pods {
+		for _, since := range m.Waits {
+			requested[since/clock.Millisecond]++
 		}
-		rec, err := s.client.Get(ctx, head.Key)
-		if err != nil {
-			return 0, err
+	}
+	total, now := 0, s.clock.StoreTime()
+	for _, queue := range slices.Compact(queues) {
+		for entry, err := range s.laneEntries(ctx, 2*maxWaitingCount, lane.GroupQueries(queue, name)...) {
+			if err != nil || total == maxWaitingCount {
+				return total, err
+			}
+			switch since := entry.SlotOrder(entry.At) / clock.Millisecond; {
+			case entry.Group != name || entry.Queue != queue || entry.Running || entry.Ready > now: // not waiting for this group
+			case requested[since] > 0:
+				requested[since]--
+			default:
+				total++
+			}
 		}
-		if _, spec := step.DecodeRecord(&rec); spec == nil || spec.Group != group || total == maxParkedCount {
-			continue
-		}
-		n, err := s.client.CountIndexed(ctx, step.LineAt(clock.FromTime(head.Due)).Query(0), maxParkedCount-total)
-		if err != nil {
-			return 0, err
-		}
-		total += n
 	}
 	return total, nil
+}
+
+// laneEntries returns an iterator over about limit entries of the given ranges of lanes.
+func (s *Scheduler) laneEntries(ctx context.Context, limit int, queries ...DueQuery) iter.Seq2[step.LaneEntry, error] {
+	return func(yield func(step.LaneEntry, error) bool) {
+		for _, query := range queries {
+			query.Limit = min(limit, MaxBatch)
+			for page, err := range s.client.IndexPages(ctx, query) {
+				if err != nil {
+					yield(step.LaneEntry{}, err)
+					return
+				}
+				for i := range page {
+					state, err := step.DecodeState(page[i].State)
+					if err == nil && !yield(step.LaneEntryOf(&page[i], &state, s.clock.StoreTime()), nil) {
+						return
+					}
+				}
+				if limit -= len(page); limit <= 0 {
+					return
+				}
+			}
+		}
+	}
 }

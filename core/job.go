@@ -41,7 +41,7 @@ type Job struct {
 
 	Timeout  time.Duration `json:"timeout,omitempty"`  // time limit for each attempt; 0 means no limit
 	Jitter   time.Duration `json:"jitter,omitempty"`   // maximum start delay, capped at the next fire time; the delay varies by fire time but is the same on every pod
-	Priority int           `json:"priority,omitempty"` // -100 to 100; higher priorities start first on a pod that is short of workers; does not order runs across pods
+	Priority int           `json:"priority,omitempty"` // -100 to 100; higher priorities start first among a pod's jobs that are due at once, and among all waiting tasks of a queue
 
 	// Group is the name of a concurrency group. The jobs in a group share a cluster-wide limit on
 	// concurrent runs, for example to protect a database. GroupLimit sets that limit (default 1,
@@ -131,6 +131,10 @@ type Job struct {
 
 	Queue  string            `json:"queue,omitempty"`  // only pods with this queue in [Options.Queues] run the job; empty means "default"
 	Labels map[string]string `json:"labels,omitempty"` // up to 32 labels, for filtering and multi-tenancy
+
+	// These fields are valid only for a task. See [Task.Ordered] and [Task.Discard].
+	Ordered bool `json:"ordered,omitempty"`
+	Discard bool `json:"discard,omitempty"`
 }
 
 // DefaultQueue is the queue used when [Job.Queue] or [Options.Queues] is empty.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -42,6 +43,17 @@ type Options struct {
 	OnEvent    func(Event)      // receives events in order on one goroutine and must return quickly; default: log each event
 	Adopt      bool             // start a new epoch automatically if the store was emptied or rolled back; default: stop claiming until "belfry adopt"
 	Now        func() time.Time // the pod's wall clock, for testing clock skew; default: time.Now
+
+	// ReservedWorkers is the part of Concurrency that tasks cannot use. A due job always gets the
+	// next free worker, so a reserve is needed only if long tasks can occupy all workers.
+	ReservedWorkers int
+
+	// QueueWeights divides the workers between the queues that have waiting tasks. A weight is 1 to
+	// 1,000, and the default is 1. A queue can use the workers that the others do not need.
+	QueueWeights map[string]int
+
+	// QueueLimits is the maximum number of workers that the tasks of a queue can use on this pod.
+	QueueLimits map[string]int
 }
 
 // withDefaults fills in the defaults and validates the result.
@@ -79,5 +91,22 @@ func (o Options) withDefaults() (Options, error) {
 		c.Name("queues", q, validate.MaxName)
 	}
 	c.Labels("labels", o.Labels)
+	if o.ReservedWorkers != 0 {
+		c.Within("reserved_workers", o.ReservedWorkers, 0, o.Concurrency-1)
+	}
+	o.checkPerQueue(&c, "queue_weights", o.QueueWeights, 1000)
+	o.checkPerQueue(&c, "queue_limits", o.QueueLimits, 100_000)
+	o.QueueWeights = maps.Clone(o.QueueWeights)
+	o.QueueLimits = maps.Clone(o.QueueLimits)
 	return o, errors.Join(c...)
+}
+
+// checkPerQueue validates a setting that has a number for some of the pod's queues.
+func (o Options) checkPerQueue(c *validate.Errors, field string, values map[string]int, most int) {
+	for _, queue := range slices.Sorted(maps.Keys(values)) {
+		if !slices.Contains(o.Queues, queue) {
+			c.Field(field, fmt.Sprintf("the pod does not serve the queue %q", queue), "add it to the pod's queues, or remove the setting")
+		}
+		c.Within(field+"."+queue, values[queue], 1, most)
+	}
 }

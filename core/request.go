@@ -232,5 +232,5 @@ func (req *request) admit(move *meta.Move, access Access) error {
 // one-off job that is due later than any pod prefetches.
 func (req *request) quiet(now clock.Micros) bool {
 	prefetchHorizon := now + clock.FromDuration(step.MaxSessionTTL) + clock.Minute
-	return req.rec.Version == 0 && req.effects.Due > prefetchHorizon && req.effects.Spec.OneOff() != 0
+	return req.rec.Version == 0 && req.effects.Queue == "" && req.effects.Due > prefetchHorizon && req.effects.Spec.OneOff() != 0
 }

@@ -148,6 +148,10 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 		return req.wrap(err)
 	}
 
+	if event := &req.events[0]; event.Task && event.Job.Group != "" {
+		env.Now = s.enqueued.next(env.Now)
+	}
+
 	key := keyspace.JobPrefix + req.id
 	req.rec = Record{Key: key, Stripe: StripeOf(key, stripes)}
 	req.calendars = s.newCalendars(ctx)

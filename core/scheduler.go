@@ -34,6 +34,7 @@ type Scheduler struct {
 	lastAudit    atomic.Int64 // time of the latest audit entry
 	archiveAudit func(context.Context, []AuditEntry) error
 	queues       taskQueues
+	enqueued     enqueueClock
 	fewJobs      atomic.Bool // the last survey could read all jobs
 
 	mu       sync.Mutex

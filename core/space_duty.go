@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -42,8 +43,13 @@ const sessionlessExpiryInterval = 15 * time.Second
 // without a session.
 func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 	expire := func(ctx context.Context) time.Duration {
-		for _, queue := range slices.Concat(h.scheduler.opts.Queues, []string{keyspace.FailedQueue}) {
-			if h.removeExpired(ctx, queue) != nil {
+		now := h.scheduler.clock.StoreTime()
+		queries := []DueQuery{lane.Expired(now), {Queue: keyspace.FailedQueue, To: now.Time()}}
+		for _, queue := range h.scheduler.opts.Queues {
+			queries = append(queries, DueQuery{Queue: queue, To: now.Time()})
+		}
+		for _, query := range queries {
+			if h.removeExpired(ctx, query) != nil {
 				break // the session manager reports an unreachable store
 			}
 		}
@@ -52,10 +58,10 @@ func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 	return duty.Duty{On: duty.PodsWithoutSession, Interval: sessionlessExpiryInterval, Run: expire}
 }
 
-// removeExpired deletes the records in a queue of the due index whose retention has ended. It stops
+// removeExpired deletes the records in a range of the due index whose retention has ended. It stops
 // when the pod has a session again.
-func (h *podHost) removeExpired(ctx context.Context, queue string) error {
-	q := DueQuery{Queue: queue, To: h.scheduler.clock.StoreTime().Time(), Limit: storeio.PageSize}
+func (h *podHost) removeExpired(ctx context.Context, q DueQuery) error {
+	q.Limit = storeio.PageSize
 	for page, err := range h.scheduler.client.IndexPages(ctx, q) {
 		if err != nil || h.pod.SessionID() != "" {
 			return err

@@ -41,6 +41,12 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	for i := range state.Runs {
 		status.Pending = append(status.Pending, runStatus(spec, &state.Runs[i], now))
 	}
+	if state.QueuedInGroup(spec, now) {
+		run := step.Run{Fire: state.Cursor, Attempt: 1, Cause: step.CauseSchedule, Due: state.Cursor}
+		status.Pending = append(status.Pending, runStatus(spec, &run, now))
+		status.Counts.Fires++
+		status.Counts.Pending++
+	}
 	for _, o := range state.Rollouts {
 		for _, k := range o.Offsets() {
 			r := o.Run(k)

@@ -53,7 +53,7 @@ type Survey struct {
 // job.
 type OverdueTasks struct {
 	Oldest JobStatus
-	Count  int // a lower bound, because a survey reads at most 1,000 overdue entries
+	Count  int // a lower bound, because a survey reads only about 1,000 entries
 }
 
 // A Census holds the counts of a cluster with more than [MaxSurvey] jobs. One pod counts the jobs

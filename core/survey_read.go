@@ -399,58 +399,6 @@ func (v *surveyor) readIndex(ctx context.Context, from, to clock.Micros) (entrie
 	return entries, complete, nil
 }
 
-// readOverdue sets OverdueTasks and returns the keys of the overdue jobs. It also reports whether
-// there may be more.
-func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, err error) {
-	entries, complete, err := v.readIndex(ctx, 0, v.now-surveyOverdue)
-	if err != nil {
-		return nil, false, err
-	}
-
-	type taskClass struct{ queue, family string }
-	var oldest []string
-	var counts []int
-	position := map[taskClass]int{} // index into oldest and counts
-	for i := range entries {
-		e := &entries[i]
-		family, _, isTask := strings.Cut(e.Key, keyspace.TaskMark)
-		if v.stopped.OnHold(e.Queue, v.now) {
-			continue // the entry is meant to wait
-		}
-		if !isTask {
-			jobs = append(jobs, e.Key)
-			continue
-		}
-		if state, err := step.DecodeState(e.State); err != nil || state.Idle() {
-			continue // the task only waits to be removed
-		}
-		class := taskClass{queue: e.Queue, family: family}
-		k, known := position[class]
-		if !known {
-			k = len(oldest)
-			oldest = append(oldest, e.Key)
-			counts = append(counts, 0)
-			position[class] = k
-		}
-		counts[k]++
-	}
-	return jobs, complete < v.now-surveyOverdue, v.addOverdueTasks(ctx, oldest[:min(len(oldest), MaxBatch)], counts)
-}
-
-func (v *surveyor) addOverdueTasks(ctx context.Context, oldest []string, counts []int) error {
-	if len(oldest) == 0 {
-		return nil
-	}
-	recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: oldest, Spec: true})
-	for i := range recs {
-		state, spec := step.DecodeRecord(&recs[i])
-		if spec != nil && !state.Idle() && v.access.allowsJob(RoleViewer, &spec.Job) {
-			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, spec, &state), Count: counts[i]})
-		}
-	}
-	return err
-}
-
 // readUpcoming returns the keys of the jobs that are running or due next. A running job is due when
 // its claim expires. readUpcoming also reports whether running jobs may be missing.
 func (v *surveyor) readUpcoming(ctx context.Context) (jobs []string, more bool, err error) {

@@ -52,12 +52,22 @@ type Task struct {
 	GroupLimit int               `json:"group_limit,omitempty"`
 	GroupRate  Rate              `json:"group_rate,omitzero"`
 	Labels     map[string]string `json:"labels,omitempty"`
+
+	// Ordered makes the later tasks with the same Group, Queue and Priority wait until this task has
+	// an outcome, even while it waits for a retry. It needs a Group, whose limit is then 1.
+	Ordered bool `json:"ordered,omitempty"`
+
+	// Discard removes the payload and the outcome as soon as the task has succeeded. Only a small
+	// marker stays for the Retention, so that the ID still deduplicates. Without an ID, the default
+	// Retention is then one minute. A task that fails is kept as usual.
+	Discard bool `json:"discard,omitempty"`
 }
 
 // Defaults of a Task.
 const (
 	taskRetries        = 20
 	taskRetention      = time.Hour
+	markerRetention    = time.Minute // covers the resends of an Enqueue
 	namedTaskRetention = 24 * time.Hour
 )
 
@@ -82,11 +92,16 @@ func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
 		Group:      t.Group,
 		GroupLimit: t.GroupLimit,
 		GroupRate:  jobdef.Rate(t.GroupRate),
+		Ordered:    t.Ordered,
+		Discard:    t.Discard,
 	}
 	retention := namedTaskRetention
 	if t.ID == "" {
 		j.ID = TaskID(t.Handler, keyspace.NewTaskID(now))
 		retention = taskRetention
+		if t.Discard {
+			retention = markerRetention
+		}
 	}
 	if j.Retention == 0 {
 		j.Retention = retention

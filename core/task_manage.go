@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -44,6 +46,23 @@ func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 		return Enqueued{}, err
 	}
 	return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.fire.Time()}}, nil
+}
+
+// An enqueueClock gives a client's tasks increasing times, which keep them in order in their group
+// even if the estimate of the store's time stands still or is corrected.
+type enqueueClock struct {
+	mu   sync.Mutex
+	last clock.Micros
+}
+
+func (c *enqueueClock) next(now clock.Micros) clock.Micros {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last-now > clock.Second { // the clock was set back, and tasks must not wait for it
+		c.last = 0
+	}
+	c.last = max(c.last+1, now)
+	return c.last
 }
 
 // Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and

@@ -166,6 +166,6 @@ func jobOfTask(t *core.Task) *core.Job {
 	return &core.Job{
 		ID: core.TaskID(t.Handler, t.ID), Handler: t.Handler, Payload: t.Payload, Schedule: core.At(orTime(t.At, time.Now())),
 		Retry: t.Retry, Retention: t.Retention, Timeout: t.Timeout, Priority: t.Priority, Queue: t.Queue, Labels: t.Labels,
-		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: t.GroupRate,
+		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: t.GroupRate, Ordered: t.Ordered, Discard: t.Discard,
 	}
 }

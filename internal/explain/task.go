@@ -27,6 +27,8 @@ func TaskState(j *core.JobStatus) string {
 		return "scheduled"
 	case o != nil:
 		return o.Kind.String()
+	case j.Counts.Succeeded > 0 && j.Counts.Succeeded == j.Counts.Fires: // the outcome was discarded
+		return core.Succeeded.String()
 	}
 	return "finished"
 }

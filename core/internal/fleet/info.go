@@ -33,8 +33,10 @@ type Info struct {
 	Draining          bool                `json:"leave,omitempty"`
 	ClaimsUntil       clock.Micros        `json:"until,omitempty"` // when a draining pod stops claiming; version 0.1.0 ignores this and takes over at once
 	Full              bool                `json:"full,omitempty"`
-	ClockOff          bool                `json:"off,omitempty"` // not claiming: the store has no clock, and the pod's clock is wrong or unchecked
-	Migrates          bool                `json:"mv,omitempty"`  // the pod follows the rules of migrations (R33) and of maintenance (R36)
+	ClockOff          bool                `json:"off,omitempty"`    // not claiming: the store has no clock, and the pod's clock is wrong or unchecked
+	Migrates          bool                `json:"mv,omitempty"`     // the pod follows the rules of migrations (R33) and of maintenance (R36)
+	Lanes             bool                `json:"lanes,omitempty"`  // the pod serves its share of the lanes (R38)
+	Backlog           bool                `json:"behind,omitempty"` // the pod has tasks that it cannot start
 	Held              []string            `json:"held,omitempty"`
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`

@@ -235,7 +235,8 @@ func (r *receiver) arrive(p *parcel, current *storetype.Record) (*storetype.Op, 
 
 	a.State = step.EncodeState(&a.state)
 	soon := !a.Due.IsZero() && clock.FromTime(a.Due) < r.now()+clock.FromDuration(step.MaxSessionTTL)+clock.Minute
-	return &storetype.Op{New: a.Record, History: a.history, Announce: soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)}, nil
+	announce := step.InLane(&a.Record) || soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)
+	return &storetype.Op{New: a.Record, History: a.history, Announce: announce}, nil
 }
 
 // editOwn returns the operation that changes a job of this store, and marks the job as delivered.

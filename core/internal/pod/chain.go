@@ -24,17 +24,17 @@ const (
 	// skew.
 	settledAfter = 10 * clock.Second
 
-	deliveryLanes = 64
+	deliveryLockCount = 64
 )
 
-// lanes serialises a pod's deliveries to each downstream job. Concurrent deliveries to one job
+// deliveryLocks serialises a pod's deliveries to each downstream job. Concurrent deliveries to one job
 // would conflict with each other.
-type lanes [deliveryLanes]chan struct{}
+type deliveryLocks [deliveryLockCount]chan struct{}
 
-func (l *lanes) of(job string) chan struct{} { return l[keyspace.Hash(job)%deliveryLanes] }
+func (l *deliveryLocks) of(job string) chan struct{} { return l[keyspace.Hash(job)%deliveryLockCount] }
 
-func newLanes() *lanes {
-	var l lanes
+func newDeliveryLocks() *deliveryLocks {
+	var l deliveryLocks
 	for i := range l {
 		l[i] = make(chan struct{}, 1)
 	}
@@ -121,8 +121,8 @@ func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode)
 // to the server that stored the outcome, because a failover may have lost that write.
 func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.Delivery, ack *step.DeliveryAck) {
 	select {
-	case pod.lanes.of(id) <- struct{}{}:
-		defer func() { <-pod.lanes.of(id) }()
+	case pod.deliveries.of(id) <- struct{}{}:
+		defer func() { <-pod.deliveries.of(id) }()
 	case <-ctx.Done():
 		return
 	}

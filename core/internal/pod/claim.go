@@ -15,26 +15,53 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 		budget -= pod.addAhead(b, halfFull, budget, now)
 	}
 
-	for budget > 0 && len(b.ops) < maxBatchOps {
+	inTurns = inTurns || pod.claims.hasDue(now.Store-minGrace)
+	for len(b.ops) < maxBatchOps && pod.freeWorkers(now) > 0 {
 		job := pod.claims.nextDue(now.Store, inTurns)
 		if job == nil {
 			break
 		}
-		budget -= pod.add(b, job, budget, noLead, now)
+		pod.claims.lastDueClaim = now.Mono
+		budget -= pod.add(b, job, pod.freeWorkers(now), noLead, now)
 	}
 
 	if len(pod.claims.ahead.heap) > 0 {
 		sendingAnyway := len(b.ops) > 0 || pod.writeTime() <= now.Store
 		if sendingAnyway || pod.claims.claimTime() <= now.Store {
-			budget -= pod.addAhead(b, maxBatchOps, budget, now)
+			pod.addAhead(b, maxBatchOps, budget, now)
 		}
 	}
+}
 
-	pod.inbox.awaitingCompletions.Store(budget <= 0)
-	// The pod counts as full only if it has overdue entries. Briefly waiting for short runs to
-	// finish does not count.
-	outOfSlots := budget <= 0 && pod.session.id != "" && !pod.self.clockOff
-	pod.setFull(outOfSlots && pod.claims.overdue(now.Store))
+// addChores adds the writes that move tasks to their lanes or remove expired records to b. They
+// fill at most half of a batch, so that they delay claims only a little.
+func (pod *Pod) addChores(b *batch, now clock.Reading) {
+	size := min(len(b.ops)+maxBatchOps/2, maxBatchOps)
+	for len(b.ops) < size && pod.jobs.chores.hasDue(now.Store) && pod.mayClaim(now) {
+		pod.add(b, pod.jobs.chores.heap[0].job, 0, noLead, now)
+	}
+}
+
+// nextClaimTime returns when a batch is next needed for a claim or a chore, unless a worker becomes
+// free earlier.
+func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
+	if now.Store < pod.server.noClaimsBefore {
+		return pod.server.noClaimsBefore
+	}
+	next := never
+	if len(pod.jobs.chores.heap) > 0 && pod.mayClaim(now) {
+		next = pod.jobs.chores.heap[0].when
+	}
+	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.freeWorkers(now) > 0) {
+		next = min(next, first.when)
+	}
+	if len(pod.claims.ahead.heap) > 0 && pod.claimBudget(now) > 0 {
+		next = min(next, pod.claims.claimTime())
+	}
+	if len(pod.lanes.toClaim) > 0 && pod.workersForTasks(now) > 0 {
+		next = min(next, now.Store)
+	}
+	return next
 }
 
 // addAhead adds the entries that may be claimed ahead of time, until b has size operations. It
@@ -47,29 +74,3 @@ func (pod *Pod) addAhead(b *batch, size, budget int, now clock.Reading) (claims 
 	}
 	return claims
 }
-
-// claimsSuspended reports whether a lost session, a rollback, a wrong clock or a drain keeps the
-// pod from claiming.
-func (pod *Pod) claimsSuspended(now clock.Reading) bool {
-	return pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now)
-}
-
-// claimBudget returns how many triggers the pod may claim at present (R17). The budget is the
-// number of free worker slots plus a multiple of the short runs that the pod recently finished.
-// This lets the pod claim many short runs in advance, but few runs that it could not start on time.
-func (pod *Pod) claimBudget(now clock.Reading) int {
-	if pod.claimsSuspended(now) || now.Store < pod.server.noClaimsBefore {
-		return 0
-	}
-
-	free := pod.opts.Concurrency - pod.runs.busy - pod.commits.pendingClaims
-	if now.Mono-pod.runs.lastProgress > stallThreshold {
-		return free // long runs occupy all slots, so further claims would wait behind them
-	}
-	return free + claimBudgetFactor*pod.claims.rate.recentFinishes(now.Mono)
-}
-
-// claimBudgetFactor multiplies the number of recently finished runs in claimBudget. With a factor
-// of one, a pod that has fallen behind would never catch up, because runs that are claimed late do
-// not finish in bursts.
-const claimBudgetFactor = 4

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -18,11 +19,12 @@ type claimPlanner struct {
 	turn   int        // the element of atDue that supplied the previous entry
 	rate   podRates
 
-	lastEarlyClaim clock.Micros // when a trigger was last claimed ahead of its due time
-	lastSpread     clock.Micros // when the queued due times last exceeded spreadThreshold
-	spread         bool         // lastSpread is less than one bucket ago
-	late           clock.Micros // lateness of the most recent claim
-	lateAt         clock.Micros // time of the most recent claim
+	lastDueClaim   time.Duration // when an entry of atDue last got a worker
+	lastEarlyClaim clock.Micros  // when a trigger was last claimed ahead of its due time
+	lastSpread     clock.Micros  // when the queued due times last exceeded spreadThreshold
+	spread         bool          // lastSpread is less than one bucket ago
+	late           clock.Micros  // lateness of the most recent claim
+	lateAt         clock.Micros  // time of the most recent claim
 }
 
 func newClaimPlanner(queues []string) claimPlanner {
@@ -92,16 +94,10 @@ func (p *claimPlanner) grace() clock.Micros {
 	return max(minGrace, min(4*p.rate.worstCommit(), clock.Second))
 }
 
-// nextClaims returns the time at which the next queued entries should be claimed.
-func (p *claimPlanner) nextClaims(now clock.Micros) clock.Micros {
-	next := now + clock.FromDuration(maxLoopSleep)
-	if first := p.earliest(); first != nil {
-		next = min(next, first.when)
-	}
-	if len(p.ahead.heap) > 0 {
-		next = min(next, p.claimTime())
-	}
-	return next
+// hasDue reports whether an entry that needs a free worker was due by t.
+func (p *claimPlanner) hasDue(t clock.Micros) bool {
+	first := p.earliest()
+	return first != nil && first.when <= t
 }
 
 // claimTime returns when the next entries should be claimed ahead of their due time. That is
@@ -181,11 +177,16 @@ func (p *claimPlanner) hold(job *heldJob) {
 		p.ahead.push(job, job.due)
 		return
 	}
+	p.awaitWorker(job, job.due)
+}
+
+// awaitWorker queues a job for the first worker that is free from t on.
+func (p *claimPlanner) awaitWorker(job *heldJob, t clock.Micros) {
 	i := slices.Index(p.queues, job.rec.Queue)
 	if i < 0 {
 		i = len(p.queues) - 1
 	}
-	p.atDue[i].push(job, job.due)
+	p.atDue[i].push(job, t)
 }
 
 // eventTime returns the deadline for writing a job's pending events. This is the end of the batch
@@ -193,7 +194,7 @@ func (p *claimPlanner) hold(job *heldJob) {
 func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
 	if job.writeBy == 0 {
 		job.writeBy = now.Store
-		if event := &job.events[0]; event.Type == step.EventFinished {
+		if event := &job.events[0]; event.Type == step.EventFinished && !job.spec.Ordered {
 			// Time spent in the inbox counts towards the window.
 			job.writeBy = min(job.writeBy, event.At) + p.completionBatchWindow()
 		}

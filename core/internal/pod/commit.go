@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -47,7 +48,9 @@ func (pod *Pod) commitReady(now clock.Reading) {
 			pod.addEvents(b, maxBatchOps/2, now)
 		}
 		pod.addClaims(b, now)
+		pod.addTasks(b, now)
 		pod.addEvents(b, maxBatchOps, now)
+		pod.addChores(b, now)
 		if len(b.ops) == 0 {
 			pod.commits.recycle(b)
 			return
@@ -85,7 +88,7 @@ func (pod *Pod) addEvents(b *batch, size int, now clock.Reading) {
 			pod.resend(b, job)
 			continue
 		}
-		pod.add(b, job, pod.claimBudget(now), pod.claims.lead(), now)
+		pod.add(b, job, pod.budgetFor(job, now), pod.claims.lead(), now)
 	}
 }
 
@@ -99,8 +102,12 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 
 	pod.queueClaimRenewals(job, now)
 	env := pod.envFor(job, budget, lead, now)
-	if job.spec.Group != "" && !pod.requestGroupSlot(job, &env) {
-		pod.jobs.timed.push(job, now.Store+clock.Second) // or earlier, when the slot request returns
+	if job.spec.Group != "" && !pod.requestGroupSlot(job, &env, now) {
+		if job.turn != nil {
+			pod.lanes.setStage(job.turn, stageAsking, now.Mono)
+		} else {
+			pod.jobs.timed.push(job, now.Store+clock.Second) // or earlier, when the slot request returns
+		}
 		return 0
 	}
 
@@ -121,12 +128,16 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 	case pod.keepsWaiting(job, &env, &effects):
 		pod.requeue(job, now)
 		return 0
-	case job.needsNoWrite(&effects, now.Store):
+	case job.needsNoWrite(&effects, now.Store) && state.Lane == job.state.Lane:
 		pod.reportRefused(job, &effects, now)
 		job.events = nil
 		job.writeBy = 0
 		pod.reconcileRuns(job, now)
-		pod.release(job, now)
+		if budget <= 0 && pod.onlyLacksWorker(job, now) {
+			pod.claims.hold(job)
+		} else {
+			pod.release(job, now)
+		}
 		return 0
 	}
 
@@ -137,8 +148,11 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 // needsNoWrite reports whether a state transition leaves the job's record as it is. An index entry
 // may be early (R22), so an entry is not moved to a later time that is also due.
 func (job *heldJob) needsNoWrite(effects *step.Effects, now clock.Micros) bool {
-	if effects.Changed || effects.Remove || effects.Queue == keyspace.WaitingQueue {
+	if effects.Changed || effects.Remove || (effects.Queue == keyspace.WaitingQueue) != (job.rec.Queue == keyspace.WaitingQueue) {
 		return false
+	}
+	if effects.Queue == keyspace.WaitingQueue { // a position must be exact
+		return effects.Due == job.due
 	}
 	staysDue := job.due != 0 && job.due <= effects.Due && effects.Due <= now
 	return effects.Due == job.due || staysDue
@@ -168,7 +182,7 @@ const maxDefinitionReads = 4
 
 // addChange makes the result of a state transition the job's pending change, and adds it to b.
 func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *step.Effects, env *step.Env, now clock.Reading) {
-	if len(effects.Start) > 0 {
+	if len(effects.Start) > 0 && job.turn == nil {
 		pod.claims.late = now.Store - job.due
 		pod.claims.lateAt = now.Store
 	}
@@ -179,6 +193,11 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.events = len(job.events) - len(effects.Remaining)
 	pending.session = pod.session.id
 	pending.claims = len(effects.Start)
+	for i := range effects.Start {
+		if effects.Start[i].Due-env.TTL > now.Store { // a claim lasts one TTL from the start of its run
+			pending.early++
+		}
+	}
 	pending.handoff = effects.Queue == "" && pod.shouldHandOff(job, effects.Due, now)
 	if effects.Queue == "" && !pending.handoff {
 		waitsForSlot := env.GroupWait != 0
@@ -189,6 +208,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 
 	op := pod.opOf(b, job, pending)
 	pod.commits.pendingClaims += pending.claims
+	pod.commits.earlyClaims += pending.early
 	job.change = pending
 	job.inFlight = true
 	b.jobs = append(b.jobs, job)
@@ -198,6 +218,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 // envFor returns the environment for a state transition of the job.
 func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Reading) step.Env {
 	env := pod.env
+	env.Park = job.rec.Queue == keyspace.WaitingQueue && job.spec.Group != "" && job.spec.MayPark()
 	env.Outputs = job.outputs
 	env.Move = pod.shared.move.Load()
 	env.Now = now.Store
@@ -226,7 +247,11 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 	if !op.Delete {
 		op.New.State = b.encode(&pending.state)
 	}
-	op.Announce = op.Announce || pending.handoff
+	if pending.effects.Discarded && !op.Delete {
+		op.New.Spec, _ = jobdef.EncodeSpec(pending.effects.Spec) // cannot fail, because the fields were stored before
+	}
+	entersLane := !op.Delete && step.InLane(&op.New) && !op.New.Due.Equal(op.Old.Due)
+	op.Announce = op.Announce || pending.handoff || entersLane
 	if t := job.earlyDue(&pending.state, &pending.effects); t != 0 {
 		op.New.Due = t.Time()
 	}

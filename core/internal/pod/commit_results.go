@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -156,7 +155,6 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	job.outputs = nil
 	job.handedBack = false
 
-	unparked := job.rec.Queue == keyspace.WaitingQueue
 	job.rec.Version = version
 	job.rec.Queue = pending.op.New.Queue
 	job.rec.Due = pending.op.New.Due
@@ -173,12 +171,9 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 		pod.reportRefused(job, &pending.effects, now)
 	}
 	pod.reconcileRuns(job, now)
-	switch {
-	case pending.effects.Remove:
+	if pending.effects.Remove {
 		pod.forget(job)
-	case unparked && job.line != nil:
-		pod.jobs.timed.push(job, now.Store) // request the slot
-	default:
+	} else {
 		pod.requeue(job, now)
 	}
 

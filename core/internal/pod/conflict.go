@@ -133,7 +133,10 @@ func (pod *Pod) handleDeleted(job *heldJob, now clock.Reading) {
 			Err:     errors.New("a job is running, but its record is missing from the store; check whether the store was emptied or rolled back"),
 		})
 		pod.stop(held, errs.ErrSessionLost, now)
-		delete(pod.runs.byClaim, held.run.Claim)
+		pod.dropRun(held, now)
+	}
+	if job.turn != nil {
+		pod.endTurn(job.turn, nil, now)
 	}
 	job.runs = nil
 	job.events = nil
@@ -156,7 +159,7 @@ func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
 			continue
 		}
 		if stored == nil {
-			delete(pod.runs.byClaim, held.run.Claim)
+			pod.dropRun(held, now)
 			if !held.finished() {
 				pod.stop(held, fmt.Errorf("the run was taken over by another pod: %w", errs.ErrSessionLost), now)
 			}

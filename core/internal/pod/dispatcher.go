@@ -3,6 +3,7 @@ package pod
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -23,7 +24,8 @@ type dispatcher struct {
 	workers *workerPool
 	wake    chan struct{}
 
-	done chan struct{} // closed when the leader goroutine has stopped
+	early atomic.Int64  // number of held runs that were not due when they were added
+	done  chan struct{} // closed when the leader goroutine has stopped
 
 	mu     sync.Mutex
 	groups map[clock.Micros][]*heldRun
@@ -32,6 +34,9 @@ type dispatcher struct {
 
 // add schedules a run to start at t, or immediately if t has passed.
 func (d *dispatcher) add(held *heldRun, t clock.Micros) {
+	if held.early {
+		d.early.Add(1)
+	}
 	millisecond := (t + clock.Millisecond - 1) / clock.Millisecond
 	d.mu.Lock()
 	first := d.groups[millisecond] == nil
@@ -194,6 +199,11 @@ func (d *dispatcher) pop(now clock.Micros) (group []*heldRun, next clock.Micros,
 	d.removeFirstTime()
 	group = d.groups[millisecond]
 	delete(d.groups, millisecond)
+	for _, held := range group {
+		if held.early {
+			d.early.Add(-1)
+		}
+	}
 	return group, 0, 0
 }
 

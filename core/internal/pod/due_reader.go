@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,6 +29,7 @@ type dueReader struct {
 	pod      *Pod
 	assigner assign.Assigner
 	view     *fleet.View
+	chunk    int // number of records that post decodes at a time
 }
 
 func (pod *Pod) newReader() *dueReader {
@@ -80,6 +82,51 @@ func (r *dueReader) decode(ctx context.Context, recs []storetype.Record) []*held
 	return append(out, r.decode(ctx, withSpec(full))...)
 }
 
+// post decodes records and passes them to the event loop. It reports whether any has work for this
+// pod. To bound the pod's memory, it reads large definitions in small chunks, and waits while the
+// loop has two chunks of chores left.
+func (r *dueReader) post(ctx context.Context, recs []storetype.Record) (foundWork bool) {
+	shared := &r.pod.shared
+	for len(recs) > 0 && ctx.Err() == nil {
+		r.chunk = cmp.Or(r.chunk, maxLoadBytes/unknownTaskBytes)
+		n := min(len(recs), r.chunk)
+		jobs := r.decode(ctx, recs[:n])
+		recs = recs[n:]
+
+		largest, hasChores := 1, false
+		for _, job := range jobs {
+			largest = max(largest, job.spec.Payload.Len())
+			hasChores = hasChores || job.isChore()
+			foundWork = foundWork || hasChores || r.pod.canRun(job.spec)
+		}
+		r.chunk = min(max(1, maxLoadBytes/largest), prefetchPageSize)
+		r.pod.inbox.read(jobs)
+		for hasChores && shared.chores.Load() > int64(2*r.chunk) && !shared.notClaiming.Load() && ctx.Err() == nil {
+			clock.Sleep(ctx, throttlePoll)
+		}
+	}
+	return foundWork
+}
+
+// due reads a page of the due index, with a time limit.
+func (r *dueReader) due(ctx context.Context, query storetype.DueQuery) ([]storetype.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.pod.opts.SessionTTL)
+	defer cancel()
+	return r.pod.store.Due(ctx, query)
+}
+
+// get reads records, with a time limit.
+func (r *dueReader) get(ctx context.Context, query storetype.GetQuery) ([]storetype.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.pod.opts.SessionTTL)
+	defer cancel()
+	return r.pod.store.Get(ctx, query)
+}
+
+// readInBackground calls read on a new goroutine, and then calls its result on the event loop.
+func (pod *Pod) readInBackground(read func(context.Context, *dueReader) func(clock.Reading)) {
+	pod.tasks.Go(func() { pod.inbox.call(read(pod.base, &dueReader{pod: pod})) })
+}
+
 // withSpec filters out records that have no definition. They are not jobs, or they were just
 // deleted.
 func withSpec(recs []storetype.Record) []storetype.Record {
@@ -105,7 +152,9 @@ func (r *dueReader) spec(rec *storetype.Record, rev uint64) *jobdef.Spec {
 	if err != nil {
 		spec = &jobdef.Spec{Rev: rev, Problem: err} // cache the failure to avoid repeated reads
 	}
-	r.pod.specs.Put(rec.Key, spec)
+	if !spec.WaitsInLane() { // a task is rarely read twice
+		r.pod.specs.Put(rec.Key, spec)
+	}
 	return spec
 }
 

@@ -15,11 +15,15 @@ import (
 func (pod *Pod) execute(held *heldRun) {
 	now := pod.clock.Now()
 	if now.Store < held.due { // the store's time stepped back after dispatch
-		pod.runs.dispatcher.add(held, held.due)
+		pod.dispatch(held, now.Store)
 		return
 	}
 	if !pod.fleet.sessions.Holds(held.session, now) {
 		pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrSessionLost, now) })
+		return
+	}
+	if pod.onHold(held.spec.QueueName()) && held.spec.EveryPod == "" { // no other pod could take an every-pod run
+		pod.inbox.call(func(now clock.Reading) { pod.stop(held, context.Canceled, now) })
 		return
 	}
 	held.mu.Lock()

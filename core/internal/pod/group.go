@@ -1,11 +1,10 @@
 package pod
 
 import (
-	"slices"
-	"strings"
-	"time"
-
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -15,32 +14,21 @@ import (
 // group is full. It returns false if the transition should wait for the response to the slot
 // request. The job's pending events never wait, because another pod repeats a run whose outcome or
 // claim renewal is not stored in time.
-func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env) bool {
+func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading) bool {
 	env.Free = min(env.Free, 1)
-	if job.rec.Queue == keyspace.WaitingQueue { // become the job's holder first, so that only one pod requests its slot
-		env.Free = 0
-		env.GroupWait = step.GroupWait
-		return true
-	}
-	_, effects := step.Apply(job.spec, job.state, job.events, *env)
-	if len(effects.Start) == 0 {
+	want, ok := pod.slotRequest(job, *env, now)
+	if !ok {
 		pod.groups.withdraw(job)
 		return true
 	}
 
-	group := pod.groups.byName[job.spec.Group]
-	if group == nil {
-		group = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
-		pod.groups.byName[job.spec.Group] = group
-	}
-	want := semaphore.Request{
-		Job:   job.spec.ID,
-		Limit: job.spec.ConcurrencyLimit(),
-		Since: effects.Start[0].DueAt(job.spec),
-		Rate:  job.spec.GroupRate,
-	}
+	group := pod.groups.open(job.spec.Group)
 	if slot := group.reservedSlot(job); slot != nil && slot.request.SameLimits(&want) {
 		return true
+	}
+	if job.turn != nil {
+		pod.groups.ask(group, job, &want)
+		return false
 	}
 	env.Free = 0
 	if job.lost { // another pod holds the job and requests the slot
@@ -48,7 +36,7 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env) bool {
 	}
 	env.GroupWait = step.GroupWait
 
-	env.Park = pod.groups.shouldPark(job, group)
+	env.Park = pod.shouldPark(job, group)
 	if env.Park {
 		if _, effects := step.Apply(job.spec, job.state, job.events, *env); effects.Queue == keyspace.WaitingQueue {
 			pod.groups.withdraw(job)
@@ -59,10 +47,55 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env) bool {
 	if request := group.requests[job]; request != nil && request.SameLimits(&want) {
 		return request.refused || len(job.events) > 0
 	}
-	pod.groups.withdraw(job) // any earlier slot or request used different limits
-	group.requests[job] = &pendingSlotRequest{Request: want}
-	group.stale = true
+	pod.groups.ask(group, job, &want)
 	return len(job.events) > 0
+}
+
+// slotRequest returns the request for the run that the job would claim if it had a slot.
+func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (semaphore.Request, bool) {
+	isTask := job.spec.WaitsInLane()
+	if !isTask && job.rec.Queue != keyspace.WaitingQueue && pod.slotBudget(now) > 0 {
+		env.Free = 1
+	}
+	if env.Free == 0 {
+		return semaphore.Request{}, false
+	}
+	_, effects := step.Apply(job.spec, job.state, job.events, env)
+	if len(effects.Start) == 0 {
+		return semaphore.Request{}, false
+	}
+
+	since := effects.Start[0].DueAt(job.spec)
+	if isTask {
+		label := lane.LabelOf(job.spec)
+		since = label.SlotOrder(job.state.TaskDue(job.spec))
+	}
+	return semaphore.Request{Job: job.spec.ID, Limit: job.spec.ConcurrencyLimit(), Since: since, Rate: job.spec.GroupRate}, true
+}
+
+// slotBudget returns how many slots of a group the pod may request for jobs. A pod whose workers
+// are busy with short tasks requests one, because the job will get the next worker.
+func (pod *Pod) slotBudget(now clock.Reading) int {
+	budget := max(0, pod.claimBudget(now), pod.freeWorkers(now))
+	if pod.lanes.waitingSince != 0 && now.Mono-pod.lanes.lastTurn < slotReservation {
+		return max(budget, 1)
+	}
+	return budget
+}
+
+// shouldPark reports whether a job that needs a slot must go to its lane instead of requesting the
+// slot (R28).
+func (pod *Pod) shouldPark(job *heldJob, group *heldGroup) bool {
+	if !job.spec.MayPark() {
+		return false
+	}
+	label := lane.LabelOf(job.spec)
+	othersParked := pod.lanes.byID[label.Lane()] != nil
+	if request := group.requests[job]; request != nil {
+		// A slot that is being granted would go unused.
+		return request.refused && !group.busy && othersParked
+	}
+	return othersParked || len(group.requests) >= rules.MaxHeldWaiters
 }
 
 // keepsWaiting reports whether a job that waits for a slot needs no write, because its record
@@ -74,99 +107,4 @@ func (pod *Pod) keepsWaiting(job *heldJob, env *step.Env, effects *step.Effects)
 	onlyWaits := len(job.events)+len(job.runs) == 0
 	heldLongEnough := job.state.Holder == pod.session.id && job.due > env.Now+step.GroupWait/2
 	return onlyWaits && heldLongEnough && job.due <= effects.Due
-}
-
-// heldGroups tracks the pod's slots and slot requests in all concurrency groups.
-type heldGroups struct {
-	pod    string // identifies this pod in group records, across sessions
-	byName map[string]*heldGroup
-	lines  map[step.Line]*heldLine
-}
-
-// A heldGroup holds the pod's slots and slot requests in one concurrency group.
-type heldGroup struct {
-	slots     []*groupSlot
-	requests  map[*heldJob]*pendingSlotRequest
-	stored    semaphore.Member // this pod's entry in the group's record
-	unused    int              // see semaphore.Member.Unused
-	busy      bool             // a syncGroup call is in progress
-	stale     bool             // the record has changed, or the pod has a new request
-	uncertain bool             // stored may be wrong, after a lost response or a failover
-	next      time.Duration    // monotonic time of the next poll
-}
-
-// A groupSlot is a concurrency group slot that this pod holds for one run.
-type groupSlot struct {
-	job     *heldJob
-	request semaphore.Request // the request that was granted
-	claim   string            // the run's claim id; empty until the run is claimed
-	since   time.Duration     // monotonic time at which the slot was granted or bound to a run
-}
-
-// A pendingSlotRequest is a slot request that has not been granted yet.
-type pendingSlotRequest struct {
-	semaphore.Request
-	refused bool
-}
-
-// releaseSlots releases the selected slots.
-func (g *heldGroup) releaseSlots(selected func(*groupSlot) bool) {
-	g.slots = slices.DeleteFunc(g.slots, func(slot *groupSlot) bool {
-		release := selected(slot)
-		if release && slot.claim == "" && !slot.request.Rate.IsZero() {
-			g.unused++
-		}
-		return release
-	})
-}
-
-// reservedSlot returns the slot reserved for the job's next run, or nil if there is none.
-func (g *heldGroup) reservedSlot(job *heldJob) *groupSlot {
-	for _, slot := range g.slots {
-		if slot.job == job && slot.claim == "" {
-			return slot
-		}
-	}
-	return nil
-}
-
-// hasReservedSlot reports whether a slot is reserved for the job's next run.
-func (h *heldGroups) hasReservedSlot(job *heldJob) bool {
-	group := h.byName[job.spec.Group]
-	return group != nil && group.reservedSlot(job) != nil
-}
-
-// bindSlot binds the job's reserved slot to a claimed run.
-func (h *heldGroups) bindSlot(job *heldJob, claim string, now time.Duration) {
-	job.line = nil
-	if group := h.byName[job.spec.Group]; group != nil {
-		if slot := group.reservedSlot(job); slot != nil {
-			slot.claim = claim
-			slot.since = now
-		}
-	}
-}
-
-// withdraw cancels the job's slot request and releases its reserved slot.
-func (h *heldGroups) withdraw(job *heldJob) {
-	if group := h.byName[job.spec.Group]; group != nil {
-		delete(group.requests, job)
-		if slot := group.reservedSlot(job); slot != nil {
-			group.releaseSlots(func(o *groupSlot) bool { return o == slot })
-		}
-	}
-}
-
-// markStale records that a group's record has changed. It ignores the keys of other records.
-func (h *heldGroups) markStale(key string) {
-	if name, ok := strings.CutPrefix(key, keyspace.GroupPrefix); ok && h.byName[name] != nil {
-		h.byName[name].stale = true
-	}
-}
-
-// markUncertain forces a sync of every group after a failover or rollback.
-func (h *heldGroups) markUncertain() {
-	for _, group := range h.byName {
-		group.uncertain = true
-	}
 }

@@ -3,48 +3,90 @@ package pod
 import (
 	"cmp"
 	"context"
-	"reflect"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
-	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/core/internal/storeio"
-	"github.com/belfry-io/belfry/core/storetype"
+)
+
+const (
+	maxGroupWrites = 2           // batches in flight for the groups whose writes succeed
+	commonBatch    = -1          // see batchOf
+	maxRateSleep   = time.Minute // longest wait for a rate window without a read
+
+	// slotReservation is how long a granted slot waits for a worker.
+	slotReservation = time.Second
 )
 
 // syncGroups releases the group slots that the pod has finished with and sends pending slot
-// requests.
+// requests. It writes the groups in batches.
 func (pod *Pod) syncGroups(now clock.Reading) {
+	groups := &pod.groups
+	groups.sleeping.ring(now.Mono, func(group *heldGroup) { groups.active[group] = true })
 	canWrite := pod.session.id != "" && pod.server.known && !pod.server.blocked
-	if len(pod.groups.byName)+len(pod.groups.lines) == 0 || !canWrite {
+	if len(groups.active) == 0 || !canWrite || groups.writes[commonBatch] >= maxGroupWrites {
 		return
 	}
 
-	pod.refillFromLines(now)
-	for name, group := range pod.groups.byName {
-		group.releaseSlots(func(slot *groupSlot) bool { return !pod.slotInUse(slot, now) })
-		for job := range group.requests {
-			if pod.jobs.byKey[job.rec.Key] != job || job.lost || job.spec.Group != name {
-				delete(group.requests, job)
-			}
-		}
-		if group.busy {
+	batches := map[int][]*groupWrite{}
+	for group := range groups.active {
+		batch := pod.batchOf(group)
+		retryInFlight := batch != commonBatch && groups.writes[batch] > 0
+		if group.busy || retryInFlight || len(batches[batch]) == pageSize {
 			continue
 		}
-
-		member, requests := pod.desiredGroupEntry(group, now)
-		switch {
-		case group.needsSync(&member, requests, now.Mono):
-			pod.syncGroup(name, group, member, requests)
-		case len(member.Jobs)+len(group.requests) == 0 && !group.uncertain:
-			delete(pod.groups.byName, name)
+		if write := pod.checkGroup(group, now); write != nil {
+			batches[batch] = append(batches[batch], write)
 		}
 	}
+	for batch, writes := range batches {
+		pod.sendGroupWrites(batch, writes)
+	}
+}
+
+// batchOf selects the batch for a group's next write. After a failure, that is a batch for the
+// group's stripe, so that an unavailable shard does not block the other groups.
+func (pod *Pod) batchOf(group *heldGroup) int {
+	if group.failed {
+		return keyspace.StripeOf(keyspace.GroupPrefix+group.name, pod.stripes)
+	}
+	return commonBatch
+}
+
+// checkGroup returns the write that a group needs. If there is none, it lets the group sleep or
+// forgets it.
+func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
+	groups := &pod.groups
+	group.releaseSlots(func(slot *groupSlot) bool { return !pod.slotInUse(slot, now) })
+	for job := range group.requests {
+		if job.lost || job.spec.Group != group.name {
+			groups.withdraw(job)
+		}
+	}
+
+	write := pod.desiredGroupEntry(group, now)
+	if group.needsSync(&write.member, write.requests, now.Mono) {
+		group.busy = true
+		group.stale = false
+		return new(write)
+	}
+
+	if len(group.slots) == 0 && len(write.requests) == len(group.requests) {
+		delete(groups.active, group)
+	}
+	switch {
+	case len(group.slots)+len(group.requests) == 0 && !group.uncertain:
+		delete(groups.byName, group.name)
+		groups.sleeping.cancel(group)
+	case group.stored.Pending > 0:
+		groups.sleeping.set(group, now.Mono+startPoll)
+	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
+		groups.sleeping.set(group, group.next)
+	}
+	return nil
 }
 
 // needsSync reports whether the pod should now write its entry and its requests to the group's
@@ -56,7 +98,7 @@ func (g *heldGroup) needsSync(member *semaphore.Member, requests []semaphore.Req
 	}
 
 	slotsChanged := !slices.Equal(member.Jobs, g.stored.Jobs) || member.Pending != g.stored.Pending
-	sessionChanged := len(member.Jobs) > 0 && member.Session != g.stored.Session
+	sessionChanged := len(member.Jobs)+len(g.stored.Waits) > 0 && member.Session != g.stored.Session
 	stoppedWaiting := len(requests) == 0 && len(g.stored.Waits) > 0
 	if slotsChanged || sessionChanged || stoppedWaiting {
 		return true
@@ -69,40 +111,25 @@ func (g *heldGroup) needsSync(member *semaphore.Member, requests []semaphore.Req
 // started.
 const startPoll = 10 * time.Millisecond
 
-// nextSync returns how long the event loop may sleep before syncGroups has work that no message
-// announces.
-func (h *heldGroups) nextSync(now time.Duration) time.Duration {
-	wait := maxLoopSleep
-	until := func(t time.Duration) {
-		if t > now {
-			wait = min(wait, t-now)
-		}
-	}
-	for _, group := range h.byName {
-		until(group.next)
-		if group.stored.Pending > 0 {
-			until(now + startPoll)
-		}
-	}
-	for _, line := range h.lines {
-		until(line.next)
-	}
-	return wait
-}
-
 // slotInUse reports whether a run is using the slot or is about to use it.
 func (pod *Pod) slotInUse(slot *groupSlot, now clock.Reading) bool {
-	if slot.claim == "" {
-		aboutToClaim := !slot.job.lost && now.Mono-slot.since < time.Second
+	held := slot.run
+	if held == nil {
+		aboutToClaim := !slot.job.lost && now.Mono-slot.since < slotReservation
 		return slot.job.awaitsStore() || aboutToClaim
 	}
-	held := pod.runs.byClaim[slot.claim]
-	return held != nil && !held.finished()
+	// A returned run keeps its slot until it is back in the store, so that the next run cannot pass it.
+	if pod.runs.byClaim[held.run.Claim] != nil && (!held.finished() || !held.begun()) {
+		return true
+	}
+	// A lower priority would get the slot if it were released before the lane has requested it again.
+	t := held.turn
+	return t != nil && t.task.width == 1 && t.lane.aboutToAsk()
 }
 
-// desiredGroupEntry returns the slots that the pod holds in a group and its slot requests, oldest
-// first. The requests are limited to the pod's claim budget.
-func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) (semaphore.Member, []semaphore.Request) {
+// desiredGroupEntry returns a write with the slots that the pod holds in a group and its slot
+// requests, oldest first.
+func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrite {
 	member := semaphore.Member{Pod: pod.groups.pod, Session: pod.session.id, Unused: group.unused}
 	for _, slot := range group.slots {
 		member.Jobs = append(member.Jobs, slot.request.Job)
@@ -110,110 +137,113 @@ func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) (semaphor
 		if slot.request.Rate.IsZero() {
 			continue
 		}
-		if slot.claim == "" || !pod.runs.byClaim[slot.claim].begun() {
+		if slot.run == nil || !slot.run.begun() {
 			member.Pending++
 		}
 	}
 	slices.Sort(member.Jobs)
 
-	var requests []semaphore.Request
-	for _, request := range group.requests {
-		requests = append(requests, request.Request)
+	write := groupWrite{group: group, member: member, force: group.uncertain}
+	if len(group.requests) == 0 {
+		return write
 	}
-	slices.SortFunc(requests, func(a, b semaphore.Request) int {
+	write.answers = slices.SortedFunc(maps.Values(group.requests), func(a, b *pendingSlotRequest) int {
 		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Job, b.Job))
 	})
-	return member, requests[:min(len(requests), max(0, pod.claimBudget(now)))]
+	budget := pod.slotBudget(now)
+	for _, request := range write.answers {
+		if request.job.turn == nil {
+			budget--
+		}
+		if request.job.turn != nil || budget >= 0 {
+			write.requests = append(write.requests, request.Request)
+		}
+	}
+	return write
 }
 
-// syncGroup writes the pod's slots and requests to a group's record in the background.
-func (pod *Pod) syncGroup(name string, group *heldGroup, member semaphore.Member, requests []semaphore.Request) {
-	group.busy = true
-	group.stale = false
-	skipUnchanged := !group.uncertain
+// sendGroupWrites performs a batch of writes in the background.
+func (pod *Pod) sendGroupWrites(batch int, writes []*groupWrite) {
+	pod.groups.writes[batch]++
 	pod.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
 		defer cancel()
-		stored, granted, err := pod.writeGroup(ctx, name, member, requests, skipUnchanged)
-		pod.inbox.call(func(now clock.Reading) { pod.handleGroupSync(group, &stored, requests, granted, err, now) })
-	})
-}
-
-// writeGroup updates the pod's entry in a group's record. It returns the stored state and the jobs
-// that were granted a slot. If skipUnchanged is true, it omits a write that would change nothing.
-//
-//nolint:revive // the flag is state that the caller tracks
-func (pod *Pod) writeGroup(ctx context.Context, name string, member semaphore.Member, requests []semaphore.Request, skipUnchanged bool) (semaphore.State, []string, error) {
-	alive := func(session string) step.Liveness {
-		return pod.fleet.sessions.LivenessIn(pod.shared.view.Load(), session)
-	}
-	var next semaphore.State
-	var granted []string
-	change := func(_ int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error) {
-		old, err := semaphore.Decode(rec)
-		if err != nil {
-			return nil, err
-		}
-		old.EndMove(move)
-		grantable := requests
-		if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
-			grantable = nil
-		}
-		next, granted = old.Grant(member, grantable, pod.clock.StoreTime(), alive)
-
-		awaitsSource := old.Awaited(move) && move.Incoming()
-		requestsHandover := awaitsSource && len(requests) > 0 && rec.Due.IsZero()
-		unchanged := len(granted) == 0 && next.Starts.Window <= old.Starts.Window && reflect.DeepEqual(old.Pods, next.Pods)
-		if skipUnchanged && unchanged && !requestsHandover {
-			return storeio.NoWrite()
-		}
-		op := storeio.Rewrite(rec, format.MarshalPlain(&next))
-		op.Announce = next.SlotsInUse() < old.SlotsInUse()
-		if requestsHandover {
-			op.New.Queue = keyspace.IncomingQueue
-			op.New.Due = pod.clock.StoreTime().Time()
-		}
-		return op, nil
-	}
-
-	err := pod.client.Update(ctx, storeio.Update{
-		Keys:   []string{keyspace.GroupPrefix + name},
-		Guard:  storeio.SharedByFleets,
-		Server: pod.shared.serverName,
-		Change: change,
-	})
-	return next, granted, err
-}
-
-// handleGroupSync processes the result of writeGroup and requeues the jobs whose requests were
-// granted or refused.
-func (pod *Pod) handleGroupSync(group *heldGroup, stored *semaphore.State, requests []semaphore.Request, granted []string, err error, now clock.Reading) {
-	group.busy = false
-	group.next = now.Mono + semaphore.Poll
-	group.uncertain = err != nil
-	if group.uncertain {
-		group.next = now.Mono + semaphore.Poll/4
-		return
-	}
-
-	group.stored = stored.Member(pod.groups.pod)
-	if len(granted) < len(requests) { // requests are granted in order
-		if at := stored.Starts.RetryAt(requests[len(granted)].Rate, now.Store); at != 0 {
-			group.next = min(group.next, now.Mono+max((at-now.Store).Duration(), startPoll))
-		}
-	}
-
-	for job, request := range group.requests {
-		switch {
-		case slices.Contains(granted, request.Job):
-			delete(group.requests, job)
-			group.slots = append(group.slots, &groupSlot{job: job, request: request.Request, since: now.Mono})
-			pod.requeue(job, now)
-		case !request.refused && slices.Contains(requests, request.Request):
-			request.refused = true
-			if !job.awaitsStore() {
-				pod.jobs.timed.push(job, now.Store)
+		pod.writeGroups(ctx, writes)
+		pod.inbox.call(func(now clock.Reading) {
+			pod.groups.writes[batch]--
+			for _, write := range writes {
+				pod.handleGroupWrite(write, now)
 			}
+		})
+	})
+}
+
+// handleGroupWrite processes the result of a write and continues the jobs whose requests were
+// granted or refused.
+func (pod *Pod) handleGroupWrite(write *groupWrite, now clock.Reading) {
+	group := write.group
+	group.busy = false
+	group.failed = write.err != nil
+	group.uncertain = group.failed
+	if group.failed {
+		write.granted = nil
+		group.next = now.Mono + semaphore.Poll/4
+	} else {
+		group.stored = write.stored.Member(pod.groups.pod)
+		group.next = write.nextPoll(now)
+		group.stale = group.stale || len(write.granted) > 0 && len(write.requests) < len(write.answers)
+	}
+
+	for _, request := range write.answers {
+		granted := slices.Contains(write.granted, request.Job)
+		switch {
+		case group.requests[request.job] != request: // withdrawn during the write
+			if granted && !request.Rate.IsZero() {
+				group.unused++
+			}
+		case granted:
+			pod.grantSlot(group, request, now)
+		case !request.refused:
+			pod.refuseSlot(request, now)
 		}
+	}
+}
+
+// nextPoll returns when the refused requests of a write should be repeated, if no change is announced.
+func (write *groupWrite) nextPoll(now clock.Reading) time.Duration {
+	// Groups that poll at the same instant share a read.
+	poll := (now.Mono + semaphore.Poll).Truncate(semaphore.Poll / 4)
+	if len(write.granted) == len(write.requests) {
+		return poll
+	}
+	rate := write.requests[len(write.granted)].Rate // requests are granted in order
+	at := write.stored.Starts.RetryAt(rate, now.Store)
+	if at == 0 {
+		return poll
+	}
+	return now.Mono + min(max((at-now.Store).Duration(), startPoll), maxRateSleep)
+}
+
+func (pod *Pod) grantSlot(group *heldGroup, request *pendingSlotRequest, now clock.Reading) {
+	job := request.job
+	delete(group.requests, job)
+	delete(pod.groups.asking, job)
+	group.slots = append(group.slots, &groupSlot{job: job, request: request.Request, since: now.Mono})
+	if job.turn != nil {
+		pod.grantTurn(job.turn, now)
+	} else {
+		pod.requeue(job, now)
+	}
+}
+
+func (pod *Pod) refuseSlot(request *pendingSlotRequest, now clock.Reading) {
+	job := request.job
+	request.refused = true
+	delete(pod.groups.asking, job)
+	switch {
+	case job.turn != nil:
+		pod.refuseTurn(job.turn, now)
+	case !job.awaitsStore():
+		pod.jobs.timed.push(job, now.Store)
 	}
 }

@@ -25,7 +25,7 @@ func (pod *Pod) sessionHooks() fleet.Hooks {
 		OnWrongClock: func(err error) { pod.host.Emit(Event{Kind: EventClock, Err: err}) },
 		OnPeerDeath:  func(session string, err error) { pod.host.Emit(Event{Kind: EventPod, Session: session, Err: err}) },
 		OnView: func(v *fleet.View) {
-			pod.inbox.call(func(now clock.Reading) { pod.setView(v, now.Mono) })
+			pod.inbox.call(func(now clock.Reading) { pod.setView(v, now) })
 		},
 		OnServer: func(server, epoch string) {
 			pod.inbox.call(func(now clock.Reading) { pod.noteServer(server, epoch, now) })
@@ -59,12 +59,14 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		AssignmentVersion: assign.Version,
 		ReadLead:          pod.shared.requiredLead(),
 		Sticky:            pod.shared.stickyRequest(),
+		Lanes:             true,
 		Migrates:          true,
 	}
 	if status := pod.self.published.Load(); status != nil {
 		info.Running = status.busy
 		info.Free -= status.busy
 		info.Full = status.full
+		info.Backlog = status.backlog
 		info.ClockOff = status.clockOff
 		info.Draining = status.claimsUntil != 0
 		info.ClaimsUntil = status.claimsUntil
@@ -75,13 +77,22 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 	return info
 }
 
-// setFull records whether the pod is out of worker slots. A change triggers a heartbeat, so that
+// publishLoad records whether the pod is short of workers. A change triggers a heartbeat, so that
 // the other pods learn of it immediately.
-//
-//nolint:revive // the parameter is the value to set
-func (pod *Pod) setFull(full bool) {
-	if pod.self.full != full {
+func (pod *Pod) publishLoad(now clock.Reading) {
+	noWorker := pod.freeWorkers(now) <= 0
+	noBudget := pod.claimBudget(now) <= 0
+	workWaits := pod.claims.hasDue(now.Store) || len(pod.lanes.toClaim) > 0
+	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waitingSince != 0)
+
+	// Briefly waiting for short runs to finish does not make the pod full.
+	jobsStalled := noBudget && pod.claims.overdue(now.Store)
+	tasksStalled := noWorker && pod.lanes.stalled(now.Mono)
+	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
+	backlog := pod.lanes.backlogged(now.Mono)
+	if pod.self.full != full || pod.self.backlog != backlog {
 		pod.self.full = full
+		pod.self.backlog = backlog
 		pod.publishStatus()
 		pod.fleet.sessions.RequestHeartbeat()
 	}
@@ -89,7 +100,8 @@ func (pod *Pod) setFull(full bool) {
 
 func (pod *Pod) publishStatus() {
 	pod.self.published.Store(&podStatus{
-		busy:        pod.runs.busy,
+		busy:        pod.runs.busy - pod.runs.workerless,
+		backlog:     pod.self.backlog,
 		full:        pod.self.full,
 		claimsUntil: pod.drainState.at,
 		clockOff:    pod.self.clockOff,
@@ -101,6 +113,7 @@ func (pod *Pod) publishStatus() {
 type selfReport struct {
 	published atomic.Pointer[podStatus]
 	full      bool // all worker slots are in use
+	backlog   bool // see fleet.Info.Backlog
 	clockOff  bool // the pod's clock is unreliable; see clock.Clock.Unreliable
 }
 
@@ -108,6 +121,7 @@ type selfReport struct {
 type podStatus struct {
 	busy           int
 	full, clockOff bool
+	backlog        bool
 	claimsUntil    clock.Micros // 0 if the pod is not draining
 	finishing      []string     // see core.Pod.Finishing
 }

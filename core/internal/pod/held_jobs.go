@@ -25,7 +25,8 @@ type heldJob struct {
 	outputs    map[uint64]step.Output // output published by runs that are about to be recovered, by fencing token
 	change     *change                // change that is in flight or whose result is unknown
 	inFlight   bool                   // a store request for this job is in flight
-	line       *heldLine              // the line from which this pod took the job; nil once a run is claimed
+	turn       *turn                  // set while the pod prepares to claim the job from its lane
+	group      *heldGroup             // the group in which the job last requested a slot
 	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
 	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
 
@@ -41,6 +42,8 @@ type heldRun struct {
 	run             step.Run
 	spec            *jobdef.Spec
 	job             *heldJob
+	turn            *turn        // nil unless the run was claimed from a lane
+	early           bool         // the dispatcher holds the run until it is due
 	session         string       // session under which the run was claimed
 	owner           string       // session named in the record; a renewal updates it to the pod's current session
 	renewedUntil    clock.Micros // when the claim expires
@@ -109,6 +112,7 @@ type change struct {
 	session        string
 	tries          int           // number of sends that may have been applied
 	claims         int           // number of triggers that the change claims
+	early          int           // those of them that are not due yet
 	uncertainSince time.Duration // monotonic time of the first uncertain result
 	handoff        bool          // the change is announced so that another pod takes the entry
 }

@@ -88,4 +88,8 @@ type Options struct {
 	Labels      map[string]string
 	Logger      *slog.Logger
 	Adopt       bool
+
+	ReservedWorkers int
+	QueueWeights    map[string]int
+	QueueLimits     map[string]int
 }

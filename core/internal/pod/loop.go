@@ -31,7 +31,10 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkClock(now)
 		pod.checkSession(now)
 		pod.checkRuns(now)
+		pod.checkLaneScope(now)
+		pod.serveLanes(now)
 		pod.commitReady(now)
+		pod.serveLanes(now) // again, for the workers that no claim has taken
 		pod.publishBacklog(now)
 		pod.syncGroups(now)
 
@@ -47,6 +50,12 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 // too many.
 func (pod *Pod) publishBacklog(now clock.Reading) {
 	pod.shared.behind.Store(pod.claims.overdue(now.Store))
+	chores := 0
+	if pod.jobs.chores.hasDue(now.Store) {
+		chores = len(pod.jobs.chores.heap)
+	}
+	pod.shared.chores.Store(int64(chores))
+	pod.publishLoad(now)
 	for i := range pod.shared.queues {
 		pod.shared.queues[i].waiting.Store(int64(len(pod.claims.atDue[i].heap) + len(pod.claims.ahead.heap)))
 	}
@@ -78,6 +87,9 @@ func (pod *Pod) readInbox(now clock.Reading) {
 	}
 	if len(messages.hints) > 0 {
 		pod.readChanged(messages.hints, now)
+	}
+	if len(messages.hints) == maxHints {
+		pod.shared.scan.hurry()
 	}
 
 	pod.claims.noteSpread(now.Store)
@@ -194,26 +206,24 @@ func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
 }
 
 // setView installs a new cluster view.
-func (pod *Pod) setView(view *fleet.View, now time.Duration) {
-	pod.shared.leads.observe(view.ReadLead, now)
+func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
+	pod.shared.leads.observe(view.ReadLead, now.Mono)
 	pod.fleet.view = view
 	pod.fleet.assigner.SetPods(view.Pods)
 	pod.shared.view.Store(view)
+	pod.reassignLanes(now)
 }
 
 // sleepTime returns how long the event loop may sleep.
 func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	next := now.Store + clock.FromDuration(maxLoopSleep)
 	if pod.server.known && pod.commits.inFlight < maxCommits {
-		next = min(next, pod.writeTime())
-		if pod.claimBudget(now) > 0 {
-			next = min(next, pod.claims.nextClaims(now.Store))
-		}
+		next = min(next, pod.writeTime(), pod.nextClaimTime(now))
 	}
 	if pod.runs.busy > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
-	wait := min((next - now.Store).Duration(), pod.groups.nextSync(now.Mono))
+	wait := min((next - now.Store).Duration(), pod.groups.sleeping.wait(now.Mono), pod.lanes.wait(now.Mono))
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
 	}

@@ -64,10 +64,13 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 			pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
 		}
 		pod.stop(held, errs.ErrSessionLost, now)
-		delete(pod.runs.byClaim, held.run.Claim)
+		pod.dropRun(held, now)
 		return true
 	})
 
+	if job.turn != nil {
+		pod.endTurn(job.turn, nil, now)
+	}
 	job.events = nil
 	job.lost = true
 	pod.release(job, now)

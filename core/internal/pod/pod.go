@@ -11,7 +11,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -20,19 +19,19 @@ import (
 func New(opts *Options, client *storeio.Client, stripes int, handlers map[string]Handler, host Host) *Pod {
 	pod := &Pod{
 		dependencies: dependencies{
-			opts:     opts,
-			host:     host,
-			client:   client,
-			store:    client.Store,
-			clock:    client.Clock,
-			stripes:  stripes,
-			handlers: handlers,
-			specs:    jobdef.NewCache(),
-			lanes:    newLanes(),
+			opts:       opts,
+			host:       host,
+			client:     client,
+			store:      client.Store,
+			clock:      client.Clock,
+			stripes:    stripes,
+			handlers:   handlers,
+			specs:      jobdef.NewCache(),
+			deliveries: newDeliveryLocks(),
 		},
 		inbox:          inbox{wake: make(chan struct{}, 1)},
-		shared:         sharedState{queues: newQueueStates(opts.Queues)},
-		clients:        sharedAssigner{assigner: assign.NewAssigner(stripes)},
+		shared:         sharedState{queues: newQueueStates(opts.Queues), scan: scanSignals{wake: make(chan struct{}, 1)}},
+		clients:        sharedOwners{owners: laneOwners{stripes: stripes}},
 		controlChanged: make(chan struct{}, 1),
 		fleet:          fleetState{unserved: map[string]clock.Micros{}, assigner: assign.NewAssigner(stripes)},
 		jobs:           jobTable{byKey: map[string]*heldJob{}},
@@ -41,8 +40,10 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		stopLoop:       make(chan struct{}),
 		stopDispatcher: make(chan struct{}),
 		fatal:          make(chan error, 1),
-		groups:         heldGroups{pod: keyspace.NewID(), byName: map[string]*heldGroup{}, lines: map[step.Line]*heldLine{}},
+		groups:         newHeldGroups(),
+		lanes:          newHeldLanes(opts, stripes),
 	}
+	pod.allStripes = pod.newReader().stripes(0, stripes)
 
 	pod.env = step.Env{
 		TTL:         clock.FromDuration(opts.SessionTTL),
@@ -133,6 +134,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 func (pod *Pod) startReaders(ctx context.Context) {
 	pod.readers.Go(func() { pod.newReader().sweep(ctx) })
 	pod.readers.Go(func() { pod.newReader().watch(ctx) })
+	pod.readers.Go(func() { pod.newReader().scanLanes(ctx) })
 	for i := range pod.shared.queues {
 		pod.readers.Go(func() { pod.newReader().prefetch(ctx, &pod.shared.queues[i]) })
 		pod.readers.Go(func() { pod.newReader().readBacklogs(ctx, &pod.shared.queues[i]) })

@@ -168,7 +168,7 @@ func (r *rangeReader) read(ctx context.Context, query storetype.DueQuery) bool {
 		if len(recs) == 0 {
 			return true
 		}
-		r.pod.inbox.read(r.decode(ctx, recs))
+		r.post(ctx, recs)
 		r.entries += len(recs)
 
 		last := recs[len(recs)-1]

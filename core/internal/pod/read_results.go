@@ -2,6 +2,7 @@ package pod
 
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
 // handleRecord processes a record that was read by a prefetch, by a sweep or after a change
@@ -22,6 +23,8 @@ func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
 		return
 	case read.rec.Version < job.rec.Version:
 		return
+	case read.rec.Version == job.rec.Version && job.rec.Queue == keyspace.WaitingQueue && job.spec.Rev == read.spec.Rev:
+		return // the job keeps its turn, or its place among the chores
 	}
 
 	newer := read.rec.Version > job.rec.Version
@@ -42,6 +45,15 @@ func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
 // holdNewJob starts to hold a job that the pod has just read, if the job has work for this pod.
 func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
 	if job.rec.Version == 0 || job.rec.Due.IsZero() {
+		return
+	}
+	if job.rec.Queue == keyspace.WaitingQueue {
+		if entry, ok := job.laneEntry(now.Store); ok {
+			pod.noteEntry(&entry, now)
+			return
+		}
+		pod.jobs.byKey[job.rec.Key] = job // it has expired or is in the wrong line
+		pod.jobs.chores.push(job, now.Store)
 		return
 	}
 	job.lost = pod.hasAssignedRun(job) // the pod then holds the job for that run, not for its entry

@@ -2,9 +2,11 @@ package pod
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -97,20 +99,22 @@ func (pod *Pod) podOf(session string) string {
 	return pod.fleet.view.NameOf(session)
 }
 
-// reportUnserved emits an event if no live pod has the job's handler.
-func (pod *Pod) reportUnserved(handler string, job *heldJob, now clock.Reading) {
-	for _, p := range pod.fleet.view.All {
-		for _, h := range p.Status.Handlers {
-			if h == handler || p.Status.Truncated {
-				return
-			}
-		}
+// checkServed emits an event if no pod has the handler of a due record, at most once a minute for
+// each handler.
+func (pod *Pod) checkServed(handler, key string, fire clock.Micros, now clock.Reading) {
+	if now.Store-pod.fleet.unserved[handler] < clock.Minute {
+		return
 	}
+	pod.fleet.unserved[handler] = now.Store
+	if slices.ContainsFunc(pod.fleet.view.All, func(p *fleet.Peer) bool { return p.Status.HasHandler(handler) }) {
+		return
+	}
+	job := strings.TrimPrefix(key, keyspace.JobPrefix)
 	pod.host.Emit(Event{
 		Kind:    EventUnserved,
 		Time:    now.Store.Time(),
-		Trigger: step.Trigger{Job: job.spec.ID, Fire: job.state.Cursor.Time()},
-		Err:     fmt.Errorf("no live pod has the handler %q, which job %s needs", handler, job.spec.ID),
+		Trigger: step.Trigger{Job: job, Fire: fire.Time()},
+		Err:     fmt.Errorf("no live pod has the handler %q, which job %s needs", handler, job),
 	})
 }
 

@@ -23,14 +23,27 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		return
 	}
 
-	if job.rec.Queue == keyspace.WaitingQueue { // the due time is a position in a line
-		job.lost = true
-		job.line = nil
-		pod.groups.noteLine(step.LineAt(job.due), now.Mono)
+	if job.turn != nil {
+		pod.settleTurn(job.turn, job, now)
 	}
-	if job.spec.Group != "" && !job.lost && pod.groups.hasReservedSlot(job) {
-		pod.jobs.timed.push(job, now.Store)
-		return
+	if job.rec.Queue == keyspace.WaitingQueue { // the due time is a position
+		job.lost = true
+		if entry, ok := job.laneEntry(now.Store); ok {
+			pod.noteEntry(&entry, now)
+		}
+	}
+	if job.lost {
+		pod.groups.withdraw(job)
+	}
+	if job.hasReservedSlot() {
+		if len(job.events)+len(job.runs) == 0 {
+			pod.claims.awaitWorker(job, min(job.due, now.Store))
+			return
+		}
+		if pod.freeWorkers(now) > 0 {
+			pod.jobs.timed.push(job, now.Store)
+			return
+		}
 	}
 
 	held := pod.willClaim(job, now.Store)
@@ -50,11 +63,25 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 			renew = min(renew, pod.claims.claimableAt(job))
 		}
 		pod.jobs.timed.push(job, renew)
+	case held && job.isChore():
+		pod.jobs.chores.push(job, job.due)
+	case held && !job.spec.NeedsWorker():
+		pod.jobs.timed.push(job, job.due)
 	case held:
 		pod.claims.hold(job)
 	case len(job.runs) == 0:
 		pod.forget(job)
 	}
+}
+
+// isChore reports whether the step for the job's entry cannot claim a run, so that any pod can
+// perform it without a worker.
+func (job *heldJob) isChore() bool { return job.state.Idle() || job.spec.WaitsInLane() }
+
+// onlyLacksWorker reports whether a job that was processed without a free worker must get the next one.
+func (pod *Pod) onlyLacksWorker(job *heldJob, now clock.Reading) bool {
+	due := job.rec.Queue != keyspace.WaitingQueue && job.due <= now.Store && pod.willClaim(job, now.Store)
+	return due && len(job.runs) == 0 && !job.isChore() && job.spec.NeedsWorker() && pod.canRun(job.spec)
 }
 
 // willClaim reports whether it is up to this pod to claim the job's entry.
@@ -148,6 +175,10 @@ func (pod *Pod) release(job *heldJob, now clock.Reading) {
 // forget removes a job from the pod's job table and queues.
 func (pod *Pod) forget(job *heldJob) {
 	job.unqueue()
+	if job.turn != nil {
+		pod.settleTurn(job.turn, job, pod.lastWake)
+	}
+	pod.groups.withdraw(job)
 	if pod.jobs.byKey[job.rec.Key] == job {
 		delete(pod.jobs.byKey, job.rec.Key)
 	}
@@ -189,18 +220,14 @@ func (pod *Pod) canRun(spec *jobdef.Spec) bool {
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the
-// job. If no pod has the job's handler, serves reports that at most once a minute.
+// job.
 func (pod *Pod) serves(job *heldJob, now clock.Reading) bool {
-	if job.spec == nil || job.state.Idle() {
-		return job.spec != nil // any pod can remove the record of an idle job
+	if job.spec == nil || job.isChore() {
+		return job.spec != nil
 	}
 	if pod.canRun(job.spec) || job.state.HasOutbox() { // delivering the outbox needs no handler
 		return true
 	}
-	handler := job.spec.HandlerName()
-	if last := pod.fleet.unserved[handler]; now.Store-last >= clock.Minute {
-		pod.fleet.unserved[handler] = now.Store
-		pod.reportUnserved(handler, job, now)
-	}
+	pod.checkServed(job.spec.HandlerName(), job.rec.Key, job.state.Cursor, now)
 	return false
 }

@@ -127,11 +127,3 @@ func (pod *Pod) resyncGroups() {
 		}
 	})
 }
-
-// rewrite schedules a write of the pod's entry in a group, even if that entry is now empty.
-func (h *heldGroups) rewrite(name string) {
-	if h.byName[name] == nil {
-		h.byName[name] = &heldGroup{requests: map[*heldJob]*pendingSlotRequest{}}
-	}
-	h.byName[name].uncertain = true
-}

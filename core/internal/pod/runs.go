@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
@@ -59,13 +57,53 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	job.runs = append(job.runs, held)
 	pod.runs.byClaim[run.Claim] = held
 	pod.runs.busy++
-	if job.spec.Group != "" {
-		pod.groups.bindSlot(job, run.Claim, now.Mono)
+	if !job.spec.NeedsWorker() {
+		pod.runs.workerless++
 	}
+	if t := job.turn; t != nil {
+		job.turn = nil
+		held.turn = t
+		held.priority -= 2*jobdef.MaxPriority + 1 // below every job
+		pod.lanes.setStage(t, stageRunning, now.Mono)
+		pod.updateLane(t.lane, now)
+	}
+	held.bindSlot()
 	if pod.host.Wants(EventClaimed) {
 		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))
 	}
+	pod.dispatch(held, now.Store)
+}
+
+// dispatch has a claimed run executed when it is due.
+func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
+	if !held.spec.NeedsWorker() {
+		time.AfterFunc((held.due - now).Duration(), func() {
+			defer clock.Signal(pod.inbox.wake)
+			pod.execute(held)
+		})
+		return
+	}
+	held.early = held.due > now
 	pod.runs.dispatcher.add(held, held.due)
+}
+
+// freeWorker records that a run's handler has returned or will never start.
+func (pod *Pod) freeWorker(held *heldRun) {
+	pod.runs.busy--
+	if !held.spec.NeedsWorker() {
+		pod.runs.workerless--
+	}
+	if held.turn != nil {
+		pod.lanes.chooser.Release(held.turn.lane.contender)
+	}
+}
+
+// dropRun stops tracking a run that the job's record does not list as this pod's.
+func (pod *Pod) dropRun(held *heldRun, now clock.Reading) {
+	delete(pod.runs.byClaim, held.run.Claim)
+	if t := held.turn; t != nil && t.stage == stageRunning {
+		pod.settleTurn(t, held.job, now)
+	}
 }
 
 // readyAt returns when the job's policies stopped holding back a claimed run, or 0 if they never
@@ -105,7 +143,7 @@ func (pod *Pod) stop(held *heldRun, cause error, now clock.Reading) {
 	held.cancel(cause)
 	if !held.began {
 		held.done = true
-		pod.runs.busy--
+		pod.freeWorker(held)
 		event := returnedEvent(held.run.Claim)
 		if errors.Is(cause, errs.ErrCancelled) {
 			event = step.Event{Type: step.EventFinished, RunResult: step.RunResult{Claim: held.run.Claim, Kind: step.Cancelled, At: now.Store}}
@@ -164,7 +202,7 @@ func (pod *Pod) stopUnrenewedRuns(now clock.Reading) {
 
 // handleCompletion processes a handler's result on the event loop.
 func (pod *Pod) handleCompletion(c *completion, now clock.Reading) {
-	pod.runs.busy--
+	pod.freeWorker(c.run)
 	if c.eventType == step.EventFinished {
 		pod.claims.rate.observeFinish(now.Mono, (c.At - c.Started).Duration())
 	}
@@ -190,11 +228,12 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 }
 
 // returnWaitingRuns releases the claims of runs that are waiting while long runs occupy all worker
-// slots. It keeps a run if no other pod has capacity for it.
+// slots. Other pods can then take them, and a crash cannot lose them. An every-pod run is kept,
+// because it belongs to this pod.
 func (pod *Pod) returnWaitingRuns(now clock.Reading) {
 	var kept []*heldRun
 	for _, held := range pod.runs.dispatcher.workers.takeWaiting() {
-		if !pod.othersServe(held.spec) {
+		if held.spec.EveryPod != "" {
 			kept = append(kept, held)
 			continue
 		}
@@ -205,25 +244,11 @@ func (pod *Pod) returnWaitingRuns(now clock.Reading) {
 		if stopped {
 			continue // the run was already stopped
 		}
-		pod.runs.busy--
+		pod.freeWorker(held)
 		held.cancel(nil)
 		pod.queueCompletion(held, returnedEvent(held.run.Claim), now)
 	}
 	if len(kept) > 0 {
 		pod.runs.dispatcher.workers.push(kept)
 	}
-}
-
-// othersServe reports whether another pod can run the job and is not full, draining or suspected
-// dead.
-func (pod *Pod) othersServe(spec *jobdef.Spec) bool {
-	if pod.fleet.view == nil || spec.EveryPod != "" {
-		return false
-	}
-	able := map[string]bool{}
-	for _, p := range pod.fleet.view.All {
-		able[p.ID] = p.ID != pod.session.id && p.Status.HasHandler(spec.HandlerName())
-	}
-	available := func(p assign.Assignee) bool { return able[p.Session] && !p.Bypassed && p.ClaimsUntil == 0 }
-	return slices.ContainsFunc(pod.fleet.view.Pods[spec.QueueName()], available)
 }

@@ -28,6 +28,8 @@ type sharedState struct {
 	behind      atomic.Bool                         // the pod holds overdue entries
 	storeFailed atomic.Int64                        // the store time of the latest failed store call, in microseconds
 	storeDown   atomic.Bool                         // the store is unavailable
+	chores      atomic.Int64                        // length of jobTable.chores, if its first record is due
+	scan        scanSignals
 	unreadable  unreadableJobs
 	queues      []queueState // parallel to Options.Queues
 

@@ -24,7 +24,7 @@ type Pod struct {
 
 	inbox   inbox
 	shared  sharedState
-	clients sharedAssigner
+	clients sharedOwners
 
 	controlChanged chan struct{} // signals a change of the metadata record or the maintenance record
 
@@ -35,6 +35,7 @@ type Pod struct {
 	claims     claimPlanner // entries waiting to be claimed
 	runs       heldRuns     // claimed runs
 	groups     heldGroups
+	lanes      heldLanes
 	commits    commitState // batches in flight
 	drainState drainDeadline
 	self       selfReport
@@ -54,19 +55,20 @@ type Pod struct {
 
 // dependencies holds the configuration and dependencies of a pod.
 type dependencies struct {
-	opts     *Options
-	store    storeio.Store
-	clock    *clock.Clock
-	handlers map[string]Handler
-	stripes  int
-	base     context.Context //nolint:containedctx // parent of the pod's background tasks; ends when the pod stops
-	values   context.Context //nolint:containedctx // base without cancellation; parent of the handlers' contexts
-	host     Host
-	specs    *jobdef.Cache
-	rollouts sync.Map // ids of the jobs that watchRollouts polls
-	lanes    *lanes
-	client   *storeio.Client
-	tasks    sync.WaitGroup // background store calls started by the event loop
+	opts       *Options
+	store      storeio.Store
+	clock      *clock.Clock
+	handlers   map[string]Handler
+	stripes    int
+	allStripes []int           // must not be modified
+	base       context.Context //nolint:containedctx // parent of the pod's background tasks; ends when the pod stops
+	values     context.Context //nolint:containedctx // base without cancellation; parent of the handlers' contexts
+	host       Host
+	specs      *jobdef.Cache
+	rollouts   sync.Map // ids of the jobs that watchRollouts polls
+	deliveries *deliveryLocks
+	client     *storeio.Client
+	tasks      sync.WaitGroup // background store calls started by the event loop
 }
 
 // serverState describes the store server that the pod is connected to.
@@ -112,8 +114,9 @@ func (f *fleetState) reconnected(session string) bool {
 
 // A jobTable contains the jobs that the pod holds.
 type jobTable struct {
-	byKey map[string]*heldJob
-	timed jobQueue // jobs with pending events, retries or claim renewals
+	byKey  map[string]*heldJob
+	timed  jobQueue // jobs with pending events, retries or claim renewals
+	chores jobQueue // records to move to a lane or to remove, which needs no worker
 }
 
 // heldRuns are the runs that the pod has claimed.
@@ -122,6 +125,7 @@ type heldRuns struct {
 	adopted    adoptedRuns // every-pod runs that other pods assigned to this pod
 	dispatcher *dispatcher
 	busy       int           // number of runs whose handlers have not returned
+	workerless int           // those of them that need no worker
 	ending     []*heldRun    // cancelled runs whose handlers have neither returned nor been abandoned
 	checked    time.Duration // when checkRuns last checked all runs
 	poolProgress
@@ -135,6 +139,7 @@ func (r *heldRuns) holds(claim string) bool { return r.byClaim[step.OriginalClai
 type commitState struct {
 	inFlight      int           // number of batches in flight
 	pendingClaims int           // number of triggers claimed by pending changes
+	earlyClaims   int           // those of them that are claimed before they are due
 	completed     completionLog // recently stored completions
 	spareBatches  []*batch      // free list of batches
 	spareChanges  []*change     // free list of changes
@@ -155,6 +160,7 @@ func (c *commitState) recycle(b *batch) {
 func (c *commitState) dropChange(job *heldJob) {
 	if job.change != nil {
 		c.pendingClaims -= job.change.claims
+		c.earlyClaims -= job.change.early
 		job.change = nil
 	}
 }

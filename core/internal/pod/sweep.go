@@ -154,7 +154,7 @@ func (s *sweeper) foundLargeBacklog() bool {
 }
 
 // readRecent reads one page of the entries that became due recently, if the scan is still far from
-// them. A long backlog that this pod cannot run, such as tasks without a handler, would otherwise
+// them. A long backlog that this pod cannot run, such as jobs without a handler, would otherwise
 // delay the recovery of other jobs.
 func (s *sweeper) readRecent(ctx context.Context) {
 	from := (s.reader.pod.clock.Now().Store - sweepOverlap).Time()
@@ -291,10 +291,7 @@ func (s *sweeper) read(ctx context.Context, query *storetype.DueQuery) bool {
 		}
 	}
 
-	found := r.decode(ctx, mine)
-	runnable := func(job *heldJob) bool { return job.spec != nil && r.pod.canRun(job.spec) }
-	s.foundWork = s.foundWork || slices.ContainsFunc(found, runnable)
-	r.pod.inbox.read(found)
+	s.foundWork = r.post(ctx, mine) || s.foundWork
 
 	lastPage := len(recs) < pageSize && size < sweepBytes
 	// Stop at entries that are less than a grace period overdue. They are probably being claimed,

@@ -64,7 +64,12 @@ func (pod *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
 		if len(pod.groups.byName) > 0 {
 			pod.groups.markStale(c.Key)
 		}
+		pod.unblockLane(c.Key, now)
 		if pod.jobs.byKey[c.Key] == nil {
+			if c.Queue == keyspace.WaitingQueue {
+				pod.noteLaneChange(c, now)
+				continue
+			}
 			if due%clock.Millisecond == step.BroadcastMark {
 				broadcasts = append(broadcasts, c.Key)
 			}

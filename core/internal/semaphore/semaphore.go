@@ -3,6 +3,7 @@ package semaphore
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -203,6 +204,18 @@ func (group *State) SlotsInUse() int {
 		n += len(group.Pods[i].Jobs)
 	}
 	return n
+}
+
+// SameMembers reports whether two states have the same entries, in any order.
+func (group *State) SameMembers(other *State) bool {
+	differs := func(m Member) bool { return !reflect.DeepEqual(m, other.Member(m.Pod)) }
+	return len(group.Pods) == len(other.Pods) && !slices.ContainsFunc(group.Pods, differs)
+}
+
+// Idle reports whether the group would grant the same slots without its record.
+func (group *State) Idle(now clock.Micros, alive func(session string) step.Liveness) bool {
+	next, _ := group.Grant(Member{}, nil, now, alive)
+	return len(next.Pods) == 0 && next.Starts.IsZero()
 }
 
 // Decode decodes a group's record. It returns the zero State if the record does not exist.

@@ -94,7 +94,9 @@ func RecordOp(rec storetype.Record, spec *jobdef.Spec, effects *Effects, pod fun
 	}
 	op.New.Queue = cmp.Or(effects.Queue, spec.QueueName())
 	op.New.Due = effects.Due.Time()
-	op.History = HistoryOf(spec, effects.Ended, pod)
+	if !effects.Discarded {
+		op.History = HistoryOf(spec, effects.Ended, pod)
+	}
 	return op
 }
 

@@ -52,6 +52,7 @@ func AppendState(b []byte, state *State) []byte {
 	b = fastjson.AppendNumber(b, `,"s":`, state.Seq)
 	b = fastjson.AppendInt(b, `,"ls":`, int64(state.SuccessFire))
 	b = fastjson.AppendText(b, `,"h":`, state.Holder)
+	b = fastjson.AppendText(b, `,"w":`, state.Lane)
 	b = fastjson.AppendList(b, `,"runs":`, state.Runs, appendRun)
 	b = appendPastAttempts(b, `,"tr":`, state.Runs)
 	b = appendOrigins(b, `,"af":`, state.Runs)

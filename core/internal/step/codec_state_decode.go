@@ -119,6 +119,8 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Checkpoint = decodeJSON[Checkpoint](d)
 	case "h":
 		state.Holder = d.session()
+	case "w":
+		state.Lane = d.Text()
 	case "runs":
 		state.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
 	case "tr":

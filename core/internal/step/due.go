@@ -81,6 +81,7 @@ func (s *stepper) backfillOrRolloutReady() bool {
 
 // chooseQueue moves the record to an internal queue of the due index if it belongs there.
 func (s *stepper) chooseQueue() {
+	s.state.Lane = ""
 	switch {
 	case s.state.Transit.Waits():
 		s.effects.Queue = keyspace.IncomingQueue
@@ -88,9 +89,10 @@ func (s *stepper) chooseQueue() {
 	case s.spec == nil || s.effects.Due == 0: // the record has no entry in the due index
 	case s.state.EndedInFailure() && s.spec.IsTask():
 		s.effects.Queue = keyspace.FailedQueue
+	case s.spec.WaitsInLane():
+		s.placeTask()
 	case s.env.Park && s.onlyWaitsForSlot():
-		s.effects.Queue = keyspace.WaitingQueue
-		s.effects.Due = LineOf(s.spec).Position(s.state.Runs[0].DueAt(s.spec))
+		s.enterLane(s.state.Runs[0].DueAt(s.spec))
 	}
 }
 

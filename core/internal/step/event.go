@@ -142,6 +142,7 @@ type Effects struct {
 	NeedsSessions bool         // nothing was decided; the caller must read the sessions and step again
 	Remaining     []Event      // events that exceeded the step's budget; the caller must step again
 	Remove        bool         // the record can be deleted from the store
+	Discarded     bool         // the record has become a marker, which has no history
 	Outbox        *ChainState  // outbox that the pod delivers after the commit
 	Past          clock.Micros // fire time of a one-off job that was not stored because it is too old
 	Rollout       bool         // a new every_pod trigger has pods that wait

@@ -115,6 +115,9 @@ func (s *stepper) canStartBackfillRun() bool {
 // cancel cancels the run with the given fire time. A waiting run ends immediately. A claimed run is
 // marked, so that its pod cancels the handler.
 func (s *stepper) cancel(fire clock.Micros, reason string) {
+	if fire == s.state.Cursor && s.state.QueuedInGroup(s.spec, s.env.Now) {
+		s.add(CauseSchedule)
+	}
 	for i := range s.state.Runs {
 		r := &s.state.Runs[i]
 		if r.Fire != fire {

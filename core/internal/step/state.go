@@ -33,7 +33,7 @@ type State struct {
 	PauseReason string       `json:"why,omitempty"`   // reason given for the pause
 	Since       clock.Micros `json:"since,omitempty"` // start of the pause
 	Until       clock.Micros `json:"until,omitempty"` // end of the pause; 0 means until resumed
-	RemoveAt    clock.Micros `json:"g,omitempty"`     // when the tombstone of a deleted job is removed
+	RemoveAt    clock.Micros `json:"g,omitempty"`     // when the tombstone of a deleted job or the marker of a task is removed
 
 	Cursor       clock.Micros `json:"c,omitempty"`  // next undecided fire time, always after Last; 0 means none
 	Last         clock.Micros `json:"l,omitempty"`  // latest decided fire time; survives edits, deletion and re-creation
@@ -45,6 +45,7 @@ type State struct {
 	Seq          uint64       `json:"s,omitempty"`  // number of outcomes recorded; a skipped range counts once
 	SuccessFire  clock.Micros `json:"ls,omitempty"` // latest fire time whose run succeeded
 	Holder       string       `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
+	Lane         string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane
 
 	Runs       []Run           `json:"runs,omitempty"` // live runs, at most rules.MaxLiveRuns
 	Backfills  []BackfillRange `json:"bf,omitempty"`   // backfills in progress, at most maxBackfills

@@ -61,6 +61,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	s.reannounceUnaccepted()
 	s.sendOutbox()
 	s.endTransit()
+	s.discardSucceeded()
 	s.state.fit()
 	s.effects.Due = s.nextDue(done)
 	s.chooseQueue()

@@ -1,0 +1,74 @@
+package pod
+
+import (
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+)
+
+// claimsSuspended reports whether a lost session, a rollback, a wrong clock or a drain keeps the
+// pod from claiming.
+func (pod *Pod) claimsSuspended(now clock.Reading) bool {
+	return pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now)
+}
+
+// mayClaim is like claimsSuspended, but also covers the pause after a failover.
+func (pod *Pod) mayClaim(now clock.Reading) bool {
+	return !pod.claimsSuspended(now) && now.Store >= pod.server.noClaimsBefore
+}
+
+// freeWorkers returns how many more runs could start at once (R17). A run that was claimed early
+// takes no worker until it is due, because frequent jobs would otherwise keep idle workers from
+// everything else.
+func (pod *Pod) freeWorkers(now clock.Reading) int {
+	if !pod.mayClaim(now) {
+		return 0
+	}
+	return pod.unclaimedWorkers() + pod.commits.earlyClaims + int(pod.runs.dispatcher.early.Load())
+}
+
+func (pod *Pod) unclaimedWorkers() int {
+	return pod.opts.Concurrency - (pod.runs.busy - pod.runs.workerless) - pod.commits.pendingClaims
+}
+
+// workersForTasks returns the number of free workers that no due job needs.
+func (pod *Pod) workersForTasks(now clock.Reading) int {
+	if pod.claims.hasDue(now.Store) || pod.claims.ahead.hasDue(now.Store) {
+		return 0
+	}
+	return pod.freeWorkers(now) - len(pod.groups.asking)
+}
+
+// budgetFor returns how many triggers of a job the pod may claim while it writes the job's events.
+func (pod *Pod) budgetFor(job *heldJob, now clock.Reading) int {
+	switch {
+	case job.spec.WaitsInLane() || job.rec.Queue == keyspace.WaitingQueue || !pod.mayClaim(now):
+		return 0 // only a turn claims from a lane
+	case !job.spec.NeedsWorker():
+		return 1
+	case job.spec.ClaimsAhead():
+		return pod.claimBudget(now)
+	}
+	return pod.freeWorkers(now)
+}
+
+// claimBudget returns how many triggers of frequent jobs the pod may claim at present (R17). The
+// budget is the number of unclaimed workers plus a multiple of the short runs that the pod recently
+// finished. This lets the pod claim many short runs in advance, but few runs that it could not
+// start on time.
+func (pod *Pod) claimBudget(now clock.Reading) int {
+	if !pod.mayClaim(now) {
+		return 0
+	}
+
+	longRuns := now.Mono-pod.runs.lastProgress > stallThreshold
+	othersStarve := now.Mono-pod.claims.lastDueClaim > minGrace.Duration() && pod.claims.hasDue(now.Store-minGrace)
+	if longRuns || othersStarve {
+		return pod.unclaimedWorkers()
+	}
+	return pod.unclaimedWorkers() + claimBudgetFactor*pod.claims.rate.recentFinishes(now.Mono)
+}
+
+// claimBudgetFactor multiplies the number of recently finished runs in claimBudget. With a factor
+// of one, a pod that has fallen behind would never catch up, because runs that are claimed late do
+// not finish in bursts.
+const claimBudgetFactor = 4

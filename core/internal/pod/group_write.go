@@ -1,0 +1,85 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A groupWrite replaces the pod's entry in the record of one group.
+type groupWrite struct {
+	group    *heldGroup
+	member   semaphore.Member
+	requests []semaphore.Request
+	answers  []*pendingSlotRequest // all pending requests, including those that are not sent
+	force    bool                  // write even if the record seems to be up to date
+
+	stored  semaphore.State
+	granted []string // the jobs that received a slot
+	err     error
+}
+
+// writeGroups performs a batch of writes, and stores the result in each.
+func (pod *Pod) writeGroups(ctx context.Context, writes []*groupWrite) {
+	keys := make([]string, len(writes))
+	for i, write := range writes {
+		keys[i] = keyspace.GroupPrefix + write.group.name
+	}
+	err := pod.client.Update(ctx, storeio.Update{
+		Keys:   keys,
+		Guard:  storeio.SharedByFleets,
+		Server: pod.shared.serverName,
+		Change: func(i int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error) {
+			return pod.groupOp(writes[i], rec, move), nil
+		},
+	})
+	for _, write := range writes {
+		write.err = cmp.Or(write.err, err)
+	}
+}
+
+// groupOp returns the operation that applies a write to a group's record, or nil if none is needed.
+func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Move) *storetype.Op {
+	old, err := semaphore.Decode(rec)
+	if err != nil {
+		write.err = err // an unreadable record must not fail the batch
+		return nil
+	}
+	old.EndMove(move)
+	grantable := write.requests
+	if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
+		grantable = nil
+	}
+	write.stored, write.granted = old.Grant(write.member, grantable, pod.clock.StoreTime(), pod.liveness)
+	next := &write.stored
+
+	awaitsSource := old.Awaited(move) && move.Incoming()
+	requestsHandover := awaitsSource && len(write.requests) > 0 && rec.Due.IsZero()
+	unchanged := len(write.granted) == 0 && next.Starts.Window <= old.Starts.Window && old.SameMembers(next)
+	if !write.force && unchanged && !requestsHandover {
+		return nil
+	}
+
+	op := storeio.Rewrite(rec, format.MarshalPlain(next))
+	self := write.member.Pod
+	madeRoom := next.SlotsInUse() < old.SlotsInUse() || !slices.Equal(old.Member(self).Waits, next.Member(self).Waits)
+	op.Announce = madeRoom && slices.ContainsFunc(next.Pods, func(m semaphore.Member) bool { return m.Pod != self && len(m.Waits) > 0 })
+	if requestsHandover {
+		op.New.Queue = keyspace.IncomingQueue
+		op.New.Due = pod.clock.StoreTime().Time()
+	}
+	return op
+}
+
+// liveness returns the liveness of a session. Any goroutine may call it.
+func (pod *Pod) liveness(session string) step.Liveness {
+	return pod.fleet.sessions.LivenessIn(pod.shared.view.Load(), session)
+}

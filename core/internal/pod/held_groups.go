@@ -1,0 +1,152 @@
+package pod
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+)
+
+// heldGroups tracks the pod's slots and slot requests in all concurrency groups.
+type heldGroups struct {
+	pod    string // identifies this pod in group records, across sessions
+	byName map[string]*heldGroup
+
+	active   map[*heldGroup]bool // the groups that syncGroups must check
+	sleeping alarms[*heldGroup]
+	asking   map[*heldJob]bool // jobs whose new request keeps a worker from the tasks
+	writes   map[int]int       // number of batches in flight; see batchOf
+}
+
+func newHeldGroups() heldGroups {
+	return heldGroups{
+		pod:    keyspace.NewID(),
+		byName: map[string]*heldGroup{},
+		active: map[*heldGroup]bool{},
+		asking: map[*heldJob]bool{},
+		writes: map[int]int{},
+	}
+}
+
+// open returns the pod's state in a group, and has syncGroups check it.
+func (h *heldGroups) open(name string) *heldGroup {
+	group := h.byName[name]
+	if group == nil {
+		group = &heldGroup{name: name, requests: map[*heldJob]*pendingSlotRequest{}}
+		h.byName[name] = group
+	}
+	h.active[group] = true
+	return group
+}
+
+// ask replaces any slot or request of a job with a new request.
+func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request) {
+	h.withdraw(job)
+	job.group = group
+	group.requests[job] = &pendingSlotRequest{Request: *request, job: job}
+	group.stale = true
+	if job.turn == nil {
+		h.asking[job] = true
+	}
+}
+
+// A heldGroup holds the pod's slots and slot requests in one concurrency group.
+type heldGroup struct {
+	name      string
+	slots     []*groupSlot
+	requests  map[*heldJob]*pendingSlotRequest
+	stored    semaphore.Member // this pod's entry in the group's record
+	unused    int              // see semaphore.Member.Unused
+	busy      bool             // a write is in flight
+	failed    bool             // the latest write has failed
+	stale     bool             // the record has changed, or the pod has a new request
+	uncertain bool             // stored may be wrong, after a lost response or a failover
+	next      time.Duration    // monotonic time of the next poll
+}
+
+// A groupSlot is a concurrency group slot that this pod holds for one run.
+type groupSlot struct {
+	job     *heldJob
+	request semaphore.Request // the request that was granted
+	run     *heldRun          // nil until the run is claimed
+	since   time.Duration     // monotonic time at which the slot was granted
+}
+
+// A pendingSlotRequest is a slot request that has not been granted yet.
+type pendingSlotRequest struct {
+	semaphore.Request
+	job     *heldJob
+	refused bool
+}
+
+// releaseSlots releases the selected slots.
+func (g *heldGroup) releaseSlots(selected func(*groupSlot) bool) {
+	g.slots = slices.DeleteFunc(g.slots, func(slot *groupSlot) bool {
+		release := selected(slot)
+		if release && slot.run == nil && !slot.request.Rate.IsZero() {
+			g.unused++
+		}
+		return release
+	})
+}
+
+// reservedSlot returns the slot reserved for the job's next run, or nil if there is none.
+func (g *heldGroup) reservedSlot(job *heldJob) *groupSlot {
+	for _, slot := range g.slots {
+		if slot.job == job && slot.run == nil {
+			return slot
+		}
+	}
+	return nil
+}
+
+// hasReservedSlot reports whether a slot is reserved for the job's next run.
+func (job *heldJob) hasReservedSlot() bool {
+	return job.group != nil && job.group.reservedSlot(job) != nil
+}
+
+// bindSlot binds the reserved slot of a run's job to the run.
+func (held *heldRun) bindSlot() {
+	if job := held.job; job.hasReservedSlot() {
+		job.group.reservedSlot(job).run = held
+	}
+}
+
+// withdraw cancels the job's slot request and releases its reserved slot.
+func (h *heldGroups) withdraw(job *heldJob) {
+	group := job.group
+	job.group = nil
+	if group == nil || h.byName[group.name] != group {
+		return
+	}
+	h.active[group] = true
+	delete(h.asking, job)
+	if group.requests[job] != nil {
+		delete(group.requests, job)
+		group.stale = true
+	}
+	group.releaseSlots(func(slot *groupSlot) bool { return slot.job == job && slot.run == nil })
+}
+
+// markStale records that a group's record has changed. It ignores the keys of other records.
+func (h *heldGroups) markStale(key string) {
+	if name, ok := strings.CutPrefix(key, keyspace.GroupPrefix); ok && h.byName[name] != nil {
+		h.open(name).stale = true
+	}
+}
+
+// markUncertain forces a sync of every group after a failover or rollback.
+func (h *heldGroups) markUncertain() {
+	for name := range h.byName {
+		h.rewrite(name)
+	}
+}
+
+// rewrite schedules a write of the pod's entry in a group, even if that entry is now empty.
+func (h *heldGroups) rewrite(name string) {
+	group := h.open(name)
+	group.uncertain = true
+	group.next = 0
+}

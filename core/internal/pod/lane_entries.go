@@ -1,0 +1,191 @@
+package pod
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// noteEntry takes note of a record in a lane. Entries come from the scan, from change notifications
+// and from the pod's own writes, and they may be outdated or known already.
+func (pod *Pod) noteEntry(entry *step.LaneEntry, now clock.Reading) {
+	switch {
+	case !pod.lanes.scope.active || entry.Stray || pod.lanes.turns[entry.Key] != nil: // nothing to add
+	case !pod.takesTasks(entry.Queue, entry.Handler):
+		if entry.Ready <= now.Store && slices.Contains(pod.opts.Queues, entry.Queue) {
+			pod.checkServed(entry.Handler, entry.Key, entry.Ready, now)
+		}
+	case entry.Group == "":
+		pod.notePlainTask(entry, newWaitingTask(entry, now.Store), now)
+	default:
+		pod.noteGroupTask(entry, now)
+	}
+}
+
+func (pod *Pod) noteEntries(entries []step.LaneEntry, now clock.Reading) {
+	for i := range entries {
+		pod.noteEntry(&entries[i], now)
+	}
+}
+
+// maxLaneLag is how much older than this pod's next task another pod's task must be before this pod
+// takes it. A shorter time would make pods that progress alike compete for the same tasks.
+const maxLaneLag = clock.Second
+
+// notePlainTask adds a task without a group to its lane, if the task is assigned to this pod or if
+// its pod has fallen behind (R38).
+func (pod *Pod) notePlainTask(entry *step.LaneEntry, task *waitingTask, now clock.Reading) {
+	id := entry.Lane()
+	l := pod.lanes.byID[id]
+	if l == nil {
+		l = pod.openLane(&id, entry.Handler, now)
+	}
+	defer pod.updateLane(l, now)
+
+	if !pod.lanes.owners.shareOf(entry.Queue, entry.Handler).own[entry.Stripe%pod.stripes] {
+		lagging := now.Store - pod.claims.grace()
+		if next := l.wantsWorkerAt(); next <= now.Store && !l.borrowed {
+			lagging = next - maxLaneLag
+		}
+		if entry.Ready > lagging || entry.At > l.unread {
+			return
+		}
+		l.borrowed = l.borrowed || l.wantsWorkerAt() > now.Store
+	}
+	if task.at <= l.unread || l.reading || l.unread == 0 {
+		l.insert(task, pod.lanes.headLimit())
+	}
+}
+
+// noteGroupTask makes the pod read a group's lane. Only a read can extend the head, because a lost
+// notification would otherwise change the order.
+func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
+	id := entry.Lane()
+	l := pod.lanes.byID[id]
+	if l == nil {
+		if entry.Width == 1 && pod.shared.scan.unfiled.Load() {
+			return
+		}
+		overdue := entry.Ready < now.Store-pod.claims.grace()
+		helps := overdue && pod.ownerIsBehind(&id, entry.Handler) && pod.lanes.chooser.Outranks(&id)
+		if !helps && !pod.ownsGroupLane(&id, entry.Handler) {
+			return
+		}
+		l = pod.openLane(&id, entry.Handler, now)
+	}
+
+	task := newWaitingTask(entry, now.Store)
+	if l.covers(task) {
+		l.insert(task, pod.lanes.headLimit())
+	} else {
+		l.rewind(min(task.at, task.ready))
+		l.expected = min(l.expected+1, task.width)
+	}
+	pod.yieldTo(l, task, now)
+	pod.updateLane(l, now)
+}
+
+// yieldTo cancels a turn that would start before an earlier task of a group with a limit of 1.
+func (pod *Pod) yieldTo(l *heldLane, task *waitingTask, now clock.Reading) {
+	if last := len(l.turns) - 1; last >= 0 && task.width == 1 && compareTasks(task, l.turns[last].task) < 0 {
+		pod.cancelTurn(l.turns[last], now)
+	}
+}
+
+// noteLaneChange processes the change notification of a record in a lane. The key and the position
+// identify a lane without a group, so such a task needs no read.
+func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
+	position := clock.FromTime(change.Due)
+	line, handler := lane.LineAt(position), lane.HandlerOf(change.Key)
+	if line == lane.ExpiryLine || !pod.lanes.scope.active {
+		return
+	}
+	pod.shared.scan.expectEntries()
+
+	if line >= lane.FirstGroupLine {
+		pod.noteGroupChange(change.Key, line)
+		return
+	}
+	for _, queue := range pod.opts.Queues {
+		if id, ok := line.PlainLane(queue, handler); ok {
+			at := lane.TimeAt(position, now.Store)
+			pod.noteEntry(&step.LaneEntry{
+				Label:  lane.Label{Queue: queue, Priority: id.Priority, Handler: handler},
+				Key:    change.Key,
+				Stripe: keyspace.StripeOf(change.Key, pod.stripes),
+				At:     at,
+				Ready:  at,
+			}, now)
+		}
+	}
+}
+
+// noteGroupChange queues a read of an announced record, if its line may be assigned to this pod.
+func (pod *Pod) noteGroupChange(key string, line lane.Line) {
+	lanes, handler := &pod.lanes, lane.HandlerOf(key)
+	mayOwn := func(queue string) bool {
+		return pod.takesTasks(queue, handler) && lanes.owners.shareOf(queue, handler).own[lanes.owners.stripeOf(line)]
+	}
+	switch {
+	case strings.Contains(key, keyspace.TaskMark) && !slices.ContainsFunc(pod.opts.Queues, mayOwn): // another pod's task
+	case len(lanes.toLookUp) < maxHints:
+		lanes.toLookUp = append(lanes.toLookUp, key)
+	default:
+		pod.shared.scan.hurry()
+	}
+}
+
+// unblockLane makes the pod read an ordered task again that has changed while its lane waits for it.
+func (pod *Pod) unblockLane(key string, now clock.Reading) {
+	if l := pod.lanes.blocked[key]; l != nil && len(l.tasks) > 0 && l.tasks[0].key == key {
+		l.tasks[0].ready = now.Store
+		pod.updateLane(l, now)
+	}
+}
+
+// lookUpTasks reads the labels of announced records in the background, one batch at a time.
+func (pod *Pod) lookUpTasks() {
+	lanes := &pod.lanes
+	if lanes.lookingUp || len(lanes.toLookUp) == 0 {
+		return
+	}
+	keys := lanes.toLookUp[:min(len(lanes.toLookUp), storetype.MaxBatch)]
+	lanes.toLookUp = lanes.toLookUp[len(keys):]
+	lanes.lookingUp = true
+	pod.readInBackground(func(ctx context.Context, r *dueReader) func(clock.Reading) {
+		recs, err := r.get(ctx, storetype.GetQuery{Keys: keys})
+		if err != nil {
+			r.reportError(err)
+			pod.shared.scan.hurry()
+		}
+		entries := r.laneEntries(recs)
+		return func(now clock.Reading) {
+			lanes.lookingUp = false
+			pod.noteEntries(entries, now)
+		}
+	})
+}
+
+// laneEntries describes those of the records that are in a lane.
+func (r *dueReader) laneEntries(recs []storetype.Record) []step.LaneEntry {
+	now := r.pod.clock.StoreTime()
+	entries := make([]step.LaneEntry, 0, len(recs))
+	for i := range recs {
+		if !step.InLane(&recs[i]) {
+			continue
+		}
+		state, err := step.DecodeState(recs[i].State)
+		if err != nil {
+			r.pod.reportUnreadable(recs[i].Key, err)
+			continue
+		}
+		entries = append(entries, step.LaneEntryOf(&recs[i], &state, now))
+	}
+	return entries
+}

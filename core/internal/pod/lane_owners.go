@@ -1,0 +1,128 @@
+package pod
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+)
+
+// laneOwners divides the lanes between the pods (R38). It is not safe for concurrent use.
+type laneOwners struct {
+	stripes int
+	view    *fleet.View
+	self    string
+	shares  map[taskClass]*laneShare
+}
+
+// A taskClass holds the properties of a task that decide which pods can run it.
+type taskClass struct{ queue, handler string }
+
+// A laneShare is this pod's part of the tasks of one class.
+type laneShare struct {
+	stripes []int
+	own     []bool // by stripe
+	behind  []bool // by stripe: a pod that ranks before this one has a backlog
+}
+
+func (o *laneOwners) setView(view *fleet.View, self string) {
+	if view != o.view || self != o.self {
+		o.view = view
+		o.self = self
+		o.shares = nil
+	}
+}
+
+// shareOf returns the pod's part of the tasks with the given queue and handler.
+func (o *laneOwners) shareOf(queue, handler string) *laneShare {
+	class := taskClass{queue, handler}
+	if share := o.shares[class]; share != nil {
+		return share
+	}
+
+	able := map[string]*fleet.Info{}
+	for _, peer := range o.view.Eligible {
+		if peer.ID != o.self && peer.Status.Lanes && slices.Contains(peer.Status.Handlers, handler) {
+			able[peer.ID] = &peer.Status
+		}
+	}
+	pods := slices.DeleteFunc(slices.Clone(o.view.Pods[queue]), func(p assign.Assignee) bool { return able[p.Session] == nil })
+	pods = append(pods, assign.NewAssignee(o.self, assign.Version, assign.StickyPeriod{}))
+	assignment := assign.New(assign.Key{Queue: queue, IgnoreSticky: true}, o.stripes, pods)
+
+	share := &laneShare{stripes: assignment.PrimaryStripes(o.self), own: make([]bool, o.stripes), behind: make([]bool, o.stripes)}
+	for stripe, ranking := range assignment.Rank {
+		first := ranking[slices.IndexFunc(ranking, func(i int) bool { return !pods[i].Bypassed })]
+		owner := able[pods[first].Session]
+		share.own[stripe] = owner == nil
+		share.behind[stripe] = owner != nil && owner.Backlog
+	}
+	o.shares = lazymap.Set(o.shares, class, share)
+	return share
+}
+
+// stripeOf returns the stripe whose pod serves all of a group's line.
+func (o *laneOwners) stripeOf(line lane.Line) int { return int(line) % o.stripes }
+
+// takesTasks reports whether the pod can run the tasks with the given queue and handler at present.
+func (pod *Pod) takesTasks(queue, handler string) bool {
+	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue) && !pod.onHold(queue)
+}
+
+// ownsGroupLane reports whether a group's lane is assigned to this pod.
+func (pod *Pod) ownsGroupLane(id *lane.ID, handler string) bool {
+	owners := &pod.lanes.owners
+	return owners.shareOf(id.Queue, handler).own[owners.stripeOf(id.Line())]
+}
+
+// ownerIsBehind reports whether a group's lane is assigned to another pod that has a backlog.
+func (pod *Pod) ownerIsBehind(id *lane.ID, handler string) bool {
+	owners := &pod.lanes.owners
+	return owners.shareOf(id.Queue, handler).behind[owners.stripeOf(id.Line())]
+}
+
+// reassignLanes adapts the lanes to a new view of the cluster.
+func (pod *Pod) reassignLanes(now clock.Reading) {
+	owners := &pod.lanes.owners
+	if !slices.Equal(laneServers(owners.view), laneServers(pod.fleet.view)) {
+		pod.shared.scan.hurry()
+	}
+	owners.setView(pod.fleet.view, pod.session.id)
+
+	needsHelp := func(peer *fleet.Peer) bool { return peer.ID != pod.session.id && peer.Status.Backlog }
+	helping := slices.ContainsFunc(pod.fleet.view.All, needsHelp) && !pod.lanes.chooser.Waiting()
+	pod.shared.scan.helping.Store(helping)
+	if helping {
+		clock.Signal(pod.shared.scan.wake)
+	}
+
+	for _, l := range pod.lanes.byID {
+		if l.id.Group != "" {
+			continue
+		}
+		if stripes := owners.shareOf(l.id.Queue, l.handler).stripes; !slices.Equal(stripes, l.stripes) {
+			l.stripes = stripes
+			l.tasks = nil
+			l.rewind(0)
+			pod.updateLane(l, now)
+		}
+	}
+}
+
+// laneServers returns the sorted sessions of the pods that serve their lanes, even if slowly.
+func laneServers(view *fleet.View) (sessions []string) {
+	if view == nil {
+		return nil
+	}
+	for _, peer := range view.Eligible {
+		suspected := func(p assign.Assignee) bool { return p.Session == peer.ID && p.Bypassed && !peer.Status.Full }
+		if queues := peer.Status.Queues; len(queues) > 0 && !slices.ContainsFunc(view.Pods[queues[0]], suspected) {
+			sessions = append(sessions, peer.ID)
+		}
+	}
+	slices.Sort(sessions)
+	return sessions
+}

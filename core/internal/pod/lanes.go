@@ -1,0 +1,323 @@
+package pod
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// heldLanes is the event loop's state of the lanes from which the pod takes tasks (R28).
+type heldLanes struct {
+	byID     map[lane.ID]*heldLane
+	chooser  *lane.Chooser[*heldLane]
+	sleeping alarms[*heldLane]
+	blocked  map[string]*heldLane // the lanes that wait for an ordered task, by the task's key
+	owners   laneOwners
+	scope    laneScope
+	opensAt  time.Duration // no task starts earlier, so that the first scan can find urgent lanes
+
+	turns     map[string]*turn // by record key
+	preparing int              // workers that are set aside for reads and for unclaimed turns
+	refused   int              // turns that wait for a group slot without a worker
+	toLoad    []*turn
+	toClaim   []*turn
+	toRead    []*heldLane // lanes of groups
+	toLookUp  []string    // keys of announced tasks whose lane is unknown
+	loads     int         // loads in flight
+	reads     int         // reads of groups' lanes in flight
+	lookingUp bool
+
+	waitingSince time.Duration // since when a lane has waited for a worker; 0 if none does
+	lastTurn     time.Duration // when a lane last got a worker
+	failedAt     time.Duration // when a read or a load last failed; 0 if none has
+}
+
+// A laneScope holds the facts on which the pod's knowledge of the lanes depends.
+type laneScope struct {
+	active      bool // the pod takes tasks
+	epoch       string
+	maintenance string // the queues on hold
+}
+
+// A heldLane is a lane from which the pod takes tasks.
+type heldLane struct {
+	laneHead
+
+	id        lane.ID
+	contender *lane.Contender[*heldLane]
+	handler   string // of the entry for which the pod took the lane
+	stripes   []int  // the stripes that the pod reads
+	dropped   bool
+	blockedBy string // the lane's key in heldLanes.blocked
+	borrowed  bool   // the head has had entries that are assigned to another pod
+
+	pageSize  int
+	readAt    time.Duration // when the latest read began
+	reading   bool
+	expected  int // how many workers the next read of a group can probably use
+	workers   int // workers that wait for the read in flight
+	taskBytes int // estimated size of a definition
+
+	turns []*turn // oldest first; only for the lane of a group
+}
+
+// Bounds of the pod's memory for lanes.
+const (
+	maxLanes     = 20_000
+	maxHeadTasks = 100_000 // in all lanes together, unless that leaves a lane fewer than 2*minLanePage
+	minLanePage  = 8
+)
+
+func newHeldLanes(opts *Options, stripes int) heldLanes {
+	shares := make([]lane.Share, len(opts.Queues))
+	for i, queue := range opts.Queues {
+		shares[i] = lane.Share{Queue: queue, Weight: opts.QueueWeights[queue], Limit: opts.QueueLimits[queue]}
+	}
+	return heldLanes{
+		byID:    map[lane.ID]*heldLane{},
+		chooser: lane.NewChooser[*heldLane](opts.Concurrency-opts.ReservedWorkers, shares),
+		blocked: map[string]*heldLane{},
+		owners:  laneOwners{stripes: stripes},
+		turns:   map[string]*turn{},
+	}
+}
+
+// headLimit returns the number of tasks that the head of a lane may hold.
+func (h *heldLanes) headLimit() int {
+	return max(2*minLanePage, min(maxHeadTasks/(len(h.byID)+1), 2*storetype.MaxBatch))
+}
+
+// openLane starts to take tasks from a lane.
+func (pod *Pod) openLane(id *lane.ID, handler string, now clock.Reading) *heldLane {
+	if len(pod.lanes.byID) >= maxLanes {
+		pod.evictLane(now)
+	}
+	l := &heldLane{id: *id, handler: handler, stripes: pod.allStripes, pageSize: minLanePage, taskBytes: unknownTaskBytes}
+	if id.Group == "" {
+		l.stripes = pod.lanes.owners.shareOf(id.Queue, handler).stripes
+	} else {
+		l.unread = never // the caller rewinds to the entry that it has seen
+	}
+	l.contender = pod.lanes.chooser.Add(id, l)
+	pod.lanes.byID[*id] = l
+	return l
+}
+
+// evictLane drops the least urgent of a few random lanes. The scan finds it again, so the lanes
+// still take turns if there are more than the pod can hold.
+func (pod *Pod) evictLane(now clock.Reading) {
+	const sample = 8
+	var victim *heldLane
+	seen := 0
+	for _, l := range pod.lanes.byID {
+		if victim == nil || l.id.Priority < victim.id.Priority {
+			victim = l
+		}
+		if seen++; seen == sample {
+			break
+		}
+	}
+	pod.dropLane(victim, now)
+	pod.shared.scan.hurry()
+}
+
+// dropLane forgets a lane. Its claimed runs continue.
+func (pod *Pod) dropLane(l *heldLane, now clock.Reading) {
+	if l.dropped {
+		return
+	}
+	l.dropped = true
+	l.tasks = nil
+	l.contender.Leave()
+	pod.lanes.sleeping.cancel(l)
+	delete(pod.lanes.byID, l.id)
+	delete(pod.lanes.blocked, l.blockedBy)
+	for _, t := range slices.Clone(l.turns) {
+		pod.cancelTurn(t, now)
+	}
+}
+
+// updateLane tells the chooser whether a lane can use a worker. It must follow every change of the
+// lane.
+func (pod *Pod) updateLane(l *heldLane, now clock.Reading) {
+	if l.dropped {
+		return
+	}
+	at := l.wantsWorkerAt()
+	if at <= now.Store {
+		l.contender.Enter()
+		return
+	}
+
+	l.contender.Leave()
+	switch {
+	case at != never:
+		// The limit allows for a step of the store's clock.
+		pod.lanes.sleeping.set(l, now.Mono+min(at-now.Store, 2*clock.Second).Duration())
+		if first := l.first(); first != nil && first.ordered {
+			delete(pod.lanes.blocked, l.blockedBy)
+			l.blockedBy = first.key
+			pod.lanes.blocked[first.key] = l
+		}
+	case l.id.Group != "" && len(l.turns) == 0 && !l.reading:
+		pod.dropLane(l, now)
+	}
+	if l.borrowed {
+		l.borrowed = false
+		clock.Signal(pod.shared.scan.wake) // the other pod may have more
+	}
+}
+
+// wantsWorkerAt returns when the lane can use another worker. It returns never if that depends on
+// an event.
+func (l *heldLane) wantsWorkerAt() clock.Micros {
+	first := l.first()
+	switch {
+	case l.turnAt(stageGranted) != nil:
+		return 0
+	case !l.groupHasRoom():
+		return never
+	case first != nil:
+		return first.ready
+	case l.id.Group == "" || l.unread == never:
+		return l.unread
+	case l.reading && l.workers >= l.expected:
+		return never
+	}
+	return l.unread + clock.Millisecond // see laneRead.finishGroup
+}
+
+// groupHasRoom reports whether the lane may begin another turn. It allows one turn more than the
+// group can run, so that the write which releases a slot can grant it to the next task.
+func (l *heldLane) groupHasRoom() bool {
+	if len(l.turns) == 0 {
+		return true
+	}
+	last := l.turns[len(l.turns)-1]
+	if last.task.ordered || l.turnAt(stageRefused) != nil {
+		return false
+	}
+	return len(l.turns) < last.task.width || !slices.ContainsFunc(l.turns, (*turn).unstarted)
+}
+
+// aboutToAsk reports whether a worker is set aside for a task that has yet to request its slot.
+func (l *heldLane) aboutToAsk() bool {
+	return l.workers > 0 || l.turnAt(stageLoading) != nil || l.turnAt(stageLoaded) != nil
+}
+
+// turnAt returns the lane's oldest turn at the given stage, or nil.
+func (l *heldLane) turnAt(stage turnStage) *turn {
+	for _, t := range l.turns {
+		if t.stage == stage {
+			return t
+		}
+	}
+	return nil
+}
+
+// firstScanWait is the longest time for which tasks wait for the first scan of the lanes.
+const firstScanWait = 500 * time.Millisecond
+
+// checkLaneScope starts over with the lanes if the pod has stopped or resumed taking tasks, or if
+// the store's epoch or the holds have changed.
+func (pod *Pod) checkLaneScope(now clock.Reading) {
+	scope := laneScope{
+		active: !pod.claimsSuspended(now) && pod.drainState.at == 0 && pod.fleet.view != nil && pod.server.known,
+		epoch:  pod.server.epoch,
+	}
+	var held []string
+	for _, queue := range pod.opts.Queues {
+		if pod.onHold(queue) {
+			held = append(held, queue)
+		}
+	}
+	scope.maintenance = strings.Join(held, ",")
+	if scope == pod.lanes.scope {
+		return
+	}
+
+	pod.lanes.scope = scope
+	pod.lanes.owners.setView(pod.fleet.view, pod.session.id)
+	for _, l := range pod.lanes.byID {
+		pod.dropLane(l, now)
+	}
+	for _, t := range pod.lanes.turns {
+		pod.cancelTurn(t, now)
+	}
+	pod.lanes.opensAt = now.Mono + firstScanWait
+	pod.shared.scan.unfiled.Store(true)
+	pod.shared.scan.active.Store(scope.active && len(held) < len(pod.opts.Queues))
+	pod.shared.scan.hurry()
+}
+
+// serveLanes gives the free workers to lanes, and starts the store calls that the lanes need.
+func (pod *Pod) serveLanes(now clock.Reading) {
+	lanes := &pod.lanes
+	lanes.sleeping.ring(now.Mono, func(l *heldLane) { pod.updateLane(l, now) })
+	for now.Mono >= lanes.opensAt {
+		l, ok := lanes.chooser.Next(pod.workersForTasks(now) - lanes.preparing)
+		if !ok {
+			break
+		}
+		lanes.preparing++
+		lanes.lastTurn = now.Mono
+		pod.useWorker(l, now)
+	}
+	pod.readGroupLanes(now)
+	pod.loadTurns()
+	pod.lookUpTasks()
+
+	switch {
+	case !lanes.chooser.Waiting():
+		lanes.waitingSince = 0
+	case lanes.waitingSince == 0:
+		lanes.waitingSince = max(now.Mono, 1)
+	}
+}
+
+// useWorker spends a worker that was set aside for a lane on its next task, or on reading that task.
+func (pod *Pod) useWorker(l *heldLane, now clock.Reading) {
+	granted := l.turnAt(stageGranted)
+	switch {
+	case granted != nil:
+		pod.resumeTurn(granted, now)
+	case l.first() != nil:
+		pod.beginTurn(l, now)
+		readsAhead := l.id.Group == "" && l.unread <= now.Store && len(l.tasks) < l.pageSize
+		if readsAhead {
+			pod.requestRead(l, now)
+		}
+	default:
+		l.workers++
+		pod.requestRead(l, now)
+	}
+	pod.updateLane(l, now)
+}
+
+// backlogAfter is how long lanes must wait for workers before the pod asks other pods for help.
+const backlogAfter = 150 * time.Millisecond
+
+// backlogged reports whether the pod has tasks that it cannot start.
+func (h *heldLanes) backlogged(now time.Duration) bool {
+	failing := h.failedAt != 0 && now-h.failedAt < 2*fleet.HeartbeatInterval
+	return failing || h.waitingSince != 0 && now-h.waitingSince >= backlogAfter
+}
+
+// stalled reports whether tasks wait and no worker has become free for a while.
+func (h *heldLanes) stalled(now time.Duration) bool {
+	return h.waitingSince != 0 && now-max(h.waitingSince, h.lastTurn) >= backlogAfter
+}
+
+// wait returns how long the event loop may sleep before the lanes need it.
+func (h *heldLanes) wait(now time.Duration) time.Duration {
+	wait := h.sleeping.wait(now)
+	if h.waitingSince != 0 || len(h.toClaim) > 0 {
+		wait = min(wait, backlogAfter)
+	}
+	return wait
+}

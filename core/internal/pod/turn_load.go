@@ -1,0 +1,97 @@
+package pod
+
+import (
+	"context"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Limits of the reads that load the definitions of tasks.
+const (
+	maxLoads         = 2 // reads in flight
+	maxLoadTasks     = 128
+	maxLoadBytes     = 4 << 20
+	unknownTaskBytes = 64 << 10 // the assumed size of a definition until one has been read
+)
+
+// loadTurns reads the records of the tasks that have got a worker.
+func (pod *Pod) loadTurns() {
+	lanes := &pod.lanes
+	for len(lanes.toLoad) > 0 && lanes.loads < maxLoads {
+		var keys []string
+		for size := 0; len(keys) < min(len(lanes.toLoad), maxLoadTasks) && size < maxLoadBytes; {
+			t := lanes.toLoad[len(keys)]
+			keys = append(keys, t.task.key)
+			size += t.lane.taskBytes
+		}
+		turns := slices.Clone(lanes.toLoad[:len(keys)])
+		lanes.toLoad = slices.Delete(lanes.toLoad, 0, len(keys))
+		lanes.loads++
+
+		pod.readInBackground(func(ctx context.Context, r *dueReader) func(clock.Reading) {
+			recs, err := r.get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
+			if err != nil {
+				r.reportError(err)
+				return func(now clock.Reading) { pod.handleFailedLoad(turns, now) }
+			}
+			jobs := r.decode(ctx, withSpec(recs))
+			return func(now clock.Reading) { pod.handleLoad(turns, jobs, now) }
+		})
+	}
+}
+
+func (pod *Pod) handleFailedLoad(turns []*turn, now clock.Reading) {
+	pod.lanes.loads--
+	pod.lanes.failedAt = now.Mono
+	for _, t := range turns {
+		t.task.ready = now.Store + laneRetry
+		pod.cancelTurn(t, now)
+	}
+}
+
+// handleLoad continues the turns of a read. jobs has the same order, but lacks the records that are
+// missing or unreadable.
+func (pod *Pod) handleLoad(turns []*turn, jobs []*heldJob, now clock.Reading) {
+	pod.lanes.loads--
+	for _, t := range turns {
+		job := &heldJob{}
+		if len(jobs) > 0 && jobs[0].rec.Key == t.task.key {
+			job = jobs[0]
+			jobs = jobs[1:]
+			t.lane.taskBytes = max(job.spec.Payload.Len(), t.lane.taskBytes-t.lane.taskBytes/16)
+		}
+		if t.stage == stageLoading {
+			pod.handleLoaded(t, job, now)
+		}
+	}
+}
+
+// handleLoaded queues the claim of a task if its record still waits at the same position.
+func (pod *Pod) handleLoaded(t *turn, job *heldJob, now clock.Reading) {
+	entry, inLane := job.laneEntry(now.Store)
+	waits := inLane && entry.Lane() == t.lane.id && entry.At == t.task.at && entry.Ready <= now.Store
+	held := pod.jobs.byKey[t.task.key]
+	unchanged := held == t.job && (held == nil || held.rec.Version == job.rec.Version)
+	if !waits || !unchanged || !pod.canRun(job.spec) {
+		pod.settleTurn(t, job, now)
+		if t.job != nil {
+			pod.forget(t.job)
+		}
+		if job.spec != nil && step.InLane(&job.rec) && !waits {
+			pod.handleRecord(job, now) // the record may belong elsewhere
+		}
+		return
+	}
+
+	if held == nil {
+		t.job = job
+		job.turn = t
+		pod.jobs.byKey[job.rec.Key] = job
+	}
+	t.job.spec = job.spec
+	t.unloaded = false
+	pod.lanes.queueClaim(t, now.Mono)
+}

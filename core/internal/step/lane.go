@@ -1,0 +1,117 @@
+package step
+
+import (
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// placeTask moves a task that waits to its lane, and a finished task to the expiry line (R28).
+func (s *stepper) placeTask() {
+	if s.state.Idle() {
+		s.effects.Queue = keyspace.WaitingQueue
+		s.effects.Due = lane.ExpiryPosition(s.effects.Due)
+		return
+	}
+	leavesWhileRunning := s.claimedRuns() > 0 && !s.spec.Ordered
+	if s.state.ReadyAt() == 0 || leavesWhileRunning || s.hasOtherWork() {
+		return
+	}
+
+	due := s.state.TaskDue(s.spec)
+	if due <= s.env.Now+lane.Horizon {
+		s.enterLane(due)
+		return
+	}
+	spread := clock.Micros(keyspace.Hash(s.spec.ID) % uint64(lane.Horizon-clock.Minute))
+	s.effects.Due = min(s.effects.Due, due-lane.Horizon+spread)
+}
+
+// enterLane places the record in its lane, in the order of the given time.
+func (s *stepper) enterLane(due clock.Micros) {
+	label := lane.LabelOf(s.spec)
+	id := label.Lane()
+	s.state.Lane = label.Encode(s.spec.ID)
+	s.effects.Queue = keyspace.WaitingQueue
+	s.effects.Due = id.Line().Position(due)
+}
+
+// TaskDue returns the time that orders an unfinished task among the others. A retry goes behind the
+// tasks that are due before it, but a task keeps its place if its pod has failed or if it is ordered.
+func (state *State) TaskDue(spec *jobdef.Spec) clock.Micros {
+	if len(state.Runs) == 0 {
+		return state.Cursor
+	}
+	run := &state.Runs[0]
+	past := run.PastAttempts
+	if spec.Ordered || len(past) == 0 || past[len(past)-1].Kind == Lost {
+		return run.Fire
+	}
+	return run.Due
+}
+
+// ReadyAt returns when a record in a lane needs its next step, or 0 if it has no run left. For a
+// running task, that is the expiry of its claim.
+func (state *State) ReadyAt() clock.Micros {
+	if len(state.Runs) == 0 {
+		return state.Cursor
+	}
+	return state.Runs[0].Due
+}
+
+// QueuedInGroup reports whether the record is a due task that waits in a group's lane. Its first run
+// counts as queued, although no write has created that run yet.
+func (state *State) QueuedInGroup(spec *jobdef.Spec, now clock.Micros) bool {
+	due := state.Cursor != 0 && state.Cursor <= now && len(state.Runs) == 0
+	return due && spec.Group != "" && spec.WaitsInLane()
+}
+
+// onlyWaitsForSlot reports whether the record needs no further step until it gets a group slot.
+func (s *stepper) onlyWaitsForSlot() bool {
+	allRunsWait := len(s.state.Runs) > 0 && s.claimedRuns() == 0
+	return !s.timed && allRunsWait && !s.hasOtherWork()
+}
+
+// hasOtherWork reports whether the record needs a step that must not wait for a worker.
+func (s *stepper) hasOtherWork() bool {
+	return s.state.HasOutbox() || len(s.effects.Remaining) > 0 || s.state.OverlapUntil != 0
+}
+
+// A LaneEntry describes a record in a lane, without its definition.
+type LaneEntry struct {
+	lane.Label
+
+	Key      string
+	Stripe   int
+	Position clock.Micros
+	At       clock.Micros // the time for which the position stands
+	Ready    clock.Micros // see State.ReadyAt
+	Rev      uint64       // orders the tasks that were enqueued in one millisecond
+	Running  bool
+	Stray    bool // the record is not in the line that its label names
+}
+
+// InLane reports whether the index entry of a record is in a lane.
+func InLane(rec *storetype.Record) bool {
+	return rec.Queue == keyspace.WaitingQueue && lane.LineAt(clock.FromTime(rec.Due)) != lane.ExpiryLine
+}
+
+// LaneEntryOf describes a record for which InLane is true.
+func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntry {
+	position := clock.FromTime(rec.Due)
+	label := lane.DecodeLabel(rec.Key, state.Lane)
+	id := label.Lane()
+	return LaneEntry{
+		Label:    label,
+		Key:      rec.Key,
+		Stripe:   rec.Stripe,
+		Position: position,
+		At:       lane.TimeAt(position, now),
+		Ready:    state.ReadyAt(),
+		Rev:      state.SpecRev,
+		Running:  len(state.Runs) > 0 && state.Runs[0].Claim != "",
+		Stray:    id.Line() != lane.LineAt(position),
+	}
+}

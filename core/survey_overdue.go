@@ -1,0 +1,154 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// readOverdue sets OverdueTasks and returns the keys of the overdue jobs. It also reports whether
+// there may be more.
+func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, err error) {
+	entries, complete, err := v.readIndex(ctx, 0, v.now-surveyOverdue)
+	if err != nil {
+		return nil, false, err
+	}
+	tasks, err := v.readOverdueLanes(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+
+	for i := range entries {
+		e := &entries[i]
+		if v.stopped.OnHold(e.Queue, v.now) {
+			continue // the entry is meant to wait
+		}
+		if !strings.Contains(e.Key, keyspace.TaskMark) {
+			jobs = append(jobs, e.Key)
+			continue
+		}
+		// The task may only wait to be removed, or to be moved to its lane.
+		if state, err := step.DecodeState(e.State); err == nil && !state.Idle() && state.ReadyAt() < v.now-surveyOverdue {
+			tasks = append(tasks, step.LaneEntry{Label: lane.Label{Queue: e.Queue}, Key: e.Key, Ready: state.ReadyAt()})
+		}
+	}
+	return jobs, complete < v.now-surveyOverdue, v.addOverdueTasks(ctx, tasks)
+}
+
+// addOverdueTasks sets OverdueTasks to a summary of the given tasks.
+func (v *surveyor) addOverdueTasks(ctx context.Context, tasks []step.LaneEntry) error {
+	slices.SortStableFunc(tasks, func(a, b step.LaneEntry) int { return cmp.Compare(a.Ready, b.Ready) })
+	type taskClass struct{ queue, family string }
+	var oldest []string
+	var counts []int
+	position := map[taskClass]int{} // index into oldest and counts
+	for i := range tasks {
+		class := taskClass{queue: tasks[i].Queue, family: lane.HandlerOf(tasks[i].Key)}
+		k, known := position[class]
+		if !known {
+			k = len(oldest)
+			oldest = append(oldest, tasks[i].Key)
+			counts = append(counts, 0)
+			position[class] = k
+		}
+		counts[k]++
+	}
+	if len(oldest) == 0 {
+		return nil
+	}
+	recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: oldest[:min(len(oldest), MaxBatch)], Spec: true})
+	for i := range recs {
+		state, spec := step.DecodeRecord(&recs[i])
+		if spec != nil && !state.Idle() && v.access.allowsJob(RoleViewer, &spec.Job) {
+			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, spec, &state), Count: counts[i]})
+		}
+	}
+	return err
+}
+
+// surveyLanePages is how many pages of the lanes a survey reads without a group, and with one.
+const surveyLanePages = 8
+
+// readOverdueLanes returns a sample of the tasks in lanes that are overdue.
+func (v *surveyor) readOverdueLanes(ctx context.Context) ([]step.LaneEntry, error) {
+	plain, err := v.sampleLanes(ctx, lane.FirstPlainLine, lane.FirstGroupLine)
+	if err != nil {
+		return nil, err
+	}
+	grouped, err := v.sampleLanes(ctx, lane.FirstGroupLine, lane.EndOfLines)
+	if err == nil && len(grouped) > 0 {
+		grouped, err = v.withoutLimited(ctx, grouped)
+	}
+	return append(plain, grouped...), err
+}
+
+// sampleLanes returns the tasks at the heads of the first lines in a range that have been due for
+// a while. It omits tasks on hold, and tasks that wait behind an ordered task.
+func (v *surveyor) sampleLanes(ctx context.Context, first, end lane.Line) (entries []step.LaneEntry, err error) {
+	from, limit := first.Start(), surveyEntries
+	blocked := map[lane.ID]bool{}
+	for range surveyLanePages {
+		var page []step.LaneEntry
+		for entry, err := range v.scheduler.laneEntries(ctx, limit, lane.Query(from, end.Start())) {
+			if err != nil {
+				return nil, err
+			}
+			page = append(page, entry)
+			id := entry.Lane()
+			blocked[id] = blocked[id] || entry.Ordered && entry.Ready > v.now-surveyOverdue && entry.At < v.now-surveyOverdue
+		}
+		for i := range page {
+			entry := &page[i]
+			meantToWait := blocked[entry.Lane()] || v.stopped.OnHold(entry.Queue, v.now)
+			if entry.Ready < v.now-surveyOverdue && !entry.Job && !entry.Stray && !meantToWait {
+				entries = append(entries, *entry)
+			}
+		}
+		if len(page) < limit {
+			break
+		}
+		from = lane.NextHead(page[len(page)-1].Position, v.now)
+		limit = surveyEntries / 20
+	}
+	return entries, nil
+}
+
+// withoutLimited removes the tasks that wait for their group rather than for a pod.
+func (v *surveyor) withoutLimited(ctx context.Context, entries []step.LaneEntry) ([]step.LaneEntry, error) {
+	pods, err := fleet.ListPeers(ctx, v.scheduler.store)
+	if err != nil {
+		return nil, err
+	}
+	entries = slices.DeleteFunc(entries, func(entry step.LaneEntry) bool {
+		task := jobdef.Job{Queue: entry.Queue, Handler: entry.Handler}
+		hasRoom := func(p *fleet.Peer) bool {
+			supported := p.Status.Lanes || !entry.Ordered
+			return supported && p.Status.CanRun(&task) && !p.Status.Backlog && !p.Status.Full
+		}
+		return slices.ContainsFunc(pods, hasRoom)
+	})
+
+	keys := make([]string, len(entries))
+	for i := range entries {
+		keys[i] = keyspace.GroupPrefix + entries[i].Group
+	}
+	slices.Sort(keys)
+	recs, err := v.scheduler.client.FailFast().Get(ctx, GetQuery{Keys: slices.Compact(keys)})
+	live := func(m semaphore.Member) bool {
+		return slices.ContainsFunc(pods, func(p *fleet.Peer) bool { return p.ID == m.Session })
+	}
+	limited := map[string]bool{}
+	for i := range recs {
+		group, _ := semaphore.Decode(&recs[i]) // the tasks of an unreadable group are overdue
+		limited[recs[i].Key] = slices.ContainsFunc(group.Pods, func(m semaphore.Member) bool { return len(m.Waits) > 0 && live(m) })
+	}
+	return slices.DeleteFunc(entries, func(entry step.LaneEntry) bool { return limited[keyspace.GroupPrefix+entry.Group] }), err
+}
