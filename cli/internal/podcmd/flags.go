@@ -40,6 +40,9 @@ func podFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "settle", Value: defaultSettle, Usage: "`DURATION` of the grace period in which late runs can finish after the \"--for\" time limit expires"},
 		&cli.IntFlag{Name: "concurrency", Value: 256, Usage: "maximum `NUMBER` of handlers that run concurrently (range: 1 to 100000)"},
 		&cli.StringFlag{Name: "queues", Value: core.DefaultQueue, Usage: "comma-separated `LIST` of queues whose jobs this pod runs"},
+		&cli.StringFlag{Name: "queue-weights", Usage: "`LIST` such as mail=3,reports=1 that divides the workers between the queues with waiting tasks; a weight is 1 (the default) to 1000"},
+		&cli.StringFlag{Name: "queue-limits", Usage: "`LIST` such as reports=4 of the most workers that a queue's tasks can use on this pod"},
+		&cli.IntFlag{Name: "reserved-workers", Usage: "`NUMBER` of workers that tasks cannot use, so that long tasks do not delay recurring jobs"},
 		&cli.StringSliceFlag{Name: "label", Usage: "add the label `KEY=VALUE` to this pod, so that jobs created with \"--every-pod\" can select the pod by label; may be repeated [$" + envLabels + "]"},
 		&cli.StringFlag{Name: "handlers", Usage: "comma-separated `LIST` of handlers to enable (exec, http, log, record); by default, all are enabled, but \"record\" requires --evidence"},
 		&cli.DurationFlag{Name: "session-ttl", Value: 10 * time.Second, Usage: "if this pod sends no heartbeat for `DURATION`, other pods take over its runs (range: 1s to 10m)"},
@@ -73,6 +76,9 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 		return nil, err
 	}
 	if err := plan.check(c); err != nil {
+		return nil, err
+	}
+	if err := plan.shareWorkers(c); err != nil {
 		return nil, err
 	}
 	if plan.handlers, err = chooseHandlers(c.String("handlers"), plan.evidence); err != nil {

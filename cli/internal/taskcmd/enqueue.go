@@ -44,7 +44,9 @@ and ID is stored.
 			&cli.StringFlag{Name: "group", Usage: "`NAME` of a group whose jobs and tasks share cluster-wide limits (see --group-limit and --group-rate)"},
 			&cli.IntFlag{Name: "group-limit", Usage: "maximum `NUMBER` of concurrent runs in the group; default 1, or 200 with --group-rate"},
 			&cli.StringFlag{Name: "group-rate", Usage: "maximum `RATE` at which attempts start in the group, such as \"100/1m\""},
-			&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among a pod's runs that are due at the same time or already claimed, the highest priority starts first"},
+			&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among the waiting tasks of a queue, the highest priority starts first"},
+			&cli.BoolFlag{Name: "ordered", Usage: "make the later tasks of the group wait until this task has an outcome, even during its retries"},
+			&cli.BoolFlag{Name: "discard", Usage: "remove the payload and the outcome when the task succeeds, and keep only a marker for deduplication"},
 		),
 		Action: env.Action(runEnqueue),
 	}
@@ -76,6 +78,7 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 		ID: c.String("id"), Queue: c.String("queue"), Timeout: c.Duration("timeout"), Priority: c.Int("priority"),
 		Retry: core.Retry{Max: c.Int("retry-max"), Delay: c.Duration("retry-delay")}, AtMostOnce: c.Bool("at-most-once"),
 		Retention: c.Duration("retention"), Group: c.String("group"), GroupLimit: c.Int("group-limit"),
+		Ordered: c.Bool("ordered"), Discard: c.Bool("discard"),
 	}
 	if c.IsSet("id") && task.ID == "" { // an unset shell variable must not silently disable deduplication
 		return task, cmdutil.Usagef("--id: the ID is empty; give an ID, or omit the flag")
