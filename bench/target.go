@@ -95,7 +95,10 @@ func (r *Reading) commands() int64 {
 func openTarget(ctx context.Context, c *Config, run string, w *Workload) (target, error) {
 	if c.Peer != nil && c.Peer.Open != nil {
 		s, err := c.Peer.Open(ctx)
-		return peerTarget{s}, err
+		if err != nil {
+			return nil, err
+		}
+		return peerTarget{s}, nil
 	}
 	if kind, start := strings.CutPrefix(c.Address, startPrefix); start {
 		return openStarted(ctx, c, kind, run, w)
