@@ -149,6 +149,8 @@ type Workload struct {
 	WindowSeconds  float64 `json:"window_seconds"`
 	IdleSeconds    float64 `json:"idle_seconds,omitempty"` // duration of the measurement with jobs stored but none due
 	Tasks          int     `json:"tasks,omitempty"`        // one-off tasks in each throughput phase; if set, Rate is the rate of the steady phase
+
+	TaskLoad string `json:"task_workload,omitempty"` // name of a task workload, such as "drain"; if set, Tasks is its size
 }
 
 // Rate returns the number of triggers that become due each second.
@@ -161,6 +163,13 @@ func (w Workload) Rate() float64 {
 
 // String returns a one-line description of the workload.
 func (w Workload) String() string {
+	if w.TaskLoad != "" {
+		text := fmt.Sprintf("%s, %d pods, %d tasks", w.TaskLoad, w.Pods, w.Tasks)
+		if w.WindowSeconds > 0 {
+			text += ", measured for " + secs(w.WindowSeconds)
+		}
+		return text
+	}
 	if w.Tasks > 0 {
 		return fmt.Sprintf("%d pods, %d tasks for each throughput, delay measured at %.0f tasks per second for %s after %s of warm-up", w.Pods, w.Tasks, w.Rate(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
 	}

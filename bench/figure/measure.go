@@ -88,6 +88,27 @@ const (
 	TaskDelayP99 Measure = "task_delay_p99_ms"      // 99th percentile of that time
 )
 
+// Results of the named task workloads (see [Workload.TaskLoad]).
+const (
+	TasksDrained       Measure = "tasks_drained_per_second"    // waiting tasks run, from the first start to the last
+	TasksEnqueued      Measure = "tasks_enqueued_per_second"   // tasks stored by a single producer
+	WaitingBytes       Measure = "waiting_task_bytes"          // growth of the store per task that is due, including its payload
+	FinishedBytes      Measure = "finished_task_bytes"         // growth of the store per task that succeeded
+	TasksRun           Measure = "tasks_run_per_second"        // tasks started under overload, or before expiry begins
+	ExpiryRun          Measure = "expiry_tasks_run_per_second" // tasks started while finished tasks expire
+	ExpiryDelayP99     Measure = "expiry_task_delay_p99_ms"    // TaskDelayP99 while finished tasks expire
+	TasksPastRetention Measure = "tasks_past_retention"        // tasks whose retention had passed at the end
+	TasksExpired       Measure = "tasks_expired"               // tasks that were no longer stored at the end
+	FireTimes          Measure = "fire_times"                  // fire times of the recurring job in the window
+	FireTimesSkipped   Measure = "fire_times_skipped"          // fire times for which no handler started
+	UrgentTasks        Measure = "urgent_tasks"                // tasks with the highest priority that were planned in the window
+	UrgentLeft         Measure = "urgent_tasks_not_started"    // urgent tasks for which no handler started
+	UrgentWaitP99      Measure = "urgent_wait_p99_ms"          // time from submit to start; a lower bound if UrgentLeft is not 0
+	PodPeakMemory      Measure = "pod_peak_memory_bytes"       // highest resident set size of any pod's process
+	LostSessions       Measure = "sessions_lost"               // sessions that ended while their pods were running
+	TasksLeft          Measure = "tasks_left"                  // tasks that had not started at the time limit
+)
+
 // MuchOfCore is the percentage of the machine's CPU that other programs may use before a report
 // marks a run as unreliable.
 const MuchOfCore = 20
@@ -154,6 +175,23 @@ func Infos() []Info {
 		{TasksNow, "submitted and run", "1/s", true},
 		{TaskDelayP50, "submit to start p50", "ms", false},
 		{TaskDelayP99, "submit to start p99", "ms", false},
+		{TasksDrained, "drained", "1/s", true},
+		{TasksEnqueued, "enqueued by one goroutine", "1/s", true},
+		{WaitingBytes, "size of a waiting task", "B", false},
+		{FinishedBytes, "size of a finished task", "B", false},
+		{TasksRun, "tasks run", "1/s", true},
+		{ExpiryRun, "tasks run during expiry", "1/s", true},
+		{ExpiryDelayP99, "submit to start p99 during expiry", "ms", false},
+		{TasksPastRetention, "past their retention", "", false},
+		{TasksExpired, "removed from the store", "", true},
+		{FireTimes, "fire times", "", false},
+		{FireTimesSkipped, "fire times skipped", "", false},
+		{UrgentTasks, "urgent tasks", "", false},
+		{UrgentLeft, "urgent tasks not started", "", false},
+		{UrgentWaitP99, "urgent wait p99", "ms", false},
+		{PodPeakMemory, "peak memory of a pod", "B", false},
+		{LostSessions, "sessions lost", "", false},
+		{TasksLeft, "still waiting", "", false},
 	}
 }
 

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/bench/figure"
@@ -39,7 +40,7 @@ func keyMeasures(p figure.Part) []figure.Measure {
 	case figure.Ceiling:
 		return []figure.Measure{figure.CeilingRate, figure.LimitShare}
 	case figure.Tasks:
-		return []figure.Measure{figure.TasksLater, figure.TasksNow, figure.TaskDelayP50, figure.TaskDelayP99, figure.Missing, figure.Duplicates, figure.Unexpected}
+		return slices.DeleteFunc(columns(p), func(m figure.Measure) bool { return m == figure.Executions })
 	case figure.TakeOver, figure.Stall:
 		return append([]figure.Measure{figure.TakeOverMS, figure.RecoveryMS}, faultCosts()...)
 	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:

@@ -163,6 +163,17 @@ func logarithmic(m figure.Measure) bool {
 // title returns the measure's title with its first letter capitalized.
 func title(i figure.Info) string { return strings.ToUpper(i.Title[:1]) + i.Title[1:] }
 
+// taskPlots returns the plots of one task workload. A plot is empty if the workload lacks its measure.
+func (d *Data) taskPlots(of []figure.Summary) []chart.Plot {
+	return []chart.Plot{
+		d.bars("Tasks scheduled for later", "tasks per second", of, nil, figure.TasksLater),
+		d.bars("Tasks submitted and run", "tasks per second", of, nil, figure.TasksNow),
+		d.bars("Waiting tasks drained", "tasks per second", of, nil, figure.TasksDrained),
+		d.bars("Tasks enqueued by one goroutine", "tasks per second", of, nil, figure.TasksEnqueued),
+		d.bars("Delay from submit to start", "p99, ms", of, nil, figure.TaskDelayP99),
+	}
+}
+
 // plots returns all plots of a part.
 func (d *Data) plots(p figure.Part) []chart.Plot {
 	all := d.part(p)
@@ -180,9 +191,9 @@ func (d *Data) plots(p figure.Part) []chart.Plot {
 			plots = append(plots, d.throughputPlot(a))
 		}
 	case figure.Tasks:
-		plots = append(plots, d.bars("Tasks scheduled for later", "tasks per second", all, nil, figure.TasksLater),
-			d.bars("Tasks submitted and run", "tasks per second", all, nil, figure.TasksNow),
-			d.bars("Delay from submit to start", "p99, ms", all, nil, figure.TaskDelayP99))
+		for _, w := range workloads(all) {
+			plots = append(plots, d.taskPlots(withWorkload(all, w))...)
+		}
 	case figure.TakeOver:
 		plots = append(plots, d.bars("Recovery time", "ms from the SIGKILL to the last late start", all, nil, figure.TakeOverMS),
 			d.bars("Longest gap between handler starts", "ms", all, nil, figure.GapMS))
