@@ -20,7 +20,7 @@ type Comparison struct {
 	Entrants []Entrant
 	Workload Workload // base workload; Arrivals and Idle below replace its Spread and Idle
 	Arrivals []Arrival
-	Repeats  int // runs of the base workload, 1 to 100, or 0 if Tasks is set; each round covers all systems before the next starts
+	Repeats  int // runs of the base workload, 1 to 100, or 0 if Tasks or TaskLoads is set; each round covers all systems before the next starts
 
 	// The following fields configure sweeps. A sweep varies one parameter of the base workload and
 	// runs the workload for each listed value. A value that the base workload already uses is not
@@ -39,6 +39,9 @@ type Comparison struct {
 	TakeOver bool          // measure recovery after a pod is killed
 	Stall    time.Duration // how long to freeze the store's process; 0 disables this fault
 	Others   int           // repeats of every run except the base workload; 0 means 1
+
+	TaskLoads   []TaskLoad    // named task workloads
+	TaskTimeout time.Duration // see [Workload.TaskTimeout]; required with TaskLoads
 
 	Budget time.Duration // total time limit; runs that do not fit are skipped; 0 means no limit
 	Told   func(Progress)
@@ -78,16 +81,21 @@ func (c *Comparison) Validate() error {
 		}
 	}
 	refuse(len(c.Entrants) == 0, "backends", "the list is empty", "specify at least one backend")
-	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d", maxRepeats))
+	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 && len(c.TaskLoads) == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d", maxRepeats))
 	refuse(c.Others < 0 || c.Others > maxRepeats, "sweep-repeat", fmt.Sprintf("%d is out of range", c.Others), fmt.Sprintf("use 1 to %d", maxRepeats))
 	for _, a := range slices.Concat(c.Arrivals, c.SweepArrivals) {
 		refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")
 	}
+	processes := c.Workload.Pods
+	if c.Repeats == 0 && c.Tasks == 0 {
+		processes = MaxPods // a named task workload starts extra processes for Raft members
+	}
 	for i, e := range c.Entrants {
 		again := slices.ContainsFunc(c.Entrants[:i], func(x Entrant) bool { return x.Name == e.Name })
 		refuse(again, "backends", e.Name+" is listed twice", "give them different names, as in NAME=URL")
-		refuse(!e.fits(c.Workload.Pods), "backends", fmt.Sprintf("%d pods are too few for %s", c.Workload.Pods, e.Name), "use more pods, or fewer members")
+		refuse(!e.fits(processes), "backends", fmt.Sprintf("%d pods are too few for %s", c.Workload.Pods, e.Name), "use more pods, or fewer members")
 	}
+	refuse(len(c.TaskLoads) > 0 && len(c.tasks()) == 0, "task-workloads", "no selected system supports these workloads", `add Redis, etcd or "raft:3" to the backends`)
 	for _, t := range c.tasks() {
 		if err := t.workload.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", t.part, err))

@@ -27,6 +27,9 @@ func (v *comparisonRun) peer(ctx context.Context, t task) (figure.Figure, error)
 	if t.part == figure.Tasks {
 		args = append(args, "-tasks", strconv.Itoa(t.workload.Tasks))
 	}
+	if w := t.workload; w.TaskLoad != "" {
+		args = append(args, "-task-workload", w.TaskLoad, "-task-timeout", w.TaskTimeout.String())
+	}
 	var out, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, t.system.Program, args...) //nolint:gosec // the user chose this program
 	cmd.Stdout, cmd.Stderr = &out, &stderr

@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
@@ -46,6 +47,9 @@ func (c *Comparison) tasks() []task {
 		w.Tasks, w.Spread, w.Handler, w.Payload = c.Tasks, true, 0, 0
 		all = append(all, c.repeated(figure.Tasks, others, w)...)
 	}
+	for _, load := range c.TaskLoads {
+		all = append(all, c.taskLoadRuns(load, others)...)
+	}
 	if c.Limits > 0 {
 		all = append(all, c.repeated(figure.Limit, others, c.Workload)...)
 	}
@@ -71,6 +75,26 @@ func (c *Comparison) tasks() []task {
 		all = append(all, c.repeated(s.part, others, s.points...)...)
 	}
 	return append(all, c.repeated(figure.Ceiling, others, ceilings...)...)
+}
+
+// taskLoadRuns is like repeated for a named task workload, whose default size depends on the backend.
+func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
+	w := c.Workload
+	w.TaskLoad, w.TaskTimeout, w.Handler, w.Payload = load.Name, c.TaskTimeout, 0, 0
+	spec := w.taskLoad()
+	var all []task
+	for n := range repeats {
+		for _, e := range c.Entrants {
+			w.Tasks = cmp.Or(load.Tasks, spec.tasks)
+			if strings.HasPrefix(e.Scheme(), "etcd") {
+				w.Tasks = cmp.Or(load.Tasks, spec.etcdTasks)
+			}
+			if !e.inProcess() && (e.Program == "" || !spec.sustained) {
+				all = append(all, task{part: figure.Tasks, system: e, workload: w, repeat: n + 1})
+			}
+		}
+	}
+	return all
 }
 
 func (c *Comparison) arrivals() []Arrival {
@@ -127,7 +151,11 @@ func (c *Comparison) expectedDuration(part figure.Part, w Workload) time.Duratio
 	case figure.Ceiling:
 		return ceilingTrials * run
 	case figure.Tasks:
-		return run + time.Duration(w.Tasks)*taskTime
+		spec := w.taskLoad()
+		if w.TaskLoad != "" && !spec.sustained {
+			run -= w.Window
+		}
+		return run + cmp.Or(spec.retention, time.Duration(w.Tasks)*taskTime)
 	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload, figure.TakeOver, figure.Stall:
 	}
 	return run

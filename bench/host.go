@@ -103,13 +103,18 @@ type host struct {
 	done    sync.WaitGroup
 	life    *time.Timer // shuts the host down at its time limit
 
+	begin        chan struct{} // closed by a Begin request; nil except in a named task workload
+	lostSessions atomic.Int64
+
 	stopped bool
 }
 
 // A pod is one scheduler instance and the executions that its handler has recorded.
 type pod struct {
-	session  func() string // returns "" until the pod is ready
-	submit   SubmitTask    // nil except in the task benchmark
+	session  func() string   // returns "" until the pod is ready
+	submit   SubmitTask      // nil except in the task benchmark
+	accepted atomic.Int64    // tasks that submit has stored
+	begin    <-chan struct{} // if not nil, the pod runs no task until the channel is closed
 	recorder recorder
 	late     atomic.Pointer[lateWatch] // nil unless late starts are being counted
 	err      error                     // set when the scheduler has stopped
@@ -157,9 +162,14 @@ func (h *host) handle(ctx context.Context, o *request) (response, error) {
 		return response{Limit: a}, err
 	case o.Submit != nil:
 		submitted, err := h.pods[0].submitAll(ctx, *o.Submit)
-		return response{Submitted: submitted}, err
+		return response{Submitted: submitted, Accepted: int(h.pods[0].accepted.Load())}, err
 	case o.Executions:
-		return response{Executions: h.executions()}, nil
+		return response{Executions: h.executions(), LostSessions: int(h.lostSessions.Load())}, nil
+	case o.Begin && h.begin != nil:
+		close(h.begin)
+		return response{}, nil
+	case o.Heap:
+		return response{Weight: liveHeap()}, nil
 	case o.Weigh:
 		return response{Weight: residentMemory()}, nil
 	case o.Stop:
@@ -177,6 +187,9 @@ func (h *host) start(ctx context.Context) (*readyResponse, error) {
 	opening, cancel := context.WithTimeout(ctx, h.config.Wait)
 	defer cancel()
 	h.store = &countingStore{}
+	if h.config.Workload.TaskLoad != "" {
+		h.begin = make(chan struct{})
+	}
 	run := h.runPeer
 	if h.peer == nil {
 		var err error
@@ -205,8 +218,15 @@ func (h *host) run(ctx context.Context, n int) error {
 		return fmt.Errorf("%s: %w; use a duration such as 2m", envSessionTTL, err)
 	}
 	w := &h.config.Workload
-	s, err := core.New(h.store, &core.Options{
-		Name: podName(n), Concurrency: w.Concurrency, Queues: []string{h.config.Run}, Drain: w.Handler + drainFor, SessionTTL: ttl, Logger: h.log,
+	store, queue := core.Store(h.store), h.config.Run
+	if w.Tasks > 0 {
+		store = h.store.Store // countingStore would hide the store's optional interfaces
+	}
+	if w.TaskLoad != "" {
+		queue = "default" // the run has its own namespace, and a queue name would add to each task's size
+	}
+	s, err := core.New(store, &core.Options{
+		Name: podName(n), Concurrency: w.Concurrency, Queues: []string{queue}, Drain: w.Handler + drainFor, SessionTTL: ttl, Logger: h.log,
 	})
 	if err != nil {
 		return err
@@ -218,7 +238,7 @@ func (h *host) run(ctx context.Context, n int) error {
 		}
 	}
 	if w.Tasks > 0 {
-		p.serveTasks(s, h.config.Run)
+		p.serveTasks(s, queue, w.taskLoad())
 	} else {
 		s.Handle(handlerName, p.handler(w.Handler))
 	}
@@ -227,7 +247,11 @@ func (h *host) run(ctx context.Context, n int) error {
 			return err
 		}
 	}
-	h.add(ctx, n, p, s.Run)
+	if h.begin != nil {
+		h.addDeferred(ctx, n, p, s)
+	} else {
+		h.add(ctx, n, p, s.Run)
+	}
 	return nil
 }
 
@@ -280,7 +304,7 @@ func wait(ctx context.Context, d time.Duration) error {
 
 // ready waits until every pod has opened a session.
 func (h *host) ready(ctx context.Context) (*readyResponse, error) {
-	a := &readyResponse{GOGC: gogc(), Web: h.web}
+	a := &readyResponse{GOGC: gogc(), Web: h.web, Deferred: h.begin != nil}
 	for i, p := range h.pods {
 		for p.session() == "" {
 			if err := wait(ctx, 10*time.Millisecond); err != nil {

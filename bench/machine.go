@@ -66,6 +66,15 @@ func residentMemory() int64 {
 	return int64(s[0].Value.Uint64() - s[1].Value.Uint64()) //nolint:gosec // a memory size fits in an int64
 }
 
+// liveHeap returns the bytes of this process's reachable heap objects.
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // a sync.Pool keeps its contents for one collection
+	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(s)
+	return int64(s[0].Value.Uint64()) //nolint:gosec // a memory size fits in an int64
+}
+
 // ticksPerSecond is the unit of /proc/stat (USER_HZ), which is fixed on Linux.
 const ticksPerSecond = 100
 

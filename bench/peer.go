@@ -97,7 +97,7 @@ func (p *PeerPod) Handle(ctx context.Context, job int, fire time.Time, attempt i
 
 // runPeer runs pod n of a peer.
 func (h *host) runPeer(ctx context.Context, n int) error {
-	p := &pod{}
+	p := &pod{begin: h.begin}
 	ready := make(chan struct{})
 	p.session = func() string {
 		select {

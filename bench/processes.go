@@ -136,11 +136,14 @@ func (f *fleet) kill() error {
 
 // maxPodMemory returns the private memory (RssAnon) of the largest pod, in bytes. It returns 0 if
 // the system does not report it or the pods share a process.
-func (f *fleet) maxPodMemory() int64 {
+func (f *fleet) maxPodMemory() int64 { return f.maxMemory("RssAnon") }
+
+// maxMemory is like maxPodMemory for any memory field of /proc/PID/status.
+func (f *fleet) maxMemory(field string) int64 {
 	most := int64(0)
 	for _, p := range f.procs {
 		if !p.killed && len(p.pods) == 1 {
-			most = max(most, kilobytes(fieldOf(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid), "RssAnon")))
+			most = max(most, kilobytes(fieldOf(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid), field)))
 		}
 	}
 	return most

@@ -24,7 +24,9 @@ type request struct {
 	Missing fireTimes     `json:"missing,omitempty"` // with Count: the triggers to classify
 
 	Submit     *taskPhase `json:"submit,omitempty"`     // submit one-off tasks from the host's first pod
-	Executions bool       `json:"executions,omitempty"` // report the number of executions so far
+	Executions bool       `json:"executions,omitempty"` // report the number of executions and lost sessions so far
+	Begin      bool       `json:"begin,omitempty"`      // let the pods of a named task workload run tasks; sent at most once
+	Heap       bool       `json:"heap,omitempty"`       // report the size of the live heap
 }
 
 // startRequest is the first request to a host. The address is sent here rather than in an argument
@@ -50,22 +52,25 @@ type response struct {
 	Took    float64         `json:"took,omitempty"` // seconds spent storing the jobs
 	Measure *usage          `json:"measure,omitempty"`
 	Limit   *limitResponse  `json:"limit,omitempty"`
-	Weight  int64           `json:"weight,omitempty"` // resident memory in bytes
+	Weight  int64           `json:"weight,omitempty"` // resident memory or live heap in bytes
 	Stopped *stopResponse   `json:"stopped,omitempty"`
 	Counts  *core.Counts    `json:"counts,omitempty"`
 	Causes  *MissingByCause `json:"causes,omitempty"`
 	Error   string          `json:"error,omitempty"`
 
-	Submitted  span `json:"submitted,omitzero"` // period in which the tasks were submitted
-	Executions int  `json:"executions,omitempty"`
+	Submitted    span `json:"submitted,omitzero"` // period in which the tasks were submitted
+	Accepted     int  `json:"accepted,omitempty"` // tasks that the host has stored so far
+	Executions   int  `json:"executions,omitempty"`
+	LostSessions int  `json:"lost_sessions,omitempty"`
 }
 
 // readyResponse reports that the pods are running.
 type readyResponse struct {
-	Sessions []string `json:"sessions"`        // in the order of startRequest.Pods
-	GOGC     uint64   `json:"gogc"`            // percent
-	Web      string   `json:"web,omitempty"`   // dashboard URL
-	Tasks    bool     `json:"tasks,omitempty"` // the pods can submit one-off tasks
+	Sessions []string `json:"sessions"`           // in the order of startRequest.Pods
+	GOGC     uint64   `json:"gogc"`               // percent
+	Web      string   `json:"web,omitempty"`      // dashboard URL
+	Tasks    bool     `json:"tasks,omitempty"`    // the pods can submit one-off tasks
+	Deferred bool     `json:"deferred,omitempty"` // the pods wait for a Begin request
 }
 
 // stopResponse reports that the pods have stopped and their records are on disk.

@@ -146,6 +146,15 @@ func readRecords(path string, window span) ([]record, error) {
 	return all, nil
 }
 
+// countRecords returns the number of records in a file that a pod may still be streaming to.
+func countRecords(path string) (int, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0, fmt.Errorf("count records: %w", err)
+	}
+	return int((info.Size() - int64(len(recordsMagic))) / recordSize), nil
+}
+
 func scanRecords(r io.Reader, window span) ([]record, error) {
 	magic := make([]byte, len(recordsMagic))
 	if _, err := io.ReadFull(r, magic); err != nil || string(magic) != recordsMagic {

@@ -171,6 +171,14 @@ func (r *run) compose(t *tally, facts []figure.Fact) *Report {
 
 // Info converts w to a [figure.Workload].
 func (w *Workload) Info() figure.Workload {
+	if w.TaskLoad != "" {
+		spec := w.taskLoad()
+		info := figure.Workload{Pods: w.Pods, Concurrency: w.Concurrency, HandlerSeconds: spec.handler.Seconds(), Tasks: w.Tasks, TaskLoad: w.TaskLoad}
+		if spec.sustained {
+			info.WarmupSeconds, info.WindowSeconds = w.Warmup.Seconds(), w.Window.Seconds()
+		}
+		return info
+	}
 	return figure.Workload{
 		Pods: w.Pods, Jobs: w.Jobs, EverySeconds: w.Every.Seconds(), Spread: w.Spread, Concurrency: w.Concurrency,
 		HandlerSeconds: w.Handler.Seconds(), PayloadBytes: w.Payload, WarmupSeconds: w.Warmup.Seconds(),

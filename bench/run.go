@@ -88,7 +88,7 @@ func newRun(c Config, w Workload) *run {
 	if c.Progress == nil {
 		c.Progress = func(string, ...any) {}
 	}
-	w.Tasks = 0 // only RunTasks runs tasks
+	w.Tasks, w.TaskLoad = 0, "" // only RunTasks runs tasks
 	return &run{Config: c, w: w, name: "bench-" + strings.ToLower(rand.Text()[:6])}
 }
 
@@ -222,7 +222,7 @@ func isMemory(address string) bool { return strings.HasPrefix(strings.ToLower(ad
 // startRequests returns one start request per host process. Each pod gets its own process, except
 // on the in-memory store.
 func (r *run) startRequests() []startRequest {
-	o := startRequest{Run: r.name, Workload: r.w, Dir: r.dir, Wait: r.Wait, Life: r.maxLifetime(), Bare: r.bare, Stream: r.fault != nil}
+	o := startRequest{Run: r.name, Workload: r.w, Dir: r.dir, Wait: r.Wait, Life: r.maxLifetime(), Bare: r.bare, Stream: r.fault != nil || r.w.taskLoad().stream}
 	if r.Peer != nil {
 		r.bounds.From = ceilSecond(time.Now().Add(peerStart))
 		o.Peer, o.Begin = r.Peer.Name, r.bounds.From.Add(-time.Millisecond)
@@ -241,6 +241,9 @@ func (r *run) startRequests() []startRequest {
 
 // maxLifetime returns an upper bound on the duration of the run.
 func (r *run) maxLifetime() time.Duration {
+	if r.w.TaskLoad != "" {
+		return r.Wait + r.w.taskLoadLimit()
+	}
 	return 2*r.putTime() + r.w.Idle + r.w.Warmup + r.w.Window + r.w.Handler + r.Wait + slack + time.Minute + 20*taskTime*time.Duration(r.w.Tasks)
 }
 

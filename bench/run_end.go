@@ -18,8 +18,13 @@ func (r *run) settle(ctx context.Context) error {
 	if err := wait(ctx, r.window.To.Sub(r.now())+r.w.Handler+late); err != nil {
 		return err
 	}
+	return r.stopPods(ctx, r.fleet)
+}
+
+// stopPods drains the pods of f and makes them write their execution records.
+func (r *run) stopPods(ctx context.Context, f *fleet) error {
 	r.Progress("stopping the pods")
-	responses, err := r.fleet.callAll(ctx, func(int) request { return request{Stop: true} })
+	responses, err := f.callAll(ctx, func(int) request { return request{Stop: true} })
 	for _, a := range responses {
 		if a.Stopped != nil {
 			r.problems = append(r.problems, a.Stopped.Trouble...)
@@ -81,7 +86,7 @@ func (r *run) cleanUp(ctx context.Context) error {
 	defer cancel()
 	var errs []error
 	if r.fleet != nil {
-		_ = r.fleet.end() // the run has already failed
+		_ = r.fleet.end() // the run has already failed or has its results
 	}
 	if r.store != nil {
 		r.Progress("removing the jobs")

@@ -169,3 +169,24 @@ func (s *etcdTarget) Read(ctx context.Context) (Reading, error) {
 	}
 	return total, nil
 }
+
+// compactedSize discards the history of the whole server and returns the database bytes in use.
+// Call it only on a server that the benchmark started.
+func (s *etcdTarget) compactedSize(ctx context.Context) (int64, error) {
+	// A new revision cannot have been compacted already.
+	put, err := s.client.Put(ctx, s.prefix+"-compaction", "")
+	if err == nil {
+		_, err = s.client.Compact(ctx, put.Header.GetRevision(), clientv3.WithCompactPhysical())
+	}
+	if err == nil {
+		_, err = s.client.Defragment(ctx, s.hosts[0])
+	}
+	if err != nil {
+		return 0, fmt.Errorf("cannot compact etcd: %w", err)
+	}
+	status, err := s.client.Status(ctx, s.hosts[0])
+	if err != nil {
+		return 0, fmt.Errorf("cannot read the size of etcd's database: %w", err)
+	}
+	return status.DbSizeInUse, nil
+}

@@ -41,6 +41,8 @@ type TaskReport struct {
 //  2. It schedules Workload.Tasks tasks for the next day, as fast as possible.
 //  3. It submits Workload.Tasks tasks to run now, as fast as possible.
 //
+// If Workload.TaskLoad is set, RunTasks runs that named workload instead of these phases.
+//
 // RunTasks ignores the workload's Spread, Payload, Handler and Idle. It returns errors as [Run]
 // does. Missing and duplicate executions are not errors; the report counts them.
 func RunTasks(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
@@ -49,6 +51,9 @@ func RunTasks(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
 	}
 	if w.Tasks == 0 {
 		return nil, &core.FieldError{Field: "tasks", Problem: "the number of tasks is 0", Remedy: "use 1 or more"}
+	}
+	if w.TaskLoad != "" {
+		return runTaskLoad(ctx, c, w)
 	}
 	r, rep := newRun(c, w), &TaskReport{}
 	r.w.Tasks = w.Tasks
@@ -71,6 +76,9 @@ type taskPhase struct {
 	To    int     `json:"to"`
 	Rate  float64 `json:"rate,omitempty"`  // tasks per second; 0 means as fast as possible
 	Later bool    `json:"later,omitempty"` // the tasks are due long after the run
+
+	Producers int           `json:"producers,omitempty"` // 0 means taskProducers
+	Within    time.Duration `json:"within,omitempty"`    // time after which the remaining tasks are dropped; 0 means no limit
 }
 
 func (p taskPhase) size() int      { return p.To - p.From }
@@ -106,7 +114,7 @@ func (r *run) runTasks(ctx context.Context, rep *TaskReport) error {
 		submitted[i] = a.Submitted
 		if !phase.Later {
 			due += phase.size()
-			if err := r.awaitExecutions(ctx, due); err != nil {
+			if err := r.fleet.awaitExecutions(ctx, due, time.Now().Add(r.maxLifetime())); err != nil {
 				return err
 			}
 		}
@@ -115,28 +123,39 @@ func (r *run) runTasks(ctx context.Context, rep *TaskReport) error {
 	if err := r.settle(ctx); err != nil {
 		return err
 	}
-	var records []record
-	for n := range r.w.Pods {
-		part, err := readRecords(recordsPath(r.dir, n), span{From: nanoTime(0), To: nanoTime(math.MaxInt64)})
-		if err != nil {
-			return err
-		}
-		records = append(records, part...)
+	records, err := r.fleet.taskRecords(r.dir)
+	if err != nil {
+		return err
 	}
 	rep.Measures, rep.Notes = plan.measures(records, submitted[1], submitted[2]), r.problems
-	err := r.end()
+	err = r.end()
 	if m := r.target.meter(); m != nil && err == nil {
 		rep.Facts, err = m.Facts(ctx)
 	}
 	return err
 }
 
+// taskRecords reads all execution records that the fleet's pods have written to dir.
+func (f *fleet) taskRecords(dir string) ([]record, error) {
+	var records []record
+	for _, p := range f.procs {
+		for _, n := range p.pods {
+			part, err := readRecords(recordsPath(dir, n), span{From: nanoTime(0), To: nanoTime(math.MaxInt64)})
+			if err != nil {
+				return nil, err
+			}
+			records = append(records, part...)
+		}
+	}
+	return records, nil
+}
+
 // awaitExecutions waits until the pods have recorded the given number of executions and are idle.
-// It also returns if no handler has started for taskTimeout.
-func (r *run) awaitExecutions(ctx context.Context, want int) error {
+// It also returns at the deadline, or if no handler has started for taskTimeout.
+func (f *fleet) awaitExecutions(ctx context.Context, want int, deadline time.Time) error {
 	seen, changed := 0, time.Now()
 	for {
-		responses, err := r.fleet.callAll(ctx, func(int) request { return request{Executions: true} })
+		responses, err := f.callAll(ctx, func(int) request { return request{Executions: true} })
 		if err != nil {
 			return err
 		}
@@ -145,6 +164,8 @@ func (r *run) awaitExecutions(ctx context.Context, want int) error {
 			total += a.Executions
 		}
 		switch {
+		case time.Now().After(deadline):
+			return nil
 		case total > seen:
 			seen, changed = total, time.Now()
 		case total >= want, time.Since(changed) > taskTimeout:

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -34,17 +35,17 @@ func (p *pod) handleTask(args TaskArgs) {
 }
 
 // serveTasks makes a belfry pod submit and run the tasks of the given queue.
-func (p *pod) serveTasks(s *core.Scheduler, queue string) {
-	s.Handle(handlerName, func(_ context.Context, run core.Run) error {
+func (p *pod) serveTasks(s *core.Scheduler, queue string, spec taskLoadSpec) {
+	s.Handle(handlerName, func(ctx context.Context, run core.Run) error {
 		var args TaskArgs
 		if err := run.Payload.Decode(&args); err != nil {
 			return err
 		}
 		p.handleTask(args)
-		return nil
+		return wait(ctx, spec.handler)
 	})
 	p.submit = func(ctx context.Context, args TaskArgs, at time.Time) error {
-		_, err := s.Enqueue(ctx, core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at})
+		_, err := s.Enqueue(ctx, core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at, Retention: spec.retention})
 		return err
 	}
 }
@@ -59,16 +60,18 @@ func (p *pod) submitAll(ctx context.Context, phase taskPhase) (span, error) {
 		taken atomic.Int64
 	)
 	begun := time.Now()
-	for range taskProducers {
+	for range cmp.Or(phase.Producers, taskProducers) {
 		wg.Go(func() {
-			for ctx.Err() == nil {
+			for ctx.Err() == nil && (phase.Within == 0 || time.Since(begun) < phase.Within) {
 				i := int(taken.Add(1)) - 1
 				if i >= phase.size() {
 					return
 				}
 				if err := p.submitOne(ctx, phase, i, begun); err != nil {
 					fail(fmt.Errorf("submit a task: %w", err))
+					return
 				}
+				p.accepted.Add(1)
 			}
 		})
 	}

@@ -22,6 +22,11 @@ type Workload struct {
 
 	Tasks int `json:"tasks,omitempty"` // one-off tasks in each throughput phase of [RunTasks], up to 1,000,000; 0 for other benchmarks
 
+	// TaskLoad makes [RunTasks] run a named workload (see [TaskLoad]) with up to 10,000,000 Tasks.
+	// TaskTimeout is then required, and limits each phase that submits tasks or waits for them.
+	TaskLoad    string        `json:"task_load,omitempty"`
+	TaskTimeout time.Duration `json:"task_timeout,omitempty"`
+
 	Every   time.Duration `json:"every"`   // interval between a job's fire times; whole milliseconds, at least 10 ms
 	Handler time.Duration `json:"handler"` // how long each handler runs; less than Every
 	Warmup  time.Duration `json:"warmup"`  // how long jobs fire before the window; 0 to 24 h
@@ -53,8 +58,15 @@ func (w *Workload) Validate() error {
 	}
 	within("pods", w.Pods, 1, MaxPods)
 	within("jobs", w.Jobs, 1, MaxJobs)
-	within("tasks", w.Tasks, 0, MaxJobs)
-	refuse(w.Tasks > 0 && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
+	if w.TaskLoad == "" {
+		within("tasks", w.Tasks, 0, MaxJobs)
+	} else if _, err := taskLoadNamed(w.TaskLoad); err != nil {
+		errs = append(errs, err)
+	} else {
+		within("tasks", w.Tasks, 1, maxLoadTasks)
+		refuse(w.TaskTimeout <= 0 || w.TaskTimeout > maxSpan, "task-timeout", fmt.Sprintf("%v is out of range", w.TaskTimeout), fmt.Sprintf("use a positive duration of up to %v", maxSpan))
+	}
+	refuse(w.Tasks > 0 && w.TaskLoad == "" && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
 		fmt.Sprintf("the steady phase of the task benchmark would have more than %d tasks", MaxJobs), "use a lower rate or a shorter time")
 	within("payload", w.Payload, 0, maxPayload)
 	within("concurrency", w.Concurrency, 1, maxSlots)
@@ -97,6 +109,9 @@ type span struct {
 }
 
 func (s span) length() time.Duration { return s.To.Sub(s.From) }
+
+// has reports whether the span contains a time given in Unix nanoseconds.
+func (s span) has(ns int64) bool { return ns >= s.From.UnixNano() && ns < s.To.UnixNano() }
 
 // jobs returns the jobs of a run. They fire only within bounds.
 func (w *Workload) jobs(run string, bounds span) []core.Job {

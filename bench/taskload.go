@@ -1,0 +1,83 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A TaskLoad selects a named task workload for a [Comparison]. The package's README describes the
+// workloads.
+type TaskLoad struct {
+	Name  string // "submit", "drain", "enqueue", "size", "expiry" or "overload"
+	Tasks int    // number of tasks; 0 selects the default for the workload and the backend
+}
+
+// ParseTaskLoad parses "NAME" or "NAME=TASKS". It returns [core.ErrInvalid] for an unknown name or
+// an invalid number.
+func ParseTaskLoad(text string) (TaskLoad, error) {
+	name, size, sized := strings.Cut(text, "=")
+	if _, err := taskLoadNamed(name); err != nil || !sized {
+		return TaskLoad{Name: name}, err
+	}
+	n, err := strconv.Atoi(size)
+	if err != nil || n < 1 || n > maxLoadTasks {
+		return TaskLoad{}, &core.FieldError{Field: "task-workloads", Problem: fmt.Sprintf("%q is not a valid number of tasks", size), Remedy: fmt.Sprintf("use 1 to %d", maxLoadTasks)}
+	}
+	return TaskLoad{Name: name, Tasks: n}, nil
+}
+
+const maxLoadTasks = 10_000_000
+
+// A taskLoadSpec defines a named task workload.
+type taskLoadSpec struct {
+	name             string
+	tasks, etcdTasks int // default sizes
+	run              func(*taskLoadRun, context.Context) error
+
+	handler     time.Duration // how long each task runs
+	retention   time.Duration // 0 selects the scheduler's default
+	sustained   bool          // runs for Workload.Window, and only on belfry
+	raftClients bool          // the pods are not Raft members, which separates their memory from Raft's data
+	stream      bool          // execution records go straight to disk, so they use none of the pod's memory
+}
+
+func taskLoads() []taskLoadSpec {
+	return []taskLoadSpec{
+		{name: "submit", tasks: 60_000, etcdTasks: 60_000, run: (*taskLoadRun).submitAndRun},
+		{name: "drain", tasks: 200_000, etcdTasks: 200_000, run: (*taskLoadRun).drain},
+		{name: "enqueue", tasks: 10_000, etcdTasks: 10_000, run: (*taskLoadRun).enqueue},
+		{name: "size", tasks: 100_000, etcdTasks: 100_000, run: (*taskLoadRun).size, raftClients: true},
+		{name: "expiry", tasks: 600_000, etcdTasks: 120_000, run: (*taskLoadRun).expiry, retention: minRetention, sustained: true},
+		{name: "overload", tasks: 1_000_000, etcdTasks: 100_000, run: (*taskLoadRun).overload, handler: 20 * time.Millisecond, sustained: true, raftClients: true, stream: true},
+	}
+}
+
+func taskLoadNamed(name string) (taskLoadSpec, error) {
+	all := taskLoads()
+	var names []string
+	for _, spec := range all {
+		names = append(names, spec.name)
+	}
+	if i := slices.Index(names, name); i >= 0 {
+		return all[i], nil
+	}
+	return taskLoadSpec{}, &core.FieldError{Field: "task-workloads", Problem: fmt.Sprintf("%q is not a task workload", name), Remedy: "use one of " + strings.Join(names, ", ")}
+}
+
+// taskLoad returns the definition of w's named task workload, or the zero value if there is none.
+func (w *Workload) taskLoad() taskLoadSpec {
+	spec, _ := taskLoadNamed(w.TaskLoad) // Validate reports an unknown name
+	return spec
+}
+
+// taskLoadLimit returns the time after which a named task workload fails. It allows for three
+// phases that all reach their timeout, so it ends only a run whose processes have stopped responding.
+func (w *Workload) taskLoadLimit() time.Duration {
+	return 3*w.TaskTimeout + w.Warmup + w.taskLoad().retention + w.Window + time.Minute
+}

@@ -1,0 +1,163 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/core"
+)
+
+// A taskLoadRun is one run of a named task workload. Its pods can submit tasks from the beginning,
+// but run none before startPods.
+type taskLoadRun struct {
+	*run
+
+	pods     *fleet // the processes that run tasks; the run's other processes are only Raft members
+	measures figure.Measures
+}
+
+func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
+	members, err := raftMembers(c.Address, MaxPods)
+	if err != nil {
+		return nil, err
+	}
+	if c.Address == "raft" {
+		members, c.Address = w.Pods, fmt.Sprint("raft:", w.Pods)
+	}
+	spec, firstPod := w.taskLoad(), 0
+	if spec.sustained && c.Peer != nil {
+		return nil, fmt.Errorf("the %s workload runs only on belfry; choose another workload", spec.name)
+	}
+	if spec.raftClients {
+		firstPod = members
+	}
+	r := &taskLoadRun{run: newRun(c, w), measures: figure.Measures{}}
+	r.w.Tasks, r.w.TaskLoad, r.w.Pods = w.Tasks, w.TaskLoad, max(members, firstPod+w.Pods)
+	rep := &TaskReport{Measures: r.measures}
+
+	limit := c.Wait + w.taskLoadLimit()
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the workload exceeded its time limit of %v", limit))
+	defer cancel()
+	err = r.withCluster(ctx, func(ctx context.Context) (err error) {
+		if _, shared := r.target.(*sharedTarget); shared {
+			return errors.New(`the named task workloads do not support this backend; use Redis, etcd or "raft:3"`)
+		}
+		if !r.ready[0].Deferred || !r.ready[0].Tasks {
+			return errors.New("the program that runs the pods has no named task workloads; use a newer build")
+		}
+		r.pods = &fleet{procs: r.fleet.procs[firstPod : firstPod+w.Pods]}
+		if err := spec.run(r, ctx); err != nil {
+			return err
+		}
+		if m := r.target.meter(); m != nil {
+			rep.Facts, err = m.Facts(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	rep.Notes = r.problems
+	return rep, nil
+}
+
+func (r *taskLoadRun) note(format string, args ...any) {
+	r.problems = append(r.problems, r.w.TaskLoad+": "+fmt.Sprintf(format, args...))
+}
+
+// client returns an API client in the benchmark's own process.
+func (r *taskLoadRun) client() (*core.Scheduler, error) {
+	return core.New(r.store, &core.Options{Name: "bench", Logger: slog.New(slog.DiscardHandler)})
+}
+
+// startPods lets the pods run tasks, and then waits for the given warm-up time.
+func (r *taskLoadRun) startPods(ctx context.Context, warmup time.Duration) error {
+	if _, err := r.pods.callAll(ctx, func(int) request { return request{Begin: true} }); err != nil {
+		return err
+	}
+	return wait(ctx, warmup)
+}
+
+// submit makes the first pod submit a phase, by default within the workload's timeout. It returns
+// the number of stored tasks and the period of the calls.
+func (r *taskLoadRun) submit(ctx context.Context, phase taskPhase) (int, span, error) {
+	r.Progress("submitting %d tasks", phase.size())
+	if phase.Within == 0 {
+		phase.Within = r.w.TaskTimeout
+	}
+	a, err := r.pods.procs[0].call(ctx, request{Submit: &phase})
+	if err != nil {
+		return 0, span{}, err
+	}
+	return a.Accepted, a.Submitted, r.checkSubmitted(a.Accepted, phase)
+}
+
+// checkSubmitted adds a note if a phase ended early, and returns an error if it stored no task.
+func (r *taskLoadRun) checkSubmitted(stored int, phase taskPhase) error {
+	if stored == 0 {
+		return fmt.Errorf("no task was submitted within %v; use a longer timeout", phase.Within)
+	}
+	if stored < phase.size() {
+		r.note("only %d of %d tasks were submitted within %v", stored, phase.size(), phase.Within)
+	}
+	return nil
+}
+
+// finish waits up to the timeout for the submitted tasks to run, and stops the pods. It returns the
+// first execution of each task, ordered by start time.
+func (r *taskLoadRun) finish(ctx context.Context, submitted int) ([]record, error) {
+	deadline := time.Now().Add(r.w.TaskTimeout)
+	if err := r.pods.awaitExecutions(ctx, submitted, deadline); err != nil {
+		return nil, err
+	}
+	timedOut := time.Now().After(deadline)
+	if err := r.stopPods(ctx, r.pods); err != nil {
+		return nil, err
+	}
+	records, err := r.pods.taskRecords(r.dir)
+	if err != nil {
+		return nil, err
+	}
+	first := firstExecutions(records)
+	r.measures[figure.Executions], r.measures[figure.Duplicates] = float64(len(records)), float64(len(records)-len(first))
+	if left := max(submitted-len(first), 0); timedOut && left > 0 {
+		r.measures[figure.TasksLeft] = float64(left)
+		r.note("%d of %d tasks had not run after %v", left, submitted, r.w.TaskTimeout)
+	} else {
+		r.measures[figure.Missing] = float64(left)
+	}
+	return first, nil
+}
+
+// firstExecutions returns the earliest record of each task or fire time, ordered by start time.
+func firstExecutions(records []record) []record {
+	sorted := slices.SortedFunc(slices.Values(records), func(a, b record) int { return cmp.Compare(a.start, b.start) })
+	seen := make(map[[2]int64]bool, len(records))
+	return slices.DeleteFunc(sorted, func(x record) bool {
+		key := [2]int64{int64(x.job), x.fire}
+		again := seen[key]
+		seen[key] = true
+		return again
+	})
+}
+
+// setRate sets a measure to n per second of the period, unless the period is empty.
+func setRate(m figure.Measures, name figure.Measure, n int, period span) {
+	if period.length() > 0 {
+		m[name] = float64(n) / period.length().Seconds()
+	}
+}
+
+// setP99 sets a measure to the 99th percentile of the delays, unless there are none.
+func setP99(m figure.Measures, name figure.Measure, delays []time.Duration) {
+	if len(delays) > 0 {
+		sortDurations(delays)
+		m[name] = millis(max(quantile(delays, 0.99), 0))
+	}
+}
