@@ -66,10 +66,12 @@ func compareFlags() []cli.Flag {
 		&cli.IntFlag{Name: "concurrency", Value: 256, Usage: "maximum `NUMBER` of handlers that each pod runs concurrently"},
 		&cli.DurationFlag{Name: "for", Value: 5 * time.Second, Usage: "`DURATION` of each measurement"},
 		&cli.DurationFlag{Name: "warmup", Value: 2 * time.Second, Usage: "`DURATION` of the warm-up period, in which jobs run but are not measured"},
-		&cli.IntFlag{Name: "repeat", Value: 3, Usage: "`NUMBER` of times to run the main benchmark on each backend; 0 is allowed if --tasks is set"},
+		&cli.IntFlag{Name: "repeat", Value: 3, Usage: "`NUMBER` of times to run the main benchmark on each backend; 0 is allowed if --tasks or --task-workloads is set"},
 		&cli.StringFlag{Name: "sweep-arrival", Usage: "`PATTERN` of the fire times in a parameter sweep: \"boundary\", \"spread\" or \"both\". A sweep measures each value of a flag that lists several values. The default is the first pattern of the main benchmark (see --arrival)"},
-		&cli.IntFlag{Name: "sweep-repeat", Value: 1, Usage: "`NUMBER` of times to measure each value when a flag lists several values, as in \"--rate 1000,4000\". Also sets the number of runs for --tasks"},
+		&cli.IntFlag{Name: "sweep-repeat", Value: 1, Usage: "`NUMBER` of times to measure each value when a flag lists several values, as in \"--rate 1000,4000\". Also sets the number of runs for --tasks and --task-workloads"},
 		&cli.IntFlag{Name: "tasks", Usage: "also benchmark one-off tasks, using this `NUMBER` of tasks for each throughput measurement (up to 1000000)"},
+		&cli.StringFlag{Name: "task-workloads", Usage: "comma-separated `LIST` of task workloads to run on Redis, etcd and Raft: \"submit\", \"drain\", \"enqueue\", \"size\", \"expiry\" or \"overload\". To set the number of tasks, write \"NAME=NUMBER\""},
+		&cli.DurationFlag{Name: "task-timeout", Value: 3 * time.Minute, Usage: "maximum `DURATION` for which each of --task-workloads submits tasks or waits for them to run. A workload that reaches this limit reports partial results"},
 		&cli.BoolFlag{Name: "find-ceiling", Usage: "search for the maximum throughput of each backend"},
 		&cli.DurationFlag{Name: "limits", Value: time.Second, Usage: "`DURATION` of each storage benchmark. These benchmarks measure the backend alone, without pods. Use \"0s\" to skip them"},
 		&cli.BoolFlag{Name: "take-over", Usage: "kill one pod on each backend and measure the failover time"},
@@ -112,7 +114,8 @@ func runCompare(env *cmdutil.Env, c *cli.Context) error {
 // purpose. Duplicates and losses by another scheduler are a result, not a failure.
 func allRunsValid(file *figure.File) bool {
 	for _, f := range file.Figures {
-		twice := f.Measures[figure.Duplicates] > 0 || f.Measures[figure.Unexpected] > 0
+		// Tasks run at least once, so a lost session may repeat them.
+		twice := f.Measures[figure.Duplicates] > 0 && f.Measures[figure.LostSessions] == 0 || f.Measures[figure.Unexpected] > 0
 		lost := f.Part == figure.Tasks && f.Measures[figure.Missing] > 0
 		if f.Failed != "" || (twice || lost) && f.Subject.Name == figure.Belfry {
 			return false
@@ -145,7 +148,15 @@ func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) 
 		},
 		Rates: sweepValues(rates), Pods: sweepValues(pods), Handlers: sweepValues(handlers), Payloads: sweepValues(payloads), Jobs: jobs, Idle: c.Duration("idle"),
 		Tasks: c.Int("tasks"), Limits: c.Duration("limits"), Ceiling: c.Bool("find-ceiling"), TakeOver: c.Bool("take-over"), Stall: c.Duration("stall"),
-		Budget: c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
+		TaskTimeout: c.Duration("task-timeout"),
+		Budget:      c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
+	}
+	for _, text := range cmdutil.ParseList(c.String("task-workloads")) {
+		load, err := bench.ParseTaskLoad(text)
+		if err != nil {
+			return nil, err
+		}
+		out.TaskLoads = append(out.TaskLoads, load)
 	}
 	var err error
 	if out.Entrants, err = systemsUnderTest(env, c); err != nil {

@@ -80,6 +80,9 @@ func printProgress(env *cmdutil.Env, x bench.Progress) {
 }
 
 func runText(x bench.Progress) string {
+	if w := x.Workload; w.TaskLoad != "" {
+		return fmt.Sprintf("%s, %s, %d tasks, repeat %d", x.Entrant, w.TaskLoad, w.Tasks, x.Repeat)
+	}
 	if x.Part == figure.Tasks {
 		return fmt.Sprintf("%s, %d tasks, repeat %d", x.Entrant, x.Workload.Tasks, x.Repeat)
 	}
