@@ -19,19 +19,6 @@ func asynqTaskSettings(w *bench.Workload) []figure.Fact {
 
 // runAsynqTasks runs one asynq pod of the task benchmark, with a client and a server.
 func runAsynqTasks(ctx context.Context, p *bench.PeerPod, ready func()) error {
-	server := asynqServer(p)
-	err := server.Start(asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
-		var args bench.TaskArgs
-		if err := json.Unmarshal(t.Payload(), &args); err != nil {
-			return fmt.Errorf("decode the payload: %w", err)
-		}
-		p.HandleTask(args)
-		return nil
-	}))
-	if err != nil {
-		return fmt.Errorf("start the server: %w", err)
-	}
-	defer server.Shutdown()
 	client := asynq.NewClient(asynq.RedisClientOpt{Addr: redisAddr(p)})
 	defer client.Close() //nolint:errcheck // every call has already returned its own result
 	p.SubmitWith(func(ctx context.Context, args bench.TaskArgs, at time.Time) error {
@@ -47,6 +34,22 @@ func runAsynqTasks(ctx context.Context, p *bench.PeerPod, ready func()) error {
 		return err //nolint:wrapcheck // package bench adds the context
 	})
 	ready()
+	if !p.AwaitStart(ctx) {
+		return nil
+	}
+	server := asynqServer(p)
+	err := server.Start(asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
+		var args bench.TaskArgs
+		if err := json.Unmarshal(t.Payload(), &args); err != nil {
+			return fmt.Errorf("decode the payload: %w", err)
+		}
+		p.HandleTask(args)
+		return nil
+	}))
+	if err != nil {
+		return fmt.Errorf("start the server: %w", err)
+	}
+	defer server.Shutdown()
 	<-ctx.Done()
 	return nil
 }

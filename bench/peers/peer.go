@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"runtime/debug"
@@ -30,6 +31,7 @@ type peer struct {
 
 	runTasks     bench.PeerRun // runs a pod of the task benchmark; nil if the peer does not take part in it
 	taskSettings func(w *bench.Workload) []figure.Fact
+	taskLoads    []string // supported values of Workload.TaskLoad; "" is the mixed workload
 }
 
 // A cannotError means that a peer does not support the workload. The run is skipped rather than
@@ -42,15 +44,16 @@ func (e cannotError) Error() string { return string(e) }
 type storeKind string
 
 const (
-	noStore  storeKind = "none"
-	redis    storeKind = "redis"
-	postgres storeKind = "postgres"
-	temporal storeKind = "temporal"
+	noStore   storeKind = "none"
+	redis     storeKind = "redis"
+	postgres  storeKind = "postgres"
+	temporal  storeKind = "temporal"
+	jetStream storeKind = "jetstream"
 )
 
 // peers returns all peers in the order in which they run.
 func peers() []peer {
-	return append([]peer{gocronPeer(), gocronReleasedPeer(), asynqPeer(), asynqUniquePeer(), riverPeer(), quartzPeer()}, temporalPeers()...)
+	return append([]peer{gocronPeer(), gocronReleasedPeer(), asynqPeer(), asynqUniquePeer(), riverPeer(), quartzPeer(), natsPeer()}, temporalPeers()...)
 }
 
 // forTasks returns p as it is configured for the task benchmark.
@@ -61,6 +64,12 @@ func (p *peer) forTasks() peer {
 		t.check = func(*bench.Workload) error { return cannotError("the task benchmark has no setup for " + p.name) }
 	} else {
 		t.settings = p.taskSettings
+		t.check = func(w *bench.Workload) error {
+			if !slices.Contains(t.taskLoads, w.TaskLoad) {
+				return cannotError("the " + cmp.Or(w.TaskLoad, "mixed") + " workload has no setup for " + t.name)
+			}
+			return nil
+		}
 	}
 	return t
 }

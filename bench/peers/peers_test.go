@@ -40,6 +40,9 @@ func TestPeers(t *testing.T) {
 		t.Skip("starts servers and takes 10 seconds per peer")
 	}
 	for _, p := range peers() {
+		if p.run == nil {
+			continue
+		}
 		t.Run(p.name, func(t *testing.T) {
 			require(t, p.store)
 			// On a busy machine, a peer can start so late that it runs nothing in a short measurement.
@@ -104,6 +107,25 @@ func TestOneOffTasks(t *testing.T) {
 	}
 }
 
+// TestDrain checks that each peer with named task workloads runs a whole backlog.
+func TestDrain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts servers")
+	}
+	for _, p := range peers() {
+		if !slices.Contains(p.taskLoads, "drain") {
+			continue
+		}
+		t.Run(p.name, func(t *testing.T) {
+			require(t, p.store)
+			x := measured(t, "-peer", p.name, "-pods", "2", "-tasks", "200", "-task-workload", "drain").Figures[0]
+			if x.Measures[figure.Executions]-x.Measures[figure.Duplicates] != 200 {
+				t.Errorf("got %+v", x)
+			}
+		})
+	}
+}
+
 // TestPeersWithoutTasks checks that the task benchmark leaves out the peers that have no tasks.
 func TestPeersWithoutTasks(t *testing.T) {
 	for _, p := range peers() {
@@ -125,6 +147,8 @@ func require(t *testing.T, k storeKind) {
 		_, err = postgresBinaries()
 	case temporal:
 		_, err = exec.LookPath("temporal")
+	case jetStream:
+		_, err = exec.LookPath("nats-server")
 	case noStore:
 	}
 	if err == nil {
@@ -232,6 +256,10 @@ func TestWithoutServer(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	file := measured(t, "-peer", "gocron", "-find-ceiling")
 	if len(file.Figures) != 1 || !strings.Contains(file.Figures[0].LeftOut, "redis-server") {
+		t.Errorf("got %+v", file)
+	}
+	file = measured(t, "-peer", "nats", "-tasks", "1", "-task-workload", "drain")
+	if !strings.Contains(file.Figures[0].LeftOut, "nats-server") {
 		t.Errorf("got %+v", file)
 	}
 }

@@ -39,7 +39,7 @@ func riverPeer() peer {
 		open:     openRiver,
 		settled:  awaitRiverLeader,
 		run:      runRiver,
-		runTasks: runRiverTasks, taskSettings: riverTaskSettings,
+		runTasks: runRiverTasks, taskSettings: riverTaskSettings, taskLoads: []string{""},
 	}
 }
 

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"syscall"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/belfry-io/belfry/bench"
+	"github.com/belfry-io/belfry/bench/figure"
+)
+
+// natsServer is a nats-server process with JetStream and one work queue.
+type natsServer struct {
+	silentServer
+
+	version string
+}
+
+func startNATS(ctx context.Context) (bench.PeerStore, error) {
+	path, err := exec.LookPath("nats-server")
+	if err != nil {
+		return nil, fmt.Errorf(`%w; use "make bench-tasks", which installs the server`, err)
+	}
+	s := &natsServer{}
+	s.Server, err = bench.StartServer(ctx, "nats", func(dir string, hosts []string) (*exec.Cmd, error) {
+		host, port, _ := strings.Cut(hosts[0], ":")
+		//nolint:gosec,noctx // the path comes from LookPath, and Close stops the process
+		return exec.Command(path, "--jetstream", "--store_dir", dir, "--addr", host, "--port", port), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := s.createQueue(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *natsServer) createQueue(ctx context.Context) error {
+	conn, err := nats.Connect(s.Address())
+	if err != nil {
+		return fmt.Errorf("connect to NATS: %w", err)
+	}
+	defer conn.Close()
+	s.version = conn.ConnectedServerVersion()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return fmt.Errorf("open JetStream: %w", err)
+	}
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsQueue, Retention: jetstream.WorkQueuePolicy, Storage: jetstream.FileStorage})
+	if err != nil {
+		return fmt.Errorf("create the stream: %w", err)
+	}
+	if _, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: natsQueue, AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: -1}); err != nil {
+		return fmt.Errorf("create the consumer: %w", err)
+	}
+	return nil
+}
+
+// Address implements [bench.PeerStore].
+func (s *natsServer) Address() string { return "nats://" + s.Addr }
+
+// Facts implements [bench.Meter].
+func (s *natsServer) Facts(context.Context) ([]figure.Fact, error) {
+	return facts("NATS_version", s.version), nil
+}
+
+// Close implements [bench.PeerStore].
+func (s *natsServer) Close() error { return s.End(syscall.SIGKILL) }
