@@ -248,12 +248,38 @@ bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a re
 		--tasks $(BENCH_TASKS) $(COMPARE_FLAGS) --within $$(($(BENCH_SECONDS) - SECONDS))s --dir bin/bench
 
 TASKS_BACKENDS ?= redis,etcd,raft:3
-TASKS_FLAGS ?= --for 3s
+TASKS_WORKLOADS ?= mixed,submit,drain,enqueue,size,expiry,overload
+TASKS_PEERS ?= asynq,river,nats
+TASKS_SIZE ?=
+TASKS_FLAGS ?=
+
+NATS_VERSION := v2.15.3
+NATS := $(CACHE)/nats-server-$(NATS_VERSION)/nats-server
+
+# without ITEM,LIST removes ITEM from a comma-separated list, and appends the optional third argument to the other items.
+comma := ,
+without = $(subst $() ,$(comma),$(addsuffix $(3),$(filter-out $(1),$(subst $(comma), ,$(2)))))
+
+# tasks-flags DEFAULTS returns TASKS_FLAGS and the defaults that it does not set, because belfry rejects a repeated flag.
+tasks-flags = $(filter-out $(addsuffix =%,$(subst =, ,$(TASKS_FLAGS))),$(1)) $(TASKS_FLAGS)
+
+NAMED_WORKLOADS = $(call without,mixed,$(TASKS_WORKLOADS),$(addprefix =,$(TASKS_SIZE)))
+COMPARE_TASKS = PATH="$(dir $(NATS)):$$PATH" BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start \
+	--backends $(TASKS_BACKENDS) --repeat 0 --limits 0s
 
 .PHONY: bench-tasks
-bench-tasks: bench-tools ## compare one-off tasks on TASKS_BACKENDS, asynq and River; writes a report to bin/bench-tasks in about 2 minutes
-	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start --backends $(TASKS_BACKENDS) --peers asynq,river \
-		--repeat 0 --limits 0s --tasks $(BENCH_TASKS) $(TASKS_FLAGS) --dir bin/bench-tasks
+bench-tasks: bench-tools $(if $(findstring nats,$(TASKS_PEERS)),$(NATS)) ## run TASKS_WORKLOADS with TASKS_SIZE tasks on TASKS_BACKENDS and TASKS_PEERS; writes reports to bin/bench-tasks
+ifneq ($(findstring mixed,$(TASKS_WORKLOADS)),)
+	$(COMPARE_TASKS) --peers "$(call without,nats,$(TASKS_PEERS))" --tasks $(or $(TASKS_SIZE),$(BENCH_TASKS)) \
+		$(call tasks-flags,--for=3s --dir=bin/bench-tasks)
+endif
+ifneq ($(NAMED_WORKLOADS),)
+	$(COMPARE_TASKS) --peers "$(call without,river,$(TASKS_PEERS))" --task-workloads $(NAMED_WORKLOADS) \
+		$(call tasks-flags,--pods=1 --warmup=3s --for=1m --dir=bin/bench-tasks/workloads)
+endif
+
+$(NATS):
+	CGO_ENABLED=0 GOBIN=$(@D) go install github.com/nats-io/nats-server/v2@$(NATS_VERSION)
 
 SCALE_BACKEND ?= redis
 SCALE_JOBS ?= 1000000
