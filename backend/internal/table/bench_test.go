@@ -265,3 +265,54 @@ func BenchmarkMemory(b *testing.B) {
 		})
 	}
 }
+
+// spaced returns a table of n jobs and their records in due order. Groups of the given size share a
+// due time, and the groups are one millisecond apart.
+func spaced(tb testing.TB, n, group int) (*table.Table, []core.Record) {
+	tb.Helper()
+	tab, recs := table.New(), benchJobs(rand.Perm(n), freshState)
+	for i := range recs {
+		recs[i].Due = start.Add(time.Duration(i/group) * time.Millisecond)
+	}
+	for batch := range slices.Chunk(recs, core.MaxBatch) {
+		create(tb, tab, batch)
+	}
+	return tab, recs
+}
+
+// BenchmarkRecur postpones the earliest jobs, as a scheduler does. One op is one job.
+func BenchmarkRecur(b *testing.B) {
+	for _, n := range []int{100_000, million} {
+		for _, group := range []int{1, n} {
+			b.Run(fmt.Sprintf("jobs=%d/equal=%d", n, group), func(b *testing.B) {
+				tab, recs := spaced(b, n, group)
+				const batch = 100
+				ops := make([]core.Op, batch)
+				for i := 0; b.Loop(); i++ {
+					if i%batch == 0 {
+						move(b, tab, recs[i%n:][:batch], ops)
+					}
+				}
+			})
+		}
+	}
+}
+
+// BenchmarkDueSeek reads a page of all stripes from a random cursor among a million records.
+func BenchmarkDueSeek(b *testing.B) {
+	for _, group := range []int{1, 5000} {
+		tab, recs := spaced(b, million, group)
+		for _, limit := range []int{16, 256, 1000} {
+			b.Run(fmt.Sprintf("equal=%d/limit=%d", group, limit), func(b *testing.B) {
+				q := core.DueQuery{Queue: "default", Stripes: rand.Perm(benchStripes), To: start.Add(time.Hour), Limit: limit}
+				for b.Loop() {
+					r := &recs[rand.IntN(million)]
+					q.From, q.AfterKey = r.Due, r.Key
+					if _, err := tab.Due(q); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+}

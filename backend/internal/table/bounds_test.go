@@ -70,6 +70,24 @@ func TestNothingIsLeftOfRecordsThatGo(t *testing.T) {
 	}
 }
 
+// Nearly empty leaves would make the cost of a query depend on records that were deleted.
+func TestSparseLeavesAreMerged(t *testing.T) {
+	t.Parallel()
+	tab := New()
+	const n, kept = 5000, 50
+	for i := range n {
+		mustApply(t, tab, creation(24*i)) // all in one partition
+	}
+	for i := range n {
+		if i%(n/kept) != 0 {
+			mustApply(t, tab, deletion(24*i))
+		}
+	}
+	if leaves := len(tab.partitions.list[0].sorted); leaves > kept/minLeaf {
+		t.Errorf("%d leaves hold %d records", leaves, kept)
+	}
+}
+
 func TestChainsStayShort(t *testing.T) {
 	t.Parallel()
 	tab := New()

@@ -2,74 +2,73 @@ package table
 
 import (
 	"bytes"
-	"cmp"
+	"math/bits"
 	"slices"
+	"sort"
 )
 
-// A dueScan selects the first limit records that are due in [from, to), ordered by due time and
-// then key.
+// A dueScan merges the records that are due in [from, to) from several partitions, ordered by due
+// time and then key. In addition to its own records, a page costs one binary search and up to two
+// leaves per partition.
 type dueScan struct {
 	records  *records
 	from, to int64
-	after    string // records due exactly at from must have a greater key
-	limit    int
-	found    []dueRecord
-	bound    dueRecord // records after this one cannot be on the page
-	bounded  bool      // whether bound is set, which takes limit records
+	after    []byte       // records due exactly at from must have a greater key
+	cursors  []*dueCursor // sorted by head, earliest last
 }
 
-type dueRecord struct {
-	due int64
-	key []byte // cached, because sorting compares each key many times
-	id  id
+// A dueCursor is a scan's position in one partition.
+type dueCursor struct {
+	part *partition
+	leaf int      // index in part.sorted
+	rest uint64   // bit set of the leaf's matching entries that come after head
+	head dueEntry // next entry to return
 }
 
-func (a dueRecord) compare(b dueRecord) int {
-	if a.due != b.due {
-		return cmp.Compare(a.due, b.due)
-	}
-	return bytes.Compare(a.key, b.key)
+// add includes a partition in the scan.
+func (s *dueScan) add(p *partition) {
+	s.advance(&dueCursor{part: p, leaf: p.find(s.from, s.after) - 1})
 }
 
-// walk visits the subtree of p's heap that is rooted at index at. It skips the children of a record
-// that is due too late, because they cannot be due earlier.
-func (s *dueScan) walk(p *partition, at int) {
-	if at >= len(p.dues) {
-		return
-	}
-	due := p.dues[at]
-	if due >= s.to || s.bounded && due > s.bound.due {
-		return
-	}
-	if i := p.ids[at]; due >= s.from {
-		e := dueRecord{due, s.records.key(i), i}
-		if p.keyed && s.bounded && e.compare(s.bound) > 0 {
+// next returns the next record. At least one cursor must be left.
+func (s *dueScan) next() id {
+	last := len(s.cursors) - 1
+	c := s.cursors[last]
+	s.cursors = s.cursors[:last]
+	i := c.head.id
+	s.advance(c)
+	return i
+}
+
+// advance moves c to its next entry and inserts c into s.cursors, unless no entry is left.
+func (s *dueScan) advance(c *dueCursor) {
+	p := c.part
+	for c.rest == 0 {
+		if c.leaf++; c.leaf >= len(p.sorted) || c.leaf > 0 && p.starts[c.leaf] >= s.to {
 			return
 		}
-		s.add(e)
+		c.rest = s.matching(p.leaves[p.sorted[c.leaf]].entries)
 	}
-	for c := at*arity + 1; c <= at*arity+arity; c++ {
-		s.walk(p, c)
+	entries := p.leaves[p.sorted[c.leaf]].entries
+	least := bits.TrailingZeros64(c.rest)
+	for rest := c.rest & (c.rest - 1); rest != 0; rest &= rest - 1 {
+		at := bits.TrailingZeros64(rest)
+		if entries[at].due() <= entries[least].due() && s.records.compareDue(entries[at], entries[least]) < 0 {
+			least = at
+		}
 	}
+	c.head, c.rest = entries[least], c.rest&^(1<<least)
+	at := sort.Search(len(s.cursors), func(n int) bool { return s.records.compareDue(s.cursors[n].head, c.head) < 0 })
+	s.cursors = slices.Insert(s.cursors, at, c)
 }
 
-// add keeps e if it could be on the page. When the candidates reach twice the limit, add drops the
-// later half, which keeps the cost proportional to the size of the range.
-func (s *dueScan) add(e dueRecord) {
-	if e.due == s.from && string(e.key) <= s.after || s.bounded && e.compare(s.bound) > 0 {
-		return
+// matching returns the bit set of the entries that are in the scan's range.
+func (s *dueScan) matching(entries []dueEntry) (found uint64) {
+	for at, e := range entries {
+		due := e.due()
+		if due < s.to && (due > s.from || due == s.from && bytes.Compare(s.records.key(e.id), s.after) > 0) {
+			found |= 1 << at
+		}
 	}
-	s.found = append(s.found, e)
-	if len(s.found) >= 2*s.limit {
-		s.cut()
-	}
-}
-
-// cut sorts the candidates and drops those beyond the limit.
-func (s *dueScan) cut() {
-	slices.SortFunc(s.found, dueRecord.compare)
-	if len(s.found) >= s.limit {
-		s.found = s.found[:s.limit]
-		s.bound, s.bounded = s.found[s.limit-1], true
-	}
+	return found
 }

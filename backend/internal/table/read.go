@@ -29,20 +29,23 @@ func (t *Table) Due(q core.DueQuery) ([]core.Record, error) {
 	if err := CheckLimit(q.Limit); err != nil {
 		return nil, err
 	}
-	s := dueScan{records: t.records, from: Micros(q.From), to: Micros(q.To), after: q.AfterKey, limit: q.Limit}
+	s := dueScan{records: t.records, from: Micros(q.From), to: Micros(q.To), after: []byte(q.AfterKey)}
 	for _, stripe := range distinct(q.Stripes) {
 		if stripe < 0 || stripe > MaxStripe {
 			return nil, invalid("stripe", "the stripe number %d is outside the range 0-%d", stripe, MaxStripe)
 		}
 		if p := t.partitions.byKey[partKey{q.Queue, uint16(stripe)}]; p != nil {
-			s.walk(p, 0)
+			s.add(p)
 		}
 	}
-	s.cut()
+	var found []id
+	for len(found) < q.Limit && len(s.cursors) > 0 {
+		found = append(found, s.next())
+	}
 	p := page{table: t}
-	p.records = slices.Grow(p.records, len(s.found))
-	for _, e := range s.found {
-		if !p.add(e.id) {
+	p.records = slices.Grow(p.records, len(found))
+	for _, i := range found {
+		if !p.add(i) {
 			break
 		}
 	}

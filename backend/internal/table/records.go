@@ -20,13 +20,13 @@ const (
 )
 
 // A record is the fixed-size, 32-byte part of a stored record. The due time is stored only in the
-// heap. The history is stored separately, because most records have none.
+// due index. The history is stored separately, because most records have none.
 type record struct {
 	version uint64
 	head    ref // key and spec, which rarely change
 	state   ref
 	part    int32  // number of the record's partition
-	pos     int32  // index in the partition's heap; -1 if there is no due time
+	pos     int32  // leaf number * maxLeaf + index in the leaf; -1 if there is no due time
 	hash    uint32 // hash of the key
 	next    id     // next record in the hash chain or the free list
 }
