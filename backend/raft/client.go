@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/backend"
+	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
@@ -276,7 +277,9 @@ func (r *remoteClient) recentReadIndex() uint64 {
 }
 
 func (r *remoteClient) get(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error) {
-	return readRemote(ctx, r, pathGet, seen, q, codec.AppendGetQuery, codec.DecodeRecords)
+	return remote.GetInPages(q, func(q core.GetQuery) ([]core.Record, error) {
+		return readRemote(ctx, r, pathGet+"?"+paramPaged, seen, q, codec.AppendGetQuery, codec.DecodeRecords)
+	})
 }
 
 func (r *remoteClient) due(ctx context.Context, seen uint64, q core.DueQuery) ([]core.Record, error) {

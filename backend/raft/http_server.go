@@ -59,7 +59,7 @@ func (n *node) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+pathApply, n.serveChange(codec.KindBatch, codec.CheckCompressedBatch))
 	mux.HandleFunc("POST "+pathAdopt, n.serveChange(codec.KindAdopt, validAdopt))
-	mux.HandleFunc("POST "+pathGet, serveRead(n, codec.DecodeGetQuery, n.get, codec.AppendRecords))
+	mux.HandleFunc("POST "+pathGet, n.serveGet)
 	mux.HandleFunc("POST "+pathDue, serveRead(n, codec.DecodeDueQuery, n.due, codec.AppendRecords))
 	mux.HandleFunc("POST "+pathList, serveRead(n, codec.DecodeListQuery, n.list, codec.AppendRecords))
 	mux.HandleFunc("POST "+pathLog, serveRead(n, codec.DecodeLogQuery, n.history, codec.AppendHistoryPage))
@@ -145,6 +145,19 @@ func toResponseError(err error) *transport.ResponseError {
 		return &transport.ResponseError{Status: http.StatusMisdirectedRequest, Code: codeNotLeader, Message: err.Error()}
 	}
 	return &transport.ResponseError{Status: http.StatusServiceUnavailable, Code: codeUnavailable, Message: err.Error()}
+}
+
+// paramPaged is the URL parameter with which a client accepts the records for only the leading keys
+// of a Get. Older clients do not send it, and older members ignore it and return all records.
+const paramPaged = "paged"
+
+// serveGet returns the requested records, or their first page if the client accepts pages.
+func (n *node) serveGet(w http.ResponseWriter, r *http.Request) {
+	get := n.get
+	if r.URL.Query().Has(paramPaged) {
+		get = n.getPage
+	}
+	serveRead(n, codec.DecodeGetQuery, get, codec.AppendRecords)(w, r)
 }
 
 // serveRead returns a handler that runs a query on this member's local state.

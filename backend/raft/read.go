@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/fsm"
 	"github.com/belfry-io/belfry/core"
@@ -92,8 +93,13 @@ func readLocal[Q, R any](ctx context.Context, n *node, seen uint64, q Q, query f
 	return query(n.fsm, q)
 }
 
+// get reads one page at a time, so that a large result does not block writes while it is copied.
 func (n *node) get(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error) {
-	return readLocal(ctx, n, seen, q, (*fsm.FSM).Get)
+	return remote.GetInPages(q, func(q core.GetQuery) ([]core.Record, error) { return n.getPage(ctx, seen, q) })
+}
+
+func (n *node) getPage(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error) {
+	return readLocal(ctx, n, seen, q, (*fsm.FSM).GetPage)
 }
 
 func (n *node) due(ctx context.Context, seen uint64, q core.DueQuery) ([]core.Record, error) {

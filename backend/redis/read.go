@@ -13,18 +13,36 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// Get implements [core.Store].
+// Get implements [core.Store]. It normally takes one round trip. A retry reads the records in
+// pages, because the response may have been too large to arrive within the timeout.
 func (s *Store) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
 	if err := table.CheckGet(&q); err != nil {
 		return nil, fmt.Errorf("get: %w", err)
 	}
+	retry := false
 	recs, err := read(ctx, s, func(ctx context.Context, r *readPipeline) ([]core.Record, error) {
-		return s.fetch(ctx, r, q)
+		if !retry {
+			retry = true
+			return s.fetch(ctx, r, q)
+		}
+		return remote.GetInPages(q, func(q core.GetQuery) ([]core.Record, error) {
+			q.Keys = q.Keys[:min(len(q.Keys), safeKeyCount(q))]
+			return s.fetch(ctx, r, q)
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("get: %w", err)
 	}
 	return recs, nil
+}
+
+// safeKeyCount returns the number of keys per request that limits a response to about 16 MiB.
+func safeKeyCount(q core.GetQuery) int {
+	const size = 16 << 20
+	if q.Spec {
+		return size / core.MaxSpec
+	}
+	return size / core.MaxState
 }
 
 // List implements [core.Store]. If a record is corrupt, List returns an error that includes its
@@ -181,10 +199,7 @@ func fillRecords(recs []core.Record, keys []string, positions []int, states, spe
 // fetchPage returns the records for a prefix of q.Keys. It returns at least one record and at most
 // about one page of data. It sizes each request from the records read so far.
 func (s *Store) fetchPage(ctx context.Context, r *readPipeline, q core.GetQuery) ([]core.Record, error) {
-	step := 256
-	if q.Spec {
-		step = 16
-	}
+	step := safeKeyCount(q)
 	var page []core.Record
 	size := 0
 	for len(page) < len(q.Keys) {

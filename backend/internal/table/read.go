@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
@@ -9,15 +10,24 @@ import (
 
 // Get returns one record for each key, in the order of q.Keys. A missing record has its Key set and
 // Version 0. The only possible error is [core.ErrInvalid].
-func (t *Table) Get(q core.GetQuery) ([]core.Record, error) {
+func (t *Table) Get(q core.GetQuery) ([]core.Record, error) { return t.get(q, math.MaxInt) }
+
+// GetPage is like [Table.Get], but it stops after the record that brings the result to [PageBytes].
+func (t *Table) GetPage(q core.GetQuery) ([]core.Record, error) { return t.get(q, PageBytes) }
+
+// get returns records until their total size reaches maxBytes.
+func (t *Table) get(q core.GetQuery, maxBytes int) ([]core.Record, error) {
 	if err := CheckGet(&q); err != nil {
 		return nil, err
 	}
-	recs := make([]core.Record, len(q.Keys))
+	recs, size := make([]core.Record, len(q.Keys)), 0
 	for i, key := range q.Keys {
 		recs[i] = core.Record{Key: key}
 		if found := t.find(key); found != none {
 			recs[i] = t.export(found, key, q.Spec)
+		}
+		if size += len(key) + len(recs[i].State) + len(recs[i].Spec); size >= maxBytes {
+			return recs[:i+1], nil
 		}
 	}
 	return recs, nil

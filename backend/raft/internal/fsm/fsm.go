@@ -207,6 +207,11 @@ func (m *FSM) Get(q core.GetQuery) ([]core.Record, error) {
 	return queryTable(m, q, (*table.Table).Get)
 }
 
+// GetPage is like Get, but it returns only the leading records that fill one page.
+func (m *FSM) GetPage(q core.GetQuery) ([]core.Record, error) {
+	return queryTable(m, q, (*table.Table).GetPage)
+}
+
 // Due returns a page of the due index from the local table.
 func (m *FSM) Due(q core.DueQuery) ([]core.Record, error) {
 	return queryTable(m, q, (*table.Table).Due)

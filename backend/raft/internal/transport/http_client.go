@@ -15,8 +15,13 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+// maxResponseBytes limits responses that are not streamed. The largest valid response is a batch in
+// which every operation conflicts with a record of the maximum size. Each record gets 4 KiB for its
+// key and its other fields.
+const maxResponseBytes = core.MaxBatch * (core.MaxSpec + core.MaxState + 4<<10)
+
 const (
-	maxResponseBytes  = 64 << 20 // does not apply to streamed responses
+	maxDiscardBytes   = 64 << 20 // read from a refused connection before it is closed
 	maxErrorBytes     = 64 << 10
 	dialTimeout       = 5 * time.Second
 	idleTimeout       = 30 * time.Second // for idle client connections; shorter than the server's firstByteTimeout

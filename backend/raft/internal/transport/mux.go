@@ -209,8 +209,8 @@ func (m *Mux) rejectPlaintext(raw net.Conn, err error) {
 // unread data would reset the connection.
 func linger(c net.Conn) {
 	if w, ok := c.(interface{ CloseWrite() error }); ok && w.CloseWrite() == nil {
-		_ = c.SetReadDeadline(time.Now().Add(lingerTimeout))            // a failure here also fails the next read
-		_, _ = io.Copy(io.Discard, io.LimitReader(c, maxResponseBytes)) // the data and any error are irrelevant
+		_ = c.SetReadDeadline(time.Now().Add(lingerTimeout))           // a failure here also fails the next read
+		_, _ = io.Copy(io.Discard, io.LimitReader(c, maxDiscardBytes)) // the data and any error are irrelevant
 	}
 	_ = c.Close()
 }

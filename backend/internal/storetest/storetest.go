@@ -1,0 +1,49 @@
+// Package storetest contains checks that the tests of several backends share. They are too
+// expensive for the contract suite, or need a setup that depends on the backend.
+package storetest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// LargeBatch writes 70 MiB with one Apply. It reads the records back with one Get, and again as the
+// conflicts of one small Apply. It returns the query of the Get.
+func LargeBatch(t *testing.T, s core.Store) core.GetQuery {
+	t.Helper()
+	const n = 70
+	spec := bytes.Repeat([]byte("s"), core.MaxSpec)
+	ops, q := make([]core.Op, n), core.GetQuery{Spec: true}
+	for i := range ops {
+		q.Keys = append(q.Keys, fmt.Sprint("large-", i))
+		ops[i] = core.Op{Old: core.Record{Key: q.Keys[i]}, New: core.Record{Spec: spec[i:]}}
+	}
+	created, err := s.Apply(t.Context(), ops)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recs, err := s.Get(t.Context(), q)
+	if err != nil || len(recs) != n {
+		t.Fatalf("got %d of %d records: %v", len(recs), n, err)
+	}
+	for i := range recs {
+		if err := created.Results[i].Err; err != nil || !bytes.Equal(recs[i].Spec, spec[i:]) {
+			t.Fatalf("record %d has a Spec of %d bytes: %v", i, len(recs[i].Spec), err)
+		}
+		ops[i].New.Spec = spec[:1]
+	}
+	again, err := s.Apply(t.Context(), ops)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, r := range again.Results {
+		if !errors.Is(r.Err, core.ErrConflict) || !bytes.Equal(r.Current.Spec, spec[i:]) {
+			t.Fatalf("conflict %d has a Spec of %d bytes: %v", i, len(r.Current.Spec), r.Err)
+		}
+	}
+	return q
+}

@@ -1,0 +1,30 @@
+package raft
+
+import (
+	"testing"
+
+	"github.com/belfry-io/belfry/backend/internal/storetest"
+	"github.com/belfry-io/belfry/backend/raft/internal/codec"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+func TestLargeBatch(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s, err := New(t.Context(), startCluster(t, 1).clientSettings())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		r, _ := s.impl.(*remoteClient)
+		q := storetest.LargeBatch(t, s)
+
+		// An older client sends no parameter and expects all records.
+		q.Keys = q.Keys[:6]
+		for path, want := range map[string]int{pathGet: 6, pathGet + "?" + paramPaged: 4} {
+			recs, err := readRemote(t.Context(), r, path, 0, q, codec.AppendGetQuery, codec.DecodeRecords)
+			if err != nil || len(recs) != want {
+				t.Errorf("%s returned %d records, want %d: %v", path, len(recs), want, err)
+			}
+		}
+	})
+}
