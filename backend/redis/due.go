@@ -117,7 +117,7 @@ func (s *Store) dueLists(ctx context.Context, r *readPipeline, q core.DueQuery, 
 	}
 	cmds := make([]*goredis.Cmd, len(keys))
 	for i, key := range keys {
-		pipe := r.of(s.layout.tagOfIndex(dueIndexes[i]))
+		pipe := r.of(ctx, s.layout.tagOfIndex(dueIndexes[i]))
 		if q.AfterKey == "" {
 			cmds[i] = pipe.Do(ctx, "zrangebyscore", key, from, upper, "withscores", "limit", 0, limit)
 		} else {
@@ -155,7 +155,7 @@ const manyRanges = 24
 // It cannot be used in a cluster, where all keys of a command must have the same hash tag.
 func (s *Store) ranges(ctx context.Context, r *readPipeline, script *goredis.Script, keys []string, args ...any) ([][]string, error) {
 	n := r.view.nodes[0]
-	v, err := script.Run(ctx, n.client, keys, args...).Slice()
+	v, err := script.Run(ctx, n.clientFor(ctx), keys, args...).Slice()
 	if err != nil {
 		r.failed = append(r.failed, failure{n, err})
 		return nil, err

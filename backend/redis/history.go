@@ -33,7 +33,7 @@ func (s *Store) Log(ctx context.Context, q core.LogQuery) ([]core.Entry, error) 
 // recordLog returns a page of one record's history. It reads the whole ring buffer, which has at
 // most 200 entries.
 func (s *Store) recordLog(ctx context.Context, r *readPipeline, q core.LogQuery) ([]core.Entry, error) {
-	cmd := r.of(shardOf(q.Key)).HGetAll(ctx, s.layout.log(q.Key))
+	cmd := r.of(ctx, shardOf(q.Key)).HGetAll(ctx, s.layout.log(q.Key))
 	if err := r.exec(ctx); err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ type incidentScan struct {
 func (n *incidentScan) next(ctx context.Context, s *Store, r *readPipeline) ([]entry, error) {
 	cmds := make([]*goredis.ZSliceCmd, len(n.offsets))
 	for partition, offset := range n.offsets {
-		cmds[partition] = r.of(s.layout.tagOf(partition)).ZRangeArgsWithScores(ctx, goredis.ZRangeArgs{
+		cmds[partition] = r.of(ctx, s.layout.tagOf(partition)).ZRangeArgsWithScores(ctx, goredis.ZRangeArgs{
 			Key: s.layout.incidents(partition), Start: n.upper, Stop: "-inf", ByScore: true, Rev: true,
 			Offset: int64(offset), Count: int64(n.step),
 		})

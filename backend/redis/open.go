@@ -130,7 +130,7 @@ func (s *Store) Close() error {
 	close(s.done)
 	var errs []error
 	for _, n := range nodes {
-		if err := n.client.Close(); err != nil && !errors.Is(err, goredis.ErrClosed) {
+		if err := n.close(); err != nil && !errors.Is(err, goredis.ErrClosed) {
 			errs = append(errs, fmt.Errorf("close redis: %w", err))
 		}
 	}
@@ -183,7 +183,7 @@ func (s *Store) Adopt(ctx context.Context) (string, error) {
 func (s *Store) adopt(ctx context.Context, r *readPipeline, epoch string, known []epochState) ([]epochState, error) {
 	cmds := make([]*goredis.Cmd, len(known))
 	for partition, k := range known {
-		cmds[partition] = r.of(s.layout.tagOf(partition)).Eval(ctx, adoptScript, []string{s.layout.epoch(partition)}, epoch, k.id)
+		cmds[partition] = r.of(ctx, s.layout.tagOf(partition)).Eval(ctx, adoptScript, []string{s.layout.epoch(partition)}, epoch, k.id)
 	}
 	if err := r.exec(ctx); err != nil {
 		return nil, err

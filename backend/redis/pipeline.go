@@ -17,13 +17,13 @@ type readPipeline struct {
 }
 
 // of returns the pipeline for the node that owns a hash tag.
-func (r *readPipeline) of(tag int) goredis.Pipeliner {
+func (r *readPipeline) of(ctx context.Context, tag int) goredis.Pipeliner {
 	if r.pipes == nil {
 		r.pipes = make([]goredis.Pipeliner, len(r.view.nodes))
 	}
 	i := *r.view.at.tag(tag)
 	if r.pipes[i] == nil {
-		r.pipes[i] = r.view.nodes[i].client.Pipeline()
+		r.pipes[i] = r.view.nodes[i].clientFor(ctx).Pipeline()
 	}
 	return r.pipes[i]
 }

@@ -128,7 +128,7 @@ func (s *Store) keyLists(ctx context.Context, r *readPipeline, lo, hi string, li
 	}
 	cmds := make([]*goredis.StringSliceCmd, shards)
 	for i := range shards {
-		cmds[i] = r.of(i).ZRangeByLex(ctx, s.layout.keys(i), &goredis.ZRangeBy{Min: lo, Max: hi, Count: int64(limit)})
+		cmds[i] = r.of(ctx, i).ZRangeByLex(ctx, s.layout.keys(i), &goredis.ZRangeBy{Min: lo, Max: hi, Count: int64(limit)})
 	}
 	if err := r.exec(ctx); err != nil {
 		return nil, err
@@ -157,9 +157,9 @@ func (s *Store) fetch(ctx context.Context, r *readPipeline, q core.GetQuery) ([]
 		if fields[n] == nil {
 			continue
 		}
-		states[n] = r.of(n).HMGet(ctx, s.layout.state(n), fields[n]...)
+		states[n] = r.of(ctx, n).HMGet(ctx, s.layout.state(n), fields[n]...)
 		if q.Spec {
-			specs[n] = r.of(n).HMGet(ctx, s.layout.spec(n), fields[n]...)
+			specs[n] = r.of(ctx, n).HMGet(ctx, s.layout.spec(n), fields[n]...)
 		}
 	}
 	if err := r.exec(ctx); err != nil {

@@ -44,7 +44,7 @@ func (s *Store) reportRollbacks(ctx context.Context, failed []failure) {
 	}
 	_, _ = read(ctx, s, func(ctx context.Context, r *readPipeline) (struct{}, error) {
 		for _, e := range found {
-			r.of(s.layout.tagOf(e.partition)).Eval(ctx, reportScript, []string{s.layout.epoch(e.partition)}, e.known, e.problem)
+			r.of(ctx, s.layout.tagOf(e.partition)).Eval(ctx, reportScript, []string{s.layout.epoch(e.partition)}, e.known, e.problem)
 		}
 		return struct{}{}, r.exec(ctx)
 	})
@@ -55,7 +55,7 @@ func (s *Store) Rollback(ctx context.Context) (string, error) {
 	problem, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (string, error) {
 		cmds := make([]*goredis.Cmd, s.layout.partitions())
 		for partition := range cmds {
-			cmds[partition] = r.of(s.layout.tagOf(partition)).Eval(ctx, rollbackScript, []string{s.layout.epoch(partition)}, core.RollbackReportTTL.Seconds())
+			cmds[partition] = r.of(ctx, s.layout.tagOf(partition)).Eval(ctx, rollbackScript, []string{s.layout.epoch(partition)}, core.RollbackReportTTL.Seconds())
 		}
 		if err := r.exec(ctx); err != nil {
 			return "", err

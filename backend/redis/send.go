@@ -128,7 +128,7 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 		cmds = append(cmds, wait)
 	}
 	_, err := run(ctx, s, func(ctx context.Context) (struct{}, error) {
-		pipe(ctx, n.client, cmds)
+		pipe(ctx, n.clientFor(ctx), cmds)
 		return struct{}{}, nil
 	})
 	for i, c := range calls {

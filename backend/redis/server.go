@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -16,9 +17,10 @@ import (
 // connection therefore reads the server's run_id, and is rejected if the run_id differs from the
 // pool's.
 type nodePool struct {
-	client *goredis.Client
-	addr   string
-	server server
+	client   *goredis.Client
+	sessions *goredis.Client // reserved for sessions, so that heartbeats do not wait for a connection
+	addr     string
+	server   server
 }
 
 // A server identifies the Redis process at the other end of a connection.
@@ -69,7 +71,28 @@ func (e *policyError) Error() string {
 // newNodePool returns a connection pool for the server srv at addr. Connections are opened on first
 // use.
 func (s *Store) newNodePool(addr string, srv server) *nodePool {
-	o := s.settings.nodeOptions(addr)
+	reserved := s.settings.nodeOptions(addr)
+	reserved.PoolSize, reserved.MinIdleConns, reserved.MaxActiveConns, reserved.PipelinePoolSize = sessionPoolSize, 0, 0, -1
+	return &nodePool{client: s.newClient(s.settings.nodeOptions(addr), srv), sessions: s.newClient(reserved, srv), addr: addr, server: srv}
+}
+
+// sessionPoolSize is the maximum number of connections per server for session requests. It leaves
+// room for abandoned requests, which keep their connections until the timeout.
+const sessionPoolSize = 8
+
+// clientFor returns the client that must send a request with the given context.
+func (n *nodePool) clientFor(ctx context.Context) *goredis.Client {
+	if ctx.Value(sessionRequestKey{}) != nil {
+		return n.sessions
+	}
+	return n.client
+}
+
+// close closes all connections of the pool.
+func (n *nodePool) close() error { return errors.Join(n.client.Close(), n.sessions.Close()) }
+
+// newClient returns a client that accepts only connections to the server process srv.
+func (s *Store) newClient(o *goredis.Options, srv server) *goredis.Client {
 	theirs := o.OnConnect
 	o.OnConnect = func(ctx context.Context, cn *goredis.Conn) error {
 		got, info, err := s.identify(ctx, cn)
@@ -92,7 +115,7 @@ func (s *Store) newNodePool(addr string, srv server) *nodePool {
 	if s.settings.Instrument != nil {
 		s.settings.Instrument(client)
 	}
-	return &nodePool{client: client, addr: addr, server: srv}
+	return client
 }
 
 // checkNewConnection rejects a server that the sentinels still report as primary but that is a

@@ -22,13 +22,32 @@ var _ core.Locker = (*core.RecordLocker)(nil)
 // the limit, sessions are listed in pages instead.
 const maxSessionsPerShard = 100
 
-// sessionRecords wraps a Store with a faster session listing for its RecordLocker.
+// sessionRecords wraps a Store for its RecordLocker. It sends requests on reserved connections and
+// has a faster session listing.
 type sessionRecords struct{ *Store }
+
+type sessionRequestKey struct{}
+
+// sessionRequest returns a context whose requests use the connections reserved for sessions.
+func sessionRequest(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sessionRequestKey{}, true)
+}
+
+// Apply implements [core.Records].
+func (s sessionRecords) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	return s.Store.Apply(sessionRequest(ctx), ops)
+}
+
+// Get implements [core.Records].
+func (s sessionRecords) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	return s.Store.Get(sessionRequest(ctx), q)
+}
 
 // ListPage returns a page of session records. It normally fetches all sessions with one Redis
 // command and returns them as a single page. ListPage falls back to [Store.List] on a Redis
 // Cluster, or when there are too many sessions to fetch with one command.
 func (s sessionRecords) ListPage(ctx context.Context, q core.ListQuery) (page []core.Record, last bool, err error) {
+	ctx = sessionRequest(ctx)
 	if q.After == "" && !s.layout.cluster {
 		all, err := read(ctx, s.Store, func(ctx context.Context, r *readPipeline) (*sessionList, error) {
 			return s.listSessions(ctx, r, q.Prefix)
@@ -105,7 +124,7 @@ func (s *Store) rereadSessions(ctx context.Context, l *sessionList) (*sessionLis
 		}
 		from = to
 	}
-	values, err := s.rereadSessionsScript.Run(ctx, l.from.client, names, args...).StringSlice()
+	values, err := s.rereadSessionsScript.Run(ctx, l.from.clientFor(ctx), names, args...).StringSlice()
 	if errors.Is(err, goredis.Nil) {
 		return nil, nil //nolint:nilnil // nil means that the list is out of date
 	}
@@ -132,7 +151,7 @@ func (s *Store) scanSessions(ctx context.Context, n *nodePool, prefix string) (*
 		names[1+i], names[1+shards+i] = s.layout.keys(i), s.layout.state(i)
 	}
 	lo, hi := lexRange(prefix)
-	answer, err := s.scanSessionsScript.Run(ctx, n.client, names, lo, hi, maxSessionsPerShard, table.PageBytes).StringSlice()
+	answer, err := s.scanSessionsScript.Run(ctx, n.clientFor(ctx), names, lo, hi, maxSessionsPerShard, table.PageBytes).StringSlice()
 	if errors.Is(err, goredis.Nil) {
 		return nil, nil //nolint:nilnil // nil means that there are too many sessions
 	}

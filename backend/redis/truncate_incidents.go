@@ -36,7 +36,7 @@ func (s *Store) truncatePartition(ctx context.Context, partition int) (found boo
 	key, tag := s.layout.incidents(partition), s.layout.tagOf(partition)
 	for from := int64(0); ; from += truncatePageSize {
 		page, err := read(ctx, s, func(ctx context.Context, r *readPipeline) ([]goredis.Z, error) {
-			cmd := r.of(tag).ZRangeWithScores(ctx, key, from, from+truncatePageSize-1)
+			cmd := r.of(ctx, tag).ZRangeWithScores(ctx, key, from, from+truncatePageSize-1)
 			err := r.exec(ctx)
 			return cmd.Val(), err
 		})
@@ -49,7 +49,7 @@ func (s *Store) truncatePartition(ctx context.Context, partition int) (found boo
 		}
 		found = true
 		if _, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (any, error) { // the script is idempotent, so retries are safe
-			r.of(tag).Eval(ctx, truncateScript, []string{key}, args...)
+			r.of(ctx, tag).Eval(ctx, truncateScript, []string{key}, args...)
 			return nil, r.exec(ctx)
 		}); err != nil {
 			return found, err

@@ -80,5 +80,5 @@ func (s *Store) replaceNode(pool *nodePool, to server) {
 // closePool closes the connections of a pool that has been replaced. Commands in flight on them
 // fail without a response.
 func closePool(pool *nodePool) {
-	_ = pool.client.Close() // errors from discarded connections do not matter
+	_ = pool.close() // errors from discarded connections do not matter
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -46,4 +47,22 @@ func LargeBatch(t *testing.T, s core.Store) core.GetQuery {
 		}
 	}
 	return q
+}
+
+// Heartbeat opens, renews, lists and ends a session. Call it while other requests are blocked.
+func Heartbeat(t *testing.T, l core.Locker) {
+	t.Helper()
+	s, err := l.OpenSession(t.Context(), core.Session{ID: "pod", TTL: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s, err = l.RenewSession(t.Context(), s); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := l.Sessions(t.Context()); err != nil || len(all) != 1 {
+		t.Fatalf("got %d sessions, want 1: %v", len(all), err)
+	}
+	if err := l.EndSession(t.Context(), s.ID, s.Beat); err != nil {
+		t.Fatal(err)
+	}
 }
