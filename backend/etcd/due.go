@@ -91,9 +91,15 @@ func (s *Store) dueEntries(ctx context.Context, q core.DueQuery) (entries []entr
 
 // dueScan is like dueEntries, but always reads the full time range of q from each stripe.
 func (s *Store) dueScan(ctx context.Context, q core.DueQuery) (entries []entry, revision int64, more bool, err error) {
-	// Read only slightly more than each stripe's share of the page. Entries beyond the page would
-	// be discarded and read again.
-	share := min(q.Limit, max(5*q.Limit/(4*len(q.Stripes))+8, 32)) //nolint:mnd // 25% more than an even share
+	entries, more, err = remote.ReadShares(q.Limit, len(q.Stripes), func(share int) (page []entry, more bool, err error) {
+		page, revision, more, err = s.mergeStripes(ctx, q, share)
+		return page, more, err
+	})
+	return entries, revision, more, err
+}
+
+// mergeStripes reads up to share entries from each stripe and merges them.
+func (s *Store) mergeStripes(ctx context.Context, q core.DueQuery, share int) (entries []entry, revision int64, more bool, err error) {
 	m := remote.Merge[entry]{Limit: q.Limit, Compare: compareEntries}
 	for rest := q.Stripes; len(rest) > 0; {
 		_, learned := s.limits.current(&s.settings)

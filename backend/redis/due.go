@@ -77,9 +77,13 @@ func (s *Store) due(ctx context.Context, r *readPipeline, q core.DueQuery) ([]co
 func (s *Store) dueEntries(
 	ctx context.Context, r *readPipeline, q core.DueQuery,
 ) (entries []entry, more bool, err error) {
-	// Read only slightly more than each stripe's share of the page. Entries beyond the page would
-	// be discarded and read again.
-	share := min(q.Limit, max(5*q.Limit/(4*len(q.Stripes))+8, 32))
+	return remote.ReadShares(q.Limit, len(q.Stripes), func(share int) ([]entry, bool, error) {
+		return s.mergeStripes(ctx, r, q, share)
+	})
+}
+
+// mergeStripes reads up to share entries from each due index and merges them.
+func (s *Store) mergeStripes(ctx context.Context, r *readPipeline, q core.DueQuery, share int) (entries []entry, more bool, err error) {
 	from, to := micros(q.From), micros(q.To)
 	upper := "(" + to
 	if q.To.UnixMicro() > maxExactScore {
