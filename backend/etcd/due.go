@@ -89,7 +89,7 @@ func (s *Store) dueEntries(ctx context.Context, q core.DueQuery) (entries []entr
 	return entries, revision, more, nil
 }
 
-// dueScan is like dueEntries, but always reads the full time range of q from each stripe.
+// dueScan is like dueEntries, but does not use the previous page to shorten the range.
 func (s *Store) dueScan(ctx context.Context, q core.DueQuery) (entries []entry, revision int64, more bool, err error) {
 	entries, more, err = remote.ReadShares(q.Limit, len(q.Stripes), func(share int) (page []entry, more bool, err error) {
 		page, revision, more, err = s.mergeStripes(ctx, q, share)
@@ -101,10 +101,14 @@ func (s *Store) dueScan(ctx context.Context, q core.DueQuery) (entries []entry, 
 // mergeStripes reads up to share entries from each stripe and merges them.
 func (s *Store) mergeStripes(ctx context.Context, q core.DueQuery, share int) (entries []entry, revision int64, more bool, err error) {
 	m := remote.Merge[entry]{Limit: q.Limit, Compare: compareEntries}
+	probe := s.dueHints.isLarge(q.Queue)
 	for rest := q.Stripes; len(rest) > 0; {
 		_, learned := s.limits.current(&s.settings)
 		stripes := rest[:min(len(rest), learned.ops)]
-		answers, h, err := s.readOps(ctx, s.keys.dueRanges(q, stripes, share, revision))
+		if probe { // the first stripe's page limits the ranges of the other stripes
+			stripes, probe = stripes[:1], false
+		}
+		answers, h, err := s.readOps(ctx, s.keys.dueRanges(q, stripes, &m, share, revision))
 		learned.ops = len(stripes)
 		switch {
 		case err == nil && revision == 0:
@@ -126,6 +130,7 @@ func (s *Store) mergeStripes(ctx context.Context, q core.DueQuery, share int) (e
 			}
 			m.Add(part, r.GetMore())
 		}
+		s.dueHints.recordSize(q.Queue, answers[0].GetResponseRange().GetCount()*int64(len(q.Stripes)-1))
 		rest = rest[len(stripes):]
 	}
 	entries, more = m.Result()
@@ -133,16 +138,20 @@ func (s *Store) mergeStripes(ctx context.Context, q core.DueQuery, share int) (e
 }
 
 // dueRanges returns one range request per stripe for the entries that match q. It requests keys
-// only, because index entries have empty values.
-func (k keys) dueRanges(q core.DueQuery, stripes []int, limit int, revision int64) []*pb.RequestOp {
+// only, because index entries have empty values. The ranges exclude entries beyond the end of m.
+func (k keys) dueRanges(q core.DueQuery, stripes []int, m *remote.Merge[entry], limit int, revision int64) []*pb.RequestOp {
 	ops := make([]*pb.RequestOp, len(stripes))
 	for i, n := range stripes {
 		from := k.dueFrom(q.Queue, n, q.From)
 		if q.AfterKey != "" {
 			from = nextKey(k.due(q.Queue, n, q.From, q.AfterKey))
 		}
+		to := k.dueFrom(q.Queue, n, q.To)
+		if end, ok := m.End(); ok {
+			to = k.due(q.Queue, n, table.Time(end.us), end.key)
+		}
 		ops[i] = rangeOp(&pb.RangeRequest{
-			Key: []byte(from), RangeEnd: []byte(k.dueFrom(q.Queue, n, q.To)), Limit: int64(limit), Revision: revision, KeysOnly: true,
+			Key: []byte(from), RangeEnd: []byte(to), Limit: int64(limit), Revision: revision, KeysOnly: true,
 		})
 	}
 	return ops

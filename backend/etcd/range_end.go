@@ -86,8 +86,9 @@ func (r *rangeEnds) next() (end string) {
 // dueHints remembers, for each queue, the time span of the most recent Due page that had more
 // results after it.
 type dueHints struct {
-	mu sync.Mutex
-	of map[string]dueSpan
+	mu    sync.Mutex
+	of    map[string]dueSpan
+	large map[string]time.Time // when a query of the queue last covered a large range
 }
 
 // A dueSpan holds the due times of the first and last entry of a page, in microseconds.
@@ -127,4 +128,32 @@ func (b *dueHints) record(q *core.DueQuery, page []entry, more bool) {
 	case q.From.UnixMicro() <= b.of[q.Queue].first:
 		delete(b.of, q.Queue)
 	}
+}
+
+// The previous page does not help a query that starts elsewhere. In a large queue, the store
+// therefore reads one stripe first. The merged page cannot extend beyond that stripe's page, so the
+// other stripes need only a short range. Small queues do not need the additional round trip.
+const (
+	largeRange = 10_000      // number of keys that take etcd longer to count than a round trip
+	largeFor   = time.Minute // how long a queue counts as large after such a range
+)
+
+// recordSize records the estimated number of keys in a query's range, excluding its first stripe.
+func (b *dueHints) recordSize(queue string, keys int64) {
+	if keys < largeRange {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.large == nil || len(b.large) >= maxDueHints {
+		b.large = make(map[string]time.Time)
+	}
+	b.large[queue] = time.Now()
+}
+
+// isLarge reports whether a recent query of the queue covered a large range.
+func (b *dueHints) isLarge(queue string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.large[queue]) < largeFor
 }

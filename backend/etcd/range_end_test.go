@@ -139,3 +139,24 @@ func TestBacklog(t *testing.T) {
 		t.Errorf("%+v is remembered of no backlog", s.dueHints.of)
 	}
 }
+
+// TestDueInALargeQueue checks that ranges which end at the first stripe's page lose no records,
+// even if many records share a due time.
+func TestDueInALargeQueue(t *testing.T) {
+	t.Parallel()
+	s := open(t, etcdtest.Start(t, etcdtest.Options{NoFsync: true}).URL(""))
+	ops := creations("task", 800, 1)
+	for i := range ops {
+		ops[i].Old.Stripe, ops[i].New.Due = i%3, time.UnixMicro(int64(1+i/150)<<32)
+	}
+	_, want := apply(t, s, ops)
+	for _, limit := range []int{16, 1000} {
+		got := wholeDue(t, s, core.DueQuery{Queue: "q", Stripes: allStripes(64), To: time.UnixMicro(1 << 53), Limit: limit})
+		if !slices.EqualFunc(got, want, func(a, b core.Record) bool { return a.Key == b.Key }) {
+			t.Errorf("limit %d: got %d records, want %d in order", limit, len(got), len(want))
+		}
+	}
+	if s.dueHints.large["q"].IsZero() {
+		t.Error("the queue was not recognized as large")
+	}
+}

@@ -42,3 +42,12 @@ func (m *Merge[T]) Result() (items []T, more bool) {
 	}
 	return m.all, more
 }
+
+// End returns the item at which the result stops at the latest. It returns false if no source added
+// so far has further items.
+func (m *Merge[T]) End() (end T, ok bool) {
+	if m.end == nil {
+		return end, false
+	}
+	return *m.end, true
+}
