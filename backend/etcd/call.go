@@ -97,7 +97,8 @@ func (s *Store) call(ctx context.Context, fn func(context.Context, *clientv3.Cli
 // attempt calls fn with the client of m, limited by the store's timeout. If m does not respond, the
 // store switches to the next member.
 func (s *Store) attempt(ctx context.Context, m *member, fn func(context.Context, *clientv3.Client) error) attempt {
-	c, err := m.client()
+	kind := connKindOf(ctx)
+	c, err := m.client(kind)
 	if err != nil {
 		return attempt{err: err, class: classRefused}
 	}
@@ -106,7 +107,7 @@ func (s *Store) attempt(ctx context.Context, m *member, fn func(context.Context,
 	defer cancel()
 	err = fn(context.WithValue(callCtx, sendStatusKey{}, note), c)
 	if err == nil {
-		m.missed.Store(0)
+		m.missed[kind].Store(0)
 		return attempt{}
 	}
 	a := attempt{err: err, class: classify(err).class, answered: note.answered.Load(), uncertain: note.uncertain.Load()}
@@ -114,7 +115,7 @@ func (s *Store) attempt(ctx context.Context, m *member, fn func(context.Context,
 		return a
 	}
 	ended := s.ended(ctx)
-	s.updateHealth(m, a, ended)
+	s.updateHealth(m, kind, a, ended)
 	reason := s.explainAttempt(callCtx, m, a)
 	if ended != nil && a.unanswered() {
 		reason = ended
@@ -125,13 +126,13 @@ func (s *Store) attempt(ctx context.Context, m *member, fn func(context.Context,
 
 // updateHealth switches to the next member if m did not respond. If the caller's context ended
 // before the store's timeout, it switches only after two such calls in a row.
-func (s *Store) updateHealth(m *member, a attempt, ended error) {
+func (s *Store) updateHealth(m *member, kind connKind, a attempt, ended error) {
 	switch {
 	case !a.unanswered(), errors.Is(a.err, rpctypes.ErrNoSpace): // the outcome is uncertain, but the member did respond
-		m.missed.Store(0)
+		m.missed[kind].Store(0)
 	case ended == nil:
 		s.switchMember(m)
-	case !errors.Is(ended, core.ErrClosed) && m.missed.Add(1) > 1:
+	case !errors.Is(ended, core.ErrClosed) && m.missed[kind].Add(1) > 1:
 		s.switchMember(m)
 	}
 }

@@ -111,7 +111,9 @@ func (s *Store) switchMember(m *member) {
 	if s.members[s.current] != m {
 		return
 	}
-	m.missed.Store(0)
+	for kind := range connKinds {
+		m.missed[kind].Store(0)
+	}
 	s.current = (s.current + 1) % len(s.members)
 	close(s.switched)
 	s.switched = make(chan struct{})

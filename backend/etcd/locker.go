@@ -35,7 +35,7 @@ const (
 // OpenSession implements [core.Locker]. A session is a key attached to a lease. Each heartbeat
 // creates a new revision of that key.
 func (s *Store) OpenSession(ctx context.Context, n core.Session) (core.Session, error) {
-	opened, err := s.openSession(ctx, n)
+	opened, err := s.openSession(sessionRequest(ctx), n)
 	if err != nil {
 		return core.Session{}, fmt.Errorf("open session %s: %w", n.ID, err)
 	}
@@ -77,7 +77,7 @@ func (s *Store) openSession(ctx context.Context, n core.Session) (core.Session, 
 // because only the session's owner writes heartbeats. A difference means that the owner renewed the
 // session earlier but did not receive the response.
 func (s *Store) RenewSession(ctx context.Context, n core.Session) (core.Session, error) {
-	renewed, err := s.renewSession(ctx, n)
+	renewed, err := s.renewSession(sessionRequest(ctx), n)
 	if errors.Is(err, core.ErrSessionLost) {
 		if why := s.leases.forget(n.ID); why != nil {
 			err = fmt.Errorf("%w: could not renew the etcd lease for this session: %v", err, why) //nolint:errorlint // the keep-alive's error must not be matched as this call's error

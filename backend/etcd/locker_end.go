@@ -23,7 +23,7 @@ const (
 func (s *Store) EndSession(ctx context.Context, id string, heartbeat uint64) error {
 	err := core.ValidSession(core.Session{ID: id, TTL: 1})
 	if err == nil {
-		err = s.endSession(ctx, id, heartbeat)
+		err = s.endSession(sessionRequest(ctx), id, heartbeat)
 	}
 	if err != nil {
 		return fmt.Errorf("end session %s: %w", id, err)

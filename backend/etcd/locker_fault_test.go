@@ -21,6 +21,7 @@ func TestSessionWithoutAnswer(t *testing.T) {
 	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	p := proctest.StartProxy(t, e.Members[0].Addr)
 	s, raw := open(t, "etcd://"+p.Addr), e.Client(t)
+	listed(t, s, "one") // opens the session connection while its handshake still gets a response
 	// unanswered breaks the connection once the server has applied the call.
 	unanswered := func(what string, applied func() bool, call func() error) {
 		t.Helper()
@@ -62,16 +63,16 @@ func TestSessionWithoutAnswer(t *testing.T) {
 	} else {
 		n = again
 	}
-	was, err := s.readSession(t.Context(), "one")
+	was, err := s.readSession(sessionRequest(t.Context()), "one")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.endedLease(t.Context()); err != nil {
+	if _, err := s.endedLease(sessionRequest(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	ended := func() bool { return keyOf(t, raw, s.keys.ended("one")) != nil }
 	unanswered("end", ended, func() error {
-		_, _, err := s.tryEndSession(t.Context(), "one", n.Beat, was)
+		_, _, err := s.tryEndSession(sessionRequest(t.Context()), "one", n.Beat, was)
 		return err
 	})
 	if err := s.EndSession(t.Context(), "one", n.Beat); err != nil {

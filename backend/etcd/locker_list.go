@@ -17,9 +17,9 @@ const sessionPage = 1000 // number of sessions read per request
 // Sessions implements [core.Locker]. The result is a consistent snapshot of all sessions.
 func (s *Store) Sessions(ctx context.Context) ([]core.Session, error) {
 	s.startSessionWatch(ctx)
-	all, err := s.readSessions(ctx)
+	all, err := s.readSessions(sessionRequest(ctx))
 	for errors.Is(err, rpctypes.ErrCompacted) && ctx.Err() == nil { // the revision was compacted between two pages
-		all, err = s.readSessions(ctx)
+		all, err = s.readSessions(sessionRequest(ctx))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list sessions: %w", err)

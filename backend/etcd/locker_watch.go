@@ -52,6 +52,7 @@ func (s *Store) sleep(ctx context.Context, d time.Duration) {
 // watchSessions records session events until the watch fails, the store switches members or the
 // store is closed.
 func (s *Store) watchSessions(ctx context.Context) {
+	ctx = sessionRequest(ctx)
 	end := prefixEnd(s.keys.ended("")) // the only other key in this range is the format key, which is written once per epoch
 	events, switched, stop, err := s.watch(ctx, s.keys.session(""), end, clientv3.WithCreatedNotify())
 	if err != nil {

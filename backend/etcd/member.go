@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -17,18 +18,41 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// A member is one etcd endpoint and the connection to it. It is safe for concurrent use.
+// A connKind selects one of the connections to a member. Sessions have their own connection, so
+// that heartbeats do not queue behind other requests or wait for an HTTP/2 stream.
+type connKind int
+
+const (
+	recordConn connKind = iota
+	sessionConn
+	connKinds
+)
+
+type connKindKey struct{}
+
+// sessionRequest returns a context whose requests use the connection reserved for sessions.
+func sessionRequest(ctx context.Context) context.Context {
+	return context.WithValue(ctx, connKindKey{}, sessionConn)
+}
+
+// connKindOf returns the connection that requests with the given context use.
+func connKindOf(ctx context.Context) connKind {
+	kind, _ := ctx.Value(connKindKey{}).(connKind)
+	return kind
+}
+
+// A member is one etcd endpoint and the connections to it. It is safe for concurrent use.
 type member struct {
 	addr     string
 	settings *Settings
-	login    chan struct{} // held during a login
-	missed   atomic.Int32  // consecutive calls whose context ended before the member responded
+	login    chan struct{}           // held during a login
+	missed   [connKinds]atomic.Int32 // consecutive calls whose context ended before the member responded
 
 	mu      sync.Mutex // guards the fields below
 	closed  bool
-	conn    *clientv3.Client // nil until first use
-	token   string           // auth token; empty before the first login or if no user is configured
-	dialErr error            // error from the last connection attempt; nil if it succeeded
+	conns   [connKinds]*clientv3.Client // nil until first use
+	token   string                      // auth token; empty before the first login or if no user is configured
+	dialErr error                       // error from the last connection attempt; nil if it succeeded
 }
 
 func newMember(addr string, settings *Settings) *member {
@@ -46,16 +70,16 @@ const (
 	sendExtra = 1 << 20 // margin above the server's limit, so that the server is the one to reject a large request
 )
 
-// client returns the member's etcd client, creating it on first use. The client connects
+// client returns a connection's etcd client, creating it on first use. The client connects
 // automatically.
-func (m *member) client() (*clientv3.Client, error) {
+func (m *member) client(kind connKind) (*clientv3.Client, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
 		return nil, core.ErrClosed
 	}
-	if m.conn != nil {
-		return m.conn, nil
+	if m.conns[kind] != nil {
+		return m.conns[kind], nil
 	}
 	c, err := clientv3.New(clientv3.Config{
 		Endpoints: []string{m.addr}, Logger: zap.NewNop(),
@@ -64,7 +88,7 @@ func (m *member) client() (*clientv3.Client, error) {
 		MaxCallSendMsgSize: max(minSend, m.settings.MaxRequest+sendExtra),
 		DialOptions:        m.options(),
 	})
-	m.conn = c
+	m.conns[kind] = c
 	return c, err
 }
 
@@ -108,16 +132,19 @@ func (m *member) lastDialError() error {
 	return m.dialErr
 }
 
-// close closes the connection, which fails all requests in flight.
+// close closes the connections, which fails all requests in flight.
 func (m *member) close() error {
 	m.mu.Lock()
-	c := m.conn
+	conns := m.conns
 	m.closed = true
 	m.mu.Unlock()
-	if c == nil {
-		return nil
+	var errs []error
+	for _, c := range conns {
+		if c != nil {
+			errs = append(errs, c.Close())
+		}
 	}
-	return c.Close()
+	return errors.Join(errs...)
 }
 
 // tlsCredentials wraps gRPC's TLS credentials to record handshake errors on the member.
