@@ -46,6 +46,10 @@ type dueEntry struct {
 	id   id
 }
 
+func newDueEntry(due int64, i id) dueEntry {
+	return dueEntry{int32(due >> 32), uint32(due), i} //nolint:gosec // the two halves of due
+}
+
 func (e dueEntry) due() int64 { return int64(e.high)<<32 | int64(e.low) }
 
 // compareDue orders entries by due time and then key.
@@ -73,7 +77,7 @@ func (p *partition) set(i id, r *record, due int64) {
 		p.remove(r)
 	}
 	if due != never {
-		p.insert(dueEntry{int32(due >> 32), uint32(due), i}) //nolint:gosec // the two halves of due
+		p.insert(newDueEntry(due, i))
 	}
 }
 
@@ -97,6 +101,24 @@ func (p *partition) insert(e dueEntry) {
 	p.push(number, e)
 	if len(p.leaves[number].entries) == maxLeaf {
 		p.split(n)
+	}
+}
+
+// load builds the index of an empty partition, which is faster than inserting each entry. The ids
+// of the entries must ascend with their keys, as they do in a table that is being restored.
+func (p *partition) load(entries []dueEntry) {
+	slices.SortFunc(entries, func(a, b dueEntry) int {
+		if a.due() != b.due() {
+			return cmp.Compare(a.due(), b.due())
+		}
+		return cmp.Compare(a.id, b.id)
+	})
+	for some := range slices.Chunk(entries, maxLeaf-leafGrowth) {
+		l := leaf{slices.Clone(p.records.key(some[0].id)), make([]dueEntry, 0, len(some))}
+		number := p.addLeaf(len(p.sorted), some[0].due(), l)
+		for _, e := range some {
+			p.push(number, e)
+		}
 	}
 }
 

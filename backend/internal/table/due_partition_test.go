@@ -1,6 +1,7 @@
 package table_test
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -37,6 +38,16 @@ func checkDueOrder(t *testing.T, times int) {
 		for len(recs) < size {
 			recs = append(recs, core.Record{Key: fmt.Sprint(random.Uint64()), Queue: "q", Stripe: random.IntN(3)})
 			write(&recs[len(recs)-1])
+		}
+		if size == 1000 { // a restore builds the leaves differently
+			var snapshot bytes.Buffer
+			err := tab.Snapshot(&snapshot)
+			if err == nil {
+				tab, err = table.Restore(&snapshot)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
 		}
 		random.Shuffle(len(recs), func(a, b int) { recs[a], recs[b] = recs[b], recs[a] })
 		for _, r := range recs[size:] {

@@ -45,14 +45,17 @@ func (t *Table) stableRow(i id) *row {
 }
 
 // load adds a record from a snapshot. Its key must be greater than every key loaded so far.
-func (t *Table) load(r *row) {
+// The record's due index entry is added to pending, which the caller passes to [partition.load].
+func (t *Table) load(r *row, pending map[int32][]dueEntry) {
 	key := string(r.key)
 	i := t.create(key, t.index.hash(key), partKey{r.queue, r.stripe})
 	rec := t.records.at(i)
 	rec.version = r.version
 	t.records.setHead(rec, key, r.spec)
 	t.records.setState(rec, r.state)
-	t.partitions.of(rec).set(i, rec, r.due)
+	if r.due != never {
+		pending[rec.part] = append(pending[rec.part], newDueEntry(r.due, i))
+	}
 	if len(r.history) > 0 {
 		t.rings[i] = r.history
 	}

@@ -63,8 +63,12 @@ func restore(in *frameReader) (*Table, error) {
 	if err := t.readHeader(in); err != nil {
 		return nil, err
 	}
-	if err := t.readRows(in); err != nil {
+	pending := make(map[int32][]dueEntry) // by partition number
+	if err := t.readRows(in, pending); err != nil {
 		return nil, err
+	}
+	for number, entries := range pending {
+		t.partitions.list[number].load(entries)
 	}
 	if err := t.readIncidents(in); err != nil {
 		return nil, err
@@ -89,7 +93,7 @@ func (t *Table) readHeader(in *frameReader) error {
 
 // readRows reads the records. Their keys must be strictly ascending, which also rules out
 // duplicates.
-func (t *Table) readRows(in *frameReader) error {
+func (t *Table) readRows(in *frameReader, pending map[int32][]dueEntry) error {
 	var f frameDecoder
 	var last []byte
 	for {
@@ -106,7 +110,7 @@ func (t *Table) readRows(in *frameReader) error {
 			return ErrCorrupt
 		}
 		last = append(last[:0], r.key...)
-		t.load(&r)
+		t.load(&r, pending)
 	}
 }
 
