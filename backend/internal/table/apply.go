@@ -17,6 +17,7 @@ type batch struct {
 type lookup struct {
 	hash   uint32
 	record id
+	due    int64 // the record's due time before the batch
 }
 
 // Apply applies a batch at time now, as specified by [core.Store]. The caller must check Op.Server.
@@ -50,7 +51,7 @@ func (t *Table) lookupKeys(ops []core.Op) error {
 	b.lookups = b.lookups[:0]
 	for i := range ops {
 		hash := x.hash(ops[i].Old.Key)
-		b.lookups = append(b.lookups, lookup{hash, x.first(hash)})
+		b.lookups = append(b.lookups, lookup{hash, x.first(hash), never})
 	}
 	for i := range b.lookups {
 		n := &b.lookups[i]
@@ -59,6 +60,12 @@ func (t *Table) lookupKeys(ops []core.Op) error {
 	for i := range b.lookups {
 		n := &b.lookups[i]
 		n.record = x.findKey(n.record, ops[i].Old.Key, n.hash)
+	}
+	for i := range b.lookups {
+		if n := &b.lookups[i]; n.record != none {
+			r := t.records.at(n.record)
+			n.due = t.partitions.of(r).due(r)
+		}
 	}
 	return t.checkDuplicates(ops)
 }
@@ -111,7 +118,7 @@ func (t *Table) apply(op *core.Op, on lookup) core.Result {
 	} else {
 		t.preserve(i)
 	}
-	version := t.update(i, op)
+	version := t.update(i, op, on.due)
 	t.log(i, op)
 	return core.Result{Version: version}
 }
@@ -144,15 +151,17 @@ func (t *Table) create(key string, hash uint32, k partKey) id {
 }
 
 // update writes op.New to a record and returns the record's new version.
-func (t *Table) update(i id, op *core.Op) uint64 {
+func (t *Table) update(i id, op *core.Op, oldDue int64) uint64 {
 	r := t.records.at(i)
 	p := t.partitions.of(r)
 	if p.queue != op.New.Queue {
 		k := partKey{op.New.Queue, p.stripe}
 		t.partitions.leave(i, r)
-		p = t.partitions.join(r, k)
+		p, oldDue = t.partitions.join(r, k), never
 	}
-	p.set(i, r, dueMicros(op.New.Due))
+	if due := dueMicros(op.New.Due); due != oldDue {
+		p.set(i, r, due)
+	}
 	t.records.setState(r, op.New.State)
 	if len(op.New.Spec) > 0 {
 		t.records.setHead(r, op.Old.Key, op.New.Spec)

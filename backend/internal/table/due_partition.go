@@ -70,9 +70,6 @@ func (p *partition) due(r *record) int64 {
 
 // set changes a record's due time. It inserts the record into the index or removes it as needed.
 func (p *partition) set(i id, r *record, due int64) {
-	if due == p.due(r) {
-		return
-	}
 	if r.pos >= 0 {
 		p.remove(r)
 	}
