@@ -43,6 +43,9 @@ func (s *watchedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 		if slices.ContainsFunc(op.History, mayBeCancellation) {
 			s.onCancel(strings.TrimPrefix(op.Old.Key, "job/"))
 		}
+		if queue, ok := strings.CutPrefix(op.Old.Key, "queue/"); ok { // a task is indexed in waitingQueue instead
+			s.addQueue(queue)
+		}
 		if !op.New.Due.IsZero() {
 			s.addQueue(op.New.Queue)
 			signal(s.written)

@@ -154,6 +154,7 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	pod.commits.dropChange(job)
 	job.outputs = nil
 	job.handedBack = false
+	job.takenFrom = 0
 
 	job.rec.Version = version
 	job.rec.Queue = pending.op.New.Queue

@@ -183,7 +183,8 @@ func (pod *Pod) sendGroupWrites(batch int, writes []*groupWrite) {
 func (pod *Pod) handleGroupWrite(write *groupWrite, now clock.Reading) {
 	group := write.group
 	group.busy = false
-	group.failed = write.err != nil
+	// Other pods free the slots of a lost session, so those slots must not be used.
+	group.failed = write.err != nil || write.member.Session != pod.session.id
 	group.uncertain = group.failed
 	if group.failed {
 		write.granted = nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -58,7 +59,11 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 	if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
 		grantable = nil
 	}
-	write.stored, write.granted = old.Grant(write.member, grantable, pod.clock.StoreTime(), pod.liveness)
+	now := pod.clock.Now()
+	if !pod.clock.Synced() { // delayed heartbeats can pull the estimate behind a correct wall clock
+		write.member.ClockLag = max(0, min(now.Skew(), clock.Second))
+	}
+	write.stored, write.granted = old.Grant(write.member, grantable, now.Store, pod.liveness)
 	next := &write.stored
 
 	awaitsSource := old.Awaited(move) && move.Incoming()

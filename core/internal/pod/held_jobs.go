@@ -27,6 +27,7 @@ type heldJob struct {
 	inFlight   bool                   // a store request for this job is in flight
 	turn       *turn                  // set while the pod prepares to claim the job from its lane
 	group      *heldGroup             // the group in which the job last requested a slot
+	takenFrom  clock.Micros           // the position from which a turn took the job; its lane knows that entry
 	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
 	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
 

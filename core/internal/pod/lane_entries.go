@@ -72,7 +72,7 @@ func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
 		if entry.Width == 1 && pod.shared.scan.unfiled.Load() {
 			return
 		}
-		overdue := entry.Ready < now.Store-pod.claims.grace()
+		overdue := entry.Ready < now.Store-pod.claims.grace() && now.Mono >= pod.lanes.limited[id]
 		helps := overdue && pod.ownerIsBehind(&id, entry.Handler) && pod.lanes.chooser.Outranks(&id)
 		if !helps && !pod.ownsGroupLane(&id, entry.Handler) {
 			return
@@ -80,6 +80,7 @@ func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
 		l = pod.openLane(&id, entry.Handler, now)
 	}
 
+	l.skipped = slices.DeleteFunc(l.skipped, func(key string) bool { return key == entry.Key })
 	task := newWaitingTask(entry, now.Store)
 	if l.covers(task) {
 		l.insert(task, pod.lanes.headLimit())

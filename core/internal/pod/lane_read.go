@@ -59,6 +59,7 @@ func (pod *Pod) readLane(l *heldLane, now clock.Reading) {
 	l.missed = never
 
 	read := &laneRead{id: l.id, stripes: l.stripes, limit: l.pageSize, began: now.Store, cursor: l.cursor}
+	read.taken = slices.Clone(l.skipped)
 	for _, t := range l.turns {
 		read.taken = append(read.taken, t.task.key)
 	}
@@ -119,7 +120,7 @@ type laneRead struct {
 	stripes []int
 	limit   int
 	began   clock.Micros
-	taken   []string // keys of the tasks that already have a turn
+	taken   []string // keys of the tasks that have a turn or are skipped
 
 	cursor lane.Cursor
 	unread clock.Micros // see laneHead.unread

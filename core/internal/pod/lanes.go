@@ -16,7 +16,8 @@ type heldLanes struct {
 	byID     map[lane.ID]*heldLane
 	chooser  *lane.Chooser[*heldLane]
 	sleeping alarms[*heldLane]
-	blocked  map[string]*heldLane // the lanes that wait for an ordered task, by the task's key
+	blocked  map[string]*heldLane      // the lanes that wait for an ordered task, by the task's key
+	limited  map[lane.ID]time.Duration // until when helping with another pod's lane is useless
 	owners   laneOwners
 	scope    laneScope
 	opensAt  time.Duration // no task starts earlier, so that the first scan can find urgent lanes
@@ -63,7 +64,9 @@ type heldLane struct {
 	workers   int // workers that wait for the read in flight
 	taskBytes int // estimated size of a definition
 
-	turns []*turn // oldest first; only for the lane of a group
+	// These fields are used only for the lane of a group.
+	turns   []*turn  // oldest first
+	skipped []string // records that could not be used; reads omit them until the scan finds them again
 }
 
 // Bounds of the pod's memory for lanes.

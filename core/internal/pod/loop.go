@@ -199,6 +199,9 @@ func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
 		}
 	}
 	for _, job := range pod.jobs.byKey {
+		if job.turn == nil && !job.awaitsStore() && job.hasReservedSlot() {
+			pod.groups.withdraw(job)
+		}
 		if job.change != nil && !job.inFlight && job.change.session == id {
 			pod.reread(job)
 		}

@@ -28,7 +28,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	}
 	if job.rec.Queue == keyspace.WaitingQueue { // the due time is a position
 		job.lost = true
-		if entry, ok := job.laneEntry(now.Store); ok {
+		if entry, ok := job.laneEntry(now.Store); ok && job.due != job.takenFrom {
 			pod.noteEntry(&entry, now)
 		}
 	}

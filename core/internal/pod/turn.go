@@ -7,6 +7,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -154,6 +156,10 @@ func (pod *Pod) refuseTurn(t *turn, now clock.Reading) {
 
 	stillHelps := pod.ownerIsBehind(&l.id, l.handler) && l.turnAt(stageRunning) != nil
 	if !stillHelps && !pod.ownsGroupLane(&l.id, l.handler) {
+		if len(pod.lanes.limited) >= maxLanes {
+			clear(pod.lanes.limited)
+		}
+		pod.lanes.limited = lazymap.Set(pod.lanes.limited, l.id, max(t.job.group.next, now.Mono+semaphore.Poll))
 		pod.dropLane(l, now) // two pods that wait for one task would delay each other
 	}
 	pod.updateLane(l, now)

@@ -76,6 +76,10 @@ func (pod *Pod) handleLoaded(t *turn, job *heldJob, now clock.Reading) {
 	held := pod.jobs.byKey[t.task.key]
 	unchanged := held == t.job && (held == nil || held.rec.Version == job.rec.Version)
 	if !waits || !unchanged || !pod.canRun(job.spec) {
+		unusable := job.spec == nil || step.InLane(&job.rec) && !inLane
+		if unusable && t.lane.id.Group != "" {
+			t.lane.skipped = append(t.lane.skipped, t.task.key)
+		}
 		pod.settleTurn(t, job, now)
 		if t.job != nil {
 			pod.forget(t.job)
@@ -89,6 +93,7 @@ func (pod *Pod) handleLoaded(t *turn, job *heldJob, now clock.Reading) {
 	if held == nil {
 		t.job = job
 		job.turn = t
+		job.takenFrom = job.due
 		pod.jobs.byKey[job.rec.Key] = job
 	}
 	t.job.spec = job.spec

@@ -75,6 +75,9 @@ type Member struct {
 	WaitLimit int            `json:"l,omitempty"` // lowest group limit among the waiting runs
 	Pending   int            `json:"p,omitempty"` // slots of rate-limited jobs whose start is not in Starts yet
 	Unused    int            `json:"u,omitempty"` // running total of those slots that the pod released without a claim
+
+	// ClockLag is how far the pod's estimate of the time may be behind. Grant logs its starts that much later.
+	ClockLag clock.Micros `json:"-"`
 }
 
 // A Request asks for a slot in a concurrency group for one run.
@@ -129,6 +132,10 @@ func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive
 		}
 	}
 	next.Starts = group.Starts.Advance(now, started, pending, requests)
+	if last := len(next.Starts.Entries) - 1; started > 0 && last >= 0 {
+		next.Starts.Entries[last].At = max(next.Starts.Entries[last].At, now+me.ClockLag)
+	}
+	me.ClockLag = 0
 
 	// Grant the requests in order. Once one request waits, all later requests wait behind it.
 	me.Jobs = slices.Clone(me.Jobs)
