@@ -67,7 +67,7 @@ func rules() []rule {
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", fsync, pack, storeurl, table, textfile},
+			dir: "backend/raft", own: []string{"core", "backend", fsync, pack, remote, storeurl, table, textfile},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -75,6 +75,7 @@ func rules() []rule {
 			},
 			tests: []string{porcupine, "backend/raft/internal/testutil"},
 		},
+		{dir: "backend/internal/storetest", own: []string{"core"}, harness: true},
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
@@ -140,7 +141,7 @@ func rules() []rule {
 
 // anyTestMayImport lists the packages and modules that are open to every test file.
 func anyTestMayImport() []string {
-	return []string{"core", "backend", "backend/all", "backend/backendtest", "backend/memory", "go.uber.org/goleak"}
+	return []string{"core", "backend", "backend/all", "backend/backendtest", "backend/internal/storetest", "backend/memory", "go.uber.org/goleak"}
 }
 
 // replacedPackages lists standard packages that only tests and examples may import. Other code uses

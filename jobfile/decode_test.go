@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,7 +22,7 @@ func decode(t *testing.T, name, text string) []core.Job {
 }
 
 // everyField returns a job with a non-default value in every field. It leaves out every_pod, which
-// conflicts with many other fields.
+// conflicts with many other fields, and the fields that only a task can have.
 func everyField() core.Job {
 	return core.Job{
 		ID: "digest", Handler: "mail", Payload: core.JSON(map[string]any{"n": 1}),
@@ -41,7 +42,7 @@ func everyField() core.Job {
 func TestEveryFieldIsKnown(t *testing.T) {
 	v := reflect.ValueOf(everyField())
 	for i := range v.NumField() {
-		if v.Field(i).IsZero() && v.Type().Field(i).Name != "EveryPod" {
+		if v.Field(i).IsZero() && !slices.Contains([]string{"EveryPod", "Ordered", "Discard"}, v.Type().Field(i).Name) {
 			t.Errorf("everyField leaves out %s", v.Type().Field(i).Name)
 		}
 	}
@@ -407,4 +408,12 @@ func FuzzDecode(f *testing.F) {
 		}
 		roundTrip(t, jobs)
 	})
+}
+
+func TestTaskFields(t *testing.T) {
+	const text = `jobs: [{id: "hook~1", handler: hook, schedule: "at 2030-01-01T00:00:00Z", group: g, ordered: true, discard: true}]`
+	jobs, err := Decode("tasks.yaml", strings.NewReader(text))
+	if err != nil || !jobs[0].Ordered || !jobs[0].Discard {
+		t.Errorf("got %+v, %v", jobs, err)
+	}
 }

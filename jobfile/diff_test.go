@@ -52,6 +52,8 @@ func TestDiff(t *testing.T) {
 func TestDiffNamesEveryField(t *testing.T) {
 	full := everyField()
 	full.EveryPod = "all"
+	full.Ordered = true
+	full.Discard = true
 	for i := range reflect.TypeFor[core.Job]().NumField() {
 		f := reflect.TypeFor[core.Job]().Field(i)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")

@@ -31,7 +31,7 @@ func workFixtures() map[string]workFixture {
 		"A scheduled run that waits for its group, with `recover: rerun`": {create: groupedRun("grouped-rerun", core.RecoverRerun)},
 		"A delayed task":                                {create: delayedTask("delayed", false)},
 		"A delayed at-most-once task":                   {create: delayedTask("delayed-once", true)},
-		"A task that waits for its group":               {create: groupedTask("queued", false)},
+		"A task that waits for its group":               {fields: []string{"Lane"}, create: groupedTask("queued", false)},
 		"An at-most-once task that waits for its group": {create: groupedTask("queued-once", true)},
 		"A retry":                       {create: retriedRun},
 		"A retry of an `every_pod` run": {fields: []string{"Rollouts"}, create: retriedEveryPodRun},

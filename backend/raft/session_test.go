@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/internal/storetest"
@@ -29,6 +30,7 @@ func TestHeartbeatWithBlockedReads(t *testing.T) {
 				_, _ = readAt(t.Context(), r, r.settings.Hosts[0], pathGet, invalidatedIndex, codec.AppendGetQuery(nil, core.GetQuery{}))
 				finished.Add(1)
 			})
+			synctest.Wait() // the simulated listener has a short accept queue
 		}
 		time.Sleep(time.Millisecond)
 		storetest.Heartbeat(t, s)

@@ -115,6 +115,8 @@ func (c *checker) commit(ch *change) {
 		c.jobCommit(ch)
 	case strings.HasPrefix(ch.key, core.SessionPrefix):
 		c.sessionCommit(ch)
+	case ch.key == rateKey:
+		c.w.note(rateKey, "commit by %s: %s", ch.conn.name, ch.now.State)
 	}
 }
 

@@ -35,6 +35,7 @@ func (c *checker) checkRate(x *activeRun) {
 	if x.definition().Group != rateGroup || x.pod.justThawed() {
 		return
 	}
+	c.w.note(rateKey, "%s starts %s", x.pod.name, x.run.Trigger)
 	c.tot.Metered++
 	c.metered = append(c.metered, time.Now())
 	rate := c.w.groupRate()
@@ -43,7 +44,7 @@ func (c *checker) checkRate(x *activeRun) {
 	}
 	first := c.metered[len(c.metered)-1-rate.Starts]
 	if d := time.Since(first); d < rate.Per-c.w.clockError() && c.lostAt.Before(first.Add(-staleness)) {
-		c.w.fail("rate", "", "%s starts %s, which makes %d starts in %v at a rate of %v", x.pod.name, x.run.Trigger, rate.Starts+1, d, rate)
+		c.w.fail("rate", rateKey, "%s starts %s, which makes %d starts in %v at a rate of %v", x.pod.name, x.run.Trigger, rate.Starts+1, d, rate)
 	}
 }
 

@@ -18,6 +18,7 @@ const (
 	labelTask     = "task" // the task's index in checker.tasks
 	lineGroup     = "line"
 	rateGroup     = "rate"
+	rateKey       = "group/" + rateGroup
 	taskRetention = time.Minute
 )
 
@@ -80,6 +81,8 @@ func (p *user) drawTask() core.Task {
 		t.Group, t.GroupRate = rateGroup, p.w.groupRate()
 	case 1, 2:
 		t.Group, t.GroupLimit = lineGroup, 2
+	case 3:
+		t.Group, t.Ordered = fmt.Sprint("serial", r.IntN(4)), r.IntN(2) == 0
 	}
 	return t
 }

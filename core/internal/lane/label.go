@@ -118,6 +118,7 @@ func DecodeLabel(key, text string) Label {
 	var label Label
 	label.Queue = cmp.Or(next(), jobdef.DefaultQueue)
 	label.Priority, _ = strconv.Atoi(cmp.Or(next(), "0"))
+	label.Priority = max(-jobdef.MaxPriority, min(label.Priority, jobdef.MaxPriority))
 	label.Group = next()
 	label.Width, _ = strconv.Atoi(cmp.Or(next(), "0"))
 	kind := next()

@@ -1,0 +1,348 @@
+package core_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// withCluster runs a test in simulated time, with a cluster that has no pods yet.
+func withCluster(t *testing.T, test func(*testing.T, *cluster)) {
+	t.Helper()
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		test(t, c)
+	})
+}
+
+// enqueueSeries enqueues n tasks whose payloads count from 0, and returns their job IDs.
+func (c *cluster) enqueueSeries(n int, task core.Task) (ids []string) {
+	c.t.Helper()
+	client := c.client()
+	task.Handler = cmp.Or(task.Handler, "work")
+	for i := range n {
+		task.Payload = core.JSON(i)
+		got, err := client.Enqueue(c.t.Context(), task)
+		c.must(err)
+		ids = append(ids, got.Job)
+	}
+	return ids
+}
+
+// expectStarts checks that exactly the given jobs have started, in that order.
+func (c *cluster) expectStarts(want ...string) {
+	c.t.Helper()
+	var got []string
+	for _, run := range c.ran("") {
+		got = append(got, run.Job)
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("the handlers started\n%v, want\n%v", got, want)
+	}
+}
+
+// tasksTake returns a handler that needs d for a task and no time for a job.
+func tasksTake(d time.Duration) core.Handler {
+	return func(ctx context.Context, run core.Run) error {
+		if strings.Contains(run.Job, "~") {
+			clock.Sleep(ctx, d)
+		}
+		return ctx.Err()
+	}
+}
+
+func TestReservedWorkersRunJobsBesideLongTasks(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueSeries(10, core.Task{})
+		c.start(core.Options{Concurrency: 3, ReservedWorkers: 1, Drain: -1}, tasksTake(time.Hour))
+		c.put(jobs(1, false)...)
+		time.Sleep(10500 * time.Millisecond)
+		if ticks, all := len(c.ran("job-0")), len(c.ran("")); ticks != 10 || all != 12 {
+			t.Errorf("%d fire times and %d tasks started, want 10 and 2", ticks, all-ticks)
+		}
+	})
+}
+
+// TestJobsOfEveryKindGetTheNextWorker uses tasks that outlast the reservation of a group slot.
+func TestJobsOfEveryKindGetTheNextWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueSeries(50, core.Task{Priority: 100})
+		c.start(core.Options{Concurrency: 1, Drain: -1}, tasksTake(1700*time.Millisecond))
+		every := core.Every(10 * time.Second)
+		all := []core.Job{
+			{ID: "early", Handler: "work", Schedule: every},
+			{ID: "exact", Handler: "work", Schedule: every, Claim: core.ClaimAt},
+			{ID: "grouped", Handler: "work", Schedule: every, Group: "db"},
+			{ID: "everywhere", Handler: "work", Schedule: every, EveryPod: "all"},
+		}
+		c.put(all...)
+		time.Sleep(45 * time.Second)
+		for _, job := range all {
+			runs := c.ran(job.ID)
+			if len(runs) != 4 || slices.ContainsFunc(runs, func(r execution) bool { return r.at.Sub(r.Fire) > 1800*time.Millisecond }) {
+				t.Errorf("%s ran %d of 4 fire times, or waited for more than one task", job.ID, len(runs))
+			}
+		}
+	})
+}
+
+func TestNotifierNeedsNoWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueSeries(2, core.Task{})
+		c.put(core.Job{ID: "belfry:notify", Schedule: core.Every(time.Second)})
+		s, err := core.New(c.store.Connect(), &core.Options{Concurrency: 1, Drain: -1, OnEvent: c.note})
+		c.must(err)
+		var checks atomic.Int64
+		s.Handle("work", tasksTake(time.Hour))
+		s.Handle("belfry:notify", func(context.Context, core.Run) error { checks.Add(1); return nil })
+		ctx, cancel := context.WithTimeout(t.Context(), 10500*time.Millisecond)
+		defer cancel()
+		if err := s.Run(ctx); !errors.Is(err, core.ErrDrained) || checks.Load() != 10 {
+			t.Errorf("%d of 10 checks ran beside the task, and Run returned %v", checks.Load(), err)
+		}
+	})
+}
+
+func TestPrioritySpansTheBacklog(t *testing.T) {
+	for group, workers := range map[string]int{"": 1, "serial": 8} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			c.enqueueSeries(100, core.Task{Handler: "retired", Priority: 5})
+			c.enqueueSeries(100, core.Task{Handler: "retired", Priority: -1, Group: group})
+			c.enqueueSeries(100, core.Task{Priority: -1, Group: group})
+			high := c.enqueueSeries(50, core.Task{Priority: 5, Group: group})
+			c.start(core.Options{Concurrency: workers}, tasksTake(10*time.Millisecond))
+			time.Sleep(5 * time.Second)
+			runs := c.ran("")
+			// Both lanes of an idle group request its slot at once, so one low priority can go first.
+			if len(runs) != 150 || slices.ContainsFunc(runs[51:], func(r execution) bool { return slices.Contains(high, r.Job) }) {
+				t.Errorf("group %q: %d of 150 tasks ran, or a high priority started late", group, len(runs))
+			}
+		})
+	}
+}
+
+func TestIdlePodTakesTheTasksOfABusyPod(t *testing.T) {
+	for _, task := range []core.Task{{}, {Group: "a", GroupLimit: 200}, {Group: "b", GroupLimit: 200}} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			c.start(core.Options{Concurrency: 1, Drain: -1}, tasksTake(time.Hour))
+			c.start(core.Options{Concurrency: 99, Drain: -1}, tasksTake(time.Hour))
+			time.Sleep(20 * time.Second)
+			c.enqueueSeries(101, task)
+			time.Sleep(3 * time.Second)
+			if n := len(c.ran("")); n != 100 {
+				t.Errorf("group %q: %d of 100 workers are busy", task.Group, n)
+			}
+			c.checkOnce()
+		})
+	}
+}
+
+func TestOrderedTasksWaitForRetriesAndCrashes(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ids := c.enqueueSeries(40, core.Task{Group: "hooks", Ordered: true, Retry: core.Retry{Delay: 20 * time.Second}})
+		work := func(ctx context.Context, run core.Run) error {
+			switch {
+			case run.Job == ids[0] && run.Attempt == 1:
+				return errors.New("refused")
+			case run.Job == ids[1] && run.Attempt == 1:
+				<-ctx.Done()
+			case run.Job == ids[2]:
+				return core.Snooze(time.Hour)
+			}
+			return ctx.Err()
+		}
+		first := c.start(core.Options{}, work)
+		time.Sleep(25 * time.Second)
+		c.start(core.Options{}, work)
+		first.kill()
+		time.Sleep(25 * time.Second)
+		blocked := []string{ids[0], ids[0], ids[1], ids[1], ids[2]}
+		c.expectStarts(blocked...)
+
+		c.must(c.client().CancelTask(t.Context(), ids[2]))
+		time.Sleep(time.Second)
+		c.expectStarts(append(blocked, ids[3:]...)...)
+	})
+}
+
+// TestGroupKeepsItsOrderAfterDowntime covers tasks in their lane on both sides of the wrap of the
+// positions, and tasks that became due outside their lane.
+func TestGroupKeepsItsOrderAfterDowntime(t *testing.T) {
+	withCluster(t, func(_ *testing.T, c *cluster) {
+		wrap := time.UnixMilli((time.Now().UnixMilli()>>32 + 1) << 32)
+		time.Sleep(time.Until(wrap) - 5*time.Minute)
+		var ids []string
+		for i := range 60 {
+			ids = append(ids, c.enqueueSeries(1, core.Task{Group: "g", At: time.Now().Add(time.Duration(i) * 30 * time.Second)})...)
+		}
+		time.Sleep(time.Hour)
+		c.start(core.Options{}, nil)
+		c.start(core.Options{}, nil)
+		time.Sleep(10 * time.Second)
+		c.expectStarts(ids...)
+	})
+}
+
+func TestTasksOlderThanACycleStillRun(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		for range 55 {
+			c.enqueueSeries(20, core.Task{})
+			c.enqueueSeries(20, core.Task{Group: "g"})
+			time.Sleep(24 * time.Hour)
+		}
+		c.start(core.Options{}, nil)
+		time.Sleep(30 * time.Second)
+		if n := len(c.ran("")); n != 2200 {
+			t.Errorf("%d of 2200 tasks ran", n)
+		}
+	})
+}
+
+func TestGroupsInOneLineDoNotBlockEachOther(t *testing.T) {
+	names := map[lane.Line]string{}
+	var slow, fast string
+	for i := 0; slow == ""; i++ {
+		id := lane.ID{Queue: core.DefaultQueue, Group: strconv.Itoa(i)}
+		slow, fast = names[id.Line()], id.Group
+		names[id.Line()] = id.Group
+	}
+	withCluster(t, func(_ *testing.T, c *cluster) {
+		limited := c.enqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
+		time.Sleep(time.Second)
+		hidden := c.enqueueSeries(20, core.Task{Group: fast, At: time.Now().Add(time.Second)})
+		c.start(core.Options{}, nil)
+		time.Sleep(5 * time.Second)
+		c.expectStarts(append(limited[:1], hidden...)...)
+	})
+}
+
+// A readCounter counts the reads of records and of the due index.
+type readCounter struct {
+	core.Store
+
+	reads atomic.Int64
+}
+
+func (s *readCounter) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	s.reads.Add(int64(len(q.Keys)))
+	return s.Store.Get(ctx, q)
+}
+
+func (s *readCounter) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	s.reads.Add(1)
+	return s.Store.Due(ctx, q)
+}
+
+func TestGroupsSleepUntilTheirRateWindowOpens(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		for i := range 200 {
+			c.enqueueSeries(2, core.Task{Group: strconv.Itoa(i), GroupRate: core.Rate{Starts: 1, Per: 30 * time.Second}})
+		}
+		store := &readCounter{Store: c.store.Connect()}
+		c.startWith(store, core.Options{Concurrency: 8}, nil)
+		time.Sleep(5 * time.Second)
+		store.reads.Store(0)
+		time.Sleep(20 * time.Second)
+		survey, err := c.client().Survey(t.Context(), core.SurveyQuery{})
+		c.must(err)
+		if rate := store.reads.Load() / 20; rate > 20 || len(survey.OverdueTasks) > 0 || len(c.ran("")) != 200 {
+			t.Errorf("%d reads a second after %d runs; overdue: %v", rate, len(c.ran("")), survey.OverdueTasks)
+		}
+
+		time.Sleep(7 * time.Second)
+		if n := len(c.ran("")); n != 400 {
+			t.Errorf("%d of 400 tasks have run after the window has opened", n)
+		}
+		time.Sleep(3 * time.Minute)
+		if recs, err := c.store.List(t.Context(), core.ListQuery{Prefix: "group/", Limit: 1}); err != nil || len(recs) > 0 {
+			t.Errorf("idle groups still have records: %v, %v", recs, err)
+		}
+	})
+}
+
+func TestFinishedTasksExpireInAQueueWithoutPods(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ids := c.enqueueSeries(1, core.Task{Queue: "old", Retention: time.Minute})
+		old := c.start(core.Options{Queues: []string{"old"}}, nil)
+		c.start(core.Options{}, nil)
+		time.Sleep(time.Second)
+		old.stop()
+		time.Sleep(63 * time.Second)
+		c.expectStarts(ids...)
+		if _, err := c.client().Job(t.Context(), ids[0]); !errors.Is(err, core.ErrNotFound) {
+			t.Errorf("the task is still stored: %v", err)
+		}
+	})
+}
+
+func TestDiscardedTaskLeavesOnlyAMarker(t *testing.T) {
+	work := func(_ context.Context, run core.Run) error {
+		fmt.Fprintln(run.Output(), "secret")
+		if run.Job == "work~bad" {
+			return core.Permanent(errors.New("refused"))
+		}
+		return nil
+	}
+	withPods(t, 2, work, func(t *testing.T, c *cluster) {
+		named := core.Task{ID: "order-1", Discard: true, Retention: time.Minute}
+		ids := append(c.enqueueSeries(1, named), c.enqueueSeries(1, core.Task{Discard: true, Group: "g", Ordered: true})...)
+		c.enqueueSeries(1, core.Task{ID: "bad", Discard: true})
+		time.Sleep(50 * time.Second)
+		c.enqueueSeries(1, named)
+		for _, id := range ids {
+			recs, err := c.store.Get(t.Context(), core.GetQuery{Keys: []string{"job/" + id}, Spec: true})
+			c.must(err)
+			history, err := c.store.Log(t.Context(), core.LogQuery{Key: "job/" + id, Limit: 1})
+			c.must(err)
+			rec, status := recs[0], c.job(id)
+			if len(rec.Key)+len(rec.Spec)+len(rec.State) >= 200 || len(history) > 0 || status.Counts.Succeeded != 1 || status.Handler != "work" {
+				t.Errorf("%s has %s %s and the history %v", rec.Key, rec.Spec, rec.State, history)
+			}
+		}
+
+		time.Sleep(15 * time.Second)
+		recs, err := c.store.List(t.Context(), core.ListQuery{Prefix: "job/", Limit: 5})
+		c.must(err)
+		if len(recs) != 1 || len(c.ran("")) != 3 || c.job("work~bad").Payload.IsZero() {
+			t.Errorf("%d records remain after %d runs, want only the whole failed task after 3", len(recs), len(c.ran("")))
+		}
+	})
+}
+
+func TestInvalidSharesAndOrdersAreRefused(t *testing.T) {
+	c := newCluster(t)
+	for _, opts := range []core.Options{
+		{Concurrency: 4, ReservedWorkers: 4},
+		{ReservedWorkers: -1},
+		{QueueWeights: map[string]int{"default": 1001}},
+		{QueueLimits: map[string]int{"default": 0}},
+		{QueueLimits: map[string]int{"other": 1}},
+	} {
+		if _, err := core.New(c.store, &opts); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("%+v: got %v", opts, err)
+		}
+	}
+	for _, task := range []core.Task{{Handler: "h", Ordered: true}, {Handler: "h", Ordered: true, Group: "g", GroupLimit: 2}} {
+		if _, err := c.client().Enqueue(t.Context(), task); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("%+v: got %v", task, err)
+		}
+	}
+	for _, job := range []core.Job{{ID: "j", Schedule: core.Manual(), Group: "g", Ordered: true}, {ID: "j", Schedule: core.Manual(), Discard: true}} {
+		if err := c.client().Put(t.Context(), job); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("%+v: got %v", job, err)
+		}
+	}
+}
