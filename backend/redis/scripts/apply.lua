@@ -34,9 +34,12 @@ local sub, format, match = string.sub, string.format, string.match
 local call = redis.call
 local A = ARGV
 
+local protected, type, unpack = redis.pcall, type, unpack
+
+-- try runs a command and returns its error, if any.
 local function try(...)
-  local r = redis.pcall(...)
-  if type(r) == 'table' and r.err then return r.err end
+  local r = protected(...)
+  if type(r) == 'table' then return r.err end
 end
 
 -- Redis 6.2 checks maxmemory only at a script's first write, and never for HDEL. This no-op HDEL
@@ -62,96 +65,59 @@ if A[1] ~= '' then
   if had < tonumber(A[2]) then return {'EPOCH', nows, epoch, format('%.0f', had), 0} end
 end
 
--- Parse the extras, which are arguments that few operations need.
-local ex = {}
+-- The extras are arguments that not every operation needs. For each kind, a table maps the number of
+-- an operation to the ARGV position of its first value. The script allocates no table for an
+-- operation or a shard, because that would cost more than the commands.
+local specAt, indexAt, staleAt, announceAt, logAt, incidentsAt = {}, {}, {}, {}, {}, {}
 do
-  local p = tonumber(A[7])
-  while p < #A do
-    local op, kind, len = tonumber(A[p]), A[p + 1], tonumber(A[p + 2])
-    local x = ex[op]
-    if not x then x = {}; ex[op] = x end
-    x[kind] = {unpack(A, p + 3, p + 2 + len)}
-    p = p + 3 + len
+  local kinds = {spec = specAt, index = indexAt, stale = staleAt, announce = announceAt, log = logAt, incidents = incidentsAt}
+  local p, last = A[7] + 0, #A
+  while p < last do
+    kinds[A[p + 1]][A[p] + 0] = p + 3
+    p = p + 3 + A[p + 2]
   end
+end
+
+local function values(at) return unpack(A, at, at + A[at - 1] - 1) end
+
+local out, rejected = {}, {}
+local function say(op, code, value, spec)
+  local i = #out
+  out[i + 1], out[i + 2], out[i + 3], out[i + 4] = op, code, value or '', spec or ''
+  if code ~= 'version' then rejected[op] = true end
 end
 
 -- Compare each record with its expected header: version, due time, stripe and queue.
-local shards, greatest = tonumber(A[5]), tonumber(A[6])
-local out, works, creates, any = {}, {}, {}, false
+local shards, any = A[5] + 0, false
 local listed = e[5] ~= e[2] -- the last writer was version 0.1.0, which adds sessions without updating 'list'
-local function say(...)
-  for i = 1, 4 do out[#out + 1] = select(i, ...) or '' end
-end
-local stamp, behind = nows .. ' ', now <= greatest
-local p, op = 12, 0
-
--- plainCreate handles a shard whose only operation creates a job and adds no history. Most shards of
--- a batch of new tasks look like this, and the general code would spend most of its time on tables.
-local function plainCreate(state, main)
-  local key, x = A[p], ex[op + 1]
-  if A[p + 1] ~= '' or not x or not x.spec or x.log or x.index or A[p + 3] == '' or sub(key, 1, 4) ~= 'job/' then return false end
-  local base = sub(state, 1, -6)
-  if call('HEXISTS', state, key) == 1 or tonumber(call('GET', base .. 'floor') or '0') >= now then return false end
-  op, p, any = op + 1, p + 4, true
-  creates[#creates + 1] = {op, p - 4, state, base, KEYS[tonumber(main)]}
-  return true
-end
-
--- compare checks the m operations of shard s, and records their writes in works.
-local function compare(s, m, main)
-  local names = {}
-  for i = 1, m do names[i] = A[p + (i - 1) * 4] end
-  local state = KEYS[2 + s]
-  local cur = call('HMGET', state, unpack(names))
-  local base, seen, floor = sub(state, 1, -6), {}, false
-  local sets, z, done, rest = {}, {}, {}, {}
-  local k, nz, nd = 0, 0, 0
-  for i = 1, m do
-    op = op + 1
-    local key, expect, body, c, x = names[i], A[p + 1], A[p + 2], cur[i], ex[op]
-    local fits
-    if c then fits = expect ~= '' and sub(c, 1, #expect) == expect else fits = expect == '' end
-    if seen[key] then
-      say(op, 'twice')
-    elseif fits and c and not x and not behind and body ~= '' then
-      -- Fast path for a plain update, the most common operation. Other operations are built in commit.
-      sets[k + 1], sets[k + 2] = key, stamp .. body
-      k = k + 2
-      local score = A[p + 3]
-      if score ~= '' then
-        z[nz + 1], z[nz + 2] = score, key
-        nz = nz + 2
+local floors = {} -- for the shards in which a record is created or deleted
+do
+  local p, op, names, seen = 12, 0, {}, {}
+  for s = 1, shards do
+    local m, state = A[p] + 0, KEYS[2 + s]
+    p = p + 2
+    for i = 1, m do names[i] = A[p + (i - 1) * 4] end
+    local current = call('HMGET', state, unpack(names, 1, m))
+    for i = 1, m do
+      op = op + 1
+      local key, expect, c = names[i], A[p + 1], current[i]
+      local fits
+      if c then fits = expect ~= '' and sub(c, 1, #expect) == expect else fits = expect == '' end
+      if seen[key] then
+        say(op, 'twice')
+      elseif not fits then
+        say(op, 'conflict', c, c and specAt[op] and call('HGET', sub(state, 1, -6) .. 'spec', key))
+      else
+        any = true
+        if not c or A[p + 2] == '' then
+          floors[s] = floors[s] or tonumber(call('GET', sub(state, 1, -6) .. 'floor') or '0')
+          listed = listed or sub(key, 1, 8) == 'session/'
+        end
       end
-      nd = nd + 1
-      done[nd] = op
-    elseif fits then
-      rest[#rest + 1] = op
-      rest[#rest + 1] = p
-      if expect == '' or body == '' then
-        floor = true
-        listed = listed or sub(key, 1, 8) == 'session/'
-      end
-    else
-      say(op, 'conflict', c, c and x and x.spec and call('HGET', base .. 'spec', key))
+      if m > 1 then seen[key] = true end
+      p = p + 4
     end
-    seen[key] = true
-    p = p + 4
   end
-  if nd > 0 or #rest > 0 then
-    any = true
-    local index = {}
-    if nz > 0 then index[main] = z end
-    works[s] = {
-      sets = sets, index = index, done = done, rest = rest, main = main,
-      floor = floor and tonumber(call('GET', base .. 'floor') or '0'),
-    }
-  end
-end
-
-for s = 1, shards do
-  local m, main = tonumber(A[p]), A[p + 1]
-  p = p + 2
-  if m > 1 or not plainCreate(KEYS[2 + s], main) then compare(s, m, main) end
 end
 
 if any then n = n + 1 end
@@ -163,125 +129,124 @@ if any or A[8] ~= '' or not epoch and A[3] ~= '' then
   if e[3] ~= A[9] then call('HSET', KEYS[1], 'run', A[9], 'base', format('%.0f', base)) end
 end
 
--- version returns a new version above every earlier version of the key, even if the clock was set back.
-local function version(expect, floor)
-  if expect == '' then
-    if now > floor then return nows end
-    return format('%.0f', floor + 1)
-  end
-  if not behind then return nows end
-  local old = tonumber(match(expect, '^%d+'))
-  if now > old then return nows end
-  return format('%.0f', old + 1)
-end
+if not any then return {'OK', nows, epoch or '', format('%.0f', n), out} end
 
 local note = 'one record a field: version, due in microseconds or -, stripe, length:queue, state; this field keeps the hash fast'
-local trim = false
+local stamp, behind, trim = nows .. ' ', now <= A[6] + 0, false
 
-local function commit(s)
-  local w, state = works[s], KEYS[2 + s]
-  local base, floor, rest = sub(state, 1, -6), w.floor, w.rest
-  local sets, index, done = w.sets, w.index, w.done
-  local dels, adds, specs, stale, logs, news = {}, {}, {}, {}, {}, {}
-  local floorNow = floor
-  for i = 1, #rest, 2 do
-    local o, q = rest[i], rest[i + 1]
-    local key, expect, body = A[q], A[q + 1], A[q + 2]
-    local x = ex[o]
-    local err
-    if x then
-      if x.log and body ~= '' then err = try('HSET', base .. 'log:' .. key, unpack(x.log)) end
-      if not err and x.incidents then
-        err = try('ZADD', KEYS[2], unpack(x.incidents))
-        trim = true
+-- These lists hold the arguments of one shard's commands. Each shard overwrites them.
+local sets, adds, specs, dels, news = {}, {}, {}, {}, {}
+local entries, stale, args = {}, {}, {}
+
+-- byIndex runs a command once for each due index in a list. An item of the list is the KEYS position
+-- of an index, followed by one or two arguments.
+local function byIndex(command, list, length, width)
+  for first = 1, length, width + 1 do
+    local index, k = list[first], 0
+    if index then
+      for i = first, length, width + 1 do
+        if list[i] == index then
+          list[i], args[k + 1], args[k + width] = false, list[i + 1], list[i + width]
+          k = k + width
+        end
       end
+      local err = try(command, KEYS[index + 0], unpack(args, 1, k))
+      if err then return err end
     end
-    if err then
-      say(o, 'error', err)
-    else
-      done[#done + 1] = o
-      local v = '0'
+  end
+end
+
+-- commit writes the operations from first to last, which are those of shard s and start at A[p].
+local function commit(s, first, last, p)
+  local state, main, floor = KEYS[2 + s], A[p - 1], floors[s]
+  local base, floorNow = sub(state, 1, -6), floor
+  local nSets, nAdds, nSpecs, nDels, nNews, nEntries, nStale = 0, 0, 0, 0, 0, 0, 0
+  for op = first, last do
+    local key, expect, body, score = A[p], A[p + 1], A[p + 2], A[p + 3]
+    p = p + 4
+    if (logAt[op] or incidentsAt[op]) and not rejected[op] then
+      local err = logAt[op] and body ~= '' and try('HSET', base .. 'log:' .. key, values(logAt[op]))
+      if not err and incidentsAt[op] then
+        err, trim = try('ZADD', KEYS[2], values(incidentsAt[op])), true
+      end
+      if err then say(op, 'error', err) end
+    end
+
+    if not rejected[op] then
+      local version = nows
       if body == '' then
-        dels[#dels + 1] = key
-        logs[#logs + 1] = base .. 'log:' .. key
-        if expect ~= '' then
-          local old = tonumber(match(expect, '^%d+'))
-          if old > floorNow then floorNow = old end
-        end
+        version, nDels = '0', nDels + 1
+        dels[nDels] = key
+        if expect ~= '' then floorNow = math.max(floorNow, tonumber(match(expect, '^%d+'))) end
       else
-        v = version(expect, floor)
-        sets[#sets + 1] = key
-        sets[#sets + 1] = v .. ' ' .. body
-        if v ~= nows then say(o, 'version', v) end
+        -- The new version exceeds every earlier version of the key, even if the clock was set back.
+        local prefix, old = stamp, 0
         if expect == '' then
-          adds[#adds + 1] = '0'
-          adds[#adds + 1] = key
+          old = floor
+          adds[nAdds + 1], adds[nAdds + 2] = '0', key
+          nAdds = nAdds + 2
+        elseif behind then
+          old = tonumber(match(expect, '^%d+'))
         end
-        local zi, score = x and x.index and x.index[1] or w.main, A[q + 3]
+        if old >= now then
+          version = format('%.0f', old + 1)
+          prefix = version .. ' '
+          say(op, 'version', version)
+        end
+        sets[nSets + 1], sets[nSets + 2] = key, prefix .. body
+        nSets = nSets + 2
         if score ~= '' then
-          local z = index[zi]
-          if not z then z = {}; index[zi] = z end
-          z[#z + 1] = score
-          z[#z + 1] = key
+          entries[nEntries + 1], entries[nEntries + 2], entries[nEntries + 3] = indexAt[op] and A[indexAt[op]] or main, score, key
+          nEntries = nEntries + 3
+        end
+        if specAt[op] then
+          specs[nSpecs + 1], specs[nSpecs + 2] = key, A[specAt[op]]
+          nSpecs = nSpecs + 2
         end
       end
-      if x then
-        if x.spec and body ~= '' then
-          specs[#specs + 1] = key
-          specs[#specs + 1] = x.spec[1]
-        end
-        if x.announce then
-          news[#news + 1] = key .. '\0' .. v .. '\0' .. x.announce[1]
-        end
+      if announceAt[op] then
+        nNews = nNews + 1
+        news[nNews] = key .. '\0' .. version .. '\0' .. A[announceAt[op]]
       end
-      local gone = x and x.stale and x.stale[1]
-      if gone then
-        local z = stale[gone]
-        if not z then z = {}; stale[gone] = z end
-        z[#z + 1] = key
+      if staleAt[op] then
+        stale[nStale + 1], stale[nStale + 2] = A[staleAt[op]], key
+        nStale = nStale + 2
       end
     end
   end
 
-  local err
-  for zi, z in pairs(index) do err = err or try('ZADD', KEYS[tonumber(zi)], unpack(z)) end
-  if #adds > 0 then
-    err = err or try('ZADD', base .. 'keys', unpack(adds))
-    sets[#sets + 1] = ''
-    sets[#sets + 1] = note
+  local err = byIndex('ZADD', entries, nEntries, 2)
+  if nAdds > 0 then
+    err = err or try('ZADD', base .. 'keys', unpack(adds, 1, nAdds))
+    sets[nSets + 1], sets[nSets + 2] = '', note
+    nSets = nSets + 2
   end
-  if #specs > 0 then err = err or try('HSET', base .. 'spec', unpack(specs)) end
+  if nSpecs > 0 then err = err or try('HSET', base .. 'spec', unpack(specs, 1, nSpecs)) end
   if floorNow ~= floor then err = err or try('SET', base .. 'floor', format('%.0f', floorNow)) end
-  if #dels > 0 then err = err or try('HDEL', state, unpack(dels)) end
-  if #sets > 0 then err = err or try('HSET', state, unpack(sets)) end
+  if nDels > 0 then err = err or try('HDEL', state, unpack(dels, 1, nDels)) end
+  if nSets > 0 then err = err or try('HSET', state, unpack(sets, 1, nSets)) end
   if err then
-    for i = 1, #done do say(done[i], 'error', err) end
+    for op = first, last do
+      if not rejected[op] then say(op, 'error', err) end
+    end
     return
   end
 
-  if #dels > 0 then
-    try('HDEL', base .. 'spec', unpack(dels))
-    try('ZREM', base .. 'keys', unpack(dels))
-    try('DEL', unpack(logs))
+  if nDels > 0 then
+    try('HDEL', base .. 'spec', unpack(dels, 1, nDels))
+    try('ZREM', base .. 'keys', unpack(dels, 1, nDels))
+    for i = 1, nDels do args[i] = base .. 'log:' .. dels[i] end
+    try('DEL', unpack(args, 1, nDels))
   end
-  for zi, z in pairs(stale) do try('ZREM', KEYS[tonumber(zi)], unpack(z)) end
-  for i = 1, #news do try('PUBLISH', A[4], news[i]) end
+  byIndex('ZREM', stale, nStale, 1)
+  for i = 1, nNews do try('PUBLISH', A[4], news[i]) end
 end
 
--- create writes a record that plainCreate has checked, in the same order as commit.
-local function create(o, q, state, base, due)
-  local key, x = A[q], ex[o]
-  local err = try('ZADD', due, A[q + 3], key) or try('ZADD', base .. 'keys', '0', key)
-    or try('HSET', base .. 'spec', key, x.spec[1]) or try('HSET', state, key, stamp .. A[q + 2], '', note)
-  if err then return say(o, 'error', err) end
-  if x.announce then try('PUBLISH', A[4], key .. '\0' .. nows .. '\0' .. x.announce[1]) end
+local p, op = 12, 0
+for s = 1, shards do
+  local m = A[p] + 0
+  commit(s, op + 1, op + m, p + 2)
+  p, op = p + 2 + 4 * m, op + m
 end
-
-if any then
-  for i = 1, #creates do create(unpack(creates[i])) end
-  for s = 1, shards do
-    if works[s] then commit(s) end
-  end
-  if trim then try('ZREMRANGEBYRANK', KEYS[2], 0, -10001) end
-end
+if trim then try('ZREMRANGEBYRANK', KEYS[2], 0, -10001) end
 return {'OK', nows, epoch or '', format('%.0f', n), out}
