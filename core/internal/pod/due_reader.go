@@ -29,6 +29,7 @@ type dueReader struct {
 	pod      *Pod
 	assigner assign.Assigner
 	view     *fleet.View
+	decoder  jobdef.Decoder
 	chunk    int // number of records that post decodes at a time
 }
 
@@ -148,7 +149,7 @@ func (r *dueReader) spec(rec *storetype.Record, rev uint64) *jobdef.Spec {
 	if len(rec.Spec) == 0 {
 		return nil
 	}
-	spec, err := jobdef.DecodeSpec(rec.Spec)
+	spec, err := r.decoder.Decode(rec.Spec)
 	if err != nil {
 		spec = &jobdef.Spec{Rev: rev, Problem: err} // cache the failure to avoid repeated reads
 	}

@@ -13,13 +13,14 @@ import (
 
 // A waitingTask is an entry of a lane that the pod knows.
 type waitingTask struct {
-	key     string
-	at      clock.Micros // the time of its position
-	rev     uint64       // orders equal times in a group; 0 without a group
-	ready   clock.Micros // when the pod should try to start it
-	width   int          // see lane.Label.Width
-	ordered bool
-	offered *heldJob // the loaded record, if a client in this process has passed it on
+	key       string
+	at        clock.Micros // the time of its position
+	rev       uint64       // orders equal times in a group; 0 without a group
+	ready     clock.Micros // when the pod should try to start it
+	width     int          // see lane.Label.Width
+	ordered   bool
+	loaded    *heldJob // the record, if it was offered or preloaded
+	preloaded bool     // a preload has included the task
 }
 
 // How long an ordered task may block its lane before the pod reads it again.

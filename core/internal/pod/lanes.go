@@ -57,12 +57,13 @@ type heldLane struct {
 	blockedBy string // the lane's key in heldLanes.blocked
 	borrowed  bool   // the head has had entries that are assigned to another pod
 
-	pageSize  int
-	readAt    time.Duration // when the latest read began
-	reading   bool
-	expected  int // how many workers the next read of a group can probably use
-	workers   int // workers that wait for the read in flight
-	taskBytes int // estimated size of a definition
+	pageSize   int
+	readAt     time.Duration // when the latest read began
+	reading    bool
+	expected   int // how many workers the next read of a group can probably use
+	workers    int // workers that wait for the read in flight
+	preloading bool
+	taskBytes  int // estimated size of a definition
 
 	// These fields are used only for the lane of a group.
 	turns   []*turn  // oldest first
@@ -295,6 +296,7 @@ func (pod *Pod) useWorker(l *heldLane, now clock.Reading) {
 		if readsAhead {
 			pod.requestRead(l, now)
 		}
+		pod.preload(l)
 	default:
 		l.workers++
 		pod.requestRead(l, now)

@@ -63,7 +63,7 @@ func (pod *Pod) handleOffer(job *heldJob, now clock.Reading) {
 	entry := step.LaneEntryOf(&job.rec, &job.state, now.Store)
 	task := newWaitingTask(&entry, now.Store)
 	if l := pod.lanes.byID[entry.Lane()]; l != nil && !pod.self.backlog && len(l.tasks)*job.spec.Payload.Len() < maxLoadBytes {
-		task.offered = job
+		task.loaded = job
 	}
 	pod.notePlainTask(&entry, task, now)
 }

@@ -78,8 +78,8 @@ func (pod *Pod) beginTurn(l *heldLane, now clock.Reading) {
 	if l.id.Group != "" {
 		l.turns = append(l.turns, t)
 	}
-	if job := t.task.offered; job != nil {
-		t.task.offered = nil
+	if job := t.task.loaded; job != nil {
+		t.task.loaded = nil
 		pod.handleLoaded(t, job, now)
 		return
 	}

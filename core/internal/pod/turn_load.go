@@ -43,6 +43,42 @@ func (pod *Pod) loadTurns() {
 	}
 }
 
+func (l *heldLane) noteSize(job *heldJob) {
+	l.taskBytes = max(job.spec.Payload.Len(), l.taskBytes-l.taskBytes/16)
+}
+
+// preload reads the next records of a lane whose tasks start in quick succession, so that workers
+// do not wait for the read. The page size of a lane grows with its speed.
+func (pod *Pod) preload(l *heldLane) {
+	ahead := min(len(l.tasks), l.pageSize/2, 2*pod.opts.Concurrency, maxLoadBytes/l.taskBytes)
+	needed := func(task *waitingTask) bool { return task.loaded == nil && !task.preloaded }
+	if l.preloading || l.id.Group != "" || ahead <= minLanePage || !needed(l.tasks[ahead/2]) {
+		return
+	}
+
+	var keys []string
+	tasks := map[string]*waitingTask{}
+	for _, task := range l.tasks[ahead/2 : ahead] { // the earlier tasks would start before the read returns
+		if needed(task) {
+			task.preloaded = true
+			tasks[task.key] = task
+			keys = append(keys, task.key)
+		}
+	}
+	l.preloading = true
+	pod.readInBackground(func(ctx context.Context, r *dueReader) func(clock.Reading) {
+		recs, _ := r.get(ctx, storetype.GetQuery{Keys: keys, Spec: true}) // the turns load what is missing
+		jobs := r.decode(ctx, withSpec(recs))
+		return func(clock.Reading) {
+			l.preloading = false
+			for _, job := range jobs {
+				tasks[job.rec.Key].loaded = job
+				l.noteSize(job)
+			}
+		}
+	})
+}
+
 func (pod *Pod) handleFailedLoad(turns []*turn, now clock.Reading) {
 	pod.lanes.loads--
 	pod.lanes.failedAt = now.Mono
@@ -61,7 +97,7 @@ func (pod *Pod) handleLoad(turns []*turn, jobs []*heldJob, now clock.Reading) {
 		if len(jobs) > 0 && jobs[0].rec.Key == t.task.key {
 			job = jobs[0]
 			jobs = jobs[1:]
-			t.lane.taskBytes = max(job.spec.Payload.Len(), t.lane.taskBytes-t.lane.taskBytes/16)
+			t.lane.noteSize(job)
 		}
 		if t.stage == stageLoading {
 			pod.handleLoaded(t, job, now)

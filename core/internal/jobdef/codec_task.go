@@ -1,0 +1,81 @@
+package jobdef
+
+import (
+	"bytes"
+	"math"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/internal/fastjson"
+)
+
+// A Decoder decodes a series of definitions faster than DecodeSpec. The tasks of a backlog usually
+// differ only in their revision, ID, payload and time, so it reuses the other fields of the
+// previous task. The zero value is ready to use.
+type Decoder struct {
+	previous *Spec
+	options  []byte // the stored fields of previous that follow its schedule
+}
+
+// Decode returns the same result as DecodeSpec.
+func (d *Decoder) Decode(b []byte) (*Spec, error) {
+	own, options, isTask := splitTask(b)
+	if isTask && d.previous != nil && bytes.Equal(options, d.options) {
+		spec := *d.previous
+		spec.Rev = own.rev
+		spec.ID = own.id
+		spec.Payload = own.payload
+		spec.Schedule = own.schedule
+		spec.Resolved = own.schedule
+		spec.size = len(b)
+		return &spec, nil
+	}
+
+	spec, err := DecodeSpec(b)
+	if isTask && err == nil {
+		d.previous = spec
+		d.options = options
+	}
+	return spec, err
+}
+
+// taskFields holds the fields that differ between similar tasks.
+type taskFields struct {
+	rev      uint64
+	id       string
+	payload  Payload
+	schedule schedule.Schedule
+}
+
+// splitTask decodes the first fields of a task, and returns the rest of b. It returns false unless
+// those fields are exactly as EncodeSpec writes them.
+func splitTask(b []byte) (own taskFields, rest []byte, ok bool) {
+	d := fastjson.Decode(b)
+	fields := 0
+	next := func() []byte {
+		if fields++; !d.Item(fields-1, '{', '}') {
+			return nil
+		}
+		return d.Key()
+	}
+
+	if string(next()) != "rev" {
+		return own, nil, false
+	}
+	own.rev = d.Uint(math.MaxUint64)
+	if string(next()) != "passes" || string(d.Raw()) != "true" || string(next()) != "id" {
+		return own, nil, false
+	}
+	own.id = d.Text()
+	if !strings.Contains(own.id, keyspace.TaskMark) || string(next()) != "handler" || string(d.Quoted()) != newerHandler {
+		return own, nil, false
+	}
+
+	name := next()
+	if string(name) == "payload" && own.payload.UnmarshalJSON(d.Raw()) == nil {
+		name = next()
+	}
+	ok = string(name) == "schedule" && own.schedule.UnmarshalText(d.Quoted()) == nil && own.schedule.Fixed() != 0
+	return own, d.Ahead(len(b)), ok && own.schedule != schedule.Manual() && d.Err() == nil
+}

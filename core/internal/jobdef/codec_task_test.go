@@ -1,0 +1,39 @@
+package jobdef
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/schedule"
+)
+
+// FuzzDecoder compares a Decoder with DecodeSpec on a task that follows a similar one.
+func FuzzDecoder(f *testing.F) {
+	f.Add("order 1", []byte(`{"a": ["\",\"schedule\":"]}`), uint32(5), 0)
+	f.Add("é&", []byte{0xff}, uint32(1<<31), 0)
+	f.Add("x", []byte(nil), uint32(7), 0)
+	f.Add("y", []byte("null"), uint32(7), 3)
+	f.Fuzz(func(t *testing.T, id string, payload []byte, seconds uint32, priority int) {
+		first := Job{ID: "send~1", Handler: "send", Payload: JSON(1), Schedule: schedule.At(time.Unix(9, 0)), Retention: time.Hour}
+		second := first
+		second.ID = "send~" + id
+		second.Payload = Bytes(payload)
+		second.Schedule = schedule.At(time.Unix(int64(seconds)+1, 0))
+		second.Priority = priority
+
+		var decoder Decoder
+		for _, spec := range []*Spec{NewSpec(first, 1), NewSpec(second, 2)} {
+			spec.Expires = true
+			stored, err := EncodeSpec(spec)
+			if err != nil {
+				return
+			}
+			want, wantErr := DecodeSpec(stored)
+			got, err := decoder.Decode(stored)
+			if !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) || decoder.previous == nil {
+				t.Errorf("%s:\n got %+v, %v\nwant %+v, %v", stored, got, err, want, wantErr)
+			}
+		}
+	})
+}
