@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -35,6 +36,7 @@ type Scheduler struct {
 	archiveAudit func(context.Context, []AuditEntry) error
 	queues       taskQueues
 	enqueued     enqueueClock
+	taskIDs      keyspace.TaskIDs
 	fewJobs      atomic.Bool // the last survey could read all jobs
 
 	mu       sync.Mutex

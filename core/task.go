@@ -75,7 +75,7 @@ const (
 func TaskID(handler, id string) string { return handler + keyspace.TaskMark + id }
 
 // job returns the validated definition under which the task is stored.
-func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
+func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error) {
 	j := &jobdef.Job{
 		ID:         TaskID(t.Handler, t.ID),
 		Handler:    t.Handler,
@@ -97,7 +97,7 @@ func (t *Task) job(now clock.Micros) (*jobdef.Job, error) {
 	}
 	retention := namedTaskRetention
 	if t.ID == "" {
-		j.ID = TaskID(t.Handler, keyspace.NewTaskID(now))
+		j.ID += ids.Next(keyspace.JobPrefix+j.ID, now)
 		retention = taskRetention
 		if t.Discard {
 			retention = markerRetention

@@ -30,7 +30,7 @@ type Enqueued struct {
 // An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
 // stored. You can safely repeat the call if the task has an ID.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
-	job, err := task.job(s.clock.StoreTime())
+	job, err := task.job(&s.taskIDs, s.clock.StoreTime())
 	if err == nil && accessOf(ctx).allowsJob(RoleEditor, job) {
 		err = s.registerQueue(ctx, job.QueueName())
 	}

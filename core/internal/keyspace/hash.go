@@ -11,12 +11,15 @@ func StripeOf(key string, stripes int) int {
 // Hash returns the FNV-1a hash of s with a final mixing step, so that keys that differ only
 // in their last byte are also spread evenly. It must never change, because stripes and their
 // assignment to pods depend on it.
-func Hash(s string) uint64 {
-	h := uint64(14695981039346656037)
+func Hash(s string) uint64 { return Mix(addToHash(emptyHash, s)) }
+
+const emptyHash = 14695981039346656037
+
+func addToHash(h uint64, s string) uint64 {
 	for i := range len(s) {
 		h = (h ^ uint64(s[i])) * 1099511628211
 	}
-	return Mix(h)
+	return h
 }
 
 // Mix spreads the entropy of x over all bits (the finaliser of MurmurHash3).
