@@ -69,7 +69,8 @@ func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
 	id := entry.Lane()
 	l := pod.lanes.byID[id]
 	if l == nil {
-		if entry.Width == 1 && pod.shared.scan.unfiled.Load() {
+		earlierMayFollow := entry.Width == 1 && pod.shared.scan.unfiled.Load() || entry.Ordered && pod.lanes.scope.receiving
+		if earlierMayFollow {
 			return
 		}
 		overdue := entry.Ready < now.Store-pod.claims.grace() && now.Mono >= pod.lanes.limited[id]

@@ -41,6 +41,7 @@ type heldLanes struct {
 // A laneScope holds the facts on which the pod's knowledge of the lanes depends.
 type laneScope struct {
 	active      bool // the pod takes tasks
+	receiving   bool // a migration or a restore is bringing tasks, in any order
 	epoch       string
 	maintenance string // the queues on hold
 }
@@ -228,11 +229,12 @@ func (l *heldLane) turnAt(stage turnStage) *turn {
 const firstScanWait = 500 * time.Millisecond
 
 // checkLaneScope starts over with the lanes if the pod has stopped or resumed taking tasks, or if
-// the store's epoch or the holds have changed.
+// the store's epoch, its migration or the holds have changed.
 func (pod *Pod) checkLaneScope(now clock.Reading) {
 	scope := laneScope{
-		active: !pod.claimsSuspended(now) && pod.drainState.at == 0 && pod.fleet.view != nil && pod.server.known,
-		epoch:  pod.server.epoch,
+		active:    !pod.claimsSuspended(now) && pod.drainState.at == 0 && pod.fleet.view != nil && pod.server.known,
+		epoch:     pod.server.epoch,
+		receiving: pod.shared.move.Load().Incoming(),
 	}
 	var held []string
 	for _, queue := range pod.opts.Queues {
