@@ -17,6 +17,10 @@ const (
 	minGCPercent    = 50      // lowest GC target; each collection scans the live heap, which is large with an embedded store
 	minHeapGrowth   = 8 << 20 // bytes of heap growth to allow between collections, within maxGCPercent
 	gcPeriodSeconds = 4       // desired seconds between collections, within maxGCPercent
+
+	// smallHeap is the size within which the heap stays as long as at most half of it is live. A pod
+	// that works through a backlog then fits into a small container.
+	smallHeap = 88 << 20
 )
 
 // startGCTuner starts adapting the GC target to the allocation rate, unless GOGC is set.
@@ -86,5 +90,9 @@ func gcPercentFor(live uint64, perSecond float64) int {
 	if live == 0 {
 		return maxGCPercent
 	}
-	return max(minGCPercent, int(min(maxGCPercent, 100*max(minHeapGrowth, gcPeriodSeconds*perSecond)/float64(live))))
+	growth := max(minHeapGrowth, gcPeriodSeconds*perSecond)
+	if live <= smallHeap/2 {
+		growth = min(growth, float64(smallHeap-live))
+	}
+	return max(minGCPercent, int(min(maxGCPercent, 100*growth/float64(live))))
 }

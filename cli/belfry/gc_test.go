@@ -25,6 +25,7 @@ func TestGCPercentFor(t *testing.T) {
 		{"many jobs, light load", 16 * mb, 1 * mb, 50},
 		{"many jobs, busy", 16 * mb, 8 * mb, 200},
 		{"many jobs, at the limit", 16 * mb, 100 * mb, 400},
+		{"a backlog in many groups", 32 * mb, 100 * mb, 175},
 		{"embedded store, light load", 200 * mb, 2 * mb, 50},
 		{"large embedded store, idle", 1000 * mb, 0.01 * mb, 50},
 	} {
