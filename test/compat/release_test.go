@@ -77,6 +77,7 @@ func checksFor(commit string) map[string]check {
 			"remote-values":       testRemoteValues,
 			"stored-operations":   storeCheck(testStoredOperations).on(commit, 1, backends...),
 			"mixed-operations":    testMixedOperations,
+			"backlog":             testBacklog,
 			"backup":              testBackup,
 			"resumed-migration":   testResumedMigration,
 			"abandoned-migration": testAbandonedMigration,

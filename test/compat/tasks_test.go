@@ -2,6 +2,7 @@ package compat_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -127,4 +128,40 @@ func testProgress(t *testing.T, released, current string) {
 	if !next.LastSuccess.Equal(snoozed.Fire) {
 		t.Errorf("the last success is %v, but the release has run %v", next.LastSuccess, snoozed.Fire)
 	}
+}
+
+// testBacklog checks that each version runs the tasks that the other has left waiting, and that the
+// release leaves ordered tasks to a current pod.
+func testBacklog(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
+	want := map[string]int{}
+	enqueue := func(bin, prefix string) {
+		for i, flags := range []string{"", "--priority 7", "--group db", "--group api --group-rate 9/1s", "--at +1s"} {
+			id := fmt.Sprint(prefix, i)
+			x.do(bin, fmt.Sprintf("task enqueue --id %s %s -- sh DIR/program", id, flags))
+			want[core.TaskID("exec", id)] = 1
+		}
+	}
+
+	enqueue(current, "down")
+	x.do(current, "task enqueue --id ordered --group hooks --ordered --discard -- sh DIR/program")
+	old := startServing(t, released, x.s, "old")
+	x.expect(want)
+	stop(old)
+	x.expect(want)
+
+	enqueue(released, "up")
+	// The release parks a task in a line of its own numbering, with the due time in seconds.
+	store := x.open()
+	recs, err := store.Get(t.Context(), core.GetQuery{Keys: []string{"job/exec~up2"}})
+	x.check(err)
+	parked := core.Record{Queue: "~waiting", Due: time.UnixMicro(12345<<32 | time.Now().Unix()), State: recs[0].State}
+	applied, err := store.Apply(t.Context(), []core.Op{{Old: recs[0], New: parked}})
+	x.check(err)
+	x.check(applied.Results[0].Err)
+
+	startServing(t, current, x.s, "new")
+	want["exec~ordered"] = 1
+	x.expect(want)
+	x.pending(released, 0, "exec~ordered")
 }
