@@ -99,6 +99,23 @@ func TestJobsOfEveryKindGetTheNextWorker(t *testing.T) {
 	})
 }
 
+func TestOverlappingRunsGetTheNextWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueSeries(200, core.Task{})
+		c.start(core.Options{Concurrency: 5, Drain: -1}, func(ctx context.Context, run core.Run) error {
+			if run.Job == "long" {
+				<-ctx.Done()
+			}
+			return tasksTake(1700*time.Millisecond)(ctx, run)
+		})
+		c.put(core.Job{ID: "long", Handler: "work", Schedule: core.Every(10 * time.Second), Overlap: core.OverlapAllow})
+		time.Sleep(42 * time.Second)
+		if n := len(c.ran("long")); n != 4 {
+			t.Errorf("%d of 4 fire times have started", n)
+		}
+	})
+}
+
 func TestNotifierNeedsNoWorker(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.enqueueSeries(2, core.Task{})

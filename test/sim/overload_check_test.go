@@ -89,7 +89,7 @@ func (o *overload) checkGroups() {
 // checkShownRunning checks that each task that is shown as running has a worker.
 func (o *overload) checkShownRunning() {
 	states := o.w.states()
-	time.Sleep(10 * time.Millisecond) // the responses reach the pods
+	o.w.pause(10 * time.Millisecond) // the responses reach the pods
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for id, state := range states {

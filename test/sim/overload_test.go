@@ -105,26 +105,26 @@ func (o *overload) run() {
 	o.must(o.client.Put(ctx, core.Job{ID: "tick", Handler: "work", Schedule: core.Every(time.Second), Priority: -100}))
 	for o.now() < holdFrom {
 		o.enqueue(1, "urgent", core.Task{Priority: 100})
-		time.Sleep(230 * time.Millisecond)
+		o.w.pause(230 * time.Millisecond)
 	}
 
 	o.must(o.client.Hold(ctx, core.Hold{Queue: "light", Reason: "test"}))
 	held := o.now()
-	time.Sleep(crashFrom - o.now())
+	o.w.pause(crashFrom - o.now())
 	o.must(o.client.EndHold(ctx, "light"))
-	time.Sleep(time.Second)
+	o.w.pause(time.Second)
 	o.checkShownRunning()
 	// A claim whose response never arrives is lost by design, so the pod dies between two claims.
 	for o.claiming(0) {
-		time.Sleep(time.Millisecond)
+		o.w.pause(time.Millisecond)
 	}
 	o.must(victim.Close())
 	o.startPod(ctx, o.w.Pods)
-	time.Sleep(100 * time.Millisecond)
+	o.w.pause(100 * time.Millisecond)
 	o.w.calm.Store(false)
-	time.Sleep(overloadEnd - o.now())
+	o.w.pause(overloadEnd - o.now())
 	o.w.calm.Store(true)
-	time.Sleep(30 * time.Second)
+	o.w.pause(30 * time.Second)
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -187,7 +187,7 @@ func (o *overload) work(pod int, run *core.Run) error {
 	o.calls = append(o.calls, call)
 	o.mu.Unlock()
 
-	time.Sleep(call.end - call.start)
+	o.w.pause(call.end - call.start)
 	if fails {
 		return errWork
 	}

@@ -1,6 +1,9 @@
 package pod
 
-import "github.com/belfry-io/belfry/core/internal/clock"
+import (
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+)
 
 // noLead is the claim lead time for an entry that is already due.
 const noLead clock.Micros = 0
@@ -29,6 +32,20 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 		sendingAnyway := len(b.ops) > 0 || pod.writeTime() <= now.Store
 		if sendingAnyway || pod.claims.claimTime() <= now.Store {
 			pod.addAhead(b, maxBatchOps, budget, now)
+		}
+	}
+}
+
+// addOverlapping adds the claims of jobs that already have a run on this pod to b.
+func (pod *Pod) addOverlapping(b *batch, now clock.Reading) {
+	for job := range pod.claims.overlapping {
+		free := pod.freeWorkers(now)
+		if free <= 0 || len(b.ops) >= maxBatchOps {
+			return
+		}
+		delete(pod.claims.overlapping, job)
+		if !job.awaitsStore() && job.rec.Queue != keyspace.WaitingQueue {
+			pod.add(b, job, free, noLead, now)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (pod *Pod) workersForTasks(now clock.Reading) int {
 	if pod.claims.hasDue(now.Store) || pod.claims.ahead.hasDue(now.Store) {
 		return 0
 	}
-	return pod.freeWorkers(now) - len(pod.groups.asking)
+	return pod.freeWorkers(now) - len(pod.groups.asking) - len(pod.claims.overlapping)
 }
 
 // budgetFor returns how many triggers of a job the pod may claim while it writes the job's events.

@@ -19,6 +19,10 @@ type claimPlanner struct {
 	turn   int        // the element of atDue that supplied the previous entry
 	rate   podRates
 
+	// overlapping holds the due jobs that need a worker but cannot be in atDue, because they must
+	// stay in jobTable.timed for their other runs.
+	overlapping map[*heldJob]bool
+
 	lastDueClaim   time.Duration // when an entry of atDue last got a worker
 	lastEarlyClaim clock.Micros  // when a trigger was last claimed ahead of its due time
 	lastSpread     clock.Micros  // when the queued due times last exceeded spreadThreshold
@@ -29,7 +33,12 @@ type claimPlanner struct {
 
 func newClaimPlanner(queues []string) claimPlanner {
 	queues = append(slices.Clone(queues), "")
-	return claimPlanner{ahead: jobQueue{bursts: map[clock.Micros]burstCount{}}, atDue: make([]jobQueue, len(queues)), queues: queues}
+	return claimPlanner{
+		ahead:       jobQueue{bursts: map[clock.Micros]burstCount{}},
+		atDue:       make([]jobQueue, len(queues)),
+		queues:      queues,
+		overlapping: map[*heldJob]bool{},
+	}
 }
 
 // spreadThreshold separates a burst from a spread-out load. The load is spread out if the queued

@@ -48,6 +48,7 @@ func (pod *Pod) commitReady(now clock.Reading) {
 			pod.addEvents(b, maxBatchOps/2, now)
 		}
 		pod.addClaims(b, now)
+		pod.addOverlapping(b, now)
 		pod.addTasks(b, now)
 		pod.addEvents(b, maxBatchOps, now)
 		pod.addChores(b, now)
@@ -115,7 +116,11 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 	switch {
 	case effects.NeedsSessions:
 		pod.fleet.sessions.Refresh()
-		pod.jobs.timed.push(job, now.Store+100*clock.Millisecond)
+		if job.turn != nil {
+			pod.forget(job) // frees the worker; the lane tries again
+		} else {
+			pod.jobs.timed.push(job, now.Store+100*clock.Millisecond)
+		}
 		return 0
 	case effects.Err != nil:
 		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: effects.Err})
@@ -133,11 +138,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		job.events = nil
 		job.writeBy = 0
 		pod.reconcileRuns(job, now)
-		if budget <= 0 && pod.onlyLacksWorker(job, now) {
-			pod.claims.hold(job)
-		} else {
-			pod.release(job, now)
-		}
+		pod.releaseOrAwaitWorker(job, budget, now)
 		return 0
 	}
 

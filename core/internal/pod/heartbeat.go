@@ -82,7 +82,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 func (pod *Pod) publishLoad(now clock.Reading) {
 	noWorker := pod.freeWorkers(now) <= 0
 	noBudget := pod.claimBudget(now) <= 0
-	workWaits := pod.claims.hasDue(now.Store) || len(pod.lanes.toClaim) > 0
+	workWaits := pod.claims.hasDue(now.Store) || len(pod.lanes.toClaim)+len(pod.claims.overlapping) > 0
 	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waitingSince != 0)
 
 	// Briefly waiting for short runs to finish does not make the pod full.

@@ -57,8 +57,10 @@ func (pod *Pod) notePlainTask(entry *step.LaneEntry, task *waitingTask, now cloc
 			return
 		}
 		l.borrowed = l.borrowed || l.wantsWorkerAt() > now.Store
+	} else if entry.Ready < now.Store-pod.claims.grace() && l.wantsWorkerAt() > now.Store {
+		l.rewind(min(entry.At, entry.Ready)) // the pod has missed this task, and probably others behind it
 	}
-	if task.at <= l.unread || l.reading || l.unread == 0 {
+	if task.at <= l.unread || l.reading || l.unread == 0 || l.mayPass(task) {
 		l.insert(task, pod.lanes.headLimit())
 	}
 }
@@ -83,13 +85,14 @@ func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
 
 	l.skipped = slices.DeleteFunc(l.skipped, func(key string) bool { return key == entry.Key })
 	task := newWaitingTask(entry, now.Store)
-	if l.covers(task) {
-		l.insert(task, pod.lanes.headLimit())
-	} else {
+	if !l.covers(task) {
 		l.rewind(min(task.at, task.ready))
 		l.expected = min(l.expected+1, task.width)
 	}
 	pod.yieldTo(l, task, now)
+	if l.covers(task) || l.mayPass(task) {
+		l.insert(task, pod.lanes.headLimit())
+	}
 	pod.updateLane(l, now)
 }
 

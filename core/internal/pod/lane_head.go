@@ -55,10 +55,11 @@ const never clock.Micros = math.MaxInt64
 
 // A laneHead holds the first entries of a lane, and remembers where the others start.
 type laneHead struct {
-	tasks  []*waitingTask // in the order of compareTasks
-	cursor lane.Cursor    // where the next read starts
-	unread clock.Micros   // no entry that is missing from tasks is earlier; never if none is missing
-	missed clock.Micros   // the earliest time passed to rewind since the latest read began
+	tasks   []*waitingTask // in the order of compareTasks
+	cursor  lane.Cursor    // where the next read starts
+	unread  clock.Micros   // no entry that is missing from tasks is earlier; never if none is missing
+	missed  clock.Micros   // the earliest time passed to rewind since the latest read began
+	retryAt clock.Micros   // when to read again after a failure; 0 if the latest read has succeeded
 }
 
 // insert adds or updates a task. If the head then has more than limit tasks, it leaves the last one
@@ -90,9 +91,13 @@ func (h *laneHead) rewind(at clock.Micros) {
 	h.missed = min(h.missed, at)
 }
 
+// mayPass reports whether a task may start before unread entries. It may while reads fail, so that
+// one unavailable shard does not stop the announced tasks of the others.
+func (h *laneHead) mayPass(task *waitingTask) bool { return h.retryAt != 0 && task.width != 1 }
+
 // first returns the first task, or nil if there is none or an unread entry may precede it.
 func (h *laneHead) first() *waitingTask {
-	if len(h.tasks) == 0 || h.tasks[0].at > h.unread {
+	if len(h.tasks) == 0 || h.tasks[0].at > h.unread && !h.mayPass(h.tasks[0]) {
 		return nil
 	}
 	return h.tasks[0]

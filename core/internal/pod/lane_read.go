@@ -81,7 +81,7 @@ func (pod *Pod) handleLaneRead(l *heldLane, read *laneRead, err error, now clock
 	}
 	if err != nil {
 		lanes.failedAt = now.Mono
-		l.unread = now.Store + laneRetry
+		l.retryAt = now.Store + laneRetry
 	} else {
 		l.extend(read, lanes)
 	}
@@ -105,6 +105,7 @@ func (l *heldLane) extend(read *laneRead, lanes *heldLanes) {
 	l.cursor = read.cursor
 	l.unread = read.unread
 	l.expected = 0
+	l.retryAt = 0
 	l.rewind(l.missed)
 	for _, task := range read.tasks {
 		if lanes.turns[task.key] == nil {

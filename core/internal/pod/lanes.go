@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ type heldLanes struct {
 
 	waitingSince time.Duration // since when a lane has waited for a worker; 0 if none does
 	lastTurn     time.Duration // when a lane last got a worker
+	evictedAt    time.Duration // the first eviction since findEvicted last acted; 0 if there was none
 	failedAt     time.Duration // when a read or a load last failed; 0 if none has
 }
 
@@ -42,33 +44,9 @@ type heldLanes struct {
 type laneScope struct {
 	active      bool // the pod takes tasks
 	receiving   bool // a migration or a restore is bringing tasks, in any order
+	session     string
 	epoch       string
 	maintenance string // the queues on hold
-}
-
-// A heldLane is a lane from which the pod takes tasks.
-type heldLane struct {
-	laneHead
-
-	id        lane.ID
-	contender *lane.Contender[*heldLane]
-	handler   string // of the entry for which the pod took the lane
-	stripes   []int  // the stripes that the pod reads
-	dropped   bool
-	blockedBy string // the lane's key in heldLanes.blocked
-	borrowed  bool   // the head has had entries that are assigned to another pod
-
-	pageSize   int
-	readAt     time.Duration // when the latest read began
-	reading    bool
-	expected   int // how many workers the next read of a group can probably use
-	workers    int // workers that wait for the read in flight
-	preloading bool
-	taskBytes  int // estimated size of a definition
-
-	// These fields are used only for the lane of a group.
-	turns   []*turn  // oldest first
-	skipped []string // records that could not be used; reads omit them until the scan finds them again
 }
 
 // Bounds of the pod's memory for lanes.
@@ -120,7 +98,7 @@ func (pod *Pod) evictLane(now clock.Reading) {
 	var victim *heldLane
 	seen := 0
 	for _, l := range pod.lanes.byID {
-		if victim == nil || l.id.Priority < victim.id.Priority {
+		if victim == nil || cmp.Or(l.id.Priority-victim.id.Priority, cmp.Compare(victim.wantsWorkerAt(), l.wantsWorkerAt())) < 0 {
 			victim = l
 		}
 		if seen++; seen == sample {
@@ -128,7 +106,17 @@ func (pod *Pod) evictLane(now clock.Reading) {
 		}
 	}
 	pod.dropLane(victim, now)
-	pod.shared.scan.hurry()
+	pod.lanes.evictedAt = cmp.Or(pod.lanes.evictedAt, now.Mono)
+}
+
+// findEvicted has the scan look for evicted lanes when there is room for them or they have waited
+// long. An immediate search would evict other lanes without end.
+func (pod *Pod) findEvicted(now clock.Reading) {
+	const longestWait = 30 * time.Second
+	if at := pod.lanes.evictedAt; at != 0 && (len(pod.lanes.byID) < maxLanes/2 || now.Mono-at > longestWait) {
+		pod.lanes.evictedAt = 0
+		pod.shared.scan.hurry()
+	}
 }
 
 // dropLane forgets a lane. Its claimed runs continue.
@@ -178,53 +166,6 @@ func (pod *Pod) updateLane(l *heldLane, now clock.Reading) {
 	}
 }
 
-// wantsWorkerAt returns when the lane can use another worker. It returns never if that depends on
-// an event.
-func (l *heldLane) wantsWorkerAt() clock.Micros {
-	first := l.first()
-	switch {
-	case l.turnAt(stageGranted) != nil:
-		return 0
-	case !l.groupHasRoom():
-		return never
-	case first != nil:
-		return first.ready
-	case l.id.Group == "" || l.unread == never:
-		return l.unread
-	case l.reading && l.workers >= l.expected:
-		return never
-	}
-	return l.unread + clock.Millisecond // see laneRead.finishGroup
-}
-
-// groupHasRoom reports whether the lane may begin another turn. It allows one turn more than the
-// group can run, so that the write which releases a slot can grant it to the next task.
-func (l *heldLane) groupHasRoom() bool {
-	if len(l.turns) == 0 {
-		return true
-	}
-	last := l.turns[len(l.turns)-1]
-	if last.task.ordered || l.turnAt(stageRefused) != nil {
-		return false
-	}
-	return len(l.turns) < last.task.width || !slices.ContainsFunc(l.turns, (*turn).unstarted)
-}
-
-// aboutToAsk reports whether a worker is set aside for a task that has yet to request its slot.
-func (l *heldLane) aboutToAsk() bool {
-	return l.workers > 0 || l.turnAt(stageLoading) != nil || l.turnAt(stageLoaded) != nil
-}
-
-// turnAt returns the lane's oldest turn at the given stage, or nil.
-func (l *heldLane) turnAt(stage turnStage) *turn {
-	for _, t := range l.turns {
-		if t.stage == stage {
-			return t
-		}
-	}
-	return nil
-}
-
 // firstScanWait is the longest time for which tasks wait for the first scan of the lanes.
 const firstScanWait = 500 * time.Millisecond
 
@@ -234,6 +175,7 @@ func (pod *Pod) checkLaneScope(now clock.Reading) {
 	scope := laneScope{
 		active:    !pod.claimsSuspended(now) && pod.drainState.at == 0 && pod.fleet.view != nil && pod.server.known,
 		epoch:     pod.server.epoch,
+		session:   pod.session.id,
 		receiving: pod.shared.move.Load().Incoming(),
 	}
 	var held []string
@@ -277,6 +219,7 @@ func (pod *Pod) serveLanes(now clock.Reading) {
 	pod.readGroupLanes(now)
 	pod.loadTurns()
 	pod.lookUpTasks()
+	pod.findEvicted(now)
 
 	switch {
 	case !lanes.chooser.Waiting():
@@ -294,7 +237,7 @@ func (pod *Pod) useWorker(l *heldLane, now clock.Reading) {
 		pod.resumeTurn(granted, now)
 	case l.first() != nil:
 		pod.beginTurn(l, now)
-		readsAhead := l.id.Group == "" && l.unread <= now.Store && len(l.tasks) < l.pageSize
+		readsAhead := l.id.Group == "" && max(l.unread, l.retryAt) <= now.Store && len(l.tasks) < l.pageSize
 		if readsAhead {
 			pod.requestRead(l, now)
 		}

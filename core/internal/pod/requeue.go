@@ -44,6 +44,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 			pod.jobs.timed.push(job, now.Store)
 			return
 		}
+		pod.claims.overlapping[job] = true
 	}
 
 	held := pod.willClaim(job, now.Store)
@@ -78,10 +79,19 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 // perform it without a worker.
 func (job *heldJob) isChore() bool { return job.state.Idle() || job.spec.WaitsInLane() }
 
-// onlyLacksWorker reports whether a job that was processed without a free worker must get the next one.
-func (pod *Pod) onlyLacksWorker(job *heldJob, now clock.Reading) bool {
+// releaseOrAwaitWorker continues after a state transition that has changed nothing. A due job that
+// only lacked a worker gets the next free one.
+func (pod *Pod) releaseOrAwaitWorker(job *heldJob, budget int, now clock.Reading) {
 	due := job.rec.Queue != keyspace.WaitingQueue && job.due <= now.Store && pod.willClaim(job, now.Store)
-	return due && len(job.runs) == 0 && !job.isChore() && job.spec.NeedsWorker() && pod.canRun(job.spec)
+	lacksWorker := due && budget <= 0 && !job.isChore() && job.spec.NeedsWorker() && pod.canRun(job.spec)
+	if lacksWorker && len(job.runs) == 0 {
+		pod.claims.hold(job)
+		return
+	}
+	if lacksWorker {
+		pod.claims.overlapping[job] = true
+	}
+	pod.release(job, now)
 }
 
 // willClaim reports whether it is up to this pod to claim the job's entry.
@@ -179,6 +189,7 @@ func (pod *Pod) forget(job *heldJob) {
 		pod.settleTurn(job.turn, job, pod.lastWake)
 	}
 	pod.groups.withdraw(job)
+	delete(pod.claims.overlapping, job)
 	if pod.jobs.byKey[job.rec.Key] == job {
 		delete(pod.jobs.byKey, job.rec.Key)
 	}

@@ -154,7 +154,8 @@ func (pod *Pod) refuseTurn(t *turn, now clock.Reading) {
 		t.unloaded = true
 	}
 
-	stillHelps := pod.ownerIsBehind(&l.id, l.handler) && l.turnAt(stageRunning) != nil
+	hasSlot := func(t *turn) bool { return !t.unstarted() || t.job != nil && t.job.hasReservedSlot() }
+	stillHelps := pod.ownerIsBehind(&l.id, l.handler) && slices.ContainsFunc(l.turns, hasSlot)
 	if !stillHelps && !pod.ownsGroupLane(&l.id, l.handler) {
 		if len(pod.lanes.limited) >= maxLanes {
 			clear(pod.lanes.limited)
@@ -196,7 +197,9 @@ func (pod *Pod) endTurn(t *turn, again *waitingTask, now clock.Reading) {
 		t.job.turn = nil
 		pod.groups.withdraw(t.job)
 		if t.unloaded {
-			t.job.spec.Rev = 0 // no run can be claimed until the definition has been read again
+			spec := *t.job.spec
+			spec.Rev = 0 // no run can be claimed until the definition has been read again
+			t.job.spec = &spec
 		}
 	}
 	pod.lanes.setStage(t, stageEnded, now.Mono)

@@ -83,6 +83,12 @@ func (pod *Pod) handleFailedLoad(turns []*turn, now clock.Reading) {
 	pod.lanes.loads--
 	pod.lanes.failedAt = now.Mono
 	for _, t := range turns {
+		if t.stage == stageLoading && t.job == nil && t.task.width != 1 { // the task must not block its lane
+			t.lane.rewind(t.task.at)
+			t.lane.retryAt = now.Store + laneRetry
+			pod.endTurn(t, nil, now)
+			continue
+		}
 		t.task.ready = now.Store + laneRetry
 		pod.cancelTurn(t, now)
 	}
