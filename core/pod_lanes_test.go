@@ -195,6 +195,65 @@ func TestOrderedTasksWaitForRetriesAndCrashes(t *testing.T) {
 	})
 }
 
+func TestPausedOrderedTaskKeepsItsPlace(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ids := c.enqueueSeries(4, core.Task{Group: "hooks", Ordered: true})
+		c.must(c.client().Pause(t.Context(), ids[1], "", time.Now().Add(5*time.Second)))
+		c.must(c.client().Pause(t.Context(), ids[2], "", time.Time{}))
+		c.start(core.Options{}, nil)
+		time.Sleep(10 * time.Second)
+		c.expectStarts(ids[:2]...)
+		c.must(c.client().Resume(t.Context(), ids[2]))
+		time.Sleep(time.Second)
+		c.expectStarts(ids...)
+	})
+}
+
+func TestGroupKeepsItsOrderAcrossPodsWithDifferentHandlers(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		handlers := []string{"a", "b"}
+		for _, handler := range handlers {
+			s, err := core.New(c.store.Connect(), &core.Options{OnEvent: c.note})
+			c.must(err)
+			s.Handle(handler, func(_ context.Context, run core.Run) error {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				c.runs = append(c.runs, execution{Run: run})
+				return nil
+			})
+			c.wg.Go(func() { _ = s.Run(ctx) })
+		}
+		time.Sleep(2 * time.Second)
+		var ids []string
+		client := c.client()
+		for i := range 40 {
+			got, err := client.Enqueue(ctx, core.Task{Handler: handlers[i%2], Group: "g"})
+			c.must(err)
+			ids = append(ids, got.Job)
+		}
+		<-ctx.Done()
+		c.expectStarts(ids...)
+	})
+}
+
+func TestRelease_MoreGroupsThanAPodTracks(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const groups = 25_000
+		for i := range groups {
+			c.enqueueSeries(2, core.Task{Group: strconv.Itoa(i), GroupRate: core.Rate{Starts: 1, Per: 100 * time.Second}})
+		}
+		c.start(core.Options{}, nil)
+		time.Sleep(95 * time.Second)
+		first := len(c.ran(""))
+		time.Sleep(2 * time.Minute)
+		if all := len(c.ran("")); first != groups || all != 2*groups {
+			t.Errorf("%d and then %d tasks ran, want %d and %d", first, all, groups, 2*groups)
+		}
+	})
+}
+
 // TestGroupKeepsItsOrderAfterDowntime covers tasks in their lane on both sides of the wrap of the
 // positions, and tasks that became due outside their lane.
 func TestGroupKeepsItsOrderAfterDowntime(t *testing.T) {

@@ -96,26 +96,24 @@ func (v *surveyor) sampleLanes(ctx context.Context, first, end lane.Line) (entri
 	from, limit := first.Start(), surveyEntries
 	blocked := map[lane.ID]bool{}
 	for range surveyLanePages {
-		var page []step.LaneEntry
+		read, last := 0, from
 		for entry, err := range v.scheduler.laneEntries(ctx, limit, lane.Query(from, end.Start())) {
 			if err != nil {
 				return nil, err
 			}
-			page = append(page, entry)
+			read++
+			last = entry.Position
 			id := entry.Lane()
-			blocked[id] = blocked[id] || entry.Ordered && entry.Ready > v.now-surveyOverdue && entry.At < v.now-surveyOverdue
-		}
-		for i := range page {
-			entry := &page[i]
-			meantToWait := blocked[entry.Lane()] || v.stopped.OnHold(entry.Queue, v.now)
+			meantToWait := blocked[id] || v.stopped.OnHold(entry.Queue, v.now)
 			if entry.Ready < v.now-surveyOverdue && !entry.Job && !entry.Stray && !meantToWait {
-				entries = append(entries, *entry)
+				entries = append(entries, entry)
 			}
+			blocked[id] = blocked[id] || entry.Ordered
 		}
-		if len(page) < limit {
+		if read < limit {
 			break
 		}
-		from = lane.NextHead(page[len(page)-1].Position, v.now)
+		from = lane.NextHead(last, v.now)
 		limit = surveyEntries / 20
 	}
 	return entries, nil

@@ -58,6 +58,9 @@ func (f *Facts) explainWait(e *Explanation) {
 			UTC(r.At), f.group.Name, f.job.GroupRate, f.group.Starts, max(f.group.Waiting, 1))
 	case len(f.group.Places) > 0:
 		e.add("waits", "since %s for a slot in concurrency group %s; %s", UTC(r.At), f.group.Name, f.slotHolders())
+	case f.job.Ordered:
+		e.add("waits", "since %s for the outcomes of any earlier ordered tasks in group %s, and then for a pod", UTC(r.At), f.job.Group)
+		f.explainFull(e)
 	default:
 		e.add("waits", "since %s for a pod to claim it", UTC(r.At))
 		f.explainFull(e)

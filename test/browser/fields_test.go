@@ -71,8 +71,8 @@ func TestFormHasEveryField(t *testing.T) {
 	before := v.definition("all")
 	v.do("edit it", desktop(), navigate(v.base+"#/edit/all"), see("At 02:00"))
 	for _, name := range fieldsOf(reflect.TypeFor[core.Job](), "") {
-		if name == "id" {
-			continue // the ID cannot be edited
+		if name == "id" || name == "ordered" || name == "discard" {
+			continue // the ID cannot be edited, and only Enqueue sets the options of a task
 		}
 		if !evaluate[bool](v, fmt.Sprintf(`!!document.getElementById("f-" + %q)?.labels.length`, name)) {
 			t.Errorf("the form has no field for %s", name)
@@ -116,4 +116,19 @@ func TestFormCompletesNames(t *testing.T) {
 	v.do("a group brings its limit", typeIn("#f-group", "smtp"), wait(`document.getElementById("f-group_limit").value === "3"`))
 	v.do("a calendar that is not there", typeIn("#f-id", "x"), typeIn("#f-schedule", "@daily"), typeIn("#f-days_off", "fr"), see("fr"), wait(`document.querySelector("[aria-invalid]")?.id === "f-days_off"`))
 	v.checkScriptErrors()
+}
+
+func TestFormKeepsTheOptionsOfATask(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	task := core.Task{Handler: "work", ID: "1", At: time.Now().Add(time.Hour), Group: "g", Ordered: true, Discard: true}
+	if _, err := v.s.Enqueue(t.Context(), task); err != nil {
+		t.Fatal(err)
+	}
+	v.do("edit it", desktop(), navigate(v.base+"#/edit/work,1"), see("Schedule"))
+	v.fillAndSubmit("retry.max", "3")
+	v.do("it is saved", see("Saved work~1"))
+	if job, err := v.s.Job(t.Context(), "work~1"); err != nil || !job.Ordered || !job.Discard || job.Retry.Max != 3 {
+		t.Errorf("got %+v, %v", job.Job, err)
+	}
 }

@@ -17,8 +17,9 @@ type heldLane struct {
 	handler   string // of the entry for which the pod took the lane
 	stripes   []int  // the stripes that the pod reads
 	dropped   bool
-	blockedBy string // the lane's key in heldLanes.blocked
-	borrowed  bool   // the head has had entries that are assigned to another pod
+	backoff   clock.Micros // the latest delay of a first task that could not be claimed
+	blockedBy string       // the lane's key in heldLanes.blocked
+	borrowed  bool         // the head has had entries that are assigned to another pod
 
 	pageSize   int
 	readAt     time.Duration // when the latest read began

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // laneOwners divides the lanes between the pods (R38). It is not safe for concurrent use.
@@ -70,6 +71,15 @@ func (o *laneOwners) stripeOf(line lane.Line) int { return int(line) % o.stripes
 // takesTasks reports whether the pod can run the tasks with the given queue and handler at present.
 func (pod *Pod) takesTasks(queue, handler string) bool {
 	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue) && !pod.onHold(queue)
+}
+
+// waitsForOtherPod reports whether a task whose handler this pod lacks blocks the later tasks of its
+// lane. Any goroutine may call it.
+func (pod *Pod) waitsForOtherPod(entry *step.LaneEntry) bool {
+	able := func(peer *fleet.Peer) bool {
+		return slices.Contains(peer.Status.Queues, entry.Queue) && slices.Contains(peer.Status.Handlers, entry.Handler)
+	}
+	return entry.Ordered || entry.Width == 1 && slices.ContainsFunc(pod.shared.view.Load().Eligible, able)
 }
 
 // ownsGroupLane reports whether a group's lane is assigned to this pod.

@@ -14,7 +14,7 @@ import (
 const (
 	maxGroupReads = 4                       // reads of groups' lanes in flight
 	busyLaneRead  = 200 * time.Millisecond  // a lane that is read again this soon gets larger pages
-	laneRetry     = 250 * clock.Millisecond // delay after a failed attempt to start a task
+	laneRetry     = 250 * clock.Millisecond // delay after a failed read
 
 	// maxTiedTasks is the number of tasks with one due time that a group with a limit of 1 still
 	// runs in the order in which they were enqueued.
@@ -169,7 +169,7 @@ func (read *laneRead) add(r *dueReader, recs []storetype.Record) {
 			if !slices.ContainsFunc(read.others, func(other step.LaneEntry) bool { return other.Lane() == id }) {
 				read.others = append(read.others, *entry)
 			}
-		case entry.Ordered || r.pod.handlers[entry.Handler] != nil:
+		case r.pod.handlers[entry.Handler] != nil || r.pod.waitsForOtherPod(entry):
 			read.tasks = append(read.tasks, newWaitingTask(entry, read.began))
 		}
 	}

@@ -180,12 +180,19 @@ func (pod *Pod) cancelTurn(t *turn, now clock.Reading) {
 // settleTurn ends a turn after the pod has written or read its record. A task that has kept its
 // position stays ahead of the others.
 func (pod *Pod) settleTurn(t *turn, job *heldJob, now clock.Reading) {
-	var again *waitingTask
-	if entry, ok := job.laneEntry(now.Store); ok && entry.Lane() == t.lane.id && entry.At == t.task.at {
-		again = newWaitingTask(&entry, now.Store)
-		if t.unstarted() && again.ready <= now.Store {
-			again.ready = now.Store + laneRetry
-		}
+	l := t.lane
+	entry, inLane := job.laneEntry(now.Store)
+	stays := inLane && entry.Lane() == l.id && entry.At == t.task.at
+	if !stays || pod.handlers[entry.Handler] == nil && !pod.waitsForOtherPod(&entry) {
+		l.backoff = 0
+		pod.endTurn(t, nil, now)
+		return
+	}
+
+	again := newWaitingTask(&entry, now.Store)
+	if t.unstarted() && again.ready <= now.Store {
+		l.backoff = max(10*clock.Millisecond, min(2*l.backoff, clock.Second))
+		again.ready = now.Store + l.backoff
 	}
 	pod.endTurn(t, again, now)
 }

@@ -86,6 +86,8 @@ func (s *stepper) chooseQueue() {
 	case s.state.Transit.Waits():
 		s.effects.Queue = keyspace.IncomingQueue
 		s.effects.Due = s.env.Now
+	case s.spec != nil && s.spec.Ordered && s.state.pausedBeforeItsRun():
+		s.placeTask()
 	case s.spec == nil || s.effects.Due == 0: // the record has no entry in the due index
 	case s.state.EndedInFailure() && s.spec.IsTask():
 		s.effects.Queue = keyspace.FailedQueue

@@ -1,6 +1,8 @@
 package step
 
 import (
+	"cmp"
+
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -16,7 +18,8 @@ func (s *stepper) placeTask() {
 		return
 	}
 	leavesWhileRunning := s.claimedRuns() > 0 && !s.spec.Ordered
-	if s.state.ReadyAt() == 0 || leavesWhileRunning || s.hasOtherWork() {
+	leavesWhilePaused := s.state.pausedBeforeItsRun() && !s.spec.Ordered
+	if s.state.ReadyAt() == 0 || leavesWhileRunning || leavesWhilePaused || s.hasOtherWork() {
 		return
 	}
 
@@ -26,7 +29,7 @@ func (s *stepper) placeTask() {
 		return
 	}
 	spread := clock.Micros(keyspace.Hash(s.spec.ID) % uint64(lane.Horizon-clock.Minute))
-	s.effects.Due = min(s.effects.Due, due-lane.Horizon+spread)
+	s.effects.Due = min(cmp.Or(s.effects.Due, due), due-lane.Horizon+spread)
 }
 
 // enterLane places the record in its lane, in the order of the given time.
@@ -42,7 +45,7 @@ func (s *stepper) enterLane(due clock.Micros) {
 // tasks that are due before it, but a task keeps its place if its pod has failed or if it is ordered.
 func (state *State) TaskDue(spec *jobdef.Spec) clock.Micros {
 	if len(state.Runs) == 0 {
-		return state.Cursor
+		return spec.OneOff()
 	}
 	run := &state.Runs[0]
 	past := run.PastAttempts
@@ -55,10 +58,17 @@ func (state *State) TaskDue(spec *jobdef.Spec) clock.Micros {
 // ReadyAt returns when a record in a lane needs its next step, or 0 if it has no run left. For a
 // running task, that is the expiry of its claim.
 func (state *State) ReadyAt() clock.Micros {
+	if state.pausedBeforeItsRun() {
+		return cmp.Or(state.Until, clock.MaxInstant)
+	}
 	if len(state.Runs) == 0 {
 		return state.Cursor
 	}
 	return state.Runs[0].Due
+}
+
+func (state *State) pausedBeforeItsRun() bool {
+	return state.Mode == ModePaused && len(state.Runs) == 0
 }
 
 // QueuedInGroup reports whether the record is a due task that waits in a group's lane. Its first run
