@@ -114,8 +114,7 @@ func runCompare(env *cmdutil.Env, c *cli.Context) error {
 // purpose. Duplicates and losses by another scheduler are a result, not a failure.
 func allRunsValid(file *figure.File) bool {
 	for _, f := range file.Figures {
-		// Tasks run at least once, so a lost session may repeat them.
-		twice := f.Measures[figure.Duplicates] > 0 && f.Measures[figure.LostSessions] == 0 || f.Measures[figure.Unexpected] > 0
+		twice := f.Measures[figure.Duplicates] > 0 || f.Measures[figure.Unexpected] > 0
 		lost := f.Part == figure.Tasks && f.Measures[figure.Missing] > 0
 		if f.Failed != "" || (twice || lost) && f.Subject.Name == figure.Belfry {
 			return false
