@@ -80,7 +80,10 @@ func (c *Comparison) tasks() []task {
 // taskLoadRuns is like repeated for a named task workload, whose default size depends on the backend.
 func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 	w := c.Workload
-	w.TaskLoad, w.TaskTimeout, w.Handler, w.Payload = load.Name, c.TaskTimeout, 0, 0
+	w.TaskLoad = load.Name
+	w.TaskTimeout = c.TaskTimeout
+	w.Handler = 0
+	w.Payload = 0
 	spec := w.taskLoad()
 	var all []task
 	for n := range repeats {

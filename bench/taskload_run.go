@@ -38,7 +38,9 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 		firstPod = members
 	}
 	r := &taskLoadRun{run: newRun(c, w), measures: figure.Measures{}}
-	r.w.Tasks, r.w.TaskLoad, r.w.Pods = w.Tasks, w.TaskLoad, max(members, firstPod+w.Pods)
+	r.w.Tasks = w.Tasks
+	r.w.TaskLoad = w.TaskLoad
+	r.w.Pods = max(members, firstPod+w.Pods)
 	rep := &TaskReport{Measures: r.measures}
 
 	limit := c.Wait + w.taskLoadLimit()

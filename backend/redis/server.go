@@ -72,7 +72,10 @@ func (e *policyError) Error() string {
 // use.
 func (s *Store) newNodePool(addr string, srv server) *nodePool {
 	reserved := s.settings.nodeOptions(addr)
-	reserved.PoolSize, reserved.MinIdleConns, reserved.MaxActiveConns, reserved.PipelinePoolSize = sessionPoolSize, 0, 0, -1
+	reserved.PoolSize = sessionPoolSize
+	reserved.MinIdleConns = 0
+	reserved.MaxActiveConns = 0
+	reserved.PipelinePoolSize = -1
 	return &nodePool{client: s.newClient(s.settings.nodeOptions(addr), srv), sessions: s.newClient(reserved, srv), addr: addr, server: srv}
 }
 

@@ -66,8 +66,8 @@ if A[1] ~= '' then
 end
 
 -- The extras are arguments that not every operation needs. For each kind, a table maps the number of
--- an operation to the ARGV position of its first value. The script allocates no table for an
--- operation or a shard, because that would cost more than the commands.
+-- an operation to the ARGV position of its first value. The script reuses its tables for all
+-- operations and shards, because allocating them is expensive.
 local specAt, indexAt, staleAt, announceAt, logAt, incidentsAt = {}, {}, {}, {}, {}, {}
 do
   local kinds = {spec = specAt, index = indexAt, stale = staleAt, announce = announceAt, log = logAt, incidents = incidentsAt}

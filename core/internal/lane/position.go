@@ -12,7 +12,8 @@ import (
 // A Line is a range of positions in keyspace.WaitingQueue (R28). It usually holds one lane.
 type Line int64
 
-// These lines divide the index into regions. A scan in index order finds urgent lanes first.
+// These lines divide the index into regions. A scan in index order finds urgent lanes first. A
+// plain lane is one without a group.
 const (
 	ExpiryLine      Line = 0
 	FirstPlainLine  Line = 1

@@ -11,7 +11,7 @@ func (pod *Pod) claimsSuspended(now clock.Reading) bool {
 	return pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now)
 }
 
-// mayClaim is like claimsSuspended, but also covers the pause after a failover.
+// mayClaim reports whether claims are neither suspended nor paused after a failover.
 func (pod *Pod) mayClaim(now clock.Reading) bool {
 	return !pod.claimsSuspended(now) && now.Store >= pod.server.noClaimsBefore
 }

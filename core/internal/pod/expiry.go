@@ -44,17 +44,20 @@ func (r *dueReader) expireFinished(ctx context.Context) time.Duration {
 		return idleExpiryInterval
 	}
 
+	expired := lane.Expired(now)
+	if !first[0].Due.Before(expired.To) {
+		return duty.AfterInterval
+	}
+
 	var pods []assign.Assignee
 	for _, peer := range r.pod.shared.view.Load().All {
 		if peer.Status.Lanes {
 			pods = append(pods, assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{}))
 		}
 	}
-	// The shares change every ten seconds, so that a pod which removes nothing blocks nothing.
+	// The shares change every ten seconds, so that other pods take over from a stalled one.
 	assignment := assign.New(assign.Key{Bucket: assign.BucketOf(now) / 10, IgnoreSticky: true}, r.pod.stripes, pods)
-	if expired := lane.Expired(now); first[0].Due.Before(expired.To) {
-		r.expire(ctx, expired, assignment.PrimaryStripes(r.pod.SessionID()))
-	}
+	r.expire(ctx, expired, assignment.PrimaryStripes(r.pod.SessionID()))
 	return duty.AfterInterval
 }
 

@@ -110,7 +110,7 @@ func (r *dueReader) nextDue(ctx context.Context, now clock.Reading) (until clock
 	}
 
 	q := storetype.DueQuery{
-		Stripes: r.stripes(0, r.pod.stripes),
+		Stripes: r.pod.allStripes,
 		From:    time.Unix(0, 0).UTC(),
 		To:      until.Time(),
 		Limit:   idleMaxEntries,

@@ -17,7 +17,7 @@ import (
 func (pod *Pod) noteEntry(entry *step.LaneEntry, now clock.Reading) {
 	switch {
 	case !pod.lanes.scope.active || entry.Stray || pod.lanes.turns[entry.Key] != nil: // nothing to add
-	case !pod.takesTasks(entry.Queue, entry.Handler):
+	case !pod.takesWork(entry.Queue, entry.Handler):
 		if entry.Ready <= now.Store && slices.Contains(pod.opts.Queues, entry.Queue) {
 			pod.checkServed(entry.Handler, entry.Key, entry.Ready, now)
 		}
@@ -135,7 +135,7 @@ func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 func (pod *Pod) noteGroupChange(key string, line lane.Line) {
 	lanes, handler := &pod.lanes, lane.HandlerOf(key)
 	mayOwn := func(queue string) bool {
-		return pod.takesTasks(queue, handler) && lanes.owners.shareOf(queue, handler).own[lanes.owners.stripeOf(line)]
+		return pod.takesWork(queue, handler) && lanes.owners.shareOf(queue, handler).own[lanes.owners.stripeOf(line)]
 	}
 	switch {
 	case strings.Contains(key, keyspace.TaskMark) && !slices.ContainsFunc(pod.opts.Queues, mayOwn): // another pod's task

@@ -68,11 +68,6 @@ func (o *laneOwners) shareOf(queue, handler string) *laneShare {
 // stripeOf returns the stripe whose pod serves all of a group's line.
 func (o *laneOwners) stripeOf(line lane.Line) int { return int(line) % o.stripes }
 
-// takesTasks reports whether the pod can run the tasks with the given queue and handler at present.
-func (pod *Pod) takesTasks(queue, handler string) bool {
-	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue) && !pod.onHold(queue)
-}
-
 // waitsForOtherPod reports whether a task whose handler this pod lacks blocks the later tasks of its
 // lane. Any goroutine may call it.
 func (pod *Pod) waitsForOtherPod(entry *step.LaneEntry) bool {

@@ -34,7 +34,7 @@ func (s *scanSignals) hurry() {
 	}
 }
 
-// expectEntries ends the rest of the scan.
+// expectEntries wakes a scan that has slowed down because the lanes were empty.
 func (s *scanSignals) expectEntries() {
 	if s.resting.Load() && s.resting.Swap(false) {
 		clock.Signal(s.wake)

@@ -226,8 +226,12 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 // canRun reports whether this pod has the handler, queue and labels that a job requires, and
 // whether the queue is not on hold.
 func (pod *Pod) canRun(spec *jobdef.Spec) bool {
-	hasHandlerAndQueue := pod.handlers[spec.HandlerName()] != nil && slices.Contains(pod.opts.Queues, spec.QueueName())
-	return hasHandlerAndQueue && spec.MatchesPod(pod.opts.Labels) && !pod.onHold(spec.QueueName())
+	return pod.takesWork(spec.QueueName(), spec.HandlerName()) && spec.MatchesPod(pod.opts.Labels)
+}
+
+// takesWork reports whether the pod can run work with the given queue and handler at present.
+func (pod *Pod) takesWork(queue, handler string) bool {
+	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue) && !pod.onHold(queue)
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the

@@ -180,7 +180,7 @@ func (s *sweeper) scan(ctx context.Context) {
 	full := false
 	if s.page.Stripes == nil {
 		s.began = now.Store
-		s.page = storetype.DueQuery{Stripes: s.reader.stripes(0, s.reader.pod.stripes), From: time.Unix(0, 0).UTC()}
+		s.page = storetype.DueQuery{Stripes: s.reader.pod.allStripes, From: time.Unix(0, 0).UTC()}
 		full = cheap || s.clearedUpTo == 0
 		if !full {
 			s.page.From = (s.clearedUpTo - sweepOverlap).Time()
