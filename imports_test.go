@@ -44,30 +44,32 @@ func rules() []rule {
 		operation = "internal/operation"
 		textfile  = "internal/textfile"
 		timetext  = "internal/timetext"
+		watchgap  = "internal/watchgap"
 	)
 	return []rule{
 		// The engine and the parsers that it needs.
-		{dir: "core", own: []string{"internal/cron", "internal/fastjson", "internal/holdscope", timetext}, tests: []string{"github.com/cockroachdb/datadriven"}},
+		{dir: "core", own: []string{"internal/cron", "internal/fastjson", "internal/holdscope", timetext, watchgap}, tests: []string{"github.com/cockroachdb/datadriven"}},
 		{dir: "internal/cron", own: []string{timetext}},
 		{dir: "internal/fastjson"},
 		{dir: "internal/holdscope"},
 		{dir: timetext},
+		{dir: watchgap},
 
 		// Backends.
 		{dir: "backend", own: []string{"core"}},
 		{dir: "backend/all", own: []string{"backend", "backend/etcd", "backend/memory", "backend/raft", "backend/redis"}},
 		{dir: pack},
-		{dir: table, own: []string{"core", pack}},
+		{dir: table, own: []string{"core", pack, watchgap}},
 		{dir: remote, own: []string{"core", table}},
 		{dir: storeurl, own: []string{"core", textfile}},
-		{dir: "backend/memory", own: []string{"core", table}},
-		{dir: "backend/redis", own: []string{"core", "backend", remote, storeurl, table, textfile}, external: []string{goRedis}},
+		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
+		{dir: "backend/redis", own: []string{"core", "backend", remote, storeurl, table, textfile, watchgap}, external: []string{goRedis}},
 		{
-			dir: "backend/etcd", own: []string{"core", "backend", pack, remote, storeurl, table, textfile},
+			dir: "backend/etcd", own: []string{"core", "backend", pack, remote, storeurl, table, textfile, watchgap},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", fsync, pack, remote, storeurl, table, textfile},
+			dir: "backend/raft", own: []string{"core", "backend", fsync, pack, remote, storeurl, table, textfile, watchgap},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -75,7 +77,7 @@ func rules() []rule {
 			},
 			tests: []string{porcupine, "backend/raft/internal/testutil"},
 		},
-		{dir: "backend/internal/storetest", own: []string{"core"}, harness: true},
+		{dir: "backend/internal/storetest", own: []string{"core", watchgap}, harness: true},
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.

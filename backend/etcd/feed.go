@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 const (
@@ -78,6 +79,7 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error
 		return err
 	}
 	defer stop()
+	watchgap.Report(ctx)
 	ping := time.NewTicker(feedPing)
 	defer ping.Stop()
 	silent := true
@@ -93,7 +95,7 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error
 				return errWatchEnded
 			}
 			for _, ev := range news.Events {
-				forwardChange(ev, changes)
+				forwardChange(ctx, ev, changes)
 			}
 			silent = false
 		case <-ping.C:
@@ -109,7 +111,7 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error
 
 // forwardChange sends one announcement to changes, or drops it if the channel is full. It skips
 // malformed values, which belfry did not write.
-func forwardChange(ev *clientv3.Event, changes chan<- core.Change) {
+func forwardChange(ctx context.Context, ev *clientv3.Event, changes chan<- core.Change) {
 	c, ok := decodeChange(ev.GetKv().GetModRevision(), ev.GetKv().GetValue())
 	if !ok {
 		return
@@ -117,5 +119,6 @@ func forwardChange(ev *clientv3.Event, changes chan<- core.Change) {
 	select {
 	case changes <- c:
 	default:
+		watchgap.Report(ctx)
 	}
 }

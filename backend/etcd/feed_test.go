@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/belfry-io/belfry/backend/internal/storetest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
@@ -175,5 +176,23 @@ func TestWatchBehind(t *testing.T) {
 			return fmt.Errorf("it received %d of 3,000 changes", n)
 		}
 		return nil
+	})
+}
+
+func TestWatchReportsGaps(t *testing.T) {
+	t.Parallel()
+	e := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
+	p := proctest.StartProxy(t, e.Members[0].Addr)
+	s, writer := open(t, "etcd://"+p.Addr), open(t, e.URL(""))
+	storetest.WatchGap(t, s, func() {
+		p.Set(proctest.Cut, proctest.Cut)
+		p.Break()
+		for i := range 3 {
+			apply(t, writer, creations(fmt.Sprint("missed", i), 1, 1))
+		}
+		if _, err := e.Client(t).Compact(t.Context(), revisionOf(t, writer)); err != nil {
+			t.Fatal(err)
+		}
+		p.Set(proctest.Pass, proctest.Pass)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -74,7 +75,8 @@ func TestWatchMissesAndNeverBlocks(t *testing.T) {
 		s := memory.New()
 		ctx, cancel := context.WithCancel(t.Context())
 		release := make(chan struct{})
-		told := 0
+		told, gaps := 0, 0
+		ctx = watchgap.WithCallback(ctx, func() { gaps++ })
 		var wg sync.WaitGroup
 		wg.Go(func() {
 			err := s.Watch(ctx, func(core.Change) {
@@ -94,6 +96,9 @@ func TestWatchMissesAndNeverBlocks(t *testing.T) {
 		}
 		close(release)
 		synctest.Wait()
+		if told+gaps != written {
+			t.Errorf("%d changes were delivered and %d reported as dropped, want %d in all", told, gaps, written)
+		}
 		if told == 0 || told == written {
 			t.Errorf("%d of %d changes were told to a watcher that was blocked, want some", told, written)
 		}

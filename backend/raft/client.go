@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // A remoteClient accesses the cluster without being a member. It sends writes to the leader and
@@ -320,6 +321,7 @@ func (r *remoteClient) watchAt(ctx context.Context, host string, fn func(core.Ch
 		return err
 	}
 	defer in.Close()
+	watchgap.Report(ctx)
 	var frame []byte
 	for {
 		if frame, err = readFrame(in, frame); err != nil {
@@ -332,6 +334,10 @@ func (r *remoteClient) watchAt(ctx context.Context, host string, fn func(core.Ch
 		c, err := codec.DecodeChange(frame)
 		if err != nil {
 			return fmt.Errorf("watch at %s: %w", host, err)
+		}
+		if c.Key == watchGapKey {
+			watchgap.Report(ctx)
+			continue
 		}
 		fn(c)
 	}

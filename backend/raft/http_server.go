@@ -9,11 +9,13 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // Paths of the HTTP API on the member's port. The first group uses the binary encoding of
@@ -190,6 +192,10 @@ func serveRead[Q, R any](n *node, decode func([]byte) (Q, error), query func(con
 // detect a broken connection.
 const watchHeartbeatInterval = 2 * time.Second
 
+// watchGapKey is the key of the change with which a member reports that it has dropped others. Older
+// pods ignore it, because it names no record.
+const watchGapKey = "~watch-gap"
+
 // serveWatch streams changes as length-prefixed frames until the client disconnects.
 func (n *node) serveWatch(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
@@ -197,10 +203,11 @@ func (n *node) serveWatch(w http.ResponseWriter, r *http.Request) {
 	stop := context.AfterFunc(n.ctx, cancel)
 	defer stop()
 	changes := make(chan core.Change, 256)
+	var dropped atomic.Bool
 	watching := make(chan struct{})
 	go func() {
 		defer close(watching)
-		_ = n.fsm.Watch(ctx, func(c core.Change) {
+		_ = n.fsm.Watch(watchgap.WithCallback(ctx, func() { dropped.Store(true) }), func(c core.Change) {
 			select {
 			case changes <- c:
 			case <-ctx.Done():
@@ -227,6 +234,9 @@ func (n *node) serveWatch(w http.ResponseWriter, r *http.Request) {
 			}
 		case <-heartbeat.C:
 			frame = appendFrame(frame[:0], nil)
+		}
+		if dropped.Swap(false) {
+			frame = appendFrame(frame, codec.AppendChange(nil, core.Change{Key: watchGapKey}))
 		}
 	}
 }

@@ -1,10 +1,12 @@
 package raft
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/belfry-io/belfry/backend/internal/storetest"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -26,5 +28,26 @@ func TestLargeBatch(t *testing.T) {
 				t.Errorf("%s returned %d records, want %d: %v", path, len(recs), want, err)
 			}
 		}
+	})
+}
+
+func TestSlowWatchReportsGaps(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s, err := New(t.Context(), startCluster(t, 1).clientSettings())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		storetest.WatchGap(t, s, func() {
+			for batch := range 10 {
+				ops := make([]core.Op, core.MaxBatch)
+				for i := range ops {
+					ops[i] = core.Op{Old: core.Record{Key: fmt.Sprintf("%d/%0200d", batch, i)}, Announce: true}
+				}
+				if _, err := s.Apply(t.Context(), ops); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
 	})
 }

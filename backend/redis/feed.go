@@ -10,6 +10,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 const (
@@ -102,7 +103,10 @@ func (s *Store) listen(ctx context.Context, pool *nodePool, fn func(core.Change)
 		default:
 			return heard, err
 		}
-		if msg, ok := m.(*goredis.Message); ok {
+		switch msg := m.(type) {
+		case *goredis.Subscription:
+			watchgap.Report(ctx)
+		case *goredis.Message:
 			if c, ok := parseChange(msg.Payload); ok && ctx.Err() == nil {
 				fn(c)
 			}

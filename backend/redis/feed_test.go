@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/internal/storetest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -83,4 +84,9 @@ func TestWatchEndsDuringHandshake(t *testing.T) {
 	if err := waitfor.Value(t, "the subscription ends", done); err == nil {
 		t.Error("a subscription to a frozen server succeeded")
 	}
+}
+
+func TestWatchReportsGaps(t *testing.T) {
+	p := proctest.StartProxy(t, proctest.StartRedis(t).Addr)
+	storetest.WatchGap(t, open(t, "redis://"+p.Addr), p.Break)
 }

@@ -4,12 +4,15 @@ package storetest
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // LargeBatch writes 70 MiB with one Apply. It reads the records back with one Get, and again as the
@@ -65,4 +68,36 @@ func Heartbeat(t *testing.T, l core.Locker) {
 	if err := l.EndSession(t.Context(), s.ID, s.Beat); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// WatchGap checks that a watch reports a gap when it has subscribed, and again after disrupt has
+// made it miss changes. The watch's callback is blocked while disrupt runs.
+func WatchGap(t *testing.T, s core.Store, disrupt func()) {
+	t.Helper()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	gaps := make(chan struct{}, 1)
+	ctx = watchgap.WithCallback(ctx, func() {
+		select {
+		case gaps <- struct{}{}:
+		default:
+		}
+	})
+	awaitGap := func(when string) {
+		select {
+		case <-gaps:
+		case <-ctx.Done():
+			t.Errorf("the watch reported no gap %s", when)
+		}
+	}
+
+	blocked, unblock := context.WithCancel(ctx)
+	defer unblock()
+	watching.Go(func() { _ = s.Watch(ctx, func(core.Change) { <-blocked.Done() }) })
+	awaitGap("when it subscribed")
+	disrupt()
+	unblock()
+	awaitGap("after the disruption")
 }

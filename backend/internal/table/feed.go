@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // Backlog is the number of changes buffered for each watcher. A watcher misses changes while its
@@ -16,7 +17,7 @@ const Backlog = 1024
 // A Feed delivers changes to watchers. It is safe for concurrent use.
 type Feed struct {
 	mu       sync.Mutex
-	Watchers map[chan core.Change]struct{}
+	Watchers map[chan core.Change]func() // the function reports a dropped change
 }
 
 // Announce sends the watchers a change for each successful operation that has Announce set. It
@@ -34,10 +35,11 @@ func (f *Feed) Announce(ops []core.Op, results []core.Result) {
 		r := ops[i].New
 		r.Key, r.Version = strings.Clone(ops[i].Old.Key), results[i].Version // clone: a batch's keys may share one large string
 		r.Due = r.Due.UTC().Truncate(time.Microsecond)
-		for w := range f.Watchers {
+		for w, reportGap := range f.Watchers {
 			select {
 			case w <- core.ChangeOf(r):
 			default:
+				reportGap()
 			}
 		}
 	}
@@ -49,9 +51,9 @@ func (f *Feed) Watch(ctx context.Context, end <-chan struct{}, fn func(core.Chan
 	w := make(chan core.Change, Backlog)
 	f.mu.Lock()
 	if f.Watchers == nil {
-		f.Watchers = make(map[chan core.Change]struct{})
+		f.Watchers = make(map[chan core.Change]func())
 	}
-	f.Watchers[w] = struct{}{}
+	f.Watchers[w] = func() { watchgap.Report(ctx) }
 	f.mu.Unlock()
 	defer func() {
 		f.mu.Lock()
