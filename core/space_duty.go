@@ -44,7 +44,7 @@ const sessionlessExpiryInterval = 15 * time.Second
 func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 	expire := func(ctx context.Context) time.Duration {
 		now := h.scheduler.clock.StoreTime()
-		queries := []DueQuery{lane.Expired(now), {Queue: keyspace.FailedQueue, To: now.Time()}}
+		queries := []DueQuery{lane.ExpiryLine.Expired(now), lane.MarkerLine.Expired(now), {Queue: keyspace.FailedQueue, To: now.Time()}}
 		for _, queue := range h.scheduler.opts.Queues {
 			queries = append(queries, DueQuery{Queue: queue, To: now.Time()})
 		}

@@ -167,3 +167,28 @@ func TestAnotherStoreCannotCompleteAStart(t *testing.T) {
 		must(t, p[0].migrateTo(p[1]))
 	})
 }
+
+// A group moves while its first task runs in the source.
+func TestOrderedTasksKeepTheirOrderInAMigration(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
+		var want, got []string
+		for range 30 {
+			task, err := p[0].Enqueue(t.Context(), core.Task{Handler: "work", Group: "hooks", Ordered: true, Labels: map[string]string{"does": "slow"}})
+			must(t, err)
+			want = append(want, task.Job)
+		}
+		time.Sleep(slowRun / 2)
+		must(t, p[0].migrateTo(p[1]))
+		time.Sleep(30*slowRun + time.Minute)
+		for _, site := range p {
+			site.stop()
+			for i := range site.runs {
+				got = append(got, site.runs[i].Job)
+			}
+		}
+		if !slices.Equal(got, want) || len(p[1].runs) == 0 {
+			t.Errorf("the target ran the last %d of\n%v, want\n%v", len(p[1].runs), got, want)
+		}
+	})
+}

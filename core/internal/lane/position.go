@@ -16,7 +16,8 @@ type Line int64
 // plain lane is one without a group.
 const (
 	ExpiryLine      Line = 0
-	FirstPlainLine  Line = 1
+	MarkerLine      Line = 1 // like ExpiryLine, for records that would block that line for version 0.3.0
+	FirstPlainLine  Line = 2
 	FirstGroupLine  Line = 1 << 17
 	firstCommonLine Line = 1 << 19 // groups without a positive priority
 	EndOfLines      Line = 1<<21 - 1
@@ -111,13 +112,15 @@ func NextHead(position, now clock.Micros) clock.Micros {
 	return (line + 1).Start()
 }
 
-// ExpiryPosition returns the position in ExpiryLine of a record that can be removed at t.
-func ExpiryPosition(t clock.Micros) clock.Micros {
-	return min((t+clock.Second-1)/clock.Second, FirstPlainLine.Start()-1)
+// ExpiryPosition returns the position in ExpiryLine or MarkerLine of a record that can be removed at t.
+func (l Line) ExpiryPosition(t clock.Micros) clock.Micros {
+	return min(l.Start()+(t+clock.Second-1)/clock.Second, (l+1).Start()-1)
 }
 
 // Expired returns the query for the records that can be removed at now, without stripes and a limit.
-func Expired(now clock.Micros) storetype.DueQuery { return Query(1, ExpiryPosition(now+1)) }
+func (l Line) Expired(now clock.Micros) storetype.DueQuery {
+	return Query(l.Start()+1, l.ExpiryPosition(now+1))
+}
 
 // GroupQueries returns the queries for all lanes that a group can have in a queue, without stripes
 // and limits.

@@ -46,3 +46,18 @@ func FuzzLabel(f *testing.F) {
 		}
 	})
 }
+
+// TestLinesAreStable pins the lines, because pods of different versions must agree on them.
+func TestLinesAreStable(t *testing.T) {
+	for id, want := range map[lane.ID]lane.Line{
+		{Queue: "default", Handler: "send"}:                    45828,
+		{Queue: "mail", Handler: "send", Priority: -100}:       125851,
+		{Queue: "default", Group: "customer-1"}:                527346,
+		{Queue: "default", Group: "customer-1", Priority: 100}: 495178,
+		{Queue: "default", Group: "customer-1", Jobs: true}:    495278,
+	} {
+		if got := id.Line(); got != want {
+			t.Errorf("%+v is in line %d, want %d", id, got, want)
+		}
+	}
+}

@@ -29,26 +29,36 @@ func (r *dueReader) expireFailed(ctx context.Context) time.Duration {
 	return duty.AfterInterval
 }
 
-// expireFinished does the same for this pod's share of the expiry line, whatever the tasks' queues.
+// expireFinished does the same for this pod's share of the expiry lines, whatever the tasks' queues.
 func (r *dueReader) expireFinished(ctx context.Context) time.Duration {
 	now := r.pod.clock.StoreTime()
-	soon := lane.Expired(now + clock.FromDuration(idleExpiryInterval))
-	soon.Stripes = r.pod.allStripes
-	soon.Limit = 1
-	first, err := r.due(ctx, soon)
-	switch {
-	case err != nil:
-		r.reportError(err)
-		return duty.AfterInterval
-	case len(first) == 0:
-		return idleExpiryInterval
-	}
+	wait := idleExpiryInterval
+	for line := lane.ExpiryLine; line < lane.FirstPlainLine; line++ {
+		head := lane.Query(line.Start()+1, lane.FirstPlainLine.Start())
+		head.Stripes = r.pod.allStripes
+		head.Limit = 1
+		first, err := r.due(ctx, head)
+		if err != nil {
+			r.reportError(err)
+			return duty.AfterInterval
+		}
+		if len(first) == 0 {
+			break
+		}
 
-	expired := lane.Expired(now)
-	if !first[0].Due.Before(expired.To) {
-		return duty.AfterInterval
+		line = lane.LineAt(clock.FromTime(first[0].Due))
+		if first[0].Due.Before(line.Expired(now + clock.FromDuration(idleExpiryInterval)).To) {
+			wait = duty.AfterInterval
+		}
+		if expired := line.Expired(now); first[0].Due.Before(expired.To) {
+			r.expire(ctx, expired, r.expiryShare(now))
+		}
 	}
+	return wait
+}
 
+// expiryShare returns the stripes whose finished tasks this pod removes.
+func (r *dueReader) expiryShare(now clock.Micros) []int {
 	var pods []assign.Assignee
 	for _, peer := range r.pod.shared.view.Load().All {
 		if peer.Status.Lanes {
@@ -57,8 +67,7 @@ func (r *dueReader) expireFinished(ctx context.Context) time.Duration {
 	}
 	// The shares change every ten seconds, so that other pods take over from a stalled one.
 	assignment := assign.New(assign.Key{Bucket: assign.BucketOf(now) / 10, IgnoreSticky: true}, r.pod.stripes, pods)
-	r.expire(ctx, expired, assignment.PrimaryStripes(r.pod.SessionID()))
-	return duty.AfterInterval
+	return assignment.PrimaryStripes(r.pod.SessionID())
 }
 
 func (r *dueReader) expire(ctx context.Context, query storetype.DueQuery, stripes []int) {

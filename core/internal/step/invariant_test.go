@@ -10,6 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -56,6 +58,10 @@ func (w *invariantChecker) step(sp *jobdef.Spec, st State, events []Event, e Env
 	}
 	if sp == nil {
 		return next, ef, nil
+	}
+	if ef.Discarded { // a marker is a new record; commit still rejects a repeated attempt
+		before = State{}
+		w.last = 0
 	}
 	err := errors.Join(w.grown(&before, &next, &ef), checkBounds(&next), checkRoundTrip(next), checkHasDueTime(sp, &next, &ef), checkStable(sp, next, &ef, e))
 	return next, ef, err
@@ -187,7 +193,7 @@ func checkStable(sp *jobdef.Spec, st State, ef *Effects, e Env) error {
 	}
 	e.Free -= len(ef.Start)
 	again, ef2 := Apply(sp, st, nil, e)
-	isDue := ef.Due != 0 && ef.Due <= e.Now
+	isDue := ef.Due != 0 && dueTime(&st, ef) <= e.Now
 	findable := slices.ContainsFunc(st.Runs, func(r Run) bool { return IsUnaccepted(r.Claim) }) // the record is due so that the assigned pod finds it
 	switch {
 	case ef2.Changed && !isDue:
@@ -198,6 +204,17 @@ func checkStable(sp *jobdef.Spec, st State, ef *Effects, e Env) error {
 		return fmt.Errorf("due %s, but there is nothing to do:\n%+v", clockText(ef.Due), st)
 	}
 	return nil
+}
+
+// dueTime returns when a record needs its next step, also if its index entry is a position.
+func dueTime(st *State, ef *Effects) clock.Micros {
+	switch line := lane.LineAt(ef.Due); {
+	case ef.Queue != keyspace.WaitingQueue:
+		return ef.Due
+	case line < lane.FirstPlainLine:
+		return (ef.Due - line.Start()) * clock.Second
+	}
+	return st.ReadyAt()
 }
 
 func cloneState(st *State) State {

@@ -14,7 +14,7 @@ import (
 func (s *stepper) placeTask() {
 	if s.state.Idle() {
 		s.effects.Queue = keyspace.WaitingQueue
-		s.effects.Due = lane.ExpiryPosition(s.effects.Due)
+		s.effects.Due = s.expiryLine().ExpiryPosition(s.effects.Due)
 		return
 	}
 	leavesWhileRunning := s.claimedRuns() > 0 && !s.spec.Ordered
@@ -30,6 +30,15 @@ func (s *stepper) placeTask() {
 	}
 	spread := clock.Micros(keyspace.Hash(s.spec.ID) % uint64(lane.Horizon-clock.Minute))
 	s.effects.Due = min(cmp.Or(s.effects.Due, due), due-lane.Horizon+spread)
+}
+
+// expiryLine returns the line of a finished task. Pods of version 0.3.0 read only the head of a
+// line, and take only the records whose handler they have.
+func (s *stepper) expiryLine() lane.Line {
+	if s.spec.Ordered || s.spec.Rev == markerRev || s.state.Mode == ModeDeleted {
+		return lane.MarkerLine
+	}
+	return lane.ExpiryLine
 }
 
 // enterLane places the record in its lane, in the order of the given time.
@@ -105,7 +114,7 @@ type LaneEntry struct {
 
 // InLane reports whether the index entry of a record is in a lane.
 func InLane(rec *storetype.Record) bool {
-	return rec.Queue == keyspace.WaitingQueue && lane.LineAt(clock.FromTime(rec.Due)) != lane.ExpiryLine
+	return rec.Queue == keyspace.WaitingQueue && lane.LineAt(clock.FromTime(rec.Due)) >= lane.FirstPlainLine
 }
 
 // LaneEntryOf describes a record for which InLane is true.

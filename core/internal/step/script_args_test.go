@@ -166,6 +166,10 @@ func (a *args) policies(j *jobdef.Job) {
 	}
 	j.Timeout, j.Jitter = a.duration("timeout", j.Timeout), a.duration("jitter", j.Jitter)
 	j.Priority, j.MaxRuns = a.number("priority", j.Priority), a.number("max-runs", j.MaxRuns)
+	j.Ordered = a.flag("ordered") || j.Ordered
+	j.Discard = a.flag("discard") || j.Discard
+	j.Retention = a.duration("retention", j.Retention)
+	j.Handler = a.text("handler", j.Handler)
 	j.Group, j.EveryPod = a.text("group", j.Group), a.text("every", j.EveryPod)
 	for key, list := range map[string]*[]string{"on-success": &j.OnSuccess, "on-failure": &j.OnFailure, "on-end": &j.OnEnd} {
 		if text := a.text(key, ""); text != "" {

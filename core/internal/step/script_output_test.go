@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
 // decisions prints the decisions of a step, one per line.
@@ -26,6 +28,9 @@ func (sc *script) decisions(before *State, ef *Effects, now clock.Micros) {
 	for i := 0; ef.Outbox != nil && i < len(ef.Outbox.Outbox); i++ {
 		up := &ef.Outbox.Outbox[i]
 		fmt.Fprintf(&sc.out, "deliver downstream %s: %s\n", clockText(up.Fire), strings.Join(up.To, ", "))
+	}
+	if ef.Discarded {
+		fmt.Fprintln(&sc.out, "replace with a marker")
 	}
 	reported := 0
 	for i := range sc.st.Runs {
@@ -93,7 +98,19 @@ func (sc *script) written(ef *Effects, now clock.Micros) {
 		return
 	}
 	sc.version++
+	if ef.Queue == keyspace.WaitingQueue {
+		fmt.Fprintf(&sc.out, "v%d %s\n", sc.version, sc.positionText(ef.Due, now))
+		return
+	}
 	fmt.Fprintf(&sc.out, "v%d %s\n", sc.version, sc.dueText(ef.Due, now))
+}
+
+func (sc *script) positionText(position, now clock.Micros) string {
+	line := lane.LineAt(position)
+	if line < lane.FirstPlainLine {
+		return fmt.Sprintf("expires %s in line %d", clockText((position-line.Start())*clock.Second), line)
+	}
+	return fmt.Sprintf("in lane %q at %s", sc.st.Lane, clockText(lane.TimeAt(position, now)))
 }
 
 func (sc *script) dueText(due, now clock.Micros) string {

@@ -255,6 +255,11 @@ func (sc *script) event(cmd string, a *args) (evs []Event, pod string, err error
 	case "put", "edit":
 		ev.Type, ev.Create = EventPut, a.flag("create")
 		ev.Job, err = sc.job(cmd, a)
+	case "enqueue":
+		ev.Type = EventPut
+		ev.Create = true
+		ev.Task = true
+		ev.Job, err = sc.job("put", a)
 	case "pause":
 		ev.Type, ev.Until = EventPause, a.instant("until", 0)
 	case "resume":
