@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // A laneFaultStore can drop change notifications, and fail the reads that include stripe 0.
@@ -18,6 +20,9 @@ type laneFaultStore struct {
 	core.Store
 
 	deaf, shardDown atomic.Bool
+
+	reportsGaps bool
+	perEntry    time.Duration // how long Due takes for each record
 }
 
 func inStripeZero(key string) bool {
@@ -28,6 +33,8 @@ func (s *laneFaultStore) Watch(ctx context.Context, fn func(core.Change)) error 
 	return s.Store.Watch(ctx, func(c core.Change) {
 		if !s.deaf.Load() {
 			fn(c)
+		} else if s.reportsGaps {
+			watchgap.Report(ctx)
 		}
 	})
 }
@@ -43,7 +50,11 @@ func (s *laneFaultStore) Due(ctx context.Context, q core.DueQuery) ([]core.Recor
 	if s.shardDown.Load() && slices.Contains(q.Stripes, 0) {
 		return nil, errors.New("the shard is down")
 	}
-	return s.Store.Due(ctx, q)
+	recs, err := s.Store.Due(ctx, q)
+	if s.perEntry > 0 {
+		clock.Sleep(ctx, time.Duration(len(recs))*s.perEntry)
+	}
+	return recs, err
 }
 
 func TestTasksRunBesideAnUnavailableShard(t *testing.T) {
@@ -79,6 +90,44 @@ func TestBurstWithoutNotificationsRunsAtFullSpeed(t *testing.T) {
 		time.Sleep(time.Second)
 		if n := len(c.ran("")); n != 2001 {
 			t.Errorf("%d of 2001 tasks ran", n)
+		}
+	})
+}
+
+func TestLostNotificationAmongManyGroups(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		for i := range 60 {
+			c.enqueueSeries(30, core.Task{Group: strconv.Itoa(i), GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
+		}
+		store := &laneFaultStore{Store: c.store.Connect(), reportsGaps: true}
+		c.startWith(store, core.Options{}, nil)
+		time.Sleep(10 * time.Second)
+		store.deaf.Store(true)
+		for _, group := range []string{"a", "b", "c"} {
+			ids := c.enqueueSeries(1, core.Task{Group: group})
+			time.Sleep(500 * time.Millisecond)
+			if len(c.ran(ids[0])) != 1 {
+				t.Errorf("the task of group %s has not run", group)
+			}
+		}
+	})
+}
+
+// The backlog takes longer to read than the time limit of one read.
+func TestTaskBehindAnotherLanesBacklogRuns(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	withCluster(t, func(_ *testing.T, c *cluster) {
+		limited := c.enqueueSeries(5000, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		c.startWith(&laneFaultStore{Store: c.store.Connect(), perEntry: 3 * time.Millisecond}, core.Options{Concurrency: 1}, nil)
+		time.Sleep(5 * time.Second)
+		before := len(c.ran(""))
+		hidden := c.enqueueSeries(1, core.Task{Group: fast})
+		time.Sleep(time.Second)
+		other := c.enqueueSeries(1, core.Task{})
+		time.Sleep(40 * time.Second)
+		runs := c.ran("")[before:]
+		if len(runs) != 2 || runs[0].Job != other[0] || runs[1].Job != hidden[0] {
+			c.t.Errorf("behind %d tasks, the runs were %v, want %v and %v", len(limited), runs, other, hidden)
 		}
 	})
 }

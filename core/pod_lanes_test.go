@@ -99,6 +99,19 @@ func TestJobsOfEveryKindGetTheNextWorker(t *testing.T) {
 	})
 }
 
+func TestJobGetsTheNextSlotOfItsGroup(t *testing.T) {
+	for _, rate := range []core.Rate{{}, {Starts: 1, Per: 200 * time.Millisecond}} {
+		withPods(t, 2, tasksTake(100*time.Millisecond), func(t *testing.T, c *cluster) {
+			c.enqueueSeries(200, core.Task{Group: "db", GroupRate: rate, Priority: 100})
+			c.must(c.client().Put(t.Context(), core.Job{ID: "tick", Handler: "work", Schedule: core.Every(time.Second), Group: "db", GroupRate: rate}))
+			time.Sleep(11 * time.Second)
+			if jobs, all := len(c.ran("tick")), len(c.ran("")); jobs < 10 || all < 40 {
+				t.Errorf("rate %v: the job had %d of %d runs, want at least 10 of 40", rate, jobs, all)
+			}
+		})
+	}
+}
+
 func TestOverlappingRunsGetTheNextWorker(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.enqueueSeries(200, core.Task{})
@@ -287,14 +300,19 @@ func TestTasksOlderThanACycleStillRun(t *testing.T) {
 	})
 }
 
-func TestGroupsInOneLineDoNotBlockEachOther(t *testing.T) {
+// groupsInOneLine returns two groups whose lanes share a line.
+func groupsInOneLine() (slow, fast string) {
 	names := map[lane.Line]string{}
-	var slow, fast string
 	for i := 0; slow == ""; i++ {
 		id := lane.ID{Queue: core.DefaultQueue, Group: strconv.Itoa(i)}
 		slow, fast = names[id.Line()], id.Group
 		names[id.Line()] = id.Group
 	}
+	return slow, fast
+}
+
+func TestGroupsInOneLineDoNotBlockEachOther(t *testing.T) {
+	slow, fast := groupsInOneLine()
 	withCluster(t, func(_ *testing.T, c *cluster) {
 		limited := c.enqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
 		time.Sleep(time.Second)
@@ -309,7 +327,8 @@ func TestGroupsInOneLineDoNotBlockEachOther(t *testing.T) {
 type readCounter struct {
 	core.Store
 
-	reads atomic.Int64
+	reads   atomic.Int64
+	entries atomic.Int64 // records that Due has returned
 }
 
 func (s *readCounter) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
@@ -318,8 +337,10 @@ func (s *readCounter) Get(ctx context.Context, q core.GetQuery) ([]core.Record, 
 }
 
 func (s *readCounter) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	recs, err := s.Store.Due(ctx, q)
 	s.reads.Add(1)
-	return s.Store.Due(ctx, q)
+	s.entries.Add(int64(len(recs)))
+	return recs, err
 }
 
 func TestGroupsSleepUntilTheirRateWindowOpens(t *testing.T) {
@@ -331,11 +352,15 @@ func TestGroupsSleepUntilTheirRateWindowOpens(t *testing.T) {
 		c.startWith(store, core.Options{Concurrency: 8}, nil)
 		time.Sleep(5 * time.Second)
 		store.reads.Store(0)
+		store.entries.Store(0)
 		time.Sleep(20 * time.Second)
 		survey, err := c.client().Survey(t.Context(), core.SurveyQuery{})
 		c.must(err)
 		if rate := store.reads.Load() / 20; rate > 20 || len(survey.OverdueTasks) > 0 || len(c.ran("")) != 200 {
 			t.Errorf("%d reads a second after %d runs; overdue: %v", rate, len(c.ran("")), survey.OverdueTasks)
+		}
+		if rate := store.entries.Load() / 20; rate > 100 {
+			t.Errorf("the pod reads %d entries of the due index a second", rate)
 		}
 
 		time.Sleep(7 * time.Second)

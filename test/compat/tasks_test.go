@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -160,8 +161,20 @@ func testBacklog(t *testing.T, released, current string) {
 	x.check(err)
 	x.check(applied.Results[0].Err)
 
-	startServing(t, current, x.s, "new")
+	x.do(current, "task enqueue --id later --group hooks --ordered --at +9m -- sh DIR/program")
+	upgraded := startServing(t, current, x.s, "new")
 	want["exec~ordered"] = 1
 	x.expect(want)
 	x.pending(released, 0, "exec~ordered")
+
+	stop(upgraded)
+	startServing(t, released, x.s, "downgraded")
+	upgraded = startServing(t, current, x.s, "last")
+	x.do(current, "task enqueue --id next --group hooks --ordered -- sh DIR/program")
+	want["exec~next"] = 1
+	x.expect(want)
+	stop(upgraded)
+	if !strings.Contains(upgraded.Output(), "ordered tasks are waiting") {
+		t.Errorf("the pod left an ordered task without a warning:\n%s", upgraded.Output())
+	}
 }

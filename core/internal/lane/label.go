@@ -58,14 +58,14 @@ func (l *Label) Lane() ID {
 	return id
 }
 
-// SlotOrder returns the time that orders the slot request of a run with the given due time. A
-// group's record compares only times, because older pods share it, so each level of a task's
-// priority counts as 100 days of waiting.
+// SlotOrder returns the time that orders the slot request of a run with the given due time: jobs
+// go first, and then tasks by priority. A group's record compares only times, because older pods
+// share it, so each level counts as 100 days.
 func (l *Label) SlotOrder(due clock.Micros) clock.Micros {
 	if l.Job {
 		return due
 	}
-	return due - clock.Micros(l.Priority)*100*clock.Day
+	return due + clock.Micros(jobdef.MaxPriority+1-l.Priority)*100*clock.Day
 }
 
 // HandlerOf returns the handler that the key of a task's record names.

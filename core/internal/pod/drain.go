@@ -18,6 +18,7 @@ import (
 // the pod had died.
 func (pod *Pod) drain() error {
 	pod.call(func(now clock.Reading) {
+		pod.reportOrderedTasks(now)
 		pod.drainState.at = pod.handoffTime(now.Store)
 		pod.drainState.mono = now.Mono + (pod.drainState.at - now.Store).Duration()
 		pod.publishStatus()

@@ -30,6 +30,7 @@ type heldLane struct {
 	taskBytes  int // estimated size of a definition
 
 	// These fields are used only for the lane of a group.
+	ordered bool     // the pod has seen an ordered task in the lane
 	turns   []*turn  // oldest first
 	skipped []string // records that could not be used; reads omit them until the scan finds them again
 }

@@ -34,6 +34,15 @@ func (pod *Pod) noteEntries(entries []step.LaneEntry, now clock.Reading) {
 	}
 }
 
+// noteScanned takes note of a page of the scan, and tells the scan if the page had a new lane.
+func (pod *Pod) noteScanned(entries []step.LaneEntry, now clock.Reading) {
+	known := len(pod.lanes.byID)
+	pod.noteEntries(entries, now)
+	if len(pod.lanes.byID) > known {
+		pod.shared.scan.discovered.Store(true)
+	}
+}
+
 // maxLaneLag is how much older than this pod's next task another pod's task must be before this pod
 // takes it. A shorter time would make pods that progress alike compete for the same tasks.
 const maxLaneLag = clock.Second
@@ -83,6 +92,7 @@ func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
 		l = pod.openLane(&id, entry.Handler, now)
 	}
 
+	l.ordered = l.ordered || entry.Ordered
 	l.skipped = slices.DeleteFunc(l.skipped, func(key string) bool { return key == entry.Key })
 	task := newWaitingTask(entry, now.Store)
 	if !l.covers(task) {
@@ -108,7 +118,7 @@ func (pod *Pod) yieldTo(l *heldLane, task *waitingTask, now clock.Reading) {
 func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 	position := clock.FromTime(change.Due)
 	line, handler := lane.LineAt(position), lane.HandlerOf(change.Key)
-	if line == lane.ExpiryLine || !pod.lanes.scope.active {
+	if line < lane.FirstPlainLine || !pod.lanes.scope.active {
 		return
 	}
 	pod.shared.scan.expectEntries()
@@ -142,7 +152,7 @@ func (pod *Pod) noteGroupChange(key string, line lane.Line) {
 	case len(lanes.toLookUp) < maxHints:
 		lanes.toLookUp = append(lanes.toLookUp, key)
 	default:
-		pod.shared.scan.hurry()
+		pod.shared.scan.noteGap()
 	}
 }
 
@@ -167,7 +177,7 @@ func (pod *Pod) lookUpTasks() {
 		recs, err := r.get(ctx, storetype.GetQuery{Keys: keys})
 		if err != nil {
 			r.reportError(err)
-			pod.shared.scan.hurry()
+			pod.shared.scan.noteGap()
 		}
 		entries := r.laneEntries(recs)
 		return func(now clock.Reading) {

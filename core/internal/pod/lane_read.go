@@ -19,6 +19,10 @@ const (
 	// maxTiedTasks is the number of tasks with one due time that a group with a limit of 1 still
 	// runs in the order in which they were enqueued.
 	maxTiedTasks = 2000
+
+	// maxForeignEntries is the number of entries of other lanes after which a read gives up its
+	// worker. The next read continues from there.
+	maxForeignEntries = 1000
 )
 
 // requestRead extends the head of a lane in the background. The lanes of groups wait for each
@@ -126,6 +130,7 @@ type laneRead struct {
 	cursor lane.Cursor
 	unread clock.Micros // see laneHead.unread
 	tasks  []*waitingTask
+	passed int              // entries on the pages before the first task
 	others []step.LaneEntry // an entry of each other lane that shares the line
 }
 
@@ -151,7 +156,7 @@ func (read *laneRead) run(ctx context.Context, r *dueReader) error {
 			query.Limit = min(2*query.Limit, storetype.MaxBatch)
 		}
 	}
-	if read.id.Group != "" {
+	if read.id.Group != "" && !read.interrupted() {
 		read.finishGroup()
 	}
 	return nil
@@ -177,6 +182,10 @@ func (read *laneRead) add(r *dueReader, recs []storetype.Record) {
 	last := &recs[len(recs)-1]
 	read.cursor = lane.Cursor{At: lane.TimeAt(clock.FromTime(last.Due), read.began), Key: last.Key}
 	if len(read.tasks) == 0 {
+		read.passed += len(recs)
+		if read.interrupted() {
+			read.unread = read.cursor.At
+		}
 		return
 	}
 	first := read.tasks[0]
@@ -185,6 +194,9 @@ func (read *laneRead) add(r *dueReader, recs []storetype.Record) {
 		read.unread = read.cursor.At
 	}
 }
+
+// interrupted reports whether the read ends without a task, in the backlog of another lane.
+func (read *laneRead) interrupted() bool { return read.passed >= maxForeignEntries+len(read.taken) }
 
 // finishGroup keeps only the tasks that no unread task of the group can precede.
 //

@@ -11,10 +11,10 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -26,6 +26,17 @@ type scanSignals struct {
 	unfiled atomic.Bool // overdue tasks may be outside their lanes; see awaitUnfiled
 	helping atomic.Bool // another pod has a backlog, and this one has none
 	resting atomic.Bool // the lanes were empty, so the scan runs rarely
+
+	gap        atomic.Bool // change notifications were lost
+	discovered atomic.Bool // the scan has found a lane that the pod did not know
+}
+
+// noteGap asks for a fast pass, like hurry. Gaps can be frequent under load, so the scan leaves
+// time between such passes.
+func (s *scanSignals) noteGap() {
+	if !s.gap.Swap(true) {
+		clock.Signal(s.wake)
+	}
 }
 
 func (s *scanSignals) hurry() {
@@ -42,13 +53,15 @@ func (s *scanSignals) expectEntries() {
 }
 
 const (
-	maxScanRest   = 10 * time.Second // interval of the scan while the lanes stay empty
-	deepScanRest  = 30 * time.Second
-	scanPages     = 2  // pages of each region in a round
-	fastScanPages = 32 // the same while the pod is in a hurry or helps others
-	minScanPage   = 16
-	deepScanPage  = 500
-	scanRestRatio = 20 // a round without hurry is followed by at least this many times its duration
+	maxScanRest     = 10 * time.Second // interval of the scan while the lanes stay empty
+	minDeepScanRest = 30 * time.Second
+	maxDeepScanRest = 10 * time.Minute
+	scanPages       = 2  // pages of each region in a round
+	fastScanPages   = 32 // the same while the pod is in a hurry or helps others
+	minScanPage     = 16
+	deepScanPage    = 500
+	gapRestRatio    = 4  // after a fast pass, a gap waits for this many times the duration of the pass
+	scanRestRatio   = 20 // a round without hurry is followed by at least this many times its duration
 )
 
 // A laneScanner guarantees that every waiting task is found, as the sweep does for jobs (R38). Two
@@ -61,16 +74,10 @@ type laneScanner struct {
 	deep          regionScan
 	hurried       bool
 	rest          time.Duration // interval while the lanes are empty; 0 if they are not
-	nextDeepScan  time.Duration
-	unfiledRounds int // rounds for which awaitUnfiled has waited
-}
-
-// A regionScan passes over a range of lines again and again.
-type regionScan struct {
-	first, end lane.Line
-	everyEntry bool
-	query      storetype.DueQuery // for the next page; the Limit is 0 between passes
-	found      bool               // the current or latest pass has found entries
+	hurriedAt     time.Duration // when the latest fast pass began
+	nextGapPass   time.Duration
+	neededAt      time.Duration // when the scan of the groups was last useful
+	unfiledRounds int           // rounds for which awaitUnfiled has waited
 }
 
 // scanLanes passes the entries that it finds to the event loop until ctx ends.
@@ -121,12 +128,7 @@ func (s *laneScanner) round(ctx context.Context) error {
 	if err := s.awaitUnfiled(ctx); err != nil {
 		return err
 	}
-	if !s.hurried && signals.hurried.Swap(false) {
-		s.hurried = true
-		s.rest = 0
-		s.plain.query.Limit = 0
-		s.groups.query.Limit = 0
-	}
+	s.readSignals(pod.clock.Now().Mono)
 	if s.rest != 0 {
 		if empty, err := s.staysEmpty(ctx); empty || err != nil {
 			return err
@@ -143,7 +145,9 @@ func (s *laneScanner) round(ctx context.Context) error {
 	if err := errors.Join(s.plain.advance(ctx, s.reader, plainPages), s.groups.advance(ctx, s.reader, pages)); err != nil {
 		return err
 	}
+	now := pod.clock.Now().Mono
 	if s.hurried {
+		s.nextGapPass = now + gapRestRatio*(now-s.hurriedAt)
 		s.hurried = s.groups.query.Limit != 0
 		if !signals.hurried.Load() {
 			pod.inbox.call(func(clock.Reading) { pod.lanes.opensAt = 0 })
@@ -151,15 +155,38 @@ func (s *laneScanner) round(ctx context.Context) error {
 		return nil
 	}
 
-	if !s.plain.found && !s.groups.found {
+	if s.plain.found+s.groups.found == 0 {
 		s.rest = assign.SweepInterval
 		return nil
 	}
-	if now := pod.clock.Now().Mono; s.deep.query.Limit != 0 || now >= s.nextDeepScan {
-		s.nextDeepScan = now + deepScanRest
-		return s.deep.advance(ctx, s.reader, 1)
+	s.groups.pace(now, 0, min(now-s.neededAt, maxScanRest))
+	err := s.deep.advance(ctx, s.reader, 1)
+	if s.deep.query.Limit == 0 {
+		s.deep.pace(now, minDeepScanRest, maxDeepScanRest)
 	}
-	return nil
+	return err
+}
+
+// readSignals starts a fast pass if one was requested, and ends the rest of the scans that are needed.
+func (s *laneScanner) readSignals(now time.Duration) {
+	pod := s.reader.pod
+	signals := &pod.shared.scan
+	gapDue := now >= s.nextGapPass && signals.gap.Load()
+	if !s.hurried && (signals.hurried.Swap(false) || gapDue) {
+		signals.gap.Store(false)
+		s.hurried = true
+		s.hurriedAt = now
+		s.rest = 0
+		s.plain.query.Limit = 0
+		s.groups.query.Limit = 0
+		s.deep.restsUntil = min(s.deep.restsUntil, now+minDeepScanRest)
+	}
+
+	backlogged := slices.ContainsFunc(pod.shared.view.Load().All, func(peer *fleet.Peer) bool { return peer.Status.Backlog })
+	if signals.discovered.Swap(false) || s.hurried || backlogged {
+		s.neededAt = now
+		s.groups.restsUntil = 0
+	}
 }
 
 // maxUnfiledRounds ends the wait of awaitUnfiled if some task cannot be moved.
@@ -215,69 +242,4 @@ func (s *laneScanner) staysEmpty(ctx context.Context) (bool, error) {
 	}
 	signals.resting.Store(s.rest > 2*assign.SweepInterval)
 	return len(recs) == 0, err
-}
-
-// advance reads up to the given number of pages, and stops at the end of a pass.
-func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error {
-	if s.query.Limit == 0 {
-		s.query = lane.Query(s.first.Start(), s.end.Start())
-		s.query.Stripes = r.pod.allStripes
-		s.query.Limit = 4 * minScanPage
-		s.found = false
-	}
-	for range pages {
-		switch {
-		case s.everyEntry:
-			s.query.Limit = deepScanPage
-		case s.first == lane.FirstPlainLine && r.pod.shared.scan.helping.Load():
-			s.query.Limit = pageSize
-		}
-		recs, err := r.due(ctx, s.query)
-		if err != nil {
-			return err
-		}
-		if len(recs) == 0 {
-			s.query.Limit = 0
-			break
-		}
-
-		s.found = true
-		entries := r.laneEntries(recs)
-		r.pod.inbox.call(func(now clock.Reading) { r.pod.noteEntries(entries, now) })
-		last := &recs[len(recs)-1]
-		s.query.From = last.Due
-		s.query.AfterKey = last.Key
-		if r.moveStrays(ctx, recs, entries) {
-			s.query.Limit = deepScanPage
-		} else if !s.everyEntry {
-			s.skipLine(recs, r.pod.clock.StoreTime())
-		}
-	}
-	return nil
-}
-
-// skipLine skips the rest of the line in which a page has ended. Pages grow while lines are short.
-func (s *regionScan) skipLine(page []storetype.Record, now clock.Micros) {
-	last := clock.FromTime(page[len(page)-1].Due)
-	s.query.From = lane.NextHead(last, now).Time()
-	s.query.AfterKey = ""
-	inLastLine := func(rec storetype.Record) bool { return lane.LineAt(clock.FromTime(rec.Due)) == lane.LineAt(last) }
-	if len(page)-slices.IndexFunc(page, inLastLine) >= minScanPage {
-		s.query.Limit = max(s.query.Limit/2, minScanPage)
-	} else {
-		s.query.Limit = min(2*s.query.Limit, pageSize)
-	}
-}
-
-// moveStrays passes the records that are in the wrong line to the event loop, which moves them. It
-// reports whether there were any.
-func (r *dueReader) moveStrays(ctx context.Context, recs []storetype.Record, entries []step.LaneEntry) bool {
-	var strays []storetype.Record
-	for i := range entries {
-		if entries[i].Stray {
-			strays = append(strays, recs[slices.IndexFunc(recs, func(rec storetype.Record) bool { return rec.Key == entries[i].Key })])
-		}
-	}
-	r.post(ctx, strays)
-	return len(strays) > 0
 }

@@ -89,7 +89,7 @@ func (pod *Pod) readInbox(now clock.Reading) {
 		pod.readChanged(messages.hints, now)
 	}
 	if len(messages.hints) == maxHints {
-		pod.shared.scan.hurry()
+		pod.shared.scan.noteGap()
 	}
 
 	pod.claims.noteSpread(now.Store)

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // watchSetup is the time allowed for a watch to subscribe. A Store does not report when it has.
@@ -20,6 +21,7 @@ const watchSetup = 200 * time.Millisecond
 // subscribed, because no notification arrives for a pod that joined just before. Pods with
 // different views of the membership can leave a stripe unassigned until the next heartbeat.
 func (r *dueReader) watch(ctx context.Context) {
+	ctx = watchgap.WithCallback(ctx, r.pod.shared.scan.noteGap)
 	for ctx.Err() == nil {
 		reread := time.AfterFunc(watchSetup, func() {
 			r.pod.fleet.sessions.Refresh()
