@@ -2,7 +2,6 @@ package redis
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -11,14 +10,15 @@ import (
 // batch, and small enough that a batch of large Specs does not block the server.
 const callBytes = 4 << 20
 
-// A plan holds the keys and arguments of one script call, with the operations grouped by shard.
+// A plan holds the keys and arguments of one script call, with the operations grouped into sections.
 type plan struct {
 	keys []string
 	args []any
 	ops  []int // batch index of each operation, in the order sent
 
-	buf  argBuffer
-	line []any // the complete Redis command
+	extras []any // the rarely used arguments, until they are appended to args
+	buf    argBuffer
+	line   []any // the complete Redis command
 }
 
 // maxPlan is the largest argument buffer, in bytes, that a plan may have and still be reused.
@@ -40,22 +40,24 @@ func (s *Store) reuse(p *plan) {
 	}
 	clear(p.keys)
 	clear(p.args)
+	clear(p.extras)
 	clear(p.line)
 	s.plans.Put(p)
 }
 
-// reset clears p and reserves space for the given operations, which span count shards.
+// reset clears p and reserves space for the given operations, which form count sections.
 func (p *plan) reset(ops []core.Op, positions []int, count int) {
-	p.keys = slices.Grow(p.keys[:0], fixedKeys+2*count)[:fixedKeys]
-	p.args = slices.Grow(p.args[:0], headerArgs+count+4*len(positions)+count+16)[:headerArgs]
+	p.keys = slices.Grow(p.keys[:0], fixedKeys+3*count)[:fixedKeys]
+	p.args = slices.Grow(p.args[:0], headerArgs+3*count+4*len(positions)+16)[:headerArgs]
 	p.ops = slices.Grow(p.ops[:0], len(positions))
+	p.extras = p.extras[:0]
 	p.buf.reset(ops, positions)
 }
 
 // fixedKeys is the number of keys that every call has: the epoch and the incident set.
 const fixedKeys = 2
 
-// headerArgs is the number of script arguments that precede the first shard's operations.
+// headerArgs is the number of script arguments that precede the first section's operations.
 const headerArgs = 11
 
 // splitBySize splits the remaining operations into about callBytes to send now, and the rest to
@@ -93,42 +95,32 @@ func (l layout) groupByPartition(ops []core.Op, left []int) [][]int {
 // one partition. The argument on is the target server. The argument first is the epoch ID to assign
 // if the partition has no epoch, or "" to assign none.
 func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, to purpose, known epochState, on server, first string) *plan {
-	var groups [shards][]int
-	count := 0
-	var greatest uint64
-	for _, at := range positions {
-		s := shardOf(ops[at].Old.Key)
-		if groups[s] == nil {
-			count++
-		}
-		groups[s] = append(groups[s], at)
-		greatest = max(greatest, ops[at].Old.Version)
-	}
-	p.reset(ops, positions, count)
+	sections := sectionsOf(ops, positions)
+	p.reset(ops, positions, len(sections))
 	p.keys[0], p.keys[1] = l.epoch(partition), l.incidents(partition)
-	for s, g := range groups {
-		if g != nil {
-			p.keys = append(p.keys, l.state(s))
-		}
+	for i := range sections {
+		p.keys = append(p.keys, l.state(sections[i].shard))
 	}
-	ix := indexes{layout: l, plan: p, at: make(map[index]string, count)}
-	var extras []any
-	for s, g := range groups {
-		if g == nil {
-			continue
+	var greatest uint64
+	for i := range sections {
+		s := &sections[i]
+		p.args = append(p.args, len(s.ops))
+		p.addIndex(l, s, s.queue)
+		if s.leavesIndex {
+			p.addIndex(l, s, s.oldQueue)
+		} else {
+			p.args = append(p.args, 0)
 		}
-		ix.shard = s
-		home := ix.of(ops[g[0]].Old.Stripe, ops[g[0]].New.Queue)
-		p.args = append(p.args, len(g), home)
-		for _, at := range g {
+		for _, at := range s.ops {
 			p.ops = append(p.ops, at)
-			extras = p.add(&ops[at], &ix, home, extras)
+			p.add(&ops[at])
+			greatest = max(greatest, ops[at].Old.Version)
 		}
-		p.declare(l, s, ops, g)
+		p.declare(l, s.shard, ops, s.ops)
 	}
 	p.args[0], p.args[1] = known.id, known.commit
 	p.args[2], p.args[3] = first, l.feed()
-	p.args[4], p.args[5], p.args[7] = count, greatest, ""
+	p.args[4], p.args[5], p.args[7] = len(sections), greatest, ""
 	if l.confirm && len(positions) > 0 {
 		p.args[7] = "1"
 	}
@@ -137,12 +129,12 @@ func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, 
 		p.args[10] = "1"
 	}
 	p.args[6] = len(p.args) + 1
-	p.args = append(p.args, extras...)
+	p.args = append(p.args, p.extras...)
 	p.buf.finish()
 	return p
 }
 
-// declare adds the keys that a shard's operations touch besides the state hash and the due indexes.
+// declare adds the keys that a section's operations touch besides the state hash and the due indexes.
 // Redis requires every key of a script in KEYS. A plain state change needs none of these keys.
 func (p *plan) declare(l layout, shard int, ops []core.Op, group []int) {
 	var spec, listing bool
@@ -162,36 +154,33 @@ func (p *plan) declare(l layout, shard int, ops []core.Op, group []int) {
 	}
 }
 
-// add appends the standard arguments of op to the plan, and its rarely used arguments to extras.
-// The argument home identifies the shard's default due index.
-func (p *plan) add(op *core.Op, ix *indexes, home string, extras []any) []any {
+// addIndex adds a section's due index of the given queue to the keys, and its position to the arguments.
+func (p *plan) addIndex(l layout, s *section, queue string) {
+	p.keys = append(p.keys, l.due(l.index(s.shard, s.stripe), queue))
+	p.args = append(p.args, len(p.keys))
+}
+
+// add appends the arguments of op to the plan.
+func (p *plan) add(op *core.Op) {
 	text := &p.buf
 	key, expect := &op.Old.Key, text.head(&op.Old)
 	value, score := &text.none, &text.none
-	dueIndex := home
 	if !op.Delete {
 		value = text.body(&op.New, op.Old.Stripe)
 		if !op.New.Due.IsZero() && (op.Old.Version == 0 || !sameEntry(op)) {
-			dueIndex, score = ix.of(op.Old.Stripe, op.New.Queue), text.due(&op.New)
+			score = text.due(&op.New)
 		}
 	}
 	p.args = append(p.args, key, expect, value, score)
 
 	n := len(p.ops)
-	if dueIndex != home {
-		extras = append(extras, n, "index", 1, dueIndex)
-	}
 	if !op.Delete && len(op.New.Spec) > 0 {
-		extras = append(extras, n, "spec", 1, string(op.New.Spec)) // copied because the call may outlive Apply
-	}
-	if op.Old.Version != 0 && !op.Old.Due.IsZero() &&
-		(op.Delete || op.New.Due.IsZero() || op.New.Queue != op.Old.Queue) {
-		extras = append(extras, n, "stale", 1, ix.of(op.Old.Stripe, op.Old.Queue))
+		p.extras = append(p.extras, n, "spec", 1, string(op.New.Spec)) // copied because the call may outlive Apply
 	}
 	if op.Announce {
-		extras = append(extras, n, "announce", 1, changeTail(op))
+		p.extras = append(p.extras, n, "announce", 1, changeTail(op))
 	}
-	return addHistory(op, n, extras)
+	p.extras = addHistory(op, n, p.extras)
 }
 
 // sameEntry reports whether op leaves the record's due index entry unchanged.
@@ -222,30 +211,4 @@ func addHistory(op *core.Op, n int, extras []any) []any {
 		}
 	}
 	return extras
-}
-
-// An index identifies a due index.
-type index struct {
-	index int
-	queue string
-}
-
-// indexes adds due indexes to a call's KEYS as they are first used, and remembers their positions.
-type indexes struct {
-	layout layout
-	plan   *plan
-	shard  int // shard of the operations being added
-	at     map[index]string
-}
-
-// of returns the position of a due index in the call's KEYS, adding the index if necessary.
-func (x *indexes) of(stripe int, queue string) string {
-	i := index{index: x.layout.index(x.shard, stripe), queue: queue}
-	n, ok := x.at[i]
-	if !ok {
-		x.plan.keys = append(x.plan.keys, x.layout.due(i.index, queue))
-		n = strconv.Itoa(len(x.plan.keys))
-		x.at[i] = n
-	}
-	return n
 }

@@ -5,24 +5,28 @@
 -- the wrong type or a command denied by an ACL, are caught. The state hash is written after the
 -- keys that it depends on, so the operations affected by such an error count as not applied.
 --
+-- The operations come in sections. Those of a section have the same shard, enter the same due index
+-- and leave the same one, so they share their commands.
+--
 -- In a cluster, each call covers one shard and all keys have that shard's hash tag.
 --
 -- KEYS  1    epoch hash
 --       2    incident set
---       3..  the state hash of each shard; then, in any order, the due indexes and the spec, keys,
+--       3..  the state hash of each section; then, in any order, the due indexes and the spec, keys,
 --            floor and log keys that the operations need (see plan.declare)
 -- ARGV  1    the client's epoch, or ''
 --       2    the highest commit number that the client has seen
 --       3    the epoch ID to assign if there is no epoch yet, or ''
 --       4    the Pub/Sub channel for announcements
---       5    the number of shards
+--       5    the number of sections
 --       6    the highest expected version of any operation
 --       7    the position of the extras in ARGV
 --       8    1 to always write, so that a following WAIT also covers the data returned in conflicts
 --       9    this server's run_id
 --       10   the run_id of the server that gave the client its commit number
 --       11   1 to write even if the server is out of memory
---       12.. for each shard: the number of operations and the KEYS position of their due index;
+--       12.. for each section: the number of operations, the KEYS position of their due index, and the
+--            position of the index that they leave or 0;
 --            then for each operation: the key, the expected header or '', the new value without its
 --            version or '' to delete, and the score or '' to leave the due index unchanged
 --       The extras follow, each as: operation number, kind, number of values, values.
@@ -67,10 +71,10 @@ end
 
 -- The extras are arguments that not every operation needs. For each kind, a table maps the number of
 -- an operation to the ARGV position of its first value. The script reuses its tables for all
--- operations and shards, because allocating them is expensive.
-local specAt, indexAt, staleAt, announceAt, logAt, incidentsAt = {}, {}, {}, {}, {}, {}
+-- operations and sections, because allocating them is expensive.
+local specAt, announceAt, logAt, incidentsAt = {}, {}, {}, {}
 do
-  local kinds = {spec = specAt, index = indexAt, stale = staleAt, announce = announceAt, log = logAt, incidents = incidentsAt}
+  local kinds = {spec = specAt, announce = announceAt, log = logAt, incidents = incidentsAt}
   local p, last = A[7] + 0, #A
   while p < last do
     kinds[A[p + 1]][A[p] + 0] = p + 3
@@ -88,14 +92,14 @@ local function say(op, code, value, spec)
 end
 
 -- Compare each record with its expected header: version, due time, stripe and queue.
-local shards, any = A[5] + 0, false
+local sections, any = A[5] + 0, false
 local listed = e[5] ~= e[2] -- the last writer was version 0.1.0, which adds sessions without updating 'list'
-local floors = {} -- for the shards in which a record is created or deleted
+local floors = {} -- by state hash, for the shards in which a record is created or deleted
 do
-  local p, op, names, seen = 12, 0, {}, {}
-  for s = 1, shards do
+  local p, op, names = 12, 0, {}
+  for s = 1, sections do
     local m, state = A[p] + 0, KEYS[2 + s]
-    p = p + 2
+    p = p + 3
     for i = 1, m do names[i] = A[p + (i - 1) * 4] end
     local current = call('HMGET', state, unpack(names, 1, m))
     for i = 1, m do
@@ -103,18 +107,15 @@ do
       local key, expect, c = names[i], A[p + 1], current[i]
       local fits
       if c then fits = expect ~= '' and sub(c, 1, #expect) == expect else fits = expect == '' end
-      if seen[key] then
-        say(op, 'twice')
-      elseif not fits then
+      if not fits then
         say(op, 'conflict', c, c and specAt[op] and call('HGET', sub(state, 1, -6) .. 'spec', key))
       else
         any = true
         if not c or A[p + 2] == '' then
-          floors[s] = floors[s] or tonumber(call('GET', sub(state, 1, -6) .. 'floor') or '0')
+          floors[state] = floors[state] or tonumber(call('GET', sub(state, 1, -6) .. 'floor') or '0')
           listed = listed or sub(key, 1, 8) == 'session/'
         end
       end
-      if m > 1 then seen[key] = true end
       p = p + 4
     end
   end
@@ -134,32 +135,14 @@ if not any then return {'OK', nows, epoch or '', format('%.0f', n), out} end
 local note = 'one record a field: version, due in microseconds or -, stripe, length:queue, state; this field keeps the hash fast'
 local stamp, behind, trim = nows .. ' ', now <= A[6] + 0, false
 
--- These lists hold the arguments of one shard's commands. Each shard overwrites them.
-local sets, adds, specs, dels, news = {}, {}, {}, {}, {}
-local entries, stale, args = {}, {}, {}
+-- These lists hold the arguments of one section's commands. Each section overwrites them.
+local sets, adds, specs, dels, news, entries, stale = {}, {}, {}, {}, {}, {}, {}
 
--- byIndex runs a command once for each due index in a list. An item of the list is the KEYS position
--- of an index, followed by one or two arguments.
-local function byIndex(command, list, length, width)
-  for first = 1, length, width + 1 do
-    local index, k = list[first], 0
-    if index then
-      for i = first, length, width + 1 do
-        if list[i] == index then
-          list[i], args[k + 1], args[k + width] = false, list[i + 1], list[i + width]
-          k = k + width
-        end
-      end
-      local err = try(command, KEYS[index + 0], unpack(args, 1, k))
-      if err then return err end
-    end
-  end
-end
-
--- commit writes the operations from first to last, which are those of shard s and start at A[p].
+-- commit writes the operations from first to last, which are those of section s and start at A[p].
 local function commit(s, first, last, p)
-  local state, main, floor = KEYS[2 + s], A[p - 1], floors[s]
-  local base, floorNow = sub(state, 1, -6), floor
+  local state, index, staleIndex = KEYS[2 + s], KEYS[A[p - 2] + 0], KEYS[A[p - 1] + 0]
+  local base, floor = sub(state, 1, -6), floors[state]
+  local floorNow = floor
   local nSets, nAdds, nSpecs, nDels, nNews, nEntries, nStale = 0, 0, 0, 0, 0, 0, 0
   for op = first, last do
     local key, expect, body, score = A[p], A[p + 1], A[p + 2], A[p + 3]
@@ -196,8 +179,8 @@ local function commit(s, first, last, p)
         sets[nSets + 1], sets[nSets + 2] = key, prefix .. body
         nSets = nSets + 2
         if score ~= '' then
-          entries[nEntries + 1], entries[nEntries + 2], entries[nEntries + 3] = indexAt[op] and A[indexAt[op]] or main, score, key
-          nEntries = nEntries + 3
+          entries[nEntries + 1], entries[nEntries + 2] = score, key
+          nEntries = nEntries + 2
         end
         if specAt[op] then
           specs[nSpecs + 1], specs[nSpecs + 2] = key, A[specAt[op]]
@@ -208,21 +191,24 @@ local function commit(s, first, last, p)
         nNews = nNews + 1
         news[nNews] = key .. '\0' .. version .. '\0' .. A[announceAt[op]]
       end
-      if staleAt[op] then
-        stale[nStale + 1], stale[nStale + 2] = A[staleAt[op]], key
-        nStale = nStale + 2
+      if staleIndex then
+        nStale = nStale + 1
+        stale[nStale] = key
       end
     end
   end
 
-  local err = byIndex('ZADD', entries, nEntries, 2)
+  local err = nEntries > 0 and try('ZADD', index, unpack(entries, 1, nEntries))
   if nAdds > 0 then
     err = err or try('ZADD', base .. 'keys', unpack(adds, 1, nAdds))
     sets[nSets + 1], sets[nSets + 2] = '', note
     nSets = nSets + 2
   end
   if nSpecs > 0 then err = err or try('HSET', base .. 'spec', unpack(specs, 1, nSpecs)) end
-  if floorNow ~= floor then err = err or try('SET', base .. 'floor', format('%.0f', floorNow)) end
+  if floorNow ~= floor then
+    err = err or try('SET', base .. 'floor', format('%.0f', floorNow))
+    if not err then floors[state] = floorNow end
+  end
   if nDels > 0 then err = err or try('HDEL', state, unpack(dels, 1, nDels)) end
   if nSets > 0 then err = err or try('HSET', state, unpack(sets, 1, nSets)) end
   if err then
@@ -235,18 +221,18 @@ local function commit(s, first, last, p)
   if nDels > 0 then
     try('HDEL', base .. 'spec', unpack(dels, 1, nDels))
     try('ZREM', base .. 'keys', unpack(dels, 1, nDels))
-    for i = 1, nDels do args[i] = base .. 'log:' .. dels[i] end
-    try('DEL', unpack(args, 1, nDels))
+    for i = 1, nDels do dels[i] = base .. 'log:' .. dels[i] end
+    try('DEL', unpack(dels, 1, nDels))
   end
-  byIndex('ZREM', stale, nStale, 1)
+  if nStale > 0 then try('ZREM', staleIndex, unpack(stale, 1, nStale)) end
   for i = 1, nNews do try('PUBLISH', A[4], news[i]) end
 end
 
 local p, op = 12, 0
-for s = 1, shards do
+for s = 1, sections do
   local m = A[p] + 0
-  commit(s, op + 1, op + m, p + 2)
-  p, op = p + 2 + 4 * m, op + m
+  commit(s, op + 1, op + m, p + 3)
+  p, op = p + 3 + 4 * m, op + m
 end
 if trim then try('ZREMRANGEBYRANK', KEYS[2], 0, -10001) end
 return {'OK', nows, epoch or '', format('%.0f', n), out}
