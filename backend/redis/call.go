@@ -22,6 +22,9 @@ func run[T any](ctx context.Context, s *Store, fn func(context.Context) (T, erro
 	if err := s.begin(); err != nil {
 		return zero, err
 	}
+	if ctx.Done() == nil {
+		return runInline(ctx, s, fn)
+	}
 	type answer struct {
 		value T
 		err   error
@@ -40,12 +43,26 @@ func run[T any](ctx context.Context, s *Store, fn func(context.Context) (T, erro
 			a.err = s.explainError(ctx, a.err)
 		}
 		return a.value, a.err
-	case <-s.done:
+	case <-s.lifetime.Done():
 		cancel()
 		return zero, core.ErrClosed
 	case <-ctx.Done():
 		return zero, ctx.Err()
 	}
+}
+
+// runInline saves two goroutine switches for a call that only Close can interrupt. Close does that
+// by closing the connections.
+func runInline[T any](ctx context.Context, s *Store, fn func(context.Context) (T, error)) (T, error) {
+	defer s.calls.Done()
+	callCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.lifetime, cancel)()
+	value, err := fn(callCtx)
+	if err != nil {
+		err = s.explainError(ctx, err)
+	}
+	return value, err
 }
 
 // explainError wraps err with [core.ErrClosed] or the context's error if one of them interrupted
@@ -54,7 +71,7 @@ func run[T any](ctx context.Context, s *Store, fn func(context.Context) (T, erro
 func (s *Store) explainError(ctx context.Context, err error) error {
 	err = withAdvice(err)
 	select {
-	case <-s.done:
+	case <-s.lifetime.Done():
 		return fmt.Errorf("%w: %w", core.ErrClosed, err)
 	default:
 	}

@@ -21,7 +21,7 @@ func (s *Store) followSentinels(ctx context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, s.calls.Done)
 	go func() {
-		<-s.done
+		<-s.lifetime.Done()
 		cancel()
 	}()
 	for n := range s.settings.Sentinel.Addresses {

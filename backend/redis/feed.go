@@ -29,16 +29,8 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 	defer s.calls.Done()
 	outer := ctx
 	ctx, cancel := context.WithCancel(ctx)
-	closing := make(chan struct{})
-	go func() {
-		defer close(closing)
-		select {
-		case <-s.done:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	defer func() { cancel(); <-closing }()
+	defer cancel()
+	defer context.AfterFunc(s.lifetime, cancel)()
 
 	s.calls.Go(func() { s.truncateIncidents(ctx) }) // started here so that pods do this work and one-off clients do not
 

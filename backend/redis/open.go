@@ -41,15 +41,16 @@ type Store struct {
 	clock        referenceClock
 	topologyLock chan struct{} // held while the cluster topology is reloaded
 
-	done       chan struct{} // closed by Close
-	workers    *workerPool
-	calls      sync.WaitGroup // calls in progress, including those whose caller has returned
-	mu         sync.Mutex     // guards the fields below
-	closed     bool
-	view       *view
-	known      epochStates
-	epochCheck epochCheck
-	checked    map[string]bool // run_ids of the servers whose settings have been checked
+	lifetime    context.Context //nolint:containedctx // ends with Close
+	endLifetime context.CancelFunc
+	workers     *workerPool
+	calls       sync.WaitGroup // calls in progress, including those whose caller has returned
+	mu          sync.Mutex     // guards the fields below
+	closed      bool
+	view        *view
+	known       epochStates
+	epochCheck  epochCheck
+	checked     map[string]bool // run_ids of the servers whose settings have been checked
 }
 
 var (
@@ -85,9 +86,10 @@ func New(ctx context.Context, settings Settings) (*Store, error) {
 	s := &Store{
 		settings: settings, scripts: newApplyScripts(), rangesScript: goredis.NewScript(rangesText), pageScript: goredis.NewScript(pageText), scanSessionsScript: goredis.NewScript(scanSessionsText), rereadSessionsScript: goredis.NewScript(rereadSessionsText),
 		layout:       layout{prefix: settings.Prefix, confirm: settings.Confirm.Replicas > 0, cluster: len(settings.Cluster) > 0},
-		topologyLock: make(chan struct{}, 1), done: make(chan struct{}), checked: map[string]bool{},
+		topologyLock: make(chan struct{}, 1), checked: map[string]bool{},
 	}
-	s.workers = newWorkerPool(s.done)
+	s.lifetime, s.endLifetime = context.WithCancel(context.Background())
+	s.workers = newWorkerPool(s.lifetime.Done())
 	s.known.byPartition = make([]epochState, s.layout.partitions())
 	s.Records = sessionRecords{s}
 	if err := s.connect(ctx); err != nil {
@@ -127,7 +129,7 @@ func (s *Store) Close() error {
 	s.closed = true
 	nodes := s.view.nodes
 	s.mu.Unlock()
-	close(s.done)
+	s.endLifetime()
 	var errs []error
 	for _, n := range nodes {
 		if err := n.close(); err != nil && !errors.Is(err, goredis.ErrClosed) {
