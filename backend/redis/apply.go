@@ -259,6 +259,8 @@ func (b *batch) recordResult(at int, code, value, spec string) {
 			cur.Spec = []byte(spec)
 		}
 		b.Applied.Results[at].Current = cur
+	case "twice":
+		b.Refuse(at, fmt.Errorf("%w: the key appears twice in the batch", core.ErrInvalid))
 	case "error":
 		b.Refuse(at, errors.New(value))
 	default:

@@ -96,7 +96,7 @@ local sections, any = A[5] + 0, false
 local listed = e[5] ~= e[2] -- the last writer was version 0.1.0, which adds sessions without updating 'list'
 local floors = {} -- by state hash, for the shards in which a record is created or deleted
 do
-  local p, op, names = 12, 0, {}
+  local p, op, names, seen = 12, 0, {}, {}
   for s = 1, sections do
     local m, state = A[p] + 0, KEYS[2 + s]
     p = p + 3
@@ -107,7 +107,9 @@ do
       local key, expect, c = names[i], A[p + 1], current[i]
       local fits
       if c then fits = expect ~= '' and sub(c, 1, #expect) == expect else fits = expect == '' end
-      if not fits then
+      if seen[key] then
+        say(op, 'twice')
+      elseif not fits then
         say(op, 'conflict', c, c and specAt[op] and call('HGET', sub(state, 1, -6) .. 'spec', key))
       else
         any = true
@@ -116,6 +118,7 @@ do
           listed = listed or sub(key, 1, 8) == 'session/'
         end
       end
+      seen[key] = true
       p = p + 4
     end
   end
