@@ -88,7 +88,7 @@ func New(ctx context.Context, settings Settings) (*Store, error) {
 		layout:       layout{prefix: settings.Prefix, confirm: settings.Confirm.Replicas > 0, cluster: len(settings.Cluster) > 0},
 		topologyLock: make(chan struct{}, 1), checked: map[string]bool{},
 	}
-	s.lifetime, s.endLifetime = context.WithCancel(context.Background())
+	s.lifetime, s.endLifetime = context.WithCancel(context.WithoutCancel(ctx))
 	s.workers = newWorkerPool(s.lifetime.Done())
 	s.known.byPartition = make([]epochState, s.layout.partitions())
 	s.Records = sessionRecords{s}
