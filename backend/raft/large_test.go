@@ -12,11 +12,7 @@ import (
 
 func TestLargeBatch(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s, err := New(t.Context(), startCluster(t, 1).clientSettings())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
+		s := startCluster(t, 1).client()
 		r, _ := s.impl.(*remoteClient)
 		q := storetest.LargeBatch(t, s)
 
@@ -33,11 +29,7 @@ func TestLargeBatch(t *testing.T) {
 
 func TestSlowWatchReportsGaps(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s, err := New(t.Context(), startCluster(t, 1).clientSettings())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
+		s := startCluster(t, 1).client()
 		storetest.WatchGap(t, s, func() {
 			for batch := range 10 {
 				ops := make([]core.Op, core.MaxBatch)

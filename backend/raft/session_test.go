@@ -16,11 +16,7 @@ import (
 // The blocked reads wait for a log index that is never reached, and each holds a connection.
 func TestHeartbeatWithBlockedReads(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s, err := New(t.Context(), startCluster(t, 1).clientSettings())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
+		s := startCluster(t, 1).client()
 		r, _ := s.impl.(*remoteClient)
 		var reads sync.WaitGroup
 		defer reads.Wait()

@@ -11,9 +11,10 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// run calls fn and waits until fn returns, ctx is done or the store is closed. It calls fn in
-// another goroutine because go-redis only checks the context between commands. If run returns
-// early, fn continues in the background for up to the store's timeout, and Close waits for it.
+// run calls fn and waits until fn returns, ctx is done or the store is closed. If ctx can be
+// cancelled, it calls fn in another goroutine, because go-redis only checks the context between
+// commands. If run returns early, fn continues in the background for up to the store's timeout,
+// and Close waits for it.
 func run[T any](ctx context.Context, s *Store, fn func(context.Context) (T, error)) (T, error) {
 	var zero T
 	if err := ctx.Err(); err != nil {

@@ -20,10 +20,7 @@ const sentinelPollInterval = 2 * time.Second
 func (s *Store) followSentinels(ctx context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, s.calls.Done)
-	go func() {
-		<-s.lifetime.Done()
-		cancel()
-	}()
+	context.AfterFunc(s.lifetime, cancel)
 	for n := range s.settings.Sentinel.Addresses {
 		s.calls.Go(func() {
 			for ctx.Err() == nil {

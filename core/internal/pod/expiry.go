@@ -46,7 +46,7 @@ func (r *dueReader) expireFinished(ctx context.Context) time.Duration {
 			break
 		}
 
-		line = lane.LineAt(clock.FromTime(first[0].Due))
+		line = lane.LineAt(clock.FromTime(first[0].Due)) // the query has skipped any empty line
 		if first[0].Due.Before(line.Expired(now + clock.FromDuration(idleExpiryInterval)).To) {
 			wait = duty.AfterInterval
 		}

@@ -155,7 +155,7 @@ func (s *laneScanner) round(ctx context.Context) error {
 		return nil
 	}
 
-	if s.plain.found+s.groups.found == 0 {
+	if !s.plain.found && !s.groups.found {
 		s.rest = assign.SweepInterval
 		return nil
 	}
@@ -167,7 +167,8 @@ func (s *laneScanner) round(ctx context.Context) error {
 	return err
 }
 
-// readSignals starts a fast pass if one was requested, and ends the rest of the scans that are needed.
+// readSignals starts a fast pass if one was requested. It also stops delaying the scan of the groups
+// while that scan finds new lanes or a pod has a backlog.
 func (s *laneScanner) readSignals(now time.Duration) {
 	pod := s.reader.pod
 	signals := &pod.shared.scan

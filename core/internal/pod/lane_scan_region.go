@@ -16,7 +16,7 @@ type regionScan struct {
 	first, end lane.Line
 	everyEntry bool
 	query      storetype.DueQuery // for the next page; the Limit is 0 between passes
-	found      int                // entries in the current or latest pass
+	found      bool               // the current or latest pass has found entries
 	unpaced    int                // entries since pace last delayed the scan
 	restsUntil time.Duration
 }
@@ -30,7 +30,7 @@ func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error
 		s.query = lane.Query(s.first.Start(), s.end.Start())
 		s.query.Stripes = r.pod.allStripes
 		s.query.Limit = 4 * minScanPage
-		s.found = 0
+		s.found = false
 	}
 	for range pages {
 		switch {
@@ -48,7 +48,7 @@ func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error
 			break
 		}
 
-		s.found += len(recs)
+		s.found = true
 		s.unpaced += len(recs)
 		entries := r.laneEntries(recs)
 		r.pod.inbox.call(func(now clock.Reading) { r.pod.noteScanned(entries, now) })

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
-// watchSetup is the time allowed for a watch to subscribe. A Store does not report when it has.
+// watchSetup is the time allowed for a watch to subscribe. Not every Store reports when it has.
 const watchSetup = 200 * time.Millisecond
 
 // watch receives change notifications from the store. It rereads the sessions once the watch has

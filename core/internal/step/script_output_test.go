@@ -99,18 +99,18 @@ func (sc *script) written(ef *Effects, now clock.Micros) {
 	}
 	sc.version++
 	if ef.Queue == keyspace.WaitingQueue {
-		fmt.Fprintf(&sc.out, "v%d %s\n", sc.version, sc.positionText(ef.Due, now))
+		fmt.Fprintf(&sc.out, "v%d %s\n", sc.version, sc.positionText(ef, now))
 		return
 	}
 	fmt.Fprintf(&sc.out, "v%d %s\n", sc.version, sc.dueText(ef.Due, now))
 }
 
-func (sc *script) positionText(position, now clock.Micros) string {
-	line := lane.LineAt(position)
+func (sc *script) positionText(ef *Effects, now clock.Micros) string {
+	line := lane.LineAt(ef.Due)
 	if line < lane.FirstPlainLine {
-		return fmt.Sprintf("expires %s in line %d", clockText((position-line.Start())*clock.Second), line)
+		return fmt.Sprintf("expires %s in line %d", clockText(dueTime(&sc.st, ef)), line)
 	}
-	return fmt.Sprintf("in lane %q at %s", sc.st.Lane, clockText(lane.TimeAt(position, now)))
+	return fmt.Sprintf("in lane %q at %s", sc.st.Lane, clockText(lane.TimeAt(ef.Due, now)))
 }
 
 func (sc *script) dueText(due, now clock.Micros) string {
