@@ -2,7 +2,9 @@ package pod
 
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // claimsSuspended reports whether a lost session, a rollback, a wrong clock or a drain keeps the
@@ -26,16 +28,14 @@ func (pod *Pod) freeWorkers(now clock.Reading) int {
 	return pod.unclaimedWorkers() + pod.commits.earlyClaims + int(pod.runs.dispatcher.early.Load())
 }
 
-func (pod *Pod) unclaimedWorkers() int {
-	return pod.opts.Concurrency - (pod.runs.busy - pod.runs.workerless) - pod.commits.pendingClaims
+// claimedEarly reports whether a claimed run needs no worker yet. A manual run needs one at once,
+// although its fire time can be slightly ahead to keep the trigger unique.
+func claimedEarly(run *step.Run, spec *jobdef.Spec, now clock.Micros) bool {
+	return !run.Manual() && run.DueAt(spec) > now
 }
 
-// workersForTasks returns the number of free workers that no due job needs.
-func (pod *Pod) workersForTasks(now clock.Reading) int {
-	if pod.claims.hasDue(now.Store) || pod.claims.ahead.hasDue(now.Store) {
-		return 0
-	}
-	return pod.freeWorkers(now) - len(pod.groups.asking) - len(pod.claims.overlapping)
+func (pod *Pod) unclaimedWorkers() int {
+	return pod.opts.Concurrency - (pod.runs.busy - pod.runs.workerless) - pod.commits.pendingClaims
 }
 
 // budgetFor returns how many triggers of a job the pod may claim while it writes the job's events.

@@ -23,6 +23,9 @@ type claimPlanner struct {
 	// stay in jobTable.timed for their other runs.
 	overlapping map[*heldJob]bool
 
+	// writing holds the jobs that have a change in flight, by the time from which they need a worker.
+	writing jobQueue
+
 	lastDueClaim   time.Duration // when an entry of atDue last got a worker
 	lastEarlyClaim clock.Micros  // when a trigger was last claimed ahead of its due time
 	lastSpread     clock.Micros  // when the queued due times last exceeded spreadThreshold

@@ -39,7 +39,8 @@ func (b *batch) encode(state *step.State) []byte {
 }
 
 // commitReady builds and sends batches until nothing is ready or maxCommits batches are in flight.
-// Claims take priority over pending events, but overdue events get half of each batch.
+// Claims take priority over pending events, but overdue events get half of each batch. Events that
+// are due also go before the claims of tasks, because a job can claim while it writes its events.
 func (pod *Pod) commitReady(now clock.Reading) {
 	for pod.server.known && pod.commits.inFlight < maxCommits {
 		b := takeSpare(&pod.commits.spareBatches)
@@ -49,6 +50,7 @@ func (pod *Pod) commitReady(now clock.Reading) {
 		}
 		pod.addClaims(b, now)
 		pod.addOverlapping(b, now)
+		pod.addEvents(b, maxBatchOps/2, now)
 		pod.addTasks(b, now)
 		pod.addEvents(b, maxBatchOps, now)
 		pod.addChores(b, now)
@@ -195,7 +197,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.session = pod.session.id
 	pending.claims = len(effects.Start)
 	for i := range effects.Start {
-		if effects.Start[i].Due-env.TTL > now.Store { // a claim lasts one TTL from the start of its run
+		if claimedEarly(&effects.Start[i], job.spec, now.Store) {
 			pending.early++
 		}
 	}
@@ -212,6 +214,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pod.commits.earlyClaims += pending.early
 	job.change = pending
 	job.inFlight = true
+	pod.beginWrite(job, env)
 	b.jobs = append(b.jobs, job)
 	b.ops = append(b.ops, op)
 }

@@ -44,7 +44,7 @@ type heldRun struct {
 	spec            *jobdef.Spec
 	job             *heldJob
 	turn            *turn        // nil unless the run was claimed from a lane
-	early           bool         // the dispatcher holds the run until it is due
+	early           bool         // see claimedEarly
 	session         string       // session under which the run was claimed
 	owner           string       // session named in the record; a renewal updates it to the pod's current session
 	renewedUntil    clock.Micros // when the claim expires

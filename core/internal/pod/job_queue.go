@@ -27,6 +27,21 @@ func (q *jobQueue) burstSize(t clock.Micros) int { return q.bursts[t/clock.Milli
 // hasDue reports whether the queue has a job whose time is t or earlier.
 func (q *jobQueue) hasDue(t clock.Micros) bool { return len(q.heap) > 0 && q.heap[0].when <= t }
 
+// countDue returns the number of jobs whose time is t or earlier.
+func (q *jobQueue) countDue(t clock.Micros) int { return q.countDueFrom(0, t) }
+
+// countDueFrom is countDue for the subtree whose root is item i.
+func (q *jobQueue) countDueFrom(i int, t clock.Micros) int {
+	if i >= len(q.heap) || q.heap[i].when > t {
+		return 0
+	}
+	n := 1
+	for child := range heapArity {
+		n += q.countDueFrom(heapArity*i+1+child, t)
+	}
+	return n
+}
+
 // count adds by, which is 1 or -1, to the number of jobs in the millisecond of t.
 func (q *jobQueue) count(t clock.Micros, by int) {
 	if q.bursts == nil {

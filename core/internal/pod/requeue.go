@@ -14,10 +14,11 @@ import (
 // pending events, renew a claim or claim the job's entry. If there is nothing to do, requeue drops
 // the job.
 func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
-	job.unqueue()
 	if job.inFlight {
+		pod.updateWriting(job, now)
 		return
 	}
+	job.unqueue()
 	if job.change != nil {
 		pod.jobs.timed.push(job, now.Store)
 		return
@@ -49,7 +50,8 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 
 	held := pod.willClaim(job, now.Store)
 	if len(job.events) > 0 {
-		at := pod.claims.eventTime(job, now)
+		// A queued run does not wait for the batch window, in which a task would take its worker.
+		at := min(pod.claims.eventTime(job, now), queuedRunDue(&job.state, now.Store))
 		if held {
 			at = min(at, job.due)
 		}

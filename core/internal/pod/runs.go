@@ -83,7 +83,7 @@ func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
 		})
 		return
 	}
-	held.early = held.due > now
+	held.early = claimedEarly(&held.run, held.spec, now)
 	pod.runs.dispatcher.add(held, held.due)
 }
 
@@ -222,7 +222,9 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 	}
 	job := held.job
 	job.events = append(job.events, event)
-	if !job.awaitsStore() {
+	if job.awaitsStore() {
+		pod.updateWriting(job, now)
+	} else {
 		pod.requeue(job, now)
 	}
 }
