@@ -19,7 +19,7 @@ func (o *overload) steady(series string) []*handlerCall {
 }
 
 // checkWaits checks that a pod starts no task while a job is due, and no ordinary task while an
-// urgent one waits in the same queue.
+// urgent one waits in its share of the same queue.
 func (o *overload) checkWaits() {
 	const inFlight = 20 * time.Millisecond // covers the claims that the pod has already sent
 	ticks := o.steady("")
@@ -32,12 +32,15 @@ func (o *overload) checkWaits() {
 		o.t.Errorf("only %d fire times and %d urgent tasks ran", len(ticks), len(o.steady("urgent")))
 	}
 	for _, c := range append(ticks, o.steady("urgent")...) {
+		since := o.assignedSince(c)
 		passed := slices.ContainsFunc(o.calls, func(other *handlerCall) bool {
 			lower := c.series == "" || other.series == "heavy"
-			return lower && other.pod == c.pod && other.start > c.due+inFlight && other.start < c.start-inFlight
+			return lower && other.pod == c.pod && other.start > since+inFlight && other.start < c.start-inFlight
 		})
-		// After the grace period, the run may have come from a pod that had no free worker.
-		if wait := c.start - c.due; wait > 2*longestTask || passed && wait < 150*time.Millisecond {
+		// After the grace period, a task may have come from a pod that is behind but not full.
+		wait := c.start - c.due
+		mayBeBorrowed := c.series != "" && wait >= 150*time.Millisecond
+		if wait > 2*longestTask || passed && !mayBeBorrowed {
 			o.t.Errorf("%s waited for %v; a less urgent task passed it: %v", c.Trigger, wait, passed)
 		}
 	}

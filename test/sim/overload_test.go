@@ -30,8 +30,8 @@ const (
 	longestTask     = 400 * time.Millisecond
 )
 
-// An overload simulates pods that have more tasks than they can run. Its checks use only what the
-// handlers have recorded.
+// An overload simulates pods that have more tasks than they can run. Its checks use what the handlers
+// have recorded, and the reads that move work between pods.
 type overload struct {
 	t      *testing.T
 	w      *world
@@ -41,6 +41,9 @@ type overload struct {
 	rand     *rand.Rand
 	enqueued map[string]int // number of tasks, by series
 	calls    []*handlerCall // in the order of their starts
+
+	handovers []handover
+	tickReads []tickRead
 }
 
 // A handlerCall is one attempt. Its times count from the start of the simulation.
@@ -158,7 +161,8 @@ func (o *overload) enqueue(n int, series string, task core.Task) {
 
 func (o *overload) startPod(ctx context.Context, pod int) *conn {
 	store := o.w.connect(strconv.Itoa(pod), func() {})
-	s, err := core.New(store, &core.Options{
+	s, err := core.New(&handoverRecorder{conn: store, overload: o, pod: pod, full: map[string]bool{}}, &core.Options{
+		Name:         strconv.Itoa(pod),
 		Concurrency:  overloadWorkers,
 		Queues:       []string{core.DefaultQueue, "light", "capped", "tenants"},
 		QueueWeights: map[string]int{core.DefaultQueue: 6, "light": 2, "capped": 100, "tenants": 3},
