@@ -164,8 +164,16 @@ lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every modul
 	for module in . test examples/postgres bench/peers deploy/kubernetes; do (cd $$module && $(GOLANGCI) run --allow-serial-runners ./...); done
 	for module in test/etcdserver test/etcdserver/*/; do (cd $$module && CGO_ENABLED=0 $(GOLANGCI) run --allow-serial-runners ./...); done
 
+GOLANGCI_PACKAGE := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+ACTIONLINT_PACKAGE := github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
+
+.PHONY: lint-downloads
+lint-downloads: ## download the modules of the linters that are not installed, without building them
+	test -x $(GOLANGCI) || go install -n $(GOLANGCI_PACKAGE) 2>&1 | sed -n '/^go: /p'
+	test -x $(ACTIONLINT) || go install -n $(ACTIONLINT_PACKAGE) 2>&1 | sed -n '/^go: /p'
+
 $(ACTIONLINT):
-	GOBIN=$(@D) go install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
+	GOBIN=$(@D) go install $(ACTIONLINT_PACKAGE)
 
 .PHONY: fmt
 fmt: $(GOLANGCI) ## format the code as the linters require
@@ -174,7 +182,7 @@ fmt: $(GOLANGCI) ## format the code as the linters require
 
 # golangci-lint is built from source, so that it uses the same Go version as the code that it checks.
 $(GOLANGCI):
-	GOBIN=$(@D) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+	GOBIN=$(@D) go install $(GOLANGCI_PACKAGE)
 
 .PHONY: vuln
 vuln: ## check belfry's dependencies against the Go vulnerability database
