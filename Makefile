@@ -167,6 +167,7 @@ lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every modul
 GOLANGCI_PACKAGE := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 ACTIONLINT_PACKAGE := github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
 
+# With -n, go install downloads the modules and only prints the build commands, which sed drops.
 .PHONY: lint-downloads
 lint-downloads: ## download the modules of the linters that are not installed, without building them
 	test -x $(GOLANGCI) || go install -n $(GOLANGCI_PACKAGE) 2>&1 | sed -n '/^go: /p'

@@ -202,7 +202,8 @@ func (p *claimPlanner) awaitWorker(job *heldJob, t clock.Micros) {
 }
 
 // eventTime returns the deadline for writing a job's pending events. This is the end of the batch
-// window or shortly before the job's next fire time, whichever comes first.
+// window or shortly before the job's next fire time, whichever comes first. A queued run ends the
+// window when it is due, because a task would otherwise take its worker (R39).
 func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
 	if job.writeBy == 0 {
 		job.writeBy = now.Store
@@ -215,5 +216,5 @@ func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
 			job.writeBy = max(now.Store, min(job.writeBy, beforeNextFire))
 		}
 	}
-	return job.writeBy
+	return min(job.writeBy, queuedRunDue(&job.state, now.Store))
 }

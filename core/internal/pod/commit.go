@@ -40,7 +40,8 @@ func (b *batch) encode(state *step.State) []byte {
 
 // commitReady builds and sends batches until nothing is ready or maxCommits batches are in flight.
 // Claims take priority over pending events, but overdue events get half of each batch. Events that
-// are due also go before the claims of tasks, because a job can claim while it writes its events.
+// are due can also fill half of a batch before the claims of tasks, because a job can claim while
+// it writes its events (R39).
 func (pod *Pod) commitReady(now clock.Reading) {
 	for pod.server.known && pod.commits.inFlight < maxCommits {
 		b := takeSpare(&pod.commits.spareBatches)

@@ -1,6 +1,8 @@
 package pod
 
 import (
+	"cmp"
+
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -18,21 +20,18 @@ func (pod *Pod) workersForTasks(now clock.Reading) int {
 	return pod.freeWorkers(now) - keptForJobs
 }
 
-// beginWrite records from when a job needs a worker if its new change is still in flight by then.
-// The job leaves claimPlanner.writing with the store's first response, so that the retries for an
-// unavailable shard keep no workers from the tasks of other shards.
+// beginWrite adds a job with a new change to claimPlanner.writing, at the time from which it needs
+// a worker. The job leaves that queue with the store's first response, so that resends to an
+// unavailable shard do not block the tasks of other shards.
 func (pod *Pod) beginWrite(job *heldJob, env *step.Env) {
 	effects := &job.change.effects
 	runsHere := env.CanRun && job.spec.NeedsWorker() && !job.change.handoff
 	if !runsHere || job.spec.WaitsInLane() || effects.Queue != "" {
 		return
 	}
-	due := effects.Due
-	if due == 0 {
-		due = never
-	}
+	due := cmp.Or(effects.Due, never)
 	for i := range effects.Start {
-		if run := &effects.Start[i]; claimedEarly(run, job.spec, env.Now) { // freeWorkers does not count this run
+		if run := &effects.Start[i]; claimedEarly(run, job.spec, env.Now) { // freeWorkers counts its worker as free
 			due = min(due, run.DueAt(job.spec))
 		}
 	}

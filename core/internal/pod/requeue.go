@@ -50,8 +50,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 
 	held := pod.willClaim(job, now.Store)
 	if len(job.events) > 0 {
-		// A queued run does not wait for the batch window, in which a task would take its worker.
-		at := min(pod.claims.eventTime(job, now), queuedRunDue(&job.state, now.Store))
+		at := pod.claims.eventTime(job, now)
 		if held {
 			at = min(at, job.due)
 		}
