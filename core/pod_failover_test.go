@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -57,6 +58,58 @@ func TestResultLostInAFailoverIsResent(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if n := len(c.ran("job")); n != 1 {
 			t.Errorf("the job ran %d times after a failover lost its result, want 1", n)
+		}
+	})
+}
+
+// A pod without jobs writes nothing but the records of groups and locks, whose rejection is then the
+// only sign of a failover.
+func TestGroupsResumeAfterAFailoverOfAnIdlePod(t *testing.T) {
+	tests := map[string]struct {
+		task   core.Task
+		delay  time.Duration
+		errors int32
+	}{
+		"rate limit":    {task: core.Task{GroupRate: core.Rate{Starts: 1, Per: 4 * time.Second}}},
+		"start time":    {delay: 4 * time.Second},
+		"ordered retry": {task: core.Task{Ordered: true, Retry: core.Retry{Delay: 4 * time.Second}}, errors: 1},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *cluster) {
+				var attempts atomic.Int32
+				store := &promotedStore{Store: c.store.Connect()}
+				c.startWith(store, core.Options{}, func(context.Context, core.Run) error {
+					if attempts.Add(1) <= test.errors {
+						return errors.New("the receiver is down")
+					}
+					return nil
+				})
+				task := test.task
+				task.Group = "g"
+				task.At = time.Now().Add(test.delay)
+				c.enqueueSeries(2, task)
+				time.Sleep(2 * time.Second)
+				store.promoted.Store(true)
+				time.Sleep(10 * time.Second)
+				if got, want := attempts.Load(), 2+test.errors; got != want {
+					t.Errorf("%d attempts started, want %d", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestLockAfterAFailoverOfAnIdlePod(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		store := &promotedStore{Store: c.store.Connect()}
+		p := c.startWith(store, core.Options{}, nil)
+		time.Sleep(2 * time.Second)
+		store.promoted.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if _, err := p.TryLock(ctx, "report"); err != nil {
+			t.Errorf("the pod cannot take a free lock: %v", err)
 		}
 	})
 }

@@ -37,6 +37,16 @@ func (pod *Pod) markStoreUp() {
 	}
 }
 
+// checkServer notices a failover in the responses to writes that are not part of a batch, such as
+// those of groups and locks. A pod without jobs may send no batch until such a write succeeds, and
+// the new server rejects the write for as long as it names the old one.
+func (pod *Pod) checkServer(now clock.Reading) {
+	stamp := pod.client.StampSince(pod.server.notedAt)
+	if pod.server.known && stamp != nil && stamp.Server != pod.server.name {
+		pod.noteServer(stamp.Server, stamp.Epoch, now)
+	}
+}
+
 // noteServer records the server and epoch from a store response. If either has changed, it
 // resynchronises the pod's concurrency groups and recent completions with the store.
 func (pod *Pod) noteServer(server, epoch string, now clock.Reading) {
@@ -45,6 +55,7 @@ func (pod *Pod) noteServer(server, epoch string, now clock.Reading) {
 	oldEpoch := pod.server.epoch
 	pod.server.known = true
 	pod.server.name = server
+	pod.server.notedAt = now.Mono
 	pod.server.epoch = epoch
 	pod.shared.server.Store(&server)
 

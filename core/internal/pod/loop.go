@@ -27,6 +27,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		now := pod.clock.Now()
 		pod.handleClockRewind(now)
 		pod.readInbox(now)
+		pod.checkServer(now)
 		pod.refreshStale(&stale)
 		pod.checkClock(now)
 		pod.checkSession(now)

@@ -75,6 +75,7 @@ type dependencies struct {
 type serverState struct {
 	name, epoch    string
 	known          bool          // name and epoch are set; every change carries them, so none is sent earlier
+	notedAt        time.Duration // monotonic time at which a response last confirmed the name
 	noClaimsBefore clock.Micros  // claims are suspended until this time after a failover or adoption
 	blocked        bool          // claims are stopped because the store was emptied or rolled back
 	fullReportedAt time.Duration // monotonic time at which a full store was last reported

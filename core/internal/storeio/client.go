@@ -55,7 +55,13 @@ func (c *Client) Ping(ctx context.Context) (*Stamp, error) {
 
 // RecentStamp returns the stamp of a recent response, or nil if there is none.
 func (c *Client) RecentStamp() *Stamp {
-	if st := c.latest.Load(); st != nil && c.Clock.Now().Mono-st.sent < stampLifetime {
+	return c.StampSince(c.Clock.Now().Mono - stampLifetime)
+}
+
+// StampSince returns the stamp of the latest response, if its request was sent after the given
+// monotonic time. Otherwise it returns nil.
+func (c *Client) StampSince(mono time.Duration) *Stamp {
+	if st := c.latest.Load(); st != nil && st.sent > mono {
 		return st
 	}
 	return nil
