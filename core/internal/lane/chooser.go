@@ -3,6 +3,7 @@ package lane
 import (
 	"cmp"
 	"container/heap"
+	"math"
 	"slices"
 )
 
@@ -12,7 +13,7 @@ type Chooser[T any] struct {
 	queues  []*queue[T]
 	limit   int     // the most workers that tasks may use
 	running int     // workers that tasks use
-	turns   uint64  // number of the latest turn
+	turns   int64   // number of the latest turn
 	pass    float64 // the pass of the queue that had the latest turn
 }
 
@@ -37,7 +38,7 @@ type Contender[T any] struct {
 	queue    *queue[T]
 	priority int
 	running  int
-	lastTurn uint64
+	lastTurn int64
 	index    int // position in queue.ready; -1 if the lane is not ready
 }
 
@@ -52,11 +53,15 @@ func NewChooser[T any](limit int, shares []Share) *Chooser[T] {
 	return c
 }
 
-// Add returns the contender for a new lane in one of the chooser's queues. The lane waits behind
-// the known lanes, so that a stream of new lanes cannot starve them.
+// Add returns the contender for a new lane in one of the chooser's queues. The lane of a group waits
+// behind the known lanes, so that a stream of new groups cannot starve them. Lanes without a group
+// are few and are kept while they are empty, so their first turn does not wait for a whole round.
 func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
 	c.turns++
 	contender := &Contender[T]{lane: lane, queue: &c.jobs, priority: id.Priority, lastTurn: c.turns, index: -1}
+	if id.Group == "" {
+		contender.lastTurn += math.MinInt64
+	}
 	if !id.Jobs {
 		contender.queue = c.queues[slices.IndexFunc(c.queues, func(q *queue[T]) bool { return q.Queue == id.Queue })]
 	}

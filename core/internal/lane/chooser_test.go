@@ -19,13 +19,13 @@ type script struct {
 
 // TestChooser runs the scripts in testdata, which specify the chooser. The commands are:
 //
-//	queue NAME [weight=] [limit=]           declare a queue
-//	pod limit=                              start a pod whose tasks may use that many workers
-//	ready LANE queue= [priority=] [jobs]    give a lane unlimited work
-//	empty LANE                              end that work
-//	free workers=                           print the lanes that get the free workers
-//	finish LANE...                          release one worker of each lane
-//	cycle tasks=                            run that many tasks one after another on one free worker
+//	queue NAME [weight=] [limit=]                       declare a queue
+//	pod limit=                                          start a pod whose tasks may use that many workers
+//	ready LANE queue= [priority=] [jobs] [ungrouped]    give a lane unlimited work
+//	empty LANE                                          end that work
+//	free workers=                                       print the lanes that get the free workers
+//	finish LANE...                                      release one worker of each lane
+//	cycle tasks=                                        run that many tasks one after another on one free worker
 func TestChooser(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &script{lanes: map[string]*lane.Contender[string]{}}
@@ -47,6 +47,9 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.chooser = lane.NewChooser[string](number("limit"), s.shares)
 	case "ready":
 		id := lane.ID{Priority: number("priority"), Jobs: d.HasArg("jobs")}
+		if !d.HasArg("ungrouped") {
+			id.Group = name
+		}
 		d.ScanArgs(t, "queue", &id.Queue)
 		s.lanes[name] = s.chooser.Add(&id, name)
 		s.lanes[name].Enter()
