@@ -16,15 +16,12 @@ import (
 // commands. If run returns early, fn continues in the background for up to the store's timeout,
 // and Close waits for it.
 func run[T any](ctx context.Context, s *Store, fn func(context.Context) (T, error)) (T, error) {
-	var zero T
-	if err := ctx.Err(); err != nil {
-		return zero, err
-	}
-	if err := s.begin(); err != nil {
-		return zero, err
-	}
 	if ctx.Done() == nil {
 		return runInline(ctx, s, fn)
+	}
+	var zero T
+	if err := s.beginCall(ctx); err != nil {
+		return zero, err
 	}
 	type answer struct {
 		value T
@@ -52,9 +49,13 @@ func run[T any](ctx context.Context, s *Store, fn func(context.Context) (T, erro
 	}
 }
 
-// runInline saves two goroutine switches for a call that only Close can interrupt. Close does that
-// by closing the connections.
+// runInline is like run, but saves two goroutine switches. If ctx can be cancelled, fn must return
+// as soon as that happens. Close interrupts the call by closing the connections.
 func runInline[T any](ctx context.Context, s *Store, fn func(context.Context) (T, error)) (T, error) {
+	if err := s.beginCall(ctx); err != nil {
+		var zero T
+		return zero, err
+	}
 	defer s.calls.Done()
 	callCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -64,6 +65,14 @@ func runInline[T any](ctx context.Context, s *Store, fn func(context.Context) (T
 		err = s.explainError(ctx, err)
 	}
 	return value, err
+}
+
+// beginCall is like begin, but also fails if ctx has ended.
+func (s *Store) beginCall(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return s.begin()
 }
 
 // explainError wraps err with [core.ErrClosed] or the context's error if one of them interrupted

@@ -127,10 +127,7 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 	if wait != nil {
 		cmds = append(cmds, wait)
 	}
-	_, err := run(ctx, s, func(ctx context.Context) (struct{}, error) {
-		pipe(ctx, n.clientFor(ctx), cmds)
-		return struct{}{}, nil
-	})
+	err := s.pipeTo(ctx, n, cmds)
 	for i, c := range calls {
 		if c.abandoned = err != nil; c.abandoned {
 			c.fail(err)
@@ -148,6 +145,24 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 		}
 		c.sent = true
 	}
+}
+
+// pipeTo runs cmds on a node. It returns an error only if it has not waited for their results.
+func (s *Store) pipeTo(ctx context.Context, n *nodePool, cmds []goredis.Cmder) error {
+	client := n.clientFor(ctx)
+	if client == n.client && ctx.Done() != nil && n.direct.inUse.TryLock() {
+		defer n.direct.inUse.Unlock()
+		_, err := runInline(ctx, s, func(ctx context.Context) (struct{}, error) {
+			n.direct.pipe(ctx, cmds)
+			return struct{}{}, nil
+		})
+		return err
+	}
+	_, err := run(ctx, s, func(ctx context.Context) (struct{}, error) {
+		pipe(ctx, client, cmds)
+		return struct{}{}, nil
+	})
+	return err
 }
 
 // pipe runs cmds on a single connection. Errors are stored in the individual commands.

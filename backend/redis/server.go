@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 
@@ -19,6 +20,7 @@ import (
 type nodePool struct {
 	client   *goredis.Client
 	sessions *goredis.Client // reserved for sessions, so that heartbeats do not wait for a connection
+	direct   *directClient   // sends a write whenever it is free
 	addr     string
 	server   server
 }
@@ -71,12 +73,33 @@ func (e *policyError) Error() string {
 // newNodePool returns a connection pool for the server srv at addr. Connections are opened on first
 // use.
 func (s *Store) newNodePool(addr string, srv server) *nodePool {
-	reserved := s.settings.nodeOptions(addr)
-	reserved.PoolSize = sessionPoolSize
-	reserved.MinIdleConns = 0
-	reserved.MaxActiveConns = 0
-	reserved.PipelinePoolSize = -1
-	return &nodePool{client: s.newClient(s.settings.nodeOptions(addr), srv), sessions: s.newClient(reserved, srv), addr: addr, server: srv}
+	return &nodePool{
+		client:   s.newClient(s.settings.nodeOptions(addr), srv),
+		sessions: s.newClient(s.settings.reservedOptions(addr, sessionPoolSize), srv),
+		direct:   s.newDirectClient(addr, srv),
+		addr:     addr,
+		server:   srv,
+	}
+}
+
+// reservedOptions returns the options for a pool of the given size beside the configured pool.
+func (s *Settings) reservedOptions(addr string, size int) *goredis.Options {
+	o := s.nodeOptions(addr)
+	o.PoolSize = size
+	o.MinIdleConns = 0
+	o.MaxActiveConns = 0
+	o.PipelinePoolSize = -1
+	return o
+}
+
+type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// dialerOf returns the function with which go-redis would connect for the given options.
+func dialerOf(o *goredis.Options) dialer {
+	if o.Dialer != nil {
+		return o.Dialer
+	}
+	return goredis.NewDialer(o)
 }
 
 // sessionPoolSize is the maximum number of connections per server for session requests. It leaves
@@ -92,7 +115,9 @@ func (n *nodePool) clientFor(ctx context.Context) *goredis.Client {
 }
 
 // close closes all connections of the pool.
-func (n *nodePool) close() error { return errors.Join(n.client.Close(), n.sessions.Close()) }
+func (n *nodePool) close() error {
+	return errors.Join(n.client.Close(), n.sessions.Close(), n.direct.client.Close())
+}
 
 // newClient returns a client that accepts only connections to the server process srv.
 func (s *Store) newClient(o *goredis.Options, srv server) *goredis.Client {

@@ -22,11 +22,8 @@ func subscriptionContext(ctx context.Context) (context.Context, context.CancelFu
 }
 
 // subscriptionDialer returns the dialer of o, extended to support [subscriptionContext].
-func subscriptionDialer(o *goredis.Options) func(ctx context.Context, network, addr string) (net.Conn, error) {
-	dial := o.Dialer
-	if dial == nil {
-		dial = goredis.NewDialer(o)
-	}
+func subscriptionDialer(o *goredis.Options) dialer {
+	dial := dialerOf(o)
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := dial(ctx, network, addr)
 		if lifetime, ok := ctx.Value(subscriptionKey{}).(context.Context); ok && err == nil {
