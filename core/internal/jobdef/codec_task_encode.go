@@ -32,7 +32,8 @@ func (e *Encoder) Encode(spec *Spec) ([]byte, error) {
 		return EncodeSpec(spec)
 	}
 	own, options := separateOptions(spec)
-	if previous := e.previous.Load(); previous != nil && reflect.DeepEqual(&options.spec, &previous.spec) {
+	previous := e.previous.Load()
+	if previous != nil && reflect.DeepEqual(&options.spec, &previous.spec) { //nolint:govet // the errors in a valid Spec are nil
 		if b, ok := own.encode(len(previous.stored)); ok {
 			return append(b, previous.stored...), nil
 		}
