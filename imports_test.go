@@ -39,6 +39,7 @@ func rules() []rule {
 		remote    = "backend/internal/remote"
 		storeurl  = "backend/internal/storeurl"
 		table     = "backend/internal/table"
+		backlog   = "internal/backloghint"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
 		operation = "internal/operation"
@@ -48,7 +49,11 @@ func rules() []rule {
 	)
 	return []rule{
 		// The engine and the parsers that it needs.
-		{dir: "core", own: []string{"internal/cron", "internal/fastjson", "internal/holdscope", timetext, watchgap}, tests: []string{"github.com/cockroachdb/datadriven"}},
+		{
+			dir: "core", own: []string{backlog, "internal/cron", "internal/fastjson", "internal/holdscope", timetext, watchgap},
+			tests: []string{"github.com/cockroachdb/datadriven"},
+		},
+		{dir: backlog},
 		{dir: "internal/cron", own: []string{timetext}},
 		{dir: "internal/fastjson"},
 		{dir: "internal/holdscope"},
@@ -110,7 +115,7 @@ func rules() []rule {
 			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel},
 			tests: []string{"github.com/rogpeppe/go-internal", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf", "google.golang.org/grpc"},
 		},
-		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", "cli"}},
+		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli"}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
 		{dir: "bench/chart"},
 		{dir: "bench/figure", own: []string{"core"}},

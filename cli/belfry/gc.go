@@ -7,6 +7,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/backloghint"
 )
 
 // A pod has a small live heap and allocates in bursts. While the pod is busy, collecting garbage
@@ -18,8 +20,9 @@ const (
 	minHeapGrowth   = 8 << 20 // bytes of heap growth to allow between collections, within maxGCPercent
 	gcPeriodSeconds = 4       // desired seconds between collections, within maxGCPercent
 
-	// smallHeap is the size within which the heap stays as long as at most half of it is live. A pod
-	// that works through a backlog then fits into a small container.
+	// smallHeap is the size within which the heap stays during a backlog of tasks, as long as at most
+	// half of it is live, so that the pod fits into a small container. The bound does not apply at
+	// other times, because it costs a fifth more CPU time with many frequent jobs.
 	smallHeap = 88 << 20
 )
 
@@ -76,7 +79,11 @@ func (c *gcTuner) adjust() {
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heap)
 	now, live, all := time.Now(), heap[0].Value.Uint64(), heap[1].Value.Uint64()
-	if next := gcPercentFor(live, float64(all-c.allocated)/now.Sub(c.last).Seconds()); next != c.percent {
+	next := gcPercentFor(live, float64(all-c.allocated)/now.Sub(c.last).Seconds())
+	if backloghint.Take() {
+		next = min(next, gcPercentInBacklog(live))
+	}
+	if next != c.percent {
 		c.percent = next
 		debug.SetGCPercent(next)
 	}
@@ -91,8 +98,13 @@ func gcPercentFor(live uint64, perSecond float64) int {
 		return maxGCPercent
 	}
 	growth := max(minHeapGrowth, gcPeriodSeconds*perSecond)
-	if live <= smallHeap/2 {
-		growth = min(growth, float64(smallHeap-live))
-	}
 	return max(minGCPercent, int(min(maxGCPercent, 100*growth/float64(live))))
+}
+
+// gcPercentInBacklog returns the highest GC target for a live heap size during a backlog.
+func gcPercentInBacklog(live uint64) int {
+	if live == 0 || live > smallHeap/2 {
+		return maxGCPercent
+	}
+	return int(min(maxGCPercent, 100*(smallHeap-live)/live))
 }

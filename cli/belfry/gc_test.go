@@ -25,12 +25,21 @@ func TestGCPercentFor(t *testing.T) {
 		{"many jobs, light load", 16 * mb, 1 * mb, 50},
 		{"many jobs, busy", 16 * mb, 8 * mb, 200},
 		{"many jobs, at the limit", 16 * mb, 100 * mb, 400},
-		{"a backlog in many groups", 32 * mb, 100 * mb, 175},
+		{"many frequent jobs", 32 * mb, 100 * mb, 400},
 		{"embedded store, light load", 200 * mb, 2 * mb, 50},
 		{"large embedded store, idle", 1000 * mb, 0.01 * mb, 50},
 	} {
 		if got := gcPercentFor(c.live, c.perSecond); got != c.want {
 			t.Errorf("%s: %d%%, want %d%%", c.name, got, c.want)
+		}
+	}
+}
+
+func TestGCPercentInBacklog(t *testing.T) {
+	t.Parallel()
+	for megabytes, want := range map[uint64]int{0: 400, 8: 400, 32: 175, 44: 100, 200: 400} {
+		if got := gcPercentInBacklog(megabytes << 20); got != want {
+			t.Errorf("%d MB live: %d%%, want %d%%", megabytes, got, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/backloghint"
 )
 
 // sessionHooks returns the functions through which the session manager reaches the event loop.
@@ -90,6 +91,9 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 	tasksStalled := noWorker && pod.lanes.stalled(now.Mono)
 	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
 	backlog := pod.lanes.backlogged(now.Mono)
+	if backlog {
+		backloghint.Report()
+	}
 	if pod.self.full != full || pod.self.backlog != backlog {
 		pod.self.full = full
 		pod.self.backlog = backlog
