@@ -4,20 +4,19 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 )
 
-// A directClient has a single connection, so it knows which connection to close when the context of
-// a call ends. The call can therefore run in the caller's goroutine, which saves the two goroutine
+// A directClient has a single connection, so it knows which connection to interrupt when the context
+// of a call ends. The call can therefore run in the caller's goroutine, which saves the two goroutine
 // switches of [run]. They take a fifth of the time of a small write on a local network.
 type directClient struct {
 	client *goredis.Client
-	inUse  sync.Mutex // held for the duration of a call
-
-	mu          sync.Mutex
-	conn        net.Conn // the latest connection; nil before the first
-	interrupted bool     // the context of the current call has ended
+	inUse  sync.Mutex               // held for the duration of a call
+	conn   atomic.Pointer[net.Conn] // the latest connection; nil before the first
 }
 
 func (s *Store) newDirectClient(addr string, srv server) *directClient {
@@ -27,7 +26,7 @@ func (s *Store) newDirectClient(addr string, srv server) *directClient {
 	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		if err == nil {
-			d.update(func() { d.conn = conn })
+			d.conn.Store(&conn)
 		}
 		return conn, err
 	}
@@ -37,24 +36,37 @@ func (s *Store) newDirectClient(addr string, srv server) *directClient {
 
 // pipe is like the function [pipe], but returns as soon as ctx ends. The caller must hold inUse.
 func (d *directClient) pipe(ctx context.Context, cmds []goredis.Cmder) {
-	closed := make(chan struct{})
+	returned, restored := make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
-		d.update(func() { d.interrupted = true })
-		close(closed)
+		d.interruptUntil(returned)
+		close(restored)
 	})
 	pipe(ctx, d.client, cmds)
 	if !stop() {
-		<-closed // the next call must not be interrupted
-		d.update(func() { d.interrupted = false })
+		close(returned)
+		<-restored // the next call must not be interrupted
 	}
 }
 
-// update applies a change, and then closes the connection if the call is interrupted.
-func (d *directClient) update(change func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	change()
-	if d.interrupted && d.conn != nil {
-		_ = d.conn.Close() // the call reports the context's error
+// interruptUntil makes reads and writes time out until returned is closed. It does so repeatedly,
+// because go-redis may set its own deadline or connect in the meantime. Closing the connection
+// instead would fail the next call if this one has already put the connection back into the pool.
+func (d *directClient) interruptUntil(returned <-chan struct{}) {
+	defer d.setDeadline(time.Time{})
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for {
+		d.setDeadline(time.Now())
+		select {
+		case <-returned:
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+func (d *directClient) setDeadline(deadline time.Time) {
+	if conn := d.conn.Load(); conn != nil {
+		_ = (*conn).SetDeadline(deadline) // fails only if the connection is closed
 	}
 }
