@@ -131,3 +131,31 @@ func TestTaskBehindAnotherLanesBacklogRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestUnservedTasksDoNotHideTheirGroup(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		task := core.Task{Group: "g"}
+		const unserved = 4000
+		c.enqueueSeries(unserved, core.Task{Group: "g", Handler: "renamed"})
+		time.Sleep(time.Second)
+		ids := c.enqueueSeries(3, task)
+		faults := &laneFaultStore{Store: c.store.Connect(), reportsGaps: true, perEntry: 20 * time.Microsecond}
+		store := &readCounter{Store: faults}
+		c.startWith(store, core.Options{}, nil)
+		time.Sleep(time.Second)
+		c.expectStarts(ids...)
+
+		time.Sleep(10 * time.Second)
+		faults.deaf.Store(true)
+		ids = append(ids, c.enqueueSeries(3, task)...)
+		time.Sleep(time.Second)
+		c.expectStarts(ids...)
+
+		time.Sleep(5 * time.Second)
+		store.entries.Store(0)
+		time.Sleep(15 * time.Second)
+		if n := store.entries.Load(); n >= unserved {
+			t.Errorf("the pod has read %d entries again although nothing has changed", n)
+		}
+	})
+}

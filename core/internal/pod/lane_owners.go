@@ -71,10 +71,14 @@ func (o *laneOwners) stripeOf(line lane.Line) int { return int(line) % o.stripes
 // waitsForOtherPod reports whether a task whose handler this pod lacks blocks the later tasks of its
 // lane. Any goroutine may call it.
 func (pod *Pod) waitsForOtherPod(entry *step.LaneEntry) bool {
-	able := func(peer *fleet.Peer) bool {
-		return slices.Contains(peer.Status.Queues, entry.Queue) && slices.Contains(peer.Status.Handlers, entry.Handler)
-	}
-	return entry.Ordered || entry.Width == 1 && slices.ContainsFunc(pod.shared.view.Load().Eligible, able)
+	return entry.Ordered || entry.Width == 1 && pod.peerTakes(taskClass{entry.Queue, entry.Handler})
+}
+
+// peerTakes reports whether an eligible pod can run a class of tasks. Any goroutine may call it.
+func (pod *Pod) peerTakes(class taskClass) bool {
+	return slices.ContainsFunc(pod.shared.view.Load().Eligible, func(peer *fleet.Peer) bool {
+		return slices.Contains(peer.Status.Queues, class.queue) && slices.Contains(peer.Status.Handlers, class.handler)
+	})
 }
 
 // ownsGroupLane reports whether a group's lane is assigned to this pod.

@@ -66,12 +66,13 @@ const (
 
 // A laneScanner guarantees that every waiting task is found, as the sweep does for jobs (R38). Two
 // scans visit the head of each line. A slow third one visits every entry, to find a lane that is
-// hidden behind another lane in the same line.
+// hidden behind another lane in the same line. A fourth looks behind tasks that no pod can run.
 type laneScanner struct {
 	reader        *dueReader
 	plain         regionScan
 	groups        regionScan
 	deep          regionScan
+	unserved      unservedScan
 	hurried       bool
 	rest          time.Duration // interval while the lanes are empty; 0 if they are not
 	hurriedAt     time.Duration // when the latest fast pass began
@@ -88,6 +89,7 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 		groups: regionScan{first: lane.FirstGroupLine, end: lane.EndOfLines},
 		deep:   regionScan{first: lane.FirstPlainLine, end: lane.EndOfLines, everyEntry: true},
 	}
+	s.groups.unserved = &s.unserved
 	signals := &r.pod.shared.scan
 	timer := time.NewTimer(maxScanRest)
 	defer timer.Stop()
@@ -112,7 +114,7 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 			r.reportError(err)
 			r.pod.inbox.call(func(now clock.Reading) { r.pod.lanes.failedAt = now.Mono })
 			timer.Reset(assign.SweepInterval)
-		case s.hurried || signals.hurried.Load():
+		case s.hurried || signals.hurried.Load() || len(s.unserved.pending) > 0:
 			timer.Reset(0)
 		default:
 			timer.Reset(max(assign.SweepInterval, s.rest, min(scanRestRatio*took, maxScanRest)))
@@ -139,7 +141,7 @@ func (s *laneScanner) round(ctx context.Context) error {
 	if s.hurried || signals.helping.Load() {
 		pages, plainPages = fastScanPages, fastScanPages
 	}
-	if s.hurried && s.groups.query.Limit == 0 {
+	if s.hurried && !s.groups.inPass() {
 		plainPages = math.MaxInt
 	}
 	if err := errors.Join(s.plain.advance(ctx, s.reader, plainPages), s.groups.advance(ctx, s.reader, pages)); err != nil {
@@ -148,20 +150,23 @@ func (s *laneScanner) round(ctx context.Context) error {
 	now := pod.clock.Now().Mono
 	if s.hurried {
 		s.nextGapPass = now + gapRestRatio*(now-s.hurriedAt)
-		s.hurried = s.groups.query.Limit != 0
+		s.hurried = s.groups.inPass()
 		if !signals.hurried.Load() {
 			pod.inbox.call(func(clock.Reading) { pod.lanes.opensAt = 0 })
 		}
 		return nil
 	}
 
-	if !s.plain.found && !s.groups.found {
+	if err := s.unserved.advance(ctx, s.reader); err != nil {
+		return err
+	}
+	if !s.plain.found && !s.groups.found && len(s.unserved.pending) == 0 {
 		s.rest = assign.SweepInterval
 		return nil
 	}
 	s.groups.pace(now, 0, min(now-s.neededAt, maxScanRest))
 	err := s.deep.advance(ctx, s.reader, 1)
-	if s.deep.query.Limit == 0 {
+	if !s.deep.inPass() {
 		s.deep.pace(now, minDeepScanRest, maxDeepScanRest)
 	}
 	return err
@@ -181,6 +186,7 @@ func (s *laneScanner) readSignals(now time.Duration) {
 		s.plain.query.Limit = 0
 		s.groups.query.Limit = 0
 		s.deep.restsUntil = min(s.deep.restsUntil, now+minDeepScanRest)
+		s.unserved.repeat()
 	}
 
 	backlogged := slices.ContainsFunc(pod.shared.view.Load().All, func(peer *fleet.Peer) bool { return peer.Status.Backlog })

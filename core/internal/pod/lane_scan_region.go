@@ -19,14 +19,18 @@ type regionScan struct {
 	found      bool               // the current or latest pass has found entries
 	unpaced    int                // entries since pace last delayed the scan
 	restsUntil time.Duration
+	unserved   *unservedScan // if set, it sees each page whose last line is skipped
 }
+
+// inPass reports whether a pass has begun and not ended.
+func (s *regionScan) inPass() bool { return s.query.Limit != 0 }
 
 // advance reads up to the given number of pages, and stops at the end of a pass.
 func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error {
 	if r.pod.clock.Now().Mono < s.restsUntil {
 		return nil
 	}
-	if s.query.Limit == 0 {
+	if !s.inPass() {
 		s.query = lane.Query(s.first.Start(), s.end.Start())
 		s.query.Stripes = r.pod.allStripes
 		s.query.Limit = 4 * minScanPage
@@ -59,6 +63,9 @@ func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error
 			s.query.Limit = deepScanPage
 		} else if !s.everyEntry {
 			s.skipLine(recs, r.pod.clock.StoreTime())
+			if s.unserved != nil {
+				s.unserved.noteHead(r.pod, entries)
+			}
 		}
 	}
 	return nil
