@@ -53,6 +53,9 @@ func NewChooser[T any](limit int, shares []Share) *Chooser[T] {
 	return c
 }
 
+// beforeAllTurns is added to a turn's number to order it before every turn that a lane has had.
+const beforeAllTurns = math.MinInt64
+
 // Add returns the contender for a new lane in one of the chooser's queues. The lane of a group waits
 // behind the known lanes, so that a stream of new groups cannot starve them. Lanes without a group
 // are few and are kept while they are empty, so their first turn does not wait for a whole round.
@@ -60,7 +63,7 @@ func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
 	c.turns++
 	contender := &Contender[T]{lane: lane, queue: &c.jobs, priority: id.Priority, lastTurn: c.turns, index: -1}
 	if id.Group == "" {
-		contender.lastTurn += math.MinInt64
+		contender.lastTurn += beforeAllTurns
 	}
 	if !id.Jobs {
 		contender.queue = c.queues[slices.IndexFunc(c.queues, func(q *queue[T]) bool { return q.Queue == id.Queue })]
