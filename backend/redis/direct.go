@@ -34,7 +34,20 @@ func (s *Store) newDirectClient(addr string, srv server) *directClient {
 	return d
 }
 
-// pipe is like the function [pipe], but returns as soon as ctx ends. The caller must hold inUse.
+// tryPipe runs cmds as a call of s, unless another call is using the connection.
+func (d *directClient) tryPipe(ctx context.Context, s *Store, cmds []goredis.Cmder) (wasFree bool, err error) {
+	if !d.inUse.TryLock() {
+		return false, nil
+	}
+	defer d.inUse.Unlock()
+	_, err = runInline(ctx, s, func(ctx context.Context) (struct{}, error) {
+		d.pipe(ctx, cmds)
+		return struct{}{}, nil
+	})
+	return true, err
+}
+
+// pipe is like the function [pipe], but returns as soon as ctx ends.
 func (d *directClient) pipe(ctx context.Context, cmds []goredis.Cmder) {
 	returned, restored := make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

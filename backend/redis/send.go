@@ -150,13 +150,10 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 // pipeTo runs cmds on a node. It returns an error only if it has not waited for their results.
 func (s *Store) pipeTo(ctx context.Context, n *nodePool, cmds []goredis.Cmder) error {
 	client := n.clientFor(ctx)
-	if client == n.client && ctx.Done() != nil && n.direct.inUse.TryLock() {
-		defer n.direct.inUse.Unlock()
-		_, err := runInline(ctx, s, func(ctx context.Context) (struct{}, error) {
-			n.direct.pipe(ctx, cmds)
-			return struct{}{}, nil
-		})
-		return err
+	if client == n.client && ctx.Done() != nil {
+		if wasFree, err := n.direct.tryPipe(ctx, s, cmds); wasFree {
+			return err
+		}
 	}
 	_, err := run(ctx, s, func(ctx context.Context) (struct{}, error) {
 		pipe(ctx, client, cmds)
