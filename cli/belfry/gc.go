@@ -21,8 +21,8 @@ const (
 	gcPeriodSeconds = 4       // desired seconds between collections, within maxGCPercent
 
 	// smallHeap is the size within which the heap stays during a backlog of tasks, as long as at most
-	// half of it is live, so that the pod fits into a small container. The bound does not apply at
-	// other times, because it costs a fifth more CPU time with many frequent jobs.
+	// half of it is live, so that the pod fits into a small container. The heap is not bounded at
+	// other times, because the bound costs a fifth more CPU time with many frequent jobs.
 	smallHeap = 88 << 20
 )
 
@@ -79,10 +79,8 @@ func (c *gcTuner) adjust() {
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heap)
 	now, live, all := time.Now(), heap[0].Value.Uint64(), heap[1].Value.Uint64()
-	next := gcPercentFor(live, float64(all-c.allocated)/now.Sub(c.last).Seconds())
-	if backloghint.Take() {
-		next = min(next, gcPercentInBacklog(live))
-	}
+	perSecond := float64(all-c.allocated) / now.Sub(c.last).Seconds()
+	next := min(gcPercentFor(live, perSecond), gcPercentLimit(live))
 	if next != c.percent {
 		c.percent = next
 		debug.SetGCPercent(next)
@@ -99,6 +97,15 @@ func gcPercentFor(live uint64, perSecond float64) int {
 	}
 	growth := max(minHeapGrowth, gcPeriodSeconds*perSecond)
 	return max(minGCPercent, int(min(maxGCPercent, 100*growth/float64(live))))
+}
+
+// gcPercentLimit returns the highest GC target for a live heap size. The result depends on whether
+// a pod has had a backlog since the previous call.
+func gcPercentLimit(live uint64) int {
+	if backloghint.Take() {
+		return gcPercentInBacklog(live)
+	}
+	return maxGCPercent
 }
 
 // gcPercentInBacklog returns the highest GC target for a live heap size during a backlog.

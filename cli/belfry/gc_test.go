@@ -1,11 +1,14 @@
 package main
 
 import (
+	"context"
 	"runtime"
 	"runtime/metrics"
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -41,6 +44,42 @@ func TestGCPercentInBacklog(t *testing.T) {
 		if got := gcPercentInBacklog(megabytes << 20); got != want {
 			t.Errorf("%d MB live: %d%%, want %d%%", megabytes, got, want)
 		}
+	}
+}
+
+func TestOnlyABacklogLimitsTheGCTarget(t *testing.T) {
+	store := memory.New()
+	defer store.Close()
+	pod, err := core.New(store, &core.Options{Concurrency: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocked, unblock := context.WithCancel(t.Context())
+	defer unblock()
+	pod.Handle("wait", func(context.Context, core.Run) error {
+		<-blocked.Done()
+		return nil
+	})
+	for range 3 {
+		if _, err := pod.Enqueue(t.Context(), core.Task{Handler: "wait"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	stopped := make(chan error, 1)
+	go func() { stopped <- pod.Run(ctx) }()
+
+	const live = 32 << 20
+	waitfor.Condition(t, "the backlog limits the GC target", func() bool { return gcPercentLimit(live) < maxGCPercent })
+	unblock()
+	stop()
+	if err := <-stopped; err != nil {
+		t.Fatal(err)
+	}
+	gcPercentLimit(live) // takes the pod's last hint
+	if limit := gcPercentLimit(live); limit != maxGCPercent {
+		t.Errorf("without a backlog, the limit is %d%%", limit)
 	}
 }
 
