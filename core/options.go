@@ -44,7 +44,7 @@ type Options struct {
 	Adopt      bool             // start a new epoch automatically if the store was emptied or rolled back; default: stop claiming until "belfry adopt"
 	Now        func() time.Time // the pod's wall clock, for testing clock skew; default: time.Now
 
-	// ReservedWorkers is the part of Concurrency that tasks cannot use. A due job always gets the
+	// ReservedWorkers is the part of Concurrency that tasks cannot use. A job that can start gets the
 	// next free worker, so a reserve is needed only if long tasks can occupy all workers.
 	ReservedWorkers int
 

@@ -27,7 +27,7 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 		return true
 	}
 	if job.turn != nil {
-		pod.groups.ask(group, job, &want)
+		pod.groups.ask(group, job, &want, now.Mono)
 		return false
 	}
 	env.Free = 0
@@ -47,14 +47,14 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 	if request := group.requests[job]; request != nil && request.SameLimits(&want) {
 		return request.refused || len(job.events) > 0
 	}
-	pod.groups.ask(group, job, &want)
+	pod.groups.ask(group, job, &want, now.Mono)
 	return len(job.events) > 0
 }
 
 // slotRequest returns the request for the run that the job would claim if it had a slot.
 func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (semaphore.Request, bool) {
 	isTask := job.spec.WaitsInLane()
-	if !isTask && job.rec.Queue != keyspace.WaitingQueue && pod.slotBudget(now) > 0 {
+	if !isTask && job.rec.Queue != keyspace.WaitingQueue && pod.slotBudget(job.group, now) > 0 {
 		env.Free = 1
 	}
 	if env.Free == 0 {
@@ -74,10 +74,14 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (sema
 }
 
 // slotBudget returns how many slots of a group the pod may request for jobs. A pod whose workers
-// are busy with short tasks requests one, because the job will get the next worker.
-func (pod *Pod) slotBudget(now clock.Reading) int {
+// are busy with short tasks requests one, because the job will get the next worker. With long tasks,
+// one pending request stays until it is granted, so that the pod notices a missed slot (R40). group
+// is nil for a job that has made no request.
+func (pod *Pod) slotBudget(group *heldGroup, now clock.Reading) int {
 	budget := max(0, pod.claimBudget(now), pod.freeWorkers(now))
-	if pod.lanes.waitingSince != 0 && now.Mono-pod.lanes.lastTurn < slotReservation {
+	shortTasks := now.Mono-pod.lanes.lastTurn < slotReservation
+	awaitsGrant := group != nil && len(group.requests) > 0 && group.grantedAt <= pod.lanes.lastTurn
+	if pod.lanes.waitingSince != 0 && (shortTasks || awaitsGrant) {
 		return max(budget, 1)
 	}
 	return budget

@@ -60,7 +60,13 @@ func (pod *Pod) batchOf(group *heldGroup) int {
 // forgets it.
 func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	groups := &pod.groups
-	group.releaseSlots(func(slot *groupSlot) bool { return !pod.slotInUse(slot, now) })
+	group.releaseSlots(func(slot *groupSlot) bool {
+		release := !pod.slotInUse(slot, now)
+		if release && slot.run == nil && !slot.job.lost {
+			groups.noteMissedSlot(slot)
+		}
+		return release
+	})
 	for job := range group.requests {
 		if job.lost || job.spec.Group != group.name {
 			groups.withdraw(job)
@@ -150,7 +156,7 @@ func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrit
 	write.answers = slices.SortedFunc(maps.Values(group.requests), func(a, b *pendingSlotRequest) int {
 		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Job, b.Job))
 	})
-	budget := pod.slotBudget(now)
+	budget := pod.slotBudget(group, now)
 	for _, request := range write.answers {
 		if request.job.turn == nil {
 			budget--
@@ -228,11 +234,13 @@ func (write *groupWrite) nextPoll(now clock.Reading) time.Duration {
 func (pod *Pod) grantSlot(group *heldGroup, request *pendingSlotRequest, now clock.Reading) {
 	job := request.job
 	delete(group.requests, job)
-	delete(pod.groups.asking, job)
-	group.slots = append(group.slots, &groupSlot{job: job, request: request.Request, since: now.Mono})
+	pod.groups.stopAsking(job)
+	pod.groups.forgetMissedSlot(request)
+	group.slots = append(group.slots, &groupSlot{job: job, request: request.Request, since: now.Mono, waited: now.Mono - request.askedAt})
 	if job.turn != nil {
 		pod.grantTurn(job.turn, now)
 	} else {
+		group.grantedAt = now.Mono
 		pod.requeue(job, now)
 	}
 }
@@ -240,11 +248,8 @@ func (pod *Pod) grantSlot(group *heldGroup, request *pendingSlotRequest, now clo
 func (pod *Pod) refuseSlot(request *pendingSlotRequest, now clock.Reading) {
 	job := request.job
 	request.refused = true
-	delete(pod.groups.asking, job)
-	switch {
-	case job.turn != nil:
-		pod.refuseTurn(job.turn, now)
-	case !job.awaitsStore():
+	if job.turn == nil && !job.awaitsStore() {
 		pod.jobs.timed.push(job, now.Store)
 	}
+	pod.keepOrFreeWorker(request, now)
 }

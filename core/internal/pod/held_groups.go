@@ -16,17 +16,22 @@ type heldGroups struct {
 
 	active   map[*heldGroup]bool // the groups that syncGroups must check
 	sleeping alarms[*heldGroup]
-	asking   map[*heldJob]bool // jobs whose new request keeps a worker from the tasks
+	asking   map[*heldJob]bool // jobs whose request keeps a worker from the tasks
 	writes   map[int]int       // number of batches in flight; see batchOf
+
+	missed  map[string]time.Duration   // by job ID: how long a refused request may keep its worker (R40)
+	keeping map[*heldJob]time.Duration // until when a refused request keeps its worker
 }
 
 func newHeldGroups() heldGroups {
 	return heldGroups{
-		pod:    keyspace.NewID(),
-		byName: map[string]*heldGroup{},
-		active: map[*heldGroup]bool{},
-		asking: map[*heldJob]bool{},
-		writes: map[int]int{},
+		pod:     keyspace.NewID(),
+		byName:  map[string]*heldGroup{},
+		active:  map[*heldGroup]bool{},
+		asking:  map[*heldJob]bool{},
+		writes:  map[int]int{},
+		missed:  map[string]time.Duration{},
+		keeping: map[*heldJob]time.Duration{},
 	}
 }
 
@@ -42,14 +47,20 @@ func (h *heldGroups) open(name string) *heldGroup {
 }
 
 // ask replaces any slot or request of a job with a new request.
-func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request) {
+func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request, now time.Duration) {
 	h.withdraw(job)
 	job.group = group
-	group.requests[job] = &pendingSlotRequest{Request: *request, job: job}
+	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, askedAt: now}
 	group.stale = true
 	if job.turn == nil {
 		h.asking[job] = true
 	}
+}
+
+// stopAsking records that a job's request keeps no worker any more.
+func (h *heldGroups) stopAsking(job *heldJob) {
+	delete(h.asking, job)
+	delete(h.keeping, job)
 }
 
 // A heldGroup holds the pod's slots and slot requests in one concurrency group.
@@ -64,6 +75,7 @@ type heldGroup struct {
 	stale     bool             // the record has changed, or the pod has a new request
 	uncertain bool             // stored may be wrong, after a lost response or a failover
 	next      time.Duration    // monotonic time of the next poll
+	grantedAt time.Duration    // when a job, as opposed to a turn, last got a slot
 }
 
 // A groupSlot is a concurrency group slot that this pod holds for one run.
@@ -72,12 +84,14 @@ type groupSlot struct {
 	request semaphore.Request // the request that was granted
 	run     *heldRun          // nil until the run is claimed
 	since   time.Duration     // monotonic time at which the slot was granted
+	waited  time.Duration     // how long the request was pending
 }
 
 // A pendingSlotRequest is a slot request that has not been granted yet.
 type pendingSlotRequest struct {
 	semaphore.Request
 	job     *heldJob
+	askedAt time.Duration
 	refused bool
 }
 
@@ -122,7 +136,7 @@ func (h *heldGroups) withdraw(job *heldJob) {
 		return
 	}
 	h.active[group] = true
-	delete(h.asking, job)
+	h.stopAsking(job)
 	if group.requests[job] != nil {
 		delete(group.requests, job)
 		group.stale = true

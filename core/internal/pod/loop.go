@@ -33,6 +33,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkSession(now)
 		pod.checkRuns(now)
 		pod.checkLaneScope(now)
+		pod.expireKeptWorkers(now)
 		pod.serveLanes(now)
 		pod.commitReady(now)
 		pod.serveLanes(now) // again, for the workers that no claim has taken

@@ -1,0 +1,158 @@
+package core_test
+
+import (
+	"context"
+	"crypto/rand"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// takesAsNamed is a handler that needs the duration at the end of a task's ID, if there is one.
+func takesAsNamed(ctx context.Context, run core.Run) error {
+	if d, err := time.ParseDuration(run.Job[strings.LastIndex(run.Job, "-")+1:]); err == nil {
+		clock.Sleep(ctx, d)
+	}
+	return ctx.Err()
+}
+
+// enqueueSlow enqueues n tasks for which takesAsNamed needs d, and returns their job IDs.
+func (c *cluster) enqueueSlow(n int, d time.Duration, task core.Task) (ids []string) {
+	c.t.Helper()
+	for range n {
+		task.ID = rand.Text() + "-" + d.String()
+		ids = append(ids, c.enqueueSeries(1, task)...)
+	}
+	return ids
+}
+
+// countStarts returns the number of runs of the given jobs.
+func (c *cluster) countStarts(ids ...string) (n int) {
+	for _, id := range ids {
+		n += len(c.ran(id))
+	}
+	return n
+}
+
+// startBusyPod starts a pod whose only worker has a backlog, and a second pod for the queue "other".
+func (c *cluster) startBusyPod(taskTime time.Duration) (backlog []string) {
+	backlog = c.enqueueSlow(25, taskTime, core.Task{})
+	c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+	c.start(core.Options{Queues: []string{"other"}, Drain: -1}, takesAsNamed)
+	time.Sleep(2 * time.Second)
+	return backlog
+}
+
+// In these tests, the worker is rarely free at the moment when the group's slot is.
+
+func TestJobInABusyGroupRunsOnABusyPod(t *testing.T) {
+	for _, scale := range []time.Duration{1, 10} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			backlog := c.startBusyPod(scale * 6100 * time.Millisecond)
+			rivals := c.enqueueSlow(55, scale*2300*time.Millisecond, core.Task{Queue: "other", Group: "g"})
+			c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(scale * 20 * time.Second), Group: "g", Misfire: core.Misfire{After: time.Hour}})
+			time.Sleep(scale * 116 * time.Second)
+			if jobs, own, other := c.countStarts("tick"), c.countStarts(backlog...), c.countStarts(rivals...); jobs != 5 || own < 17 || other < 45 {
+				t.Errorf("scale %d: %d of 5 fire times ran, beside %d tasks of the pod and %d of the group", scale, jobs, own, other)
+			}
+		})
+	}
+}
+
+func TestTaskInABusyGroupRunsOnABusyPod(t *testing.T) {
+	for name, task := range map[string]core.Task{
+		"urgent":     {Group: "g", Priority: 9},
+		"oldest":     {Group: "g", GroupLimit: 2},
+		"rate limit": {Group: "g", GroupRate: core.Rate{Starts: 1, Per: 2300 * time.Millisecond}},
+	} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			c.startBusyPod(6100 * time.Millisecond)
+			first := c.enqueueSeries(5, task)
+			time.Sleep(time.Second)
+			task.Queue = "other"
+			task.Priority = 0
+			c.enqueueSlow(80, 2300*time.Millisecond, task)
+			time.Sleep(80 * time.Second)
+			if n := c.countStarts(first...); n != 5 {
+				t.Errorf("%s: %d of 5 tasks ran", name, n)
+			}
+		})
+	}
+}
+
+func TestWaitingForALongRunOfAGroupKeepsNoWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		backlog := c.startBusyPod(6 * time.Second)
+		c.enqueueSlow(1, time.Hour, core.Task{Queue: "other", Group: "g"})
+		c.enqueueSeries(5, core.Task{Group: "g", Priority: 9})
+		c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(10 * time.Second), Group: "g"})
+		time.Sleep(time.Minute)
+		if n := c.countStarts(backlog...); n != 11 {
+			t.Errorf("%d tasks without a group started, want 11", n)
+		}
+	})
+}
+
+func TestWorkerIsKeptForASlotOnlyForAWhile(t *testing.T) {
+	for _, isJob := range []bool{false, true} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			backlog := c.startBusyPod(6 * time.Second)
+			rival := core.Task{Queue: "other", Group: "g"}
+			c.enqueueSlow(1, 6*time.Second, rival) // ends between two tasks of the busy pod
+			time.Sleep(time.Second)
+			c.enqueueSlow(1, time.Hour, rival)
+			if isJob {
+				c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(5 * time.Second), Group: "g"})
+			} else {
+				c.enqueueSeries(1, core.Task{Group: "g", Priority: 9})
+			}
+			time.Sleep(time.Minute)
+			if n := c.countStarts(backlog...); n != 10 {
+				t.Errorf("job %v: %d tasks without a group started, want one less than the 11 without a wait", isJob, n)
+			}
+		})
+	}
+}
+
+func TestAQuarterOfTheWorkersWaitForSlots(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		backlog := c.enqueueSlow(100, 10*time.Second, core.Task{})
+		c.start(core.Options{Concurrency: 8, Drain: -1}, takesAsNamed)
+		c.start(core.Options{Queues: []string{"other"}, Drain: -1}, takesAsNamed)
+		for i := range 3 {
+			time.Sleep(time.Second)
+			rival := core.Task{Queue: "other", Group: strconv.Itoa(i)}
+			c.enqueueSlow(1, 13*time.Second, rival)
+			time.Sleep(time.Millisecond)
+			c.enqueueSlow(1, time.Hour, rival)
+			c.enqueueSeries(1, core.Task{Group: rival.Group, Priority: 9})
+		}
+		time.Sleep(20 * time.Second)
+		if n := c.countStarts(backlog...); n != 8+8+6 {
+			t.Errorf("%d tasks without a group started, want two rounds of 8 and one of 6", n)
+		}
+	})
+}
+
+func TestPodWithoutWorkersDelaysAGroupOnlyOnce(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueSlow(1, 6*time.Second, core.Task{Priority: 1})
+		c.startBusyPod(time.Hour)
+		rival := core.Task{Queue: "other", Group: "g"}
+		c.enqueueSlow(1, 8*time.Second, rival)
+		for _, job := range jobs(30, false) {
+			job.Group = "g"
+			c.put(job)
+		}
+		time.Sleep(time.Second)
+		rivals := c.enqueueSeries(20, rival)
+		time.Sleep(10 * time.Second)
+		if n := c.countStarts(rivals...); n != 20 {
+			t.Errorf("%d of 20 tasks of the other pod ran", n)
+		}
+	})
+}
