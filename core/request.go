@@ -141,7 +141,7 @@ func (req *request) prepare() error {
 
 // step computes the request's state transition. It returns the operation to write, and false if
 // there is nothing to write.
-func (req *request) step(env step.Env, access Access, encoder *jobdef.Encoder) (Op, bool) {
+func (req *request) step(env step.Env, access Access) (Op, bool) {
 	req.needsSessions = false
 	env.StoreFull = req.storeFull
 	if err := req.admit(env.Move, access); err != nil {
@@ -180,7 +180,7 @@ func (req *request) step(env step.Env, access Access, encoder *jobdef.Encoder) (
 	op.Announce = !req.quiet(env.Now)
 	req.audit = req.auditEntry(&env)
 	if req.effects.Spec != nil && !op.Delete {
-		b, err := encoder.Encode(req.effects.Spec)
+		b, err := jobdef.EncodeSpec(req.effects.Spec)
 		if err != nil {
 			req.err = req.wrap(err)
 			return Op{}, false

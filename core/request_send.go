@@ -155,7 +155,7 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 	key := keyspace.JobPrefix + req.id
 	req.rec = Record{Key: key, Stripe: StripeOf(key, stripes)}
 	req.calendars = s.newCalendars(ctx)
-	op, ok := req.step(env, accessOf(ctx), &s.encoder)
+	op, ok := req.step(env, accessOf(ctx))
 	if !ok {
 		req.err = nil // the result may be different for an existing job
 		return nil
@@ -226,20 +226,20 @@ func (req *request) retryWithoutTombstone(full error) error {
 // stepRequest computes a request's state transition. If the transition needs the sessions or the
 // output of recovered runs, stepRequest reads them and recomputes it.
 func (s *Scheduler) stepRequest(ctx context.Context, req *request, env *step.Env) (op Op, write bool, err error) {
-	op, write = req.step(*env, accessOf(ctx), &s.encoder)
+	op, write = req.step(*env, accessOf(ctx))
 	if req.needsSessions {
 		env.Alive, err = s.liveness(ctx)
 		if err != nil {
 			return Op{}, false, err
 		}
-		op, write = req.step(*env, accessOf(ctx), &s.encoder)
+		op, write = req.step(*env, accessOf(ctx))
 	}
 	if write && len(req.effects.Recovered) > 0 {
 		env.Outputs, err = pod.ReadOutputs(ctx, s.store, req.id, req.effects.Recovered)
 		if err != nil {
 			return Op{}, false, err
 		}
-		op, write = req.step(*env, accessOf(ctx), &s.encoder)
+		op, write = req.step(*env, accessOf(ctx))
 	}
 	return op, write, nil
 }

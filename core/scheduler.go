@@ -37,7 +37,6 @@ type Scheduler struct {
 	queues       taskQueues
 	enqueued     enqueueClock
 	taskIDs      keyspace.TaskIDs
-	encoder      jobdef.Encoder
 	fewJobs      atomic.Bool // the last survey could read all jobs
 
 	mu       sync.Mutex
