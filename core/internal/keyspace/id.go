@@ -31,8 +31,9 @@ func NewTaskID(now clock.Micros) string {
 	return taskIDEncoding.EncodeToString(b[:])
 }
 
-// taskRun is the number of consecutive tasks that TaskIDs puts into one stripe.
-const taskRun = 8
+// taskRun is the number of consecutive tasks that TaskIDs puts into one stripe. Much longer runs
+// make pages of the due index short, because a read takes only a few entries from each stripe.
+const taskRun = 16
 
 // TaskIDs generates IDs like NewTaskID, but gives a few consecutive tasks of one millisecond the
 // same stripe. A batch of tasks then touches fewer shards, each of which costs Redis several
