@@ -43,24 +43,29 @@ func (c *cluster) startBusyPod(taskTime time.Duration) (backlog []string) {
 	backlog = c.enqueueSlow(25, taskTime, core.Task{})
 	c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
 	c.start(core.Options{Queues: []string{"other"}, Drain: -1}, takesAsNamed)
-	time.Sleep(2 * time.Second)
 	return backlog
 }
 
 // In these tests, the worker is rarely free at the moment when the group's slot is.
 
-func TestJobInABusyGroupRunsOnABusyPod(t *testing.T) {
-	for _, scale := range []time.Duration{1, 10} {
-		withCluster(t, func(t *testing.T, c *cluster) {
-			backlog := c.startBusyPod(scale * 6100 * time.Millisecond)
-			rivals := c.enqueueSlow(55, scale*2300*time.Millisecond, core.Task{Queue: "other", Group: "g"})
-			c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(scale * 20 * time.Second), Group: "g", Misfire: core.Misfire{After: time.Hour}})
-			time.Sleep(scale * 116 * time.Second)
-			if jobs, own, other := c.countStarts("tick"), c.countStarts(backlog...), c.countStarts(rivals...); jobs != 5 || own < 17 || other < 45 {
-				t.Errorf("scale %d: %d of 5 fire times ran, beside %d tasks of the pod and %d of the group", scale, jobs, own, other)
-			}
-		})
-	}
+func TestJobInABusyGroupRunsOnABusyPod(t *testing.T) { testJobInABusyGroup(t, time.Millisecond) }
+
+func TestRelease_JobInABusyGroupRunsBesideLongTasks(t *testing.T) {
+	testJobInABusyGroup(t, 10*time.Millisecond)
+}
+
+func testJobInABusyGroup(t *testing.T, unit time.Duration) {
+	t.Helper()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		backlog := c.startBusyPod(6100 * unit)
+		time.Sleep(2 * time.Second)
+		rivals := c.enqueueSlow(55, 2300*unit, core.Task{Queue: "other", Group: "g"})
+		c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(20_000 * unit), Group: "g", Misfire: core.Misfire{After: time.Hour}})
+		time.Sleep(116_000 * unit)
+		if jobs, own, other := c.countStarts("tick"), c.countStarts(backlog...), c.countStarts(rivals...); jobs != 5 || own < 17 || other < 45 {
+			t.Errorf("%d of 5 fire times ran, beside %d tasks of the pod and %d of the group", jobs, own, other)
+		}
+	})
 }
 
 func TestTaskInABusyGroupRunsOnABusyPod(t *testing.T) {
@@ -71,6 +76,7 @@ func TestTaskInABusyGroupRunsOnABusyPod(t *testing.T) {
 	} {
 		withCluster(t, func(t *testing.T, c *cluster) {
 			c.startBusyPod(6100 * time.Millisecond)
+			time.Sleep(2 * time.Second)
 			first := c.enqueueSeries(5, task)
 			time.Sleep(time.Second)
 			task.Queue = "other"
@@ -84,9 +90,44 @@ func TestTaskInABusyGroupRunsOnABusyPod(t *testing.T) {
 	}
 }
 
+// The wait for a slot is much longer than the wait for a worker, so the slot must wait instead.
+func TestTaskInASlowGroupRunsWithoutIdlingItsPod(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		backlog := c.startBusyPod(6 * time.Second)
+		time.Sleep(2 * time.Second)
+		rate := core.Rate{Starts: 1, Per: time.Minute}
+		c.enqueueSeries(5, core.Task{Queue: "other", Group: "g", GroupRate: rate})
+		urgent := c.enqueueSeries(1, core.Task{Group: "g", GroupRate: rate, Priority: 9})
+		time.Sleep(130 * time.Second)
+		if n, own := c.countStarts(urgent...), c.countStarts(backlog...); n != 1 || own < 20 {
+			t.Errorf("the urgent task ran %d times beside %d other tasks, want once beside at least 20", n, own)
+		}
+	})
+}
+
+func TestRateLimitedBacklogKeepsNoWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.start(core.Options{Concurrency: 4, Drain: -1}, takesAsNamed)
+		task := core.Task{Group: "g", GroupRate: core.Rate{Starts: 3, Per: time.Minute}}
+		for range 3 { // the slots return one at a time
+			time.Sleep(19 * time.Second)
+			c.enqueueSeries(1, task)
+		}
+		time.Sleep(time.Second)
+		limited := c.enqueueSeries(10, task)
+		time.Sleep(2 * time.Second)
+		backlog := c.enqueueSlow(60, 6*time.Second, core.Task{})
+		time.Sleep(70 * time.Second)
+		if n, own := c.countStarts(limited...), c.countStarts(backlog...); n != 3 || own != 48 {
+			t.Errorf("%d tasks of the group and %d others started, want 3 and 48", n, own)
+		}
+	})
+}
+
 func TestWaitingForALongRunOfAGroupKeepsNoWorker(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		backlog := c.startBusyPod(6 * time.Second)
+		time.Sleep(2 * time.Second)
 		c.enqueueSlow(1, time.Hour, core.Task{Queue: "other", Group: "g"})
 		c.enqueueSeries(5, core.Task{Group: "g", Priority: 9})
 		c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(10 * time.Second), Group: "g"})
@@ -101,6 +142,7 @@ func TestWorkerIsKeptForASlotOnlyForAWhile(t *testing.T) {
 	for _, isJob := range []bool{false, true} {
 		withCluster(t, func(t *testing.T, c *cluster) {
 			backlog := c.startBusyPod(6 * time.Second)
+			time.Sleep(2 * time.Second)
 			rival := core.Task{Queue: "other", Group: "g"}
 			c.enqueueSlow(1, 6*time.Second, rival) // ends between two tasks of the busy pod
 			time.Sleep(time.Second)
@@ -142,6 +184,7 @@ func TestPodWithoutWorkersDelaysAGroupOnlyOnce(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.enqueueSlow(1, 6*time.Second, core.Task{Priority: 1})
 		c.startBusyPod(time.Hour)
+		time.Sleep(2 * time.Second)
 		rival := core.Task{Queue: "other", Group: "g"}
 		c.enqueueSlow(1, 8*time.Second, rival)
 		for _, job := range jobs(30, false) {

@@ -24,6 +24,7 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 
 	group := pod.groups.open(job.spec.Group)
 	if slot := group.reservedSlot(job); slot != nil && slot.request.SameLimits(&want) {
+		pod.groups.forgetMissedSlot(slot)
 		return true
 	}
 	if job.turn != nil {

@@ -17,7 +17,7 @@ const (
 	commonBatch    = -1          // see batchOf
 	maxRateSleep   = time.Minute // longest wait for a rate window without a read
 
-	// slotReservation is how long a granted slot waits for a worker.
+	// slotReservation is how long a granted slot waits for a worker, unless its run has missed one.
 	slotReservation = time.Second
 )
 
@@ -121,7 +121,7 @@ const startPoll = 10 * time.Millisecond
 func (pod *Pod) slotInUse(slot *groupSlot, now clock.Reading) bool {
 	held := slot.run
 	if held == nil {
-		aboutToClaim := !slot.job.lost && now.Mono-slot.since < slotReservation
+		aboutToClaim := !slot.job.lost && now.Mono-slot.since < slot.timeout
 		return slot.job.awaitsStore() || aboutToClaim
 	}
 	// A returned run keeps its slot until it is back in the store, so that the next run cannot pass it.
@@ -235,8 +235,14 @@ func (pod *Pod) grantSlot(group *heldGroup, request *pendingSlotRequest, now clo
 	job := request.job
 	delete(group.requests, job)
 	pod.groups.stopAsking(job)
-	pod.groups.forgetMissedSlot(request)
-	group.slots = append(group.slots, &groupSlot{job: job, request: request.Request, since: now.Mono, waited: now.Mono - request.askedAt})
+	group.slots = append(group.slots, &groupSlot{
+		job:     job,
+		request: request.Request,
+		since:   now.Mono,
+		waited:  now.Mono - request.askedAt,
+		refused: request.refused,
+		timeout: max(slotReservation, pod.groups.keepTimeout(job)),
+	})
 	if job.turn != nil {
 		pod.grantTurn(job.turn, now)
 	} else {

@@ -19,7 +19,7 @@ type heldGroups struct {
 	asking   map[*heldJob]bool // jobs whose request keeps a worker from the tasks
 	writes   map[int]int       // number of batches in flight; see batchOf
 
-	missed  map[string]time.Duration   // by job ID: how long a refused request may keep its worker (R40)
+	missed  map[slotWaiter]missedSlot
 	keeping map[*heldJob]time.Duration // until when a refused request keeps its worker
 }
 
@@ -30,7 +30,7 @@ func newHeldGroups() heldGroups {
 		active:  map[*heldGroup]bool{},
 		asking:  map[*heldJob]bool{},
 		writes:  map[int]int{},
-		missed:  map[string]time.Duration{},
+		missed:  map[slotWaiter]missedSlot{},
 		keeping: map[*heldJob]time.Duration{},
 	}
 }
@@ -49,6 +49,7 @@ func (h *heldGroups) open(name string) *heldGroup {
 // ask replaces any slot or request of a job with a new request.
 func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request, now time.Duration) {
 	h.withdraw(job)
+	h.extendTimeout(job, now)
 	job.group = group
 	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, askedAt: now}
 	group.stale = true
@@ -85,6 +86,8 @@ type groupSlot struct {
 	run     *heldRun          // nil until the run is claimed
 	since   time.Duration     // monotonic time at which the slot was granted
 	waited  time.Duration     // how long the request was pending
+	refused bool              // the request was refused at first
+	timeout time.Duration     // how long the slot waits for a worker
 }
 
 // A pendingSlotRequest is a slot request that has not been granted yet.
