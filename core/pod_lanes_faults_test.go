@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
@@ -158,4 +159,55 @@ func TestUnservedTasksDoNotHideTheirGroup(t *testing.T) {
 			t.Errorf("the pod has read %d entries again although nothing has changed", n)
 		}
 	})
+}
+
+// Only a scan of every entry finds a group that waits behind another group in the same line. That
+// scan has to pass the backlog of an unrelated queue first.
+func TestGroupHiddenInASharedLineIsFound(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	withCluster(t, func(_ *testing.T, c *cluster) {
+		c.enqueueSeries(10_000, core.Task{Queue: "other"})
+		c.enqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		time.Sleep(time.Second)
+		hidden := c.enqueueSeries(3, core.Task{Group: fast})
+		c.start(core.Options{}, nil)
+		time.Sleep(2 * time.Second)
+		c.expectHiddenStarts(hidden)
+	})
+}
+
+// The notification is lost when the scan of every entry has passed the line, but has not ended.
+func TestGapDuringADeepScanRepeatsIt(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	withCluster(t, func(_ *testing.T, c *cluster) {
+		c.enqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		c.enqueueSeries(6000, core.Task{Queue: "other", Group: groupAfter(slow, "other")})
+		store := &laneFaultStore{Store: c.store.Connect(), reportsGaps: true, perEntry: 100 * time.Microsecond}
+		c.startWith(store, core.Options{}, nil)
+		time.Sleep(6 * time.Second)
+		store.deaf.Store(true)
+		hidden := c.enqueueSeries(1, core.Task{Group: fast})
+		time.Sleep(time.Minute)
+		c.expectHiddenStarts(hidden)
+	})
+}
+
+// expectHiddenStarts checks that the hidden tasks have started after two tasks of a rate-limited group.
+func (c *cluster) expectHiddenStarts(hidden []string) {
+	c.t.Helper()
+	runs := c.ran("")
+	sameJob := func(run execution, id string) bool { return run.Job == id }
+	if len(runs) < 2 || !slices.EqualFunc(runs[2:], hidden, sameJob) {
+		c.t.Errorf("the runs were %v, want two of the limited group and then %v", runs, hidden)
+	}
+}
+
+// groupAfter returns a group of the queue whose line follows the line of a group in the default queue.
+func groupAfter(group, queue string) string {
+	line := (&lane.ID{Queue: core.DefaultQueue, Group: group}).Line()
+	for i := 0; ; i++ {
+		if id := (lane.ID{Queue: queue, Group: strconv.Itoa(i)}); id.Line() > line {
+			return id.Group
+		}
+	}
 }

@@ -91,6 +91,7 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 	tasksStalled := noWorker && pod.lanes.stalled(now.Mono)
 	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
 	backlog := pod.lanes.backlogged(now.Mono)
+	pod.shared.scan.backlogged.Store(backlog)
 	if backlog {
 		backloghint.Report()
 	}

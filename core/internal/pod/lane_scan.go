@@ -29,6 +29,7 @@ type scanSignals struct {
 
 	gap        atomic.Bool // change notifications were lost
 	discovered atomic.Bool // the scan has found a lane that the pod did not know
+	backlogged atomic.Bool // the pod has tasks that it cannot start
 }
 
 // noteGap asks for a fast pass, like hurry. Gaps can be frequent under load, so the scan leaves
@@ -53,25 +54,22 @@ func (s *scanSignals) expectEntries() {
 }
 
 const (
-	maxScanRest     = 10 * time.Second // interval of the scan while the lanes stay empty
-	minDeepScanRest = 30 * time.Second
-	maxDeepScanRest = 10 * time.Minute
-	scanPages       = 2  // pages of each region in a round
-	fastScanPages   = 32 // the same while the pod is in a hurry or helps others
-	minScanPage     = 16
-	deepScanPage    = 500
-	gapRestRatio    = 4  // after a fast pass, a gap waits for this many times the duration of the pass
-	scanRestRatio   = 20 // a round without hurry is followed by at least this many times its duration
+	maxScanRest   = 10 * time.Second // interval of the scan while the lanes stay empty
+	scanPages     = 2                // pages of each region in a round
+	fastScanPages = 32               // the same while the pod is in a hurry or helps others
+	minScanPage   = 16
+	gapRestRatio  = 4  // after a fast pass, a gap waits for this many times the duration of the pass
+	scanRestRatio = 20 // a round without hurry is followed by at least this many times its duration
 )
 
 // A laneScanner guarantees that every waiting task is found, as the sweep does for jobs (R38). Two
-// scans visit the head of each line. A slow third one visits every entry, to find a lane that is
-// hidden behind another lane in the same line. A fourth looks behind tasks that no pod can run.
+// scans visit the head of each line. A slow third one visits every entry, and a fourth looks behind
+// tasks that no pod can run.
 type laneScanner struct {
 	reader        *dueReader
 	plain         regionScan
 	groups        regionScan
-	deep          regionScan
+	deep          deepScan
 	unserved      unservedScan
 	hurried       bool
 	rest          time.Duration // interval while the lanes are empty; 0 if they are not
@@ -87,7 +85,7 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 		reader: r,
 		plain:  regionScan{first: lane.FirstPlainLine, end: lane.FirstGroupLine},
 		groups: regionScan{first: lane.FirstGroupLine, end: lane.EndOfLines},
-		deep:   regionScan{first: lane.FirstPlainLine, end: lane.EndOfLines, everyEntry: true},
+		deep:   deepScan{region: regionScan{first: lane.FirstPlainLine, end: lane.EndOfLines, everyEntry: true}},
 	}
 	s.groups.unserved = &s.unserved
 	signals := &r.pod.shared.scan
@@ -165,11 +163,7 @@ func (s *laneScanner) round(ctx context.Context) error {
 		return nil
 	}
 	s.groups.pace(now, 0, min(now-s.neededAt, maxScanRest))
-	err := s.deep.advance(ctx, s.reader, 1)
-	if !s.deep.inPass() {
-		s.deep.pace(now, minDeepScanRest, maxDeepScanRest)
-	}
-	return err
+	return s.deep.advance(ctx, s.reader)
 }
 
 // readSignals starts a fast pass if one was requested. It also stops delaying the scan of the groups
@@ -185,7 +179,7 @@ func (s *laneScanner) readSignals(now time.Duration) {
 		s.rest = 0
 		s.plain.query.Limit = 0
 		s.groups.query.Limit = 0
-		s.deep.restsUntil = min(s.deep.restsUntil, now+minDeepScanRest)
+		s.deep.request(now)
 		s.unserved.repeat()
 	}
 
