@@ -35,6 +35,7 @@ type condition struct {
 	since                 time.Time
 	times                 int
 	last                  time.Time // time of the latest failure
+	mild                  bool      // the job is late, but keeps running
 }
 
 // An alertState tracks a job that has a problem or has recently recovered.
@@ -78,8 +79,7 @@ func (m *state) evaluate(x *snapshot) []Notice {
 			notices = append(notices, c.abandon(j.ID, "notifications for the job were turned off", x.now)...)
 			continue
 		}
-		health := judge.Health(j)
-		found := slices.Concat(conditionsOf(j, &health), m.checkSuccessWithin(j, successes, x))
+		found := slices.Concat(conditionsOf(j, &judge), m.checkSuccessWithin(j, successes, x))
 		alerts := len(m.Alerts) + len(before)
 		if x.subset != nil && !c.open() && len(found) > 0 {
 			if found = x.subset.admit(j, found, alerts, &m.Scan); len(found) == 0 {
@@ -197,19 +197,19 @@ func recordedStart(j *core.JobStatus) time.Time {
 }
 
 // conditionsOf derives a job's conditions from its health, so that notifications agree with the
-// dashboard.
-func conditionsOf(j *core.JobStatus, h *explain.Health) []condition {
-	t := condition{kind: h.State, problem: h.Problem, remedy: h.Remedy, since: h.Since, times: h.Times}
-	switch h.State {
-	case Failing:
+// dashboard. A job can be both stalled and failing, although the dashboard shows only one state.
+func conditionsOf(j *core.JobStatus, judge *explain.Judge) (found []condition) {
+	if h, stalled := judge.Stall(j); stalled {
+		found = append(found, condition{kind: h.State, problem: h.Problem, remedy: h.Remedy, since: h.Since, mild: judge.OnlyLate(j, &h)})
+	}
+	if h, failing := judge.Failure(j); failing {
+		t := condition{kind: Failing, problem: h.Problem, since: h.Since, times: h.Times}
 		if o := explain.LastFailure(j); o != nil {
 			t.last = o.Ended
 		}
-	case Unserved, Overdue, Unreadable:
-	default:
-		return nil
+		found = append(found, t)
 	}
-	return []condition{t}
+	return found
 }
 
 // evaluate returns the notices to send for a job that currently has the conditions in found. The
@@ -218,6 +218,14 @@ func (c *alertState) evaluate(j *core.JobStatus, found []condition, lastCheck, n
 	if len(found) == 0 {
 		return c.close(j, lastCheck, now)
 	}
+	// A mild delay does not hold back a recovery, unless it continues a reported delay.
+	if _, reported := c.Reported[Overdue]; len(found) == 1 && found[0].mild && !reported {
+		seen := cmp.Or(c.Seen[Overdue], now)
+		notices := c.close(j, lastCheck, now)
+		c.Seen = map[string]time.Time{Overdue: seen}
+		return notices
+	}
+
 	var notices []Notice
 	seen := map[string]time.Time{}
 	for i := range found {
@@ -257,7 +265,7 @@ func (c *alertState) due(t *condition, seen, now time.Time) bool {
 	case Silent:
 		return !was
 	}
-	return !was && now.Sub(seen) >= gracePeriod
+	return !was && !t.mild && now.Sub(seen) >= gracePeriod
 }
 
 // close returns a recovery notice for a healthy job if a problem was reported earlier. It also does

@@ -271,3 +271,13 @@ func TestFailureOnOnePodIsNotRecovered(t *testing.T) {
 	x.ran(core.Succeeded)
 	x.want(Recovered)
 }
+
+func TestFailureOfAnUnservedJobIsReported(t *testing.T) {
+	t.Parallel()
+	x := newScene(t, nil)
+	x.pods[0].Handlers = nil
+	x.ran(core.Lost)
+	x.want(Failing)
+	x.wait(checkInterval)
+	x.want(Unserved)
+}

@@ -12,6 +12,7 @@ type summary struct {
 	Notice // Job holds the name of the summary
 
 	delay   time.Duration // how long the problem must last before it is reported
+	mild    bool          // the problem is not reported yet, but it keeps an open alert from ending
 	example string        // ID of the oldest task, if the summary is about tasks
 }
 
@@ -38,7 +39,7 @@ func (n *Notifier) reportSummaries(m *state, found []summary, now time.Time) {
 		a := cmp.Or(before[s.Job], &summaryAlert{Seen: now})
 		delete(before, s.Job)
 		m.Summaries[s.Job], a.Example = a, s.example
-		if slices.Contains(a.Kinds, s.Kind) || now.Sub(a.Seen) < s.delay {
+		if slices.Contains(a.Kinds, s.Kind) || s.mild || now.Sub(a.Seen) < s.delay {
 			continue
 		}
 		s.Since, s.Detected, s.Link = cmp.Or(s.Since, a.Seen).UTC(), now.UTC(), n.link(s.Link)

@@ -55,7 +55,8 @@ func (x *snapshot) overdueTasks() []summary {
 			continue
 		}
 		h := judge.StalledTask(j)
-		found = append(found, summary{delay: gracePeriod, example: j.ID, Notice: Notice{
+		mild := h.State == Overdue && x.now.Sub(h.Since) < explain.LongWait
+		found = append(found, summary{delay: gracePeriod, mild: mild, example: j.ID, Notice: Notice{
 			Job: overdueName(j), Kind: h.State, Remedy: h.Remedy, Since: h.Since, Labels: j.Labels, Tasks: count, Link: "tasks",
 			Problem: fmt.Sprintf("at least %d due; the oldest is %s: %s", count, j.ID, explain.Brief(h.Problem)),
 		}})

@@ -287,10 +287,11 @@ func (x *snapshot) censusAge() float64 {
 
 // collectJobs reports the per-job series. They come from the store, so they survive pod restarts.
 func (m *Metrics) collectJobs(x *snapshot, c chan<- prometheus.Metric) {
+	var judge explain.Judge
 	for i := range x.jobs {
 		j := &x.jobs[i]
 		failing := 0.0
-		if x.health[i].State == explain.StateFailing {
+		if _, ok := judge.Failure(j); ok {
 			failing = 1
 		}
 		sendGauge(c, m.failing, failing, j.ID)

@@ -50,6 +50,10 @@ type Health struct {
 // for a slow store and for recovery from a recent fault.
 const overdueAfter = 5 * time.Second
 
+// LongWait is how long a trigger must stay unclaimed before that matters more than the job's
+// failures. Shorter waits are normal while long tasks occupy the workers.
+const LongWait = time.Minute
+
 // Bad reports whether k is a failure: failed, timed out or lost. Cancellations and skips are not
 // failures.
 func Bad(k core.OutcomeKind) bool { return k == core.Failed || k == core.TimedOut || k == core.Lost }
@@ -75,11 +79,13 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 			l.Period = max(0, s.Next(first).Sub(first))
 		}
 	}
-	if x.stalled(j, &l) {
+	failure := l
+	failing := x.failed(j, &failure)
+	if x.stalled(j, &l) && (!failing || !x.OnlyLate(j, &l)) {
 		return l
 	}
-	if x.failed(j, &l) {
-		return l
+	if failing {
+		return failure
 	}
 	x.activity(j, &l)
 	if blocked(j) && l.State != StateStuck {
@@ -90,6 +96,30 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 		l.Problem, l.Remedy, _ = strings.Cut(held, "; ")
 	}
 	return l
+}
+
+// Stall returns the health that j has because it is unreadable, unserved or overdue, even if it is
+// also failing. It returns false if j is none of these.
+func (x *Judge) Stall(j *core.JobStatus) (l Health, stalled bool) {
+	if j.Problem != "" {
+		return x.Health(j), true
+	}
+	stalled = x.stalled(j, &l) && l.State != StatePaused
+	return l, stalled
+}
+
+// Failure returns the health that j has because of its failures, even if it is also unserved or
+// overdue. It returns false if j is not failing, or is paused or unreadable.
+func (x *Judge) Failure(j *core.JobStatus) (l Health, failing bool) {
+	failing = j.Problem == "" && j.Paused == nil && x.failed(j, &l)
+	return l, failing
+}
+
+// OnlyLate reports whether a job with the given health is overdue but keeps running: it has waited
+// for less than [LongWait], and a run has ended within that time.
+func (x *Judge) OnlyLate(j *core.JobStatus, l *Health) bool {
+	ranLately := func(o core.Outcome) bool { return !o.Started.IsZero() && x.Now.Sub(o.Ended) < LongWait }
+	return l.State == StateOverdue && x.Now.Sub(l.Since) < LongWait && slices.ContainsFunc(j.Recent, ranLately)
 }
 
 // waitsToStart reports whether the job has due work and no run in progress.

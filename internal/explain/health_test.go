@@ -28,3 +28,28 @@ func TestHealthNamesTheCause(t *testing.T) {
 		}
 	}
 }
+
+func TestShortDelayDoesNotHideAFailure(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	judge := Judge{Now: now, Pods: []core.Pod{{Queues: []string{core.DefaultQueue}, Handlers: []string{"a"}, Beat: now}}}
+	for _, c := range []struct {
+		late, lastRun time.Duration
+		want          string
+	}{
+		{10 * time.Second, 15 * time.Second, StateFailing},
+		{LongWait, 15 * time.Second, StateOverdue},
+		{10 * time.Second, LongWait, StateOverdue},
+	} {
+		job := core.JobStatus{
+			Job:    core.Job{ID: "a", Schedule: core.Every(5 * time.Second)},
+			Next:   now.Add(-c.late),
+			Recent: []core.Outcome{{Kind: core.Failed, Started: now.Add(-c.lastRun), Ended: now.Add(-c.lastRun)}},
+		}
+		_, stalled := judge.Stall(&job)
+		_, failing := judge.Failure(&job)
+		if h := judge.Health(&job); h.State != c.want || !stalled || !failing {
+			t.Errorf("%+v: the state is %s, stalled is %v and failing is %v", c, h.State, stalled, failing)
+		}
+	}
+}
