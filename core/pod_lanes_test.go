@@ -146,6 +146,39 @@ func TestNotifierNeedsNoWorker(t *testing.T) {
 	})
 }
 
+// The deliveries outnumber their limit tenfold, and each fails once.
+func TestDeliveriesOfNotificationsNeedNoWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const workers, deliveries = 3, 30
+		backlog := c.enqueueSlow(2*workers, time.Hour, core.Task{})
+		c.start(core.Options{Concurrency: workers, Drain: -1}, func(ctx context.Context, run core.Run) error {
+			if err := takesAsNamed(ctx, run); err != nil || run.Attempt > 1 {
+				return err
+			}
+			return errors.New("the pager is down")
+		})
+		time.Sleep(2 * time.Second)
+
+		var ids []string
+		at := core.At(time.Now().Add(time.Second))
+		for i := range deliveries {
+			ids = append(ids, "belfry:notify:work:"+strconv.Itoa(i)+"-1s")
+			c.put(core.Job{ID: ids[i], Handler: "work", Schedule: at, Retry: core.Retry{Max: 1, Delay: time.Millisecond}})
+		}
+		c.put(core.Job{ID: "belfry:notify:recurring", Handler: "work", Schedule: core.Every(time.Second)})
+		time.Sleep(1500 * time.Millisecond)
+		for want := workers; want <= 2*deliveries; want += workers {
+			if n := c.countStarts(ids...); n != want {
+				t.Fatalf("%d attempts have started, want %d", n, want)
+			}
+			time.Sleep(time.Second)
+		}
+		if n := len(c.ran("")) - c.countStarts(ids...); n != workers || c.countStarts(backlog...) != workers {
+			t.Errorf("%d other runs have started, want only %d tasks", n, workers)
+		}
+	})
+}
+
 func TestPrioritySpansTheBacklog(t *testing.T) {
 	for group, workers := range map[string]int{"": 1, "serial": 8} {
 		withCluster(t, func(t *testing.T, c *cluster) {

@@ -134,7 +134,3 @@ func (j *Job) MayPark() bool { return !j.GroupRate.IsZero() || j.Enqueued() }
 
 // HasDownstream reports whether the job has downstream jobs.
 func (j *Job) HasDownstream() bool { return len(j.OnSuccess)+len(j.OnFailure)+len(j.OnEnd) > 0 }
-
-// NeedsWorker reports whether the job's runs count towards a pod's concurrency. belfry's own job
-// does not, because alerts must also be sent while every worker is busy.
-func (j *Job) NeedsWorker() bool { return j.ID != "belfry:notify" || j.HandlerName() != j.ID }

@@ -49,6 +49,7 @@ func (pod *Pod) commitReady(now clock.Reading) {
 		if pod.writeTime() < now.Store-maxWriteDeferral {
 			pod.addEvents(b, maxBatchOps/2, now)
 		}
+		pod.addDeliveries(b, now)
 		pod.addClaims(b, now)
 		pod.addOverlapping(b, now)
 		pod.addEvents(b, maxBatchOps/2, now)
@@ -197,6 +198,9 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.events = len(job.events) - len(effects.Remaining)
 	pending.session = pod.session.id
 	pending.claims = len(effects.Start)
+	if job.spec.IsDelivery() {
+		pending.deliveries = pending.claims
+	}
 	for i := range effects.Start {
 		if claimedEarly(&effects.Start[i], job.spec, now.Store) {
 			pending.early++
@@ -213,6 +217,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	op := pod.opOf(b, job, pending)
 	pod.commits.pendingClaims += pending.claims
 	pod.commits.earlyClaims += pending.early
+	pod.commits.deliveryClaims += pending.deliveries
 	job.change = pending
 	job.inFlight = true
 	pod.beginWrite(job, env)

@@ -67,6 +67,8 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		pod.jobs.timed.push(job, renew)
 	case held && job.isChore():
 		pod.jobs.chores.push(job, job.due)
+	case held && job.spec.IsDelivery():
+		pod.claims.deliveries.push(job, job.due)
 	case held && !job.spec.NeedsWorker():
 		pod.jobs.timed.push(job, job.due)
 	case held:

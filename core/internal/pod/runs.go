@@ -60,6 +60,9 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	if !job.spec.NeedsWorker() {
 		pod.runs.workerless++
 	}
+	if job.spec.IsDelivery() {
+		pod.runs.deliveries++
+	}
 	if t := job.turn; t != nil {
 		job.turn = nil
 		held.turn = t
@@ -92,6 +95,9 @@ func (pod *Pod) freeWorker(held *heldRun) {
 	pod.runs.busy--
 	if !held.spec.NeedsWorker() {
 		pod.runs.workerless--
+	}
+	if held.spec.IsDelivery() {
+		pod.runs.deliveries--
 	}
 	if held.turn != nil {
 		pod.lanes.chooser.Release(held.turn.lane.contender)

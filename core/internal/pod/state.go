@@ -127,6 +127,7 @@ type heldRuns struct {
 	dispatcher *dispatcher
 	busy       int           // number of runs whose handlers have not returned
 	workerless int           // those of them that need no worker
+	deliveries int           // those of the latter that deliver a notification
 	ending     []*heldRun    // cancelled runs whose handlers have neither returned nor been abandoned
 	checked    time.Duration // when checkRuns last checked all runs
 	poolProgress
@@ -138,12 +139,13 @@ func (r *heldRuns) holds(claim string) bool { return r.byClaim[step.OriginalClai
 
 // commitState tracks the pod's writes to the store.
 type commitState struct {
-	inFlight      int           // number of batches in flight
-	pendingClaims int           // number of triggers claimed by pending changes
-	earlyClaims   int           // those of them that are claimed before they are due
-	completed     completionLog // recently stored completions
-	spareBatches  []*batch      // free list of batches
-	spareChanges  []*change     // free list of changes
+	inFlight       int           // number of batches in flight
+	pendingClaims  int           // number of triggers claimed by pending changes
+	earlyClaims    int           // those of them that are claimed before they are due
+	deliveryClaims int           // those of them that deliver a notification
+	completed      completionLog // recently stored completions
+	spareBatches   []*batch      // free list of batches
+	spareChanges   []*change     // free list of changes
 }
 
 // recycle puts a batch's buffers on the free list. Every change in the batch must have a definite
@@ -162,6 +164,7 @@ func (c *commitState) dropChange(job *heldJob) {
 	if job.change != nil {
 		c.pendingClaims -= job.change.claims
 		c.earlyClaims -= job.change.early
+		c.deliveryClaims -= job.change.deliveries
 		job.change = nil
 	}
 }

@@ -1,0 +1,19 @@
+package jobdef
+
+import "strings"
+
+// notifierID is the ID and the handler of the job that sends notifications.
+const notifierID = "belfry:notify"
+
+// NeedsWorker reports whether the job's runs count towards a pod's concurrency. The notifier and its
+// deliveries do not, because alerts must also be sent while every worker is busy.
+func (j *Job) NeedsWorker() bool {
+	isNotifier := j.ID == notifierID && j.HandlerName() == notifierID
+	return !isNotifier && !j.IsDelivery()
+}
+
+// IsDelivery reports whether the job is a one-off job that passes a notification to a handler. An
+// edit can give it a group or target pods, and pods then treat it like any other job.
+func (j *Job) IsDelivery() bool {
+	return strings.HasPrefix(j.ID, notifierID+":") && j.Schedule.Fixed() != 0 && j.Group == "" && j.EveryPod == "" && !j.IsTask()
+}
