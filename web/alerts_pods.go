@@ -35,7 +35,7 @@ func (x *snapshot) podAlerts() []alert {
 		}
 		list = append(list, alert{
 			Severity: notice, Kind: alertPod, Title: titleOfPods(full, "is full", "are full"),
-			Detail: withPodNames(full, fmt.Sprintf("All %d slots are in use", slots)), Remedy: "start another pod",
+			Detail: withPodNames(full, fmt.Sprintf("All %d workers are busy", slots)), Remedy: "start another pod",
 		})
 	}
 	if len(off) > 0 {

@@ -22,7 +22,7 @@ func TestPodAlertsAreGrouped(t *testing.T) {
 	if len(list) != 2 || list[0].Title != "9 pods stopped sending heartbeats" || !strings.HasSuffix(list[0].Detail, "Affected pods: p0, p1, p2, p3, p4, 4 more.") || list[0].Severity != notice {
 		t.Errorf("needs: %+v", list)
 	}
-	if list[1].Title != "Pod busy is full" || list[1].Detail != "All 4 slots are in use." {
+	if list[1].Title != "Pod busy is full" || list[1].Detail != "All 4 workers are busy." {
 		t.Errorf("of one: %+v", list[1])
 	}
 	x.jobs = []core.JobStatus{{Job: core.Job{ID: "a"}, Pending: []core.RunStatus{{Run: core.Run{Session: "3"}}}}}

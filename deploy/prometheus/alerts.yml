@@ -92,7 +92,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of all run slots are in use"
+          summary: "{{ $value | humanizePercentage }} of all workers are busy"
           description: Start more pods, or raise their --concurrency.
 
       - alert: BelfryStoreNearlyFull

@@ -289,7 +289,7 @@ func (f *Facts) explainUndecided(e *Explanation) {
 	}
 }
 
-// explainFull adds a line if none of the pods that could run the job has a free slot.
+// explainFull adds a line if none of the pods that could run the job has a free worker.
 func (f *Facts) explainFull(e *Explanation) {
 	if full := f.fullPods(); full != "" {
 		e.add("slots", "%s", full)
@@ -306,12 +306,12 @@ func (f *Facts) fullPods() string {
 		if p.Running < p.Slots && !p.Draining {
 			return ""
 		}
-		full = append(full, fmt.Sprintf("%s (%d of %d slots)", p.Name, p.Running, p.Slots))
+		full = append(full, fmt.Sprintf("%s (%d of %d workers busy)", p.Name, p.Running, p.Slots))
 	}
 	if len(full) == 0 {
 		return ""
 	}
-	return "no pod has a free slot: " + strings.Join(full, ", ")
+	return "no pod has a free worker: " + strings.Join(full, ", ")
 }
 
 // Waiting briefly describes what a run that has not started is waiting for.
@@ -337,7 +337,7 @@ func (f *Facts) waitReason() string {
 		return fmt.Sprintf("for the run of %s (%s) to end", Instant(r.Fire), describeRun(r))
 	}
 	if full := f.fullPods(); full != "" {
-		return "for a slot; " + full
+		return "for a worker; " + full
 	}
 	if !f.job.GroupRate.IsZero() {
 		return fmt.Sprintf("for the rate limit (%s) or a slot in group %s", f.job.GroupRate, f.job.Group)

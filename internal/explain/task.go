@@ -74,7 +74,7 @@ func (x *Judge) StalledTask(j *core.JobStatus) Health {
 	}
 	l := Health{
 		State: StateOverdue, Problem: "a suitable pod is running, but no pod has claimed the tasks",
-		Remedy: "check whether the pods have free slots (belfry pods); add pods or raise --concurrency, and check --queue-limits and --reserved-workers",
+		Remedy: "check whether the pods have free workers (belfry pods); add pods or raise --concurrency, and check --queue-limits and --reserved-workers",
 	}
 	if j.Ordered {
 		l.Remedy += "; pods of version 0.3.0 must be upgraded to run ordered tasks"

@@ -27,7 +27,7 @@ func New(env *cmdutil.Env) *cli.Command {
 
 - The backend: latency, clock, settings, and whether it was rolled back or emptied.
 - An unfinished migration or restore, and holds for maintenance.
-- Pods that send no heartbeats, have no free handler slots, are shutting down or have a wrong clock.
+- Pods that send no heartbeats, have no free workers, are shutting down or have a wrong clock.
 - Jobs that no pod can run, and jobs that are overdue, stuck or failing.
 - Tasks that have failed, and due tasks that no pod can run or that are overdue.
 - Calendars that have no future dates.

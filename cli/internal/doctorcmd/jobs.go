@@ -168,5 +168,5 @@ func (d *diagnosis) reportOverdue(late map[string]time.Duration) {
 		c.Add(id, fmt.Sprintf("%s for %v", id, explain.Round(late[id])))
 	}
 	d.addJobs(severe, &c, fmt.Sprintf("%s overdue although suitable pods are running: %s", jobtext.JobsAre(len(c.IDs)), &c),
-		"run belfry why JOB to see the cause; usually the pods have no free slots, or have stopped claiming (see their logs)")
+		"run belfry why JOB to see the cause; usually the pods have no free workers, or have stopped claiming (see their logs)")
 }

@@ -32,7 +32,7 @@ func (d *diagnosis) checkPods(pods []core.Pod) {
 				d.add(notice, name, "it is comparing its clock with the other pods before it claims runs, which takes about a second", "")
 			}
 		case "full":
-			d.add(notice, name, fmt.Sprintf("it is full: all %d handler slots are in use", p.Slots), "start another pod, or increase --concurrency")
+			d.add(notice, name, fmt.Sprintf("it is full: all %d workers are busy", p.Slots), "start another pod, or increase --concurrency")
 		default:
 			if d.podsBlocked {
 				continue

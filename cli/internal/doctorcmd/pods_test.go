@@ -32,7 +32,7 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 	d.reportOverdue(map[string]time.Duration{"late": time.Minute, "later": time.Hour})
 	var text strings.Builder
 	d.table(&text)
-	for _, want := range []string{"it is full: all 4 handler slots", "it has been silent for 1h0m0s: it has crashed", "it is draining", "2 jobs are overdue although suitable pods are running: later for 1h0m0s, late for 1m0s"} {
+	for _, want := range []string{"it is full: all 4 workers are busy", "it has been silent for 1h0m0s: it has crashed", "it is draining", "2 jobs are overdue although suitable pods are running: later for 1h0m0s, late for 1m0s"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, text.String())
 		}

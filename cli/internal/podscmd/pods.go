@@ -29,7 +29,7 @@ backend has no clock, SKEW is the offset from the median of the pods' clocks.
 STATE is one of:
 
 - serving: the pod is claiming and running jobs.
-- full: all of the pod's handler slots are in use.
+- full: all of the pod's workers are busy.
 - draining: the pod is shutting down.
 - cordoned: the pod starts no runs until you run belfry maintenance uncordon.
 - clock off: the pod claims nothing, because its clock is too far from the other pods' clocks.
