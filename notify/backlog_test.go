@@ -73,7 +73,7 @@ func (p *busyPod) enqueue(n int, labels map[string]string) {
 // expectWithin waits for d, and compares the notices of that time with want.
 func (p *busyPod) expectWithin(d time.Duration, want ...string) {
 	p.t.Helper()
-	time.Sleep(d)
+	<-time.After(d)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var got []string
@@ -125,5 +125,44 @@ func TestTasksAreOverdueOnlyAfterALongWait(t *testing.T) {
 		p.enqueue(8, nil)
 		p.expectWithin(90*time.Second, "slow~* (queue default) overdue")
 		p.expectWithin(time.Minute, "slow~* (queue default) recovered")
+	})
+}
+
+func TestMildDelayNeitherHastensNorProlongsAnUnservedAlert(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://all"})
+		m, err := r.n.load(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, phase := range []struct {
+			kind   string
+			checks int
+			want   []string
+		}{
+			{Overdue, 8, nil},
+			{Unserved, 4, nil},
+			{Unserved, 1, []string{Unserved}},
+			{Overdue, 8, []string{Recovered}},
+			{Unserved, 5, []string{Unserved}},
+		} {
+			found := summary{Notice: Notice{Job: "mail~*", Kind: phase.kind}, delay: gracePeriod, mild: phase.kind == Overdue}
+			for range phase.checks {
+				time.Sleep(checkInterval)
+				r.n.reportSummaries(m, []summary{found}, time.Now())
+			}
+			if err := errors.Join(r.n.save(t.Context(), m), r.n.deliver(t.Context(), m)); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for k := range r.got["all"] {
+				got = append(got, r.got["all"][k].Kind)
+			}
+			clear(r.got)
+			if !slices.Equal(got, phase.want) {
+				t.Errorf("phase %d: the notices were %q, want %q", i, got, phase.want)
+			}
+		}
 	})
 }

@@ -87,11 +87,12 @@ func (p *subset) findTruncated(v *core.Survey) {
 	failing, overdue := 0, 0
 	judge := explain.Judge{Now: v.Now, Pods: v.Pods}
 	for i := range v.Jobs {
-		switch j := &v.Jobs[i]; judge.Health(j).State {
+		j := &v.Jobs[i]
+		switch h := judge.Health(j); h.State {
 		case Failing:
 			failing++
 		case Overdue, Unserved:
-			if !j.Next.IsZero() && j.Due(j.Next).Before(v.Now) {
+			if !j.Next.IsZero() && j.Due(j.Next).Before(v.Now) && !judge.OnlyLate(j, &h) {
 				overdue++
 			}
 		}
@@ -99,8 +100,10 @@ func (p *subset) findTruncated(v *core.Survey) {
 	for i := range v.Census.Others {
 		failing += v.Census.Others[i].Failing
 	}
-	for _, group := range v.OverdueTasks {
-		overdue += group.Count
+	for i := range v.OverdueTasks {
+		if h := judge.StalledTask(&v.OverdueTasks[i].Oldest); !isMild(&h, v.Now) {
+			overdue += v.OverdueTasks[i].Count
+		}
 	}
 	const late = ", so notices about single jobs may be late or missing"
 	if slices.Contains(v.Census.Truncated, "failing") {
@@ -119,6 +122,7 @@ func (p *subset) admit(j *core.JobStatus, found []condition, alerts int, at *sca
 	switch {
 	case len(found) == 0, alerts < maxTracked/2, urgent && alerts < maxTracked:
 		return found
+	case !urgent && found[0].mild: // nothing would be reported
 	case !urgent && found[0].kind == Overdue: // the backlog may be gone long before the pass ends
 		p.untracked[j.ID] = true
 	default:

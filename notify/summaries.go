@@ -12,7 +12,7 @@ type summary struct {
 	Notice // Job holds the name of the summary
 
 	delay   time.Duration // how long the problem must last before it is reported
-	mild    bool          // the problem is not reported yet, but it keeps an open alert from ending
+	mild    bool          // the delay is too short to report, but too long to end an overdue alert
 	example string        // ID of the oldest task, if the summary is about tasks
 }
 
@@ -24,6 +24,12 @@ type summaryAlert struct {
 	Labels    map[string]string `json:"l,omitempty"`
 	Link      string            `json:"u,omitempty"`
 	Example   string            `json:"e,omitempty"`
+	Mild      bool              `json:"m,omitempty"` // the last check found only a mild delay
+}
+
+// endedBy reports whether s shows that the problems of a reported alert are over.
+func (a *summaryAlert) endedBy(s *summary) bool {
+	return s.mild && len(a.Kinds) > 0 && !slices.Contains(a.Kinds, Overdue)
 }
 
 // reportSummaries queues a notice for each summary that is new or has ended.
@@ -33,12 +39,15 @@ func (n *Notifier) reportSummaries(m *state, found []summary, now time.Time) {
 	var notices []Notice
 	for i := range found {
 		s := &found[i]
-		if m.Summaries[s.Job] != nil {
+		a := cmp.Or(before[s.Job], &summaryAlert{Seen: now})
+		if m.Summaries[s.Job] != nil || a.endedBy(s) {
 			continue
 		}
-		a := cmp.Or(before[s.Job], &summaryAlert{Seen: now})
 		delete(before, s.Job)
-		m.Summaries[s.Job], a.Example = a, s.example
+		if a.Mild && s.Kind != Overdue { // a mild delay does not count towards the grace period of another problem
+			a.Seen = now
+		}
+		m.Summaries[s.Job], a.Example, a.Mild = a, s.example, s.mild
 		if slices.Contains(a.Kinds, s.Kind) || s.mild || now.Sub(a.Seen) < s.delay {
 			continue
 		}

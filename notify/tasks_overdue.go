@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -45,6 +46,11 @@ func (n *Notifier) addHiddenTasks(ctx context.Context, m *state, x *snapshot) er
 	return nil
 }
 
+// isMild reports whether tasks, the oldest of which has the given health, are only briefly late.
+func isMild(oldest *explain.Health, now time.Time) bool {
+	return oldest.State == Overdue && now.Sub(oldest.Since) < explain.LongWait
+}
+
 // overdueTasks returns one summary for each group of due tasks that no pod has claimed.
 func (x *snapshot) overdueTasks() []summary {
 	judge := explain.Judge{Now: x.now, Pods: x.pods}
@@ -55,8 +61,7 @@ func (x *snapshot) overdueTasks() []summary {
 			continue
 		}
 		h := judge.StalledTask(j)
-		mild := h.State == Overdue && x.now.Sub(h.Since) < explain.LongWait
-		found = append(found, summary{delay: gracePeriod, mild: mild, example: j.ID, Notice: Notice{
+		found = append(found, summary{delay: gracePeriod, mild: isMild(&h, x.now), example: j.ID, Notice: Notice{
 			Job: overdueName(j), Kind: h.State, Remedy: h.Remedy, Since: h.Since, Labels: j.Labels, Tasks: count, Link: "tasks",
 			Problem: fmt.Sprintf("at least %d due; the oldest is %s: %s", count, j.ID, explain.Brief(h.Problem)),
 		}})

@@ -116,10 +116,10 @@ func (x *Judge) Failure(j *core.JobStatus) (l Health, failing bool) {
 }
 
 // OnlyLate reports whether a job with the given health is overdue but keeps running: it has waited
-// for less than [LongWait], and a run has ended within that time.
+// for less than [LongWait], and its history, if it has one, shows a run that ended within that time.
 func (x *Judge) OnlyLate(j *core.JobStatus, l *Health) bool {
 	ranLately := func(o core.Outcome) bool { return !o.Started.IsZero() && x.Now.Sub(o.Ended) < LongWait }
-	return l.State == StateOverdue && x.Now.Sub(l.Since) < LongWait && slices.ContainsFunc(j.Recent, ranLately)
+	return l.State == StateOverdue && x.Now.Sub(l.Since) < LongWait && (len(j.Recent) == 0 || slices.ContainsFunc(j.Recent, ranLately))
 }
 
 // waitsToStart reports whether the job has due work and no run in progress.
