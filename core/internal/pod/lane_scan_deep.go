@@ -12,7 +12,8 @@ const (
 	maxDeepScanRest = 10 * time.Minute
 	deepScanPage    = 500
 
-	// An urgent pass reads several pages in a round, but not so many that the next round is delayed.
+	// An urgent pass reads several pages in a round. It stops early on a slow store, because a long
+	// round delays the next one.
 	urgentDeepPages = 8
 	urgentDeepTime  = assign.SweepInterval / scanRestRatio
 )

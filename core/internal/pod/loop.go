@@ -225,7 +225,7 @@ func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	if pod.server.known && pod.commits.inFlight < maxCommits {
 		next = min(next, pod.writeTime(), pod.nextClaimTime(now))
 	}
-	if pod.runs.busy > pod.opts.Concurrency { // runs may be waiting for a worker slot
+	if pod.runs.busy-pod.runs.workerless > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
 	wait := min((next - now.Store).Duration(), pod.groups.sleeping.wait(now.Mono), pod.lanes.wait(now.Mono))

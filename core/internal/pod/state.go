@@ -127,7 +127,7 @@ type heldRuns struct {
 	dispatcher *dispatcher
 	busy       int           // number of runs whose handlers have not returned
 	workerless int           // those of them that need no worker
-	deliveries int           // those of the latter that deliver a notification
+	deliveries int           // number of workerless runs that deliver a notification
 	ending     []*heldRun    // cancelled runs whose handlers have neither returned nor been abandoned
 	checked    time.Duration // when checkRuns last checked all runs
 	poolProgress
@@ -142,7 +142,7 @@ type commitState struct {
 	inFlight       int           // number of batches in flight
 	pendingClaims  int           // number of triggers claimed by pending changes
 	earlyClaims    int           // those of them that are claimed before they are due
-	deliveryClaims int           // those of them that deliver a notification
+	deliveryClaims int           // number of pending claims that deliver a notification
 	completed      completionLog // recently stored completions
 	spareBatches   []*batch      // free list of batches
 	spareChanges   []*change     // free list of changes
