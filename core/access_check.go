@@ -55,7 +55,7 @@ func hasScope(spec *jobdef.Spec, state *step.State) bool {
 
 func requiredRole(event *step.Event) Role {
 	switch {
-	case event.Task && !event.Create: // cancels or reschedules a task
+	case event.Task && !event.Create && !event.Debounces(): // cancels or reschedules a task
 		return RoleOperator
 	case event.Type == step.EventPut, event.Type == step.EventDelete, event.Type == step.EventRemovedFromSource:
 		return RoleEditor

@@ -45,6 +45,7 @@ func (j *Job) internal() *jobdef.Job {
 		Labels:     j.Labels,
 		Ordered:    j.Ordered,
 		Discard:    j.Discard,
+		Deadline:   j.Deadline,
 	}
 }
 
@@ -81,6 +82,7 @@ func publicJob(j *jobdef.Job) Job {
 		Labels:     j.Labels,
 		Ordered:    j.Ordered,
 		Discard:    j.Discard,
+		Deadline:   j.Deadline,
 	}
 }
 

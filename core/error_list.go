@@ -36,6 +36,11 @@ func isRejection(err error) bool {
 	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrForbidden)
 }
 
+// isPermanent reports whether repeating a read cannot help.
+func isPermanent(err error) bool {
+	return isRejection(err) || errors.Is(err, ErrClosed) || errors.Is(err, ErrFormat) || errors.Is(err, ErrMigrated)
+}
+
 // err returns the errors combined with [errors.Join], or nil if there are none.
 func (l *errorList) err() error {
 	if l.omitted == 0 {

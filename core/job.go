@@ -132,9 +132,10 @@ type Job struct {
 	Queue  string            `json:"queue,omitempty"`  // only pods with this queue in [Options.Queues] run the job; empty means "default"
 	Labels map[string]string `json:"labels,omitempty"` // up to 32 labels, for filtering and multi-tenancy
 
-	// These fields are valid only for a task. See [Task.Ordered] and [Task.Discard].
-	Ordered bool `json:"ordered,omitempty"`
-	Discard bool `json:"discard,omitempty"`
+	// These fields are valid only for a task. See [Task.Ordered], [Task.Discard] and [Task.Deadline].
+	Ordered  bool      `json:"ordered,omitempty"`
+	Discard  bool      `json:"discard,omitempty"`
+	Deadline time.Time `json:"deadline,omitzero"`
 }
 
 // DefaultQueue is the queue used when [Job.Queue] or [Options.Queues] is empty.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +38,12 @@ type Options struct {
 	// the handler returns. The writer must not block, and its errors are ignored. Package archive
 	// provides an implementation.
 	OpenOutput func(Run) io.WriteCloser
+
+	// OnEnqueue is an optional function that is called once at the start of each [Scheduler.Enqueue]
+	// and [Scheduler.EnqueueAll]. It may change the elements of tasks, but must copy a map before it
+	// changes that map. If done is not nil, it receives the results. Package tracing provides an
+	// implementation.
+	OnEnqueue func(ctx context.Context, tasks []Task) (done func([]EnqueueResult))
 
 	Middleware []Middleware
 	Logger     *slog.Logger     // default: slog.Default()

@@ -14,7 +14,8 @@ var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend ye
 func (req *request) checkMove(move *meta.Move) error {
 	absent := req.rec.Version == 0 || req.seal != nil
 	isPut := req.makeEvent == nil && req.events[0].Type == step.EventPut
-	creates := req.creates || isPut
+	// The arriving task would overwrite a debounced one, so that request needs the record.
+	creates := req.creates || isPut && !req.events[0].Debounces()
 	switch {
 	case absent && move.Outgoing(), req.seal != nil && req.seal.Move > move.IDOrZero():
 		return move.MigratedError()

@@ -80,6 +80,10 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	if req.unverifiable() {
 		return req.wrap(errUnconfirmed)
 	}
+	if wait := req.yieldTime(env.Now); wait > 0 {
+		clock.Sleep(ctx, wait)
+		return nil
+	}
 
 	op, ok, err := s.stepRequest(ctx, req, &env)
 	if err != nil {

@@ -23,7 +23,7 @@ type JobStatus struct {
 	Version  uint64      `json:"version"`           // version of the job's record in the store
 	Next     time.Time   `json:"next,omitzero"`     // next fire time; zero if there is none
 	Paused   *Paused     `json:"paused,omitempty"`  // nil if the job is not paused
-	Finished bool        `json:"finished,omitzero"` // the schedule has no fire times left
+	Finished bool        `json:"finished,omitzero"` // no fire times are left, but the last run may be in Pending; see [Scheduler.WaitTask]
 	Pending  []RunStatus `json:"pending,omitempty"` // active runs: running, queued or waiting for a retry
 	Fills    []Fill      `json:"fills,omitempty"`   // backfills in progress, oldest first
 	Recent   []Outcome   `json:"recent,omitempty"`  // latest outcomes, newest first, limited by Job.Keep

@@ -18,8 +18,8 @@ import (
 // [Scheduler.Enqueue] or [Kind.Enqueue]. Only Handler is required.
 //
 // By default, a task runs at least once. A failed attempt is retried. An attempt that is
-// interrupted by a shutdown or a crash is repeated on another pod. A task never expires while it
-// waits, however long the pods are down.
+// interrupted by a shutdown or a crash is repeated on another pod. Without a Deadline, a task
+// never expires while it waits, however long the pods are down.
 //
 // A task is stored as a one-off job whose ID is given by [TaskID]. Methods that take a job ID, such
 // as [Scheduler.Job], therefore accept tasks too.
@@ -61,6 +61,19 @@ type Task struct {
 	// marker stays for the Retention, so that the ID still deduplicates. Without an ID, the default
 	// Retention is then one minute. A task that fails is kept as usual.
 	Discard bool `json:"discard,omitempty"`
+
+	// Debounce makes Enqueue replace the stored task with the same ID, and start it after this delay.
+	// If that task has started or finished, it runs once more. An attempt with the latest payload
+	// therefore always follows the call. Debounce needs an ID. The task never starts before At.
+	Debounce time.Duration `json:"debounce,omitempty"`
+
+	// MaxDelay limits how long a series of debounced calls can postpone the task, counted from the
+	// first of them. The default is ten times Debounce.
+	MaxDelay time.Duration `json:"max_delay,omitempty"`
+
+	// Deadline is the time from which no attempt starts, and at which a running attempt is cancelled
+	// with [ErrTimeout]. A task that is still waiting then fails with the outcome [TimedOut].
+	Deadline time.Time `json:"deadline,omitzero"`
 }
 
 // Defaults of a Task.
@@ -69,6 +82,7 @@ const (
 	taskRetention      = time.Hour
 	markerRetention    = time.Minute // covers the resends of an Enqueue
 	namedTaskRetention = 24 * time.Hour
+	maxDelayFactor     = 10
 )
 
 // TaskID returns the job ID of the task with the given [Task.Handler] and [Task.ID].
@@ -94,6 +108,7 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 		GroupRate:  jobdef.Rate(t.GroupRate),
 		Ordered:    t.Ordered,
 		Discard:    t.Discard,
+		Deadline:   t.Deadline,
 	}
 	retention := namedTaskRetention
 	if t.ID == "" {
@@ -122,6 +137,8 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 	case t.Retry.Max == 0:
 		j.Retry.Max = taskRetries
 	}
+	t.checkDebounce(&c)
+	c.Add(checkStartBeforeDeadline(t.At, t.Deadline))
 
 	if t.Handler == "" {
 		c.Field("handler", "the name is empty", "name the handler that runs the task")
@@ -134,6 +151,18 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 	}
 	c.Add(j.Validate())
 	return j, errors.Join(c...)
+}
+
+// checkStartBeforeDeadline rejects a start time at which the task could never run.
+func checkStartBeforeDeadline(at, deadline time.Time) error {
+	if deadline.IsZero() || at.Before(deadline) {
+		return nil
+	}
+	return &FieldError{
+		Field:   "at",
+		Problem: "the start time is not before the deadline, " + deadline.UTC().Format(clock.TimeLayout),
+		Remedy:  "use an earlier start time, or a task with a later deadline",
+	}
 }
 
 // taskSchedule returns the schedule of a task that must not start before at. The state transition
@@ -151,11 +180,19 @@ type taskJSON struct {
 	plainTask
 	Timeout   format.DurationText `json:"timeout,omitempty"`
 	Retention format.DurationText `json:"retention,omitempty"`
+	Debounce  format.DurationText `json:"debounce,omitempty"`
+	MaxDelay  format.DurationText `json:"max_delay,omitempty"`
 }
 
 // MarshalJSON encodes the task with durations as strings such as "1m30s".
 func (t Task) MarshalJSON() ([]byte, error) {
-	return json.Marshal(taskJSON{plainTask(t), format.DurationText(t.Timeout), format.DurationText(t.Retention)})
+	return json.Marshal(taskJSON{
+		plainTask: plainTask(t),
+		Timeout:   format.DurationText(t.Timeout),
+		Retention: format.DurationText(t.Retention),
+		Debounce:  format.DurationText(t.Debounce),
+		MaxDelay:  format.DurationText(t.MaxDelay),
+	})
 }
 
 // UnmarshalJSON decodes the format written by MarshalJSON. It does not validate the task.
@@ -167,5 +204,7 @@ func (t *Task) UnmarshalJSON(b []byte) error {
 	*t = Task(v.plainTask)
 	t.Timeout = time.Duration(v.Timeout)
 	t.Retention = time.Duration(v.Retention)
+	t.Debounce = time.Duration(v.Debounce)
+	t.MaxDelay = time.Duration(v.MaxDelay)
 	return nil
 }

@@ -2,76 +2,15 @@ package core
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
-
-// Enqueued is the result of [Scheduler.Enqueue].
-type Enqueued struct {
-	Trigger // the task's job ID and its start time
-
-	// Duplicate is true if a task with the same ID was already stored. Enqueue changed nothing, and
-	// Trigger describes the stored task.
-	Duplicate bool `json:"duplicate"`
-}
-
-// Enqueue stores a task. It returns when the store has committed the task, and does not wait for
-// the task to run. Concurrent calls share their writes to the store.
-//
-// An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
-// stored. You can safely repeat the call if the task has an ID.
-func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
-	job, err := task.job(&s.taskIDs, s.clock.StoreTime())
-	if err == nil && accessOf(ctx).allowsJob(RoleEditor, job) {
-		err = s.registerQueue(ctx, job.QueueName())
-	}
-	if err != nil {
-		return Enqueued{}, fmt.Errorf("enqueue task: %w", err)
-	}
-	req := newRequest("enqueue", job.ID, step.Event{Type: step.EventPut, Job: job, Create: true, Task: true, UniqueID: task.ID == ""})
-	err = s.request(ctx, req)
-	switch {
-	case errors.Is(err, ErrExists):
-		return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.spec.OneOff().Time()}, Duplicate: true}, nil
-	case err != nil:
-		return Enqueued{}, err
-	}
-	return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.fire.Time()}}, nil
-}
-
-// An enqueueClock gives a client's tasks increasing times, which keep them in order in their group
-// even if the estimate of the store's time stands still or is corrected.
-type enqueueClock struct {
-	mu   sync.Mutex
-	last clock.Micros
-}
-
-func (c *enqueueClock) next(now clock.Micros) clock.Micros {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.last-now > clock.Second { // the clock was set back, and tasks must not wait for it
-		c.last = 0
-	}
-	c.last = max(c.last+1, now)
-	return c.last
-}
-
-// Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and
-// Payload fields of task. See [Scheduler.Enqueue].
-func (k Kind[P]) Enqueue(ctx context.Context, s *Scheduler, args P, task Task) (Enqueued, error) {
-	task.Handler = string(k)
-	task.Payload = JSON(args)
-	return s.Enqueue(ctx, task)
-}
 
 // TaskID returns the job ID of this Kind's task with the given [Task.ID].
 func (k Kind[P]) TaskID(id string) string { return TaskID(string(k), id) }
@@ -93,6 +32,9 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 				Problem: "the task is running",
 				Remedy:  "wait for the attempt to end, or cancel the task",
 			}
+		}
+		if err := checkStartBeforeDeadline(at, spec.Deadline); err != nil {
+			return step.Event{}, err
 		}
 		j := spec.Job
 		j.Schedule = taskSchedule(at)
@@ -142,6 +84,14 @@ func (s *Scheduler) RetryTask(ctx context.Context, id string) (Trigger, error) {
 
 var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished", ErrNotFound)
 
+func errNotATask() error {
+	return &FieldError{
+		Field:   "id",
+		Problem: "the job is not a task",
+		Remedy:  "use the job ID that was returned when the task was enqueued",
+	}
+}
+
 // newTaskRequest returns a request whose event depends on the current record of a task.
 func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (step.Event, error)) *request {
 	req := newRequest(verb, id, step.Event{})
@@ -152,11 +102,7 @@ func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (
 		case spec == nil:
 			return step.Event{}, ErrNotFound
 		case !spec.IsTask():
-			return step.Event{}, &FieldError{
-				Field:   "id",
-				Problem: "the job is not a task",
-				Remedy:  "use the job ID that was returned when the task was enqueued",
-			}
+			return step.Event{}, errNotATask()
 		}
 		return makeEvent(spec, &req.state)
 	}

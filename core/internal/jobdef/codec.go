@@ -20,12 +20,13 @@ const specFormat = 1
 // specJSON is the stored form of a definition. It holds the job in job-file format, the revision
 // number and some metadata.
 type specJSON struct {
-	Format        int          `json:"fmt,omitempty"`
-	Rev           uint64       `json:"rev"`
-	Source        string       `json:"from,omitempty"`
-	RemovedAt     clock.Micros `json:"out,omitempty"`
-	Expires       bool         `json:"passes,omitempty"` // set only for one-off jobs; see Spec.Expires
-	ExcludedDates []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
+	Format         int          `json:"fmt,omitempty"`
+	Rev            uint64       `json:"rev"`
+	Source         string       `json:"from,omitempty"`
+	RemovedAt      clock.Micros `json:"out,omitempty"`
+	Expires        bool         `json:"passes,omitempty"` // set only for one-off jobs; see Spec.Expires
+	ExcludedDates  []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
+	DebouncedSince clock.Micros `json:"first,omitempty"`
 	JobJSON
 	Newer *newerJSON `json:"newer,omitempty"` // set if version 0.1.0 must not run the job
 }
@@ -34,12 +35,13 @@ type specJSON struct {
 // rejects.
 func EncodeSpec(spec *Spec) ([]byte, error) {
 	v := specJSON{
-		Rev:           spec.Rev,
-		Source:        spec.Source,
-		RemovedAt:     spec.RemovedAt,
-		Expires:       spec.Expires && spec.Schedule.Fixed() != 0,
-		ExcludedDates: spec.Schedule.Exclusions().Texts(),
-		JobJSON:       spec.ToJSON(),
+		Rev:            spec.Rev,
+		Source:         spec.Source,
+		RemovedAt:      spec.RemovedAt,
+		Expires:        spec.Expires && spec.Schedule.Fixed() != 0,
+		ExcludedDates:  spec.Schedule.Exclusions().Texts(),
+		DebouncedSince: spec.DebouncedSince,
+		JobJSON:        spec.ToJSON(),
 	}
 	if spec.KeptFor() > OneOffRetention {
 		v.Expires = false // older pods would remove the job after a week
@@ -48,7 +50,7 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 		v.Expires = false
 		v.Schedule = schedule.StoredManual()
 	}
-	if spec.Ordered {
+	if spec.NeedsLanePod() {
 		v.Handler += newerSuffix
 	}
 	runnable := spec.Handler != "" || !spec.Enqueued() // what remains of a deleted or discarded task has no handler
@@ -105,6 +107,7 @@ func DecodeSpec(b []byte) (*Spec, error) {
 	s := NewSpec(job, v.Rev)
 	s.Source = v.Source
 	s.RemovedAt = v.RemovedAt
+	s.DebouncedSince = v.DebouncedSince
 	ownRetention := job.Retention != 0 && s.OneOff() != 0 // EncodeSpec clears Expires for a long retention
 	s.Expires = v.Expires || ownRetention
 	if err := s.Resolved.Err(); err != nil {

@@ -38,6 +38,9 @@ func (j *Job) needsNewerPod() bool {
 // needsCurrentPod reports whether the job uses a feature that version 0.2.0 lacks too.
 func (j *Job) needsCurrentPod() bool { return j.MayPark() || j.usesHTTPOptions() }
 
+// NeedsLanePod reports whether the task uses a feature that version 0.3.0 lacks too.
+func (j *Job) NeedsLanePod() bool { return j.Ordered || !j.Deadline.IsZero() }
+
 // usesSecrets reports whether the payload of an exec or http job refers to secrets. The handlers of
 // version 0.1.0 would reject such a payload and fail the run permanently.
 func (j *Job) usesSecrets() bool {

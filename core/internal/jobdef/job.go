@@ -43,6 +43,7 @@ type Job struct {
 	Labels     map[string]string `json:"labels,omitempty"`
 	Ordered    bool              `json:"ordered,omitempty"`
 	Discard    bool              `json:"discard,omitempty"`
+	Deadline   time.Time         `json:"deadline,omitzero"`
 }
 
 // HandlerName returns the name of the job's handler, which defaults to the job's ID.

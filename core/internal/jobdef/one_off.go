@@ -3,6 +3,7 @@ package jobdef
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -70,4 +71,17 @@ func (s *Spec) MustRun() bool { return s.OneOff() != 0 && !rules.BreakOneOffWait
 // KeptFor returns how long the job is kept after it has finished, if it is a one-off job.
 func (s *Spec) KeptFor() clock.Micros {
 	return cmp.Or(clock.FromDuration(s.Retention), OneOffRetention)
+}
+
+// DeadlineAt returns the task's deadline, rounded down to a millisecond, or 0 if it has none.
+func (j *Job) DeadlineAt() clock.Micros {
+	if j.Deadline.IsZero() {
+		return 0
+	}
+	return max(clock.FromTime(j.Deadline.Truncate(time.Millisecond)), clock.Millisecond)
+}
+
+// MissesDeadline reports whether an attempt that starts at t would be too late.
+func (j *Job) MissesDeadline(t clock.Micros) bool {
+	return !j.Deadline.IsZero() && t >= j.DeadlineAt()
 }

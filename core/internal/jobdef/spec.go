@@ -23,6 +23,8 @@ type Spec struct {
 
 	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
 
+	DebouncedSince clock.Micros // time of the earliest request that a debounced task stands for; otherwise 0
+
 	Problem error // why this process cannot read the record; nil if it can
 	Newer   bool  // the state has a newer format and must not be modified
 }

@@ -51,6 +51,10 @@ func (j Job) Validate() error {
 	if j.Discard && !j.WaitsInLane() {
 		c.Field("discard", "only an enqueued task can be discarded", "remove discard, and set a short retention")
 	}
+	if !j.Deadline.IsZero() && !j.WaitsInLane() {
+		c.Field("deadline", "only an enqueued task can have a deadline", "remove deadline, and set not_after or a timeout")
+	}
+	c.year("deadline", j.Deadline)
 
 	c.group(j)
 	c.rate(&j)

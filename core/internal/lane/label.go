@@ -28,6 +28,7 @@ type Label struct {
 	Width    int // how many runs the group's limits let start at once; 0 without a group
 	Job      bool
 	Ordered  bool
+	Deadline clock.Micros // 0 if there is none
 }
 
 // LabelOf returns the label of a job or task.
@@ -39,6 +40,7 @@ func LabelOf(spec *jobdef.Spec) Label {
 		Handler:  spec.HandlerName(),
 		Job:      !spec.WaitsInLane(),
 		Ordered:  spec.Ordered,
+		Deadline: spec.DeadlineAt(),
 	}
 	if spec.Group != "" {
 		label.Width = spec.ConcurrencyLimit()
@@ -81,8 +83,8 @@ const (
 )
 
 // Encode returns the stored form of the label of the given job, which is
-// "queue,priority,group,width,kind,handler". No name can contain a comma. Default values and
-// trailing commas are omitted, so most tasks have an empty label.
+// "queue,priority,group,width,kind,handler,deadline". No name can contain a comma. Default values
+// and trailing commas are omitted, so most tasks have an empty label.
 func (l *Label) Encode(job string) string {
 	var queue, kind, handler string
 	if l.Queue != jobdef.DefaultQueue {
@@ -97,15 +99,15 @@ func (l *Label) Encode(job string) string {
 	if implied, _, _ := strings.Cut(job, keyspace.TaskMark); l.Handler != implied {
 		handler = l.Handler
 	}
-	fields := []string{queue, numberText(l.Priority), l.Group, numberText(l.Width), kind, handler}
+	fields := []string{queue, numberText(l.Priority), l.Group, numberText(l.Width), kind, handler, numberText(l.Deadline)}
 	return strings.TrimRight(strings.Join(fields, ","), ",")
 }
 
-func numberText(n int) string {
+func numberText[N ~int | ~int64](n N) string {
 	if n == 0 {
 		return ""
 	}
-	return strconv.Itoa(n)
+	return strconv.FormatInt(int64(n), 10)
 }
 
 // DecodeLabel decodes the label of the record with the given key. It accepts any text, because a
@@ -125,5 +127,7 @@ func DecodeLabel(key, text string) Label {
 	label.Job = kind == kindJob
 	label.Ordered = kind == kindOrdered
 	label.Handler = cmp.Or(next(), HandlerOf(key))
+	deadline, _ := strconv.ParseInt(cmp.Or(next(), "0"), 10, 64)
+	label.Deadline = clock.Micros(deadline)
 	return label
 }

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -22,7 +23,8 @@ func (pod *Pod) execute(held *heldRun) {
 		pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrSessionLost, now) })
 		return
 	}
-	if pod.onHold(held.spec.QueueName()) && held.spec.EveryPod == "" { // no other pod could take an every-pod run
+	onHold := pod.onHold(held.spec.QueueName()) && held.spec.EveryPod == "" // no other pod could take an every-pod run
+	if onHold || held.spec.MissesDeadline(now.Store) {
 		pod.inbox.call(func(now clock.Reading) { pod.stop(held, context.Canceled, now) })
 		return
 	}
@@ -59,10 +61,15 @@ func (pod *Pod) postCompletion(held *heldRun, failed *Failure) {
 	pod.inbox.complete(c, c.At-c.Started < briefRun && !held.awaited)
 }
 
-// callHandler runs the handler with the job's timeout.
+// callHandler runs the handler until the job's timeout or the task's deadline.
 func (pod *Pod) callHandler(held *heldRun) *Failure {
-	if d := held.spec.Timeout; d > 0 {
-		t := time.AfterFunc(d, func() { pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrTimeout, now) }) })
+	timeout := held.spec.Timeout
+	if deadline := held.spec.DeadlineAt(); deadline != 0 {
+		left := (deadline - held.started).Duration()
+		timeout = min(cmp.Or(timeout, left), left)
+	}
+	if timeout > 0 {
+		t := time.AfterFunc(timeout, func() { pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrTimeout, now) }) })
 		defer t.Stop()
 	}
 	return held.handler(held.ctx, ClaimedRun{

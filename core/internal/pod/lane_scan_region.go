@@ -95,8 +95,8 @@ func (s *regionScan) skipLine(page []storetype.Record, now clock.Micros) {
 	}
 }
 
-// moveStrays passes the records that are in the wrong line to the event loop, which moves them. It
-// reports whether there were any.
+// moveStrays passes the records that are in the wrong line or past their deadline to the event loop,
+// which moves or ends them. It reports whether there were any.
 func (r *dueReader) moveStrays(ctx context.Context, recs []storetype.Record, entries []step.LaneEntry) bool {
 	var strays []storetype.Record
 	for i := range entries {

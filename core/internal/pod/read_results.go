@@ -24,7 +24,10 @@ func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
 	case read.rec.Version < job.rec.Version:
 		return
 	case read.rec.Version == job.rec.Version && job.rec.Queue == keyspace.WaitingQueue && job.spec.Rev == read.spec.Rev:
-		return // the job keeps its turn, or its place among the chores
+		if _, inLane := read.laneEntry(now.Store); !inLane && job.turn != nil {
+			pod.cancelTurn(job.turn, now) // the task's deadline has passed, and the next scan ends it
+		}
+		return // otherwise the job keeps its turn, or its place among the chores
 	}
 
 	newer := read.rec.Version > job.rec.Version
@@ -52,7 +55,7 @@ func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
 			pod.noteEntry(&entry, now)
 			return
 		}
-		pod.jobs.byKey[job.rec.Key] = job // it has expired or is in the wrong line
+		pod.jobs.byKey[job.rec.Key] = job // its retention or deadline has ended, or it is in the wrong line
 		pod.jobs.chores.push(job, now.Store)
 		return
 	}

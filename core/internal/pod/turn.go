@@ -190,7 +190,8 @@ func (pod *Pod) settleTurn(t *turn, job *heldJob, now clock.Reading) {
 	}
 
 	again := newWaitingTask(&entry, now.Store)
-	if t.unstarted() && again.ready <= now.Store {
+	replaced := job.state.SpecRev > job.spec.Rev && job.spec.Rev != 0 // a backoff would block the lane behind a debounced task
+	if t.unstarted() && again.ready <= now.Store && !replaced {
 		l.backoff = max(10*clock.Millisecond, min(2*l.backoff, clock.Second))
 		again.ready = now.Store + l.backoff
 	}

@@ -57,6 +57,9 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 	if s.state.Mode == ModePaused {
 		soonest(s.state.Until)
 	}
+	if s.waitsWithDeadline() {
+		soonest(s.spec.DeadlineAt())
+	}
 	if s.state.HasOutbox() {
 		soonest(s.state.Chain.RedeliverAt)
 	}
@@ -91,6 +94,7 @@ func (s *stepper) chooseQueue() {
 	case s.spec == nil || s.effects.Due == 0: // the record has no entry in the due index
 	case s.state.EndedInFailure() && s.spec.IsTask():
 		s.effects.Queue = keyspace.FailedQueue
+		s.state.Lane = s.spec.QueueName() // so that counting the failed tasks needs no definitions
 	case s.spec.WaitsInLane():
 		s.placeTask()
 	case s.env.Park && s.onlyWaitsForSlot():

@@ -14,6 +14,9 @@ import (
 // put creates a job, updates its definition, or re-creates a deleted job. It returns false if the
 // step must be repeated because the old schedule has too many undecided fire times.
 func (s *stepper) put(event *Event) bool {
+	if event.Debounces() {
+		return s.debounce(event)
+	}
 	j := *event.Job
 	if event.Once {
 		j.Schedule = schedule.At((s.env.Now - s.env.Now%clock.Millisecond).Time())

@@ -62,12 +62,16 @@ type Event struct {
 	UniqueID bool        // EventPut: the ID was generated, so no other store has it
 	Once     bool        // EventPut: run the job once, immediately, ignoring its schedule
 	Task     bool        // EventPut: move a past fire time to the present; EventDelete: also cancel the running attempt
+	Debounce Debounce    // EventPut: replace the task, or run it once more
 	Saved    *Checkpoint // EventCheckpoint: the new checkpoint
 	Source   PutSource
 	Fire     clock.Micros
 	Until    clock.Micros
 	From, To clock.Micros
 }
+
+// Debounces reports whether the event puts a debounced task.
+func (e *Event) Debounces() bool { return e.Debounce != Debounce{} }
 
 // RunResult describes how an attempt ended. Events that only refer to a claim, such as a renewal,
 // set just the Claim field.
@@ -143,6 +147,7 @@ type Effects struct {
 	Remaining     []Event      // events that exceeded the step's budget; the caller must step again
 	Remove        bool         // the record can be deleted from the store
 	Discarded     bool         // the record has become a marker, which has no history
+	Replaced      bool         // a debounced put has replaced a task that had not started
 	Outbox        *ChainState  // outbox that the pod delivers after the commit
 	Past          clock.Micros // fire time of a one-off job that was not stored because it is too old
 	Rollout       bool         // a new every_pod trigger has pods that wait

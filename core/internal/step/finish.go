@@ -32,12 +32,16 @@ func (s *stepper) finish(event *Event) {
 	}
 
 	s.effects.Changed = true
-	if event.Uncounted && r.Cancel == "" && s.snooze(i, event) {
-		return
-	}
-	retryable := kind == Failed || kind == TimedOut
-	if retryable && s.retry(i, event) {
-		return
+	if due, again := s.nextAttempt(r, kind, event); again {
+		if !s.spec.MissesDeadline(due) {
+			attempt := PastAttempt{Kind: event.Kind, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}
+			s.scheduleRetry(i, attempt, due, &event.RunResult)
+			return
+		}
+		reason = reasonNoTimeLeft
+		if kind == Snoozed {
+			kind = TimedOut
+		}
 	}
 	s.end(i, EndedRun{
 		Kind:   kind,
@@ -51,31 +55,25 @@ func (s *stepper) finish(event *Event) {
 	s.runEnded(event.At)
 }
 
-// retry schedules the next attempt of the run at index i if the retry policy allows one, and
-// reports whether it did.
-func (s *stepper) retry(i int, event *Event) bool {
-	r := &s.state.Runs[i]
-	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
-	if s.lastAttempt(r) != "" || event.Permanent || n > s.spec.Retry.Max {
-		return false
-	}
-	wait := max(s.spec.Backoff(r.Fire, n), clock.FromDuration(event.After))
-	attempt := PastAttempt{Kind: event.Kind, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}
-	s.scheduleRetry(i, attempt, event.At+wait, &event.RunResult)
-	return true
-}
-
 // maxAttempt is the highest attempt number that a state can store.
 const maxAttempt = 1 << 30
 
-// snooze queues the run at index i again without using a retry, and reports whether it did.
-func (s *stepper) snooze(i int, event *Event) bool {
-	if r := &s.state.Runs[i]; s.lastAttempt(r) != "" || r.Attempt >= maxAttempt/2 {
-		return false
+// nextAttempt reports whether a snooze or the retry policy gives a run another attempt, and when
+// that attempt is due. kind is the outcome that the run would otherwise have.
+func (s *stepper) nextAttempt(r *Run, kind OutcomeKind, event *Event) (due clock.Micros, again bool) {
+	after := clock.FromDuration(event.After)
+	if s.lastAttempt(r) != "" {
+		return 0, false
 	}
-	attempt := PastAttempt{Kind: Snoozed, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}
-	s.scheduleRetry(i, attempt, event.At+clock.FromDuration(event.After), &event.RunResult)
-	return true
+	if event.Uncounted && r.Cancel == "" && r.Attempt < maxAttempt/2 {
+		return event.At + after, true
+	}
+	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
+	retryable := kind == Failed || kind == TimedOut
+	if !retryable || event.Permanent || n > s.spec.Retry.Max {
+		return 0, false
+	}
+	return event.At + max(s.spec.Backoff(r.Fire, n), after), true
 }
 
 // Snoozed is the kind of an attempt that ended with core.Snooze. It reuses Cancelled, because older

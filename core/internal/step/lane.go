@@ -35,7 +35,7 @@ func (s *stepper) placeTask() {
 // expiryLine returns the line of a finished task. Pods of version 0.3.0 read only the head of a
 // line, and take only the records whose handler they have.
 func (s *stepper) expiryLine() lane.Line {
-	if s.spec.Ordered || s.spec.Rev == markerRev || s.state.Mode == ModeDeleted {
+	if s.spec.NeedsLanePod() || s.spec.Rev == markerRev || s.state.Mode == ModeDeleted {
 		return lane.MarkerLine
 	}
 	return lane.ExpiryLine
@@ -109,7 +109,7 @@ type LaneEntry struct {
 	Ready    clock.Micros // see State.ReadyAt
 	Rev      uint64       // orders the tasks that were enqueued in one millisecond
 	Running  bool
-	Stray    bool // the record is not in the line that its label names
+	Stray    bool // the record must leave the line: its label names another line, or its deadline has passed
 }
 
 // InLane reports whether the index entry of a record is in a lane.
@@ -122,6 +122,8 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 	position := clock.FromTime(rec.Due)
 	label := lane.DecodeLabel(rec.Key, state.Lane)
 	id := label.Lane()
+	running := len(state.Runs) > 0 && state.Runs[0].Claim != ""
+	expired := label.Deadline != 0 && label.Deadline <= now && !running
 	return LaneEntry{
 		Label:    label,
 		Key:      rec.Key,
@@ -130,7 +132,7 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 		At:       lane.TimeAt(position, now),
 		Ready:    state.ReadyAt(),
 		Rev:      state.SpecRev,
-		Running:  len(state.Runs) > 0 && state.Runs[0].Claim != "",
-		Stray:    id.Line() != lane.LineAt(position),
+		Running:  running,
+		Stray:    id.Line() != lane.LineAt(position) || expired,
 	}
 }

@@ -45,7 +45,7 @@ type State struct {
 	Seq          uint64       `json:"s,omitempty"`  // number of outcomes recorded; a skipped range counts once
 	SuccessFire  clock.Micros `json:"ls,omitempty"` // latest fire time whose run succeeded
 	Holder       string       `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
-	Lane         string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane
+	Lane         string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane; the queue of a failed task
 
 	Runs       []Run           `json:"runs,omitempty"` // live runs, at most rules.MaxLiveRuns
 	Backfills  []BackfillRange `json:"bf,omitempty"`   // backfills in progress, at most maxBackfills

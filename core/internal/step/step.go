@@ -52,6 +52,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 
 	if done && s.spec != nil {
 		s.takeOver()
+		s.enforceDeadline()
 		s.applySkips()
 		s.claimAll()
 		s.applySkips()

@@ -36,6 +36,12 @@ func (s *stepper) checkTaskRequest(event *Event) error {
 			Problem: "a task runs only once",
 			Remedy:  "reschedule the task to start it now, or enqueue another task",
 		}
+	case event.Type == EventRunNow && s.spec.MissesDeadline(s.env.Now):
+		return &storetype.FieldError{
+			Field:   "id",
+			Problem: "the task's deadline has passed",
+			Remedy:  "delete the task, and enqueue it with a later deadline",
+		}
 	case event.Type == EventSkip:
 		return &storetype.FieldError{Field: "id", Problem: "a task cannot be skipped", Remedy: "cancel or reschedule the task"}
 	case event.Type == EventPause && s.state.Idle():

@@ -1,0 +1,62 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// maxDebounce keeps the default of Task.MaxDelay within the limit of a duration.
+const maxDebounce = validate.MaxDuration / maxDelayFactor
+
+func (t *Task) checkDebounce(c *validate.Errors) {
+	if t.Debounce == 0 {
+		if t.MaxDelay != 0 {
+			c.Field("max_delay", "a maximum delay is set, but the task is not debounced", "set debounce as well")
+		}
+		return
+	}
+	c.Between("debounce", t.Debounce, time.Millisecond, maxDebounce)
+	c.Between("max_delay", t.MaxDelay, 0, validate.MaxDuration)
+	if t.MaxDelay > 0 && t.MaxDelay < t.Debounce {
+		c.Field("max_delay", fmt.Sprintf("%v is shorter than debounce", t.MaxDelay), fmt.Sprintf("use at least %v", t.Debounce))
+	}
+	if t.ID == "" {
+		c.Field("debounce", "the task has no ID by which to find the task that it replaces", "set id as well")
+	}
+	if t.Ordered {
+		c.Field("debounce", "a debounced task changes its start time, so it cannot keep an order", "remove debounce or ordered")
+	}
+}
+
+func (t *Task) debounce() step.Debounce {
+	return step.Debounce{
+		Delay:    clock.FromDuration(t.Debounce),
+		MaxDelay: clock.FromDuration(cmp.Or(t.MaxDelay, maxDelayFactor*t.Debounce)),
+	}
+}
+
+// All clients leave a contended task alone during the first quietTime of each quietPeriod.
+const (
+	quietPeriod = 400 * clock.Millisecond
+	quietTime   = 100 * clock.Millisecond
+)
+
+// yieldTime returns how long a debounced request must wait before it reads the record again. A
+// steady stream of such requests would otherwise win every compare-and-set against the pod that
+// must claim the task or store its result (R42).
+func (req *request) yieldTime(now clock.Micros) time.Duration {
+	if !req.events[0].Debounces() || req.spec == nil {
+		return 0
+	}
+	podNeedsRecord := len(req.state.Runs) > 0 || req.state.Cursor != 0 && req.state.Cursor <= now
+	justReplaced := req.state.SpecRev > uint64(now-quietTime) //nolint:gosec // a revision is a positive time
+	if !podNeedsRecord || !justReplaced {
+		return 0
+	}
+	return max(0, quietTime-now%quietPeriod).Duration()
+}

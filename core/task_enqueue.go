@@ -1,0 +1,89 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// Enqueued is the result of [Scheduler.Enqueue].
+type Enqueued struct {
+	Trigger // the task's job ID and its start time
+
+	// Duplicate is true if a task with the same ID was already stored. Enqueue changed nothing, and
+	// Trigger describes the stored task.
+	Duplicate bool `json:"duplicate"`
+
+	// Replaced is true if a task with [Task.Debounce] has replaced one that had not started, so that
+	// one run serves both calls.
+	Replaced bool `json:"replaced,omitempty"`
+}
+
+// Enqueue stores a task. It returns when the store has committed the task, and does not wait for
+// the task to run. Concurrent calls share their writes to the store. To store many tasks from one
+// goroutine, use [Scheduler.EnqueueAll].
+//
+// An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
+// stored. You can safely repeat the call if the task has an ID.
+func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
+	if s.opts.OnEnqueue == nil {
+		return s.enqueue(ctx, &task)
+	}
+	result := s.enqueueWithHook(ctx, []Task{task})[0]
+	return result.Enqueued, result.Err
+}
+
+func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
+	job, err := task.job(&s.taskIDs, s.clock.StoreTime())
+	if err == nil && accessOf(ctx).allowsJob(RoleEditor, job) {
+		err = s.registerQueue(ctx, job.QueueName())
+	}
+	if err != nil {
+		return Enqueued{}, fmt.Errorf("enqueue task: %w", err)
+	}
+	req := newRequest("enqueue", job.ID, step.Event{
+		Type:     step.EventPut,
+		Job:      job,
+		Create:   task.Debounce == 0,
+		Task:     true,
+		UniqueID: task.ID == "",
+		Debounce: task.debounce(),
+	})
+	err = s.request(ctx, req)
+	switch {
+	case errors.Is(err, ErrExists):
+		return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.spec.OneOff().Time()}, Duplicate: true}, nil
+	case err != nil:
+		return Enqueued{}, err
+	}
+	return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.fire.Time()}, Replaced: req.effects.Replaced}, nil
+}
+
+// An enqueueClock gives a client's tasks increasing times, which keep them in order in their group
+// even if the estimate of the store's time stands still or is corrected.
+type enqueueClock struct {
+	mu   sync.Mutex
+	last clock.Micros
+}
+
+func (c *enqueueClock) next(now clock.Micros) clock.Micros {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last-now > clock.Second { // the clock was set back, and tasks must not wait for it
+		c.last = 0
+	}
+	c.last = max(c.last+1, now)
+	return c.last
+}
+
+// Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and
+// Payload fields of task. See [Scheduler.Enqueue].
+func (k Kind[P]) Enqueue(ctx context.Context, s *Scheduler, args P, task Task) (Enqueued, error) {
+	task.Handler = string(k)
+	task.Payload = JSON(args)
+	return s.Enqueue(ctx, task)
+}

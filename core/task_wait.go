@@ -1,0 +1,112 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// The end of a run is not announced, so WaitTask polls. The interval grows with the time waited.
+const (
+	minWaitPoll   = 2 * time.Millisecond
+	maxWaitPoll   = time.Second
+	waitPollShare = 8
+)
+
+// WaitTask waits until a task has an outcome, and returns that outcome. The id argument is the
+// task's job ID. A task that has failed or was cancelled causes no error, so check [Outcome.Kind].
+// If a debounced task is enqueued again and again, WaitTask returns the first success that serves
+// the calls made before it.
+//
+// WaitTask adds about an eighth to the time waited, and at most a second. Concurrent calls share
+// their reads. It returns [ErrNotFound] if the task does not exist, and the error of ctx if ctx ends
+// first. It keeps waiting if the store becomes unreachable.
+func (s *Scheduler) WaitTask(ctx context.Context, id string) (Outcome, error) {
+	fail := func(err error) (Outcome, error) { return Outcome{}, fmt.Errorf("wait for task %q: %w", id, err) }
+	w := taskWait{scheduler: s, id: id}
+	began := s.clock.Now().Mono
+	for {
+		outcome, err := w.poll(ctx)
+		switch {
+		case err != nil && (w.from == 0 || isPermanent(err)):
+			return fail(err)
+		case err == nil && outcome.Kind != 0:
+			return outcome, nil
+		}
+		waited := s.clock.Now().Mono - began
+		clock.Sleep(ctx, max(minWaitPoll, min(waited/waitPollShare, maxWaitPoll)))
+		if ctx.Err() != nil {
+			return fail(ctx.Err())
+		}
+	}
+}
+
+// A taskWait is the state of one call of WaitTask.
+type taskWait struct {
+	scheduler *Scheduler
+	id        string
+	from      clock.Micros // earliest fire time whose success ends the wait; 0 before the first read
+}
+
+// poll reads the task. The outcome has no Kind if the wait continues.
+func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
+	s := w.scheduler
+	rec, err := s.client.Get(ctx, keyspace.JobPrefix+w.id)
+	if err != nil {
+		return Outcome{}, err
+	}
+	state, spec := step.DecodeRecord(&rec)
+	access := accessOf(ctx)
+	switch {
+	case !access.admitsID(RoleViewer, w.id), spec != nil && !access.allowsJob(RoleViewer, &spec.Job):
+		return Outcome{}, forbidden(ctx, RoleViewer, "this job")
+	case spec == nil:
+		return Outcome{}, s.missingJob(ctx, &rec)
+	case spec.Problem != nil:
+		return Outcome{}, fmt.Errorf("%w: %w", ErrFormat, spec.Problem)
+	case !spec.IsTask():
+		return Outcome{}, errNotATask()
+	}
+
+	if w.from == 0 {
+		w.from = max(1, min(spec.OneOff(), state.Last+1))
+	}
+	serves := func(o step.RecentOutcome) bool { return o.Kind == step.Succeeded && o.Fire >= w.from }
+	switch success := slices.IndexFunc(state.Recent, serves); {
+	case state.Idle():
+		return w.outcome(ctx, spec, &state, len(state.Recent)-1)
+	case success >= 0:
+		return w.outcome(ctx, spec, &state, success)
+	case spec.MissesDeadline(s.clock.StoreTime()):
+		// The pods find a task deep in a backlog only slowly. The next poll reads the result.
+		return Outcome{}, s.request(WithAccess(ctx, fullAccess), &request{verb: "end", id: w.id, events: []step.Event{{Type: step.EventWake}}})
+	}
+	return Outcome{}, nil
+}
+
+// outcome returns the i-th recent outcome with its details. A negative i means that the record keeps
+// no outcome, because the task was cancelled or discarded.
+func (w *taskWait) outcome(ctx context.Context, spec *jobdef.Spec, state *step.State, i int) (Outcome, error) {
+	s := w.scheduler
+	status := statusOf(0, spec, state, s.clock.StoreTime())
+	switch {
+	case i >= 0:
+		names, err := s.podNames(ctx)
+		if err == nil {
+			err = s.addDetails(ctx, &status, state, spec)
+		}
+		status.setPodNames(names)
+		return status.Recent[len(status.Recent)-1-i], err
+	case status.PodFailure != nil && !status.Deleted:
+		return status.PodFailure.Latest, nil
+	case status.Deleted:
+		return Outcome{Trigger: Trigger{Job: w.id}, Kind: Cancelled, Count: 1, Reason: "deleted"}, nil
+	}
+	return Outcome{Trigger: Trigger{Job: w.id, Fire: spec.OneOff().Time()}, Kind: Succeeded, Count: 1}, nil
+}
