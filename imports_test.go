@@ -293,7 +293,7 @@ func coreLayers() []string {
 		"errs", "storetype", "rules", "lazymap", "clock", "format", "keyspace", "validate", // basics
 		"schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
-		"migrate", "pod",
+		"taskindex", "migrate", "pod",
 		"core",
 	}
 }

@@ -97,6 +97,12 @@ func (a Access) allowsJob(role Role, j *jobdef.Job) bool {
 	return a.some(role, func(g *Grant) bool { return g.covers(j) })
 }
 
+// AllowsQueue reports whether a has the role for the figures of a queue. It has if a grant names the
+// queue or has no limit on its scope.
+func (a Access) AllowsQueue(role Role, name string) bool {
+	return a.some(role, func(g *Grant) bool { return g.unlimited() || slices.Contains(g.Queues, name) })
+}
+
 // allowsName reports whether a has the role for a group, a calendar or a lock.
 func (a Access) allowsName(role Role, name string) bool {
 	return a.some(role, func(g *Grant) bool { return g.unlimited() || g.hasPrefixOf(name) })

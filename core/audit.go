@@ -25,6 +25,7 @@ const (
 	AuditToken       = "token"
 	AuditMaintenance = "maintenance"
 	AuditPod         = "pod"
+	AuditTasks       = "tasks"   // a change of many tasks; the name is their queue, if the filter names one
 	AuditBackend     = "backend" // a restore, or a finished or abandoned migration
 )
 
@@ -175,6 +176,8 @@ func (e *AuditEntry) Visible(ctx context.Context) bool {
 	switch {
 	case e.Kind == AuditToken:
 		return a.AllowsAll(RoleAdmin)
+	case e.Kind == AuditTasks:
+		return a.AllowsQueue(RoleViewer, e.Name)
 	case e.Kind != AuditJob || a.AllowsAll(RoleViewer):
 		return a.Allows(RoleViewer)
 	case e.Before != nil:

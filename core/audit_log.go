@@ -47,7 +47,7 @@ func (q *AuditQuery) Matches(e *AuditEntry) bool {
 // first error.
 //
 // The log records the changes that were made with an actor (see [WithActor]) or by
-// [Scheduler.Sync]. It does not record tasks. The store keeps entries for 90 days, and for each job
+// [Scheduler.Sync]. It does not record single tasks. The store keeps entries for 90 days, and for each job
 // at most the latest 50 edits and 50 other operations. See [Scheduler.ArchiveAudit] for older
 // entries.
 func (s *Scheduler) Audit(ctx context.Context, q AuditQuery) iter.Seq2[AuditEntry, error] {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -89,18 +88,10 @@ const maxWaitingCount = 10_000
 // countWaiting counts the due runs in the lanes of a group. It omits those for which a pod has a
 // request in the group's record.
 func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaphore.State) (int, error) {
-	queues, err := s.registeredQueues(ctx)
+	queues, _, err := s.queueNames(ctx)
 	if err != nil {
 		return 0, err
 	}
-	pods, err := s.Pods(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for i := range pods {
-		queues = append(queues, pods[i].Queues...)
-	}
-	slices.Sort(queues)
 
 	requested := map[clock.Micros]int{} // by the millisecond of the request
 	for _, m := range group.Pods {
@@ -109,7 +100,7 @@ func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaph
 		}
 	}
 	total, now := 0, s.clock.StoreTime()
-	for _, queue := range slices.Compact(queues) {
+	for _, queue := range queues {
 		for entry, err := range s.laneEntries(ctx, 2*maxWaitingCount, lane.GroupQueries(queue, name)...) {
 			if err != nil || total == maxWaitingCount {
 				return total, err

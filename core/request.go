@@ -23,6 +23,7 @@ type request struct {
 	makeEvent func(*jobdef.Spec) (step.Event, error) // if set, builds the event from the current definition on every attempt
 	makes     step.EventType                         // EventPut if makeEvent changes the definition, which needs a higher role
 	creates   bool                                   // makeEvent may create the job
+	inBulk    bool                                   // the outcomes are not stored, because so many would displace all other incidents
 	calendars *calendarCache                         // calendars of the jobs that the request puts
 	assumed   []Calendar                             // calendars that a dry run would have created
 
@@ -176,6 +177,9 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	if !op.Delete {
 		op.New.State = step.EncodeState(&req.next)
 		op.History = req.eraseOutputs(req.spec, op.History)
+	}
+	if req.inBulk && req.next.Mode == step.ModeDeleted {
+		op.History = slices.DeleteFunc(op.History, func(e Entry) bool { return e.Incident })
 	}
 	op.Announce = !req.quiet(env.Now)
 	req.audit = req.auditEntry(&env)

@@ -93,6 +93,16 @@ type Checker interface {
 	Check(ctx context.Context) ([]Finding, error)
 }
 
+// A DueCounter is a Store that can count entries of the due index without reading them. With it,
+// [Scheduler.Queues] counts a backlog of any size.
+//
+// CountDue returns the number of records that Due would return for q over all pages. The engine
+// passes all stripes, no AfterKey and no Limit. The cost must not grow in proportion to the result.
+// A store that cannot count at present returns an error that matches [errors.ErrUnsupported].
+type DueCounter interface {
+	CountDue(ctx context.Context, q DueQuery) (int, error)
+}
+
 // An Adopter is a Store that can start a new epoch (a generation of the data). A new epoch lets an
 // operator resume work after the store was emptied or rolled back. After one client calls Adopt,
 // the other clients switch to the new epoch automatically. Each of those clients may receive one

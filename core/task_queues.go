@@ -3,10 +3,12 @@ package core
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -56,6 +58,21 @@ func (s *Scheduler) registeredQueues(ctx context.Context) ([]string, error) {
 		names = append(names, strings.TrimPrefix(recs[i].Key, keyspace.QueuePrefix))
 	}
 	return names, err
+}
+
+// queueNames returns the sorted names of the queues that tasks have used or that pods serve. It also
+// returns the pods.
+func (s *Scheduler) queueNames(ctx context.Context) ([]string, []*fleet.Peer, error) {
+	names, err := s.registeredQueues(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	pods, err := fleet.ListPeers(ctx, s.store)
+	for _, pod := range pods {
+		names = append(names, pod.Status.Queues...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), pods, err
 }
 
 // createQueue creates a queue's record unless another client has. The first tasks of a queue often

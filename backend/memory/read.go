@@ -18,6 +18,11 @@ func (s *Store) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error)
 	return read(ctx, s, "due", q, (*table.Table).Due)
 }
 
+// CountDue implements [core.DueCounter].
+func (s *Store) CountDue(ctx context.Context, q core.DueQuery) (int, error) {
+	return read(ctx, s, "count", q, (*table.Table).CountDue)
+}
+
 // List implements [core.Store].
 func (s *Store) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
 	return read(ctx, s, "list", q, (*table.Table).List)
@@ -37,15 +42,16 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 }
 
 // read runs a query on the table under the read lock.
-func read[Q, R any](ctx context.Context, s *Store, op string, q Q, query func(*table.Table, Q) ([]R, error)) ([]R, error) {
+func read[Q, R any](ctx context.Context, s *Store, op string, q Q, query func(*table.Table, Q) (R, error)) (R, error) {
+	var none R
 	if err := s.ready(ctx, op); err != nil {
-		return nil, err
+		return none, err
 	}
 	s.data.mu.RLock()
 	defer s.data.mu.RUnlock()
 	results, err := query(s.data.table, q)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", op, err)
+		return none, fmt.Errorf("%s: %w", op, err)
 	}
 	return results, nil
 }

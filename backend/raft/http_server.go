@@ -25,6 +25,7 @@ const (
 	pathAdopt = "/v1/adopt"
 	pathGet   = "/v1/get"
 	pathDue   = "/v1/due"
+	pathCount = "/v1/count"
 	pathList  = "/v1/list"
 	pathLog   = "/v1/log"
 	pathWatch = "/v1/watch"
@@ -63,6 +64,7 @@ func (n *node) handler() http.Handler {
 	mux.HandleFunc("POST "+pathAdopt, n.serveChange(codec.KindAdopt, validAdopt))
 	mux.HandleFunc("POST "+pathGet, n.serveGet)
 	mux.HandleFunc("POST "+pathDue, serveRead(n, codec.DecodeDueQuery, n.due, codec.AppendRecords))
+	mux.HandleFunc("POST "+pathCount, serveRead(n, codec.DecodeDueQuery, n.count, codec.AppendCount))
 	mux.HandleFunc("POST "+pathList, serveRead(n, codec.DecodeListQuery, n.list, codec.AppendRecords))
 	mux.HandleFunc("POST "+pathLog, serveRead(n, codec.DecodeLogQuery, n.history, codec.AppendHistoryPage))
 	mux.HandleFunc("GET "+pathWatch, n.serveWatch)
@@ -163,7 +165,7 @@ func (n *node) serveGet(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveRead returns a handler that runs a query on this member's local state.
-func serveRead[Q, R any](n *node, decode func([]byte) (Q, error), query func(context.Context, uint64, Q) ([]R, error), encode func([]byte, []R) []byte) http.HandlerFunc {
+func serveRead[Q, R any](n *node, decode func([]byte) (Q, error), query func(context.Context, uint64, Q) (R, error), encode func([]byte, R) []byte) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := transport.ReadBody(w, r, maxRequestBytes)
 		var q Q

@@ -32,10 +32,11 @@ func (s *Store) Log(ctx context.Context, q core.LogQuery) ([]core.Entry, error) 
 }
 
 // read runs a query. The result reflects at least the writes that this Store has made.
-func read[Q, R any](ctx context.Context, s *Store, op string, q Q, query func(context.Context, uint64, Q) ([]R, error)) ([]R, error) {
+func read[Q, R any](ctx context.Context, s *Store, op string, q Q, query func(context.Context, uint64, Q) (R, error)) (R, error) {
+	var none R
 	ctx, done, err := s.beginCall(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", op, err)
+		return none, fmt.Errorf("%s: %w", op, err)
 	}
 	defer done()
 	s.mu.Lock()
@@ -43,7 +44,7 @@ func read[Q, R any](ctx context.Context, s *Store, op string, q Q, query func(co
 	s.mu.Unlock()
 	results, err := query(ctx, seen, q)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", op, preferClosedError(ctx, err))
+		return none, fmt.Errorf("%s: %w", op, preferClosedError(ctx, err))
 	}
 	return results, nil
 }
@@ -86,9 +87,10 @@ func (n *node) waitReadable(ctx context.Context, seen uint64) error {
 }
 
 // readLocal runs a query on this member's local state.
-func readLocal[Q, R any](ctx context.Context, n *node, seen uint64, q Q, query func(*fsm.FSM, Q) ([]R, error)) ([]R, error) {
+func readLocal[Q, R any](ctx context.Context, n *node, seen uint64, q Q, query func(*fsm.FSM, Q) (R, error)) (R, error) {
 	if err := n.waitReadable(ctx, seen); err != nil {
-		return nil, err
+		var none R
+		return none, err
 	}
 	return query(n.fsm, q)
 }

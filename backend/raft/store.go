@@ -42,6 +42,7 @@ type storeBackend interface { //nolint:interfacebloat // mirrors the methods of 
 	adopt(ctx context.Context, body []byte) (*codec.ApplyResult, error)
 	get(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error)
 	due(ctx context.Context, seen uint64, q core.DueQuery) ([]core.Record, error)
+	count(ctx context.Context, seen uint64, q core.DueQuery) (int, error)
 	list(ctx context.Context, seen uint64, q core.ListQuery) ([]core.Record, error)
 	history(ctx context.Context, seen uint64, q core.LogQuery) ([]core.Entry, error)
 	watch(ctx context.Context, fn func(core.Change)) error

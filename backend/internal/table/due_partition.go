@@ -88,6 +88,28 @@ func (p *partition) find(due int64, key []byte) int {
 	})
 }
 
+// count returns the number of entries with a due time in [from, to).
+func (p *partition) count(from, to int64) int {
+	if len(p.sorted) == 0 {
+		return 0
+	}
+	total := 0
+	first, last := p.find(from, nil), p.find(to, nil)
+	for n := first; n <= last; n++ {
+		entries := p.leaves[p.sorted[n]].entries
+		if n != first && n != last {
+			total += len(entries)
+			continue
+		}
+		for _, e := range entries {
+			if e.due() >= from && e.due() < to {
+				total++
+			}
+		}
+	}
+	return total
+}
+
 // insert adds an entry to the leaf whose range contains it.
 func (p *partition) insert(e dueEntry) {
 	if len(p.sorted) == 0 {

@@ -62,6 +62,21 @@ func (t *Table) Due(q core.DueQuery) ([]core.Record, error) {
 	return p.records, nil
 }
 
+// CountDue implements [core.DueCounter]. It reads only the two leaves at the ends of the range in
+// each partition, and adds up the sizes of the others.
+func (t *Table) CountDue(q core.DueQuery) (int, error) {
+	total := 0
+	for _, stripe := range distinct(q.Stripes) {
+		if stripe < 0 || stripe > MaxStripe {
+			return 0, invalid("stripe", "the stripe number %d is outside the range 0-%d", stripe, MaxStripe)
+		}
+		if p := t.partitions.byKey[partKey{q.Queue, uint16(stripe)}]; p != nil {
+			total += p.count(Micros(q.From), Micros(q.To))
+		}
+	}
+	return total, nil
+}
+
 // distinct returns the stripes sorted and without duplicates.
 func distinct(stripes []int) []int {
 	s := slices.Clone(stripes)

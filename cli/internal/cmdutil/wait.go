@@ -149,6 +149,15 @@ func (s watchedStore) Sessions(ctx context.Context) ([]core.Session, error) {
 	return watched(ctx, s.Store, func(ctx context.Context, store core.Store) ([]core.Session, error) { return store.Sessions(ctx) })
 }
 
+// CountDue implements [core.DueCounter].
+func (s watchedStore) CountDue(ctx context.Context, q core.DueQuery) (int, error) {
+	counter, ok := s.Store.(core.DueCounter)
+	if !ok {
+		return 0, errors.ErrUnsupported
+	}
+	return watched(ctx, q, counter.CountDue)
+}
+
 // Space implements [core.SpaceReporter]. It returns the zero Space if the store cannot report its space.
 func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
 	reporter, ok := s.Store.(core.SpaceReporter)

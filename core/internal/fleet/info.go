@@ -44,6 +44,7 @@ type Info struct {
 	Former            []string            `json:"was,omitempty"` // the latest sessions that this process has lost
 	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
 	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see core.Scheduler.Sync
+	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
 }
 
 // HeartbeatTime returns the time of the heartbeat, according to the pod's estimate of the store's
@@ -51,8 +52,8 @@ type Info struct {
 func (p *Info) HeartbeatTime() clock.Micros { return p.Clock - p.Skew }
 
 // encodeInfo returns the stored form of info. If the result would exceed storetype.MaxInfo, it
-// drops handlers from the end of the list and sets Truncated. Queues are never dropped, so it
-// returns an errs.ErrInvalid if the result is still too long.
+// drops the flows, and then drops handlers from the end of the list and sets Truncated. Queues are
+// never dropped, so it returns an errs.ErrInvalid if the result is still too long.
 func encodeInfo(info *Info) ([]byte, error) {
 	data := format.MarshalPlain(info)
 	if len(data) <= storetype.MaxInfo {
@@ -60,8 +61,10 @@ func encodeInfo(info *Info) ([]byte, error) {
 	}
 
 	short := *info
-	short.Truncated = true
+	short.Flows = nil
+	data = format.MarshalPlain(&short)
 	for len(data) > storetype.MaxInfo && len(short.Handlers) > 0 {
+		short.Truncated = true
 		over := len(data) - storetype.MaxInfo
 		for over > 0 && len(short.Handlers) > 0 {
 			last := len(short.Handlers) - 1

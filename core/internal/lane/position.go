@@ -23,6 +23,14 @@ const (
 	EndOfLines      Line = 1<<21 - 1
 )
 
+// A Region is the range of lines from First up to, but not including, End.
+type Region struct{ First, End Line }
+
+// Regions returns the regions over which [ID.Line] spreads the lanes evenly, in index order.
+func Regions() []Region {
+	return []Region{{FirstPlainLine, FirstGroupLine}, {FirstGroupLine, firstCommonLine}, {firstCommonLine, EndOfLines}}
+}
+
 const (
 	timeBits = 32
 	cycle    = clock.Millisecond << timeBits // the period after which positions repeat
@@ -87,14 +95,24 @@ func (l Line) Queries(after Cursor, now clock.Micros) []storetype.DueQuery {
 	if after.At < oldest(now) || after.At >= oldest(now)+cycle {
 		after = Cursor{At: oldest(now)}
 	}
-	from, end := l.Position(after.At), l.Position(oldest(now))
-	first := Query(from, end)
-	first.AfterKey = after.Key
-	if from < end {
-		return []storetype.DueQuery{first}
+	queries := l.Between(after.At, clock.MaxInstant, now)
+	queries[0].AfterKey = after.Key
+	return queries
+}
+
+// Between returns the queries for the line's entries with a time in [from, to), without stripes and
+// limits. There are two if the range crosses the wrap of the positions.
+func (l Line) Between(from, to, now clock.Micros) []storetype.DueQuery {
+	from = max(from, oldest(now))
+	to = min(to, oldest(now)+cycle)
+	if from/clock.Millisecond >= to/clock.Millisecond {
+		return nil
 	}
-	first.To = (l + 1).Start().Time()
-	return []storetype.DueQuery{first, Query(l.Start(), end)}
+	first, end := l.Position(from), l.Position(to)
+	if first < end {
+		return []storetype.DueQuery{Query(first, end)}
+	}
+	return []storetype.DueQuery{Query(first, (l + 1).Start()), Query(l.Start(), end)}
 }
 
 // Query returns the query for the positions in [from, to), without stripes and a limit.

@@ -60,6 +60,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		AssignmentVersion: assign.Version,
 		ReadLead:          pod.shared.requiredLead(),
 		Sticky:            pod.shared.stickyRequest(),
+		Flows:             pod.self.flows.Read(pod.clock.StoreTime()),
 		Lanes:             true,
 		Migrates:          true,
 	}
@@ -91,7 +92,6 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 	tasksStalled := noWorker && pod.lanes.stalled(now.Mono)
 	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
 	backlog := pod.lanes.backlogged(now.Mono)
-	pod.shared.scan.backlogged.Store(backlog)
 	if backlog {
 		backloghint.Report()
 	}
@@ -117,6 +117,7 @@ func (pod *Pod) publishStatus() {
 // A selfReport is the status that the pod publishes in its heartbeats.
 type selfReport struct {
 	published atomic.Pointer[podStatus]
+	flows     fleet.FlowMeter
 	full      bool // all worker slots are in use
 	backlog   bool // see fleet.Info.Backlog
 	clockOff  bool // the pod's clock is unreliable; see clock.Clock.Unreliable

@@ -29,7 +29,6 @@ type scanSignals struct {
 
 	gap        atomic.Bool // change notifications were lost
 	discovered atomic.Bool // the scan has found a lane that the pod did not know
-	backlogged atomic.Bool // the pod has tasks that it cannot start
 }
 
 // noteGap asks for a fast pass, like hurry. Gaps can be frequent under load, so the scan leaves

@@ -45,7 +45,9 @@ func (s *deepScan) advance(ctx context.Context, r *dueReader) error {
 	}
 
 	pages := 1
-	if (s.urgent || s.requested) && !r.pod.shared.scan.backlogged.Load() {
+	status := r.pod.self.published.Load()
+	backlogged := status != nil && status.backlog
+	if (s.urgent || s.requested) && !backlogged {
 		pages = urgentDeepPages
 	}
 	for range pages {

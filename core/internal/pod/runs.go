@@ -70,6 +70,13 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		pod.lanes.setStage(t, stageRunning, now.Mono)
 		pod.updateLane(t.lane, now)
 	}
+	if job.spec.IsTask() {
+		due := held.due
+		if n := len(run.PastAttempts); n > 0 {
+			due = run.PastAttempts[n-1].Next
+		}
+		pod.self.flows.Add(job.spec.QueueName(), due, now.Store)
+	}
 	held.bindSlot()
 	if pod.host.Wants(EventClaimed) {
 		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))

@@ -54,6 +54,16 @@ func DecodeDueQuery(b []byte) (core.DueQuery, error) {
 	return q, dec.Finish()
 }
 
+// AppendCount appends the encoding of a number of index entries to b.
+func AppendCount(b []byte, n int) []byte { return pack.AppendInt(b, int64(n)) }
+
+// DecodeCount decodes a number that [AppendCount] encoded.
+func DecodeCount(b []byte) (int, error) {
+	dec := Decoder{pack.Read(b)}
+	n := dec.Small()
+	return n, dec.Finish()
+}
+
 // AppendListQuery appends the encoding of q to b.
 func AppendListQuery(b []byte, q core.ListQuery) []byte {
 	b = pack.AppendString(pack.AppendString(pack.AppendBool(b, q.Spec), q.Prefix), q.After)

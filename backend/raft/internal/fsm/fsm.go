@@ -217,6 +217,11 @@ func (m *FSM) Due(q core.DueQuery) ([]core.Record, error) {
 	return queryTable(m, q, (*table.Table).Due)
 }
 
+// CountDue counts entries of the due index in the local table.
+func (m *FSM) CountDue(q core.DueQuery) (int, error) {
+	return queryTable(m, q, (*table.Table).CountDue)
+}
+
 // List returns a page of records from the local table.
 func (m *FSM) List(q core.ListQuery) ([]core.Record, error) {
 	return queryTable(m, q, (*table.Table).List)
@@ -229,11 +234,12 @@ func (m *FSM) Log(q core.LogQuery) ([]core.Entry, error) {
 
 // queryTable runs a query under the read lock. It returns [core.ErrInvalid] for an invalid query,
 // or the halt error if the FSM has halted.
-func queryTable[Q, R any](m *FSM, q Q, query func(*table.Table, Q) ([]R, error)) ([]R, error) {
+func queryTable[Q, R any](m *FSM, q Q, query func(*table.Table, Q) (R, error)) (R, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.haltErr != nil {
-		return nil, m.haltErr
+		var none R
+		return none, m.haltErr
 	}
 	return query(m.table, q)
 }

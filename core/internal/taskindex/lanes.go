@@ -1,0 +1,126 @@
+package taskindex
+
+import (
+	"context"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// Bounds of the walk through one region of lines. The rest of the region is a mixed range.
+const (
+	walkPage      = 256
+	maxWalkPages  = 64
+	maxWalkGroups = 1000
+	headEntries   = 32 // entries at the head of a long line that show which lanes it holds
+)
+
+// walk counts the lanes of a region. It reads short lines whole, and counts long ones.
+func (c *counter) walk(ctx context.Context, region lane.Region) error {
+	line, knownGroups := region.First, len(c.groups)
+	for page := 0; page < maxWalkPages && len(c.groups)-knownGroups < maxWalkGroups; page++ {
+		recs, err := c.read(ctx, lane.Query(line.Start(), region.End.Start()), walkPage)
+		if err != nil || len(recs) < walkPage {
+			c.addWholeLines(recs)
+			return err
+		}
+
+		lineOf := func(rec *storetype.Record) lane.Line { return lane.LineAt(clock.FromTime(rec.Due)) }
+		line = lineOf(&recs[len(recs)-1])
+		whole := slices.IndexFunc(recs, func(rec storetype.Record) bool { return lineOf(&rec) == line })
+		c.addWholeLines(recs[:whole])
+		if whole <= walkPage/4 { // otherwise the line may be short, and the next page starts with it
+			if err := c.addLongLine(ctx, line); err != nil {
+				return err
+			}
+			line++
+		}
+	}
+	if region.First >= lane.FirstGroupLine {
+		c.unwalked = append(c.unwalked, unwalkedGroups{region: region, from: line})
+	}
+	return c.addRange(ctx, mixedRange{query: lane.Query(line.Start(), region.End.Start())})
+}
+
+// addWholeLines counts all entries of some lines.
+func (c *counter) addWholeLines(recs []storetype.Record) {
+	for i := range recs {
+		task := Describe(&recs[i], c.now)
+		c.add(&task, 1)
+		if group := c.noteGroupTask(&task, &recs[i]); group != nil && task.State == Waiting {
+			group.due++
+		}
+	}
+}
+
+// addLongLine counts a line by ranges of time. The positions show which tasks are due, so those need
+// no sample if the head of the line shows only one lane and one handler.
+func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
+	var head []storetype.Record
+	for _, query := range line.Queries(lane.Cursor{}, c.now) {
+		recs, err := c.read(ctx, query, headEntries-len(head))
+		if err != nil {
+			return err
+		}
+		head = append(head, recs...)
+	}
+	tasks, err := c.describe(ctx, head)
+	if err != nil || len(tasks) == 0 {
+		return err
+	}
+
+	first := tasks[0]
+	whole := mixedRange{queue: first.Queue, lane: c.noteGroupTask(&first, &head[0])}
+	uniform := !slices.ContainsFunc(tasks, func(t Task) bool { return t.Lane() != first.Lane() || t.Handler != first.Handler })
+	if slices.ContainsFunc(tasks, func(t Task) bool { return t.Queue != first.Queue }) {
+		whole.queue = ""
+	}
+
+	sampledFrom := clock.Micros(0)
+	if uniform && c.counter != nil {
+		sampledFrom = c.now + clock.Millisecond
+		if err := c.addDueRanges(ctx, line, &head[0], whole.lane); err != nil {
+			return err
+		}
+	}
+	for _, whole.query = range line.Between(sampledFrom, clock.MaxInstant, c.now) {
+		if err := c.addRange(ctx, whole); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addDueRanges counts the entries of a line whose time has come as tasks like the one at its head.
+func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head *storetype.Record, group *groupLane) error {
+	first := Describe(head, c.now)
+	firstAt := lane.TimeAt(clock.FromTime(head.Due), c.now)
+	recentFrom, recentTo := fleet.FlowWindow(c.now)
+	bounds := []clock.Micros{0, recentFrom, recentTo, c.now + clock.Millisecond}
+	for i := range len(bounds) - 1 {
+		size := 0
+		for _, query := range line.Between(bounds[i], bounds[i+1], c.now) {
+			n, _, err := c.count(ctx, query)
+			if err != nil {
+				return err
+			}
+			size += n
+		}
+
+		task := first
+		task.State = dueState(first.Group)
+		task.ReadyAt = max(firstAt, bounds[i])
+		if size > 0 && task.ReadyAt == firstAt && firstAt < bounds[i+1] && !first.State.Due() {
+			c.add(&first, 1) // an ordered task keeps its position while it runs or waits for a retry
+			size--
+		}
+		c.add(&task, float64(size))
+		if group != nil {
+			group.due += float64(size)
+		}
+	}
+	return nil
+}

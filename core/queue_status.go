@@ -1,0 +1,161 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/taskindex"
+)
+
+// A QueueStatus counts the tasks of one queue by their [TaskState]. It omits paused and finished
+// tasks, and all jobs.
+type QueueStatus struct {
+	Name string `json:"name"`
+
+	Ready     int `json:"ready"`
+	Waiting   int `json:"waiting"`
+	Running   int `json:"running"`
+	Scheduled int `json:"scheduled"`
+	Retrying  int `json:"retrying"`
+	Failed    int `json:"failed"`
+
+	// Runnable counts the tasks that could start now if workers were free. These are the ready
+	// tasks, and the waiting ones for which their group has a slot. It is an estimate if more than
+	// about 1,000 groups have tasks.
+	Runnable    int       `json:"runnable"`
+	OldestReady time.Time `json:"oldest_ready,omitzero"` // when the oldest runnable task became due
+
+	// In and Out are the attempts that became due and that started, per second over the last ten
+	// seconds. They omit the attempts that pods of version 0.3.0 have started.
+	In  float64 `json:"in"`
+	Out float64 `json:"out"`
+
+	Pods     int             `json:"pods"` // pods that serve the queue
+	Held     bool            `json:"held,omitempty"`
+	Unserved []UnservedTasks `json:"unserved,omitempty"` // sorted by handler
+
+	// Margin is 0 if the counts are exact. Otherwise, a sample has divided many thousands of tasks
+	// between queues or states, and each count is within Margin of the truth, at 99% confidence.
+	Margin int `json:"margin,omitempty"`
+
+	// AtLeast is true if the counts are lower bounds, because the store is not a [DueCounter].
+	AtLeast bool `json:"at_least,omitempty"`
+}
+
+// UnservedTasks counts the ready and waiting tasks of a handler that no pod of their queue has.
+type UnservedTasks struct {
+	Handler string `json:"handler"`
+	Tasks   int    `json:"tasks"`
+}
+
+// DrainTime estimates how long the pods need for the ready and waiting tasks at the current rates. It
+// returns false if the backlog is not shrinking, or if its size is unknown.
+func (q *QueueStatus) DrainTime() (time.Duration, bool) {
+	backlog := float64(q.Ready + q.Waiting)
+	if backlog == 0 {
+		return 0, true
+	}
+	seconds := backlog / (q.Out - q.In)
+	if q.Out <= q.In || q.AtLeast || seconds > math.MaxInt32 {
+		return 0, false
+	}
+	return time.Duration(math.Ceil(seconds)) * time.Second, true
+}
+
+// Queues returns the status of each queue that a pod serves or that tasks have used, sorted by name.
+// Under a limited [Access], it returns only the queues that a grant names.
+//
+// The cost does not grow with the number of tasks, but a call can read tens of thousands of index
+// entries. Call it at most every few seconds.
+func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
+	fail := func(err error) ([]QueueStatus, error) {
+		return nil, fmt.Errorf("count the tasks of the queues: %w", err)
+	}
+	names, pods, err := s.queueNames(ctx)
+	if err != nil {
+		return fail(err)
+	}
+	maintenance, move, err := records.ReadMaintenance(ctx, s.client)
+	if err == nil && move.Gone() {
+		err = move.MigratedError()
+	}
+	if err != nil {
+		return fail(err)
+	}
+	index, now, err := s.openIndex(ctx)
+	if err != nil {
+		return fail(err)
+	}
+	counts, err := index.Count(ctx, names, pods)
+	if err != nil {
+		return fail(err)
+	}
+
+	list := []QueueStatus{}
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		if accessOf(ctx).AllowsQueue(RoleViewer, name) {
+			status := queueStatusOf(name, counts[name])
+			status.addPods(pods, counts[name], now)
+			status.Held = maintenance.OnHold(name, now)
+			list = append(list, status)
+		}
+	}
+	return list, nil
+}
+
+func (s *Scheduler) openIndex(ctx context.Context) (*taskindex.Index, clock.Micros, error) {
+	_, env, err := s.clientEnv(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	index, err := taskindex.Open(ctx, s.client, env.Now)
+	return index, env.Now, err
+}
+
+func wholeTasks(estimate float64) int { return int(math.Round(estimate)) }
+
+func queueStatusOf(name string, c *taskindex.Counts) QueueStatus {
+	return QueueStatus{
+		Name:        name,
+		Ready:       wholeTasks(c.ByState[taskindex.Ready]),
+		Waiting:     wholeTasks(c.ByState[taskindex.Waiting]),
+		Running:     wholeTasks(c.ByState[taskindex.Running]),
+		Scheduled:   wholeTasks(c.ByState[taskindex.Scheduled]),
+		Retrying:    wholeTasks(c.ByState[taskindex.Retrying]),
+		Failed:      wholeTasks(c.ByState[taskindex.Failed]),
+		Runnable:    wholeTasks(c.Runnable),
+		OldestReady: c.Oldest.Time(),
+		Margin:      c.Margin(),
+		AtLeast:     c.AtLeast,
+	}
+}
+
+// addPods adds what the pods' heartbeats show. The attempts that became due are those that still
+// wait, and those that the pods have started.
+func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.Micros) {
+	pods := slices.DeleteFunc(slices.Clone(all), func(p *fleet.Peer) bool { return !slices.Contains(p.Status.Queues, q.Name) })
+	q.Pods = len(pods)
+
+	var flow fleet.Flow
+	for _, pod := range pods {
+		if from, _ := fleet.FlowWindow(now); pod.Status.HeartbeatTime() >= from {
+			flow.Due += pod.Status.Flows[q.Name].Due
+			flow.Started += pod.Status.Flows[q.Name].Started
+		}
+	}
+	q.In = float64(wholeTasks(c.Recent)+flow.Due) / fleet.FlowSeconds
+	q.Out = float64(flow.Started) / fleet.FlowSeconds
+
+	for _, handler := range slices.Sorted(maps.Keys(c.Due)) {
+		if !slices.ContainsFunc(pods, func(p *fleet.Peer) bool { return p.Status.HasHandler(handler) }) {
+			q.Unserved = append(q.Unserved, UnservedTasks{Handler: handler, Tasks: wholeTasks(c.Due[handler])})
+		}
+	}
+}

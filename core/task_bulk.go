@@ -1,0 +1,235 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/taskindex"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// A TaskAction is what [Scheduler.ChangeTasks] does to each task.
+type TaskAction uint8
+
+// Task actions.
+const (
+	CancelTasks TaskAction = iota + 1 // [Scheduler.CancelTask] for the unfinished tasks
+	RetryTasks                        // [Scheduler.RetryTask] for the failed tasks whose deadline has not passed
+	DeleteTasks                       // like CancelTasks, but also for the failed and finished tasks
+)
+
+//nolint:gochecknoglobals // constant table
+var taskActionNames = []string{"", "cancel", "retry", "delete"}
+
+// String returns the action's name.
+func (a TaskAction) String() string { return format.EnumString("action", taskActionNames, uint8(a)) }
+
+// MarshalText returns the action's name.
+func (a TaskAction) MarshalText() ([]byte, error) {
+	return format.EnumText("action", taskActionNames, uint8(a))
+}
+
+// UnmarshalText parses the name of an action.
+func (a *TaskAction) UnmarshalText(b []byte) error {
+	v, err := format.EnumValue("action", taskActionNames, b)
+	*a = TaskAction(v)
+	return err
+}
+
+// A TaskChange applies an action to the tasks that match a filter. At least one field of the filter
+// must be set.
+type TaskChange struct {
+	Action TaskAction `json:"action"`
+	TaskFilter
+
+	DryRun bool   `json:"dry_run,omitempty"` // only count the tasks
+	After  string `json:"after,omitempty"`   // [TaskChanges.After] of the previous call; empty for the first call
+}
+
+// TaskChanges is the result of one call of [Scheduler.ChangeTasks].
+type TaskChanges struct {
+	Tasks    int      `json:"tasks"`              // tasks that this call has changed, or that a dry run would change
+	Scanned  int      `json:"scanned"`            // tasks and jobs that this call has examined
+	Examples []string `json:"examples,omitempty"` // job IDs of up to ten of the changed tasks
+	After    string   `json:"after"`              // cursor for the next call; empty if the change is complete
+}
+
+// Bounds of one call of ChangeTasks.
+const (
+	changeBatch    = 250
+	maxChangeTasks = 4 * changeBatch
+	maxExamples    = 10
+)
+
+// ChangeTasks cancels, retries or deletes up to about 1,000 tasks. To change all matching tasks,
+// repeat the call with the After of its result until that is empty. After an error, you can safely
+// repeat the same call.
+//
+// Each task is checked against the filter in the write that changes it. The series of calls leaves
+// alone the tasks that were enqueued after its first call, and does not retry a task that has failed
+// again since then. Unlike for single tasks, it adds an audit entry and no incidents.
+func (s *Scheduler) ChangeTasks(ctx context.Context, change TaskChange) (TaskChanges, error) {
+	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx)}
+	if err := b.run(ctx); err != nil {
+		b.result.After = change.After
+		return b.result, fmt.Errorf("%s tasks: %w", cmp.Or(change.Action.String(), "change"), err)
+	}
+	return b.result, nil
+}
+
+// A bulkChange is the state of one call of ChangeTasks.
+type bulkChange struct {
+	TaskChange
+
+	scheduler *Scheduler
+	access    Access
+	began     clock.Micros // time of the first call of the series
+	now       clock.Micros
+	result    TaskChanges
+}
+
+func (b *bulkChange) run(ctx context.Context) error {
+	if err := b.check(); err != nil {
+		return err
+	}
+	_, env, err := b.scheduler.clientEnv(ctx)
+	if err != nil {
+		return err
+	}
+	switch {
+	case env.Move.Outgoing():
+		return env.Move.MigratedError()
+	case env.Move.Incoming(): // the change would miss the tasks that have not arrived
+		return ErrMigrating
+	}
+
+	b.now = env.Now
+	position, err := b.decodeCursor()
+	if err != nil {
+		return err
+	}
+	if b.After == "" && !b.DryRun {
+		if err := b.audit(ctx); err != nil {
+			return err
+		}
+	}
+	if b.Action == RetryTasks || b.State == TaskFailed {
+		return b.changeFailed(ctx, position)
+	}
+	return b.changeByKey(ctx, position)
+}
+
+// check validates the change, and checks that the caller has its role.
+func (b *bulkChange) check() error {
+	ended := b.State == TaskFailed || b.State == TaskFinished
+	role := RoleOperator
+	if b.Action == DeleteTasks {
+		role = RoleEditor
+	}
+	switch {
+	case b.Action < CancelTasks || b.Action > DeleteTasks:
+		return &FieldError{Field: "action", Problem: "the action is missing or unknown", Remedy: "use cancel, retry or delete"}
+	case b.State > TaskFinished:
+		return &FieldError{Field: "state", Problem: "the state is unknown", Remedy: "use one of the declared constants"}
+	case b.TaskFilter == TaskFilter{}:
+		return &FieldError{Field: "queue", Problem: "the filter would match all tasks", Remedy: "name a queue, a handler or a state"}
+	case b.Action == RetryTasks && b.State != 0 && b.State != TaskFailed:
+		return &FieldError{Field: "state", Problem: "only failed tasks can be retried", Remedy: "use the state failed, or none"}
+	case b.Action == CancelTasks && ended:
+		return &FieldError{Field: "state", Problem: "a " + b.State.String() + " task cannot be cancelled", Remedy: "delete the tasks instead"}
+	case !b.access.Allows(role):
+		return b.access.deny(role, "these tasks")
+	}
+	return nil
+}
+
+func (b *bulkChange) audit(ctx context.Context) error {
+	did := map[TaskAction]string{CancelTasks: "cancelled", RetryTasks: "retried", DeleteTasks: "deleted"}[b.Action]
+	var filter []string
+	if b.Handler != "" {
+		filter = append(filter, "handler "+b.Handler)
+	}
+	if b.State != 0 {
+		filter = append(filter, "state "+b.State.String())
+	}
+	return b.scheduler.auditOther(ctx, AuditTasks, format.FirstBytes(b.Queue, validate.MaxName), did, strings.Join(filter, ", "))
+}
+
+// selects reports whether the filter and the action apply to a task in the given state.
+func (b *bulkChange) selects(state taskindex.State) bool {
+	switch {
+	case state == 0 || b.State != 0 && state != taskindex.State(b.State):
+		return false
+	case b.Action == RetryTasks:
+		return state == taskindex.Failed
+	case b.Action == CancelTasks:
+		return state != taskindex.Failed && state != taskindex.Finished
+	}
+	return true
+}
+
+// errNotSelected makes a request leave its task alone.
+var errNotSelected = errors.New("the task does not match")
+
+// event returns the event for a task as it is stored now.
+func (b *bulkChange) event(spec *jobdef.Spec, state *step.State) (step.Event, error) {
+	changed := clock.Micros(min(state.SpecRev, uint64(clock.MaxInstant))) //nolint:gosec // the value is bounded
+	if b.Action == RetryTasks {
+		changed = max(changed, state.Manual)
+	}
+	selected := b.matchesQueue(&spec.Job) && b.selects(taskindex.StateOf(state, spec.Group, b.now))
+	switch {
+	case !selected || changed > b.began:
+		return step.Event{}, errNotSelected
+	case b.Action == RetryTasks:
+		return step.Event{Type: step.EventRunNow}, nil
+	}
+	return step.Event{Type: step.EventDelete, Task: true}, nil
+}
+
+// change applies the action to those of the records that match. It returns the last key that the
+// caller's scope includes, or "" if there is none.
+func (b *bulkChange) change(ctx context.Context, keys []string) (lastVisible string, err error) {
+	for batch := range slices.Chunk(keys, changeBatch) {
+		requests := make([]*request, len(batch))
+		for i, key := range batch {
+			requests[i] = newTaskRequest(b.Action.String(), strings.TrimPrefix(key, keyspace.JobPrefix), b.event)
+			requests[i].inBulk = true
+			if b.Action == DeleteTasks {
+				requests[i].makes = step.EventDelete
+			}
+		}
+		if err := b.scheduler.requestAll(ctx, requests, b.DryRun); err != nil {
+			return "", err
+		}
+		for i, req := range requests {
+			leftAlone := errors.Is(req.err, errNotSelected) || isRejection(req.err) || req.spec != nil && req.spec.Problem != nil
+			if req.err != nil && !leftAlone {
+				return "", req.err
+			}
+			if req.spec != nil && b.access.allowsJob(RoleViewer, &req.spec.Job) {
+				lastVisible = batch[i]
+			}
+			if req.err == nil {
+				b.result.add(req.id)
+			}
+		}
+	}
+	return lastVisible, nil
+}
+
+func (c *TaskChanges) add(id string) {
+	c.Tasks++
+	if len(c.Examples) < maxExamples {
+		c.Examples = append(c.Examples, id)
+	}
+}

@@ -1,0 +1,65 @@
+package core
+
+import (
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/taskindex"
+)
+
+// TaskState is the state of a task.
+type TaskState uint8
+
+// Task states.
+const (
+	TaskReady     TaskState = iota + 1 // due, and without a group
+	TaskWaiting                        // due, and waiting for its turn in a group
+	TaskRunning                        // claimed by a pod
+	TaskScheduled                      // waiting for its start time
+	TaskRetrying                       // waiting for a retry, or snoozed
+	TaskFailed                         // listed by [Scheduler.FailedTasks]
+	TaskPaused                         // paused before its first attempt
+	TaskFinished                       // ended without a failure, and kept for its retention
+)
+
+//nolint:gochecknoglobals // constant table
+var taskStateNames = []string{"", "ready", "waiting", "running", "scheduled", "retrying", "failed", "paused", "finished"}
+
+// String returns the state's name.
+func (s TaskState) String() string { return format.EnumString("state", taskStateNames, uint8(s)) }
+
+// MarshalText returns the state's name.
+func (s TaskState) MarshalText() ([]byte, error) {
+	return format.EnumText("state", taskStateNames, uint8(s))
+}
+
+// UnmarshalText parses the name of a state.
+func (s *TaskState) UnmarshalText(b []byte) error {
+	v, err := format.EnumValue("state", taskStateNames, b)
+	*s = TaskState(v)
+	return err
+}
+
+// A TaskFilter selects tasks. Empty fields match all tasks.
+type TaskFilter struct {
+	Queue   string    `json:"queue,omitempty"`
+	Handler string    `json:"handler,omitempty"` // matches only enqueued tasks, and not those of [Scheduler.RunWith]
+	State   TaskState `json:"state,omitempty"`
+}
+
+// mayMatch reports whether the queue and the handler can match a task whose definition has not been
+// read, and whether access can include that task.
+func (f *TaskFilter) mayMatch(task *taskindex.Task, access Access) bool {
+	job := task.Job()
+	switch {
+	case f.Handler != "" && f.Handler != lane.HandlerOf(task.Key):
+		return false
+	case task.Queue == "" || task.RunsWithPayload():
+		return access.admitsID(RoleViewer, job.ID)
+	}
+	return f.matchesQueue(job) && access.allowsJob(RoleViewer, job)
+}
+
+func (f *TaskFilter) matchesQueue(job *jobdef.Job) bool {
+	return f.Queue == "" || f.Queue == job.QueueName()
+}
