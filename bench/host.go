@@ -111,8 +111,12 @@ type host struct {
 
 // A pod is one scheduler instance and the executions that its handler has recorded.
 type pod struct {
-	session  func() string   // returns "" until the pod is ready
-	submit   SubmitTask      // nil except in the task benchmark
+	session func() string // returns "" until the pod is ready
+	submit  SubmitTask    // nil except in the task benchmark
+
+	// submitBatch stores the tasks numbered from to to-1. It is nil for a third-party scheduler.
+	submitBatch func(ctx context.Context, from, to int) error
+
 	accepted atomic.Int64    // tasks that submit has stored
 	begin    <-chan struct{} // if not nil, the pod runs no task until the channel is closed
 	recorder recorder

@@ -14,7 +14,7 @@ import (
 // A TaskLoad selects a named task workload for a [Comparison]. The package's README describes the
 // workloads.
 type TaskLoad struct {
-	Name  string // "submit", "drain", "enqueue", "size", "expiry" or "overload"
+	Name  string // "submit", "drain", "enqueue", "batch", "size", "expiry" or "overload"
 	Tasks int    // number of tasks; 0 selects the default for the workload and the backend
 }
 
@@ -52,6 +52,7 @@ func taskLoads() []taskLoadSpec {
 		{name: "submit", tasks: 60_000, etcdTasks: 60_000, run: (*taskLoadRun).submitAndRun},
 		{name: "drain", tasks: 200_000, etcdTasks: 200_000, run: (*taskLoadRun).drain},
 		{name: "enqueue", tasks: 10_000, etcdTasks: 10_000, run: (*taskLoadRun).enqueue},
+		{name: "batch", tasks: 200_000, etcdTasks: 60_000, run: (*taskLoadRun).batch},
 		{name: "size", tasks: 100_000, etcdTasks: 100_000, run: (*taskLoadRun).size, raftClients: true},
 		{name: "expiry", tasks: 600_000, etcdTasks: 120_000, run: (*taskLoadRun).expiry, retention: minRetention, sustained: true},
 		{name: "overload", tasks: 1_000_000, etcdTasks: 100_000, run: (*taskLoadRun).overload, handler: 20 * time.Millisecond, sustained: true, raftClients: true, stream: true},

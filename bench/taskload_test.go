@@ -106,7 +106,8 @@ func TestTaskLoads(t *testing.T) {
 		t.Skip("starts processes")
 	}
 	for name, measure := range map[string]figure.Measure{
-		"submit": figure.TasksNow, "drain": figure.TasksDrained, "enqueue": figure.TasksEnqueued, "size": figure.FinishedBytes, "overload": figure.UrgentWaitP99,
+		"submit": figure.TasksNow, "drain": figure.TasksDrained, "enqueue": figure.TasksEnqueued, "batch": figure.TasksBatched,
+		"size": figure.FinishedBytes, "overload": figure.UrgentWaitP99,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -44,3 +44,14 @@ func (r *taskLoadRun) enqueue(ctx context.Context) error {
 	setRate(r.measures, figure.TasksEnqueued, n, period)
 	return err
 }
+
+// batchTasks is the number of tasks in one call of the batch workload.
+const batchTasks = 10_000
+
+// batch measures the rate of one producer that submits batches, while no pod runs tasks. A
+// third-party scheduler gets the usual concurrent producers instead.
+func (r *taskLoadRun) batch(ctx context.Context) error {
+	n, period, err := r.submit(ctx, taskPhase{To: r.w.Tasks, Batch: batchTasks})
+	setRate(r.measures, figure.TasksBatched, n, period)
+	return err
+}

@@ -78,6 +78,7 @@ type taskPhase struct {
 	Later bool    `json:"later,omitempty"` // the tasks are due long after the run
 
 	Producers int           `json:"producers,omitempty"` // 0 means taskProducers
+	Batch     int           `json:"batch,omitempty"`     // tasks in one call, if the scheduler has a batch call
 	Within    time.Duration `json:"within,omitempty"`    // time after which the remaining tasks are dropped; 0 means no limit
 }
 

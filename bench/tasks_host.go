@@ -44,15 +44,43 @@ func (p *pod) serveTasks(s *core.Scheduler, queue string, spec taskLoadSpec) {
 		p.handleTask(args)
 		return wait(ctx, spec.handler)
 	})
+	taskOf := func(args TaskArgs, at time.Time) core.Task {
+		return core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at, Retention: spec.retention}
+	}
 	p.submit = func(ctx context.Context, args TaskArgs, at time.Time) error {
-		_, err := s.Enqueue(ctx, core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at, Retention: spec.retention})
+		_, err := s.Enqueue(ctx, taskOf(args, at))
 		return err
 	}
+	p.submitBatch = func(ctx context.Context, from, to int) error {
+		tasks := make([]core.Task, to-from)
+		for i := range tasks {
+			args := TaskArgs{Number: uint32(from + i), Submitted: time.Now().UnixNano()} //nolint:gosec // Workload.Validate limits the number of tasks
+			tasks[i] = taskOf(args, time.Time{})
+		}
+		_, err := s.EnqueueAll(ctx, tasks)
+		return err
+	}
+}
+
+// submitBatches is like submitAll, with one producer that submits a batch at a time.
+func (p *pod) submitBatches(ctx context.Context, phase taskPhase) (span, error) {
+	begun := time.Now()
+	for from := phase.From; from < phase.To && time.Since(begun) < phase.Within; from += phase.Batch {
+		to := min(from+phase.Batch, phase.To)
+		if err := p.submitBatch(ctx, from, to); err != nil {
+			return span{}, fmt.Errorf("submit a batch: %w", err)
+		}
+		p.accepted.Add(int64(to - from))
+	}
+	return span{From: begun, To: time.Now()}, nil
 }
 
 // submitAll submits the tasks of a phase and returns the period from the first call to the last
 // response. It stops at the first error.
 func (p *pod) submitAll(ctx context.Context, phase taskPhase) (span, error) {
+	if phase.Batch > 0 && p.submitBatch != nil {
+		return p.submitBatches(ctx, phase)
+	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var (

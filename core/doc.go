@@ -43,8 +43,10 @@
 //     from a file, [Scheduler.PutAll], [Scheduler.Prune], [Scheduler.MarkLeft].
 //   - Control jobs: [Scheduler.Pause], [Scheduler.Resume], [Scheduler.Skip], [Scheduler.Unskip],
 //     [Scheduler.RunWith], [Scheduler.Backfill], [Scheduler.EndBackfills], [Scheduler.Cancel].
-//   - Manage tasks: [Scheduler.RescheduleTask], [Scheduler.CancelTask], [Scheduler.RetryTask],
-//     [Scheduler.FailedTasks], [Scheduler.FailedTaskPage], [Scheduler.CountFailedTasks].
+//   - Manage tasks: [Scheduler.EnqueueAll], [Scheduler.WaitTask], [Scheduler.RescheduleTask],
+//     [Scheduler.CancelTask], [Scheduler.RetryTask], [Scheduler.ChangeTasks].
+//   - Inspect tasks: [Scheduler.Queues], [Scheduler.TaskPage], [Scheduler.FailedTasks],
+//     [Scheduler.FailedTaskPage], [Scheduler.CountFailedTasks].
 //   - Exclude dates: [Scheduler.PutCalendar], [Scheduler.Calendars], [Scheduler.DeleteCalendar],
 //     [Scheduler.Resolve].
 //   - Read jobs and runs: [Scheduler.Jobs], [Scheduler.Inspect], [Scheduler.Outcomes],

@@ -155,7 +155,7 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 
 // checkStartBeforeDeadline rejects a start time at which the task could never run.
 func checkStartBeforeDeadline(at, deadline time.Time) error {
-	if deadline.IsZero() || at.Before(deadline) {
+	if deadline.IsZero() || at.Before(deadline.Truncate(time.Millisecond)) {
 		return nil
 	}
 	return &FieldError{

@@ -182,13 +182,11 @@ var errNotSelected = errors.New("the task does not match")
 
 // event returns the event for a task as it is stored now.
 func (b *bulkChange) event(spec *jobdef.Spec, state *step.State) (step.Event, error) {
-	changed := clock.Micros(min(state.SpecRev, uint64(clock.MaxInstant))) //nolint:gosec // the value is bounded
-	if b.Action == RetryTasks {
-		changed = max(changed, state.Manual)
-	}
+	enqueuedLater := state.SpecRev > uint64(b.began) //nolint:gosec // a revision is a positive time
+	retriedAlready := b.Action == RetryTasks && state.Manual/clock.Millisecond >= b.began/clock.Millisecond
 	selected := b.matchesQueue(&spec.Job) && b.selects(taskindex.StateOf(state, spec.Group, b.now))
 	switch {
-	case !selected || changed > b.began:
+	case !selected || enqueuedLater || retriedAlready:
 		return step.Event{}, errNotSelected
 	case b.Action == RetryTasks:
 		return step.Event{Type: step.EventRunNow}, nil

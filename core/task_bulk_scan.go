@@ -84,7 +84,7 @@ func (b *bulkChange) setCursor(position string) {
 // decodeCursor sets the time at which the series of calls began, and returns its position.
 func (b *bulkChange) decodeCursor() (string, error) {
 	if b.After == "" {
-		b.began = b.now + clock.Millisecond // a task's time can be ahead by its rounding
+		b.began = b.now
 		return "", nil
 	}
 	beganText, positionText, _ := strings.Cut(b.After, ":")

@@ -20,7 +20,7 @@ func (k Kind[P]) TaskID(id string) string { return TaskID(string(k), id) }
 // attempt.
 //
 // RescheduleTask returns [ErrNotFound] if the task does not exist or has finished. It returns
-// [ErrInvalid] if the task is running.
+// [ErrInvalid] if the task is running, or would not start before its deadline.
 func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time) (Trigger, error) {
 	req := newTaskRequest("reschedule", id, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
 		if state.Idle() {
@@ -33,7 +33,8 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 				Remedy:  "wait for the attempt to end, or cancel the task",
 			}
 		}
-		if err := checkStartBeforeDeadline(at, spec.Deadline); err != nil {
+		start := max(taskSchedule(at).Fixed(), s.clock.StoreTime())
+		if err := checkStartBeforeDeadline(start.Time(), spec.Deadline); err != nil {
 			return step.Event{}, err
 		}
 		j := spec.Job

@@ -16,6 +16,9 @@ func dueRangeCases() []Case {
 			"together with Stripe, selects the partition of the due index",
 			"0 to 4095; computed from the key by the engine and never changed",
 		}, dueRange},
+		{"due count", []string{
+			"CountDue returns the number of records that Due would return for q over all pages",
+		}, dueCount},
 		{"due pages at equal times", []string{
 			"among records due exactly at From, return only greater keys; to paginate, pass the last record's Due and Key",
 			"Only an empty page marks the end of the results; a partly filled page does not",
@@ -73,6 +76,37 @@ func dueRange(e *env) error {
 	}
 	q := core.DueQuery{Queue: "none", Stripes: all, To: after(time.Hour), Limit: 100}
 	return e.wantDueOf(e.store, q, nil)
+}
+
+// dueCount counts ranges whose ends have several records. A store need not implement
+// [core.DueCounter].
+func dueCount(e *env) error {
+	counter, ok := e.store.(core.DueCounter)
+	if !ok {
+		return nil
+	}
+	const perSecond = 30
+	recs := []core.Record{dueRecord("other", time.Second)}
+	recs[0].Queue = "q2"
+	for i := range 10 * perSecond {
+		r := dueRecord(fmt.Sprint("key-", i), time.Duration(i/perSecond)*time.Second)
+		r.Stripe = i % 2
+		recs = append(recs, r)
+	}
+	if _, err := e.createAll(e.store, recs...); err != nil {
+		return err
+	}
+	for _, seconds := range [][2]int{{0, 10}, {1, 9}, {3, 4}, {5, 5}, {7, 2}} {
+		from, to := after(time.Duration(seconds[0])*time.Second), after(time.Duration(seconds[1])*time.Second)
+		got, err := counter.CountDue(e.ctx, core.DueQuery{Queue: "q", Stripes: []int{0, 1}, From: from, To: to})
+		if err != nil {
+			return fmt.Errorf("count: %w", err)
+		}
+		if want := max(0, seconds[1]-seconds[0]) * perSecond; got != want {
+			return fmt.Errorf("seconds %d to %d have %d records, but the count is %d", seconds[0], seconds[1], want, got)
+		}
+	}
+	return nil
 }
 
 // duePages paginates through many records with equal due times, using several page sizes.

@@ -92,6 +92,7 @@ const (
 const (
 	TasksDrained       Measure = "tasks_drained_per_second"    // waiting tasks run, from the first start to the last
 	TasksEnqueued      Measure = "tasks_enqueued_per_second"   // tasks stored by a single producer
+	TasksBatched       Measure = "tasks_batched_per_second"    // tasks stored in batches, or by 64 producers without a batch call
 	WaitingBytes       Measure = "waiting_task_bytes"          // growth of the store per task that is due, including its payload
 	FinishedBytes      Measure = "finished_task_bytes"         // growth of the store per task that succeeded
 	TasksRun           Measure = "tasks_run_per_second"        // tasks started under overload, or before expiry begins
@@ -177,6 +178,7 @@ func Infos() []Info {
 		{TaskDelayP99, "submit to start p99", "ms", false},
 		{TasksDrained, "drained", "1/s", true},
 		{TasksEnqueued, "enqueued by one goroutine", "1/s", true},
+		{TasksBatched, "enqueued in batches", "1/s", true},
 		{WaitingBytes, "size of a waiting task", "B", false},
 		{FinishedBytes, "size of a finished task", "B", false},
 		{TasksRun, "tasks run", "1/s", true},

@@ -25,7 +25,7 @@ func asynqPeer() peer {
 		check:    checkAsynq,
 		notes:    []string{"a single pod enqueues all tasks; if that pod fails, no other pod takes over"},
 		run:      func(ctx context.Context, p *bench.PeerPod, ready func()) error { return runAsynq(ctx, p, ready, 1) },
-		runTasks: runAsynqTasks, taskSettings: asynqTaskSettings, taskLoads: []string{"", "submit", "drain", "enqueue", "size"},
+		runTasks: runAsynqTasks, taskSettings: asynqTaskSettings, taskLoads: []string{"", "submit", "drain", "enqueue", "batch", "size"},
 	}
 }
 

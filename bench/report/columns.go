@@ -26,7 +26,8 @@ func columns(p figure.Part) []figure.Measure {
 		return []figure.Measure{figure.CeilingRate, figure.LimitShare, figure.LateP50, figure.LateP99, figure.PodsCPU, figure.StoreCPU, figure.Changes}
 	case figure.Tasks:
 		return []figure.Measure{
-			figure.TasksLater, figure.TasksNow, figure.TasksDrained, figure.TasksEnqueued, figure.WaitingBytes, figure.FinishedBytes,
+			figure.TasksLater, figure.TasksNow, figure.TasksDrained, figure.TasksEnqueued, figure.TasksBatched,
+			figure.WaitingBytes, figure.FinishedBytes,
 			figure.TasksRun, figure.TaskDelayP50, figure.TaskDelayP99, figure.ExpiryRun, figure.ExpiryDelayP99, figure.TasksPastRetention, figure.TasksExpired,
 			figure.FireTimes, figure.FireTimesSkipped, figure.LateP99, figure.UrgentTasks, figure.UrgentLeft, figure.UrgentWaitP99,
 			figure.PodPeakMemory, figure.LostSessions, figure.TasksLeft,

@@ -170,6 +170,7 @@ func (d *Data) taskPlots(of []figure.Summary) []chart.Plot {
 		d.bars("Tasks submitted and run", "tasks per second", of, nil, figure.TasksNow),
 		d.bars("Waiting tasks drained", "tasks per second", of, nil, figure.TasksDrained),
 		d.bars("Tasks enqueued by one goroutine", "tasks per second", of, nil, figure.TasksEnqueued),
+		d.bars("Tasks enqueued in batches", "tasks per second", of, nil, figure.TasksBatched),
 		d.bars("Delay from submit to start", "p99, ms", of, nil, figure.TaskDelayP99),
 	}
 }

@@ -132,7 +132,7 @@ func testProgress(t *testing.T, released, current string) {
 }
 
 // testBacklog checks that each version runs the tasks that the other has left waiting, and that the
-// release leaves ordered tasks to a current pod.
+// release leaves ordered tasks and tasks with a deadline to a current pod.
 func testBacklog(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	want := map[string]int{}
@@ -146,6 +146,9 @@ func testBacklog(t *testing.T, released, current string) {
 
 	enqueue(current, "down")
 	x.do(current, "task enqueue --id ordered --group hooks --ordered --discard -- sh DIR/program")
+	x.do(current, "task enqueue --id deadline --deadline +1h -- sh DIR/program")
+	x.do(current, "task enqueue --id debounced --debounce 1ms -- sh DIR/program")
+	want["exec~debounced"] = 1
 	old := startServing(t, released, x.s, "old")
 	x.expect(want)
 	stop(old)
@@ -164,6 +167,7 @@ func testBacklog(t *testing.T, released, current string) {
 	x.do(current, "task enqueue --id later --group hooks --ordered --at +9m -- sh DIR/program")
 	upgraded := startServing(t, current, x.s, "new")
 	want["exec~ordered"] = 1
+	want["exec~deadline"] = 1
 	x.expect(want)
 	x.pending(released, 0, "exec~ordered")
 

@@ -124,6 +124,8 @@ func brokenRules() []brokenRule {
 		{name: "R23 forget starts", rule: "forgetstarts", shape: tasksWith("kill"), checks: []string{"rate"}},
 		{name: "R28 no line discovery", rule: "nolines", shape: tasksWith("kill"), checks: []string{"task lost"}},
 		{name: "R9 count snoozes and shutdowns", rule: "countsnooze", shape: tasksWith("drain"), checks: []string{"uncounted"}},
+		{name: "R41 ignore deadlines", rule: "nodeadline", shape: tasksWith("kill"), checks: []string{"deadline"}},
+		{name: "R42 drop requests during a run", rule: "dropdebounce", shape: tasksWith("kill"), checks: []string{"task lost", "debounce"}},
 		{name: "R30 any checkpoint", rule: "anycheckpoint", shape: tasksWith("freeze"), checks: []string{"checkpoint"}},
 		{name: "R15 absent is dead", rule: "absentdead", shape: busy, checks: []string{"taken", "needless"}},
 	}

@@ -28,6 +28,7 @@ type checker struct {
 	late      []time.Duration
 	began     map[string]bool // probe triggers that have started during the measurement
 	tasks     []*taskWatch
+	debounced []*debounceWatch
 	metered   []time.Time // starts in the rate-limited group
 	lostAt    time.Time   // when the store last lost commits
 }
@@ -227,6 +228,7 @@ func (c *checker) started(ctx context.Context, p *pod, run *core.Run) *activeRun
 	c.w.note(run.Job, "%s starts %s attempt %d token %d session %s", p.name, run.Trigger, run.Attempt, run.Token, run.Session)
 	c.checkStart(x, now)
 	c.checkTaskStart(x)
+	c.checkDebouncedStart(x)
 	c.checkRate(x)
 	c.w.ledger.started(run)
 	j.running[x] = struct{}{}

@@ -30,7 +30,8 @@ func (s *transition) checkProgress() {
 	if reset {
 		j.success = time.Time{}
 	}
-	if value := s.new.Checkpoint; value != s.old.Checkpoint && (value != "" || !reset) {
+	replaced := s.new.Rev != s.old.Rev && j.job.Labels[labelDebounced] != "" // the next run has another payload
+	if value := s.new.Checkpoint; value != s.old.Checkpoint && (value != "" || !reset && !replaced) {
 		s.checkSaved(value)
 	}
 	j.everyPod = j.everyPod || j.job.EveryPod != ""

@@ -156,6 +156,8 @@ func (c *checker) checkTaskStart(x *activeRun) {
 	switch {
 	case run.Fire.Before(t.fire), t.triggers == 1 && run.Fire.Before(t.At):
 		c.w.fail("task early", run.Job, "%s starts, but the task was enqueued for %s and moved to %s", run.Trigger, stamp(t.At), stamp(t.fire))
+	case !t.Deadline.IsZero() && time.Now().After(t.Deadline.Add(c.w.tolerance())) && x.pod.conn.trusts():
+		c.w.fail("deadline", run.Job, "%s attempt %d starts after the deadline %s", run.Trigger, run.Attempt, stamp(t.Deadline))
 	case t.cancelled && run.Token > t.lastToken:
 		c.w.fail("task cancelled", run.Job, "%s attempt %d was claimed after the task was cancelled", run.Trigger, run.Attempt)
 	case c.w.Weak:
@@ -218,22 +220,42 @@ func (s *transition) checkTask() {
 		if t.ended = s.at; o.Kind == core.SkippedMisfire && !t.AtMostOnce && s.new.Cursor.IsZero() && len(s.new.Runs) == 0 { // a reschedule sets a new cursor
 			s.fail("task lost", "%v is skipped, but the task must run at least once", o.Fire)
 		}
+		if o.Kind == core.TimedOut {
+			s.checkExpiry(t, o)
+		}
 		if r := find(s.old.Runs, o.Fire); r == nil || r.Retired || t.cancels > 0 || s.c.w.Weak {
 			continue
 		}
 		if n := t.taken[o.Fire.UnixMicro()]; o.Kind == core.Lost && !t.AtMostOnce && n <= maxTakeovers {
 			s.fail("uncounted", "%v is lost after %d takeovers", o.Fire, n)
 		}
-		if n := t.count(o.Fire, resultFailed); o.Kind == core.Failed && n <= t.Retry.Max && t.count(o.Fire, resultPermanent) == 0 {
+		if n := t.count(o.Fire, resultFailed); o.Kind == core.Failed && n <= t.Retry.Max && t.count(o.Fire, resultPermanent) == 0 && !t.nearDeadline(o.Ended) {
 			s.fail("uncounted", "%v has failed after %d failed attempts, but it has %d retries", o.Fire, n, t.Retry.Max)
 		}
+	}
+}
+
+// longestDelay is the longest delay before another attempt of a simulated task.
+const longestDelay = 2 * time.Second
+
+// nearDeadline reports whether the deadline may leave no time for an attempt after the given time.
+func (t *taskWatch) nearDeadline(at time.Time) bool {
+	return !t.Deadline.IsZero() && !at.Add(longestDelay).Before(t.Deadline)
+}
+
+// checkExpiry checks that only its deadline ends a task, which has no timeout (rule R41).
+func (s *transition) checkExpiry(t *taskWatch, o *core.Outcome) {
+	s.c.tot.Expired++
+	waited := o.Started.IsZero()
+	if !t.nearDeadline(o.Ended) || waited && o.Ended.Before(t.Deadline) {
+		s.fail("deadline", "%v timed out at %s, but its deadline is %s", o.Fire, stamp(o.Ended), stamp(t.Deadline))
 	}
 }
 
 // endedInFailure reports whether a task has no run left and its latest outcome is a failure.
 func endedInFailure(st *core.SimState) bool {
 	n := len(st.Recent)
-	return len(st.Runs) == 0 && n > 0 && (st.Recent[n-1].Kind == core.Failed || st.Recent[n-1].Kind == core.Lost)
+	return len(st.Runs) == 0 && n > 0 && slices.Contains([]core.OutcomeKind{core.Failed, core.Lost, core.TimedOut}, st.Recent[n-1].Kind)
 }
 
 // count returns the number of attempts of a trigger that had the given result.
@@ -290,11 +312,12 @@ func (c *checker) unsettledTask(listed map[string]bool) (job, text string) {
 			return t.job, "has failed, but is not listed by FailedTasks"
 		case !succeeded && !listed[t.job] && (!t.failed || exists):
 			return t.job, "has not succeeded and is not listed by FailedTasks"
+		case t.failed && t.nearDeadline(t.ended): // the deadline has ended its latest trigger
 		case !t.fire.IsZero() && t.taken[t.fire.UnixMicro()] == 0 && !slices.ContainsFunc(t.attempts, func(x *activeRun) bool { return x.run.Fire.Equal(t.fire) }):
 			return t.job, "has not run the trigger of " + stamp(t.fire)
 		}
 	}
-	return "", ""
+	return c.unservedDebounce(listed)
 }
 
 // verifyTasks gives the tasks three minutes to finish.

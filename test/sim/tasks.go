@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,10 @@ func (p *user) enqueueTasks(ctx context.Context) {
 	})
 	for p.w.pause(time.Duration(p.r.IntN(1200))*time.Millisecond) && p.w.faulty() {
 		c := p.scheduler()
+		if !p.w.Weak && p.r.IntN(3) == 0 { // a weak store can lose a request after acknowledging it
+			owner := &user{w: p.w, c: c, r: p.w.fork()}
+			p.w.owners.Go(func() { owner.debounceTask(ctx) })
+		}
 		for range 1 + p.r.IntN(8) {
 			owner := &user{w: p.w, c: c, r: p.w.fork()}
 			p.w.owners.Go(func() { owner.ownTask(ctx, owner.drawTask()) })
@@ -75,6 +80,9 @@ func (p *user) drawTask() core.Task {
 	}
 	if r.IntN(8) == 0 && !p.w.Weak { // a rollback skips such a task
 		t.AtMostOnce, t.Retry = true, core.Retry{}
+	}
+	if r.IntN(5) == 0 {
+		t.Deadline = cmp.Or(t.At, time.Now()).Add(time.Duration(1+r.IntN(1<<r.IntN(14))) * time.Millisecond).Truncate(time.Millisecond)
 	}
 	switch r.IntN(6) {
 	case 0:
@@ -147,7 +155,7 @@ func (p *user) ownTask(ctx context.Context, task core.Task) {
 		p.enqueue(ctx, t)
 	case n == 1:
 		if p.concurrently(ctx, 1, c.change(t, "cancel", p.cancelTask(t))) && t.ID != "" && c.soleCall(t) {
-			task.At = p.drawStart()
+			task.At, task.Deadline = p.drawStart(), time.Time{}
 			p.ownTask(ctx, task)
 		}
 		return

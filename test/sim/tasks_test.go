@@ -57,7 +57,7 @@ func TestTasks(t *testing.T) {
 		})
 	}
 	t.Logf("%s; %d violations", sum.String(), bad)
-	if sum.Tasks == 0 || sum.Parked == 0 || sum.Metered == 0 || sum.Checkpoints == 0 {
-		t.Error("the workload did not include tasks, lines, rate limits and checkpoints")
+	if sum.Tasks == 0 || sum.Parked == 0 || sum.Metered == 0 || sum.Checkpoints == 0 || sum.Debounced == 0 || sum.Expired == 0 {
+		t.Error("the workload did not include tasks, lines, rate limits, checkpoints, debounce and deadlines")
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Totals counts the events of one or more simulations.
 type Totals struct {
 	Seeds, Fires, Claims, Starts, Commits, Conflicts, Uncertain, Late, Refused, Kills, Freezes, Drains, Failovers, Lost, UserOps, Locks, Batches, Grouped, Followed, Everywhere, Requested uint64
-	Tasks, Parked, Metered, Checkpoints, Snoozes                                                                                                                                           uint64
+	Tasks, Parked, Debounced, Expired, Metered, Checkpoints, Snoozes                                                                                                                       uint64
 	Terms, Installs, Resets, Renewed                                                                                                                                                       uint64 // Raft only
 }
 
@@ -33,9 +33,9 @@ func (t *Totals) String() string {
 	}
 	return fmt.Sprintf("%d seeds: %d fire times decided, %d claims, %d starts, %d commits in %d batches, %d conflicts, %d unknown outcomes (%d executed late), "+
 		"%d refused for their epoch, %d kills, %d freezes, %d drains, %d failovers (%d commits lost), %d user operations, %d locks, %d starts in groups, %d downstream starts, %d triggers for every pod, %d requested runs, "+
-		"%d tasks (parked %d times), %d rate-limited starts, %d checkpoints, %d snoozes%s",
+		"%d tasks (parked %d times), %d debounced requests, %d passed deadlines, %d rate-limited starts, %d checkpoints, %d snoozes%s",
 		t.Seeds, t.Fires, t.Claims, t.Starts, t.Commits, t.Batches, t.Conflicts, t.Uncertain, t.Late, t.Refused, t.Kills, t.Freezes, t.Drains,
-		t.Failovers, t.Lost, t.UserOps, t.Locks, t.Grouped, t.Followed, t.Everywhere, t.Requested, t.Tasks, t.Parked, t.Metered, t.Checkpoints, t.Snoozes, members)
+		t.Failovers, t.Lost, t.UserOps, t.Locks, t.Grouped, t.Followed, t.Everywhere, t.Requested, t.Tasks, t.Parked, t.Debounced, t.Expired, t.Metered, t.Checkpoints, t.Snoozes, members)
 }
 
 // counters holds the totals while a simulation is running.

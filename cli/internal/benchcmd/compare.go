@@ -70,7 +70,7 @@ func compareFlags() []cli.Flag {
 		&cli.StringFlag{Name: "sweep-arrival", Usage: "`PATTERN` of the fire times in a parameter sweep: \"boundary\", \"spread\" or \"both\". A sweep measures each value of a flag that lists several values. The default is the first pattern of the main benchmark (see --arrival)"},
 		&cli.IntFlag{Name: "sweep-repeat", Value: 1, Usage: "`NUMBER` of times to measure each value when a flag lists several values, as in \"--rate 1000,4000\". Also sets the number of runs for --tasks and --task-workloads"},
 		&cli.IntFlag{Name: "tasks", Usage: "also benchmark one-off tasks, using this `NUMBER` of tasks for each throughput measurement (up to 1000000)"},
-		&cli.StringFlag{Name: "task-workloads", Usage: "comma-separated `LIST` of task workloads to run on Redis, etcd and Raft: \"submit\", \"drain\", \"enqueue\", \"size\", \"expiry\" or \"overload\". To set the number of tasks, write \"NAME=NUMBER\""},
+		&cli.StringFlag{Name: "task-workloads", Usage: "comma-separated `LIST` of task workloads to run on Redis, etcd and Raft: \"submit\", \"drain\", \"enqueue\", \"batch\", \"size\", \"expiry\" or \"overload\". To set the number of tasks, write \"NAME=NUMBER\""},
 		&cli.DurationFlag{Name: "task-timeout", Value: 3 * time.Minute, Usage: "maximum `DURATION` for which each of --task-workloads submits tasks or waits for them to run. A workload that reaches this limit reports partial results"},
 		&cli.BoolFlag{Name: "find-ceiling", Usage: "search for the maximum throughput of each backend"},
 		&cli.DurationFlag{Name: "limits", Value: time.Second, Usage: "`DURATION` of each storage benchmark. These benchmarks measure the backend alone, without pods. Use \"0s\" to skip them"},

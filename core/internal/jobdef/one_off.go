@@ -75,7 +75,7 @@ func (s *Spec) KeptFor() clock.Micros {
 
 // DeadlineAt returns the task's deadline, rounded down to a millisecond, or 0 if it has none.
 func (j *Job) DeadlineAt() clock.Micros {
-	if j.Deadline.IsZero() {
+	if j.Deadline.IsZero() || rules.BreakDeadline {
 		return 0
 	}
 	return max(clock.FromTime(j.Deadline.Truncate(time.Millisecond)), clock.Millisecond)
@@ -83,5 +83,6 @@ func (j *Job) DeadlineAt() clock.Micros {
 
 // MissesDeadline reports whether an attempt that starts at t would be too late.
 func (j *Job) MissesDeadline(t clock.Micros) bool {
-	return !j.Deadline.IsZero() && t >= j.DeadlineAt()
+	deadline := j.DeadlineAt()
+	return deadline != 0 && t >= deadline
 }

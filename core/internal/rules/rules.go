@@ -24,6 +24,8 @@ const (
 	BreakLines        = false // R28: never look for lines that other pods created
 	BreakSnooze       = false // R9: count a snooze as a retry
 	BreakCheckpoint   = false // R30: accept a checkpoint from any attempt
+	BreakDeadline     = false // R41: start a task after its deadline
+	BreakDebounce     = false // R42: drop a debounced request while the task is running
 	BreakSeal         = false // R33: leave a job claimable in the source after it has moved
 	BreakWaiting      = false // R33: run a job that is created in the target before its counterpart arrives
 	BreakGroupMove    = false // R33: ignore the slots that the other fleet holds

@@ -29,6 +29,8 @@ var (
 	BreakLines        bool
 	BreakSnooze       bool
 	BreakCheckpoint   bool
+	BreakDeadline     bool
+	BreakDebounce     bool
 	BreakSeal         bool
 	BreakWaiting      bool
 	BreakGroupMove    bool
@@ -84,6 +86,8 @@ func Break(names string) error {
 		"nolines":        &BreakLines,
 		"countsnooze":    &BreakSnooze,
 		"anycheckpoint":  &BreakCheckpoint,
+		"nodeadline":     &BreakDeadline,
+		"dropdebounce":   &BreakDebounce,
 		"noseal":         &BreakSeal,
 		"nowait":         &BreakWaiting,
 		"twogroups":      &BreakGroupMove,

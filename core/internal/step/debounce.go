@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 )
 
@@ -17,6 +18,9 @@ type Debounce struct {
 // debounce stores a task so that an attempt starts after this request, whatever the record holds
 // (R42). It always changes the record, because only the write proves that the read was current.
 func (s *stepper) debounce(event *Event) bool {
+	if rules.BreakDebounce && s.claimedRuns() > 0 {
+		return true
+	}
 	now := s.env.Now
 	waits := s.exists() && s.state.awaitsFirstAttempt(s.spec)
 	since := now

@@ -168,6 +168,7 @@ func (a *args) policies(j *jobdef.Job) {
 	j.Priority, j.MaxRuns = a.number("priority", j.Priority), a.number("max-runs", j.MaxRuns)
 	j.Ordered = a.flag("ordered") || j.Ordered
 	j.Discard = a.flag("discard") || j.Discard
+	j.Deadline = a.instant("deadline", clock.FromTime(j.Deadline)).Time()
 	j.Retention = a.duration("retention", j.Retention)
 	j.Handler = a.text("handler", j.Handler)
 	j.Group, j.EveryPod = a.text("group", j.Group), a.text("every", j.EveryPod)

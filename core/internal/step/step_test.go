@@ -257,7 +257,9 @@ func (sc *script) event(cmd string, a *args) (evs []Event, pod string, err error
 		ev.Job, err = sc.job(cmd, a)
 	case "enqueue":
 		ev.Type = EventPut
-		ev.Create = true
+		ev.Debounce.Delay = clock.FromDuration(a.duration("debounce", 0))
+		ev.Debounce.MaxDelay = clock.FromDuration(a.duration("max-delay", 0))
+		ev.Create = !ev.Debounces()
 		ev.Task = true
 		ev.Job, err = sc.job("put", a)
 	case "pause":

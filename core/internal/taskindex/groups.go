@@ -38,7 +38,8 @@ func (c *counter) noteGroupTask(task *Task, rec *storetype.Record) *groupLane {
 		l = &groupLane{head: *task, headAt: at}
 		c.groups[task.Lane()] = l
 	}
-	if at < l.headAt { // the positions have wrapped
+	blocks := at == l.headAt && task.Ordered && !task.State.Due() // the index orders equal times by key
+	if at < l.headAt || blocks {
 		l.head = *task
 		l.headAt = at
 	}

@@ -73,7 +73,10 @@ func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
 	}
 
 	first := tasks[0]
-	whole := mixedRange{queue: first.Queue, lane: c.noteGroupTask(&first, &head[0])}
+	for i := range tasks {
+		c.noteGroupTask(&tasks[i], &head[i])
+	}
+	whole := mixedRange{queue: first.Queue, lane: c.groups[first.Lane()]}
 	uniform := !slices.ContainsFunc(tasks, func(t Task) bool { return t.Lane() != first.Lane() || t.Handler != first.Handler })
 	if slices.ContainsFunc(tasks, func(t Task) bool { return t.Queue != first.Queue }) {
 		whole.queue = ""
@@ -82,7 +85,7 @@ func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
 	sampledFrom := clock.Micros(0)
 	if uniform && c.counter != nil {
 		sampledFrom = c.now + clock.Millisecond
-		if err := c.addDueRanges(ctx, line, &head[0], whole.lane); err != nil {
+		if err := c.addDueRanges(ctx, line, head, whole.lane); err != nil {
 			return err
 		}
 	}
@@ -94,10 +97,9 @@ func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
 	return nil
 }
 
-// addDueRanges counts the entries of a line whose time has come as tasks like the one at its head.
-func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head *storetype.Record, group *groupLane) error {
-	first := Describe(head, c.now)
-	firstAt := lane.TimeAt(clock.FromTime(head.Due), c.now)
+// addDueRanges counts the entries of a line whose time has come as tasks like those at its head.
+func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head []storetype.Record, group *groupLane) error {
+	first := Describe(&head[0], c.now)
 	recentFrom, recentTo := fleet.FlowWindow(c.now)
 	bounds := []clock.Micros{0, recentFrom, recentTo, c.now + clock.Millisecond}
 	for i := range len(bounds) - 1 {
@@ -107,20 +109,30 @@ func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head *storet
 			if err != nil {
 				return err
 			}
-			size += n
+			size += n - c.addBlockingTasks(head, query)
 		}
+		size = max(size, 0) // the head may have left since it was read
 
 		task := first
 		task.State = dueState(first.Group)
-		task.ReadyAt = max(firstAt, bounds[i])
-		if size > 0 && task.ReadyAt == firstAt && firstAt < bounds[i+1] && !first.State.Due() {
-			c.add(&first, 1) // an ordered task keeps its position while it runs or waits for a retry
-			size--
-		}
+		task.ReadyAt = max(lane.TimeAt(clock.FromTime(head[0].Due), c.now), bounds[i])
 		c.add(&task, float64(size))
 		if group != nil {
 			group.due += float64(size)
 		}
 	}
 	return nil
+}
+
+// addBlockingTasks counts the ordered tasks that keep their positions in a range while they run or
+// wait for a retry, and returns their number.
+func (c *counter) addBlockingTasks(head []storetype.Record, query storetype.DueQuery) (n int) {
+	for i := range head {
+		inRange := !head[i].Due.Before(query.From) && head[i].Due.Before(query.To)
+		if task := Describe(&head[i], c.now); inRange && !task.State.Due() {
+			c.add(&task, 1)
+			n++
+		}
+	}
+	return n
 }

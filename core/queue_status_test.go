@@ -1,0 +1,245 @@
+package core_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// enqueueBatch enqueues n tasks in one batch. The handler defaults to "work".
+func (c *cluster) enqueueBatch(n int, task func(i int) core.Task) {
+	c.t.Helper()
+	tasks := make([]core.Task, n)
+	for i := range tasks {
+		tasks[i] = task(i)
+		tasks[i].Handler = cmp.Or(tasks[i].Handler, "work")
+	}
+	_, err := c.client().EnqueueAll(c.t.Context(), tasks)
+	c.must(err)
+}
+
+func same(task core.Task) func(int) core.Task { return func(int) core.Task { return task } }
+
+func (c *cluster) queues(s *core.Scheduler) map[string]core.QueueStatus {
+	c.t.Helper()
+	list, err := s.Queues(c.t.Context())
+	c.must(err)
+	byName := map[string]core.QueueStatus{}
+	for _, q := range list {
+		byName[q.Name] = q
+	}
+	return byName
+}
+
+func countsByState(q *core.QueueStatus) map[core.TaskState]int {
+	return map[core.TaskState]int{
+		core.TaskReady: q.Ready, core.TaskWaiting: q.Waiting, core.TaskRunning: q.Running,
+		core.TaskScheduled: q.Scheduled, core.TaskRetrying: q.Retrying, core.TaskFailed: q.Failed,
+	}
+}
+
+// actsAsLabelled fails, succeeds or keeps running according to the label "acts".
+func actsAsLabelled(ctx context.Context, run core.Run) error {
+	switch run.Labels["acts"] {
+	case "fails":
+		return errors.New("failed")
+	case "succeeds":
+		return nil
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// fillStates starts a pod with three busy workers, and gives the queue "mail" tasks in every state.
+// Each count is a multiple of n, apart from the running tasks. It returns the counts.
+func (c *cluster) fillStates(n int) map[core.TaskState]int {
+	fails := map[string]string{"acts": "fails"}
+	c.put(core.Job{ID: "nightly", Handler: "work", Queue: "mail", Schedule: core.Every(24 * time.Hour)})
+	c.start(core.Options{Concurrency: 3, Queues: []string{"mail", "default"}, Drain: -1}, actsAsLabelled)
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: map[string]string{"acts": "succeeds"}}))
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: fails, AtMostOnce: true}))
+	c.enqueueBatch(7, same(core.Task{Labels: fails, AtMostOnce: true}))
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: 5 * time.Minute}}))
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: time.Hour}}))
+	clock.Sleep(c.t.Context(), 30*time.Second)
+	c.enqueueBatch(1, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
+	clock.Sleep(c.t.Context(), time.Second)
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
+	c.enqueueBatch(3*n+2, same(core.Task{Queue: "mail"}))
+	clock.Sleep(c.t.Context(), time.Second)
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Handler: "renamed"}))
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", Group: "tenant", GroupLimit: 2}))
+	c.enqueueBatch(2*n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Minute)}))
+	c.enqueueBatch(n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Hour)}))
+	clock.Sleep(c.t.Context(), 20*time.Second)
+	return map[core.TaskState]int{
+		core.TaskReady: 4 * n, core.TaskWaiting: 2 * n, core.TaskRunning: 3,
+		core.TaskScheduled: 3 * n, core.TaskRetrying: 2 * n, core.TaskFailed: n,
+	}
+}
+
+// Short lines are read whole, and long ones are counted.
+func TestQueuesCountAndListEachState(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{3, 300} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			t.Parallel()
+			withCluster(t, func(t *testing.T, c *cluster) {
+				want := c.fillStates(n)
+				queues := c.queues(c.client())
+				mail := queues["mail"]
+				if got := countsByState(&mail); !maps.Equal(got, want) || mail.Margin != 0 || mail.AtLeast {
+					t.Errorf("got %+v, want %v", mail, want)
+				}
+				unserved := []core.UnservedTasks{{Handler: "renamed", Tasks: n}}
+				if mail.Runnable != 4*n+2 || time.Since(mail.OldestReady) != 21*time.Second || !slices.Equal(mail.Unserved, unserved) {
+					t.Errorf("got %+v", mail)
+				}
+				if other := queues["default"]; other.Failed != 7 || other.Ready != 0 || other.Pods != 1 {
+					t.Errorf("got %+v", other)
+				}
+				for state, count := range want {
+					if got := c.countListed(t.Context(), core.TaskFilter{Queue: "mail", State: state}); got != count {
+						t.Errorf("%d %s tasks are listed, want %d", got, state, count)
+					}
+				}
+				if got := c.countListed(t.Context(), core.TaskFilter{Handler: "renamed", State: core.TaskReady}); got != n {
+					t.Errorf("%d tasks of one handler are listed", got)
+				}
+			})
+		})
+	}
+}
+
+// countListed returns the number of different tasks on all pages of a list.
+func (c *cluster) countListed(ctx context.Context, filter core.TaskFilter) int {
+	c.t.Helper()
+	seen := map[string]bool{}
+	for q := (core.TaskQuery{TaskFilter: filter, Limit: 150, Brief: true}); ; {
+		tasks, next, err := c.client().TaskPage(ctx, q)
+		c.must(err)
+		for i := range tasks {
+			if seen[tasks[i].ID] {
+				c.t.Errorf("%s is listed twice", tasks[i].ID)
+			}
+			seen[tasks[i].ID] = true
+		}
+		if q.After = next; next == "" {
+			return len(seen)
+		}
+	}
+}
+
+// A readingStore counts the index entries that it returns, and hides the fast count of its store.
+type readingStore struct {
+	core.Store
+
+	entries *int
+}
+
+func (s readingStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	recs, err := s.Store.Due(ctx, q)
+	*s.entries += len(recs)
+	return recs, err
+}
+
+// countWith returns the queues as a client of store sees them.
+func (c *cluster) countWith(store core.Store) map[string]core.QueueStatus {
+	c.t.Helper()
+	s, err := core.New(store, nil)
+	c.must(err)
+	return c.queues(s)
+}
+
+func TestQueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		var entries [2]int
+		for i, total := range []int{600, 6000} {
+			c.enqueueBatch(total-600*i, same(core.Task{}))
+			counting := struct {
+				readingStore
+				core.DueCounter
+			}{readingStore{c.store, &entries[i]}, c.store}
+			if got := c.countWith(counting)["default"]; got.Ready != total || got.AtLeast || got.Margin != 0 {
+				t.Errorf("got %+v, want %d ready tasks", got, total)
+			}
+		}
+		if entries[0] != entries[1] {
+			t.Errorf("the counts read %v entries", entries)
+		}
+
+		c.enqueueBatch(10, same(core.Task{Queue: "small"}))
+		got := c.countWith(readingStore{c.store, new(int)})
+		if large := got["default"]; large.Ready != 5000 || !large.AtLeast || got["small"].Ready != 10 || got["small"].AtLeast {
+			t.Errorf("without a fast count: %+v", got)
+		}
+	})
+}
+
+func TestQueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueSlow(600, time.Second, core.Task{})
+		c.start(core.Options{Concurrency: 5, Drain: -1}, takesAsNamed)
+		c.start(core.Options{Concurrency: 5, Drain: -1}, takesAsNamed)
+		for range 80 {
+			c.enqueueSlow(1, time.Second, core.Task{})
+			time.Sleep(250 * time.Millisecond)
+		}
+		got := c.queues(c.client())["default"]
+		left, shrinks := got.DrainTime()
+		if math.Abs(got.In-4) > 0.5 || math.Abs(got.Out-10) > 0.5 || !shrinks || (left-80*time.Second).Abs() > 10*time.Second {
+			t.Errorf("got %+v, which ends in %v", got, left)
+		}
+
+		time.Sleep(time.Minute)
+		for range 80 { // these start at once, so only the pods can count them
+			c.enqueueSlow(1, time.Second, core.Task{})
+			time.Sleep(250 * time.Millisecond)
+		}
+		if got := c.queues(c.client())["default"]; math.Abs(got.In-4) > 0.5 || math.Abs(got.Out-4) > 0.5 {
+			t.Errorf("without a backlog: %+v", got)
+		}
+	})
+}
+
+// TestRelease_QueuesCountAMillionTasks mixes queues and states in the ranges that need samples.
+func TestRelease_QueuesCountAMillionTasks(t *testing.T) {
+	const total, groups = 1_000_000, 10_000
+	withCluster(t, func(t *testing.T, c *cluster) {
+		names := []string{"a", "a", "a", "b", "c"}
+		soon := time.Now().Add(5 * time.Minute)
+		for range 10 {
+			c.enqueueBatch(total/10, func(i int) core.Task {
+				task := core.Task{Queue: names[i%len(names)], Group: fmt.Sprint(i % groups), GroupLimit: 2}
+				if i/groups < 2 {
+					task.At = soon
+				}
+				return task
+			})
+		}
+		time.Sleep(2 * time.Second)
+		queues := c.queues(c.client())
+		for name, share := range map[string]int{"a": 3, "b": 1, "c": 1} {
+			got, tasks := queues[name], total/len(names)*share
+			t.Logf("%+v", got)
+			worst := max(got.Waiting-tasks*4/5, tasks*4/5-got.Waiting, got.Scheduled-tasks/5, tasks/5-got.Scheduled)
+			if worst > total/100 || got.Margin == 0 || got.Margin > total*11/1000 {
+				t.Errorf("queue %s is off by %d tasks", name, worst)
+			}
+			if want := float64(2 * groups / len(names) * share); math.Abs(float64(got.Runnable)-want) > want/2 {
+				t.Errorf("queue %s has %d runnable tasks, want about %v", name, got.Runnable, want)
+			}
+		}
+	})
+}

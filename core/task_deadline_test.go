@@ -1,0 +1,154 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// expectFailures checks that exactly the given tasks have failed, all with the same outcome.
+func (c *cluster) expectFailures(kind core.OutcomeKind, ids ...string) {
+	c.t.Helper()
+	var got []string
+	for _, task := range c.failedTasks() {
+		got = append(got, task.ID)
+		if last := task.Recent[0]; last.Kind != kind || !strings.Contains(last.Reason+last.Error, "deadline") {
+			c.t.Errorf("%s ended with %+v", task.ID, last)
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(ids))) {
+		c.t.Errorf("%d tasks have failed, want %d", len(got), len(ids))
+	}
+}
+
+func TestDeadlineEndsWaitingTasksWhileAllWorkersAreBusy(t *testing.T) {
+	t.Parallel()
+	cases := map[string]core.Task{
+		"plain":      {},
+		"in a group": {Group: "g"},
+		"ordered":    {Group: "g", Ordered: true},
+		"unserved":   {Handler: "renamed"},
+	}
+	for name, task := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withCluster(t, func(t *testing.T, c *cluster) {
+				c.enqueueSlow(1, time.Minute, core.Task{Priority: 1})
+				c.start(core.Options{Concurrency: 1}, takesAsNamed)
+				task.Deadline = time.Now().Add(5 * time.Second)
+				ids := c.enqueueSeries(600, task)
+				time.Sleep(4 * time.Second)
+				c.expectFailures(core.TimedOut)
+				time.Sleep(12 * time.Second)
+				c.expectFailures(core.TimedOut, ids...)
+				time.Sleep(time.Minute)
+				if n := len(c.ran("")); n != 1 {
+					t.Errorf("%d expired tasks have started", n-1)
+				}
+			})
+		})
+	}
+}
+
+func TestDeadlineEndsATaskThatWaitsForARateLimitOrIsPaused(t *testing.T) {
+	t.Parallel()
+	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+		deadline := time.Now().Add(20 * time.Second)
+		limited := c.enqueueSeries(4, core.Task{Group: "g", GroupRate: core.Rate{Starts: 1, Per: time.Hour}, Deadline: deadline})
+		paused := c.enqueue(core.Task{At: time.Now().Add(time.Second), Deadline: deadline}).Job
+		c.must(c.client().Pause(t.Context(), paused, "", time.Time{}))
+		time.Sleep(45 * time.Second)
+		c.expectStarts(limited[0])
+		c.expectFailures(core.TimedOut, append(limited[1:], paused)...)
+
+		if _, err := c.client().RetryTask(t.Context(), paused); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("a retry after the deadline returned %v", err)
+		}
+	})
+}
+
+func TestDeadlineEndsAttempts(t *testing.T) {
+	t.Parallel()
+	cases := map[string]struct {
+		work     core.Handler
+		attempts int
+		kind     core.OutcomeKind
+	}{
+		"running": {func(ctx context.Context, _ core.Run) error {
+			<-ctx.Done()
+			return context.Cause(ctx)
+		}, 1, core.TimedOut},
+		"retrying": {func(context.Context, core.Run) error { return errors.New("failed") }, 2, core.Failed},
+		"snoozed":  {func(context.Context, core.Run) error { return core.Snooze(6 * time.Second) }, 3, core.TimedOut},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withPods(t, 2, tc.work, func(t *testing.T, c *cluster) {
+				id := c.enqueue(core.Task{Deadline: time.Now().Add(15 * time.Second)}).Job
+				time.Sleep(16 * time.Second)
+				c.expectFailures(tc.kind, id)
+				time.Sleep(time.Minute)
+				if n := len(c.ran(id)); n != tc.attempts {
+					t.Errorf("got %d attempts, want %d", n, tc.attempts)
+				}
+			})
+		})
+	}
+}
+
+func TestWaitTaskReturnsEveryKindOfOutcome(t *testing.T) {
+	t.Parallel()
+	failsOnRequest := func(ctx context.Context, run core.Run) error {
+		clock.Sleep(ctx, 3*time.Second)
+		if strings.HasSuffix(run.Job, "fails") {
+			return core.Permanent(errors.New("no such user"))
+		}
+		return ctx.Err()
+	}
+	withPods(t, 1, failsOnRequest, func(t *testing.T, c *cluster) {
+		soon := time.Now().Add(2 * time.Second)
+		cases := []struct {
+			task  core.Task
+			kind  core.OutcomeKind
+			error string
+		}{
+			{core.Task{ID: "succeeds"}, core.Succeeded, ""},
+			{core.Task{ID: "discarded", Discard: true}, core.Succeeded, ""},
+			{core.Task{ID: "fails"}, core.Failed, "no such user"},
+			{core.Task{ID: "cancelled-running"}, core.Cancelled, ""},
+			{core.Task{ID: "cancelled-waiting", At: soon}, core.Cancelled, ""},
+			{core.Task{ID: "expires", Queue: "unserved", Deadline: soon}, core.TimedOut, "deadline"},
+		}
+		var waits sync.WaitGroup
+		for _, tc := range cases {
+			id := c.enqueue(tc.task).Job
+			waits.Go(func() {
+				got, err := c.client().WaitTask(t.Context(), id)
+				if err != nil || got.Kind != tc.kind || got.Job != id || !strings.Contains(got.Error, tc.error) {
+					t.Errorf("%s: got %+v, %v", id, got, err)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		c.must(c.client().CancelTask(t.Context(), "work~cancelled-running"))
+		c.must(c.client().CancelTask(t.Context(), "work~cancelled-waiting"))
+		waits.Wait()
+
+		if _, err := c.client().WaitTask(t.Context(), "work~missing"); !errors.Is(err, core.ErrNotFound) {
+			t.Errorf("a missing task: %v", err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := c.client().WaitTask(ctx, c.enqueue(core.Task{}).Job); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("an ended context: %v", err)
+		}
+	})
+}

@@ -1,0 +1,187 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// debounce enqueues the task "doc" with a delay of one second.
+func (c *cluster) debounce(payload int, task core.Task) core.Enqueued {
+	c.t.Helper()
+	task.ID = "doc"
+	task.Debounce = time.Second
+	got, err := work.Enqueue(c.t.Context(), c.client(), payload, task)
+	c.must(err)
+	return got
+}
+
+// expectPayloads checks the payloads with which a job's handler has started.
+func (c *cluster) expectPayloads(id string, want ...string) {
+	c.t.Helper()
+	var got []string
+	for _, run := range c.ran(id) {
+		got = append(got, string(run.Payload.Bytes()))
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("%s ran with the payloads %q, want %q", id, got, want)
+	}
+}
+
+func TestDebounceRunsTheLatestPayloadOnce(t *testing.T) {
+	t.Parallel()
+	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+		for i := range 50 {
+			if got := c.debounce(i, core.Task{}); got.Duplicate || got.Replaced != (i > 0) {
+				t.Fatalf("request %d: %+v", i, got)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		c.expectPayloads("work~doc")
+		time.Sleep(time.Second)
+		c.expectPayloads("work~doc", "49")
+	})
+}
+
+func TestDebounceStopsPostponingAtTheMaximumDelay(t *testing.T) {
+	t.Parallel()
+	withPods(t, 2, nil, func(_ *testing.T, c *cluster) {
+		for i := range 10 {
+			c.debounce(i, core.Task{MaxDelay: 3 * time.Second})
+			time.Sleep(700 * time.Millisecond)
+		}
+		c.expectPayloads("work~doc", "4", "9")
+	})
+}
+
+func TestDebounceRunsOnceMoreAfterAnyStart(t *testing.T) {
+	t.Parallel()
+	slow := func(ctx context.Context, _ core.Run) error {
+		clock.Sleep(ctx, 8*time.Second)
+		return ctx.Err()
+	}
+	failsFirst := func(_ context.Context, run core.Run) error {
+		if string(run.Payload.Bytes()) == "0" {
+			return errors.New("failed")
+		}
+		return nil
+	}
+	cases := map[string]struct {
+		work core.Handler
+		task core.Task
+	}{
+		"running":            {slow, core.Task{}},
+		"running in a group": {slow, core.Task{Group: "g", GroupLimit: 5}},
+		"finished":           {nil, core.Task{}},
+		"discarded":          {nil, core.Task{Discard: true}},
+		"retrying":           {failsFirst, core.Task{}},
+		"failed":             {failsFirst, core.Task{AtMostOnce: true}},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withPods(t, 2, tc.work, func(t *testing.T, c *cluster) {
+				c.debounce(0, tc.task)
+				time.Sleep(2 * time.Second)
+				if c.debounce(1, tc.task).Replaced || !c.debounce(2, tc.task).Replaced {
+					t.Error("only the second request should replace a waiting one")
+				}
+				outcome, err := c.client().WaitTask(t.Context(), "work~doc")
+				c.must(err)
+				c.expectPayloads("work~doc", "0", "2")
+				if outcome.Kind != core.Succeeded || !outcome.Fire.Equal(c.ran("work~doc")[1].Fire) {
+					t.Errorf("the wait ended with %+v", outcome)
+				}
+				if runs := c.ran("work~doc"); strings.HasPrefix(name, "running") && runs[1].at.Sub(runs[0].at) < 8*time.Second {
+					t.Error("the two runs overlapped")
+				}
+			})
+		})
+	}
+}
+
+func TestDebouncedTaskKeepsItsPlaceInABacklog(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(_ *testing.T, c *cluster) {
+		c.enqueueSlow(5, time.Second, core.Task{})
+		c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+		c.debounce(0, core.Task{})
+		time.Sleep(1500 * time.Millisecond)
+		c.enqueueSlow(30, time.Second, core.Task{})
+		for i := 1; i <= 3; i++ {
+			c.debounce(i, core.Task{})
+			time.Sleep(time.Second)
+		}
+		time.Sleep(2 * time.Second)
+		c.expectPayloads("work~doc", "3")
+	})
+}
+
+// A delayedStore adds a round trip to the calls that a claim needs.
+type delayedStore struct{ core.Store }
+
+func (s delayedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	clock.Sleep(ctx, 4*time.Millisecond)
+	return s.Store.Apply(ctx, ops)
+}
+
+func (s delayedStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	clock.Sleep(ctx, 4*time.Millisecond)
+	return s.Store.Get(ctx, q)
+}
+
+// The clients are faster than the pod, so they would win every compare-and-set.
+func TestConstantRequestsDoNotStarveADebouncedTask(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startWith(delayedStore{c.store.Connect()}, core.Options{}, nil)
+		time.Sleep(time.Second)
+		client := c.client()
+		task := core.Task{ID: "doc", Debounce: 100 * time.Millisecond, MaxDelay: 200 * time.Millisecond}
+		var other core.Enqueued
+		for i, end := 0, time.Now().Add(5*time.Second); time.Now().Before(end); i++ {
+			_, err := work.Enqueue(t.Context(), client, i, task)
+			c.must(err)
+			if i == 500 {
+				other = c.enqueue(core.Task{})
+			}
+			time.Sleep(3 * time.Millisecond)
+		}
+		if n := len(c.ran("work~doc")); n < 5 {
+			t.Errorf("the task ran %d times in five seconds", n)
+		}
+		if runs := c.ran(other.Job); len(runs) != 1 || runs[0].at.Sub(other.Fire) > 100*time.Millisecond {
+			t.Errorf("another task of the lane was delayed: %v", runs)
+		}
+	})
+}
+
+func TestInvalidDebounceOrDeadline(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	cases := []struct {
+		field string
+		task  core.Task
+	}{
+		{"debounce", core.Task{Debounce: time.Second}},
+		{"debounce", core.Task{ID: "a", Debounce: -time.Second}},
+		{"debounce", core.Task{ID: "a", Debounce: time.Second, Group: "g", Ordered: true}},
+		{"max_delay", core.Task{ID: "a", MaxDelay: time.Second}},
+		{"max_delay", core.Task{ID: "a", Debounce: time.Minute, MaxDelay: time.Second}},
+		{"at", core.Task{At: now, Deadline: now}},
+		{"deadline", core.Task{Deadline: now.AddDate(500, 0, 0)}},
+	}
+	client := newCluster(t).client()
+	for _, tc := range cases {
+		_, err := work.Enqueue(t.Context(), client, 1, tc.task)
+		if invalid, ok := errors.AsType[*core.FieldError](err); !ok || invalid.Field != tc.field || invalid.Remedy == "" {
+			t.Errorf("%+v: got %v, want an error for %s", tc.task, err, tc.field)
+		}
+	}
+}
