@@ -226,7 +226,7 @@ func (s *transition) checkTask() {
 		if r := find(s.old.Runs, o.Fire); r == nil || r.Retired || t.cancels > 0 || s.c.w.Weak {
 			continue
 		}
-		if n := t.taken[o.Fire.UnixMicro()]; o.Kind == core.Lost && !t.AtMostOnce && n <= maxTakeovers {
+		if n := t.taken[o.Fire.UnixMicro()]; o.Kind == core.Lost && !t.AtMostOnce && n <= maxTakeovers && (t.Deadline.IsZero() || o.Ended.Before(t.Deadline)) {
 			s.fail("uncounted", "%v is lost after %d takeovers", o.Fire, n)
 		}
 		if n := t.count(o.Fire, resultFailed); o.Kind == core.Failed && n <= t.Retry.Max && t.count(o.Fire, resultPermanent) == 0 && !t.nearDeadline(o.Ended) {

@@ -27,7 +27,6 @@ func (s *stepper) enforceDeadline() {
 	if s.state.Cursor != 0 {
 		s.add(CauseSchedule)
 	}
-	s.effects.Retries = nil // a rerun that this step has scheduled does not happen
 	for i := range slices.Backward(s.state.Runs) {
 		s.end(i, EndedRun{Kind: TimedOut, End: s.env.Now, Error: errorExpired})
 	}

@@ -97,6 +97,8 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 		o.Kind = Cancelled
 		o.Reason = r.Cancel
 		ranUntil = s.env.Now
+	case s.spec.MissesDeadline(s.env.Now):
+		o.Reason = why + ", and " + reasonNoTimeLeft
 	case s.spec.Recover == jobdef.RecoverRerun && s.lastAttempt(r) == "" && withinTakeoverLimit:
 		s.noHandlerRan(ranUntil, s.env.Now)
 		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
