@@ -40,11 +40,14 @@ func (r *Role) UnmarshalText(b []byte) error {
 // A Grant gives a role for the jobs in a scope. A job is in the scope if it matches each list that
 // is not empty.
 //
+// A prefix matches the start of a job ID. It also matches the start of a task's own ID ([Task.ID]),
+// unless the name of the task's handler contains a slash. A generated ID matches no prefix.
+//
 // Groups, calendars and locks have no queue or handler. They are in a limited scope only if their
 // names start with one of its Prefixes.
 type Grant struct {
 	Role     Role     `json:"role"`
-	Prefixes []string `json:"prefixes,omitempty"` // prefixes of job IDs
+	Prefixes []string `json:"prefixes,omitempty"` // prefixes of job IDs and task IDs
 	Queues   []string `json:"queues,omitempty"`
 	Handlers []string `json:"handlers,omitempty"`
 }
@@ -56,7 +59,9 @@ func (g *Grant) hasPrefixOf(name string) bool {
 }
 
 // admitsID reports whether the scope can include a job with the given ID.
-func (g *Grant) admitsID(id string) bool { return len(g.Prefixes) == 0 || g.hasPrefixOf(id) }
+func (g *Grant) admitsID(id string) bool {
+	return len(g.Prefixes) == 0 || g.hasPrefixOf(id) || g.hasPrefixOfTask(id)
+}
 
 func (g *Grant) covers(j *jobdef.Job) bool {
 	listed := func(list []string, name string) bool { return len(list) == 0 || slices.Contains(list, name) }
@@ -119,18 +124,24 @@ func (a Access) admitsID(role Role, id string) bool {
 }
 
 // prefixes returns sorted, disjoint prefixes that cover the visible job IDs with the given prefix.
-func (a Access) prefixes(within string) []string {
+// Tasks that are visible because of their own IDs are covered only for the given handlers.
+func (a Access) prefixes(within string, handlers []string) []string {
 	var all []string
 	for _, g := range a {
-		if g.admitsID(within) {
+		if len(g.Prefixes) == 0 {
 			return []string{within}
 		}
-		for _, p := range g.Prefixes {
-			if strings.HasPrefix(p, within) {
-				all = append(all, p)
+		all = append(all, g.Prefixes...)
+		for _, handler := range handlers {
+			for _, p := range g.Prefixes {
+				all = append(all, TaskID(handler, p))
 			}
 		}
 	}
+	if slices.ContainsFunc(all, func(p string) bool { return strings.HasPrefix(within, p) }) {
+		return []string{within}
+	}
+	all = slices.DeleteFunc(all, func(p string) bool { return !strings.HasPrefix(p, within) })
 	slices.Sort(all)
 	var disjoint []string
 	for _, p := range all {
@@ -173,6 +184,8 @@ func (a Access) deny(role Role, format string, args ...any) error {
 	missing := fmt.Sprintf(problem, role, fmt.Sprintf(format, args...))
 	return fmt.Errorf("%w: %s; the token has %s", ErrForbidden, missing, strings.Join(has, " and "))
 }
+
+func withRemedy(err error, remedy string) error { return fmt.Errorf("%w; %s", err, remedy) }
 
 func forbidden(ctx context.Context, role Role, format string, args ...any) error {
 	return accessOf(ctx).deny(role, format, args...)

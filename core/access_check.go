@@ -24,9 +24,12 @@ func (req *request) authorize(access Access) error {
 	for i := range req.events {
 		event := &req.events[i]
 		role := requiredRole(event)
-		outOfScope := old != nil && !access.allowsJob(role, old)
-		if !access.admitsID(role, req.id) || outOfScope {
+		if !access.admitsID(role, req.id) {
 			req.spec = nil // results must not reveal the definition
+			return access.denyID(role, req.id, event)
+		}
+		if old != nil && !access.allowsJob(role, old) {
+			req.spec = nil
 			return access.deny(role, "this job")
 		}
 		if event.Job == nil {
@@ -151,7 +154,15 @@ func (s *Scheduler) CheckVisible(ctx context.Context, id string) error {
 // must still check each job.
 func visiblePages(ctx context.Context, store Store, access Access, q JobQuery) iter.Seq2[[]Record, error] {
 	return func(yield func([]Record, error) bool) {
-		for _, prefix := range access.prefixes(q.Prefix) {
+		var handlers []string
+		if !q.SkipTasks && access.listsByPrefix() {
+			var err error
+			if handlers, err = sharedHandlers(ctx, store, q); err != nil {
+				yield(nil, err)
+				return
+			}
+		}
+		for _, prefix := range access.prefixes(q.Prefix, handlers) {
 			list := ListQuery{Prefix: keyspace.JobPrefix + prefix}
 			if q.After != "" {
 				list.After = keyspace.JobPrefix + q.After
