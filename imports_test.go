@@ -45,6 +45,7 @@ func rules() []rule {
 		operation = "internal/operation"
 		textfile  = "internal/textfile"
 		timetext  = "internal/timetext"
+		traceKeys = "internal/tracelabel"
 		watchgap  = "internal/watchgap"
 	)
 	return []rule{
@@ -93,7 +94,7 @@ func rules() []rule {
 		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, operation}},
 		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
 		{
-			dir: "notify", own: []string{"core", explain, textfile, timetext}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
@@ -107,6 +108,7 @@ func rules() []rule {
 		{dir: explain, own: []string{"core", timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: fsync},
+		{dir: traceKeys},
 		{dir: "internal/spelling"},
 		{dir: "internal/localport"},
 

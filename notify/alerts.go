@@ -328,13 +328,3 @@ func within(labels map[string]string) (time.Duration, error) {
 	}
 	return d, nil
 }
-
-// hasLabels reports whether job contains all of the wanted labels.
-func hasLabels(job, asked map[string]string) bool {
-	for k, v := range asked {
-		if is, ok := job[k]; !ok || is != v {
-			return false
-		}
-	}
-	return true
-}

@@ -35,6 +35,12 @@ type Receiver struct {
 	// gets notices for all jobs.
 	Labels map[string]string `yaml:"labels"`
 
+	// Prefixes limits the receiver to the jobs and tasks whose IDs start with one of these prefixes,
+	// and Queues limits it to those in one of these queues. Both mean the same as in a [core.Grant].
+	// A job must pass all of the filters that are set.
+	Prefixes []string `yaml:"prefixes"`
+	Queues   []string `yaml:"queues"`
+
 	// If Each is true, the receiver gets a separate message for every job. By default, one message
 	// combines all notices that are created at the same time.
 	Each bool `yaml:"each"`
@@ -169,6 +175,7 @@ func (c *Config) check() error {
 
 func (r *Receiver) check(at string, invalid func(field, problem, remedy string)) {
 	r.checkType(at, invalid)
+	r.checkFilters(at, invalid)
 	ways := 0
 	for _, there := range []bool{r.URL != "", r.Mail != nil, r.Handler != ""} {
 		if there {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 // A Message is a batch of notices that is sent to one receiver.
@@ -45,8 +46,9 @@ type Notice struct {
 	// reminder, not of the original notice.
 	Detected time.Time `json:"detected,omitzero"`
 
-	receivers []string // receivers that get the notice even if their labels do not select the job
-	broadcast bool     // all receivers get the notice
+	about     subject
+	receivers []string // receivers that get the notice even if their filters do not select the job
+	broadcast bool     // all receivers get the notice, unless they exclude its queue
 }
 
 const (
@@ -61,7 +63,8 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 	}
 	return Notice{
 		Job: j.ID, Kind: t.kind, Problem: explain.Brief(t.problem), Remedy: t.remedy,
-		Since: since.UTC(), Detected: now.UTC(), Times: t.times, Labels: j.Labels,
+		Since: since.UTC(), Detected: now.UTC(), Times: t.times, Labels: tracelabel.Without(j.Labels),
+		about: subjectOf(&j.Job),
 	}
 }
 

@@ -87,11 +87,6 @@ func (n *Notifier) enqueue(m *state, notices []Notice) {
 	}
 }
 
-// selects reports whether the receiver gets the notice.
-func (r *Receiver) selects(notice *Notice) bool {
-	return hasLabels(notice.Labels, r.Labels) || notice.broadcast || slices.Contains(notice.receivers, r.Name)
-}
-
 // subscribe records that the receiver was sent this notice, so that it also gets the recovery
 // notice later.
 func (m *state) subscribe(receiver string, notice *Notice) {

@@ -51,6 +51,13 @@ func (p *subset) add(name, kind, problem, remedy string) {
 	p.found[name] = s
 }
 
+// limitToQueue keeps a summary from the receivers that exclude the queue of its jobs.
+func (p *subset) limitToQueue(name, queue string) {
+	s := p.found[name]
+	s.about.queue = queue
+	p.found[name] = s
+}
+
 // These are the names of the summaries that are not about one handler.
 const (
 	failingName   = "* (failing jobs)"
@@ -78,6 +85,7 @@ func (p *subset) findUnserved(v *core.Survey, open map[string]*summaryAlert) {
 		}
 		if count > maxSingleUnserved || count > 0 && open[name] != nil {
 			p.add(name, Unserved, fmt.Sprintf("about %d jobs cannot run: %s", count, class.Problem), class.Remedy)
+			p.limitToQueue(name, cmp.Or(class.Job.Queue, core.DefaultQueue))
 		}
 	}
 }

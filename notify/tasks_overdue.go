@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 // overdueName returns the name of the summary of an overdue task. It differs from the name of the
@@ -62,7 +63,8 @@ func (x *snapshot) overdueTasks() []summary {
 		}
 		h := judge.StalledTask(j)
 		found = append(found, summary{delay: gracePeriod, mild: isMild(&h, x.now), example: j.ID, Notice: Notice{
-			Job: overdueName(j), Kind: h.State, Remedy: h.Remedy, Since: h.Since, Labels: j.Labels, Tasks: count, Link: "tasks",
+			Job: overdueName(j), Kind: h.State, Remedy: h.Remedy, Since: h.Since, Tasks: count, Link: "tasks",
+			Labels: tracelabel.Without(j.Labels), about: subjectOf(&j.Job),
 			Problem: fmt.Sprintf("at least %d due; the oldest is %s: %s", count, j.ID, explain.Brief(h.Problem)),
 		}})
 	}

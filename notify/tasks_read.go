@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 const (
@@ -41,9 +42,10 @@ type taskGroup struct {
 // taskGroups holds groups by receiver and by the pattern of their IDs.
 type taskGroups map[string]map[string]*taskGroup
 
-// patternOf returns the name of a task's group.
+// patternOf returns the name of a task's group. It checks the label against the ID, because any
+// team can set the label.
 func patternOf(j *core.JobStatus) string {
-	if of := j.Labels[core.LabelRunOf]; of != "" {
+	if of := j.Labels[core.LabelRunOf]; of != "" && strings.HasPrefix(j.ID, of+runOfInfix) {
 		return core.TaskID(of+runOfInfix, "*")
 	}
 	return core.TaskID(j.Handler, "*")
@@ -167,7 +169,7 @@ func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state) {
 	pattern := patternOf(j)
 	for i := range receivers {
 		name := receivers[i].Name
-		if !hasLabels(j.Labels, receivers[i].Labels) {
+		if !receivers[i].matches(subjectOf(&j.Job), j.Labels) {
 			continue
 		}
 		if all[name] == nil {
@@ -182,7 +184,7 @@ func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state) {
 			g.Fresh++
 		}
 		if !ended.Before(g.Ended) {
-			g.ID, g.Ended, g.Labels = j.ID, ended, j.Labels
+			g.ID, g.Ended, g.Labels = j.ID, ended, tracelabel.Without(j.Labels)
 		}
 	}
 }

@@ -1,0 +1,110 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/tracelabel"
+)
+
+// wantRouted compares the job, kind and number of tasks in each host's new notices with want.
+func (r *rig) wantRouted(want map[string][]string) {
+	r.t.Helper()
+	r.run("")
+	for host, notices := range want {
+		var got []string
+		for _, n := range r.got[host] {
+			got = append(got, fmt.Sprint(n.Job, " ", n.Kind, " ", n.Tasks))
+			if _, ok := n.Labels[tracelabel.Parent]; ok {
+				r.t.Errorf("the notice about %s has the labels %v", n.Job, n.Labels)
+			}
+		}
+		if slices.Sort(got); !slices.Equal(got, notices) {
+			r.t.Errorf("%s got %q, want %q", host, got, notices)
+		}
+	}
+	clear(r.got)
+}
+
+func TestRoutingByPrefixAndQueue(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t,
+			Receiver{URL: "http://billing", Prefixes: []string{"billing/"}},
+			Receiver{URL: "http://default", Queues: []string{core.DefaultQueue}},
+			Receiver{URL: "http://both", Prefixes: []string{"billing/"}, Queues: []string{"idle"}},
+		)
+		r.run("")
+		must := func(_ any, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, id := range []string{"billing/job", "shop/job"} {
+			must(nil, r.s.Put(t.Context(), core.Job{ID: id, Handler: "bad", Schedule: core.Manual()}))
+			must(r.s.RunNow(t.Context(), id))
+		}
+		traced := map[string]string{tracelabel.Parent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}
+		for _, task := range []core.Task{
+			{ID: "billing/1", Labels: traced},
+			{ID: "shop/1"},
+			{ID: "shop/2", Labels: map[string]string{core.LabelRunOf: "billing/job"}},
+			{ID: "billing/2", Labels: traced, Queue: "idle"},
+		} {
+			task.Handler, task.AtMostOnce = "bad", true
+			must(r.s.Enqueue(t.Context(), task))
+		}
+		<-time.After(5 * time.Second) // simulated time
+		r.wantRouted(map[string][]string{
+			"billing": {"bad~* failing 1", "billing/job failing 0"},
+			"default": {"bad~* failing 3", "billing/job failing 0", "shop/job failing 0"},
+			"both":    nil,
+		})
+
+		<-time.After(gracePeriod)
+		r.run("")
+		<-time.After(gracePeriod)
+		unserved := []string{"bad~* (queue idle) unserved 1"}
+		r.wantRouted(map[string][]string{"billing": unserved, "default": nil, "both": unserved})
+
+		for _, id := range []string{"shop/job", "bad~billing/1", "bad~billing/2"} {
+			must(nil, r.s.Delete(t.Context(), id))
+		}
+		r.wantRouted(map[string][]string{
+			"billing": {"bad~* (queue idle) recovered 0", "bad~* recovered 0"},
+			"default": {"shop/job recovered 0"},
+			"both":    {"bad~* (queue idle) recovered 0"},
+		})
+	})
+}
+
+func TestSummaryOfOneQueueSkipsOtherQueues(t *testing.T) {
+	t.Parallel()
+	p := &subset{found: map[string]summary{}}
+	p.add("all", Failing, "", "")
+	p.add("one", Unserved, "", "")
+	p.limitToQueue("one", "shop")
+	all, one := p.found["all"].Notice, p.found["one"].Notice
+	for queue, want := range map[string]bool{"shop": true, "billing": false} {
+		r := Receiver{Queues: []string{queue}, Prefixes: []string{queue + "/"}}
+		if !r.selects(&all) || r.selects(&one) != want {
+			t.Errorf("the receiver of %s selects %v and %v", queue, r.selects(&all), r.selects(&one))
+		}
+	}
+}
+
+func TestInvalidFilters(t *testing.T) {
+	t.Parallel()
+	for filter, want := range map[string]string{`prefixes: [""]`: "receivers.0.prefixes", `queues: ["a,b"]`: "receivers.0.queues"} {
+		_, err := Parse([]byte("receivers: [{url: 'https://example.com', "+filter+"}]"), nil)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error about %s", filter, err, want)
+		}
+	}
+}
