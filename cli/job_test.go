@@ -40,9 +40,16 @@ func withFleet(t *testing.T, pods int, work core.Handler, test func(*virtualFlee
 // must be absent.
 func (f *virtualFleet) run(code int, command string, texts ...string) string {
 	f.t.Helper()
+	return f.runArgs(code, strings.Fields(command), texts...)
+}
+
+// runArgs is like run, for arguments that may contain spaces.
+func (f *virtualFleet) runArgs(code int, args []string, texts ...string) string {
+	f.t.Helper()
+	command := strings.Join(args, " ")
 	var out syncBuffer
 	open := func(context.Context, string) (core.Store, error) { return f.store.Connect(), nil }
-	got := Main(f.t.Context(), strings.Fields(command), Config{
+	got := Main(f.t.Context(), args, Config{
 		Backends: backend.Openers{"test": open, "memory": open}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out,
 		Env: func(name string) (string, bool) {
 			v, ok := map[string]string{cmdutil.EnvBackend: "test://fleet"}[name]

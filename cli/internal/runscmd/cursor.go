@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A cursor is the position of an outcome in the list of all outcomes. Outcomes are ordered by end
@@ -37,19 +38,9 @@ func parseCursor(text string) (cursor, error) {
 	if !ok || err != nil {
 		return cursor{}, bad
 	}
-	trigger, ok := parseTrigger(what)
+	trigger, ok := explain.ParseTrigger(what)
 	if !ok {
 		return cursor{}, bad
 	}
 	return cursor{ended, trigger}, nil
-}
-
-// parseTrigger parses the format of [core.Trigger.String].
-func parseTrigger(text string) (core.Trigger, bool) {
-	at := strings.LastIndexByte(text, '@')
-	if at < 1 {
-		return core.Trigger{}, false
-	}
-	fire, err := time.Parse(time.RFC3339Nano, text[at+1:])
-	return core.Trigger{Job: text[:at], Fire: fire.UTC()}, err == nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // NewWhy returns the "why" command.
@@ -40,6 +41,9 @@ func runWhy(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		if requested.Fire.IsZero() {
+			requested = explain.ResolveRun(ctx, s, requested.Job)
+		}
 		e, err := s.Explain(ctx, requested)
 		if err != nil {
 			return cmdutil.WithNotFoundHint(err)
@@ -53,8 +57,7 @@ func runWhy(env *cmdutil.Env, c *cli.Context) error {
 	})
 }
 
-// whyArguments parses "JOB", "JOB TIME" or "JOB@TIME". A job ID may contain "@", so the character
-// is a separator only if a valid time follows it.
+// whyArguments parses "JOB" or "JOB TIME". It does not split "JOB@TIME", which may be a job's ID.
 func whyArguments(c *cli.Context, now time.Time) (core.Trigger, error) {
 	args := c.Args().Slice()
 	switch {
@@ -63,9 +66,6 @@ func whyArguments(c *cli.Context, now time.Time) (core.Trigger, error) {
 	case len(args) > 2:
 		return core.Trigger{}, cmdutil.Usagef("unexpected argument %q; see \"%s --help\"", args[2], c.Command.HelpName)
 	case len(args) == 1:
-		if t, ok := parseTrigger(args[0]); ok {
-			return t, nil
-		}
 		return core.Trigger{Job: args[0]}, nil
 	}
 	t, err := cmdutil.ParseTime("TIME", args[1], now)
