@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 )
@@ -24,4 +25,33 @@ func jsonFields(t reflect.Type) []jsonField {
 		}
 	}
 	return fields
+}
+
+// jsonPath follows JSON names and array indexes from the type t. It returns the dotted name of the
+// value that they lead to, and its type. The type is nil if a name is unknown.
+func jsonPath(t reflect.Type, path []string) (string, reflect.Type) {
+	names := make([]string, len(path))
+	for i, name := range path {
+		names[i], t = jsonMember(t, name)
+	}
+	return cmp.Or(strings.Join(names, "."), "body"), t
+}
+
+// jsonMember returns the declared name and the type of a member or an element of t. Like package
+// json, it ignores the case of a field's name.
+func jsonMember(t reflect.Type, name string) (string, reflect.Type) {
+	switch {
+	case t == nil:
+	case t.Kind() == reflect.Pointer:
+		return jsonMember(t.Elem(), name)
+	case t.Kind() == reflect.Slice, t.Kind() == reflect.Map:
+		return name, t.Elem()
+	case t.Kind() == reflect.Struct:
+		for _, field := range jsonFields(t) {
+			if strings.EqualFold(field.name, name) {
+				return field.name, field.goType
+			}
+		}
+	}
+	return name, nil
 }

@@ -3,7 +3,6 @@ package web
 import (
 	"bytes"
 	"cmp"
-	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A request is an API request that has passed authentication. Its context expires after
@@ -34,6 +34,8 @@ type request struct {
 	dry       bool      // whether the request was a dry run
 	streaming bool      // whether a stream has already sent this response, so that the client is not waiting
 	seen      *snapshot // snapshot from which the response is built; nil means the latest
+
+	resolved *core.Trigger // result of trigger, which may read the store
 }
 
 // id returns the job ID from the path.
@@ -55,16 +57,17 @@ func fromPath(segment string) string {
 	return strings.NewReplacer("~", "/", ",", taskMark).Replace(runWithSuffix.ReplaceAllString(segment, ":run:,$1"))
 }
 
-// trigger parses the run in the path, which has the form JOB@TIME. Without a valid time, the whole
-// text is the job ID and refers to the job's latest run. A job ID may itself contain "@".
+// trigger returns the run in the path, which has the form JOB@TIME. Without a time, the text refers
+// to the job's latest run. See [explain.ResolveRun] for the IDs that end with a time.
 func (q *request) trigger() core.Trigger {
-	text := q.PathValue("run")
-	if at := strings.LastIndexByte(text, '@'); at >= 0 {
-		if fire, err := time.Parse(time.RFC3339Nano, text[at+1:]); err == nil {
-			return core.Trigger{Job: fromPath(text[:at]), Fire: fire.UTC()}
+	if q.resolved == nil {
+		text := fromPath(q.PathValue("run"))
+		if run, ok := explain.ParseTrigger(q.PathValue("run")); ok {
+			text = fromPath(run.Job) + strings.TrimPrefix(q.PathValue("run"), run.Job)
 		}
+		q.resolved = new(explain.ResolveRun(q.Context(), q.api.s, text))
 	}
-	return core.Trigger{Job: fromPath(text)}
+	return *q.resolved
 }
 
 // instant parses a timestamp query parameter. It returns the zero time if the parameter is missing.
@@ -143,32 +146,16 @@ func decode(data []byte, v any) error {
 	if err := isObject(data); err != nil {
 		return err
 	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	err := d.Decode(v)
-	if err == nil {
-		return nil
+	if err := decodeStrictly(data, v); err != nil {
+		return decodeError(data, reflect.TypeOf(v).Elem(), err)
 	}
-	if err := checkTimes(data, v); err != nil {
-		return err
-	}
-	if wrong, ok := errors.AsType[*core.FieldError](err); ok {
-		return wrong
-	}
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return &core.FieldError{Field: wrong.Field, Problem: "this field does not accept a JSON " + wrong.Value, Remedy: "use a value of type " + jsonTypeOf(wrong.Type)}
-	}
-	if wrong, ok := errors.AsType[*time.ParseError](err); ok {
-		return invalidTimestamp("body", strconv.Quote(wrong.Value))
-	}
-	if _, name, ok := strings.Cut(err.Error(), "unknown field "); ok {
-		return unknownField(strings.Trim(name, `"`))
-	}
-	return &core.FieldError{Field: "body", Problem: err.Error()}
+	return nil
 }
 
-func unknownField(name string) error {
-	return &core.FieldError{Field: name, Problem: "this is not a known field", Remedy: "remove it"}
+func decodeStrictly(data []byte, v any) error {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	return d.Decode(v) //nolint:wrapcheck // decodeError describes the error
 }
 
 // maxUnknownFields is the number of unknown fields that a response names.
@@ -206,18 +193,4 @@ func (q *request) reason(text string) string {
 		return "by " + q.user.name
 	}
 	return "by " + q.user.name + ": " + text
-}
-
-// jsonTypeOf names the type that a client must send for a Go type. The names of belfry's own types
-// would mean nothing to that client.
-func jsonTypeOf(t reflect.Type) string {
-	switch {
-	case t.Kind() == reflect.Pointer:
-		return jsonTypeOf(t.Elem())
-	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
-		return "string"
-	case t.Kind() == reflect.Struct:
-		return "object"
-	}
-	return t.String()
 }
