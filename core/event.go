@@ -33,6 +33,12 @@ type Event struct {
 	// policies. For example, a run may wait for a retry backoff, for a slot in a concurrency group,
 	// or for the previous run to end.
 	Waited time.Duration
+
+	// Count is the number of failures that an EventRepeated stands for. The other fields of that event
+	// describe the latest of them.
+	Count int
+
+	summarized bool // an EventRepeated will stand for this event
 }
 
 // EventKind identifies the type of an [Event].
@@ -54,11 +60,13 @@ const (
 	EventUnserved                        // no live pod serves the handler or queue named in Err
 	EventUnreadable                      // this pod cannot read a job's record and leaves the job to other pods; Err gives the reason
 	EventSpace                           // the store is close to full; Err gives the amounts
+	EventRepeated                        // a summary of the failures that [Event.Log] has omitted; each was also delivered as its own event
 )
 
 //nolint:gochecknoglobals // constant table
 var eventNames = []string{
 	"", "claimed", "started", "retry", "ended", "skipped", "conflict", "refused", "session", "pod", "clock", "store", "unserved", "unreadable", "space",
+	"repeated",
 }
 
 // String returns the kind's name.
@@ -66,6 +74,9 @@ func (k EventKind) String() string { return format.EnumString("event", eventName
 
 // level returns the level at which the event is logged.
 func (e *Event) level() slog.Level {
+	if e.summarized {
+		return slog.LevelDebug
+	}
 	switch e.Kind {
 	case EventClaimed, EventStarted, EventConflict:
 		return slog.LevelDebug
@@ -74,7 +85,7 @@ func (e *Event) level() slog.Level {
 			return slog.LevelDebug
 		}
 		return slog.LevelWarn
-	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace:
+	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace, EventRepeated:
 		return slog.LevelWarn
 	case EventSession, EventStore:
 		if e.Err != nil {
@@ -127,6 +138,11 @@ func (e *Event) message() string {
 		return "this pod cannot read a job and leaves it to other pods; fix the cause on this machine, or replace or delete the job"
 	case EventSpace:
 		return "the store is nearly full; add capacity or delete jobs and tasks (belfry doctor gives the steps for this backend)"
+	case EventRepeated:
+		if e.Outcome.Kind == 0 {
+			return "more runs did not succeed and will be retried; only the latest is shown"
+		}
+		return "more runs ended without success; only the latest is shown"
 	}
 	return e.Kind.String()
 }
@@ -176,7 +192,8 @@ func (e Event) LogValue() slog.Value { return slog.GroupValue(e.attrs()...) }
 func (e *Event) output() string {
 	const most = 500
 	text := e.Tried.Output
-	if e.Kind == EventEnded && e.Outcome.Kind != Succeeded {
+	ended := e.Kind == EventEnded || e.Kind == EventRepeated && e.Outcome.Kind != 0
+	if ended && e.Outcome.Kind != Succeeded {
 		text = e.Outcome.Output
 	}
 	return format.LastBytes(strings.TrimSpace(text), most)
@@ -184,6 +201,9 @@ func (e *Event) output() string {
 
 func (e *Event) attrs() []slog.Attr {
 	a := []slog.Attr{slog.String("event", e.Kind.String()), slog.String("pod", e.Pod)}
+	if e.Kind == EventRepeated {
+		a = append(a, slog.String("handler", e.Handler), slog.Int("count", e.Count))
+	}
 	if e.Session != "" {
 		a = append(a, slog.String("session", e.Session))
 	}
@@ -194,7 +214,7 @@ func (e *Event) attrs() []slog.Attr {
 		a = append(a, slog.Time("fire", e.Trigger.Fire))
 	}
 	switch {
-	case e.Kind == EventRetry && e.Tried.Number > 0:
+	case (e.Kind == EventRetry || e.Kind == EventRepeated) && e.Tried.Number > 0:
 		// The message, error and output describe the attempt that ended. The next one has no token yet.
 		a = append(a, slog.Int("attempt", e.Tried.Number), slog.Int("next_attempt", e.Attempt))
 	case e.Attempt > 0:
@@ -232,6 +252,9 @@ func (e *Event) attrs() []slog.Attr {
 
 // Log writes the event to the given logger. By default, a pod logs every event in this way. If you
 // set [Options.OnEvent], call Log from your callback to keep the default logging.
+//
+// If a job or the tasks of a handler fail more than ten times in a minute, Log writes the further
+// failures at debug level only. The pod reports them once a minute in an [EventRepeated].
 func (e Event) Log(log *slog.Logger) {
 	ctx := context.Background() //nolint:forbidigo // an event outlives the call that caused it
 	if l := e.level(); log.Enabled(ctx, l) {

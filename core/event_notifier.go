@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
@@ -18,6 +19,8 @@ type notifier struct {
 	panics *slog.Logger // logs panics in the listener
 	listen func(Event)
 	wake   chan struct{}
+
+	repeats repeats // used only by loop
 
 	mu    sync.Mutex
 	queue []Event
@@ -51,30 +54,45 @@ func (n *notifier) emit(event Event) {
 	clock.Signal(n.wake)
 }
 
-// loop delivers events until stop is closed, and then delivers the remaining ones.
+// loop delivers events until stop is closed, and then delivers the remaining ones and the last
+// summaries.
 func (n *notifier) loop(stop <-chan struct{}) {
+	var intervalEnd <-chan time.Time // nil while nothing fails, so that an idle pod stays idle
 	for {
 		select {
 		case <-stop:
 			n.drain()
+			n.deliver(n.repeats.endInterval())
 			return
 		case <-n.wake:
-			n.drain()
+			n.deliverQueued()
+		case <-intervalEnd:
+			intervalEnd = nil
+			n.deliver(n.repeats.endInterval())
+		}
+		if intervalEnd == nil && len(n.repeats.series) > 0 {
+			intervalEnd = time.After(repeatInterval)
 		}
 	}
 }
 
 func (n *notifier) drain() {
-	for {
-		n.mu.Lock()
-		q := n.queue
-		n.queue = nil
-		n.mu.Unlock()
-		if len(q) == 0 {
-			return
-		}
-		n.deliver(q)
+	for more := true; more; {
+		more = n.deliverQueued()
 	}
+}
+
+// deliverQueued delivers the events that are queued now, and reports whether there were any.
+func (n *notifier) deliverQueued() bool {
+	n.mu.Lock()
+	q := n.queue
+	n.queue = nil
+	n.mu.Unlock()
+	for i := range q {
+		n.repeats.observe(&q[i])
+	}
+	n.deliver(q)
+	return len(q) > 0
 }
 
 // deliver passes events to the listener in order. The listener runs in its own goroutine, so a

@@ -1,0 +1,122 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A lineLog keeps the lines that a logger writes.
+type lineLog struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+func (l *lineLog) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lines = append(l.lines, string(b))
+	return len(b), nil
+}
+
+// want checks the number of new lines and the texts in the last one.
+func (l *lineLog) want(t *testing.T, count int, inLast ...string) {
+	t.Helper()
+	synctest.Wait()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.lines) != count {
+		t.Fatalf("got %d lines, want %d: %q", len(l.lines), count, l.lines[:min(len(l.lines), 20)])
+	}
+	for _, text := range inLast {
+		if last := l.lines[count-1]; !strings.Contains(last, text) {
+			t.Errorf("%q is missing in %s", text, last)
+		}
+	}
+	l.lines = nil
+}
+
+func retryOf(job string) Event {
+	return Event{Kind: EventRetry, Trigger: Trigger{Job: job}, Handler: "mail", Attempt: 2, Tried: Attempt{Number: 1}, Err: errors.New("no route")}
+}
+
+func TestRepeatedFailuresAreSummarized(t *testing.T) {
+	t.Parallel()
+	for _, listener := range []string{"default", "OnEvent"} {
+		bubble.Test(t, func(t *testing.T) {
+			log := &lineLog{}
+			opts := &Options{Logger: slog.New(slog.NewTextHandler(log, nil))}
+			retries := 0
+			if listener == "OnEvent" {
+				opts.OnEvent = func(event Event) {
+					if event.Kind == EventRetry {
+						retries++
+					}
+					event.Log(opts.Logger)
+				}
+			}
+			n, stop := newNotifier(opts), make(chan struct{})
+			go n.loop(stop)
+			failTasks := func(count int) {
+				for i := range count {
+					n.emit(retryOf(fmt.Sprint("mail~", i)))
+				}
+			}
+
+			failTasks(1000)
+			log.want(t, loggedRepeats, "will be retried", "attempt=1 next_attempt=2")
+			n.emit(retryOf("backup"))
+			n.emit(Event{Kind: EventEnded, Trigger: Trigger{Job: "mail~1"}, Outcome: Outcome{Kind: Failed}})
+			log.want(t, 2, "no retries left")
+			time.Sleep(repeatInterval)
+			log.want(t, 1, "WARN", "event=repeated", "handler=mail count=990", "job=mail~999", "attempt=1 next_attempt=2", `error="no route"`)
+
+			failTasks(5)
+			log.want(t, 0)
+			time.Sleep(repeatInterval)
+			log.want(t, 1, "count=5")
+
+			for range 2 * loggedRepeats { // a job that fails now and then
+				n.emit(retryOf("backup"))
+				time.Sleep(10 * time.Second)
+			}
+			log.want(t, 2*loggedRepeats, "job=backup")
+
+			failTasks(loggedRepeats + 3)
+			close(stop)
+			log.want(t, loggedRepeats+1, "count=3")
+			if want := 1000 + 1 + 5 + 3*loggedRepeats + 3; listener == "OnEvent" && retries != want {
+				t.Errorf("OnEvent received %d retries, want %d", retries, want)
+			}
+		})
+	}
+}
+
+func TestRepeatsUseBoundedMemory(t *testing.T) {
+	t.Parallel()
+	var r repeats
+	logged := 0
+	for i := range 3 * maxSeries {
+		event := retryOf(fmt.Sprintf("handler%d~1", i))
+		if r.observe(&event); !event.summarized {
+			logged++
+		}
+	}
+	job := retryOf("backup")
+	if r.observe(&job); job.summarized || len(r.series) != maxSeries+1 {
+		t.Errorf("there are %d series, and the job's failure is summarized: %v", len(r.series), job.summarized)
+	}
+	if summaries := r.endInterval(); len(summaries) != 1 || summaries[0].Count+logged != 3*maxSeries {
+		t.Errorf("%d failures were logged, and the summaries are %v", logged, summaries)
+	}
+	if r.endInterval(); len(r.series) != 0 {
+		t.Errorf("%d series remain after a quiet interval", len(r.series))
+	}
+}
