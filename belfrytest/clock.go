@@ -49,6 +49,7 @@ func (c *Cluster) step(left time.Duration) {
 	case running && min(idle, left) > maxIdle:
 		c.stopPods()
 	default:
+		c.checkQueues()
 		c.startPods()
 		sleep(min(left, pollInterval), c.store.newQueue)
 		c.check()

@@ -20,6 +20,7 @@ type Cluster struct {
 
 	t         *testing.T
 	store     *watchedStore
+	opts      core.Options
 	register  func(*core.Scheduler)
 	onceCalls int // number of calls to Once
 
@@ -44,13 +45,27 @@ type Cluster struct {
 // have restarted.
 func Run(t *testing.T, register func(*core.Scheduler), test func(t *testing.T, c *Cluster)) {
 	t.Helper()
+	RunWithOptions(t, nil, register, test)
+}
+
+// RunWithOptions is like [Run], but creates the pods with the given options, which may be nil. Use
+// it to test your middleware, hooks and queues.
+//
+// Limits such as Concurrency apply to each of the two pods, and both pods call the hooks, possibly
+// at the same time. The cluster ignores Name. If Queues is set, the pods serve exactly those queues,
+// and work in another queue fails the test. Otherwise the cluster serves every queue that is used.
+func RunWithOptions(t *testing.T, opts *core.Options, register func(*core.Scheduler), test func(t *testing.T, c *Cluster)) {
+	t.Helper()
+	if opts == nil {
+		opts = &core.Options{}
+	}
 	bubble.Test(t, func(t *testing.T) {
 		store := newWatchedStore()
-		client, err := core.New(store, &core.Options{Name: "test", OnEvent: func(core.Event) {}})
+		client, err := core.New(store, &core.Options{Name: "test", OnEvent: func(core.Event) {}, OnEnqueue: opts.OnEnqueue})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := &Cluster{Scheduler: client, t: t, store: store, register: register, cancelled: map[core.Trigger]bool{}}
+		c := &Cluster{Scheduler: client, t: t, store: store, opts: *opts, register: register, cancelled: map[core.Trigger]bool{}}
 		store.onCancel = c.recordCancellations
 		defer c.stopPods() // synctest waits for all goroutines in the bubble to exit
 		c.deploy()

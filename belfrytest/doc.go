@@ -4,7 +4,8 @@
 // [Run] creates the cluster and registers the program's handlers on its pods. [Cluster.Advance]
 // moves the clock forward and runs the jobs that become due. [Cluster.Outcomes] returns their
 // results, and [Cluster.Scheduled] lists upcoming fire times. [Cluster.Once] runs a single handler
-// with a job's payload, timeout and retry policy.
+// with a job's payload, timeout and retry policy. [RunWithOptions] also applies the program's
+// middleware, hooks and queue settings.
 //
 // Running pods poll for work constantly, so the cluster starts them only when work is due. Idle
 // periods therefore cost almost nothing, but long runs do: two simulated hours of a run take about

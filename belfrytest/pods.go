@@ -1,9 +1,11 @@
 package belfrytest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -21,9 +23,24 @@ func (c *Cluster) deploy() {
 }
 
 func (c *Cluster) newPod(store core.Store, i int, queues []string) *core.Scheduler {
-	s, err := core.New(store, &core.Options{
-		Name: fmt.Sprintf("pod-%d", i+1), Queues: queues, OnEvent: c.onEvent, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)),
-	})
+	opts := c.opts
+	opts.Name = fmt.Sprintf("pod-%d", i+1)
+	if len(opts.Queues) == 0 && len(queues) > 0 {
+		opts.Queues = queues
+		if !slices.Contains(queues, core.DefaultQueue) { // without Queues, the settings can only name the default queue
+			opts.QueueWeights, opts.QueueLimits = nil, nil
+		}
+	}
+	if opts.Logger == nil {
+		opts.Logger = slog.New(slog.NewTextHandler(c.t.Output(), nil))
+	}
+	opts.OnEvent = func(e core.Event) {
+		c.onEvent(e)
+		if c.opts.OnEvent != nil {
+			c.opts.OnEvent(e)
+		}
+	}
+	s, err := core.New(store, &opts)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -38,6 +55,9 @@ func (c *Cluster) startPods() {
 		return
 	}
 	c.served += len(queues)
+	if len(c.opts.Queues) > 0 && len(c.cancels) > 0 {
+		return // the running pods already serve the queues in the options
+	}
 	for range pods {
 		// A production pod does not restart after an idle period. The writes of the register
 		// function must therefore not restore a deleted job or enqueue a task again.
@@ -54,6 +74,26 @@ func (c *Cluster) startPods() {
 			}
 		})
 	}
+}
+
+// checkQueues fails the test if work waits in a queue that the options do not list.
+func (c *Cluster) checkQueues() {
+	c.t.Helper()
+	if err := c.unlistedQueue(); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *Cluster) unlistedQueue() error {
+	for _, queue := range c.store.jobQueues() {
+		if len(c.opts.Queues) == 0 || slices.Contains(c.opts.Queues, queue) {
+			continue
+		}
+		for job, err := range c.Scheduler.Jobs(c.t.Context(), core.JobQuery{Queue: queue, Limit: 1}) {
+			return cmp.Or(err, fmt.Errorf("no pod serves the queue %q of %s; add the queue to Options.Queues", queue, job.ID))
+		}
+	}
+	return nil
 }
 
 // stopPods stops the pods and waits for them to exit.
