@@ -43,7 +43,7 @@ func (g *Grant) hasPrefixOfTask(id string) bool {
 // denyID returns the error for an event whose job ID is outside the scope. It depends only on the
 // request, so it does not reveal whether the job exists.
 func (a Access) denyID(role Role, id string, event *step.Event) error {
-	enqueues := event.Task && event.Create
+	enqueues := event.Task && (event.Create || event.Debounces())
 	if !enqueues || !a.Allows(role) {
 		return a.deny(role, "this job")
 	}

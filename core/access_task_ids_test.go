@@ -117,6 +117,7 @@ func TestRefusedEnqueueNamesTheRemedy(t *testing.T) {
 	for want, task := range map[string]core.Task{
 		"set an ID that starts with":   {Handler: "work"},
 		"use an ID that starts with":   {Handler: "work", ID: "shop/1"},
+		"does not include this task":   {Handler: "work", ID: "shop/1", Debounce: time.Second},
 		"whose name has no slash":      {Handler: "shop/send", ID: "billing/1"},
 		`handler "report:run:"`:        {Handler: "report:run:", ID: "billing/1", Labels: map[string]string{core.LabelRunOf: "report"}},
 		`the group "shop/mail"`:        {Handler: "work", ID: "billing/1", Group: "shop/mail"},
