@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
@@ -102,12 +104,17 @@ func (k Kind[P]) Job(id string, args P) Job {
 
 // Handle registers h with the scheduler s, using string(k) as the handler's name. For each run, the
 // scheduler decodes the JSON payload into a value of type P and passes that value to h. If decoding
-// fails, the run fails and is not retried.
+// fails, a job's run fails and is not retried. A task is retried, because during a rolling deploy
+// another pod may understand its payload.
 func (k Kind[P]) Handle(s *Scheduler, h func(ctx context.Context, run Run, args P) error) {
 	s.Handle(string(k), func(ctx context.Context, run Run) error {
 		var args P
 		if err := run.Payload.Decode(&args); err != nil {
-			return Permanent(fmt.Errorf("cannot decode the payload of job %s: %w", run.Job, err))
+			err = fmt.Errorf("cannot decode the payload of job %s: %w", run.Job, err)
+			if strings.Contains(run.Job, keyspace.TaskMark) {
+				return err
+			}
+			return Permanent(err)
 		}
 		return h(ctx, run, args)
 	})

@@ -7,6 +7,8 @@
 //   - record appends to the execution log that package evidence analyzes.
 //
 // An invalid payload fails the run immediately, without retries. The error names the invalid field.
+// As an exception, a task is retried if its payload has an unknown field or a value of the wrong
+// type, because a pod with a newer version may accept it.
 package handlers
 
 import (
@@ -48,10 +50,10 @@ func decode(run core.Run, v any) error {
 		return payloadError("", "more than one JSON value", "write one object")
 	}
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return payloadError(e.Field, "the value is a JSON "+e.Value, "write "+describeType(e.Type))
+		return versionError(&run, e.Field, "the value is a JSON "+e.Value, "write "+describeType(e.Type))
 	}
 	if field, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
-		return payloadError(strings.Trim(field, `"`), "the name is not a field of this handler", "use "+strings.Join(fields(v), ", "))
+		return versionError(&run, strings.Trim(field, `"`), "the name is not a field of this handler", "use "+strings.Join(fields(v), ", "))
 	}
 	return payloadError("", err.Error(), "write a JSON object")
 }
@@ -102,9 +104,22 @@ func nominal(run *core.Run) string {
 
 // payloadError returns a permanent error for an invalid payload field. The run is not retried.
 func payloadError(field, problem, remedy string) error {
+	return core.Permanent(fieldError(field, problem, remedy))
+}
+
+// versionError is like payloadError for a field that another version of belfry may accept. A task
+// has no later fire time, so it is retried.
+func versionError(run *core.Run, field, problem, remedy string) error {
+	if job := (core.Job{ID: run.Job}); job.IsTask() {
+		return fieldError(field, problem, remedy)
+	}
+	return payloadError(field, problem, remedy)
+}
+
+func fieldError(field, problem, remedy string) error {
 	name := "payload"
 	if field != "" {
 		name += "." + field
 	}
-	return core.Permanent(&core.FieldError{Field: name, Problem: problem, Remedy: remedy})
+	return &core.FieldError{Field: name, Problem: problem, Remedy: remedy}
 }

@@ -121,6 +121,17 @@ func TestInvalidPayloads(t *testing.T) {
 	}
 }
 
+func TestTaskWithANewerPayloadIsRetried(t *testing.T) {
+	t.Parallel()
+	for payload, retried := range map[string]bool{`{"argv":["ls"],"nice":5}`: true, `{"argv":"ls"}`: true, `{"argv":[]}`: false, `ls`: false} {
+		run := aRun(payload)
+		run.Job = core.TaskID(NameExec, "1")
+		if err := (&Exec{}).Run(t.Context(), run); !errors.Is(err, core.ErrInvalid) || isPermanent(t, err) == retried {
+			t.Errorf("%s: got %v (%T), want a payload error that is retried: %v", payload, err, err, retried)
+		}
+	}
+}
+
 func TestLog(t *testing.T) {
 	t.Parallel()
 	for _, payload := range []string{``, `null`, `{"message":"hello","level":"WARN"}`} {
