@@ -92,13 +92,13 @@ func rules() []rule {
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, operation}},
-		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, "jobfile"}, external: []string{"github.com/prometheus/client_golang"}},
+		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, "jobfile"}, external: []string{"github.com/prometheus/client_golang", otel}},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
-		{dir: "tracing", own: []string{"core"}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
+		{dir: "tracing", own: []string{"core", traceKeys}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
 		{dir: "cli/handlers", own: []string{"core", "evidence", textfile}, external: []string{otel}},
 		{
 			dir: "internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},

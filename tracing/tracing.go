@@ -1,7 +1,11 @@
-// Package tracing creates an OpenTelemetry span for each attempt of a run. The handler's context
-// carries the span, so calls that the handler makes belong to the same trace.
+// Package tracing creates OpenTelemetry spans for each attempt of a run and for each enqueue. The
+// handler's context carries the span, so calls that the handler makes belong to the same trace. The
+// spans of tasks follow OpenTelemetry's conventions for messaging.
 //
-//	s, err := core.New(store, &core.Options{Middleware: []core.Middleware{tracing.Middleware(nil)}})
+//	s, err := core.New(store, &core.Options{
+//		Middleware: []core.Middleware{tracing.Middleware(nil)},
+//		OnEnqueue:  tracing.OnEnqueue(nil),
+//	})
 package tracing
 
 import (
@@ -26,14 +30,16 @@ const snoozed = "snoozed"
 // Middleware returns a [core.Middleware] that creates an OpenTelemetry span for each attempt of a
 // run. If the provider argument is nil, the spans come from the global tracer provider (see
 // [otel.GetTracerProvider]).
+//
+// The span of a task is a consumer span with a link to the span that enqueued the task (see
+// [OnEnqueue]). It is also a child of that span, unless the task was part of a batch or was
+// scheduled more than a minute ahead. Any other run starts a new trace.
 func Middleware(provider trace.TracerProvider) core.Middleware {
-	if provider == nil {
-		provider = otel.GetTracerProvider()
-	}
-	tracer := provider.Tracer(scope)
+	tracer := tracerOf(provider)
 	return func(next core.Handler) core.Handler {
 		return func(ctx context.Context, run core.Run) (err error) {
-			ctx, span := tracer.Start(ctx, nameOf(&run), trace.WithNewRoot(), trace.WithAttributes(
+			ctx, options := placeInTrace(ctx, &run)
+			ctx, span := tracer.Start(ctx, nameOf(&run), append(options, trace.WithAttributes(
 				attribute.String("belfry.job", run.Job),
 				attribute.String("belfry.fire_time", run.Fire.UTC().Format(time.RFC3339Nano)),
 				attribute.String("belfry.trigger", run.String()),
@@ -42,13 +48,14 @@ func Middleware(provider trace.TracerProvider) core.Middleware {
 				attribute.String("belfry.handler", run.Handler),
 				attribute.String("belfry.queue", run.Queue),
 				attribute.String("belfry.pod", run.Pod),
-			))
+			))...)
 			defer span.End()
 			// The span keeps these values if the handler, or a method of its error, panics.
 			outcome, text := core.Failed.String(), "the handler panicked"
 			defer func() {
 				span.SetAttributes(attribute.String("belfry.outcome", outcome))
 				if outcome != core.Succeeded.String() && outcome != snoozed {
+					span.SetAttributes(keyErrorType.String(outcome))
 					span.SetStatus(codes.Error, text)
 				}
 			}()
@@ -59,6 +66,34 @@ func Middleware(provider trace.TracerProvider) core.Middleware {
 			return err
 		}
 	}
+}
+
+func tracerOf(provider trace.TracerProvider) trace.Tracer {
+	if provider == nil {
+		provider = otel.GetTracerProvider()
+	}
+	return provider.Tracer(scope)
+}
+
+// placeInTrace returns the context and the options that give a run's span its parent, its link and
+// its kind.
+func placeInTrace(ctx context.Context, run *core.Run) (context.Context, []trace.SpanStartOption) {
+	if job := (core.Job{ID: run.Job}); !job.IsTask() {
+		return ctx, []trace.SpanStartOption{trace.WithNewRoot()}
+	}
+	options := []trace.SpanStartOption{
+		trace.WithSpanKind(trace.SpanKindConsumer),
+		trace.WithAttributes(messagingAttributes(operationProcess)...),
+		trace.WithAttributes(keyDestination.String(run.Queue), keyMessageID.String(run.Job)),
+	}
+	origin, continues := originOf(run.Labels)
+	if origin.IsValid() {
+		options = append(options, trace.WithLinks(trace.Link{SpanContext: origin}))
+	}
+	if continues {
+		return trace.ContextWithRemoteSpanContext(ctx, origin), options
+	}
+	return ctx, append(options, trace.WithNewRoot())
 }
 
 // nameOf returns the span name, which is the job's ID. A task has a single-use ID, so its span is

@@ -110,7 +110,7 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	mux.HandleFunc("GET /readyz", a.ready)
 	mux.Handle("GET /metrics", unscopedOnly(a.opts.Metrics.handler()))
 	mux.Handle("/", static(files))
-	return a.authenticate(mux)
+	return a.authenticate(withTraceContext(mux))
 }
 
 // routes registers the API. An unsupported method gets status 405 and an unknown path gets 404,

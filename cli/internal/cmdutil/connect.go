@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend"
@@ -15,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/tracing"
 )
 
 // BackendURL returns --backend or its environment variable.
@@ -75,7 +77,10 @@ func (env *Env) NewClient(store core.Store) (*remote.Local, error) {
 
 // NewScheduler returns a Scheduler that manages the jobs in store and does not run them.
 func (env *Env) NewScheduler(store core.Store) (*core.Scheduler, error) {
-	return core.New(watchedStore{store}, &core.Options{Name: "cli", Version: env.Version, Logger: slog.New(slog.DiscardHandler)})
+	return core.New(watchedStore{store}, &core.Options{
+		Name: "cli", Version: env.Version, Logger: slog.New(slog.DiscardHandler),
+		OnEnqueue: tracing.OnEnqueue(noop.NewTracerProvider()), // a command exports no spans, but passes on TRACEPARENT
+	})
 }
 
 // WithClient connects to the backend and calls act. --wait bounds the connection and then each call
@@ -90,7 +95,7 @@ func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s clien
 	defer done()
 	ctx, stop := newWaitContext(c.Context, c.Duration(FlagWait))
 	defer stop()
-	if err := act(env.WithActor(ctx, c), s); err != nil {
+	if err := act(env.withTraceContext(env.WithActor(ctx, c)), s); err != nil {
 		return ctx.explain(err)
 	}
 	env.warnOfMigration(ctx, s)

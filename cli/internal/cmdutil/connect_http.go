@@ -65,7 +65,7 @@ func (env *Env) connectHTTP(address string) (_ client.Client, done func(), _ err
 	base := strings.TrimSuffix(u.String(), "/")
 	return &remote.Client{
 		URL: base, Token: token,
-		HTTP: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		HTTP: &http.Client{Transport: traceTransport{transport}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 		Watch: func(ctx context.Context, wait func() error) error {
 			_, err := watched(ctx, wait, func(_ context.Context, wait func() error) (struct{}, error) { return struct{}{}, wait() })
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/httpserver"
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/notifycmd"
+	"github.com/belfry-io/belfry/cli/internal/traceexport"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
 	"github.com/belfry-io/belfry/notify"
@@ -119,7 +120,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	if plan.archive != nil {
 		plan.archive.Attach(&plan.options)
 	}
-	flushTraces := startTracing(c.Context, env, &plan.options)
+	flushTraces := traceexport.Start(c.Context, env, &plan.options)
 	defer flushTraces()
 	s, err := core.New(store, &plan.options)
 	if err != nil {

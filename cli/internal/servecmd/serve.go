@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/httpserver"
+	"github.com/belfry-io/belfry/cli/internal/traceexport"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -69,7 +70,10 @@ func runServe(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := core.New(store, &core.Options{Name: "web", Version: env.Version, Logger: log})
+	options := &core.Options{Name: "web", Version: env.Version, Logger: log}
+	flushTraces := traceexport.Start(c.Context, env, options)
+	defer flushTraces()
+	s, err := core.New(store, options)
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}

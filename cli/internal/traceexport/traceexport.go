@@ -1,4 +1,6 @@
-package podcmd
+// Package traceexport sets up the OpenTelemetry exporter of a pod or a server from the standard
+// environment variables.
+package traceexport
 
 import (
 	"context"
@@ -15,6 +17,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
 	traceapi "go.opentelemetry.io/otel/trace"
+	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
@@ -58,10 +61,12 @@ func otelSetting(env *cmdutil.Env, name string) string {
 	return strings.ToLower(strings.TrimSpace(value))
 }
 
-// startTracing makes the pod record a span for each attempt, if tracing is enabled. No tracing setting
-// stops the pod. The returned function flushes the remaining spans.
-func startTracing(ctx context.Context, env *cmdutil.Env, options *core.Options) (end func()) {
+// Start makes a Scheduler record a span for each enqueue and each attempt, if tracing is enabled.
+// Otherwise its tasks only carry the trace context of their clients. No tracing setting stops the
+// process. The returned function flushes the remaining spans.
+func Start(ctx context.Context, env *cmdutil.Env, options *core.Options) (end func()) {
 	log := options.Logger
+	options.OnEnqueue = tracing.OnEnqueue(noop.NewTracerProvider())
 	if !wantsTraces(env, log) {
 		return func() {}
 	}
@@ -78,8 +83,10 @@ func startTracing(ctx context.Context, env *cmdutil.Env, options *core.Options) 
 	}
 	provider := trace.NewTracerProvider(trace.WithBatcher(exporter), trace.WithResource(about))
 	options.Middleware = append(options.Middleware, tracing.Middleware(provider))
+	options.OnEnqueue = tracing.OnEnqueue(provider)
 	if chosen := traceChoices(env, log, "OTEL_PROPAGATORS", "tracecontext", "baggage", "none"); len(chosen) > 0 && !slices.Contains(chosen, "tracecontext") {
 		options.Middleware = append(options.Middleware, withoutPropagation)
+		options.OnEnqueue = nil
 	}
 	return func() {
 		const flushTimeout = 5 * time.Second
