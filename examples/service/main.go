@@ -51,6 +51,12 @@ func run(ctx context.Context) error {
 	if url := os.Getenv("MAIL_URL"); url != "" {
 		svc.mailer = httpMailer(url)
 	}
+	if url := os.Getenv("DATABASE_URL"); url != "" {
+		if svc.accounts, err = openAccounts(ctx, url); err != nil {
+			return err
+		}
+		defer svc.accounts.Close()
+	}
 	if err := svc.register(ctx); err != nil {
 		return err
 	}

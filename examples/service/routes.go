@@ -42,6 +42,11 @@ func (svc *service) routes() http.Handler {
 	mux.Handle("DELETE /digests/{id}", route(func(ctx context.Context, r request) (any, error) {
 		return struct{}{}, s.Delete(ctx, digestID(r.ID))
 	}))
+	if svc.accounts != nil {
+		mux.Handle("PUT /users/{id}", route(func(ctx context.Context, r request) (any, error) {
+			return struct{}{}, svc.signUp(ctx, r.ID)
+		}))
+	}
 	return mux
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"time"
 
@@ -20,6 +21,7 @@ type service struct {
 	scheduler *core.Scheduler
 	mailer    Mailer
 	db        Database
+	accounts  *sql.DB // optional; see signup.go
 }
 
 // register adds the handlers and declares the service's own jobs. If you remove a job from the list,
@@ -32,10 +34,15 @@ func (svc *service) register(ctx context.Context) error {
 	s.Handle("purge-events", svc.purgeEvents)
 	s.Handle("check-failed-tasks", svc.checkFailedTasks)
 
-	_, err := s.Sync(ctx, "service", []core.Job{
+	jobs := []core.Job{
 		{ID: "purge-events", Schedule: core.Cron("30 3 * * *", "UTC"), Timeout: 10 * time.Minute},
 		{ID: "check-failed-tasks", Schedule: core.Every(time.Hour), Timeout: time.Minute},
-	}, nil)
+	}
+	if svc.accounts != nil {
+		s.Handle("relay-outbox", svc.relayOutbox)
+		jobs = append(jobs, core.Job{ID: "relay-outbox", Schedule: core.Every(time.Second), Timeout: time.Minute})
+	}
+	_, err := s.Sync(ctx, "service", jobs, nil)
 	return err
 }
 
