@@ -12,7 +12,7 @@ import (
 
 func handleSlowly(s *core.Scheduler) {
 	s.Handle("work", func(context.Context, core.Run) error {
-		time.Sleep(10 * time.Second)
+		<-time.After(10 * time.Second) // simulated time
 		return nil
 	})
 }

@@ -87,7 +87,9 @@ func (r *repeats) seriesOf(event *Event) *series {
 // endInterval returns a summary for each series with omitted failures. It forgets the series that
 // have calmed down.
 func (r *repeats) endInterval() []Event {
-	byName := func(a, b seriesKey) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.outcome, b.outcome)) }
+	byName := func(a, b seriesKey) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.outcome, b.outcome))
+	}
 	var summaries []Event
 	for _, key := range slices.SortedFunc(maps.Keys(r.series), byName) {
 		s := r.series[key]

@@ -27,11 +27,7 @@ const (
 )
 
 func tracedOptions(provider trace.TracerProvider) *core.Options {
-	opts := &core.Options{
-		OnEnqueue:  tracing.OnEnqueue(provider), // nil means the global provider
-		Middleware: []core.Middleware{tracing.Middleware(provider)},
-	}
-	return opts
+	return &core.Options{OnEnqueue: tracing.OnEnqueue(provider), Middleware: []core.Middleware{tracing.Middleware(provider)}}
 }
 
 // A tracedCluster records the spans of a cluster with the handler "mail".

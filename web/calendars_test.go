@@ -109,7 +109,7 @@ func TestCalendarErrors(t *testing.T) {
 			{"de", "", 422, `contains no dates`},
 			{"de", "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTAMP:20000101T000000Z\nDTSTART:20000101T100000Z\nDTEND:20000101T110000Z\nSUMMARY:Standup\nEND:VEVENT\nEND:VCALENDAR\n", 422, `1 event`},
 			{"de", `{}`, 422, `"field":"days"`},
-			{"de", `{"days": [{"day": "tomorrow"}]}`, 422, `"field":"day"|2026-12-25`},
+			{"de", `{"days": [{"day": "tomorrow"}]}`, 422, `"field":"days[0].day"|2026-12-25`},
 			{"de", `{"days": [{"day": "2000-01-02", "last": "2000-01-01"}]}`, 422, `"field":"days[0]"|swap`},
 			{"de", `{"days": [], "name": "fr"}`, 422, `"field":"name"`},
 			{"de", `{"day": []}`, 422, `"field":"day"`},

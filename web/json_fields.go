@@ -27,14 +27,20 @@ func jsonFields(t reflect.Type) []jsonField {
 	return fields
 }
 
-// jsonPath follows JSON names and array indexes from the type t. It returns the dotted name of the
-// value that they lead to, and its type. The type is nil if a name is unknown.
+// jsonPath follows JSON names and array indexes from the type t. It returns the name of the value
+// that they lead to, such as "days[0].name", and its type. The type is nil if a name is unknown.
 func jsonPath(t reflect.Type, path []string) (string, reflect.Type) {
-	names := make([]string, len(path))
-	for i, name := range path {
-		names[i], t = jsonMember(t, name)
+	var text strings.Builder
+	for _, name := range path {
+		isIndex := t != nil && t.Kind() == reflect.Slice
+		name, t = jsonMember(t, name)
+		if isIndex {
+			text.WriteString("[" + name + "]")
+		} else {
+			text.WriteString("." + name)
+		}
 	}
-	return cmp.Or(strings.Join(names, "."), "body"), t
+	return cmp.Or(strings.TrimPrefix(text.String(), "."), "body"), t
 }
 
 // jsonMember returns the declared name and the type of a member or an element of t. Like package

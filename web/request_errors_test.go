@@ -34,8 +34,8 @@ func TestDecodeErrorsNameTheJSONField(t *testing.T) {
 		`{"at": 5}`:                            "at: 5 is not a valid timestamp",
 	} {
 		for prefix, err := range map[string]error{
-			"":         decode([]byte(task), &core.Task{}),
-			"tasks.1.": decode([]byte(`{"tasks": [{}, `+task+`]}`), &batch{}),
+			"":          decode([]byte(task), &core.Task{}),
+			"tasks[1].": decode([]byte(`{"tasks": [{}, `+task+`]}`), &batch{}),
 		} {
 			wrong, ok := errors.AsType[*core.FieldError](err)
 			if !ok || !strings.HasPrefix(wrong.Field+": "+wrong.Problem+"; "+wrong.Remedy, prefix+want) {
@@ -44,7 +44,7 @@ func TestDecodeErrorsNameTheJSONField(t *testing.T) {
 		}
 	}
 	err := decode([]byte(`{"calendar": {"days": [{"colour": "red"}]}}`), &batch{})
-	if wrong, ok := errors.AsType[*core.FieldError](err); !ok || wrong.Field != "calendar.days.0.colour" {
+	if wrong, ok := errors.AsType[*core.FieldError](err); !ok || wrong.Field != "calendar.days[0].colour" {
 		t.Errorf("a nested unknown field: got %v", err)
 	}
 }

@@ -32,7 +32,7 @@ func (svc *service) signUp(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() //nolint:errcheck // fails only after Commit, or if the connection is lost
+	defer tx.Rollback() // does nothing after Commit
 
 	inserted, err := tx.ExecContext(ctx, `INSERT INTO users (name) VALUES ($1) ON CONFLICT DO NOTHING`, name)
 	if err != nil {

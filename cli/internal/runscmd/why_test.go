@@ -80,11 +80,7 @@ func TestWhy(t *testing.T) {
 			{"finished", "once@" + at(10*time.Minute), "finished", "reached its max_runs limit of 1"},
 			{"never fired", "queue", "not yet", "not yet: due in 55m50s"},
 		} {
-			requested, ok := parseTrigger(c.ask)
-			if !ok {
-				requested = core.Trigger{Job: c.ask}
-			}
-			facts, err := explain.Gather(t.Context(), s, requested)
+			facts, err := explain.Gather(t.Context(), s, explain.ResolveRun(t.Context(), s, c.ask))
 			if err != nil {
 				t.Fatal(err)
 			}

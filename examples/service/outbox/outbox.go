@@ -79,7 +79,7 @@ func relayBatch(ctx context.Context, db *sql.DB, to Enqueuer) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer tx.Rollback() //nolint:errcheck // fails only after Commit, or if the connection is lost
+	defer tx.Rollback() // does nothing after Commit
 
 	rows, err := lockOldest(ctx, tx)
 	if err != nil || len(rows) == 0 {
