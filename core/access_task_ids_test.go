@@ -98,6 +98,7 @@ func TestTeamManagesItsTasks(t *testing.T) {
 			results := map[string]error{"CheckVisible": s.CheckVisible(billing, failed)}
 			_, results["Job"] = s.Job(billing, failed)
 			_, results["Enqueue"] = s.Enqueue(billing, core.Task{Handler: "work", ID: team + "later"})
+			_, results["RunWith"] = s.RunWith(billing, later, core.JSON(1))
 			_, results["RetryTask"] = s.RetryTask(billing, failed)
 			_, results["RescheduleTask"] = s.RescheduleTask(billing, later, time.Now().Add(time.Minute))
 			results["CancelTask"] = s.CancelTask(billing, later)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -121,23 +122,13 @@ func (b *taskBatch) store(ctx context.Context) {
 	}
 }
 
+var errEarlierTask = errors.New("enqueue task: the task was not sent, because an earlier task of its group has an error; enqueue both again")
+
 func (b *taskBatch) storeTask(ctx context.Context, i int) {
 	result := &b.results[i]
 	if before, ordered := b.previous[i]; ordered && b.results[before].Err != nil {
-		result.Err = b.results[before].Err
-		if _, inherited := result.Err.(*earlierTaskError); !inherited { //nolint:errorlint // storeTask never wraps it
-			result.Err = &earlierTaskError{result.Err}
-		}
+		result.Err = errEarlierTask
 		return
 	}
 	result.Enqueued, result.Err = b.scheduler.enqueue(ctx, &b.tasks[i])
 }
-
-// An earlierTaskError is the error of an ordered task that was not sent.
-type earlierTaskError struct{ cause error }
-
-func (e *earlierTaskError) Error() string {
-	return "enqueue task: an earlier task of its group was not stored: " + e.cause.Error()
-}
-
-func (e *earlierTaskError) Unwrap() error { return e.cause }

@@ -48,7 +48,7 @@ func TestEnqueueAllKeepsTheOrderOfAGroup(t *testing.T) {
 		}
 		tasks[40].Timeout = -1
 		results, _ := c.client().EnqueueAll(t.Context(), tasks)
-		if results[39].Err != nil || !errors.Is(results[59].Err, core.ErrInvalid) {
+		if results[39].Err != nil || results[59].Err == nil || errors.Is(results[59].Err, core.ErrInvalid) {
 			t.Fatalf("got %v and %v", results[39].Err, results[59].Err)
 		}
 		tasks[40].Timeout = 0

@@ -103,7 +103,9 @@ func (s *Scheduler) readTasks(ctx context.Context, keys []string, q *TaskQuery) 
 		if spec == nil || !q.matchesQueue(&spec.Job) || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
 			continue
 		}
-		if current := taskindex.StateOf(&state, spec.Group, now); current != taskindex.State(q.State) && !(current.Due() && q.State == TaskReady) {
+		current := taskindex.StateOf(&state, spec.Group, now)
+		notInLaneYet := current == taskindex.Waiting && q.State == TaskReady // the index does not show its group
+		if current != taskindex.State(q.State) && !notInLaneYet {
 			continue // the task has changed since the index was read
 		}
 		status := statusOf(recs[i].Version, spec, &state, now)

@@ -34,6 +34,9 @@ func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Tr
 	if err := payload.inner.Check(); err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
+	if !accessOf(ctx).admitsID(RoleEditor, id) { // template would reveal whether the job exists
+		return Trigger{}, fmt.Errorf("run job %q: %w", id, forbidden(ctx, RoleEditor, "this job"))
+	}
 	original, err := s.template(ctx, id)
 	if err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)

@@ -26,8 +26,6 @@ const Schema = `CREATE TABLE IF NOT EXISTS outbox (
 // batchSize is the number of rows that one transaction relays.
 const batchSize = 500
 
-var errHeldBack = errors.New("an earlier task of the group was not stored")
-
 // An Enqueuer stores tasks. [*core.Scheduler] implements it.
 type Enqueuer interface {
 	EnqueueAll(ctx context.Context, tasks []core.Task) ([]core.EnqueueResult, error)
@@ -138,15 +136,8 @@ func enqueue(ctx context.Context, to Enqueuer, rows []row) {
 		}
 	}
 	results, _ := to.EnqueueAll(ctx, tasks) // the error only joins those of the results
-	failedGroups := map[string]bool{}
 	for i, r := range sent {
 		r.err = results[i].Err
-		if r.err != nil && r.task.Ordered && failedGroups[r.task.Group] {
-			r.err = errHeldBack // the result repeats the earlier task's error, but this task may be valid
-		}
-		if r.err != nil && r.task.Group != "" {
-			failedGroups[r.task.Group] = true
-		}
 	}
 }
 
