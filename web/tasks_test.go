@@ -284,3 +284,17 @@ func TestPunctuationInIDs(t *testing.T) {
 		b.want(204, "", "DELETE", job, "")
 	})
 }
+
+func TestWaitingTaskIsNotRunning(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		for _, id := range []string{"first", "second"} {
+			b.enqueue(1, core.Task{Handler: "slow", ID: id, Group: "one"})
+		}
+		time.Sleep(10 * time.Second)
+		b.want(200, `"health":{"state":"running"}`, "GET", "jobs/slow,first", "")
+		b.want(200, `"health":{"state":"waiting"}`, "GET", "jobs/slow,second", "")
+		b.want(200, `"health":{"state":"waiting"}`, "GET", "tasks?prefix=slow~second", "")
+	})
+}

@@ -241,11 +241,17 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 	case skipped > 0 && len(j.Recent) > 1:
 		l.State, l.Remedy = StateSkipping, "schedule the job less often, or allow its runs to overlap"
 		l.Problem = fmt.Sprintf("%d of the last %d fire times were skipped because the previous run had not finished", skipped, all)
-	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) || !snoozed(&r) }):
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return countsAsRunning(j, &r) }):
 		l.State = StateRunning
 	case j.Finished && len(j.Pending) == 0:
 		l.State = StateFinished
 	}
+}
+
+// countsAsRunning reports whether an active run makes its job's state "running". A job's queued run
+// does, but a task that waits for its group has not started any work.
+func countsAsRunning(j *core.JobStatus, r *core.RunStatus) bool {
+	return !IsWaiting(r) || !snoozed(r) && !j.IsTask()
 }
 
 // Usually returns the median duration of the successful runs in recent, in milliseconds. It returns
