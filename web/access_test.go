@@ -83,6 +83,7 @@ func example(r *route, team, handler string) (path, body string) {
 		"PATCH " + pathJob:               `{"timeout": "2m"}`,
 		"POST " + pathJob + "/backfills": `{"from": "2000-01-01T00:00:00Z", "to": "2000-01-01T00:30:00Z"}`,
 		"POST " + pathTasks:              `{"handler": "` + handler + `"}`,
+		"POST " + pathTaskChanges:        `{"action": "retry", "state": "failed"}`,
 		"PATCH " + pathTask:              `{"at": "2001-01-01T00:00:00Z"}`,
 		"PUT " + pathCal:                 `{"days": [{"day": "2001-01-01"}]}`,
 		"POST " + pathTokens:             `{"name": "new", "role": "admin"}`,
@@ -178,6 +179,12 @@ func fill(v reflect.Value) bool {
 		*to = []core.Job{hourly(otherTeam+"/job", "work")}
 	case *core.Task:
 		*to = core.Task{Handler: "bad"}
+	case *[]core.Task:
+		*to = []core.Task{{Handler: "bad"}}
+	case *core.TaskQuery:
+		to.State = core.TaskFailed
+	case *core.TaskChange:
+		to.Action, to.State = core.DeleteTasks, core.TaskFailed
 	case *core.Calendar:
 		*to = core.Calendar{Name: otherTeam, Days: []core.DayOff{{Day: 12000}}}
 	case *core.Hold:
@@ -218,6 +225,9 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 			}
 		}
 		after, _ := b.s.Job(t.Context(), otherTeam+"/job")
+		if n, err := b.s.CountFailedTasks(t.Context(), 9); n != 1 {
+			t.Errorf("the other team has %d failed tasks instead of 1: %v", n, err)
+		}
 		tokens, _ := b.s.Tokens(t.Context())
 		calendars, _ := b.s.Calendars(t.Context())
 		m, _ := b.s.Maintenance(t.Context())
@@ -297,8 +307,8 @@ func TestIndirectAccess(t *testing.T) {
 				t.Errorf("%s %s %s: %d, want %d: %s", c.method, c.path, c.body, w.Code, c.want, w.Body)
 			}
 		}
-		if w := b.send("GET", "/metrics", "", editor...); w.Code != http.StatusForbidden {
-			t.Errorf("a scoped token reads the metrics: %d", w.Code)
+		if w := b.send("GET", "/metrics", "", b.as("prefix", core.RoleViewer, core.Grant{Prefixes: scope.Prefixes})...); w.Code != http.StatusForbidden {
+			t.Errorf("a scoped token without a queue reads the metrics: %d", w.Code)
 		}
 		if all, ours := b.read("GET", "/api/v1/overview", "", b.as("all", core.RoleViewer, core.Grant{})...), b.read("GET", "/api/v1/overview", "", editor...); all["jobs"] != 3.0 || ours["jobs"] != 1.0 || ours["failed_tasks"] != 0.0 {
 			t.Errorf("the counts are %v without a scope, and %v with one", all["jobs"], ours)

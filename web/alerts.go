@@ -58,9 +58,9 @@ func (x *snapshot) alerts() []alert {
 	}
 	list = append(list, x.podAlerts()...)
 	if x.failedTasks > 0 {
-		list = append(list, failedTasksAlert(x.failedTasks))
+		list = append(list, x.failedTasksAlert())
 	}
-	list = append(list, x.overdueTaskAlerts()...)
+	list = append(list, x.stalledTaskAlerts()...)
 	rank := alertOrder()
 	list = append(list, x.jobAlerts()...)
 	slices.SortStableFunc(list, func(a, b alert) int {

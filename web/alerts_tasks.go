@@ -7,12 +7,13 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-func failedTasksAlert(n int) alert {
-	a := alert{Severity: notice, Kind: alertTasks, Title: fmt.Sprintf("%d tasks have failed", n), Remedy: "retry or delete each failed task"}
-	switch n {
-	case 1:
+func (x *snapshot) failedTasksAlert() alert {
+	n, counted := explain.FailedTasks(x.failedTasks, maxFailedCount, x.queues)
+	a := alert{Severity: notice, Kind: alertTasks, Title: fmt.Sprintf("%d tasks have failed", n), Remedy: "retry or delete the failed tasks"}
+	switch {
+	case n == 1:
 		a.Title = "1 task has failed"
-	case maxFailedCount:
+	case !counted:
 		a.Title = "At least " + a.Title
 	}
 	return a
@@ -26,34 +27,51 @@ func (x *snapshot) overdueTaskCount() (n int) {
 	return n
 }
 
-// overdueTaskAlerts returns one alert for each reason why due tasks have not been claimed.
-func (x *snapshot) overdueTaskAlerts() []alert {
+// stalledTaskAlerts returns one alert for each reason why due tasks have not been claimed.
+func (x *snapshot) stalledTaskAlerts() []alert {
 	var list []alert
-	var counts []int // parallel to list
-	for i := range x.overdueTasks {
-		t := &x.overdueTasks[i]
-		l := x.judge(&t.Oldest)
-		title := "At least %s overdue"
-		switch l.State {
-		case explain.StateUnserved, explain.StateUnreadable:
-			title = "At least %s " + l.State
-		default:
-			l.Problem, l.Remedy = "a suitable pod is running, but no pod has claimed these tasks", "start more pods, or raise their concurrency"
+	var totals []explain.StalledTasks // parallel to list
+	judge := explain.Judge{Now: x.now, Pods: x.pods}
+	stalled := judge.StalledTasks(x.overdueTasks, x.queues)
+	for i := range stalled {
+		s := &stalled[i]
+		if s.State == explain.StateOverdue {
+			s.Problem, s.Remedy = "a suitable pod is running, but no pod has claimed these tasks", "start more pods, or raise their concurrency"
 		}
-		k := slices.IndexFunc(list, func(a alert) bool { return a.Detail == l.Problem })
+		k := slices.IndexFunc(list, func(a alert) bool { return a.Detail == s.Problem })
 		if k < 0 {
-			k, counts = len(list), append(counts, 0)
-			list = append(list, alert{Severity: severe, Kind: alertTasks, Detail: l.Problem, Remedy: l.Remedy, Since: t.Oldest.Next})
+			k, totals = len(list), append(totals, explain.StalledTasks{Health: s.Health, Counted: true})
+			list = append(list, alert{Severity: severe, Kind: alertTasks, Detail: s.Problem, Remedy: s.Remedy, Since: s.Since})
 		}
-		a := &list[k]
-		if counts[k] += t.Count; counts[k] == 1 {
-			a.Title = fmt.Sprintf(title, "1 task is")
-		} else {
-			a.Title = fmt.Sprintf(title, fmt.Sprintf("%d tasks are", counts[k]))
-		}
-		if len(a.Jobs) < namedJobs {
-			a.Jobs = append(a.Jobs, t.Oldest.ID)
+		a, total := &list[k], &totals[k]
+		total.Count, total.Counted = total.Count+s.Count, total.Counted && s.Counted
+		a.Title = stalledTitle(total)
+		if s.Oldest != "" && len(a.Jobs) < namedJobs {
+			a.Jobs = append(a.Jobs, s.Oldest)
 		}
 	}
 	return list
+}
+
+func stalledTitle(s *explain.StalledTasks) string {
+	tasks := fmt.Sprintf("%d tasks are ", s.Count)
+	if s.Count == 1 {
+		tasks = "1 task is "
+	}
+	switch {
+	case !s.Counted:
+		return "At least " + tasks + s.State
+	case s.State == explain.StateOverdue: // the count includes the tasks that have only just become due
+		return tasks + "waiting for a worker"
+	}
+	return tasks + s.State
+}
+
+// unfinishedTasks returns the number of tasks that wait or run in the snapshot's queues.
+func (x *snapshot) unfinishedTasks() (n int) {
+	for i := range x.queues {
+		q := &x.queues[i]
+		n += q.Ready + q.Waiting + q.Running + q.Scheduled + q.Retrying
+	}
+	return n
 }

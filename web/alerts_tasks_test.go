@@ -33,7 +33,7 @@ func TestOverdueTasksRaiseAnAlert(t *testing.T) {
 		b.want(http.StatusOK, `"needs":[]`, "GET", "overview", "")
 		b.wantMetrics("belfry_overdue_tasks 0")
 		time.Sleep(time.Minute)
-		b.want(http.StatusOK, `"title":"At least 3 tasks are unserved","detail":"no live pod on the queue default has the handler missing"`, "GET", "overview", "")
+		b.want(http.StatusOK, `"title":"3 tasks are unserved","detail":"no live pod on the queue default has the handler missing"`, "GET", "overview", "")
 		b.wantMetrics("belfry_overdue_tasks 3")
 	})
 }

@@ -106,10 +106,13 @@ func TestHeaders(t *testing.T) {
 		if err != nil || len(files) < 10 {
 			t.Fatal(err, files)
 		}
+		lazy := []string{ // these pages load on first use
+			"calendars.js", "log.js", "history.js", "audit.js", "admin.js", "tasks.js", "queues.js", "task_row.js", "task_bulk.js",
+		}
 		for _, file := range files {
 			name := strings.TrimSuffix(file.Name(), "index.html")
 			w := b.send("GET", "/"+name, "")
-			if !slices.Contains([]string{"calendars.js", "log.js", "history.js", "audit.js", "admin.js"}, name) { // these pages load on first use
+			if !slices.Contains(lazy, name) {
 				size += w.Body.Len()
 			}
 			text := strings.NewReplacer("http://www.w3.org/", "", "https://example.com/", "").Replace(w.Body.String())

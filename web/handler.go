@@ -95,7 +95,7 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	if a.opts.Logger == nil {
 		a.opts.Logger = slog.Default()
 	}
-	a.snapshots = &scopedSnapshots{all: newSnapshotCache(s, a.opts.Check)}
+	a.snapshots = &scopedSnapshots{all: newSnapshotCache(newQueueCache(s), a.opts.Check)}
 	if a.opts.Metrics == nil {
 		a.opts.Metrics = NewMetrics()
 	}
@@ -108,7 +108,7 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	a.routes(mux)
 	mux.HandleFunc("GET /healthz", healthy)
 	mux.HandleFunc("GET /readyz", a.ready)
-	mux.Handle("GET /metrics", unscopedOnly(a.opts.Metrics.handler()))
+	mux.Handle("GET /metrics", a.serveMetrics(a.opts.Metrics.handler()))
 	mux.Handle("/", static(files))
 	return a.authenticate(withTraceContext(mux))
 }

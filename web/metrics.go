@@ -58,6 +58,8 @@ type Metrics struct {
 	jobs, pods, running, slots, up, success, failing, failures, failedTasks, overdueTasks, censusAge *prometheus.Desc
 
 	storeUsed, storeLimit, storeLow *prometheus.Desc
+
+	queues queueGauges
 }
 
 // maxHandlers limits the cardinality of the handler label. Further handlers share the value
@@ -108,6 +110,8 @@ func NewMetrics() *Metrics {
 		storeUsed:  desc("store_used_bytes", "Bytes in use in the store. Aggregate across pods with max."),
 		storeLimit: desc("store_limit_bytes", "Bytes at which the store is full. Aggregate across pods with max."),
 		storeLow:   desc("store_space_low", "Whether the store is full or nearly full (1) or not (0). Aggregate across pods with max."),
+
+		queues: newQueueGauges(),
 	}
 }
 
@@ -115,7 +119,7 @@ func NewMetrics() *Metrics {
 // values of the cluster-wide gauges. You do not need to call Of if you pass the collector to
 // [Handler].
 func (m *Metrics) Of(s *core.Scheduler) *Metrics {
-	m.snapshots.CompareAndSwap(nil, newSnapshotCache(s, nil))
+	m.snapshots.CompareAndSwap(nil, newSnapshotCache(newQueueCache(s), nil))
 	return m
 }
 
@@ -177,6 +181,7 @@ func (m *Metrics) Describe(c chan<- *prometheus.Desc) {
 	} {
 		c <- d
 	}
+	m.queues.describe(c)
 }
 
 // scrapeTimeout limits how long a scrape waits for the store. It is below Prometheus's default
@@ -223,6 +228,9 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 	}
 	sendGauge(c, m.up, 1)
 	m.collectCluster(x, c)
+	if queues, err := f.queues.all(ctx); err == nil { // the snapshot's reading is older in a cluster with many jobs
+		m.queues.collect(c, queues, x.clock())
+	}
 	m.collectSpace(ctx, f.s, c)
 	if len(own) > 0 { // a pod also records lost and skipped runs of its peers' handlers
 		for i := range x.pods {
@@ -265,13 +273,9 @@ func (m *Metrics) collectSpace(ctx context.Context, s *core.Scheduler, c chan<- 
 	if err != nil || space.Limit == 0 {
 		return
 	}
-	low := 0.0
-	if space.Low {
-		low = 1
-	}
 	sendGauge(c, m.storeUsed, float64(space.Used))
 	sendGauge(c, m.storeLimit, float64(space.Limit))
-	sendGauge(c, m.storeLow, low)
+	sendGauge(c, m.storeLow, oneIf(space.Low))
 }
 
 // censusAge returns the age of the job counts in seconds.
@@ -302,6 +306,13 @@ func (m *Metrics) collectJobs(x *snapshot, c chan<- prometheus.Metric) {
 			sendGauge(c, m.success, float64(j.LastSuccess.UnixMilli())/1000, j.ID)
 		}
 	}
+}
+
+func oneIf(condition bool) float64 { //nolint:revive // converts a flag to a gauge value
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 func sendGauge(c chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {

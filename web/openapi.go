@@ -37,7 +37,7 @@ func openapi() object {
 		if r.in != nil {
 			body := described("", "application/json", r.body(s))
 			delete(body, "description")
-			body["required"] = r.method == http.MethodPut && r.path != pathJob+"/pause" && r.path != pathCordon || strings.HasPrefix(r.path, pathTasks) || r.path == pathTokens
+			body["required"] = r.method == http.MethodPut && r.path != pathJob+"/pause" && r.path != pathCordon || r.aboutTasks() || r.path == pathTokens
 			if r.path == pathCal {
 				for _, file := range []string{"text/calendar", "text/plain"} {
 					body["content"].(object)[file] = object{"schema": object{"type": "string"}} //nolint:forcetypeassert // described created this value

@@ -24,6 +24,7 @@ type overviewResponse struct {
 	RecoveredCount int            `json:"recovered_count"`
 	FailedTasks    int            `json:"failed_tasks"`            // at most maxFailedCount
 	OverdueTasks   int            `json:"overdue_tasks,omitempty"` // a lower bound
+	Tasks          int            `json:"tasks,omitempty"`         // unfinished tasks
 
 	Census *censusResponse `json:"census,omitempty"`
 }
@@ -65,7 +66,7 @@ func (q *request) overview() (any, error) {
 
 func (x *snapshot) summary() *overviewResponse {
 	o := &overviewResponse{Needs: x.alerts(), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
-	o.FailedTasks, o.OverdueTasks = x.failedTasks, x.overdueTaskCount()
+	o.FailedTasks, o.OverdueTasks, o.Tasks = x.failedTasks, x.overdueTaskCount(), x.unfinishedTasks()
 	o.Day = x.timeline(dayStart(x.now), shownLane)
 	for i := range x.jobs {
 		for k := range x.jobs[i].Pending {

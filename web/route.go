@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -31,10 +32,18 @@ const (
 	pathTasks = "/tasks"
 	pathTask  = pathTasks + "/{id}"
 
+	pathTaskBatches = "/task-batches"
+	pathTaskChanges = "/task-changes"
+
 	pathTokens = "/tokens"
 	pathHold   = "/maintenance/hold"
 	pathCordon = "/pods/{name}/cordon"
 )
+
+// aboutTasks reports whether the route concerns only tasks.
+func (r *route) aboutTasks() bool {
+	return strings.HasPrefix(r.path, pathTasks) || r.path == pathTaskBatches || r.path == pathTaskChanges
+}
 
 func routeTable() []route {
 	const get, put, post, patch, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete
@@ -63,7 +72,11 @@ func routeTable() []route {
 		{method: get, path: pathRun + "/output", operation: operation.ReadRuns, handle: (*request).output, out: explain.RunLog{}, summary: "Get the output of a running or finished run"},
 		{method: post, path: pathRun + "/cancel", operation: operation.CancelRun, handle: (*request).cancel, in: cancelBody{}, summary: "Cancel a run"},
 		{method: post, path: pathTasks, operation: operation.EnqueueTask, handle: (*request).enqueue, in: core.Task{}, out: enqueueResponse{}, summary: "Enqueue a task, unless a task with the same handler and ID is stored"},
-		{method: get, path: pathTasks, operation: operation.ReadTasks, handle: (*request).tasks, out: taskList{}, query: append([]string{"prefix"}, page...), summary: "List tasks in the order of their job IDs"},
+		{method: get, path: pathTasks, operation: operation.ReadTasks, handle: (*request).tasks, out: taskList{}, query: append([]string{"prefix", "queue", "handler", "state"}, page...), summary: "List the tasks in a state, or all tasks in the order of their job IDs"},
+		{method: post, path: pathTaskBatches, operation: operation.EnqueueTask, handle: (*request).enqueueAll, in: batchBody{}, out: batchResponse{}, summary: "Enqueue up to 1,000 tasks, with a result for each task"},
+		{method: post, path: pathTaskChanges, operation: operation.ControlTask, handle: (*request).changeTasks, in: core.TaskChange{}, out: core.TaskChanges{}, summary: "Cancel, retry or delete one page of the tasks that match a filter; a deletion needs the editor role"},
+		{method: get, path: pathTask + "/outcome", operation: operation.ReadTasks, handle: (*request).taskOutcome, out: taskOutcomeResponse{}, summary: "Wait up to 10 seconds for the outcome of a task"},
+		{method: get, path: "/queues", operation: operation.ReadTasks, handle: (*request).queues, out: queueList{}, summary: "List the queues with their numbers of tasks, rates and problems"},
 		{method: get, path: "/failed-tasks", operation: operation.ReadTasks, handle: (*request).failedTasks, out: taskList{}, query: page, summary: "List failed tasks with their errors, starting with the task that expires first"},
 		{method: patch, path: pathTask, operation: operation.ControlTask, handle: (*request).rescheduleTask, in: rescheduleBody{}, out: rescheduleResponse{}, summary: "Change the start time of a waiting task"},
 		{method: del, path: pathTask, operation: operation.ControlTask, handle: (*request).cancelTask, summary: "Cancel and delete an unfinished task"},

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -39,7 +40,17 @@ func (a *api) call(w http.ResponseWriter, r *http.Request) {
 
 func (a *api) logCall(ctx context.Context, call *remote.Call, method string, attrs []slog.Attr) {
 	subject, _ := call.Args[0].(string)
-	a.snapshots.invalidate(subject)
+	switch arg := call.Args[0].(type) {
+	case core.TaskChange:
+		if arg.DryRun {
+			return
+		}
+		subject = describeChange(&arg)
+	case []core.Task:
+		subject = fmt.Sprintf("(%d tasks)", len(arg))
+	default:
+		a.snapshots.invalidate(subject)
+	}
 	attrs = append([]slog.Attr{slog.String("did", method), slog.String("name", subject)}, attrs...)
 	a.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "change requested through the HTTP API", attrs...)
 }
@@ -56,8 +67,11 @@ func (q *request) decodeCall(method string, performed operation.Operation) (*rem
 		limit = maxEditCall
 	}
 	local := &remote.Local{Scheduler: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
-	call, err := local.Decode(method, http.MaxBytesReader(q.w, q.Body, limit))
 	needsCheck := performed.Edits() && q.api.opts.CheckJob != nil && !q.api.opts.TrustCLI
+	if needsCheck {
+		local.CheckTask = q.api.checkTask
+	}
+	call, err := local.Decode(method, http.MaxBytesReader(q.w, q.Body, limit))
 	if err != nil || !needsCheck {
 		return call, err
 	}

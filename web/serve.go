@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -40,7 +39,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, to *route) {
 		return
 	}
 	h.Set("Vary", "Accept")
-	if to.path == "/events" || strings.Contains(r.Header.Get("Accept"), "text/event-stream") {
+	if to.path == "/events" || wantsStream(r) {
 		a.follow(w, r, to)
 		return
 	}

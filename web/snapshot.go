@@ -29,6 +29,7 @@ type snapshot struct {
 
 	failedTasks  int // at most maxFailedCount
 	overdueTasks []core.OverdueTasks
+	queues       []core.QueueStatus
 
 	number    int       // sequence number
 	read      time.Time // local time at which now was read
@@ -49,6 +50,8 @@ const (
 // A snapshotCache reads snapshots on demand and shares them between requests.
 type snapshotCache struct {
 	s        *core.Scheduler
+	queues   *queueCache // shared between all scopes
+	access   core.Access // selects the queues of a snapshot
 	check    func(context.Context) ([]core.Finding, error)
 	readLock chan struct{} // held by the goroutine that reads a new snapshot
 
@@ -64,8 +67,11 @@ type snapshotCache struct {
 	checked  time.Time
 }
 
-func newSnapshotCache(s *core.Scheduler, check func(context.Context) ([]core.Finding, error)) *snapshotCache {
-	return &snapshotCache{s: s, check: check, readLock: make(chan struct{}, 1), changes: make(chan struct{})}
+func newSnapshotCache(queues *queueCache, check func(context.Context) ([]core.Finding, error)) *snapshotCache {
+	return &snapshotCache{
+		s: queues.s, queues: queues, access: everything(false), check: check,
+		readLock: make(chan struct{}, 1), changes: make(chan struct{}),
+	}
 }
 
 // nextChange returns a channel that is closed when a job is next changed through this handler.
@@ -149,6 +155,9 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 		}
 	}
 	if x.failedTasks, err = f.s.CountFailedTasks(ctx, maxFailedCount); err != nil {
+		return nil, err
+	}
+	if x.queues, err = f.queues.get(ctx, f.access); err != nil {
 		return nil, err
 	}
 	if err := f.readIncidents(ctx, x, old); err != nil {

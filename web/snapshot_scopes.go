@@ -3,8 +3,6 @@ package web
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"net/http"
 	"sync"
 
 	"github.com/belfry-io/belfry/core"
@@ -46,7 +44,8 @@ func (s *scopedSnapshots) of(ctx context.Context) *snapshotCache {
 			delete(s.scoped, other)
 		}
 	}
-	f := newSnapshotCache(s.all.s, s.all.check)
+	f := newSnapshotCache(s.all.queues, s.all.check)
+	f.access = access
 	s.scoped[string(key)] = f
 	return f
 }
@@ -59,15 +58,4 @@ func (s *scopedSnapshots) invalidate(job string) {
 	for _, f := range s.scoped {
 		f.invalidate(job)
 	}
-}
-
-// unscopedOnly protects the metrics, which count the runs of all teams.
-func unscopedOnly(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !userOf(r.Context()).access.AllowsAll(core.RoleViewer) {
-			writeError(w, fmt.Errorf("%w: the metrics cover all jobs; use a token without a limited scope", core.ErrForbidden))
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
 }

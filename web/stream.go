@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -34,6 +35,11 @@ func (s *stream) send(kind string, data any) error {
 	}
 	s.lastSent = time.Now()
 	return s.rc.Flush() //nolint:wrapcheck // the error is not reported
+}
+
+// wantsStream reports whether the client has asked for server-sent events.
+func wantsStream(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 }
 
 // follow streams the full response and then its changes. It returns when the client disconnects,

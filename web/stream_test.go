@@ -101,7 +101,7 @@ func TestEventsMissNoEnd(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second), Keep: 3})
-		f := newSnapshotCache(b.s, nil)
+		f := newSnapshotCache(newQueueCache(b.s), nil)
 		readSnapshot := func() *snapshot {
 			time.Sleep(time.Minute)
 			x, err := f.get(t.Context())

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // taskMark appears in the job ID of every task, and in no other job ID. See [core.TaskID].
@@ -18,7 +17,7 @@ const taskMark = "~"
 
 // aboutTask reports whether the request changes only a task.
 func (q *request) aboutTask(to *route) bool {
-	return strings.HasPrefix(to.path, pathTasks) || strings.Contains(q.id()+q.trigger().Job, taskMark)
+	return to.aboutTasks() || strings.Contains(q.id()+q.trigger().Job, taskMark)
 }
 
 // An enqueueResponse identifies a stored task.
@@ -26,10 +25,12 @@ type enqueueResponse struct {
 	runResponse
 
 	Duplicate bool `json:"duplicate"` // the task was already stored, and the request changed nothing
+
+	Replaced bool `json:"replaced,omitempty"` // the request has replaced a debounced task
 }
 
 func (a *enqueueResponse) location() (int, string) {
-	if a.Duplicate {
+	if a.Duplicate || a.Replaced {
 		return http.StatusOK, "jobs/" + inPath(a.Job)
 	}
 	return http.StatusCreated, "jobs/" + inPath(a.Job)
@@ -41,17 +42,23 @@ func (q *request) enqueue() (any, error) {
 		return nil, err
 	}
 	var t core.Task
-	if err := errors.Join(checkFields(data, reflect.TypeOf(t), ""), decode(data, &t)); err != nil {
-		return nil, err
-	}
-	err = q.api.check(jobOfTask(&t))
-	if err != nil {
+	if err := q.decodeTask(data, &t); err != nil {
 		return nil, err
 	}
 	e, err := q.api.s.Enqueue(q.Context(), t)
 	q.task = cmp.Or(e.Job, core.TaskID(t.Handler, t.ID))
-	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate}, err
+	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate, e.Replaced}, err
 }
+
+// decodeTask decodes a task and applies [Options.CheckJob] to it.
+func (q *request) decodeTask(data []byte, t *core.Task) error {
+	if err := errors.Join(checkFields(data, reflect.TypeFor[core.Task](), ""), decode(data, t)); err != nil {
+		return err
+	}
+	return q.api.checkTask(t)
+}
+
+func (a *api) checkTask(t *core.Task) error { return a.check(jobOfTask(t)) }
 
 // A rescheduleBody holds the new start time of a task. A past time means now.
 type rescheduleBody struct {
@@ -90,82 +97,12 @@ func (q *request) withPathHint(err error) error {
 	return err
 }
 
-// A taskList is a page of tasks. Only the last page has an empty cursor. Any page may be short.
-type taskList struct {
-	Tasks []taskRow `json:"tasks"`
-	After string    `json:"after"`
-}
-
-// A taskRow summarizes a task for a list.
-type taskRow struct {
-	jobRow
-
-	Ended time.Time `json:"ended,omitzero"`  // when the task's latest run ended
-	Error string    `json:"error,omitempty"` // error of that run; set only in the list of failed tasks
-}
-
-func (l *taskList) add(x *snapshot, j *core.JobStatus) {
-	health := (&explain.Judge{Now: x.clock(), Pods: x.pods}).Health(j)
-	row := taskRow{jobRow: rowOf(j, &health)}
-	if len(j.Recent) > 0 {
-		row.Ended, row.Error = j.Recent[0].Ended, j.Recent[0].Error
-	}
-	l.Tasks = append(l.Tasks, row)
-}
-
-// maxScanned limits how many jobs one request reads in search of tasks.
-const maxScanned = 10_000
-
-// tasks serves one page of tasks, sorted by job ID. It reads them from the store, because the
-// snapshot holds no tasks.
-func (q *request) tasks() (any, error) {
-	limit, err := q.limit(100, 1000)
-	if err != nil {
-		return nil, err
-	}
-	x, err := q.quickSnapshot()
-	if err != nil {
-		return nil, err
-	}
-	list, scanned, last := &taskList{Tasks: []taskRow{}}, 0, ""
-	for j, err := range q.api.s.Jobs(q.Context(), core.JobQuery{Prefix: q.query.Get("prefix"), After: q.query.Get("after")}) {
-		if err != nil {
-			return nil, err
-		}
-		if scanned == maxScanned || j.IsTask() && len(list.Tasks) == limit {
-			list.After = last
-			break
-		}
-		if scanned, last = scanned+1, j.ID; j.IsTask() {
-			list.add(x, &j)
-		}
-	}
-	return list, nil
-}
-
-// failedTasks serves one page of failed tasks.
-func (q *request) failedTasks() (any, error) {
-	limit, err := q.limit(100, 1000)
-	if err != nil {
-		return nil, err
-	}
-	x, err := q.quickSnapshot()
-	if err != nil {
-		return nil, err
-	}
-	tasks, next, err := q.api.s.FailedTaskPage(q.Context(), core.FailedTaskQuery{After: q.query.Get("after"), Limit: limit})
-	list := &taskList{Tasks: []taskRow{}, After: next}
-	for i := range tasks {
-		list.add(x, &tasks[i])
-	}
-	return list, err
-}
-
 // jobOfTask returns the job that would be stored for a task.
 func jobOfTask(t *core.Task) *core.Job {
 	return &core.Job{
 		ID: core.TaskID(t.Handler, t.ID), Handler: t.Handler, Payload: t.Payload, Schedule: core.At(orTime(t.At, time.Now())),
 		Retry: t.Retry, Retention: t.Retention, Timeout: t.Timeout, Priority: t.Priority, Queue: t.Queue, Labels: t.Labels,
 		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: t.GroupRate, Ordered: t.Ordered, Discard: t.Discard,
+		Deadline: t.Deadline,
 	}
 }

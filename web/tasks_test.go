@@ -238,7 +238,7 @@ func TestSnoozeIsNotARetryEvent(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		b.read("POST", "/api/v1/jobs/a/runs", "")
 		time.Sleep(10 * time.Second)
-		x, err := newSnapshotCache(b.s, nil).get(t.Context())
+		x, err := newSnapshotCache(newQueueCache(b.s), nil).get(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

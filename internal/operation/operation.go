@@ -13,7 +13,7 @@ type Operation int
 const (
 	ReadJobs      Operation = iota + 1 // read jobs, their timeline and the fire times of a schedule
 	ReadRuns                           // read outcomes, output and explanations
-	ReadTasks                          // list and count tasks
+	ReadTasks                          // list and count tasks, wait for them, and read the queues
 	ReadCalendars                      // read calendars
 	ReadCluster                        // read the overview, events, pods, groups, locks, holds and cordons
 	ReadStore                          // read the store's clock, health and migration status
@@ -26,12 +26,12 @@ const (
 	RunJob        // run a job now
 	CancelRun     // cancel a run
 	Backfill      // start or stop backfills
-	ControlTask   // reschedule, retry or cancel a task
+	ControlTask   // reschedule, retry or cancel tasks; the Scheduler checks the role for a bulk deletion
 
 	EditJobs       // create, change or roll back jobs
 	DeleteJobs     // delete jobs
 	RunWithPayload // run a job now with a different payload
-	EnqueueTask    // create a task
+	EnqueueTask    // create tasks
 	EditCalendars  // create, replace or delete calendars
 
 	ManageTokens // list, create or revoke tokens

@@ -126,6 +126,7 @@ func (c *Client) refusal(resp *http.Response, lost func(error) error) error {
 		e.text = c.URL + ": the token is missing, wrong, expired or revoked; set BELFRY_TOKEN to a valid token"
 	case kind == "not-found":
 		e.text = c.URL + " runs a version of belfry that lacks this operation; upgrade the server, or use the URL of the store"
+		e.is = append(e.is, errors.ErrUnsupported)
 	case kind == "invalid":
 		e.is = []error{core.ErrInvalid}
 	}

@@ -205,6 +205,27 @@ func (c *Client) CountFailedTasks(ctx context.Context, limit int) (int, error) {
 	return get[int](ctx, c, "CountFailedTasks", limit)
 }
 
+// Queues calls the server's method of the same name.
+func (c *Client) Queues(ctx context.Context) ([]core.QueueStatus, error) {
+	return get[[]core.QueueStatus](ctx, c, "Queues")
+}
+
+// TaskPage calls the server's method of the same name.
+func (c *Client) TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error) {
+	err = c.call(ctx, "TaskPage", []any{&tasks, &next}, q)
+	return tasks, next, err
+}
+
+// ChangeTasks calls the server's method of the same name.
+func (c *Client) ChangeTasks(ctx context.Context, change core.TaskChange) (core.TaskChanges, error) {
+	return get[core.TaskChanges](ctx, c, "ChangeTasks", change)
+}
+
+// WaitTask calls the server's method of the same name.
+func (c *Client) WaitTask(ctx context.Context, id string) (core.Outcome, error) {
+	return get[core.Outcome](ctx, c, "WaitTask", id)
+}
+
 // Calendars calls the server's method of the same name.
 func (c *Client) Calendars(ctx context.Context) ([]core.Calendar, error) {
 	return get[[]core.Calendar](ctx, c, "Calendars")

@@ -17,6 +17,8 @@ type Local struct {
 
 	Backend core.Store // the Scheduler's store, with its optional interfaces
 	Archive Archive    // may be nil
+
+	CheckTask func(*core.Task) error // validates each task of EnqueueBatch; may be nil
 }
 
 // EffectiveOutcomes is like Outcomes, but it omits outdated incidents. See [explain.Outcomes].

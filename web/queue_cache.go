@@ -1,0 +1,58 @@
+package web
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// maxQueueReuse is the longest time for which a reading of the queues is reused.
+const maxQueueReuse = 2 * time.Second
+
+// A queueCache reads the status of all queues on demand. The viewers and scrapes of all scopes share
+// one reading.
+type queueCache struct {
+	s        *core.Scheduler
+	readLock chan struct{} // held by the goroutine that reads the queues
+	last     atomic.Pointer[queueReading]
+}
+
+type queueReading struct {
+	queues  []core.QueueStatus
+	expires time.Time
+}
+
+func newQueueCache(s *core.Scheduler) *queueCache {
+	return &queueCache{s: s, readLock: make(chan struct{}, 1)}
+}
+
+// get returns the queues that access may view. The caller must not modify their Unserved lists.
+func (c *queueCache) get(ctx context.Context, access core.Access) ([]core.QueueStatus, error) {
+	all, err := c.all(ctx)
+	hidden := func(q core.QueueStatus) bool { return !access.AllowsQueue(core.RoleViewer, q.Name) }
+	return slices.DeleteFunc(slices.Clone(all), hidden), err
+}
+
+// all returns the status of every queue, whatever the access of ctx. The caller must not modify it.
+func (c *queueCache) all(ctx context.Context) ([]core.QueueStatus, error) {
+	select {
+	case c.readLock <- struct{}{}:
+		defer func() { <-c.readLock }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if r := c.last.Load(); r != nil && time.Now().Before(r.expires) {
+		return r.queues, nil
+	}
+	begin := time.Now()
+	queues, err := c.s.Queues(core.WithAccess(ctx, everything(false)))
+	if err != nil {
+		return nil, err
+	}
+	reuse := min(max(minReuse, reuseFactor*time.Since(begin)), maxQueueReuse)
+	c.last.Store(&queueReading{queues: queues, expires: time.Now().Add(reuse)})
+	return queues, nil
+}

@@ -1,0 +1,24 @@
+package web
+
+import (
+	"fmt"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// changeTasks serves one page of a bulk change. The Scheduler checks the higher role that a deletion
+// needs.
+func (q *request) changeTasks() (any, error) {
+	var change core.TaskChange
+	if err := q.decode(&change); err != nil {
+		return nil, err
+	}
+	changes, err := q.api.s.ChangeTasks(q.Context(), change)
+	q.dry, q.task = change.DryRun, describeChange(&change)
+	return &changes, err
+}
+
+// describeChange names a bulk change in the server's log.
+func describeChange(c *core.TaskChange) string {
+	return fmt.Sprintf("(%v tasks: queue %q, handler %q, state %q)", c.Action, c.Queue, c.Handler, c.State)
+}

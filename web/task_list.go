@@ -1,0 +1,145 @@
+package web
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// A taskList is a page of tasks. Only the last page has an empty cursor. Any page may be short.
+type taskList struct {
+	Tasks []taskRow `json:"tasks"`
+	After string    `json:"after"`
+}
+
+// A taskRow summarizes a task for a list.
+type taskRow struct {
+	jobRow
+
+	State    string    `json:"state,omitempty"` // as in "belfry task list"
+	Group    string    `json:"group,omitempty"`
+	Start    time.Time `json:"start,omitzero"` // when the current attempt is due, or when it was claimed
+	Deadline time.Time `json:"deadline,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`     // when the task's latest run ended
+	Attempts int       `json:"attempts,omitempty"` // attempts that have started
+	Error    string    `json:"error,omitempty"`    // error of the latest unsuccessful attempt; not set in a list without a state
+
+	PayloadPreview string `json:"payload_preview,omitempty"` // at most maxPayloadPreview bytes, as text
+	PayloadBytes   int    `json:"payload_bytes,omitempty"`
+}
+
+// maxPayloadPreview bounds the size of a page of tasks with large payloads.
+const maxPayloadPreview = 512
+
+func (l *taskList) add(x *snapshot, j *core.JobStatus) {
+	health := (&explain.Judge{Now: x.clock(), Pods: x.pods}).Health(j)
+	payload := j.Payload.Bytes()
+	row := taskRow{
+		jobRow: rowOf(j, &health), State: explain.TaskState(j), Group: j.Group, Start: j.Next, Deadline: j.Deadline,
+		PayloadPreview: strings.ToValidUTF8(string(payload[:min(len(payload), maxPayloadPreview)]), "\uFFFD"), PayloadBytes: len(payload),
+	}
+	if len(j.Recent) > 0 {
+		o := &j.Recent[0]
+		row.Ended, row.Attempts, row.Error = o.Ended, o.Attempt, o.Error
+	}
+	if len(j.Pending) > 0 {
+		row.describeRun(&j.Pending[0])
+	}
+	l.Tasks = append(l.Tasks, row)
+}
+
+// describeRun sets the fields of a task that is running or waits for an attempt.
+func (row *taskRow) describeRun(r *core.RunStatus) {
+	row.Start, row.Attempts = r.Claimed, r.Attempt
+	if explain.IsWaiting(r) {
+		row.Start, row.Attempts = orTime(r.At, r.Fire), max(0, r.Attempt-1)
+	}
+	if n := len(r.Attempts); n > 0 {
+		row.Error = r.Attempts[n-1].Error
+	}
+}
+
+// tasks serves one page of tasks. It reads them from the store, because the snapshot holds no tasks.
+func (q *request) tasks() (any, error) {
+	limit, err := q.limit(100, 1000)
+	if err != nil {
+		return nil, err
+	}
+	query := core.TaskQuery{After: q.query.Get("after"), Limit: limit}
+	if query.TaskFilter, err = q.taskFilter(); err != nil {
+		return nil, err
+	}
+	x, err := q.quickSnapshot()
+	if err != nil {
+		return nil, err
+	}
+	if query.State == 0 {
+		return q.tasksByID(x, &query)
+	}
+	tasks, next, err := q.api.s.TaskPage(q.Context(), query)
+	return pageOfTasks(x, tasks, next), err
+}
+
+func (q *request) taskFilter() (core.TaskFilter, error) {
+	f := core.TaskFilter{Queue: q.query.Get("queue"), Handler: q.query.Get("handler")}
+	state := q.query.Get("state")
+	if q.query.Get("prefix") != "" && state+f.Handler != "" {
+		return f, &core.FieldError{Field: "prefix", Problem: "a prefix cannot be combined with state or handler", Remedy: "remove one of them"}
+	}
+	if state == "" {
+		return f, nil
+	}
+	err := f.State.UnmarshalText([]byte(state))
+	return f, err
+}
+
+// maxScanned limits how many jobs one request reads in search of tasks.
+const maxScanned = 10_000
+
+// tasksByID returns a page of the tasks in any state, sorted by job ID.
+func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, error) {
+	prefix := q.query.Get("prefix")
+	if query.Handler != "" {
+		prefix = core.TaskID(query.Handler, "")
+	}
+	list, scanned, last := &taskList{Tasks: []taskRow{}}, 0, ""
+	for j, err := range q.api.s.Jobs(q.Context(), core.JobQuery{Prefix: prefix, After: query.After}) {
+		if err != nil {
+			return nil, err
+		}
+		matches := j.IsTask() && (query.Queue == "" || query.Queue == cmp.Or(j.Queue, core.DefaultQueue))
+		if scanned == maxScanned || matches && len(list.Tasks) == query.Limit {
+			list.After = last
+			break
+		}
+		if scanned, last = scanned+1, j.ID; matches {
+			list.add(x, &j)
+		}
+	}
+	return list, nil
+}
+
+// failedTasks serves one page of failed tasks.
+func (q *request) failedTasks() (any, error) {
+	limit, err := q.limit(100, 1000)
+	if err != nil {
+		return nil, err
+	}
+	x, err := q.quickSnapshot()
+	if err != nil {
+		return nil, err
+	}
+	tasks, next, err := q.api.s.FailedTaskPage(q.Context(), core.FailedTaskQuery{After: q.query.Get("after"), Limit: limit})
+	return pageOfTasks(x, tasks, next), err
+}
+
+func pageOfTasks(x *snapshot, tasks []core.JobStatus, next string) *taskList {
+	list := &taskList{Tasks: []taskRow{}, After: next}
+	for i := range tasks {
+		list.add(x, &tasks[i])
+	}
+	return list
+}
