@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/notifycmd"
 	"github.com/belfry-io/belfry/cli/internal/podcmd"
 	"github.com/belfry-io/belfry/cli/internal/podscmd"
+	"github.com/belfry-io/belfry/cli/internal/queuescmd"
 	"github.com/belfry-io/belfry/cli/internal/raftcmd"
 	"github.com/belfry-io/belfry/cli/internal/runscmd"
 	"github.com/belfry-io/belfry/cli/internal/servecmd"
@@ -45,6 +46,7 @@ func newApp(env *cmdutil.Env) *cli.App {
 			servecmd.New(env),
 			jobcmd.New(env),
 			taskcmd.New(env),
+			queuescmd.New(env),
 			runscmd.New(env),
 			runscmd.NewWhy(env),
 			podscmd.New(env),

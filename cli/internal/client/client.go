@@ -19,6 +19,7 @@ type Client interface {
 	RunController
 	RunReader
 	TaskManager
+	TaskReader
 	CalendarManager
 	Administrator
 }
@@ -86,12 +87,23 @@ type RunReader interface {
 	Explain(ctx context.Context, t core.Trigger) (*explain.Explanation, error)
 }
 
-// TaskManager enqueues and changes tasks, and finds the failed ones.
+// TaskManager enqueues and changes tasks.
 type TaskManager interface {
 	Enqueue(ctx context.Context, task core.Task) (core.Enqueued, error)
 	RescheduleTask(ctx context.Context, id string, at time.Time) (core.Trigger, error)
 	RetryTask(ctx context.Context, id string) (core.Trigger, error)
 	CancelTask(ctx context.Context, id string) error
+	ChangeTasks(ctx context.Context, change core.TaskChange) (core.TaskChanges, error)
+
+	// EnqueueBatch stores the tasks that [remote.BatchLen] allows. See [remote.Local.EnqueueBatch].
+	EnqueueBatch(ctx context.Context, tasks []core.Task) ([]core.EnqueueResult, error)
+}
+
+// TaskReader lists and counts tasks, and waits for their outcomes.
+type TaskReader interface {
+	Queues(ctx context.Context) ([]core.QueueStatus, error)
+	TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error)
+	WaitTask(ctx context.Context, id string) (core.Outcome, error)
 	FailedTasks(ctx context.Context) iter.Seq2[core.JobStatus, error]
 	CountFailedTasks(ctx context.Context, limit int) (int, error)
 }

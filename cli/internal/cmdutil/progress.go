@@ -7,34 +7,41 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 )
 
-// A Progress shows a count of jobs on one line of standard error. It shows nothing for small counts,
+// A Progress shows a count of jobs or tasks on one line of standard error. It shows nothing for small counts,
 // or if standard error is not a terminal.
 type Progress struct {
 	w           io.Writer // nil if progress is not shown
-	verb        string
+	verb, noun  string
 	done, total int
 	shown       bool
 }
 
 // NewProgress returns a progress line such as "listed 3000 jobs". total is 0 if it is unknown.
 func (env *Env) NewProgress(verb string, total int) *Progress {
-	p := &Progress{verb: verb, total: total}
+	p := &Progress{verb: verb, noun: "jobs", total: total}
 	if output.IsTerminal(env.Stderr) {
 		p.w = env.Stderr
 	}
 	return p
 }
 
-// Add counts n more jobs.
+// NewTaskProgress is like NewProgress, but it counts tasks.
+func (env *Env) NewTaskProgress(verb string, total int) *Progress {
+	p := env.NewProgress(verb, total)
+	p.noun = "tasks"
+	return p
+}
+
+// Add counts n more jobs or tasks.
 func (p *Progress) Add(n int) {
 	before := p.done
 	if p.done += n; p.w == nil || p.done/output.MaxRows == before/output.MaxRows {
 		return
 	}
 	if p.shown = true; p.total > 0 {
-		fmt.Fprintf(p.w, "\r%s %d of %d jobs", p.verb, p.done, p.total)
+		fmt.Fprintf(p.w, "\r%s %d of %d %s", p.verb, p.done, p.total, p.noun)
 	} else {
-		fmt.Fprintf(p.w, "\r%s %d jobs", p.verb, p.done)
+		fmt.Fprintf(p.w, "\r%s %d %s", p.verb, p.done, p.noun)
 	}
 }
 

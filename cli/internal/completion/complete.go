@@ -138,6 +138,8 @@ func staticFlagValues(f cli.Flag, prefix string) [][2]string {
 		for k := core.Succeeded; k <= core.SkippedOverlap; k++ {
 			values = append(values, k.String())
 		}
+	case "state":
+		values = enumValues(core.TaskFinished)[1:] // the zero state means any
 	case "overlap":
 		values = enumValues(core.OverlapReplace)
 	case "misfire":

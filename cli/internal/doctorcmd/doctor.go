@@ -215,8 +215,7 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 	if err := d.checkJobs(ctx, s, survey); err != nil {
 		return err
 	}
-	d.checkOverdueTasks(survey)
-	if err := d.checkTasks(ctx, s); err != nil {
+	if err := d.checkTasks(ctx, s, survey); err != nil {
 		return err
 	}
 	return d.checkCalendars(ctx, s)

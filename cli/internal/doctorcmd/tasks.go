@@ -2,6 +2,7 @@ package doctorcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
@@ -13,35 +14,54 @@ import (
 // maxFailedTasks is the number of failed tasks at which the check stops counting.
 const maxFailedTasks = 10_000
 
-// checkTasks reports the tasks that have failed and have no retries left.
-func (d *diagnosis) checkTasks(ctx context.Context, s client.Client) (err error) {
+// checkTasks reports the tasks that cannot start, and those that have failed.
+func (d *diagnosis) checkTasks(ctx context.Context, s client.Client, survey *core.Survey) error {
+	queues, err := s.Queues(ctx)
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) { // an older server still has the survey's lower bounds
+		return err
+	}
+	d.checkStalledTasks(survey, queues)
+	return d.checkFailedTasks(ctx, s, queues)
+}
+
+// checkFailedTasks reports the tasks that have failed and have no retries left.
+func (d *diagnosis) checkFailedTasks(ctx context.Context, s client.Client, queues []core.QueueStatus) (err error) {
 	if d.FailedTasks, err = s.CountFailedTasks(ctx, maxFailedTasks); err != nil || d.FailedTasks == 0 {
 		return err
 	}
-	problem := output.Plural(d.FailedTasks, "task") + " failed and will not be retried automatically"
-	if d.FailedTasks == maxFailedTasks {
+	n, counted := explain.FailedTasks(d.FailedTasks, maxFailedTasks, queues)
+	problem := output.Plural(n, "task") + " failed and will not be retried automatically"
+	if !counted {
 		problem = "at least " + problem
 	}
 	d.add(notice, "tasks", problem, "see the errors with belfry task list --failed, and then run belfry task retry --failed")
 	return nil
 }
 
-// checkOverdueTasks reports the due tasks that no pod can run or has claimed.
-func (d *diagnosis) checkOverdueTasks(survey *core.Survey) {
+// checkStalledTasks reports the due tasks that no pod can run or has claimed.
+func (d *diagnosis) checkStalledTasks(survey *core.Survey, queues []core.QueueStatus) {
 	if d.podsBlocked {
 		return
 	}
 	judge := explain.Judge{Now: d.Time, Pods: survey.Pods}
-	for i := range survey.OverdueTasks {
-		group := &survey.OverdueTasks[i]
-		h, oldest := judge.StalledTask(&group.Oldest), group.Oldest.ID
-		if !h.Since.IsZero() {
-			late := d.Time.Sub(h.Since)
+	stalled := judge.StalledTasks(survey.OverdueTasks, queues)
+	for i := range stalled {
+		s := &stalled[i]
+		tasks := output.Plural(s.Count, "due task")
+		if !s.Counted {
+			tasks = "at least " + tasks
+		}
+		problem := s.Problem + ", so " + tasks + " cannot start"
+		if s.Oldest != "" {
+			problem += "; the oldest is " + s.Oldest
+		}
+		if !s.Since.IsZero() {
+			late := d.Time.Sub(s.Since)
 			if late <= overdueAfter {
 				continue // the backend's clock is ahead; see checkBackendClock
 			}
-			oldest += fmt.Sprintf(", due for %v", explain.Round(late))
+			problem += fmt.Sprintf(", due for %v", explain.Round(late))
 		}
-		d.add(severe, "tasks", fmt.Sprintf("%s, so at least %s cannot start; the oldest is %s", h.Problem, output.Plural(group.Count, "due task"), oldest), h.Remedy)
+		d.add(severe, "tasks", problem, s.Remedy)
 	}
 }

@@ -24,40 +24,53 @@ func retryCommand(env *cmdutil.Env) *cli.Command {
 		Description: `Each task starts again with all of its retries. A task that has not failed is refused, so repeating
 the command cannot run a task twice.
 
+` + bulkHelp + `
+--failed, alone or with --handler, instead lists each task that it retries and does not ask.
+
   belfry task retry 'email~welcome-42'
-  belfry task retry --failed --handler email`,
-		Flags: changeFlags(
-			&cli.BoolFlag{Name: "failed", Usage: "retry all failed tasks"},
-			&cli.StringFlag{Name: "handler", Usage: "with --failed, retry only tasks that were enqueued for the handler `NAME`"},
-		),
+  belfry task retry --failed --handler email
+  belfry task retry --queue mail --yes`,
+		Flags:  bulkFlags("failed", &cli.BoolFlag{Name: "failed", Usage: "retry all failed tasks"}),
 		Action: env.Action(runRetry),
 	}
 }
 
 func runRetry(env *cmdutil.Env, c *cli.Context) error {
-	ids := c.Args().Slice()
-	switch all := c.Bool("failed"); {
+	ids, all := c.Args().Slice(), c.Bool("failed")
+	// The output of --failed names each task, which the pages of a bulk change do not.
+	listsEach := all && !c.IsSet("queue") && !c.IsSet("state") && !c.Bool("dry-run")
+	switch {
+	case isBulk(c) && !listsEach:
+		return bulkChange{core.RetryTasks, "retried"}.run(env, c)
 	case all == (len(ids) > 0):
 		return cmdutil.Usagef("give either task IDs or --failed; see %s --help", c.Command.HelpName)
-	case c.IsSet("handler") && !all:
-		return cmdutil.Usagef("--handler requires --failed; remove --handler, or replace the task IDs with --failed")
-	case all: // read the whole list first, so that a task that fails again is not retried twice
-		err := env.WithClient(c, func(ctx context.Context, s client.Client) error {
-			for task, err := range selected(ctx, c, s) {
-				if err != nil {
-					return err
-				}
-				ids = append(ids, task.ID)
-			}
-			return nil
-		})
-		if err != nil {
+	case all:
+		var err error
+		if ids, err = failedIDs(env, c); err != nil {
 			return err
 		}
 	}
 	return changeAll(env, c, ids, "retried", func(ctx context.Context, s client.Client, id string) (core.Trigger, error) {
 		return s.RetryTask(ctx, id)
 	})
+}
+
+// failedIDs reads the whole list of failed tasks, so that a task that fails again is not retried twice.
+func failedIDs(env *cmdutil.Env, c *cli.Context) (ids []string, _ error) {
+	filter, err := filterOf(c)
+	if err != nil {
+		return nil, err
+	}
+	err = env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		for task, err := range selected(ctx, s, filter) {
+			if err != nil {
+				return err
+			}
+			ids = append(ids, task.ID)
+		}
+		return nil
+	})
+	return ids, err
 }
 
 func rescheduleCommand(env *cmdutil.Env) *cli.Command {
@@ -89,13 +102,19 @@ func cancelCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:      "cancel",
 		Usage:     "cancel and delete unfinished tasks",
-		ArgsUsage: "TASK...",
+		ArgsUsage: "[TASK]...",
 		Description: `A waiting task never runs. For a running task, the pod cancels the handler's context and does not
-retry the attempt. To remove a finished task before its retention ends, use belfry job delete.
+retry the attempt. To remove a finished task before its retention ends, use belfry task delete.
 
-  belfry task cancel 'email~welcome-42'`,
-		Flags: changeFlags(),
+` + bulkHelp + `
+
+  belfry task cancel 'email~welcome-42'
+  belfry task cancel --queue bulk --handler email --dry-run`,
+		Flags: bulkFlags("ready, waiting, running, scheduled, retrying or paused"),
 		Action: func(c *cli.Context) error {
+			if isBulk(c) {
+				return bulkChange{core.CancelTasks, "cancelled"}.run(env, c)
+			}
 			return changeNamed(env, c, "cancelled", func(ctx context.Context, s client.Client, id string) (core.Trigger, error) {
 				return core.Trigger{}, s.CancelTask(ctx, id)
 			})
@@ -103,15 +122,49 @@ retry the attempt. To remove a finished task before its retention ends, use belf
 	}
 }
 
+func deleteCommand(env *cmdutil.Env) *cli.Command {
+	return &cli.Command{
+		Name:      "delete",
+		Usage:     "delete tasks in any state",
+		ArgsUsage: "[TASK]...",
+		Description: `Use this command to dismiss failed tasks, or to free the IDs and the space of finished tasks. An
+unfinished task is cancelled.
+
+` + bulkHelp + `
+
+  belfry task delete 'email~welcome-42'
+  belfry task delete --state failed --handler email --yes`,
+		Flags: bulkFlags("ready, waiting, running, scheduled, retrying, failed, paused or finished"),
+		Action: func(c *cli.Context) error {
+			if isBulk(c) {
+				return bulkChange{core.DeleteTasks, "deleted"}.run(env, c)
+			}
+			return changeNamed(env, c, "deleted", deleteTask)
+		},
+	}
+}
+
+func deleteTask(ctx context.Context, s client.Client, id string) (core.Trigger, error) {
+	err := s.CancelTask(ctx, id)
+	if errors.Is(err, core.ErrNotFound) && (&core.Job{ID: id}).IsTask() { // the task may have finished
+		err = s.Delete(ctx, id)
+	}
+	return core.Trigger{}, err
+}
+
 // A change is the output of a command that modifies a task.
 type change struct {
 	Job    string    `json:"job"`
-	Change string    `json:"change"`        // retried, rescheduled or cancelled
+	Change string    `json:"change"`        // retried, rescheduled, cancelled or deleted
 	Fire   time.Time `json:"fire,omitzero"` // the new start time
 }
 
 // An operation modifies one task. It returns the task's new trigger, if there is one.
 type operation func(ctx context.Context, s client.Client, id string) (core.Trigger, error)
+
+func withListHint(err error) error {
+	return fmt.Errorf("%w; use \"belfry task list\" to see the tasks", err)
+}
 
 // changeNamed applies act to the tasks on the command line.
 func changeNamed(env *cmdutil.Env, c *cli.Context, done string, act operation) error {
@@ -135,7 +188,7 @@ func changeAll(env *cmdutil.Env, c *cli.Context, ids []string, done string, act 
 			case err == nil:
 				changes = append(changes, change{id, done, trigger.Fire})
 			case errors.Is(err, core.ErrNotFound):
-				refused = append(refused, fmt.Errorf("%w; use \"belfry task list\" to see the tasks", err))
+				refused = append(refused, withListHint(err))
 			case errors.Is(err, core.ErrInvalid):
 				refused = append(refused, err)
 			default:

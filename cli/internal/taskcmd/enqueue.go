@@ -22,14 +22,22 @@ func enqueueCommand(env *cmdutil.Env) *cli.Command {
 		Usage:     "store a task that runs once, now or at a given time",
 		ArgsUsage: "[HANDLER] [-- PROGRAM ARGUMENTS...]",
 		Description: `Give either the name of a handler, or a program for the exec handler after "--". The command prints
-the task's full ID and does not wait for the task to run. By default, the task runs at least once.
+the task's full ID. With --follow, it then continues like belfry task wait. By default, the task
+runs at least once.
 
 With --id, you can safely repeat the command. It changes nothing while a task with the same handler
-and ID is stored.
+and ID is stored. With --debounce, it replaces that task instead.
+
+--file enqueues many tasks. Each line is a JSON object with the fields of a task, and the command line
+sets the fields that a line omits. Nothing is enqueued if a line is malformed, but a task that the
+backend rejects does not stop the others. JSON output has a result for each line.
 
   belfry task enqueue email --payload '{"user":42}'
   belfry task enqueue email --id welcome-42 --at +24h --group mail --group-rate 100/1m
-  belfry task enqueue --timeout 10m -- /usr/local/bin/reindex --full`,
+  belfry task enqueue --timeout 10m -- /usr/local/bin/reindex --full
+  belfry task enqueue reindex --id user-42 --debounce 30s --max-delay 5m
+  belfry task enqueue report --deadline +10m --follow
+  belfry task enqueue email --queue bulk --file campaign.jsonl`,
 		Flags: changeFlags(
 			&cli.StringFlag{Name: "id", Usage: "`ID` of the task among the tasks of its handler; by default, belfry generates a unique ID"},
 			&cli.StringFlag{Name: "payload", Usage: "`JSON` payload for the handler; use @FILE to read a file, or \"-\" for standard input"},
@@ -47,29 +55,68 @@ and ID is stored.
 			&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among the waiting tasks of a queue, the highest priority starts first"},
 			&cli.BoolFlag{Name: "ordered", Usage: "make the later tasks of the group wait until this task has an outcome, even during its retries"},
 			&cli.BoolFlag{Name: "discard", Usage: "remove the payload and the outcome when the task succeeds, and keep only a marker for deduplication"},
+			&cli.DurationFlag{Name: "debounce", Usage: "start `DURATION` after the last request with this --id, each of which replaces the waiting task"},
+			&cli.DurationFlag{Name: "max-delay", Usage: "with --debounce, the maximum `DURATION` for which further requests can postpone the task"},
+			&cli.StringFlag{Name: "deadline", Usage: "`TIME` at which the task ends unless it has succeeded, as an RFC 3339 timestamp or an offset from now such as +2h"},
+			&cli.StringFlag{Name: "file", Usage: "enqueue a task for each JSON line in `FILE`; use \"-\" for standard input"},
+			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "wait for the task's outcome and print it"},
+			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to wait for the outcome; requires --follow"},
 		),
 		Action: env.Action(runEnqueue),
 	}
 }
 
 func runEnqueue(env *cmdutil.Env, c *cli.Context) error {
+	if err := checkEnqueueFlags(c); err != nil {
+		return err
+	}
 	task, err := newTask(env, c)
 	if err != nil {
 		return err
+	}
+	if c.IsSet("file") {
+		return runBatch(env, c, &task)
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		got, err := s.Enqueue(ctx, task)
 		if err != nil {
 			return cmdutil.WithFlagNames(c, err)
 		}
-		return env.Print(c, got, func(w io.Writer) {
-			if got.Duplicate {
-				fmt.Fprintf(w, "unchanged %s: a task with this ID is already stored, with start time %s\n", output.Cell(got.Job), explain.UTC(got.Fire))
-				return
-			}
-			fmt.Fprintf(w, "enqueued %s for %s\n", output.Cell(got.Job), explain.UTC(got.Fire))
-		})
+		if !c.Bool("follow") {
+			return env.Print(c, got, func(w io.Writer) { writeEnqueued(w, &got) })
+		}
+		writeEnqueued(env.Stderr, &got) // standard output has only the outcome
+		return awaitOutcome(ctx, env, c, s, got.Job)
 	})
+}
+
+// checkEnqueueFlags rejects the flags that do not work together.
+func checkEnqueueFlags(c *cli.Context) error {
+	switch batch := c.IsSet("file"); {
+	case c.IsSet("for") && !c.Bool("follow"):
+		return cmdutil.Usagef("--for requires --follow; add --follow, or remove --for")
+	case batch && c.String("file") == "":
+		return cmdutil.Usagef("--file is empty; give a file name, or \"-\" for standard input")
+	case batch && c.IsSet("id"):
+		return cmdutil.Usagef("--id cannot be combined with --file; put an \"id\" on each line")
+	case batch && c.Bool("follow"):
+		return cmdutil.Usagef("--follow cannot be combined with --file; watch the tasks with belfry queues")
+	case c.String("file") == "-" && c.String("payload") == "-":
+		return cmdutil.Usagef("--file and --payload cannot both read standard input; put one of them in a file")
+	}
+	return checkFor(c)
+}
+
+func writeEnqueued(w io.Writer, got *core.Enqueued) {
+	id, start := output.Cell(got.Job), explain.UTC(got.Fire)
+	switch {
+	case got.Duplicate:
+		fmt.Fprintf(w, "unchanged %s: a task with this ID is already stored, with start time %s\n", id, start)
+	case got.Replaced:
+		fmt.Fprintf(w, "replaced %s for %s\n", id, start)
+	default:
+		fmt.Fprintf(w, "enqueued %s for %s\n", id, start)
+	}
 }
 
 // newTask builds a task from the command line.
@@ -78,7 +125,7 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 		ID: c.String("id"), Queue: c.String("queue"), Timeout: c.Duration("timeout"), Priority: c.Int("priority"),
 		Retry: core.Retry{Max: c.Int("retry-max"), Delay: c.Duration("retry-delay")}, AtMostOnce: c.Bool("at-most-once"),
 		Retention: c.Duration("retention"), Group: c.String("group"), GroupLimit: c.Int("group-limit"),
-		Ordered: c.Bool("ordered"), Discard: c.Bool("discard"),
+		Ordered: c.Bool("ordered"), Discard: c.Bool("discard"), Debounce: c.Duration("debounce"), MaxDelay: c.Duration("max-delay"),
 	}
 	if c.IsSet("id") && task.ID == "" { // an unset shell variable must not silently disable deduplication
 		return task, cmdutil.Usagef("--id: the ID is empty; give an ID, or omit the flag")
@@ -89,26 +136,29 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 	if err := setWork(env, c, &task); err != nil {
 		return task, err
 	}
-	var badTime, badLabels error
+	var badTime, badDeadline, badLabels, badPayload error
 	task.At, badTime = cmdutil.TimeFlag(c, "at")
+	task.Deadline, badDeadline = cmdutil.TimeFlag(c, "deadline")
 	task.Labels, badLabels = cmdutil.ParseLabels(c.StringSlice("label"))
-	badPayload := handlers.Check(&core.Job{Handler: task.Handler, Payload: task.Payload, Timeout: task.Timeout})
-	return task, errors.Join(badTime, badLabels, cmdutil.SetText(c, "group-rate", &task.GroupRate), cmdutil.WithFlagNames(c, badPayload))
+	if !c.IsSet("file") { // the lines of a file may bring their own payloads
+		badPayload = checkPayload(&task)
+	}
+	return task, errors.Join(badTime, badDeadline, badLabels, cmdutil.SetText(c, "group-rate", &task.GroupRate), cmdutil.WithFlagNames(c, badPayload))
 }
 
 // setWork sets the task's handler and payload.
 func setWork(env *cmdutil.Env, c *cli.Context, task *core.Task) (err error) {
 	switch args := c.Args().Slice(); {
-	case len(args) == 0:
+	case len(args) == 0 && !c.IsSet("file"):
 		return cmdutil.Usagef("HANDLER is missing; name a handler, or give a program after \"--\"")
-	case env.ArgsBeforeDash == 0 && c.IsSet("payload"):
+	case len(args) > 0 && env.ArgsBeforeDash == 0 && c.IsSet("payload"):
 		return cmdutil.Usagef("a program after \"--\" cannot be combined with --payload; remove one of them")
-	case env.ArgsBeforeDash == 0:
+	case len(args) > 0 && env.ArgsBeforeDash == 0:
 		task.Handler, task.Payload = handlers.NameExec, core.JSON(handlers.ExecPayload{Argv: args})
 	case len(args) > 1:
 		return cmdutil.Usagef("unexpected argument %q; give either one handler, or only a program after \"--\"", args[1])
 	default:
-		if task.Handler = args[0]; c.IsSet("payload") {
+		if task.Handler = c.Args().First(); c.IsSet("payload") {
 			task.Payload, err = env.ReadPayload(c.String("payload"))
 		}
 	}

@@ -28,15 +28,15 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 		Description: `Tasks are sorted by ID. Among the generated IDs of one handler, the newest comes first. The list
 includes the runs that "belfry job run --payload" started, unless you use --handler.
 
---failed lists the tasks that have failed and have no retries left, with their errors. It is fast
-even with many other tasks.
+--state lists the tasks that belfry queues counts in that state, and is fast even with many other
+tasks. --failed is short for --state failed, and shows the errors.
 
   belfry task list
   belfry task list --handler email --limit 200
+  belfry task list --state retrying --queue mail
   belfry task list --failed --output json`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.JoinFlags(filterFlags("ready, waiting, running, scheduled, retrying or failed"), []cli.Flag{
 			&cli.BoolFlag{Name: "failed", Usage: "show only tasks whose last attempt failed, timed out or was lost"},
-			&cli.StringFlag{Name: "handler", Usage: "show only tasks that were enqueued for the handler `NAME`"},
 			&cli.IntFlag{Name: "limit", Value: defaultLimit, Usage: "maximum `NUMBER` of tasks to show; 0 means no limit"},
 		}, cmdutil.GlobalFlags()),
 		Action: env.Action(runList),
@@ -48,9 +48,13 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	if limit < 0 {
 		return cmdutil.Usagef("--limit: %d is negative; use 0 for no limit", limit)
 	}
+	filter, err := filterOf(c)
+	if err != nil {
+		return err
+	}
 	tasks, more := []core.JobStatus{}, false
-	err := env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		for task, err := range selected(ctx, c, s) {
+	err = env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		for task, err := range selected(ctx, s, filter) {
 			if more = limit > 0 && len(tasks) == limit; more || err != nil {
 				return err
 			}
@@ -59,7 +63,7 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 		return nil
 	})
 	if err != nil {
-		return err
+		return cmdutil.WithFlagNames(c, err)
 	}
 	if more {
 		defer fmt.Fprintf(env.Stderr, "only the first %d tasks are shown; to see more, increase --limit\n", limit)
@@ -67,31 +71,60 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	return env.Print(c, tasks, func(w io.Writer) {
 		output.Row(w, "ID", "STATE", "START", "QUEUE", "REMARK")
 		for i := range tasks {
-			taskRow(w, &tasks[i])
+			taskRow(w, &tasks[i], filter.State)
 		}
 	})
 }
 
-// selected returns the tasks that match --failed and --handler.
-func selected(ctx context.Context, c *cli.Context, s client.Client) iter.Seq2[core.JobStatus, error] {
+// selected returns the tasks that match a filter.
+func selected(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[core.JobStatus, error] {
 	var prefix string
-	if c.IsSet("handler") {
-		prefix = core.TaskID(c.String("handler"), "")
+	if f.Handler != "" {
+		prefix = core.TaskID(f.Handler, "")
 	}
-	all := s.Jobs(ctx, core.JobQuery{Prefix: prefix})
-	if c.Bool("failed") {
+	var all iter.Seq2[core.JobStatus, error]
+	switch f.State { //nolint:exhaustive // the other states are read by page
+	case 0:
+		all = s.Jobs(ctx, core.JobQuery{Prefix: prefix})
+	case core.TaskFailed: // older servers have this method too
 		all = s.FailedTasks(ctx)
+	default:
+		return inState(ctx, s, f)
+	}
+	matches := func(job *core.JobStatus) bool {
+		return job.IsTask() && strings.HasPrefix(job.ID, prefix) && (f.Queue == "" || f.Queue == cmp.Or(job.Queue, core.DefaultQueue))
 	}
 	return func(yield func(core.JobStatus, error) bool) {
 		for job, err := range all {
-			if (err != nil || job.IsTask() && strings.HasPrefix(job.ID, prefix)) && !yield(job, err) {
+			if (err != nil || matches(&job)) && !yield(job, err) {
 				return
 			}
 		}
 	}
 }
 
-func taskRow(w io.Writer, task *core.JobStatus) {
+// inState returns the tasks on all pages of [core.Scheduler.TaskPage].
+func inState(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[core.JobStatus, error] {
+	return func(yield func(core.JobStatus, error) bool) {
+		for q := (core.TaskQuery{TaskFilter: f}); ; {
+			tasks, next, err := s.TaskPage(ctx, q)
+			if err != nil {
+				yield(core.JobStatus{}, err)
+				return
+			}
+			for i := range tasks {
+				if !yield(tasks[i], nil) {
+					return
+				}
+			}
+			if q.After = next; next == "" {
+				return
+			}
+		}
+	}
+}
+
+func taskRow(w io.Writer, task *core.JobStatus, listed core.TaskState) {
 	start, remark := task.Next, ""
 	if len(task.Pending) > 0 {
 		start, remark = task.Pending[0].Fire, jobtext.LiveRemark(&task.Pending[0])
@@ -102,5 +135,9 @@ func taskRow(w io.Writer, task *core.JobStatus) {
 	if !start.IsZero() {
 		when = explain.UTC(start)
 	}
-	output.Row(w, task.ID, explain.TaskState(task), when, cmp.Or(task.Queue, core.DefaultQueue), remark)
+	state := explain.TaskState(task)
+	if listed == core.TaskReady || listed == core.TaskWaiting { // the task's record does not tell these from "scheduled"
+		state = listed.String()
+	}
+	output.Row(w, task.ID, state, when, cmp.Or(task.Queue, core.DefaultQueue), remark)
 }

@@ -1,0 +1,2 @@
+// Package queuescmd implements "belfry queues".
+package queuescmd

@@ -1,0 +1,36 @@
+package taskcmd
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/core"
+)
+
+// filterFlags returns the flags that select tasks. The argument states lists the values of --state.
+func filterFlags(states string) []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "queue", Usage: "select only tasks in the `QUEUE`"},
+		&cli.StringFlag{Name: "handler", Usage: "select only tasks that were enqueued for the handler `NAME`"},
+		&cli.StringFlag{Name: "state", Usage: "select only tasks in the `STATE`: " + states},
+	}
+}
+
+// filterOf returns the tasks that the flags select. It refuses the empty value of an unset shell
+// variable, which would select far more tasks than intended.
+func filterOf(c *cli.Context) (core.TaskFilter, error) {
+	f := core.TaskFilter{Queue: c.String("queue"), Handler: c.String("handler")}
+	for _, name := range []string{"queue", "handler", "state"} {
+		if c.IsSet(name) && c.String(name) == "" {
+			return f, cmdutil.Usagef("--%s is empty; give a value, or omit the flag", name)
+		}
+	}
+	if err := cmdutil.SetText(c, "state", &f.State); err != nil || !c.Bool("failed") {
+		return f, err
+	}
+	if f.State != 0 && f.State != core.TaskFailed {
+		return f, cmdutil.Usagef("--failed cannot be combined with --state %v; remove one of them", f.State)
+	}
+	f.State = core.TaskFailed
+	return f, nil
+}
