@@ -1,6 +1,8 @@
 package browser
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +12,29 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/web"
 )
+
+// TestQueuesOverview finds stranded tasks on the Tasks page, reads their payloads, and cancels them
+// after a preview.
+func TestQueuesOverview(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	tasks := slices.Repeat([]core.Task{{Handler: "renamed", Payload: core.JSON(strings.Repeat("long", 500))}}, 30)
+	tasks = append(tasks, core.Task{Handler: "work", ID: "kept", At: time.Now().Add(time.Hour)})
+	if _, err := v.s.EnqueueAll(t.Context(), tasks); err != nil {
+		t.Fatal(err)
+	}
+	v.do("the problem", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), navigate(v.base+"#/tasks"), see("due, peak 30"),
+		see("30 tasks cannot start"), click(`.needs .title a`), see("Ready tasks of renamed in default"), see("longlong"), see("Show all 2.0 kB"))
+	v.shot("phone-queues")
+	if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
+		t.Errorf("the page is %d pixels wide", width)
+	}
+	v.do("cancel them", click(`.needs [data-do=bulk]`), see("30 tasks will be cancelled"), click("dialog .main"), see("30 tasks cancelled"), closed)
+	if _, err := v.s.Job(t.Context(), "work~kept"); err != nil {
+		t.Errorf("a task of another handler: %v", err)
+	}
+	v.checkScriptErrors()
+}
 
 // TestTasksPage goes from the overview to a failed task, retries it and finds it again. It then
 // opens and edits a job. The IDs contain every allowed punctuation mark.
@@ -29,7 +54,7 @@ func TestTasksPage(t *testing.T) {
 	v.do("the overview", desktop(), navigate(v.base), see("2 tasks have failed"), click(`.needs a[href="#/tasks"]`), see("no luck yet"), see("flaky~"+odd))
 	v.shot("tasks")
 	v.do("retry", click(`[data-do=retry][data-id^=flaky]`), see("will run again"), wait(`document.querySelectorAll("[data-do=retry]").length === 1`))
-	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("finished"), click(".needs .title a"), see("luck at last"))
+	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("done"), click(".needs .title a"), see("luck at last"))
 	v.do("a snoozed task", navigate(v.base+"#/jobs/later,1"), see("snoozed"), see("Rate limit 5/1h: 1 start in the current window"))
 	v.shot("task")
 	v.put(hourly(odd, "work"))

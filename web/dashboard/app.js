@@ -6,13 +6,12 @@ import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as jobPage } from './job.js';
 import { page as dayPage } from './day.js';
 import { page as editPage } from './edit.js';
-import { page as tasksPage } from './tasks.js';
 import { ask, field, toast } from './dialog.js';
 
 const $ = id => document.getElementById(id);
 const main = $('main');
 let page, id, source, data, seen, failed, asked = 0, visits = 0;
-const lazy = { calendars: null, log: null, history: null, audit: null, admin: null }; // pages that load on first use
+const lazy = { tasks: null, calendars: null, log: null, history: null, audit: null, admin: null }; // pages that load on first use
 
 // go shows the page for the URL fragment, such as #/jobs/billing~invoices?fire=...
 function go() {
@@ -20,7 +19,7 @@ function go() {
 	const [place, text] = location.hash.slice(2).split('?'), [first, rest = ''] = place.split('/'), query = new URLSearchParams(text);
 	const name = decodeURIComponent(rest).replaceAll('~', '/').replaceAll(',', '~');
 	if (lazy[first] === null) return import(`./${first}.js`).then(m => { lazy[first] = m.page; go(); }, showError);
-	const to = { ...lazy, jobs: name ? jobPage : jobsPage, tasks: tasksPage, day: dayPage, edit: editPage, new: editPage }[first] || nowPage;
+	const to = { ...lazy, jobs: name ? jobPage : jobsPage, day: dayPage, edit: editPage, new: editPage }[first] || nowPage;
 	const same = to === page && name === id, url = to.url?.(name, query);
 	[page, id, page.query] = [to, name, query];
 	$('zone').textContent = zone.utc ? 'UTC' : `${city(zone.name)} time`;
@@ -41,7 +40,7 @@ function go() {
 		if (!url && !(p.status < 500)) setTimeout(() => { if (failed === p) go(); }, 3000);
 	});
 	for (const a of document.querySelectorAll('header nav a')) {
-		if (a.hash === (to === nowPage ? '#/' : to === dayPage || to === lazy.calendars ? '#/day' : to === tasksPage || name.includes('~') ? '#/tasks' : '#/jobs')) a.setAttribute('aria-current', 'page');
+		if (a.hash === (to === nowPage ? '#/' : to === dayPage || to === lazy.calendars ? '#/day' : to === lazy.tasks || name.includes('~') ? '#/tasks' : '#/jobs')) a.setAttribute('aria-current', 'page');
 		else a.removeAttribute('aria-current');
 	}
 	document.body.className = first === 'jobs' && !name ? 'has-filter' : '';

@@ -1,32 +1,86 @@
-// The Tasks page. It lists the failed tasks, or the tasks whose ID starts with the search text.
-import { h, api, path, link, mark, word, at, button } from './lib.js';
+// The Tasks page. It shows the queues and the tasks in one state, or the tasks whose ID starts with
+// the search text.
+import { h, api, path, search, button, cap } from './lib.js';
 import { toast } from './dialog.js';
+import { overview, record, total, count, states, tasksLink } from './queues.js';
+import { row } from './task_row.js';
+import { changeAll } from './task_bulk.js';
 
-const to = query => '#/tasks?' + new URLSearchParams(query);
+const pollInterval = 2000;
+let queues;
+
+// viewOf returns the parameters that select the listed tasks.
+function viewOf(query) {
+	if (query.get('prefix')) return { prefix: query.get('prefix') };
+	return { state: query.get('state') || 'failed', queue: query.get('queue'), handler: query.get('handler') };
+}
 
 export const page = {
-	url: (_, q) => `${q.get('prefix') ? '' : 'failed-'}tasks?limit=25&${q}`,
+	url: (_, query) => 'tasks?' + search({ limit: 25, ...viewOf(query), after: query.get('after') }),
+	// The list has the page's event stream. The queues are polled, which gives the chart regular
+	// samples. The loop ends when the user leaves, because get then never settles.
+	async enter(_, query, draw, get) {
+		while (!query.get('prefix')) {
+			// Ignore errors here, because the event stream reports them.
+			const got = !document.hidden && await get('queues').catch(() => null);
+			if (got) {
+				record(queues = got.queues);
+				draw();
+			}
+			await new Promise(done => setTimeout(done, pollInterval));
+		}
+	},
 	render(d, _, query) {
-		const prefix = query.get('prefix') || '';
+		const view = viewOf(query);
+		if (view.prefix) return [h('h1', 'Tasks'), h('p.lead', h('a', { href: '#/tasks' }, 'All queues')), searchForm(view), list(d, view)];
 		return [
-			h('h1', prefix ? 'Tasks' : 'Failed tasks'),
-			h('form', { 'data-submit': 'tasks' }, h('input', { id: 'task', type: 'search', value: prefix, 'aria-label': 'Find a task by ID', placeholder: 'Find a task by its ID (HANDLER~ID) or the start of its ID', spellcheck: 'false' })),
-			h('ul.needs', d.tasks.map(row)),
-			d.after ? h('p.center', h('a', { href: to({ prefix, after: d.after }) }, 'Next page')) : !d.tasks.length && h('p.empty', prefix ? 'No matching tasks.' : 'No failed tasks.'),
+			h('h1', 'Tasks'),
+			h('section', { 'data-k': 'queues' }, queues && overview(queues, view)),
+			h('section', { 'data-k': 'list' }, heading(d, view), stateTabs(view), searchForm(view), list(d, view)),
 		];
 	},
-	submit() { location.hash = to({ prefix: document.getElementById('task').value.trim() }); },
+	submit() {
+		const text = document.getElementById('task').value.trim();
+		const [, handler] = text.match(/^handler:(.*)/) || [];
+		const { state, queue } = viewOf(page.query);
+		location.hash = tasksLink(text && !handler ? { prefix: text } : { state, queue, handler: handler?.trim() });
+	},
 	do: {
 		async retry({ id }) {
 			await api('POST', `tasks/${path(id)}/retry`);
 			toast(`${id} will run again`);
 		},
+		bulk: changeAll,
 	},
 };
 
-function row(t) {
-	const { state, problem } = t.health, failed = state === 'failing' && !t.pending, kind = failed ? 'failed' : state, when = t.next || t.ended;
-	return h('li', { 'data-k': t.id }, mark(kind, true),
-		h('div', h('h2.title', h('a', { href: link(t.id) }, t.id), h('span', word(kind), when && ', ' + at(when))), problem && h('p', problem)),
-		failed && h('div.acts', button('Retry', 'retry', { 'data-id': t.id, 'aria-label': 'Retry ' + t.id })));
+function heading(d, { state, queue, handler }) {
+	const actions = state === 'failed' ? ['retry', 'delete'] : ['cancel'];
+	const bulk = action => button(`${cap(action)} all`, 'bulk', { 'data-action': action, 'data-state': state, 'data-queue': queue, 'data-handler': handler });
+	return h('div.head.listed',
+		h('h2', `${cap(state)} tasks`, handler && ` of ${handler}`, queue && ` in ${queue}`,
+			(queue || handler) && h('a', { href: tasksLink({ state }) }, 'Clear filter')),
+		(d.tasks.length > 0 || d.after) && h('p.acts', actions.map(bulk)));
+}
+
+// stateTabs shows counts only without a handler filter, because the queues are not counted by handler.
+function stateTabs(view) {
+	const counted = !view.handler && queues?.filter(q => !view.queue || q.name === view.queue);
+	const tab = state => h('a', { href: tasksLink({ ...view, state }), 'data-k': state, 'aria-current': state === view.state && 'true' },
+		state, ' ', counted && h('b', count(total(counted, state), counted)));
+	return h('nav.chips', { 'aria-label': 'By state' }, states.map(tab));
+}
+
+const searchForm = view => h('form', { 'data-submit': 'tasks' }, h('input', {
+	id: 'task', type: 'search', spellcheck: 'false', value: view.prefix || (view.handler ? 'handler:' + view.handler : ''),
+	'aria-label': 'Find a task by ID, or filter by handler', placeholder: 'Start of an ID (HANDLER~ID), or handler:NAME',
+}));
+
+function list(d, view) {
+	const none = view.prefix ? 'No matching tasks.' : `No ${view.state} tasks.`;
+	return [
+		h('ul.needs', { 'data-k': 'tasks' }, d.tasks.map(t => row(t, view.state))),
+		d.after && h('p.center', h('a', { href: tasksLink({ ...view, after: d.after }) }, d.tasks.length ? 'Next page' : 'Continue search')),
+		!d.after && !d.tasks.length && h('p.empty', none),
+	];
 }

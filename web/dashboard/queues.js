@@ -1,0 +1,95 @@
+// The overview of the queues: their problems, their counts, and a chart of depth and throughput.
+import { h, search, mark, rel, span, now, plural, button, cap } from './lib.js';
+
+export const states = ['ready', 'waiting', 'running', 'scheduled', 'retrying', 'failed'];
+export const tasksLink = view => '#/tasks?' + search(view);
+export const total = (queues, ...fields) => queues.reduce((sum, q) => fields.reduce((n, field) => n + q[field], sum), 0);
+
+// count formats a number of tasks, and marks it if one of the queues has only lower bounds.
+export const count = (n, queues) => n.toLocaleString('en') + (n > 0 && queues.some(q => q.at_least) ? '+' : '');
+
+// The chart shows what this tab has seen. It starts with one minute and grows to ten.
+const minWindow = 6e4, maxWindow = 6e5;
+const history = new Map();
+
+// record adds a sample of each queue to the chart.
+export function record(queues) {
+	const time = now();
+	for (const q of queues) {
+		const kept = (history.get(q.name) || []).filter(s => s.time > time - maxWindow);
+		history.set(q.name, [...kept, { time, depth: q.ready + q.waiting, out: q.out }]);
+	}
+}
+
+// With more than this many queues, the idle ones are folded away.
+const fewQueues = 6;
+
+export function overview(queues, view) {
+	if (!queues.length) return h('p.lead', 'Counts need a token whose scope names a queue.');
+	const shown = q => queues.length <= fewQueues || q.name === view.queue || total([q], ...states) > 0 || q.out > 0;
+	const idle = queues.filter(q => !shown(q)), due = total(queues, 'ready', 'waiting');
+	return [
+		h('p.lead', `${count(due, queues)} due and ${count(total(queues, 'running'), queues)} running in ${plural(queues.length, 'queue')}`),
+		h('ul.needs', { 'aria-label': 'Problems' }, queues.map(q => q.problems.map(p => problem(q, p)))),
+		h('ul.queues', { 'aria-label': 'Queues' }, queues.filter(shown).map(q => queue(q, view))),
+		idle.length > 0 && h('details.rest', { 'data-k': 'idle' }, h('summary', plural(idle.length, 'idle queue')), h('p.soft', idle.map(q => q.name).join(', '))),
+	];
+}
+
+function problem(q, p) {
+	const stranded = { state: q.ready > 0 ? 'ready' : 'waiting', queue: q.name, handler: p.handler };
+	return h('li', { 'data-k': `${q.name} ${p.handler}` },
+		mark('unserved', true),
+		h('div',
+			h('h2.title', h('a', { href: tasksLink(stranded) }, `${count(p.tasks, [q])} ${p.tasks === 1 ? 'task' : 'tasks'} cannot start`)),
+			h('p', cap(p.problem)),
+			h('p.soft', `To fix it, ${p.remedy}.`)),
+		h('div.acts', button('Cancel tasks', 'bulk', { 'data-action': 'cancel', 'data-queue': q.name, 'data-handler': p.handler })));
+}
+
+function queue(q, view) {
+	const cell = state => h('a' + (q[state] === 0 ? '.soft' : state === 'failed' ? '.bad' : ''),
+		{ href: tasksLink({ state, queue: q.name }), 'aria-current': view.queue === q.name && view.state === state && 'true' },
+		h('b', count(q[state], [q])), h('span', state));
+	return h('li', { 'data-k': q.name },
+		h('div', h('h2.title', q.name, h('span', plural(q.pods, 'pod'))), h('p', outlook(q)), h('p.soft', notes(q))),
+		h('div.counts', states.map(cell)),
+		chart(q));
+}
+
+// outlook says when the backlog ends.
+function outlook(q) {
+	if (q.held) return h('span.late', 'On hold');
+	if (q.ready + q.waiting === 0) return 'No backlog';
+	if (q.drain_ms) return `Backlog ends in about ${span(q.drain_ms)}`;
+	if (q.out === 0) return h('span' + (q.runnable > 0 ? '.late' : ''), q.runnable > 0 ? 'No task is starting' : 'Waiting for groups');
+	if (q.in < q.out) return 'Backlog is shrinking';
+	return q.in > q.out ? h('span.late', 'Backlog is growing') : 'Backlog is steady';
+}
+
+const rate = n => n.toLocaleString('en', { maximumFractionDigits: n < 10 ? 1 : 0 }) + '/s';
+
+const notes = q => [
+	`${rate(q.in)} in, ${rate(q.out)} out`,
+	q.oldest_ready && [', oldest ', rel(q.oldest_ready, true)],
+	q.margin && `. Counts are within ${q.margin.toLocaleString('en')}.`,
+	q.at_least && '. Counts are lower bounds.',
+];
+
+// chart draws the due tasks as an area, and the starts per second as a line. Each has its own scale
+// from zero to its peak.
+function chart(q) {
+	const samples = history.get(q.name), end = samples.at(-1).time, length = Math.max(minWindow, end - samples[0].time);
+	const peak = field => Math.max(...samples.map(s => s[field]));
+	const x = sample => (100 - 100 * (end - sample.time) / length).toFixed(2);
+	const line = field => {
+		const top = peak(field) || 1;
+		return 'M' + samples.map(s => `${x(s)} ${(100 - 96 * s[field] / top).toFixed(1)}`).join('L');
+	};
+	const due = `due, peak ${peak('depth').toLocaleString('en')}`, out = `out, peak ${rate(peak('out'))}`;
+	return h('figure.chart',
+		h('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': `Last ${span(length)}: ${due}; ${out}` },
+			h('path.depth', { d: `${line('depth')}V100H${x(samples[0])}Z` }),
+			peak('out') > 0 && h('path.out', { d: line('out') })),
+		h('figcaption', { 'aria-hidden': 'true' }, h('span', due), h('span.run', out), h('span', span(length))));
+}

@@ -1,0 +1,61 @@
+// The dialog that cancels, retries or deletes all tasks of a filter, with a preview and progress.
+import { h, api, plural, cap } from './lib.js';
+import { ask, toast } from './dialog.js';
+
+const actions = {
+	cancel: { done: 'cancelled', effect: 'The tasks are deleted and never run. Handlers that have started are cancelled.' },
+	retry: { done: 'retried', effect: 'Each task starts again with all of its retries.' },
+	delete: { done: 'deleted', effect: 'The tasks are deleted with their payloads and errors.' },
+};
+
+const shownExamples = 3;
+
+// pages sends the requests of a change, one after another, and yields each response.
+async function* pages(change) {
+	let after;
+	do {
+		const page = await api('POST', 'task-changes', { ...change, after });
+		yield page;
+		after = page.after;
+	} while (after);
+}
+
+export function changeAll({ action, state, queue, handler }) {
+	const change = { action, state, queue, handler }, { done, effect } = actions[action];
+	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, queue && `in ${queue}`].filter(Boolean).join(' ');
+	const status = h('p', { role: 'status' }, 'Counting…'), examples = h('p.soft'), bar = h('progress', { hidden: true, 'aria-label': 'Progress' });
+	let found = 0, counted = false, started = false, changed = 0;
+
+	// preview counts the tasks. The user can confirm before a long count has finished.
+	async function preview(submit) {
+		const first = [];
+		submit.disabled = true;
+		for await (const page of pages({ ...change, dry_run: true })) {
+			if (started || !status.isConnected) return;
+			found += page.tasks;
+			counted = !page.after;
+			first.push(...(page.examples || []).slice(0, shownExamples - first.length));
+			status.textContent = counted ? `${plural(found, 'task')} will be ${done}.` : `Counting: ${plural(found, 'task')} so far…`;
+			examples.textContent = first.join(', ') + (found > first.length ? ' and others' : '');
+			submit.disabled = found === 0;
+		}
+	}
+
+	// apply stops after the current request if the user closes the dialog.
+	async function apply() {
+		started = true;
+		bar.hidden = false;
+		status.closest('form').querySelector('.acts [type=button]').textContent = 'Stop';
+		for await (const page of pages(change)) {
+			changed += page.tasks;
+			if (counted) bar.value = changed / found;
+			status.textContent = `${plural(changed, 'task')} ${done}…`;
+			if (page.after && !status.isConnected) return toast(`Stopped after ${plural(changed, 'task')}`);
+		}
+		toast(`${plural(changed, 'task')} ${done}`);
+	}
+
+	ask(title + '?', [h('p', effect), status, examples, bar], `${cap(action)} tasks`, apply, (_, note, form) => {
+		preview(form.querySelector('.main')).catch(p => { status.textContent = p.text; });
+	}, 'Close');
+}

@@ -1,0 +1,34 @@
+// One task in a list, with its payload, attempts and error.
+import { h, link, mark, word, at, rel, button, plural, size, cap, now } from './lib.js';
+
+// These are the icons and labels of lib.js for the task states that it lacks.
+const kinds = { ready: 'queued', waiting: 'queued', scheduled: 'ahead' };
+const failures = ['failed', 'timed-out', 'lost', 'skipped-misfire'];
+
+// row renders a task. The argument listed is the state of the whole list, if it has one.
+export function row(t, listed) {
+	const state = listed === 'ready' || listed === 'waiting' ? listed : t.state;
+	const stalled = ['unserved', 'unreadable', 'stuck'].includes(t.health.state);
+	const error = t.error || t.health.state === 'failing' && t.health.problem;
+	const facts = [`queue ${t.queue}`, t.group && `group ${t.group}`, t.attempts && plural(t.attempts, 'attempt'), t.deadline && `deadline ${at(t.deadline)}`];
+	return h('li', { 'data-k': t.id },
+		mark(stalled ? t.health.state : kinds[state] || state, true),
+		h('div',
+			h('h3.title', h('a', { href: link(t.id) }, t.id), h('span', kinds[state] ? state : word(state), when(t, state))),
+			stalled && h('p.bad', cap(t.health.problem)),
+			error && h('p.error', error),
+			t.payload_bytes && payload(t),
+			h('p.soft', facts.filter(Boolean).join(' · '))),
+		failures.includes(state) && h('div.acts', button('Retry', 'retry', { 'data-id': t.id, 'aria-label': 'Retry ' + t.id })));
+}
+
+function when(t, state) {
+	if (state === 'running') return [' for ', rel(t.start, true)];
+	if (t.start) return [Date.parse(t.start) > now() ? ', starts ' : ', due ', rel(t.start)];
+	return t.ended && ', ' + at(t.ended);
+}
+
+function payload(t) {
+	const cut = t.payload_bytes > new Blob([t.payload_preview]).size;
+	return h('p.payload', h('code', t.payload_preview), cut && h('a', { href: link(t.id) }, `Show all ${size(t.payload_bytes)}`));
+}
