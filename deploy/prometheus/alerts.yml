@@ -70,6 +70,23 @@ groups:
           summary: "At least {{ $value }} tasks are overdue and have not been claimed"
           description: No live pod has the handler of these tasks, or the pods cannot keep up. The dashboard's Now page shows the cause.
 
+      - alert: BelfryTasksUnserved
+        expr: max by (queue) (belfry_queue_unserved_tasks) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} due tasks in the queue {{ $labels.queue }} have no pod that can run them"
+          description: No live pod serves the queue, or a handler was renamed. Run `belfry queues` for the handler and the remedy.
+
+      # To be alerted sooner for an urgent queue, copy this rule with its name and a lower limit.
+      - alert: BelfryQueueBehind
+        expr: max by (queue) (belfry_queue_oldest_ready_seconds) > 3600 unless max by (queue) (belfry_queue_held) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A task in the queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }} for a worker"
+          description: Run `belfry queues` to see whether the backlog is shrinking. Start more pods, or raise their --concurrency.
+
       - alert: BelfryTasksFailed
         expr: max(belfry_failed_tasks) > 0
         for: 15m

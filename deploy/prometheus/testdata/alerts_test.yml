@@ -63,6 +63,25 @@ tests:
       - {expr: *firing, eval_time: 4m, exp_samples: []}
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="BelfryTasksOverdue"}', value: 1}]}
 
+  - name: BelfryTasksUnserved
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_queue_unserved_tasks{queue="mail"}', values: '3x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="BelfryTasksUnserved"}', value: 1}]}
+
+  - name: BelfryQueueBehind
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_queue_oldest_ready_seconds{queue="mail"}', values: '4000x40'}
+      - {series: 'belfry_queue_held{queue="mail"}', values: '1x9 0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="BelfryQueueBehind"}', value: 1}]}
+
   - name: BelfryTasksFailed
     interval: 1m
     input_series:
