@@ -9,10 +9,13 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A taskFile holds the tasks of --file.
@@ -50,9 +53,9 @@ const objectRemedy = `write one JSON object for each task, such as {"handler": "
 // parseTaskFile reads a sequence of JSON objects, or one array of them. An object may span several lines, as
 // in the output of jq. Each of its members replaces that field of defaults.
 func parseTaskFile(name string, text []byte, defaults *core.Task) (*taskFile, error) {
-	var base map[string]json.RawMessage
+	base := taskDefaults{payload: defaults.Payload, now: time.Now().Truncate(time.Millisecond)}
 	data, err := json.Marshal(defaults)
-	if err = errors.Join(err, json.Unmarshal(data, &base)); err != nil {
+	if err = errors.Join(err, json.Unmarshal(data, &base.members)); err != nil {
 		return nil, err
 	}
 	f, errs := &taskFile{name: name}, lineErrors{file: name}
@@ -74,7 +77,7 @@ func parseTaskFile(name string, text []byte, defaults *core.Task) (*taskFile, er
 			errs.add(start, fmt.Errorf("invalid JSON: %w; %s", err, objectRemedy))
 			return nil, errs.err()
 		}
-		task, err := decodeTask(value, base)
+		task, err := base.decodeTask(value)
 		if err != nil {
 			errs.add(start, err)
 		}
@@ -93,8 +96,15 @@ func parseTaskFile(name string, text []byte, defaults *core.Task) (*taskFile, er
 	return f, errs.err()
 }
 
-// decodeTask decodes and checks one task. The members of base are its defaults.
-func decodeTask(value json.RawMessage, base map[string]json.RawMessage) (task core.Task, _ error) {
+// taskDefaults holds the fields that the command line sets for all tasks of a file.
+type taskDefaults struct {
+	members map[string]json.RawMessage
+	payload core.Payload
+	now     time.Time // the base of times such as "+2h"
+}
+
+// decodeTask decodes and checks one task.
+func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ error) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(value, &members) != nil || members == nil {
 		return task, errors.New("the value is not an object; " + objectRemedy)
@@ -105,19 +115,42 @@ func decodeTask(value json.RawMessage, base map[string]json.RawMessage) (task co
 	if string(members["id"]) == `""` { // an empty variable must not silently disable deduplication
 		return task, errors.New("id: the ID is empty; give an ID, or omit the field")
 	}
-	merged := maps.Clone(base)
-	maps.Copy(merged, members)
-	data, err := json.Marshal(merged)
-	if err != nil {
+	if err := errors.Join(d.normalizeTime(members, "at"), d.normalizeTime(members, "deadline")); err != nil {
 		return task, err
 	}
-	if json.Unmarshal(data, &task) != nil {
+	merged := maps.Clone(d.members)
+	maps.Copy(merged, members)
+	var data bytes.Buffer
+	e := json.NewEncoder(&data)
+	e.SetEscapeHTML(false) // keeps the text of the payload
+	if e.Encode(merged) != nil || json.Unmarshal(data.Bytes(), &task) != nil {
 		return task, invalidMember(members)
+	}
+	if members["payload"] == nil {
+		task.Payload = d.payload
 	}
 	if task.Handler == "" {
 		return task, errors.New("handler: the name is missing; add the field, or give HANDLER on the command line")
 	}
 	return task, checkPayload(&task)
+}
+
+// normalizeTime rewrites a member in RFC 3339 format, so that a file accepts the same times as the flags.
+func (d *taskDefaults) normalizeTime(members map[string]json.RawMessage, name string) error {
+	value := members[name]
+	if value == nil || string(value) == "null" {
+		return nil
+	}
+	var text string
+	if json.Unmarshal(value, &text) != nil {
+		return fmt.Errorf(`%s: the time is not a string; use a value such as "2026-01-02T03:04:05Z"`, name)
+	}
+	t, err := timetext.Reader{Now: d.now}.Time(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	members[name] = strconv.AppendQuote(nil, t.UTC().Format(time.RFC3339Nano))
+	return nil
 }
 
 // checkPayload validates the payload of a built-in handler.
@@ -154,9 +187,6 @@ func invalidMember(members map[string]json.RawMessage) error {
 		if wrong, ok := errors.AsType[*core.FieldError](err); ok {
 			return &core.FieldError{Field: name, Problem: wrong.Problem, Remedy: wrong.Remedy}
 		}
-		if err != nil && (name == "at" || name == "deadline") {
-			return fmt.Errorf("%s: %.100s is not a valid timestamp; use RFC 3339 format, such as 2026-01-02T03:04:05Z", name, members[name])
-		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -167,7 +197,7 @@ func invalidMember(members map[string]json.RawMessage) error {
 func typeRemedy(t reflect.Type) string {
 	switch t.Kind() { //nolint:exhaustive // the other fields are strings in JSON
 	case reflect.Int, reflect.Float64:
-		return "use a number without quotes"
+		return "use a number without quotes, such as 3"
 	case reflect.Bool:
 		return "use true or false"
 	case reflect.Map, reflect.Struct:

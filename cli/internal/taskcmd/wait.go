@@ -77,7 +77,7 @@ func awaitOutcome(ctx context.Context, env *cmdutil.Env, c *cli.Context, s clien
 
 func writeOutcome(w io.Writer, id string, o *core.Outcome) {
 	attempts := jobtext.AttemptsOf(o)
-	if len(attempts) == 0 || attempts[len(attempts)-1].Kind != o.Kind { // no attempt has produced the outcome
+	if len(attempts) == 0 || o.Started.IsZero() { // for example, the task was cancelled or reached its deadline while it waited
 		fmt.Fprintln(w, output.Cell(id), output.Cell(jobtext.WithCause(o.Kind.String(), jobtext.OutcomeRemark(*o), "")))
 		return
 	}
