@@ -44,6 +44,9 @@ func (l *taskList) add(x *snapshot, j *core.JobStatus) {
 	if len(j.Recent) > 0 {
 		o := &j.Recent[0]
 		row.Ended, row.Attempts, row.Error = o.Ended, o.Attempt, o.Error
+		if o.Started.IsZero() && o.Kind == core.TimedOut { // the deadline has passed before this attempt
+			row.Attempts = max(0, o.Attempt-1)
+		}
 	}
 	if len(j.Pending) > 0 {
 		row.describeRun(&j.Pending[0])

@@ -97,6 +97,11 @@ func TestTasksByState(t *testing.T) {
 		if body := b.send("GET", "/api/v1/tasks?state=ready", "").Body.String(); len(body) > 6000 || !strings.Contains(body, `"payload_bytes":40002`) {
 			t.Errorf("a page with large payloads has %d bytes: %.2000s", len(body), body)
 		}
+		b.enqueue(1, core.Task{Handler: "late", ID: "a", Deadline: time.Now().Add(time.Second)})
+		b.want(200, `"kind":"timed-out"`, "GET", "tasks/late,a/outcome", "")
+		if body := b.send("GET", "/api/v1/tasks?state=failed", "").Body.String(); !strings.Contains(body, "late~a") || strings.Contains(body, "attempts") {
+			t.Errorf("a task that has never started: %s", body)
+		}
 		b.want(422, `"field":"state"`, "GET", "tasks?state=pending", "")
 		b.want(422, `"field":"state"`, "GET", "tasks?state=finished", "")
 		b.want(422, `"field":"prefix"`, "GET", "tasks?state=ready&prefix=work", "")

@@ -71,7 +71,7 @@ func TestFormHasEveryField(t *testing.T) {
 	before := v.definition("all")
 	v.do("edit it", desktop(), navigate(v.base+"#/edit/all"), see("At 02:00"))
 	for _, name := range fieldsOf(reflect.TypeFor[core.Job](), "") {
-		if name == "id" || name == "ordered" || name == "discard" {
+		if name == "id" || name == "ordered" || name == "discard" || name == "deadline" {
 			continue // the ID cannot be edited, and only Enqueue sets the options of a task
 		}
 		if !evaluate[bool](v, fmt.Sprintf(`!!document.getElementById("f-" + %q)?.labels.length`, name)) {
@@ -122,13 +122,14 @@ func TestFormKeepsTheOptionsOfATask(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	task := core.Task{Handler: "work", ID: "1", At: time.Now().Add(time.Hour), Group: "g", Ordered: true, Discard: true}
+	task.Deadline = task.At.Add(time.Hour).Truncate(time.Second)
 	if _, err := v.s.Enqueue(t.Context(), task); err != nil {
 		t.Fatal(err)
 	}
 	v.do("edit it", desktop(), navigate(v.base+"#/edit/work,1"), see("Schedule"))
 	v.fillAndSubmit("retry.max", "3")
 	v.do("it is saved", see("Saved work~1"))
-	if job, err := v.s.Job(t.Context(), "work~1"); err != nil || !job.Ordered || !job.Discard || job.Retry.Max != 3 {
+	if job, err := v.s.Job(t.Context(), "work~1"); err != nil || !job.Ordered || !job.Discard || !job.Deadline.Equal(task.Deadline) || job.Retry.Max != 3 {
 		t.Errorf("got %+v, %v", job.Job, err)
 	}
 }

@@ -24,7 +24,7 @@ func TestQueuesOverview(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.do("the problem", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), navigate(v.base+"#/tasks"), see("due, peak 30"),
-		see("30 tasks cannot start"), click(`.needs .title a`), see("Ready tasks of renamed in default"), see("longlong"), see("Show all 2.0 kB"))
+		see("30 tasks cannot start"), click(`.needs .title a`), see("Ready tasks of renamed in queue default"), see("longlong"), see("Show all 2.0 kB"))
 	v.shot("phone-queues")
 	if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
 		t.Errorf("the page is %d pixels wide", width)

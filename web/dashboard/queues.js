@@ -82,14 +82,14 @@ function chart(q) {
 	const samples = history.get(q.name), end = samples.at(-1).time, length = Math.max(minWindow, end - samples[0].time);
 	const peak = field => Math.max(...samples.map(s => s[field]));
 	const x = sample => (100 - 100 * (end - sample.time) / length).toFixed(2);
-	const line = field => {
+	const line = (field, height) => {
 		const top = peak(field) || 1;
-		return 'M' + samples.map(s => `${x(s)} ${(100 - 96 * s[field] / top).toFixed(1)}`).join('L');
+		return 'M' + samples.map(s => `${x(s)} ${(100 - height * s[field] / top).toFixed(1)}`).join('L');
 	};
 	const due = `due, peak ${peak('depth').toLocaleString('en')}`, out = `out, peak ${rate(peak('out'))}`;
 	return h('figure.chart',
 		h('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': `Last ${span(length)}: ${due}; ${out}` },
-			h('path.depth', { d: `${line('depth')}V100H${x(samples[0])}Z` }),
-			peak('out') > 0 && h('path.out', { d: line('out') })),
+			h('path.depth', { d: `${line('depth', 100)}V100H${x(samples[0])}Z` }),
+			peak('out') > 0 && h('path.out', { d: line('out', 70) })),
 		h('figcaption', { 'aria-hidden': 'true' }, h('span', due), h('span.run', out), h('span', span(length))));
 }

@@ -22,7 +22,7 @@ async function* pages(change) {
 
 export function changeAll({ action, state, queue, handler }) {
 	const change = { action, state, queue, handler }, { done, effect } = actions[action];
-	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, queue && `in ${queue}`].filter(Boolean).join(' ');
+	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, queue && `in queue ${queue}`].filter(Boolean).join(' ');
 	const status = h('p', { role: 'status' }, 'Counting…'), examples = h('p.soft'), bar = h('progress', { hidden: true, 'aria-label': 'Progress' });
 	let found = 0, counted = false, started = false, changed = 0;
 

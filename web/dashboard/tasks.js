@@ -20,6 +20,9 @@ export const page = {
 	// The list has the page's event stream. The queues are polled, which gives the chart regular
 	// samples. The loop ends when the user leaves, because get then never settles.
 	async enter(_, query, draw, get) {
+		// With many queues or on a phone, the list that a link has selected is out of sight.
+		const listed = document.querySelector('.listed');
+		if (query.size > 0 && listed) listed.scrollIntoView({ block: listed.getBoundingClientRect().top > innerHeight / 2 ? 'center' : 'nearest' });
 		while (!query.get('prefix')) {
 			// Ignore errors here, because the event stream reports them.
 			const got = !document.hidden && await get('queues').catch(() => null);
@@ -58,7 +61,7 @@ function heading(d, { state, queue, handler }) {
 	const actions = state === 'failed' ? ['retry', 'delete'] : ['cancel'];
 	const bulk = action => button(`${cap(action)} all`, 'bulk', { 'data-action': action, 'data-state': state, 'data-queue': queue, 'data-handler': handler });
 	return h('div.head.listed',
-		h('h2', `${cap(state)} tasks`, handler && ` of ${handler}`, queue && ` in ${queue}`,
+		h('h2', `${cap(state)} tasks`, handler && ` of ${handler}`, queue && ` in queue ${queue}`,
 			(queue || handler) && h('a', { href: tasksLink({ state }) }, 'Clear filter')),
 		(d.tasks.length > 0 || d.after) && h('p.acts', actions.map(bulk)));
 }
@@ -68,7 +71,7 @@ function stateTabs(view) {
 	const counted = !view.handler && queues?.filter(q => !view.queue || q.name === view.queue);
 	const tab = state => h('a', { href: tasksLink({ ...view, state }), 'data-k': state, 'aria-current': state === view.state && 'true' },
 		state, ' ', counted && h('b', count(total(counted, state), counted)));
-	return h('nav.chips', { 'aria-label': 'By state' }, states.map(tab));
+	return h('nav.chips.states', { 'aria-label': 'By state' }, states.map(tab));
 }
 
 const searchForm = view => h('form', { 'data-submit': 'tasks' }, h('input', {
