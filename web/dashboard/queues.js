@@ -52,7 +52,7 @@ function queue(q, view) {
 		{ href: tasksLink({ state, queue: q.name }), 'aria-current': view.queue === q.name && view.state === state && 'true' },
 		h('b', count(q[state], [q])), h('span', state));
 	return h('li', { 'data-k': q.name },
-		h('div', h('h2.title', q.name, h('span', plural(q.pods, 'pod'))), h('p', outlook(q)), h('p.soft', notes(q))),
+		h('div', h('h2.title', q.name, h('span', plural(q.pods, 'pod'))), h('p', outlook(q)), notes(q)),
 		h('div.counts', states.map(cell)),
 		chart(q));
 }
@@ -61,7 +61,7 @@ function queue(q, view) {
 function outlook(q) {
 	if (q.held) return h('span.late', 'On hold');
 	if (q.ready + q.waiting === 0) return 'No backlog';
-	if (q.drain_ms) return `Backlog ends in about ${span(q.drain_ms)}`;
+	if (q.drain_ms) return `Backlog ends in about ${span(q.drain_ms < 6e4 ? q.drain_ms : Math.round(q.drain_ms / 6e4) * 6e4)}`;
 	if (q.out === 0) return h('span' + (q.runnable > 0 ? '.late' : ''), q.runnable > 0 ? 'No task is starting' : 'Waiting for groups');
 	if (q.in < q.out) return 'Backlog is shrinking';
 	return q.in > q.out ? h('span.late', 'Backlog is growing') : 'Backlog is steady';
@@ -71,10 +71,10 @@ const rate = n => n.toLocaleString('en', { maximumFractionDigits: n < 10 ? 1 : 0
 
 const notes = q => [
 	`${rate(q.in)} in, ${rate(q.out)} out`,
-	q.oldest_ready && [', oldest ', rel(q.oldest_ready, true)],
-	q.margin && `. Counts are within ${q.margin.toLocaleString('en')}.`,
-	q.at_least && '. Counts are lower bounds.',
-];
+	q.oldest_ready && ['Oldest task due ', rel(q.oldest_ready)],
+	q.margin && `Counts are within ${q.margin.toLocaleString('en')}`,
+	q.at_least && 'Counts are lower bounds',
+].filter(Boolean).map(note => h('p.soft', note));
 
 // chart draws the due tasks as an area, and the starts per second as a line. Each has its own scale
 // from zero to its peak.

@@ -45,6 +45,7 @@ export function changeAll({ action, state, queue, handler }) {
 	async function apply() {
 		started = true;
 		bar.hidden = false;
+		status.textContent = 'Starting…';
 		status.closest('form').querySelector('.acts [type=button]').textContent = 'Stop';
 		for await (const page of pages(change)) {
 			changed += page.tasks;

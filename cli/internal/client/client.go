@@ -19,7 +19,6 @@ type Client interface {
 	RunController
 	RunReader
 	TaskManager
-	TaskReader
 	CalendarManager
 	Administrator
 }
@@ -87,8 +86,10 @@ type RunReader interface {
 	Explain(ctx context.Context, t core.Trigger) (*explain.Explanation, error)
 }
 
-// TaskManager enqueues and changes tasks.
+// TaskManager enqueues, changes and reads tasks.
 type TaskManager interface {
+	TaskReader
+
 	Enqueue(ctx context.Context, task core.Task) (core.Enqueued, error)
 	RescheduleTask(ctx context.Context, id string, at time.Time) (core.Trigger, error)
 	RetryTask(ctx context.Context, id string) (core.Trigger, error)

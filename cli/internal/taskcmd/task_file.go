@@ -55,7 +55,7 @@ const objectRemedy = `write one JSON object for each task, such as {"handler": "
 func parseTaskFile(name string, text []byte, defaults *core.Task) (*taskFile, error) {
 	base := taskDefaults{payload: defaults.Payload, now: time.Now().Truncate(time.Millisecond)}
 	data, err := json.Marshal(defaults)
-	if err = errors.Join(err, json.Unmarshal(data, &base.members)); err != nil {
+	if err := errors.Join(err, json.Unmarshal(data, &base.members)); err != nil {
 		return nil, err
 	}
 	f, errs := &taskFile{name: name}, lineErrors{file: name}
@@ -123,7 +123,10 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	var data bytes.Buffer
 	e := json.NewEncoder(&data)
 	e.SetEscapeHTML(false) // keeps the text of the payload
-	if e.Encode(merged) != nil || json.Unmarshal(data.Bytes(), &task) != nil {
+	if err := e.Encode(merged); err != nil {
+		return task, err
+	}
+	if json.Unmarshal(data.Bytes(), &task) != nil {
 		return task, invalidMember(members)
 	}
 	if members["payload"] == nil {
@@ -132,7 +135,8 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	if task.Handler == "" {
 		return task, errors.New("handler: the name is missing; add the field, or give HANDLER on the command line")
 	}
-	return task, checkPayload(&task)
+	err := checkPayload(&task)
+	return task, err
 }
 
 // normalizeTime rewrites a member in RFC 3339 format, so that a file accepts the same times as the flags.
@@ -171,7 +175,8 @@ func checkNames(members map[string]json.RawMessage, t reflect.Type, prefix strin
 		}
 	}
 	var retry map[string]json.RawMessage
-	if members["retry"] == nil || json.Unmarshal(members["retry"], &retry) != nil { // decodeTask reports a wrong type
+	_ = json.Unmarshal(members["retry"], &retry) // decodeTask reports a wrong type
+	if len(retry) == 0 {
 		return nil
 	}
 	return checkNames(retry, reflect.TypeFor[core.Retry](), "retry.")
