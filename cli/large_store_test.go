@@ -87,7 +87,8 @@ func boundedCommands() []string {
 		"job pause new", "job resume new", "job skip new", "job unskip new", "job run new", "job logs new",
 		"job cancel new", "why new", "runs new", "job history new", "job rollback new", "job delete new", "job backfill old --from -25h --to -1m --yes",
 		"task enqueue work --id a --at +1h", "task reschedule work~a --at +2h", "task list --failed", "task list --handler work",
-		"task cancel work~a", "task retry --failed",
+		"task list --state ready", "queues", "task cancel --handler work --dry-run", "task cancel work~a", "task retry --failed",
+		"task enqueue work --id b", "task wait work~b", "task delete work~b",
 		"runs", "runs --live", "runs --failed", "runs --queue other", "runs --label a=b --failed", "runs --prefix user-", "runs --follow --for 1ms",
 		"audit", "audit --by nobody", "pods", "locks", "doctor", "calendar list", "calendar get de", completeCommand + " job get user-",
 	}

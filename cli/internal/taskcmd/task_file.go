@@ -124,7 +124,7 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	e := json.NewEncoder(&data)
 	e.SetEscapeHTML(false) // keeps the text of the payload
 	if err := e.Encode(merged); err != nil {
-		return task, err
+		return task, fmt.Errorf("apply the defaults: %w", err)
 	}
 	if json.Unmarshal(data.Bytes(), &task) != nil {
 		return task, invalidMember(members)
