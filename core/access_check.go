@@ -150,19 +150,26 @@ func (s *Scheduler) CheckVisible(ctx context.Context, id string) error {
 	return err
 }
 
+// visiblePrefixes returns sorted, disjoint prefixes that cover the IDs in the range of q that access
+// can see.
+func visiblePrefixes(ctx context.Context, store Store, access Access, q JobQuery) (prefixes []string, err error) {
+	var handlers []string
+	if !q.SkipTasks && access.listsByPrefix() {
+		handlers, err = sharedHandlers(ctx, store, q)
+	}
+	return access.prefixes(q.Prefix, handlers), err
+}
+
 // visiblePages is like jobPages, but leaves out the key ranges that access cannot see. The caller
 // must still check each job.
 func visiblePages(ctx context.Context, store Store, access Access, q JobQuery) iter.Seq2[[]Record, error] {
 	return func(yield func([]Record, error) bool) {
-		var handlers []string
-		if !q.SkipTasks && access.listsByPrefix() {
-			var err error
-			if handlers, err = sharedHandlers(ctx, store, q); err != nil {
-				yield(nil, err)
-				return
-			}
+		prefixes, err := visiblePrefixes(ctx, store, access, q)
+		if err != nil {
+			yield(nil, err)
+			return
 		}
-		for _, prefix := range access.prefixes(q.Prefix, handlers) {
+		for _, prefix := range prefixes {
 			list := ListQuery{Prefix: keyspace.JobPrefix + prefix}
 			if q.After != "" {
 				list.After = keyspace.JobPrefix + q.After

@@ -243,3 +243,17 @@ func TestRelease_QueuesCountAMillionTasks(t *testing.T) {
 		}
 	})
 }
+
+func TestUnservedTasksAtTheHeadOfAGroupAreCountedApart(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueBatch(50, same(core.Task{Handler: "renamed", Group: "g", GroupLimit: 2}))
+		time.Sleep(time.Second)
+		c.enqueueBatch(600, same(core.Task{Group: "g", GroupLimit: 2}))
+		c.start(core.Options{Drain: -1}, actsAsLabelled)
+		time.Sleep(3 * time.Second)
+		if got := c.queues(c.client())["default"]; !slices.Equal(got.Unserved, []core.UnservedTasks{{Handler: "renamed", Tasks: 50}}) {
+			t.Errorf("got %+v", got)
+		}
+	})
+}

@@ -64,11 +64,13 @@ type taskBatch struct {
 
 	// A write is not atomic, so a task is sent in a later round than the tasks that must precede it.
 	rounds   [][]int     // positions in tasks
-	previous map[int]int // for an ordered task, the position of the task before it in its group
+	previous map[int]int // the position of the task before it in its group, if that group runs in sequence
+	blocked  []bool      // the task or one before it in its group has an error
 }
 
 func newTaskBatch(s *Scheduler, tasks []Task) *taskBatch {
 	b := &taskBatch{scheduler: s, tasks: tasks, results: make([]EnqueueResult, len(tasks)), previous: map[int]int{}}
+	b.blocked = make([]bool, len(tasks))
 	type taskName struct{ handler, id string }
 	type groupEnd struct{ position, nextRound int }
 	nextRoundOfID := map[taskName]int{}
@@ -79,7 +81,7 @@ func newTaskBatch(s *Scheduler, tasks []Task) *taskBatch {
 		round := nextRoundOfID[name]
 		if task.runsInSequence() {
 			end, follows := groups[task.Group]
-			if follows && task.Ordered {
+			if follows {
 				b.previous[i] = end.position
 			}
 			round = max(round, end.nextRound)
@@ -126,9 +128,12 @@ var errEarlierTask = errors.New("enqueue task: the task was not sent, because an
 
 func (b *taskBatch) storeTask(ctx context.Context, i int) {
 	result := &b.results[i]
-	if before, ordered := b.previous[i]; ordered && b.results[before].Err != nil {
+	before, follows := b.previous[i]
+	afterError := follows && b.blocked[before]
+	if afterError && b.tasks[i].Ordered {
 		result.Err = errEarlierTask
-		return
+	} else {
+		result.Enqueued, result.Err = b.scheduler.enqueue(ctx, &b.tasks[i])
 	}
-	result.Enqueued, result.Err = b.scheduler.enqueue(ctx, &b.tasks[i])
+	b.blocked[i] = afterError || result.Err != nil
 }

@@ -47,6 +47,8 @@ func TestEnqueueAllKeepsTheOrderOfAGroup(t *testing.T) {
 			want = append(want, work.TaskID(tasks[i].ID))
 		}
 		tasks[40].Timeout = -1
+		tasks[41].Ordered = false // it is stored, but must not let the later tasks through
+		want[40], want[41] = want[41], want[40]
 		results, _ := c.client().EnqueueAll(t.Context(), tasks)
 		if results[39].Err != nil || results[59].Err == nil || errors.Is(results[59].Err, core.ErrInvalid) {
 			t.Fatalf("got %v and %v", results[39].Err, results[59].Err)

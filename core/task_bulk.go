@@ -71,16 +71,16 @@ const (
 )
 
 // ChangeTasks cancels, retries or deletes up to about 1,000 tasks. To change all matching tasks,
-// repeat the call with the After of its result until that is empty. After an error, you can safely
-// repeat the same call.
+// repeat the call with the After of its result until that is empty. After an error, the After of the
+// result lets the next call try again.
 //
 // Each task is checked against the filter in the write that changes it. The series of calls leaves
 // alone the tasks that were enqueued after its first call, and does not retry a task that has failed
 // again since then. Unlike for single tasks, it adds an audit entry and no incidents.
 func (s *Scheduler) ChangeTasks(ctx context.Context, change TaskChange) (TaskChanges, error) {
-	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx)}
+	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx), resume: change.After}
 	if err := b.run(ctx); err != nil {
-		b.result.After = change.After
+		b.result.After = b.resume
 		return b.result, fmt.Errorf("%s tasks: %w", cmp.Or(change.Action.String(), "change"), err)
 	}
 	return b.result, nil
@@ -94,6 +94,7 @@ type bulkChange struct {
 	access    Access
 	began     clock.Micros // time of the first call of the series
 	now       clock.Micros
+	resume    string // the cursor that repeats this call
 	result    TaskChanges
 }
 
@@ -122,6 +123,7 @@ func (b *bulkChange) run(ctx context.Context) error {
 			return err
 		}
 	}
+	b.resume = b.cursorAt(position)
 	if b.Action == RetryTasks || b.State == TaskFailed {
 		return b.changeFailed(ctx, position)
 	}
@@ -184,7 +186,7 @@ var errNotSelected = errors.New("the task does not match")
 func (b *bulkChange) event(spec *jobdef.Spec, state *step.State) (step.Event, error) {
 	enqueuedLater := state.SpecRev > uint64(b.began) //nolint:gosec // a revision is a positive time
 	retriedAlready := b.Action == RetryTasks && state.Manual/clock.Millisecond >= b.began/clock.Millisecond
-	selected := b.matchesQueue(&spec.Job) && b.selects(taskindex.StateOf(state, spec.Group, b.now))
+	selected := b.matches(&spec.Job) && b.selects(taskindex.StateOf(state, spec.Group, b.now))
 	switch {
 	case !selected || enqueuedLater || retriedAlready:
 		return step.Event{}, errNotSelected
@@ -194,9 +196,8 @@ func (b *bulkChange) event(spec *jobdef.Spec, state *step.State) (step.Event, er
 	return step.Event{Type: step.EventDelete, Task: true}, nil
 }
 
-// change applies the action to those of the records that match. It returns the last key that the
-// caller's scope includes, or "" if there is none.
-func (b *bulkChange) change(ctx context.Context, keys []string) (lastVisible string, err error) {
+// change applies the action to those of the records that match.
+func (b *bulkChange) change(ctx context.Context, keys []string) error {
 	for batch := range slices.Chunk(keys, changeBatch) {
 		requests := make([]*request, len(batch))
 		for i, key := range batch {
@@ -207,22 +208,19 @@ func (b *bulkChange) change(ctx context.Context, keys []string) (lastVisible str
 			}
 		}
 		if err := b.scheduler.requestAll(ctx, requests, b.DryRun); err != nil {
-			return "", err
+			return err
 		}
-		for i, req := range requests {
+		for _, req := range requests {
 			leftAlone := errors.Is(req.err, errNotSelected) || isRejection(req.err) || req.spec != nil && req.spec.Problem != nil
 			if req.err != nil && !leftAlone {
-				return "", req.err
-			}
-			if req.spec != nil && b.access.allowsJob(RoleViewer, &req.spec.Job) {
-				lastVisible = batch[i]
+				return req.err
 			}
 			if req.err == nil {
 				b.result.add(req.id)
 			}
 		}
 	}
-	return lastVisible, nil
+	return nil
 }
 
 func (c *TaskChanges) add(id string) {

@@ -26,59 +26,69 @@ func (b *bulkChange) changeFailed(ctx context.Context, after string) error {
 		return err
 	}
 	b.result.Scanned = len(keys)
-	_, err = b.change(ctx, keys)
-	b.setCursor(next)
-	return err
+	if next != "" {
+		b.result.After = b.cursorAt(next)
+	}
+	return b.change(ctx, keys)
 }
 
 // changeByKey changes the next tasks in the order of their keys. The due index would not do, because
 // tasks move within it and paused tasks are not in it.
 //
-// The cursor is a key that the caller may see, so the call continues until it has passed one.
+// The cursor must be a key that the caller may learn. Under an [Access] without prefixes, the call
+// therefore continues until it has passed one of the caller's own tasks.
 func (b *bulkChange) changeByKey(ctx context.Context, after string) error {
-	list := ListQuery{Prefix: keyspace.JobPrefix, After: after, Limit: MaxBatch}
+	store := b.scheduler.store
+	query := JobQuery{After: strings.TrimPrefix(after, keyspace.JobPrefix)}
 	if b.Handler != "" {
-		list.Prefix += TaskID(b.Handler, "")
+		query.Prefix = TaskID(b.Handler, "")
 	}
+	prefixes, err := visiblePrefixes(ctx, store, b.access, query)
+	if err != nil {
+		return err
+	}
+
 	position := ""
-	for page, err := range storeio.ListPages(ctx, b.scheduler.store.List, list) {
-		if err != nil {
-			return err
-		}
-		lastVisible, err := b.change(ctx, b.candidates(page))
-		if err != nil {
-			return err
-		}
-		if last := page[len(page)-1].Key; b.access.allowsAnyJob(RoleViewer, strings.TrimPrefix(last, keyspace.JobPrefix)) {
-			lastVisible = last
-		}
-		position = cmp.Or(lastVisible, position)
-		b.result.Scanned += len(page)
-		if position != "" && (b.result.Tasks >= maxChangeTasks || b.result.Scanned >= maxChangeScan) {
-			b.setCursor(position)
-			break
+	for _, prefix := range prefixes {
+		list := ListQuery{Prefix: keyspace.JobPrefix + prefix, After: after, Limit: MaxBatch}
+		for page, err := range storeio.ListPages(ctx, store.List, list) {
+			if err != nil {
+				return err
+			}
+			keys, last := b.candidates(page)
+			if err := b.change(ctx, keys); err != nil {
+				return err
+			}
+			position = cmp.Or(last, position)
+			b.result.Scanned += len(page)
+			if position != "" && (b.result.Tasks >= maxChangeTasks || b.result.Scanned >= maxChangeScan) {
+				b.result.After = b.cursorAt(position)
+				return nil
+			}
 		}
 	}
 	return nil
 }
 
-// candidates returns the keys of the records that can match, judged without their definitions.
-func (b *bulkChange) candidates(page []Record) (keys []string) {
+// candidates returns the keys of the records that can match, judged without their definitions. It
+// also returns the last key that the caller may learn, if there is one.
+func (b *bulkChange) candidates(page []Record) (keys []string, last string) {
 	for i := range page {
 		task := taskindex.Describe(&page[i], b.now)
 		mayHaveGroup := task.State == taskindex.Ready && b.selects(taskindex.Waiting) // only a lane shows the group
 		if (b.selects(task.State) || mayHaveGroup) && b.mayMatch(&task, b.access) {
 			keys = append(keys, task.Key)
 		}
+		if task.Key = page[i].Key; mayLearnKey(&task, b.access) {
+			last = task.Key
+		}
 	}
-	return keys
+	return keys, last
 }
 
-// setCursor sets the result's cursor to "BEGAN:POSITION", unless the scan has ended.
-func (b *bulkChange) setCursor(position string) {
-	if position != "" {
-		b.result.After = fmt.Sprintf("%d:%s", b.began, base64.RawURLEncoding.EncodeToString([]byte(position)))
-	}
+// cursorAt returns the cursor "BEGAN:POSITION".
+func (b *bulkChange) cursorAt(position string) string {
+	return fmt.Sprintf("%d:%s", b.began, base64.RawURLEncoding.EncodeToString([]byte(position)))
 }
 
 // decodeCursor sets the time at which the series of calls began, and returns its position.
@@ -87,10 +97,10 @@ func (b *bulkChange) decodeCursor() (string, error) {
 		b.began = b.now
 		return "", nil
 	}
-	beganText, positionText, _ := strings.Cut(b.After, ":")
+	beganText, positionText, complete := strings.Cut(b.After, ":")
 	began, timeErr := strconv.ParseInt(beganText, 10, 64)
 	position, err := base64.RawURLEncoding.DecodeString(positionText)
-	if timeErr != nil || err != nil || len(position) == 0 {
+	if timeErr != nil || err != nil || !complete {
 		return "", errBadCursor()
 	}
 	b.began = clock.Micros(began)

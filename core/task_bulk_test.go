@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,6 +138,32 @@ func TestQueuesListsAndChangesStayInTheScope(t *testing.T) {
 		cancelled := c.changeAll(scope(core.RoleOperator), core.TaskChange{Action: core.CancelTasks, TaskFilter: ready})
 		if left := c.queues(c.client()); cancelled != 500 || left["ours"].Ready != 0 || left["theirs"].Ready != 1000 {
 			t.Errorf("%d tasks were cancelled, which left %+v", cancelled, left)
+		}
+	})
+}
+
+func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
+	t.Parallel()
+	withPods(t, 1, func(context.Context, core.Run) error { return core.Permanent(errors.New("failed")) }, func(t *testing.T, c *cluster) {
+		c.enqueueBatch(300, func(i int) core.Task {
+			return core.Task{Queue: "idle", ID: fmt.Sprint([]string{"a/", "billing/", "z/"}[i%3], i)}
+		})
+		team := core.WithAccess(t.Context(), core.Access{{Role: core.RoleOperator, Prefixes: []string{"billing/"}}})
+		got, err := c.client().ChangeTasks(team, core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Queue: "idle"}})
+		if err != nil || got.Tasks != 100 || got.Scanned != 100 {
+			t.Errorf("got %+v, %v", got, err)
+		}
+
+		c.put(manual("secret"))
+		for range 3 {
+			_, err := c.client().RunWith(t.Context(), "secret", core.JSON(1))
+			c.must(err)
+			time.Sleep(time.Second)
+		}
+		other := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Queues: []string{"idle"}}})
+		tasks, cursor, err := c.client().FailedTaskPage(other, core.FailedTaskQuery{Limit: 1})
+		if _, key, _ := strings.Cut(cursor, "-"); err != nil || len(tasks) != 0 || key != "" {
+			t.Errorf("got %d tasks, the cursor %q and %v", len(tasks), cursor, err)
 		}
 	})
 }

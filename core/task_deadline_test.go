@@ -152,3 +152,15 @@ func TestWaitTaskReturnsEveryKindOfOutcome(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitTaskOutlastsTheRemovalOfACancelledTask(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		id := c.enqueue(core.Task{At: time.Now().Add(time.Hour)}).Job
+		time.Sleep(11 * time.Minute)
+		time.AfterFunc(time.Second, func() { c.must(c.client().CancelTask(t.Context(), id)) })
+		if got, err := c.client().WaitTask(t.Context(), id); err != nil || got.Kind != core.Cancelled || c.hasRecord(id) {
+			t.Errorf("got %+v, %v", got, err)
+		}
+	})
+}

@@ -185,3 +185,59 @@ func TestInvalidDebounceOrDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestDebounceAfterAManualRetry(t *testing.T) {
+	t.Parallel()
+	failsOnce := func(ctx context.Context, run core.Run) error {
+		if string(run.Payload.Bytes()) != "0" && !run.Checkpoint.IsZero() {
+			t.Errorf("payload %s got an earlier payload's checkpoint", run.Payload.Bytes())
+		}
+		if string(run.Payload.Bytes()) == "0" && run.Cause != core.CauseManual {
+			return errors.Join(run.SaveCheckpoint(ctx, core.JSON(1)), core.Permanent(errors.New("failed")))
+		}
+		return nil
+	}
+	for _, pause := range []time.Duration{0, time.Second} { // the retry is still waiting, or has succeeded
+		withPods(t, 1, failsOnce, func(t *testing.T, c *cluster) {
+			c.debounce(0, core.Task{})
+			time.Sleep(2 * time.Second)
+			if pause == 0 {
+				c.stopAll()
+			}
+			_, err := c.client().RetryTask(t.Context(), "work~doc")
+			c.must(err)
+			time.Sleep(pause)
+			c.debounce(1, core.Task{})
+			c.start(core.Options{}, failsOnce)
+			_, err = c.client().WaitTask(t.Context(), "work~doc")
+			c.must(err)
+			if runs := c.ran("work~doc"); string(runs[len(runs)-1].Payload.Bytes()) != "1" {
+				t.Error("the wait ended before the latest payload had run")
+			}
+		})
+	}
+}
+
+func TestDebounceDoesNotPostponeATaskPastItsDeadline(t *testing.T) {
+	t.Parallel()
+	withPods(t, 1, nil, func(_ *testing.T, c *cluster) {
+		task := core.Task{Deadline: time.Now().Add(1500 * time.Millisecond)}
+		c.debounce(0, task)
+		time.Sleep(800 * time.Millisecond)
+		c.debounce(1, task)
+		time.Sleep(2 * time.Second)
+		c.expectPayloads("work~doc", "1")
+	})
+}
+
+func TestExportKeepsTheRunThatFollowsARunningAttempt(t *testing.T) {
+	t.Parallel()
+	withPods(t, 1, actsAsLabelled, func(t *testing.T, c *cluster) {
+		c.debounce(0, core.Task{})
+		time.Sleep(2 * time.Second)
+		next := c.debounce(1, core.Task{})
+		if got := c.job(next.Job).Progress; !got.Due.Equal(next.Fire) {
+			t.Errorf("got %+v, want %v to be due", got, next.Fire)
+		}
+	})
+}

@@ -58,6 +58,7 @@ func (s *Scheduler) findTasks(ctx context.Context, q *TaskQuery) (keys []string,
 		Queues:  []string{q.Queue},
 		Limit:   min(cmp.Or(max(q.Limit, 0), taskPage), MaxBatch),
 		Matches: func(task *taskindex.Task) bool { return q.mayMatch(task, access) },
+		Reveals: func(task *taskindex.Task) bool { return mayLearnKey(task, access) },
 	}
 	if search.After, err = decodeTaskCursor(q.After); err != nil {
 		return nil, "", err
@@ -92,7 +93,7 @@ func (s *Scheduler) readTasks(ctx context.Context, keys []string, q *TaskQuery) 
 	if err != nil {
 		return nil, err
 	}
-	recs, err := s.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
+	recs, err := s.client.FailFast().Get(ctx, GetQuery{Keys: keys, Spec: true})
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +101,7 @@ func (s *Scheduler) readTasks(ctx context.Context, keys []string, q *TaskQuery) 
 	now := s.clock.StoreTime()
 	for i := range recs {
 		state, spec := step.DecodeRecord(&recs[i])
-		if spec == nil || !q.matchesQueue(&spec.Job) || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
+		if spec == nil || !q.matches(&spec.Job) || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
 			continue
 		}
 		current := taskindex.StateOf(&state, spec.Group, now)

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
 )
@@ -57,9 +58,22 @@ func (f *TaskFilter) mayMatch(task *taskindex.Task, access Access) bool {
 	case task.Queue == "" || task.RunsWithPayload():
 		return access.admitsID(RoleViewer, job.ID)
 	}
-	return f.matchesQueue(job) && access.allowsJob(RoleViewer, job)
+	return f.matches(job) && access.allowsJob(RoleViewer, job)
 }
 
-func (f *TaskFilter) matchesQueue(job *jobdef.Job) bool {
+// matches reports whether the queue and the handler match a task.
+func (f *TaskFilter) matches(job *jobdef.Job) bool {
+	if f.Handler != "" && f.Handler != lane.HandlerOf(keyspace.JobPrefix+job.ID) {
+		return false
+	}
 	return f.Queue == "" || f.Queue == job.QueueName()
+}
+
+// mayLearnKey reports whether access may learn the key of a task whose definition has not been read.
+func mayLearnKey(task *taskindex.Task, access Access) bool {
+	job := task.Job()
+	if task.Queue != "" && !task.RunsWithPayload() && access.allowsJob(RoleViewer, job) {
+		return true
+	}
+	return access.some(RoleViewer, func(g *Grant) bool { return g.unlimited() || len(g.Prefixes) > 0 && g.admitsID(job.ID) })
 }

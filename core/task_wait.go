@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -67,7 +68,7 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 	case !access.admitsID(RoleViewer, w.id), spec != nil && !access.allowsJob(RoleViewer, &spec.Job):
 		return Outcome{}, forbidden(ctx, RoleViewer, "this job")
 	case spec == nil:
-		return Outcome{}, s.missingJob(ctx, &rec)
+		return w.missing(ctx, &rec)
 	case spec.Problem != nil:
 		return Outcome{}, fmt.Errorf("%w: %w", ErrFormat, spec.Problem)
 	case !spec.IsTask():
@@ -75,7 +76,7 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 	}
 
 	if w.from == 0 {
-		w.from = max(1, min(spec.OneOff(), state.Last+1))
+		w.from = max(1, min(spec.OneOff(), max(state.Last, state.Manual)+1))
 	}
 	serves := func(o step.RecentOutcome) bool { return o.Kind == step.Succeeded && o.Fire >= w.from }
 	switch success := slices.IndexFunc(state.Recent, serves); {
@@ -88,6 +89,19 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 		return Outcome{}, s.request(WithAccess(ctx, fullAccess), &request{verb: "end", id: w.id, events: []step.Event{{Type: step.EventWake}}})
 	}
 	return Outcome{}, nil
+}
+
+// missing handles a task without a record. Cancelling a task that has waited long removes it at once.
+func (w *taskWait) missing(ctx context.Context, rec *Record) (Outcome, error) {
+	err := w.scheduler.missingJob(ctx, rec)
+	if w.from != 0 && errors.Is(err, ErrNotFound) && !errors.Is(err, ErrMigrating) {
+		return w.cancelled(), nil
+	}
+	return Outcome{}, err
+}
+
+func (w *taskWait) cancelled() Outcome {
+	return Outcome{Trigger: Trigger{Job: w.id}, Kind: Cancelled, Count: 1, Reason: "deleted"}
 }
 
 // outcome returns the i-th recent outcome with its details. A negative i means that the record keeps
@@ -106,7 +120,9 @@ func (w *taskWait) outcome(ctx context.Context, spec *jobdef.Spec, state *step.S
 	case status.PodFailure != nil && !status.Deleted:
 		return status.PodFailure.Latest, nil
 	case status.Deleted:
-		return Outcome{Trigger: Trigger{Job: w.id}, Kind: Cancelled, Count: 1, Reason: "deleted"}, nil
+		return w.cancelled(), nil
+	case state.Counts.Succeeded == 0:
+		return Outcome{}, fmt.Errorf("outcome %w: the task was imported after it had ended", ErrNotFound)
 	}
 	return Outcome{Trigger: Trigger{Job: w.id, Fire: spec.OneOff().Time()}, Kind: Succeeded, Count: 1}, nil
 }

@@ -53,7 +53,7 @@ authenticated (see --http-user-header in belfry serve --help).
   belfry token create support --role viewer --group support`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.StringFlag{Name: "role", Usage: "`ROLE`: viewer, operator, editor or admin; required"},
-			&cli.StringSliceFlag{Name: "prefix", Usage: "limit the token to the jobs whose IDs start with `PREFIX`; repeatable"},
+			&cli.StringSliceFlag{Name: "prefix", Usage: "limit the token to the jobs and tasks whose IDs start with `PREFIX`; repeatable"},
 			&cli.StringSliceFlag{Name: "queue", Usage: "limit the token to the jobs in the queue `NAME`; repeatable"},
 			&cli.StringSliceFlag{Name: "handler", Usage: "limit the token to the jobs with the handler `NAME`; repeatable"},
 			&cli.StringSliceFlag{Name: "user", Usage: "apply the token to the reverse proxy's user `NAME`; repeatable"},

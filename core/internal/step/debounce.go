@@ -30,19 +30,20 @@ func (s *stepper) debounce(event *Event) bool {
 
 	job := *event.Job
 	earliest := job.Schedule.Fixed()
-	if waits && max(s.spec.OneOff(), earliest) <= now {
+	at := min(now+event.Debounce.Delay, since+event.Debounce.MaxDelay)
+	switch {
+	case waits && max(s.spec.OneOff(), earliest) <= now:
 		s.effects.Fire = s.spec.OneOff() // a due task keeps its place, or a backlog would starve it
-	} else {
-		at := min(now+event.Debounce.Delay, since+event.Debounce.MaxDelay)
+	case job.MissesDeadline(at):
+		s.effects.Fire = s.taskFire(earliest)
+	default:
 		s.effects.Fire = s.taskFire(max(earliest, at-at%clock.Millisecond))
 	}
 	job.Schedule = schedule.At(s.effects.Fire.Time())
 
 	s.effects.Replaced = waits
-	if !waits { // these belong to the previous run
-		s.state.Checkpoint = nil
-		s.state.RemoveAt = 0
-	}
+	s.state.Checkpoint = nil // it belongs to an earlier payload
+	s.state.RemoveAt = 0     // the record may be the marker of a discarded task
 	next := jobdef.NewSpec(job, s.nextRev())
 	next.Expires = true
 	next.DebouncedSince = since

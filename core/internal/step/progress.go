@@ -59,8 +59,8 @@ func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 // taskStillDue reports whether a copy of the task in another store must run, however late that copy
 // is created. A started attempt is repeated only if the task's recovery policy allows that.
 func (state *State) taskStillDue(spec *jobdef.Spec) bool {
-	if len(state.Runs) == 0 {
-		return state.Cursor != 0
+	if state.Cursor != 0 {
+		return true
 	}
 	return spec.EveryPod == "" && slices.ContainsFunc(state.Runs, func(r Run) bool {
 		mayStart := r.Claim == "" || spec.Recover == jobdef.RecoverRerun

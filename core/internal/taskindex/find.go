@@ -26,6 +26,7 @@ type Search struct {
 	After   Cursor
 	Limit   int
 	Matches func(*Task) bool // must accept a task whose Queue is empty, if it can match
+	Reveals func(*Task) bool // whether a cursor may name the task's key
 }
 
 // Bounds of one search.
@@ -35,8 +36,8 @@ const (
 )
 
 // Find returns the keys of the first matching tasks, and the cursor from which to continue. It may
-// stop before it has found any. A cursor names only keys that it has returned, so it reveals no ID
-// that Matches has rejected.
+// stop before it has found any. If a cursor must not name the last key, Find instead continues to
+// the next due time, so the limit can be exceeded.
 func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next Cursor, err error) {
 	ranges := x.rangesOf(search)
 	if search.After.Queue != "" {
@@ -61,14 +62,17 @@ func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next C
 				task := Describe(&recs[i], x.now)
 				at := clock.FromTime(recs[i].Due)
 				switch {
-				case pages >= maxFindPages && !recs[i].Due.Equal(q.From):
+				case (pages >= maxFindPages || len(keys) >= search.Limit && next.Key == "") && !recs[i].Due.Equal(q.From):
 					return keys, Cursor{Queue: q.Queue, At: at}, nil
 				case !search.selects(&task, q.Queue): // left out
-				case len(keys) == search.Limit:
+				case len(keys) >= search.Limit && next.Key != "":
 					return keys, next, nil
 				default:
 					keys = append(keys, recs[i].Key)
-					next = Cursor{Queue: q.Queue, At: at, Key: recs[i].Key}
+					next = Cursor{Queue: q.Queue, At: at}
+					if task.Key = recs[i].Key; search.Reveals(&task) {
+						next.Key = task.Key
+					}
 				}
 				q.From = recs[i].Due
 				q.AfterKey = recs[i].Key

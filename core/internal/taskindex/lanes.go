@@ -1,7 +1,9 @@
 package taskindex
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -83,7 +85,7 @@ func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
 	}
 
 	sampledFrom := clock.Micros(0)
-	if uniform && c.counter != nil {
+	if uniform && c.counter != nil && !c.hidesOtherHandlers(&first) {
 		sampledFrom = c.now + clock.Millisecond
 		if err := c.addDueRanges(ctx, line, head, whole.lane); err != nil {
 			return err
@@ -97,6 +99,16 @@ func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
 	return nil
 }
 
+// hidesOtherHandlers reports whether the head of a group's lane has a handler that the pods of its
+// queue lack. Such tasks collect at the head, so they say nothing about the tasks behind them.
+func (c *counter) hidesOtherHandlers(head *Task) bool {
+	servesQueue := func(p *fleet.Peer) bool { return slices.Contains(p.Status.Queues, head.Queue) }
+	canRun := func(p *fleet.Peer) bool { return p.Status.CanRun(head.Job()) }
+	return head.Group != "" && slices.ContainsFunc(c.pods, servesQueue) && !slices.ContainsFunc(c.pods, canRun)
+}
+
+var errCountEnded = errors.New("the store stopped responding to counts; try again")
+
 // addDueRanges counts the entries of a line whose time has come as tasks like those at its head.
 func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head []storetype.Record, group *groupLane) error {
 	first := Describe(&head[0], c.now)
@@ -105,9 +117,9 @@ func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head []store
 	for i := range len(bounds) - 1 {
 		size := 0
 		for _, query := range line.Between(bounds[i], bounds[i+1], c.now) {
-			n, _, err := c.count(ctx, query)
-			if err != nil {
-				return err
+			n, counted, err := c.count(ctx, query)
+			if !counted || err != nil {
+				return cmp.Or(err, errCountEnded)
 			}
 			size += n - c.addBlockingTasks(head, query)
 		}
