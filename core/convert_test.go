@@ -75,7 +75,9 @@ func flatten(path string, v reflect.Value) (lines []string) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for field, value := range v.Fields() {
-			lines = append(lines, flatten(path+"."+field.Name, value)...)
+			if field.IsExported() {
+				lines = append(lines, flatten(path+"."+field.Name, value)...)
+			}
 		}
 	case reflect.Slice:
 		for _, item := range v.Seq2() {
@@ -100,7 +102,8 @@ func TestConversionsKeepEveryField(t *testing.T) {
 		{*maintenance, publicMaintenance(*maintenance)},
 	} {
 		want, got := flatten("", reflect.ValueOf(c.from)), flatten("", reflect.ValueOf(c.to))
-		got = slices.DeleteFunc(got, func(line string) bool { return line == ".Pod=" }) // the notifier adds the pod's name to an event
+		// The notifier adds the pod's name to an event, and creates the events that have a count.
+		got = slices.DeleteFunc(got, func(line string) bool { return line == ".Pod=" || line == ".Count=0" })
 		if len(want) < 6 || !slices.Equal(got, want) {
 			t.Errorf("%T to %T:\n got %q\nwant %q", c.from, c.to, got, want)
 		}

@@ -108,7 +108,7 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 		GroupRate:  jobdef.Rate(t.GroupRate),
 		Ordered:    t.Ordered,
 		Discard:    t.Discard,
-		Deadline:   t.Deadline,
+		Deadline:   t.Deadline.UTC(),
 	}
 	retention := namedTaskRetention
 	if t.ID == "" {

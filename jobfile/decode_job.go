@@ -37,6 +37,7 @@ func (d *decoder) job(n *node) core.Job {
 		}
 	}
 	job.NotBefore, job.NotAfter = inUTC(job.NotBefore), inUTC(job.NotAfter)
+	job.Deadline = inUTC(job.Deadline)
 	e.validate(job)
 	e.checkUniqueID(job.ID)
 	return job

@@ -42,7 +42,7 @@ func everyField() core.Job {
 func TestEveryFieldIsKnown(t *testing.T) {
 	v := reflect.ValueOf(everyField())
 	for i := range v.NumField() {
-		if v.Field(i).IsZero() && !slices.Contains([]string{"EveryPod", "Ordered", "Discard"}, v.Type().Field(i).Name) {
+		if v.Field(i).IsZero() && !slices.Contains([]string{"EveryPod", "Ordered", "Discard", "Deadline"}, v.Type().Field(i).Name) {
 			t.Errorf("everyField leaves out %s", v.Type().Field(i).Name)
 		}
 	}
@@ -411,9 +411,10 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestTaskFields(t *testing.T) {
-	const text = `jobs: [{id: "hook~1", handler: hook, schedule: "at 2030-01-01T00:00:00Z", group: g, ordered: true, discard: true}]`
+	const text = `jobs: [{id: "hook~1", handler: hook, schedule: "at 2030-01-01T00:00:00Z", group: g, ordered: true, discard: true,
+  deadline: "2030-01-02T01:00:00+01:00"}]`
 	jobs, err := Decode("tasks.yaml", strings.NewReader(text))
-	if err != nil || !jobs[0].Ordered || !jobs[0].Discard {
+	if err != nil || !jobs[0].Ordered || !jobs[0].Discard || jobs[0].Deadline.Format(time.RFC3339) != "2030-01-02T00:00:00Z" {
 		t.Errorf("got %+v, %v", jobs, err)
 	}
 }

@@ -54,6 +54,7 @@ func TestDiffNamesEveryField(t *testing.T) {
 	full.EveryPod = "all"
 	full.Ordered = true
 	full.Discard = true
+	full.Deadline = full.NotAfter
 	for i := range reflect.TypeFor[core.Job]().NumField() {
 		f := reflect.TypeFor[core.Job]().Field(i)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
