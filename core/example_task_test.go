@@ -173,3 +173,50 @@ func ExampleRun_SaveCheckpoint() {
 	// attempt 1 exports page 1
 	// attempt 2 exports page 2
 }
+
+func ExampleScheduler_EnqueueAll() {
+	ctx := context.Background()
+	s, stop := startPod(func(s *core.Scheduler) {
+		Remind.Handle(s, func(context.Context, core.Run, Note) error { return nil })
+	})
+	defer stop()
+
+	var tasks []core.Task
+	for _, user := range []string{"ann", "bob", "ann"} {
+		tasks = append(tasks, core.Task{Handler: string(Remind), ID: user, Payload: core.JSON(Note{User: user})})
+	}
+	results, err := s.EnqueueAll(ctx, tasks)
+	if err != nil {
+		log.Panic(err)
+	}
+	for _, result := range results {
+		fmt.Println(result.Job, "duplicate:", result.Duplicate)
+	}
+	// Output:
+	// remind~ann duplicate: false
+	// remind~bob duplicate: false
+	// remind~ann duplicate: true
+}
+
+func ExampleTask_debounce() {
+	ctx := context.Background()
+	s, stop := startPod(func(s *core.Scheduler) {
+		Remind.Handle(s, func(_ context.Context, run core.Run, note Note) error {
+			_, err := fmt.Fprint(run.Output(), "reminded ", note.User)
+			return err
+		})
+	})
+	defer stop()
+
+	for _, user := range []string{"ann", "bob", "cat"} {
+		if _, err := Remind.Enqueue(ctx, s, Note{User: user}, core.Task{ID: "owner", Debounce: 100 * time.Millisecond}); err != nil {
+			log.Panic(err)
+		}
+	}
+	outcome, err := s.WaitTask(ctx, Remind.TaskID("owner"))
+	if err != nil {
+		log.Panic(err)
+	}
+	fmt.Println(outcome.Kind, "-", outcome.Output)
+	// Output: succeeded - reminded cat
+}

@@ -20,7 +20,7 @@ import (
 type Options struct {
 	Name        string        // pod name shown in logs and listings; default: the host name
 	Version     string        // version of your program, shown next to Name; default: none
-	Concurrency int           // maximum number of concurrent handlers apart from notifications, 1 to 100,000; default: 256
+	Concurrency int           // maximum number of concurrent handlers, apart from those that receive notifications; 1 to 100,000; default: 256
 	Queues      []string      // queues whose jobs this pod runs; default: only "default"
 	SessionTTL  time.Duration // time without heartbeats after which other pods take over, 1s to 10m; default: 10s
 	Drain       time.Duration // how long Run waits for handlers at shutdown; default: 30s; negative means no wait

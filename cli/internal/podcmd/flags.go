@@ -38,7 +38,7 @@ func podFlags() []cli.Flag {
 		&cli.StringFlag{Name: "evidence", Usage: "enable the \"record\" handler, which writes an execution log to `DIR`; check the log with \"belfry analyze\""},
 		&cli.DurationFlag{Name: "for", Usage: "run for `DURATION`, then exit after the grace period set by --settle; by default, the pod runs until it receives a signal"},
 		&cli.DurationFlag{Name: "settle", Value: defaultSettle, Usage: "`DURATION` of the grace period in which late runs can finish after the \"--for\" time limit expires"},
-		&cli.IntFlag{Name: "concurrency", Value: 256, Usage: "maximum `NUMBER` of handlers that run concurrently, apart from notifications (range: 1 to 100000)"},
+		&cli.IntFlag{Name: "concurrency", Value: 256, Usage: "maximum `NUMBER` of handlers that run concurrently, apart from those that receive notifications (range: 1 to 100000)"},
 		&cli.StringFlag{Name: "queues", Value: core.DefaultQueue, Usage: "comma-separated `LIST` of queues whose jobs this pod runs"},
 		&cli.StringFlag{Name: "queue-weights", Usage: "`LIST` such as mail=3,reports=1 that divides the workers between the queues with waiting tasks; a weight is 1 (the default) to 1000"},
 		&cli.StringFlag{Name: "queue-limits", Usage: "`LIST` such as reports=4 of the most workers that a queue's tasks can use on this pod"},

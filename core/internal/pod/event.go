@@ -44,4 +44,5 @@ const (
 	EventUnserved
 	EventUnreadable
 	EventSpace
+	EventRepeated // package core derives it from the other events
 )
