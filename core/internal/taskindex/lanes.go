@@ -1,7 +1,6 @@
 package taskindex
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -118,8 +117,11 @@ func (c *counter) addDueRanges(ctx context.Context, line lane.Line, head []store
 		size := 0
 		for _, query := range line.Between(bounds[i], bounds[i+1], c.now) {
 			n, counted, err := c.count(ctx, query)
-			if !counted || err != nil {
-				return cmp.Or(err, errCountEnded)
+			if err != nil {
+				return err
+			}
+			if !counted {
+				return errCountEnded
 			}
 			size += n - c.addBlockingTasks(head, query)
 		}
