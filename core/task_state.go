@@ -46,6 +46,9 @@ type TaskFilter struct {
 	Queue   string    `json:"queue,omitempty"`
 	Handler string    `json:"handler,omitempty"` // matches only enqueued tasks, and not those of [Scheduler.RunWith]
 	State   TaskState `json:"state,omitempty"`
+
+	IDPrefix string `json:"id_prefix,omitempty"` // start of [Task.ID]; like Handler, it matches only enqueued tasks
+	Group    string `json:"group,omitempty"`
 }
 
 // mayMatch reports whether the queue and the handler can match a task whose definition has not been
