@@ -143,7 +143,7 @@ func (b *bulkChange) check() error {
 	case b.State > TaskFinished:
 		return &FieldError{Field: "state", Problem: "the state is unknown", Remedy: "use one of the declared constants"}
 	case b.TaskFilter == TaskFilter{}:
-		return &FieldError{Field: "queue", Problem: "the filter would match all tasks", Remedy: "name a queue, a handler or a state"}
+		return &FieldError{Field: "queue", Problem: "the filter would match all tasks", Remedy: "name a queue, a handler, an ID prefix, a group or a state"}
 	case b.Action == RetryTasks && b.State != 0 && b.State != TaskFailed:
 		return &FieldError{Field: "state", Problem: "only failed tasks can be retried", Remedy: "use the state failed, or none"}
 	case b.Action == CancelTasks && ended:
@@ -159,6 +159,12 @@ func (b *bulkChange) audit(ctx context.Context) error {
 	var filter []string
 	if b.Handler != "" {
 		filter = append(filter, "handler "+b.Handler)
+	}
+	if b.IDPrefix != "" {
+		filter = append(filter, "ID prefix "+format.FirstBytes(b.IDPrefix, validate.MaxName))
+	}
+	if b.Group != "" {
+		filter = append(filter, "group "+format.FirstBytes(b.Group, validate.MaxName))
 	}
 	if b.State != 0 {
 		filter = append(filter, "state "+b.State.String())

@@ -41,7 +41,7 @@ func (b *bulkChange) changeByKey(ctx context.Context, after string) error {
 	store := b.scheduler.store
 	query := JobQuery{After: strings.TrimPrefix(after, keyspace.JobPrefix)}
 	if b.Handler != "" {
-		query.Prefix = TaskID(b.Handler, "")
+		query.Prefix = TaskID(b.Handler, b.IDPrefix)
 	}
 	prefixes, err := visiblePrefixes(ctx, store, b.access, query)
 	if err != nil {

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"strings"
+
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -47,29 +49,37 @@ type TaskFilter struct {
 	Handler string    `json:"handler,omitempty"` // matches only enqueued tasks, and not those of [Scheduler.RunWith]
 	State   TaskState `json:"state,omitempty"`
 
-	IDPrefix string `json:"id_prefix,omitempty"` // start of [Task.ID]; like Handler, it matches only enqueued tasks
+	IDPrefix string `json:"id_prefix,omitempty"` // start of [Task.ID]
 	Group    string `json:"group,omitempty"`
 }
 
-// mayMatch reports whether the queue and the handler can match a task whose definition has not been
+// mayMatch reports whether all fields but State can match a task whose definition has not been
 // read, and whether access can include that task.
 func (f *TaskFilter) mayMatch(task *taskindex.Task, access Access) bool {
 	job := task.Job()
 	switch {
-	case f.Handler != "" && f.Handler != lane.HandlerOf(task.Key):
+	case !f.matchesKey(task.Key), f.Group != "" && task.Group != "" && f.Group != task.Group:
 		return false
 	case task.Queue == "" || task.RunsWithPayload():
 		return access.admitsID(RoleViewer, job.ID)
 	}
-	return f.matches(job) && access.allowsJob(RoleViewer, job)
+	return (f.Queue == "" || f.Queue == task.Queue) && access.allowsJob(RoleViewer, job)
 }
 
-// matches reports whether the queue and the handler match a task.
+// matches reports whether all fields but State match a task.
 func (f *TaskFilter) matches(job *jobdef.Job) bool {
-	if f.Handler != "" && f.Handler != lane.HandlerOf(keyspace.JobPrefix+job.ID) {
+	return f.matchesKey(keyspace.JobPrefix+job.ID) &&
+		(f.Queue == "" || f.Queue == job.QueueName()) &&
+		(f.Group == "" || f.Group == job.Group)
+}
+
+// matchesKey reports whether Handler and IDPrefix match the key of a task's record.
+func (f *TaskFilter) matchesKey(key string) bool {
+	if f.Handler != "" && f.Handler != lane.HandlerOf(key) {
 		return false
 	}
-	return f.Queue == "" || f.Queue == job.QueueName()
+	_, id, _ := strings.Cut(key, keyspace.TaskMark)
+	return strings.HasPrefix(id, f.IDPrefix)
 }
 
 // mayLearnKey reports whether access may learn the key of a task whose definition has not been read.
