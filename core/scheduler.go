@@ -36,6 +36,7 @@ type Scheduler struct {
 	archiveAudit func(context.Context, []AuditEntry) error
 	queues       taskQueues
 	enqueued     enqueueClock
+	debounced    debounceQueue
 	taskIDs      keyspace.TaskIDs
 	fewJobs      atomic.Bool // the last survey could read all jobs
 

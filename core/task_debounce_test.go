@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -238,6 +241,41 @@ func TestExportKeepsTheRunThatFollowsARunningAttempt(t *testing.T) {
 		next := c.debounce(1, core.Task{})
 		if got := c.job(next.Job).Progress; !got.Due.Equal(next.Fire) {
 			t.Errorf("got %+v, want %v to be due", got, next.Fire)
+		}
+	})
+}
+
+// The store needs far longer for a read and a write than the time between two calls.
+func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
+	t.Parallel()
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		client, err := core.New(delayedStore{c.store.Connect()}, nil)
+		c.must(err)
+		const calls = 2000
+		var callers sync.WaitGroup
+		var notReplaced atomic.Int32
+		for i := range calls {
+			callers.Go(func() {
+				timeout, task := time.Second, core.Task{ID: "doc", Debounce: time.Second}
+				if i%3 == 0 { // the calls that wait behind this one must not share its error
+					timeout = time.Millisecond
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
+				defer cancel()
+				switch got, err := work.Enqueue(ctx, client, i, task); {
+				case err != nil && timeout == time.Second:
+					t.Errorf("call %d: %v", i, err)
+				case err == nil && !got.Replaced:
+					notReplaced.Add(1)
+				}
+			})
+			time.Sleep(500 * time.Microsecond)
+		}
+		callers.Wait()
+		time.Sleep(2 * time.Second)
+		c.expectPayloads("work~doc", strconv.Itoa(calls-1))
+		if n := notReplaced.Load(); n != 1 {
+			t.Errorf("%d calls did not report a replacement, want one for the one run", n)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -39,12 +40,22 @@ func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 
 func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
 	job, err := task.job(&s.taskIDs, s.clock.StoreTime())
-	if err == nil && accessOf(ctx).allowsJob(RoleEditor, job) {
+	allowed := err == nil && accessOf(ctx).allowsJob(RoleEditor, job)
+	if allowed {
 		err = s.registerQueue(ctx, job.QueueName())
 	}
 	if err != nil {
 		return Enqueued{}, fmt.Errorf("enqueue task: %w", err)
 	}
+	if task.Debounce == 0 || !allowed {
+		return s.putTask(ctx, task, job)
+	}
+	key := debounceKey{job: job.ID, queue: job.QueueName()}
+	return s.debounced.do(ctx, key, func() (Enqueued, error) { return s.putTask(ctx, task, job) })
+}
+
+// putTask stores the job that stands for a task.
+func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job) (Enqueued, error) {
 	req := newRequest("enqueue", job.ID, step.Event{
 		Type:     step.EventPut,
 		Job:      job,
@@ -53,7 +64,7 @@ func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
 		UniqueID: task.ID == "",
 		Debounce: task.debounce(),
 	})
-	err = s.request(ctx, req)
+	err := s.request(ctx, req)
 	switch {
 	case errors.Is(err, ErrExists):
 		return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.spec.OneOff().Time()}, Duplicate: true}, nil
