@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
 )
@@ -55,9 +57,13 @@ func (b *bulkChange) changeByKey(ctx context.Context, after string) error {
 			if err != nil {
 				return err
 			}
-			keys, last := b.candidates(page)
-			if err := b.change(ctx, keys); err != nil {
+			last, complete, err := b.changePage(ctx, page)
+			if err != nil {
 				return err
+			}
+			if !complete {
+				b.result.After = b.cursorAt(cmp.Or(position, after))
+				return nil
 			}
 			position = cmp.Or(last, position)
 			b.result.Scanned += len(page)
@@ -70,20 +76,34 @@ func (b *bulkChange) changeByKey(ctx context.Context, after string) error {
 	return nil
 }
 
-// candidates returns the keys of the records that can match, judged without their definitions. It
-// also returns the last key that the caller may learn, if there is one.
-func (b *bulkChange) candidates(page []Record) (keys []string, last string) {
+// changePage changes the matching tasks of a page, and returns the last key that the caller may learn,
+// if there is one. If the page is not complete, the next call must read it again.
+func (b *bulkChange) changePage(ctx context.Context, page []Record) (last string, complete bool, err error) {
+	var keys []string
+	var ordered []lane.ID
 	for i := range page {
 		task := taskindex.Describe(&page[i], b.now)
-		mayHaveGroup := task.State == taskindex.Ready && b.selects(taskindex.Waiting) // only a lane shows the group
-		if (b.selects(task.State) || mayHaveGroup) && b.mayMatch(&task, b.access) {
+		if b.mayChange(&task) {
 			keys = append(keys, task.Key)
+			inOrderedLane := task.Ordered && task.State != taskindex.Failed
+			if inOrderedLane && !b.DryRun && !slices.Contains(ordered, task.Lane()) {
+				ordered = append(ordered, task.Lane())
+			}
 		}
 		if task.Key = page[i].Key; mayLearnKey(&task, b.access) {
 			last = task.Key
 		}
 	}
-	return keys, last
+	if complete, err := b.removeOrdered(ctx, ordered); !complete {
+		return "", false, err
+	}
+	return last, true, b.change(ctx, keys)
+}
+
+// mayChange reports whether a task can match, judged without its definition.
+func (b *bulkChange) mayChange(task *taskindex.Task) bool {
+	mayHaveGroup := task.State == taskindex.Ready && b.selects(taskindex.Waiting) // only a lane shows the group
+	return (b.selects(task.State) || mayHaveGroup) && b.mayMatch(task, b.access)
 }
 
 // cursorAt returns the cursor "BEGAN:POSITION".

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
 // changeAll repeats a change until it is complete, and returns the number of changed tasks.
@@ -166,4 +167,98 @@ func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 			t.Errorf("got %d tasks, the cursor %q and %v", len(tasks), cursor, err)
 		}
 	})
+}
+
+// Each read takes time, so the pod can start a task between two writes of the change.
+func TestBulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
+	t.Parallel()
+	const groups, perGroup = 3, 1500
+	for name, firstActs := range map[string]string{"blocked": "fails", "moving": "succeeds"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withPods(t, 1, actsAsLabelledSlowly, func(t *testing.T, c *cluster) {
+				id := func(group, n int) string { return fmt.Sprintf("%04d-%d", n*7%perGroup, group) } // not the order of the keys
+				c.enqueueBatch(groups*perGroup, func(i int) core.Task {
+					task := core.Task{ID: id(i%groups, i/groups), Group: fmt.Sprint("g", i%groups), Ordered: true}
+					task.Retry.Delay = time.Hour
+					task.Labels = map[string]string{"acts": "succeeds"}
+					if i < groups {
+						task.Labels["acts"] = firstActs
+					}
+					return task
+				})
+				time.Sleep(time.Second)
+
+				client, err := core.New(delayedStore{c.store.Connect()}, nil)
+				c.must(err)
+				change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
+				for first := true; first || change.After != ""; first = false {
+					result, err := client.ChangeTasks(t.Context(), change)
+					c.must(err)
+					change.After = result.After
+					time.Sleep(200 * time.Millisecond)
+				}
+				time.Sleep(time.Minute)
+
+				for group := range groups {
+					started := 0
+					for n := range perGroup {
+						if len(c.ran("work~"+id(group, n))) == 0 {
+							continue
+						}
+						if n != started {
+							t.Fatalf("task %d of group %d ran, but task %d did not", n, group, started)
+						}
+						started++
+					}
+					if started == 0 || started == perGroup || firstActs == "fails" && started != 1 {
+						t.Errorf("%d tasks of group %d ran", started, group)
+					}
+				}
+				if counts := c.queues(c.client())["default"]; counts.Waiting+counts.Retrying+counts.Running != 0 {
+					t.Errorf("tasks are left: %+v", counts)
+				}
+			})
+		})
+	}
+}
+
+func actsAsLabelledSlowly(ctx context.Context, run core.Run) error {
+	clock.Sleep(ctx, 20*time.Millisecond)
+	return actsAsLabelled(ctx, run)
+}
+
+func TestFiltersSelectTheTasksOfOneTenant(t *testing.T) {
+	t.Parallel()
+	cases := map[core.TaskFilter]int{
+		{IDPrefix: "acme/"}:                   600,
+		{IDPrefix: "acme/", Handler: "other"}: 200,
+		{IDPrefix: "work"}:                    0,
+		{Group: "acme"}:                       600,
+		{Group: "acme", IDPrefix: "zeta/"}:    0,
+	}
+	for filter, want := range cases {
+		t.Run(fmt.Sprint(filter), func(t *testing.T) {
+			t.Parallel()
+			withCluster(t, func(t *testing.T, c *cluster) {
+				c.enqueueBatch(1200, func(i int) core.Task {
+					tenant := []string{"acme", "zeta"}[i%2]
+					return core.Task{
+						ID: fmt.Sprint(tenant, "/", i), Handler: []string{"work", "work", "other"}[i%3], Group: tenant, GroupLimit: 5,
+						At: time.Now().Add(time.Duration(1+i%5*10) * time.Minute), // a task that is far from due is not in its lane
+					}
+				})
+				time.Sleep(time.Second)
+				listed := filter
+				listed.State = core.TaskScheduled
+				if got := c.countListed(t.Context(), listed); got != want {
+					t.Errorf("listed %d tasks, want %d", got, want)
+				}
+				cancelled := c.changeAll(t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: filter})
+				if left := c.countListed(t.Context(), core.TaskFilter{State: core.TaskScheduled}); cancelled != want || left != 1200-want {
+					t.Errorf("cancelled %d tasks and left %d, want %d of 1,200 cancelled", cancelled, left, want)
+				}
+			})
+		})
+	}
 }

@@ -37,6 +37,7 @@ type Task struct {
 	Key     string
 	State   State
 	ReadyAt clock.Micros
+	Rev     uint64 // orders the tasks that are due in one millisecond
 }
 
 // Describe returns the task in a record. The State is 0 if the record holds no task or a deleted one,
@@ -50,7 +51,7 @@ func Describe(rec *storetype.Record, now clock.Micros) Task {
 		return Task{}
 	}
 
-	task := Task{Key: rec.Key, ReadyAt: state.ReadyAt()}
+	task := Task{Key: rec.Key, ReadyAt: state.ReadyAt(), Rev: state.SpecRev}
 	switch {
 	case step.InLane(rec), rec.Queue == keyspace.FailedQueue && state.Lane != "":
 		task.Label = lane.DecodeLabel(rec.Key, state.Lane)
