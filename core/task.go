@@ -41,7 +41,7 @@ type Task struct {
 	AtMostOnce bool `json:"at_most_once,omitempty"`
 
 	// Retention is how long the task is kept after it has finished (see [Job.Retention]). The
-	// default is 24 hours if ID is set, and one hour otherwise.
+	// default is 24 hours if ID is set, and one hour otherwise. The minimum is one minute.
 	Retention time.Duration `json:"retention,omitempty"`
 
 	// These fields have the same meaning as in a [Job].
