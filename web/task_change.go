@@ -20,5 +20,5 @@ func (q *request) changeTasks() (any, error) {
 
 // describeChange names a bulk change in the server's log.
 func describeChange(c *core.TaskChange) string {
-	return fmt.Sprintf("(%v tasks: queue %q, handler %q, state %q)", c.Action, c.Queue, c.Handler, c.State)
+	return fmt.Sprintf("(%v tasks: queue %q, handler %q, ID prefix %q, group %q, state %q)", c.Action, c.Queue, c.Handler, c.IDPrefix, c.Group, c.State)
 }

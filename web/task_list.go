@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"strings"
 	"time"
 
@@ -87,7 +86,7 @@ func (q *request) tasks() (any, error) {
 }
 
 func (q *request) taskFilter() (core.TaskFilter, error) {
-	f := core.TaskFilter{Queue: q.query.Get("queue"), Handler: q.query.Get("handler")}
+	f := core.TaskFilter{Queue: q.query.Get("queue"), Handler: q.query.Get("handler"), IDPrefix: q.query.Get("id_prefix"), Group: q.query.Get("group")}
 	state := q.query.Get("state")
 	if q.query.Get("prefix") != "" && state+f.Handler != "" {
 		return f, &core.FieldError{Field: "prefix", Problem: "a prefix cannot be combined with state or handler", Remedy: "remove one of them"}
@@ -106,14 +105,14 @@ const maxScanned = 10_000
 func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, error) {
 	prefix := q.query.Get("prefix")
 	if query.Handler != "" {
-		prefix = core.TaskID(query.Handler, "")
+		prefix = explain.TaskJobPrefix(&query.TaskFilter)
 	}
 	list, scanned, last := &taskList{Tasks: []taskRow{}}, 0, ""
 	for j, err := range q.api.s.Jobs(q.Context(), core.JobQuery{Prefix: prefix, After: query.After}) {
 		if err != nil {
 			return nil, err
 		}
-		matches := j.IsTask() && (query.Queue == "" || query.Queue == cmp.Or(j.Queue, core.DefaultQueue))
+		matches := explain.MatchesTask(&query.TaskFilter, &j.Job)
 		if scanned == maxScanned || matches && len(list.Tasks) == query.Limit {
 			list.After = last
 			break

@@ -108,6 +108,55 @@ func TestTasksByState(t *testing.T) {
 	})
 }
 
+func TestTasksByIDPrefixAndGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{RequireToken: true})
+		operator := b.as("operator", core.RoleOperator, core.Grant{})
+		for _, task := range []core.Task{
+			{Handler: "mail", ID: "a/1", Group: "smtp"}, {Handler: "mail", ID: "b/a/1", Group: "smtp"}, {Handler: "sms", ID: "a/2"},
+		} {
+			task.At = time.Now().Add(time.Hour)
+			b.enqueue(1, task)
+		}
+		time.Sleep(time.Second) // a bulk change leaves alone the tasks that are as new as the change
+		for query, want := range map[string]string{
+			"id_prefix=a/": "mail~a/1 sms~a/2", "id_prefix=a/&handler=sms": "sms~a/2", "id_prefix=mail": "",
+			"group=smtp": "mail~a/1 mail~b/a/1", "group=smt": "", "group=smtp&id_prefix=b/": "mail~b/a/1",
+		} {
+			for _, state := range []string{"", "&state=scheduled"} {
+				var list taskList
+				if err := json.Unmarshal(b.send("GET", "/api/v1/tasks?"+query+state, "", operator...).Body.Bytes(), &list); err != nil {
+					t.Fatal(err)
+				}
+				var ids []string
+				for _, task := range list.Tasks {
+					ids = append(ids, task.ID)
+				}
+				if slices.Sort(ids); strings.Join(ids, " ") != want {
+					t.Errorf("%s%s: got %v, want %s", query, state, ids, want)
+				}
+			}
+		}
+		b.want(200, `"tasks":2`, "POST", "task-changes", `{"action": "cancel", "group": "smtp", "dry_run": true}`, operator...)
+		b.want(200, `"examples":["mail~a/1"]`, "POST", "task-changes", `{"action": "cancel", "id_prefix": "a/", "group": "smtp"}`, operator...)
+		if !strings.Contains(b.logged.String(), `ID prefix \"a/\", group \"smtp\"`) {
+			t.Error(b.logged)
+		}
+		for id, filter := range map[string]core.TaskFilter{"sms~a/2": {IDPrefix: "a/"}, "mail~b/a/1": {Group: "smtp"}} {
+			filter.State = core.TaskScheduled
+			client := b.remote(operator)
+			if tasks, _, err := client.TaskPage(t.Context(), core.TaskQuery{TaskFilter: filter}); err != nil || len(tasks) != 1 || tasks[0].ID != id {
+				t.Errorf("RPC list of %+v: got %v, %v, want %s", filter, tasks, err, id)
+			}
+			got, err := client.ChangeTasks(t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: filter, DryRun: true})
+			if err != nil || !slices.Equal(got.Examples, []string{id}) {
+				t.Errorf("RPC change of %+v: got %+v, %v, want %s", filter, got, err, id)
+			}
+		}
+	})
+}
+
 func TestBulkChange(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

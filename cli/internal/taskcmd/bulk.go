@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -14,9 +15,10 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-const bulkHelp = `Instead of IDs, give --queue, --handler or --state to select any number of tasks. The command counts
-the tasks and asks for confirmation. It then changes the tasks that match at that moment, and leaves
-alone those that are enqueued later. If it is interrupted, run it again to change the remaining tasks.`
+const bulkHelp = `Instead of IDs, give ` + anyFilter + ` to select any number of
+tasks. A task must match all of the flags that you give. The command counts the tasks and asks for
+confirmation. It then changes the tasks that match at that moment, and leaves alone those that are
+enqueued later. If it is interrupted, run it again to change the remaining tasks.`
 
 // bulkFlags returns the flags of a command that can change the tasks in the given states in bulk.
 func bulkFlags(states string, own ...cli.Flag) []cli.Flag {
@@ -26,7 +28,7 @@ func bulkFlags(states string, own ...cli.Flag) []cli.Flag {
 
 // isBulk reports whether the command line asks for a bulk change.
 func isBulk(c *cli.Context) bool {
-	return c.IsSet("queue") || c.IsSet("handler") || c.IsSet("state") || c.Bool("dry-run")
+	return slices.ContainsFunc(filterNames, c.IsSet) || c.Bool("dry-run")
 }
 
 // A bulkChange is an action on all tasks that a filter selects.
@@ -53,9 +55,9 @@ func (b bulkChange) run(env *cmdutil.Env, c *cli.Context) error {
 	case err != nil:
 		return err
 	case filter == core.TaskFilter{}:
-		return cmdutil.Usagef("--dry-run requires --queue, --handler or --state; add one of them, or remove --dry-run")
+		return cmdutil.Usagef("--dry-run requires %s; add one of them, or remove --dry-run", anyFilter)
 	case c.Args().Present():
-		return cmdutil.Usagef("task IDs cannot be combined with --queue, --handler or --state; remove the IDs or the flags")
+		return cmdutil.Usagef("task IDs cannot be combined with %s; remove the IDs or the flags", anyFilter)
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		change, expected := core.TaskChange{Action: b.action, TaskFilter: filter, DryRun: true}, 0

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -38,7 +39,8 @@ the command cannot run a task twice.
 func runRetry(env *cmdutil.Env, c *cli.Context) error {
 	ids, all := c.Args().Slice(), c.Bool("failed")
 	// The output of --failed names each task, which the pages of a bulk change do not.
-	listsEach := all && !c.IsSet("queue") && !c.IsSet("state") && !c.Bool("dry-run")
+	needsBulk := func(flag string) bool { return flag != "handler" && c.IsSet(flag) }
+	listsEach := all && !slices.ContainsFunc(filterNames, needsBulk) && !c.Bool("dry-run")
 	switch {
 	case isBulk(c) && !listsEach:
 		return bulkChange{core.RetryTasks, "retried"}.run(env, c)
@@ -109,7 +111,8 @@ retry the attempt. To remove a finished task before its retention ends, use belf
 ` + bulkHelp + `
 
   belfry task cancel 'email~welcome-42'
-  belfry task cancel --queue bulk --handler email --dry-run`,
+  belfry task cancel --queue bulk --handler email --dry-run
+  belfry task cancel --id-prefix tenant-7/`,
 		Flags: bulkFlags("ready, waiting, running, scheduled, retrying or paused"),
 		Action: func(c *cli.Context) error {
 			if isBulk(c) {

@@ -7,11 +7,19 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+// filterNames lists the flags of [filterFlags].
+var filterNames = []string{"queue", "handler", "id-prefix", "group", "state"}
+
+// anyFilter names the same flags in help and messages.
+const anyFilter = "--queue, --handler, --id-prefix, --group or --state"
+
 // filterFlags returns the flags that select tasks. The argument states lists the values of --state.
 func filterFlags(states string) []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "queue", Usage: "select only tasks in the `QUEUE`"},
 		&cli.StringFlag{Name: "handler", Usage: "select only tasks that were enqueued for the handler `NAME`"},
+		&cli.StringFlag{Name: "id-prefix", Usage: "select only tasks whose own ID, the part after HANDLER~, starts with `PREFIX`"},
+		&cli.StringFlag{Name: "group", Usage: "select only tasks in the concurrency group `NAME`"},
 		&cli.StringFlag{Name: "state", Usage: "select only tasks in the `STATE`: " + states},
 	}
 }
@@ -19,8 +27,8 @@ func filterFlags(states string) []cli.Flag {
 // filterOf returns the tasks that the flags select. It refuses the empty value of an unset shell
 // variable, which would select far more tasks than intended.
 func filterOf(c *cli.Context) (core.TaskFilter, error) {
-	f := core.TaskFilter{Queue: c.String("queue"), Handler: c.String("handler")}
-	for _, name := range []string{"queue", "handler", "state"} {
+	f := core.TaskFilter{Queue: c.String("queue"), Handler: c.String("handler"), IDPrefix: c.String("id-prefix"), Group: c.String("group")}
+	for _, name := range filterNames {
 		if c.IsSet(name) && c.String(name) == "" {
 			return f, cmdutil.Usagef("--%s is empty; give a value, or omit the flag", name)
 		}

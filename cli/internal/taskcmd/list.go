@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,6 +33,7 @@ tasks. --failed is short for --state failed, and shows the errors.
   belfry task list
   belfry task list --handler email --limit 200
   belfry task list --state retrying --queue mail
+  belfry task list --id-prefix tenant-7/
   belfry task list --failed --output json`,
 		Flags: cmdutil.JoinFlags(filterFlags("ready, waiting, running, scheduled, retrying or failed"), []cli.Flag{
 			&cli.BoolFlag{Name: "failed", Usage: "show only tasks whose last attempt failed, timed out or was lost"},
@@ -78,25 +78,18 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 
 // selected returns the tasks that match a filter.
 func selected(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[core.JobStatus, error] {
-	var prefix string
-	if f.Handler != "" {
-		prefix = core.TaskID(f.Handler, "")
-	}
 	var all iter.Seq2[core.JobStatus, error]
 	switch f.State { //nolint:exhaustive // the other states are read by page
 	case 0:
-		all = s.Jobs(ctx, core.JobQuery{Prefix: prefix})
+		all = s.Jobs(ctx, core.JobQuery{Prefix: explain.TaskJobPrefix(&f)})
 	case core.TaskFailed: // older servers have this method too
 		all = s.FailedTasks(ctx)
 	default:
 		return inState(ctx, s, f)
 	}
-	matches := func(job *core.JobStatus) bool {
-		return job.IsTask() && strings.HasPrefix(job.ID, prefix) && (f.Queue == "" || f.Queue == cmp.Or(job.Queue, core.DefaultQueue))
-	}
 	return func(yield func(core.JobStatus, error) bool) {
 		for job, err := range all {
-			if (err != nil || matches(&job)) && !yield(job, err) {
+			if (err != nil || explain.MatchesTask(&f, &job.Job)) && !yield(job, err) {
 				return
 			}
 		}
