@@ -29,10 +29,42 @@ func TestQueuesOverview(t *testing.T) {
 	if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
 		t.Errorf("the page is %d pixels wide", width)
 	}
-	v.do("cancel them", click(`.needs [data-do=bulk]`), see("30 tasks will be cancelled"), click("dialog .main"), see("30 tasks cancelled"), closed)
+	v.do("cancel them", click(`.needs [data-do=bulk]`), see("This covers ready, waiting, running"), see("30 tasks will be cancelled"), click("dialog .main"), see("30 tasks cancelled"), closed)
 	if _, err := v.s.Job(t.Context(), "work~kept"); err != nil {
 		t.Errorf("a task of another handler: %v", err)
 	}
+
+	later := time.Now().Add(time.Hour)
+	if _, err := v.s.EnqueueAll(t.Context(), []core.Task{
+		{Handler: "campaign", Queue: "mail"}, {Handler: "campaign", Queue: "mail", At: later}, {Handler: "campaign", Queue: "mail", At: later},
+		{Handler: "receipt", ID: "kept", Queue: "mail", At: later}, {Handler: "campaign", ID: "kept", At: later},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	v.do("cancel one state", navigate(v.base+"#/tasks?state=ready&queue=mail&handler=campaign"), see("Ready tasks of campaign"), see("Cancel all ready"),
+		click(`.listed [data-state=ready]`), see("This covers only ready tasks"), see("running tasks continue"), see("1 task will be cancelled"),
+		click("dialog .main"), see("1 task cancelled"), closed, see("No ready tasks"))
+	v.do("cancel the other states", click(`.listed [data-do=bulk]:not([data-state])`), see("Cancel all unfinished tasks of campaign in queue mail?"),
+		see("2 tasks will be cancelled"), click("dialog .main"), see("2 tasks cancelled"), closed)
+	for _, id := range []string{"receipt~kept", "campaign~kept"} {
+		if _, err := v.s.Job(t.Context(), id); err != nil {
+			t.Errorf("a task outside the filter: %v", err)
+		}
+	}
+	v.checkScriptErrors()
+}
+
+// TestBusyQueuesComeFirst also checks that a queue keeps its position after its last task is gone.
+func TestBusyQueuesComeFirst(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "work", Queue: "mail"}); err != nil {
+		t.Fatal(err)
+	}
+	const inOrder = `[...document.querySelectorAll(".queues > li")].map(li => li.dataset.k).join() === "mail,default"`
+	v.do("a busy queue", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), navigate(v.base+"#/tasks"), see("1 due and 0 running"), wait(inOrder))
+	v.do("its task is gone", click(`.needs [data-do=bulk]`), see("1 task will be cancelled"), click("dialog .main"), closed,
+		see("0 due and 0 running in 2 queues"), wait(inOrder))
 	v.checkScriptErrors()
 }
 

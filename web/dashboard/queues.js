@@ -17,21 +17,25 @@ export function record(queues) {
 	const time = now();
 	for (const q of queues) {
 		const kept = (history.get(q.name) || []).filter(s => s.time > time - maxWindow);
-		history.set(q.name, [...kept, { time, depth: q.ready + q.waiting, out: q.out }]);
+		history.set(q.name, [...kept, { time, depth: q.ready + q.waiting, out: q.out, busy: total([q], ...states) > 0 || q.out > 0 }]);
 	}
 }
+
+// isBusy reports whether a queue has had unfinished or failed tasks in any sample of its chart. A queue
+// that empties between bursts therefore keeps its position in the list.
+const isBusy = q => history.get(q.name).some(s => s.busy);
 
 // With more than this many queues, the idle ones are folded away.
 const fewQueues = 6;
 
 export function overview(queues, view) {
 	if (!queues.length) return h('p.lead', 'Counts need a token whose scope names a queue.');
-	const shown = q => queues.length <= fewQueues || q.name === view.queue || total([q], ...states) > 0 || q.out > 0;
+	const shown = q => queues.length <= fewQueues || q.name === view.queue || isBusy(q);
 	const idle = queues.filter(q => !shown(q)), due = total(queues, 'ready', 'waiting');
 	return [
 		h('p.lead', `${count(due, queues)} due and ${count(total(queues, 'running'), queues)} running in ${plural(queues.length, 'queue')}`),
 		h('ul.needs', { 'aria-label': 'Problems' }, queues.map(q => q.problems.map(p => problem(q, p)))),
-		h('ul.queues', { 'aria-label': 'Queues' }, queues.filter(shown).map(q => queue(q, view))),
+		h('ul.queues', { 'aria-label': 'Queues' }, queues.filter(shown).sort((a, b) => isBusy(b) - isBusy(a)).map(q => queue(q, view))),
 		idle.length > 0 && h('details.rest', { 'data-k': 'idle' }, h('summary', plural(idle.length, 'idle queue')), h('p.soft', idle.map(q => q.name).join(', '))),
 	];
 }

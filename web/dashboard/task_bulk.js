@@ -3,10 +3,23 @@ import { h, api, plural, cap } from './lib.js';
 import { ask, toast } from './dialog.js';
 
 const actions = {
-	cancel: { done: 'cancelled', effect: 'The tasks are deleted and never run. Handlers that have started are cancelled.' },
+	cancel: { done: 'cancelled' },
 	retry: { done: 'retried', effect: 'Each task starts again with all of its retries.' },
 	delete: { done: 'deleted', effect: 'The tasks are deleted with their payloads and errors.' },
 };
+
+// cancelEffect says which tasks a cancellation covers and which it leaves. Without a state, it covers
+// all unfinished tasks.
+function cancelEffect({ state, queue, handler }) {
+	if (!state) {
+		return 'This covers ready, waiting, running, scheduled, retrying and paused tasks. They are deleted and do not start again, ' +
+			'and handlers that are running are cancelled. Failed and finished tasks are kept.';
+	}
+	const effect = state === 'running' ? 'Their handlers are cancelled, and the tasks are deleted without a retry.' : 'They are deleted and do not start again.';
+	const others = state === 'running' ? 'Tasks in other states are kept and can still start.' : 'Tasks in other states are kept, and running tasks continue.';
+	const remedy = queue || handler ? 'use “Cancel all unfinished”' : 'select a queue or a handler, and use “Cancel all unfinished”';
+	return `This covers only ${state} tasks. ${effect} ${others} To cancel those too, ${remedy}.`;
+}
 
 const shownExamples = 3;
 
@@ -21,7 +34,7 @@ async function* pages(change) {
 }
 
 export function changeAll({ action, state, queue, handler }) {
-	const change = { action, state, queue, handler }, { done, effect } = actions[action];
+	const change = { action, state, queue, handler }, { done, effect = cancelEffect(change) } = actions[action];
 	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, queue && `in queue ${queue}`].filter(Boolean).join(' ');
 	const status = h('p', { role: 'status' }, 'Counting…'), examples = h('p.soft'), bar = h('progress', { hidden: true, 'aria-label': 'Progress' });
 	let found = 0, counted = false, started = false, changed = 0;

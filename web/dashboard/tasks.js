@@ -58,12 +58,15 @@ export const page = {
 };
 
 function heading(d, { state, queue, handler }) {
-	const actions = state === 'failed' ? ['retry', 'delete'] : ['cancel'];
-	const bulk = action => button(`${cap(action)} all`, 'bulk', { 'data-action': action, 'data-state': state, 'data-queue': queue, 'data-handler': handler });
+	const bulk = (text, action, only) => button(text, 'bulk', { 'data-k': text, 'data-action': action, 'data-state': only, 'data-queue': queue, 'data-handler': handler });
+	const ofList = state === 'failed' ? [bulk('Retry all', 'retry', state), bulk('Delete all', 'delete', state)] : [bulk(`Cancel all ${state}`, 'cancel', state)];
+	const buttons = d.tasks.length > 0 || d.after ? ofList : [];
+	// Other states can have tasks even if this list is empty. The server refuses a change without a filter.
+	if (queue || handler) buttons.push(bulk('Cancel all unfinished', 'cancel'));
 	return h('div.head.listed',
 		h('h2', `${cap(state)} tasks`, handler && ` of ${handler}`, queue && ` in queue ${queue}`,
 			(queue || handler) && h('a', { href: tasksLink({ state }) }, 'Clear filter')),
-		(d.tasks.length > 0 || d.after) && h('p.acts', actions.map(bulk)));
+		buttons.length > 0 && h('p.acts', buttons));
 }
 
 // stateTabs shows counts only without a handler filter, because the queues are not counted by handler.
