@@ -28,7 +28,7 @@ func bulkFlags(states string, own ...cli.Flag) []cli.Flag {
 
 // isBulk reports whether the command line asks for a bulk change.
 func isBulk(c *cli.Context) bool {
-	return slices.ContainsFunc(filterNames, c.IsSet) || c.Bool("dry-run")
+	return slices.ContainsFunc(filterNames(), c.IsSet) || c.Bool("dry-run")
 }
 
 // A bulkChange is an action on all tasks that a filter selects.

@@ -40,7 +40,7 @@ func runRetry(env *cmdutil.Env, c *cli.Context) error {
 	ids, all := c.Args().Slice(), c.Bool("failed")
 	// The output of --failed names each task, which the pages of a bulk change do not.
 	needsBulk := func(flag string) bool { return flag != "handler" && c.IsSet(flag) }
-	listsEach := all && !slices.ContainsFunc(filterNames, needsBulk) && !c.Bool("dry-run")
+	listsEach := all && !slices.ContainsFunc(filterNames(), needsBulk) && !c.Bool("dry-run")
 	switch {
 	case isBulk(c) && !listsEach:
 		return bulkChange{core.RetryTasks, "retried"}.run(env, c)

@@ -7,8 +7,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// filterNames lists the flags of [filterFlags].
-var filterNames = []string{"queue", "handler", "id-prefix", "group", "state"}
+// filterNames returns the names of [filterFlags].
+func filterNames() []string { return []string{"queue", "handler", "id-prefix", "group", "state"} }
 
 // anyFilter names the same flags in help and messages.
 const anyFilter = "--queue, --handler, --id-prefix, --group or --state"
@@ -28,7 +28,7 @@ func filterFlags(states string) []cli.Flag {
 // variable, which would select far more tasks than intended.
 func filterOf(c *cli.Context) (core.TaskFilter, error) {
 	f := core.TaskFilter{Queue: c.String("queue"), Handler: c.String("handler"), IDPrefix: c.String("id-prefix"), Group: c.String("group")}
-	for _, name := range filterNames {
+	for _, name := range filterNames() {
 		if c.IsSet(name) && c.String(name) == "" {
 			return f, cmdutil.Usagef("--%s is empty; give a value, or omit the flag", name)
 		}
