@@ -106,12 +106,38 @@ func TestRejectionIsNotUnreachable(t *testing.T) {
 	}
 }
 
+// TestDoctorWithOnlyTasks checks that a store with tasks and no jobs is not reported as empty.
+func TestDoctorWithOnlyTasks(t *testing.T) {
+	t.Parallel()
+	for name, task := range map[string]core.Task{
+		"scheduled": {Handler: "work", At: time.Now().Add(time.Hour)},
+		"finished":  {Handler: "work"},
+		"discarded": {Handler: "work", Discard: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := proctest.StartRedis(t).URL(patientRedis)
+			s := runPod(t, url, core.Options{Name: "worker"})
+			if _, err := s.Enqueue(t.Context(), task); err != nil {
+				t.Fatal(err)
+			}
+			waitfor.Condition(t, "the task is scheduled or has succeeded", func() bool {
+				_, out, _ := run(t, url, "task", "list")
+				return !task.At.IsZero() || strings.Contains(out, "succeeded")
+			})
+			if code, out, _ := run(t, url, "doctor"); code == ExitUnreachable || strings.Contains(out, "no jobs") || strings.Contains(out, "job import") {
+				t.Errorf("exit code %d:\n%s", code, out)
+			}
+		})
+	}
+}
+
 // TestDoctorReportsEmptyStore checks that doctor reports a store that has pods but no jobs.
 func TestDoctorReportsEmptyStore(t *testing.T) {
 	t.Parallel()
 	url := proctest.StartRedis(t).URL(patientRedis)
 	runPod(t, url, core.Options{Name: "idle"})
-	if _, out, _ := run(t, url, "doctor"); !strings.Contains(out, "the store has 1 pod but no jobs") {
+	if _, out, _ := run(t, url, "doctor"); !strings.Contains(out, "the store has 1 pod but no jobs or tasks, which is normal for an idle task queue") {
 		t.Errorf("an empty store:\n%s", out)
 	}
 	standby := proctest.StartRedis(t).URL(patientRedis)

@@ -98,10 +98,12 @@ func (d *diagnosis) checkRollback(ctx context.Context, s client.Client) error {
 	return err
 }
 
-// checkEmpty reports running pods with no jobs, which may mean that the store was emptied.
+// checkEmpty reports running pods with no jobs or tasks, which may mean that the store was emptied.
+// An idle task queue looks the same, once all of its tasks have expired or were cancelled.
 func (d *diagnosis) checkEmpty() {
 	if d.empty && d.Pods > 0 && !d.podsBlocked && !d.migrating {
-		d.add(notice, "jobs", fmt.Sprintf("the store has %s but no jobs; if it had jobs, it was emptied and then adopted (its current epoch is %s)", output.Plural(d.Pods, "pod"), d.Epoch),
-			"run belfry job import FILE, or restart the pod that has --leader --jobs-file")
+		d.add(notice, "jobs", fmt.Sprintf("the store has %s but no jobs or tasks, which is normal for an idle task queue; "+
+			"if jobs are missing, the store may have been emptied and then adopted (its current epoch is %s)", output.Plural(d.Pods, "pod"), d.Epoch),
+			"if jobs are missing, run belfry job import FILE, or restart the pod that has --leader --jobs-file")
 	}
 }
