@@ -36,8 +36,11 @@ func TestQueuesOverview(t *testing.T) {
 
 	later := time.Now().Add(time.Hour)
 	if _, err := v.s.EnqueueAll(t.Context(), []core.Task{
-		{Handler: "campaign", Queue: "mail"}, {Handler: "campaign", Queue: "mail", At: later}, {Handler: "campaign", Queue: "mail", At: later},
-		{Handler: "receipt", ID: "kept", Queue: "mail", At: later}, {Handler: "campaign", ID: "kept", At: later},
+		{Handler: "campaign", Queue: "mail"},
+		{Handler: "campaign", Queue: "mail", At: later},
+		{Handler: "campaign", Queue: "mail", At: later},
+		{Handler: "receipt", ID: "kept", Queue: "mail", At: later},
+		{Handler: "campaign", ID: "kept", At: later},
 	}); err != nil {
 		t.Fatal(err)
 	}
