@@ -115,6 +115,9 @@ func (b *bulkChange) cursorAt(position string) string {
 func (b *bulkChange) decodeCursor() (string, error) {
 	if b.After == "" {
 		b.began = b.now
+		if b.Action != RetryTasks {
+			b.began = b.scheduler.enqueued.next(b.now) // the times of this client's tasks can be ahead of the store's
+		}
 		return "", nil
 	}
 	beganText, positionText, complete := strings.Cut(b.After, ":")

@@ -262,3 +262,18 @@ func TestFiltersSelectTheTasksOfOneTenant(t *testing.T) {
 		})
 	}
 }
+
+func TestBulkCancelIncludesTasksOfTheSameInstant(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		client := c.client()
+		for range 4 {
+			_, err := client.Enqueue(t.Context(), core.Task{Handler: "work", Group: "acme"})
+			c.must(err)
+		}
+		result, err := client.ChangeTasks(t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Group: "acme"}})
+		if err != nil || result.Tasks != 4 {
+			t.Errorf("cancelled %d of 4 tasks: %v", result.Tasks, err)
+		}
+	})
+}

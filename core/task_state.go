@@ -53,6 +53,12 @@ type TaskFilter struct {
 	Group    string `json:"group,omitempty"`
 }
 
+// Matches reports whether a job is a task that matches all fields except State. It can filter the
+// results of [Scheduler.Jobs].
+func (f *TaskFilter) Matches(job *Job) bool {
+	return job.IsTask() && f.matches(job.internal())
+}
+
 // mayMatch reports whether all fields but State can match a task whose definition has not been
 // read, and whether access can include that task.
 func (f *TaskFilter) mayMatch(task *taskindex.Task, access Access) bool {

@@ -112,7 +112,7 @@ func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, erro
 		if err != nil {
 			return nil, err
 		}
-		matches := explain.MatchesTask(&query.TaskFilter, &j.Job)
+		matches := query.Matches(&j.Job)
 		if scanned == maxScanned || matches && len(list.Tasks) == query.Limit {
 			list.After = last
 			break

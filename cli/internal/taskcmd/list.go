@@ -89,7 +89,7 @@ func selected(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2
 	}
 	return func(yield func(core.JobStatus, error) bool) {
 		for job, err := range all {
-			if (err != nil || explain.MatchesTask(&f, &job.Job)) && !yield(job, err) {
+			if (err != nil || f.Matches(&job.Job)) && !yield(job, err) {
 				return
 			}
 		}
