@@ -90,7 +90,7 @@ func (b *bulkChange) changePage(ctx context.Context, page []Record) (last string
 				ordered = append(ordered, task.Lane())
 			}
 		}
-		if task.Key = page[i].Key; mayLearnKey(&task, b.access) {
+		if mayLearnKey(&task, b.access) {
 			last = task.Key
 		}
 	}

@@ -70,7 +70,7 @@ func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next C
 				default:
 					keys = append(keys, recs[i].Key)
 					next = Cursor{Queue: q.Queue, At: at}
-					if task.Key = recs[i].Key; search.Reveals(&task) {
+					if search.Reveals(&task) {
 						next.Key = task.Key
 					}
 				}

@@ -41,14 +41,14 @@ type Task struct {
 }
 
 // Describe returns the task in a record. The State is 0 if the record holds no task or a deleted one,
-// or cannot be read.
+// or cannot be read. The Key is always set.
 func Describe(rec *storetype.Record, now clock.Micros) Task {
 	if !strings.Contains(rec.Key, keyspace.TaskMark) {
-		return Task{}
+		return Task{Key: rec.Key}
 	}
 	state, err := step.DecodeState(rec.State)
 	if err != nil {
-		return Task{}
+		return Task{Key: rec.Key}
 	}
 
 	task := Task{Key: rec.Key, ReadyAt: state.ReadyAt(), Rev: state.SpecRev}
