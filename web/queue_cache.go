@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -16,11 +15,8 @@ const maxQueueReuse = 2 * time.Second
 // one reading.
 type queueCache struct {
 	s        *core.Scheduler
-	readLock chan struct{} // held by the goroutine that reads the queues
-	last     atomic.Pointer[queueReading]
-}
+	readLock chan struct{} // held by the goroutine that reads the queues; guards the fields below
 
-type queueReading struct {
 	queues  []core.QueueStatus
 	expires time.Time
 }
@@ -44,8 +40,8 @@ func (c *queueCache) all(ctx context.Context) ([]core.QueueStatus, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	if r := c.last.Load(); r != nil && time.Now().Before(r.expires) {
-		return r.queues, nil
+	if time.Now().Before(c.expires) {
+		return c.queues, nil
 	}
 	begin := time.Now()
 	queues, err := c.s.Queues(core.WithAccess(ctx, everything(false)))
@@ -53,6 +49,7 @@ func (c *queueCache) all(ctx context.Context) ([]core.QueueStatus, error) {
 		return nil, err
 	}
 	reuse := min(max(minReuse, reuseFactor*time.Since(begin)), maxQueueReuse)
-	c.last.Store(&queueReading{queues: queues, expires: time.Now().Add(reuse)})
+	c.queues = queues
+	c.expires = time.Now().Add(reuse)
 	return queues, nil
 }
