@@ -102,8 +102,8 @@ func (a Access) allowsJob(role Role, j *jobdef.Job) bool {
 	return a.some(role, func(g *Grant) bool { return g.covers(j) })
 }
 
-// AllowsQueue reports whether a has the role for the figures of a queue. It has if a grant names the
-// queue or has no limit on its scope.
+// AllowsQueue reports whether a has the role for the counts of a queue. That needs a grant that names
+// the queue or has no limit on its scope.
 func (a Access) AllowsQueue(role Role, name string) bool {
 	return a.some(role, func(g *Grant) bool { return g.unlimited() || slices.Contains(g.Queues, name) })
 }
