@@ -133,9 +133,10 @@ func (c *cluster) countListed(ctx context.Context, filter core.TaskFilter) int {
 			}
 			seen[tasks[i].ID] = true
 		}
-		if q.After = next; next == "" {
+		if next == "" {
 			return len(seen)
 		}
+		q.After = next
 	}
 }
 

@@ -184,7 +184,9 @@ func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state) {
 			g.Fresh++
 		}
 		if !ended.Before(g.Ended) {
-			g.ID, g.Ended, g.Labels = j.ID, ended, tracelabel.Without(j.Labels)
+			g.ID = j.ID
+			g.Ended = ended
+			g.Labels = tracelabel.Without(j.Labels)
 		}
 	}
 }

@@ -66,7 +66,9 @@ func (q *request) overview() (any, error) {
 
 func (x *snapshot) summary() *overviewResponse {
 	o := &overviewResponse{Needs: x.alerts(), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
-	o.FailedTasks, o.OverdueTasks, o.Tasks = x.failedTasks, x.overdueTaskCount(), x.unfinishedTasks()
+	o.FailedTasks = x.failedTasks
+	o.OverdueTasks = x.overdueTaskCount()
+	o.Tasks = x.unfinishedTasks()
 	o.Day = x.timeline(dayStart(x.now), shownLane)
 	for i := range x.jobs {
 		for k := range x.jobs[i].Pending {

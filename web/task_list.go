@@ -117,7 +117,9 @@ func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, erro
 			list.After = last
 			break
 		}
-		if scanned, last = scanned+1, j.ID; matches {
+		scanned++
+		last = j.ID
+		if matches {
 			list.add(x, &j)
 		}
 	}

@@ -138,7 +138,8 @@ func FailedTasks(count, limit int, queues []core.QueueStatus) (n int, counted bo
 	}
 	counted = true
 	for i := range queues {
-		n, counted = n+queues[i].Failed, counted && !queues[i].AtLeast
+		n += queues[i].Failed
+		counted = counted && !queues[i].AtLeast
 	}
 	return max(n, count), counted && n >= count
 }

@@ -34,7 +34,8 @@ func EnqueueChecked(ctx context.Context, s *core.Scheduler, tasks []core.Task, c
 		t, err := &tasks[i], check(i)
 		switch {
 		case err != nil:
-			results[i].Err, incomplete[t.Group] = err, t.Group != ""
+			results[i].Err = err
+			incomplete[t.Group] = t.Group != ""
 		case t.Ordered && incomplete[t.Group]:
 			results[i].Err = &core.FieldError{
 				Field: "ordered", Problem: "an earlier task of the group was rejected", Remedy: "correct that task, and enqueue both again",

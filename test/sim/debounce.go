@@ -27,7 +27,9 @@ type debounceWatch struct {
 // debounceTask sends a series of requests for one task, some closer together than its delay.
 func (p *user) debounceTask(ctx context.Context) {
 	task := p.drawTask()
-	task.At, task.Deadline, task.Ordered = time.Time{}, time.Time{}, false
+	task.At = time.Time{}
+	task.Deadline = time.Time{}
+	task.Ordered = false
 	task.AtMostOnce = false
 	task.Debounce = time.Duration(1+p.r.IntN(400)) * time.Millisecond
 	task.MaxDelay = time.Duration(1+p.r.IntN(3)) * task.Debounce

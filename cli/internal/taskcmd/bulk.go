@@ -97,9 +97,10 @@ func (b bulkChange) apply(ctx context.Context, s client.Client, change core.Task
 		r.Tasks += page.Tasks
 		r.First = append(r.First, page.Examples[:min(len(page.Examples), output.MaxNamed-len(r.First))]...)
 		progress.Add(page.Tasks)
-		if change.After = page.After; err != nil || page.After == "" {
+		if err != nil || page.After == "" {
 			return r, err
 		}
+		change.After = page.After
 	}
 }
 

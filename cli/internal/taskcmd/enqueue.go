@@ -158,7 +158,8 @@ func setWork(env *cmdutil.Env, c *cli.Context, task *core.Task) (err error) {
 	case len(args) > 1:
 		return cmdutil.Usagef("unexpected argument %q; give either one handler, or only a program after \"--\"", args[1])
 	default:
-		if task.Handler = c.Args().First(); c.IsSet("payload") {
+		task.Handler = c.Args().First()
+		if c.IsSet("payload") {
 			task.Payload, err = env.ReadPayload(c.String("payload"))
 		}
 	}

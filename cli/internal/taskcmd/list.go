@@ -110,9 +110,10 @@ func inState(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[
 					return
 				}
 			}
-			if q.After = next; next == "" {
+			if next == "" {
 				return
 			}
+			q.After = next
 		}
 	}
 }
