@@ -1,23 +1,16 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"path"
 	"slices"
-	"strings"
 	"time"
 )
 
-const (
-	bytesPerPage   = 4 << 20
-	bytesPerSearch = 64 << 20
-	maxLine        = 4 << 10
-	maxLines       = 1000
-	defaultLines   = 200
-)
+const bytesPerPage = 4 << 20
 
 // An index lists the chunks of one log in order.
 type index struct {
@@ -95,6 +88,25 @@ func (a *Archive) loadChunk(ctx context.Context, x *index, c *chunk) ([]byte, er
 	return data, err
 }
 
+// A loadedChunk is a chunk with its output.
+type loadedChunk struct {
+	chunk
+
+	data []byte
+}
+
+// contents returns the chunks of a log in order, from the chunk with the index first.
+func (a *Archive) contents(ctx context.Context, x *index, first int) iter.Seq2[loadedChunk, error] {
+	return func(yield func(loadedChunk, error) bool) {
+		for _, c := range x.chunks[first:] {
+			data, err := a.loadChunk(ctx, x, &c)
+			if !yield(loadedChunk{c, data}, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
 // maxLoads limits the objects that one page reads. A slow job produces many small chunks.
 const maxLoads = 256
 
@@ -127,110 +139,9 @@ func (a *Archive) Bytes(ctx context.Context, q BytesQuery) (BytesPage, error) {
 
 // Lines implements [Reader].
 func (a *Archive) Lines(ctx context.Context, q LinesQuery) (LinesPage, error) {
-	if len(q.Search) > maxLine || strings.Contains(q.Search, "\n") {
-		return LinesPage{}, invalid("search", "the text is longer than 4 KiB or contains a newline", "search for a part of one line")
-	}
 	x, err := a.index(ctx, q.LogQuery)
 	if err != nil {
 		return LinesPage{}, err
 	}
-	from, limit := max(q.From, 1), min(cmp.Or(max(q.Limit, 0), defaultLines), maxLines)
-	s := &lineScanner{from: from, limit: limit, search: appendLower(nil, []byte(q.Search)), found: []Line{}}
-	var read, loads, end int64
-	for _, c := range x.chunks {
-		if c.line+c.lines+1 < from {
-			continue
-		}
-		if c.offset != end || loads == 0 {
-			s.jump(c.line + 1)
-		}
-		if end = c.end(); s.full() || (read >= bytesPerSearch || loads >= maxLoads) && s.number > from {
-			return LinesPage{Log: x.Log, Lines: s.found, Next: s.number}, nil
-		}
-		if c.lines == 0 && s.line.Cut && s.matched {
-			continue // the rest of a long line cannot change the result
-		}
-		data, err := a.loadChunk(ctx, &x, &c)
-		if err != nil {
-			return LinesPage{}, err
-		}
-		read, loads = read+c.size, loads+1
-		s.scan(data)
-	}
-	if s.full() && s.number <= x.Lines {
-		return LinesPage{Log: x.Log, Lines: s.found, Next: s.number}, nil
-	}
-	if len(s.text) > 0 {
-		s.endLine()
-	}
-	return LinesPage{Log: x.Log, Lines: s.found}, nil
-}
-
-// A lineScanner splits chunks into lines and collects the selected lines. It uses constant memory
-// however long a line is.
-type lineScanner struct {
-	from   int64
-	limit  int
-	search []byte // in lower case
-	found  []Line
-
-	number  int64 // of the current line
-	line    Line
-	text    []byte // start of the current line
-	window  []byte // end of the current line in lower case, for matches that span chunks
-	matched bool
-}
-
-func (s *lineScanner) full() bool { return len(s.found) >= s.limit }
-
-// jump continues in the given line after a gap.
-func (s *lineScanner) jump(number int64) {
-	s.line.Cut, s.window = len(s.text) > 0, s.window[:0]
-	if number != s.number && len(s.text) > 0 && !s.full() {
-		s.endLine()
-	}
-	s.number = number
-}
-
-func (s *lineScanner) scan(data []byte) {
-	for len(data) > 0 && !s.full() {
-		part, rest, ended := bytes.Cut(data, []byte{'\n'})
-		if data = rest; s.number >= s.from {
-			s.extend(part)
-		}
-		if ended {
-			s.endLine()
-		}
-	}
-}
-
-func (s *lineScanner) extend(part []byte) {
-	n := min(len(part), maxLine-len(s.text))
-	s.text, s.line.Cut = append(s.text, part[:n]...), s.line.Cut || n < len(part)
-	if s.matched = s.matched || len(s.search) == 0; !s.matched {
-		s.window = appendLower(s.window, part)
-		s.matched = bytes.Contains(s.window, s.search)
-		s.window = append(s.window[:0], s.window[max(0, len(s.window)-len(s.search)):]...)
-	}
-}
-
-func (s *lineScanner) endLine() {
-	if s.matched {
-		s.line.Number, s.line.Text = s.number, strings.ToValidUTF8(string(s.text), "\uFFFD")
-		s.found = append(s.found, s.line)
-	}
-	s.number++
-	s.line, s.text, s.window, s.matched = Line{}, s.text[:0], s.window[:0], false
-}
-
-// appendLower appends text with its ASCII letters in lower case. Unlike [bytes.ToLower], it
-// preserves characters that are split between chunks.
-func appendLower(to, text []byte) []byte {
-	to = append(to, text...)
-	for i := len(to) - len(text); i < len(to); i++ {
-		if 'A' <= to[i] && to[i] <= 'Z' {
-			to[i] += 'a' - 'A'
-		}
-	}
-	return to
+	return a.lines(ctx, &x, &q)
 }

@@ -101,30 +101,6 @@ type BytesPage struct {
 	Data   []byte `json:"data"`   // empty only at the end of the log
 }
 
-// A LinesQuery selects lines of a log.
-type LinesQuery struct {
-	LogQuery
-
-	From   int64  `json:"from"`             // number of the first line; the first line of a log is 1
-	Limit  int    `json:"limit"`            // maximum number of lines, up to 1,000; default: 200
-	Search string `json:"search,omitempty"` // select only lines that contain this text, ignoring ASCII case
-}
-
-// A LinesPage is the result of a [LinesQuery]. A search pauses after about 64 MiB, so a page can be
-// empty although Next is set.
-type LinesPage struct {
-	Log   Log    `json:"log"`
-	Lines []Line `json:"lines"`
-	Next  int64  `json:"next"` // From of the next page; 0 at the end of the log
-}
-
-// A Line is one line of a log, without the newline.
-type Line struct {
-	Number int64  `json:"number"`
-	Text   string `json:"text"`          // the first 4 KiB, as valid UTF-8
-	Cut    bool   `json:"cut,omitempty"` // the line is longer than Text
-}
-
 // An OutcomeQuery selects a job's outcomes by their end time.
 type OutcomeQuery struct {
 	Job   string    `json:"job"`
