@@ -301,8 +301,9 @@ bench-scale: ## measure SCALE_PHASES with SCALE_JOBS (1000000) jobs on SCALE_BAC
 		-args -backend $(SCALE_BACKEND) -jobs $(SCALE_JOBS) -phases $(SCALE_PHASES) $(SCALE_FLAGS)
 
 .PHONY: bench-archive
-bench-archive: ## check that a job can print 1 GB, that the pod grows by under 50 MB, and that the log reads back exactly
-	BELFRY_REQUIRE=redis go test -C test -vet=off -count=1 -timeout 30m -v ./archive -run '^TestLargeLog$$' -args -bytes 1000000000
+bench-archive: ## measure the archive with a job that prints 1 GB, with 100,000 one-line runs, and with 100 ms of S3 latency
+	BELFRY_REQUIRE=redis go test -C test -vet=off -count=1 -timeout 30m -v ./archive -run '^Test(LargeLog|ManyRuns|SlowLog)$$' \
+		-args -bytes 1000000000 -runs 100000 -lines 160 -latency 100ms
 
 AGAINST ?= HEAD
 

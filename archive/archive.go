@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"path/filepath"
@@ -33,17 +34,23 @@ type Archive struct {
 	objects objectStore
 	encoder func() *zstd.Encoder
 	decoder func() *zstd.Decoder
+	indexes indexCache
 }
 
 // An objectStore holds immutable objects under keys that are separated by slashes.
 type objectStore interface {
 	// put stores an object atomically.
 	put(ctx context.Context, key string, data []byte) error
-	// get returns an error that wraps [fs.ErrNotExist] if the object is missing.
-	get(ctx context.Context, key string) ([]byte, error)
-	// remove succeeds if the object is missing.
-	remove(ctx context.Context, key string) error
-	// walk lists all objects below a folder, in key order.
+	// get returns a part of an object. Its error wraps [fs.ErrNotExist] if the object is missing.
+	get(ctx context.Context, key string, part span) ([]byte, error)
+	// remove deletes up to maxRemove objects. A missing object is no error.
+	remove(ctx context.Context, keys []string) error
+	// purge frees the space that removed objects below a folder still use, if owned accepts their keys.
+	purge(ctx context.Context, folder string, owned func(key string) bool) error
+	// blockSize returns the unit in which objects and folders use space, or 0 if folders are free.
+	blockSize() int64
+	// walk lists all objects below a folder, in key order. It may include objects that have just
+	// been removed.
 	walk(ctx context.Context, folder string) iter.Seq2[object, error]
 	// folders returns the sorted names of the folders directly below a folder.
 	folders(ctx context.Context, folder string) ([]string, error)
@@ -53,6 +60,26 @@ type object struct {
 	key      string
 	size     int64
 	modified time.Time
+}
+
+// maxRemove is the number of objects that one S3 request can delete.
+const maxRemove = 1000
+
+// A newObject is an object that is ready to be stored.
+type newObject struct {
+	key  string
+	data []byte
+}
+
+// A span is a range of bytes. The zero value stands for a whole object.
+type span struct{ offset, size int64 }
+
+func (s span) end() int64 { return s.offset + s.size }
+
+// footprint returns the space that an object of the given size uses.
+func (a *Archive) footprint(size int64) int64 {
+	block := max(a.objects.blockSize(), 1)
+	return (size + block - 1) / block * block
 }
 
 // Open returns the archive at location, which is a directory or a URL of the form
@@ -102,7 +129,7 @@ func must[T any](v T, err error) T {
 
 // load reads and decompresses an object.
 func (a *Archive) load(ctx context.Context, key string) ([]byte, error) {
-	packed, err := a.objects.get(ctx, key)
+	packed, err := a.objects.get(ctx, key, span{})
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +140,8 @@ func (a *Archive) load(ctx context.Context, key string) ([]byte, error) {
 	return data, nil
 }
 
+var errCorrupt = errors.New("corrupt")
+
 func (a *Archive) corrupt(key string, err error) error {
-	return fmt.Errorf("the object %s in the archive %s is corrupt (%w); delete it to read the rest", key, a, err)
+	return fmt.Errorf("the object %s in the archive %s is %w (%w); delete it to read the rest", key, a, errCorrupt, err)
 }

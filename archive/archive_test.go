@@ -21,24 +21,40 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// A faulty is a directory that can reject writes and counts reads.
+// A faulty is a directory that can reject writes and deletions, and counts its calls.
 type faulty struct {
 	directory
 
-	down atomic.Bool
-	gets atomic.Int64
+	down, undeletable          atomic.Bool
+	puts, gets, lists, removes atomic.Int64
 }
 
 func (f *faulty) put(ctx context.Context, key string, data []byte) error {
 	if f.down.Load() {
 		return errors.New("the disk is full")
 	}
-	return f.directory.put(ctx, key, data)
+	f.puts.Add(1)
+	err := f.directory.put(ctx, key, data)
+	_ = os.Chtimes(f.path(key), time.Now(), time.Now()) // the file system does not use the test's clock
+	return err
 }
 
-func (f *faulty) get(ctx context.Context, key string) ([]byte, error) {
+func (f *faulty) get(ctx context.Context, key string, part span) ([]byte, error) {
 	f.gets.Add(1)
-	return f.directory.get(ctx, key)
+	return f.directory.get(ctx, key, part)
+}
+
+func (f *faulty) walk(ctx context.Context, folder string) iter.Seq2[object, error] {
+	f.lists.Add(1)
+	return f.directory.walk(ctx, folder)
+}
+
+func (f *faulty) remove(ctx context.Context, keys []string) error {
+	if f.undeletable.Load() {
+		return errors.New("deleting is not permitted")
+	}
+	f.removes.Add(1)
+	return f.directory.remove(ctx, keys)
 }
 
 type fixture struct {
@@ -48,6 +64,8 @@ type fixture struct {
 	w     *Writer
 	s     *core.Scheduler
 	store core.Store
+
+	stop, kill func() // end the pod with and without closing its writer
 }
 
 func check(t *testing.T, err error) {
@@ -70,9 +88,18 @@ func collect[T any](t *testing.T, seq iter.Seq2[T, error]) (all []T) {
 func startPod(t *testing.T, o WriterOptions) *fixture {
 	t.Helper()
 	f := &fixture{disk: &faulty{directory: directory(t.TempDir())}, store: memory.New()}
-	f.Archive, o.Logger, o.SpoolDir = newArchive(string(f.disk.directory), f.disk), slog.New(slog.DiscardHandler), t.TempDir()
+	f.Archive = newArchive(string(f.disk.directory), f.disk)
+	t.Cleanup(func() { check(t, f.store.Close()) })
+	return f.withPod(t, "p", o)
+}
+
+// withPod returns a copy of the fixture with another pod on the same store and archive.
+func (f fixture) withPod(t *testing.T, name string, o WriterOptions) *fixture {
+	t.Helper()
+	o.Logger = slog.New(slog.DiscardHandler)
+	o.SpoolDir = t.TempDir()
 	f.w = NewWriter(f.Archive, &o)
-	opts := core.Options{Name: "p", Logger: o.Logger}
+	opts := core.Options{Name: name, Logger: o.Logger}
 	f.w.Attach(&opts)
 	f.s = must(core.New(f.store, &opts))
 	f.s.Handle("quiet", func(context.Context, core.Run) error { return nil })
@@ -88,11 +115,25 @@ func startPod(t *testing.T, o WriterOptions) *fixture {
 	f.w.Start(ctx, f.s, f.store)
 	ended := make(chan error)
 	go func() { ended <- f.s.Run(ctx) }()
-	t.Cleanup(func() {
-		stop()
-		check(t, errors.Join(<-ended, f.w.Close(context.WithoutCancel(ctx)), f.store.Close()))
-	})
-	return f
+	var once sync.Once
+	f.stop = func() {
+		once.Do(func() {
+			stop()
+			check(t, errors.Join(<-ended, f.w.Close(context.WithoutCancel(ctx))))
+		})
+	}
+	f.kill = func() {
+		once.Do(func() {
+			f.w.abort()
+			f.w.queue.stop()
+			stop()
+			check(t, <-ended)
+			f.w.uploading.Wait()
+			<-f.w.upkeep.stopped
+		})
+	}
+	t.Cleanup(f.stop)
+	return &f
 }
 
 // longOutput is the output of the handler "print". It spans several chunks, and is slow to format
@@ -181,7 +222,7 @@ func TestHistoryIsCompactedAndExpires(t *testing.T) {
 		f := startPod(t, WriterOptions{MaxAge: 3 * time.Hour})
 		check(t, f.s.Put(t.Context(), core.Job{ID: "quiet", Schedule: core.Every(time.Minute)}))
 		skipped := must(f.s.Skip(t.Context(), "quiet", "by a client", time.Time{}))
-		time.Sleep(2*time.Hour + 30*time.Second)
+		time.Sleep(2*time.Hour + closeDelay + 90*time.Second)
 		f.disk.gets.Store(0)
 		got := collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "quiet"}))
 		if want := must(f.s.Job(t.Context(), "quiet")).Counts.Fires; uint64(len(got)) != want || got[len(got)-1].Reason != skipped.Reason || f.disk.gets.Load() > 6 {
@@ -209,9 +250,9 @@ func TestSizeLimitSparesHistoryAndForeignFiles(t *testing.T) {
 		time.Sleep(time.Minute)
 		foreign := filepath.Join(f.url, logsFolder, "syslog")
 		check(t, os.WriteFile(foreign, numbered(10_000), 0o600))
-		check(t, f.expire(t.Context(), time.Time{}, 50_000))
+		must(f.expire(t.Context(), time.Time{}, 50_000))
 		size := int64(0)
-		for _, o := range collect(t, f.own(t.Context(), []string{logsFolder, outcomesFolder})) {
+		for _, o := range collect(t, f.own(t.Context(), []string{logsFolder, segmentsFolder, outcomesFolder})) {
 			size += o.size
 		}
 		if _, err := os.Stat(foreign); err != nil || size > 50_000 || len(collect(t, f.Outcomes(t.Context(), OutcomeQuery{Job: "print"}))) != 1 {
@@ -276,7 +317,7 @@ func TestStream(t *testing.T) {
 
 func FuzzParsers(f *testing.F) {
 	records := []record{{Entry{"id", time.Unix(5, 0), []byte("data")}, 7}}
-	b, c := batchOf(records), chunk{1, 2, 3, 4, 5, 1, flagFinal}
+	b, c := batchOf(records), chunk{1, 2, 3, 4, 5, 1, flagFinal, placement{}}
 	for _, seed := range []string{b.name(), c.name(), string(encodeRecords(records)), "s3://logs/a?endpoint=http://127.0.0.1:1", "s3://k:s@logs"} {
 		f.Add(seed)
 	}

@@ -32,8 +32,9 @@ func Audit(ctx context.Context, s *core.Scheduler, r Reader, q core.AuditQuery) 
 	return func(yield func(core.AuditEntry, error) bool) {
 		archives, missing := archivesOf(ctx, r)
 		lists := []iter.Seq2[core.AuditEntry, error]{s.Audit(ctx, q)}
+		var unreadable error
 		for _, a := range archives {
-			lists = append(lists, a.audit(ctx, q))
+			lists = append(lists, unlessUnreadable(a, a.audit(ctx, q), &unreadable))
 		}
 		var at time.Time
 		seen, left := map[string]bool{}, q.Limit // an entry is in both places until the store has removed it
@@ -50,8 +51,8 @@ func Audit(ctx context.Context, s *core.Scheduler, r Reader, q core.AuditQuery) 
 				return
 			}
 		}
-		if missing != nil {
-			yield(core.AuditEntry{}, missing)
+		if err := errors.Join(missing, unreadable); err != nil {
+			yield(core.AuditEntry{}, err)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -12,7 +11,10 @@ import (
 	"time"
 )
 
-const dayLayout = "2006-01-02"
+const (
+	day       = 24 * time.Hour
+	dayLayout = "2006-01-02"
+)
 
 // A record is an entry in a batch. The shard of an outcome is derived from its job.
 type record struct {
@@ -22,15 +24,22 @@ type record struct {
 }
 
 // weight estimates the memory that the record occupies.
-func (r *record) weight() int { return len(r.ID) + len(r.Data) + 100 }
+func (r *record) weight() int64 { return int64(len(r.ID) + len(r.Data) + 100) }
 
-func shardOf(job string) byte { return sha256.Sum256([]byte(job))[0] }
+func shardOf(job string) byte { return hashOf(job)[0] }
+
+// A shardSet is a bitmap in an object's name. It lets a reader skip the objects without a given job.
+type shardSet [32]byte
+
+func (s *shardSet) add(shard byte) { s[shard/8] |= 1 << (shard % 8) }
+
+func (s *shardSet) has(shard byte) bool { return s[shard/8]&(1<<(shard%8)) != 0 }
 
 // A batch describes an object that holds records of one day.
 type batch struct {
-	merged         bool     // compaction wrote the batch
-	newest, oldest int64    // Unix microseconds
-	shards         [32]byte // bitmap that lets a reader skip the batches without a given job
+	merged         bool  // compaction has sorted the batch by shard, and leaves it alone
+	newest, oldest int64 // Unix microseconds
+	shards         shardSet
 	random         string
 }
 
@@ -39,15 +48,13 @@ func batchOf(records []record) batch {
 	for i := range records {
 		r := &records[i]
 		b.newest, b.oldest = max(b.newest, r.Time.UnixMicro()), min(b.oldest, r.Time.UnixMicro())
-		b.shards[r.shard/8] |= 1 << (r.shard % 8)
+		b.shards.add(r.shard)
 	}
 	return b
 }
 
-func (b *batch) has(shard byte) bool { return b.shards[shard/8]&(1<<(shard%8)) != 0 }
-
-// name returns the object's name. Merged batches sort last. A listing that misses a batch because
-// compaction has deleted it therefore still finds the replacement.
+// name returns the object's name. Batches sort by their newest time, and merged batches sort last. A
+// listing that misses a batch because compaction has deleted it therefore still finds the replacement.
 func (b *batch) name() string {
 	kind := "b"
 	if b.merged {

@@ -5,11 +5,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"iter"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/internal/fsync"
@@ -71,43 +73,93 @@ func wrapFile(err error) error {
 	return fmt.Errorf("cannot access the archive: %w", err)
 }
 
-func (d directory) get(ctx context.Context, key string) ([]byte, error) {
+func (d directory) get(ctx context.Context, key string, part span) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	data, err := os.ReadFile(d.path(key))
+	if part.size == 0 {
+		data, err := os.ReadFile(d.path(key))
+		return data, wrapFile(err)
+	}
+	f, err := os.Open(d.path(key))
+	if err != nil {
+		return nil, wrapFile(err)
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.NewSectionReader(f, part.offset, part.size))
 	return data, wrapFile(err)
 }
 
-func (d directory) remove(_ context.Context, key string) error {
-	if err := os.Remove(d.path(key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return wrapFile(err)
-	}
-	for folder := path.Dir(key); strings.Contains(folder, "/") && os.Remove(d.path(folder)) == nil; {
-		folder = path.Dir(folder) // the folder was empty, so its parent may be too
+func (d directory) remove(_ context.Context, keys []string) error {
+	for _, key := range keys {
+		if err := os.Remove(d.path(key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return wrapFile(err)
+		}
+		for folder := path.Dir(key); strings.Contains(folder, "/") && os.Remove(d.path(folder)) == nil; {
+			folder = path.Dir(folder) // the folder was empty, so its parent may be too
+		}
 	}
 	return nil
 }
 
+func (directory) purge(context.Context, string, func(string) bool) error { return nil }
+
+// blockSize returns the block size of the common file systems.
+func (directory) blockSize() int64 { return 4096 }
+
 func (d directory) walk(ctx context.Context, folder string) iter.Seq2[object, error] {
 	return func(yield func(object, error) bool) {
-		err := fs.WalkDir(os.DirFS(string(d)), folder, func(key string, e fs.DirEntry, err error) error {
-			var info fs.FileInfo
-			if err == nil && e.Type().IsRegular() {
-				info, err = e.Info()
-			}
-			switch {
-			case err != nil && !errors.Is(err, fs.ErrNotExist):
-				return fmt.Errorf("%s: %w", d, err)
-			case info != nil && !yield(object{key, info.Size(), info.ModTime()}, nil):
-				return fs.SkipAll
-			}
-			return ctx.Err()
-		})
-		if err != nil {
+		err := d.visit(ctx, folder, func(o object) bool { return yield(o, nil) })
+		if err != nil && !errors.Is(err, fs.SkipAll) {
 			yield(object{}, wrapFile(err))
 		}
 	}
+}
+
+// visit passes the objects below a folder to yield. It returns [fs.SkipAll] if yield returns false.
+func (d directory) visit(ctx context.Context, folder string, yield func(object) bool) error {
+	entries, err := d.readFolder(folder)
+	for i := 0; i < len(entries) && err == nil; i++ {
+		o := object{key: folder + "/" + entries[i].Name()}
+		if entries[i].IsDir() {
+			err = d.visit(ctx, o.key, yield)
+			continue
+		}
+		info, statErr := entries[i].Info()
+		switch {
+		case errors.Is(statErr, fs.ErrNotExist): // a reader must notice that compaction has replaced the object
+		case statErr != nil:
+			return statErr //nolint:wrapcheck // walk wraps the error
+		case !info.Mode().IsRegular():
+			continue
+		default:
+			o.size = info.Size()
+			o.modified = info.ModTime()
+		}
+		if !yield(o) {
+			return fs.SkipAll
+		}
+		err = ctx.Err()
+	}
+	return err
+}
+
+// readFolder returns the sorted entries of a folder, and none if the folder is missing.
+//
+// Reading a large folder is not atomic, so one reading can miss both an object that compaction
+// deletes and its replacement. The replacement is written first, so a second reading finds it.
+func (d directory) readFolder(folder string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(d.path(folder))
+	if err == nil && !strings.HasPrefix(folder, logsFolder) { // logs are not compacted
+		var again []fs.DirEntry
+		again, err = os.ReadDir(d.path(folder))
+		entries = append(entries, again...)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err //nolint:wrapcheck // walk wraps the error
+	}
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return slices.CompactFunc(entries, func(a, b fs.DirEntry) bool { return a.Name() == b.Name() }), nil
 }
 
 func (d directory) folders(_ context.Context, folder string) ([]string, error) {

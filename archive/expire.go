@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"iter"
 	"maps"
 	"path"
@@ -13,23 +12,60 @@ import (
 	"time"
 )
 
-// own lists the archive's objects below some folders, each with the time from which its age is
-// counted. It omits foreign files, so expiry never deletes them.
+// ownObject reports whether a key names an object of the archive or its temporary file. If the name
+// has the time from which the object's age counts, it also returns that time.
+func ownObject(key string) (born time.Time, ok bool) {
+	key, _, _ = strings.Cut(key, tempMark)
+	if s, ok := parseSegment(key); ok {
+		return time.UnixMicro(s.written), true
+	}
+	if b, ok := parseBatch(path.Base(key)); ok {
+		return time.UnixMicro(b.newest), true
+	}
+	_, ok = parseChunk(path.Base(key))
+	return time.Time{}, ok
+}
+
+func isOwn(key string) bool {
+	_, ok := ownObject(key)
+	return ok
+}
+
+// own lists the archive's objects below some folders. It omits foreign files, so expiry never
+// deletes them.
+//
+// Each object has the time from which its age counts, and the space that it uses. The first object
+// in a folder also carries the space of the folder.
 func (a *Archive) own(ctx context.Context, folders []string) iter.Seq2[object, error] {
 	return func(yield func(object, error) bool) {
 		for _, folder := range folders {
+			previous := folder + "/"
 			for o, err := range a.objects.walk(ctx, folder) {
-				name, _, _ := strings.Cut(path.Base(o.key), tempMark)
-				_, ours := parseChunk(name)
-				if b, ok := parseBatch(name); ok {
-					ours, o.modified = true, time.UnixMicro(b.newest)
+				if err != nil {
+					yield(o, err)
+					return
 				}
-				if (ours || err != nil) && !yield(o, err) {
+				born, ok := ownObject(o.key)
+				if !ok || o.modified.IsZero() { // the second case is an object that has just been removed
+					continue
+				}
+				o.modified = cmp.Or(born, o.modified)
+				o.size = a.footprint(o.size) + newFolders(previous, o.key)*a.objects.blockSize()
+				previous = o.key
+				if !yield(o, nil) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// newFolders counts the folders above key that are not above previous.
+func newFolders(previous, key string) (n int64) {
+	for folder := path.Dir(key); folder != "." && !strings.HasPrefix(previous, folder+"/"); folder = path.Dir(folder) {
+		n++
+	}
+	return n
 }
 
 // A usage is the size of a class of objects.
@@ -39,49 +75,108 @@ type usage struct {
 	byMinute map[int64]int64
 }
 
+// An expiry is one pass that deletes old objects, and measures the rest.
+type expiry struct {
+	archive *Archive
+	doomed  []string // keys that wait for a batch
+
+	size          int64     // space that the remaining objects use
+	oldest        time.Time // no remaining object is older; zero if none remains
+	outcomesUntil time.Time // newest outcome that was deleted
+}
+
 // expire deletes the objects that are older than before, and then the oldest objects above maxSize.
 // Logs and records can each claim half of maxSize, so that a large log cannot erase the history.
-func (a *Archive) expire(ctx context.Context, before time.Time, maxSize int64) error {
-	logs, records := &usage{folders: []string{logsFolder}}, &usage{folders: []string{outcomesFolder, gapsFolder, streamsFolder}}
+func (a *Archive) expire(ctx context.Context, before time.Time, maxSize int64) (*expiry, error) {
+	e := &expiry{archive: a}
+	logs := &usage{folders: []string{logsFolder, segmentsFolder}}
+	records := &usage{folders: []string{outcomesFolder, gapsFolder, streamsFolder}}
 	for _, u := range []*usage{logs, records} {
-		u.byMinute = map[int64]int64{}
-		for o, err := range a.own(ctx, u.folders) {
-			switch {
-			case err != nil:
-			case o.modified.Before(before):
-				err = a.objects.remove(ctx, o.key)
-			default:
-				u.total += o.size
-				u.byMinute[o.modified.Unix()/60] += o.size
-			}
-			if err != nil {
-				return err
-			}
+		if err := e.measure(ctx, u, before); err != nil {
+			return e, err
 		}
 	}
 	forLogs := min(logs.total, max(maxSize/2, maxSize-records.total))
-	return errors.Join(a.shrink(ctx, logs, forLogs), a.shrink(ctx, records, maxSize-forLogs))
+	if err := e.shrink(ctx, logs, forLogs); err != nil {
+		return e, err
+	}
+	if err := e.shrink(ctx, records, maxSize-forLogs); err != nil {
+		return e, err
+	}
+	for _, u := range []*usage{logs, records} {
+		e.size += u.total
+		for minute := range u.byMinute {
+			e.oldest = earliest(e.oldest, time.Unix(minute*60, 0))
+		}
+	}
+	return e, nil
+}
+
+// purge frees the space of all deleted objects that Object Lock no longer protects.
+func (a *Archive) purge(ctx context.Context) error {
+	for _, folder := range []string{logsFolder, segmentsFolder, outcomesFolder, gapsFolder, streamsFolder} {
+		if err := a.objects.purge(ctx, folder, isOwn); err != nil && !errors.Is(err, errLocked) {
+			return err
+		}
+	}
+	return nil
+}
+
+// earliest returns the earlier of two times, where zero means no time.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// latest returns the later of two times.
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// measure deletes the objects of a class that are older than before, and adds up the others.
+func (e *expiry) measure(ctx context.Context, u *usage, before time.Time) error {
+	u.byMinute = map[int64]int64{}
+	for o, err := range e.archive.own(ctx, u.folders) {
+		switch {
+		case err != nil:
+		case o.modified.Before(before):
+			err = e.remove(ctx, o)
+		default:
+			u.total += o.size
+			u.byMinute[o.modified.Unix()/60] += o.size
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return e.flush(ctx)
 }
 
 // shrink deletes the oldest objects of a class until the rest fits into size. It lists the objects
 // again, so that only the objects of one minute have to be held in memory.
-func (a *Archive) shrink(ctx context.Context, u *usage, size int64) error {
-	excess, last := u.total-size, int64(0)
-	if excess <= 0 {
+func (e *expiry) shrink(ctx context.Context, u *usage, size int64) error {
+	if u.total <= size {
 		return nil
 	}
+	var last int64 // the minute of which some objects remain
 	for _, last = range slices.Sorted(maps.Keys(u.byMinute)) {
-		if u.byMinute[last] >= excess {
+		if u.total-u.byMinute[last] <= size {
 			break
 		}
-		excess -= u.byMinute[last]
+		u.total -= u.byMinute[last]
+		delete(u.byMinute, last)
 	}
 	var lastMinute []object
-	for o, err := range a.own(ctx, u.folders) {
+	for o, err := range e.archive.own(ctx, u.folders) {
 		switch minute := o.modified.Unix() / 60; {
 		case err != nil:
 		case minute < last:
-			err = a.objects.remove(ctx, o.key)
+			err = e.remove(ctx, o)
 		case minute == last:
 			lastMinute = append(lastMinute, o)
 		}
@@ -90,74 +185,32 @@ func (a *Archive) shrink(ctx context.Context, u *usage, size int64) error {
 		}
 	}
 	slices.SortStableFunc(lastMinute, func(a, b object) int { return a.modified.Compare(b.modified) })
-	for i := 0; i < len(lastMinute) && excess > 0; i++ {
-		if err := a.objects.remove(ctx, lastMinute[i].key); err != nil {
+	for i := 0; i < len(lastMinute) && u.total > size; i++ {
+		if err := e.remove(ctx, lastMinute[i]); err != nil {
 			return err
 		}
-		excess -= lastMinute[i].size
+		u.total -= lastMinute[i].size
 	}
-	return nil
+	return e.flush(ctx)
 }
 
-// mergeSize is the weight of the records that compaction sorts at once.
-const mergeSize = 8 << 20
-
-// compact merges the small batches of outcomes that ended before the given time. It groups the
-// outcomes by shard, so that the history of one job is in few objects. Pods may compact
-// concurrently, because they write before they delete, and readers ignore duplicates.
-func (a *Archive) compact(ctx context.Context, before time.Time) error {
-	days, err := a.objects.folders(ctx, outcomesFolder)
-	for _, day := range days {
-		err = errors.Join(err, a.compactDay(ctx, outcomesFolder+"/"+day, before))
+// remove deletes an object with the next batch.
+func (e *expiry) remove(ctx context.Context, o object) error {
+	if strings.HasPrefix(o.key, outcomesFolder+"/") {
+		e.outcomesUntil = latest(e.outcomesUntil, o.modified)
 	}
-	return err
+	e.doomed = append(e.doomed, o.key)
+	if len(e.doomed) < maxRemove {
+		return nil
+	}
+	return e.flush(ctx)
 }
 
-func (a *Archive) compactDay(ctx context.Context, folder string, before time.Time) error {
-	var keys []string
-	var records []record
-	var unreadable error
-	weight := 0
-	for o, err := range a.objects.walk(ctx, folder) {
-		if err != nil {
-			return err
-		}
-		b, ok := parseBatch(path.Base(o.key))
-		if b.merged {
-			break // merged batches sort last
-		}
-		if !ok || b.newest >= before.UnixMicro() {
-			continue
-		}
-		more, err := a.loadRecords(ctx, o.key)
-		if err != nil {
-			if !errors.Is(err, fs.ErrNotExist) {
-				unreadable = err
-			}
-			continue
-		}
-		for i := range more {
-			weight += more[i].weight()
-		}
-		if keys, records = append(keys, o.key), append(records, more...); weight >= mergeSize {
-			if err := a.merge(ctx, keys, records); err != nil {
-				return err
-			}
-			keys, records, weight = nil, nil, 0
-		}
+func (e *expiry) flush(ctx context.Context) error {
+	if len(e.doomed) == 0 {
+		return nil
 	}
-	return errors.Join(a.merge(ctx, keys, records), unreadable)
-}
-
-// merge replaces the batches that have the given keys and records.
-func (a *Archive) merge(ctx context.Context, keys []string, records []record) error {
-	slices.SortStableFunc(records, func(a, b record) int {
-		return cmp.Or(cmp.Compare(a.shard, b.shard), cmp.Compare(a.ID, b.ID), a.Time.Compare(b.Time), cmp.Compare(len(b.Data), len(a.Data)))
-	})
-	records = slices.CompactFunc(records, func(a, b record) bool { return a.ID == b.ID && a.Time.Equal(b.Time) })
-	_, err := a.putRecords(ctx, outcomesFolder, records, func(b *batch) { b.merged = true })
-	for i := 0; i < len(keys) && err == nil; i++ {
-		err = a.objects.remove(ctx, keys[i])
-	}
-	return err
+	keys := e.doomed
+	e.doomed = nil
+	return e.archive.objects.remove(ctx, keys)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -40,6 +39,7 @@ func (f *Finder) Archives(ctx context.Context) ([]*Archive, error) {
 }
 
 type published struct {
+	all      []location
 	near     []*Archive
 	far      []location // directories on other machines
 	unopened error      // why an archive could not be opened
@@ -53,6 +53,7 @@ func (f *Finder) find(ctx context.Context) (found published, err error) {
 	if len(all) == 0 {
 		return found, ErrNoArchive
 	}
+	found.all = all
 	for _, l := range all {
 		if !l.visibleFrom(ctx, f.host) {
 			found.far = append(found.far, l)
@@ -96,36 +97,49 @@ func (p *published) hosts(pod string) (names string, certain bool) {
 	return strings.Join(all, ", "), len(matching) == 1
 }
 
-// locate returns the archive that has the selected log. The attempts of a run may be in different
-// archives.
-func (f *Finder) locate(ctx context.Context, q LogQuery) (*Archive, Log, error) {
+// readIn calls read with the archive that has the selected log.
+func readIn[T any](ctx context.Context, f *Finder, q LogQuery, read func(*Archive) (T, error)) (result T, err error) {
 	found, err := f.find(ctx)
 	if err != nil {
-		return nil, Log{}, err
+		return result, err
 	}
-	var in *Archive
-	var best Log
-	failure := found.unopened
-	for _, a := range found.near {
-		switch l, err := a.Log(ctx, q); {
-		case errors.Is(err, ErrNoLog):
-		case err != nil:
-			failure = err
-		case in == nil || cmp.Or(l.Fire.Compare(best.Fire), cmp.Compare(l.Attempt, best.Attempt)) > 0:
-			in, best = a, l
+	in, failure := found.locate(ctx, q)
+	if in != nil {
+		result, err = read(in)
+		if !errors.Is(err, ErrNoLog) {
+			return result, err
 		}
 	}
 	switch hosts, certain := found.hosts(q.Pod); {
-	case in != nil:
-		return in, best, nil
 	case certain:
-		return nil, best, elsewhereError("the log is on the disk of " + hosts)
+		return result, elsewhereError("the log is on the disk of " + hosts)
 	case failure != nil:
-		return nil, best, failure
+		return result, failure
 	case hosts != "":
-		return nil, best, elsewhereError("the log is not on this machine, but may be on the disk of " + hosts)
+		return result, elsewhereError("the log is not on this machine, but may be on the disk of " + hosts)
 	}
-	return nil, best, ErrNoLog
+	return result, ErrNoLog
+}
+
+// locate returns the archive in which to look for a log, or nil, and why an archive could not be
+// read. The attempts of a run may be in different archives.
+func (p *published) locate(ctx context.Context, q LogQuery) (in *Archive, failure error) {
+	failure = p.unopened
+	if len(p.near) == 1 {
+		return p.near[0], failure
+	}
+	var best Log
+	for _, a := range p.near {
+		switch l, err := a.Log(ctx, q); {
+		case errors.Is(err, ErrNoLog):
+		case err != nil:
+			failure = unreadable(a, err)
+		case in == nil || cmp.Or(l.Fire.Compare(best.Fire), cmp.Compare(l.Attempt, best.Attempt)) > 0:
+			in = a
+			best = l
+		}
+	}
+	return in, failure
 }
 
 // An elsewhereError reports a log in a directory on another machine.
@@ -139,26 +153,17 @@ func (elsewhereError) Unwrap() error { return ErrNoLog }
 
 // Log implements [Reader].
 func (f *Finder) Log(ctx context.Context, q LogQuery) (Log, error) {
-	_, l, err := f.locate(ctx, q)
-	return l, err
+	return readIn(ctx, f, q, func(a *Archive) (Log, error) { return a.Log(ctx, q) })
 }
 
 // Bytes implements [Reader].
 func (f *Finder) Bytes(ctx context.Context, q BytesQuery) (BytesPage, error) {
-	a, _, err := f.locate(ctx, q.LogQuery)
-	if err != nil {
-		return BytesPage{}, err
-	}
-	return a.Bytes(ctx, q)
+	return readIn(ctx, f, q.LogQuery, func(a *Archive) (BytesPage, error) { return a.Bytes(ctx, q) })
 }
 
 // Lines implements [Reader].
 func (f *Finder) Lines(ctx context.Context, q LinesQuery) (LinesPage, error) {
-	a, _, err := f.locate(ctx, q.LogQuery)
-	if err != nil {
-		return LinesPage{}, err
-	}
-	return a.Lines(ctx, q)
+	return readIn(ctx, f, q.LogQuery, func(a *Archive) (LinesPage, error) { return a.Lines(ctx, q) })
 }
 
 // Outcomes implements [Reader]. It merges the outcomes of all archives that this machine can read.
@@ -170,8 +175,12 @@ func (f *Finder) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.Ou
 			return
 		}
 		lists := make([]iter.Seq2[core.Outcome, error], len(archives))
+		var skipped error
 		for i, a := range archives {
 			lists[i] = a.Outcomes(ctx, q)
+			if len(archives) > 1 {
+				lists[i] = unlessUnreadable(a, lists[i], &skipped)
+			}
 		}
 		seen := map[string]bool{} // several archives may hold an outcome of the same trigger
 		for outcome, err := range mergeNewestFirst(lists, compareOutcomes) {
@@ -180,9 +189,12 @@ func (f *Finder) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.Ou
 				continue
 			}
 			seen[trigger] = true
-			if !yield(outcome, err) {
+			if !yield(outcome, err) || err != nil {
 				return
 			}
+		}
+		if skipped != nil {
+			yield(core.Outcome{}, skipped)
 		}
 	}
 }
@@ -190,27 +202,4 @@ func (f *Finder) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.Ou
 // compareOutcomes orders outcomes by their end times, and then by their triggers.
 func compareOutcomes(a, b core.Outcome) int {
 	return cmp.Or(a.Ended.Compare(b.Ended), cmp.Compare(a.Trigger.String(), b.Trigger.String()))
-}
-
-// Missing implements [Reader].
-func (f *Finder) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) {
-	found, err := f.find(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var notes []string
-	if hosts, _ := found.hosts(""); hosts != "" {
-		notes = append(notes, fmt.Sprintf("older outcomes may be on the disk of %s, which this machine cannot read", hosts))
-	}
-	if found.unopened != nil {
-		notes = append(notes, found.unopened.Error())
-	}
-	for _, a := range found.near {
-		more, err := a.Missing(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		notes = append(notes, more...)
-	}
-	return notes, nil
 }

@@ -19,7 +19,7 @@ import (
 
 const (
 	locationPrefix = "archive/"          // of the keys in the store
-	markerFolder   = "belfry-archive-id" // has one file for each host that writes to a directory
+	markerFolder   = "belfry-archive-id" // has one file for each host that writes to a directory, or one object in a bucket
 	maxPodNames    = 64
 )
 
@@ -53,7 +53,7 @@ func (l *location) visibleFrom(ctx context.Context, host string) bool {
 	if _, err := os.Stat(l.URL); l.Host == host {
 		return !errors.Is(err, fs.ErrNotExist) // a reader reports other errors itself
 	}
-	marker, err := directory(l.URL).get(ctx, l.markerKey())
+	marker, err := directory(l.URL).get(ctx, l.markerKey(), span{})
 	return err == nil && string(marker) == l.Marker
 }
 
@@ -79,41 +79,57 @@ func locations(ctx context.Context, store core.Store) ([]location, error) {
 // lastPublishTimeout limits how long a closing Writer tries to publish the archive.
 const lastPublishTimeout = 3 * time.Second
 
-// keepPublished publishes the archive until upkeep ends. It repeats the check each minute, because the
-// store may be emptied. If no attempt has succeeded by then, it makes a last one, so that commands find
-// the logs of a short-lived pod.
-func (w *Writer) keepPublished(ctx, upkeep context.Context, store core.Store) {
-	published := false
-	for failures := 0; ; {
-		attempt, cancel := context.WithTimeout(upkeep, time.Minute)
-		err := w.publish(attempt, store)
-		cancel()
-		wait := time.Minute
-		if failures++; err == nil {
-			failures, published = 0, true
-		} else if wait = min(wait, time.Duration(failures)*time.Second); failures == 5 {
-			w.opts.Logger.WarnContext(ctx, "cannot publish the archive's location, so commands need --archive; retrying", slog.Any("error", err))
+// keepPublished publishes the archive until polling ends. It repeats the check each minute, because
+// the store may be emptied. If no attempt has succeeded by then, it makes a last one, so that
+// commands find the logs of a short-lived pod.
+func (w *Writer) keepPublished(ctx, polling context.Context, store core.Store) {
+	var marker string
+	attempt := func(ctx context.Context, timeout time.Duration) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		marker, err = w.marker(ctx, marker)
+		if err != nil {
+			return err
 		}
-		if !sleep(upkeep, wait) {
-			break
+		return w.publish(ctx, store, marker)
+	}
+	published := false
+	failures := 0
+	for wait := time.Duration(0); sleep(polling, wait); {
+		err := attempt(polling, time.Minute)
+		if err == nil {
+			published = true
+			failures = 0
+			wait = time.Minute
+			continue
+		}
+		failures++
+		wait = min(time.Minute, time.Duration(failures)*time.Second)
+		if failures == 5 {
+			w.opts.Logger.WarnContext(ctx, "cannot publish the archive's location, so commands need --archive; retrying", slog.Any("error", err))
 		}
 	}
 	if published {
 		return
 	}
-	last, cancel := context.WithTimeout(ctx, lastPublishTimeout)
-	defer cancel()
-	if err := w.publish(last, store); err != nil {
+	if err := attempt(ctx, lastPublishTimeout); err != nil {
 		w.opts.Logger.WarnContext(ctx, "the archive's location was not published, so commands need --archive", slog.Any("error", err))
 	}
 }
 
-// publish creates or renews the archive's record, and deletes the records of expired archives.
-func (w *Writer) publish(ctx context.Context, store core.Store) error {
-	l, now := location{URL: w.archive.url}, time.Now()
+// location returns the identifying fields of the writer's location.
+func (w *Writer) location() *location {
+	l := &location{URL: w.archive.url}
 	if l.isDirectory() {
 		l.Host = w.opts.Host
 	}
+	return l
+}
+
+// publish creates or renews the archive's record, and deletes the records of expired archives.
+func (w *Writer) publish(ctx context.Context, store core.Store, marker string) error {
+	l := w.location()
+	now := time.Now()
 	recs, err := store.Get(ctx, core.GetQuery{Keys: []string{l.key()}})
 	if err != nil {
 		return fmt.Errorf("read the archive's record: %w", err)
@@ -123,7 +139,7 @@ func (w *Writer) publish(ctx context.Context, store core.Store) error {
 	var stored location
 	_ = json.Unmarshal(old.State, &stored) // a missing or corrupt record is replaced
 	if l.isDirectory() {
-		l.Marker, l.Pods = w.marker(ctx, &l), stored.Pods
+		l.Marker, l.Pods = marker, stored.Pods
 		if !slices.Contains(l.Pods, w.pod) {
 			l.Pods = append(slices.Clone(l.Pods[max(0, len(l.Pods)-maxPodNames+1):]), w.pod)
 		}
@@ -132,7 +148,7 @@ func (w *Writer) publish(ctx context.Context, store core.Store) error {
 		return nil
 	}
 	l.Expires = now.Add(w.opts.MaxAge).Add(time.Hour).UTC()
-	state, err := json.Marshal(&l)
+	state, err := json.Marshal(l)
 	if err != nil {
 		return err
 	}
@@ -140,29 +156,56 @@ func (w *Writer) publish(ctx context.Context, store core.Store) error {
 	if err != nil {
 		return err
 	}
-	ops := []core.Op{{Old: old, New: core.Record{State: state}}}
 	for _, other := range all {
-		if other.record.Key != old.Key && other.Expires.Before(now) && len(ops) < core.MaxBatch {
-			ops = append(ops, core.Op{Old: other.record, Delete: true})
+		if other.record.Key != old.Key && other.Expires.Before(now) {
+			_ = other.forget(ctx, store) // the next renewal tries again
 		}
 	}
-	applied, err := store.Apply(ctx, ops)
+	applied, err := store.Apply(ctx, []core.Op{{Old: old, New: core.Record{State: state}}})
 	if err != nil {
 		return fmt.Errorf("write the archive's record: %w", err)
 	}
 	return applied.Results[0].Err
 }
 
-// marker returns the content of the host's marker file, which it creates if necessary. It returns
-// "" if the directory is not writable.
-func (w *Writer) marker(ctx context.Context, l *location) string {
-	data, err := w.archive.objects.get(ctx, l.markerKey())
+// forget deletes the location's record and its ledger.
+func (l *location) forget(ctx context.Context, store core.Store) error {
+	ops := []core.Op{{Old: l.record, Delete: true}}
+	recs, err := store.Get(ctx, core.GetQuery{Keys: []string{ledgerKeyOf(l)}})
 	if err != nil {
-		data = []byte(rand.Text())
-		if err = w.archive.objects.put(ctx, l.markerKey(), data); err != nil {
-			data = nil
-		}
-		w.noteResult(ctx, err)
+		return fmt.Errorf("read the archive's ledger: %w", err)
 	}
-	return string(data)
+	if recs[0].Version != 0 {
+		ops = append(ops, core.Op{Old: recs[0], Delete: true})
+	}
+	applied, err := store.Apply(ctx, ops)
+	if err != nil {
+		return fmt.Errorf("delete the archive's record: %w", err)
+	}
+	return applied.Results[0].Err
+}
+
+// marker returns the content of the writer's marker object, and writes the object if necessary.
+//
+// A pod publishes its archive only after this has worked, so that a mistyped location does not
+// trouble readers. The first call for a bucket always writes, so that a missing permission shows at
+// once. The argument known is the result of the previous call.
+func (w *Writer) marker(ctx context.Context, known string) (string, error) {
+	l := w.location()
+	if l.isDirectory() {
+		data, err := w.archive.objects.get(ctx, l.markerKey(), span{})
+		if err == nil {
+			return string(data), nil
+		}
+	} else if known != "" {
+		return known, nil
+	}
+	marker := rand.Text()
+	w.health.begin()
+	err := w.archive.objects.put(ctx, l.markerKey(), []byte(marker))
+	w.health.end(ctx, err)
+	if err != nil {
+		return "", err
+	}
+	return marker, nil
 }

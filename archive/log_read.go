@@ -3,14 +3,20 @@ package archive
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"iter"
+	"errors"
+	"io/fs"
 	"path"
 	"slices"
+	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/core"
 )
 
-const bytesPerPage = 4 << 20
+const (
+	bytesPerPage    = 4 << 20
+	requestsPerPage = 512 // a slow job's log can consist of many small objects
+)
 
 // An index lists the chunks of one log in order.
 type index struct {
@@ -19,45 +25,100 @@ type index struct {
 	chunks []chunk
 }
 
-// Log implements [Reader].
-func (a *Archive) Log(ctx context.Context, q LogQuery) (Log, error) {
-	x, err := a.index(ctx, q)
-	return x.Log, err
+// readAttempts is how often a read starts again because compaction or expiry has deleted an object
+// after it was listed.
+const readAttempts = 5
+
+// readLog passes the index of the selected log to read.
+func readLog[T any](ctx context.Context, a *Archive, q LogQuery, read func(*index) (T, error)) (result T, err error) {
+	for range readAttempts {
+		var x *index
+		x, err = a.index(ctx, q)
+		if err == nil {
+			result, err = read(x)
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return result, err
 }
 
-func (a *Archive) index(ctx context.Context, q LogQuery) (x index, err error) {
-	if q.Fire.IsZero() {
-		fires, err := a.objects.folders(ctx, jobFolder(q.Job))
-		if err != nil {
-			return x, err
-		}
-		if len(fires) == 0 {
-			return x, ErrNoLog
-		}
-		q.Fire, _ = time.Parse(fireLayout, fires[len(fires)-1]) // a foreign folder yields ErrNoLog below
+// Log implements [Reader].
+func (a *Archive) Log(ctx context.Context, q LogQuery) (Log, error) {
+	return readLog(ctx, a, q, func(x *index) (Log, error) { return x.Log, nil })
+}
+
+// latestFire returns the fire time of a job's latest run that has a log.
+func (a *Archive) latestFire(ctx context.Context, job jobHash) (latest time.Time, err error) {
+	fires, err := a.objects.folders(ctx, job.folder())
+	if err != nil {
+		return latest, err
 	}
+	if len(fires) > 0 {
+		latest, _ = time.Parse(fireLayout, fires[len(fires)-1]) // a foreign folder yields zero
+	}
+	latest, err = a.latestPackedFire(ctx, job, latest)
+	if err == nil && latest.IsZero() {
+		err = ErrNoLog
+	}
+	return latest, err
+}
+
+// chunksOf returns the sorted chunks of all attempts of a run.
+func (a *Archive) chunksOf(ctx context.Context, run runID) ([]chunk, error) {
+	sources := []func(context.Context, runID) ([]chunk, error){a.objectChunks, a.packedChunks}
+	found := make([][]chunk, len(sources))
+	errs := make([]error, len(sources))
+	var listing sync.WaitGroup
+	for i, source := range sources {
+		listing.Go(func() { found[i], errs[i] = source(ctx, run) })
+	}
+	listing.Wait()
+	all := slices.Concat(found...)
+	slices.SortStableFunc(all, compareChunks)
+	return all, cmp.Or(errs...)
+}
+
+// objectChunks returns the chunks of a run that are objects.
+func (a *Archive) objectChunks(ctx context.Context, run runID) ([]chunk, error) {
 	var all []chunk
-	for o, err := range a.objects.walk(ctx, runFolder(q.Job, q.Fire)) {
+	for o, err := range a.objects.walk(ctx, run.folder()) {
 		if err != nil {
-			return x, err
+			return nil, err
 		}
 		if c, ok := parseChunk(path.Base(o.key)); ok {
 			all = append(all, c)
 		}
 	}
-	slices.SortFunc(all, func(a, b chunk) int {
-		return cmp.Or(cmp.Compare(a.attempt, b.attempt), cmp.Compare(a.token, b.token), cmp.Compare(a.offset, b.offset), cmp.Compare(a.size, b.size))
-	})
+	return all, nil
+}
+
+func (a *Archive) index(ctx context.Context, q LogQuery) (x *index, err error) {
+	if q.Fire.IsZero() {
+		q.Fire, err = a.latestFire(ctx, hashOf(q.Job))
+		if err != nil {
+			return nil, err
+		}
+	}
+	all, err := a.chunksOf(ctx, idOfRun(q.Job, q.Fire))
+	if err != nil {
+		return nil, err
+	}
 	var last *chunk
+	var attempts []int
 	for i := range all {
-		if x.Attempts = append(x.Attempts, all[i].attempt); q.Attempt == 0 || all[i].attempt == q.Attempt {
+		if i == 0 || all[i].attempt != all[i-1].attempt {
+			attempts = append(attempts, all[i].attempt)
+		}
+		if q.Attempt == 0 || all[i].attempt == q.Attempt {
 			last = &all[i]
 		}
 	}
 	if last == nil {
-		return index{}, ErrNoLog
+		return nil, ErrNoLog
 	}
-	x.Job, x.Fire, x.Attempt, x.Attempts = q.Job, q.Fire.UTC(), last.attempt, slices.Clone(slices.Compact(x.Attempts))
+	x = &index{Log: Log{Trigger: core.Trigger{Job: q.Job, Fire: q.Fire.UTC()}, Attempt: last.attempt, Attempts: attempts}}
 	for _, c := range all {
 		if c.attempt == last.attempt && c.token == last.token && c.offset >= x.Size {
 			x.add(c)
@@ -79,69 +140,34 @@ func (x *index) add(c chunk) {
 	}
 }
 
-func (a *Archive) loadChunk(ctx context.Context, x *index, c *chunk) ([]byte, error) {
-	key := runFolder(x.Job, x.Fire) + "/" + c.name()
-	data, err := a.load(ctx, key)
-	if err == nil && int64(len(data)) != c.size {
-		return nil, a.corrupt(key, fmt.Errorf("it has %d bytes", len(data)))
-	}
-	return data, err
-}
-
-// A loadedChunk is a chunk with its output.
-type loadedChunk struct {
-	chunk
-
-	data []byte
-}
-
-// contents returns the chunks of a log in order, from the chunk with the index first.
-func (a *Archive) contents(ctx context.Context, x *index, first int) iter.Seq2[loadedChunk, error] {
-	return func(yield func(loadedChunk, error) bool) {
-		for _, c := range x.chunks[first:] {
-			data, err := a.loadChunk(ctx, x, &c)
-			if !yield(loadedChunk{c, data}, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-// maxLoads limits the objects that one page reads. A slow job produces many small chunks.
-const maxLoads = 256
-
 // Bytes implements [Reader].
 func (a *Archive) Bytes(ctx context.Context, q BytesQuery) (BytesPage, error) {
-	x, err := a.index(ctx, q.LogQuery)
-	if err != nil {
-		return BytesPage{}, err
+	return readLog(ctx, a, q.LogQuery, func(x *index) (BytesPage, error) { return a.bytes(ctx, x, max(q.Offset, 0)) })
+}
+
+func (a *Archive) bytes(ctx context.Context, x *index, offset int64) (BytesPage, error) {
+	first := slices.IndexFunc(x.chunks, func(c chunk) bool { return c.end() > offset })
+	if first < 0 {
+		return BytesPage{Offset: offset}, nil
 	}
-	page, loads := BytesPage{Offset: max(q.Offset, 0)}, 0
-	for _, c := range x.chunks {
-		at := page.Offset + int64(len(page.Data))
-		if c.end() <= at {
-			continue
-		}
-		if loads > 0 && c.offset > at || len(page.Data) >= bytesPerPage || loads == maxLoads {
-			break
-		}
-		data, err := a.loadChunk(ctx, &x, &c)
+	page := BytesPage{Offset: max(offset, x.chunks[first].offset)}
+	end := first + 1
+	for end < len(x.chunks) && x.chunks[end].offset == x.chunks[end-1].end() && x.chunks[end].offset-page.Offset < bytesPerPage {
+		end++
+	}
+	for c, err := range a.contents(ctx, &index{Log: x.Log, chunks: x.chunks[:end]}, first) {
 		if err != nil {
 			return BytesPage{}, err
 		}
-		if loads++; c.offset > at {
-			page.Offset, at = c.offset, c.offset
+		page.Data = append(page.Data, c.data[max(0, page.Offset-c.offset):]...)
+		if c.requests >= requestsPerPage {
+			break
 		}
-		page.Data = append(page.Data, data[at-c.offset:]...)
 	}
 	return page, nil
 }
 
 // Lines implements [Reader].
 func (a *Archive) Lines(ctx context.Context, q LinesQuery) (LinesPage, error) {
-	x, err := a.index(ctx, q.LogQuery)
-	if err != nil {
-		return LinesPage{}, err
-	}
-	return a.lines(ctx, &x, &q)
+	return readLog(ctx, a, q.LogQuery, func(x *index) (LinesPage, error) { return a.lines(ctx, x, &q) })
 }

@@ -2,11 +2,7 @@ package archive
 
 import (
 	"bytes"
-	"context"
-	"errors"
-	"fmt"
 	"io"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -14,12 +10,10 @@ import (
 )
 
 const (
-	uploaders    = 8
-	queuedMemory = 4 << 20  // bytes of chunks that wait in memory; further chunks go to the spool
-	openMemory   = 16 << 20 // bytes in unfinished chunks, above which chunks end at smallChunk
-	smallChunk   = 64 << 10
-	bufferSize   = chunkSize + 8<<10 // also holds a chunk that compression has enlarged
-	maxQueued    = 100_000           // chunks
+	openMemory = 16 << 20 // bytes in unfinished chunks, above which chunks end at smallChunk
+	smallChunk = 64 << 10
+	largeChunk = 256 << 10         // smaller chunks are packed into segments
+	bufferSize = chunkSize + 8<<10 // also holds a chunk that compression has enlarged
 )
 
 // buffers holds buffers for large chunks, so that a fast job produces no garbage.
@@ -33,29 +27,21 @@ func recycle(b []byte) {
 	}
 }
 
-// An upload is a chunk that waits in memory or in the spool.
-type upload struct {
-	key     string
-	size    int64
-	data    []byte
-	spooled extent
-}
-
 // A logWriter splits the output of one attempt into chunks.
 type logWriter struct {
-	w      *Writer
-	folder string
+	w   *Writer
+	run runID
 
 	mu     sync.Mutex
 	next   chunk // position of buf
 	buf    []byte
 	timer  *time.Timer // flushes buf
-	fast   bool        // the previous chunk was full
+	last   int64       // size of the previous chunk
 	closed bool
 }
 
 func (w *Writer) openLog(run core.Run) io.WriteCloser {
-	l := &logWriter{w: w, folder: runFolder(run.Job, run.Fire), next: chunk{attempt: run.Attempt, token: run.Token}}
+	l := &logWriter{w: w, run: idOfRun(run.Job, run.Fire), next: chunk{attempt: run.Attempt, token: run.Token}}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open[l] = true
@@ -70,7 +56,7 @@ func (l *logWriter) Write(p []byte) (int, error) {
 			l.timer = time.AfterFunc(flushInterval, l.flush)
 		}
 		n := min(len(rest), chunkSize-len(l.buf))
-		if (l.fast || len(l.buf)+n > 2*smallChunk) && cap(l.buf) < chunkSize {
+		if (l.last == chunkSize || len(l.buf)+n > 2*smallChunk) && cap(l.buf) < chunkSize {
 			l.buf = append(newBuffer(), l.buf...)
 		}
 		l.buf, rest = append(l.buf, rest[:n]...), rest[n:]
@@ -124,104 +110,18 @@ func (l *logWriter) seal(flags int64) bool {
 	}
 	l.next.offset, l.next.line, l.next.flags, l.buf, l.timer = c.end(), c.line+c.lines, c.flags, nil, nil
 	c.flags |= flags
-	l.fast = c.size == chunkSize
 	l.w.buffered.Add(-c.size)
-	err := l.w.enqueue(&upload{key: l.folder + "/" + c.name(), size: c.size, data: data})
+
+	// The end of a large log stays with the rest of it. A large chunk must not overtake the small
+	// chunk before it, because a reader would see a gap.
+	packed := c.size < largeChunk && l.last < largeChunk && l.w.packs.Load()
+	if c.size >= largeChunk && l.last > 0 && l.last < largeChunk {
+		l.w.queue.sealSegments()
+	}
+	l.last = c.size
+	err := l.w.queue.add(&queuedChunk{packedChunk: packedChunk{loadedChunk: loadedChunk{chunk: c, data: data}, run: l.run}}, packed)
 	if err != nil {
-		l.w.noteDropped(c.size, err)
+		l.w.health.noteDropped(c.size, err)
 	}
 	return err == nil
-}
-
-// enqueue takes ownership of a chunk's data. It never waits for the archive.
-func (w *Writer) enqueue(u *upload) error {
-	if n := int64(cap(u.data)); w.queued.Add(n) > queuedMemory && n > 0 {
-		w.queued.Add(-n)
-		var err error
-		if u.spooled, err = w.spool.store(u.data); !errors.Is(err, errSpoolStalled) {
-			recycle(u.data)
-		}
-		if u.data = nil; err != nil {
-			return err
-		}
-	}
-	w.mu.Lock()
-	room := len(w.queue) < maxQueued && !w.stopped
-	if room {
-		w.queue = append(w.queue, u)
-		w.ready.Signal()
-	}
-	w.mu.Unlock()
-	if !room {
-		w.release(u)
-		return errSpoolFull
-	}
-	return nil
-}
-
-func (w *Writer) release(u *upload) {
-	if u.spooled.segment != nil {
-		w.spool.release(u.spooled)
-	}
-	w.queued.Add(-int64(cap(u.data)))
-	recycle(u.data)
-}
-
-// uploadChunks uploads queued chunks until the writer has stopped and the queue is empty.
-func (w *Writer) uploadChunks(ctx context.Context) {
-	for {
-		w.mu.Lock()
-		for len(w.queue) == 0 && !w.stopped {
-			w.ready.Wait()
-		}
-		if len(w.queue) == 0 {
-			w.mu.Unlock()
-			return
-		}
-		u := w.queue[0]
-		w.queue[0], w.queue = nil, w.queue[1:]
-		w.mu.Unlock()
-		if err := w.upload(ctx, u); err != nil {
-			w.noteDropped(u.size, err)
-		}
-		w.release(u)
-	}
-}
-
-// upload stores a chunk, and retries until ctx ends.
-func (w *Writer) upload(ctx context.Context, u *upload) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	data := u.data
-	if g := u.spooled.segment; g != nil {
-		data = newBuffer()[:u.size]
-		if _, err := g.file.ReadAt(data, u.spooled.offset); err != nil {
-			return fmt.Errorf("read from the spool: %w", err)
-		}
-	}
-	packed := w.archive.encoder().EncodeAll(data, newBuffer())
-	if u.data == nil {
-		recycle(data)
-	}
-	for wait := time.Second; ; wait = min(2*wait, maxBackoff) {
-		err := w.archive.objects.put(ctx, u.key, packed)
-		if w.noteResult(ctx, err); err == nil {
-			w.noteWritten(len(packed))
-			recycle(packed)
-			return nil
-		}
-		packed = bytes.Clone(packed) // the HTTP transport may still hold the old buffer, which must not be reused
-		if !sleep(ctx, wait) {
-			return err
-		}
-	}
-}
-
-// noteDropped counts dropped output, and logs the loss at most once a minute.
-func (w *Writer) noteDropped(size int64, cause error) {
-	total, now := w.dropped.Add(size), time.Now().Unix()
-	if last := w.warned.Load(); now-last >= 60 && w.warned.CompareAndSwap(last, now) {
-		w.opts.Logger.Warn("output was not archived; the affected logs have gaps", slog.Int64("total_bytes", total), slog.Any("error", cause))
-	}
 }

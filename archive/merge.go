@@ -1,6 +1,8 @@
 package archive
 
 import (
+	"errors"
+	"fmt"
 	"iter"
 	"slices"
 )
@@ -51,4 +53,30 @@ func mergeNewestFirst[T any](lists []iter.Seq2[T, error], compare func(a, b T) i
 			}
 		}
 	}
+}
+
+// unlessUnreadable returns the items of list, which come from a. If the first item is an error, it
+// returns no items and sets *skipped, so that one broken archive does not hide the others.
+func unlessUnreadable[T any](a *Archive, list iter.Seq2[T, error], skipped *error) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		first := true
+		for item, err := range list {
+			if err != nil && first {
+				*skipped = unreadable(a, err)
+				return
+			}
+			first = false
+			if !yield(item, err) {
+				return
+			}
+		}
+	}
+}
+
+// unreadable describes an archive that could not be read.
+func unreadable(a *Archive, err error) error {
+	if errors.Is(err, errCorrupt) {
+		return fmt.Errorf("%w: %w", ErrIncomplete, err)
+	}
+	return fmt.Errorf("%w: %w; if %s is no longer used, remove it with \"belfry archive forget\"", ErrIncomplete, err, a)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"strings"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -40,7 +39,7 @@ func recordOf(o *core.Outcome) (record, error) {
 
 // Outcomes implements [Reader].
 func (a *Archive) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.Outcome, error] {
-	if q.Job == "" {
+	if q.Job == "" && !q.AllJobs {
 		return failed[core.Outcome](invalid("job", "the job ID is empty", "name a job"))
 	}
 	return func(yield func(core.Outcome, error) bool) {
@@ -56,43 +55,4 @@ func (a *Archive) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.O
 			}
 		}
 	}
-}
-
-// An outcomeGap records the outcomes that a pod dropped because its buffer was full.
-type outcomeGap struct {
-	From  time.Time `json:"from"`
-	To    time.Time `json:"to"`
-	Count int       `json:"count"`
-}
-
-func (g *outcomeGap) add(other outcomeGap) {
-	if g.Count == 0 || other.From.Before(g.From) {
-		g.From = other.From
-	}
-	if other.To.After(g.To) {
-		g.To = other.To
-	}
-	g.Count += other.Count
-}
-
-// Missing implements [Reader].
-func (a *Archive) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) {
-	var all outcomeGap
-	for e, err := range a.entries(ctx, gapsFolder, &selection{since: q.Since}) {
-		if err != nil {
-			return nil, err
-		}
-		var g outcomeGap
-		if err := json.Unmarshal(e.Data, &g); err != nil {
-			return nil, a.corrupt(gapsFolder, err)
-		}
-		if q.Until.IsZero() || g.From.Before(q.Until) {
-			all.add(g)
-		}
-	}
-	if all.Count == 0 {
-		return nil, nil
-	}
-	return []string{fmt.Sprintf("outcomes between %s and %s may be missing, because the archive did not accept %d outcomes of all jobs in time",
-		all.From.UTC().Format(time.RFC3339), all.To.UTC().Format(time.RFC3339), all.Count)}, nil
 }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -9,8 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// A Reader reads archived logs and outcomes. Its arguments and results are plain data, and every
-// query names one job.
+// A Reader reads archived logs and outcomes. Its arguments and results are plain data.
 type Reader interface {
 	// Log describes the log of one attempt. It returns [ErrNoLog] if there is none.
 	Log(ctx context.Context, q LogQuery) (Log, error)
@@ -34,6 +34,10 @@ var (
 	ErrNoArchive error = notFoundError("no pod has an archive")
 	ErrNoLog     error = notFoundError("the log is not in the archive")
 )
+
+// ErrIncomplete is wrapped by the last item of [Finder.Outcomes] and [Audit] if one of several
+// archives could not be read. The items before it are complete for the other archives.
+var ErrIncomplete = errors.New("an archive could not be read")
 
 type notFoundError string
 
@@ -101,11 +105,12 @@ type BytesPage struct {
 	Data   []byte `json:"data"`   // empty only at the end of the log
 }
 
-// An OutcomeQuery selects a job's outcomes by their end time.
+// An OutcomeQuery selects outcomes by their end time.
 type OutcomeQuery struct {
-	Job   string    `json:"job"`
-	Since time.Time `json:"since,omitzero"` // inclusive; zero means no limit
-	Until time.Time `json:"until,omitzero"` // exclusive; zero means no limit
+	Job     string    `json:"job"`
+	AllJobs bool      `json:"all_jobs,omitempty"` // with an empty Job, select the outcomes of all jobs and tasks
+	Since   time.Time `json:"since,omitzero"`     // inclusive; zero means no limit
+	Until   time.Time `json:"until,omitzero"`     // exclusive; zero means no limit
 }
 
 // Pages returns the content of a log as a series of pages. Each gap is replaced by a line that

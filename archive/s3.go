@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -29,6 +30,8 @@ type bucket struct {
 	name    string
 	prefix  string // empty, or ends with a slash
 	timeout time.Duration
+
+	versioned atomic.Bool // a response has shown that the bucket keeps the versions of deleted objects
 }
 
 // An s3Location is a parsed S3 URL.
@@ -83,7 +86,13 @@ func openS3(location string, o *Options) (*Archive, error) {
 		return nil, invalid("archive", "there are no credentials for "+location,
 			"set BELFRY_ARCHIVE_ACCESS_KEY and BELFRY_ARCHIVE_SECRET_KEY (in Go: archive.Options)")
 	}
-	client, err := minio.New(l.endpoint.Host, &minio.Options{Creds: creds, Secure: l.endpoint.Scheme == "https", Region: l.region, MaxRetries: 2})
+	secure := l.endpoint.Scheme == "https"
+	transport, err := minio.DefaultTransport(secure)
+	if err != nil {
+		return nil, invalid("archive", err.Error(), "check the system's certificates")
+	}
+	transport.MaxIdleConnsPerHost = concurrentReads
+	client, err := minio.New(l.endpoint.Host, &minio.Options{Creds: creds, Secure: secure, Region: l.region, Transport: transport, MaxRetries: 2})
 	if err != nil {
 		return nil, invalid("archive", err.Error(), "check the endpoint")
 	}
@@ -102,18 +111,30 @@ func (b *bucket) wrap(err error) error {
 	return fmt.Errorf("cannot access the archive %s: %s", b.url, err.Error())
 }
 
+func (*bucket) blockSize() int64 { return 0 }
+
+// put sends a checksum, because a bucket with Object Lock refuses uploads without one.
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
-		minio.PutObjectOptions{ContentType: "application/zstd", DisableMultipart: true})
+	info, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
+		minio.PutObjectOptions{ContentType: "application/zstd", DisableMultipart: true, SendContentMd5: true})
+	if info.VersionID != "" && info.VersionID != "null" {
+		b.versioned.Store(true)
+	}
 	return b.wrap(err)
 }
 
-func (b *bucket) get(ctx context.Context, key string) ([]byte, error) {
+func (b *bucket) get(ctx context.Context, key string, part span) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
+	var o minio.GetObjectOptions
+	if part.size > 0 {
+		if err := o.SetRange(part.offset, part.end()-1); err != nil {
+			return nil, b.wrap(err)
+		}
+	}
+	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+key, o)
 	if err != nil {
 		return nil, b.wrap(err)
 	}
@@ -122,18 +143,9 @@ func (b *bucket) get(ctx context.Context, key string) ([]byte, error) {
 	return data, b.wrap(err)
 }
 
-func (b *bucket) remove(ctx context.Context, key string) error {
-	ctx, cancel := context.WithTimeout(ctx, b.timeout)
-	defer cancel()
-	if err := b.wrap(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
 // list lists objects. The timeout applies to each page, because a listing can be long.
-func (b *bucket) list(ctx context.Context, o minio.ListObjectsOptions) iter.Seq2[object, error] {
-	return func(yield func(object, error) bool) {
+func (b *bucket) list(ctx context.Context, o minio.ListObjectsOptions) iter.Seq2[minio.ObjectInfo, error] {
+	return func(yield func(minio.ObjectInfo, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		idle := time.AfterFunc(b.timeout, cancel)
@@ -144,7 +156,7 @@ func (b *bucket) list(ctx context.Context, o minio.ListObjectsOptions) iter.Seq2
 				err = info.Err
 				break
 			}
-			if !yield(object{strings.TrimPrefix(info.Key, b.prefix), info.Size, info.LastModified}, nil) {
+			if !yield(info, nil) {
 				return
 			}
 			idle.Reset(b.timeout)
@@ -153,13 +165,19 @@ func (b *bucket) list(ctx context.Context, o minio.ListObjectsOptions) iter.Seq2
 			err = errors.New("the server did not respond in time")
 		}
 		if err != nil {
-			yield(object{}, b.wrap(err))
+			yield(minio.ObjectInfo{}, b.wrap(err))
 		}
 	}
 }
 
 func (b *bucket) walk(ctx context.Context, folder string) iter.Seq2[object, error] {
-	return b.list(ctx, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true})
+	return func(yield func(object, error) bool) {
+		for info, err := range b.list(ctx, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
+			if !yield(object{strings.TrimPrefix(info.Key, b.prefix), info.Size, info.LastModified}, err) {
+				return
+			}
+		}
+	}
 }
 
 func (b *bucket) folders(ctx context.Context, folder string) ([]string, error) {
@@ -168,8 +186,8 @@ func (b *bucket) folders(ctx context.Context, folder string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if strings.HasSuffix(o.key, "/") {
-			names = append(names, path.Base(o.key))
+		if strings.HasSuffix(o.Key, "/") {
+			names = append(names, path.Base(o.Key))
 		}
 	}
 	slices.Sort(names)

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	segmentSize = 16 << 20
-	spoolStall  = 5 * time.Second // a slower write marks the spool's disk as stalled
+	spoolFileSize = 16 << 20
+	spoolStall    = 5 * time.Second // a slower write marks the spool's disk as stalled
 )
 
 var (
@@ -27,21 +27,22 @@ type spool struct {
 	stalled atomic.Int32 // writes that have timed out and not returned
 
 	mu      sync.Mutex
-	size    int64 // of all open segments
-	current *segment
+	size    int64 // of all open files
+	current *spoolFile
 }
 
-// A segment is a file of the spool. It is closed when none of its chunks is needed any more.
-type segment struct {
-	file   *os.File
+// A spoolFile is closed when none of its chunks is needed any more.
+type spoolFile struct {
+	*os.File
+
 	size   int64
 	chunks int
 }
 
 // An extent is the position of a chunk in the spool.
 type extent struct {
-	segment *segment
-	offset  int64
+	file   *spoolFile
+	offset int64
 }
 
 // store copies data to the disk. If it returns errSpoolStalled, it may still be reading data.
@@ -79,7 +80,7 @@ func (s *spool) write(data []byte) (extent, error) {
 	if err != nil {
 		return at, err
 	}
-	if _, err := at.segment.file.WriteAt(data, at.offset); err != nil {
+	if _, err := at.file.WriteAt(data, at.offset); err != nil {
 		s.release(at)
 		return at, fmt.Errorf("write to the spool: %w", err)
 	}
@@ -92,13 +93,13 @@ func (s *spool) reserve(n int64) (extent, error) {
 	if s.size+n > s.limit {
 		return extent{}, errSpoolFull
 	}
-	if s.current == nil || s.current.size >= min(segmentSize, s.limit/4) {
+	if s.current == nil || s.current.size >= min(spoolFileSize, s.limit/4) {
 		f, err := os.CreateTemp(s.dir, "belfry-spool-")
 		if err != nil {
 			return extent{}, fmt.Errorf("create the spool: %w", err)
 		}
 		_ = os.Remove(f.Name()) // fails on Windows, where release removes the file
-		s.current = &segment{file: f}
+		s.current = &spoolFile{File: f}
 	}
 	at := extent{s.current, s.current.size}
 	s.size, s.current.size, s.current.chunks = s.size+n, s.current.size+n, s.current.chunks+1
@@ -108,13 +109,13 @@ func (s *spool) reserve(n int64) (extent, error) {
 func (s *spool) release(at extent) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	g := at.segment
+	g := at.file
 	if g.chunks--; g.chunks > 0 {
 		return
 	}
 	if s.size -= g.size; s.current == g {
 		s.current = nil
 	}
-	_ = g.file.Close()           // the data is no longer needed
-	_ = os.Remove(g.file.Name()) // already removed, except on Windows
+	_ = g.Close()           // the data is no longer needed
+	_ = os.Remove(g.Name()) // already removed, except on Windows
 }

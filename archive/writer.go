@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,17 +25,15 @@ const (
 )
 
 const (
-	flushInterval  = 2 * time.Second
-	maxBackoff     = 10 * time.Second
-	copyInterval   = 10 * time.Second
-	expireInterval = time.Hour
-	outcomeMemory  = 16 << 20 // weight of the outcomes that wait for the archive
+	flushInterval = 2 * time.Second
+	maxBackoff    = 10 * time.Second
+	leaveTimeout  = 2 * time.Second // for a closing writer's last report
 )
 
 // WriterOptions configures a [Writer]. The zero value of each field selects its default.
 type WriterOptions struct {
 	MaxAge    time.Duration // age at which logs, outcomes and entries expire; default: 90 days
-	MaxSize   int64         // compressed bytes above which the oldest objects expire; default: 10 GB
+	MaxSize   int64         // bytes of disk or bucket space above which the oldest objects expire; default: 10 GB
 	SpoolDir  string        // directory for output that waits for the archive; default: [os.TempDir]
 	SpoolSize int64         // bytes of waiting output above which output is dropped; default: 1 GiB
 	Host      string        // name under which a directory is published; default: the host name
@@ -52,38 +49,50 @@ type WriterOptions struct {
 type Writer struct {
 	archive *Archive
 	opts    WriterOptions
+	limits  limits
+	id      string
 	pod     string
-	spool   spool
 
-	buffered, queued atomic.Int64 // bytes in unfinished chunks, and in queued chunks in memory
-	written          atomic.Int64 // compressed bytes since the last expiry
-	dropped, warned  atomic.Int64 // bytes of dropped output, and the Unix time of the last warning
-	failing          atomic.Bool
+	queue    uploadQueue
+	outcomes outcomeQueue
+	room     room
+	health   health
+	upkeep   *upkeep
 
-	flushNow, expireNow chan struct{}
-	stopUpkeep, abort   context.CancelFunc
-	running             sync.WaitGroup
+	buffered atomic.Int64 // bytes in unfinished chunks
+	packs    atomic.Bool  // see noteFleet
 
-	mu       sync.Mutex
-	ready    sync.Cond // signals a change of queue or stopped
-	stopped  bool
-	open     map[*logWriter]bool
-	queue    []*upload
-	outcomes []record
-	weight   int // of outcomes, including those that are being uploaded
-	gap      outcomeGap
+	stopPolling, abort context.CancelFunc
+	uploading          sync.WaitGroup
+
+	mu   sync.Mutex
+	open map[*logWriter]bool
 }
 
 // NewWriter returns a Writer for a. It starts no goroutines. The opts argument may be nil.
 func NewWriter(a *Archive, opts *WriterOptions) *Writer {
 	o := *cmp.Or(opts, &WriterOptions{})
-	o.MaxAge, o.MaxSize = cmp.Or(max(o.MaxAge, 0), DefaultMaxAge), cmp.Or(max(o.MaxSize, 0), DefaultMaxSize)
-	o.Host, o.Logger = cmp.Or(o.Host, hostname()), cmp.Or(o.Logger, slog.Default())
+	o.MaxAge = cmp.Or(max(o.MaxAge, 0), DefaultMaxAge)
+	o.MaxSize = cmp.Or(max(o.MaxSize, 0), DefaultMaxSize)
+	o.Host = cmp.Or(o.Host, hostname())
+	o.Logger = cmp.Or(o.Logger, slog.Default())
+	limits := limits{maxAge: o.MaxAge, maxSize: o.MaxSize}
 	w := &Writer{
-		archive: a, opts: o, spool: spool{dir: o.SpoolDir, limit: cmp.Or(o.SpoolSize, DefaultSpoolSize)}, open: map[*logWriter]bool{},
-		flushNow: make(chan struct{}, 1), expireNow: make(chan struct{}, 1),
+		archive: a,
+		opts:    o,
+		limits:  limits,
+		id:      rand.Text()[:12],
+		queue: uploadQueue{
+			spool:     spool{dir: o.SpoolDir, limit: cmp.Or(o.SpoolSize, DefaultSpoolSize)},
+			maxWeight: min(uploadWeight, limits.segmentWeight()),
+			filling:   map[time.Time]*upload{},
+		},
+		outcomes: outcomeQueue{flushNow: make(chan struct{}, 1)},
+		room:     room{limits: limits, reportNow: make(chan struct{}, 1), uploads: uploads{small: map[string]int{}}},
+		health:   health{log: o.Logger},
+		open:     map[*logWriter]bool{},
 	}
-	w.ready.L = &w.mu
+	w.queue.ready.L = &w.queue.mu
 	return w
 }
 
@@ -108,51 +117,60 @@ func (w *Writer) Attach(o *core.Options) {
 	}
 }
 
-// Start starts the uploads and the expiry, and publishes the archive's location in the store of s.
-// The work continues until [Writer.Close] is called, even if ctx ends.
+// Start starts the uploads and the expiry. It publishes the archive's location in the store of s,
+// and the writer's [Writer.Status] in the pod's heartbeats. The work continues until [Writer.Close]
+// is called, even if ctx ends.
 func (w *Writer) Start(ctx context.Context, s *core.Scheduler, store core.Store) {
+	s.ReportArchive(w.Status)
 	ctx, w.abort = context.WithCancel(context.WithoutCancel(ctx))
-	upkeep, stop := context.WithCancel(ctx)
-	w.stopUpkeep = stop
+	polling, stop := context.WithCancel(ctx)
+	w.stopPolling = stop
 	for range uploaders {
-		w.running.Go(func() { w.uploadChunks(ctx) })
+		w.uploading.Go(func() { w.uploadChunks(ctx) })
 	}
 	copied := make(chan struct{})
-	w.running.Go(func() {
+	w.uploading.Go(func() {
 		defer close(copied)
-		w.copyIncidents(upkeep, s)
+		w.copyIncidents(polling, s)
 	})
-	w.running.Go(func() { w.uploadOutcomes(ctx, copied) })
-	w.running.Go(func() { w.keepPublished(ctx, upkeep, store) })
-	w.running.Go(func() { w.keepSmall(upkeep) })
+	w.uploading.Go(func() { w.uploadOutcomes(ctx, copied) })
+	w.uploading.Go(func() { w.keepPublished(ctx, polling, store) })
+
+	now := time.Now()
+	w.upkeep = &upkeep{w: w, pods: s.Pods, store: store, started: now, unsharedAt: now, stopped: make(chan struct{})}
+	go w.upkeep.run(ctx)
 }
 
 // Close uploads the remaining data until ctx ends. It returns an error if it had to abandon data.
 // It must be called once, after [Writer.Start].
 func (w *Writer) Close(ctx context.Context) error {
-	defer w.abort()
-	w.stopUpkeep()
+	w.stopPolling()
 	w.mu.Lock()
 	open := slices.Collect(maps.Keys(w.open))
 	w.mu.Unlock()
 	for _, l := range open { // these handlers ignored their cancellation, so their logs stay incomplete
 		l.end(0)
 	}
-	w.mu.Lock()
-	w.stopped = true
-	w.ready.Broadcast()
-	w.mu.Unlock()
-	done := make(chan struct{})
+	w.queue.stop()
+	uploaded := make(chan struct{})
 	go func() {
-		w.running.Wait()
-		close(done)
+		w.uploading.Wait()
+		close(uploaded)
 	}()
+	var err error
 	select {
-	case <-done:
-		return nil
+	case <-uploaded:
 	case <-ctx.Done():
-		return fmt.Errorf("the archive %s did not accept the last logs and outcomes: %w", w.archive, ctx.Err())
+		err = fmt.Errorf("the archive %s did not accept the last logs and outcomes: %w", w.archive, ctx.Err())
 	}
+	w.abort()
+
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	if err := w.upkeep.leave(last); err != nil {
+		w.opts.Logger.WarnContext(ctx, "cannot record that the pod has closed its archive, so lists of runs may warn of a gap", slog.Any("error", err))
+	}
+	return err
 }
 
 func signal(c chan struct{}) {
@@ -172,137 +190,25 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// noteResult logs the start and the end of an outage.
-func (w *Writer) noteResult(ctx context.Context, err error) {
-	switch {
-	case ctx.Err() != nil, w.failing.Swap(err != nil) == (err != nil):
-	case err != nil:
-		w.opts.Logger.WarnContext(ctx, "cannot write to the archive; runs continue, and uploads are retried", slog.Any("error", err))
-	default:
-		w.opts.Logger.InfoContext(ctx, "the archive is available again")
+// put stores an object, after it has waited for room in the archive.
+func (w *Writer) put(ctx context.Context, o newObject) error {
+	size := w.archive.footprint(int64(len(o.data)))
+	if strings.HasPrefix(o.key, logsFolder+"/") {
+		size += 2 * w.archive.objects.blockSize() // the folders of the job and of the run may be new
 	}
-}
-
-// noteWritten starts an early expiry when the pod has written a tenth of the size limit.
-func (w *Writer) noteWritten(n int) {
-	if w.written.Add(int64(n)) > w.opts.MaxSize/10 {
-		signal(w.expireNow)
-	}
-}
-
-func (w *Writer) addOutcome(o *core.Outcome) {
-	r, err := recordOf(o)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err != nil || w.weight+r.weight() > outcomeMemory {
-		w.gap.add(outcomeGap{o.Ended, o.Ended, 1})
-		return
-	}
-	w.outcomes = append(w.outcomes, r)
-	if w.weight += r.weight(); w.weight >= batchSize {
-		signal(w.flushNow)
-	}
-}
-
-// uploadOutcomes uploads batches of outcomes until last is closed and all outcomes are stored.
-func (w *Writer) uploadOutcomes(ctx context.Context, last <-chan struct{}) {
-	for final := false; !final; {
-		select {
-		case <-last:
-			final = true
-		case <-w.flushNow:
-		case <-time.After(flushInterval):
-		}
-		for wait := time.Second; w.flushOutcomes(ctx) != nil; wait = min(2*wait, maxBackoff) {
-			if !sleep(ctx, wait) {
-				return
-			}
-		}
-	}
-}
-
-func (w *Writer) flushOutcomes(ctx context.Context) error {
-	w.mu.Lock()
-	records, gap := w.outcomes, w.gap
-	w.outcomes, w.gap = nil, outcomeGap{}
-	w.mu.Unlock()
-	if len(records) == 0 && gap.Count == 0 {
-		return nil
-	}
-	stored, err := w.archive.putRecords(ctx, outcomesFolder, records, func(*batch) {})
-	if err == nil && gap.Count > 0 {
-		err = w.archive.putGap(ctx, gap)
-	}
-	w.noteResult(ctx, err)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for i := range stored {
-		w.weight -= records[i].weight()
-	}
+	w.room.reserve(ctx, size)
+	w.health.begin()
+	err := w.archive.objects.put(ctx, o.key, o.data)
+	w.health.end(ctx, err)
 	if err != nil {
-		if w.outcomes = append(records[stored:], w.outcomes...); gap.Count > 0 {
-			w.gap.add(gap)
-		}
+		o.key = ""
 	}
+	w.room.release(size, o.key)
 	return err
 }
 
-func (a *Archive) putGap(ctx context.Context, gap outcomeGap) error {
-	data, err := json.Marshal(gap)
-	if err == nil {
-		_, err = a.putRecords(ctx, gapsFolder, []record{{Entry: Entry{rand.Text(), gap.To, data}}}, func(*batch) {})
-	}
-	return err
-}
-
-// copyIncidents archives the outcomes that clients record, such as a requested skip. No pod
-// receives an event for them, but they appear in the incident log without a session.
-func (w *Writer) copyIncidents(ctx context.Context, s *core.Scheduler) {
-	const overlap = 5 * time.Second // covers slow writes and stale reads
-	var since time.Time
-	seen := map[string]time.Time{}
-	poll := func(ctx context.Context, timeout time.Duration) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		now, err := s.Now(ctx)
-		if err != nil {
-			return // the pod reports an unreachable store
-		}
-		since = cmp.Or(since, now.Add(-time.Hour))
-		for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Since: since}) {
-			if err != nil {
-				return
-			}
-			if id := o.Trigger.String(); o.Session == "" && !seen[id].Equal(o.Ended) {
-				seen[id] = o.Ended
-				w.addOutcome(&o)
-			}
-		}
-		since = now.Add(-overlap)
-		maps.DeleteFunc(seen, func(_ string, ended time.Time) bool { return ended.Before(since) })
-	}
-	for sleep(ctx, copyInterval) {
-		poll(ctx, time.Minute)
-	}
-	poll(context.WithoutCancel(ctx), time.Second)
-}
-
-// keepSmall expires and compacts objects until ctx ends.
-func (w *Writer) keepSmall(ctx context.Context) {
-	for {
-		w.written.Store(0)
-		now := time.Now()
-		err := errors.Join(w.archive.expire(ctx, now.Add(-w.opts.MaxAge), w.opts.MaxSize), w.archive.compact(ctx, now.Add(-time.Minute)))
-		wait := expireInterval
-		if err != nil && ctx.Err() == nil {
-			w.opts.Logger.WarnContext(ctx, "cannot expire or compact the archive; retrying in five minutes", slog.Any("error", err))
-			wait = 5 * time.Minute
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-w.expireNow:
-		case <-time.After(wait):
-		}
-	}
+// noteFleet decides whether small chunks are packed. Pods of version 0.3.0 can neither read nor
+// expire segments, so packing waits until they have been upgraded.
+func (w *Writer) noteFleet(pods []core.Pod) {
+	w.packs.Store(!slices.ContainsFunc(pods, func(p core.Pod) bool { return p.ArchiveFormat == 1 }))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/adoptcmd"
 	"github.com/belfry-io/belfry/cli/internal/analyzecmd"
+	"github.com/belfry-io/belfry/cli/internal/archivecmd"
 	"github.com/belfry-io/belfry/cli/internal/auditcmd"
 	"github.com/belfry-io/belfry/cli/internal/benchcmd"
 	"github.com/belfry-io/belfry/cli/internal/calendarcmd"
@@ -53,6 +54,7 @@ func newApp(env *cmdutil.Env) *cli.App {
 			lockscmd.New(env),
 			doctorcmd.New(env),
 			auditcmd.New(env),
+			archivecmd.New(env),
 			maintenancecmd.New(env),
 			tokencmd.New(env),
 			adoptcmd.New(env),

@@ -66,6 +66,27 @@ func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outc
 	}
 }
 
+// VisibleOutcomes returns the outcomes whose jobs the access in ctx may see (see [WithAccess]). Use it
+// for outcomes from another source, such as an archive.
+func (s *Scheduler) VisibleOutcomes(ctx context.Context, all iter.Seq2[Outcome, error]) iter.Seq2[Outcome, error] {
+	return func(yield func(Outcome, error) bool) {
+		visibility := s.newVisibility(ctx)
+		for o, err := range all {
+			visible := false
+			if err == nil {
+				visible, err = visibility.of(ctx, o.Job)
+			}
+			if err != nil {
+				yield(Outcome{}, err)
+				return
+			}
+			if visible && !yield(o, nil) {
+				return
+			}
+		}
+	}
+}
+
 func (q *OutcomeQuery) selects(o *Outcome) bool {
 	switch {
 	case len(q.Kinds) > 0 && !slices.Contains(q.Kinds, o.Kind):

@@ -76,6 +76,8 @@ func (h *podHost) Request(ctx context.Context, r pod.Request) (pod.Reply, error)
 
 func (h *podHost) Describe(info *fleet.Info) {
 	info.ArchivesAudit = h.scheduler.archiveAudit != nil
+	info.Archive = h.scheduler.describeArchive()
+	info.ArchiveFormat = archiveFormat
 	info.Sets = h.scheduler.sets.hashes()
 }
 

@@ -132,6 +132,9 @@ type Pod struct {
 	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
 	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
 
+	Archive       *ArchiveStatus `json:"archive,omitempty"` // nil if the pod has no archive, or runs version 0.3.0 or earlier
+	ArchiveFormat int            `json:"-"`                 // highest format of archives that the pod's version reads; 0 for none
+
 	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
 }
 
@@ -176,6 +179,8 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			Finishing:         info.Finishing,
 			Cordoned:          info.Cordoned,
 			Outdated:          !info.Migrates,
+			Archive:           publicArchiveStatus(info.Archive),
+			ArchiveFormat:     archiveFormatOf(info),
 			HandlersTruncated: info.Truncated,
 		})
 	}

@@ -24,21 +24,22 @@ import (
 //
 // A Scheduler does not need to be closed. The code that opened the store must close the store.
 type Scheduler struct {
-	store        Store
-	opts         Options
-	clock        *clock.Clock
-	client       *storeio.Client
-	templates    *jobdef.Cache // definitions that RunWith has read
-	podClocks    fleet.ClockPoller
-	sets         jobSets
-	tokens       tokenCache
-	lastAudit    atomic.Int64 // time of the latest audit entry
-	archiveAudit func(context.Context, []AuditEntry) error
-	queues       taskQueues
-	enqueued     enqueueClock
-	debounced    debounceQueue
-	taskIDs      keyspace.TaskIDs
-	fewJobs      atomic.Bool // the last survey could read all jobs
+	store         Store
+	opts          Options
+	clock         *clock.Clock
+	client        *storeio.Client
+	templates     *jobdef.Cache // definitions that RunWith has read
+	podClocks     fleet.ClockPoller
+	sets          jobSets
+	tokens        tokenCache
+	lastAudit     atomic.Int64 // time of the latest audit entry
+	archiveAudit  func(context.Context, []AuditEntry) error
+	archiveStatus atomic.Pointer[func() ArchiveStatus]
+	queues        taskQueues
+	enqueued      enqueueClock
+	debounced     debounceQueue
+	taskIDs       keyspace.TaskIDs
+	fewJobs       atomic.Bool // the last survey could read all jobs
 
 	mu       sync.Mutex
 	handlers map[string]Handler

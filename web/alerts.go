@@ -57,6 +57,7 @@ func (x *snapshot) alerts() []alert {
 		list = append(list, alert{Severity: severity(f.Severe), Kind: alertMigration, Title: "Migration: " + title, Detail: detail, Remedy: f.Remedy, Since: x.migration.Started})
 	}
 	list = append(list, x.podAlerts()...)
+	list = append(list, x.archiveAlerts()...)
 	if x.failedTasks > 0 {
 		list = append(list, x.failedTasksAlert())
 	}

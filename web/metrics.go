@@ -59,6 +59,8 @@ type Metrics struct {
 
 	storeUsed, storeLimit, storeLow *prometheus.Desc
 
+	archiveFailing *prometheus.Desc
+
 	queues queueGauges
 }
 
@@ -110,6 +112,8 @@ func NewMetrics() *Metrics {
 		storeUsed:  desc("store_used_bytes", "Bytes in use in the store. Aggregate across pods with max."),
 		storeLimit: desc("store_limit_bytes", "Bytes at which the store is full. Aggregate across pods with max."),
 		storeLow:   desc("store_space_low", "Whether the store is full or nearly full (1) or not (0). Aggregate across pods with max."),
+
+		archiveFailing: desc("archive_failing_pods", "Number of pods that have a problem with their archive. Aggregate across pods with max.", "problem"),
 
 		queues: newQueueGauges(),
 	}
@@ -177,7 +181,7 @@ func (m *Metrics) Describe(c chan<- *prometheus.Desc) {
 	}
 	for _, d := range []*prometheus.Desc{
 		m.jobs, m.pods, m.running, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge,
-		m.storeUsed, m.storeLimit, m.storeLow,
+		m.storeUsed, m.storeLimit, m.storeLow, m.archiveFailing,
 	} {
 		c <- d
 	}
@@ -257,6 +261,9 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	sendGauge(c, m.failedTasks, float64(x.failedTasks))
 	sendGauge(c, m.overdueTasks, float64(x.overdueTaskCount()))
 	sendGauge(c, m.censusAge, x.censusAge())
+	for _, p := range explain.ArchiveProblems(x.pods, x.now) {
+		sendGauge(c, m.archiveFailing, float64(len(p.Pods)), p.Kind)
+	}
 	if m.JobLabel {
 		m.collectJobs(x, c)
 	}

@@ -120,6 +120,14 @@ groups:
           summary: The store is full or nearly full
           description: A full store rejects new jobs or stops all runs. Run `belfry doctor` for the steps that free space.
 
+      - alert: BelfryArchiveFailing
+        expr: max by (problem) (belfry_archive_failing_pods) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive has a problem on {{ $value }} pods: {{ $labels.problem }}"
+          description: Logs and history may be lost, or the archive may outgrow its limits. Run `belfry doctor` for the cause.
+
       # Example of a per-job alert for a backup that has not succeeded in 26 hours. It requires
       # --http-job-metrics.
       #

@@ -37,6 +37,8 @@ const (
 	ManageTokens // list, create or revoke tokens
 	HoldStarts   // start or end a hold
 	CordonPod    // cordon or uncordon a pod
+
+	ForgetArchive // remove a published archive location
 )
 
 // An effect is what an operation does to the store.
@@ -82,6 +84,8 @@ var rules = map[Operation]rule{
 	ManageTokens: {role: core.RoleAdmin, effect: controlling},
 	HoldStarts:   {role: core.RoleAdmin, effect: controlling},
 	CordonPod:    {role: core.RoleAdmin, effect: controlling},
+
+	ForgetArchive: {role: core.RoleAdmin, effect: controlling},
 }
 
 // Role returns the lowest role that may perform the operation. For an unknown operation it returns

@@ -360,3 +360,13 @@ func (c *Client) ArchiveMissing(ctx context.Context, q archive.OutcomeQuery) ([]
 func (c *Client) ArchiveOutcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
 	return stream[core.Outcome](ctx, c, "ArchiveOutcomes", q)
 }
+
+// ArchiveLocations calls the server's method of the same name.
+func (c *Client) ArchiveLocations(ctx context.Context) ([]archive.Location, error) {
+	return get[[]archive.Location](ctx, c, "ArchiveLocations")
+}
+
+// ForgetArchive calls the server's method of the same name.
+func (c *Client) ForgetArchive(ctx context.Context, url, host string) error {
+	return c.call(ctx, "ForgetArchive", nil, url, host)
+}

@@ -45,18 +45,46 @@ func (l *Local) ArchiveLines(ctx context.Context, q archive.LinesQuery) (archive
 	return fromArchive(ctx, l, q.Job, q, Archive.Lines)
 }
 
-// ArchiveMissing calls [archive.Reader.Missing] for a visible job.
-func (l *Local) ArchiveMissing(ctx context.Context, q archive.OutcomeQuery) ([]string, error) {
-	return fromArchive(ctx, l, q.Job, q, Archive.Missing)
+// archiveForOutcomes returns the archive if ctx may make the query.
+func (l *Local) archiveForOutcomes(ctx context.Context, q *archive.OutcomeQuery) (Archive, error) {
+	if q.Job != "" || !q.AllJobs {
+		return l.archiveFor(ctx, q.Job)
+	}
+	if l.Archive == nil {
+		return nil, archive.ErrNoArchive
+	}
+	return l.Archive, nil
 }
 
-// ArchiveOutcomes calls [archive.Reader.Outcomes] for a visible job.
+// ArchiveMissing calls [archive.Reader.Missing] for a visible job, or for all jobs.
+func (l *Local) ArchiveMissing(ctx context.Context, q archive.OutcomeQuery) ([]string, error) {
+	a, err := l.archiveForOutcomes(ctx, &q)
+	if err != nil {
+		return nil, err
+	}
+	return a.Missing(ctx, q)
+}
+
+// ArchiveOutcomes calls [archive.Reader.Outcomes], and omits the outcomes of jobs that ctx may not see.
 func (l *Local) ArchiveOutcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
-	a, err := l.archiveFor(ctx, q.Job)
+	a, err := l.archiveForOutcomes(ctx, &q)
 	if err != nil {
 		return func(yield func(core.Outcome, error) bool) { yield(core.Outcome{}, err) }
 	}
-	return a.Outcomes(ctx, q)
+	if q.Job != "" {
+		return a.Outcomes(ctx, q)
+	}
+	return l.VisibleOutcomes(ctx, a.Outcomes(ctx, q))
+}
+
+// ArchiveLocations calls [archive.Locations].
+func (l *Local) ArchiveLocations(ctx context.Context) ([]archive.Location, error) {
+	return archive.Locations(ctx, l.Store())
+}
+
+// ForgetArchive calls [archive.Forget] for an administrator, and adds an entry to the audit log.
+func (l *Local) ForgetArchive(ctx context.Context, url, host string) error {
+	return l.ChangeArchive(ctx, url, "forgot", func() error { return archive.Forget(ctx, l.Store(), url, host) })
 }
 
 // An ArchiveClient has the archive methods of [Local] and [Client].

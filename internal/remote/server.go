@@ -26,7 +26,7 @@ var methodsByOperation = map[operation.Operation][]string{
 	operation.ReadCluster:    {"Pods", "Survey", "Locks", "Maintenance"},
 	operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore"},
 	operation.ReadAudit:      {"Audit", "FullAudit"},
-	operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes"},
+	operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes", "ArchiveLocations"},
 	operation.PauseJob:       {"Pause", "Resume"},
 	operation.SkipFireTimes:  {"Skip", "Unskip"},
 	operation.RunJob:         {"RunNow"},
@@ -41,6 +41,7 @@ var methodsByOperation = map[operation.Operation][]string{
 	operation.ManageTokens:   {"CreateToken", "RevokeToken", "Tokens"},
 	operation.HoldStarts:     {"Hold", "EndHold"},
 	operation.CordonPod:      {"Cordon", "Uncordon"},
+	operation.ForgetArchive:  {"ForgetArchive"},
 }
 
 // Methods returns the methods of [Local] that a client may call, and the operation that each one

@@ -6,16 +6,13 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
@@ -25,31 +22,17 @@ import (
 
 var size = flag.Int64("bytes", 20_000_000, "size of the output in TestLargeLog")
 
-// startS3 starts an S3 server, sets fixed keys and returns the URL of an archive.
-func startS3(t *testing.T) string {
-	t.Helper()
-	objects := s3mem.New()
-	if err := objects.CreateBucket("logs"); err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewServer(gofakes3.New(objects).Server())
-	t.Cleanup(server.Close)
-	t.Setenv("BELFRY_ARCHIVE_ACCESS_KEY", "test-key")
-	t.Setenv("BELFRY_ARCHIVE_SECRET_KEY", "test-secret")
-	return "s3://logs/belfry?region=us-east-1&endpoint=" + server.URL
-}
-
 type cluster struct {
 	t        *testing.T
 	bin, url string
 	pod      *proctest.Pod
 }
 
-func start(t *testing.T, bin, location string) *cluster {
+func start(t *testing.T, bin, location string, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, bin: bin, url: proctest.StartRedis(t).URL("")}
-	c.pod = proctest.StartPod(t, bin, "worker", "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir(),
-		"--session-ttl", waitfor.Limit.String())
+	flags = append(flags, "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir(), "--session-ttl", waitfor.Limit.String())
+	c.pod = proctest.StartPod(t, bin, "worker", flags...)
 	c.await("worker", "pods")
 	return c
 }
@@ -105,10 +88,11 @@ func TestLargeLog(t *testing.T) {
 	}
 	bin, script := proctest.BuildBelfry(t), fmt.Sprintf("seq 100000000000 | head -c %d", *size)
 	want := digest(t, exec.Command("sh", "-c", script))
-	for name, location := range map[string]string{"directory": t.TempDir(), "s3": startS3(t)} {
+	s3 := startS3(t)
+	for name, location := range map[string]string{"directory": t.TempDir(), "s3": s3.url} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, bin, location)
-			reader, err := archive.Open(location, &archive.Options{AccessKey: "test-key", SecretKey: "test-secret"})
+			reader, err := archive.Open(location, keys())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -126,12 +110,41 @@ func TestLargeLog(t *testing.T) {
 			if !bytes.Equal(got, want) || grown >= 50e6 {
 				t.Errorf("the log has the digest %x, want %x; the pod grew by %d bytes", got, want, grown)
 			}
+			if location == s3.url {
+				s3.latency.Store(int64(*latency))
+				defer s3.latency.Store(0)
+				timePages(t, reader)
+			}
 		})
 	}
 }
 
+// timePages reads the first, a middle and the last page of the large log, and one page of a search.
+func timePages(t *testing.T, reader archive.Reader) {
+	t.Helper()
+	log, err := reader.Log(t.Context(), archive.LogQuery{Job: "large"})
+	check(t, err)
+	read := func(q archive.LinesQuery) (archive.LinesPage, time.Duration) {
+		q.LogQuery = log.Query()
+		begin := time.Now()
+		page, err := reader.Lines(t.Context(), q)
+		check(t, err)
+		return page, time.Since(begin)
+	}
+	var slowest time.Duration
+	for _, from := range []int64{1, log.Lines / 2, log.Lines - 199} {
+		page, took := read(archive.LinesQuery{From: from})
+		slowest = max(slowest, took)
+		if len(page.Lines) != 200 || page.Lines[0].Text != strconv.FormatInt(from, 10) {
+			t.Errorf("the page from line %d is %+v", from, page)
+		}
+	}
+	_, search := read(archive.LinesQuery{Search: "absent"})
+	timing.Reportf(t, "at %v of latency, the slowest page took %v, and a page of a search %v", *latency, slowest, search)
+}
+
 func TestKilledPodLeavesAnIncompleteLogOnS3(t *testing.T) {
-	c := start(t, proctest.BuildBelfry(t), startS3(t))
+	c := start(t, proctest.BuildBelfry(t), startS3(t).url)
 	c.run("short", "echo done", "--follow")
 	c.await("deleted", "job", "delete", "short")
 	c.await(" succeeded ", "runs", "short", "--since", "-90d")

@@ -48,6 +48,38 @@ func testArchive(t *testing.T, released, current string) {
 	}
 }
 
+// testMixedArchive checks that the release reads the small logs of a current pod as long as a pod of the
+// release is running, and that the current version reads small logs of both formats afterwards.
+func testMixedArchive(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
+	dir := filepath.Join(x.dir, "archive")
+	// The output is longer than the store keeps, so only the archive has its first line.
+	write(t, filepath.Join(x.dir, "printer"), `echo "first line of $BELFRY_JOB"; seq 5000`)
+	runOn := func(queue, job string) {
+		p := startServing(t, current, x.s, "current", "--archive", dir, "--archive-spool", t.TempDir(), "--queues", queue)
+		x.do(current, "job add "+job+" --schedule manual --queue "+queue+" -- sh DIR/printer")
+		x.do(current, "job run "+job)
+		x.pending(current, 0, job)
+		stop(p)
+	}
+	expect := func(bin, job string) {
+		if out := must(t, bin, x.s, "job logs --full "+job).out; !strings.HasPrefix(out, "first line of "+job+"\n") {
+			t.Errorf("the log of %s starts with %.30q", job, out)
+		}
+	}
+	old := startServing(t, released, x.s, "released", "--archive", dir, "--archive-spool", t.TempDir())
+	runOn("new", "during")
+	expect(released, "during")
+	stop(old)
+
+	runOn("new", "after")
+	expect(current, "during")
+	expect(current, "after")
+	if segments, _ := filepath.Glob(filepath.Join(dir, "segments", "*", "*")); len(segments) == 0 {
+		t.Error("no log was packed after the upgrade")
+	}
+}
+
 // expectLog checks the whole output of an attempt of the printer's latest run.
 func (x *scenario) expectLog(bin string, attempt int) {
 	x.t.Helper()

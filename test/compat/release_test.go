@@ -82,6 +82,7 @@ func checksFor(commit string) map[string]check {
 			"resumed-migration":   testResumedMigration,
 			"abandoned-migration": testAbandonedMigration,
 			"archive":             testArchive,
+			"archive-mixed":       testMixedArchive,
 			"archived-audit":      testArchivedAudit(commit),
 			"declarations":        testDeclarations,
 			"split-notifications": testSplitNotifications,

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/remote"
@@ -30,6 +31,7 @@ type Administrator interface {
 	AuditLog
 	TokenManager
 	MaintenanceController
+	ArchiveManager
 }
 
 // JobReader reads jobs and their status.
@@ -139,6 +141,12 @@ type AuditLog interface {
 
 	// FullAudit is like Audit, but it includes the entries in the archive.
 	FullAudit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error]
+}
+
+// ArchiveManager lists and forgets the archives that pods have published.
+type ArchiveManager interface {
+	ArchiveLocations(ctx context.Context) ([]archive.Location, error)
+	ForgetArchive(ctx context.Context, url, host string) error
 }
 
 // TokenManager manages the named tokens of the HTTP API.

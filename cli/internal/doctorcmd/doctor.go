@@ -28,6 +28,7 @@ func New(env *cmdutil.Env) *cli.Command {
 - The backend: latency, clock, settings, and whether it was rolled back or emptied.
 - An unfinished migration or restore, and holds for maintenance.
 - Pods that send no heartbeats, have no free workers, are shutting down or have a wrong clock.
+- An archive that accepts no writes, or does not keep its limits.
 - Jobs that no pod can run, and jobs that are overdue, stuck or failing.
 - Tasks that have failed, and due tasks that no pod can run or that are overdue.
 - Calendars that have no future dates.
@@ -51,7 +52,7 @@ is unreachable.
 
 // Severities of a finding.
 const (
-	severe = "severe" // jobs are not running, or claims can be lost
+	severe = "severe" // jobs are not running, or claims or archived data can be lost
 	notice = "notice" // informational
 )
 
@@ -212,6 +213,7 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 	d.checkPods(pods)
 	d.checkMaintenance(survey.Maintenance, pods)
 	d.checkClocks(pods)
+	d.checkArchive(pods)
 	if err := d.checkJobs(ctx, s, survey); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func archiveFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: cmdutil.FlagArchive, Usage: "keep whole logs and all outcomes at `LOCATION`: a directory, or s3://bucket/prefix with the optional parameters endpoint and region [$" + cmdutil.EnvArchive + "]"},
 		&cli.StringFlag{Name: "archive-max-age", Value: "90d", Usage: "delete archived data after `DURATION` [$" + envMaxAge + "]"},
-		&cli.StringFlag{Name: "archive-max-size", Value: "10GB", Usage: "delete the oldest archived data if the compressed archive exceeds `SIZE` [$" + envMaxSize + "]"},
+		&cli.StringFlag{Name: "archive-max-size", Value: "10GB", Usage: "delete the oldest archived data if the archive uses more disk or bucket space than `SIZE` [$" + envMaxSize + "]"},
 		&cli.StringFlag{Name: "archive-spool", Usage: "`DIR` for up to 1 GiB of output that waits for the archive; the default is the temporary directory [$" + envSpool + "]"},
 	}
 }

@@ -3,42 +3,186 @@ package runscmd
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/archive"
+	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// archived adds the job's archived outcomes that the store no longer has. If the archive cannot be
-// read, the page gets a note, so that the store's history is still shown.
-func (g *collector) archived(ctx context.Context) {
+const (
+	// maxPassedOver limits the archived outcomes that a query without a job reads and does not select.
+	maxPassedOver = 500_000
+
+	// fullIncidentLog is the length from which the incident log may have lost entries.
+	fullIncidentLog = 9_900
+)
+
+// archived adds the archived outcomes that the store no longer has. If the archive cannot be read,
+// the page gets a note, so that the store's history is still shown.
+func (g *collector) archived(ctx context.Context, s client.Client) {
 	q := g.query
-	requested := archive.OutcomeQuery{Job: q.job, Since: q.since, Until: q.end()}
+	if q.onlyIncidents() && q.job == "" && g.incidentLogSuffices(ctx, s) {
+		return
+	}
+	requested := archive.OutcomeQuery{Job: q.job, AllJobs: q.job == "", Since: q.since, Until: q.end()}
 	missing, err := q.archive.Missing(ctx, requested)
 	if err == nil {
 		err = g.addArchived(ctx, requested)
 	}
-	if g.found.missing = missing; err != nil && !errors.Is(err, archive.ErrNoArchive) {
-		g.found.missing = append(g.found.missing, err.Error())
+	switch {
+	case errors.Is(err, archive.ErrNoArchive):
+		missing = g.notesWithoutArchive(ctx, s)
+	case errors.Is(err, core.ErrInvalid) && q.job == "":
+		missing = append(missing, "the server is too old to read the archive for all jobs; give a JOB")
+	case err != nil:
+		missing = append(missing, err.Error())
+	case len(missing) == 0:
+		missing = g.notesOnUnarchived()
 	}
+	slices.Sort(missing)
+	g.found.missing = slices.Compact(missing)
 }
 
 func (g *collector) addArchived(ctx context.Context, requested archive.OutcomeQuery) error {
-	q, n := g.query, 0
+	q := g.query
+	var selected, passedOver int
 	var last time.Time
 	for o, err := range q.archive.Outcomes(ctx, requested) {
-		if err != nil || q.limit > 0 && n > q.limit && o.Ended.Before(last) {
+		if err != nil || q.limit > 0 && selected > q.limit && o.Ended.Before(last) {
 			return err
 		}
-		if q.selects(&o) {
-			n, last = n+1, o.Ended
+		if oldest, cut := g.cutHistories[o.Job]; cut && !o.Ended.Before(oldest) {
+			delete(g.cutHistories, o.Job) // the archive reaches the history in the store
 		}
+		if !g.selectsArchived(&o) {
+			passedOver++
+			if q.job == "" && passedOver > maxPassedOver {
+				return fmt.Errorf("the archive was read only back to %s, because it has many other outcomes; give a JOB, or continue with --until %[1]s",
+					o.Ended.UTC().Format(time.RFC3339Nano))
+			}
+			continue
+		}
+		selected++
+		last = o.Ended
 		// The store decides about a skip of a future fire time, which may have been undone.
 		if g.outcomes[o.Trigger.String()] == nil && (!o.OnRequest() || o.Fire.Before(g.found.now)) {
 			g.add(&o)
 		}
 	}
 	return nil
+}
+
+// selectsArchived applies the filters that the store has applied to its own outcomes.
+func (g *collector) selectsArchived(o *core.Outcome) bool {
+	q := g.query
+	if q.job != "" {
+		return q.selects(o)
+	}
+	_, known := g.found.ended[o.Job]
+	isTask := strings.Contains(o.Job, "~")
+	if q.filtersJobs() && !known || isTask && o.Kind == core.Succeeded {
+		return false
+	}
+	return strings.HasPrefix(o.Job, q.jobs.Prefix) && q.selects(o)
+}
+
+// noteCutHistory remembers a job whose history in the store begins after the start of the query.
+func (g *collector) noteCutHistory(job *core.JobStatus) {
+	var kept uint64
+	var oldest time.Time
+	for i := range job.Recent {
+		o := &job.Recent[i]
+		if o.Job != job.ID { // a run with its own payload
+			continue
+		}
+		kept += uint64(max(o.Count, 1)) //nolint:gosec // the count is positive
+		if oldest.IsZero() || o.Ended.Before(oldest) {
+			oldest = o.Ended
+		}
+	}
+	cut := kept < job.Counts.Fires-job.Counts.Pending && oldest.After(g.query.since)
+	if cut && len(g.cutHistories) < core.MaxSurvey {
+		g.cutHistories[job.ID] = oldest
+	}
+}
+
+// cutWithinPage returns a phrase that names the jobs whose history in the store begins within the
+// page, or "" if there are none.
+func (g *collector) cutWithinPage() string {
+	var pageEnd time.Time
+	if all := g.newest(); g.query.limit > 0 && len(all) > g.query.limit {
+		pageEnd = all[g.query.limit-1].Ended
+	}
+	var jobs []string
+	for job, oldest := range g.cutHistories {
+		if oldest.After(pageEnd) {
+			jobs = append(jobs, job)
+		}
+	}
+	if len(jobs) == 0 {
+		return ""
+	}
+	first := slices.Min(jobs)
+	phrase := fmt.Sprintf("the store has no outcomes of %s before %s", first, explain.UTC(g.cutHistories[first]))
+	if len(jobs) > 1 {
+		phrase += fmt.Sprintf(", and only the latest of %d other jobs", len(jobs)-1)
+	}
+	return phrase
+}
+
+func (g *collector) notesWithoutArchive(ctx context.Context, s client.Client) []string {
+	const remedy = "; to keep all outcomes, start the pods with --archive"
+	if g.query.onlyIncidents() {
+		if g.incidentLogSuffices(ctx, s) {
+			return nil
+		}
+		return []string{"the store keeps only the latest 10,000 unsuccessful outcomes" + remedy}
+	}
+	if cut := g.cutWithinPage(); cut != "" {
+		return []string{cut + remedy}
+	}
+	return nil
+}
+
+// notesOnUnarchived reports the jobs whose archived outcomes end before their history in the store
+// begins.
+func (g *collector) notesOnUnarchived() []string {
+	if end := g.query.end(); !end.IsZero() {
+		for job, oldest := range g.cutHistories {
+			if !oldest.Before(end) { // the query has not read the archive at that time
+				delete(g.cutHistories, job)
+			}
+		}
+	}
+	cut := g.cutWithinPage()
+	if cut == "" {
+		return nil
+	}
+	return []string{cut + ", and the archive ends earlier; try again in a few seconds, and check that every pod has --archive"}
+}
+
+// incidentLogSuffices reports whether the incident log has all unsuccessful outcomes of the page.
+func (g *collector) incidentLogSuffices(ctx context.Context, s client.Client) bool {
+	if g.query.limit > 0 && len(g.outcomes) > g.query.limit {
+		return true
+	}
+	length := 0
+	for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Brief: true, Limit: fullIncidentLog}) {
+		if err != nil {
+			return false
+		}
+		if o.Ended.Before(g.query.since) {
+			return true
+		}
+		length++
+	}
+	return length < fullIncidentLog
 }
 
 func warnMissing(env *cmdutil.Env, reasons []string) {

@@ -39,10 +39,16 @@ func (q *runQuery) read(ctx context.Context, s client.Client) (*runsPage, error)
 	if err != nil {
 		return nil, err
 	}
-	g := &collector{query: q, outcomes: map[string]*core.Outcome{}, found: runsPage{now: now, lines: []runLine{}, ended: map[string]uint64{}}}
+	g := &collector{
+		query:        q,
+		outcomes:     map[string]*core.Outcome{},
+		cutHistories: map[string]time.Time{},
+		found:        runsPage{now: now, lines: []runLine{}, ended: map[string]uint64{}},
+	}
 	err = g.all(ctx, s)
 	if q.archive != nil && (err == nil || errors.Is(err, core.ErrNotFound)) {
-		if g.archived(ctx); len(g.outcomes) > 0 {
+		g.archived(ctx, s)
+		if len(g.outcomes) > 0 {
 			err = nil // the job may have been deleted
 		}
 	}
@@ -58,6 +64,8 @@ type collector struct {
 	live     []core.RunStatus
 	outcomes map[string]*core.Outcome // keyed by trigger, which has at most one outcome
 	found    runsPage
+
+	cutHistories map[string]time.Time // the oldest outcome in the store, for jobs that had earlier ones
 }
 
 func (g *collector) all(ctx context.Context, s client.Client) error {
@@ -94,6 +102,7 @@ func (q *runQuery) onlyIncidents() bool {
 // take adds a job's live runs and recent outcomes to the result.
 func (g *collector) take(job *core.JobStatus) {
 	g.found.ended[job.ID] = job.Counts.Fires - job.Counts.Pending
+	g.noteCutHistory(job)
 	if g.query.wantsLive() {
 		g.live = append(g.live, job.Pending...)
 	}
@@ -157,18 +166,19 @@ func (g *collector) newest() []*core.Outcome {
 
 func (g *collector) done() *runsPage {
 	f := &g.found
+	incomplete := f.incomplete != "" || len(f.missing) > 0
 	slices.SortFunc(g.live, func(a, b core.RunStatus) int {
 		return cmp.Or(b.Fire.Compare(a.Fire), cmp.Compare(a.Job, b.Job))
 	})
 	for i := range g.live {
-		f.lines = append(f.lines, runLine{RunStatus: &g.live[i], incomplete: f.incomplete != ""})
+		f.lines = append(f.lines, runLine{RunStatus: &g.live[i], incomplete: incomplete})
 	}
 	all := g.newest()
 	if n := g.query.limit; n > 0 && len(all) > n {
 		all, f.more = all[:n], true
 	}
 	for _, o := range all {
-		f.lines = append(f.lines, runLine{Outcome: o, incomplete: f.incomplete != ""})
+		f.lines = append(f.lines, runLine{Outcome: o, incomplete: incomplete})
 	}
 	return f
 }

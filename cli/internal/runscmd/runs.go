@@ -39,8 +39,10 @@ and the incident log. Most successful runs are then missing. A note on standard 
 each JSON object has "incomplete": true. For a complete list, give a JOB, a --prefix that matches at
 most 10,000 jobs, or --all.
 
-With a JOB and --since, --until or --before, the command also reads the archive if the pods have one
-(see belfry pod --archive). The archive keeps the outcomes of deleted jobs too.
+With --since, --until or --before, the command also reads the archive if the pods have one (see
+belfry pod --archive). The archive keeps the outcomes of deleted jobs too. If outcomes of that period
+may be missing, a note on standard error gives the reason, and each JSON object has
+"incomplete": true.
 
 If there are more outcomes than --limit, the last line shows how to get the next page.
 
@@ -103,7 +105,7 @@ func listRuns(env *cmdutil.Env, c *cli.Context) error {
 			nextPage(w)
 		})
 	}
-	if q.job == "" || q.live || c.Bool("follow") || q.since.IsZero() && q.end().IsZero() && !c.IsSet(cmdutil.FlagArchive) {
+	if q.live || c.Bool("follow") || q.since.IsZero() && q.end().IsZero() && !c.IsSet(cmdutil.FlagArchive) {
 		return env.WithClient(c, list)
 	}
 	return env.WithArchive(c, func(ctx context.Context, s client.Client, r archive.Reader) error {
@@ -203,8 +205,8 @@ func (q *runQuery) check(c *cli.Context) error {
 		return cmdutil.Usagef("--queue and --label cannot be combined with the job ID %q; remove either those flags or the job ID", q.job)
 	case q.job != "" && q.jobs.Prefix != "":
 		return cmdutil.Usagef("--prefix cannot be combined with the job ID %q; remove one of them", q.job)
-	case c.IsSet(cmdutil.FlagArchive) && (q.job == "" || q.live || follow):
-		return cmdutil.Usagef("--archive requires a JOB and cannot be combined with --live or --follow")
+	case c.IsSet(cmdutil.FlagArchive) && (q.live || follow):
+		return cmdutil.Usagef("--archive cannot be combined with --live or --follow, because the archive has only finished runs; remove one of the flags")
 	case q.all && follow:
 		return cmdutil.Usagef("--all cannot be combined with --follow, because each poll would read every job; use --prefix")
 	case c.IsSet("for") && (!follow || length <= 0):

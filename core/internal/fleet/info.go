@@ -40,11 +40,23 @@ type Info struct {
 	Held              []string            `json:"held,omitempty"`
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
-	ArchivesAudit     bool                `json:"aa,omitempty"`  // see core.Scheduler.ArchiveAudit
+	ArchivesAudit     bool                `json:"aa,omitempty"` // see core.Scheduler.ArchiveAudit
+	Archive           *Archive            `json:"arch,omitempty"`
+	ArchiveFormat     int                 `json:"af,omitempty"`  // highest format of archives that the pod reads
 	Former            []string            `json:"was,omitempty"` // the latest sessions that this process has lost
 	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
 	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see core.Scheduler.Sync
 	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
+}
+
+// Archive is the stored form of core.ArchiveStatus.
+type Archive struct {
+	Location    string       `json:"at"`
+	Writer      string       `json:"id"`
+	Error       string       `json:"err,omitempty"`
+	Since       clock.Micros `json:"since,omitempty"`
+	ExpiryError string       `json:"expiry,omitempty"`
+	LastDrop    clock.Micros `json:"drop,omitempty"`
 }
 
 // HeartbeatTime returns the time of the heartbeat, according to the pod's estimate of the store's

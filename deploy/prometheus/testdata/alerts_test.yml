@@ -122,6 +122,16 @@ tests:
       - {expr: *firing, eval_time: 4m, exp_samples: []}
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="BelfryStoreNearlyFull"}', value: 1}]}
 
+  - name: BelfryArchiveFailing
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_archive_failing_pods{problem="upload"}', values: '2x40'}
+      - {series: 'belfry_archive_failing_pods{problem="expiry"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="BelfryArchiveFailing"}', value: 1}]}
+
   - name: runs that wait in a group raise no alert
     interval: 1m
     input_series:

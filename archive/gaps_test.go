@@ -1,0 +1,135 @@
+package archive
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+func wantNote(t *testing.T, r Reader, q OutcomeQuery, want string) {
+	t.Helper()
+	notes := must(r.Missing(t.Context(), q))
+	if want == "" && len(notes) > 0 || want != "" && (len(notes) != 1 || !strings.Contains(notes[0], want)) {
+		t.Errorf("%+v has the notes %q, want %q", q, notes, want)
+	}
+}
+
+func TestKilledPodLeavesANote(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		finder := NewFinder(f.store, nil)
+		stopped := f.withPod(t, "stopped", WriterOptions{})
+		killed := f.withPod(t, "killed", WriterOptions{})
+		time.Sleep(time.Hour + 30*time.Second)
+		stopped.stop()
+		time.Sleep(10 * time.Second)
+		wantNote(t, finder, OutcomeQuery{Job: "a"}, "")
+
+		killed.kill()
+		at := time.Now()
+		for _, wait := range []time.Duration{time.Second, 5 * time.Minute, time.Hour} {
+			time.Sleep(wait)
+			wantNote(t, finder, OutcomeQuery{Job: "a", Since: at.Add(-2 * time.Second), Until: at}, "pod killed ended before")
+			wantNote(t, finder, OutcomeQuery{Job: "a", Until: at.Add(-2 * time.Minute)}, "")
+			wantNote(t, finder, OutcomeQuery{Job: "a", Since: at.Add(2 * time.Minute)}, "")
+		}
+		wantNote(t, f.Archive, OutcomeQuery{Job: "a"}, "pod killed ended before")
+		if l, _, err := readLedger(t.Context(), f.store, f.w.location()); err != nil || len(l.Writers) != 1 {
+			t.Errorf("the ledger is %+v: %v", l, err)
+		}
+	})
+}
+
+func TestExpiredPeriodIsNoted(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{MaxAge: time.Hour})
+		finder := NewFinder(f.store, nil)
+		start := time.Now()
+		f.run(t, "quiet")
+		time.Sleep(3 * time.Hour)
+		wantNote(t, finder, OutcomeQuery{Job: "quiet", Since: start}, "have expired")
+		wantNote(t, finder, OutcomeQuery{Job: "quiet", Since: time.Now().Add(-time.Hour)}, "")
+		wantNote(t, finder, OutcomeQuery{Job: "quiet"}, "")
+	})
+}
+
+func TestUnwritableArchiveIsNotPublished(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := asBucket(t)
+		f.disk.down.Store(true)
+		pod := f.withPod(t, "mistyped", WriterOptions{})
+		time.Sleep(2 * time.Second)
+		if pod.w.Status().Error == "" {
+			t.Error("the pod reports no failure before its first run")
+		}
+		pod.stop()
+		if all := must(Locations(t.Context(), f.store)); len(all) > 0 {
+			t.Errorf("published %+v", all)
+		}
+	})
+}
+
+func TestBrokenArchiveHidesNoOtherAndCanBeForgotten(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		f.run(t, "greet")
+		time.Sleep(5 * time.Second)
+		other := *f
+		other.Archive = must(Open(t.TempDir(), nil))
+		pod := other.withPod(t, "other", WriterOptions{})
+		time.Sleep(5 * time.Second)
+		if err := Forget(t.Context(), f.store, other.url, ""); !errors.Is(err, core.ErrConflict) || !strings.Contains(err.Error(), "in use by other") {
+			t.Errorf("forgetting an archive in use: %v", err)
+		}
+		pod.stop()
+		for _, folder := range []string{outcomesFolder, gapsFolder} {
+			check(t, os.WriteFile(filepath.Join(other.url, folder), nil, 0o600)) // a file cannot be listed
+		}
+
+		finder := NewFinder(f.store, nil)
+		q := OutcomeQuery{Job: "greet"}
+		var outcomes int
+		var last error
+		for _, err := range finder.Outcomes(t.Context(), q) {
+			last = err
+			if err == nil {
+				outcomes++
+			}
+		}
+		if outcomes != 1 || !errors.Is(last, ErrIncomplete) {
+			t.Errorf("%d outcomes, and then %v", outcomes, last)
+		}
+		wantNote(t, finder, q, "belfry archive forget")
+		must(finder.Log(t.Context(), LogQuery{Job: "greet"}))
+
+		if err := Forget(t.Context(), f.store, other.url, "another-host"); !errors.Is(err, core.ErrNotFound) {
+			t.Errorf("forgetting the directory of another host: %v", err)
+		}
+		check(t, Forget(t.Context(), f.store, other.url, ""))
+		wantNote(t, finder, q, "")
+		if all := must(Locations(t.Context(), f.store)); len(all) != 1 || all[0].URL != f.url || len(all[0].Pods) != 1 {
+			t.Errorf("the locations are %+v", all)
+		}
+	})
+}
+
+func TestLedgerOfAnotherEpochIsDiscarded(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := asBucket(t)
+		at := &location{URL: f.url}
+		must(updateLedger(t.Context(), f.store, at, func(l *ledger) {
+			l.Epoch = "of the backup"
+			l.Listed = time.Now()
+			l.Writers["old"] = writerEntry{Pod: "of the backup"}
+		}))
+		if l, _, err := readLedger(t.Context(), f.store, at); err != nil || len(l.Writers) > 0 || !l.Listed.IsZero() {
+			t.Errorf("the ledger is %+v: %v", l, err)
+		}
+	})
+}

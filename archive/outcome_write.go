@@ -1,0 +1,179 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+const (
+	copyInterval  = 10 * time.Second
+	outcomeMemory = 16 << 20        // weight of the outcomes that wait for the archive
+	eventDelay    = 5 * time.Second // between the end of a run and its event, if the store is slow
+)
+
+var errOutcomesFull = errors.New("too many outcomes are waiting for the archive")
+
+// An outcomeQueue holds the outcomes that the archive has not accepted yet.
+type outcomeQueue struct {
+	flushNow chan struct{}
+
+	mu      sync.Mutex
+	records []record // in the order of arrival, including those that are being uploaded
+	weight  int64
+	gap     outcomeGap
+}
+
+func (w *Writer) addOutcome(o *core.Outcome) {
+	r, err := recordOf(o)
+	q := &w.outcomes
+	q.mu.Lock()
+	if err == nil && q.weight+r.weight() > outcomeMemory {
+		err = errOutcomesFull
+	}
+	if err == nil {
+		q.records = append(q.records, r)
+		q.weight += r.weight()
+	} else {
+		q.gap.add(outcomeGap{From: o.Ended, To: o.Ended, Count: 1})
+	}
+	if q.weight >= batchSize {
+		signal(q.flushNow)
+	}
+	q.mu.Unlock()
+	if err != nil {
+		w.health.noteDropped(0, err)
+	}
+}
+
+// waiting reports whether any outcome or gap has not been stored.
+func (q *outcomeQueue) waiting() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.records) > 0 || q.gap.Count > 0
+}
+
+// storedUntil returns a time before which all outcomes of this pod are in the archive.
+func (q *outcomeQueue) storedUntil(now time.Time) time.Time {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	until := earliest(now, q.gap.From)
+	if len(q.records) > 0 {
+		until = earliest(until, q.records[0].Time)
+	}
+	return until.Add(-eventDelay)
+}
+
+// removeFirst removes n stored outcomes.
+func (q *outcomeQueue) removeFirst(n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for i := range n {
+		q.weight -= q.records[i].weight()
+	}
+	clear(q.records[:n])
+	q.records = q.records[n:]
+}
+
+// uploadOutcomes uploads batches of outcomes until last is closed and all outcomes are stored.
+func (w *Writer) uploadOutcomes(ctx context.Context, last <-chan struct{}) {
+	for final := false; !final; {
+		select {
+		case <-last:
+			final = true
+		case <-w.outcomes.flushNow:
+		case <-time.After(flushInterval):
+		}
+		for wait := time.Second; w.flushOutcomes(ctx) != nil; wait = min(2*wait, maxBackoff) {
+			if !sleep(ctx, wait) {
+				return
+			}
+		}
+	}
+}
+
+func (w *Writer) flushOutcomes(ctx context.Context) error {
+	q := &w.outcomes
+	q.mu.Lock()
+	records := q.records
+	q.mu.Unlock()
+	for o, n := range w.archive.encodeBatches(outcomesFolder, records, min(batchSize, w.limits.outcomeWeight()), func(*batch) {}) {
+		if err := w.put(ctx, o); err != nil {
+			return err
+		}
+		q.removeFirst(n)
+	}
+	select {
+	case <-q.flushNow: // the signal was about the outcomes that are now stored
+	default:
+	}
+	return w.flushGap(ctx)
+}
+
+func (w *Writer) flushGap(ctx context.Context) error {
+	q := &w.outcomes
+	q.mu.Lock()
+	gap := q.gap
+	q.mu.Unlock()
+	if gap.Count == 0 {
+		return nil
+	}
+	if err := w.archive.putGap(ctx, rand.Text(), gap); err != nil {
+		return err
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.gap.Count -= gap.Count
+	if q.gap.Count == 0 {
+		q.gap = outcomeGap{}
+	}
+	return nil
+}
+
+// putGap stores a gap. Readers count gaps with the same ID once.
+func (a *Archive) putGap(ctx context.Context, id string, gap outcomeGap) error {
+	data, err := json.Marshal(gap)
+	if err != nil {
+		return err
+	}
+	return a.putRecords(ctx, gapsFolder, []record{{Entry: Entry{id, gap.To, data}}})
+}
+
+// copyIncidents archives the outcomes that clients record, such as a requested skip. No pod
+// receives an event for them, but they appear in the incident log without a session.
+func (w *Writer) copyIncidents(ctx context.Context, s *core.Scheduler) {
+	const overlap = 5 * time.Second // covers slow writes and stale reads
+	var since time.Time
+	seen := map[string]time.Time{}
+	poll := func(ctx context.Context, timeout time.Duration) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		now, err := s.Now(ctx)
+		if err != nil {
+			return // the pod reports an unreachable store
+		}
+		since = cmp.Or(since, now.Add(-time.Hour))
+		for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Since: since}) {
+			if err != nil {
+				return
+			}
+			if id := o.Trigger.String(); o.Session == "" && !seen[id].Equal(o.Ended) {
+				seen[id] = o.Ended
+				w.addOutcome(&o)
+			}
+		}
+		since = now.Add(-overlap)
+		maps.DeleteFunc(seen, func(_ string, ended time.Time) bool { return ended.Before(since) })
+	}
+	for sleep(ctx, copyInterval) {
+		poll(ctx, time.Minute)
+	}
+	poll(context.WithoutCancel(ctx), time.Second)
+}
