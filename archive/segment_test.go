@@ -41,9 +41,9 @@ func (f *fixture) count(t *testing.T, folder string) int {
 func (f *fixture) restartAfter(t *testing.T, wait time.Duration) *fixture {
 	t.Helper()
 	f.stop()
-	time.Sleep(wait)
+	sleep(t.Context(), wait)
 	restarted := f.withPod(t, "restarted", WriterOptions{})
-	time.Sleep(2 * reportInterval)
+	sleep(t.Context(), 2*reportInterval)
 	return restarted
 }
 
