@@ -21,12 +21,12 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// A faulty is a directory that can reject writes and deletions, and counts its calls.
+// A faulty is a directory that can reject writes, reads and deletions, and counts its calls.
 type faulty struct {
 	directory
 
-	down, undeletable          atomic.Bool
-	puts, gets, lists, removes atomic.Int64
+	down, undeletable, unreadable atomic.Bool
+	puts, gets, lists, removes    atomic.Int64
 }
 
 func (f *faulty) put(ctx context.Context, key string, data []byte) error {
@@ -40,6 +40,9 @@ func (f *faulty) put(ctx context.Context, key string, data []byte) error {
 }
 
 func (f *faulty) get(ctx context.Context, key string, part span) ([]byte, error) {
+	if f.unreadable.Load() {
+		return nil, errors.New("reading is not permitted")
+	}
 	f.gets.Add(1)
 	return f.directory.get(ctx, key, part)
 }

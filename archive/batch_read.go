@@ -26,13 +26,12 @@ func (s *selection) overlaps(oldest, newest time.Time) bool {
 // entries returns the selected entries of a folder, newest first, with one entry for each ID.
 func (a *Archive) entries(ctx context.Context, folder string, s *selection) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		seen := map[string]bool{}
+		var seen recentSet
 		var last time.Time
 		emit := func(e Entry) bool {
-			if seen[e.ID] || len(seen) > 0 && e.Time.After(last) { // a repeated scan may find newer entries
+			if !last.IsZero() && e.Time.After(last) || !seen.add(e.ID) { // a repeated scan may find newer entries
 				return true
 			}
-			seen[e.ID] = true
 			last = e.Time
 			return yield(e, nil)
 		}

@@ -38,7 +38,7 @@ func (c *chunk) end() int64 { return c.offset + c.size }
 func (c *chunk) plausible() bool { return c.size <= chunkSize && c.lines <= c.size }
 
 // compareChunks orders the chunks of a run by attempt and position.
-func compareChunks(a, b chunk) int { //nolint:gocritic // the signature that package slices needs
+func compareChunks(a, b chunk) int {
 	return cmp.Or(
 		cmp.Compare(a.attempt, b.attempt),
 		cmp.Compare(a.token, b.token),

@@ -112,22 +112,25 @@ func (m *merger[T]) merge(ctx context.Context, c *compaction, objects []object, 
 	}
 	load := func(ctx context.Context, o object) (input, error) {
 		items, err := m.load(ctx, o.key)
-		return input{object: o, items: items, err: err}, nil
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errCorrupt) { // the other objects can be merged
+			return input{err: err}, nil
+		}
+		return input{object: o, items: items}, err
 	}
 	share := func(o object) float64 { return max(1.0/concurrentScans, float64(o.size)/(256<<10)) }
 
 	var inputs []object
 	var items []T
 	var weight int64
-	for in := range prefetch(ctx, each(objects), share, load) {
+	for in, err := range prefetch(ctx, each(objects), share, load) {
 		switch {
+		case err != nil:
+			return err
 		case errors.Is(in.err, fs.ErrNotExist):
 			continue
 		case errors.Is(in.err, errCorrupt):
 			c.unreadable = in.err
 			continue
-		case in.err != nil:
-			return in.err
 		}
 		inputs = append(inputs, in.object)
 		items = append(items, in.items...)

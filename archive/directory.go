@@ -85,9 +85,8 @@ func (d directory) get(ctx context.Context, key string, part span) ([]byte, erro
 	if err != nil {
 		return nil, wrapFile(err)
 	}
-	defer f.Close()
 	data, err := io.ReadAll(io.NewSectionReader(f, part.offset, part.size))
-	return data, wrapFile(err)
+	return data, wrapFile(errors.Join(err, f.Close()))
 }
 
 func (d directory) remove(_ context.Context, keys []string) error {
@@ -174,4 +173,25 @@ func (d directory) folders(_ context.Context, folder string) ([]string, error) {
 		}
 	}
 	return names, nil
+}
+
+// identity returns a random text that is stored in the directory, and is therefore the same on all
+// hosts that share it.
+func (d directory) identity() (string, error) {
+	name := d.path(markerFolder + "/directory")
+	data, err := os.ReadFile(name) //nolint:gosec // the path is the archive's own
+	if !errors.Is(err, fs.ErrNotExist) {
+		return string(data), wrapFile(err)
+	}
+	candidate := name + "-" + rand.Text()[:8]
+	if err := writeFile(candidate, []byte(rand.Text())); err != nil {
+		return "", wrapFile(err)
+	}
+	// A link fails if another pod was faster. Some file systems have no links.
+	if err := os.Link(candidate, name); err != nil && !errors.Is(err, fs.ErrExist) {
+		_ = os.Rename(candidate, name) // the next read reports a failure
+	}
+	_ = os.Remove(candidate)      // a leftover is harmless
+	data, err = os.ReadFile(name) //nolint:gosec // see above
+	return string(data), wrapFile(err)
 }

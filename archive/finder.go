@@ -39,7 +39,6 @@ func (f *Finder) Archives(ctx context.Context) ([]*Archive, error) {
 }
 
 type published struct {
-	all      []location
 	near     []*Archive
 	far      []location // directories on other machines
 	unopened error      // why an archive could not be opened
@@ -53,7 +52,6 @@ func (f *Finder) find(ctx context.Context) (found published, err error) {
 	if len(all) == 0 {
 		return found, ErrNoArchive
 	}
-	found.all = all
 	for _, l := range all {
 		if !l.visibleFrom(ctx, f.host) {
 			found.far = append(found.far, l)
@@ -182,13 +180,11 @@ func (f *Finder) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[core.Ou
 				lists[i] = unlessUnreadable(a, lists[i], &skipped)
 			}
 		}
-		seen := map[string]bool{} // several archives may hold an outcome of the same trigger
+		var seen recentSet // several archives may hold an outcome of the same trigger
 		for outcome, err := range mergeNewestFirst(lists, compareOutcomes) {
-			trigger := outcome.Trigger.String()
-			if err == nil && seen[trigger] {
+			if err == nil && len(archives) > 1 && !seen.add(outcome.Trigger.String()) {
 				continue
 			}
-			seen[trigger] = true
 			if !yield(outcome, err) || err != nil {
 				return
 			}

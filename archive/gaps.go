@@ -7,17 +7,16 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/belfry-io/belfry/core"
 )
 
-// An outcomeGap is a period whose outcomes may be missing. Either a pod dropped Count outcomes
-// because its buffer was full, or Pod ended without archiving its last outcomes.
+// An outcomeGap is a period whose outcomes may be missing. A pod dropped Count outcomes because
+// its buffer was full, or Pod ended without archiving its last outcomes, or the archive began at To.
 type outcomeGap struct {
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
 	Count int       `json:"count"`
 	Pod   string    `json:"pod,omitempty"`
+	Began bool      `json:"began,omitempty"`
 }
 
 func (g *outcomeGap) add(other outcomeGap) {
@@ -37,8 +36,11 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 	selected := selection{since: q.Since, until: q.Until}
 	var dropped, lost outcomeGap
 	var pods []string
+	var began time.Time
 	for _, g := range gaps {
 		switch {
+		case g.Began:
+			began = earliest(began, g.To)
 		case !selected.overlaps(g.From, g.To):
 		case g.Count > 0:
 			dropped.add(g)
@@ -48,6 +50,9 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 		}
 	}
 	var notes []string
+	if q.asksBackTo(began) {
+		notes = append(notes, fmt.Sprintf("the archive has no outcomes from before %s, when it was enabled", noteTime(began)))
+	}
 	if dropped.Count > 0 {
 		notes = append(notes, dropped.note(fmt.Sprintf("the archive did not accept %d outcomes of all jobs in time", dropped.Count)))
 	}
@@ -58,6 +63,13 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 		notes = append(notes, lost.note(fmt.Sprintf("pods ended %d times before they had archived their last outcomes (%s)", len(pods), someOf(pods))))
 	}
 	return notes
+}
+
+// asksBackTo reports whether the query asks for outcomes from t or earlier. A query without a start
+// asks only for what is kept, unless it also ends by t.
+func (q *OutcomeQuery) asksBackTo(t time.Time) bool {
+	start := earliest(q.Since, q.Until)
+	return !start.IsZero() && !start.After(t)
 }
 
 // someOf lists the first few distinct names.
@@ -100,7 +112,7 @@ func (f *Finder) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	notes, gaps, err := f.missingInStore(ctx, found.all, &q)
+	notes, gaps, err := f.missingInStore(ctx, &q)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +133,7 @@ func (f *Finder) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) 
 }
 
 // missingInStore returns what the heartbeats and the ledgers show about missing outcomes.
-func (f *Finder) missingInStore(ctx context.Context, all []location, q *OutcomeQuery) (notes []string, gaps []outcomeGap, err error) {
+func (f *Finder) missingInStore(ctx context.Context, q *OutcomeQuery) (notes []string, gaps []outcomeGap, err error) {
 	pods, err := podsIn(ctx, f.store)
 	if err != nil {
 		return nil, nil, err
@@ -139,14 +151,13 @@ func (f *Finder) missingInStore(ctx context.Context, all []location, q *OutcomeQ
 			noteTime(since), someOf(failing)))
 	}
 
+	all, err := ledgers(ctx, f.store)
+	if err != nil {
+		return nil, nil, err
+	}
 	now := time.Now()
 	var expiredUntil time.Time
-	for i := range all {
-		l, _, err := readLedger(ctx, f.store, &all[i])
-		if err != nil {
-			notes = append(notes, err.Error())
-			break
-		}
+	for _, l := range all {
 		expiredUntil = latest(expiredUntil, l.ExpiredUntil)
 		l.markLost(pods, now)
 		for _, e := range l.Writers {
@@ -155,17 +166,8 @@ func (f *Finder) missingInStore(ctx context.Context, all []location, q *OutcomeQ
 			}
 		}
 	}
-	// A query without a start asks for all that is kept, unless it ends before that.
-	if start := earliest(q.Since, q.Until); !start.IsZero() && !start.After(expiredUntil) {
+	if q.asksBackTo(expiredUntil) {
 		notes = append(notes, fmt.Sprintf("outcomes up to %s have expired because of the archive's age or size limit", noteTime(expiredUntil)))
 	}
 	return notes, gaps, nil
-}
-
-func podsIn(ctx context.Context, store core.Store) ([]core.Pod, error) {
-	s, err := core.New(store, nil)
-	if err != nil {
-		return nil, err
-	}
-	return s.Pods(ctx)
 }

@@ -40,8 +40,8 @@ func TestKilledPodLeavesANote(t *testing.T) {
 			wantNote(t, finder, OutcomeQuery{Job: "a", Since: at.Add(2 * time.Minute)}, "")
 		}
 		wantNote(t, f.Archive, OutcomeQuery{Job: "a"}, "pod killed ended before")
-		if l, _, err := readLedger(t.Context(), f.store, f.w.location()); err != nil || len(l.Writers) != 1 {
-			t.Errorf("the ledger is %+v: %v", l, err)
+		if l := must(ledgers(t.Context(), f.store))[f.w.ledgerKey()]; len(l.Writers) != 1 {
+			t.Errorf("the ledger is %+v", l)
 		}
 	})
 }
@@ -119,17 +119,53 @@ func TestBrokenArchiveHidesNoOtherAndCanBeForgotten(t *testing.T) {
 	})
 }
 
-func TestLedgerOfAnotherEpochIsDiscarded(t *testing.T) {
+func TestLedgerOfAnotherEpochKeepsOnlyLostWriters(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := asBucket(t)
-		at := &location{URL: f.url}
-		must(updateLedger(t.Context(), f.store, at, func(l *ledger) {
+		const key = ledgerKeys + "1"
+		must(updateLedger(t.Context(), f.store, key, func(l *ledger) {
 			l.Epoch = "of the backup"
 			l.Listed = time.Now()
-			l.Writers["old"] = writerEntry{Pod: "of the backup"}
+			l.Writers["live"] = writerEntry{Pod: "live"}
+			l.Writers["lost"] = writerEntry{Pod: "lost", Lost: time.Now()}
 		}))
-		if l, _, err := readLedger(t.Context(), f.store, at); err != nil || len(l.Writers) > 0 || !l.Listed.IsZero() {
-			t.Errorf("the ledger is %+v: %v", l, err)
+		if l := must(ledgers(t.Context(), f.store))[key]; len(l.Writers) != 1 || l.Writers["lost"].Pod != "lost" || !l.Listed.IsZero() {
+			t.Errorf("the ledger is %+v", l)
 		}
+	})
+}
+
+func TestPodWithAMistypedArchiveLeavesANote(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		mistyped := *f
+		mistyped.disk = &faulty{directory: directory(t.TempDir())}
+		mistyped.disk.down.Store(true)
+		mistyped.Archive = newArchive("s3://lgos", mistyped.disk)
+		pod := mistyped.withPod(t, "mistyped", WriterOptions{})
+		time.Sleep(10 * time.Second)
+		pod.kill()
+		time.Sleep(10 * time.Second)
+		wantNote(t, NewFinder(f.store, nil), OutcomeQuery{Job: "a"}, "pod mistyped ended before")
+	})
+}
+
+func TestArchiveThatBeganLateSaysSo(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		start := time.Now()
+		f.run(t, "quiet")
+		time.Sleep(time.Minute)
+		f.stop()
+		check(t, Forget(t.Context(), f.store, f.url, ""))
+		f = f.restartAfter(t, time.Minute)
+		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: start}, "") // the archive has the earlier run
+		f.stop()
+		check(t, Forget(t.Context(), f.store, f.url, ""))
+
+		f.Archive = must(Open(t.TempDir(), nil))
+		f = f.restartAfter(t, time.Minute)
+		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: start}, "when it was enabled")
+		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: time.Now()}, "")
 	})
 }

@@ -1,11 +1,6 @@
 package archive
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -19,15 +14,12 @@ const (
 	writerTimeout  = 3 * reportInterval // without a report, after which another pod may do the upkeep
 	startupGrace   = 3 * time.Second    // between a writer's first report and its pod's first heartbeat
 	lostFor        = 10 * time.Minute   // after which a lost writer is not expected back
-	upkeepBackoff  = 5 * time.Minute
-	remeasureAfter = 7 * day // corrects the size for writes that no pod has reported
+	remeasureAfter = 7 * day            // corrects the size for writes that no pod has reported
 )
 
 // A ledger is the record in the store through which the writers of one archive share its upkeep. It
 // estimates the archive's size and age, so that nobody has to list the archive until something has
 // expired. It holds nothing that a listing cannot restore, except for the lost writers.
-//
-// Its key has the prefix of the locations. Version 0.3.0 ignores it, because it has no "url" field.
 type ledger struct {
 	Format int    `json:"ledger"`
 	Epoch  string `json:"epoch"` // of the store; a backup or a migration copies the record into another epoch
@@ -43,10 +35,11 @@ type ledger struct {
 	Folders map[string]smallObjects `json:"folders,omitempty"`
 	Writers map[string]writerEntry  `json:"writers,omitempty"`
 
-	Keeper  string    `json:"keeper,omitempty"` // the writer that is doing the upkeep
-	Failure string    `json:"failure,omitempty"`
-	Retry   time.Time `json:"retry,omitzero"`    // when the upkeep is repeated after Failure
-	Unfreed string    `json:"unfreed,omitempty"` // why a versioned bucket keeps the deleted objects
+	Maintainer string           `json:"maintainer,omitempty"` // the writer that is doing the upkeep
+	Failures   map[chore]string `json:"failures,omitempty"`
+	Expires    time.Time        `json:"expires,omitzero"` // when the record may be deleted
+
+	record core.Record
 }
 
 // smallObjects describes the work that a folder has for compaction.
@@ -102,9 +95,9 @@ func (l *ledger) markLost(pods []core.Pod, now time.Time) {
 	}
 }
 
-// hasKeeper reports whether a live writer is doing the upkeep.
-func (l *ledger) hasKeeper(now time.Time) bool {
-	e, ok := l.Writers[l.Keeper]
+// hasMaintainer reports whether a live writer is doing the upkeep.
+func (l *ledger) hasMaintainer(now time.Time) bool {
+	e, ok := l.Writers[l.Maintainer]
 	return ok && e.Lost.IsZero() && now.Sub(e.Seen) < writerTimeout
 }
 
@@ -118,63 +111,4 @@ func (l *ledger) expiryDue(limits limits, now time.Time) bool {
 		return true
 	}
 	return l.Oldest.Before(now.Add(-limits.maxAge).Add(-limits.window()))
-}
-
-func ledgerKeyOf(l *location) string {
-	return locationPrefix + "ledger-" + strings.TrimPrefix(l.key(), locationPrefix)
-}
-
-var errForeignLedger = errors.New("the archive's ledger is being migrated, or a newer version has written it")
-
-// readLedger returns the ledger of an archive, which is empty if the store has none, and its record.
-func readLedger(ctx context.Context, store core.Store, of *location) (*ledger, core.Record, error) {
-	pong, err := store.Apply(ctx, nil)
-	if err != nil {
-		return nil, core.Record{}, fmt.Errorf("read the store's epoch: %w", err)
-	}
-	recs, err := store.Get(ctx, core.GetQuery{Keys: []string{ledgerKeyOf(of)}})
-	if err != nil {
-		return nil, core.Record{}, fmt.Errorf("read the archive's ledger: %w", err)
-	}
-	rec := recs[0]
-	rec.Key = ledgerKeyOf(of)
-	l := &ledger{}
-	if len(rec.State) > 0 && (json.Unmarshal(rec.State, l) != nil || l.Format != ledgerFormat) {
-		return nil, rec, errForeignLedger
-	}
-	if l.Format == 0 || l.Epoch != pong.Epoch {
-		l = &ledger{Format: ledgerFormat, Epoch: pong.Epoch, ExpiredUntil: l.ExpiredUntil, Folders: l.Folders}
-	}
-	if l.Folders == nil {
-		l.Folders = map[string]smallObjects{}
-	}
-	if l.Writers == nil {
-		l.Writers = map[string]writerEntry{}
-	}
-	return l, rec, nil
-}
-
-// updateLedger changes the ledger of an archive with compare-and-set, and returns the result.
-func updateLedger(ctx context.Context, store core.Store, of *location, change func(*ledger)) (*ledger, error) {
-	for {
-		l, rec, err := readLedger(ctx, store, of)
-		if err != nil {
-			return nil, err
-		}
-		change(l)
-		state, err := json.Marshal(l)
-		if err != nil {
-			return nil, err
-		}
-		applied, err := store.Apply(ctx, []core.Op{{Old: rec, New: core.Record{State: state}}})
-		if err == nil {
-			err = applied.Results[0].Err
-		}
-		switch {
-		case err == nil:
-			return l, nil
-		case !errors.Is(err, core.ErrConflict):
-			return nil, fmt.Errorf("write the archive's ledger: %w", err)
-		}
-	}
 }

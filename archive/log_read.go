@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -77,7 +76,7 @@ func (a *Archive) chunksOf(ctx context.Context, run runID) ([]chunk, error) {
 	listing.Wait()
 	all := slices.Concat(found...)
 	slices.SortStableFunc(all, compareChunks)
-	return all, cmp.Or(errs...)
+	return all, firstError(errs...)
 }
 
 // objectChunks returns the chunks of a run that are objects.

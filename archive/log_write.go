@@ -116,7 +116,7 @@ func (l *logWriter) seal(flags int64) bool {
 	// chunk before it, because a reader would see a gap.
 	packed := c.size < largeChunk && l.last < largeChunk && l.w.packs.Load()
 	if c.size >= largeChunk && l.last > 0 && l.last < largeChunk {
-		l.w.queue.sealSegments()
+		l.w.queue.flushSegments()
 	}
 	l.last = c.size
 	err := l.w.queue.add(&queuedChunk{packedChunk: packedChunk{loadedChunk: loadedChunk{chunk: c, data: data}, run: l.run}}, packed)

@@ -25,37 +25,38 @@ func Locations(ctx context.Context, store core.Store) ([]Location, error) {
 	if err != nil {
 		return nil, err
 	}
+	list, err := describeLocations(ctx, store, all)
+	slices.SortFunc(list, func(a, b Location) int { return cmp.Or(cmp.Compare(a.URL, b.URL), cmp.Compare(a.Host, b.Host)) })
+	return list, err
+}
+
+func describeLocations(ctx context.Context, store core.Store, all []location) ([]Location, error) {
 	pods, err := podsIn(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	byKey, err := ledgers(ctx, store)
 	if err != nil {
 		return nil, err
 	}
 	list := make([]Location, len(all))
 	for i := range all {
-		list[i], err = all[i].describe(ctx, store, pods)
-		if err != nil {
-			return nil, err
-		}
-	}
-	slices.SortFunc(list, func(a, b Location) int { return cmp.Or(cmp.Compare(a.URL, b.URL), cmp.Compare(a.Host, b.Host)) })
-	return list, nil
-}
-
-func (l *location) describe(ctx context.Context, store core.Store, pods []core.Pod) (Location, error) {
-	described := Location{URL: l.URL, Host: l.Host, Pods: []string{}, Expires: l.Expires}
-	ledger, _, err := readLedger(ctx, store, l)
-	if err != nil {
-		return described, err
-	}
-	described.Size = max(0, ledger.size())
-	for i := range pods {
-		if pods[i].Archive == nil {
+		l := &all[i]
+		list[i] = Location{URL: l.URL, Host: l.Host, Pods: []string{}, Expires: l.Expires}
+		ledger := byKey[l.Ledger]
+		if ledger == nil {
 			continue
 		}
-		if _, writes := ledger.Writers[pods[i].Archive.Writer]; writes {
-			described.Pods = append(described.Pods, pods[i].Name)
+		list[i].Size = max(0, ledger.size())
+		for k := range pods {
+			pod := &pods[k]
+			onHost := !l.isDirectory() || slices.Contains(l.Pods, pod.Name)
+			if pod.Archive != nil && onHost && !ledger.Writers[pod.Archive.Writer].Seen.IsZero() {
+				list[i].Pods = append(list[i].Pods, pod.Name)
+			}
 		}
 	}
-	return described, nil
+	return list, nil
 }
 
 // Forget removes the archive at url from the published locations, so that a [Finder] no longer reads
@@ -72,22 +73,18 @@ func Forget(ctx context.Context, store core.Store, url, host string) error {
 	if len(all) == 0 {
 		return notFoundError(`no pod has published that archive; copy its location from "belfry archive list"`)
 	}
-	pods, err := podsIn(ctx, store)
+	described, err := describeLocations(ctx, store, all)
 	if err != nil {
 		return err
 	}
-	for i := range all {
-		described, err := all[i].describe(ctx, store, pods)
-		if err != nil {
-			return err
-		}
-		if len(described.Pods) > 0 {
+	for _, l := range described {
+		if len(l.Pods) > 0 {
 			return fmt.Errorf("%w: the archive is in use by %s, which would publish it again; change --archive there first",
-				core.ErrConflict, someOf(described.Pods))
+				core.ErrConflict, someOf(l.Pods))
 		}
 	}
 	for i := range all {
-		if err := all[i].forget(ctx, store); err != nil {
+		if err := deleteRecord(ctx, store, &all[i].record); err != nil {
 			return err
 		}
 	}

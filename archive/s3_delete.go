@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +46,7 @@ func (b *bucket) delete(ctx context.Context, objects []minio.ObjectInfo) (kept m
 			err = b.wrap(result.Err)
 		}
 	}
-	return kept, cmp.Or(err, b.wrap(ctx.Err()), locked)
+	return kept, firstError(err, b.wrap(ctx.Err()), locked)
 }
 
 // isLocked reports whether Object Lock refused a deletion. AWS uses the code of a missing
@@ -94,7 +93,7 @@ func (b *bucket) purgeVersions(ctx context.Context, folder string, owned func(ke
 			dead = append(dead, v)
 		}
 	}
-	return cmp.Or(flush(), locked)
+	return firstError(flush(), locked)
 }
 
 // deleteVersions deletes versions, and then the delete markers of the keys that have no version left.
@@ -107,5 +106,5 @@ func (b *bucket) deleteVersions(ctx context.Context, dead []minio.ObjectInfo) er
 	}
 	markers := slices.DeleteFunc(dead, func(v minio.ObjectInfo) bool { return !v.IsDeleteMarker || kept[v.Key] })
 	_, markerErr := b.delete(ctx, markers)
-	return cmp.Or(markerErr, err)
+	return firstError(markerErr, err)
 }

@@ -92,7 +92,7 @@ func (s *segment) mayHold(run runID) bool {
 
 // encodeSegment returns the segment that holds some chunks of one day. It reorders the chunks and
 // omits duplicates.
-func (a *Archive) encodeSegment(chunks []packedChunk, written int64, full bool) newObject { //nolint:revive // full is part of the name
+func (a *Archive) encodeSegment(chunks []packedChunk, written int64, full bool) newObject {
 	slices.SortFunc(chunks, func(a, b packedChunk) int {
 		return cmp.Or(bytes.Compare(a.run.job[:], b.run.job[:]), cmp.Compare(a.run.fire, b.run.fire), compareChunks(a.chunk, b.chunk))
 	})

@@ -78,7 +78,7 @@ func (h *health) noteDropped(size int64, cause error) {
 // Status reports whether the archive accepts this writer's data and keeps its limits. [Writer.Start]
 // publishes the status in the pod's heartbeats, so it also appears in [core.Pod.Archive].
 func (w *Writer) Status() core.ArchiveStatus {
-	status := core.ArchiveStatus{Location: w.archive.url, Writer: w.id, ExpiryError: w.room.upkeepFailure()}
+	status := core.ArchiveStatus{Location: w.archive.url, Writer: w.id, ExpiryError: w.backpressure.upkeepFailure()}
 	h := &w.health
 	h.mu.Lock()
 	defer h.mu.Unlock()

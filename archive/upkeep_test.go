@@ -58,7 +58,7 @@ func TestSizeLimitBoundsDiskUse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				first := startPod(t, WriterOptions{MaxSize: limit})
-				pods := []*fixture{first, first.withPod(t, "q", WriterOptions{MaxSize: limit})}
+				pods := []*fixture{first, first.withPod(t, "q", WriterOptions{MaxSize: limit, Host: "shares-the-directory"})}
 				time.Sleep(time.Second)
 				var peak int64
 				var last LogQuery
@@ -162,6 +162,25 @@ func TestSizeLimitHoldsWithoutTheStore(t *testing.T) {
 		}
 		store.down.Store(false)
 		time.Sleep(time.Minute)
+	})
+}
+
+func TestSizeLimitHoldsWhileCompactionFails(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := asBucket(t)
+		f.disk.unreadable.Store(true)
+		pod := f.withPod(t, "p", WriterOptions{MaxSize: 1_000_000})
+		output := make([]byte, 30_000)
+		var peak int64
+		for i := range 100 {
+			time.Sleep(flushInterval)
+			_, _ = rand.Read(output)
+			pod.print(fmt.Sprint("job-", i), time.Now(), 1, string(output))
+			peak = max(peak, f.diskUse())
+		}
+		if problem := pod.w.Status().ExpiryError; peak > 1_200_000 || !strings.Contains(problem, "reading is not permitted") {
+			t.Errorf("the archive used %d bytes, and the pod reports %q", peak, problem)
+		}
 	})
 }
 

@@ -39,18 +39,18 @@ type uploadQueue struct {
 	maxWeight int64        // of a segment
 	inMemory  atomic.Int64 // bytes of the queued chunks that are not in the spool
 
-	mu       sync.Mutex
-	ready    sync.Cond // signals a change of waiting or stopped
-	stopped  bool
-	count    int                   // chunks that have not been released
-	waiting  []*upload             // for an uploader
-	filling  map[time.Time]*upload // segments that still accept chunks, by the day of their fire times
-	timer    *time.Timer           // ends those segments
-	lastSeal time.Time
+	mu        sync.Mutex
+	ready     sync.Cond // signals a change of waiting or stopped
+	stopped   bool
+	count     int                   // chunks that have not been released
+	waiting   []*upload             // for an uploader
+	filling   map[time.Time]*upload // segments that still accept chunks, by the day of their fire times
+	timer     *time.Timer           // ends those segments
+	lastFlush time.Time
 }
 
 // add takes ownership of a chunk's data. It never waits for the archive.
-func (q *uploadQueue) add(c *queuedChunk, packed bool) error { //nolint:revive // packed selects the kind of object
+func (q *uploadQueue) add(c *queuedChunk, packed bool) error {
 	if n := int64(cap(c.data)); q.inMemory.Add(n) > queuedMemory && n > 0 {
 		q.inMemory.Add(-n)
 		var err error
@@ -97,7 +97,7 @@ func (q *uploadQueue) pack(c *queuedChunk) {
 	}
 	if q.timer == nil {
 		const together = 20 * time.Millisecond // collects the runs of one fire time
-		q.timer = time.AfterFunc(max(together, time.Until(q.lastSeal.Add(flushInterval))), q.sealSegments)
+		q.timer = time.AfterFunc(max(together, time.Until(q.lastFlush.Add(flushInterval))), q.flushSegments)
 	}
 }
 
@@ -106,14 +106,14 @@ func (q *uploadQueue) push(u *upload) {
 	q.ready.Signal()
 }
 
-// sealSegments passes the segments that are being filled to the uploaders.
-func (q *uploadQueue) sealSegments() {
+// flushSegments passes the segments that are being filled to the uploaders.
+func (q *uploadQueue) flushSegments() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.sealLocked()
+	q.flushLocked()
 }
 
-func (q *uploadQueue) sealLocked() {
+func (q *uploadQueue) flushLocked() {
 	if q.timer != nil {
 		q.timer.Stop()
 		q.timer = nil
@@ -122,14 +122,14 @@ func (q *uploadQueue) sealLocked() {
 		q.push(q.filling[day])
 	}
 	clear(q.filling)
-	q.lastSeal = time.Now()
+	q.lastFlush = time.Now()
 }
 
 // stop rejects further chunks, and lets the uploaders end when the queue is empty.
 func (q *uploadQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.sealLocked()
+	q.flushLocked()
 	q.stopped = true
 	q.ready.Broadcast()
 }

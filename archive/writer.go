@@ -53,11 +53,11 @@ type Writer struct {
 	id      string
 	pod     string
 
-	queue    uploadQueue
-	outcomes outcomeQueue
-	room     room
-	health   health
-	upkeep   *upkeep
+	queue        uploadQueue
+	outcomes     outcomeQueue
+	backpressure backpressure
+	health       health
+	upkeep       *upkeep
 
 	buffered atomic.Int64 // bytes in unfinished chunks
 	packs    atomic.Bool  // see noteFleet
@@ -87,10 +87,10 @@ func NewWriter(a *Archive, opts *WriterOptions) *Writer {
 			maxWeight: min(uploadWeight, limits.segmentWeight()),
 			filling:   map[time.Time]*upload{},
 		},
-		outcomes: outcomeQueue{flushNow: make(chan struct{}, 1)},
-		room:     room{limits: limits, reportNow: make(chan struct{}, 1), uploads: uploads{small: map[string]int{}}},
-		health:   health{log: o.Logger},
-		open:     map[*logWriter]bool{},
+		outcomes:     outcomeQueue{flushNow: make(chan struct{}, 1)},
+		backpressure: backpressure{limits: limits, reportNow: make(chan struct{}, 1), uploads: uploads{small: map[string]int{}}},
+		health:       health{log: o.Logger},
+		open:         map[*logWriter]bool{},
 	}
 	w.queue.ready.L = &w.queue.mu
 	return w
@@ -134,10 +134,10 @@ func (w *Writer) Start(ctx context.Context, s *core.Scheduler, store core.Store)
 		w.copyIncidents(polling, s)
 	})
 	w.uploading.Go(func() { w.uploadOutcomes(ctx, copied) })
-	w.uploading.Go(func() { w.keepPublished(ctx, polling, store) })
+	w.uploading.Go(func() { w.keepPublished(ctx, polling, s, store) })
 
 	now := time.Now()
-	w.upkeep = &upkeep{w: w, pods: s.Pods, store: store, started: now, unsharedAt: now, stopped: make(chan struct{})}
+	w.upkeep = &upkeep{w: w, pods: s.Pods, store: store, started: now, unsharedAt: now, stopped: make(chan struct{}), retryAt: map[chore]time.Time{}}
 	go w.upkeep.run(ctx)
 }
 
@@ -196,14 +196,14 @@ func (w *Writer) put(ctx context.Context, o newObject) error {
 	if strings.HasPrefix(o.key, logsFolder+"/") {
 		size += 2 * w.archive.objects.blockSize() // the folders of the job and of the run may be new
 	}
-	w.room.reserve(ctx, size)
+	w.backpressure.reserve(ctx, size)
 	w.health.begin()
 	err := w.archive.objects.put(ctx, o.key, o.data)
 	w.health.end(ctx, err)
 	if err != nil {
 		o.key = ""
 	}
-	w.room.release(size, o.key)
+	w.backpressure.release(size, o.key)
 	return err
 }
 

@@ -2,7 +2,9 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"iter"
+	"time"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
@@ -74,7 +76,40 @@ func (l *Local) ArchiveOutcomes(ctx context.Context, q archive.OutcomeQuery) ite
 	if q.Job != "" {
 		return a.Outcomes(ctx, q)
 	}
-	return l.VisibleOutcomes(ctx, a.Outcomes(ctx, q))
+	return l.visibleArchived(ctx, a.Outcomes(ctx, q))
+}
+
+// MaxPassedOver limits the archived outcomes that a query for all jobs reads and does not select.
+const MaxPassedOver = 200_000
+
+// ScanCutError reports that a query has reached [MaxPassedOver] at an outcome that ended at t.
+func ScanCutError(t time.Time) error {
+	return fmt.Errorf("the archive was read only back to %s, because it has many other outcomes; give a JOB, or continue with --until %[1]s",
+		t.UTC().Format(time.RFC3339Nano))
+}
+
+// visibleArchived returns the outcomes that ctx may see, until it has passed over too many others.
+func (l *Local) visibleArchived(ctx context.Context, all iter.Seq2[core.Outcome, error]) iter.Seq2[core.Outcome, error] {
+	return func(yield func(core.Outcome, error) bool) {
+		hidden := 0
+		bounded := func(yield func(core.Outcome, error) bool) {
+			for o, err := range all {
+				hidden++
+				if err == nil && hidden > MaxPassedOver {
+					err = ScanCutError(o.Ended)
+				}
+				if !yield(o, err) {
+					return
+				}
+			}
+		}
+		for o, err := range l.VisibleOutcomes(ctx, bounded) {
+			hidden--
+			if !yield(o, err) {
+				return
+			}
+		}
+	}
 }
 
 // ArchiveLocations calls [archive.Locations].

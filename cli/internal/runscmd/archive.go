@@ -13,21 +13,17 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/remote"
 )
 
-const (
-	// maxPassedOver limits the archived outcomes that a query without a job reads and does not select.
-	maxPassedOver = 500_000
-
-	// fullIncidentLog is the length from which the incident log may have lost entries.
-	fullIncidentLog = 9_900
-)
+// fullIncidentLog is the length from which the incident log may have lost entries.
+const fullIncidentLog = 9_900
 
 // archived adds the archived outcomes that the store no longer has. If the archive cannot be read,
 // the page gets a note, so that the store's history is still shown.
 func (g *collector) archived(ctx context.Context, s client.Client) {
 	q := g.query
-	if q.onlyIncidents() && q.job == "" && g.incidentLogSuffices(ctx, s) {
+	if q.onlyIncidents() && q.job == "" && g.incidentLogCoversPage(ctx, s) {
 		return
 	}
 	requested := archive.OutcomeQuery{Job: q.job, AllJobs: q.job == "", Since: q.since, Until: q.end()}
@@ -62,9 +58,8 @@ func (g *collector) addArchived(ctx context.Context, requested archive.OutcomeQu
 		}
 		if !g.selectsArchived(&o) {
 			passedOver++
-			if q.job == "" && passedOver > maxPassedOver {
-				return fmt.Errorf("the archive was read only back to %s, because it has many other outcomes; give a JOB, or continue with --until %[1]s",
-					o.Ended.UTC().Format(time.RFC3339Nano))
+			if q.job == "" && passedOver > remote.MaxPassedOver {
+				return remote.ScanCutError(o.Ended)
 			}
 			continue
 		}
@@ -101,7 +96,7 @@ func (g *collector) noteCutHistory(job *core.JobStatus) {
 		if o.Job != job.ID { // a run with its own payload
 			continue
 		}
-		kept += uint64(max(o.Count, 1)) //nolint:gosec // the count is positive
+		kept += uint64(max(o.Count, 1))
 		if oldest.IsZero() || o.Ended.Before(oldest) {
 			oldest = o.Ended
 		}
@@ -139,7 +134,7 @@ func (g *collector) cutWithinPage() string {
 func (g *collector) notesWithoutArchive(ctx context.Context, s client.Client) []string {
 	const remedy = "; to keep all outcomes, start the pods with --archive"
 	if g.query.onlyIncidents() {
-		if g.incidentLogSuffices(ctx, s) {
+		if !incidentLogIsFull(ctx, s) || g.incidentLogCoversPage(ctx, s) {
 			return nil
 		}
 		return []string{"the store keeps only the latest 10,000 unsuccessful outcomes" + remedy}
@@ -167,22 +162,29 @@ func (g *collector) notesOnUnarchived() []string {
 	return []string{cut + ", and the archive ends earlier; try again in a few seconds, and check that every pod has --archive"}
 }
 
-// incidentLogSuffices reports whether the incident log has all unsuccessful outcomes of the page.
-func (g *collector) incidentLogSuffices(ctx context.Context, s client.Client) bool {
-	if g.query.limit > 0 && len(g.outcomes) > g.query.limit {
+// incidentLogCoversPage reports whether the incident log certainly has all unsuccessful outcomes of
+// the page. The log loses its oldest entries first.
+func (g *collector) incidentLogCoversPage(ctx context.Context, s client.Client) bool {
+	q := g.query
+	if q.limit > 0 && len(g.outcomes) > q.limit {
 		return true
 	}
-	length := 0
-	for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Brief: true, Limit: fullIncidentLog}) {
+	return !q.since.IsZero() && countIncidents(ctx, s, core.OutcomeQuery{Until: q.since, Brief: true, Limit: 1}) > 0
+}
+
+func incidentLogIsFull(ctx context.Context, s client.Client) bool {
+	return countIncidents(ctx, s, core.OutcomeQuery{Brief: true, Limit: fullIncidentLog}) == fullIncidentLog
+}
+
+// countIncidents counts the incidents that it can read before an error.
+func countIncidents(ctx context.Context, s client.Client, q core.OutcomeQuery) (n int) {
+	for _, err := range s.Outcomes(ctx, q) {
 		if err != nil {
-			return false
+			break
 		}
-		if o.Ended.Before(g.query.since) {
-			return true
-		}
-		length++
+		n++
 	}
-	return length < fullIncidentLog
+	return n
 }
 
 func warnMissing(env *cmdutil.Env, reasons []string) {

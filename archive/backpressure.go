@@ -11,21 +11,23 @@ import (
 
 const (
 	roomPoll    = 50 * time.Millisecond
+	ledgerPoll  = 250 * time.Millisecond // while another pod expires the archive
 	maxRoomWait = 10 * time.Second
 )
 
-// A room counts what a writer uploads, and makes uploads wait while expiry has not kept up. Without
+// backpressure counts what a writer uploads, and makes uploads wait while expiry has not kept up. Without
 // that, a job that prints quickly would fill the disk faster than expiry frees it.
-type room struct {
+type backpressure struct {
 	limits    limits
 	reportNow chan struct{}
 
-	mu        sync.Mutex
-	uploads   uploads // not yet in the ledger
-	inFlight  int64
-	size      int64  // of the archive, according to the last report
-	unbounded bool   // expiry or the ledger has failed, so waiting would not help
-	failure   string // why the archive does not keep its limits
+	mu         sync.Mutex
+	uploads    uploads // not yet in the ledger
+	inFlight   int64
+	lastReport time.Time
+	size       int64  // of the archive, according to the last report
+	unbounded  bool   // expiry or the ledger has failed, so waiting would not help
+	failure    string // why the archive does not keep its limits
 }
 
 // uploads describes stored objects.
@@ -36,7 +38,7 @@ type uploads struct {
 
 // reserve waits until the archive has room for size bytes, but at most for maxRoomWait. The caller
 // must then call release.
-func (r *room) reserve(ctx context.Context, size int64) {
+func (r *backpressure) reserve(ctx context.Context, size int64) {
 	for waited := time.Duration(0); ; waited += roomPoll {
 		r.mu.Lock()
 		used := r.size + r.uploads.bytes
@@ -46,8 +48,9 @@ func (r *room) reserve(ctx context.Context, size int64) {
 			r.mu.Unlock()
 			return
 		}
+		news := r.uploads.bytes > 0 || time.Since(r.lastReport) >= ledgerPoll
 		r.mu.Unlock()
-		if used > r.limits.maxSize {
+		if news && used > r.limits.maxSize {
 			signal(r.reportNow)
 		}
 		sleep(ctx, roomPoll)
@@ -55,7 +58,7 @@ func (r *room) reserve(ctx context.Context, size int64) {
 }
 
 // release ends a reservation. The key is empty if the object was not stored.
-func (r *room) release(size int64, key string) {
+func (r *backpressure) release(size int64, key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.inFlight -= size
@@ -71,14 +74,14 @@ func (r *room) release(size int64, key string) {
 	}
 }
 
-func (r *room) unreported() uploads {
+func (r *backpressure) unreported() uploads {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return uploads{bytes: r.uploads.bytes, small: maps.Clone(r.uploads.small)}
 }
 
 // reported notes that the ledger l includes some uploads.
-func (r *room) reported(u uploads, l *ledger) {
+func (r *backpressure) reported(u uploads, l *ledger, expiryFailed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.uploads.bytes -= u.bytes
@@ -87,19 +90,20 @@ func (r *room) reported(u uploads, l *ledger) {
 	}
 	maps.DeleteFunc(r.uploads.small, func(_ string, n int) bool { return n == 0 })
 	r.size = l.size()
-	r.unbounded = l.Failure != ""
-	r.failure = cmp.Or(l.Failure, l.Unfreed)
+	r.lastReport = time.Now()
+	r.unbounded = expiryFailed
+	r.failure = cmp.Or(l.Failures[choreExpire], l.Failures[chorePurge], l.Failures[choreCompact])
 }
 
 // reportFailed lets uploads continue until the next report.
-func (r *room) reportFailed() {
+func (r *backpressure) reportFailed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.unbounded = true
 }
 
 // upkeepFailure returns why the archive does not keep its limits, or "".
-func (r *room) upkeepFailure() string {
+func (r *backpressure) upkeepFailure() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failure
