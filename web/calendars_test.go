@@ -167,3 +167,19 @@ func TestExcludedDatesAreShown(t *testing.T) {
 		}
 	})
 }
+
+func TestCalendarBefore1970(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		const path = "/api/v1/calendars/old"
+		put := b.read("PUT", path, "1969-12-25 Christmas\n2000-12-25 Christmas\n")
+		if put["ahead"] != 1.0 || !strings.Contains(fmt.Sprint(put["warnings"]), "before 1970 are left out") {
+			t.Errorf("a file: %v", put)
+		}
+		w := b.send("PUT", path, `{"days": [{"day": "1969-12-31"}]}`)
+		if w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "is before 1970") {
+			t.Errorf("JSON: %d %s", w.Code, w.Body)
+		}
+	})
+}

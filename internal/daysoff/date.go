@@ -55,7 +55,8 @@ func (l *listReader) day(text string) (core.Day, bool) {
 		layouts = []string{l.slashLayout()}
 	}
 	for _, layout := range layouts {
-		if t, err := time.Parse(layout, plain); err == nil && dayOf(t) >= 0 {
+		t, err := time.Parse(layout, plain)
+		if err == nil {
 			return dayOf(t), true
 		}
 	}

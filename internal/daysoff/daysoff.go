@@ -94,7 +94,8 @@ func (*Error) Is(target error) bool { return target == core.ErrInvalid }
 // problems in the file together, and stops early if ctx is done.
 //
 // For an iCalendar file, Read ignores events that ended before last year. It expands recurring
-// events to the end of the tenth year after o.Now.
+// events to the end of the tenth year after o.Now. For a list or a table, it omits the dates before
+// 1970 and adds a warning.
 func Read(ctx context.Context, name string, r io.Reader, o Options) (*File, error) {
 	b, err := newBuilder(ctx, name, o)
 	if err != nil {
@@ -137,7 +138,7 @@ type builder struct {
 	name           string
 	file           File
 	errs           []error
-	since, horizon core.Day // iCalendar only: earliest date to keep, and last date to expand rules to
+	since, horizon core.Day // earliest date to keep (1970-01-01 in a list), and last date to expand rules to
 	work           int      // work spent so far; see maxWork
 	series         int      // number of recurring events
 	stopped        func() error

@@ -126,3 +126,21 @@ func TestReadStopsWithItsContext(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestDatesBefore1970(t *testing.T) {
+	t.Parallel()
+	const warning = "dates before 1970 are left out"
+	expect(t, "1969-12-31 old\n"+newYear, Options{}, newYear, warning+`, because no job fires that early: "1969-12-31"`)
+	expect(t, "1970-01-01 first\n"+newYear, Options{}, "1970-01-01 first\n"+newYear, "")
+	expect(t, "1969-12-24..1970-01-02 closed", Options{}, "1970-01-01..1970-01-02 closed", warning)
+	expect(t, "1969-12-24..1970-01-01 closed", Options{}, "1970-01-01 closed", warning)
+	expect(t, "date,name\n25.12.1900,Christmas\n01.01.2030,New Year", Options{}, newYear, warning)
+	expect(t, "25 Dec 1950\n12/25/1951\n"+newYear, Options{}, newYear, warning)
+	expect(t, "1969-02-30", Options{}, "", "is not a valid date")
+	expect(t, "1969-12-31..1969-12-24", Options{}, "", "ends before it begins")
+	expect(t, "1969-12-31 old\n"+newYear, Options{Exclude: []string{"old"}}, newYear, "")
+
+	expect(t, calendar("DTSTART:19500101"), Options{}, "", "")
+	expect(t, calendar("DTSTART:19000101", "RRULE:FREQ=YEARLY;UNTIL=20250101"), Options{}, "2025-01-01 x", "")
+	expect(t, calendar("DTSTART:19691225", "RDATE:19681225,20301225"), Options{}, "2030-12-25 x", "")
+}

@@ -121,6 +121,9 @@ func (l *listReader) entry(dates, name, details string) {
 		l.fail(l.line, fmt.Sprintf("%s..%s ends before it begins", parts[1], parts[2]), "swap the two dates")
 		return
 	}
+	if first < 0 {
+		l.warn("dates before 1970 are left out, because no job fires that early", dates)
+	}
 	if strayDate.MatchString(name) {
 		l.warn("dates and numbers in these names are not read as days (write a range as FIRST..LAST)", name)
 	}

@@ -25,11 +25,18 @@ func DayOf(year int, month time.Month, day int) Day {
 // ParseDay parses a date in the format YYYY-MM-DD. The year must be 1970 or later.
 func ParseDay(text string) (Day, error) {
 	t, err := time.Parse(dayLayout, text)
-	if err != nil || t.Year() < 1970 {
+	if err != nil {
 		return 0, &storetype.FieldError{
 			Field:   "day",
 			Problem: fmt.Sprintf("%q is not a valid date", text),
-			Remedy:  `use a date in 1970 or later, such as "2026-12-25"`,
+			Remedy:  `use a date such as "2026-12-25"`,
+		}
+	}
+	if t.Year() < 1970 {
+		return 0, &storetype.FieldError{
+			Field:   "day",
+			Problem: fmt.Sprintf("%q is before 1970, and no job fires that early", text),
+			Remedy:  "remove the date, or use a date in 1970 or later",
 		}
 	}
 	return DayOf(t.Date()), nil
