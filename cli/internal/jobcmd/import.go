@@ -26,16 +26,20 @@ changes nothing.
 One-off jobs whose time is more than a minute in the past are stored as finished. Calendars in the
 file are created if they do not exist.
 
+An invalid payload for a built-in handler, such as one with a misspelt field, only causes a warning.
+With --strict, the command fails with exit code 2 and stores nothing. Use that flag in CI.
+
 Stored jobs that are not in the file are kept. The output lists stored jobs that were imported from
 this file and are no longer listed in the file. --prune deletes those jobs and no others.
 
-  belfry job import jobs.yaml --dry-run
+  belfry job import jobs.yaml --strict --dry-run
   belfry job import jobs.yaml
   belfry job import jobs.yaml --prune
   belfry job export --prefix billing/ | belfry job import - --backend redis://other:6379/0`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be created, changed and deleted, without changing anything"},
 			&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from this file"},
+			&cli.BoolFlag{Name: "strict", Usage: "reject the whole file if a job has an invalid payload for a built-in handler"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation before --prune deletes jobs"},
 		}, changeFlags()),
 		Action: env.Action(runImport),
@@ -50,6 +54,12 @@ func runImport(env *cmdutil.Env, c *cli.Context) error {
 	defer file.Close()
 	if c.Bool("prune") && file.Source == "" {
 		return cmdutil.Usagef("--prune needs a name for the input, to find the jobs that were imported from it earlier; add a top-level \"name\" field to the input")
+	}
+	if c.Bool("strict") {
+		err = file.CheckPayloads(c.Context)
+		if err != nil {
+			return err
+		}
 	}
 	report := newImportReport(env.Stdout, c.String(cmdutil.FlagOutput), cmdutil.DisplayName(c.Args().First()))
 	return report.end(env.WithClient(c, func(ctx context.Context, s client.Client) error {

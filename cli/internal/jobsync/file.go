@@ -85,7 +85,7 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 	if ch.Kind == jobfile.Update && r.OldSource != "" && r.OldSource != f.Source {
 		ch.Note = strings.TrimPrefix(ch.Note+"; warning: replaces the job from "+r.OldSource+"; to keep both, rename one", "; ")
 	}
-	// An invalid payload is only a warning, so that it cannot block the file's other jobs.
+	// Without --strict, an invalid payload is only a warning, so that it cannot block the other jobs.
 	if invalid := handlers.Check(r.Job); invalid != nil {
 		ch.Note = strings.TrimSuffix("warning: "+invalid.Error()+"; "+ch.Note, "; ")
 	}

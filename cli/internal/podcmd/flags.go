@@ -35,6 +35,7 @@ func podFlags() []cli.Flag {
 		&cli.StringFlag{Name: "jobs-file", Usage: "job `FILE` to import at startup, or \"-\" for standard input; requires --leader"},
 		&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from the job file; to preview the deletions, run \"belfry job import --prune --dry-run\""},
 		&cli.BoolFlag{Name: "reload", Usage: "import --jobs-file again whenever the file changes, including a file in a Kubernetes ConfigMap volume"},
+		&cli.BoolFlag{Name: "strict", Usage: "reject --jobs-file, at startup or on a reload, if a job has an invalid payload for a built-in handler"},
 		&cli.StringFlag{Name: "evidence", Usage: "enable the \"record\" handler, which writes an execution log to `DIR`; check the log with \"belfry analyze\""},
 		&cli.DurationFlag{Name: "for", Usage: "run for `DURATION`, then exit after the grace period set by --settle; by default, the pod runs until it receives a signal"},
 		&cli.DurationFlag{Name: "settle", Value: defaultSettle, Usage: "`DURATION` of the grace period in which late runs can finish after the \"--for\" time limit expires"},
@@ -107,13 +108,24 @@ func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
 			return err
 		}
 	}
-	if plan.file, err = jobsync.Read(env, c.String("jobs-file")); err != nil {
+	plan.strict = c.Bool("strict")
+	plan.file, err = plan.readJobs(env, c.String("jobs-file"))
+	if err != nil {
 		return err
 	}
 	if len(plan.file.Jobs) == 0 {
 		return cmdutil.Usagef("--jobs-file: there are no jobs in %s", c.String("jobs-file"))
 	}
 	return nil
+}
+
+// readJobs reads a job file. With --strict, it also checks the payloads.
+func (plan *podPlan) readJobs(env *cmdutil.Env, name string) (*jobsync.File, error) {
+	file, err := jobsync.Read(env, name)
+	if err != nil || !plan.strict {
+		return file, err
+	}
+	return file, file.CheckPayloads()
 }
 
 func (plan *podPlan) check(c *cli.Context) error {
@@ -142,6 +154,8 @@ func (plan *podPlan) check(c *cli.Context) error {
 		return cmdutil.Usagef("--jobs-file requires --leader; add --leader")
 	case c.Bool("prune") && !leader:
 		return cmdutil.Usagef("--prune requires a job file; add \"--leader --jobs-file FILE\"")
+	case c.Bool("strict") && !leader:
+		return cmdutil.Usagef("--strict requires a job file; add \"--leader --jobs-file FILE\"")
 	case c.Bool("prune") && file == "-":
 		return cmdutil.Usagef("--prune cannot be used when the jobs come from standard input; pass a file name to --jobs-file")
 	case c.Bool("prune") && c.IsSet("for"):

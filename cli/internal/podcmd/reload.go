@@ -103,7 +103,7 @@ func (plan *podPlan) reloadOnChange(ctx context.Context, s *core.Scheduler) {
 
 // readAgain reads the job file and checks that it can replace the file that the pod started with.
 func (plan *podPlan) readAgain() (*jobsync.File, error) {
-	file, err := jobsync.Read(plan.watcher.env, plan.watcher.path)
+	file, err := plan.readJobs(plan.watcher.env, plan.watcher.path)
 	switch {
 	case err != nil:
 		return nil, err

@@ -1,0 +1,64 @@
+package jobsync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/belfry-io/belfry/cli/handlers"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
+)
+
+// maxListedPayloads is the number of invalid payloads that an error describes.
+const maxListedPayloads = 20
+
+// invalidPayloads collects the jobs whose payload a built-in handler would refuse.
+type invalidPayloads struct {
+	listed []error
+	count  int
+}
+
+func (p *invalidPayloads) check(jobs []core.Job) {
+	for i := range jobs {
+		err := handlers.Check(&jobs[i])
+		if err == nil {
+			continue
+		}
+		p.count++
+		if p.count <= maxListedPayloads {
+			p.listed = append(p.listed, fmt.Errorf("job %q: %w", jobs[i].ID, err))
+		}
+	}
+}
+
+func (p *invalidPayloads) err() error {
+	if p.count == 0 {
+		return nil
+	}
+	summary := fmt.Errorf("the file was not imported, because --strict found %s; correct the file", output.Plural(p.count, "invalid payload"))
+	return &cmdutil.UsageError{Err: errors.Join(errors.Join(p.listed...), summary)}
+}
+
+// CheckPayloads returns a usage error if a built-in handler would refuse the payload of any job.
+func (f *File) CheckPayloads() error {
+	var invalid invalidPayloads
+	invalid.check(f.Jobs)
+	return invalid.err()
+}
+
+// CheckPayloads is like [File.CheckPayloads]. It reads the file once more.
+func (f *Stream) CheckPayloads(ctx context.Context) error {
+	var invalid invalidPayloads
+	var collector cmdutil.Collector
+	for page, err := range f.Pages() {
+		err = errors.Join(err, ctx.Err())
+		if err != nil {
+			return fmt.Errorf("read the jobs: %w", err)
+		}
+		invalid.check(page.Jobs)
+		collector.Add(len(page.Jobs))
+	}
+	return invalid.err()
+}
