@@ -122,10 +122,10 @@ func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
 // readJobs reads a job file. With --strict, it also checks the payloads.
 func (plan *podPlan) readJobs(env *cmdutil.Env, name string) (*jobsync.File, error) {
 	file, err := jobsync.Read(env, name)
-	if err != nil || !plan.strict {
-		return file, err
+	if err == nil && plan.strict {
+		err = file.CheckPayloads()
 	}
-	return file, file.CheckPayloads()
+	return file, err
 }
 
 func (plan *podPlan) check(c *cli.Context) error {
