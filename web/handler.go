@@ -74,6 +74,7 @@ type api struct {
 	opts      Options
 	snapshots *scopedSnapshots
 	streams   chan struct{} // semaphore that limits the open streams
+	charts    chan struct{} // semaphore that limits the duration charts that are reading the archive
 }
 
 // maxStreams is the maximum number of open streams. Each stream rereads its resource once a second.
@@ -88,7 +89,7 @@ const maxStreams = 256
 //
 // The opts argument may be nil.
 func Handler(s *core.Scheduler, opts *Options) http.Handler {
-	a := &api{s: s, streams: make(chan struct{}, maxStreams)}
+	a := &api{s: s, streams: make(chan struct{}, maxStreams), charts: make(chan struct{}, maxChartReaders)}
 	if opts != nil {
 		a.opts = *opts
 	}

@@ -26,7 +26,17 @@ type overviewResponse struct {
 	OverdueTasks   int            `json:"overdue_tasks,omitempty"` // a lower bound
 	Tasks          int            `json:"tasks,omitempty"`         // unfinished tasks
 
+	// Routing covers the jobs in Running and the first job of each alert. A client needs it to tell
+	// which of its scopes include a job.
+	Routing map[string]jobRouting `json:"routing,omitempty"`
+
 	Census *censusResponse `json:"census,omitempty"`
+}
+
+// A jobRouting holds the fields besides the ID that decide whether a scope includes a job.
+type jobRouting struct {
+	Queue   string `json:"queue"`
+	Handler string `json:"handler"`
 }
 
 // A liveRun is a run that a pod has claimed or started.
@@ -82,10 +92,31 @@ func (x *snapshot) summary() *overviewResponse {
 	slices.SortFunc(o.Running, func(a, b liveRun) int { return cmp.Or(a.Claimed.Compare(b.Claimed), cmp.Compare(a.Job, b.Job)) })
 	o.RunningCount = len(o.Running)
 	o.Running = o.Running[:min(len(o.Running), shownRuns)]
+	o.Routing = x.routing(o)
 	o.Next = x.upcoming()
 	all := x.recovered()
 	o.RecoveredCount, o.Recovered = len(all), all[:min(len(all), shownUpcoming)]
 	return o
+}
+
+func (x *snapshot) routing(o *overviewResponse) map[string]jobRouting {
+	all := map[string]jobRouting{}
+	add := func(id string) {
+		i, found := x.find(id)
+		if found {
+			j := &x.jobs[i]
+			all[id] = jobRouting{Queue: cmp.Or(j.Queue, core.DefaultQueue), Handler: cmp.Or(j.Handler, id)}
+		}
+	}
+	for i := range o.Running {
+		add(o.Running[i].Job)
+	}
+	for i := range o.Needs {
+		if len(o.Needs[i].Jobs) > 0 {
+			add(o.Needs[i].Jobs[0])
+		}
+	}
+	return all
 }
 
 // upcoming returns the next fire times in the cluster. It omits jobs that fire at least once a

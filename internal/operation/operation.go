@@ -15,6 +15,7 @@ const (
 	ReadRuns                           // read outcomes, output and explanations
 	ReadTasks                          // list and count tasks, wait for them, and read the queues
 	ReadCalendars                      // read calendars
+	ReadUser                           // read the client's own name and permissions
 	ReadCluster                        // read the overview, events, pods, groups, locks, holds and cordons
 	ReadStore                          // read the store's clock, health and migration status
 	ReadAudit                          // read the audit log
@@ -53,6 +54,8 @@ const (
 type rule struct {
 	role   core.Role
 	effect effect
+	name   string // identifies an operation that writes in the result of Permitted; must not change
+	reach  reach
 }
 
 var rules = map[Operation]rule{
@@ -60,28 +63,29 @@ var rules = map[Operation]rule{
 	ReadRuns:      {role: core.RoleViewer, effect: reading},
 	ReadTasks:     {role: core.RoleViewer, effect: reading},
 	ReadCalendars: {role: core.RoleViewer, effect: reading},
+	ReadUser:      {role: core.RoleViewer, effect: reading},
 	ReadCluster:   {role: core.RoleViewer, effect: reading},
 	ReadStore:     {role: core.RoleViewer, effect: reading},
 	ReadAudit:     {role: core.RoleViewer, effect: reading},
 	ReadArchive:   {role: core.RoleViewer, effect: reading},
 	ReadOpenAPI:   {role: core.RoleViewer, effect: reading},
 
-	PauseJob:      {role: core.RoleOperator, effect: controlling},
-	SkipFireTimes: {role: core.RoleOperator, effect: controlling},
-	RunJob:        {role: core.RoleOperator, effect: controlling},
-	CancelRun:     {role: core.RoleOperator, effect: controlling},
-	Backfill:      {role: core.RoleOperator, effect: controlling},
-	ControlTask:   {role: core.RoleOperator, effect: controlling},
+	PauseJob:      {role: core.RoleOperator, effect: controlling, name: "pause_job"},
+	SkipFireTimes: {role: core.RoleOperator, effect: controlling, name: "skip_fire_times"},
+	RunJob:        {role: core.RoleOperator, effect: controlling, name: "run_job"},
+	CancelRun:     {role: core.RoleOperator, effect: controlling, name: "cancel_run"},
+	Backfill:      {role: core.RoleOperator, effect: controlling, name: "backfill"},
+	ControlTask:   {role: core.RoleOperator, effect: controlling, name: "control_task"},
 
-	EditJobs:       {role: core.RoleEditor, effect: editing},
-	DeleteJobs:     {role: core.RoleEditor, effect: editing},
-	RunWithPayload: {role: core.RoleEditor, effect: editing},
-	EnqueueTask:    {role: core.RoleEditor, effect: editing},
-	EditCalendars:  {role: core.RoleEditor, effect: editing},
+	EditJobs:       {role: core.RoleEditor, effect: editing, name: "edit_jobs"},
+	DeleteJobs:     {role: core.RoleEditor, effect: editing, name: "delete_jobs"},
+	RunWithPayload: {role: core.RoleEditor, effect: editing, name: "run_with_payload"},
+	EnqueueTask:    {role: core.RoleEditor, effect: editing, name: "enqueue_task"},
+	EditCalendars:  {role: core.RoleEditor, effect: editing, name: "edit_calendars", reach: byName},
 
-	ManageTokens: {role: core.RoleAdmin, effect: controlling},
-	HoldStarts:   {role: core.RoleAdmin, effect: controlling},
-	CordonPod:    {role: core.RoleAdmin, effect: controlling},
+	ManageTokens: {role: core.RoleAdmin, effect: controlling, name: "manage_tokens", reach: wholeCluster},
+	HoldStarts:   {role: core.RoleAdmin, effect: controlling, name: "hold_starts", reach: wholeQueue},
+	CordonPod:    {role: core.RoleAdmin, effect: controlling, name: "cordon_pod", reach: wholeCluster},
 }
 
 // Role returns the lowest role that may perform the operation. For an unknown operation it returns
