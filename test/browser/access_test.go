@@ -69,7 +69,7 @@ func TestDashboardAccessibility(t *testing.T) {
 	tries.Retry = core.Retry{Max: 3, Delay: time.Hour}
 	v.put(hourly("team/work", "work"), hourly("bad", "bad"), hourly("orphan", "nowhere"), hourly("paused", "work"), tries,
 		core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second)})
-	if err := v.s.Pause(t.Context(), "paused", "a reason", time.Time{}); err != nil {
+	if err := v.s.Pause(core.WithActor(t.Context(), "ann"), "paused", "a reason", time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, id := range []string{"team/work", "bad", "tries"} {
@@ -87,6 +87,9 @@ func TestDashboardAccessibility(t *testing.T) {
 		{"new", "#/new", "Schedule"},
 		{"edit", "#/edit/bad", "Save"},
 		{"calendars", "#/calendars", "No calendars yet"},
+		{"maintenance", "#/maintenance", "in progress"},
+		{"tokens", "#/tokens", "No named tokens yet"},
+		{"audit", "#/audit", "a reason"},
 		{"no job", "#/jobs/none", "Job none not found"},
 	} {
 		v.do(p.name, navigate("about:blank"), light, navigate(v.base+p.hash), see(p.text), loaded())

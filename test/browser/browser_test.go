@@ -12,7 +12,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -41,7 +40,7 @@ type visitor struct {
 }
 
 // startPod runs a pod on store until the test ends. Its handlers are work (succeeds), bad (fails),
-// long (runs until cancelled), later (snoozes) and flaky (fails once).
+// long (runs until cancelled or the test ends), later (snoozes) and flaky (fails once).
 func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	t.Helper()
 	s, err := core.New(store, &core.Options{Name: "p", SessionTTL: waitfor.Limit, OnEvent: func(core.Event) {}})
@@ -62,7 +61,10 @@ func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	})
 	s.Handle("long", func(ctx context.Context, run core.Run) error {
 		run.OutputLogger().InfoContext(ctx, "copied <b>half</b> of it")
-		<-ctx.Done()
+		select {
+		case <-ctx.Done():
+		case <-t.Context().Done():
+		}
 		return context.Cause(ctx)
 	})
 	s.Handle("later", func(context.Context, core.Run) error { return core.Snooze(time.Hour) })
@@ -243,39 +245,6 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 	v.do("read", typeIn("dialog [name=token]", "a-token-to-read"), click("dialog .main"), see("Definition"), see("read only"))
 	if evaluate[bool](v, `!!document.querySelector("[data-do=run], [href^='#/edit']")`) {
 		t.Error("a read-only user sees action buttons")
-	}
-	v.checkScriptErrors()
-}
-
-// TestDashboardOnPhone checks that no page scrolls horizontally on a phone, and that every page
-// supports dark mode.
-func TestDashboardOnPhone(t *testing.T) {
-	t.Parallel()
-	v := newVisitor(t, web.Options{})
-	long := "a-folder-with-a-long-name/and-another-one/" + strings.Repeat("backup-", 8) + "x"
-	v.put(hourly(long, "work"), hourly("orphan", "nowhere"), hourly("bad", "bad"), core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second)})
-	if _, err := v.s.RunNow(t.Context(), "bad"); err != nil {
-		t.Fatal(err)
-	}
-	v.do("wait for the failure", desktop(), navigate(v.base+"#/jobs"), hasRun("bad"))
-	v.do("a phone in the dark", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), dark)
-	for _, p := range []struct{ name, hash, text string }{
-		{"phone-now", "#/", "4 jobs"},
-		{"phone-jobs", "#/jobs", "orphan"},
-		{"phone-job", "#/jobs/" + strings.ReplaceAll(long, "/", "~"), "Definition"},
-		{"phone-tasks", "#/tasks", "No failed tasks"},
-		{"phone-day", "#/day", "Current time"},
-		{"phone-new", "#/new", "Schedule"},
-		{"phone-edit", "#/edit/bad", "Save"},
-	} {
-		v.do(p.name, navigate("about:blank"), navigate(v.base+p.hash), see(p.text), loaded())
-		if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
-			t.Errorf("%s is %d pixels wide", p.name, width)
-		}
-		if paper := evaluate[string](v, `getComputedStyle(document.body).backgroundColor`); paper != "rgb(19, 21, 25)" {
-			t.Errorf("%s is not dark: %s", p.name, paper)
-		}
-		v.shot(p.name)
 	}
 	v.checkScriptErrors()
 }

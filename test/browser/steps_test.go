@@ -73,10 +73,11 @@ func firstResult(id string) step {
 	return wait(fmt.Sprintf(`document.querySelector("#found li")?.innerText.includes(%q)`, id))
 }
 
-// loaded waits for the parts of a page that come from a second request: the explanation on a job
-// page and the schedule preview in the form. Use it once the rest of the page is shown.
+// loaded waits for the parts of a page that come from a second request: the explanation and the
+// chart on a job page, and the schedule preview in the form. Use it once the rest of the page is shown.
 func loaded() step {
 	return wait(`(!document.querySelector(".why") || document.querySelector(".why .facts")) &&
+		(!document.querySelector(".why") || location.hash.includes(",") || document.querySelector(".durations [role=status]")) &&
 		(!document.getElementById("f-schedule")?.value || document.querySelector(".preview h2, [aria-invalid]"))`)
 }
 

@@ -39,6 +39,6 @@ func TestTeamPages(t *testing.T) {
 	// That banner may be left over from the Admin page. After a reload, the page has to request it.
 	v.do("the banner after a reload", navigate("about:blank"), navigate(v.base+"#/jobs"), see("1 job"), see("The fleet is on hold"), click("#banner a"))
 	v.do("resume", click("[data-do=endHold]"), wait(`document.getElementById("banner").textContent === ""`), click("[data-do=uncordon]"), wait(`!document.body.innerText.includes("cordoned")`))
-	v.do("sign out", click("[data-signout]"), see("Sign in"))
+	v.do("sign out", click("[data-do=signOut]"), see("Sign in"))
 	v.checkScriptErrors()
 }

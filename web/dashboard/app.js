@@ -5,21 +5,36 @@ import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as jobPage } from './job.js';
 import { page as dayPage } from './day.js';
-import { page as editPage } from './edit.js';
 import { ask, field, toast } from './dialog.js';
+import { loadUser, can, permits, restrict, jobTarget } from './access.js';
+import { drawAccount, signIn, signOut } from './account.js';
 
 const $ = id => document.getElementById(id);
 const main = $('main');
 let page, id, source, data, seen, failed, asked = 0, visits = 0;
-const lazy = { tasks: null, calendars: null, log: null, history: null, audit: null, admin: null }; // pages that load on first use
+// These pages load on first use.
+const lazy = { tasks: null, calendars: null, log: null, history: null, audit: null, admin: null, maintenance: null, tokens: null, edit: null };
+// sections maps a page without its own link in the header to the link that is marked for it.
+const sections = { calendars: 'day', admin: 'maintenance', edit: 'jobs', log: 'jobs', history: 'jobs' };
+// userIsStale is set if the permissions may have changed, which also ends the event stream.
+let userIsStale = false;
+
+async function refreshUser() {
+	userIsStale = false;
+	const loaded = await loadUser();
+	userIsStale ||= !loaded;
+	drawAccount();
+	if (page) draw();
+}
 
 // go shows the page for the URL fragment, such as #/jobs/billing~invoices?fire=...
 function go() {
 	document.querySelector('dialog')?.close();
-	const [place, text] = location.hash.slice(2).split('?'), [first, rest = ''] = place.split('/'), query = new URLSearchParams(text);
+	const [place, text] = location.hash.slice(2).split('?'), [head, rest = ''] = place.split('/'), query = new URLSearchParams(text);
+	const first = head === 'new' ? 'edit' : head;
 	const name = decodeURIComponent(rest).replaceAll('~', '/').replaceAll(',', '~');
 	if (lazy[first] === null) return import(`./${first}.js`).then(m => { lazy[first] = m.page; go(); }, showError);
-	const to = { ...lazy, jobs: name ? jobPage : jobsPage, day: dayPage, edit: editPage, new: editPage }[first] || nowPage;
+	const to = { ...lazy, jobs: name ? jobPage : jobsPage, day: dayPage }[first] || nowPage;
 	const same = to === page && name === id, url = to.url?.(name, query);
 	[page, id, page.query] = [to, name, query];
 	$('zone').textContent = zone.utc ? 'UTC' : `${city(zone.name)} time`;
@@ -39,8 +54,10 @@ function go() {
 		// Retry after a server error. A page with a stream reconnects automatically.
 		if (!url && !(p.status < 500)) setTimeout(() => { if (failed === p) go(); }, 3000);
 	});
+	let section = to === nowPage ? '' : sections[first] || first;
+	if (section === 'jobs' && name.includes('~')) section = 'tasks';
 	for (const a of document.querySelectorAll('header nav a')) {
-		if (a.hash === (to === nowPage ? '#/' : to === dayPage || to === lazy.calendars ? '#/day' : to === lazy.tasks || name.includes('~') ? '#/tasks' : '#/jobs')) a.setAttribute('aria-current', 'page');
+		if (a.hash === '#/' + section) a.setAttribute('aria-current', 'page');
 		else a.removeAttribute('aria-current');
 	}
 	document.body.className = first === 'jobs' && !name ? 'has-filter' : '';
@@ -60,8 +77,15 @@ function listen() {
 		change(d) { this.state({ ...data, ...d }); },
 		// During a store outage, keep showing the last data.
 		problem(p) { if (data && p.status >= 500) showStatus(`store unreachable since ${hm(seen)}`); else showError(p); },
-		alive(fine) { if (fine) { seen = now(); banner(); showStatus(data?.read_only ? 'live, read only' : 'live'); } },
+		alive(fine) {
+			if (!fine) return;
+			seen = now();
+			banner();
+			showStatus(data?.read_only ? 'live, read only' : 'live');
+			if (userIsStale) refreshUser();
+		},
 		async lost() {
+			userIsStale = true;
 			showStatus(seen ? `disconnected since ${hm(seen)}` : 'disconnected');
 			if (!data) api('GET', page.followed).catch(showError);
 		},
@@ -71,10 +95,11 @@ document.addEventListener('visibilitychange', listen);
 
 // banner shows the holds on every page.
 async function banner() {
-	if (page !== lazy.admin && Date.now() - asked < 3000) return;
+	const streamed = page.followed === 'maintenance';
+	if (!streamed && Date.now() - asked < 3000) return;
 	asked = Date.now();
-	const m = page === lazy.admin ? data : await api('GET', 'maintenance').catch(() => {});
-	if (m) morph($('banner'), h('div', { id: 'banner', role: 'status' }, m.holds.map(x => h('p', h('a', { href: '#/admin' }, `${x.queue ? 'Queue ' + x.queue : 'The fleet'} is on hold`), x.until && ` until ${at(x.until)}`, `: ${x.reason}`)), m.warnings.map(w => h('p', sentence(w)))));
+	const m = streamed ? data : await api('GET', 'maintenance').catch(() => {});
+	if (m) morph($('banner'), h('div', { id: 'banner', role: 'status' }, m.holds.map(x => h('p', h('a', { href: '#/maintenance' }, `${x.queue ? 'Queue ' + x.queue : 'The fleet'} is on hold`), x.until && ` until ${at(x.until)}`, `: ${x.reason}`)), m.warnings.map(w => h('p', sentence(w)))));
 }
 
 const showStatus = text => {
@@ -83,10 +108,12 @@ const showStatus = text => {
 };
 
 function showError(p) {
-	if (p.status === 401) {
-		$('live').textContent = $('live').className = '';
-		return document.querySelector('dialog') || login();
+	// The server has responded, so the page is not disconnected.
+	if (p.status === 401 || p.status === 403) {
+		$('live').textContent = '';
+		$('live').className = '';
 	}
+	if (p.status === 401) return document.querySelector('dialog') || signIn();
 	const gone = p.status === 404 && id;
 	main.replaceChildren(h('h1', gone ? `Job ${id} not found` : p.title || 'This page failed to load'),
 		gone ? h('p.lead', 'It may have been deleted. ', h('a', { href: '#/jobs' }, 'All jobs')) : h('p.lead', sentence(p.detail || p.message || '', p.remedy)));
@@ -96,27 +123,22 @@ function showError(p) {
 // notice says what a page omits in a cluster with more than 10,000 jobs.
 function notice(c) {
 	const cut = (c.truncated || []).filter(s => (s === 'upstream') === (page === jobPage));
-	if (page === editPage || page === jobPage && !cut.includes('upstream')) return [];
+	if (page === lazy.edit || page === jobPage && !cut.includes('upstream')) return [];
 	return [h('p.soft', { id: 'census' }, page !== jobPage && [c.counted ? ['Jobs were counted ', rel(c.counted, true), ' ago. '] : 'Jobs are still being counted, so some are missing. ',
 		!c.counting && 'No pod is counting. ', (page === nowPage || page === dayPage) && 'This page shows only unusual, running and upcoming jobs. '], cut.length > 0 && `Incomplete: ${cut.join(', ')}.`)];
 }
 
 function draw() {
-	if (!data && page !== editPage && page !== lazy.log && page !== lazy.history) return;
+	if (!data && page !== lazy.edit && page !== lazy.log && page !== lazy.history) return;
 	const next = main.cloneNode(false), first = !main.querySelector('h1');
 	next.append(...page.render(data, id, page.query, draw).flat(9).filter(Boolean));
 	if (data?.census) next.firstChild.after(...notice(data.census));
-	if (data?.read_only) for (const e of next.querySelectorAll('[data-do]:not([data-do=more]), [href^="#/new"], [href^="#/edit"]')) e.remove();
+	restrict(page, next);
 	if (first) main.replaceChildren(...next.childNodes);
 	else morph(main, next);
 	document.title = [main.querySelector('h1')?.textContent, 'belfry'].filter(Boolean).join(' · ');
 	if (first && page === jobPage) $('axis')?.querySelector('[aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' });
 }
-
-const login = () => ask('Sign in', [h('p', 'Enter a named token, or the HTTP token of this server.'), field('Token', 'token', { type: 'password', required: true, autocomplete: 'current-password' })], 'Sign in', async v => {
-	await api('PUT', 'session', v);
-	location.reload();
-}, null, '');
 
 const minute = t => local(t - t % 6e4);
 const ids = d => d.id === '*' ? [...chosen] : [d.id || id];
@@ -143,10 +165,13 @@ async function endPauses(pauses) {
 
 const actions = {
 	async run(d) {
-		const list = ids(d), own = list.length === 1 && (await api('GET', 'jobs/' + path(list[0]))).definition.payload, old = own === undefined ? '' : JSON.stringify(own, null, 2);
+		const list = ids(d);
+		const definition = list.length === 1 && (await api('GET', 'jobs/' + path(list[0]))).definition;
+		const old = definition?.payload === undefined ? '' : JSON.stringify(definition.payload, null, 2);
+		const mayChangePayload = definition && can('run_with_payload', jobTarget(list[0], definition));
 		// If the request fails for some jobs, the next click starts only those.
 		const started = new Map();
-		ask(`Run ${named(list)} now?`, list.length === 1 && h('details', h('summary', 'Use a different payload'), field('Payload for this run only', 'payload', { rows: 5, spellcheck: 'false' }, 'textarea', old)), 'Run now', async v => {
+		ask(`Run ${named(list)} now?`, mayChangePayload && h('details', h('summary', 'Use a different payload'), field('Payload for this run only', 'payload', { rows: 5, spellcheck: 'false' }, 'textarea', old)), 'Run now', async v => {
 			let body = {};
 			if (v.payload && v.payload !== old) body = { payload: json(v.payload) };
 			let wrong;
@@ -246,6 +271,7 @@ const actions = {
 			toast(`${d.id} deleted`);
 		});
 	},
+	signOut,
 	zone() { zone.toggle(); go(); },
 	help() {
 		ask('Keyboard shortcuts', h('dl.facts', keys.map(([k, , text]) => [h('dt', h('kbd', k)), h('dd', text)])), 'Close', () => {}, null, '');
@@ -254,6 +280,8 @@ const actions = {
 
 const act = async (name, d = {}) => {
 	try {
+		// A keyboard shortcut reaches an action even if the page has no button for it.
+		if (!permits(page, name, d)) return toast('Your role or scope does not permit this action');
 		await (page.do?.[name]?.(d, draw) ?? actions[name]?.(d));
 	} catch (e) {
 		toast(e.text || e.message);
@@ -341,5 +369,7 @@ document.addEventListener('keydown', e => {
 	if (k) { e.preventDefault(); k[1](); }
 });
 
+// No page is shown before the permissions are known, so that no button appears and then vanishes.
+await refreshUser();
 addEventListener('hashchange', go);
 go();

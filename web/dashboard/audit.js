@@ -1,6 +1,7 @@
 // The audit log of all jobs or of one job, with rollback.
 import { h, api, path, link, at, cap, button } from './lib.js';
 import { ask, toast } from './dialog.js';
+import { jobTarget } from './access.js';
 
 export const page = {
 	url: (job, q) => 'audit?' + new URLSearchParams({ job, after: q.get('after') || '' }),
@@ -10,6 +11,10 @@ export const page = {
 		d.after ? h('p.center', h('a', { href: `#/audit/${path(job)}?after=${encodeURIComponent(d.after)}` }, 'Next page'))
 			: h('p.soft', !d.entries.length && 'No changes are recorded. ', 'For archived entries, run ', h('code', 'belfry audit --full')),
 	],
+	target({ id, entry }) {
+		const { queue, handler } = page.data.entries.find(e => e.id === entry);
+		return jobTarget(id, { queue, handler });
+	},
 	do: {
 		rollback({ id, entry }) {
 			ask(`Roll back ${id}?`, [h('p', 'The job gets the definition that it had before this change. Later edits are undone too.')], 'Roll back', async () => {

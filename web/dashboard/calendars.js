@@ -1,6 +1,7 @@
 // The Calendars page. It lists the calendars of excluded dates and imports them from files or text.
 import { h, api, path, plural, dated, button } from './lib.js';
 import { ask, field, toast } from './dialog.js';
+import { scopesOf } from './access.js';
 
 const off = o => [dated(o.day), o.last && ` to ${dated(o.last)}`, o.name && ` ${o.name}`].filter(Boolean).join('');
 const next = c => c.next.length ? c.next.map(off).join(', ') + (c.ahead > c.next.length ? `, and ${c.ahead - c.next.length} more until ${dated(c.until)}` : '') : 'no future dates';
@@ -19,6 +20,7 @@ export const page = {
 			h('div.acts', button('Edit', 'calendar', { 'data-name': c.name, 'aria-label': `Edit ${c.name}` }), button('Delete', 'remove', { 'data-name': c.name, 'aria-label': `Delete ${c.name}` }))))),
 		!d.calendars.length && h('p.empty', 'No calendars yet. Upload an .ics file from your calendar app, or enter the dates manually.'),
 	],
+	target: ({ name }) => ({ id: name }),
 	do: { calendar, remove },
 };
 
@@ -26,10 +28,11 @@ export const page = {
 // run.
 async function calendar({ name }) {
 	const old = name && await api('GET', 'calendars/' + path(name)), line = o => [o.day + (o.last ? `..${o.last}` : ''), quoted(o.name)].filter(Boolean).join(' ');
-	const put = (v, dry) => api('PUT', `calendars/${path(name || v.name.trim() || 'new')}?${query(v, dry)}`, v.file.name ? v.file : new Blob([v.text]), dry ? {} : old ? { 'If-Match': old.etag } : { 'If-None-Match': '*' });
+	const prefix = scopesOf('edit_calendars')[0].prefixes?.[0] || '';
+	const put = (v, dry) => api('PUT', `calendars/${path(name || v.name.trim() || prefix + 'new')}?${query(v, dry)}`, v.file.name ? v.file : new Blob([v.text]), dry ? {} : old ? { 'If-Match': old.etag } : { 'If-None-Match': '*' });
 	let asked = 0;
 	ask(name ? `Edit ${name}` : 'New calendar', [
-		!name && field('Name', 'name', { required: true, placeholder: 'holidays-de', autofocus: true, spellcheck: 'false', autocapitalize: 'off' }),
+		!name && field('Name', 'name', { required: true, placeholder: prefix + 'holidays-de', autofocus: true, spellcheck: 'false', autocapitalize: 'off' }),
 		field('File (iCal, CSV or text)', 'file', { type: 'file', accept: '.ics,.txt,.csv,text/calendar,text/plain' }),
 		field('Or enter dates, one per line', 'text', { rows: 6, spellcheck: 'false', placeholder: '2026-12-25 Christmas\n2026-12-28..2026-12-31 closed' }, 'textarea', old ? old.days.map(line).join('\n') : ''),
 		field('Include filter (comma-separated terms)', 'include', { placeholder: 'public holiday' }),

@@ -1,43 +1,10 @@
 // The form for creating and editing a job. It previews the schedule's fire times as the user types.
 import { h, plural, api, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
 import { main, usual, rare, more, known, typed, changes } from './fields.js';
+import { does } from './builtin.js';
+import { can, scopesOf, jobTarget } from './access.js';
 
-// The built-in handlers of the belfry program. Each has one form field, and functions that read
-// that field from the payload and write it back. If the field cannot represent the payload, read
-// returns undefined and the payload is left unchanged.
-export const does = {
-	exec: {
-		verb: 'run a program', key: 'argv', needed: true, field: ['command', 'Command', 'area', 'A command line, such as pg_dump -f /backup/db app'], more: '{"argv": ["ls", "-l"], "dir": "/srv", "env": {"LANG": "C"}}',
-		read: p => !p.argv ? '' : !Array.isArray(p.argv) ? undefined : !p.shell ? p.argv.map(quoted).join(' ') : p.argv.length === 1 ? p.argv[0] : undefined,
-		write(text) { const argv = words(text); return argv ? { argv, shell: undefined } : { argv: [text], shell: true }; },
-	},
-	http: {
-		verb: 'call a URL', key: 'url', needed: true, field: ['url', 'URL', 'text', 'For example, https://example.com/hook'], more: '{"url": "https://example.com/hook", "method": "POST", "body": {"a": 1}}',
-		read: p => p.url || '', write: text => ({ url: text.trim() }),
-	},
-	log: {
-		verb: 'write to the log', key: 'message', field: ['message', 'Message', 'text', ''], more: '{"message": "still here", "level": "WARN"}',
-		read: p => p.message || '', write: text => ({ message: text }),
-	},
-};
 const verbs = { ...Object.fromEntries(Object.entries(does).map(([name, k]) => [name, k.verb])), own: 'run a custom handler' };
-
-const quoted = arg => /^[\w@%+=:,./-]+$/.test(arg) ? arg : `'${String(arg).replaceAll("'", `'"'"'`)}'`;
-
-// words splits a command into arguments like a shell. It returns null if running the command
-// requires a real shell.
-function words(text) {
-	let rest = text.trim();
-	const list = [];
-	if (!rest || /\n|^\w+=|^(cd|exit|exec|eval|export|set|source|\.|:|umask|ulimit|trap)(\s|$)/.test(rest)) return null;
-	while (rest) {
-		const word = rest.match(/^(?:'[^']*'|"[^"\\$`]*"|[^\s'"\\$`|&;<>()*?[\]{}~#!])+(?=\s|$)/)?.[0];
-		if (!word) return null;
-		list.push(word.replace(/'([^']*)'|"([^"]*)"/g, (_, a, b) => a ?? b));
-		rest = rest.slice(word.length).trimStart();
-	}
-	return list;
-}
 
 // straight replaces the curly quotes and dashes that phone keyboards insert into a command.
 const straight = text => text.replace(/[“”„‟]/g, '"').replace(/(^|\s)[‘’]([^‘’]*)[‘’](?=\s|$)/g, "$1'$2'").replace(/(^|\s)—(?=\w)/g, '$1--');
@@ -67,6 +34,23 @@ let job, first, before, preview, problems, timer;
 // These lists provide the autocomplete suggestions.
 let pods, groups, calendars, jobs;
 
+// draft returns the initial values of a new job, which put the job in the user's first scope.
+function draft() {
+	const scopes = scopesOf('edit_jobs');
+	const unlimited = scopes.some(scope => Object.keys(scope).length === 0);
+	const { prefixes, queues, handlers } = unlimited ? {} : scopes[0];
+	return { zone: here, id: prefixes?.[0], queue: queues?.[0], handler: handlers?.[0] };
+}
+
+// limitsQueue reports whether the user may edit jobs only in certain queues.
+const limitsQueue = () => !can('edit_jobs', { queue: '' });
+
+// allowedVerbs returns the choices of the Action field that the user's scopes include.
+function allowedVerbs() {
+	const custom = scopesOf('edit_jobs').some(scope => !scope.handlers || scope.handlers.some(name => !does[name]));
+	return Object.fromEntries(Object.entries(verbs).filter(([name]) => name === 'own' ? custom : can('edit_jobs', { handler: name })));
+}
+
 export const page = {
 	async enter(id, _, again, get) {
 		job = preview = before = null;
@@ -75,12 +59,16 @@ export const page = {
 		previews++;
 		const d = id && await get('jobs/' + path(id));
 		if (d && !d.definition) throw new Problem({ title: `This pod cannot read ${id}`, detail: d.health.problem, remedy: d.health.remedy });
+		if (!can('edit_jobs', d ? jobTarget(id, d.definition) : {})) {
+			const title = id ? `You may not edit ${id}` : 'You may not add jobs';
+			throw new Problem({ status: 403, title, detail: 'your role or scope does not permit it', remedy: 'ask an administrator for access' });
+		}
 		[pods, { groups }, { calendars }, { jobs }] = await Promise.all(['pods', 'groups', 'calendars', 'jobs?limit=20'].map(get));
-		job = d ? typed(d.definition) : { zone: here };
+		job = d ? typed(d.definition) : draft();
 		before = d;
 		const [, cron, zone] = job.schedule?.match(/^cron (.*) (\S+)$/) || [];
 		if (cron) [job.schedule, job.zone] = [cron, zone];
-		job.does = does[job.handler] ? job.handler : d ? 'own' : Object.keys(does).find(name => pods.handlers[name]) || 'own';
+		job.does = does[job.handler] ? job.handler : d || job.handler ? 'own' : Object.keys(does).find(name => pods.handlers[name]) || 'own';
 		split();
 		first = d ? { ...job } : {};
 		again();
@@ -112,6 +100,9 @@ export const page = {
 		let want;
 		try {
 			if (!job.id) throw new Problem({ errors: [{ field: 'id', problem: 'a name is required' }] });
+			if (!before && job.id.endsWith('/') && job.id === draft().id) {
+				throw new Problem({ errors: [{ field: 'id', problem: 'the name is only a prefix', remedy: `add a name after ${job.id}` }] });
+			}
 			const k = does[job.does];
 			if (k?.needed && !job.payload?.trim()) throw new Problem({ errors: [{ field: k.field[0], problem: `this field is required to ${k.verb}` }] });
 			clearTimeout(timer);
@@ -193,15 +184,19 @@ async function stored(f) {
 }
 
 function render(id) {
-	const k = does[job.does], by = Object.fromEntries(main.map(f => [f[0], f])), all = Object.values(rare).flat();
+	const k = does[job.does], by = Object.fromEntries([...main, ...more].map(f => [f[0], f]));
+	// A team that is limited to some queues must see the queue, so it is not an advanced setting.
+	const queue = limitsQueue() && by.queue;
+	const advanced = list => list.filter(f => f !== queue);
+	const all = advanced(Object.values(rare).flat());
 	const wrong = list => list.some(([name]) => problems[name]), used = all.filter(([name]) => first[name]).length;
 	return [
 		h('h1', id ? ['Edit ', h('a', { href: '#/jobs/' + path(id) }, id)] : 'New job'),
 		h('form.edit', { 'data-submit': 'edit', novalidate: true },
-			h('div', [!id && by.id, by.schedule, cron() && by.zone, ['does', 'Action', verbs, ''], k ? !job.odd && k.field : by.handler, !k && by.payload].filter(Boolean).map(field),
+			h('div', [!id && by.id, by.schedule, cron() && by.zone, queue, ['does', 'Action', allowedVerbs(), ''], k ? !job.odd && k.field : by.handler, !k && by.payload].filter(Boolean).map(field),
 				k && h('details', { 'data-k': 'more', open: job.more || !!problems.payload }, h('summary', 'Full payload as JSON'), field(['payload', 'Payload', 'area', `For example, ${k.more}`])),
 				h('details', { 'data-k': 'usual', open: wrong(usual) }, h('summary', 'Timeout, retries, overlap, excluded dates'), usual.map(field)),
-				h('details', { 'data-k': 'rare', open: wrong(all) }, h('summary', 'Advanced settings', used > 0 && ` (${used} in use)`), Object.entries(rare).map(([title, list]) => [h('h3', title), list.map(field)])),
+				h('details', { 'data-k': 'rare', open: wrong(all) }, h('summary', 'Advanced settings', used > 0 && ` (${used} in use)`), Object.entries(rare).map(([title, list]) => [h('h3', title), advanced(list).map(field)])),
 				problems[''] && h('p.problem', { role: 'alert' }, sentence(problems[''].problem, problems[''].remedy)),
 				h('p.acts', h('button.main', { type: 'submit' }, id ? 'Save' : 'Add job'), h('a.button', { href: id ? '#/jobs/' + path(id) : '#/jobs' }, 'Cancel'))),
 			[...main, ...more].map(([name, , kind]) => offers[name] && h('datalist', { id: 'l-' + name }, offer(name, kind === 'list').map(([value, says]) => h('option', { value }, says))))),

@@ -2,7 +2,8 @@
 // one.
 import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now, cutNote, logLink } from './lib.js';
 import { choices } from './fields.js';
-import { does } from './edit.js';
+import { does } from './builtin.js';
+import { jobTarget } from './access.js';
 
 // The explanation of the selected fire time, and the job state for which it was fetched.
 let why, askedFor;
@@ -11,10 +12,25 @@ let log, reading;
 
 export const page = {
 	url: id => 'jobs/' + path(id),
-	enter() { why = askedFor = log = reading = null; },
-	render,
-	do: { step: data => step(+data.by) },
+	enter(id, _, draw) {
+		why = askedFor = log = reading = null;
+		return openChart(id, draw);
+	},
+	render: (d, id, query, again) => [render(d, id, query, again), durations?.render()],
+	target: () => jobTarget(page.data.id, page.data.definition),
+	do: {
+		step: data => step(+data.by),
+		chart: data => durations.select(data),
+	},
 };
+
+// The module of the duration chart, which loads after the rest of the page.
+let durations;
+
+async function openChart(id, draw) {
+	durations ??= await import('./durations.js');
+	durations.open(id, draw);
+}
 
 function render(d, id, query, again) {
 	const ended = d.recent.map(o => ({ ...o, kind: kindOf(o), ms: o.started ? Date.parse(o.ended) - Date.parse(o.started) : 0 })).reverse();
@@ -34,7 +50,7 @@ function render(d, id, query, again) {
 	return [
 		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words)), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
 			h('p.acts', button('Run now', 'run', { 'data-id': id }, 'r'), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
-				button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Archive'), h('a.button', { href: '#/edit/' + path(id), 'data-write': true }, 'Edit'))),
+				button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
 		state(d),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;

@@ -14,6 +14,7 @@ export const page = {
 	url: (_, q) => 'jobs?q=' + encodeURIComponent(q.get('q') || ''),
 	enter() { chosen.clear(); more = []; },
 	render,
+	target: ({ id }) => [page.data, ...more].flatMap(p => p.jobs).find(j => j.id === id),
 	do: {
 		// A search in a large cluster can return empty pages. One click reads up to 20 of them.
 		async more(_, again) {
@@ -27,7 +28,7 @@ export const page = {
 			}
 		},
 		all(_, again) {
-			for (const e of document.querySelectorAll('a.row')) chosen.add(e.dataset.id);
+			for (const e of document.querySelectorAll('.jobs [data-do=choose]')) chosen.add(e.dataset.id);
 			again();
 		},
 		none(_, again) {

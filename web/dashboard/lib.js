@@ -108,6 +108,16 @@ export function follow(url, on) {
 	return source;
 }
 
+// poll reads a resource that is not in a page's event stream every two seconds. It ignores errors,
+// because the stream reports them. The loop ends when the user leaves, because get then never settles.
+export async function poll(get, url, use) {
+	for (;;) {
+		const got = !document.hidden && await get(url).catch(() => null);
+		if (got) use(got);
+		await new Promise(done => setTimeout(done, 2000));
+	}
+}
+
 // The dashboard uses the store's clock, never the browser's.
 let offset = 0;
 const clock = now => { offset = Date.parse(now) - Date.now(); };

@@ -1,12 +1,11 @@
 // The Tasks page. It shows the queues and the tasks in one state, or the tasks whose ID starts with
 // the search text.
-import { h, api, path, search, button, cap } from './lib.js';
+import { h, api, path, poll, search, button, cap } from './lib.js';
 import { toast } from './dialog.js';
 import { overview, record, total, count, states, tasksLink } from './queues.js';
 import { row } from './task_row.js';
 import { changeAll } from './task_bulk.js';
 
-const pollInterval = 2000;
 let queues;
 
 // viewOf returns the parameters that select the listed tasks.
@@ -18,20 +17,17 @@ function viewOf(query) {
 export const page = {
 	url: (_, query) => 'tasks?' + search({ limit: 25, ...viewOf(query), after: query.get('after') }),
 	// The list has the page's event stream. The queues are polled, which gives the chart regular
-	// samples. The loop ends when the user leaves, because get then never settles.
+	// samples.
 	async enter(_, query, draw, get) {
 		// With many queues or on a phone, the list that a link has selected is out of sight.
 		const listed = document.querySelector('.listed');
 		if (query.size > 0 && listed) listed.scrollIntoView({ block: listed.getBoundingClientRect().top > innerHeight / 2 ? 'center' : 'nearest' });
-		while (!query.get('prefix')) {
-			// Ignore errors here, because the event stream reports them.
-			const got = !document.hidden && await get('queues').catch(() => null);
-			if (got) {
-				record(queues = got.queues);
-				draw();
-			}
-			await new Promise(done => setTimeout(done, pollInterval));
-		}
+		if (query.get('prefix')) return;
+		await poll(get, 'queues', got => {
+			queues = got.queues;
+			record(queues);
+			draw();
+		});
 	},
 	render(d, _, query) {
 		const view = viewOf(query);
@@ -42,6 +38,7 @@ export const page = {
 			h('section', { 'data-k': 'list' }, heading(d, view), stateTabs(view), searchForm(view), list(d, view)),
 		];
 	},
+	target: ({ id, queue, handler }) => id ? page.data.tasks.find(t => t.id === id) : { queue, handler },
 	submit() {
 		const text = document.getElementById('task').value.trim();
 		const [, handler] = text.match(/^handler:(.*)/) || [];

@@ -1,0 +1,42 @@
+// The part of the header that depends on the user: the name, signing in and out, and the link to the
+// tokens.
+import { h, api, button } from './lib.js';
+import { ask, field } from './dialog.js';
+import { user, can } from './access.js';
+
+function describe(grant) {
+	const limits = ['prefixes', 'queues', 'handlers'].filter(list => grant[list]);
+	return [grant.role, ...limits.map(list => `${list} ${grant[list].join(' ')}`)].join(', ');
+}
+
+// drawAccount shows nothing if the server does not know who the user is. It offers to sign out only
+// if the session is belfry's own, because belfry cannot end the session of a reverse proxy.
+export function drawAccount() {
+	document.querySelector('header [href="#/tokens"]').hidden = !user || !can('manage_tokens');
+	if (!user) return;
+	const hasToken = user.authentication === 'cookie' || user.authentication === 'bearer';
+	const name = user.name || hasToken && 'Shared token';
+	const how = user.authentication === 'proxy' ? 'Signed in through a reverse proxy' : 'Signed in';
+	const parts = [
+		name && h('span', { title: `${how} as ${name} (${user.grants.map(describe).join('; ')})` }, name),
+		user.authentication === 'cookie' && button('Sign out', 'signOut'),
+	];
+	document.getElementById('account').replaceChildren(...parts.filter(Boolean));
+}
+
+export function signIn() {
+	document.getElementById('account').replaceChildren();
+	const fields = [
+		h('p', 'Enter a named token, or the HTTP token of this server.'),
+		field('Token', 'token', { type: 'password', required: true, autocomplete: 'current-password' }),
+	];
+	ask('Sign in', fields, 'Sign in', async values => {
+		await api('PUT', 'session', values);
+		location.reload();
+	}, null, '');
+}
+
+export async function signOut() {
+	await api('DELETE', 'session');
+	location.reload();
+}
