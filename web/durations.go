@@ -79,6 +79,7 @@ func (r *chartReader) readArchive(ctx context.Context, a *api, want archive.Outc
 	ctx, cancel := context.WithTimeout(ctx, chartReadTime)
 	defer cancel()
 	oldest, err := r.scan(ctx, a, want)
+	r.chart.Notes, err = noteIncomplete(r.chart.Notes, err)
 	r.chart.Archived = !errors.Is(err, archive.ErrNoArchive)
 	if err == nil || !r.chart.Archived {
 		return
