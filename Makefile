@@ -86,7 +86,7 @@ FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing =
 # goroutines. The tests of ./cli and ./cli/belfry judge thousands of short processes, each of which
 # the detector would delay. All other packages, including new ones, run with the race detector.
 UNRACED := . ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
-	./internal/cron ./internal/daysoff ./internal/explain ./internal/fastjson ./internal/importer ./internal/textfile \
+	./internal/cron ./internal/daysoff ./internal/explain ./internal/fastjson ./internal/importer ./internal/termtext ./internal/textfile \
 	./internal/timetext ./jobfile
 RACED = $$(go list ./... | grep -vxF "$$(go list $(UNRACED))")
 

@@ -43,6 +43,7 @@ func rules() []rule {
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
 		operation = "internal/operation"
+		termtext  = "internal/termtext"
 		textfile  = "internal/textfile"
 		timetext  = "internal/timetext"
 		traceKeys = "internal/tracelabel"
@@ -87,27 +88,28 @@ func rules() []rule {
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
-		{dir: "archive", own: []string{"core", fsync}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
+		{dir: "archive", own: []string{"core", fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, operation}},
-		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, "jobfile"}, external: []string{"github.com/prometheus/client_golang", otel}},
+		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, termtext, "jobfile"}, external: []string{"github.com/prometheus/client_golang", otel}},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", traceKeys}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", "evidence", textfile}, external: []string{otel}},
+		{dir: "cli/handlers", own: []string{"core", "evidence", termtext, textfile}, external: []string{otel}},
 		{
 			dir: "internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
 		},
 		{dir: "internal/daysoff", own: []string{"core", textfile}, external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"}},
-		{dir: explain, own: []string{"core", timetext}, external: []string{runewidth}},
+		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: fsync},
+		{dir: termtext},
 		{dir: traceKeys},
 		{dir: "internal/spelling"},
 		{dir: "internal/localport"},

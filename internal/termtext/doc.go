@@ -1,0 +1,9 @@
+// Package termtext turns a program's output into the lines that a terminal would show. The
+// dashboard, the log search, notifications, secret masking and the command line all use it, so they
+// agree on what is visible.
+//
+// It applies colors and text attributes (SGR), and the controls that rewrite the current line:
+// carriage return, backspace, erase in line, cursor back and cursor to column 1. It discards every
+// other escape sequence, so output cannot change an earlier line or control the reader's terminal.
+// Each character, including a tab, counts as one column.
+package termtext
