@@ -6,6 +6,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 const (
@@ -13,40 +16,69 @@ const (
 	maxLine        = 4 << 10
 	maxLines       = 1000
 	defaultLines   = 200
+	maxContext     = 10
+	spansPerPage   = 50_000 // a page of very colorful lines ends early
 )
 
 // A LinesQuery selects lines of a log.
 type LinesQuery struct {
 	LogQuery
 
-	From   int64  `json:"from"`             // number of the first line; the first line of a log is 1
-	Limit  int    `json:"limit"`            // maximum number of lines, up to 1,000; default: 200
-	Search string `json:"search,omitempty"` // select only lines that contain this text, ignoring ASCII case
+	From    int64  `json:"from"`              // number of the first line; the first line of a log is 1
+	Limit   int    `json:"limit"`             // maximum number of lines, up to 1,000; default: 200
+	Search  string `json:"search,omitempty"`  // select only lines whose visible text contains this text, ignoring ASCII case
+	Context int    `json:"context,omitempty"` // number of lines before and after each match in [LinesPage.Styled], up to 10
 }
 
 // A LinesPage is the result of a [LinesQuery]. A search pauses after about 64 MiB, so a page can be
 // empty although Next is set.
 type LinesPage struct {
-	Log   Log    `json:"log"`
-	Lines []Line `json:"lines"`
-	Next  int64  `json:"next"` // From of the next page; 0 at the end of the log
+	Log    Log          `json:"log"`
+	Lines  []Line       `json:"lines"`
+	Styled []StyledLine `json:"styled,omitempty"` // Lines and their context lines, for display
+	Next   int64        `json:"next"`             // From of the next page; 0 at the end of the log
 }
 
-// A Line is one line of a log, without the newline.
+// A Line is one line of a log as a terminal would show it, without the newline and without colors.
 type Line struct {
 	Number int64  `json:"number"`
-	Text   string `json:"text"`          // the first 4 KiB, as valid UTF-8
+	Text   string `json:"text"`          // the first 4 KiB or, if they lack the match of a search, up to 4 KiB around it
 	Cut    bool   `json:"cut,omitempty"` // the line is longer than Text
+}
+
+// A StyledLine is a [Line] with its colors and the matches of a search.
+type StyledLine struct {
+	Number   int64  `json:"number"`
+	Spans    []Span `json:"spans,omitempty"`
+	CutStart bool   `json:"cut_start,omitempty"` // the line has more text before Spans
+	CutEnd   bool   `json:"cut_end,omitempty"`   // the line has more text after Spans
+	Context  bool   `json:"context,omitempty"`   // the line is next to a match, but has none
+}
+
+// A Span is a run of text with one style. Its colors are encoded as "#rrggbb".
+type Span = termtext.Span
+
+func (q *LinesQuery) validate() error {
+	if len(q.Search) > maxLine || strings.Contains(q.Search, "\n") {
+		return invalid("search", "the text is longer than 4 KiB or contains a newline", "search for a part of one line")
+	}
+	if !utf8.ValidString(q.Search) {
+		return invalid("search", "the text is not valid UTF-8", "encode the text as UTF-8")
+	}
+	if q.Context < 0 || q.Context > maxContext {
+		return invalid("context", "the number of context lines is out of range", "use a number from 0 to 10")
+	}
+	return nil
 }
 
 // lines returns the lines of an indexed log that q selects.
 func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage, error) {
-	if len(q.Search) > maxLine || strings.Contains(q.Search, "\n") {
-		return LinesPage{}, invalid("search", "the text is longer than 4 KiB or contains a newline", "search for a part of one line")
+	if err := q.validate(); err != nil {
+		return LinesPage{}, err
 	}
-	from, limit := max(q.From, 1), min(cmp.Or(max(q.Limit, 0), defaultLines), maxLines)
-	s := &lineScanner{from: from, limit: limit, search: appendLower(nil, []byte(q.Search)), found: []Line{}}
-	first := slices.IndexFunc(x.chunks, func(c chunk) bool { return c.line+c.lines+1 >= from })
+	s := newLineScanner(q)
+	s.page.Log = x.Log
+	first := slices.IndexFunc(x.chunks, func(c chunk) bool { return c.line+c.lines+1 >= s.from })
 	if first < 0 {
 		first = len(x.chunks)
 	}
@@ -61,81 +93,137 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 		s.scan(c.data)
 		end = c.end()
 		read += c.size
-		if (s.full() || read >= bytesPerSearch && s.number > from) && s.number <= x.Lines {
-			return LinesPage{Log: x.Log, Lines: s.found, Next: s.number}, nil
+		if (s.done || read >= bytesPerSearch && s.number > s.from) && s.number <= x.Lines {
+			s.page.Next = s.number
+			return s.page, nil
 		}
 	}
-	if len(s.text) > 0 {
-		s.endLine()
+	s.renderer.Flush()
+	if s.done && s.number <= x.Lines {
+		s.page.Next = s.number
 	}
-	return LinesPage{Log: x.Log, Lines: s.found}, nil
+	return s.page, nil
 }
 
-// A lineScanner splits chunks into lines and collects the selected lines. It uses constant memory
-// however long a line is.
+// A lineScanner renders chunks and collects the selected lines. It uses constant memory however long
+// a line is.
 type lineScanner struct {
-	from   int64
-	limit  int
-	search []byte // in lower case
-	found  []Line
+	from     int64
+	limit    int
+	context  int
+	renderer *termtext.Renderer
+
+	page  LinesPage
+	spans int  // in page
+	done  bool // the page ends before the current line
 
 	number  int64 // of the current line
-	line    Line
-	text    []byte // start of the current line
-	window  []byte // end of the current line in lower case, for matches that span chunks
-	matched bool
+	current excerpt
+	gap     bool      // a gap interrupts the current line
+	before  []excerpt // the latest lines that are not in page, oldest first
+	after   int       // number of context lines that the latest match still needs
 }
 
-func (s *lineScanner) full() bool { return len(s.found) >= s.limit }
+func newLineScanner(q *LinesQuery) *lineScanner {
+	s := &lineScanner{
+		from:    max(q.From, 1),
+		limit:   min(cmp.Or(max(q.Limit, 0), defaultLines), maxLines),
+		page:    LinesPage{Lines: []Line{}},
+		current: excerpt{search: lowerASCII([]byte(q.Search))},
+	}
+	if q.Search != "" {
+		s.context = q.Context
+	}
+	s.renderer = termtext.NewRenderer(s.addRow)
+	return s
+}
+
+func (s *lineScanner) full() bool { return len(s.page.Lines) >= s.limit || s.spans >= spansPerPage }
 
 // jump continues in the given line after a gap.
 func (s *lineScanner) jump(number int64) {
-	s.line.Cut, s.window = len(s.text) > 0, s.window[:0]
-	if number != s.number && len(s.text) > 0 && !s.full() {
-		s.endLine()
+	s.gap = true
+	s.renderer.Flush()
+	s.gap = false
+	if s.done {
+		return
+	}
+	if number != s.number {
+		if s.current.started {
+			s.endLine()
+		}
+		s.before = nil
+		s.after = 0
 	}
 	s.number = number
 }
 
+// scan also renders the lines before the first selected line, because their colors can extend to it.
 func (s *lineScanner) scan(data []byte) {
-	for len(data) > 0 && !s.full() {
-		part, rest, ended := bytes.Cut(data, []byte{'\n'})
-		if data = rest; s.number >= s.from {
-			s.extend(part)
+	for line := range bytes.Lines(data) {
+		if s.done {
+			return
 		}
-		if ended {
-			s.endLine()
-		}
+		s.renderer.Feed(line)
 	}
 }
 
-func (s *lineScanner) extend(part []byte) {
-	n := min(len(part), maxLine-len(s.text))
-	s.text, s.line.Cut = append(s.text, part[:n]...), s.line.Cut || n < len(part)
-	if s.matched = s.matched || len(s.search) == 0; !s.matched {
-		s.window = appendLower(s.window, part)
-		s.matched = bytes.Contains(s.window, s.search)
-		s.window = append(s.window[:0], s.window[max(0, len(s.window)-len(s.search)):]...)
+func (s *lineScanner) addRow(row termtext.Line, wrapped bool) {
+	if s.done {
+		return
+	}
+	if s.number >= s.from {
+		s.current.add(row)
+	}
+	switch {
+	case s.gap:
+		s.current.interrupt()
+	case !wrapped:
+		s.endLine()
 	}
 }
 
 func (s *lineScanner) endLine() {
-	if s.matched {
-		s.line.Number, s.line.Text = s.number, strings.ToValidUTF8(string(s.text), "\uFFFD")
-		s.found = append(s.found, s.line)
+	line := &s.current
+	line.number = s.number
+	switch {
+	case s.number < s.from:
+	case line.matched && s.full():
+		s.done = true
+		return
+	case line.matched:
+		for i := range s.before {
+			s.show(&s.before[i])
+		}
+		s.before = s.before[:0]
+		s.show(line)
+		s.page.Lines = append(s.page.Lines, Line{Number: s.number, Text: line.cells.Text(), Cut: line.cutStart || line.cutEnd})
+		s.after = s.context
+	case s.after > 0:
+		s.show(line)
+		s.after--
+	case s.context > 0:
+		s.remember(line)
 	}
 	s.number++
-	s.line, s.text, s.window, s.matched = Line{}, s.text[:0], s.window[:0], false
+	s.done = s.full() && s.after == 0
+	line.reset()
 }
 
-// appendLower appends text with its ASCII letters in lower case. Unlike [bytes.ToLower], it
-// preserves characters that are split between chunks.
-func appendLower(to, text []byte) []byte {
-	to = append(to, text...)
-	for i := len(to) - len(text); i < len(to); i++ {
-		if 'A' <= to[i] && to[i] <= 'Z' {
-			to[i] += 'a' - 'A'
-		}
+// remember keeps a line as the context of a later match.
+func (s *lineScanner) remember(line *excerpt) {
+	var buffer termtext.Line
+	if len(s.before) == s.context {
+		buffer = s.before[0].cells[:0]
+		s.before = slices.Delete(s.before, 0, 1)
 	}
-	return to
+	s.before = append(s.before, excerpt{number: line.number, cells: append(buffer, line.cells...), cutEnd: line.cutEnd})
+}
+
+func (s *lineScanner) show(line *excerpt) {
+	spans := line.spans()
+	s.spans += len(spans)
+	s.page.Styled = append(s.page.Styled, StyledLine{
+		Number: line.number, Spans: spans, CutStart: line.cutStart, CutEnd: line.cutEnd, Context: !line.matched,
+	})
 }
