@@ -4,28 +4,45 @@ import (
 	"io"
 	"strings"
 	"sync"
+
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // redacted is the text that replaces a secret.
 const redacted = "***"
 
-// A redactor is a writer that masks secrets, including secrets that are split across writes. It
-// buffers any trailing bytes that could be the start of a secret, so the caller must call Close to
-// flush them.
+// maxHeld limits the output that a redactor buffers while only escape sequences follow the start of a
+// secret. At the limit, that start is masked.
+const maxHeld = 16 << 10
+
+// A redactor is a writer that masks secrets, including secrets that are split across writes or by
+// escape sequences. It buffers any trailing bytes that could be the start of a secret, so the caller
+// must call Close to flush them.
 type redactor struct {
 	to      io.Writer
 	secrets []string
-	first   [256][]string // the secrets, by their first byte
+	first   *secretIndex
 
 	mu      sync.Mutex
+	scanner termtext.Scanner
 	held    []byte
-	covered int // number of upcoming bytes that belong to a secret that is already masked
+	hidden  []bool // for each held byte, whether a terminal does not display it
+
+	// The numbers of upcoming bytes that belong to a secret that is already masked. The hidden bytes in
+	// a split secret are kept, so that the colors of the following text stay correct.
+	covered, coveredSplit int
 }
 
+// A secretIndex lists secrets by their first byte.
+type secretIndex [256][]string
+
 func newRedactor(to io.Writer, secrets []string) *redactor {
-	r := &redactor{to: to, secrets: secrets}
+	r := &redactor{to: to, secrets: secrets, first: new(secretIndex)}
 	for _, s := range secrets {
 		r.first[s[0]] = append(r.first[s[0]], s)
+	}
+	if len(secrets) > 0 {
+		r.to = newRewriteMasker(to, r.first)
 	}
 	return r
 }
@@ -37,8 +54,15 @@ func (r *redactor) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.held = append(r.held, p...)
+	for _, b := range p {
+		inSequence := r.scanner.Next(b) != termtext.Text
+		r.hidden = append(r.hidden, inSequence || isSilent(b))
+	}
 	return len(p), r.flush(false)
 }
+
+// isSilent reports whether b is a control character that neither prints nor moves the cursor.
+func isSilent(b byte) bool { return b < '\b' || '\r' < b && b < ' ' || b == 0x7f }
 
 // Close flushes the buffered bytes.
 func (r *redactor) Close() error {
@@ -51,20 +75,23 @@ func (r *redactor) flush(last bool) error { //nolint:revive // last marks the en
 	out := make([]byte, 0, len(r.held))
 	i := 0
 	for ; i < len(r.held); i++ {
-		n, more := r.matchPrefix(r.held[i:])
-		if more && !last {
+		n, more := r.first.matchPrefix(r.held[i:])
+		split, moreSplit := r.matchSplit(i)
+		if (more || moreSplit) && !last {
 			break
 		}
 		switch {
-		case r.covered > 0: // overlapping secrets share one mask
-		case n > 0:
+		case r.covered > 0, r.coveredSplit > 0 && !r.hidden[i]: // overlapping secrets share one mask
+		case n > 0 || split > 0:
 			out = append(out, redacted...)
 		default:
 			out = append(out, r.held[i])
 		}
 		r.covered = max(r.covered, n, 1) - 1
+		r.coveredSplit = max(r.coveredSplit, split, 1) - 1
 	}
 	r.held = append(r.held[:0], r.held[i:]...)
+	r.hidden = append(r.hidden[:0], r.hidden[i:]...)
 	if len(out) == 0 {
 		return nil
 	}
@@ -74,12 +101,39 @@ func (r *redactor) flush(last bool) error { //nolint:revive // last marks the en
 
 // matchPrefix returns the length of the longest secret that is a prefix of b. The more result
 // reports whether b is itself a prefix of a longer secret.
-func (r *redactor) matchPrefix(b []byte) (n int, more bool) {
-	for _, s := range r.first[b[0]] {
+func (x *secretIndex) matchPrefix(b []byte) (n int, more bool) {
+	for _, s := range x[b[0]] {
 		if len(s) <= len(b) && string(b[:len(s)]) == s {
 			n = max(n, len(s))
 		}
 		more = more || len(b) < len(s) && s[:len(b)] == string(b)
+	}
+	return n, more
+}
+
+// matchSplit is like matchPrefix for the held bytes from start on, but it skips hidden bytes. The
+// length includes the skipped bytes.
+func (r *redactor) matchSplit(start int) (n int, more bool) {
+	if r.hidden[start] {
+		return 0, false
+	}
+	for _, s := range r.first[r.held[start]] {
+		end := start
+		matched := 0
+		for ; end < len(r.held) && matched < len(s) && end-start-matched < maxHeld; end++ {
+			if r.hidden[end] {
+				continue
+			}
+			if r.held[end] != s[matched] {
+				break
+			}
+			matched++
+		}
+		if matched == len(s) || end-start-matched == maxHeld {
+			n = max(n, end-start)
+		} else if end == len(r.held) {
+			more = true
+		}
 	}
 	return n, more
 }
