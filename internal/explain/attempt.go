@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // An Attempt describes how one attempt of a run ended. Unlike [core.Attempt], it can also describe
@@ -77,10 +78,18 @@ func (a *Attempt) CutNote() string {
 	return CutNote(a.Output, a.Wrote)
 }
 
+// Tail is like the function [Tail].
+func (a *Attempt) Tail() string {
+	if a.CutNote() != "" {
+		return termtext.TrimCut(a.Output)
+	}
+	return a.Output
+}
+
 // Details returns the last lines of the attempt's output, including the stack trace of a panic. If
 // the output has more than most lines, an extra first line reports how many were omitted.
-func (a *Attempt) Details(most int) []string {
-	lines, cut := OutputLines(a.Output, most)
+func (a *Attempt) Details(most int, format termtext.Format) []string {
+	lines, cut := FormatOutput(a.Tail(), most, format)
 	if cut > 0 {
 		lines = append([]string{fmt.Sprintf("... %d earlier lines omitted", cut)}, lines...)
 	}

@@ -67,7 +67,7 @@ func (e *Explanation) add(about, text string, args ...any) {
 // attempt adds an earlier attempt, with its output and the time of its retry.
 func (e *Explanation) attempt(a Attempt) {
 	e.add(fmt.Sprintf("attempt %d", a.Number), "%s", a.String())
-	e.output(a.Output, a.CutNote())
+	e.output(a.Tail(), a.CutNote())
 	switch {
 	case a.Retry.IsZero():
 	case a.Snoozed:

@@ -210,8 +210,8 @@ func outcomePhrase(k core.OutcomeKind) string {
 // if the error already contains it.
 func CauseOf(o *core.Outcome) string {
 	text := cmp.Or(o.Error, o.Reason)
-	last, _ := OutputLines(o.Output, 1)
-	if len(last) == 0 || text == "" || strings.Contains(text, strings.TrimSpace(last[0])) {
+	last, _ := OutputLines(Tail(o.Output, o.Wrote), 1)
+	if len(last) == 0 || text == "" || strings.Contains(Printable(text), strings.TrimSpace(last[0])) {
 		return Brief(text)
 	}
 	return Brief(text) + ": " + Brief(last[0])

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // explainOutcome explains a fire time that has an outcome.
@@ -32,7 +33,7 @@ func (f *Facts) explainOutcome(e *Explanation) {
 	}
 	f.explainStart(e)
 	e.add("outcome", "%s", f.outcomeText())
-	e.output(o.Output, CutNote(o.Output, o.Wrote))
+	e.output(Tail(o.Output, o.Wrote), CutNote(o.Output, o.Wrote))
 	if o.Kind == core.Lost {
 		e.add("recover", "the pod died during the run; the job's recover policy is %s", f.job.Recover)
 	}
@@ -73,7 +74,7 @@ func (f *Facts) outcomeText() string {
 	if !o.Started.IsZero() {
 		text += fmt.Sprintf(", after %v", Round(o.Ended.Sub(o.Started)))
 	}
-	return strings.Join(slices.DeleteFunc([]string{text, o.Reason, o.Error}, func(part string) bool { return part == "" }), ": ")
+	return strings.Join(slices.DeleteFunc([]string{text, o.Reason, termtext.Plain(o.Error)}, func(part string) bool { return part == "" }), ": ")
 }
 
 // explainMisfire explains a fire time that was skipped on request or found too late.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // ErrNoRun is returned when a run does not exist or has been dropped from the job's history.
@@ -52,6 +53,15 @@ func CutNote(kept string, wrote int64) string {
 		return fmt.Sprintf("last %d bytes of %s", n, byteSize(wrote))
 	}
 	return fmt.Sprintf("last %d KiB of %s", (n+512)>>10, byteSize(wrote))
+}
+
+// Tail prepares kept, the stored end of an output of wrote bytes, for rendering. If the output was
+// cut, kept can start in the middle of an escape sequence.
+func Tail(kept string, wrote int64) string {
+	if wrote > int64(len(kept)) {
+		return termtext.TrimCut(kept)
+	}
+	return kept
 }
 
 func byteSize(n int64) string {

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 const (
@@ -33,6 +34,7 @@ type runFollower struct {
 	s       client.Client
 	trigger core.Trigger
 	w       io.Writer // receives the progress text; io.Discard for JSON and YAML output
+	format  termtext.Format
 	begun   time.Time
 
 	printed int    // number of the last attempt whose result was printed
@@ -50,7 +52,7 @@ func followRun(env *cmdutil.Env, c *cli.Context, s client.Client, trigger core.T
 	if err != nil {
 		return err
 	}
-	f := &runFollower{s: s, trigger: trigger, w: env.Stdout, begun: time.Now()}
+	f := &runFollower{s: s, trigger: trigger, w: env.Stdout, format: lineFormat(env), begun: time.Now()}
 	if format != output.FormatTable {
 		f.w = io.Discard
 	}
@@ -204,7 +206,7 @@ func (f *runFollower) printOutput(ctx context.Context) error {
 		return nil
 	}
 	if f.live.attempt != f.run.Attempt {
-		f.live = liveOutput{attempt: f.run.Attempt}
+		f.live = liveOutput{format: f.format, attempt: f.run.Attempt}
 	}
 	o, err := f.s.Output(ctx, f.run.Run)
 	if err != nil {
@@ -242,12 +244,12 @@ func (f *runFollower) printAttempt(a *explain.Attempt, now time.Time) {
 	}
 	f.printed = a.Number
 	if cut := a.CutNote(); cut != "" && (f.live.attempt != a.Number || f.live.wrote == 0) {
-		a.Output = "... " + cut + "\n" + a.Output
+		a.Output = "... " + cut + "\n" + a.Tail()
 	} else if f.live.attempt == a.Number {
 		a.Output = f.live.rest(a.Output, a.Wrote)
 	}
 	fmt.Fprintf(f.w, "attempt %d %s\n", a.Number, output.Cell(a.String()))
-	f.printLines(a.Details(explain.AllLines))
+	f.printLines(linesOf(a.Output, f.format))
 	if !a.Retry.IsZero() {
 		fmt.Fprintln(f.w, a.Next(now))
 	}

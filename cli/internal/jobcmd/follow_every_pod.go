@@ -76,7 +76,7 @@ func watchAll(ctx context.Context, env *cmdutil.Env, c *cli.Context, first *runF
 		return outcomes, nil, nil
 	}
 	for fire := pods.first; !fire.After(pods.last); fire = fire.Add(time.Microsecond) {
-		f := &runFollower{s: first.s, trigger: core.Trigger{Job: pods.job.ID, Fire: fire}, w: first.w, begun: time.Now(), pods: pods}
+		f := &runFollower{s: first.s, trigger: core.Trigger{Job: pods.job.ID, Fire: fire}, w: first.w, format: first.format, begun: time.Now(), pods: pods}
 		switch o := pods.ended[fire.UnixMicro()]; {
 		case fire.Equal(first.trigger.Fire):
 			continue

@@ -8,14 +8,16 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A liveOutput tracks how much of a running attempt's output has been printed.
 type liveOutput struct {
+	format  termtext.Format
 	attempt int
 	wrote   int64     // number of bytes consumed so far
 	seen    string    // tail of the consumed output
-	line    string    // incomplete last line
+	line    string    // incomplete last line, preceded by the style that earlier lines left
 	since   time.Time // when a line was last printed
 }
 
@@ -41,8 +43,11 @@ func (l *liveOutput) next(o core.Output, now time.Time) []string {
 	if missed > 0 {
 		if _, whole, ok := strings.Cut(text, "\n"); ok { // drop the first line, whose start is missing
 			missed, text = missed+int64(len(text)-len(whole)), whole
+		} else {
+			text = termtext.TrimCut(text)
 		}
-		lines, l.line = l.flush(lines), ""
+		lines = linesOf(l.line, l.format)
+		l.line = ""
 		lines = append(lines, missedOutputNote(missed))
 	}
 	if text != "" {
@@ -50,11 +55,10 @@ func (l *liveOutput) next(o core.Output, now time.Time) []string {
 	}
 	l.line += text
 	if end := strings.LastIndexByte(l.line, '\n') + 1; end > 0 {
-		lines = append(lines, linesOf(l.line[:end])...)
-		l.line = l.line[end:]
+		lines = append(lines, l.take(end)...)
 	}
 	if len(lines) == 0 && now.Sub(l.since) > lineWait {
-		lines, l.line = l.flush(nil), ""
+		lines = l.take(len(l.line))
 	}
 	if len(lines) > 0 {
 		l.since = now
@@ -62,7 +66,12 @@ func (l *liveOutput) next(o core.Output, now time.Time) []string {
 	return lines
 }
 
-func (l *liveOutput) flush(lines []string) []string { return append(lines, linesOf(l.line)...) }
+// take removes the first n bytes of l.line and returns their lines.
+func (l *liveOutput) take(n int) []string {
+	taken := l.line[:n]
+	l.line = termtext.Carry(taken) + l.line[n:]
+	return linesOf(taken, l.format)
+}
 
 // rest returns the unprinted output of a finished attempt. kept is the stored tail of the output,
 // and wrote is the total number of bytes written. The total is unknown for an attempt that was
@@ -77,7 +86,7 @@ func (l *liveOutput) rest(kept string, wrote int64) string {
 	if wrote > 0 {
 		text, missed := lastWritten(kept, wrote-l.wrote)
 		if missed > 0 {
-			return l.line + "\n" + missedOutputNote(missed) + "\n" + text
+			return l.line + "\n" + missedOutputNote(missed) + "\n" + termtext.TrimCut(text)
 		}
 		return l.line + text
 	}
@@ -86,7 +95,7 @@ func (l *liveOutput) rest(kept string, wrote int64) string {
 			return l.line + kept[n:]
 		}
 	}
-	return l.line + "\n" + kept
+	return l.line + "\n" + termtext.TrimCut(kept)
 }
 
 // lastWritten returns the suffix of text that corresponds to the last n bytes of the original
@@ -109,8 +118,8 @@ func missedOutputNote(missed int64) string {
 }
 
 // linesOf splits text into lines as a terminal would display them.
-func linesOf(text string) []string {
-	lines, _ := explain.OutputLines(text, explain.AllLines)
+func linesOf(text string, format termtext.Format) []string {
+	lines, _ := explain.FormatOutput(text, explain.AllLines, format)
 	return lines
 }
 

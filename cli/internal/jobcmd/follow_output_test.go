@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // TestLiveOutputIsShownOnce feeds in overlapping 4 KiB tails of a text, followed by the final
@@ -20,15 +21,15 @@ func TestLiveOutputIsShownOnce(t *testing.T) {
 	}
 	for _, size := range []int{10, 3000, all.Len()} {
 		text := all.String()[:size]
-		l, now := liveOutput{}, time.Now()
+		l, now := liveOutput{format: termtext.Line.Text}, time.Now()
 		var got []string
 		for at := 0; at < size-size/5; at += 900 {
 			now = now.Add(time.Second)
 			o := core.Output{Text: text[max(0, at-4096):at], Wrote: int64(at)}
 			got = append(got, l.next(o, now)...)
 		}
-		got = append(got, linesOf(l.rest(text[max(0, size-kept):], int64(size)))...)
-		if want := linesOf(text); !slices.Equal(got, want) {
+		got = append(got, linesOf(l.rest(text[max(0, size-kept):], int64(size)), l.format)...)
+		if want := linesOf(text, l.format); !slices.Equal(got, want) {
 			t.Errorf("%d bytes in %d lines: printed %d lines, the last being %q", size, len(want), len(got), got[len(got)-1])
 		}
 	}
@@ -38,7 +39,7 @@ func TestLiveOutputIsShownOnce(t *testing.T) {
 // and that only the last state of a progress bar is printed.
 func TestLiveOutputWithoutLineEnds(t *testing.T) {
 	t.Parallel()
-	l, now := liveOutput{}, time.Now()
+	l, now := liveOutput{format: termtext.Line.Text}, time.Now()
 	show := func(text string, after time.Duration) []string {
 		now = now.Add(after)
 		return l.next(core.Output{Text: text, Wrote: int64(len(text))}, now)
@@ -58,9 +59,28 @@ func TestLiveOutputWithoutLineEnds(t *testing.T) {
 // TestLiveOutputReportsMissedBytes checks the note about output that was overwritten between polls.
 func TestLiveOutputReportsMissedBytes(t *testing.T) {
 	t.Parallel()
-	l := liveOutput{}
+	l := liveOutput{format: termtext.Line.Text}
 	got := l.next(core.Output{Text: "half\nwhole\n", Wrote: 1011}, time.Now())
 	if len(got) != 2 || got[0] != "... 1005 bytes of output are no longer available" || got[1] != "whole" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// TestLiveOutputKeepsColorsBetweenPolls splits the output inside a colored block, and inside an
+// escape sequence at the moment when an incomplete line is printed.
+func TestLiveOutputKeepsColorsBetweenPolls(t *testing.T) {
+	t.Parallel()
+	l := liveOutput{format: termtext.Line.ANSI}
+	now := time.Now()
+	var text string
+	var got []string
+	for _, part := range []string{"\x1b[31mone\n", "two\x1b[3", "2mthree\x1b]0;title\a\n"} {
+		text += part
+		now = now.Add(lineWait + time.Second)
+		got = append(got, l.next(core.Output{Text: text, Wrote: int64(len(text))}, now)...)
+	}
+	want := []string{"\x1b[31mone\x1b[0m", "\x1b[31mtwo\x1b[0m", "\x1b[32mthree\x1b[0m"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 func getCommand(env *cmdutil.Env) *cli.Command {
@@ -45,7 +46,7 @@ number of fire times into outcomes and pending runs. If no running pod can run t
 				if err != nil {
 					return cmdutil.WithNotFoundHint(err)
 				}
-				details, err := readJobDetails(ctx, s, &status)
+				details, err := readJobDetails(ctx, s, &status, lineFormat(env))
 				if err != nil {
 					return err
 				}
@@ -58,6 +59,7 @@ number of fire times into outcomes and pending runs. If no running pod can run t
 // A jobDetails holds the data that "belfry job get" shows in addition to the job's status.
 type jobDetails struct {
 	now        time.Time
+	format     termtext.Format // for output lines
 	pods       []core.Pod
 	policyText string           // policies that differ from their defaults
 	unserved   string           // reason that no pod can run the job, if any
@@ -65,8 +67,8 @@ type jobDetails struct {
 	excluded   []string         // summary of the upcoming excluded dates, one per calendar
 }
 
-func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus) (*jobDetails, error) {
-	var a jobDetails
+func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, format termtext.Format) (*jobDetails, error) {
+	a := jobDetails{format: format}
 	var err error
 	if a.now, err = s.Now(ctx); err != nil {
 		return nil, err
@@ -78,7 +80,7 @@ func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus) (
 	if a.policyText, err = policies(&job.Job); err != nil {
 		return nil, err
 	}
-	if a.live, err = liveRows(ctx, s, job); err != nil || len(job.DaysOff) == 0 {
+	if a.live, err = liveRows(ctx, s, job, format); err != nil || len(job.DaysOff) == 0 {
 		return &a, err
 	}
 	calendars, err := s.Calendars(ctx)
@@ -137,14 +139,12 @@ func jobTable(w io.Writer, s *core.JobStatus, a *jobDetails) {
 			holder += ", waits " + explain.Waiting(s, r, a.pods, a.now)
 		}
 		output.Row(w, "pending", r.State, explain.UTC(r.Fire), "attempt "+strconv.Itoa(r.Attempt), holder, jobtext.LiveRemark(r))
-		for _, line := range a.live[i] {
-			output.Row(w, " ", line)
-		}
+		outputRows(w, a.live[i])
 	}
 	for _, o := range s.Recent {
 		output.Row(w, "recent", o.Kind, explain.UTC(o.Fire), "attempt "+strconv.Itoa(o.Attempt), o.Pod, jobtext.OutcomeRemark(o))
 	}
-	lastRunRows(w, s, a.now)
+	lastRunRows(w, s, a)
 }
 
 // conditionRows shows active skips, backpressure and a failure on some pod.
@@ -191,7 +191,7 @@ func definitionRows(w io.Writer, s *core.JobStatus, a *jobDetails) {
 
 // lastRunRows writes the attempts of the latest run and their output. It writes nothing if the
 // run's summary row already has all the information.
-func lastRunRows(w io.Writer, s *core.JobStatus, now time.Time) {
+func lastRunRows(w io.Writer, s *core.JobStatus, details *jobDetails) {
 	var fire time.Time
 	var list []explain.Attempt
 	for i := range s.Pending {
@@ -205,9 +205,9 @@ func lastRunRows(w io.Writer, s *core.JobStatus, now time.Time) {
 	if list == nil && len(s.Recent) > 0 {
 		fire, list = s.Recent[0].Fire, jobtext.AttemptsOf(&s.Recent[0])
 	}
-	if len(list) > 1 || len(list) == 1 && (len(list[0].Details(explain.AllLines)) > 1 || !list[0].Retry.IsZero()) {
+	if len(list) > 1 || len(list) == 1 && (len(list[0].Details(explain.AllLines, details.format)) > 1 || !list[0].Retry.IsZero()) {
 		output.Row(w, "last run", explain.UTC(fire))
-		attemptRows(w, list, now)
+		attemptRows(w, list, details)
 	}
 }
 
@@ -286,7 +286,7 @@ func formatCounts(c core.Counts) string {
 }
 
 // liveRows returns the last output lines of running attempts, keyed by index in status.Pending.
-func liveRows(ctx context.Context, s client.Client, status *core.JobStatus) (map[int][]string, error) {
+func liveRows(ctx context.Context, s client.Client, status *core.JobStatus, format termtext.Format) (map[int][]string, error) {
 	rows := map[int][]string{}
 	for i := range status.Pending {
 		if r := &status.Pending[i]; r.State == core.RunStarted && len(rows) < shownRuns {
@@ -294,7 +294,7 @@ func liveRows(ctx context.Context, s client.Client, status *core.JobStatus) (map
 			if err != nil {
 				return nil, err
 			}
-			rows[i], _ = explain.OutputLines(o.Text, jobtext.MaxOutputLines)
+			rows[i], _ = explain.FormatOutput(explain.Tail(o.Text, o.Wrote), jobtext.MaxOutputLines, format)
 			if cut := explain.CutNote(o.Text, o.Wrote); cut != "" {
 				rows[i] = slices.Insert(rows[i], 0, "... the store has the "+cut)
 			}
@@ -307,18 +307,23 @@ func liveRows(ctx context.Context, s client.Client, status *core.JobStatus) (map
 const shownRuns = 5
 
 // attemptRows writes a row for each attempt, followed by the last lines of its output.
-func attemptRows(w io.Writer, list []explain.Attempt, now time.Time) {
+func attemptRows(w io.Writer, list []explain.Attempt, details *jobDetails) {
 	for i := range list {
 		a := &list[i]
 		output.Row(w, fmt.Sprintf("attempt %d", a.Number), a)
 		if cut := a.CutNote(); cut != "" {
 			output.Row(w, " ", "... the store has the "+cut)
 		}
-		for _, line := range a.Details(jobtext.MaxOutputLines) {
-			output.Row(w, " ", line)
-		}
+		outputRows(w, a.Details(jobtext.MaxOutputLines, details.format))
 		if !a.Retry.IsZero() {
-			output.Row(w, " ", a.Next(now))
+			output.Row(w, " ", a.Next(details.now))
 		}
+	}
+}
+
+// outputRows writes rendered output lines. Unlike [output.Row], it keeps their colors.
+func outputRows(w io.Writer, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintf(w, " \t%s\n", cmp.Or(line, "-"))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -62,7 +63,7 @@ func TestWhyBackfilled(t *testing.T) {
 			t.Fatal(err)
 		}
 		var table strings.Builder
-		jobTable(&table, &job, &jobDetails{now: time.Now()})
+		jobTable(&table, &job, &jobDetails{now: time.Now(), format: termtext.Line.Text})
 		if !strings.Contains(table.String(), "for 1999-12-31T23:00:00Z") {
 			t.Errorf("job get does not show the nominal fire times:\n%s", table.String())
 		}

@@ -1,10 +1,13 @@
 package jobcmd
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +20,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 func logsCommand(env *cmdutil.Env) *cli.Command {
@@ -30,9 +34,12 @@ most recent run. --run selects another run by its fire time, as shown by belfry 
 The last 4 KiB of output are available once a run has lasted two seconds. The last 16 KiB are
 available after it has ended. A note on standard error says if the output is cut.
 
---full prints the whole output of one attempt from the archive (see belfry pod --archive). Control
-characters are escaped only on a terminal. If a part of the output is missing, the command prints
-the rest and exits with code 1.
+Output appears as a terminal would show it, so a progress bar takes one line. Colors are kept on a
+terminal unless NO_COLOR is set.
+
+--full prints the whole output of one attempt from the archive (see belfry pod --archive). A pipe or
+file receives it byte for byte. If a part of the output is missing, the command prints the rest and
+exits with code 1.
 
 --follow prints each attempt and its output until the run ends. If the job is not running but a run is
 waiting to start, --follow waits for that run. It has the same exit codes as belfry job run --follow,
@@ -109,7 +116,7 @@ func printLog(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Cl
 		defer fmt.Fprintf(env.Stderr, "note: %s; --full reads the whole output if the pod has an archive\n", log.Cut)
 	}
 	err = env.Print(c, log, func(out io.Writer) {
-		for _, line := range linesOf(log.Output) {
+		for _, line := range linesOf(explain.Tail(log.Output, log.Wrote), lineFormat(env)) {
 			fmt.Fprintln(out, line)
 		}
 	})
@@ -143,7 +150,7 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 	}
 	switch {
 	case err != nil && ended && tail.Cut == "" && tail.Wrote < 16_000: // the store has the whole output; older pods do not record a cut
-		return writeLog(env.Stdout, []byte(tail.Output))
+		return writeLog(env, func(yield func([]byte, error) bool) { yield([]byte(tail.Output), nil) })
 	case errors.Is(err, archive.ErrNoArchive):
 		return fmt.Errorf("%w; start the pods with --archive, or omit --full to see the end of the output", err)
 	case err == archive.ErrNoLog: //nolint:errorlint // an error that wraps it has its own remedy
@@ -151,13 +158,8 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 	case err != nil:
 		return err
 	}
-	for page, err := range archive.Pages(ctx, r, &log) {
-		if err == nil {
-			err = writeLog(env.Stdout, page)
-		}
-		if err != nil {
-			return err
-		}
+	if err := writeLog(env, archive.Pages(ctx, r, &log)); err != nil {
+		return err
 	}
 	if tail.Live && q.Attempt == tail.Attempt && len(log.Gaps) == 0 {
 		fmt.Fprintln(env.Stderr, "note: the attempt is still running, so the log is incomplete")
@@ -167,15 +169,34 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 	return nil
 }
 
-// writeLog writes output unchanged, except that it escapes control characters for a terminal.
-func writeLog(w io.Writer, data []byte) error {
-	if output.IsTerminal(w) {
-		lines := strings.Split(string(data), "\n")
-		for i, line := range lines {
-			lines[i] = explain.Printable(strings.TrimSuffix(line, "\r"))
+// writeLog writes a log to standard output. It renders the log for a terminal, and leaves it unchanged
+// otherwise.
+func writeLog(env *cmdutil.Env, pages iter.Seq2[[]byte, error]) error {
+	out := bufio.NewWriter(env.Stdout) // Flush returns the error of any earlier write
+	format := lineFormat(env)
+	renderer := termtext.NewRenderer(func(row termtext.Line, wrapped bool) {
+		fmt.Fprint(out, format(row))
+		if !wrapped {
+			fmt.Fprintln(out)
 		}
-		data = []byte(strings.Join(lines, "\n"))
+	})
+	var readErr error
+	for page, err := range pages {
+		if output.IsTerminal(env.Stdout) {
+			renderer.Feed(page)
+		} else {
+			_, _ = out.Write(page)
+		}
+		readErr = err
+		if readErr != nil || out.Flush() != nil {
+			break
+		}
 	}
-	_, err := w.Write(data)
-	return output.WrapWriteError(err)
+	renderer.Flush()
+	return cmp.Or(readErr, output.WrapWriteError(out.Flush()))
+}
+
+// lineFormat returns the format for a job's output on standard output.
+func lineFormat(env *cmdutil.Env) termtext.Format {
+	return output.LineFormat(env.Stdout, env.LookupEnv)
 }

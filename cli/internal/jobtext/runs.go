@@ -22,7 +22,7 @@ func LiveRemark(r *core.RunStatus) string {
 	}
 	if n := len(r.Attempts); n > 0 {
 		a := explain.AttemptOf(&r.Attempts[n-1])
-		text = append(text, fmt.Sprintf("attempt %d %s", a.Number, WithCause(a.Result(), a.Error, a.Output)))
+		text = append(text, fmt.Sprintf("attempt %d %s", a.Number, WithCause(a.Result(), a.Error, a.Tail())))
 	}
 	return strings.Join(text, "; ")
 }
@@ -40,7 +40,7 @@ func OutcomeRemark(o core.Outcome) string {
 	if o.Kind == core.Succeeded && len(text) > 0 {
 		o.Output = "" // the remark is more useful than the output of a successful run
 	}
-	return WithCause(strings.Join(text, ": "), o.Error, o.Output)
+	return WithCause(strings.Join(text, ": "), o.Error, explain.Tail(o.Output, o.Wrote))
 }
 
 // WithCause appends an error and the last line of output to text. Most programs print the cause of
@@ -48,7 +48,7 @@ func OutcomeRemark(o core.Outcome) string {
 func WithCause(text, err, output string) string {
 	parts := nonEmpty(text)
 	parts = append(parts, nonEmpty(explain.Brief(err))...)
-	if last, _ := explain.OutputLines(output, 1); len(last) > 0 && !strings.Contains(err, strings.TrimSpace(last[0])) {
+	if last, _ := explain.OutputLines(output, 1); len(last) > 0 && !strings.Contains(explain.Printable(err), strings.TrimSpace(last[0])) {
 		parts = append(parts, nonEmpty(explain.Brief(last[0]))...)
 	}
 	return strings.Join(parts, ": ")

@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // Values of --output.
@@ -57,12 +57,12 @@ func Encode(v any, format string) ([]byte, error) {
 // escapeControls escapes the terminal control characters that JSON allows unescaped. They can occur
 // only inside strings.
 func escapeControls(data []byte) []byte {
-	if !bytes.ContainsFunc(data, explain.Obeyed) {
+	if !bytes.ContainsFunc(data, termtext.IsControl) {
 		return data
 	}
 	var out bytes.Buffer
 	for _, r := range string(data) {
-		if explain.Obeyed(r) {
+		if termtext.IsControl(r) {
 			fmt.Fprintf(&out, `\u%04x`, r)
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 const (
@@ -131,5 +132,5 @@ func Cell(text string) string {
 }
 
 // TextWidth returns the number of terminal columns that text occupies. A CJK character takes two
-// columns, and a combining mark takes none.
-func TextWidth(text string) int { return runewidth.StringWidth(text) }
+// columns, while a combining mark and an escape sequence take none.
+func TextWidth(text string) int { return runewidth.StringWidth(termtext.Strip(text)) }

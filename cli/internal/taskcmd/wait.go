@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 func waitCommand(env *cmdutil.Env) *cli.Command {
@@ -66,7 +67,7 @@ func awaitOutcome(ctx context.Context, env *cmdutil.Env, c *cli.Context, s clien
 	case err != nil:
 		return err
 	}
-	if err := env.Print(c, o, func(w io.Writer) { writeOutcome(w, id, &o) }); err != nil {
+	if err := env.Print(c, o, func(w io.Writer) { writeOutcome(w, id, &o, output.LineFormat(env.Stdout, env.LookupEnv)) }); err != nil {
 		return err
 	}
 	if o.Kind != core.Succeeded {
@@ -75,7 +76,7 @@ func awaitOutcome(ctx context.Context, env *cmdutil.Env, c *cli.Context, s clien
 	return nil
 }
 
-func writeOutcome(w io.Writer, id string, o *core.Outcome) {
+func writeOutcome(w io.Writer, id string, o *core.Outcome, format termtext.Format) {
 	attempts := jobtext.AttemptsOf(o)
 	if len(attempts) == 0 || o.Started.IsZero() { // for example, the task was cancelled or reached its deadline while it waited
 		fmt.Fprintln(w, output.Cell(id), output.Cell(jobtext.WithCause(o.Kind.String(), jobtext.OutcomeRemark(*o), "")))
@@ -83,7 +84,7 @@ func writeOutcome(w io.Writer, id string, o *core.Outcome) {
 	}
 	last := &attempts[len(attempts)-1]
 	fmt.Fprintf(w, "%s: attempt %d %s\n", output.Cell(id), last.Number, output.Cell(last.String()))
-	for _, line := range last.Details(explain.AllLines) {
+	for _, line := range last.Details(explain.AllLines, format) {
 		fmt.Fprintln(w, "  "+line)
 	}
 }
