@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"mime"
@@ -12,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/operation"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // pathDownload is the only route whose response is neither JSON nor an event stream.
@@ -20,7 +22,7 @@ const pathDownload = pathRun + "/log/download"
 func archiveRoutes() []route {
 	const get = http.MethodGet
 	return []route{
-		{method: get, path: pathRun + "/log", operation: operation.ReadArchive, handle: (*request).logLines, out: logPage{}, query: []string{"attempt", "line", "limit", "q"}, summary: "Get lines of an attempt's archived log, or search the log"},
+		{method: get, path: pathRun + "/log", operation: operation.ReadArchive, handle: (*request).logLines, out: logPage{}, query: []string{"attempt", "line", "limit", "q", "context"}, summary: "Get lines of an attempt's archived log, or search the log"},
 		{method: get, path: pathDownload, operation: operation.ReadArchive, handle: (*request).describeLog, query: []string{"attempt"}, summary: "Download an attempt's archived log"},
 		{method: get, path: pathJob + "/archived-runs", operation: operation.ReadArchive, handle: (*request).archivedRuns, out: archivedRunList{}, query: []string{"limit", "after", "since"}, summary: "List a job's archived outcomes, newest first"},
 	}
@@ -71,24 +73,36 @@ func (q *request) logQuery() (archive.LogQuery, error) {
 
 // A logPage is a part of an archived log.
 type logPage struct {
-	Log   archive.Log    `json:"log"`
-	Lines []archive.Line `json:"lines"`
-	Next  int64          `json:"next"`            // value of "line" for the next page; 0 at the end
-	Notes []string       `json:"notes,omitempty"` // parts of the output that the log lacks
+	Log    archive.Log          `json:"log"`
+	Lines  []archive.Line       `json:"lines"`
+	Styled []archive.StyledLine `json:"styled,omitempty"` // Lines and their context lines, with colors and matches
+	Next   int64                `json:"next"`             // value of "line" for the next page; 0 at the end
+	Notes  []string             `json:"notes,omitempty"`  // parts of the output that the log lacks
 }
 
 func (q *request) logLines() (any, error) {
 	line, badLine := q.positive("line")
 	limit, badLimit := q.limit(200, 1000)
-	if err := errors.Join(badLine, badLimit); err != nil {
+	around, badContext := q.contextLines()
+	if err := errors.Join(badLine, badLimit, badContext); err != nil {
 		return nil, err
 	}
 	want, err := q.logQuery()
 	if err != nil {
 		return nil, err
 	}
-	page, err := q.api.opts.Archive.Lines(q.Context(), archive.LinesQuery{LogQuery: want, From: int64(line), Limit: limit, Search: q.query.Get("q")})
-	return &logPage{page.Log, page.Lines, page.Next, page.Log.Notes()}, withRemedy(err)
+	page, err := q.api.opts.Archive.Lines(q.Context(), archive.LinesQuery{LogQuery: want, From: int64(line), Limit: limit, Search: q.query.Get("q"), Context: around})
+	return &logPage{page.Log, page.Lines, page.Styled, page.Next, page.Log.Notes()}, withRemedy(err)
+}
+
+// contextLines parses the query parameter "context". The archive checks its range.
+func (q *request) contextLines() (int, error) {
+	text := cmp.Or(q.query.Get("context"), "0")
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, &core.FieldError{Field: "context", Problem: strconv.Quote(text) + " is not an integer", Remedy: "use a number from 0 to 10"}
+	}
+	return n, nil
 }
 
 // describeLog returns the [archive.Log] that download sends.
@@ -151,5 +165,8 @@ func (q *request) archivedRuns() (any, error) {
 		return nil, withRemedy(err)
 	}
 	runs, after, err := pageAfter(at, limit, r.Outcomes(q.Context(), want), endTime)
+	for i := range runs {
+		runs[i].Error = termtext.Plain(runs[i].Error)
+	}
 	return &archivedRunList{Runs: runs, After: after, Notes: notes}, err
 }

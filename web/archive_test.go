@@ -24,7 +24,7 @@ func TestArchiveRoutes(t *testing.T) {
 		store, w, opts := memory.New(), archive.NewWriter(a, nil), core.Options{Logger: slog.New(slog.DiscardHandler)}
 		w.Attach(&opts)
 		s, _ := core.New(store, &opts)
-		text := strings.Repeat("fine\n", 10_000) + "ERROR\n"
+		text := strings.Repeat("fine\n", 10_000) + "\x1b[31mERROR\x1b[0m\n"
 		s.Handle("work", func(_ context.Context, run core.Run) error { _, err := fmt.Fprint(run.Output(), text); return err })
 		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Archive: archive.NewFinder(store, nil)})}
 		if r := b.send("GET", "/api/v1/runs/team~a/log", ""); r.Code != http.StatusNotFound || !strings.Contains(r.Body.String(), "--archive") {
@@ -38,13 +38,17 @@ func TestArchiveRoutes(t *testing.T) {
 		w.Close(t.Context())
 		defer store.Close()
 		for path, want := range map[string]string{
-			"runs/team~a/output":             `"cut":"last 16 KiB of 50.0 kB"`,
-			"runs/team~a/log?line=7&limit=1": `"lines":[{"number":7,"text":"fine"}]`,
-			"runs/team~a/log?q=error":        `"lines":[{"number":10001,"text":"ERROR"}]`,
-			"runs/team~a/log?line=0":         `"status":422`,
-			"runs/team~a/log?attempt=2":      `"status":404`,
-			"runs/other/log/download":        `"status":404`,
-			"runs/team~a/log/download":       text,
+			"runs/team~a/output":                `"cut":"last 16 KiB of 50.0 kB"`,
+			"runs/team~a/log?line=7&limit=1":    `"lines":[{"number":7,"text":"fine"}]`,
+			"runs/team~a/log?q=error":           `"lines":[{"number":10001,"text":"ERROR"}]`,
+			"runs/team~a/log?q=error&context=1": `"styled":[{"number":10000,"spans":[{"text":"fine"}],"context":true},{"number":10001,"spans":[{"color":"#cd0000","text":"ERROR","match":true}]}]`,
+			"runs/team~a/log?context=11":        `"field":"context"`,
+			"runs/team~a/log?context=x":         `"field":"context"`,
+			"runs/team~a/output?":               `{"color":"#cd0000","text":"ERROR"}]`,
+			"runs/team~a/log?line=0":            `"status":422`,
+			"runs/team~a/log?attempt=2":         `"status":404`,
+			"runs/other/log/download":           `"status":404`,
+			"runs/team~a/log/download":          text,
 		} {
 			if got := b.send("GET", "/api/v1/"+path, "").Body.String(); !strings.Contains(got, want) {
 				t.Errorf("%s: %.300s", path, got)

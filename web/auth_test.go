@@ -107,7 +107,7 @@ func TestHeaders(t *testing.T) {
 			t.Fatal(err, files)
 		}
 		lazy := []string{ // these pages load on first use
-			"calendars.js", "log.js", "history.js", "audit.js", "admin.js", "tasks.js", "queues.js", "task_row.js", "task_bulk.js",
+			"calendars.js", "log.js", "log_source.js", "output.css", "history.js", "audit.js", "admin.js", "tasks.js", "queues.js", "task_row.js", "task_bulk.js",
 		}
 		for _, file := range files {
 			name := strings.TrimSuffix(file.Name(), "index.html")

@@ -86,6 +86,8 @@ func (r *route) parameters() []object {
 		switch name {
 		case "limit", "line", "attempt":
 			p["schema"] = object{"type": "integer", "minimum": 1}
+		case "context":
+			p["schema"] = object{"type": "integer", "minimum": 0, "maximum": 10}
 		case "dry_run", "allow_empty":
 			p["schema"] = object{"type": "boolean"}
 		case "kind", "include", "exclude":

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/operation"
 )
 
@@ -68,8 +67,8 @@ func routeTable() []route {
 		{method: post, path: pathJob + "/backfills", operation: operation.Backfill, handle: (*request).backfill, in: backfillBody{}, out: backfillResponse{}, summary: "Start or preview a backfill of past fire times"},
 		{method: del, path: pathJob + "/backfills", operation: operation.Backfill, handle: (*request).endBackfills, out: backfillEnd{}, summary: "Stop a job's backfills"},
 		{method: get, path: "/runs", operation: operation.ReadRuns, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List the unsuccessful outcomes of all jobs, newest first"},
-		{method: get, path: pathRun, operation: operation.ReadRuns, handle: (*request).why, out: explain.Explanation{}, summary: "Explain what happened to a fire time (JOB@TIME)"},
-		{method: get, path: pathRun + "/output", operation: operation.ReadRuns, handle: (*request).output, out: explain.RunLog{}, summary: "Get the output of a running or finished run"},
+		{method: get, path: pathRun, operation: operation.ReadRuns, handle: (*request).why, out: explanation{}, summary: "Explain what happened to a fire time (JOB@TIME)"},
+		{method: get, path: pathRun + "/output", operation: operation.ReadRuns, handle: (*request).output, out: runLog{}, summary: "Get the output of a running or finished run"},
 		{method: post, path: pathRun + "/cancel", operation: operation.CancelRun, handle: (*request).cancel, in: cancelBody{}, summary: "Cancel a run"},
 		{method: post, path: pathTasks, operation: operation.EnqueueTask, handle: (*request).enqueue, in: core.Task{}, out: enqueueResponse{}, summary: "Enqueue a task, unless a task with the same handler and ID is stored"},
 		{method: get, path: pathTasks, operation: operation.ReadTasks, handle: (*request).tasks, out: taskList{}, query: append([]string{"prefix", "queue", "handler", "id_prefix", "group", "state"}, page...), summary: "List the tasks in a state, or all tasks in the order of their job IDs"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A runList is a page of outcomes.
@@ -46,8 +47,30 @@ func (q *request) runs() (any, error) {
 
 func endTime(o *core.Outcome) time.Time { return o.Ended }
 
+// A runLog is the stored output of a run.
+type runLog struct {
+	explain.RunLog
+
+	OutputSpans []termtext.Span `json:"output_spans,omitempty"` // Output as a terminal would show it
+}
+
 // output serves the output of a run.
-func (q *request) output() (any, error) { return explain.ReadLog(q.Context(), q.api.s, q.trigger()) }
+func (q *request) output() (any, error) {
+	log, err := explain.ReadLog(q.Context(), q.api.s, q.trigger())
+	if err != nil {
+		return nil, err
+	}
+	return &runLog{RunLog: *log, OutputSpans: termtext.Spans(explain.Tail(log.Output, log.Wrote))}, nil
+}
+
+// A explanation adds the outcome's output and error, as a terminal would show them, to an
+// explanation.
+type explanation struct {
+	explain.Explanation
+
+	OutputSpans []termtext.Span `json:"output_spans,omitempty"`
+	ErrorSpans  []termtext.Span `json:"error_spans,omitempty"`
+}
 
 // why serves the same explanation of a fire time as "belfry why".
 func (q *request) why() (any, error) {
@@ -56,5 +79,10 @@ func (q *request) why() (any, error) {
 		return nil, err
 	}
 	facts.Plain = true
-	return facts.Explain(), nil
+	e := &explanation{Explanation: *facts.Explain()}
+	if e.Outcome != nil {
+		e.OutputSpans = termtext.Spans(explain.Tail(e.Outcome.Output, e.Outcome.Wrote))
+		e.ErrorSpans = termtext.Spans(e.Outcome.Error)
+	}
+	return e, nil
 }

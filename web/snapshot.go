@@ -230,7 +230,7 @@ func (f *snapshotCache) incidents(ctx context.Context, since time.Time) ([]core.
 				continue
 			}
 			known[o.Trigger] = true
-			last, _ := explain.OutputLines(o.Output, 1)
+			last, _ := explain.OutputLines(explain.Tail(o.Output, o.Wrote), 1)
 			o.Output = strings.Join(last, "")
 			list = append(list, o)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A taskList is a page of tasks. Only the last page has an empty cursor. Any page may be short.
@@ -42,7 +43,7 @@ func (l *taskList) add(x *snapshot, j *core.JobStatus) {
 	}
 	if len(j.Recent) > 0 {
 		o := &j.Recent[0]
-		row.Ended, row.Attempts, row.Error = o.Ended, o.Attempt, o.Error
+		row.Ended, row.Attempts, row.Error = o.Ended, o.Attempt, termtext.Plain(o.Error)
 		if o.Started.IsZero() && o.Kind == core.TimedOut { // the deadline has passed before this attempt
 			row.Attempts = max(0, o.Attempt-1)
 		}
@@ -60,7 +61,7 @@ func (row *taskRow) describeRun(r *core.RunStatus) {
 		row.Start, row.Attempts = orTime(r.At, r.Fire), max(0, r.Attempt-1)
 	}
 	if n := len(r.Attempts); n > 0 {
-		row.Error = r.Attempts[n-1].Error
+		row.Error = termtext.Plain(r.Attempts[n-1].Error)
 	}
 }
 

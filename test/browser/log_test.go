@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend/memory"
@@ -18,8 +23,21 @@ import (
 // run prints the given number of lines of 50 bytes.
 func visitArchive(t *testing.T, runs, lines int) *visitor {
 	t.Helper()
+	v, wait := visitRuns(t, runs, func(out io.Writer) {
+		for i := range lines {
+			fmt.Fprintf(out, "<b>row</b> %06d %031d\n", i+1, 0)
+		}
+	})
+	wait()
+	return v
+}
+
+// visitRuns starts a browser, and runs of the job team/export that call write. The function wait
+// returns when all runs have been archived.
+func visitRuns(t *testing.T, runs int, write func(io.Writer)) (v *visitor, wait func()) {
+	t.Helper()
 	store := memory.New()
-	v := visit(t, store, web.Options{Archive: archive.NewFinder(store, nil)})
+	v = visit(t, store, web.Options{Archive: archive.NewFinder(store, nil)})
 	a, err := archive.Open(t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -31,13 +49,11 @@ func visitArchive(t *testing.T, runs, lines int) *visitor {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
+	t.Cleanup(stop)
 	var left atomic.Int64
 	left.Store(int64(runs))
 	s.Handle("print", func(ctx context.Context, run core.Run) error {
-		for i := range lines {
-			fmt.Fprintf(run.Output(), "<b>row</b> %06d %031d\n", i+1, 0)
-		}
+		write(run.Output())
 		if left.Add(-1) == 0 {
 			stop()
 			return nil
@@ -48,11 +64,17 @@ func visitArchive(t *testing.T, runs, lines int) *visitor {
 	job := core.Job{ID: "team/export", Handler: "print", Schedule: core.Manual(), Queue: "big", Overlap: core.OverlapQueue}
 	v.put(job)
 	w.Start(ctx, s, store)
-	_, err = s.RunNow(ctx, job.ID)
-	if err = errors.Join(err, s.Run(ctx), w.Close(t.Context())); err != nil {
+	if _, err := s.RunNow(ctx, job.ID); err != nil {
 		t.Fatal(err)
 	}
-	return v
+	var pod sync.WaitGroup
+	pod.Go(func() {
+		if err := errors.Join(s.Run(ctx), w.Close(context.WithoutCancel(ctx))); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(pod.Wait)
+	return v, pod.Wait
 }
 
 // TestArchivedRunsHavePages follows the link to the next page, and then the browser's Back button.
@@ -73,12 +95,108 @@ func TestLogPage(t *testing.T) {
 	v := visitArchive(t, 1, 100_000)
 	v.do("the tail", desktop(), navigate(v.base+"#/jobs/team~export"), see("last 16 KiB of 5.0 MB"), click(`a[href^="#/log/"]`))
 	v.do("the first page", see("100,000 lines, 5.0 MB"), see("<b>row</b> 000200"), click(`a.button[href$="line=201"]`), see("row</b> 000400"))
-	v.do("go to a line", typeIn("#seek [name=line]", "1200"), click("#seek button"), wait(`document.querySelector(".log div")?.textContent.startsWith("1200<b>row</b> 001200")`))
+	v.do("go to a line", typeIn("#line", "1200"), click("#jump button"), wait(`document.querySelector(".log [aria-current]")?.textContent.startsWith("1200<b>row</b> 001200")`))
 	v.shot("log")
-	v.do("search", typeIn("#seek [name=q]", "ROW</b> 07777"), click("#seek button"), see("077779"), wait(`document.querySelectorAll(".log div").length === 10`))
+	v.do("search", typeIn("#seek [name=q]", "ROW</b> 07777"), click("#seek button"), see("077779"), wait(`document.querySelectorAll(".log mark").length === 10`))
 	if size := evaluate[int](v, `fetch(document.querySelector("a[download]").href).then(r => r.text()).then(text => text.length)`); size != 5_000_000 {
 		t.Errorf("the download has %d bytes", size)
 	}
 	v.do("the archived runs", click("h1 a"), click(`a[href^="#/history/"]`), see("Archived runs of team/export"), click(`.needs a[href^="#/log/"]`), see("100,000 lines"))
+	v.checkScriptErrors()
+}
+
+// colorfulOutput writes 5 MB with an error behind a progress bar, and ends with 256 colors.
+func colorfulOutput(out io.Writer) {
+	rows := func(from, to int) {
+		for i := from; i < to; i++ {
+			fmt.Fprintf(out, "\x1b[2m12:00:00\x1b[0m \x1b[32mINFO\x1b[0m copied segment %06d of the index\n", i)
+		}
+	}
+	rows(1, 30_001)
+	for i := range 25_000 {
+		fmt.Fprintf(out, "\rupload \x1b[36m[%-50s]\x1b[0m %d%%", strings.Repeat("#", i/500), i/250)
+	}
+	fmt.Fprint(out, "\r\x1b[K\x1b[1;31mERROR\x1b[0m: <i>disk</i> quota exceeded\n")
+	rows(30_002, 55_000)
+	fmt.Fprintln(out, strings.Repeat(`{"id":1234},`, 1000)+"error: far into a long line")
+	rows(55_001, 55_100)
+	for i := range 256 {
+		fmt.Fprintf(out, "\x1b[38;5;%dm%3d\x1b[48;5;%dm%3d\x1b[0m ", i, i, (i*7)%256, i)
+	}
+	fmt.Fprint(out, "\n\x1b]0;title\a\x1b[7mthe end\x1b[0m\n")
+}
+
+// lowestContrast is a script that returns the lowest WCAG contrast ratio of colored output.
+const lowestContrast = `{
+	const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
+	const luminance = color => {
+		canvas.fillStyle = color;
+		canvas.fillRect(0, 0, 1, 1);
+		const [r, g, b] = [...canvas.getImageData(0, 0, 1, 1).data].map(n => ((n / 255 + .055) / 1.055) ** 2.4);
+		return .2126 * r + .7152 * g + .0722 * b + .05;
+	};
+	Math.min(...[...document.querySelectorAll(".t-color")].map(e => {
+		const ratio = luminance(getComputedStyle(e).color) / luminance(getComputedStyle(e.closest(".t-background, pre")).backgroundColor);
+		return Math.max(ratio, 1 / ratio);
+	}));
+}`
+
+// TestLogSearchFindsColoredError finds an error behind a progress bar, on a desktop and on a phone.
+func TestLogSearchFindsColoredError(t *testing.T) {
+	t.Parallel()
+	v, archived := visitRuns(t, 1, colorfulOutput)
+	archived()
+	inView := func(selector string) step {
+		return wait(fmt.Sprintf(`[document.querySelector(%q)?.getBoundingClientRect()].every(r => r?.top > 0 && r.bottom < innerHeight)`, selector))
+	}
+	for _, screen := range []struct {
+		name        string
+		size, theme step
+	}{{"desktop", desktop(), light}, {"phone", chromedp.EmulateViewport(390, 844), dark}} {
+		v.do("the tail", screen.size, screen.theme, navigate(v.base+"#/jobs/team~export"), see("the end"),
+			wait(`document.styleSheets.length > 1 && !document.body.innerText.includes("\x1b")`))
+		if ratio := evaluate[float64](v, lowestContrast); ratio < 4.5 {
+			t.Errorf("%s: the lowest contrast is %.2f", screen.name, ratio)
+		}
+		v.do("the log", click(`a[href^="#/log/"]`), see("segment 000200"))
+		v.shot("log-first-" + screen.name)
+		v.do("search", typeIn("#seek input", "error:"), click("#seek button"), see("2 matching lines"), inView(".log mark"),
+			see("ERROR: <i>disk</i> quota exceeded"), see("segment 029999"), see("error: far into a long line"),
+			wait(`document.documentElement.scrollWidth <= innerWidth`))
+		v.shot("log-search-" + screen.name)
+		v.do("the match in the log", click(`.log [data-k="30001"] a`), inView(".log [aria-current] .t-color.t-bold"), see("segment 029990"))
+		v.shot("log-line-" + screen.name)
+		v.do("the last page", click(`#jump a[href*=selected]`), see("the end"), inView(".log [aria-current]"))
+		v.shot("log-last-" + screen.name)
+	}
+	v.checkScriptErrors()
+}
+
+// TestLogPageFollows checks that new lines appear without disturbing a reader who has scrolled up and
+// typed a search.
+func TestLogPageFollows(t *testing.T) {
+	t.Parallel()
+	parts := make(chan string, 1)
+	v, _ := visitRuns(t, 1, func(out io.Writer) {
+		for part := range parts {
+			fmt.Fprint(out, part)
+		}
+	})
+	end := sync.OnceFunc(func() { close(parts) })
+	defer end()
+	atEnd := wait(`scrollY > 0 && innerHeight + scrollY >= document.documentElement.scrollHeight - 1`)
+	parts <- strings.Repeat("early\n", 300) + "progress 10%"
+	v.do("open the log", chromedp.EmulateViewport(390, 844), navigate(v.base+"#/log/team~export"), see("progress 10%"), see("Still running"), atEnd)
+	parts <- "\rprogress 99%\n" + strings.Repeat("more\n", 50) + "second\n"
+	v.do("follow", see("second"), atEnd, wait(`document.body.innerText.match(/progress.*/g).join() === "progress 99%"`))
+	v.shot("log-follow")
+	v.do("stop", click("#follow"), wait(`document.getElementById("follow").textContent === "Follow"`))
+	v.do("resume", click("#follow"), see("Stop following"), typeIn("#seek input", "half typed"), wait(`document.activeElement.blur(), scrollTo(0, 500), true`))
+	parts <- "third\n"
+	end()
+	v.do("the end", see("third"), wait(`!document.getElementById("follow")`))
+	if got := evaluate[string](v, `[Math.abs(scrollY - 500) < 60, document.querySelector("#seek input").value].join()`); got != "true,half typed" {
+		t.Errorf("the scroll position and the search are %q", got)
+	}
 	v.checkScriptErrors()
 }

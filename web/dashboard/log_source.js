@@ -1,0 +1,123 @@
+// Loads the lines for the log page, and keeps them up to date while the attempt is running.
+import { api, path, search } from './lib.js';
+
+export const perPage = 200;
+const contextLines = 2;
+const maxRows = 2000;
+const pollInterval = 2000;
+// The end of a log can reach the archive a few seconds after the run has ended.
+const pollsAfterEnd = 5;
+
+const pause = () => new Promise(done => setTimeout(done, pollInterval));
+
+// A LogSource holds the rows for one URL of the log page. The page provides these functions:
+// isOpen reports whether it still shows that URL, atEnd whether the reader is at the last row, and
+// changed redraws it.
+export class LogSource {
+	rows = [];
+	next = 0; // first line of the next page; 0 at the end of the log
+	live = false; // the attempt is running
+	following = true; // the reader has not stopped the updates
+	tailing = false; // the rows have reached the end of the log, so new lines belong to them
+	log;
+	notes;
+	error;
+	#endedPolls = 0;
+
+	constructor(job, query, page) {
+		this.job = job;
+		this.query = query;
+		this.page = page;
+		this.from = +query.line || 1;
+	}
+
+	// runPath selects the same run for as long as the page is open, even if the job starts another.
+	get runPath() {
+		const fire = this.log?.fire || this.query.fire;
+		return `runs/${path(this.job)}${fire ? '@' + encodeURIComponent(fire) : ''}`;
+	}
+
+	async run() {
+		await this.#update(() => this.#open());
+		while (this.page.isOpen() && !this.log?.complete && this.#endedPolls < pollsAfterEnd) {
+			await pause();
+			if (!this.page.isOpen() || !this.following || document.hidden) continue;
+			await this.#update(() => this.log ? this.#extend() : this.#open());
+		}
+	}
+
+	async #update(load) {
+		try {
+			await load();
+			this.error = null;
+		} catch (error) {
+			this.error = error;
+		}
+		await this.#checkLive();
+		if (this.page.isOpen()) this.page.changed();
+	}
+
+	// checkLive asks the store, because the log of a killed pod is also incomplete.
+	async #checkLive() {
+		if (this.log?.complete) {
+			this.live = false;
+			return;
+		}
+		try {
+			const run = await api('GET', `${this.runPath}/output`);
+			this.live = run.live && (!this.log || run.attempt === this.log.attempt);
+		} catch (error) {
+			if (!(error.status < 500)) return; // keep polling through an outage
+			this.live = false;
+		}
+		this.#endedPolls = this.live ? 0 : this.#endedPolls + 1;
+	}
+
+	#read(line) {
+		const { q } = this.query;
+		const attempt = this.log?.attempt || this.query.attempt;
+		return api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit: perPage })}`);
+	}
+
+	// open loads the first rows. The log of a running attempt opens at its end.
+	async #open() {
+		const got = await this.#read(this.query.line);
+		this.#replace(got, this.from);
+		if (this.query.line || this.query.q) return;
+		await this.#checkLive();
+		if (this.live && got.next) await this.#skipToEnd(got.log);
+	}
+
+	// skipToEnd leaves room in the page for lines that arrive in the meantime.
+	async #skipToEnd(log) {
+		const from = Math.max(1, log.lines - perPage / 2);
+		this.#replace(await this.#read(from), from);
+		this.tailing = true;
+	}
+
+	// extend adds new rows. It reads the last line again, because that line may have been unfinished,
+	// and the lines before it, because they can be the context of a new match.
+	async #extend() {
+		const { q } = this.query;
+		if (!this.tailing) return;
+		if (this.rows.length >= maxRows && !this.page.atEnd()) return;
+		const last = this.next || this.log.lines;
+		const got = await this.#read(Math.max(this.from, q ? last - contextLines : last));
+		if (!this.following) return;
+		if (got.next && !q && this.page.atEnd()) return this.#skipToEnd(got.log);
+		const rows = new Map(this.rows.filter(row => row.number < last).map(row => [row.number, row]));
+		for (const row of got.styled || []) rows.set(row.number, row);
+		const all = [...rows.values()].sort((a, b) => a.number - b.number);
+		const dropped = this.page.atEnd() ? Math.max(0, all.length - maxRows) : 0;
+		this.#replace({ ...got, styled: all.slice(dropped) }, dropped ? all[dropped].number : this.from);
+	}
+
+	#replace(got, from) {
+		this.log = got.log;
+		this.notes = got.notes || [];
+		this.rows = got.styled || [];
+		this.next = got.next;
+		this.from = from;
+		this.tailing ||= !got.next;
+	}
+}

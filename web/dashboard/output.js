@@ -1,0 +1,29 @@
+// Shows a job's output. The server parses the escape sequences and sends spans of styled text.
+import { h } from './lib.js';
+
+const styles = ['color', 'background', 'bold', 'dim', 'italic', 'underline', 'strike'];
+
+let loading;
+
+// loadStyles loads output.css on first use. The page stays readable if that fails.
+export function loadStyles() {
+	loading ||= new Promise(done => {
+		const sheet = h('link', { rel: 'stylesheet', href: 'output.css' });
+		sheet.addEventListener('load', done);
+		sheet.addEventListener('error', done);
+		document.head.append(sheet);
+	});
+	return loading;
+}
+
+// styled converts spans, which may be undefined, to elements and text nodes.
+export const styled = spans => spans?.map(node);
+
+function node(span) {
+	if (span.match) return h('mark', span.text);
+	const s = span.inverse ? { ...span, color: span.background, background: span.color || '#808080' } : span;
+	const classes = styles.filter(name => s[name]).map(name => '.t-' + name).join('');
+	if (!classes) return s.text;
+	loadStyles();
+	return h('span' + classes, { '--color': s.color, '--background': s.background }, s.text);
+}
