@@ -51,7 +51,7 @@ func endTime(o *core.Outcome) time.Time { return o.Ended }
 type runLog struct {
 	explain.RunLog
 
-	OutputSpans []termtext.Span `json:"output_spans,omitempty"` // Output as a terminal would show it
+	OutputSpans []termtext.Span `json:"output_spans,omitzero"` // Output as a terminal would show it
 }
 
 // output serves the output of a run.
@@ -68,8 +68,8 @@ func (q *request) output() (any, error) {
 type explanation struct {
 	explain.Explanation
 
-	OutputSpans []termtext.Span `json:"output_spans,omitempty"`
-	ErrorSpans  []termtext.Span `json:"error_spans,omitempty"`
+	OutputSpans []termtext.Span `json:"output_spans,omitzero"`
+	ErrorSpans  []termtext.Span `json:"error_spans,omitzero"`
 }
 
 // why serves the same explanation of a fire time as "belfry why".

@@ -31,7 +31,7 @@ func (m *rewriteMasker) Write(p []byte) (int, error) {
 		out = append(out, end...)
 	}
 	_, err := m.to.Write(out)
-	return len(p), err //nolint:wrapcheck // pass the writer's error through unchanged
+	return len(p), err
 }
 
 // correction returns the output that replaces the current line, or nil if the line shows no secret.

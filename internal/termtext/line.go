@@ -110,5 +110,6 @@ func joined(output string) Line {
 // Plain returns the visible text of a whole output.
 func Plain(output string) string { return joined(output).Text() }
 
-// Spans returns the visible text of a whole output, including its newlines, with its styles.
-func Spans(output string) []Span { return joined(output).Spans() }
+// Spans returns the visible text of a whole output, including its newlines, with its styles. The
+// result is never nil.
+func Spans(output string) []Span { return append([]Span{}, joined(output).Spans()...) }

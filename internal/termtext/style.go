@@ -80,17 +80,17 @@ const reset = "\x1b[0m"
 
 // sequence returns the SGR sequence that changes the default style to s.
 func (s Style) sequence() string {
-	params := ""
+	var params []byte
 	for code, on := range [...]bool{1: s.Bold, 2: s.Dim, 3: s.Italic, 4: s.Underline, 7: s.Inverse, 9: s.Strike} {
 		if on {
-			params += ";" + strconv.Itoa(code)
+			params = fmt.Appendf(params, ";%d", code)
 		}
 	}
-	params += s.Color.sgr(30) + s.Background.sgr(40)
-	if params == "" {
+	params = append(params, s.Color.sgr(30)+s.Background.sgr(40)...)
+	if len(params) == 0 {
 		return ""
 	}
-	return "\x1b[" + params[1:] + "m"
+	return "\x1b[" + string(params[1:]) + "m"
 }
 
 // apply changes s according to the parameters of an SGR sequence, such as "1;38;5;208".
@@ -151,7 +151,7 @@ func (s *Style) setBasic(code int) {
 	if code%10 > 7 {
 		return
 	}
-	color := palette | Color(code%10) //nolint:gosec // 0 to 7
+	color := palette | Color(code%10)
 	switch code / 10 {
 	case 3:
 		s.Color = color
@@ -188,7 +188,7 @@ func (s *Style) setExtended(code int, args [][]byte) int {
 	return used
 }
 
-func channel(digits []byte) Color { return Color(min(number(digits), 255)) } //nolint:gosec // 0 to 255
+func channel(digits []byte) Color { return Color(min(number(digits), 255)) }
 
 // number parses the leading digits of a parameter. It returns at most [Width].
 func number(param []byte) int {

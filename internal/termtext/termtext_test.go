@@ -65,7 +65,8 @@ func TestStyles(t *testing.T) {
 		if err := json.Unmarshal(got, &decoded); err != nil {
 			t.Error(err)
 		}
-		if again, _ := json.Marshal(decoded); string(again) != string(got) {
+		again, err := json.Marshal(decoded)
+		if err != nil || string(again) != string(got) {
 			t.Errorf("%s was decoded as %s", got, again)
 		}
 	}

@@ -191,7 +191,7 @@ func TestLogPageFollows(t *testing.T) {
 	v.do("follow", see("second"), atEnd, wait(`document.body.innerText.match(/progress.*/g).join() === "progress 99%"`))
 	v.shot("log-follow")
 	v.do("stop", click("#follow"), wait(`document.getElementById("follow").textContent === "Follow"`))
-	v.do("resume", click("#follow"), see("Stop following"), typeIn("#seek input", "half typed"), wait(`document.activeElement.blur(), scrollTo(0, 500), true`))
+	v.do("resume", click("#follow"), see("Stop"), typeIn("#seek input", "half typed"), wait(`document.activeElement.blur(), scrollTo(0, 500), true`))
 	parts <- "third\n"
 	end()
 	v.do("the end", see("third"), wait(`!document.getElementById("follow")`))

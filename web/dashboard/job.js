@@ -129,16 +129,16 @@ function explain(d, fire, runs) {
 	return h('section.why', { 'aria-live': location.hash.includes('fire=') && 'polite' },
 		h('h2.' + (late > 6e4 && tone(kind) === 'ok' ? 'late' : tone(kind)), mark(late > 6e4 && tone(kind) === 'ok' ? 'late' : kind, true), when ? `${parts(when).weekday} ${hm(when)}${second(when)} ` : '', what, late > 6e4 && `, started ${span(late)} late`),
 		h('p.soft', since, [[took, where].filter(Boolean).join(' '), known?.attempt > 1 && `attempt ${known.attempt}`, zoned].filter(Boolean).join(', ')),
-		(o?.error || o?.reason) && h(kind === 'succeeded' ? 'p.soft' : 'p.error', styled(why.error_spans) || o.reason),
+		(o?.error || o?.reason) && h(kind === 'succeeded' ? 'p.soft' : 'p.error', o.error ? styled(why.error_spans, o.error) : o.reason),
 		runs?.length > 1 && h('ul.list', { 'aria-label': 'On each pod' }, runs.toSorted((a, b) => worse(a, b) || (a.pod || '').localeCompare(b.pod || '')).map(r =>
 			h('li', { 'data-k': r.fire }, mark(r.kind), h('a', { href: link(d.id, r.fire), 'aria-current': r.fire === fire && 'true' }, r.pod || 'no pod yet'), h('span', r.ms ? span(r.ms) : word(r.kind))))),
-		o?.output && [h('h3', 'Output'), h('pre', { tabindex: 0 }, styled(why.output_spans)), whole(o, o)],
-		run && log?.output && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, styled(log.output_spans)), whole(run, log)],
+		o?.output && [h('h3', 'Output'), h('pre', { tabindex: 0 }, styled(why.output_spans, o.output)), whole(o, o)],
+		run && log?.output && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, styled(log.output_spans, log.output)), whole(run, log)],
 		run && h('p.redo', button('Cancel this run', 'cancel', { 'data-id': run.job, 'data-fire': run.fire })),
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
 		o && o.kind !== 'succeeded' && o.job === d.id && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
 		note && h('p.late', note),
-		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
+		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
 }
 
 // Labels for the fields of the job's definition.

@@ -78,7 +78,7 @@ function searchForm() {
 
 function followButton() {
 	if (!source.tailing) return go('Follow');
-	return h('button', { id: 'follow', type: 'button' }, source.following ? 'Stop following' : 'Follow');
+	return h('button', { id: 'follow', type: 'button', 'aria-label': source.following && 'Stop following' }, source.following ? 'Stop' : 'Follow');
 }
 
 function navigation() {
@@ -90,8 +90,9 @@ function navigation() {
 		q && go('All lines'),
 		log.attempts.filter(n => n !== log.attempt).map(n => go(`Attempt ${n}`, { attempt: n })),
 		h('a.button', { href: `api/v1/${source.runPath}/log/download?attempt=${log.attempt}`, download: true }, 'Download'),
-		h('input', { id: 'line', name: 'line', type: 'number', min: 1, required: true, value: typed.line, placeholder: 'Line', 'aria-label': 'Go to line' }),
-		h('button', 'Go'),
+		!q && h('span.acts',
+			h('input', { id: 'line', name: 'line', type: 'number', min: 1, required: true, value: typed.line, placeholder: 'Line', 'aria-label': 'Go to line' }),
+			h('button', 'Go')),
 	];
 }
 

@@ -73,10 +73,13 @@ export class LogSource {
 		this.#endedPolls = this.live ? 0 : this.#endedPolls + 1;
 	}
 
-	#read(line) {
+	async #read(line) {
 		const { q } = this.query;
 		const attempt = this.log?.attempt || this.query.attempt;
-		return api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit: perPage })}`);
+		const got = await api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit: perPage })}`);
+		// During an upgrade, the response can come from an older pod, which sends only plain lines.
+		got.styled ||= got.lines.map(({ number, text, cut }) => ({ number, spans: [{ text }], cut_end: cut }));
+		return got;
 	}
 
 	// open loads the first rows. The log of a running attempt opens at its end.
@@ -106,7 +109,7 @@ export class LogSource {
 		if (!this.following) return;
 		if (got.next && !q && this.page.atEnd()) return this.#skipToEnd(got.log);
 		const rows = new Map(this.rows.filter(row => row.number < last).map(row => [row.number, row]));
-		for (const row of got.styled || []) rows.set(row.number, row);
+		for (const row of got.styled) rows.set(row.number, row);
 		const all = [...rows.values()].sort((a, b) => a.number - b.number);
 		const dropped = this.page.atEnd() ? Math.max(0, all.length - maxRows) : 0;
 		this.#replace({ ...got, styled: all.slice(dropped) }, dropped ? all[dropped].number : this.from);
@@ -115,7 +118,7 @@ export class LogSource {
 	#replace(got, from) {
 		this.log = got.log;
 		this.notes = got.notes || [];
-		this.rows = got.styled || [];
+		this.rows = got.styled;
 		this.next = got.next;
 		this.from = from;
 		this.tailing ||= !got.next;

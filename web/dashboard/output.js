@@ -16,8 +16,9 @@ export function loadStyles() {
 	return loading;
 }
 
-// styled converts spans, which may be undefined, to elements and text nodes.
-export const styled = spans => spans?.map(node);
+// styled converts spans to elements and text nodes. It returns the raw text if the response came
+// from an older pod, which sends no spans.
+export const styled = (spans, raw) => spans?.map(node) ?? raw;
 
 function node(span) {
 	if (span.match) return h('mark', span.text);

@@ -2,7 +2,6 @@ package jobcmd
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -193,7 +192,11 @@ func writeLog(env *cmdutil.Env, pages iter.Seq2[[]byte, error]) error {
 		}
 	}
 	renderer.Flush()
-	return cmp.Or(readErr, output.WrapWriteError(out.Flush()))
+	writeErr := out.Flush()
+	if readErr != nil {
+		return readErr
+	}
+	return output.WrapWriteError(writeErr)
 }
 
 // lineFormat returns the format for a job's output on standard output.
