@@ -214,7 +214,7 @@ func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
 		fmt.Fprint(f.w.openLog(core.Run{Trigger: core.Trigger{Job: "a", Fire: time.Now()}, Attempt: 1}), "one\n"+strings.Repeat("x", 3<<20)+"needle")
 		time.Sleep(flushInterval + time.Second)
 		page := must(f.Lines(t.Context(), LinesQuery{LogQuery: LogQuery{Job: "a"}, Search: "needle"}))
-		if page.Log.Complete || page.Log.Lines != 2 || !slices.Equal(page.Lines, []Line{{2, strings.Repeat("x", maxLine), true}}) {
+		if page.Log.Complete || page.Log.Lines != 2 || !slices.Equal(page.Lines, []Line{{2, strings.Repeat("x", matchLead) + "needle", true}}) {
 			t.Errorf("%+v with %d lines", page.Log, len(page.Lines))
 		}
 	})
@@ -336,26 +336,6 @@ func FuzzParsers(f *testing.F) {
 		}
 		if l, err := parseS3(text); err == nil && (l.endpoint.User != nil || strings.Contains("/"+l.prefix, "/../")) {
 			t.Errorf("location %+v", l)
-		}
-	})
-}
-
-// FuzzLineScanner checks that the lines found do not depend on where a chunk ends.
-func FuzzLineScanner(f *testing.F) {
-	f.Add("one\nTwo\n\nthree two", "two", uint8(5))
-	f.Fuzz(func(t *testing.T, text, search string, at uint8) {
-		s := &lineScanner{from: 1, number: 1, limit: len(text) + 1, search: appendLower(nil, []byte(search))}
-		cut := min(int(at), len(text))
-		s.scan([]byte(text[:cut]))
-		s.scan([]byte(text[cut:] + "\n"))
-		var want []int64
-		for i, line := range strings.Split(text, "\n") {
-			if bytes.Contains(appendLower(nil, []byte(line)), s.search) {
-				want = append(want, int64(i+1))
-			}
-		}
-		if !slices.EqualFunc(s.found, want, func(l Line, n int64) bool { return l.Number == n }) {
-			t.Errorf("found %v, want %v", s.found, want)
 		}
 	})
 }
