@@ -30,8 +30,8 @@ type LinesQuery struct {
 	Context int    `json:"context,omitempty"` // number of lines before and after each match in [LinesPage.Styled], up to 10
 }
 
-// A LinesPage is the result of a [LinesQuery]. A search pauses after about 64 MiB, so a page can be
-// empty although Next is set.
+// A LinesPage is the result of a [LinesQuery]. A page ends after about 64 MiB or 512 objects, so it
+// can be short or empty although Next is set.
 type LinesPage struct {
 	Log    Log          `json:"log"`
 	Lines  []Line       `json:"lines"`
@@ -93,7 +93,8 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 		s.scan(c.data)
 		end = c.end()
 		read += c.size
-		if (s.done || read >= bytesPerSearch && s.number > s.from) && s.number <= x.Lines {
+		pause := read >= bytesPerSearch || c.requests >= requestsPerPage
+		if (s.done || pause && s.number > s.from) && s.number <= x.Lines {
 			s.page.Next = s.number
 			return s.page, nil
 		}

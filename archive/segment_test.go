@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -260,4 +261,24 @@ func FuzzSegment(f *testing.F) {
 			}
 		}
 	})
+}
+
+// TestLogOfManyObjectsIsReadInPages reads a log as version 0.3.0 has stored it for a slow job.
+func TestLogOfManyObjectsIsReadInPages(t *testing.T) {
+	a := must(Open(t.TempDir(), nil))
+	q := LogQuery{Job: "slow", Fire: time.Now()}
+	folder := filepath.Join(a.url, idOfRun(q.Job, q.Fire).folder())
+	check(t, os.MkdirAll(folder, 0o700))
+	for i := range int64(requestsPerPage + 1) {
+		c := chunk{attempt: 1, offset: 2 * i, size: 2, line: i, lines: 1}
+		check(t, os.WriteFile(filepath.Join(folder, c.name()), a.encoder().EncodeAll([]byte("x\n"), nil), 0o600))
+	}
+	first := must(a.Lines(t.Context(), LinesQuery{LogQuery: q, Limit: maxLines}))
+	second := must(a.Lines(t.Context(), LinesQuery{LogQuery: q, Limit: maxLines, From: first.Next}))
+	if len(first.Lines) != requestsPerPage || len(second.Lines) != 1 || second.Next != 0 {
+		t.Errorf("the pages have %d and %d lines", len(first.Lines), len(second.Lines))
+	}
+	if pages := collect(t, Pages(t.Context(), a, &first.Log)); len(pages) != 2 || len(pages[1]) != 2 {
+		t.Errorf("the download has %d pages", len(pages))
+	}
 }

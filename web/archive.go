@@ -164,7 +164,7 @@ func (q *request) archivedRuns() (any, error) {
 	if err != nil {
 		return nil, withRemedy(err)
 	}
-	runs, after, err := pageAfter(at, limit, r.Outcomes(q.Context(), want), endTime)
+	runs, after, err := pageAfter(at, limit, notingIncomplete(r.Outcomes(q.Context(), want), &notes), endTime)
 	for i := range runs {
 		runs[i].Error = termtext.Plain(runs[i].Error)
 	}

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"fmt"
+	"iter"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -66,4 +67,31 @@ func TestArchiveRoutes(t *testing.T) {
 			t.Errorf("the pages have the fire times %v; the counts are %+v", fires, job.Counts)
 		}
 	})
+}
+
+// A partlyBroken has one outcome, and another archive that cannot be read.
+type partlyBroken struct{ archive.Reader }
+
+func (partlyBroken) Missing(context.Context, archive.OutcomeQuery) ([]string, error) { return nil, nil }
+
+func (partlyBroken) Outcomes(_ context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
+	return func(yield func(core.Outcome, error) bool) {
+		now := time.Now()
+		if yield(core.Outcome{Trigger: core.Trigger{Job: q.Job, Fire: now}, Kind: core.Succeeded, Started: now, Ended: now}, nil) {
+			yield(core.Outcome{}, archive.ErrIncomplete)
+		}
+	}
+}
+
+func TestBrokenArchiveBecomesANote(t *testing.T) {
+	store := memory.New()
+	defer store.Close()
+	s, _ := core.New(store, nil)
+	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Archive: partlyBroken{}})}
+	for path, want := range map[string]string{"archived-runs": `"kind":"succeeded"`, "durations": `"succeeded":1`} {
+		got := b.send("GET", "/api/v1/jobs/a/"+path, "").Body.String()
+		if !strings.Contains(got, want) || !strings.Contains(got, `"notes":["an archive could not be read"]`) {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
 }

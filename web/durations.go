@@ -79,7 +79,6 @@ func (r *chartReader) readArchive(ctx context.Context, a *api, want archive.Outc
 	ctx, cancel := context.WithTimeout(ctx, chartReadTime)
 	defer cancel()
 	oldest, err := r.scan(ctx, a, want)
-	r.chart.Notes, err = noteIncomplete(r.chart.Notes, err)
 	r.chart.Archived = !errors.Is(err, archive.ErrNoArchive)
 	if err == nil || !r.chart.Archived {
 		return
@@ -116,7 +115,7 @@ func (r *chartReader) scan(ctx context.Context, a *api, want archive.OutcomeQuer
 		return oldest, err
 	}
 	read := 0
-	for o, err := range a.opts.Archive.Outcomes(ctx, want) {
+	for o, err := range notingIncomplete(a.opts.Archive.Outcomes(ctx, want), &r.chart.Notes) {
 		err = errors.Join(err, ctx.Err())
 		if err != nil {
 			return oldest, err

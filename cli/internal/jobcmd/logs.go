@@ -143,8 +143,8 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 		q.Pod = tail.Pod
 	}
 	log, err := r.Log(ctx, q)
-	for i := 0; i < 10 && ended && tail.Wrote > 0 && (errors.Is(err, archive.ErrNoLog) || err == nil && len(log.Notes()) > 0); i++ {
-		cmdutil.Sleep(ctx, 200*time.Millisecond) // the outcome can reach the store before the last chunk reaches the archive
+	for i := 0; i < 25 && ended && tail.Wrote > 0 && (errors.Is(err, archive.ErrNoLog) || err == nil && len(log.Notes()) > 0); i++ {
+		cmdutil.Sleep(ctx, 200*time.Millisecond) // a pod uploads small logs up to two seconds after their outcomes
 		log, err = r.Log(ctx, q)
 	}
 	switch {
