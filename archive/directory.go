@@ -179,7 +179,7 @@ func (d directory) folders(_ context.Context, folder string) ([]string, error) {
 // hosts that share it.
 func (d directory) identity() (string, error) {
 	name := d.path(markerFolder + "/directory")
-	data, err := os.ReadFile(name) //nolint:gosec // the path is the archive's own
+	data, err := os.ReadFile(name)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return string(data), wrapFile(err)
 	}
@@ -192,6 +192,6 @@ func (d directory) identity() (string, error) {
 		_ = os.Rename(candidate, name) // the next read reports a failure
 	}
 	_ = os.Remove(candidate)      // a leftover is harmless
-	data, err = os.ReadFile(name) //nolint:gosec // see above
+	data, err = os.ReadFile(name)
 	return string(data), wrapFile(err)
 }

@@ -66,7 +66,7 @@ func TestStyles(t *testing.T) {
 			t.Error(err)
 		}
 		again, err := json.Marshal(decoded)
-		if err != nil || string(again) != string(got) {
+		if err != nil || !bytes.Equal(again, got) {
 			t.Errorf("%s was decoded as %s", got, again)
 		}
 	}
