@@ -53,7 +53,12 @@ func run(t *testing.T, url string, args ...string) (code int, stdout, stderr str
 	var out, errs bytes.Buffer
 	code = Main(t.Context(), append([]string{"--wait", waitfor.Limit.String()}, args...), Config{
 		Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Version: "v0.0.0-test",
-		Env: func(name string) (string, bool) { return url, name == cmdutil.EnvBackend && url != "" },
+		Env: func(name string) (string, bool) {
+			if name != cmdutil.EnvBackend {
+				return "", false
+			}
+			return url, url != ""
+		},
 	})
 	return code, out.String(), errs.String()
 }

@@ -90,16 +90,44 @@ func (s *Scheduler) refreshTokens(ctx context.Context) error {
 	return err
 }
 
-// Authenticate returns the valid token that has the given secret, or [ErrNotFound]. It notices a
+// A TokenExpiredError reports that a secret belongs to an expired token. It matches [ErrNotFound].
+type TokenExpiredError struct {
+	Name    string
+	Expires time.Time
+}
+
+func (e *TokenExpiredError) Error() string {
+	return fmt.Sprintf("the token %q expired at %s", e.Name, e.Expires.UTC().Format(time.RFC3339))
+}
+
+func (*TokenExpiredError) Unwrap() error { return ErrNotFound }
+
+// rejection returns the error for a secret that matches no valid token. A revoked token has no
+// hash, so its secret is unknown.
+func (c *tokenCache) rejection(match func(*storedToken) bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range c.tokens {
+		t := &c.tokens[i]
+		if match(t) && t.Revoked.IsZero() && !t.Expires.IsZero() {
+			return &TokenExpiredError{Name: t.Name, Expires: t.Expires}
+		}
+	}
+	return fmt.Errorf("token %w", ErrNotFound)
+}
+
+// Authenticate returns the valid token that has the given secret, or [ErrNotFound]. If the secret
+// is correct but has expired, the error is also a [TokenExpiredError]. Authenticate notices a
 // revoked token within three seconds.
 func (s *Scheduler) Authenticate(ctx context.Context, secret string) (Token, error) {
 	hash := []byte(hashSecret(secret))
-	found, err := s.validTokens(ctx, func(t *storedToken) bool { return subtle.ConstantTimeCompare([]byte(t.Hash), hash) == 1 })
+	match := func(t *storedToken) bool { return subtle.ConstantTimeCompare([]byte(t.Hash), hash) == 1 }
+	found, err := s.validTokens(ctx, match)
 	switch {
 	case err != nil:
 		return Token{}, err
 	case len(found) == 0:
-		return Token{}, fmt.Errorf("token %w", ErrNotFound)
+		return Token{}, s.tokens.rejection(match)
 	}
 	return found[0], nil
 }

@@ -12,14 +12,33 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/remote"
 )
 
 // A user is the authenticated client of a request.
 type user struct {
 	name      string // empty if unknown
 	access    core.Access
-	revocable bool // the access comes from named tokens
+	revocable bool       // the access comes from named tokens
+	token     core.Token // the named token whose secret the client has sent, if any
 }
+
+// A credentialsError reports why a request is not authenticated.
+type credentialsError struct{ detail, remedy string }
+
+func (e *credentialsError) Error() string { return e.detail }
+
+func unauthenticated(err error) bool {
+	_, ok := errors.AsType[*credentialsError](err)
+	return ok
+}
+
+// errUnknownToken is the same for every wrong secret, so it does not reveal which tokens exist.
+var (
+	errNoToken      = &credentialsError{"the request has no token", "sign in, or send a token in the Authorization header, which a reverse proxy must forward"}
+	errUnknownToken = &credentialsError{"the token is unknown or has been revoked", "use a valid named token, or the token that the server was configured with"}
+	errNoUser       = &credentialsError{"the request has neither a user nor a named token", "sign in at the reverse proxy, and check that it sets the header in --http-user-header"}
+)
 
 // everything returns the access of a client without a scope.
 func everything(write bool) core.Access { //nolint:revive // mirrors Options.User
@@ -70,11 +89,15 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 		}
 		u, err := a.identify(r)
 		if err != nil {
-			if errors.Is(err, errNoToken) {
+			if unauthenticated(err) {
 				w.Header().Set("WWW-Authenticate", "Bearer")
 			}
 			writeError(w, err)
 			return
+		}
+		if !u.token.Expires.IsZero() {
+			w.Header().Set(remote.TokenCreatedHeader, u.token.Created.UTC().Format(time.RFC3339))
+			w.Header().Set(remote.TokenExpiresHeader, u.token.Expires.UTC().Format(time.RFC3339))
 		}
 		ctx, cancel := context.WithCancelCause(core.WithAccess(context.WithValue(r.Context(), userKey{}, u), u.access))
 		defer cancel(nil)
@@ -97,7 +120,7 @@ func (a *api) watchAccess(r *http.Request, access core.Access, cancel context.Ca
 		case <-tick.C:
 		}
 		// While the store is down, the request cannot read anything new either.
-		if u, err := a.identify(r); errors.Is(err, errNoToken) || errors.Is(err, core.ErrForbidden) || err == nil && !reflect.DeepEqual(u.access, access) {
+		if u, err := a.identify(r); unauthenticated(err) || errors.Is(err, core.ErrForbidden) || err == nil && !reflect.DeepEqual(u.access, access) {
 			cancel(fmt.Errorf("%w: the token has been revoked or has expired", core.ErrForbidden))
 		}
 	}
@@ -109,7 +132,8 @@ func requiresAuth(path string) bool {
 	return path == "/metrics" || strings.HasPrefix(path, "/api/") && path != "/api/v1/session"
 }
 
-// identify returns the user of a request. It returns errNoToken if the request is not authenticated.
+// identify returns the user of a request. It returns a [credentialsError] if the request is not
+// authenticated.
 func (a *api) identify(r *http.Request) (user, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
@@ -147,11 +171,12 @@ func (a *api) credentials(ctx context.Context, r *http.Request) (user, error) {
 func (a *api) byIdentity(ctx context.Context, r *http.Request) (user, error) {
 	name, groups := a.opts.Identity(r)
 	if name == "" {
-		return user{}, errNoToken
+		return user{}, errNoUser
 	}
 	access, err := a.s.AccessOf(ctx, name, groups)
 	if err == nil && len(access) == 0 {
-		err = fmt.Errorf("%w: no token names the user %q or one of the user's groups; an administrator can add one with belfry token create --user or --group", core.ErrForbidden, sanitizeName(name))
+		err = fmt.Errorf("%w: no token names the user %q or one of the user's groups %q; an administrator can add one with belfry token create --user or --group",
+			core.ErrForbidden, sanitizeName(name), groups)
 	}
 	return user{name: sanitizeName(name), access: access, revocable: true}, err
 }

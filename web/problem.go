@@ -17,7 +17,6 @@ var (
 	errReadOnly = errors.New("read-only access does not allow changes")
 	errOrigin   = errors.New("a cross-origin request cannot be used to sign in or to change jobs")
 	errHost     = errors.New("the host name in the Host header is not allowed")
-	errNoToken  = errors.New("the token is missing or wrong")
 	errChanged  = errors.New("the resource has been modified since you read it")
 	errBusy     = errors.New("too many event streams are open")
 )
@@ -76,7 +75,6 @@ func problemKinds() []struct {
 	}{
 		{errHost, http.StatusMisdirectedRequest, "other-host", "Host name not allowed", "use localhost, or add the name to --http-hosts (in Go: web.Options.Hosts)"},
 		{errOrigin, http.StatusForbidden, "other-origin", "Cross-origin request rejected", "use the dashboard's own pages; a reverse proxy must forward Host with its port (nginx: proxy_set_header Host $http_host)"},
-		{errNoToken, http.StatusUnauthorized, "no-token", "Authentication required", "use a valid named token, or the token that the server was configured with"},
 		{errReadOnly, http.StatusForbidden, "read-only", "Read-only access", "ask an administrator for read-write access"},
 		{core.ErrForbidden, http.StatusForbidden, "forbidden", "Access denied", ""},
 		{errBusy, http.StatusServiceUnavailable, "busy", "Too many open streams", "close some dashboard tabs, or connect to another pod"},
@@ -130,6 +128,11 @@ func fullProblem(err error) *problem {
 	}
 	if _, ok := errors.AsType[*pathError](err); ok {
 		set("not-found", "Path not found", http.StatusNotFound)
+		return p
+	}
+	if e, ok := errors.AsType[*credentialsError](err); ok {
+		set("no-token", "Authentication required", http.StatusUnauthorized)
+		p.Remedy = e.remedy
 		return p
 	}
 	if e, ok := errors.AsType[*unfinishedError](err); ok {

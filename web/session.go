@@ -26,18 +26,23 @@ type signIn struct {
 
 func (a *api) byToken(ctx context.Context, given string) (user, error) {
 	switch {
+	case given == "":
+		return user{}, errNoToken
 	case secretsEqual(given, a.opts.Token):
 		return user{access: everything(true)}, nil
 	case secretsEqual(given, a.opts.ReadToken):
 		return user{access: everything(false)}, nil
 	case !strings.HasPrefix(given, core.TokenPrefix):
-		return user{}, errNoToken
+		return user{}, errUnknownToken
 	}
 	t, err := a.s.Authenticate(ctx, given)
-	if errors.Is(err, core.ErrNotFound) {
-		err = errNoToken
+	if expired, ok := errors.AsType[*core.TokenExpiredError](err); ok {
+		return user{}, &credentialsError{expired.Error(), "ask an administrator for a new token"}
 	}
-	return user{name: t.Name, access: core.Access{t.Grant}, revocable: true}, err
+	if errors.Is(err, core.ErrNotFound) {
+		return user{}, errUnknownToken
+	}
+	return user{name: t.Name, access: core.Access{t.Grant}, revocable: true, token: t}, err
 }
 
 // secretsEqual compares two secrets in constant time. An empty secret matches nothing.

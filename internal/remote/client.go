@@ -7,13 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
 	"reflect"
-	"strings"
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core"
@@ -22,6 +20,9 @@ import (
 // ActorHeader carries the name for the audit log, URL-encoded. A server ignores it if the credentials have
 // a name.
 const ActorHeader = "Belfry-Actor"
+
+// rpcPath precedes the name of the method in a request's path.
+const rpcPath = "/api/v1/rpc/"
 
 // A Client calls the methods of a server's [Local].
 type Client struct {
@@ -34,6 +35,8 @@ type Client struct {
 
 	// Unreachable wraps an error of the connection.
 	Unreachable func(error) error
+
+	credentials atomic.Pointer[Credentials]
 }
 
 // exchange sends a request and passes each frame to handle until that returns false. It never repeats a
@@ -43,6 +46,9 @@ func (c *Client) exchange(ctx context.Context, method string, args []any, handle
 	lost := func(err error) error {
 		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err
+		}
+		if sent.Load() {
+			err = c.explainTimeout(ctx, err)
 		}
 		if sent.Load() && Methods()[method].Writes() {
 			return fmt.Errorf("%w; check the result before you repeat the command: %w", core.ErrUncertain, c.Unreachable(err))
@@ -63,9 +69,10 @@ func (c *Client) exchange(ctx context.Context, method string, args []any, handle
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK || resp.Header.Get("Content-Type") != ContentType {
 		var refusal error
-		_ = c.Watch(ctx, func() error { refusal = c.refusal(resp, lost); return nil })
+		_ = c.Watch(ctx, func() error { refusal = c.refusal(method, resp, lost); return nil })
 		return refusal
 	}
+	c.recordCredentials(resp)
 	d := json.NewDecoder(resp.Body)
 	d.UseNumber()
 	for {
@@ -91,46 +98,14 @@ func (c *Client) request(ctx context.Context, method string, args []any) (*http.
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", core.ErrInvalid, err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL+"/api/v1/rpc/"+method, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL+rpcPath+method, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", core.ErrInvalid, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set(ActorHeader, url.QueryEscape(core.ActorOf(ctx)))
-	if c.Token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.Token)
-	}
+	c.authorize(req)
 	return req, nil
-}
-
-// refusal returns the error for a response that is not the result of a call.
-func (c *Client) refusal(resp *http.Response, lost func(error) error) error {
-	var p struct {
-		Type   string `json:"type"`
-		Detail string `json:"detail"`
-		Remedy string `json:"remedy"`
-	}
-	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&p) // a proxy may send HTML
-	e := &serverError{text: strings.TrimSuffix(p.Detail+"; "+p.Remedy, "; "), is: []error{core.ErrRefused}}
-	kind, ours := strings.CutPrefix(p.Type, "urn:belfry:problem:")
-	switch {
-	case !ours && resp.StatusCode >= http.StatusInternalServerError:
-		return lost(fmt.Errorf("a proxy has responded with %s", resp.Status))
-	case !ours && resp.StatusCode == http.StatusBadRequest && resp.TLS == nil:
-		e.text = c.URL + " has responded with " + resp.Status + "; the server may expect https://"
-	case !ours:
-		e.text = fmt.Sprintf("%s has responded with %s; use the URL of belfry's dashboard, and let a reverse proxy forward /api/v1/rpc/ without a login page", c.URL, resp.Status)
-	case kind == "no-answer":
-		return c.Unreachable(errors.New("the server cannot reach its store: " + p.Detail))
-	case kind == "no-token":
-		e.text = c.URL + ": the token is missing, wrong, expired or revoked; set BELFRY_TOKEN to a valid token"
-	case kind == "not-found":
-		e.text = c.URL + " runs a version of belfry that lacks this operation; upgrade the server, or use the URL of the store"
-		e.is = append(e.is, errors.ErrUnsupported)
-	case kind == "invalid":
-		e.is = []error{core.ErrInvalid}
-	}
-	return e
 }
 
 // call calls a method, and decodes its results except for the error.

@@ -32,12 +32,12 @@ func ForContext(c *cli.Context) (context.Context, context.CancelFunc) {
 // wait. The caller must pass its final error to end, which releases the context and annotates the
 // error if the timeout expired.
 func IdleTimeout(parent context.Context, wait time.Duration) (ctx context.Context, progressed func(), end func(error) error) {
-	ctx, cancel := context.WithCancel(parent)
-	timer := time.AfterFunc(wait, cancel)
+	ctx, cancel := context.WithCancelCause(parent)
+	timer := time.AfterFunc(wait, func() { cancel(context.DeadlineExceeded) })
 	return ctx, func() { timer.Reset(wait) }, func(err error) error {
 		timer.Stop()
 		timedOut := ctx.Err() != nil && parent.Err() == nil
-		cancel()
+		cancel(nil)
 		if err != nil && timedOut && !IsType[*UnreachableError](err) {
 			return fmt.Errorf("%w; the backend did not respond within %v (%w)", err, wait, context.DeadlineExceeded)
 		}

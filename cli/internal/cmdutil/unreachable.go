@@ -7,9 +7,11 @@ import (
 	"syscall"
 
 	"github.com/belfry-io/belfry/backend"
+	"github.com/belfry-io/belfry/internal/remote"
 )
 
-// An UnreachableError reports that a backend could not be reached.
+// An UnreachableError reports that a backend could not be reached. For a server's HTTP API, the
+// backend can also be the store behind the server.
 type UnreachableError struct {
 	url string // with secrets redacted
 	err error
@@ -17,7 +19,17 @@ type UnreachableError struct {
 	Setting string // where the user has set the URL
 }
 
-func (u *UnreachableError) Error() string { return u.url + " cannot be reached: " + u.reason() }
+func (u *UnreachableError) Error() string {
+	store, ok := errors.AsType[*remote.StoreError](u.err)
+	switch {
+	case !ok:
+		return u.url + " cannot be reached: " + u.reason()
+	case errors.Is(store, context.DeadlineExceeded):
+		return u.url + " is up, but its store did not respond in time; check the store and the server's log, or increase --" + FlagWait
+	}
+	return u.url + " is up, but it cannot reach its store: " + store.Err.Error() + "; check the store and the server's log"
+}
+
 func (u *UnreachableError) Unwrap() error { return u.err }
 
 // NewUnreachableError returns an [UnreachableError] for url, with its secrets redacted.
