@@ -40,6 +40,7 @@ func rules() []rule {
 		storeurl  = "backend/internal/storeurl"
 		table     = "backend/internal/table"
 		backlog   = "internal/backloghint"
+		expiry    = "internal/expiry"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
 		operation = "internal/operation"
@@ -69,13 +70,13 @@ func rules() []rule {
 		{dir: remote, own: []string{"core", table}},
 		{dir: storeurl, own: []string{"core", textfile}},
 		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
-		{dir: "backend/redis", own: []string{"core", "backend", remote, storeurl, table, textfile, watchgap}, external: []string{goRedis}},
+		{dir: "backend/redis", own: []string{"core", "backend", expiry, remote, storeurl, table, textfile, watchgap}, external: []string{goRedis}},
 		{
-			dir: "backend/etcd", own: []string{"core", "backend", pack, remote, storeurl, table, textfile, watchgap},
+			dir: "backend/etcd", own: []string{"core", "backend", expiry, pack, remote, storeurl, table, textfile, watchgap},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", fsync, pack, remote, storeurl, table, textfile, watchgap},
+			dir: "backend/raft", own: []string{"core", "backend", expiry, fsync, pack, remote, storeurl, table, textfile, watchgap},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -107,6 +108,7 @@ func rules() []rule {
 		{dir: "internal/daysoff", own: []string{"core", textfile}, external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"}},
 		{dir: explain, own: []string{"core", timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
+		{dir: expiry, own: []string{"core"}},
 		{dir: fsync},
 		{dir: traceKeys},
 		{dir: "internal/spelling"},
@@ -123,7 +125,7 @@ func rules() []rule {
 		{dir: "bench/figure", own: []string{"core"}},
 		{dir: "bench/report", own: []string{"bench/chart", "bench/figure"}},
 		{dir: "examples", own: []string{anything}},
-		{dir: "deploy"},
+		{dir: "deploy", tests: []string{yaml}},
 
 		// Test support.
 		{dir: "belfrytest", own: []string{"core", "backend/memory"}, harness: true},

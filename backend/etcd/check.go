@@ -52,7 +52,10 @@ func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("check: %w", err)
 	}
-	return slices.Concat(v.clusterFindings(), v.versionFindings(), v.endpointFindings(), v.memberFindings(), v.alarmFindings(), v.quotaFindings(), v.compactionFindings(), v.authFindings()), nil
+	return slices.Concat(
+		v.clusterFindings(), v.versionFindings(), v.endpointFindings(), v.memberFindings(), v.alarmFindings(),
+		v.quotaFindings(), v.compactionFindings(), v.authFindings(), s.certificateFindings(ctx),
+	), nil
 }
 
 // readClusterStatus collects the cluster-wide information and the status of each endpoint.

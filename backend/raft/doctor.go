@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,7 +26,18 @@ func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("check: %w", err)
 	}
-	return append(checkCluster(&st), s.checkMembers(ctx, &st)...), nil
+	return slices.Concat(checkCluster(&st), s.checkMembers(ctx, &st), s.checkCertificates(ctx, &st)), nil
+}
+
+// checkCertificates checks the certificate of each member that is not known to be unreachable.
+func (s *Store) checkCertificates(ctx context.Context, st *Status) []core.Finding {
+	var addrs []string
+	for i := range st.Members {
+		if m := &st.Members[i]; m.Silent == 0 {
+			addrs = append(addrs, m.Addr)
+		}
+	}
+	return s.impl.httpClient().CertificateFindings(ctx, statusTimeout, addrs)
 }
 
 // findings collects the results of a check.

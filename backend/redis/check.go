@@ -36,7 +36,7 @@ func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("check: %w", err)
 	}
-	return s.allFindings(ctx, all), nil
+	return append(s.allFindings(ctx, all), s.certificateFindings(ctx, all)...), nil
 }
 
 // checkServers returns an error if any server is certain to lose claims or is less durable than the

@@ -31,6 +31,7 @@ func New(env *cmdutil.Env) *cli.Command {
 - Jobs that no pod can run, and jobs that are overdue, stuck or failing.
 - Tasks that have failed, and due tasks that no pod can run or that are overdue.
 - Calendars that have no future dates.
+- Tokens and TLS certificates that expire soon.
 
 With more than 10,000 jobs, the command checks only the jobs that are likely to have a problem, and
 takes the counts from a background census. The output then says how old the counts are. Use --all
@@ -193,6 +194,9 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 		d.podsBlocked = d.podsBlocked || f.Severe && f.Setting == "alarm" // etcd is full or corrupt
 	}
 	if err := d.useClusterTime(ctx, s); err != nil {
+		return err
+	}
+	if err := d.checkCredentials(ctx, s); err != nil {
 		return err
 	}
 	survey, err := s.Survey(ctx, core.SurveyQuery{})

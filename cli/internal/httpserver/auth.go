@@ -37,18 +37,17 @@ func readToken(env *cmdutil.Env, c *cli.Context, flag, variable string) (string,
 // --http-guarded.
 func (w *Server) checkAuth(c *cli.Context, host string) error {
 	o, guarded := &w.options, c.Bool(flagGuarded)
-	user, groups := c.String(flagUserHeader), c.String(flagGroupsHeader)
+	headers, err := parseIdentityHeaders(c)
+	if err != nil {
+		return err
+	}
 	switch {
 	case guarded && w.needsToken():
 		return cmdutil.Usagef("--%s cannot be combined with a token for HTTP authentication; remove either the flag or the token", flagGuarded)
-	case groups != "" && user == "":
-		return cmdutil.Usagef("--%s requires --%s; add the name of the header that holds the user", flagGroupsHeader, flagUserHeader)
-	case user != "" && !guarded:
+	case headers.user != "" && !guarded:
 		return cmdutil.Usagef("--%s requires --%s, because any client can send a header; add the flag if only your reverse proxy can reach this server", flagUserHeader, flagGuarded)
-	case user != "":
-		o.Identity = func(r *http.Request) (string, []string) {
-			return r.Header.Get(user), cmdutil.ParseList(strings.Join(r.Header.Values(groups), ","))
-		}
+	case headers.user != "":
+		o.Identity = headers.identify
 	case guarded:
 		o.User = forwardedUser
 	case !web.IsLoopback(host) && !w.needsToken():

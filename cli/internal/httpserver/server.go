@@ -38,7 +38,7 @@ type Server struct {
 func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 	address := c.String(FlagHTTP)
 	if address == "" {
-		for _, f := range []string{flagToken, flagReadToken, "http-read-only", flagGuarded, flagHosts, flagJobMetrics, flagRequireToken, flagUserHeader, flagGroupsHeader, flagCert, flagKey} {
+		for _, f := range []string{flagToken, flagReadToken, "http-read-only", flagGuarded, flagHosts, flagJobMetrics, flagRequireToken, flagUserHeader, flagGroupsHeader, flagGroupsSeparator, flagCert, flagKey} {
 			if c.IsSet(f) {
 				return nil, cmdutil.Usagef("--%s requires --http; add --http :8080", f)
 			}

@@ -78,6 +78,8 @@ func tlsRequiredError() *ResponseError {
 type Client struct {
 	client      *http.Client
 	transport   *http.Transport
+	network     Network
+	security    Security
 	stop        context.CancelFunc
 	maxResponse int64 // maximum size of a response that is not streamed
 }
@@ -100,7 +102,7 @@ func NewClient(n Network, s Security) *Client {
 		MaxResponseHeaderBytes: 64 << 10, WriteBufferSize: 32 << 10, ReadBufferSize: 32 << 10,
 	}
 	c := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	return &Client{client: c, transport: t, stop: stop, maxResponse: maxResponseBytes}
+	return &Client{client: c, transport: t, network: n, security: s, stop: stop, maxResponse: maxResponseBytes}
 }
 
 // Close cancels pending dials and closes idle connections. Requests in progress end with their
