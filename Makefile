@@ -154,11 +154,23 @@ test-postgres: ## release tier: the PostgreSQL example module, with the race det
 	cd examples/postgres && go vet ./... && go test -race -shuffle=on -timeout 25m ./...
 
 .PHONY: test-manifests
-test-manifests: ## release tier: the Kubernetes manifests
+test-manifests: ## release tier: the Helm chart and the Kubernetes manifests
+	go test -C deploy/helm -vet=off -count=1 .
 	go test -C deploy/kubernetes -vet=off .
 
+.PHONY: manifests
+manifests: ## generate the manifests in deploy/kubernetes from the Helm chart
+	go test -C deploy/helm -vet=off -count=1 -run '^TestManifestsAreCurrent$$' . -update
+
+# Helm has many dependencies, so the CI tier neither downloads nor compiles this module.
+.PHONY: lint-helm
+lint-helm: $(GOLANGCI) ## release tier: check that the module deploy/helm is tidy, and lint it
+	go -C deploy/helm mod tidy -diff
+	go -C deploy/helm mod verify
+	cd deploy/helm && $(GOLANGCI) run --allow-serial-runners ./...
+
 .PHONY: lint
-lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every module, and actionlint on the workflows
+lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every module except deploy/helm, and actionlint on the workflows
 	$(ACTIONLINT) .github/workflows/*.yml
 	$(GOLANGCI) config verify
 	for module in . test examples/postgres bench/peers deploy/kubernetes; do (cd $$module && $(GOLANGCI) run --allow-serial-runners ./...); done

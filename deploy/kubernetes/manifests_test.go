@@ -1,9 +1,11 @@
-// Package kubernetes builds the manifests with Kustomize and checks them with the API server's own
-// validation code. It is a separate module, so that users of belfry do not download the Kubernetes
-// dependencies.
+// Package kubernetes builds the manifests, which deploy/helm generates, with Kustomize and checks
+// them with the API server's own validation code. It is a separate module, so that users of belfry
+// do not download the Kubernetes dependencies.
 package kubernetes
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,6 +77,8 @@ func validate(object runtime.Object) field.ErrorList {
 			o.Spec.ClusterIPs = []string{o.Spec.ClusterIP} // as the API server does before validation
 		}
 		return corevalidation.ValidateServiceCreate(o)
+	case *core.ConfigMap:
+		return corevalidation.ValidateConfigMap(o)
 	case *networking.NetworkPolicy:
 		return networkvalidation.ValidateNetworkPolicy(o, networkvalidation.NetworkPolicyValidationOptions{})
 	case *policy.PodDisruptionBudget:
@@ -84,15 +88,42 @@ func validate(object runtime.Object) field.ErrorList {
 }
 
 func TestManifests(t *testing.T) {
-	for dir, workload := range map[string]string{"store": "Deployment belfry", "raft": "StatefulSet belfry", "testdata/monitored": "ServiceMonitor belfry"} {
+	const common = "NetworkPolicy belfry, PodDisruptionBudget belfry, Service belfry"
+	for dir, want := range map[string]string{
+		"store": "Deployment belfry, " + common,
+		"raft":  common + ", StatefulSet belfry",
+		"testdata/monitored": "Deployment belfry, NetworkPolicy belfry, NetworkPolicy belfry-monitoring, " +
+			"PodDisruptionBudget belfry, Service belfry, ServiceMonitor belfry",
+		"testdata/raft-options": "ConfigMap cron-jobs, NetworkPolicy cron, NetworkPolicy cron-monitoring, " +
+			"PodDisruptionBudget cron, Service cron, ServiceMonitor cron, StatefulSet cron",
+		"testdata/redis-options": "Deployment belfry, Service belfry",
+	} {
 		texts := build(t, dir)
-		if texts[workload] == "" || len(texts) < 4 {
-			t.Errorf("%s has %d objects, and %q is %q", dir, len(texts), workload, texts[workload])
+		if got := strings.Join(slices.Sorted(maps.Keys(texts)), ", "); got != want {
+			t.Errorf("%s has the objects %s, want %s", dir, got, want)
 		}
 		for name, text := range texts {
 			if err := check(text); err != nil {
 				t.Errorf("%s: %s: %v\n%s", dir, name, err, text)
 			}
+		}
+	}
+}
+
+// TestImmutableFields checks the fields that Kubernetes does not let an upgrade change.
+func TestImmutableFields(t *testing.T) {
+	const selector = "\n  selector:\n    matchLabels:\n      app: belfry\n"
+	const claim = "\n  volumeClaimTemplates:\n  - metadata:\n      name: data\n    spec:\n      accessModes:\n      - ReadWriteOnce\n" +
+		"      resources:\n        requests:\n          storage: 5Gi\n"
+	for _, c := range []struct{ dir, object, want string }{
+		{"store", "Deployment belfry", selector + "  strategy:"},
+		{"raft", "StatefulSet belfry", selector + "  serviceName: belfry\n"},
+		{"raft", "StatefulSet belfry", "\n  podManagementPolicy: Parallel\n"},
+		{"raft", "StatefulSet belfry", claim},
+		{"raft", "Service belfry", "\n  clusterIP: None\n"},
+	} {
+		if text := build(t, c.dir)[c.object]; !strings.Contains(text, c.want) {
+			t.Errorf("%s lacks %q:\n%s", c.object, c.want, text)
 		}
 	}
 }

@@ -1,12 +1,21 @@
+# Generated from the Helm chart with deploy/helm/values/raft.yaml by `make manifests`. DO NOT EDIT.
 # This policy restricts ingress only. Add egress rules to limit what jobs can reach.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: {name: belfry}
+metadata:
+  name: "belfry"
+  labels:
+    app: "belfry"
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: "belfry"
 spec:
-  podSelector: {matchLabels: {app: belfry}}
+  podSelector: {matchLabels: {app: "belfry"}}
   policyTypes: [Ingress]
   ingress:
-    - from: [{podSelector: {matchLabels: {app: belfry}}}, {podSelector: {matchLabels: {belfry-client: "true"}}}]
+    - from:
+        - podSelector: {matchLabels: {app: "belfry"}}
+        - podSelector: {matchLabels: {belfry-client: "true"}}
       ports: [{port: raft}]
-    - from: [{podSelector: {}}]
+    - from:
+        - podSelector: {}
       ports: [{port: http}]

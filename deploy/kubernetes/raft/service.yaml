@@ -1,10 +1,16 @@
-# A headless Service that provides DNS names for the Raft members. To open the dashboard, run:
+# Generated from the Helm chart with deploy/helm/values/raft.yaml by `make manifests`. DO NOT EDIT.
+# Exposes the dashboard, API and metrics. For local access, run:
 #   kubectl port-forward service/belfry 8080
 apiVersion: v1
 kind: Service
-metadata: {name: belfry, labels: {app: belfry}}
+metadata:
+  name: "belfry"
+  labels:
+    app: "belfry"
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: "belfry"
 spec:
-  clusterIP: None
+  selector: {app: "belfry"}
+  clusterIP: None # a headless Service provides DNS names for the Raft members
   publishNotReadyAddresses: true # members must find each other before they can become ready
-  selector: {app: belfry}
   ports: [{name: raft, port: 7000}, {name: http, port: 8080}]

@@ -1,47 +1,66 @@
+# Generated from the Helm chart with deploy/helm/values/raft.yaml by `make manifests`. DO NOT EDIT.
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: belfry, labels: {app: belfry}}
+metadata:
+  name: "belfry"
+  labels:
+    app: "belfry"
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: "belfry"
 spec:
-  serviceName: belfry
+  serviceName: "belfry"
   replicas: 3
   podManagementPolicy: Parallel # the first pod cannot bootstrap the cluster until a second pod is running
   minReadySeconds: 10
-  selector: {matchLabels: {app: belfry}}
+  selector: {matchLabels: {app: "belfry"}}
   template:
-    metadata: {labels: {app: belfry}}
+    metadata:
+      labels:
+        app: "belfry"
     spec:
-      # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain (30 s)
-      # for running jobs and then needs a few more seconds to exit.
+      # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
+      # jobs and then needs a few more seconds to exit.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false # service links would add environment variables that start with BELFRY_
-      securityContext: {runAsNonRoot: true, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: belfry}}}
+            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: "belfry"}}}
       containers:
         - name: pod
-          image: belfry
-          args: [pod, --http, "0.0.0.0:8080"]
+          image: "belfry"
+          args:
+            - pod
+            - --http
+            - 0.0.0.0:8080
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            # The three hosts are seeds for any number of replicas. Each pod advertises its name in
-            # the headless Service, because other pods cannot resolve its bare host name.
+            # The three hosts are seeds for any number of replicas. Each pod advertises its name in the headless
+            # Service, because other pods cannot resolve its bare host name.
             - name: BELFRY_BACKEND
               value: "raft://belfry-0.belfry:7000,belfry-1.belfry:7000,belfry-2.belfry:7000?\
                 advertise=$(POD_NAME).belfry:7000&\
                 dir=/var/lib/belfry/raft&secret_file=/run/secrets/belfry/secret&leave=false"
-            - {name: BELFRY_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: belfry, key: token}}}
-          ports: [{name: raft, containerPort: 7000}, {name: http, containerPort: 8080}]
-          # /healthz responds once a Raft quorum is available. The pod exits if there is no quorum
-          # within 30 s.
+            - {name: BELFRY_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: "belfry", key: "token"}}}
+          ports:
+            - {name: raft, containerPort: 7000}
+            - {name: http, containerPort: 8080}
+          # /healthz responds once the store is open, which for Raft requires a quorum. The pod exits if it
+          # cannot open the store within 30 s.
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 30}
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
-          # Exec jobs run in this container. Add the resources that they need, and set a memory
-          # limit above the total.
-          resources: {requests: {cpu: 100m, memory: 256Mi}}
+          # Exec jobs run in this container. Add the resources that they need, and set a memory limit above
+          # the total.
+          resources:
+            requests:
+              cpu: 100m
+              memory: 256Mi
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: data, mountPath: /var/lib/belfry}
@@ -49,7 +68,12 @@ spec:
             - {name: secret, mountPath: /run/secrets/belfry, readOnly: true}
       volumes:
         - {name: tmp, emptyDir: {}}
-        - {name: secret, secret: {secretName: belfry, items: [{key: secret, path: secret}]}}
+        - name: secret
+          secret:
+            secretName: "belfry"
+            items: [{key: "secret", path: secret}]
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 5Gi}}}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: "5Gi"}}

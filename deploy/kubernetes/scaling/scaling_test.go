@@ -1,4 +1,5 @@
-// Package scaling runs the pods of the Raft StatefulSet in Docker. BELFRY_IMAGE names the image.
+// Package scaling runs the pods of the Raft StatefulSet in Docker, with the arguments and the
+// environment that the Helm chart has rendered into ../raft. BELFRY_IMAGE names the image.
 package scaling
 
 import (

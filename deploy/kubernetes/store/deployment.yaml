@@ -1,38 +1,58 @@
+# Generated from the Helm chart with deploy/helm/values/store.yaml by `make manifests`. DO NOT EDIT.
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: belfry, labels: {app: belfry}}
+metadata:
+  name: "belfry"
+  labels:
+    app: "belfry"
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: "belfry"
 spec:
   replicas: 3
   minReadySeconds: 10
   strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
-  selector: {matchLabels: {app: belfry}}
+  selector: {matchLabels: {app: "belfry"}}
   template:
-    metadata: {labels: {app: belfry}}
+    metadata:
+      labels:
+        app: "belfry"
     spec:
-      # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain (30 s)
-      # for running jobs and then needs a few more seconds to exit.
+      # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
+      # jobs and then needs a few more seconds to exit.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false # service links would add environment variables that start with BELFRY_
-      securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
-        - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: belfry}}}
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {app: "belfry"}}
       containers:
         - name: pod
-          image: belfry
-          args: [pod, --http, "0.0.0.0:8080"]
+          image: "belfry"
+          args:
+            - pod
+            - --http
+            - 0.0.0.0:8080
           env:
-            - {name: BELFRY_BACKEND, valueFrom: {secretKeyRef: {name: belfry, key: backend}}}
-            - {name: BELFRY_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: belfry, key: token}}}
-          ports: [{name: http, containerPort: 8080}]
-          # /healthz responds once the store is open. The pod exits if it cannot open the store
-          # within 30 s.
+            - {name: BELFRY_BACKEND, valueFrom: {secretKeyRef: {name: "belfry", key: "backend"}}}
+            - {name: BELFRY_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: "belfry", key: "token"}}}
+          ports:
+            - {name: http, containerPort: 8080}
+          # /healthz responds once the store is open, which for Raft requires a quorum. The pod exits if it
+          # cannot open the store within 30 s.
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 30}
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
-          # Exec jobs run in this container. Add the resources that they need, and set a memory
-          # limit above the total.
-          resources: {requests: {cpu: 100m, memory: 128Mi}}
+          # Exec jobs run in this container. Add the resources that they need, and set a memory limit above
+          # the total.
+          resources:
+            requests:
+              cpu: 100m
+              memory: 128Mi
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: scratch, mountPath: /var/lib/belfry, subPath: work}

@@ -1,8 +1,14 @@
-# Exposes the dashboard, API and metrics, which require the HTTP token. For local access, run:
+# Generated from the Helm chart with deploy/helm/values/store.yaml by `make manifests`. DO NOT EDIT.
+# Exposes the dashboard, API and metrics. For local access, run:
 #   kubectl port-forward service/belfry 8080
 apiVersion: v1
 kind: Service
-metadata: {name: belfry, labels: {app: belfry}}
+metadata:
+  name: "belfry"
+  labels:
+    app: "belfry"
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: "belfry"
 spec:
-  selector: {app: belfry}
+  selector: {app: "belfry"}
   ports: [{name: http, port: 8080, targetPort: http}]

@@ -1,0 +1,8 @@
+apiVersion: v2
+name: belfry
+description: A distributed job scheduler and task queue
+type: application
+version: 0.1.0
+kubeVersion: ">=1.25.0-0"
+home: https://github.com/belfry-io/belfry
+keywords: [cron, scheduler, task-queue]

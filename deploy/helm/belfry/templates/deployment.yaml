@@ -1,0 +1,13 @@
+{{- if ne .Values.backend.type "raft" -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "belfry.metadata" . | nindent 2 }}
+spec:
+  replicas: {{ int .Values.replicas }}
+  minReadySeconds: 10
+  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
+  selector: {matchLabels: {{ include "belfry.selector" . }}}
+  template:
+    {{- include "belfry.pod" . | nindent 4 }}
+{{- end }}

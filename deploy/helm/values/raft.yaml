@@ -1,0 +1,2 @@
+# The values of deploy/kubernetes/raft.
+image: {repository: belfry}

@@ -1,0 +1,5 @@
+# The values of deploy/kubernetes/store and deploy/kubernetes/monitoring. The Secret holds the backend's URL, so the manifests also suit etcd.
+image: {repository: belfry}
+backend: {type: redis}
+resources: {requests: {memory: 128Mi}}
+serviceMonitor: {enabled: true}
