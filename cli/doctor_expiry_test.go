@@ -40,7 +40,10 @@ func expiring(t *testing.T, url string) []string {
 	t.Helper()
 	_, stdout, stderr := run(t, url, "doctor", "--output", "json")
 	var report struct {
-		Findings []struct{ About, Problem string }
+		Findings []struct {
+			About   string `json:"about"`
+			Problem string `json:"problem"`
+		} `json:"findings"`
 	}
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
 		t.Fatal(err, stderr)

@@ -66,7 +66,7 @@ func readObjects(t *testing.T, dir string) []object {
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		if err := json.Unmarshal(text, &objects[i]); err != nil {
+		if err := json.Unmarshal(text, &objects[i]); err != nil { //nolint:musttag // the keys differ from the fields only in case
 			t.Fatal(name, err)
 		}
 	}

@@ -24,7 +24,7 @@ func TestRelease_RenderedPodsRun(t *testing.T) {
 	for dir, wantJobs := range map[string]string{"raft": "", "store": "", "testdata/raft-options": "hello", "testdata/redis-options": "team"} {
 		t.Run(dir, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, filepath.Join("../kubernetes", dir))
+			c := newCluster(t, filepath.Join("..", "kubernetes", dir))
 			pods := make([]*pod, c.workload.Spec.Replicas)
 			for n := range pods {
 				pods[n] = c.start(bin, n)
