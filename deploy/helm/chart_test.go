@@ -95,7 +95,7 @@ func TestInvalidValues(t *testing.T) {
 		{"image: {repository: 'belfry:v1', tag: v2}", "already has a tag", "leave image.tag empty"},
 		{"image: {tag: 1.10}", "/image/tag", "want string"},
 		{"replicaCount: 3", "replicaCount", "not allowed"},
-		{"archive: {existingSecret: {nmae: a}}", "nmae", "not allowed"},
+		{"archive: {existingSecret: {title: a}}", "title", "not allowed"},
 		{"fullnameOverride: " + strings.Repeat("a", 53), "cannot name the objects", "at most 52"},
 		{"fullnameOverride: a.b", "cannot name the objects", "set fullnameOverride"},
 		{"podLabels: {app: a}", "podLabels sets", "remove the label"},

@@ -20,8 +20,9 @@ type Credentials struct {
 	TLS          *tls.ConnectionState // nil for http://
 }
 
-// Credentials returns the credentials of the latest call that the server has accepted.
-func (c *Client) Credentials() Credentials {
+// CredentialsOf returns the credentials of the latest call that the server has accepted. It is a
+// function, because every exported method of a Client is a remote call.
+func CredentialsOf(c *Client) Credentials {
 	if latest := c.credentials.Load(); latest != nil {
 		return *latest
 	}

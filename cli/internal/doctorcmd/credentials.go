@@ -17,7 +17,7 @@ import (
 func (d *diagnosis) checkCredentials(ctx context.Context, s client.Client) error {
 	var used remote.Credentials
 	if api, ok := s.(*remote.Client); ok {
-		used = api.Credentials()
+		used = remote.CredentialsOf(api)
 	}
 	if used.TLS != nil {
 		var certificates expiry.Certificates
