@@ -1,6 +1,7 @@
 package termtext
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
