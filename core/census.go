@@ -151,7 +151,7 @@ func isFailing(spec *jobdef.Spec, state *step.State) bool {
 			return true
 		}
 	}
-	return state.CurrentFailure(spec) != nil
+	return state.CurrentFailure(spec) != nil || state.FailureStreak(spec).Count > 0
 }
 
 // isUnusual reports whether the job needs a closer look for a reason other than a failure or a

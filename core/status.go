@@ -55,6 +55,10 @@ type JobStatus struct {
 	// (see [Job.Keep]).
 	PodFailure *PodFailure `json:"pod_failure,omitempty"`
 
+	// FailureStreak counts the failures since the job's last success, however few outcomes the job
+	// keeps. It is nil if there are none.
+	FailureStreak *FailureStreak `json:"failure_streak,omitempty"`
+
 	// LastSuccess is the time of the job's last success, or zero if the job has never succeeded. It
 	// is available even if that success is too old to appear in the Recent field. For a job with
 	// [Job.EveryPod], a success counts only if the job succeeded on all of its pods.
@@ -97,7 +101,8 @@ type statusJSON struct {
 	Progress    Progress           `json:"progress,omitzero"`
 	LastSuccess time.Time          `json:"last_success,omitzero"`
 
-	AwaitsMigration bool `json:"awaits_migration,omitzero"`
+	AwaitsMigration bool           `json:"awaits_migration,omitzero"`
+	FailureStreak   *FailureStreak `json:"failure_streak,omitempty"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
@@ -107,7 +112,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 		statusJSON
 	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
-		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration,
+		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak,
 	}})
 }
 
@@ -136,6 +141,7 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		Progress:        v.Progress,
 		LastSuccess:     v.LastSuccess,
 		AwaitsMigration: v.AwaitsMigration,
+		FailureStreak:   v.FailureStreak,
 	}
 	return s.Job.UnmarshalJSON(b)
 }
@@ -163,6 +169,18 @@ type PodFailure struct {
 	Latest Outcome   `json:"latest"` // the latest failed run, without its output
 	Since  time.Time `json:"since"`  // the fire time of the first failed trigger
 	Times  int       `json:"times"`  // consecutive triggers that failed on some pod
+}
+
+// A FailureStreak describes the runs that have failed, timed out or been lost since a job's last
+// success. For a job with [Job.EveryPod], it counts the triggers that failed on some pod.
+type FailureStreak struct {
+	Times int       `json:"times"`
+	Since time.Time `json:"since,omitzero"` // the fire time of the first failure
+
+	// AtLeast is true if the streak may be longer and may have begun before Since, which can then be
+	// zero. This happens if a pod of version 0.3.0 or earlier has recorded the start of the streak,
+	// and that start has left the history.
+	AtLeast bool `json:"at_least,omitzero"`
 }
 
 // A Fill describes the remaining fire times of a backfill that is in progress.

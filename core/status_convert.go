@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -58,7 +59,8 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		}
 	}
 
-	status.PodFailure = podFailureOf(spec, state)
+	status.FailureStreak = failureStreakOf(spec, state)
+	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
 	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
@@ -137,12 +139,25 @@ func countsOf(c step.Counts, pending int) Counts {
 	}
 }
 
-func podFailureOf(spec *jobdef.Spec, state *step.State) *PodFailure {
+func failureStreakOf(spec *jobdef.Spec, state *step.State) *FailureStreak {
+	streak := state.FailureStreak(spec)
+	if streak.Count == 0 {
+		return nil
+	}
+	return &FailureStreak{Times: int(streak.Count), Since: streak.Since.Time(), AtLeast: streak.AtLeast} //nolint:gosec // a number of runs
+}
+
+func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *PodFailure {
 	f := state.CurrentFailure(spec)
 	if f == nil {
 		return nil
 	}
 	latest := step.SummaryOutcome(spec, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
 	latest.Error = f.Error
-	return &PodFailure{Latest: publicOutcome(latest), Since: f.Since.Time(), Times: f.Triggers}
+	failure := &PodFailure{Latest: publicOutcome(latest), Since: f.Since.Time(), Times: f.Triggers}
+	if streak != nil && streak.Times > failure.Times { // an edit has shortened the history during the streak
+		failure.Times = streak.Times
+		failure.Since = cmp.Or(streak.Since, failure.Since)
+	}
+	return failure
 }

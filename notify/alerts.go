@@ -34,6 +34,7 @@ type condition struct {
 	kind, problem, remedy string
 	since                 time.Time
 	times                 int
+	atLeast               bool      // times is a lower bound
 	last                  time.Time // time of the latest failure
 	mild                  bool      // the job is late, but keeps running
 }
@@ -203,7 +204,7 @@ func conditionsOf(j *core.JobStatus, judge *explain.Judge) (found []condition) {
 		found = append(found, condition{kind: h.State, problem: h.Problem, remedy: h.Remedy, since: h.Since, mild: judge.OnlyLate(j, &h)})
 	}
 	if h, failing := judge.Failure(j); failing {
-		t := condition{kind: Failing, problem: h.Problem, since: h.Since, times: h.Times}
+		t := condition{kind: Failing, problem: h.Problem, since: h.Since, times: h.Times, atLeast: h.AtLeast}
 		if o := explain.LastFailure(j); o != nil {
 			t.last = o.Ended
 		}

@@ -33,7 +33,8 @@ type Notice struct {
 	Problem string            `json:"problem,omitempty"`
 	Remedy  string            `json:"remedy,omitempty"`
 	Since   time.Time         `json:"since"`
-	Times   int               `json:"times,omitempty"` // number of consecutive failures
+	Times   int               `json:"times,omitempty"`   // number of consecutive failures
+	AtLeast bool              `json:"at_least,omitzero"` // there may have been more failures than Times, and before Since
 	Labels  map[string]string `json:"labels,omitempty"`
 	Link    string            `json:"link,omitempty"` // URL of the job's dashboard page, if Config.Dashboard is set
 
@@ -63,7 +64,7 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 	}
 	return Notice{
 		Job: j.ID, Kind: t.kind, Problem: explain.Brief(t.problem), Remedy: t.remedy,
-		Since: since.UTC(), Detected: now.UTC(), Times: t.times, Labels: tracelabel.Without(j.Labels),
+		Since: since.UTC(), Detected: now.UTC(), Times: t.times, AtLeast: t.atLeast, Labels: tracelabel.Without(j.Labels),
 		about: subjectOf(&j.Job),
 	}
 }
@@ -90,7 +91,7 @@ func (n *Notice) line() string {
 		text += " " + wordings()[i].one
 	}
 	if n.Times > 1 {
-		text += fmt.Sprintf(" %d times in a row", n.Times)
+		text += " " + explain.InARow(core.FailureStreak{Times: n.Times, AtLeast: n.AtLeast})
 	}
 	if n.Problem != "" {
 		text += ": " + n.Problem

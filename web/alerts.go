@@ -32,8 +32,9 @@ type alert struct {
 	Since    time.Time `json:"since,omitzero"`
 	Jobs     []string  `json:"jobs,omitempty"` // first few affected jobs
 	Count    int       `json:"count,omitempty"`
-	Times    int       `json:"times,omitempty"` // number of consecutive failures, if the alert is about one job
-	Next     time.Time `json:"next,omitzero"`   // earliest next fire time among the affected jobs
+	Times    int       `json:"times,omitempty"`   // number of consecutive failures, if the alert is about one job
+	AtLeast  bool      `json:"at_least,omitzero"` // there may have been more failures than Times, and before Since
+	Next     time.Time `json:"next,omitzero"`     // earliest next fire time among the affected jobs
 }
 
 // namedJobs is the maximum number of jobs or pods that an alert lists.
@@ -114,7 +115,9 @@ func (x *snapshot) addToAlert(g *alert, i int) {
 	if (l.State == explain.StateFailing || l.State == explain.StateUnserved) && !j.Next.IsZero() && (g.Next.IsZero() || j.Next.Before(g.Next)) {
 		g.Next = j.Next
 	}
-	if g.Times = l.Times; g.Count > 1 {
+	g.AtLeast = g.AtLeast || l.AtLeast
+	g.Times = l.Times
+	if g.Count > 1 {
 		g.Times = 0
 	}
 }
@@ -192,7 +195,7 @@ func (g *alert) title() string {
 		return pick("also failed", "also failed")
 	}
 	if g.Times > 1 {
-		return fmt.Sprintf("%s failed %d times in a row", who, g.Times)
+		return who + " failed " + explain.InARow(core.FailureStreak{Times: g.Times, AtLeast: g.AtLeast})
 	}
 	return pick("failed", "failed with the same error")
 }

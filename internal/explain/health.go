@@ -41,6 +41,7 @@ type Health struct {
 	Remedy  string    `json:"remedy,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
 	Times   int       `json:"times,omitempty"`      // number of consecutive failures
+	AtLeast bool      `json:"at_least,omitzero"`    // there may have been more failures than Times, and before Since
 	Usually int64     `json:"usually_ms,omitempty"` // median duration of successful runs, in milliseconds
 
 	Period time.Duration `json:"-"` // interval between the next two fire times; 0 if there are none
@@ -162,30 +163,31 @@ func (x *Judge) stalled(j *core.JobStatus, l *Health) bool {
 // failed reports whether the job has failed since its last success. If so, it stores the number of
 // failures and the latest cause in l.
 func (x *Judge) failed(j *core.JobStatus, l *Health) bool {
-	if p := j.PodFailure; p != nil {
+	streak := Streak(j)
+	if streak.Times == 0 && j.PodFailure == nil {
+		return false
+	}
+	l.State = StateFailing
+	l.Times = streak.Times
+	l.Since = streak.Since
+	l.AtLeast = streak.AtLeast
+	l.Problem = x.latestCause(j)
+	return true
+}
+
+// latestCause describes the latest failure of a failing job.
+func (x *Judge) latestCause(j *core.JobStatus) string {
+	if j.PodFailure != nil {
 		o := LastFailure(j)
-		l.State, l.Since, l.Times = StateFailing, p.Since, p.Times
-		l.Problem = OnPod(o, cmp.Or(x.textOf(o), CauseOf(o)))
-		return true
+		return OnPod(o, cmp.Or(x.textOf(o), CauseOf(o)))
 	}
 	for i := range j.Recent {
 		o := &j.Recent[i]
-		if o.Kind == core.Succeeded {
-			break
-		}
-		if !Bad(o.Kind) {
-			continue
-		}
-		l.Times++
-		l.Since = o.Fire
-		if l.Problem == "" {
-			l.Problem = cmp.Or(CauseOf(o), x.textOf(o), "the run "+outcomePhrase(o.Kind))
+		if Bad(o.Kind) {
+			return cmp.Or(CauseOf(o), x.textOf(o), "the run "+outcomePhrase(o.Kind))
 		}
 	}
-	if l.Times > 0 {
-		l.State = StateFailing
-	}
-	return l.Times > 0
+	return "the latest failed run is no longer in the job's history"
 }
 
 func (x *Judge) textOf(o *core.Outcome) string {

@@ -17,7 +17,7 @@ const (
 	longRun        = time.Minute // shorter runs are never reported
 	longFactor     = 5           // multiple of the longest recent run that counts as unusually long
 	stuckFireTimes = 10          // fire times that must pass during a run for the job to count as stuck
-	failureStreak  = 3           // consecutive failures that mark a job as failing, unless its history is shorter
+	failureStreak  = 3           // consecutive failures that mark a job as failing
 )
 
 // runProblems groups the jobs whose runs start but then hang or fail.
@@ -46,7 +46,7 @@ func (t *runProblems) check(job *core.JobStatus, now time.Time) {
 		}
 		t.stuck.Add(job.ID, fmt.Sprintf("%s, while %s passed", text, output.Plural(job.Behind, "fire time")))
 	}
-	if p := job.PodFailure; p != nil {
+	if p := job.PodFailure; p != nil && job.EveryPod != "" {
 		t.onPod.Add(job.ID, job.ID+" ("+explain.OnPod(&p.Latest, explain.CauseOf(&p.Latest))+")")
 	} else if failing(job) {
 		t.failing.Add(job.ID, job.ID)
@@ -64,22 +64,12 @@ func longest(job *core.JobStatus) time.Duration {
 	return most
 }
 
-// failing reports whether a job's last failureStreak runs failed, timed out or were lost. If the
-// history has fewer runs, all of them must have failed.
+// failing reports whether a job's last failureStreak runs failed, timed out or were lost. Fewer
+// failures suffice if the job has never succeeded, or if their number is only a lower bound.
 func failing(job *core.JobStatus) bool {
-	bad := 0
-	for i := range job.Recent {
-		switch job.Recent[i].Kind {
-		case core.Succeeded:
-			return false
-		case core.Failed, core.TimedOut, core.Lost:
-			if bad++; bad == failureStreak {
-				return true
-			}
-		case core.Cancelled, core.SkippedMisfire, core.SkippedOverlap:
-		}
-	}
-	return bad > 0
+	streak := explain.Streak(job)
+	neverSucceeded := job.Counts.Succeeded == 0 && explain.LastSuccess(job).IsZero()
+	return streak.Times >= failureStreak || streak.Times > 0 && (neverSucceeded || streak.AtLeast)
 }
 
 // report adds the recorded problems to d.

@@ -53,3 +53,15 @@ func TestDoctorReportsRunProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestFailingDoesNotDependOnTheHistory(t *testing.T) {
+	t.Parallel()
+	for _, recent := range [][]core.Outcome{nil, {{Kind: core.Failed}}, {{Kind: core.SkippedOverlap}}} {
+		for times, want := range map[int]bool{failureStreak - 1: false, failureStreak: true} {
+			job := core.JobStatus{Recent: recent, Counts: core.Counts{Succeeded: 1}, FailureStreak: &core.FailureStreak{Times: times}}
+			if failing(&job) != want {
+				t.Errorf("%d failures with the history %v: want failing to be %v", times, recent, want)
+			}
+		}
+	}
+}

@@ -158,9 +158,17 @@ func conditionRows(w io.Writer, s *core.JobStatus) {
 	if b := s.Downstream; b != nil && !b.Blocking {
 		output.Row(w, "downstream", explain.Backlog(b))
 	}
-	if s.PodFailure != nil {
+	streak := explain.Streak(s)
+	since := explain.UTC(streak.Since)
+	if streak.AtLeast {
+		since += " or earlier"
+	}
+	switch {
+	case s.PodFailure != nil:
 		o := explain.LastFailure(s)
-		output.Row(w, "failing", "since "+explain.UTC(s.PodFailure.Since)+", last "+explain.OnPod(o, explain.CauseOf(o)))
+		output.Row(w, "failing", "since "+since+", last "+explain.OnPod(o, explain.CauseOf(o)))
+	case streak.Times > 1 && !streak.Since.IsZero():
+		output.Row(w, "failing", explain.InARow(streak)+", since "+since)
 	}
 }
 

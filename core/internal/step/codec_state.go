@@ -61,6 +61,7 @@ func AppendState(b []byte, state *State) []byte {
 	b = fastjson.AppendList(b, `,"by":`, state.Audit, appendAuditEntry)
 	b = appendRecents(b, `,"o":`, state.Recent)
 	b = appendCounts(append(b, `,"n":`...), &state.Counts)
+	b = appendStreak(b, `,"fs":`, &state.streak)
 	if state.Checkpoint != nil {
 		b = append(append(b, `,"cp":`...), format.MarshalPlain(state.Checkpoint)...)
 	}

@@ -143,6 +143,8 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Recent = d.recents()
 	case "n":
 		state.Counts = d.counts()
+	case "fs":
+		state.streak = d.streak()
 	default:
 		state.extra = append(state.extra, rawField{string(name), d.Raw()})
 	}

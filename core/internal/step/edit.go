@@ -143,6 +143,7 @@ func (s *stepper) resetCounters() {
 	s.state.BusySince = 0
 	s.state.OverlapUntil = 0
 	s.state.Failure = nil
+	s.state.streak = streakMark{}
 	s.state.Skips = nil
 	s.state.OldSuccess = 0
 	s.state.SuccessFire = 0

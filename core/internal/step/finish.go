@@ -191,6 +191,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 		Seq:     s.state.Seq - back,
 	}
 
+	streak := s.state.FailureStreak(s.spec)
 	s.state.Counts.Lost--
 	*s.state.Counts.of(o.Kind)++
 	s.state.Recent = slices.Clone(s.state.Recent) // copy, because the input state shares the slice
@@ -198,6 +199,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 	s.effects.Ended = append(s.effects.Ended, o)
 	s.effects.Changed = true
 	s.withdrawFailure(&o)
+	s.correctStreak(streak, o.Kind)
 	s.trackSuccess(&o)
 	s.addToOutbox(&o, Lost)
 	return true

@@ -23,9 +23,11 @@ func (s *stepper) end(i int, ended EndedRun) {
 		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+outcomeRetention)
 	}
 
+	streak := s.streakAfter(&ended)
 	s.trackFailure(&ended) // must precede record, because the failure determines which successes count
 	s.trackSuccess(&ended)
 	s.record(ended)
+	s.markStreak(streak)
 	s.addToOutbox(&ended, 0)
 }
 

@@ -66,7 +66,8 @@ type State struct {
 	Failure    *PodFailure  `json:"-"`
 	OldSuccess clock.Micros `json:"-"` // end time of the last success, if Recent does not contain it
 
-	extra []rawField // unknown fields from a newer build, preserved unchanged
+	streak streakMark // stored as "fs"; see [State.FailureStreak]
+	extra  []rawField // unknown fields from a newer build, preserved unchanged
 }
 
 // A rawField is a top-level state field that this build does not know.

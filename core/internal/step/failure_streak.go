@@ -1,0 +1,126 @@
+package step
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+)
+
+// A Streak describes the runs that have failed since a job's last success. Skips and cancellations
+// neither extend nor end it.
+type Streak struct {
+	Count   uint64
+	Since   clock.Micros // fire time of the first failure; 0 if unknown
+	AtLeast bool         // the streak may be longer, and may have begun earlier
+}
+
+// A streakMark is a Streak together with the job's counters at the time it was stored. Older pods
+// preserve the mark without updating it, but they do update the counters, so the difference shows
+// what has happened since. A job that has never failed has the zero mark, which is not stored.
+type streakMark struct {
+	Streak
+
+	failures  uint64
+	successes uint64
+}
+
+// failures returns the number of runs that failed, timed out or were lost.
+func (c *Counts) failures() uint64 { return c.Failed + c.TimedOut + c.Lost }
+
+// FailureStreak returns the job's current streak. For an every_pod job, it counts the triggers that
+// failed on some pod.
+func (state *State) FailureStreak(spec *jobdef.Spec) Streak {
+	failures := state.Counts.failures()
+	if failures == 0 || state.Mode == ModeDeleted {
+		return Streak{}
+	}
+	if spec.EveryPod != "" {
+		return state.Failure.streak()
+	}
+	known, complete := state.streakInHistory()
+	if complete {
+		return known
+	}
+	short := state.Failure
+	if short != nil && short.Succeeded == state.Counts.Succeeded && short.streak().Count > known.Count {
+		known = short.streak()
+	}
+
+	mark := state.streak
+	switch {
+	case mark.successes == state.Counts.Succeeded && mark.failures <= failures:
+		streak := mark.Streak
+		streak.Count += failures - mark.failures
+		if mark.Count == 0 && streak.Count > 0 { // an older pod has recorded the first failure
+			streak.Since = known.Since
+			streak.AtLeast = streak.Count > known.Count
+		}
+		return streak
+	case mark.failures == failures && known.Count == 0: // older pods have recorded only successes
+		return Streak{}
+	}
+	known.AtLeast = true
+	return known
+}
+
+// streakInHistory returns the part of the streak that the recent outcomes show, and reports whether
+// that is all of it.
+func (state *State) streakInHistory() (streak Streak, complete bool) {
+	for i := range slices.Backward(state.Recent) {
+		o := &state.Recent[i]
+		if o.Kind == Succeeded {
+			return streak, true
+		}
+		if o.Kind.IsFailure() {
+			streak.Count++
+			streak.Since = o.Fire
+		}
+	}
+	return streak, streak.Count == state.Counts.failures()
+}
+
+// streak returns the failed triggers as a Streak. f may be nil.
+func (f *PodFailure) streak() Streak {
+	if f == nil {
+		return Streak{}
+	}
+	return Streak{Count: uint64(f.Triggers), Since: f.Since} //nolint:gosec // a count is never negative
+}
+
+// streakAfter returns the streak that the job has once ended is recorded.
+func (s *stepper) streakAfter(ended *EndedRun) Streak {
+	if ended.Kind == Succeeded {
+		return Streak{}
+	}
+	streak := s.state.FailureStreak(s.spec)
+	if ended.Kind.IsFailure() {
+		streak.Count++
+		streak.Since = cmp.Or(streak.Since, ended.Run.Fire)
+	}
+	return streak
+}
+
+// markStreak stores the streak. The counters must already include its latest outcome.
+func (s *stepper) markStreak(streak Streak) {
+	failures := s.state.Counts.failures()
+	if failures == 0 || s.spec.EveryPod != "" {
+		s.state.streak = streakMark{}
+		return
+	}
+	s.state.streak = streakMark{Streak: streak, failures: failures, successes: s.state.Counts.Succeeded}
+}
+
+// correctStreak updates the streak after a lost run in the history has turned out to have ended with
+// kind. before is the streak from before the correction.
+func (s *stepper) correctStreak(before Streak, kind OutcomeKind) {
+	visible, complete := s.state.streakInHistory()
+	if !kind.IsFailure() && before.Count > 0 {
+		before.Count--
+	}
+	if complete || !before.AtLeast && before.Count == visible.Count {
+		before = visible
+	}
+	s.markStreak(before)
+}

@@ -1,0 +1,130 @@
+package step
+
+import (
+	"testing"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+)
+
+func newStreakRecord(t *testing.T, keep int) *fleetRecord {
+	t.Helper()
+	return newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Manual(), Keep: keep}, 1)
+}
+
+// endRuns ends n runs with kind, and returns the fire time of the first.
+func (f *fleetRecord) endRuns(n int, kind OutcomeKind) clock.Micros {
+	f.t.Helper()
+	var first clock.Micros
+	for i := range n {
+		fire := f.step(Event{Type: EventRunNow}).Fire
+		if i == 0 {
+			first = fire
+		}
+		f.finishAll(func(*Run) OutcomeKind { return kind })
+	}
+	return first
+}
+
+// endRunsOnOlderPod is like endRuns, but leaves the mark unchanged as an older pod does.
+func (f *fleetRecord) endRunsOnOlderPod(n int, kind OutcomeKind) clock.Micros {
+	f.t.Helper()
+	mark := f.st.streak
+	first := f.endRuns(n, kind)
+	f.st.streak = mark
+	return first
+}
+
+func (f *fleetRecord) wantStreak(want Streak) {
+	f.t.Helper()
+	got := f.st.FailureStreak(f.spec)
+	if got != want {
+		f.t.Fatalf("keep %d: the streak is %+v, want %+v", f.spec.Keep, got, want)
+	}
+}
+
+func TestStreakOutlivesTheHistory(t *testing.T) {
+	for _, keep := range []int{-1, 1, 4, 5, 13, 14, 15, 20} {
+		f := newStreakRecord(t, keep)
+		for range 2 {
+			first := f.endRuns(7, Failed)
+			f.endRuns(6, Cancelled)
+			f.wantStreak(Streak{Count: 7, Since: first})
+			f.endRuns(7, TimedOut)
+			f.wantStreak(Streak{Count: 14, Since: first})
+			f.endRuns(1, Succeeded)
+			f.wantStreak(Streak{})
+			f.endRuns(6, Cancelled)
+			f.wantStreak(Streak{})
+		}
+	}
+}
+
+func TestJobThatNeverFailedStoresNoStreak(t *testing.T) {
+	f := newStreakRecord(t, 5)
+	f.endRuns(10, Succeeded)
+	if f.st.streak != (streakMark{}) {
+		t.Errorf("the state is %s", EncodeState(&f.st))
+	}
+}
+
+func TestStreakSurvivesAnEditButNotDeletion(t *testing.T) {
+	f := newStreakRecord(t, 20)
+	first := f.endRuns(14, Failed)
+	shorter := Event{Type: EventPut, Job: &jobdef.Job{ID: "job", Schedule: schedule.Manual(), Keep: -1}}
+	f.step(shorter)
+	f.wantStreak(Streak{Count: 14, Since: first})
+	f.step(Event{Type: EventDelete})
+	f.wantStreak(Streak{})
+	f.step(shorter)
+	first = f.endRuns(15, Failed)
+	f.wantStreak(Streak{Count: 15, Since: first})
+}
+
+func TestStreakWithOlderPods(t *testing.T) {
+	f := newStreakRecord(t, 5)
+	f.endRuns(1, Succeeded)
+	first := f.endRuns(1, Failed)
+	f.endRunsOnOlderPod(13, Failed)
+	f.wantStreak(Streak{Count: 14, Since: first})
+
+	// The success leaves the history, so nothing shows how many failures have followed it.
+	f.endRunsOnOlderPod(1, Succeeded)
+	f.wantStreak(Streak{})
+	f.endRunsOnOlderPod(4, Failed)
+	visible := f.endRunsOnOlderPod(5, Failed)
+	f.wantStreak(Streak{Count: 5, Since: visible, AtLeast: true})
+	f.endRuns(3, Failed)
+	f.wantStreak(Streak{Count: 8, Since: visible, AtLeast: true})
+
+	// The counters give the length, but not the start.
+	f.endRuns(1, Succeeded)
+	f.endRunsOnOlderPod(9, Failed)
+	visible = f.endRunsOnOlderPod(5, Failed)
+	f.wantStreak(Streak{Count: 14, Since: visible, AtLeast: true})
+
+	// A current pod takes over while the history still shows the success.
+	f.endRunsOnOlderPod(1, Succeeded)
+	first = f.endRunsOnOlderPod(4, Failed)
+	f.endRuns(10, Failed)
+	f.wantStreak(Streak{Count: 14, Since: first})
+}
+
+func TestStreakAfterALostRunIsCorrected(t *testing.T) {
+	for _, kind := range []OutcomeKind{Succeeded, Failed, Cancelled} {
+		f := newStreakRecord(t, 5)
+		first := f.endRuns(10, Failed)
+		f.step(Event{Type: EventRunNow})
+		lost := f.st.Runs[0]
+		f.finishAll(func(*Run) OutcomeKind { return Lost })
+		next := f.endRuns(2, Failed)
+		f.step(Event{Type: EventFinished, Run: &lost, RunResult: RunResult{Claim: lost.Claim, Kind: kind, At: f.env.Now}})
+		f.endRuns(6, Failed)
+		f.wantStreak(map[OutcomeKind]Streak{
+			Succeeded: {Count: 8, Since: next},
+			Failed:    {Count: 19, Since: first},
+			Cancelled: {Count: 18, Since: first},
+		}[kind])
+	}
+}

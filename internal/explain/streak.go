@@ -1,0 +1,49 @@
+package explain
+
+import (
+	"fmt"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Streak returns the job's failures since its last success. Times is 0 if the job is not failing.
+func Streak(j *core.JobStatus) core.FailureStreak {
+	visible, ended := streakInHistory(j)
+	switch {
+	case j.PodFailure == nil && ended && visible.Times == 0: // the success may be that of a run with a custom payload
+		return core.FailureStreak{}
+	case j.FailureStreak != nil:
+		return *j.FailureStreak
+	case j.PodFailure != nil:
+		return core.FailureStreak{Times: j.PodFailure.Times, Since: j.PodFailure.Since}
+	}
+	// The status may come from an older server, which reports no streak.
+	failures := j.Counts.Failed + j.Counts.TimedOut + j.Counts.Lost
+	visible.AtLeast = !ended && visible.Times > 0 && failures > uint64(visible.Times) //nolint:gosec // a count is never negative
+	return visible
+}
+
+// streakInHistory counts the latest failures in j.Recent, and reports whether a success precedes
+// them there.
+func streakInHistory(j *core.JobStatus) (streak core.FailureStreak, ended bool) {
+	for i := range j.Recent {
+		o := &j.Recent[i]
+		if o.Kind == core.Succeeded {
+			return streak, true
+		}
+		if Bad(o.Kind) {
+			streak.Times++
+			streak.Since = o.Fire
+		}
+	}
+	return streak, false
+}
+
+// InARow returns a phrase such as "14 times in a row" or "at least 5 times in a row".
+func InARow(streak core.FailureStreak) string {
+	text := fmt.Sprintf("%d times in a row", streak.Times)
+	if streak.AtLeast {
+		return "at least " + text
+	}
+	return text
+}

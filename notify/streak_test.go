@@ -1,0 +1,34 @@
+package notify
+
+import (
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestNoticeCountsFailuresBeyondTheHistory(t *testing.T) {
+	t.Parallel()
+	simulate(t, `[{url: $WEB/hook}]`, func(f *fakes, r *rig) {
+		first := time.Now().Add(2 * time.Second).UTC()
+		r.must(r.s.Put(t.Context(), core.Job{ID: "tick", Handler: "bad", Schedule: core.Every(time.Second).From(first), MaxRuns: 14, NotBefore: first}))
+		<-time.After(20 * time.Second)
+		r.run("")
+		f.wantText("/hook", "tick failed 14 times in a row", 1)
+		f.wantText("/hook", `"since":"`+first.Format(time.RFC3339)+`","times":14`, 1)
+	})
+}
+
+// TestNoticeMarksALowerBound uses a status without a streak, whose counters show that the history is
+// incomplete.
+func TestNoticeMarksALowerBound(t *testing.T) {
+	t.Parallel()
+	x := newScene(t, nil)
+	x.ran(core.Failed)
+	x.job.Recent = []core.Outcome{x.job.Recent[0], x.job.Recent[0]}
+	x.job.Counts.Failed = 14
+	notices := new(state).evaluate(&snapshot{now: x.now, pods: x.pods, jobs: []core.JobStatus{x.job}})
+	if len(notices) != 1 || notices[0].line() != "backup failed at least 2 times in a row: the run failed" {
+		t.Errorf("got %+v", notices)
+	}
+}
