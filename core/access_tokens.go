@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -123,7 +122,7 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 	if !storeio.Written(err) {
 		return fail(err)
 	}
-	auditErr := s.auditOther(ctx, AuditToken, t.Name, "created", string(format.MarshalPlain(&t.Grant)))
+	auditErr := s.auditOther(ctx, AuditToken, t.Name, "created", t.auditDetail())
 	if err != nil {
 		return fail(errors.Join(err, auditErr))
 	}
@@ -137,11 +136,13 @@ func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 	if err == nil {
 		err = requireAdmin(ctx)
 	}
+	var detail string
 	if err == nil {
 		err = records.UpdateShared(ctx, s.client, keyspace.TokenPrefix+name, func(t *storedToken) error {
 			if t.Name == "" {
 				return ErrNotFound
 			}
+			detail = t.auditDetail()
 			t.Hash = ""
 			if t.Revoked.IsZero() {
 				t.Revoked = now
@@ -153,7 +154,7 @@ func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("revoke token %q: %w", name, err)
 	}
-	return s.auditOther(ctx, AuditToken, name, "revoked", "")
+	return s.auditOther(ctx, AuditToken, name, "revoked", detail)
 }
 
 // Tokens returns all tokens, including the revoked and expired ones, sorted by name.

@@ -203,7 +203,7 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		Kind:   AuditJob,
 		Name:   req.id,
 		Did:    req.effects.Action,
-		Detail: event.Reason,
+		Detail: eventDetail(event),
 	}
 
 	existed := req.spec != nil && req.state.Mode != step.ModeDeleted
@@ -230,7 +230,7 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		}
 	case req.effects.Fire != 0 || event.Fire != 0:
 		fire := max(req.effects.Fire, event.Fire).Time().Format(clock.TimeLayout)
-		entry.Detail = strings.TrimSuffix(fire+": "+event.Reason, ": ")
+		entry.Detail = strings.TrimSuffix(fire+": "+entry.Detail, ": ")
 	}
 
 	if event.Type == step.EventPut && existed && bytes.Equal(entry.Before, entry.After) {

@@ -10,10 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
-	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
 // An AuditQuery filters the entries that [Scheduler.Audit] returns. Empty fields apply no filter.
@@ -157,7 +155,7 @@ func (s *Scheduler) auditOther(ctx context.Context, kind, name, did, detail stri
 		Kind:   kind,
 		Name:   name,
 		Did:    did,
-		Detail: format.FirstBytes(detail, validate.MaxReason),
+		Detail: limitDetail(detail),
 	}})
 }
 

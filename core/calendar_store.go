@@ -185,9 +185,9 @@ func describeCalendarChange(old, next []byte) (did, detail string) {
 	case bytes.Equal(old, next):
 		return "", ""
 	case len(old) == 0:
-		return "created", ""
+		return "created", "added: " + cmp.Or(format.Abbreviate(only(after.Days, nil)), "none")
 	case next == nil:
-		return "deleted", ""
+		return "deleted", "removed: " + cmp.Or(format.Abbreviate(only(before.Days, nil)), "none")
 	}
 	added := cmp.Or(format.Abbreviate(only(after.Days, before.Days)), "none")
 	removed := cmp.Or(format.Abbreviate(only(before.Days, after.Days)), "none")

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -23,7 +25,7 @@ type Maintenance struct {
 
 // A Hold stops all new starts in one queue or in the whole fleet. That includes retries, manual
 // runs, downstream runs and tasks, which wait. Runs in progress continue, and no job's own pause
-// changes.
+// changes. Unless the hold is strict, monitoring jobs continue too (see [Job.IsMonitoring]).
 //
 // Fire times that pass during a hold are late when it ends, so each job's misfire policy applies to
 // them.
@@ -32,13 +34,31 @@ type Hold struct {
 	Reason string    `json:"reason"`
 	Until  time.Time `json:"until,omitzero"` // zero means until [Scheduler.EndHold] is called
 
+	// Strict also stops the monitoring jobs. A hold is always strict if it was restored from a backup,
+	// or if version 0.3.0 has written it.
+	Strict bool `json:"strict,omitempty"`
+
 	// The Scheduler sets these fields.
 	Since time.Time `json:"since,omitzero"`
 	By    string    `json:"by,omitempty"`
 }
 
 // Covers reports whether the hold applies to the queue.
-func (h *Hold) Covers(queue string) bool { return (*records.Hold)(h).Covers(queue) }
+func (h *Hold) Covers(queue string) bool { return h.internal().Covers(queue) }
+
+// Stops reports whether the hold keeps the job from starting.
+func (h *Hold) Stops(job *Job) bool {
+	return h.Covers(cmp.Or(job.Queue, DefaultQueue)) && (h.Strict || !job.IsMonitoring())
+}
+
+// HeartbeatJob is the ID to give a job that pings a dead man's switch, so that it continues during a
+// [Hold].
+const HeartbeatJob = jobdef.HeartbeatID
+
+// IsMonitoring reports whether the job continues during a [Hold] that is not strict. These are the
+// job of package notify, the one-off jobs that pass its messages to a handler, and the job with the
+// ID [HeartbeatJob], unless they have a Group or EveryPod.
+func (j Job) IsMonitoring() bool { return j.internal().IsMonitoring() }
 
 // A Cordon stops the pods with a given name from starting runs. The other pods take over their
 // share. A cordon outlasts a restart of the pod.
@@ -83,8 +103,8 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 			fmt.Sprintf("give a reason of at most %d bytes", validate.MaxReason))
 	}
 
-	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.Reason, func(m *records.Maintenance, now clock.Micros) error {
-		h := records.Hold(h)
+	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.auditDetail(), func(m *records.Maintenance, now clock.Micros) error {
+		h := *h.internal()
 		if h.Ended(now) {
 			return &FieldError{
 				Field:   "until",
@@ -119,11 +139,12 @@ func (s *Scheduler) Cordon(ctx context.Context, pod, reason string) error {
 	if err != nil {
 		return err
 	}
+	reason = format.FirstBytes(reason, validate.MaxReason)
 	return s.changeMaintenance(ctx, AuditPod, pod, "cordoned", reason, func(m *records.Maintenance, now clock.Micros) error {
 		if !slices.ContainsFunc(pods, func(p Pod) bool { return p.Name == pod }) {
 			return fmt.Errorf("pod %q %w; belfry pods lists the names", pod, ErrNotFound)
 		}
-		next := records.Cordon{Pod: pod, Reason: format.FirstBytes(reason, validate.MaxReason), Since: now.Time(), By: ActorOf(ctx)}
+		next := records.Cordon{Pod: pod, Reason: reason, Since: now.Time(), By: ActorOf(ctx)}
 		m.Cordons = append(slices.DeleteFunc(m.Cordons, func(c records.Cordon) bool { return c.Pod == pod }), next)
 		return nil
 	})
@@ -147,7 +168,7 @@ func removeOne[T any](list *[]T, what string, match func(T) bool) error {
 
 // changeMaintenance authorizes, stores and audits a change. name is a queue or a pod, depending on
 // kind.
-func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reason string, change func(*records.Maintenance, clock.Micros) error) error {
+func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, detail string, change func(*records.Maintenance, clock.Micros) error) error {
 	ownsQueue := kind == AuditMaintenance && accessOf(ctx).some(RoleAdmin, func(g *Grant) bool {
 		return slices.Contains(g.Queues, name) && len(g.Prefixes)+len(g.Handlers) == 0
 	})
@@ -179,5 +200,5 @@ func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, reas
 	if !storeio.Written(err) {
 		return err
 	}
-	return errors.Join(err, s.auditOther(ctx, kind, name, did, reason))
+	return errors.Join(err, s.auditOther(ctx, kind, name, did, detail))
 }

@@ -132,6 +132,11 @@ type Pod struct {
 	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
 	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
 
+	// Monitors is false for pods of version 0.3.0 or earlier, which run no monitoring jobs during a
+	// hold (see [Job.IsMonitoring]) and whose notifications name an incident by the bare job ID.
+	Monitors     bool     `json:"monitors,omitzero"`
+	HeldStrictly []string `json:"held_strictly,omitempty"` // the queues in Held whose hold is strict
+
 	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
 }
 
@@ -173,6 +178,8 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			Draining:          info.Draining,
 			ClockOff:          info.ClockOff,
 			Held:              info.Held,
+			HeldStrictly:      info.HeldStrictly,
+			Monitors:          info.Monitors,
 			Finishing:         info.Finishing,
 			Cordoned:          info.Cordoned,
 			Outdated:          !info.Migrates,

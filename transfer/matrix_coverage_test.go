@@ -71,7 +71,7 @@ func parseSources(t *testing.T, pattern string) []*ast.File {
 func recordKeys(t *testing.T) []string {
 	t.Helper()
 	isKey := regexp.MustCompile(`^key$|(Key|Prefix)$`)
-	others := []string{"jobdef.base64Key", "core.TokenPrefix", "step.SkipReasonPrefix"}
+	others := []string{"jobdef.base64Key", "jobdef.MonitoringPrefix", "core.TokenPrefix", "step.SkipReasonPrefix"}
 	var keys []string
 	for _, pkg := range []string{"core", "core/internal/*", "notify", "archive"} {
 		for _, file := range parseSources(t, filepath.Join("..", pkg, "*.go")) {

@@ -23,7 +23,7 @@ func recordFixtures() map[string]recordFixture {
 	return map[string]recordFixture{
 		"A job's definition, counts, history and fencing token": {
 			keys: []string{"job/"}, create: createFailedJob,
-			fields: []string{"SpecRev", "Token", "Claimed", "Seq", "SuccessFire", "OldSuccess", "Recent", "Counts", "Failure"},
+			fields: []string{"SpecRev", "Token", "Claimed", "Seq", "SuccessFire", "OldSuccess", "Recent", "Counts", "Failure", "streak"},
 		},
 		"A job's checkpoint":          {fields: []string{"Checkpoint"}, create: createCheckpoint},
 		"A job's pause":               {fields: []string{"Mode", "PauseReason", "Since", "Until"}, create: createPause},
@@ -73,6 +73,7 @@ func createFailedJob(origin *site) func(*site) bool {
 	return func(s *site) bool {
 		j := s.job("failed")
 		kept := j.Counts.Failed == 1 && len(j.Recent) == 1 && strings.HasPrefix(j.Recent[0].Error, "failure of failed@")
+		kept = kept && j.FailureStreak != nil && j.FailureStreak.Since.Equal(first.Fire)
 		return kept && s.runOnce("failed").Token > first.Token
 	}
 }

@@ -20,7 +20,9 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) string {
 	queue, held := cmp.Or(job.Queue, core.DefaultQueue), false
 	for i := range pods {
 		if p := &pods[i]; now.Sub(p.Beat) <= Silence && p.CanRun(job) {
-			if held = slices.Contains(p.Held, queue); !held {
+			exempt := p.Monitors && !slices.Contains(p.HeldStrictly, queue) && job.IsMonitoring()
+			held = slices.Contains(p.Held, queue) && !exempt
+			if !held {
 				return ""
 			}
 		}
@@ -43,10 +45,15 @@ func HoldText(h *core.Hold) string {
 	if h.By != "" {
 		text += " (by " + h.By + ")"
 	}
-	return text + ": " + h.Reason
+	text += ": " + h.Reason
+	if h.Strict {
+		text += " (strict: it also stops notifications and the heartbeat job)"
+	}
+	return text
 }
 
-// MaintenanceWarnings names the pods that ignore a hold or a cordon because they are too old.
+// MaintenanceWarnings names the pods that are too old to obey a hold or a cordon, or to keep
+// monitoring during a hold.
 func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
 	warnings := []string{}
 	for i := range pods {
@@ -55,6 +62,11 @@ func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
 		if p.Outdated && (held || slices.ContainsFunc(m.Cordons, func(c core.Cordon) bool { return c.Pod == p.Name })) {
 			warnings = append(warnings, fmt.Sprintf("pod %s (version %s, queues %s) is too old to obey maintenance and still starts runs; stop or upgrade it",
 				p.Name, cmp.Or(p.Version, "unknown"), strings.Join(p.Queues, ",")))
+		}
+		lenient := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return !h.Strict && slices.ContainsFunc(p.Queues, h.Covers) })
+		if lenient && !p.Outdated && !p.Monitors {
+			warnings = append(warnings, fmt.Sprintf("pod %s (version %s) is too old to run notifications and the heartbeat job during a hold; upgrade it",
+				p.Name, cmp.Or(p.Version, "unknown")))
 		}
 	}
 	return warnings

@@ -47,6 +47,8 @@ func holdCommand(env *cmdutil.Env) *cli.Command {
 each job's misfire policy applies to the fire times that have passed. The command returns when all
 pods have confirmed the hold.
 
+Notifications and the job belfry:heartbeat continue, unless you add --strict.
+
 ` + drainHelp + `
 
   belfry maintenance hold --reason "database upgrade" --until +2h
@@ -54,16 +56,17 @@ pods have confirmed the hold.
 		Flags: changeFlags(append(drainFlags("`TEXT` to show in the dashboard's banner; required"),
 			&cli.StringSliceFlag{Name: "queue", Usage: "hold only the queue `NAME`; repeatable"},
 			&cli.StringFlag{Name: "until", Usage: "end the hold at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
+			&cli.BoolFlag{Name: "strict", Usage: "also stop notifications and the job belfry:heartbeat"},
 		)...),
 		Action: func(c *cli.Context) (err error) {
-			h := core.Hold{Reason: c.String("reason")}
+			h := core.Hold{Reason: c.String("reason"), Strict: c.Bool("strict")}
 			if h.Until, err = cmdutil.TimeFlag(c, "until"); err != nil {
 				return err
 			}
 			if h.Reason == "" {
 				return cmdutil.Usagef("--reason is missing; add a text such as --reason \"database upgrade\"")
 			}
-			return change(env, c, &target{Scope: holdscope.Scope{Queues: queuesOf(c)}}, func(ctx context.Context, s client.Client) error {
+			return change(env, c, &target{Scope: holdscope.Scope{Queues: queuesOf(c)}, strict: h.Strict}, func(ctx context.Context, s client.Client) error {
 				return forEachQueue(c, func(queue string) error {
 					h.Queue = queue
 					return s.Hold(ctx, h)

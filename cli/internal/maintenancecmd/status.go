@@ -23,6 +23,7 @@ import (
 type target struct {
 	holdscope.Scope
 
+	strict bool              // the holds also stop the monitoring jobs
 	unsure map[string]string // by session, the names of the pods that may have runs and that are not draining
 }
 
@@ -86,7 +87,11 @@ func (t *target) classify(pods []core.Pod, drain bool) (waiting, outdated, gone 
 	for i := range pods {
 		p := &pods[i]
 		delete(before, p.Session)
-		applies, confirmed := t.Check(holdscope.Pod{Name: p.Name, Queues: p.Queues, Held: p.Held, Cordoned: p.Cordoned})
+		held := p.Held
+		if t.strict && p.Monitors { // the pod may still obey an earlier hold that was not strict
+			held = p.HeldStrictly
+		}
+		applies, confirmed := t.Check(holdscope.Pod{Name: p.Name, Queues: p.Queues, Held: held, Cordoned: p.Cordoned})
 		switch {
 		case !applies:
 			continue

@@ -38,6 +38,8 @@ type Info struct {
 	Lanes             bool                `json:"lanes,omitempty"`  // the pod serves its share of the lanes (R38)
 	Backlog           bool                `json:"behind,omitempty"` // the pod has tasks that it cannot start
 	Held              []string            `json:"held,omitempty"`
+	HeldStrictly      []string            `json:"strict,omitempty"`
+	Monitors          bool                `json:"mon,omitempty"` // see core.Pod.Monitors
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
 	ArchivesAudit     bool                `json:"aa,omitempty"`  // see core.Scheduler.ArchiveAudit

@@ -2,8 +2,22 @@ package jobdef
 
 import "strings"
 
-// notifierID is the ID and the handler of the job that sends notifications.
-const notifierID = "belfry:notify"
+const (
+	// MonitoringPrefix begins the ID of every job for which [Job.IsMonitoring] is true.
+	MonitoringPrefix = "belfry:"
+
+	// notifierID is the ID and the handler of the job that sends notifications.
+	notifierID = MonitoringPrefix + "notify"
+
+	// HeartbeatID is the ID of the job with which a user pings a dead man's switch.
+	HeartbeatID = MonitoringPrefix + "heartbeat"
+)
+
+// IsMonitoring reports whether the job continues during a hold that is not strict. A job with a group
+// or target pods does not, because its start depends on work that the hold stops.
+func (j *Job) IsMonitoring() bool {
+	return (!j.NeedsWorker() || j.ID == HeartbeatID) && j.Group == "" && j.EveryPod == ""
+}
 
 // NeedsWorker reports whether the job's runs count towards a pod's concurrency. The notifier and its
 // deliveries do not, because alerts must also be sent while every worker is busy.

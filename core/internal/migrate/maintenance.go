@@ -28,22 +28,44 @@ func (m *migrator) moveMaintenance(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.to.receiveMaintenance(ctx, &recs[0])
-}
-
-// receiveMaintenance adds the holds and cordons in rec to those of the store, and waits until the
-// live pods obey them. It must return before any job arrives (R36).
-func (e *endpoint) receiveMaintenance(ctx context.Context, rec *storetype.Record) error {
-	_, original := meta.Unseal(rec)
-	arrived, err := records.DecodeShared[records.Maintenance](&original, nil)
-	arrived.DropEnded(e.now())
-	if err != nil || len(arrived.Holds)+len(arrived.Cordons) == 0 {
+	arrived, err := decodeMaintenance(&recs[0])
+	if err != nil {
 		return err
 	}
+	return m.to.receiveMaintenance(ctx, arrived)
+}
 
-	err = e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
+// restoreMaintenance puts the holds and cordons of a backup into effect. The holds become strict,
+// because the original cluster may still be running, and its copy must neither resolve its incidents
+// nor ping its dead man's switch.
+func (e *endpoint) restoreMaintenance(ctx context.Context, rec *storetype.Record) error {
+	arrived, err := decodeMaintenance(rec)
+	if err != nil {
+		return err
+	}
+	for i := range arrived.Holds {
+		arrived.Holds[i].Monitoring = false
+	}
+	return e.receiveMaintenance(ctx, arrived)
+}
+
+func decodeMaintenance(rec *storetype.Record) (records.Maintenance, error) {
+	_, original := meta.Unseal(rec)
+	return records.DecodeShared[records.Maintenance](&original, nil)
+}
+
+// receiveMaintenance adds the arrived holds and cordons to those of the store, and waits until the
+// live pods obey them. It must return before any job arrives (R36).
+func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maintenance) error {
+	arrived.DropEnded(e.now())
+	if len(arrived.Holds)+len(arrived.Cordons) == 0 {
+		return nil
+	}
+
+	err := e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
 		var m records.Maintenance
 		if !meta.IsSealed(current.State) {
+			var err error
 			m, err = records.DecodeShared[records.Maintenance](current, nil)
 			if err != nil {
 				return nil, err

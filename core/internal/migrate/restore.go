@@ -223,7 +223,7 @@ func (r *restorer) receiveControl(ctx context.Context, rec *storetype.Record) (h
 	case rec.Key == keyspace.MaintenanceKey && r.options.Merge:
 		return true, r.omitMaintenance(ctx, rec)
 	case rec.Key == keyspace.MaintenanceKey:
-		return true, r.receiveMaintenance(ctx, rec)
+		return true, r.restoreMaintenance(ctx, rec)
 	case strings.HasPrefix(rec.Key, keyspace.TokenPrefix) && r.options.Merge:
 		return true, r.omitToken(ctx, rec)
 	}

@@ -49,7 +49,8 @@ func (pod *Pod) readControl(ctx context.Context) error {
 	return nil
 }
 
-// onHold reports whether the pod must start no runs from the queue (R36).
+// onHold reports whether the pod must start no runs from the queue, except possibly those of
+// monitoring jobs (R36).
 func (pod *Pod) onHold(queue string) bool {
 	maintenance := pod.shared.maintenance.Load()
 	if maintenance == nil || maintenance.Cordoned(pod.opts.Name) {
@@ -68,6 +69,7 @@ func (pod *Pod) isCordoned(session string) bool {
 func (pod *Pod) addMaintenance(info *fleet.Info) {
 	maintenance, now := pod.shared.maintenance.Load(), pod.clock.StoreTime()
 	info.Held = slices.DeleteFunc(slices.Clone(pod.opts.Queues), func(queue string) bool { return !maintenance.OnHold(queue, now) })
+	info.HeldStrictly = slices.DeleteFunc(slices.Clone(info.Held), func(queue string) bool { return !maintenance.OnStrictHold(queue, now) })
 	info.Cordoned = maintenance.Cordoned(pod.opts.Name)
 	info.Full = info.Full || info.Cordoned // pods of every version bypass a full pod
 }
@@ -82,7 +84,7 @@ func (pod *Pod) finishingQueues() (queues []string) {
 	for i := range maintenance.Holds {
 		if queue := maintenance.Holds[i].Queue; slices.Contains(pod.opts.Queues, queue) {
 			for _, held := range pod.runs.byClaim {
-				if held.spec.QueueName() == queue {
+				if held.spec.QueueName() == queue && pod.holdsBack(held.spec) {
 					queues = append(queues, queue)
 					break
 				}

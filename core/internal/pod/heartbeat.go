@@ -63,6 +63,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		Flows:             pod.self.flows.Read(pod.clock.StoreTime()),
 		Lanes:             true,
 		Migrates:          true,
+		Monitors:          true,
 	}
 	if status := pod.self.published.Load(); status != nil {
 		info.Running = status.busy

@@ -135,6 +135,7 @@ func (pod *Pod) startReaders(ctx context.Context) {
 	pod.readers.Go(func() { pod.newReader().sweep(ctx) })
 	pod.readers.Go(func() { pod.newReader().watch(ctx) })
 	pod.readers.Go(func() { pod.newReader().scanLanes(ctx) })
+	pod.readers.Go(func() { pod.newReader().findMonitoringJobs(ctx) })
 	for i := range pod.shared.queues {
 		pod.readers.Go(func() { pod.newReader().prefetch(ctx, &pod.shared.queues[i]) })
 		pod.readers.Go(func() { pod.newReader().readBacklogs(ctx, &pod.shared.queues[i]) })

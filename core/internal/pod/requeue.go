@@ -227,14 +227,19 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 }
 
 // canRun reports whether this pod has the handler, queue and labels that a job requires, and
-// whether the queue is not on hold.
+// whether the job is not on hold.
 func (pod *Pod) canRun(spec *jobdef.Spec) bool {
-	return pod.takesWork(spec.QueueName(), spec.HandlerName()) && spec.MatchesPod(pod.opts.Labels)
+	return pod.offers(spec.QueueName(), spec.HandlerName()) && !pod.holdsBack(spec) && spec.MatchesPod(pod.opts.Labels)
 }
 
 // takesWork reports whether the pod can run work with the given queue and handler at present.
 func (pod *Pod) takesWork(queue, handler string) bool {
-	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue) && !pod.onHold(queue)
+	return pod.offers(queue, handler) && !pod.onHold(queue)
+}
+
+// offers reports whether the pod serves the queue and has the handler.
+func (pod *Pod) offers(queue, handler string) bool {
+	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue)
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the

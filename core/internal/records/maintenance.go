@@ -30,6 +30,10 @@ type Hold struct {
 	Until  time.Time `json:"until,omitzero"`
 	Since  time.Time `json:"since,omitzero"`
 	By     string    `json:"by,omitempty"`
+
+	// Monitoring lets the monitoring jobs continue. Version 0.3.0 neither sets nor preserves it, so a
+	// hold that it has written stops every job, as its user expects.
+	Monitoring bool `json:"monitoring,omitempty"`
 }
 
 // A Cordon stops the pods with a given name from starting runs.
@@ -51,6 +55,11 @@ func (h *Hold) Ended(now clock.Micros) bool {
 // OnHold reports whether the queue is on hold. m may be nil.
 func (m *Maintenance) OnHold(queue string, now clock.Micros) bool {
 	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return h.Covers(queue) && !h.Ended(now) })
+}
+
+// OnStrictHold reports whether a hold also stops the queue's monitoring jobs. m may be nil.
+func (m *Maintenance) OnStrictHold(queue string, now clock.Micros) bool {
+	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return !h.Monitoring && h.Covers(queue) && !h.Ended(now) })
 }
 
 // Cordoned reports whether the named pod is cordoned. m may be nil.
