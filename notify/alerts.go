@@ -70,6 +70,7 @@ type success struct {
 // evaluate updates the state from a snapshot and returns the new notices.
 func (m *state) evaluate(x *snapshot) []Notice {
 	judge := explain.Judge{Now: x.now, Pods: x.pods}
+	m.trackHolds(x)
 	before, successes := m.takeRead(x)
 	var notices []Notice
 	for i := range x.jobs {
@@ -80,7 +81,7 @@ func (m *state) evaluate(x *snapshot) []Notice {
 			notices = append(notices, c.abandon(j.ID, "notifications for the job were turned off", x.now)...)
 			continue
 		}
-		found := slices.Concat(conditionsOf(j, &judge), m.checkSuccessWithin(j, successes, x))
+		found := slices.Concat(x.duringHold(&j.Job, c, conditionsOf(j, &judge)), m.checkSuccessWithin(j, c, successes, x))
 		alerts := len(m.Alerts) + len(before)
 		if x.subset != nil && !c.open() && len(found) > 0 {
 			if found = x.subset.admit(j, found, alerts, &m.Scan); len(found) == 0 {
@@ -150,8 +151,9 @@ func (c *alertState) abandon(job, reason string, now time.Time) []Notice {
 }
 
 // checkSuccessWithin returns a [Silent] condition if the job has not succeeded within the duration
-// in its [LabelWithin] label.
-func (m *state) checkSuccessWithin(j *core.JobStatus, before map[string]success, x *snapshot) []condition {
+// in its [LabelWithin] label. The time under a hold does not count, unless the condition was already
+// reported.
+func (m *state) checkSuccessWithin(j *core.JobStatus, c *alertState, before map[string]success, x *snapshot) []condition {
 	limit, err := within(j.Labels)
 	if err != nil { // report an invalid label, or the job would go unmonitored without anyone noticing
 		return []condition{{kind: Silent, problem: err.Error()}}
@@ -176,7 +178,12 @@ func (m *state) checkSuccessWithin(j *core.JobStatus, before map[string]success,
 			x.subset.refuse(j.ID, &m.Scan)
 		}
 	}
-	if x.now.Sub(s.At) <= limit {
+	elapsed := x.now.Sub(s.At)
+	_, reported := c.Reported[Silent]
+	if !reported {
+		elapsed -= m.timeOnHold(&j.Job, s.At)
+	}
+	if elapsed <= limit {
 		return nil
 	}
 	return []condition{{

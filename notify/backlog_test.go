@@ -150,7 +150,7 @@ func TestMildDelayNeitherHastensNorProlongsAnUnservedAlert(t *testing.T) {
 			found := summary{Notice: Notice{Job: "mail~*", Kind: phase.kind}, delay: gracePeriod, mild: phase.kind == Overdue}
 			for range phase.checks {
 				time.Sleep(checkInterval)
-				r.n.reportSummaries(m, []summary{found}, time.Now())
+				r.n.reportSummaries(m, []summary{found}, &snapshot{now: time.Now()})
 			}
 			if err := errors.Join(r.n.save(t.Context(), m), r.n.deliver(t.Context(), m)); err != nil {
 				t.Fatal(err)

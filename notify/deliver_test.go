@@ -79,7 +79,7 @@ func TestRelease_ThousandFailuresReachBuiltInTypes(t *testing.T) {
 		f.wantText("/ntfy", noisyError, r.jobs)
 		r.must(r.s.Delete(r.t.Context(), "job-7"))
 		r.drain()
-		f.wantText("/pagerduty", "resolve job-7:", 1)
+		f.wantText("/pagerduty", "resolve "+r.clusterID()+"/job-7:", 1)
 	})
 }
 

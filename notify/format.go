@@ -3,6 +3,7 @@ package notify
 import (
 	"net/http"
 	"regexp"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -59,6 +60,8 @@ func (f format) text(notices []Notice, more int) string {
 
 // message builds the receiver's message. The notices must fit in one message; see capacity.
 func (r *Receiver) message(notices []Notice, more int) *Message {
+	notices = slices.Clone(notices)
+	new(incidentNames).nameIncidents(notices) // the notices that an older pod has queued have bare names
 	m := messageOf(notices, more)
 	m.ID = m.idFor(r.Name)
 	if f := r.format(); f.maxText > 0 {

@@ -38,6 +38,10 @@ type Notice struct {
 	Labels  map[string]string `json:"labels,omitempty"`
 	Link    string            `json:"link,omitempty"` // URL of the job's dashboard page, if Config.Dashboard is set
 
+	// Incident is a deduplication key of at most 255 bytes. It is the same for a problem, its reminders
+	// and its recovery, and differs between clusters that have a job with the same ID.
+	Incident string `json:"incident,omitempty"`
+
 	// Tasks is the number of newly failed or overdue tasks, if the notice is about the tasks of one
 	// handler. Job then begins with a pattern of their IDs, such as "mail~*". Labels belongs to the
 	// latest failed task or to the oldest overdue task.

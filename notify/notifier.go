@@ -77,6 +77,7 @@ func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
 	if err != nil {
 		return err
 	}
+	m.updateIncidentNames(x.pods)
 	if x.partial = migration != nil; !x.partial {
 		failed, err := n.readTasks(ctx, m, x)
 		if err != nil {
@@ -86,7 +87,7 @@ func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
 	}
 	notices := n.addDetails(ctx, m.evaluate(x))
 	if !x.partial {
-		n.reportSummaries(m, slices.Concat(x.overdueTasks(), x.subset.summaries(&m.Scan)), x.now)
+		n.reportSummaries(m, slices.Concat(x.overdueTasks(), x.subset.summaries(&m.Scan)), x)
 	}
 	n.enqueue(m, notices)
 	// Store the notices before sending them, so that they are not lost if this pod dies.
@@ -134,27 +135,4 @@ func (n *Notifier) causeOf(ctx context.Context, id string) string {
 		return explain.OnPod(o, explain.CauseOf(o))
 	}
 	return explain.CauseOf(o)
-}
-
-// A Reply is a receiver's response to a test message.
-type Reply struct {
-	Receiver string `json:"receiver"`
-	Answer   string `json:"answer,omitempty"`
-	Error    string `json:"error,omitempty"`
-}
-
-// Test sends a sample message to each receiver and returns their responses.
-func (n *Notifier) Test(ctx context.Context) []Reply {
-	var all []Reply
-	for i := range n.config.Receivers {
-		receiver := &n.config.Receivers[i]
-		r := Reply{Receiver: receiver.Name}
-		answer, err := n.send(ctx, receiver, receiver.message(sample(time.Now()).Notices, 0))
-		if err != nil {
-			r.Error = err.Error()
-		}
-		r.Answer = answer
-		all = append(all, r)
-	}
-	return all
 }

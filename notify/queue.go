@@ -108,6 +108,7 @@ func (m *state) push(receiver string, notices []Notice) {
 	p := cmp.Or(m.Pending[receiver], &pending{})
 	p.Batch = cmp.Or(p.Batch, len(p.Notices)-p.Refused)
 	p.Notices = append(p.Notices, notices...)
+	m.Incidents.nameIncidents(p.Notices[len(p.Notices)-len(notices):])
 	m.Pending[receiver], m.dirty = p, true
 }
 

@@ -2,9 +2,7 @@ package notify
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/json"
-	"fmt"
 	"mime"
 	"net/http"
 	"net/url"
@@ -22,7 +20,6 @@ const (
 	maxNtfyText    = 4095 // ntfy turns a body that fills its 4,096-byte buffer into an attachment
 	maxNtfyTitle   = 250
 	maxSummary     = 1024 // PagerDuty's limit
-	maxDedupKey    = 255  // PagerDuty's limit
 )
 
 // services returns the built-in formats by [Receiver.Type].
@@ -89,14 +86,10 @@ func prepareNtfy(req *http.Request, m *Message) {
 	req.Header.Set("X-Title", mime.BEncoding.Encode("UTF-8", truncate(m.Title, maxNtfyTitle)))
 }
 
-// pagerDutyBody returns an Events API v2 event. The job's ID identifies the incident.
+// pagerDutyBody returns an Events API v2 event.
 func pagerDutyBody(r *Receiver, m *Message) ([]byte, error) {
 	n := &m.Notices[0]
-	dedup := n.Job
-	if len(dedup) > maxDedupKey {
-		dedup = fmt.Sprintf("%x", sha256.Sum256([]byte(dedup)))
-	}
-	event := map[string]any{"routing_key": r.RoutingKey, "dedup_key": dedup, "event_action": "resolve"}
+	event := map[string]any{"routing_key": r.RoutingKey, "dedup_key": n.Incident, "event_action": "resolve"}
 	if n.Kind != Recovered {
 		event["event_action"] = "trigger"
 		event["payload"] = map[string]any{"summary": m.Text, "source": "belfry", "severity": "error", "custom_details": n}

@@ -19,9 +19,10 @@ const (
 
 // A snapshot holds the jobs and pods that one check has read.
 type snapshot struct {
-	now  time.Time
-	pods []core.Pod
-	jobs []core.JobStatus
+	now   time.Time
+	pods  []core.Pod
+	jobs  []core.JobStatus
+	holds []core.Hold
 
 	tasks  []core.OverdueTasks
 	failed []string // IDs of the jobs and tasks that failed since about the last check, newest first
@@ -56,6 +57,9 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		return nil, err
 	}
 	x := &snapshot{now: v.Now, pods: v.Pods, jobs: v.Jobs, tasks: v.OverdueTasks, failed: failed}
+	if v.Maintenance != nil {
+		x.holds = v.Maintenance.Holds
+	}
 	if v.Census == nil {
 		m.Scan = scanState{}
 	} else {

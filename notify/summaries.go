@@ -24,6 +24,7 @@ type summaryAlert struct {
 	Labels    map[string]string `json:"l,omitempty"`
 	Link      string            `json:"u,omitempty"`
 	Example   string            `json:"e,omitempty"`
+	Queue     string            `json:"q,omitempty"` // empty if the summary is not about one queue
 	Mild      bool              `json:"m,omitempty"` // the last check found only a mild delay
 }
 
@@ -33,14 +34,15 @@ func (a *summaryAlert) endedBy(s *summary) bool {
 }
 
 // reportSummaries queues a notice for each summary that is new or has ended.
-func (n *Notifier) reportSummaries(m *state, found []summary, now time.Time) {
+func (n *Notifier) reportSummaries(m *state, found []summary, x *snapshot) {
+	now := x.now
 	before := m.Summaries
 	m.Summaries = map[string]*summaryAlert{}
 	var notices []Notice
 	for i := range found {
 		s := &found[i]
 		a := cmp.Or(before[s.Job], &summaryAlert{Seen: now})
-		if m.Summaries[s.Job] != nil || a.endedBy(s) {
+		if m.Summaries[s.Job] != nil || a.endedBy(s) || x.freezes(s.Kind, s.about.queue) {
 			continue
 		}
 		delete(before, s.Job)
@@ -48,6 +50,7 @@ func (n *Notifier) reportSummaries(m *state, found []summary, now time.Time) {
 			a.Seen = now
 		}
 		m.Summaries[s.Job], a.Example, a.Mild = a, s.example, s.mild
+		a.Queue = s.about.queue
 		if slices.Contains(a.Kinds, s.Kind) || s.mild || now.Sub(a.Seen) < s.delay {
 			continue
 		}
@@ -61,7 +64,12 @@ func (n *Notifier) reportSummaries(m *state, found []summary, now time.Time) {
 		notices = append(notices, s.Notice)
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if a := before[name]; len(a.Kinds) > 0 {
+		a := before[name]
+		if slices.ContainsFunc(a.Kinds, func(kind string) bool { return x.freezes(kind, a.Queue) }) {
+			m.Summaries[name] = a
+			continue
+		}
+		if len(a.Kinds) > 0 {
 			notice := Notice{Job: name, Kind: Recovered, Since: now.UTC(), Detected: now.UTC(), Labels: a.Labels, Link: a.Link, receivers: a.Receivers}
 			if a.Example == "" {
 				notice.Problem = "any jobs that still have the problem are reported one by one"

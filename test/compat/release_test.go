@@ -85,6 +85,7 @@ func checksFor(commit string) map[string]check {
 			"archived-audit":      testArchivedAudit(commit),
 			"declarations":        testDeclarations,
 			"split-notifications": testSplitNotifications,
+			"failure-streak":      testFailureStreak,
 		})
 	} else {
 		maps.Copy(checks, map[string]check{

@@ -24,7 +24,8 @@ func New(env *cmdutil.Env) *cli.Command {
 			Description: `Pods that run with --notify-file notify the receivers in that file when a job fails with no retries
 left, has no pod that can run it, has not succeeded for too long, or recovers.
 
-This command sends a test notification to each receiver. The exit code is 1 if any delivery fails.
+This command sends a test notification to each receiver. If the receiver opens incidents, as PagerDuty
+does, a second notification resolves the test incident. The exit code is 1 if any delivery fails.
 
   # notify.yaml
   receivers:

@@ -1,0 +1,92 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// TestNotificationsContinueDuringAHold lets a run fail after the hold has begun. The receiver is a
+// handler whose first attempt fails, so the delivery job and its retry must run as well.
+func TestNotificationsContinueDuringAHold(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := &rig{t: t, store: memory.New()}
+		pages := make(chan string, 100)
+		r.s = startPod(t, r.store, func() bool { return false }, func(s *core.Scheduler) {
+			s.Handle(JobID, notifier(t, r.store, s, Receiver{Handler: "page", Body: "{{.Title}}"}).Run)
+			s.Handle("long", func(context.Context, core.Run) error {
+				<-time.After(time.Minute)
+				return errors.New("the database is gone")
+			})
+			s.Handle("page", func(_ context.Context, run core.Run) error {
+				if run.Attempt == 1 {
+					return errors.New("the line is busy")
+				}
+				pages <- string(run.Payload.Bytes())
+				return nil
+			})
+		})
+		tick := core.Job{ID: "tick", Handler: "bad", Schedule: core.Every(20 * time.Second), Labels: map[string]string{LabelWithin: "1m"}}
+		r.must(r.s.Put(t.Context(), Job(), tick, core.Job{ID: "long", Schedule: core.Manual()}))
+		_, err := r.s.RunNow(t.Context(), "long")
+		r.must(err)
+		<-time.After(30 * time.Second)
+
+		r.must(r.s.Hold(t.Context(), core.Hold{Reason: "upgrade"}))
+		<-time.After(2 * time.Second)
+		r.must(r.s.Put(t.Context(), core.Job{ID: "unserved", Handler: "stopped", Schedule: core.Every(time.Second)}))
+		_, err = r.s.Enqueue(t.Context(), core.Task{Handler: "bad"})
+		r.must(err)
+		<-time.After(5 * time.Minute)
+		if len(pages) != 1 || <-pages != "long failed" {
+			t.Fatalf("the hold must cause no alert, and must not hide the failure; %d pages are left", len(pages))
+		}
+
+		r.must(r.s.Delete(t.Context(), "unserved"))
+		r.must(r.s.EndHold(t.Context(), ""))
+		<-time.After(3 * time.Minute)
+		if len(pages) > 0 {
+			t.Errorf("the end of the hold caused the page %q", <-pages)
+		}
+	})
+}
+
+func TestHoldResolvesNoAlert(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://all"})
+		r.must(r.s.Put(t.Context(), core.Job{ID: "job", Handler: "missing", Schedule: core.Every(time.Second), Labels: map[string]string{LabelWithin: "1m"}}))
+		_, err := r.s.Enqueue(t.Context(), core.Task{Handler: "missing"})
+		r.must(err)
+		r.wantChecks(8, "job silent", "job unserved", "missing~* (queue default) unserved")
+		r.must(r.s.Hold(t.Context(), core.Hold{Reason: "upgrade"}))
+		r.wantChecks(8)
+		r.must(r.s.EndHold(t.Context(), ""))
+		r.wantChecks(8)
+	})
+}
+
+func TestHoldOnlyPostponesTheSuccessDeadline(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://all"})
+		for _, queue := range []string{core.DefaultQueue, "other"} {
+			job := core.Job{ID: queue, Queue: queue, Handler: "bad", Schedule: core.Manual(), Labels: map[string]string{LabelWithin: "3m"}}
+			r.must(r.s.Put(t.Context(), job))
+		}
+		r.wantChecks(8) // two minutes
+		r.must(r.s.Hold(t.Context(), core.Hold{Queue: core.DefaultQueue, Reason: "upgrade"}))
+		r.wantChecks(8, "other silent")
+		r.must(r.s.Hold(t.Context(), core.Hold{Queue: core.DefaultQueue, Reason: "extended"}))
+		r.wantChecks(8)
+		r.must(r.s.EndHold(t.Context(), core.DefaultQueue))
+		r.wantChecks(5)
+		r.wantChecks(1, "default silent")
+	})
+}
