@@ -19,7 +19,7 @@ func Streak(j *core.JobStatus) core.FailureStreak {
 	}
 	// The status may come from an older server, which reports no streak.
 	failures := j.Counts.Failed + j.Counts.TimedOut + j.Counts.Lost
-	visible.AtLeast = !ended && visible.Times > 0 && failures > uint64(visible.Times) //nolint:gosec // a count is never negative
+	visible.AtLeast = !ended && visible.Times > 0 && failures > uint64(visible.Times)
 	return visible
 }
 
