@@ -160,17 +160,9 @@ func publicProgress(p step.Progress) Progress {
 	return Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips}
 }
 
-func (h *Hold) internal() *records.Hold {
-	return &records.Hold{Queue: h.Queue, Reason: h.Reason, Until: h.Until, Since: h.Since, By: h.By, Monitoring: !h.Strict}
-}
-
-func publicHold(h records.Hold) Hold {
-	return Hold{Queue: h.Queue, Reason: h.Reason, Until: h.Until, Since: h.Since, By: h.By, Strict: !h.Monitoring}
-}
-
 func publicMaintenance(m records.Maintenance) Maintenance {
 	return Maintenance{
-		Holds:   convertAll(m.Holds, publicHold),
+		Holds:   convertAll(m.Holds, func(h records.Hold) Hold { return Hold(h) }),
 		Cordons: convertAll(m.Cordons, func(c records.Cordon) Cordon { return Cordon(c) }),
 	}
 }

@@ -44,7 +44,7 @@ type Hold struct {
 }
 
 // Covers reports whether the hold applies to the queue.
-func (h *Hold) Covers(queue string) bool { return h.internal().Covers(queue) }
+func (h *Hold) Covers(queue string) bool { return (*records.Hold)(h).Covers(queue) }
 
 // Stops reports whether the hold keeps the job from starting.
 func (h *Hold) Stops(job *Job) bool {
@@ -104,7 +104,7 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	}
 
 	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.auditDetail(), func(m *records.Maintenance, now clock.Micros) error {
-		h := *h.internal()
+		h := records.Hold(h)
 		if h.Ended(now) {
 			return &FieldError{
 				Field:   "until",

@@ -44,7 +44,7 @@ func (e *endpoint) restoreMaintenance(ctx context.Context, rec *storetype.Record
 		return err
 	}
 	for i := range arrived.Holds {
-		arrived.Holds[i].Monitoring = false
+		arrived.Holds[i].Strict = true
 	}
 	return e.receiveMaintenance(ctx, arrived)
 }

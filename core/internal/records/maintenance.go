@@ -2,10 +2,12 @@ package records
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -28,12 +30,34 @@ type Hold struct {
 	Queue  string    `json:"queue,omitempty"`
 	Reason string    `json:"reason"`
 	Until  time.Time `json:"until,omitzero"`
+	Strict bool      `json:"-"` // also stops the monitoring jobs; see storedHold
 	Since  time.Time `json:"since,omitzero"`
 	By     string    `json:"by,omitempty"`
+}
 
-	// Monitoring lets the monitoring jobs continue. Version 0.3.0 neither sets nor preserves it, so a
-	// hold that it has written stops every job, as its user expects.
+// holdFields has the fields of a Hold without its methods.
+type holdFields Hold
+
+// A storedHold records the opposite of Strict. Version 0.3.0 neither sets nor preserves that field,
+// so a hold that it has written stops every job, as its user expects.
+type storedHold struct {
+	holdFields
+
 	Monitoring bool `json:"monitoring,omitempty"`
+}
+
+// MarshalJSON returns the stored form of the hold.
+func (h *Hold) MarshalJSON() ([]byte, error) {
+	return format.MarshalPlain(storedHold{holdFields: holdFields(*h), Monitoring: !h.Strict}), nil
+}
+
+// UnmarshalJSON is the inverse of MarshalJSON.
+func (h *Hold) UnmarshalJSON(b []byte) error {
+	var stored storedHold
+	err := json.Unmarshal(b, &stored)
+	*h = Hold(stored.holdFields)
+	h.Strict = !stored.Monitoring
+	return err //nolint:wrapcheck // the caller names the record
 }
 
 // A Cordon stops the pods with a given name from starting runs.
@@ -59,7 +83,7 @@ func (m *Maintenance) OnHold(queue string, now clock.Micros) bool {
 
 // OnStrictHold reports whether a hold also stops the queue's monitoring jobs. m may be nil.
 func (m *Maintenance) OnStrictHold(queue string, now clock.Micros) bool {
-	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return !h.Monitoring && h.Covers(queue) && !h.Ended(now) })
+	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return h.Strict && h.Covers(queue) && !h.Ended(now) })
 }
 
 // Cordoned reports whether the named pod is cordoned. m may be nil.
