@@ -135,6 +135,11 @@ type Pod struct {
 	Archive       *ArchiveStatus `json:"archive,omitempty"` // nil if the pod has no archive, or runs version 0.3.0 or earlier
 	ArchiveFormat int            `json:"-"`                 // highest format of archives that the pod's version reads; 0 for none
 
+	// Monitors is false for pods of version 0.3.0 or earlier, which run no monitoring jobs during a
+	// hold (see [Job.IsMonitoring]) and whose notifications name an incident by the bare job ID.
+	Monitors     bool     `json:"monitors,omitzero"`
+	HeldStrictly []string `json:"held_strictly,omitempty"` // the queues in Held whose hold is strict
+
 	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
 }
 
@@ -176,6 +181,8 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			Draining:          info.Draining,
 			ClockOff:          info.ClockOff,
 			Held:              info.Held,
+			HeldStrictly:      info.HeldStrictly,
+			Monitors:          info.Monitors,
 			Finishing:         info.Finishing,
 			Cordoned:          info.Cordoned,
 			Outdated:          !info.Migrates,

@@ -33,9 +33,14 @@ type Notice struct {
 	Problem string            `json:"problem,omitempty"`
 	Remedy  string            `json:"remedy,omitempty"`
 	Since   time.Time         `json:"since"`
-	Times   int               `json:"times,omitempty"` // number of consecutive failures
+	Times   int               `json:"times,omitempty"`   // number of consecutive failures
+	AtLeast bool              `json:"at_least,omitzero"` // there may have been more failures than Times, and before Since
 	Labels  map[string]string `json:"labels,omitempty"`
 	Link    string            `json:"link,omitempty"` // URL of the job's dashboard page, if Config.Dashboard is set
+
+	// Incident is a deduplication key of at most 255 bytes. It is the same for a problem, its reminders
+	// and its recovery, and differs between clusters that have a job with the same ID.
+	Incident string `json:"incident,omitempty"`
 
 	// Tasks is the number of newly failed or overdue tasks, if the notice is about the tasks of one
 	// handler. Job then begins with a pattern of their IDs, such as "mail~*". Labels belongs to the
@@ -63,7 +68,7 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 	}
 	return Notice{
 		Job: j.ID, Kind: t.kind, Problem: explain.Brief(t.problem), Remedy: t.remedy,
-		Since: since.UTC(), Detected: now.UTC(), Times: t.times, Labels: tracelabel.Without(j.Labels),
+		Since: since.UTC(), Detected: now.UTC(), Times: t.times, AtLeast: t.atLeast, Labels: tracelabel.Without(j.Labels),
 		about: subjectOf(&j.Job),
 	}
 }
@@ -90,7 +95,7 @@ func (n *Notice) line() string {
 		text += " " + wordings()[i].one
 	}
 	if n.Times > 1 {
-		text += fmt.Sprintf(" %d times in a row", n.Times)
+		text += " " + explain.InARow(core.FailureStreak{Times: n.Times, AtLeast: n.AtLeast})
 	}
 	if n.Problem != "" {
 		text += ": " + n.Problem
