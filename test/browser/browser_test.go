@@ -241,7 +241,7 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 	v := newVisitor(t, web.Options{Token: "a-long-token", ReadToken: "a-token-to-read"})
 	v.put(hourly("a", "work"))
 	v.do("come without a token", desktop(), navigate(v.base+"#/jobs/a"), see("Sign in"))
-	v.do("guess", typeIn("dialog [name=token]", "x"), click("dialog .main"), see("The token is missing or wrong"))
+	v.do("guess", typeIn("dialog [name=token]", "x"), click("dialog .main"), see("The token is unknown or has been revoked"))
 	v.do("read", typeIn("dialog [name=token]", "a-token-to-read"), click("dialog .main"), see("Definition"), see("read only"))
 	if evaluate[bool](v, `!!document.querySelector("[data-do=run], [href^='#/edit']")`) {
 		t.Error("a read-only user sees action buttons")
