@@ -191,7 +191,7 @@ func (d directory) identity() (string, error) {
 	if err := os.Link(candidate, name); err != nil && !errors.Is(err, fs.ErrExist) {
 		_ = os.Rename(candidate, name) // the next read reports a failure
 	}
-	_ = os.Remove(candidate)      // a leftover is harmless
+	_ = os.Remove(candidate) // a leftover is harmless
 	data, err = os.ReadFile(name)
 	return string(data), wrapFile(err)
 }

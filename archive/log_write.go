@@ -12,18 +12,17 @@ import (
 const (
 	openMemory = 16 << 20 // bytes in unfinished chunks, above which chunks end at smallChunk
 	smallChunk = 64 << 10
-	largeChunk = 256 << 10         // smaller chunks are packed into segments
-	bufferSize = chunkSize + 8<<10 // also holds a chunk that compression has enlarged
+	largeChunk = 256 << 10 // smaller chunks are packed into segments
 )
 
 // buffers holds buffers for large chunks, so that a fast job produces no garbage.
-var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }} //nolint:gochecknoglobals // a pool
+var buffers = sync.Pool{New: func() any { return new([chunkSize]byte) }} //nolint:gochecknoglobals // a pool
 
-func newBuffer() []byte { return buffers.Get().(*[bufferSize]byte)[:0] } //nolint:forcetypeassert // the pool has one type
+func newBuffer() []byte { return buffers.Get().(*[chunkSize]byte)[:0] } //nolint:forcetypeassert // the pool has one type
 
 func recycle(b []byte) {
-	if cap(b) == bufferSize {
-		buffers.Put((*[bufferSize]byte)(b[:bufferSize]))
+	if cap(b) == chunkSize {
+		buffers.Put((*[chunkSize]byte)(b[:chunkSize]))
 	}
 }
 

@@ -113,12 +113,13 @@ func (b *bucket) wrap(err error) error {
 
 func (*bucket) blockSize() int64 { return 0 }
 
-// put sends a checksum, because a bucket with Object Lock refuses uploads without one.
+// put sends a checksum, because a bucket with Object Lock refuses uploads without one. The request's
+// signature covers that checksum, so the content needs no signature of its own.
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	info, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
-		minio.PutObjectOptions{ContentType: "application/zstd", DisableMultipart: true, SendContentMd5: true})
+		minio.PutObjectOptions{ContentType: "application/zstd", DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true})
 	if info.VersionID != "" && info.VersionID != "null" {
 		b.versioned.Store(true)
 	}

@@ -158,6 +158,7 @@ func (q *uploadQueue) release(chunks []*queuedChunk) {
 		}
 		q.inMemory.Add(-int64(cap(c.data)))
 		recycle(c.data)
+		c.data = nil
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -166,29 +167,27 @@ func (q *uploadQueue) release(chunks []*queuedChunk) {
 
 // uploadChunks uploads queued chunks until the writer has stopped and the queue is empty.
 func (w *Writer) uploadChunks(ctx context.Context) {
+	var o newObject // its buffer is reused, so that a fast job produces no garbage
 	for u := w.queue.next(); u != nil; u = w.queue.next() {
-		if err := w.upload(ctx, u); err != nil {
+		var err error
+		o, err = w.encode(ctx, u, o.data[:0])
+		w.queue.release(u.chunks)
+		if err == nil {
+			err = w.upload(ctx, &o)
+		}
+		if err != nil {
 			for _, c := range u.chunks {
 				w.health.noteDropped(c.size, err)
 			}
 		}
-		w.queue.release(u.chunks)
 	}
 }
 
 // upload stores an object, and retries until ctx ends.
-func (w *Writer) upload(ctx context.Context, u *upload) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	o, err := w.encode(u)
-	if err != nil {
-		return err
-	}
+func (w *Writer) upload(ctx context.Context, o *newObject) error {
 	for wait := time.Second; ; wait = min(2*wait, maxBackoff) {
-		err := w.put(ctx, o)
+		err := w.put(ctx, *o)
 		if err == nil {
-			recycle(o.data)
 			return nil
 		}
 		o.data = bytes.Clone(o.data) // the HTTP transport may still hold the old buffer, which must not be reused
@@ -198,7 +197,14 @@ func (w *Writer) upload(ctx context.Context, u *upload) error {
 	}
 }
 
-func (w *Writer) encode(u *upload) (newObject, error) {
+// encode compresses an upload, and may use buf for the result. Only a few calls run at once, because
+// each may need a large buffer for the spooled output.
+func (w *Writer) encode(ctx context.Context, u *upload, buf []byte) (newObject, error) {
+	w.encoding <- struct{}{}
+	defer func() { <-w.encoding }()
+	if err := ctx.Err(); err != nil {
+		return newObject{}, err
+	}
 	chunks := make([]packedChunk, len(u.chunks))
 	for i, c := range u.chunks {
 		chunks[i] = c.packedChunk
@@ -219,5 +225,5 @@ func (w *Writer) encode(u *upload) (newObject, error) {
 		return w.archive.encodeSegment(chunks, time.Now().UnixMicro(), u.weight >= w.limits.segmentWeight()), nil
 	}
 	c := &chunks[0]
-	return newObject{key: c.run.folder() + "/" + c.name(), data: w.archive.encoder().EncodeAll(c.data, newBuffer())}, nil
+	return newObject{key: c.run.folder() + "/" + c.name(), data: w.archive.encoder().EncodeAll(c.data, buf)}, nil
 }

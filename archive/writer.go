@@ -59,8 +59,9 @@ type Writer struct {
 	health       health
 	upkeep       *upkeep
 
-	buffered atomic.Int64 // bytes in unfinished chunks
-	packs    atomic.Bool  // see noteFleet
+	encoding chan struct{} // semaphore
+	buffered atomic.Int64  // bytes in unfinished chunks
+	packs    atomic.Bool   // see noteFleet
 
 	stopPolling, abort context.CancelFunc
 	uploading          sync.WaitGroup
@@ -90,6 +91,7 @@ func NewWriter(a *Archive, opts *WriterOptions) *Writer {
 		outcomes:     outcomeQueue{flushNow: make(chan struct{}, 1)},
 		backpressure: backpressure{limits: limits, reportNow: make(chan struct{}, 1), uploads: uploads{small: map[string]int{}}},
 		health:       health{log: o.Logger},
+		encoding:     make(chan struct{}, concurrentEncoders),
 		open:         map[*logWriter]bool{},
 	}
 	w.queue.ready.L = &w.queue.mu
