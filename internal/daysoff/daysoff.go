@@ -95,7 +95,7 @@ func (*Error) Is(target error) bool { return target == core.ErrInvalid }
 //
 // For an iCalendar file, Read ignores events that ended before last year. It expands recurring
 // events to the end of the tenth year after o.Now. For a list or a table, it omits the dates before
-// 1970 and adds a warning.
+// 1970 and adds a warning, but rejects a range of more than a year that crosses into 1970.
 func Read(ctx context.Context, name string, r io.Reader, o Options) (*File, error) {
 	b, err := newBuilder(ctx, name, o)
 	if err != nil {

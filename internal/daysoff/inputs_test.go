@@ -136,6 +136,11 @@ func TestDatesBefore1970(t *testing.T) {
 	expect(t, "1969-12-24..1970-01-01 closed", Options{}, "1970-01-01 closed", warning)
 	expect(t, "date,name\n25.12.1900,Christmas\n01.01.2030,New Year", Options{}, newYear, warning)
 	expect(t, "25 Dec 1950\n12/25/1951\n"+newYear, Options{}, newYear, warning)
+	expect(t, "1900-01-01..1969-12-31 old\n"+newYear, Options{}, newYear, warning)
+	expect(t, "1969-01-01..1970-01-01 closed", Options{}, "1970-01-01 closed", warning)
+	for _, mistyped := range []string{"1968-12-31..1970-01-01", "1026-12-24..2026-12-26", "start,end\n24.12.1026,26.12.2026"} {
+		expect(t, mistyped, Options{}, "", "begins before 1970 and is longer than a year")
+	}
 	expect(t, "1969-02-30", Options{}, "", "is not a valid date")
 	expect(t, "1969-12-31..1969-12-24", Options{}, "", "ends before it begins")
 	expect(t, "1969-12-31 old\n"+newYear, Options{Exclude: []string{"old"}}, newYear, "")

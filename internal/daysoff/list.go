@@ -18,6 +18,10 @@ import (
 // maxRow limits a line or a CSV record, in bytes.
 const maxRow = 64 << 10
 
+// maxDaysAcross1970 limits a range that begins before 1970 and ends later. A longer range is probably
+// a mistyped year, which would exclude every day up to its end.
+const maxDaysAcross1970 = 366
+
 // A listReader reads a plain list or a CSV table.
 type listReader struct {
 	*builder
@@ -119,6 +123,11 @@ func (l *listReader) entry(dates, name, details string) {
 	}
 	if last < first {
 		l.fail(l.line, fmt.Sprintf("%s..%s ends before it begins", parts[1], parts[2]), "swap the two dates")
+		return
+	}
+	if first < 0 && last >= 0 && last-first >= maxDaysAcross1970 {
+		l.fail(l.line, fmt.Sprintf("%s..%s begins before 1970 and is longer than a year", parts[1], parts[2]),
+			"correct the year of the first date, or begin the range on 1970-01-01 or later")
 		return
 	}
 	if first < 0 {
