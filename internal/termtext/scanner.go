@@ -114,18 +114,27 @@ func IsControl(r rune) bool {
 }
 
 var (
-	// sequenceEnd matches the end of a control sequence or of a string, such as a hyperlink.
-	sequenceEnd = regexp.MustCompile(`^(?:\[?[0-9;:]*[mK]|\[?\?[0-9]+[hl]|\[[0-9;]+[A-J]|\(B|[^\x1b\r\n\a]*(?:\a|\x1b\\))`)
+	// stringEnd matches the end of a string, such as a title or a hyperlink. Ordinary text can also
+	// end with a bell, so a bell counts only after the number of an OSC command.
+	stringEnd = regexp.MustCompile(`^(?:(?:\][0-9]+|[0-28]);[^\x1b\r\n\a]*\a|[^\x1b\r\n\a]*\x1b\\)`)
+
+	// sequenceEnd matches the end of a control sequence.
+	sequenceEnd = regexp.MustCompile(`^(?:\[?[0-9;:]*[mK]|\[?\?[0-9]+[hl]|\[[0-9;]+[A-J]|\(B)`)
 
 	// certainEnd matches the ends that are unlikely to be ordinary text, unlike the "5m" of "5ms".
-	certainEnd = regexp.MustCompile(`[0-9][;:]|\[[0-9?]|^0m|\a`)
+	certainEnd = regexp.MustCompile(`[0-9][;:]|\[[0-9?]|^0m`)
 )
 
 // TrimCut prepares the tail of a longer output for rendering. It removes the remainder of a
 // character or an escape sequence whose start was cut off.
 func TrimCut(tail string) string {
 	tail = strings.TrimLeft(tail, "\uFFFD") // also matches invalid bytes
-	end := sequenceEnd.FindString(tail)
+	start := tail[:min(len(tail), maxSequence)]
+	end := stringEnd.FindString(start)
+	if end != "" {
+		return tail[len(end):]
+	}
+	end = sequenceEnd.FindString(start)
 	if strings.IndexByte(tail, esc) >= 0 || certainEnd.MatchString(end) {
 		return tail[len(end):]
 	}

@@ -75,7 +75,7 @@ func TestStyles(t *testing.T) {
 
 func TestTrimCut(t *testing.T) {
 	t.Parallel()
-	for _, sequence := range []string{"\x1b[1;38;5;208m", "\x1b[2K", "\x1b]0;title\a", "€"} {
+	for _, sequence := range []string{"\x1b[1;38;5;208m", "\x1b[2K", "€"} {
 		for cut := range len(sequence) {
 			tail := sequence[cut:] + "text\x1b[0m"
 			if got := Plain(TrimCut(tail)); got != "text" && tail != "€text\x1b[0m" {
@@ -83,9 +83,19 @@ func TestTrimCut(t *testing.T) {
 			}
 		}
 	}
-	for _, tail := range []string{"5ms later", "[main] started", "message", "[INFO] \x1b[1mx"} {
+	dots := func(n int) string { return strings.Repeat(".", n) }
+	for _, end := range []string{"]0;title\a", "0;my title\a", "]1337;x\a", "ple.com/\x1b\\", "0;" + dots(maxSequence-3) + "\a"} {
+		if got := TrimCut(end + "text"); got != "text" {
+			t.Errorf("%.40q became %.40q", end, got)
+		}
+	}
+	for _, tail := range []string{
+		"5ms later", "[main] started", "message", "[INFO] \x1b[1mx",
+		"ERROR: disk full\a\n", "ERROR\a\x1b[0m", dots(20_000) + "ERROR: disk full\a\n", "0;" + dots(maxSequence-2) + "\a",
+		dots(maxSequence) + "\x1b\\",
+	} {
 		if got := TrimCut(tail); got != tail {
-			t.Errorf("%q became %q", tail, got)
+			t.Errorf("%.40q became %.40q", tail, got)
 		}
 	}
 }
