@@ -11,9 +11,12 @@ import (
 // redacted is the text that replaces a secret.
 const redacted = "***"
 
-// maxHeld limits the output that a redactor buffers while only escape sequences follow the start of a
-// secret. At the limit, that start is masked.
+// maxHeld limits the output that a redactor buffers while only hidden bytes follow the start of a
+// secret. At the limit, that start is masked if it is substantial, and is released otherwise.
 const maxHeld = 16 << 10
+
+// isSubstantial reports whether the first n bytes of secret are too many to be a coincidence.
+func isSubstantial(n int, secret string) bool { return n >= 4 && 2*n >= len(secret) }
 
 // A redactor is a writer that masks secrets, including secrets that are split across writes or by
 // escape sequences. It buffers any trailing bytes that could be the start of a secret, so the caller
@@ -22,6 +25,7 @@ type redactor struct {
 	to      io.Writer
 	secrets []string
 	first   *secretIndex
+	masker  *rewriteMasker // receives the output if there are secrets
 
 	mu      sync.Mutex
 	scanner termtext.Scanner
@@ -42,7 +46,7 @@ func newRedactor(to io.Writer, secrets []string) *redactor {
 		r.first[s[0]] = append(r.first[s[0]], s)
 	}
 	if len(secrets) > 0 {
-		r.to = newRewriteMasker(to, r.first)
+		r.masker = newRewriteMasker(to, r.first)
 	}
 	return r
 }
@@ -95,8 +99,8 @@ func (r *redactor) flush(last bool) error { //nolint:revive // last marks the en
 	if len(out) == 0 {
 		return nil
 	}
-	_, err := r.to.Write(out)
-	return err //nolint:wrapcheck // pass the writer's error through unchanged
+	_, err := r.masker.Write(out)
+	return err
 }
 
 // matchPrefix returns the length of the longest secret that is a prefix of b. The more result
@@ -129,9 +133,13 @@ func (r *redactor) matchSplit(start int) (n int, more bool) {
 			}
 			matched++
 		}
-		if matched == len(s) || end-start-matched == maxHeld {
+		atLimit := end-start-matched == maxHeld
+		switch {
+		case matched == len(s), atLimit && isSubstantial(matched, s):
 			n = max(n, end-start)
-		} else if end == len(r.held) {
+		case atLimit:
+			r.masker.checkAll = true // the rest of the secret may still follow
+		case end == len(r.held):
 			more = true
 		}
 	}

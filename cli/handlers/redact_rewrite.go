@@ -14,43 +14,79 @@ type rewriteMasker struct {
 	to       io.Writer
 	secrets  *secretIndex
 	renderer *termtext.Renderer
+	checkAll bool // a row can show a secret even if it has not been rewritten
+
+	// If the current row continues a wrapped row, a secret can start in that row.
+	wrapped          []byte // the end of the wrapped row
+	wrappedRewritten bool
+	longest          int // length of the longest secret
 }
 
 func newRewriteMasker(to io.Writer, secrets *secretIndex) *rewriteMasker {
-	return &rewriteMasker{to: to, secrets: secrets, renderer: termtext.NewRenderer(func(termtext.Line, bool) {})}
+	m := &rewriteMasker{to: to, secrets: secrets}
+	m.renderer = termtext.NewRenderer(m.endRow)
+	for _, list := range secrets {
+		for _, secret := range list {
+			m.longest = max(m.longest, len(secret))
+		}
+	}
+	return m
 }
 
+func (m *rewriteMasker) endRow(row termtext.Line, wrapped bool) {
+	m.wrapped = m.wrapped[:0]
+	m.wrappedRewritten = wrapped && m.renderer.Rewritten()
+	if wrapped {
+		m.wrapped = row[max(0, len(row)-m.longest):].AppendText(m.wrapped)
+	}
+}
+
+// Write corrects a row at the end of p, and before a newline or a wrap puts the row out of reach.
 func (m *rewriteMasker) Write(p []byte) (int, error) {
 	out := make([]byte, 0, len(p))
+	send := func(output []byte) {
+		m.renderer.Feed(output)
+		out = append(out, output...)
+	}
 	for line := range bytes.Lines(p) {
 		text := bytes.TrimSuffix(line, []byte("\n"))
-		m.renderer.Feed(text)
-		end := append(m.correction(), line[len(text):]...)
-		m.renderer.Feed(end)
-		out = append(out, text...)
-		out = append(out, end...)
+		newline := line[len(text):]
+		for len(text) > 0 {
+			if m.renderer.Room() == 0 {
+				send(m.correction())
+			}
+			n := min(len(text), max(m.renderer.Room(), 1))
+			send(text[:n])
+			text = text[n:]
+		}
+		send(m.correction())
+		send(newline)
 	}
 	_, err := m.to.Write(out)
 	return len(p), err
 }
 
-// correction returns the output that replaces the current line, or nil if the line shows no secret.
+// correction returns the output that replaces the current row, or nil if the row shows no secret.
 func (m *rewriteMasker) correction() []byte {
-	text := m.renderer.Rewritten().AppendText(nil)
+	if !m.checkAll && !m.wrappedRewritten && !m.renderer.Rewritten() {
+		return nil
+	}
+	start := len(m.wrapped)
+	text := m.renderer.Row().AppendText(bytes.Clone(m.wrapped))
 	var masked []byte
 	covered := 0 // end of the latest secret
 	for i := range text {
 		n, _ := m.secrets.matchPrefix(text[i:])
 		switch {
-		case i < covered:
-		case n > 0:
+		case i < start, i > start && i < covered:
+		case n > 0, i < covered:
 			masked = append(masked, redacted...)
 		default:
 			masked = append(masked, text[i])
 		}
 		covered = max(covered, i+n)
 	}
-	if bytes.Equal(masked, text) {
+	if bytes.Equal(masked, text[start:]) {
 		return nil
 	}
 	return append([]byte("\r\x1b[2K"), masked...)

@@ -54,9 +54,62 @@ func TestRedactorHoldsLimitedOutput(t *testing.T) {
 	if got := redactInParts(t, "hun"+colors[4:]+"gry", 1000); got != "hun"+colors[4:]+"gry" {
 		t.Errorf("below the limit, the output shows %q", termtext.Plain(got))
 	}
-	if got := redactInParts(t, "hun"+colors+"ter2", 1000); got != "***"+colors+"ter2" {
-		t.Errorf("at the limit, the output shows %q", termtext.Plain(got))
+	for output, want := range map[string]string{
+		"hunt" + colors + "er2": "***" + colors + "er2",
+		"hun" + colors + "gry":  "hun" + colors + "gry",
+		"hun" + colors + "ter2": "hun" + colors + "ter2\r\x1b[2K***",
+	} {
+		if got := redactInParts(t, output, 1000); got != want {
+			t.Errorf("at the limit, the output shows %q, want %q", termtext.Plain(got), termtext.Plain(want))
+		}
 	}
+}
+
+// TestRedactorMasksBeforeARowWraps moves a rewritten secret across the end of a row.
+func TestRedactorMasksBeforeARowWraps(t *testing.T) {
+	t.Parallel()
+	dots := func(n int) string { return strings.Repeat(".", n) }
+	for _, filler := range []string{".", "é", "\xc3"} {
+		after := strings.Repeat(filler, termtext.Width)
+		for _, before := range []int{0, termtext.Width - 8, termtext.Width - 7, termtext.Width - 6, termtext.Width - 4, termtext.Width - 3} {
+			output := dots(before) + "hunX\bter2" + after + "\n"
+			got := termtext.Plain(redactInParts(t, output, len(output)))
+			if strings.Contains(got, "er2") || !strings.Contains(got, redacted) {
+				t.Errorf("after %d characters and before %q, the output shows %.20q", before, filler, got[before:])
+			}
+		}
+	}
+}
+
+// FuzzRedactorKeepsOtherOutput checks that output without a secret passes byte for byte, even if
+// more hidden bytes interrupt it than a redactor holds.
+func FuzzRedactorKeepsOtherOutput(f *testing.F) {
+	f.Add("h", "", uint16(20_000), uint8(0))
+	f.Add("hun", "ter", uint16(maxHeld), uint8(200))
+	f.Add("hunter", "3", uint16(100), uint8(9))
+	f.Add("\x1b[1mhu\xff\rh", "\b\x1b]ner", uint16(maxHeld+1), uint8(9))
+	f.Fuzz(func(t *testing.T, before, after string, zeros uint16, size uint8) {
+		output := before + strings.Repeat("\x00", int(zeros)) + after
+		needed := "hunter2"
+		if len(output) > maxHeld {
+			needed = "hunt" // the shortest substantial prefix
+		}
+		if couldShow(output, needed) {
+			return
+		}
+		if got := redactInParts(t, output, 64+int(size)*100); got != output {
+			t.Errorf("%q, %d zeros and %q became %.40q", before, zeros, after, got)
+		}
+	})
+}
+
+// couldShow reports whether output may show text. If output can move the cursor, any order of the
+// characters counts.
+func couldShow(output, text string) bool {
+	if strings.ContainsAny(output, "\r\b\x1b") {
+		return !strings.ContainsFunc(text, func(c rune) bool { return !strings.ContainsRune(output, c) })
+	}
+	return strings.Contains(string(slices.DeleteFunc([]byte(output), isSilent)), text)
 }
 
 func FuzzRedactor(f *testing.F) {

@@ -62,14 +62,15 @@ func (r *Renderer) Flush() {
 	r.style = Style{}
 }
 
-// Rewritten returns the current row if some of it has been overwritten or erased, and nil otherwise.
-// Only such a row can show adjacent characters that are not in that order in the output.
-func (r *Renderer) Rewritten() Line {
-	if !r.rewritten {
-		return nil
-	}
-	return r.row
-}
+// Row returns the current row, which is valid until the next call of Feed or Flush.
+func (r *Renderer) Row() Line { return r.row }
+
+// Rewritten reports whether some of the current row has been overwritten or erased. Only such a row
+// can show adjacent characters that are not in that order in the output.
+func (r *Renderer) Rewritten() bool { return r.rewritten }
+
+// Room returns a number of bytes that can be fed without wrapping the current row.
+func (r *Renderer) Room() int { return max(0, Width-r.column-len(r.partial)) }
 
 // Carry returns the prefix that lets the continuation of output be rendered separately. It consists
 // of the current style and any unfinished escape sequence.
