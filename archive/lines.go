@@ -31,7 +31,8 @@ type LinesQuery struct {
 }
 
 // A LinesPage is the result of a [LinesQuery]. A page ends after about 64 MiB or 512 objects, so it
-// can be short or empty although Next is set.
+// can be short or empty although Next is set. A search always reads the page's first line to its end.
+// Without a search, only the two ends of a line of more than 8 MiB or 256 objects are read.
 type LinesPage struct {
 	Log    Log          `json:"log"`
 	Lines  []Line       `json:"lines"`
@@ -82,15 +83,25 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 	if first < 0 {
 		first = len(x.chunks)
 	}
+	selected := &index{Log: x.Log, chunks: x.chunks[first:]}
+	var resumes map[int64]bool
+	if q.Search == "" {
+		selected.chunks, resumes = abridge(selected.chunks)
+	}
 	var read, end int64
-	for c, err := range a.contents(ctx, x, first) {
+	for c, err := range a.contents(ctx, selected, 0) {
 		if err != nil {
 			return LinesPage{}, err
 		}
-		if c.offset != end || read == 0 {
+		data := c.data
+		switch {
+		case resumes[c.offset]:
+			s.current.abridged = true
+			data = resume(data)
+		case c.offset != end, read == 0:
 			s.jump(c.line + 1)
 		}
-		s.scan(c.data)
+		s.scan(data)
 		end = c.end()
 		read += c.size
 		pause := read >= bytesPerSearch || c.requests >= requestsPerPage
@@ -187,6 +198,7 @@ func (s *lineScanner) addRow(row termtext.Line, wrapped bool) {
 func (s *lineScanner) endLine() {
 	line := &s.current
 	line.number = s.number
+	line.cutEnd = line.cutEnd || line.abridged
 	switch {
 	case s.number < s.from:
 	case line.matched && s.full():

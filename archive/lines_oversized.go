@@ -1,0 +1,71 @@
+package archive
+
+import (
+	"bytes"
+	"slices"
+)
+
+// A line is oversized if its chunks exceed lineBudget. Such a line is usually a progress bar, and a
+// page without a search reads only endBudget at each of its ends.
+var (
+	lineBudget = readBudget{bytes: 8 << 20, requests: 256}
+	endBudget  = readBudget{bytes: chunkSize, requests: 16}
+)
+
+// A readBudget limits the cost of reading chunks.
+type readBudget struct {
+	bytes    int64
+	requests int
+}
+
+// covers returns how many of the chunks, counted from the first, b can pay for. The chunks may be in
+// reverse order.
+func (b readBudget) covers(chunks []chunk) int {
+	for i := range chunks {
+		c := &chunks[i]
+		b.bytes -= c.size
+		if i == 0 || c.at.segment == "" || c.at.segment != chunks[i-1].at.segment {
+			b.requests--
+		}
+		if b.bytes < 0 || b.requests < 0 {
+			return i
+		}
+	}
+	return len(chunks)
+}
+
+// abridge omits the middle of each oversized line. It returns the remaining chunks, and the offsets
+// of the chunks that follow an omission.
+func abridge(chunks []chunk) (kept []chunk, resumes map[int64]bool) {
+	resumes = map[int64]bool{}
+	for len(chunks) > 0 {
+		n := 1
+		for n < len(chunks) && chunks[0].lines == 0 && chunks[n].lines == 0 && chunks[n].line == chunks[0].line {
+			n++
+		}
+		line := chunks[:n]
+		chunks = chunks[n:]
+		if lineBudget.covers(line) == n {
+			kept = append(kept, line...)
+			continue
+		}
+		reversed := slices.Clone(line)
+		slices.Reverse(reversed)
+		tail := line[n-max(1, endBudget.covers(reversed)):]
+		kept = append(kept, line[:endBudget.covers(line)]...)
+		kept = append(kept, tail...)
+		resumes[tail[0].offset] = true
+	}
+	return kept, resumes
+}
+
+// resume prepares the output that follows an omission. If a carriage return follows, the line is
+// being redrawn, so rendering continues there. Otherwise an ellipsis marks the omission.
+func resume(data []byte) []byte {
+	const reset = "\x1b[m" // also ends an escape sequence that the omission has cut
+	at := bytes.IndexByte(data, '\r')
+	if at >= 0 {
+		return slices.Concat([]byte(reset), data[at:])
+	}
+	return slices.Concat([]byte(reset+" [...] "), data)
+}
