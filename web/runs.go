@@ -63,8 +63,8 @@ func (q *request) output() (any, error) {
 	return &runLog{RunLog: *log, OutputSpans: termtext.Spans(explain.Tail(log.Output, log.Wrote))}, nil
 }
 
-// A explanation adds the outcome's output and error, as a terminal would show them, to an
-// explanation.
+// An explanation adds the outcome's output and error, as a terminal would show them, to an
+// [explain.Explanation].
 type explanation struct {
 	explain.Explanation
 

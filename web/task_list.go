@@ -29,6 +29,8 @@ type taskRow struct {
 
 	PayloadPreview string `json:"payload_preview,omitempty"` // at most maxPayloadPreview bytes, as text
 	PayloadBytes   int    `json:"payload_bytes,omitempty"`
+
+	ErrorSpans []termtext.Span `json:"error_spans,omitempty"` // Error as a terminal would show it
 }
 
 // maxPayloadPreview bounds the size of a page of tasks with large payloads.
@@ -43,7 +45,7 @@ func (l *taskList) add(x *snapshot, j *core.JobStatus) {
 	}
 	if len(j.Recent) > 0 {
 		o := &j.Recent[0]
-		row.Ended, row.Attempts, row.Error = o.Ended, o.Attempt, termtext.Plain(o.Error)
+		row.Ended, row.Attempts, row.Error = o.Ended, o.Attempt, o.Error
 		if o.Started.IsZero() && o.Kind == core.TimedOut { // the deadline has passed before this attempt
 			row.Attempts = max(0, o.Attempt-1)
 		}
@@ -51,6 +53,7 @@ func (l *taskList) add(x *snapshot, j *core.JobStatus) {
 	if len(j.Pending) > 0 {
 		row.describeRun(&j.Pending[0])
 	}
+	row.ErrorSpans = termtext.Spans(row.Error)
 	l.Tasks = append(l.Tasks, row)
 }
 
@@ -61,7 +64,7 @@ func (row *taskRow) describeRun(r *core.RunStatus) {
 		row.Start, row.Attempts = orTime(r.At, r.Fire), max(0, r.Attempt-1)
 	}
 	if n := len(r.Attempts); n > 0 {
-		row.Error = termtext.Plain(r.Attempts[n-1].Error)
+		row.Error = r.Attempts[n-1].Error
 	}
 }
 

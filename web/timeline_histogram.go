@@ -8,7 +8,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A gap is a period in which no pod claimed the due triggers.
@@ -177,7 +176,7 @@ func (x *snapshot) binFire(j *core.JobStatus, p period) binFire {
 		}
 		f.Count = max(f.Count, 1)
 		if f.Kind == "" || explain.Bad(o.Kind) {
-			f.Kind, f.Text, f.Fire = kindOf(o), cmp.Or(termtext.Plain(o.Error), o.Reason, f.Text), o.Fire
+			f.Kind, f.Text, f.Fire = kindOf(o), cmp.Or(o.Error, o.Reason, f.Text), o.Fire
 		}
 	}
 	return f

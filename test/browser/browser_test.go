@@ -40,7 +40,8 @@ type visitor struct {
 }
 
 // startPod runs a pod on store until the test ends. Its handlers are work (succeeds), bad (fails),
-// long (runs until cancelled or the test ends), later (snoozes) and flaky (fails once).
+// long (runs until cancelled or the test ends), later (snoozes), flaky (fails once) and colored
+// (fails with coloredError).
 func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	t.Helper()
 	s, err := core.New(store, &core.Options{Name: "p", SessionTTL: waitfor.Limit, OnEvent: func(core.Event) {}})
@@ -69,6 +70,7 @@ func startPod(t *testing.T, store core.Store) *core.Scheduler {
 	})
 	s.Handle("later", func(context.Context, core.Run) error { return core.Snooze(time.Hour) })
 	s.Handle("bad", func(context.Context, core.Run) error { return errors.New("no luck") })
+	s.Handle("colored", func(context.Context, core.Run) error { return errors.New(coloredError) })
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -36,8 +38,38 @@ func visitArchive(t *testing.T, runs, lines int) *visitor {
 // returns when all runs have been archived.
 func visitRuns(t *testing.T, runs int, write func(io.Writer)) (v *visitor, wait func()) {
 	t.Helper()
+	return visitWatchedRuns(t, runs, new(watchedArchive), func(out io.Writer) error {
+		write(out)
+		return nil
+	})
+}
+
+// A watchedArchive counts the requests for lines, and can pretend that a log has not been uploaded.
+type watchedArchive struct {
+	archive.Reader
+
+	pending       atomic.Bool
+	reads, probes atomic.Int64 // a probe starts beyond the end of the log
+}
+
+func (a *watchedArchive) Lines(ctx context.Context, q archive.LinesQuery) (archive.LinesPage, error) {
+	if a.pending.Load() {
+		return archive.LinesPage{}, archive.ErrNoLog
+	}
+	if q.From == math.MaxInt32 {
+		a.probes.Add(1)
+	} else {
+		a.reads.Add(1)
+	}
+	return a.Reader.Lines(ctx, q)
+}
+
+// visitWatchedRuns is like visitRuns, but the dashboard reads through watched, and a run can fail.
+func visitWatchedRuns(t *testing.T, runs int, watched *watchedArchive, write func(io.Writer) error) (v *visitor, wait func()) {
+	t.Helper()
 	store := memory.New()
-	v = visit(t, store, web.Options{Archive: archive.NewFinder(store, nil)})
+	watched.Reader = archive.NewFinder(store, nil)
+	v = visit(t, store, web.Options{Archive: watched})
 	a, err := archive.Open(t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -53,10 +85,10 @@ func visitRuns(t *testing.T, runs int, write func(io.Writer)) (v *visitor, wait 
 	var left atomic.Int64
 	left.Store(int64(runs))
 	s.Handle("print", func(ctx context.Context, run core.Run) error {
-		write(run.Output())
+		result := write(run.Output())
 		if left.Add(-1) == 0 {
 			stop()
-			return nil
+			return result
 		}
 		_, err := s.RunNow(ctx, run.Job)
 		return err
@@ -101,7 +133,7 @@ func TestLogPage(t *testing.T) {
 	if size := evaluate[int](v, `fetch(document.querySelector("a[download]").href).then(r => r.text()).then(text => text.length)`); size != 5_000_000 {
 		t.Errorf("the download has %d bytes", size)
 	}
-	v.do("the archived runs", click("h1 a"), click(`a[href^="#/history/"]`), see("Archived runs of team/export"), click(`.needs a[href^="#/log/"]`), see("100,000 lines"))
+	v.do("the archived runs", click("h1 a"), click(`a[href^="#/history/"]`), see("Run history of team/export"), click(`.needs a[href^="#/log/"]`), see("100,000 lines"))
 	v.checkScriptErrors()
 }
 
@@ -198,5 +230,70 @@ func TestLogPageFollows(t *testing.T) {
 	if got := evaluate[string](v, `[Math.abs(scrollY - 500) < 60, document.querySelector("#seek input").value].join()`); got != "true,half typed" {
 		t.Errorf("the scroll position and the search are %q", got)
 	}
+	v.checkScriptErrors()
+}
+
+// TestFirstPageOfARunningLogLearnsOfItsEnd also checks that a poll reads no lines that the page does
+// not need.
+func TestFirstPageOfARunningLogLearnsOfItsEnd(t *testing.T) {
+	t.Parallel()
+	ended := make(chan struct{})
+	end := sync.OnceFunc(func() { close(ended) })
+	defer end()
+	var watched watchedArchive
+	v, _ := visitWatchedRuns(t, 1, &watched, func(out io.Writer) error {
+		fmt.Fprint(out, strings.Repeat("early\n", 300))
+		<-ended
+		fmt.Fprintln(out, "last")
+		return nil
+	})
+	v.do("the end of the log", desktop(), navigate(v.base+"#/log/team~export"), see("300 lines"), see("Still running"), see("Stop"))
+	reads := watched.reads.Load()
+	waitfor.Condition(t, "a poll", func() bool { return watched.probes.Load() > 0 })
+	v.do("the first page", click(`#jump a[href$="line=1"]`), wait(`!!document.querySelector('.log [data-k="1"]')`))
+	end()
+	v.do("the run ends", see("301 lines"), wait(`!/Still running|incomplete/.test(document.body.innerText)`))
+	if got := watched.reads.Load() - reads; got != 1 {
+		t.Errorf("the page read lines %d times, want only once for the first page", got)
+	}
+	v.checkScriptErrors()
+}
+
+// TestLogPageWaitsForTheUpload opens the log of a run that has ended before its output is archived.
+func TestLogPageWaitsForTheUpload(t *testing.T) {
+	t.Parallel()
+	var watched watchedArchive
+	watched.pending.Store(true)
+	v, archived := visitWatchedRuns(t, 1, &watched, func(out io.Writer) error {
+		_, err := fmt.Fprintln(out, "short run")
+		return err
+	})
+	archived()
+	v.do("too early", desktop(), navigate(v.base+"#/jobs/team~export"), click(`a[href^="#/history/"]`), click(`.needs a[href^="#/log/"]`), see("Checking again"))
+	watched.pending.Store(false)
+	v.do("the log", see("short run"), see("1 line"))
+	v.checkScriptErrors()
+}
+
+const coloredError = "10%\r\x1b[31mdisk\x1b[0m full"
+
+// TestColoredErrorsInLists shows an error with escape sequences in the run history and in a list of
+// tasks, whose JSON keeps the original text.
+func TestColoredErrorsInLists(t *testing.T) {
+	t.Parallel()
+	v, archived := visitWatchedRuns(t, 1, new(watchedArchive), func(io.Writer) error { return errors.New(coloredError) })
+	archived()
+	colored := wait(`document.querySelector("li .t-color")?.parentElement.textContent === "disk full"`)
+	v.do("the history", desktop(), navigate(v.base+"#/history/team~export"), colored)
+
+	task := core.Task{Handler: "colored", Retry: core.Retry{Max: 1, Delay: time.Hour}}
+	if _, err := v.s.EnqueueAll(t.Context(), []core.Task{task}); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"jobs/team~export/archived-runs", "tasks?handler=colored"} {
+		v.do(path, wait(fmt.Sprintf(`fetch("api/v1/%s").then(r => r.json()).then(list => window.first = (list.runs || list.tasks)[0]), window.first?.error === %q`, path, coloredError)),
+			wait(`window.first = null, true`))
+	}
+	v.do("the tasks", navigate(v.base+"#/tasks?state=retrying&handler=colored"), see("tasks of colored"), colored)
 	v.checkScriptErrors()
 }

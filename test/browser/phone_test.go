@@ -121,7 +121,7 @@ func TestDashboardOnPhone(t *testing.T) {
 		{"running-job", "#/jobs/" + job + "-busy", "Cancel this run", []string{"cancel"}},
 		{"paused-job", "#/jobs/" + job + "-up", "It stays paused", nil},
 		{"missing-job", "#/jobs/" + job + "-none", "not found", nil},
-		{"history", "#/history/" + job, "Archived runs of", nil},
+		{"history", "#/history/" + job, "Run history of", nil},
 		{"log", "#/log/" + job, "Download", nil},
 		{"tasks", "#/tasks?queue=" + longQueue, "1 attempt", []string{"bulk"}},
 		{"task", "#/jobs/" + longHandler + "," + job, "Definition", nil},

@@ -52,7 +52,7 @@ function render() {
 	const { job, log, error, query } = source;
 	const title = h('h1', 'Log of ', h('a', { href: link(job, query.fire) }, job));
 	const problem = error && sentence(error.message, error.remedy);
-	if (!log) return [title, h('p.lead', problem || 'Loading…'), source.live && h('p.soft', 'The job is running. This page will keep checking for its log.')];
+	if (!log) return [title, h('p.lead', problem || 'Loading…'), error && source.polling && h('p.soft', waitingNote())];
 	// The note about an incomplete log is the last one.
 	const notes = source.live ? source.notes.slice(0, -1) : source.notes;
 	return [
@@ -66,6 +66,11 @@ function render() {
 		problem && h('p.late', problem),
 		source.next > 0 && source.rows.length > 0 && h('p.acts', { id: 'onward' }, go('Next', { line: source.next, q: query.q })),
 	];
+}
+
+function waitingNote() {
+	if (source.live) return 'The job is running. This page will keep checking for its log.';
+	return 'A log can arrive a few seconds after its run has ended. Checking again…';
 }
 
 function searchForm() {

@@ -7,6 +7,10 @@ const maxRows = 2000;
 const pollInterval = 2000;
 // The end of a log can reach the archive a few seconds after the run has ended.
 const pollsAfterEnd = 5;
+// A search reads the whole last line, which can be a progress bar that has grown for hours.
+const pollsPerLineSearch = 15;
+// A request for this line returns the state of a log without reading any of its output.
+const beyondEnd = 2 ** 31 - 1;
 
 const pause = () => new Promise(done => setTimeout(done, pollInterval));
 
@@ -23,6 +27,8 @@ export class LogSource {
 	notes;
 	error;
 	#endedPolls = 0;
+	#shown; // the state of the log when the rows were read
+	#skippedSearches = 0;
 
 	constructor(job, query, page) {
 		this.job = job;
@@ -37,12 +43,22 @@ export class LogSource {
 		return `runs/${path(this.job)}${fire ? '@' + encodeURIComponent(fire) : ''}`;
 	}
 
+	// polling reports whether the log or the rows can still change.
+	get polling() {
+		return (!this.log?.complete || this.#stale) && this.#endedPolls < pollsAfterEnd;
+	}
+
+	// stale reports whether the log has changed since the rows reached its end.
+	get #stale() {
+		return this.tailing && JSON.stringify(this.log) !== JSON.stringify(this.#shown);
+	}
+
 	async run() {
 		await this.#update(() => this.#open());
-		while (this.page.isOpen() && !this.log?.complete && this.#endedPolls < pollsAfterEnd) {
+		while (this.page.isOpen() && this.polling) {
 			await pause();
 			if (!this.page.isOpen() || !this.following || document.hidden) continue;
-			await this.#update(() => this.log ? this.#extend() : this.#open());
+			await this.#update(() => this.log ? this.#poll() : this.#open());
 		}
 	}
 
@@ -98,13 +114,29 @@ export class LogSource {
 		this.tailing = true;
 	}
 
+	// poll updates the state of the log, and reads lines only if the page needs them.
+	async #poll() {
+		if (!this.log.complete) this.#describe(await this.#read(beyondEnd));
+		if (!this.#stale && !(this.tailing && this.next)) return;
+		if (this.rows.length >= maxRows && !this.page.atEnd()) return;
+		if (this.#searchCanWait()) {
+			this.#skippedSearches++;
+			return;
+		}
+		this.#skippedSearches = 0;
+		await this.#extend();
+	}
+
+	#searchCanWait() {
+		const sameLine = !this.next && this.log.lines === this.#shown.lines;
+		return this.query.q && sameLine && this.live && !this.log.complete && this.#skippedSearches + 1 < pollsPerLineSearch;
+	}
+
 	// extend adds new rows. It reads the last line again, because that line may have been unfinished,
 	// and the lines before it, because they can be the context of a new match.
 	async #extend() {
 		const { q } = this.query;
-		if (!this.tailing) return;
-		if (this.rows.length >= maxRows && !this.page.atEnd()) return;
-		const last = this.next || this.log.lines;
+		const last = this.next || this.#shown.lines;
 		const got = await this.#read(Math.max(this.from, q ? last - contextLines : last));
 		if (!this.following) return;
 		if (got.next && !q && this.page.atEnd()) return this.#skipToEnd(got.log);
@@ -115,9 +147,14 @@ export class LogSource {
 		this.#replace({ ...got, styled: all.slice(dropped) }, dropped ? all[dropped].number : this.from);
 	}
 
-	#replace(got, from) {
+	#describe(got) {
 		this.log = got.log;
 		this.notes = got.notes || [];
+	}
+
+	#replace(got, from) {
+		this.#describe(got);
+		this.#shown = got.log;
 		this.rows = got.styled;
 		this.next = got.next;
 		this.from = from;

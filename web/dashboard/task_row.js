@@ -1,5 +1,6 @@
 // One task in a list, with its payload, attempts and error.
 import { h, link, mark, word, at, rel, button, plural, size, cap, now } from './lib.js';
+import { styled } from './output.js';
 
 // kinds maps the task states that lib.js lacks to the states whose icons they use.
 const kinds = { ready: 'queued', waiting: 'queued', scheduled: 'ahead' };
@@ -10,7 +11,7 @@ export function row(t, listed) {
 	const state = listed === 'ready' || listed === 'waiting' ? listed : t.state;
 	const stalled = ['unserved', 'unreadable', 'stuck'].includes(t.health.state);
 	// The problem of a failed task also has the last line of its output.
-	const error = t.health.state === 'failing' && t.health.problem || t.error;
+	const error = t.health.state === 'failing' && t.health.problem || t.error && styled(t.error_spans, t.error);
 	const facts = [`queue ${t.queue}`, t.group && `group ${t.group}`, t.attempts && plural(t.attempts, 'attempt'), t.deadline && `deadline ${at(t.deadline)}`];
 	return h('li', { 'data-k': t.id },
 		mark(stalled ? t.health.state : kinds[state] || state, true),
