@@ -5,11 +5,13 @@ import (
 	"slices"
 )
 
-// A line is oversized if its chunks exceed lineBudget. Such a line is usually a progress bar, and a
-// page without a search reads only endBudget at each of its ends.
-var (
-	lineBudget = readBudget{bytes: 8 << 20, requests: 256}
-	endBudget  = readBudget{bytes: chunkSize, requests: 16}
+// A line is oversized if reading it takes more than lineBytes or lineRequests. Such a line is usually
+// a progress bar, and a page without a search reads only endBytes or endRequests at each of its ends.
+const (
+	lineBytes    = 8 << 20
+	lineRequests = 256
+	endBytes     = chunkSize
+	endRequests  = 16
 )
 
 // A readBudget limits the cost of reading chunks.
@@ -37,6 +39,8 @@ func (b readBudget) covers(chunks []chunk) int {
 // abridge omits the middle of each oversized line. It returns the remaining chunks, and the offsets
 // of the chunks that follow an omission.
 func abridge(chunks []chunk) (kept []chunk, resumes map[int64]bool) {
+	lineBudget := readBudget{bytes: lineBytes, requests: lineRequests}
+	endBudget := readBudget{bytes: endBytes, requests: endRequests}
 	resumes = map[int64]bool{}
 	for len(chunks) > 0 {
 		n := 1

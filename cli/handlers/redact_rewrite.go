@@ -33,7 +33,7 @@ func newRewriteMasker(to io.Writer, secrets *secretIndex) *rewriteMasker {
 	return m
 }
 
-func (m *rewriteMasker) endRow(row termtext.Line, wrapped bool) {
+func (m *rewriteMasker) endRow(row termtext.Line, wrapped bool) { //nolint:revive // the renderer defines the signature
 	m.wrapped = m.wrapped[:0]
 	m.wrappedRewritten = wrapped && m.renderer.Rewritten()
 	if wrapped {
