@@ -44,7 +44,8 @@ func (r *Role) UnmarshalText(b []byte) error {
 // unless the name of the task's handler contains a slash. A generated ID matches no prefix.
 //
 // Groups, calendars and locks have no queue or handler. They are in a limited scope only if their
-// names start with one of its Prefixes.
+// names start with one of its Prefixes. A limited scope cannot create or edit a job whose ID starts
+// with "belfry:" (see [Job.IsMonitoring]).
 type Grant struct {
 	Role     Role     `json:"role"`
 	Prefixes []string `json:"prefixes,omitempty"` // prefixes of job IDs and task IDs
@@ -100,6 +101,12 @@ func (a Access) AllowsJob(role Role, j *Job) bool { return a.allowsJob(role, j.i
 
 func (a Access) allowsJob(role Role, j *jobdef.Job) bool {
 	return a.some(role, func(g *Grant) bool { return g.covers(j) })
+}
+
+// allowsStoringID reports whether a may store a definition under an ID in its scope. Monitoring jobs
+// start during a hold, so their prefix is closed to every limited scope.
+func (a Access) allowsStoringID(id string) bool {
+	return !strings.HasPrefix(id, jobdef.MonitoringPrefix) || a.AllowsAll(RoleEditor)
 }
 
 // AllowsQueue reports whether a has the role for the counts of a queue. That needs a grant that names

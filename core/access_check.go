@@ -38,6 +38,10 @@ func (req *request) authorize(access Access) error {
 		if !access.allowsJob(role, event.Job) {
 			return access.deny(role, "a job in the queue %q with the handler %q", event.Job.QueueName(), event.Job.HandlerName())
 		}
+		if role == RoleEditor && !access.allowsStoringID(req.id) {
+			return withRemedy(access.deny(role, "IDs that start with %q, which are reserved for monitoring", jobdef.MonitoringPrefix),
+				"use another ID, or an editor token without a scope")
+		}
 		if !event.Once { // RunWith copies the links of a job that is in the scope
 			if err := req.authorizeLinks(access, old, event.Job); err != nil {
 				return err

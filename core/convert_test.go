@@ -93,6 +93,7 @@ func flatten(path string, v reflect.Value) (lines []string) {
 
 func TestConversionsKeepEveryField(t *testing.T) {
 	job, event, progress, maintenance := filled[Job](), filled[pod.Event](), filled[Progress](), filled[records.Maintenance]()
+	maintenance.Past = nil // only a survey reports these, in PastHolds
 	for _, c := range []struct{ from, to any }{
 		{*job, *job.internal()},
 		{*job, publicJob(job.internal())},

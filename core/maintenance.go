@@ -23,7 +23,7 @@ type Maintenance struct {
 	Cordons []Cordon `json:"cordons"`
 }
 
-// A Hold stops all new starts in one queue or in the whole fleet. That includes retries, manual
+// A Hold stops new starts in one queue or in the whole fleet. That includes retries, manual
 // runs, downstream runs and tasks, which wait. Runs in progress continue, and no job's own pause
 // changes. Unless the hold is strict, monitoring jobs continue too (see [Job.IsMonitoring]).
 //
@@ -49,6 +49,14 @@ func (h *Hold) Covers(queue string) bool { return (*records.Hold)(h).Covers(queu
 // Stops reports whether the hold keeps the job from starting.
 func (h *Hold) Stops(job *Job) bool {
 	return h.Covers(cmp.Or(job.Queue, DefaultQueue)) && (h.Strict || !job.IsMonitoring())
+}
+
+// A HoldPeriod is the time for which a [Hold] was in effect.
+type HoldPeriod struct {
+	Queue  string    `json:"queue,omitempty"` // empty for the whole fleet
+	Strict bool      `json:"strict,omitempty"`
+	From   time.Time `json:"from"`
+	To     time.Time `json:"to"`
 }
 
 // HeartbeatJob is the ID to give a job that pings a dead man's switch, so that it continues during a
@@ -89,9 +97,9 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	return Maintenance{Holds: append([]Hold{}, m.Holds...), Cordons: append([]Cordon{}, m.Cordons...)}, nil
 }
 
-// Hold starts a hold, or replaces the hold on the same queue. It returns [ErrExists] if that hold
-// ends later. Pods usually obey a hold within a second. Pods of version 0.2.0 or earlier ignore it
-// (see [Pod.Outdated]).
+// Hold starts a hold, or replaces the hold on the same queue and keeps its Since. It returns
+// [ErrExists] if that hold ends later. Pods usually obey a hold within a second. Pods of version
+// 0.2.0 or earlier ignore it (see [Pod.Outdated]).
 func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	var c validate.Errors
 	if h.Queue != "" {
@@ -118,9 +126,8 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 				return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, old.Reason, old.By)
 			}
 		}
-		h.Since = now.Time()
 		h.By = ActorOf(ctx)
-		m.Holds = append(slices.DeleteFunc(m.Holds, func(old records.Hold) bool { return old.Queue == h.Queue }), h)
+		m.PutHold(h, now)
 		return errors.Join(c...)
 	})
 }
@@ -128,8 +135,13 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 // EndHold ends the hold on a queue, or the hold on the whole fleet if queue is empty. It returns
 // [ErrNotFound] if there is no such hold.
 func (s *Scheduler) EndHold(ctx context.Context, queue string) error {
-	return s.changeMaintenance(ctx, AuditMaintenance, queue, "resumed", "", func(m *records.Maintenance, _ clock.Micros) error {
-		return removeOne(&m.Holds, "hold", func(h records.Hold) bool { return h.Queue == queue })
+	return s.changeMaintenance(ctx, AuditMaintenance, queue, "resumed", "", func(m *records.Maintenance, now clock.Micros) error {
+		matches := func(h records.Hold) bool { return h.Queue == queue }
+		i := slices.IndexFunc(m.Holds, matches)
+		if i >= 0 {
+			m.Remember(&m.Holds[i], now.Time())
+		}
+		return removeOne(&m.Holds, "hold", matches)
 	})
 }
 

@@ -1,6 +1,9 @@
 package core_test
 
 import (
+	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,4 +72,91 @@ func TestHoldOfAnOlderVersionIsStrict(t *testing.T) {
 			t.Errorf("the holds are %+v", m.Holds)
 		}
 	})
+}
+
+func TestScopedTokenCannotStoreMonitoringJobs(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startTeamFleet(t, nil)
+		heartbeat := teamJob(core.HeartbeatJob, core.Manual(), "")
+		editor := core.WithActor(core.WithAccess(t.Context(), core.Access{{Role: core.RoleEditor}}), "ops")
+		f.check(f.Put(editor, heartbeat))
+		heartbeat.Timeout = time.Minute
+		for _, grant := range []core.Grant{
+			{Role: core.RoleEditor, Queues: []string{core.DefaultQueue}},
+			{Role: core.RoleEditor, Handlers: []string{"work", "belfry:notify:a"}},
+			{Role: core.RoleAdmin, Prefixes: []string{"belfry"}},
+		} {
+			ctx := core.WithAccess(t.Context(), core.Access{grant})
+			f.check(f.Put(ctx, teamJob("belfry-team", core.Manual(), "")))
+			errs := map[string]error{
+				"put":    f.Put(ctx, heartbeat),
+				"create": f.Create(ctx, teamJob("belfry:notify:work:1", core.At(time.Now().Add(time.Hour)), "")),
+			}
+			_, errs["run with"] = f.RunWith(ctx, core.HeartbeatJob, core.JSON(1))
+			_, errs["enqueue"] = f.Enqueue(ctx, core.Task{Handler: "belfry:notify:a"})
+			_, errs["debounce"] = f.Enqueue(ctx, core.Task{Handler: "belfry:notify:a", ID: "1", Debounce: time.Second})
+			for path, err := range errs {
+				if !errors.Is(err, core.ErrForbidden) || !strings.Contains(err.Error(), "reserved for monitoring") {
+					t.Errorf("%s with %+v: %v", path, grant, err)
+				}
+			}
+		}
+	})
+}
+
+func TestOnlyDeliveriesNamedAfterTheirHandlerAreMonitoringJobs(t *testing.T) {
+	for id, want := range map[string]bool{"belfry:notify:work:1": true, "belfry:notify:1": false, "belfry:notify:page:1": false, "belfry:notify": false} {
+		if teamJob(id, core.At(time.Now()), "").IsMonitoring() != want {
+			t.Errorf("%s: want %v", id, want)
+		}
+	}
+}
+
+func TestReplacedHoldKeepsItsStart(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		s := c.client()
+		c.must(s.Hold(t.Context(), core.Hold{Reason: "upgrade", Strict: true}))
+		<-time.After(time.Minute)
+		c.must(s.Hold(t.Context(), core.Hold{Reason: "extended"}))
+		m, err := s.Maintenance(t.Context())
+		c.must(err)
+		if len(m.Holds) != 1 || m.Holds[0].Strict || time.Since(m.Holds[0].Since).Round(time.Second) != time.Minute {
+			t.Errorf("the holds are %+v", m.Holds)
+		}
+	})
+}
+
+func TestFinishingCoversTheRunsThatAreHeldBack(t *testing.T) {
+	for _, c := range []struct {
+		id           string
+		strict, want bool
+	}{
+		{"ordinary", false, true},
+		{core.HeartbeatJob, false, false},
+		{core.HeartbeatJob, true, true},
+		{"belfry:notify:work:1", false, false},
+		{"belfry:notify:work:1", true, true},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			f := startTeamFleet(t, nil)
+			finishing := func() bool {
+				pods, err := f.Pods(t.Context())
+				f.check(err)
+				return slices.ContainsFunc(pods, func(p core.Pod) bool { return len(p.Finishing) > 0 })
+			}
+			job := teamJob(c.id, core.At(time.Now().Add(time.Second)), "")
+			job.Labels = map[string]string{"does": "wait"}
+			f.check(f.Put(t.Context(), job))
+			<-time.After(3 * time.Second)
+			f.check(f.Hold(t.Context(), core.Hold{Reason: "upgrade", Strict: c.strict}))
+			<-time.After(3 * time.Second)
+			if finishing() != c.want {
+				t.Errorf("%+v: wrong while the job runs", c)
+			}
+			<-time.After(10 * time.Second)
+			if finishing() {
+				t.Errorf("%+v: still finishing after the run", c)
+			}
+		})
+	}
 }

@@ -128,7 +128,7 @@ type Pod struct {
 	ClockOff bool              `json:"clock_off,omitzero"` // the pod is not claiming because its clock disagrees with its peers or is not yet verified; only for backends without a clock
 
 	Held      []string `json:"held,omitempty"`      // the pod's queues that are on [Hold]
-	Finishing []string `json:"finishing,omitempty"` // the queues with a hold of their own in which the pod still has runs
+	Finishing []string `json:"finishing,omitempty"` // the queues with runs that a hold or cordon would not let start; without Monitors, only queues with their own hold
 	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
 	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
 

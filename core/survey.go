@@ -47,6 +47,10 @@ type Survey struct {
 	Migration *Migration
 
 	Maintenance *Maintenance // nil if there is no hold and no cordon
+
+	// PastHolds lists up to 16 holds that have ended, including strict holds that were replaced by
+	// one that is not strict.
+	PastHolds []HoldPeriod `json:",omitempty"`
 }
 
 // OverdueTasks summarizes overdue tasks that have the same queue and the same handler or original

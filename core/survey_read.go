@@ -66,6 +66,7 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 
 	maintenance, move, err := records.ReadMaintenance(ctx, v.scheduler.client)
 	maintenance.DropEnded(v.now)
+	v.PastHolds = convertAll(maintenance.Past, func(p records.HoldPeriod) HoldPeriod { return HoldPeriod(p) })
 	if len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
 		v.stopped = maintenance
 		v.Maintenance = new(publicMaintenance(maintenance))

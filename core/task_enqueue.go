@@ -40,7 +40,8 @@ func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 
 func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
 	job, err := task.job(&s.taskIDs, s.clock.StoreTime())
-	allowed := err == nil && accessOf(ctx).allowsJob(RoleEditor, job)
+	access := accessOf(ctx)
+	allowed := err == nil && access.allowsJob(RoleEditor, job) && access.allowsStoringID(job.ID)
 	if allowed {
 		err = s.registerQueue(ctx, job.QueueName())
 	}

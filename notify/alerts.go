@@ -181,7 +181,7 @@ func (m *state) checkSuccessWithin(j *core.JobStatus, c *alertState, before map[
 	elapsed := x.now.Sub(s.At)
 	_, reported := c.Reported[Silent]
 	if !reported {
-		elapsed -= m.timeOnHold(&j.Job, s.At)
+		elapsed -= m.timeOnHold(&j.Job, s.At, x.now)
 	}
 	if elapsed <= limit {
 		return nil

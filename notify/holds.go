@@ -1,8 +1,6 @@
 package notify
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -10,46 +8,55 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// holdMemory is how long the state remembers a hold that has ended.
-const holdMemory = 90 * 24 * time.Hour
+// These limits bound the periods of holds that the state remembers.
+const (
+	holdMemory     = 90 * 24 * time.Hour
+	maxHoldPeriods = 200
+)
 
-// A holdPeriod is the time that a hold has lasted, as far as the checks have seen.
-type holdPeriod struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to"` // the last check that saw the hold
-}
-
-// trackHolds updates the period of each hold that is in effect.
+// trackHolds updates m.Holds from the holds that are in effect or have ended recently.
 func (m *state) trackHolds(x *snapshot) {
-	maps.DeleteFunc(m.Holds, func(_ string, p holdPeriod) bool { return x.now.Sub(p.To) > holdMemory })
+	for _, period := range x.pastHolds {
+		m.putHold(period)
+	}
 	for i := range x.holds {
 		h := &x.holds[i]
-		period, known := m.Holds[h.Queue]
-		if !known || !period.To.Equal(m.LastCheck) { // extending a hold resets its Since, but not its period
-			period.From = h.Since
-		}
-		period.To = x.now
-		if m.Holds == nil {
-			m.Holds = map[string]holdPeriod{}
-		}
-		m.Holds[h.Queue] = period
+		// Version 0.3.0 does not record when it ends a hold, so assume that it lasts until the next check.
+		m.putHold(core.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.now.Add(checkInterval)})
 	}
+
+	m.Holds = slices.DeleteFunc(m.Holds, func(p core.HoldPeriod) bool { return x.now.Sub(p.To) > holdMemory })
+	slices.SortFunc(m.Holds, func(a, b core.HoldPeriod) int { return b.To.Compare(a.To) })
+	m.Holds = m.Holds[:min(len(m.Holds), maxHoldPeriods)]
+	slices.SortFunc(m.Holds, func(a, b core.HoldPeriod) int { return a.From.Compare(b.From) })
 }
 
-// timeOnHold returns how long the latest hold has stopped the job after the given time.
-func (m *state) timeOnHold(j *core.Job, after time.Time) time.Duration {
-	if j.IsMonitoring() {
-		return 0
-	}
-	var longest time.Duration
-	for _, queue := range []string{"", cmp.Or(j.Queue, core.DefaultQueue)} {
-		period, known := m.Holds[queue]
-		if known {
-			end := period.To.Add(checkInterval) // the hold may have lasted until the next check
-			longest = max(longest, end.Sub(explain.Later(period.From, after)))
+// putHold adds a period, or updates its end if it is known.
+func (m *state) putHold(period core.HoldPeriod) {
+	for i := range m.Holds {
+		known := &m.Holds[i]
+		if known.Queue == period.Queue && known.Strict == period.Strict && known.From.Equal(period.From) {
+			known.To = period.To
+			return
 		}
 	}
-	return longest
+	m.Holds = append(m.Holds, period)
+}
+
+// timeOnHold returns for how much of the time between from and to at least one hold has stopped the
+// job.
+func (m *state) timeOnHold(j *core.Job, from, to time.Time) time.Duration {
+	var total time.Duration
+	for _, period := range m.Holds {
+		start := explain.Later(period.From, from)
+		length := min(period.To.Sub(start), to.Sub(start))
+		hold := core.Hold{Queue: period.Queue, Strict: period.Strict}
+		if length > 0 && hold.Stops(j) {
+			total += length
+			from = start.Add(length)
+		}
+	}
+	return total
 }
 
 // holdsQueue reports whether a hold covers the queue.

@@ -90,3 +90,85 @@ func TestHoldOnlyPostponesTheSuccessDeadline(t *testing.T) {
 		r.wantChecks(1, "default silent")
 	})
 }
+
+// TestTimeUnderAllHoldsIsSubtracted stops a job for 4 minutes in total, so that its limit of 3
+// minutes is reached after 7. No check runs during a strict hold.
+func TestTimeUnderAllHoldsIsSubtracted(t *testing.T) {
+	t.Parallel()
+	fleet := core.Hold{Reason: "upgrade"}
+	queue := core.Hold{Reason: "upgrade", Queue: core.DefaultQueue}
+	strict := core.Hold{Reason: "upgrade", Strict: true}
+	hold := func(r *rig, h core.Hold) { r.must(r.s.Hold(r.t.Context(), h)) }
+	resume := func(r *rig, h core.Hold) { r.must(r.s.EndHold(r.t.Context(), h.Queue)) }
+	for name, maintain := range map[string]func(*rig){
+		"a strict hold is replaced": func(r *rig) {
+			hold(r, strict)
+			<-time.After(210 * time.Second)
+			hold(r, fleet)
+			r.wantChecks(2)
+			resume(r, fleet)
+		},
+		"a strict hold is ended": func(r *rig) {
+			hold(r, strict)
+			<-time.After(4 * time.Minute)
+			resume(r, strict)
+		},
+		"a strict hold expires": func(r *rig) {
+			hold(r, core.Hold{Reason: "upgrade", Strict: true, Until: time.Now().Add(4 * time.Minute)})
+			<-time.After(4 * time.Minute)
+		},
+		"a second hold": func(r *rig) {
+			hold(r, fleet)
+			r.wantChecks(14)
+			resume(r, fleet)
+			r.wantChecks(1)
+			hold(r, fleet)
+			r.wantChecks(2)
+			resume(r, fleet)
+		},
+		"overlapping holds": func(r *rig) {
+			hold(r, queue)
+			r.wantChecks(6)
+			hold(r, fleet)
+			r.wantChecks(4)
+			resume(r, queue)
+			r.wantChecks(6)
+			resume(r, fleet)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				r := newRig(t, Receiver{URL: "http://all"})
+				r.must(r.s.Put(t.Context(), core.Job{ID: "job", Handler: "bad", Schedule: core.Manual(), Labels: map[string]string{LabelWithin: "3m"}}))
+				begin := time.Now()
+				r.wantChecks(4)
+				maintain(r)
+				r.wantChecks(int((7*time.Minute - time.Since(begin)) / checkInterval))
+				r.wantChecks(2, "job silent")
+			})
+		})
+	}
+}
+
+func TestHoldPeriodsAreBounded(t *testing.T) {
+	t.Parallel()
+	var m state
+	begin := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	now := begin
+	for i := range maxHoldPeriods + 1 {
+		now = now.Add(time.Hour)
+		period := core.HoldPeriod{From: now.Add(-time.Minute), To: now, Strict: i == maxHoldPeriods}
+		m.trackHolds(&snapshot{now: now, pastHolds: []core.HoldPeriod{period}})
+	}
+	for id, want := range map[string]time.Duration{"job": maxHoldPeriods * time.Minute, core.HeartbeatJob: time.Minute} {
+		got := m.timeOnHold(&core.Job{ID: id}, begin, now)
+		if got != want {
+			t.Errorf("%s was on hold for %v, want %v", id, got, want)
+		}
+	}
+	m.trackHolds(&snapshot{now: now.Add(holdMemory + time.Second)})
+	if len(m.Holds) > 0 {
+		t.Errorf("%d periods have not expired", len(m.Holds))
+	}
+}

@@ -19,10 +19,12 @@ const (
 
 // A snapshot holds the jobs and pods that one check has read.
 type snapshot struct {
-	now   time.Time
-	pods  []core.Pod
-	jobs  []core.JobStatus
-	holds []core.Hold
+	now  time.Time
+	pods []core.Pod
+	jobs []core.JobStatus
+
+	holds     []core.Hold
+	pastHolds []core.HoldPeriod
 
 	tasks  []core.OverdueTasks
 	failed []string // IDs of the jobs and tasks that failed since about the last check, newest first
@@ -56,7 +58,7 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 	if err != nil {
 		return nil, err
 	}
-	x := &snapshot{now: v.Now, pods: v.Pods, jobs: v.Jobs, tasks: v.OverdueTasks, failed: failed}
+	x := &snapshot{now: v.Now, pods: v.Pods, jobs: v.Jobs, tasks: v.OverdueTasks, failed: failed, pastHolds: v.PastHolds}
 	if v.Maintenance != nil {
 		x.holds = v.Maintenance.Holds
 	}

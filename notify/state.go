@@ -32,7 +32,7 @@ type state struct {
 	Successes map[string]success       `json:"successes,omitempty"` // by job
 	Tasks     taskAlerts               `json:"tasks,omitempty"`
 	Summaries map[string]*summaryAlert `json:"summaries,omitempty"` // by name
-	Holds     map[string]holdPeriod    `json:"holds,omitempty"`     // the latest hold by queue, where "" is the fleet
+	Holds     []core.HoldPeriod        `json:"held,omitempty"`      // sorted by From
 	Incidents incidentNames            `json:"incidents,omitzero"`
 	Scan      scanState                `json:"scan,omitzero"`
 	TaskPass  *taskPass                `json:"task_pass,omitempty"` // set while the failed tasks take several checks to read

@@ -58,6 +58,8 @@ type recovered struct {
 	Job   string       `json:"job"`
 	Count int          `json:"count"`
 	Last  core.Outcome `json:"last"`
+
+	AtLeast bool `json:"at_least,omitzero"` // the incident log has dropped entries, so Count is a lower bound
 }
 
 const (
@@ -164,6 +166,9 @@ func (x *snapshot) recovered() []recovered {
 			}
 		}
 		if r.Count > 0 {
+			counts := &x.jobs[i].Counts
+			hasOthers := counts.Failed+counts.TimedOut+counts.Lost > uint64(r.Count)
+			r.AtLeast = hasOthers && x.logGap.After(x.now.Add(-incidentWindow))
 			list = append(list, r)
 		}
 	}

@@ -94,7 +94,7 @@ func routeTable() []route {
 		{method: post, path: pathTokens, operation: operation.ManageTokens, handle: (*request).createToken, in: core.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
 		{method: del, path: pathTokens + "/{name}", operation: operation.ManageTokens, handle: (*request).revokeToken, summary: "Revoke a named token"},
 		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds and cordons, with warnings about pods that ignore them"},
-		{method: put, path: pathHold, operation: operation.HoldStarts, handle: (*request).hold, in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold all new starts in the fleet or in one queue"},
+		{method: put, path: pathHold, operation: operation.HoldStarts, handle: (*request).hold, in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold new starts in the fleet or in one queue"},
 		{method: del, path: pathHold, operation: operation.HoldStarts, handle: (*request).endHold, query: []string{"queue"}, summary: "End the hold on the fleet or on one queue"},
 		{method: put, path: pathCordon, operation: operation.CordonPod, handle: (*request).cordon, in: cancelBody{}, summary: "Stop a pod from starting runs"},
 		{method: del, path: pathCordon, operation: operation.CordonPod, handle: (*request).uncordon, summary: "Let a cordoned pod start runs again"},

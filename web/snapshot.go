@@ -20,6 +20,7 @@ type snapshot struct {
 	pods      []core.Pod
 	incidents []core.Outcome // from the last 24 hours, newest first
 	logEnd    time.Time      // end time of the newest incident, which may belong to a task
+	logGap    time.Time      // incidents up to this time may have left the log before they were read
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
 	findings  []core.Finding
@@ -197,6 +198,13 @@ func (f *snapshotCache) readIncidents(ctx context.Context, x, old *snapshot) err
 	if x.incidents, err = f.incidents(ctx, since); err != nil {
 		return err
 	}
+	x.logGap, err = f.logGap(ctx, since)
+	if err != nil {
+		return err
+	}
+	if old != nil {
+		x.logGap = explain.Later(x.logGap, old.logGap)
+	}
 	all := slices.Concat(x.incidents, kept)
 	x.incidents = all[:0]
 	for i := range all {
@@ -209,6 +217,31 @@ func (f *snapshotCache) readIncidents(ctx context.Context, x, old *snapshot) err
 		x.byJob[o.Job] = append(x.byJob[o.Job], o)
 	}
 	return nil
+}
+
+// incidentLogSize is the number of incidents, including those of tasks, that every store keeps.
+const incidentLogSize = 10_000
+
+// logGap returns the time of the oldest incident if the log is full and does not reach back to since.
+// Otherwise it returns the zero time.
+func (f *snapshotCache) logGap(ctx context.Context, since time.Time) (time.Time, error) {
+	ctx = core.WithAccess(ctx, everything(false)) // the incidents of all scopes fill the log
+	for _, err := range f.s.Outcomes(ctx, core.OutcomeQuery{Until: since, Limit: 1, Brief: true}) {
+		return time.Time{}, err
+	}
+	var oldest time.Time
+	entries := 0
+	for o, err := range f.s.Outcomes(ctx, core.OutcomeQuery{Since: since, Brief: true}) {
+		if err != nil {
+			return time.Time{}, err
+		}
+		oldest = o.Ended
+		entries++
+	}
+	if entries < incidentLogSize {
+		return time.Time{}, nil
+	}
+	return oldest, nil
 }
 
 // detailedIncidents is the number of incidents that are read with their output. It is limited

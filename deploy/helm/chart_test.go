@@ -71,6 +71,9 @@ func TestValidValues(t *testing.T) {
 		{"belfry", "archive: {location: 's3://logs', credentials: metadata}", "{name: BELFRY_ARCHIVE_CREDENTIALS, value: metadata}"},
 		{"belfry", "archive: {location: 's3://logs'}, existingSecret: {name: all}", `{name: "all", key: "archive-secret-key"}`},
 		{"belfry", "existingSecret: {tokenKey: ''}, extraArgs: [--http-guarded], networkPolicy: {httpFrom: [{podSelector: {matchLabels: {app: sso}}}]}", "app: sso"},
+		{"belfry", "extraArgs: [--http-hosts=a.example]", "/healthz, port: http, httpHeaders: [{name: Host, value: localhost}]}, periodSeconds: 2,"},
+		{"belfry", "extraArgs: [-http-hosts, a.example]", "/healthz, port: http, httpHeaders: [{name: Host, value: localhost}]}, periodSeconds: 10,"},
+		{"belfry", "extraArgs: [--http-hosts, a.example]", "/readyz, port: http, httpHeaders: [{name: Host, value: localhost}]}"},
 		{"belfry", "extraArgs: [--queues, archive, --archive-spool=/tmp]", `- "archive"`},
 	} {
 		manifests, err := renderWith(t, c.release, c.values)
@@ -119,6 +122,8 @@ func TestInvalidValues(t *testing.T) {
 		{"extraEnv: [{name: BELFRY_BACKEND, value: a}]", "extraEnv sets BELFRY_BACKEND", "use the values backend"},
 		{"extraArgs: [--http-guarded]", "shared token", "existingSecret.tokenKey"},
 		{"existingSecret: {tokenKey: ''}, extraArgs: [--http-guarded]", "bypass the proxy", "networkPolicy.httpFrom"},
+		{"existingSecret: {tokenKey: ''}, extraArgs: [--http-guarded], networkPolicy: {httpFrom: []}, serviceMonitor: {enabled: true}", "whole API", "disable serviceMonitor"},
+		{"extraArgs: [--http-hosts=a.example], serviceMonitor: {enabled: true}", "reject the scrapes", "remove the flag"},
 		{"existingSecret: {tokenKey: ''}", "no authentication", "--http-require-token"},
 		{"existingSecret: {tokenKey: ''}, extraArgs: [--http-require-token], serviceMonitor: {enabled: true}", "no token", "readTokenKey"},
 	} {

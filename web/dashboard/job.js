@@ -90,14 +90,21 @@ function upstream(d) {
 	return d.upstream && [' It runs after ', d.upstream.map((u, i) => [i ? ' or ' : '', h('a', { href: link(u.id) }, u.id), verbs[u.on]]), '.'];
 }
 
+const since = l => l.since ? `, since ${at(l.since)}${l.at_least ? ' or earlier' : ''}. ` : '. ';
+
+function streak(l) {
+	if (l.times < 2 && !l.at_least) return '';
+	return [mark('failing', true), h('b', `Failed ${l.at_least ? 'at least ' : ''}${plural(l.times, 'time')} in a row`), since(l)];
+}
+
 function state(d) {
 	// A queued scheduled run starts before the next fire time, so Skip applies to that run.
 	const queued = d.pending.find(r => r.job === d.id && r.state === 'queued' && !r.session && scheduled(r));
 	const l = d.health, next = d.next ? ['Next run ', h('b', both(d.next, d.zone)), ', ', rel(d.next), l.usually_ms > 0 && `. It usually takes ${span(l.usually_ms)}`, '. ', !queued && Date.parse(d.next) > now() + 6e4 && button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': d.next })] : d.upstream ? '' : d.definition?.schedule === 'manual' ? 'This job runs only when started manually.' : 'This job has no more fire times.';
 	let text = '';
 	if (d.paused) return h('p.state', mark('paused', true), h('b', 'Paused'), ` since ${at(d.paused.since)}`, d.paused.reason && `: ${d.paused.reason}`, '. ', d.paused.until ? ['It resumes automatically ', rel(d.paused.until), `, at ${both(d.paused.until, d.zone)}.`] : 'It stays paused until someone resumes it.', upstream(d), skips(d));
-	if (l.state === 'failing' && d.pod_failure) text = [mark('failing', true), h('b', `Failing ${l.problem}`), `, since ${at(l.since)}. `];
-	else if (l.state === 'failing') text = l.times > 1 ? [mark('failing', true), h('b', `Failed ${l.times} times in a row`), `, since ${at(l.since)}. `] : '';
+	if (l.state === 'failing' && d.pod_failure) text = [mark('failing', true), h('b', `Failing ${l.problem}`), since(l)];
+	else if (l.state === 'failing') text = streak(l);
 	else if (l.problem) text = [mark(l.state, true), h('b', cap(l.problem)), l.remedy && `: ${l.remedy}`, '. '];
 	return h('p.state', text, queued && [`The run of ${at(queued.fire)} is queued. `, button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': queued.fire }), ' '], next, upstream(d), skips(d), d.fills.map(f => [` A backfill has ${plural(f.count, 'fire time')} left. `, button('Stop backfill', 'endBackfills', { 'data-id': d.id })]));
 }

@@ -4,7 +4,10 @@ import { ask, field, toast } from './dialog.js';
 import { can, scopesOf } from './access.js';
 
 let pods = [];
+let holds = [];
 let effect = '';
+
+const monitoring = 'notifications and the job belfry:heartbeat';
 
 export const page = {
 	url: () => 'maintenance',
@@ -19,9 +22,10 @@ export const page = {
 
 const item = (key, title, note, action) => h('li', { 'data-k': key }, h('div', h('h2.title', title, h('span', note))), h('div.acts', action));
 
-function holdRow({ queue = '', by, reason }) {
+function holdRow({ queue = '', by, reason, strict }) {
 	const resume = button('Resume', 'endHold', { 'data-queue': queue, 'aria-label': `Resume ${queue || 'the fleet'}` });
-	return item('h' + queue, queue ? `Queue ${queue}` : 'Whole fleet', `held by ${by}: ${reason}`, resume);
+	const note = `held by ${by}: ${reason} (${strict ? `strict: it also stops ${monitoring}` : `${monitoring} continue`})`;
+	return item('h' + queue, queue ? `Queue ${queue}` : 'Whole fleet', note, resume);
 }
 
 function podRow(name, cordoned) {
@@ -32,12 +36,13 @@ function podRow(name, cordoned) {
 }
 
 function render(d) {
+	holds = d.holds;
 	effect = d.effect;
 	const cordoned = d.cordons.map(c => c.pod);
 	const names = [...new Set([...pods.map(p => p.name), ...cordoned])];
 	return [
 		h('div.head', h('h1', 'Maintenance'), button('Hold new starts', 'hold')),
-		h('p.lead', d.holds.length ? '' : 'Nothing is on hold. During a hold, nothing starts. ', d.effect),
+		h('p.lead', d.holds.length ? '' : `Nothing is on hold. A hold stops new starts, but ${monitoring} continue unless it is strict. `, d.effect),
 		h('ul.needs', d.holds.map(holdRow)),
 		h('h2', 'Pods'),
 		h('ul.needs', names.map(name => podRow(name, cordoned.includes(name)))),
@@ -52,16 +57,27 @@ function queueField() {
 }
 
 function hold() {
+	const strict = h('input', { type: 'checkbox', name: 'strict' });
+	// Until the user chooses, the checkbox follows the hold that the form would replace.
+	let chosen = false;
+	strict.addEventListener('input', () => {
+		chosen = true;
+	});
+	const preset = v => {
+		if (!chosen) strict.checked = holds.some(x => x.strict && (x.queue || '') === v.queue.trim());
+	};
 	const fields = [
 		h('p', effect),
 		field('Reason (shown in a banner)', 'reason', { required: true, maxlength: 200, autofocus: true }),
 		queueField(),
 		field('End (optional)', 'until', { type: 'datetime-local' }),
+		h('label', strict, ` Strict: also stop ${monitoring}`),
 	];
 	ask('Hold new starts', fields, 'Hold', async v => {
-		await api('PUT', 'maintenance/hold', { reason: v.reason, queue: v.queue.trim(), ...v.until && { until: instant(v.until) } });
+		const until = v.until ? instant(v.until) : undefined;
+		await api('PUT', 'maintenance/hold', { reason: v.reason, queue: v.queue.trim(), strict: strict.checked, until });
 		toast('The hold has started');
-	});
+	}, preset);
 }
 
 async function endHold({ queue }) {

@@ -17,9 +17,10 @@ import (
 func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "maintenance",
-		Usage: "hold all new starts, or cordon a pod",
-		Description: `A hold stops all new starts in the fleet or in one queue. A cordon stops one pod from starting runs,
-and the other pods take over its share. Neither changes a job's own pause.`,
+		Usage: "hold new starts, or cordon a pod",
+		Description: `A hold stops new starts in the fleet or in one queue, except for monitoring jobs unless it is strict.
+A cordon stops one pod from starting runs, and the other pods take over its share. Neither changes a
+job's own pause.`,
 		Subcommands: []*cli.Command{holdCommand(env), resumeCommand(env), statusCommand(env), cordonCommand(env), uncordonCommand(env)},
 	}
 }
@@ -42,12 +43,13 @@ func drainFlags(reason string) []cli.Flag {
 func holdCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "hold",
-		Usage: "stop all new starts in the fleet or in a queue",
+		Usage: "stop new starts in the fleet or in a queue",
 		Description: `Runs in progress continue. Retries, manual runs, downstream runs and tasks wait. When the hold ends,
 each job's misfire policy applies to the fire times that have passed. The command returns when all
 pods have confirmed the hold.
 
-Notifications and the job belfry:heartbeat continue, unless you add --strict.
+Notifications and the job belfry:heartbeat continue, unless you add --strict. Without that flag,
+--drain does not wait for them, and a strict hold that you extend stops being strict.
 
 ` + drainHelp + `
 

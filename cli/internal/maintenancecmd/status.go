@@ -29,10 +29,13 @@ type target struct {
 
 // busy reports whether the pod has a run to which the change applies.
 func (t *target) busy(p *core.Pod) bool {
-	if t.Queues == nil || slices.Contains(t.Queues, "") {
-		return p.Running > 0
+	switch {
+	case t.Queues != nil && !slices.Contains(t.Queues, ""):
+		return slices.ContainsFunc(p.Finishing, t.Holds)
+	case p.Monitors: // Running includes the heartbeat job, and omits the notifier and its deliveries
+		return len(p.Finishing) > 0
 	}
-	return slices.ContainsFunc(p.Finishing, t.Holds)
+	return p.Running > 0
 }
 
 // change makes a change, waits for the pods of t if that is not nil, and prints the new state.

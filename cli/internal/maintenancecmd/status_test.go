@@ -23,3 +23,19 @@ func TestDrainNoticesLostPods(t *testing.T) {
 		t.Errorf("waiting for %v, and then lost %v", waiting, gone)
 	}
 }
+
+func TestDrainWaitsForTheRunsThatAreHeldBack(t *testing.T) {
+	t.Parallel()
+	queues := []string{"q"}
+	pods := []core.Pod{
+		{Name: "heartbeat", Session: "1", Queues: queues, Held: queues, Cordoned: true, Monitors: true, Running: 1},
+		{Name: "delivery", Session: "2", Queues: queues, Held: queues, Cordoned: true, Monitors: true, Finishing: queues},
+	}
+	for _, scope := range []holdscope.Scope{{Queues: []string{""}}, {Queues: queues}, {Pods: []string{"heartbeat", "delivery"}}} {
+		x := &target{Scope: scope}
+		waiting, _, _ := x.classify(pods, true)
+		if !slices.Equal(waiting, []string{"delivery (has runs in progress)"}) {
+			t.Errorf("%+v: waiting for %v", scope, waiting)
+		}
+	}
+}

@@ -3,7 +3,8 @@ package jobdef
 import "strings"
 
 const (
-	// MonitoringPrefix begins the ID of every job for which [Job.IsMonitoring] is true.
+	// MonitoringPrefix begins the ID of every job for which [Job.IsMonitoring] is true. Only an
+	// editor without a scope may store such an ID.
 	MonitoringPrefix = "belfry:"
 
 	// notifierID is the ID and the handler of the job that sends notifications.
@@ -16,7 +17,13 @@ const (
 // IsMonitoring reports whether the job continues during a hold that is not strict. A job with a group
 // or target pods does not, because its start depends on work that the hold stops.
 func (j *Job) IsMonitoring() bool {
-	return (!j.NeedsWorker() || j.ID == HeartbeatID) && j.Group == "" && j.EveryPod == ""
+	switch {
+	case j.Group != "" || j.EveryPod != "":
+		return false
+	case j.IsDelivery():
+		return strings.HasPrefix(j.ID, notifierID+":"+j.HandlerName()+":") // as the notifier names it
+	}
+	return j.ID == HeartbeatID || !j.NeedsWorker()
 }
 
 // NeedsWorker reports whether the job's runs count towards a pod's concurrency. The notifier and its

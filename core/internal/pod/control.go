@@ -2,6 +2,7 @@ package pod
 
 import (
 	"context"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/records"
 )
 
@@ -74,22 +76,23 @@ func (pod *Pod) addMaintenance(info *fleet.Info) {
 	info.Full = info.Full || info.Cordoned // pods of every version bypass a full pod
 }
 
-// finishingQueues returns the queues on hold in which the pod still has runs, for
-// core.Pod.Finishing. Only the event loop may call it.
+// finishingQueues returns the queues in which the pod still has runs that a hold or a cordon would
+// not let start, for core.Pod.Finishing. Only the event loop may call it.
 func (pod *Pod) finishingQueues() (queues []string) {
 	maintenance := pod.shared.maintenance.Load()
-	if maintenance == nil {
+	if maintenance == nil || len(maintenance.Holds) == 0 && !maintenance.Cordoned(pod.opts.Name) {
 		return nil
 	}
-	for i := range maintenance.Holds {
-		if queue := maintenance.Holds[i].Queue; slices.Contains(pod.opts.Queues, queue) {
-			for _, held := range pod.runs.byClaim {
-				if held.spec.QueueName() == queue && pod.holdsBack(held.spec) {
-					queues = append(queues, queue)
-					break
-				}
-			}
+	// A handler can outlast its claim, and a claim lasts until the outcome is stored.
+	classes := maps.Clone(pod.runs.byClass)
+	for _, held := range pod.runs.byClaim {
+		classes = lazymap.Set(classes, held.class, 1)
+	}
+	for class, runs := range classes {
+		if runs > 0 && pod.holdsBackClass(class) {
+			queues = append(queues, class.queue)
 		}
 	}
-	return queues
+	slices.Sort(queues)
+	return slices.Compact(queues)
 }

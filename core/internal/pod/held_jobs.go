@@ -43,6 +43,7 @@ type heldRun struct {
 	run             step.Run
 	spec            *jobdef.Spec
 	job             *heldJob
+	class           holdClass    // key in runs.byClass
 	turn            *turn        // nil unless the run was claimed from a lane
 	early           bool         // see claimedEarly
 	session         string       // session under which the run was claimed

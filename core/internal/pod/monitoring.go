@@ -67,9 +67,22 @@ func (pod *Pod) onlyMonitors(queue string) bool {
 
 // holdsBack reports whether a hold or a cordon stops this pod from starting the job.
 func (pod *Pod) holdsBack(spec *jobdef.Spec) bool {
-	queue := spec.QueueName()
-	if !pod.onHold(queue) {
+	return pod.holdsBackClass(holdClassOf(spec))
+}
+
+func (pod *Pod) holdsBackClass(class holdClass) bool {
+	if !pod.onHold(class.queue) {
 		return false
 	}
-	return !spec.IsMonitoring() || !pod.onlyMonitors(queue)
+	return !class.monitoring || !pod.onlyMonitors(class.queue)
+}
+
+// A holdClass is the part of a definition that decides whether a hold stops the job.
+type holdClass struct {
+	queue      string
+	monitoring bool
+}
+
+func holdClassOf(spec *jobdef.Spec) holdClass {
+	return holdClass{queue: spec.QueueName(), monitoring: spec.IsMonitoring()}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -57,6 +58,8 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	job.runs = append(job.runs, held)
 	pod.runs.byClaim[run.Claim] = held
 	pod.runs.busy++
+	held.class = holdClassOf(job.spec)
+	pod.runs.byClass = lazymap.Set(pod.runs.byClass, held.class, pod.runs.byClass[held.class]+1)
 	if !job.spec.NeedsWorker() {
 		pod.runs.workerless++
 	}
@@ -100,6 +103,7 @@ func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
 // freeWorker records that a run's handler has returned or will never start.
 func (pod *Pod) freeWorker(held *heldRun) {
 	pod.runs.busy--
+	pod.runs.byClass[held.class]--
 	if !held.spec.NeedsWorker() {
 		pod.runs.workerless--
 	}

@@ -125,11 +125,13 @@ type heldRuns struct {
 	byClaim    map[string]*heldRun
 	adopted    adoptedRuns // every-pod runs that other pods assigned to this pod
 	dispatcher *dispatcher
-	busy       int           // number of runs whose handlers have not returned
-	workerless int           // those of them that need no worker
-	deliveries int           // number of workerless runs that deliver a notification
-	ending     []*heldRun    // cancelled runs whose handlers have neither returned nor been abandoned
-	checked    time.Duration // when checkRuns last checked all runs
+	busy       int // number of runs whose handlers have not returned
+	workerless int // those of them that need no worker
+	deliveries int // number of workerless runs that deliver a notification
+
+	byClass map[holdClass]int // divides up busy
+	ending  []*heldRun        // cancelled runs whose handlers have neither returned nor been abandoned
+	checked time.Duration     // when checkRuns last checked all runs
 	poolProgress
 	lastProgress time.Duration // monotonic time at which a worker last took a run or a slot was free
 }

@@ -23,9 +23,24 @@ const MaintenancePoll = 15 * time.Second
 type Maintenance struct {
 	Holds   []Hold   `json:"holds"`
 	Cordons []Cordon `json:"cordons"`
+
+	// Past lists the holds that ended last, because the notifier may not have run during them.
+	// Version 0.3.0 drops the list.
+	Past []HoldPeriod `json:"past,omitempty"`
 }
 
-// A Hold stops all new starts in one queue or in the whole fleet.
+// maxPastHolds is the maximum length of [Maintenance.Past].
+const maxPastHolds = 16
+
+// A HoldPeriod is the time for which a hold was in effect.
+type HoldPeriod struct {
+	Queue  string    `json:"queue,omitempty"`
+	Strict bool      `json:"strict,omitempty"`
+	From   time.Time `json:"from"`
+	To     time.Time `json:"to"`
+}
+
+// A Hold stops new starts in one queue or in the whole fleet.
 type Hold struct {
 	Queue  string    `json:"queue,omitempty"`
 	Reason string    `json:"reason"`
@@ -91,8 +106,35 @@ func (m *Maintenance) Cordoned(pod string) bool {
 	return m != nil && slices.ContainsFunc(m.Cordons, func(c Cordon) bool { return c.Pod == pod })
 }
 
-// DropEnded removes the holds that have ended.
+// PutHold adds a hold, or replaces the hold on the same queue and keeps its start time.
+func (m *Maintenance) PutHold(h Hold, now clock.Micros) {
+	h.Since = now.Time()
+	i := slices.IndexFunc(m.Holds, func(old Hold) bool { return old.Queue == h.Queue })
+	if i >= 0 {
+		old := &m.Holds[i]
+		h.Since = old.Since
+		if old.Strict && !h.Strict { // the hold has ended for the monitoring jobs
+			m.Remember(old, now.Time())
+		}
+		m.Holds = slices.Delete(m.Holds, i, i+1)
+	}
+	m.Holds = append(m.Holds, h)
+}
+
+// Remember adds a hold that has ended at the given time to m.Past.
+func (m *Maintenance) Remember(h *Hold, end time.Time) {
+	m.Past = append(m.Past, HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: end})
+	m.Past = m.Past[max(0, len(m.Past)-maxPastHolds):]
+}
+
+// DropEnded moves the holds that have ended to m.Past.
 func (m *Maintenance) DropEnded(now clock.Micros) {
+	for i := range m.Holds {
+		h := &m.Holds[i]
+		if h.Ended(now) {
+			m.Remember(h, h.Until)
+		}
+	}
 	m.Holds = slices.DeleteFunc(m.Holds, func(h Hold) bool { return h.Ended(now) })
 }
 

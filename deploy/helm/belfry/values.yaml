@@ -7,6 +7,7 @@ image:
   pullSecrets: [] # names of Secrets
 
 # The name of all objects. The default is the release name, followed by "-belfry" unless it contains "belfry".
+# With Raft, it cannot change after installation.
 fullnameOverride: ""
 
 replicas: 3
@@ -18,6 +19,7 @@ backend:
   url: ""
 
 raft:
+  # The storage values cannot change after installation.
   storageSize: 5Gi
   storageClassName: "" # empty selects the default class; use block storage, not NFS
   antiAffinity: required # "preferred" lets members share a node, whose failure can then lose the quorum

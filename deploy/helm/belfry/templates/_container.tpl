@@ -1,5 +1,12 @@
 {{- define "belfry.container" -}}
 {{- $raft := eq .Values.backend.type "raft" -}}
+{{- /* --http-hosts rejects the pod's IP address, which probes send by default, but accepts localhost. */ -}}
+{{- $host := "" -}}
+{{- range .Values.extraArgs -}}
+  {{- if regexMatch "^--?http-hosts(=|$)" . -}}
+    {{- $host = ", httpHeaders: [{name: Host, value: localhost}]" -}}
+  {{- end -}}
+{{- end -}}
 name: pod
 image: {{ list .Values.image.repository .Values.image.tag | compact | join ":" | quote }}
 {{- with .Values.image.pullPolicy }}
@@ -23,9 +30,9 @@ ports:
   - {name: http, containerPort: 8080}
 # /healthz responds once the store is open, which for Raft requires a quorum. The pod exits if it
 # cannot open the store within 30 s.
-startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 30}
-livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
+startupProbe: {httpGet: {path: /healthz, port: http{{ $host }}}, periodSeconds: 2, failureThreshold: 30}
+livenessProbe: {httpGet: {path: /healthz, port: http{{ $host }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+readinessProbe: {httpGet: {path: /readyz, port: http{{ $host }}}, periodSeconds: 5, timeoutSeconds: 5}
 {{- with .Values.resources }}
 # Exec jobs run in this container. Add the resources that they need, and set a memory limit above
 # the total.

@@ -115,6 +115,12 @@
 {{- if not (or $sharedToken $guarded (has "http-require-token" $flags)) }}
   {{- fail "the HTTP port would have no authentication; set existingSecret.tokenKey, or add --http-require-token or --http-guarded to extraArgs" }}
 {{- end }}
-{{- if and .Values.serviceMonitor.enabled (not $sharedToken) (or (not $guarded) (has "http-user-header" $flags)) }}
+{{- if and .Values.serviceMonitor.enabled $guarded (not (has "http-user-header" $flags)) }}
+  {{- fail "with --http-guarded, any pod in the namespace of Prometheus could use the whole API without a token; disable serviceMonitor and scrape through the proxy" }}
+{{- end }}
+{{- if and .Values.serviceMonitor.enabled (has "http-hosts" $flags) }}
+  {{- fail "--http-hosts would reject the scrapes, which address each pod by its IP address; remove the flag, or disable serviceMonitor" }}
+{{- end }}
+{{- if and .Values.serviceMonitor.enabled (not $sharedToken) }}
   {{- fail "the ServiceMonitor has no token to scrape with; set existingSecret.readTokenKey, or disable serviceMonitor and scrape with a named token" }}
 {{- end }}
