@@ -61,7 +61,7 @@ func (b *fixture) addTaskIncidents(n int) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	time.Sleep(3 * time.Second)
+	<-time.After(3 * time.Second)
 	newest, err := b.store.Log(b.t.Context(), core.LogQuery{Limit: 1})
 	if err != nil {
 		b.t.Fatal(err)

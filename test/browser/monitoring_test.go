@@ -35,7 +35,7 @@ func TestFailureCountsThatAreLowerBounds(t *testing.T) {
 		const script = `(window.results ??= {})[%[3]q] ??= Promise.all([import(%[1]q), fetch(%[2]q).then(r => r.json())])
 			.then(([{ page }, data]) => {
 				const changed = Object.assign(data, %[3]s);
-				results[%[3]q] = [page.render(changed)].flat(9).map(e => e?.textContent).join('');
+				results[%[3]q] = [page.render(changed, 'job', new URLSearchParams(), () => {})].flat(9).map(e => e?.textContent).join('');
 			}), /%[4]s/.test(results[%[3]q])`
 		return wait(fmt.Sprintf(script, module, "api/v1/"+route, changes, pattern))
 	}
