@@ -158,7 +158,6 @@ func (q *uploadQueue) release(chunks []*queuedChunk) {
 		}
 		q.inMemory.Add(-int64(cap(c.data)))
 		recycle(c.data)
-		c.data = nil
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -171,7 +170,6 @@ func (w *Writer) uploadChunks(ctx context.Context) {
 	for u := w.queue.next(); u != nil; u = w.queue.next() {
 		var err error
 		o, err = w.encode(ctx, u, o.data[:0])
-		w.queue.release(u.chunks)
 		if err == nil {
 			err = w.upload(ctx, &o)
 		}
@@ -180,6 +178,7 @@ func (w *Writer) uploadChunks(ctx context.Context) {
 				w.health.noteDropped(c.size, err)
 			}
 		}
+		w.queue.release(u.chunks)
 	}
 }
 

@@ -31,8 +31,7 @@ type cluster struct {
 func start(t *testing.T, bin, location string, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, bin: bin, url: proctest.StartRedis(t).URL("")}
-	flags = append(flags, "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir(), "--session-ttl", waitfor.Limit.String(),
-		"--settle", "0s")
+	flags = append(flags, "--backend", c.url, "--archive", location, "--archive-spool", t.TempDir(), "--session-ttl", waitfor.Limit.String())
 	c.pod = proctest.StartPod(t, bin, "worker", flags...)
 	c.await("worker", "pods")
 	return c
