@@ -314,7 +314,7 @@ bench-scale: ## measure SCALE_PHASES with SCALE_JOBS (1000000) jobs on SCALE_BAC
 
 .PHONY: bench-archive
 bench-archive: ## measure the archive with a job that prints 1 GB, with 100,000 one-line runs, and with 100 ms of S3 latency
-	BELFRY_REQUIRE=redis go test -C test -vet=off -count=1 -timeout 30m -v ./archive -run '^Test(LargeLog|ManyRuns|SlowLog)$$' \
+	BELFRY_REQUIRE=redis go test -C test -vet=off -count=1 -timeout 30m -v ./archive -run '^Test(LargeLog|Release_ManyRuns|Release_SlowLog)$$' \
 		-args -bytes 1000000000 -runs 100000 -lines 160 -latency 100ms
 
 AGAINST ?= HEAD

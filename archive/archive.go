@@ -89,7 +89,7 @@ func Open(location string, opts *Options) (*Archive, error) {
 	switch {
 	case strings.HasPrefix(location, s3Scheme):
 		return openS3(location, cmp.Or(opts, &Options{}))
-	case location == "", strings.Contains(location, "://"):
+	case location == "", strings.Contains(location, "://"), strings.HasPrefix(strings.ToLower(location), "s3:"):
 		return nil, invalid("archive", "the location is neither a directory nor an S3 URL", "use DIR or s3://bucket/prefix")
 	}
 	root, err := filepath.Abs(location)

@@ -195,3 +195,8 @@ func (d directory) identity() (string, error) {
 	data, err = os.ReadFile(name)
 	return string(data), wrapFile(err)
 }
+
+func (d directory) exists() bool {
+	_, err := os.Stat(string(d))
+	return !errors.Is(err, fs.ErrNotExist)
+}

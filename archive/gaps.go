@@ -58,9 +58,9 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 	}
 	switch {
 	case len(pods) == 1:
-		notes = append(notes, lost.note(fmt.Sprintf("pod %s ended before it had archived its last outcomes", pods[0])))
+		notes = append(notes, lost.note(fmt.Sprintf("pod %s ended or stalled before it had archived its last outcomes", pods[0])))
 	case len(pods) > 1:
-		notes = append(notes, lost.note(fmt.Sprintf("pods ended %d times before they had archived their last outcomes (%s)", len(pods), someOf(pods))))
+		notes = append(notes, lost.note(fmt.Sprintf("%d processes ended or stalled before they had archived their last outcomes (pods: %s)", len(pods), someOf(pods))))
 	}
 	return notes
 }
@@ -102,6 +102,9 @@ func (a *Archive) gaps(ctx context.Context, since time.Time) ([]outcomeGap, erro
 // Missing implements [Reader]. Unlike [Finder.Missing], it cannot see the pods, so it reports a killed
 // pod only after another pod has recorded that, which takes ten minutes.
 func (a *Archive) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) {
+	if dir, ok := a.objects.(directory); ok && !dir.exists() {
+		return []string{fmt.Sprintf("the archive's directory %s does not exist; check the path", a)}, nil
+	}
 	gaps, err := a.gaps(ctx, q.Since)
 	return describeGaps(gaps, &q), err
 }
@@ -117,7 +120,8 @@ func (f *Finder) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) 
 		return nil, err
 	}
 	if hosts, _ := found.hosts(""); hosts != "" {
-		notes = append(notes, fmt.Sprintf("older outcomes may be on the disk of %s, which this machine cannot read", hosts))
+		notes = append(notes, fmt.Sprintf("older outcomes may be on the disk of %s, which this process cannot see; "+
+			"if that directory no longer exists, remove it with \"belfry archive forget\"", hosts))
 	}
 	if found.unopened != nil {
 		notes = append(notes, found.unopened.Error())
@@ -134,7 +138,7 @@ func (f *Finder) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) 
 
 // missingInStore returns what the heartbeats and the ledgers show about missing outcomes.
 func (f *Finder) missingInStore(ctx context.Context, q *OutcomeQuery) (notes []string, gaps []outcomeGap, err error) {
-	pods, err := podsIn(ctx, f.store)
+	pods, err := respondingPods(ctx, f.store)
 	if err != nil {
 		return nil, nil, err
 	}

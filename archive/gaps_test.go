@@ -35,15 +35,43 @@ func TestKilledPodLeavesANote(t *testing.T) {
 		at := time.Now()
 		for _, wait := range []time.Duration{time.Second, 5 * time.Minute, time.Hour} {
 			time.Sleep(wait)
-			wantNote(t, finder, OutcomeQuery{Job: "a", Since: at.Add(-2 * time.Second), Until: at}, "pod killed ended before")
+			wantNote(t, finder, OutcomeQuery{Job: "a", Since: at.Add(-2 * time.Second), Until: at}, "pod killed ended or stalled")
 			wantNote(t, finder, OutcomeQuery{Job: "a", Until: at.Add(-2 * time.Minute)}, "")
 			wantNote(t, finder, OutcomeQuery{Job: "a", Since: at.Add(2 * time.Minute)}, "")
 		}
-		wantNote(t, f.Archive, OutcomeQuery{Job: "a"}, "pod killed ended before")
+		wantNote(t, f.Archive, OutcomeQuery{Job: "a"}, "pod killed ended or stalled")
 		if l := must(ledgers(t.Context(), f.store))[f.w.ledgerKey()]; len(l.Writers) != 1 {
 			t.Errorf("the ledger is %+v", l)
 		}
 	})
+}
+
+func TestSilentPodLeavesANoteBeforeItsSessionExpires(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		store := &flakyStore{Store: f.store}
+		flaky := *f
+		flaky.store = store
+		flaky.withPod(t, "silent", WriterOptions{})
+		time.Sleep(10 * time.Second)
+		store.down.Store(true)
+		time.Sleep(silentAfter + 100*time.Millisecond)
+		if pods := must(f.s.Pods(t.Context())); len(pods) != 2 {
+			t.Errorf("the pods are %+v", pods)
+		}
+		finder := NewFinder(f.store, nil)
+		wantNote(t, finder, OutcomeQuery{Job: "a"}, "pod silent ended or stalled")
+		store.down.Store(false)
+		time.Sleep(5 * time.Second)
+		wantNote(t, finder, OutcomeQuery{Job: "a"}, "")
+	})
+}
+
+func TestMistypedLocations(t *testing.T) {
+	if _, err := Open("s3:/logs/belfry", nil); !errors.Is(err, core.ErrInvalid) {
+		t.Errorf("an S3 URL with one slash: %v", err)
+	}
+	wantNote(t, must(Open(filepath.Join(t.TempDir(), "missing"), nil)), OutcomeQuery{Job: "a"}, "does not exist")
 }
 
 func TestExpiredPeriodIsNoted(t *testing.T) {
@@ -146,7 +174,7 @@ func TestPodWithAMistypedArchiveLeavesANote(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		pod.kill()
 		time.Sleep(10 * time.Second)
-		wantNote(t, NewFinder(f.store, nil), OutcomeQuery{Job: "a"}, "pod mistyped ended before")
+		wantNote(t, NewFinder(f.store, nil), OutcomeQuery{Job: "a"}, "pod mistyped ended or stalled")
 	})
 }
 

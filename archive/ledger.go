@@ -62,7 +62,7 @@ type writerEntry struct {
 
 // gap returns the period in which a lost writer may have had outcomes that it did not archive.
 func (e *writerEntry) gap(now time.Time) outcomeGap {
-	return outcomeGap{From: e.Stored, To: earliest(earliest(e.Lost, now), e.Seen.Add(2*reportInterval)), Pod: e.Pod}
+	return outcomeGap{From: e.Stored, To: earliest(earliest(e.Lost, now), e.Seen.Add(reportInterval+storeTimeout)), Pod: e.Pod}
 }
 
 func (l *ledger) size() int64 { return l.Base + l.Written }

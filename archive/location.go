@@ -4,10 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -48,8 +45,8 @@ func (l *location) visibleFrom(ctx context.Context, host string) bool {
 	if !l.isDirectory() {
 		return true
 	}
-	if _, err := os.Stat(l.URL); l.Host == host {
-		return !errors.Is(err, fs.ErrNotExist) // a reader reports other errors itself
+	if l.Host == host {
+		return directory(l.URL).exists() // a reader reports other errors itself
 	}
 	marker, err := directory(l.URL).get(ctx, l.markerKey(), span{})
 	return err == nil && string(marker) == l.Marker

@@ -59,6 +59,15 @@ func describeLocations(ctx context.Context, store core.Store, all []location) ([
 	return list, nil
 }
 
+// An inUseError names the pods that write to an archive.
+type inUseError string
+
+func (e inUseError) Error() string {
+	return fmt.Sprintf("the archive is in use by %s, which would publish it again; change --archive there first", string(e))
+}
+
+func (inUseError) Unwrap() error { return core.ErrConflict }
+
 // Forget removes the archive at url from the published locations, so that a [Finder] no longer reads
 // it. It deletes no archived data. If host is not empty, it forgets only that machine's directory.
 //
@@ -79,8 +88,7 @@ func Forget(ctx context.Context, store core.Store, url, host string) error {
 	}
 	for _, l := range described {
 		if len(l.Pods) > 0 {
-			return fmt.Errorf("%w: the archive is in use by %s, which would publish it again; change --archive there first",
-				core.ErrConflict, someOf(l.Pods))
+			return inUseError(someOf(l.Pods))
 		}
 	}
 	for i := range all {

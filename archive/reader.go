@@ -87,7 +87,7 @@ func (l *Log) Notes() []string {
 		notes = append(notes, g.String())
 	}
 	if !l.Complete {
-		notes = append(notes, "the log is incomplete: the attempt is still running, or its pod has not uploaded the rest")
+		notes = append(notes, "the log is incomplete: the attempt is still running, or its pod has not uploaded the rest or was killed")
 	}
 	return notes
 }

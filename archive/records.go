@@ -3,6 +3,8 @@ package archive
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -46,4 +48,22 @@ func podsIn(ctx context.Context, store core.Store) ([]core.Pod, error) {
 		return nil, err
 	}
 	return s.Pods(ctx)
+}
+
+// silentAfter is the time without a heartbeat after which a pod may have been killed. Its session
+// lasts longer, but other pods take over its jobs at about this time.
+const silentAfter = 2 * time.Second
+
+// respondingPods returns the pods that have sent a heartbeat recently.
+func respondingPods(ctx context.Context, store core.Store) ([]core.Pod, error) {
+	s, err := core.New(store, nil)
+	if err != nil {
+		return nil, err
+	}
+	now, err := s.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	pods, err := s.Pods(ctx)
+	return slices.DeleteFunc(pods, func(p core.Pod) bool { return now.Sub(p.Beat) > silentAfter }), err
 }

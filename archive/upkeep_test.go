@@ -128,7 +128,7 @@ func TestOnePodExpiresAndListsOnlyWhenDue(t *testing.T) {
 	})
 }
 
-// A flakyStore fails all calls while it is down.
+// A flakyStore fails writes and heartbeats while it is down.
 type flakyStore struct {
 	core.Store
 
@@ -140,6 +140,13 @@ func (s *flakyStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, er
 		return core.Applied{}, errors.New("the store is down")
 	}
 	return s.Store.Apply(ctx, ops)
+}
+
+func (s *flakyStore) RenewSession(ctx context.Context, session core.Session) (core.Session, error) {
+	if s.down.Load() {
+		return core.Session{}, errors.New("the store is down")
+	}
+	return s.Store.RenewSession(ctx, session)
 }
 
 func TestSizeLimitHoldsWithoutTheStore(t *testing.T) {

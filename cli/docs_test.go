@@ -36,6 +36,9 @@ func TestDocumentedCommandLinesAreValid(t *testing.T) {
 	text := typed(readDocs(t)+readAll(t, "../README.md")) + rootHelp + descriptions(commandsForTest())
 	lines := 0
 	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "$ helm ") || strings.HasPrefix(line, "$ kubectl create ") {
+			continue // "belfry" is the name of a release or a secret
+		}
 		_, line, found := strings.Cut(" "+strings.TrimPrefix(strings.TrimSpace(line), "$ "), " belfry ")
 		if !found || strings.Contains(line, "`") || !strings.Contains(line, " ") && strings.ContainsAny(line, ".,;:") {
 			continue // prose

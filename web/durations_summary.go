@@ -1,6 +1,7 @@
 package web
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -34,6 +35,7 @@ type durationTrend struct {
 	Runs          int   `json:"runs"` // in each quarter
 	FirstMedianMS int64 `json:"first_median_ms"`
 	LastMedianMS  int64 `json:"last_median_ms"`
+	Significant   bool  `json:"significant"` // the difference is unlikely to be random
 }
 
 // bucketsOf summarizes samples that are sorted by time.
@@ -77,7 +79,23 @@ func trendOf(samples []durationSample) *durationTrend {
 	if quarter < minTrendRuns {
 		return nil
 	}
-	return &durationTrend{Runs: quarter, FirstMedianMS: median(all[:quarter]), LastMedianMS: median(all[len(all)-quarter:])}
+	first := all[:quarter]
+	last := all[len(all)-quarter:]
+	return &durationTrend{Runs: quarter, FirstMedianMS: median(first), LastMedianMS: median(last), Significant: differ(first, last)}
+}
+
+// differ reports whether two samples of equal size differ by three standard deviations in a
+// Mann-Whitney U test. Random durations do so in about one of 400 charts. It sorts b.
+func differ(a, b []int64) bool {
+	slices.Sort(b)
+	var u float64
+	for _, value := range a {
+		below, _ := slices.BinarySearch(b, value)
+		notAbove, _ := slices.BinarySearch(b, value+1)
+		u += float64(below+notAbove) / 2
+	}
+	n := float64(len(a))
+	return math.Abs(u-n*n/2) >= 3*n*math.Sqrt((2*n+1)/12)
 }
 
 func successfulDurations(samples []durationSample) []int64 {

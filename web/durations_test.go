@@ -99,7 +99,7 @@ func TestDurationsShowSlowdown(t *testing.T) {
 		if runs != 600 || len(chart.Buckets) != chartBuckets || chart.Buckets[0] != first || chart.Buckets[59].MedianMS != 595_500 {
 			t.Errorf("%d runs in %+v", runs, chart.Buckets)
 		}
-		if *chart.Trend != (durationTrend{Runs: 150, FirstMedianMS: 75_500, LastMedianMS: 525_500}) {
+		if *chart.Trend != (durationTrend{Runs: 150, FirstMedianMS: 75_500, LastMedianMS: 525_500, Significant: true}) {
 			t.Errorf("the trend is %+v", chart.Trend)
 		}
 		if !chart.Archived || !chart.Earlier.IsZero() || !slices.Equal(chart.Notes, history.gaps) {
@@ -241,4 +241,14 @@ func TestDurationsRejectBadRequests(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestNoiseIsNoTrend(t *testing.T) {
+	noisy := []int64{900, 100, 800, 700, 200, 850, 600}
+	if differ(noisy, []int64{300, 150, 880, 250, 400, 120, 500}) || differ(noisy, slices.Clone(noisy)) {
+		t.Error("overlapping durations differ")
+	}
+	if !differ(noisy, []int64{1000, 1100, 950, 1300, 990, 1200, 1010}) {
+		t.Error("durations that are all longer do not differ")
+	}
 }

@@ -135,6 +135,7 @@ func (f *Facts) Explain() *Explanation {
 
 // explainJob adds the conditions that affect the whole job, whichever fire time was asked for.
 func (f *Facts) explainJob(e *Explanation) {
+	f.explainStreak(e)
 	if f.job.IsTask() && !f.job.Deleted {
 		e.add("task", "%s", TaskSummary(&f.job))
 	}

@@ -22,12 +22,12 @@ import (
 )
 
 var (
-	runs    = flag.Int("runs", 1000, "number of one-line runs in TestManyRuns")
-	lines   = flag.Int("lines", 2, "number of lines in TestSlowLog, each of which takes two seconds")
+	runs    = flag.Int("runs", 1000, "number of one-line runs in TestRelease_ManyRuns")
+	lines   = flag.Int("lines", 2, "number of lines in TestRelease_SlowLog, each of which takes two seconds")
 	latency = flag.Duration("latency", 0, "latency of the S3 server while logs are read")
 )
 
-// runsPerSecond is the rate of TestManyRuns. Pods upload at intervals, so it affects the number of
+// runsPerSecond is the rate of TestRelease_ManyRuns. Pods upload at intervals, so it affects the number of
 // requests.
 const runsPerSecond = 1000
 
@@ -144,7 +144,7 @@ func (f *fleet) readMail(t *testing.T, trigger core.Trigger) time.Duration {
 	return took
 }
 
-func TestManyRuns(t *testing.T) {
+func TestRelease_ManyRuns(t *testing.T) {
 	t.Run("directory", func(t *testing.T) {
 		const limit = 1_000_000
 		dir := t.TempDir()
@@ -183,7 +183,7 @@ func TestManyRuns(t *testing.T) {
 	})
 }
 
-func TestSlowLog(t *testing.T) {
+func TestRelease_SlowLog(t *testing.T) {
 	s3 := startS3(t)
 	f := startFleet(t, s3.url, 0)
 	trigger, err := f.Enqueue(t.Context(), core.Task{Handler: "slow"})

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-func TestBucketWithObjectLockAndFewPermissions(t *testing.T) {
+func TestRelease_BucketWithObjectLockAndFewPermissions(t *testing.T) {
 	s3 := startS3(t)
 	s3.interceptWith(func(w http.ResponseWriter, r *http.Request) bool {
 		switch {
@@ -88,7 +88,7 @@ func lockVersions(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func TestExpiryFreesVersionsOnceTheyAreUnlocked(t *testing.T) {
+func TestRelease_ExpiryFreesVersionsOnceTheyAreUnlocked(t *testing.T) {
 	const limit = 1_000_000
 	s3 := startS3(t)
 	check(t, s3.objects.SetVersioningConfiguration("logs", gofakes3.VersioningConfiguration{Status: gofakes3.VersioningEnabled}))

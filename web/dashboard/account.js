@@ -26,6 +26,7 @@ export function drawAccount() {
 
 export function signIn() {
 	document.getElementById('account').replaceChildren();
+	document.getElementById('main').replaceChildren();
 	const fields = [
 		h('p', 'Enter a named token, or the HTTP token of this server.'),
 		field('Token', 'token', { type: 'password', required: true, autocomplete: 'current-password' }),

@@ -59,7 +59,7 @@ function summary({ buckets, trend }) {
 	if (!trend) return runs;
 	const first = trend.first_median_ms;
 	const last = trend.last_median_ms;
-	return `${runs} ${verdict(first, last)}The median was ${duration(first)} in the first ${plural(trend.runs, 'run')}, ` +
+	return `${runs} ${trend.significant ? verdict(first, last) : ''}The median was ${duration(first)} in the first ${plural(trend.runs, 'run')}, ` +
 		`and ${duration(last)} in the last ${trend.runs.toLocaleString('en')}.`;
 }
 

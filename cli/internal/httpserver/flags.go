@@ -43,7 +43,7 @@ func Flags(defaultAddress string) []cli.Flag {
 		&cli.BoolFlag{Name: flagGuarded, Usage: "do not require a token, because a reverse proxy or firewall controls access. The user name is read from headers such as X-Forwarded-User and Remote-User"},
 		&cli.StringFlag{Name: flagUserHeader, Usage: "with --" + flagGuarded + ", read the user from the header `NAME`, and give the user only the access of the tokens that name the user or the user's groups"},
 		&cli.StringFlag{Name: flagGroupsHeader, Usage: "with --" + flagUserHeader + ", read the user's groups from the header `NAME`"},
-		&cli.StringFlag{Name: flagGroupsSeparator, Value: ",", Usage: "`CHARACTER` between the groups in --" + flagGroupsHeader + "; authentik uses \"|\""},
+		&cli.StringFlag{Name: flagGroupsSeparator, Value: defaultSeparator, Usage: "`CHARACTER` between the groups in --" + flagGroupsHeader + "; authentik uses \"|\""},
 		&cli.BoolFlag{Name: flagJobMetrics, Usage: "export per-job Prometheus metrics, such as the failure count and the time of the last success"},
 		&cli.StringFlag{Name: flagHosts, Usage: "comma-separated `LIST` of host names to accept in the Host header, in addition to localhost. If the list is empty, the server checks the header only when it listens on a loopback address and --http-guarded is not set"},
 	}

@@ -17,8 +17,13 @@ type identityHeaders struct {
 	separator    string // between groups; any other character can be part of a group's name
 }
 
+const defaultSeparator = ","
+
 func parseIdentityHeaders(c *cli.Context) (identityHeaders, error) {
 	h := identityHeaders{user: c.String(flagUserHeader), groups: c.String(flagGroupsHeader), separator: c.String(flagGroupsSeparator)}
+	if !c.IsSet(flagGroupsSeparator) { // belfry demo does not have the flag
+		h.separator = defaultSeparator
+	}
 	switch {
 	case h.groups != "" && h.user == "":
 		return h, cmdutil.Usagef("--%s requires --%s; add the name of the header that holds the user", flagGroupsHeader, flagUserHeader)

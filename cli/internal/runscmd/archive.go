@@ -126,7 +126,7 @@ func (g *collector) cutWithinPage() string {
 	first := slices.Min(jobs)
 	phrase := fmt.Sprintf("the store has no outcomes of %s before %s", first, explain.UTC(g.cutHistories[first]))
 	if len(jobs) > 1 {
-		phrase += fmt.Sprintf(", and only the latest of %d other jobs", len(jobs)-1)
+		phrase += fmt.Sprintf(" (%d jobs are affected)", len(jobs))
 	}
 	return phrase
 }
