@@ -109,14 +109,17 @@ func invalid(field, problem, remedy string) error {
 // maxObject limits the size of an object before and after compression.
 const maxObject = 64 << 20
 
-const concurrentEncoders = 2
+const (
+	concurrentEncoders = 2
+	encoderWindow      = 128 << 10 // each encoder keeps a buffer of this size; logs rarely repeat text from further back
+)
 
 func newArchive(url string, objects objectStore) *Archive {
 	return &Archive{
 		url: url, objects: objects,
 		encoder: sync.OnceValue(func() *zstd.Encoder {
 			return must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(concurrentEncoders),
-				zstd.WithWindowSize(chunkSize), zstd.WithLowerEncoderMem(true), zstd.WithZeroFrames(true)))
+				zstd.WithWindowSize(encoderWindow), zstd.WithLowerEncoderMem(true), zstd.WithZeroFrames(true)))
 		}),
 		decoder: sync.OnceValue(func() *zstd.Decoder { return must(zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxObject))) }),
 	}

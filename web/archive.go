@@ -144,16 +144,11 @@ func (a *api) download(w http.ResponseWriter, r *http.Request, to *route) {
 
 // An archivedRunList is a page of archived outcomes.
 type archivedRunList struct {
-	Runs  []archivedRun `json:"runs"`
-	After string        `json:"after"`           // cursor for the next page; empty on the last page
-	Notes []string      `json:"notes,omitempty"` // reasons why outcomes may be missing
-}
+	Runs  []core.Outcome `json:"runs"`
+	After string         `json:"after"`           // cursor for the next page; empty on the last page
+	Notes []string       `json:"notes,omitempty"` // reasons why outcomes may be missing
 
-// An archivedRun is an outcome in an [archivedRunList].
-type archivedRun struct {
-	core.Outcome
-
-	ErrorSpans []termtext.Span `json:"error_spans,omitempty"` // Error as a terminal would show it
+	ErrorSpans [][]termtext.Span `json:"error_spans"` // for each of Runs, its error as a terminal would show it
 }
 
 func (q *request) archivedRuns() (any, error) {
@@ -171,10 +166,10 @@ func (q *request) archivedRuns() (any, error) {
 	if err != nil {
 		return nil, withRemedy(err)
 	}
-	outcomes, after, err := pageAfter(at, limit, notingIncomplete(r.Outcomes(q.Context(), want), &notes), endTime)
-	runs := make([]archivedRun, len(outcomes))
-	for i := range outcomes {
-		runs[i] = archivedRun{Outcome: outcomes[i], ErrorSpans: termtext.Spans(outcomes[i].Error)}
+	runs, after, err := pageAfter(at, limit, notingIncomplete(r.Outcomes(q.Context(), want), &notes), endTime)
+	spans := make([][]termtext.Span, len(runs))
+	for i := range runs {
+		spans[i] = orEmpty(termtext.Spans(runs[i].Error))
 	}
-	return &archivedRunList{Runs: runs, After: after, Notes: notes}, err
+	return &archivedRunList{Runs: runs, After: after, Notes: notes, ErrorSpans: spans}, err
 }
