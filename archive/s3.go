@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5" //nolint:gosec // see bucket.put
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -118,8 +120,9 @@ func (*bucket) blockSize() int64 { return 0 }
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	info, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
-		minio.PutObjectOptions{ContentType: "application/zstd", DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true})
+	sum := md5.Sum(data) //nolint:gosec // S3 defines the checksum; the client would allocate a buffer to compute it
+	info, err := minio.Core{Client: b.client}.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
+		base64.StdEncoding.EncodeToString(sum[:]), "", minio.PutObjectOptions{ContentType: "application/zstd", DisableContentSha256: true})
 	if info.VersionID != "" && info.VersionID != "null" {
 		b.versioned.Store(true)
 	}
