@@ -99,7 +99,7 @@ main() {
 	step "start the service" "systemctl enable --now belfry; systemctl is-active belfry"
 	eventually "add a job" "belfry job add kept --backend raft --cron '0 3 1 1 *' --tz UTC -- sh -c 'id -un; pwd'"
 	step "the job runs as the user belfry" "belfry job run kept --backend raft --follow | tee /tmp/out; grep -qx '  belfry' /tmp/out; grep -qx '  /var/lib/belfry' /tmp/out"
-	eventually "the archive has the job's output" "test -d /var/lib/belfry/archive/logs; belfry job logs kept --backend raft --full >/tmp/out; grep -qx belfry /tmp/out"
+	eventually "the archive has the job's output" "test -d /var/lib/belfry/archive/segments; belfry job logs kept --backend raft --full >/tmp/out; grep -qx belfry /tmp/out"
 	step "upgrade keeps modified settings" "echo '# mine' >>/etc/belfry/belfry.env
 		apt-get install -y /root/two.deb
 		grep -qx '# mine' /etc/belfry/belfry.env"
