@@ -22,7 +22,12 @@ func TestErrorsKeepTheirControlCharacters(t *testing.T) {
 		b := &fixture{t: t, s: s, handler: Handler(s, nil)}
 		start := time.Now().UTC().Format(time.RFC3339)
 		b.put(core.Job{ID: "a", Handler: "open", Schedule: core.Every(time.Minute)})
-		if _, err := s.EnqueueAll(t.Context(), []core.Task{{Handler: "open", AtMostOnce: true}, {Handler: "open"}}); err != nil {
+		// A task whose retry is due is listed as ready, so the retry must stay far beyond the end of the test.
+		tasks := []core.Task{
+			{Handler: "open", AtMostOnce: true},
+			{Handler: "open", Retry: core.Retry{Max: 1, Delay: time.Hour}},
+		}
+		if _, err := s.EnqueueAll(t.Context(), tasks); err != nil {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 150*time.Second)
