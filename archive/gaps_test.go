@@ -197,3 +197,42 @@ func TestArchiveThatBeganLateSaysSo(t *testing.T) {
 		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: time.Now()}, "")
 	})
 }
+
+func TestUnreadableArchiveIsNotTakenForNew(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := asBucket(t).withPod(t, "first", WriterOptions{})
+		start := time.Now()
+		f.run(t, "quiet")
+		time.Sleep(time.Minute)
+		f.stop()
+		check(t, Forget(t.Context(), f.store, f.url, ""))
+
+		f.disk.unreadable.Store(true)
+		f = f.restartAfter(t, time.Minute)
+		if all := must(Locations(t.Context(), f.store)); len(all) != 1 {
+			t.Errorf("the locations are %+v", all)
+		}
+		f.disk.unreadable.Store(false)
+		time.Sleep(2 * time.Minute)
+		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: start}, "")
+	})
+}
+
+func TestLateStartIsRecordedOnceTheArchiveCanBeListed(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		start := time.Now()
+		f.run(t, "quiet")
+		time.Sleep(time.Minute)
+		f.stop()
+		check(t, Forget(t.Context(), f.store, f.url, ""))
+
+		f.Archive = must(Open(t.TempDir(), nil))
+		obstacle := filepath.Join(f.url, outcomesFolder)
+		check(t, os.WriteFile(obstacle, nil, 0o600)) // a file cannot be listed
+		f = f.restartAfter(t, time.Minute)
+		check(t, os.Remove(obstacle))
+		time.Sleep(2 * time.Minute)
+		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: start}, "when it was enabled")
+	})
+}

@@ -21,16 +21,20 @@ const lastPublishTimeout = 3 * time.Second
 func (w *Writer) keepPublished(ctx, polling context.Context, s *core.Scheduler, store core.Store) {
 	var marker string
 	published := false
+	late := false // whether recordLateStart still has to succeed
 	started := time.Now()
 	attempt := func(ctx context.Context, timeout time.Duration) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		marker, err = w.marker(ctx, marker)
 		if err == nil && !published {
-			err = w.recordLateStart(ctx, s, store, started)
+			late, err = ranWithoutArchive(ctx, s, store, started)
 		}
 		if err != nil {
 			return err
+		}
+		if late { // a failure does not delay publishing, because readers may have more permissions than this pod
+			late = w.recordLateStart(ctx, started) != nil
 		}
 		return w.publish(ctx, store, marker)
 	}
@@ -139,20 +143,19 @@ func (w *Writer) marker(ctx context.Context, known string) (string, error) {
 	return marker, nil
 }
 
-// recordLateStart records a gap if the cluster's first archive is new, but jobs have already run.
-func (w *Writer) recordLateStart(ctx context.Context, s *core.Scheduler, store core.Store, started time.Time) error {
+// ranWithoutArchive reports whether jobs ran before t in a cluster that has published no archive.
+func ranWithoutArchive(ctx context.Context, s *core.Scheduler, store core.Store, t time.Time) (bool, error) {
 	others, err := locations(ctx, store)
 	if err != nil || len(others) > 0 {
-		return err
+		return false, err
 	}
-	ran, err := hasRunBefore(ctx, s, started)
-	if err != nil || !ran {
-		return err
-	}
+	return hasRunBefore(ctx, s, t)
+}
+
+// recordLateStart records that the archive began at started, unless it has earlier outcomes.
+func (w *Writer) recordLateStart(ctx context.Context, started time.Time) error {
 	for _, err := range w.archive.entries(ctx, outcomesFolder, &selection{until: started}) {
-		if err == nil {
-			return nil // the archive is older than the store's record of it
-		}
+		return err // nil if the archive is older than the store's record of it
 	}
 	return w.archive.putGap(ctx, "began", outcomeGap{From: started, To: started, Began: true})
 }
