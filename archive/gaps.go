@@ -161,7 +161,12 @@ func (f *Finder) missingInStore(ctx context.Context, q *OutcomeQuery) (notes []s
 	}
 	now := time.Now()
 	var expiredUntil time.Time
+	undecodable := false
 	for _, l := range all {
+		if l == nil {
+			undecodable = true
+			continue
+		}
 		expiredUntil = latest(expiredUntil, l.ExpiredUntil)
 		l.markLost(pods, now)
 		for _, e := range l.Writers {
@@ -169,6 +174,9 @@ func (f *Finder) missingInStore(ctx context.Context, q *OutcomeQuery) (notes []s
 				gaps = append(gaps, e.gap(now))
 			}
 		}
+	}
+	if undecodable {
+		notes = append(notes, fmt.Sprintf("outcomes may be missing, because %v; try again after the migration, or upgrade belfry", errForeignLedger))
 	}
 	if q.asksBackTo(expiredUntil) {
 		notes = append(notes, fmt.Sprintf("outcomes up to %s have expired because of the archive's age or size limit", noteTime(expiredUntil)))

@@ -236,3 +236,18 @@ func TestLateStartIsRecordedOnceTheArchiveCanBeListed(t *testing.T) {
 		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: start}, "when it was enabled")
 	})
 }
+
+func TestUnreadableLedgerLeavesANote(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		time.Sleep(10 * time.Second)
+		f.kill()
+		time.Sleep(time.Minute)
+		finder := NewFinder(f.store, nil)
+		wantNote(t, finder, OutcomeQuery{Job: "a"}, "pod p ended or stalled")
+
+		stored := must(ledgers(t.Context(), f.store))[f.w.ledgerKey()].record
+		check(t, applyOne(t.Context(), f.store, &core.Op{Old: stored, New: core.Record{State: []byte(`{"format":99}`)}}))
+		wantNote(t, finder, OutcomeQuery{Job: "a"}, "outcomes may be missing")
+	})
+}

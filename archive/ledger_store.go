@@ -56,8 +56,8 @@ func epochOf(ctx context.Context, store core.Store) (string, error) {
 	return pong.Epoch, nil
 }
 
-// ledgers returns the readable ledgers of all archives by key, including those of archives that have
-// never worked and are therefore not published.
+// ledgers returns the ledgers of all archives by key, including those of archives that have never
+// worked and are therefore not published. A ledger that cannot be decoded is nil.
 func ledgers(ctx context.Context, store core.Store) (map[string]*ledger, error) {
 	epoch, err := epochOf(ctx, store)
 	if err != nil {
@@ -66,9 +66,7 @@ func ledgers(ctx context.Context, store core.Store) (map[string]*ledger, error) 
 	recs, err := listRecords(ctx, store, ledgerKeys)
 	all := map[string]*ledger{}
 	for i := range recs {
-		if l, err := decodeLedger(&recs[i], epoch); err == nil {
-			all[recs[i].Key] = l
-		}
+		all[recs[i].Key], _ = decodeLedger(&recs[i], epoch)
 	}
 	return all, err
 }
