@@ -42,19 +42,11 @@ type OutcomeQuery struct {
 func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outcome, error] {
 	all := s.incidents(ctx, &q)
 	if q.Job != "" {
-		all = s.history(ctx, q.Job)
+		all = s.history(ctx, &q)
 	}
 	return func(yield func(Outcome, error) bool) {
 		left := q.Limit
-		visible := s.newVisibility(ctx)
 		for o, err := range all {
-			selected := err != nil || q.selects(&o)
-			if err == nil && selected && q.Job == "" {
-				selected, err = visible.of(ctx, o.Job)
-			}
-			if err == nil && !selected {
-				continue
-			}
 			if !yield(o, err) || err != nil {
 				return
 			}
@@ -101,10 +93,10 @@ func (q *OutcomeQuery) selects(o *Outcome) bool {
 	return true
 }
 
-// history yields the outcomes of one job.
-func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, error] {
+// history yields the selected outcomes of the query's job.
+func (s *Scheduler) history(ctx context.Context, query *OutcomeQuery) iter.Seq2[Outcome, error] {
 	return func(yield func(Outcome, error) bool) {
-		status, err := s.Inspect(ctx, id)
+		status, err := s.Inspect(ctx, query.Job)
 		if err != nil {
 			yield(Outcome{}, err)
 			return
@@ -113,15 +105,15 @@ func (s *Scheduler) history(ctx context.Context, id string) iter.Seq2[Outcome, e
 		// end time.
 		slices.SortStableFunc(status.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
 		for _, o := range status.Recent {
-			if !yield(o, nil) {
+			if query.selects(&o) && !yield(o, nil) {
 				return
 			}
 		}
 	}
 }
 
-// incidents yields the unsuccessful outcomes of all jobs in the query's time range. The incident
-// log is ordered by end time, so reading stops at the edge of the range.
+// incidents yields the selected unsuccessful outcomes of the jobs that ctx may see. The incident
+// log is ordered by end time, so reading stops at the edge of the query's time range.
 func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq2[Outcome, error] {
 	return func(yield func(Outcome, error) bool) {
 		names, err := s.podNames(ctx)
@@ -129,19 +121,24 @@ func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq
 			yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
 			return
 		}
+		visibility := s.newVisibility(ctx)
 		for entries, err := range storeio.LogPages(ctx, s.store.Log, LogQuery{Limit: storeio.PageSize, Before: query.Until}) {
 			if err != nil {
 				yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
 				return
 			}
-			page := incidentPage{store: s.store, entries: entries}
+			page := incidentPage{store: s.store, visibility: visibility, entries: entries}
 			for i := range entries {
 				if entries[i].Time.Before(query.Since) {
 					return
 				}
-				o, err := page.outcome(ctx, i, query)
+				o, selected, err := page.outcome(ctx, i, query)
+				if err != nil {
+					yield(Outcome{}, err)
+					return
+				}
 				o.setPodNames(names)
-				if !yield(o, err) || err != nil {
+				if selected && !yield(o, nil) {
 					return
 				}
 			}
@@ -152,9 +149,10 @@ func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq
 // An incidentPage is one page of the incident log. Its abbreviated outcomes are completed from the
 // jobs' histories, and each history is read at most once.
 type incidentPage struct {
-	store   Store
-	entries []Entry
-	full    map[string]map[incidentRef]Outcome // complete outcomes, by record key
+	store      Store
+	visibility *visibility
+	entries    []Entry
+	full       map[string]map[incidentRef]Outcome // complete outcomes, by record key
 }
 
 // An incidentRef identifies the history entry that holds the complete outcome of an incident.
@@ -163,28 +161,33 @@ type incidentRef struct {
 	time time.Time
 }
 
-// outcome returns the outcome of the page's i-th incident. The outcome is abbreviated if the query
-// asks for that, or if it has dropped out of the job's history.
-func (p *incidentPage) outcome(ctx context.Context, i int, query *OutcomeQuery) (Outcome, error) {
+// outcome returns the outcome of the page's i-th incident, and reports whether the query selects
+// it and the reader may see it. The outcome is abbreviated if the query asks for that, or if it has
+// dropped out of the job's history.
+func (p *incidentPage) outcome(ctx context.Context, i int, query *OutcomeQuery) (o Outcome, selected bool, err error) {
 	e := &p.entries[i]
 	stored, cut, err := step.DecodeBrief(e.Data)
-	o := publicOutcome(stored)
-	if err != nil {
-		return o, err
+	o = publicOutcome(stored)
+	if err != nil || !query.selects(&o) {
+		return o, false, err
 	}
-	needsHistory := cut && !query.Brief && query.selects(&o)
-	if !needsHistory {
-		return o, nil
+	// This check precedes reading the history, because an error in that read names the job.
+	visible, err := p.visibility.of(ctx, o.Job)
+	if err != nil || !visible {
+		return o, false, err
+	}
+	if !cut || query.Brief {
+		return o, true, nil
 	}
 	if p.full[e.Key] == nil {
 		if err := p.read(ctx, e.Key); err != nil {
-			return o, fmt.Errorf("cannot read the history of record %s: %w", e.Key, err)
+			return o, false, fmt.Errorf("cannot read the history of record %s: %w", e.Key, err)
 		}
 	}
 	if w, ok := p.full[e.Key][incidentRef{e.Slot, e.Time}]; ok && w.Fire.Equal(o.Fire) {
-		return w, nil
+		return w, true, nil
 	}
-	return o, nil
+	return o, true, nil
 }
 
 // read loads a record's history and caches the complete outcomes of the incidents on this page.
