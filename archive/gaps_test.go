@@ -178,14 +178,22 @@ func TestPodWithAMistypedArchiveLeavesANote(t *testing.T) {
 	})
 }
 
+// runAndForgetArchive runs the job "quiet", stops the pod and removes its archive from the published
+// locations. It returns the time just before the run.
+func (f *fixture) runAndForgetArchive(t *testing.T) time.Time {
+	t.Helper()
+	start := time.Now()
+	f.run(t, "quiet")
+	sleep(t.Context(), time.Minute)
+	f.stop()
+	check(t, Forget(t.Context(), f.store, f.url, ""))
+	return start
+}
+
 func TestArchiveThatBeganLateSaysSo(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
-		start := time.Now()
-		f.run(t, "quiet")
-		time.Sleep(time.Minute)
-		f.stop()
-		check(t, Forget(t.Context(), f.store, f.url, ""))
+		start := f.runAndForgetArchive(t)
 		f = f.restartAfter(t, time.Minute)
 		wantNote(t, f.Archive, OutcomeQuery{Job: "quiet", Since: start}, "") // the archive has the earlier run
 		f.stop()
@@ -201,11 +209,7 @@ func TestArchiveThatBeganLateSaysSo(t *testing.T) {
 func TestUnreadableArchiveIsNotTakenForNew(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := asBucket(t).withPod(t, "first", WriterOptions{})
-		start := time.Now()
-		f.run(t, "quiet")
-		time.Sleep(time.Minute)
-		f.stop()
-		check(t, Forget(t.Context(), f.store, f.url, ""))
+		start := f.runAndForgetArchive(t)
 
 		f.disk.unreadable.Store(true)
 		f = f.restartAfter(t, time.Minute)
@@ -221,11 +225,7 @@ func TestUnreadableArchiveIsNotTakenForNew(t *testing.T) {
 func TestLateStartIsRecordedOnceTheArchiveCanBeListed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
-		start := time.Now()
-		f.run(t, "quiet")
-		time.Sleep(time.Minute)
-		f.stop()
-		check(t, Forget(t.Context(), f.store, f.url, ""))
+		start := f.runAndForgetArchive(t)
 
 		f.Archive = must(Open(t.TempDir(), nil))
 		obstacle := filepath.Join(f.url, outcomesFolder)
