@@ -29,7 +29,8 @@ type Job struct {
 	// [Kind.Job].
 	Payload Payload `json:"payload,omitzero"`
 
-	// Schedule determines the fire times. Create it with [Every], [Cron], [At] or [Manual].
+	// Schedule determines the fire times. Create it with [Every], [Cron], [At], [Union],
+	// [AfterCompletion] or [Manual].
 	Schedule Schedule `json:"schedule"`
 
 	Overlap    Overlap    `json:"overlap,omitempty"`    // policy for a fire time that is due while an earlier run is active; default: skip
@@ -74,6 +75,19 @@ type Job struct {
 	OnSuccess []string `json:"on_success,omitempty"`
 	OnFailure []string `json:"on_failure,omitempty"`
 	OnEnd     []string `json:"on_end,omitempty"`
+
+	// Requires lists up to 16 upstream jobs that must all succeed before this job runs. The job then
+	// runs once, instead of once for each of them. Each upstream job must name this job in its
+	// OnSuccess list, and this job's schedule must be [Manual].
+	//
+	// Only successes since this job's last trigger count, so a manual run restarts the wait.
+	// [JobStatus.Join] shows which jobs are missing.
+	//
+	// RequiresWithin is the maximum time between the upstream runs, and 0 means no limit. It applies
+	// to the times that the runs were for: [Run.Nominal] if that is set, and otherwise the fire time.
+	// A success that is too far before the newest one is dropped and recorded as a skipped run.
+	Requires       []string      `json:"requires,omitempty"`
+	RequiresWithin time.Duration `json:"requires_within,omitempty"`
 
 	// EveryPod selects a set of pods that all run the job at each fire time. The possible values
 	// are:
@@ -155,7 +169,7 @@ func (j *Job) IsTask() bool { return (&jobdef.Job{ID: j.ID, Labels: j.Labels}).I
 // FireTimes returns an iterator over the job's scheduled fire times after t, in order. It respects
 // the NotBefore and NotAfter fields. It ignores the MaxRuns and Jitter fields, and whether the job
 // is paused. Each "H" in a cron expression stands for a value derived from a hash of the job's ID.
-// A job with an invalid schedule has no fire times.
+// A job with an invalid schedule or an [AfterCompletion] schedule has no fire times.
 //
 // The sequence can continue until the year 9999, so the caller should end the loop early.
 func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] { return j.internal().FireTimes(t) }

@@ -174,7 +174,7 @@ func (req *request) result(j *Job) PutResult {
 	}
 	wasPaused := r.Old != nil && req.state.Mode == step.ModePaused
 	r.Paused = req.next.Mode == step.ModePaused && !wasPaused
-	r.Finished = req.next.Mode == step.ModeEnabled && req.next.Cursor == 0
+	r.Finished = req.next.Finished(req.effects.SpecOr(req.spec))
 	return r
 }
 

@@ -7,14 +7,14 @@ import (
 	"github.com/belfry-io/belfry/core/internal/schedule"
 )
 
-// A Schedule determines the fire times of a job. Create one with [Every], [Cron], [At], [Manual] or
-// [ParseSchedule]. The zero Schedule is invalid.
+// A Schedule determines the fire times of a job. Create one with [Every], [Cron], [At], [Union],
+// [AfterCompletion], [Manual] or [ParseSchedule]. The zero Schedule is invalid.
 //
 // A Schedule is an immutable value that can be copied, shared and compared with ==. Job files, the
 // command line and the store all use the text format returned by [Schedule.String]. Fire times are
 // whole milliseconds in UTC, in the years 1970 to 9999.
 //
-// Every, Cron and At do not return errors, so that a [Job] can be written as a single literal.
+// The constructors do not return errors, so that a [Job] can be written as a single literal.
 // Given an invalid argument, they return a Schedule that never fires. [Schedule.Err] and
 // [Scheduler.Put] report the error.
 type Schedule struct{ inner schedule.Schedule }
@@ -60,6 +60,28 @@ func Cron(expr, zone string) Schedule { return Schedule{schedule.Cron(expr, zone
 // is rounded up to a whole millisecond.
 func At(t time.Time) Schedule { return Schedule{schedule.At(t)} }
 
+// Union returns a schedule that fires whenever one of the given schedules fires. A time that several
+// of them share fires once. Each schedule keeps its own time zone, in which [Job.DaysOff] applies to
+// it.
+//
+// A union can combine up to 16 schedules created by [Every], [Cron] or [At]. Union flattens nested
+// unions and drops duplicates, and the union of one schedule is that schedule.
+func Union(schedules ...Schedule) Schedule {
+	return Schedule{schedule.Union(convertAll(schedules, func(s Schedule) schedule.Schedule { return s.inner })...)}
+}
+
+// AfterCompletion returns a schedule that fires d after the job's previous run has ended. This is
+// also called a fixed delay. The interval must be a whole number of milliseconds and at least 10ms.
+//
+// A new job runs immediately, or at [Job.NotBefore]. Every run restarts the interval, whatever its
+// outcome and even if it was started manually. A run with retries ends with its last attempt, and a
+// lost run ends when belfry detects the loss. A job that is resumed runs immediately if its interval
+// has passed.
+//
+// The fire times are not known in advance, so [Schedule.Next] returns none. [JobStatus.Next] holds
+// the job's next fire time, except while a run is active.
+func AfterCompletion(d time.Duration) Schedule { return Schedule{schedule.AfterCompletion(d)} }
+
 // Manual returns a schedule without fire times. A job with this schedule runs only on request, for
 // example through [Scheduler.RunNow].
 //
@@ -71,14 +93,16 @@ func Manual() Schedule { return Schedule{schedule.Manual()} }
 //
 //	every 5s
 //	every 1h from 2026-01-02T03:04:05Z
+//	every 5m after completion
 //	cron 0 9 * * MON-FRI Asia/Seoul
+//	cron */15 9-16 * * MON-FRI Europe/Paris; every 1h
 //	at 2026-01-02T03:04:05Z
 //	at 2026-12-24 18:00 Europe/Paris
 //	manual
 //
-// A cron expression or a local time must be followed by a time zone. A cron expression may contain
-// the hash placeholder H (see [Schedule.For]). If the text is invalid, the error is a
-// [*FieldError].
+// Semicolons separate the parts of a [Union]. A cron expression or a local time must be followed by
+// a time zone. A cron expression may contain the hash placeholder H (see [Schedule.For]). If the
+// text is invalid, the error is a [*FieldError].
 func ParseSchedule(text string) (Schedule, error) {
 	s, err := schedule.Parse(text)
 	return Schedule{s}, err
@@ -114,7 +138,7 @@ func (s Schedule) Err() error { return s.inner.Err() }
 //
 // Next returns the zero time in these cases:
 //   - The schedule is invalid.
-//   - The schedule has no more fire times.
+//   - The schedule has no more fire times, or was created by [AfterCompletion].
 //   - The cron expression contains the hash placeholder H. Call [Schedule.For] first to replace H.
 func (s Schedule) Next(t time.Time) time.Time { return s.inner.Next(t) }
 
@@ -122,8 +146,18 @@ func (s Schedule) Next(t time.Time) time.Time { return s.inner.Next(t) }
 // schedules, the sequence continues until the year 9999, so the caller must break out of the loop.
 func (s Schedule) After(t time.Time) iter.Seq[time.Time] { return s.inner.After(t) }
 
-// Location returns the time zone in which the schedule is evaluated. It returns UTC for any
-// schedule other than a cron schedule.
+// Parts returns the schedules that a [Union] combines. For any other schedule, and for an invalid
+// union, it returns only s.
+func (s Schedule) Parts() []Schedule {
+	return convertAll(s.inner.Parts(), func(part schedule.Schedule) Schedule { return Schedule{part} })
+}
+
+// CompletionInterval returns the interval of an [AfterCompletion] schedule, or 0 for any other
+// schedule.
+func (s Schedule) CompletionInterval() time.Duration { return s.inner.CompletionInterval().Duration() }
+
+// Location returns the time zone of a cron schedule, or of the first cron schedule in a [Union]. It
+// returns UTC for any other schedule.
 func (s Schedule) Location() *time.Location { return s.inner.Location() }
 
 // Words describes the schedule in plain English, for example:

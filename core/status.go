@@ -21,7 +21,7 @@ type JobStatus struct {
 	Problem string `json:"problem,omitempty"`
 
 	Version  uint64      `json:"version"`           // version of the job's record in the store
-	Next     time.Time   `json:"next,omitzero"`     // next fire time; zero if there is none
+	Next     time.Time   `json:"next,omitzero"`     // next fire time; zero if there is none, and during a run of an [AfterCompletion] schedule
 	Paused   *Paused     `json:"paused,omitempty"`  // nil if the job is not paused
 	Finished bool        `json:"finished,omitzero"` // no fire times are left, but the last run may be in Pending; see [Scheduler.WaitTask]
 	Pending  []RunStatus `json:"pending,omitempty"` // active runs: running, queued or waiting for a retry
@@ -46,6 +46,10 @@ type JobStatus struct {
 	// trigger counts as delivered once the downstream job has queued it. The field is nil if all
 	// triggers have been delivered.
 	Downstream *DownstreamBacklog `json:"downstream,omitempty"`
+
+	// Join shows which of the jobs in [Job.Requires] have succeeded since this job's last trigger.
+	// It is nil if the job requires no upstream jobs.
+	Join *JoinStatus `json:"join,omitempty"`
 
 	// PodFailure describes the job's latest failure while the job is failing. It is available even
 	// if the failed run is too old to appear in the Recent field.
@@ -103,6 +107,7 @@ type statusJSON struct {
 
 	AwaitsMigration bool           `json:"awaits_migration,omitzero"`
 	FailureStreak   *FailureStreak `json:"failure_streak,omitempty"`
+	Join            *JoinStatus    `json:"join,omitempty"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
@@ -112,7 +117,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 		statusJSON
 	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
-		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak,
+		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak, s.Join,
 	}})
 }
 
@@ -142,6 +147,7 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		LastSuccess:     v.LastSuccess,
 		AwaitsMigration: v.AwaitsMigration,
 		FailureStreak:   v.FailureStreak,
+		Join:            v.Join,
 	}
 	return s.Job.UnmarshalJSON(b)
 }

@@ -31,7 +31,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		if !spec.Manual() {
 			status.Next = state.Cursor.Time()
 		}
-		status.Finished = state.Cursor == 0 && spec.Problem == nil
+		status.Finished = state.Finished(spec) && spec.Problem == nil
 		if len(state.Runs) > 0 && spec.Overlap != jobdef.OverlapAllow && state.Cursor != 0 {
 			_, status.Behind = spec.CountDue(state.Cursor, now, maxBehind)
 		}
@@ -66,6 +66,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
 	status.Fills = backfillsOf(spec, state.Backfills)
 	status.Downstream = backlogOf(spec, state)
+	status.Join = joinStatusOf(spec, state.Join)
 	for _, h := range slices.Backward(state.Audit) {
 		status.Acts = append(status.Acts, Act{Time: h.At.Time(), By: h.Actor, Did: h.Action, Fire: h.Fire.Time()})
 	}

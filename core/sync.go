@@ -138,6 +138,7 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 		j.OnSuccess = slices.Clone(j.OnSuccess)
 		j.OnFailure = slices.Clone(j.OnFailure)
 		j.OnEnd = slices.Clone(j.OnEnd)
+		j.Requires = slices.Clone(j.Requires)
 	}
 
 	text, err := format.Marshal([]any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars})

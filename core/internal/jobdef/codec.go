@@ -28,7 +28,8 @@ type specJSON struct {
 	ExcludedDates  []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
 	DebouncedSince clock.Micros `json:"first,omitempty"`
 	JobJSON
-	Newer *newerJSON `json:"newer,omitempty"` // set if version 0.1.0 must not run the job
+	Newer  *newerJSON  `json:"newer,omitempty"`  // set if version 0.1.0 must not run the job
+	Timing *timingJSON `json:"timing,omitempty"` // set if versions 0.2.0 and 0.3.0 must not read the job
 }
 
 // EncodeSpec returns the stored form of spec. It fails only for a payload or schedule that Validate
@@ -49,6 +50,9 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 	if spec.Schedule == schedule.Manual() {
 		v.Expires = false
 		v.Schedule = schedule.StoredManual()
+	}
+	if spec.needsNewerTiming() {
+		v.hideTiming()
 	}
 	if spec.NeedsLanePod() {
 		v.Handler += newerSuffix
@@ -84,6 +88,7 @@ func DecodeSpec(b []byte) (*Spec, error) {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", err)
 	}
 
+	v.unhideTiming()
 	hidden := v.unhide()
 	job := v.job()
 	if hidden != nil {

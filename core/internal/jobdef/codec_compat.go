@@ -29,7 +29,7 @@ const newerSuffix = ", " + newerHandler
 // without regard to excluded dates.
 func (j *Job) needsNewerPod() bool {
 	newerScheduling := j.Group != "" || len(j.DaysOff) > 0 || j.EveryPod != ""
-	if newerScheduling || j.HasDownstream() {
+	if newerScheduling || j.HasDownstream() || j.needsNewerTiming() {
 		return true
 	}
 	return j.usesSecrets() || j.needsCurrentPod()

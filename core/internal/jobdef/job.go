@@ -12,38 +12,40 @@ import (
 // A Job specifies what to run and when. It has the fields of core.Job, which documents them. The
 // JSON names are part of the stored format.
 type Job struct {
-	ID         string            `json:"id"`
-	Handler    string            `json:"handler,omitempty"`
-	Payload    Payload           `json:"payload,omitzero"`
-	Schedule   schedule.Schedule `json:"schedule"`
-	Overlap    Overlap           `json:"overlap,omitempty"`
-	Misfire    Misfire           `json:"misfire,omitzero"`
-	Recover    Recover           `json:"recover,omitempty"`
-	Disconnect Disconnect        `json:"disconnect,omitempty"`
-	Claim      Claim             `json:"claim,omitempty"`
-	Retry      Retry             `json:"retry,omitzero"`
-	Timeout    time.Duration     `json:"timeout,omitempty"`
-	Jitter     time.Duration     `json:"jitter,omitempty"`
-	Priority   int               `json:"priority,omitempty"`
-	Group      string            `json:"group,omitempty"`
-	GroupLimit int               `json:"group_limit,omitempty"`
-	GroupRate  Rate              `json:"group_rate,omitzero"`
-	OnSuccess  []string          `json:"on_success,omitempty"`
-	OnFailure  []string          `json:"on_failure,omitempty"`
-	OnEnd      []string          `json:"on_end,omitempty"`
-	EveryPod   string            `json:"every_pod,omitempty"`
-	DaysOff    []string          `json:"days_off,omitempty"`
-	NotBefore  time.Time         `json:"not_before,omitzero"`
-	NotAfter   time.Time         `json:"not_after,omitzero"`
-	MaxRuns    int               `json:"max_runs,omitempty"`
-	Revision   uint64            `json:"revision,omitempty"`
-	Keep       int               `json:"keep,omitempty"`
-	Retention  time.Duration     `json:"retention,omitempty"`
-	Queue      string            `json:"queue,omitempty"`
-	Labels     map[string]string `json:"labels,omitempty"`
-	Ordered    bool              `json:"ordered,omitempty"`
-	Discard    bool              `json:"discard,omitempty"`
-	Deadline   time.Time         `json:"deadline,omitzero"`
+	ID             string            `json:"id"`
+	Handler        string            `json:"handler,omitempty"`
+	Payload        Payload           `json:"payload,omitzero"`
+	Schedule       schedule.Schedule `json:"schedule"`
+	Overlap        Overlap           `json:"overlap,omitempty"`
+	Misfire        Misfire           `json:"misfire,omitzero"`
+	Recover        Recover           `json:"recover,omitempty"`
+	Disconnect     Disconnect        `json:"disconnect,omitempty"`
+	Claim          Claim             `json:"claim,omitempty"`
+	Retry          Retry             `json:"retry,omitzero"`
+	Timeout        time.Duration     `json:"timeout,omitempty"`
+	Jitter         time.Duration     `json:"jitter,omitempty"`
+	Priority       int               `json:"priority,omitempty"`
+	Group          string            `json:"group,omitempty"`
+	GroupLimit     int               `json:"group_limit,omitempty"`
+	GroupRate      Rate              `json:"group_rate,omitzero"`
+	OnSuccess      []string          `json:"on_success,omitempty"`
+	OnFailure      []string          `json:"on_failure,omitempty"`
+	OnEnd          []string          `json:"on_end,omitempty"`
+	Requires       []string          `json:"requires,omitempty"`
+	RequiresWithin time.Duration     `json:"requires_within,omitempty"`
+	EveryPod       string            `json:"every_pod,omitempty"`
+	DaysOff        []string          `json:"days_off,omitempty"`
+	NotBefore      time.Time         `json:"not_before,omitzero"`
+	NotAfter       time.Time         `json:"not_after,omitzero"`
+	MaxRuns        int               `json:"max_runs,omitempty"`
+	Revision       uint64            `json:"revision,omitempty"`
+	Keep           int               `json:"keep,omitempty"`
+	Retention      time.Duration     `json:"retention,omitempty"`
+	Queue          string            `json:"queue,omitempty"`
+	Labels         map[string]string `json:"labels,omitempty"`
+	Ordered        bool              `json:"ordered,omitempty"`
+	Discard        bool              `json:"discard,omitempty"`
+	Deadline       time.Time         `json:"deadline,omitzero"`
 }
 
 // HandlerName returns the name of the job's handler, which defaults to the job's ID.
@@ -75,6 +77,8 @@ type JobJSON struct {
 	Timeout   format.DurationText `json:"timeout,omitempty"`
 	Jitter    format.DurationText `json:"jitter,omitempty"`
 	Retention format.DurationText `json:"retention,omitempty"`
+
+	RequiresWithin format.DurationText `json:"requires_within,omitempty"`
 }
 
 func (v *JobJSON) job() Job {
@@ -82,6 +86,7 @@ func (v *JobJSON) job() Job {
 	j.Timeout = time.Duration(v.Timeout)
 	j.Jitter = time.Duration(v.Jitter)
 	j.Retention = time.Duration(v.Retention)
+	j.RequiresWithin = time.Duration(v.RequiresWithin)
 	return j
 }
 
@@ -94,6 +99,8 @@ func (j *Job) ToJSON() JobJSON {
 		Timeout:   format.DurationText(j.Timeout),
 		Jitter:    format.DurationText(j.Jitter),
 		Retention: format.DurationText(j.Retention),
+
+		RequiresWithin: format.DurationText(j.RequiresWithin),
 	}
 }
 

@@ -21,9 +21,12 @@ func SalvageSpec(record *storetype.Record, rev uint64) *Spec {
 	_ = v.unhide()
 	job := v.job()
 	job.ID = strings.TrimPrefix(record.Key, keyspace.JobPrefix)
-	var text string
-	_ = json.Unmarshal(fields["schedule"], &text)
-	job.Schedule = schedule.Unsupported(text)
+	var stored struct {
+		Schedule string `json:"schedule"`
+	}
+	_ = json.Unmarshal(fields["schedule"], &stored.Schedule)
+	_ = json.Unmarshal(fields["timing"], &stored) // if the field exists, the other schedule is a placeholder
+	job.Schedule = schedule.Unsupported(stored.Schedule)
 	return NewSpec(job, rev)
 }
 

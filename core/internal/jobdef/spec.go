@@ -38,6 +38,11 @@ func NewSpec(job Job, rev uint64) *Spec {
 // HistorySize depend on it.
 func (s *Spec) Fast() bool { return s.Resolved.Fast() }
 
+// Period returns the interval of an Every or AfterCompletion schedule, or 0 for any other schedule.
+func (s *Spec) Period() clock.Micros {
+	return max(s.Resolved.Period(), s.Resolved.CompletionInterval())
+}
+
 // ClaimsAhead reports whether a pod may claim the job's triggers before their fire times (R10).
 func (s *Spec) ClaimsAhead() bool {
 	if s.Group != "" {
@@ -226,9 +231,12 @@ func (s *Spec) MisfireThreshold(fire clock.Micros) clock.Micros {
 	if s.Misfire.After != 0 {
 		return clock.FromDuration(s.Misfire.After)
 	}
-	next := clock.FromTime(s.Resolved.Next(fire.Time()))
-	if next == 0 {
+	interval := s.Resolved.CompletionInterval()
+	if next := clock.FromTime(s.Resolved.Next(fire.Time())); next != 0 {
+		interval = next - fire
+	}
+	if interval == 0 {
 		return maxMisfireAfter
 	}
-	return max(MinMisfireAfter, min(misfireIntervals*(next-fire), maxMisfireAfter))
+	return max(MinMisfireAfter, min(misfireIntervals*interval, maxMisfireAfter))
 }

@@ -60,6 +60,8 @@ func (j Job) Validate() error {
 	c.rate(&j)
 	c.calendars(&j)
 	c.everyPod(&j)
+	c.afterCompletion(&j)
+	c.join(&j)
 	c.downstreamJobs("on_success", j.OnSuccess, j.ID)
 	c.downstreamJobs("on_failure", j.OnFailure, j.ID)
 	c.downstreamJobs("on_end", j.OnEnd, j.ID)

@@ -214,10 +214,24 @@ func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
 			// Time spent in the inbox counts towards the window.
 			job.writeBy = min(job.writeBy, event.At) + p.completionBatchWindow()
 		}
-		if cursor := job.state.Cursor; cursor != 0 && job.state.Mode == step.ModeEnabled && job.spec.Overlap != jobdef.OverlapAllow {
-			beforeNextFire := job.spec.DueAt(cursor) - min(p.rate.worstCommit(), step.MaxLead) - 5*clock.Millisecond
+		if due := job.blockedFireDue(); due != 0 {
+			beforeNextFire := due - min(p.rate.worstCommit(), step.MaxLead) - 5*clock.Millisecond
 			job.writeBy = max(now.Store, min(job.writeBy, beforeNextFire))
 		}
 	}
 	return min(job.writeBy, queuedRunDue(&job.state, now.Store))
+}
+
+// blockedFireDue returns when the fire time is due that cannot be claimed until the job's pending
+// events are written. It returns 0 if there is no such fire time.
+func (job *heldJob) blockedFireDue() clock.Micros {
+	switch event := &job.events[0]; {
+	case job.state.Mode != step.ModeEnabled:
+		return 0
+	case job.spec.AfterCompletion() && event.Type == step.EventFinished:
+		return event.At + job.spec.Period()
+	case job.state.Cursor == 0 || job.spec.Overlap == jobdef.OverlapAllow:
+		return 0
+	}
+	return job.spec.DueAt(job.state.Cursor)
 }

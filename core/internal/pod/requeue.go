@@ -125,7 +125,7 @@ func (pod *Pod) shouldHandOff(job *heldJob, due clock.Micros, now clock.Reading)
 		return due > now.Store && pod.shared.wasRead(due, now.Store)
 	}
 
-	period := job.spec.Resolved.Period()
+	period := job.spec.Period()
 	tooSoon := due < now.Store+50*clock.Millisecond || assign.BucketOf(due) == assign.BucketOf(now.Store)
 	if period == 0 || tooSoon || !pod.keepsEntry(due, now.Store) {
 		return false

@@ -51,7 +51,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	held.due = run.DueAt(job.spec)
 	held.handler = pod.handlers[job.spec.HandlerName()]
 	held.priority = job.spec.Priority
-	period := job.spec.Resolved.Period()
+	period := job.spec.Period()
 	held.awaited = period != 0 && period < clock.Second
 	held.ctx, held.cancel = context.WithCancelCause(pod.values)
 

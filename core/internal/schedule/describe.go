@@ -16,6 +16,14 @@ func (s Schedule) Words() string {
 	switch s.kind {
 	case scheduleEvery:
 		return describeEvery(s.every, s.at)
+	case scheduleAfterCompletion:
+		return "every " + cron.PeriodWords(s.every) + ", counted from the end of the previous run"
+	case scheduleUnion:
+		var parts []string
+		for part := range s.eachPart() {
+			parts = append(parts, part.Words())
+		}
+		return strings.Join(parts, "; and ")
 	case scheduleCron:
 		spec := s.cron.Value()
 		if s.unresolvedHash {
@@ -80,6 +88,11 @@ func describeInstant(ms int64) string {
 
 // Caution returns a warning if s is valid but ambiguous, and "" otherwise.
 func (s Schedule) Caution() string {
+	for part := range s.eachPart() {
+		if caution := part.Caution(); caution != "" {
+			return caution
+		}
+	}
 	if s.problem != "" || s.kind != scheduleCron || !strings.Contains(s.expr, "?") {
 		return ""
 	}

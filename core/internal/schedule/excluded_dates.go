@@ -130,7 +130,7 @@ func (s Schedule) Excluding(dates ExcludedDates) Schedule {
 func (s Schedule) WithoutExclusions() Schedule { return s.Excluding(ExcludedDates{}) }
 
 // ExcludedUntil reports whether t falls on an excluded date and, if so, returns the time at which
-// the excluded range ends.
+// the excluded range ends. It does not apply to a union, whose parts can have different time zones.
 func (s Schedule) ExcludedUntil(t time.Time) (end time.Time, off bool) {
 	if s.excluded.Empty() {
 		return time.Time{}, false

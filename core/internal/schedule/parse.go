@@ -25,6 +25,9 @@ func Parse(text string) (Schedule, error) {
 }
 
 func parse(text string) Schedule {
+	if strings.Contains(text, unionSeparator) {
+		return parseUnion(text)
+	}
 	if len(text) > maxScheduleText {
 		return Schedule{}.withError(fmt.Sprintf("the text has %d bytes", len(text)), fmt.Sprintf("use at most %d", maxScheduleText))
 	}
@@ -34,6 +37,9 @@ func parse(text string) Schedule {
 	}
 	switch rest := words[1:]; words[0] {
 	case "every":
+		if interval, ok := strings.CutSuffix(strings.Join(words, " "), afterCompletionSuffix); ok {
+			return parseAfterCompletion(strings.Fields(interval)[1:])
+		}
 		return parseEvery(rest)
 	case "at":
 		return parseAt(rest)
@@ -120,6 +126,8 @@ func (s Schedule) String() string {
 			text += " from " + formatInstant(s.at)
 		}
 		return text
+	case scheduleAfterCompletion:
+		return "every " + timetext.Short(time.Duration(s.every)*time.Millisecond) + afterCompletionSuffix
 	case scheduleCron:
 		return "cron " + s.expr + " " + s.zone
 	case scheduleAt:
@@ -127,7 +135,7 @@ func (s Schedule) String() string {
 			return "manual"
 		}
 		return "at " + formatInstant(s.at)
-	case scheduleUnsupported:
+	case scheduleUnsupported, scheduleUnion:
 		return s.expr
 	case scheduleNone: // the zero Schedule has no text
 	}

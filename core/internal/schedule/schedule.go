@@ -18,11 +18,12 @@ import (
 type Schedule struct {
 	kind           scheduleKind
 	unresolvedHash bool  // the cron expression has an H that For has not resolved
-	every          int64 // interval of Every, in milliseconds
+	every          int64 // interval of Every and AfterCompletion, in milliseconds
 	at             int64 // Unix time in milliseconds: the fire time of At, or the anchor of Every
 	expr           string
 	zone           string
 	cron           unique.Handle[cron.Spec] // compiled expr and zone, interned so that equal schedules have equal handles
+	parts          unique.Handle[partList]  // the parts of a Union, whose text is in expr
 
 	excluded ExcludedDates // dates without fire times; see core.Job.DaysOff
 
@@ -37,6 +38,8 @@ const (
 	scheduleEvery
 	scheduleCron
 	scheduleAt
+	scheduleUnion
+	scheduleAfterCompletion
 	scheduleUnsupported // a stored schedule that this process cannot evaluate; expr holds its text (see jobdef.SalvageSpec)
 )
 
@@ -195,6 +198,9 @@ func (s Schedule) For(id string) Schedule {
 	if !s.unresolvedHash || s.problem != "" {
 		return s
 	}
+	if s.kind == scheduleUnion {
+		return s.mapParts(func(part Schedule) Schedule { return part.For(id) })
+	}
 	return Cron(cron.Resolve(s.expr, hashOf(id)), s.zone).Kept().Excluding(s.excluded)
 }
 
@@ -208,7 +214,7 @@ func hashOf(id string) cron.Hash {
 // reject a wrapping hash range such as H(22-2), so an expression with such a range is resolved for
 // the job ID before it is stored.
 func (s Schedule) ForStore(id string) Schedule {
-	if s.unresolvedHash && s.problem == "" && cron.OverEnd(s.expr) {
+	if s.kind == scheduleCron && s.unresolvedHash && s.problem == "" && cron.OverEnd(s.expr) {
 		return s.For(id)
 	}
 	return s
@@ -216,6 +222,9 @@ func (s Schedule) ForStore(id string) Schedule {
 
 // Next returns the first fire time after t, in UTC.
 func (s Schedule) Next(t time.Time) time.Time {
+	if s.kind == scheduleUnion {
+		return s.nextOfParts(t)
+	}
 	f := s.nextIgnoringExclusions(t)
 	if s.excluded.Empty() {
 		return f
@@ -245,7 +254,7 @@ func (s Schedule) nextIgnoringExclusions(t time.Time) time.Time {
 		spec := s.cron.Value()
 		next, ok = spec.Next(time.UnixMilli(after).Unix())
 		next *= 1000
-	case scheduleNone, scheduleUnsupported:
+	case scheduleNone, scheduleUnsupported, scheduleAfterCompletion, scheduleUnion: // Next evaluates a union by its parts
 		ok = false
 	}
 	if !ok || next > maxFireMs {
@@ -278,8 +287,14 @@ func (s Schedule) After(t time.Time) iter.Seq[time.Time] {
 // ahead of their fire times by default, and keep a shorter history.
 func (s Schedule) Fast() bool {
 	switch s.kind {
-	case scheduleEvery:
+	case scheduleEvery, scheduleAfterCompletion:
 		return s.problem == "" && s.every < time.Minute.Milliseconds()
+	case scheduleUnion:
+		for part := range s.eachPart() {
+			if part.Fast() {
+				return s.problem == ""
+			}
+		}
 	case scheduleCron:
 		if s.problem == "" {
 			spec := s.cron.Value()
@@ -306,8 +321,14 @@ func (s Schedule) Fixed() clock.Micros {
 	return clock.Micros(s.at) * clock.Millisecond
 }
 
-// Location returns the time zone in which the schedule is evaluated.
+// Location returns the time zone in which the schedule is evaluated. For a union, it returns the
+// zone of the first cron expression.
 func (s Schedule) Location() *time.Location {
+	for part := range s.eachPart() {
+		if part.kind == scheduleCron {
+			return part.Location()
+		}
+	}
 	if s.kind == scheduleCron {
 		if loc, bad := timetext.Known(s.zone); bad == nil {
 			return loc

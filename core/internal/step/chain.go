@@ -89,6 +89,7 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 	if len(item.To) == 0 {
 		return
 	}
+	item.Partial = s.spec.EveryPod != "" && !s.succeededOnAllPods(ended.Run.Fire)
 	if a := ended.Run.Origin; a != nil {
 		item.Depth = a.depth + 1
 		item.Entry = a.entry
@@ -169,8 +170,13 @@ type downstreamRun struct {
 	ID             clock.Micros
 	nominal        clock.Micros
 	Origin         origin
-	cycleExhausted bool // the run would continue a cycle that has used up maxCycleRuns
+	kind           OutcomeKind // the outcome of the upstream run
+	partial        bool        // see outboxEntry.Partial
+	cycleExhausted bool        // the run would continue a cycle that has used up maxCycleRuns
 }
+
+// nominalTime returns the time that the upstream run was for.
+func (r *downstreamRun) nominalTime() clock.Micros { return cmp.Or(r.nominal, r.Origin.fire) }
 
 // Receipt returns the ID of the newest outbox entry accepted from an upstream job, or 0 if there is
 // none.
@@ -197,7 +203,7 @@ func (s *stepper) accept(delivery *Delivery) {
 		if len(s.effects.Ended) >= storetype.MaxEntries {
 			return
 		}
-		if !s.queueDownstream(delivery, r) {
+		if !s.acceptRun(delivery, r) {
 			return
 		}
 		chain := s.editChain()
@@ -225,38 +231,54 @@ func (s *stepper) makeRoomForReceipt(delivery *Delivery) bool {
 	return len(s.state.Chain.Receipts) < rules.MaxReceipts
 }
 
+// acceptRun passes one run of a delivery to the job's join, or queues it. It returns false if the
+// run has to stay in the upstream job's outbox.
+func (s *stepper) acceptRun(delivery *Delivery, run *downstreamRun) bool {
+	if job := s.spec.RequiredJob(delivery.From); job != "" {
+		return s.acceptRequired(job, delivery, run)
+	}
+	return s.queueDownstream(delivery, run)
+}
+
 // queueDownstream queues one downstream run, or records why it does not run. It returns false if
-// the run has to stay in the upstream job's outbox.
+// the job's queue has no room.
 func (s *stepper) queueDownstream(delivery *Delivery, run *downstreamRun) bool {
-	var skip EndedRun
 	switch {
 	case s.state.Mode == ModePaused:
-		skip = EndedRun{Kind: SkippedMisfire, Reason: "paused" + reasonSuffix(s.state.PauseReason)}
+		s.skipDownstream(run, SkippedMisfire, "paused"+reasonSuffix(s.state.PauseReason))
 	case run.cycleExhausted:
-		skip = EndedRun{Kind: SkippedOverlap, Reason: fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns)}
-	case !s.state.QueueFull(): // the run is queued
+		s.skipDownstream(run, SkippedOverlap, fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns))
+	case !s.state.QueueFull():
+		s.addDownstream(run)
+		s.state.Join = nil
 	case delivery.deadlock || rules.BreakBackpressure:
-		skip = EndedRun{Kind: SkippedOverlap, Reason: "the jobs form a cycle and all of their queues are full"}
+		s.skipDownstream(run, SkippedOverlap, "the jobs form a cycle and all of their queues are full")
 	default:
 		return false
 	}
+	return true
+}
 
-	fire := s.manualFire()
-	s.state.Runs = append(s.state.Runs, Run{
-		Fire:    fire,
-		Nominal: cmp.Or(run.nominal, run.Origin.fire),
+// addDownstream appends a downstream run to the live runs, and returns its index.
+func (s *stepper) addDownstream(run *downstreamRun) int {
+	return s.addRun(Run{
+		Fire:    s.manualFire(),
+		Nominal: run.nominalTime(),
 		Attempt: 1,
 		Cause:   CauseManual,
 		Due:     s.env.Now,
 		Origin:  &run.Origin,
 	})
-	s.state.Counts.Fires++
-	if skip.Kind != 0 {
-		skip.End = max(s.env.Now, fire)
-		skip.Reason = "after " + run.Origin.Trigger().String() + ": " + skip.Reason
-		s.end(len(s.state.Runs)-1, skip)
-	}
-	return true
+}
+
+// skipDownstream records a downstream run as skipped.
+func (s *stepper) skipDownstream(run *downstreamRun, kind OutcomeKind, reason string) {
+	i := s.addDownstream(run)
+	s.end(i, EndedRun{
+		Kind:   kind,
+		End:    max(s.env.Now, s.state.Runs[i].Fire),
+		Reason: "after " + run.Origin.Trigger().String() + ": " + reason,
+	})
 }
 
 // Trigger returns the Trigger of the upstream run, or the zero Trigger if o is nil.

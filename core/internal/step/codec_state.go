@@ -51,6 +51,7 @@ func AppendState(b []byte, state *State) []byte {
 	b = fastjson.AppendNumber(b, `,"cl":`, state.Claimed)
 	b = fastjson.AppendNumber(b, `,"s":`, state.Seq)
 	b = fastjson.AppendInt(b, `,"ls":`, int64(state.SuccessFire))
+	b = fastjson.AppendInt(b, `,"iv":`, int64(state.IntervalStart))
 	b = fastjson.AppendText(b, `,"h":`, state.Holder)
 	b = fastjson.AppendText(b, `,"w":`, state.Lane)
 	b = fastjson.AppendList(b, `,"runs":`, state.Runs, appendRun)
@@ -67,6 +68,9 @@ func AppendState(b []byte, state *State) []byte {
 	}
 	if state.Chain != nil {
 		b = append(append(b, `,"fo":`...), format.MarshalPlain(state.Chain)...)
+	}
+	if len(state.Join) > 0 {
+		b = append(append(b, `,"jn":`...), format.MarshalPlain(state.Join)...)
 	}
 	if state.Transit != nil {
 		b = appendTransit(append(b, `,"mv":`...), state.Transit)

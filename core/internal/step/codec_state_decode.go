@@ -115,6 +115,11 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Seq = d.Uint(math.MaxUint64)
 	case "ls":
 		state.SuccessFire = d.instant()
+	case "iv":
+		state.IntervalStart = d.instant()
+	case "jn":
+		state.Join = append(Join(nil), *decodeJSON[Join](d)...) // an empty list becomes nil
+		state.Join = slices.Clip(state.Join)
 	case "cp":
 		state.Checkpoint = decodeJSON[Checkpoint](d)
 	case "h":

@@ -30,15 +30,27 @@ func (s *stepper) resetCursor(t clock.Micros) {
 	if !rules.BreakNoLast {
 		t = max(t, s.state.Last)
 	}
-	s.state.Cursor = s.spec.Next(t)
-	if s.maxRunsReached() {
-		s.state.Cursor = 0
-	}
+	s.state.Cursor = s.nextFire(t)
 	s.effects.Changed = true
 }
 
-// onExcludedDate reports whether the cursor falls on one of the job's excluded dates.
-func (s *stepper) onExcludedDate() bool {
+// nextFire returns the job's first fire time after t, or 0 if it has none.
+func (s *stepper) nextFire(t clock.Micros) clock.Micros {
+	switch {
+	case s.maxRunsReached():
+		return 0
+	case s.spec.AfterCompletion():
+		return s.fireAfterCompletion(t)
+	}
+	return s.spec.Next(t)
+}
+
+// cursorMisplaced reports whether the cursor is not a fire time of the job. Version 0.1.0 can cause
+// that, because it knows neither excluded dates nor unions.
+func (s *stepper) cursorMisplaced() bool {
+	if s.spec.Resolved.IsUnion() {
+		return s.spec.Next(s.state.Cursor-1) != s.state.Cursor
+	}
 	_, excluded := s.spec.Resolved.ExcludedUntil(s.state.Cursor.Time())
 	return excluded
 }
@@ -59,10 +71,7 @@ func (s *stepper) refundRun() {
 // advance moves the cursor past fire, which has been decided.
 func (s *stepper) advance(fire clock.Micros) {
 	s.state.Last = fire
-	s.state.Cursor = s.spec.Next(fire)
-	if s.maxRunsReached() {
-		s.state.Cursor = 0
-	}
+	s.state.Cursor = s.nextFire(fire)
 	s.effects.Changed = true
 }
 
@@ -94,6 +103,9 @@ func (s *stepper) skipRange(last clock.Micros, n int, kind OutcomeKind, reason s
 	}
 	s.state.Counts.Fires += uint64(n) //nolint:gosec // the value is positive
 	s.record(EndedRun{Run: Run{Fire: s.state.Cursor}, Through: last, Count: n, Kind: kind, End: s.env.Now, Reason: reason})
+	if last <= s.env.Now {
+		s.restartInterval(s.env.Now)
+	}
 	s.advance(last)
 }
 

@@ -35,6 +35,7 @@ func (s *stepper) remove() bool {
 	s.state.Cursor = 0
 	s.state.OverlapUntil = 0
 	s.state.Backfills = nil
+	s.state.Join = nil
 	s.state.PauseReason = ""
 	s.state.Since = 0
 	s.state.Until = 0

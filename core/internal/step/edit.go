@@ -116,6 +116,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	if moved {
 		s.pinBackfills()
 	}
+	s.adoptInterval(next)
 	s.redefine(next)
 
 	needsCursor := scheduleEnds || datesMoveCursor || s.state.Cursor == 0
@@ -147,6 +148,8 @@ func (s *stepper) resetCounters() {
 	s.state.Skips = nil
 	s.state.OldSuccess = 0
 	s.state.SuccessFire = 0
+	s.state.IntervalStart = 0
+	s.state.Join = nil
 	s.state.Checkpoint = nil
 	// Runs of the deleted job may still be live.
 	s.state.Counts = Counts{Fires: uint64(len(s.state.Runs))}

@@ -201,6 +201,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 	s.withdrawFailure(&o)
 	s.correctStreak(streak, o.Kind)
 	s.trackSuccess(&o)
+	s.restartInterval(o.End)
 	s.addToOutbox(&o, Lost)
 	return true
 }

@@ -62,12 +62,18 @@ func (s *stepper) trackSuccess(ended *EndedRun) {
 	}
 	fire := ended.Run.Fire
 	if s.spec.EveryPod != "" {
-		if s.state.triggerIsLive(triggerOf(fire)) || s.state.failingAt(fire) {
+		if !s.succeededOnAllPods(fire) {
 			return
 		}
 		fire = triggerOf(fire)
 	}
 	s.state.SuccessFire = max(s.state.SuccessFire, fire)
+}
+
+// succeededOnAllPods reports whether the every_pod trigger that includes the run with the given fire
+// time has ended on all pods without a failure.
+func (s *stepper) succeededOnAllPods(fire clock.Micros) bool {
+	return !s.state.triggerIsLive(triggerOf(fire)) && !s.state.failingAt(fire)
 }
 
 // LastSuccessFire returns the value of core.Run.LastSuccess.

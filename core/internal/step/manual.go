@@ -29,11 +29,20 @@ func (s *stepper) runNow() {
 		Due:     s.env.Now,
 	})
 	s.state.Counts.Fires++
+	s.state.Join = nil
 	s.effects.Fire = f
 	s.effects.Changed = true
 }
 
 func (s *stepper) backfill(from, to clock.Micros) {
+	if s.spec.AfterCompletion() {
+		s.effects.Err = &storetype.FieldError{
+			Field:   "job",
+			Problem: `an "after completion" schedule has no fixed fire times to backfill`,
+			Remedy:  "run the job manually instead",
+		}
+		return
+	}
 	if len(s.state.Backfills) >= maxBackfills {
 		s.effects.Err = &storetype.FieldError{
 			Field:   "job",

@@ -63,6 +63,8 @@ func (s *stepper) misfireMaxAge() clock.Micros {
 	switch {
 	case until > 0:
 		return until
+	case s.spec.AfterCompletion(): // no later fire time would take its place
+		return clock.MaxInstant
 	case m.Mode == jobdef.MisfireOnce:
 		until = clock.Day
 		if next := s.spec.Next(s.state.Cursor); next != 0 {

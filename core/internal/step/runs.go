@@ -28,6 +28,9 @@ func (s *stepper) end(i int, ended EndedRun) {
 	s.trackSuccess(&ended)
 	s.record(ended)
 	s.markStreak(streak)
+	if !ended.Run.queuedManual() {
+		s.restartInterval(ended.End)
+	}
 	s.addToOutbox(&ended, 0)
 }
 

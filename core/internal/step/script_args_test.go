@@ -170,9 +170,10 @@ func (a *args) policies(j *jobdef.Job) {
 	j.Discard = a.flag("discard") || j.Discard
 	j.Deadline = a.instant("deadline", clock.FromTime(j.Deadline)).Time()
 	j.Retention = a.duration("retention", j.Retention)
+	j.RequiresWithin = a.duration("within", j.RequiresWithin)
 	j.Handler = a.text("handler", j.Handler)
 	j.Group, j.EveryPod = a.text("group", j.Group), a.text("every", j.EveryPod)
-	for key, list := range map[string]*[]string{"on-success": &j.OnSuccess, "on-failure": &j.OnFailure, "on-end": &j.OnEnd} {
+	for key, list := range map[string]*[]string{"on-success": &j.OnSuccess, "on-failure": &j.OnFailure, "on-end": &j.OnEnd, "requires": &j.Requires} {
 		if text := a.text(key, ""); text != "" {
 			*list = strings.Split(text, ", ")
 		}

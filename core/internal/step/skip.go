@@ -108,11 +108,21 @@ func (s *stepper) skip(event *Event) bool {
 		return true
 	}
 
+	s.syncCompletionCursor() // a skipped run may have been the only active one
 	r := s.rangeToSkip(event, queued)
+	awaitsCompletion := s.state.AwaitsCompletion(s.spec)
 	noNextFire := s.state.Cursor == 0 || s.spec.Manual()
 	emptyRange := noNextFire || s.state.Cursor > r.Through
 	switch {
 	case queued > 0 && emptyRange: // the request covered only queued runs
+	case awaitsCompletion && event.Until > s.env.Now:
+		return s.addSkipRange(event, r)
+	case awaitsCompletion:
+		s.effects.Err = &storetype.FieldError{
+			Field:   "job",
+			Problem: "the job's next fire time is unknown until its current run ends",
+			Remedy:  "wait for the run to end, or skip until a future time",
+		}
 	case noNextFire:
 		s.effects.Err = &storetype.FieldError{Field: "job", Problem: "the job has no next fire time", Remedy: "check its schedule"}
 	case s.state.Cursor > r.Through:
@@ -178,7 +188,7 @@ func (s *stepper) skipQueued(event *Event) int {
 // run.
 func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
 	if event.Until != 0 {
-		return skipRange{From: min(s.state.Cursor, s.env.Now), Through: event.Until, Reason: event.Reason}
+		return skipRange{From: min(cmp.Or(s.state.Cursor, s.env.Now), s.env.Now), Through: event.Until, Reason: event.Reason}
 	}
 	last, due := s.spec.CountDue(s.state.Cursor, s.env.Now, s.budget)
 	eachGetsItsOwnRun := s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll
@@ -201,9 +211,15 @@ func (s *stepper) applyRange(active *skips, span skipRange) bool {
 		active.Before = s.state.Last
 		active.First = s.state.Cursor
 	}
-	plain := *s.spec
-	plain.Jitter = 0 // ranges apply to fire times before jitter
-	done := s.skipBy(&plain, span.Through, SkippedMisfire, SkipReasonPrefix+reasonSuffix(span.Reason))
+	reason := SkipReasonPrefix + reasonSuffix(span.Reason)
+	done := true
+	if s.spec.AfterCompletion() {
+		s.skipCompletionFire(span, reason)
+	} else {
+		plain := *s.spec
+		plain.Jitter = 0 // ranges apply to fire times before jitter
+		done = s.skipBy(&plain, span.Through, SkippedMisfire, reason)
+	}
 	active.Last = s.state.Last
 	return done
 }
@@ -243,11 +259,6 @@ func (s *stepper) rewindSkips() {
 		return
 	}
 
-	first := s.spec.Next(max(active.First-1, now))
-	n := min(uint64(s.spec.CountFires(first, active.Last+1)), s.state.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
-	s.state.Counts.Fires -= n
-	s.state.Counts.SkippedMisfire -= n
-
 	plain := *s.spec
 	plain.Jitter = 0
 	var history []RecentOutcome
@@ -260,6 +271,15 @@ func (s *stepper) rewindSkips() {
 		}
 		history = append(history, o)
 	}
+
+	first := s.spec.Next(max(active.First-1, now))
+	restored := s.spec.CountFires(first, active.Last+1)
+	if s.spec.AfterCompletion() { // each of its fire times has its own outcome
+		restored = max(1, len(s.state.Recent)-len(history))
+	}
+	n := min(uint64(restored), s.state.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
+	s.state.Counts.Fires -= n
+	s.state.Counts.SkippedMisfire -= n
 
 	passed, _ := plain.CountDue(active.First, now, jobdef.MaxBackfillFires)
 	s.state.Last = max(active.Before, passed)

@@ -35,17 +35,18 @@ type State struct {
 	Until       clock.Micros `json:"until,omitempty"` // end of the pause; 0 means until resumed
 	RemoveAt    clock.Micros `json:"g,omitempty"`     // when the tombstone of a deleted job or the marker of a task is removed
 
-	Cursor       clock.Micros `json:"c,omitempty"`  // next undecided fire time, always after Last; 0 means none
-	Last         clock.Micros `json:"l,omitempty"`  // latest decided fire time; survives edits, deletion and re-creation
-	Manual       clock.Micros `json:"ma,omitempty"` // latest fire time given to a manual trigger
-	BusySince    clock.Micros `json:"b,omitempty"`  // during a run, earlier fire times are backlog and later ones are overlaps
-	OverlapUntil clock.Micros `json:"ov,omitempty"` // undecided fire times up to this time overlapped a run that has ended
-	Token        uint64       `json:"t,omitempty"`  // latest fencing token
-	Claimed      uint64       `json:"cl,omitempty"` // scheduled triggers claimed or queued since creation; limited by MaxRuns
-	Seq          uint64       `json:"s,omitempty"`  // number of outcomes recorded; a skipped range counts once
-	SuccessFire  clock.Micros `json:"ls,omitempty"` // latest fire time whose run succeeded
-	Holder       string       `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
-	Lane         string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane; the queue of a failed task
+	Cursor        clock.Micros `json:"c,omitempty"`  // next undecided fire time, always after Last; 0 means none
+	Last          clock.Micros `json:"l,omitempty"`  // latest decided fire time; survives edits, deletion and re-creation
+	Manual        clock.Micros `json:"ma,omitempty"` // latest fire time given to a manual trigger
+	BusySince     clock.Micros `json:"b,omitempty"`  // during a run, earlier fire times are backlog and later ones are overlaps
+	OverlapUntil  clock.Micros `json:"ov,omitempty"` // undecided fire times up to this time overlapped a run that has ended
+	Token         uint64       `json:"t,omitempty"`  // latest fencing token
+	Claimed       uint64       `json:"cl,omitempty"` // scheduled triggers claimed or queued since creation; limited by MaxRuns
+	Seq           uint64       `json:"s,omitempty"`  // number of outcomes recorded; a skipped range counts once
+	SuccessFire   clock.Micros `json:"ls,omitempty"` // latest fire time whose run succeeded
+	IntervalStart clock.Micros `json:"iv,omitempty"` // when the current interval of an "after completion" schedule began
+	Holder        string       `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
+	Lane          string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane; the queue of a failed task
 
 	Runs       []Run           `json:"runs,omitempty"` // live runs, at most rules.MaxLiveRuns
 	Backfills  []BackfillRange `json:"bf,omitempty"`   // backfills in progress, at most maxBackfills
@@ -56,6 +57,7 @@ type State struct {
 
 	Checkpoint *Checkpoint `json:"cp,omitempty"` // nil unless a handler has saved a checkpoint; immutable
 	Chain      *ChainState `json:"fo,omitempty"` // nil unless the job has upstream or downstream jobs
+	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs, at most jobdef.MaxRequiredJobs
 	Transit    *Transit    `json:"mv,omitempty"` // nil except around a migration or a restore
 
 	// The following fields have no JSON keys of their own. They are stored together under the "ext"
@@ -326,6 +328,7 @@ type outboxEntry struct {
 	Corrects OutcomeKind  `json:"w,omitempty"` // the outcome that Kind corrects; its downstream jobs were already triggered
 	Depth    int          `json:"d"`           // the run's origin.depth plus one
 	Entry    int          `json:"e,omitempty"` // the run's origin.entry
+	Partial  bool         `json:"p,omitempty"` // the run of an every_pod job does not complete a success on all pods
 	To       []string     `json:"-"`           // the remaining downstream jobs; stored in the extension
 }
 

@@ -53,8 +53,11 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	if done && s.spec != nil {
 		s.takeOver()
 		s.enforceDeadline()
+		s.syncJoin()
+		s.syncCompletionCursor()
 		s.applySkips()
 		s.claimAll()
+		s.syncCompletionCursor()
 		s.applySkips()
 	}
 
@@ -82,8 +85,7 @@ func (s *stepper) catchUp() bool {
 	if s.state.Mode == ModePaused && s.state.Until != 0 && s.env.Now >= s.state.Until {
 		s.resumeAt(s.state.Until - 1) // a fire time exactly at the end of the pause still runs
 	}
-	// Version 0.1.0 ignores excluded dates when it sets the cursor.
-	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.onExcludedDate() {
+	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.cursorMisplaced() {
 		s.resetCursor(s.state.Cursor)
 	}
 	if s.env.Epoch != "" && s.state.Epoch != s.env.Epoch {

@@ -283,6 +283,9 @@ func (sc *script) event(cmd string, a *args) (evs []Event, pod string, err error
 	case "deliver":
 		from := a.text("job", "")
 		r := downstreamRun{ID: clock.Micros(a.number("id", 1)), Origin: origin{job: from, fire: a.instant("fire", sc.now)}, cycleExhausted: a.flag("cycle")}
+		r.nominal = a.instant("for", 0)
+		r.partial = a.flag("partial")
+		a.note("outcome", r.kind.UnmarshalText([]byte(a.text("outcome", Succeeded.String()))))
 		ev.RequestID, ev.Type, ev.Delivery = "", EventDelivery, &Delivery{From: from, Sent: sc.now, Runs: []downstreamRun{r}}
 	case "ack":
 		ev.RequestID, ev.Type, ev.Ack = "", EventDeliveryAck, &DeliveryAck{Accepted: map[string]clock.Micros{}}
