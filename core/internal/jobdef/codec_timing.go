@@ -3,6 +3,7 @@ package jobdef
 import (
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 )
 
@@ -26,14 +27,22 @@ type timingJSON struct {
 	ExcludedDates []string          `json:"off,omitempty"`
 }
 
-// hideTiming replaces the schedule and the excluded dates with placeholders. The placeholder
-// schedule fires every second, so a job that version 0.1.0 resumes is soon due, and a current pod
-// then corrects its cursor.
+// placeholderOffset is the time within each second at which the placeholder schedule fires. A job
+// that version 0.1.0 resumes is therefore soon due, and a current pod can recognize the wrong cursor.
+const placeholderOffset = 777 * clock.Millisecond
+
+// FiresAsPlaceholder reports whether version 0.1.0 would take t for a fire time of the job, because
+// it sees a placeholder instead of the real schedule.
+func (j *Job) FiresAsPlaceholder(t clock.Micros) bool {
+	return t%clock.Second == placeholderOffset && j.needsNewerTiming()
+}
+
+// hideTiming replaces the schedule and the excluded dates with placeholders.
 func (v *specJSON) hideTiming() {
 	v.Timing = &timingJSON{Schedule: v.Schedule, ExcludedDates: v.ExcludedDates}
 	v.ExcludedDates = []string{newerHandler}
 	if len(v.Requires) == 0 {
-		v.Schedule = schedule.Every(time.Second)
+		v.Schedule = schedule.Every(time.Second).From(placeholderOffset.Time())
 	}
 }
 

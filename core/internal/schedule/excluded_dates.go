@@ -144,6 +144,17 @@ func (s Schedule) ExcludedUntil(t time.Time) (end time.Time, off bool) {
 	return (last + 1).In(zone), off
 }
 
+// Excludes reports whether the excluded dates remove the given fire time. For a union, they must
+// remove it from every part that fires at that time.
+func (s Schedule) Excludes(fire time.Time) bool {
+	if s.kind != scheduleUnion || s.excluded.Empty() {
+		_, off := s.ExcludedUntil(fire)
+		return off
+	}
+	before := fire.Add(-time.Millisecond)
+	return s.WithoutExclusions().Next(before).Equal(fire) && !s.Next(before).Equal(fire)
+}
+
 // skipExcluded returns the first fire time at or after f that is not on an excluded date.
 func (s Schedule) skipExcluded(f time.Time) time.Time {
 	for !f.IsZero() {

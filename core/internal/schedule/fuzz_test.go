@@ -15,6 +15,7 @@ var scheduleSeeds = []string{
 	"every 5s", "every 1h from 2026-01-02T03:04:05Z", "at 2026-01-02T03:04:05.006Z", "cron @daily UTC",
 	"cron 0 9 * * MON-FRI Asia/Seoul", "cron */5 0-23/2 L,LW,15W * 5L,MON#2 America/New_York", "cron H H(1-5)/2 H * * UTC",
 	"cron 0 0 30 2 * UTC", "cron 1,,2 +5 -- /// #L Local", "cron \x00 * * * * UTC", "cron ? ? ? ? ? Etc/GMT+5",
+	"every 5m after completion", "every 1h; cron H 9 * * * Asia/Seoul; at 2026-01-02T03:04:05Z", "every 1h;every 60m", "manual;;",
 }
 
 // FuzzParseSchedule checks that any input either is rejected with a FieldError or round-trips

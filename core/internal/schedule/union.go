@@ -54,19 +54,23 @@ func Union(schedules ...Schedule) Schedule {
 		union.parts = unique.Make(partList{part: part.Kept(), rest: union.parts})
 	}
 	union.expr = strings.Join(texts, unionSeparator+" ")
-	return union.checkParts(parts)
+	return union.checkSize(len(parts)).checkParts(schedules)
 }
 
-// checkParts returns the union s with the first problem of its parts, if they have one.
-func (s Schedule) checkParts(parts []Schedule) Schedule {
+// checkSize returns the union s with an error if it exceeds a limit.
+func (s Schedule) checkSize(parts int) Schedule {
 	const splitJob = "merge some of the schedules, or split the job"
-	if len(parts) > MaxUnionParts {
-		return s.withError(fmt.Sprintf("%d schedules are combined, and the limit is %d", len(parts), MaxUnionParts), splitJob)
+	if parts > MaxUnionParts {
+		return s.withError(fmt.Sprintf("%d schedules are combined, and the limit is %d", parts, MaxUnionParts), splitJob)
 	}
 	if len(s.expr) > maxUnionText {
 		return s.withError(fmt.Sprintf("the combined schedules have %d bytes, and the limit is %d", len(s.expr), maxUnionText), splitJob)
 	}
+	return s
+}
 
+// checkParts returns the union s with the first problem of the schedules that it was made from.
+func (s Schedule) checkParts(parts []Schedule) Schedule {
 	for i, part := range parts {
 		switch {
 		case part.problem != "" && !part.legacy:

@@ -30,12 +30,26 @@ func (s *stepper) fireAfterCompletion(t clock.Micros) clock.Micros {
 	if s.activeRuns() > 0 {
 		return 0
 	}
-	earliest := t + 1
+	earliest := max(t, s.skippedThrough()) + 1
 	if s.state.Counts.Outcomes() > 0 {
 		start := max(s.state.IntervalStart, s.state.Last) // Last is later if a fire time was skipped in advance
 		earliest = max(earliest, start+s.spec.Schedule.CompletionInterval())
 	}
 	return s.spec.FirstAllowed(earliest)
+}
+
+// skippedThrough returns the latest end of the skip ranges that the job has already reached, or 0 if
+// there are none. Each range causes only one skipped outcome, and the next fire time follows it.
+func (s *stepper) skippedThrough() clock.Micros {
+	through := clock.Micros(0)
+	if s.state.Skips != nil {
+		for _, r := range s.state.Skips.Ranges {
+			if r.From <= s.state.Last {
+				through = max(through, r.Through)
+			}
+		}
+	}
+	return through
 }
 
 // restartInterval notes that a run has ended, or an overdue fire time was skipped, at t. It removes

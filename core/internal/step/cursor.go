@@ -46,13 +46,15 @@ func (s *stepper) nextFire(t clock.Micros) clock.Micros {
 }
 
 // cursorMisplaced reports whether the cursor is not a fire time of the job. Version 0.1.0 can cause
-// that, because it knows neither excluded dates nor unions.
+// that, because it ignores excluded dates and sees a placeholder for newer kinds of schedule.
+//
+// Any other cursor stays, even if an update of the time zone database has moved its fire time.
 func (s *stepper) cursorMisplaced() bool {
-	if s.spec.Resolved.IsUnion() {
-		return s.spec.Next(s.state.Cursor-1) != s.state.Cursor
+	cursor := s.state.Cursor
+	if s.spec.FiresAsPlaceholder(cursor) && s.nextFire(cursor-1) != cursor {
+		return true
 	}
-	_, excluded := s.spec.Resolved.ExcludedUntil(s.state.Cursor.Time())
-	return excluded
+	return s.spec.Resolved.Excludes(cursor.Time())
 }
 
 // maxRunsReached reports whether the job has reached MaxRuns.

@@ -73,7 +73,8 @@ func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstream
 		return true
 	}
 
-	all := s.state.Join.with(UpstreamSuccess{Job: job, Fire: run.Origin.fire, Nominal: run.nominalTime(), Received: s.env.Now})
+	nominal := min(run.nominalTime(), run.Origin.fire) // a backfill of the future must not make later successes too old
+	all := s.state.Join.with(UpstreamSuccess{Job: job, Fire: run.Origin.fire, Nominal: nominal, Received: s.env.Now})
 	kept, expired := all.prune(s.spec)
 	if kept.complete(s.spec) {
 		joined := *run

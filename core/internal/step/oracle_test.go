@@ -94,6 +94,12 @@ func (o *oracle) wrote(before, next *State, ef *Effects, events []Event, now clo
 	return o.administered(next, ef, events, now)
 }
 
+func (o *oracle) removed() {
+	o.last = 0
+	o.next = 0
+	o.decisions = 0
+}
+
 // takeBackSkips forgets the fire times after now that were skipped on request.
 func (o *oracle) takeBackSkips(now clock.Micros) {
 	for n := len(o.early); n > 1 && o.early[n-1] == o.last && o.last > now; n-- {

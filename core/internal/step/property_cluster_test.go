@@ -31,13 +31,20 @@ type cluster struct {
 	sessions map[string]Liveness
 	held     map[string]map[string]bool // claims held by each session, including dead sessions
 	watch    *invariantChecker
-	oracle   *oracle
+	oracle   stepOracle
+	adapt    func(*jobdef.Job) // changes each definition before it is put; may be nil
 	claims   int
 	requests int
 	budget   clock.Micros // simulated time left; limits the oracle's work
 	trace    []string
 
 	unfinished bool // whether the latest step left events unapplied
+}
+
+// A stepOracle checks the steps that a cluster commits.
+type stepOracle interface {
+	wrote(before, next *State, ef *Effects, events []Event, now clock.Micros, owners func(string) Liveness, held func(string) bool) error
+	removed() // the record was removed from the store
 }
 
 // A testPod holds a pod's current session and its copy of the record, which may be stale.
@@ -116,6 +123,9 @@ func (c *cluster) env(self string, now clock.Micros) Env {
 
 // request applies an event as a client. It repeats the step until the event is fully applied.
 func (c *cluster) request(ev Event) error {
+	if ev.Job != nil && c.adapt != nil {
+		c.adapt(ev.Job)
+	}
 	c.requests++
 	ev.RequestID = fmt.Sprintf("x%d", c.requests)
 	for range 10000 {
@@ -167,7 +177,8 @@ func (c *cluster) step(p *testPod, events []Event, e Env) error {
 	}
 	if ef.Remove {
 		c.sp, c.st, c.due = nil, State{}, 0
-		c.watch.last, c.oracle.last, c.oracle.decisions, c.oracle.next = 0, 0, 0, 0
+		c.watch.last = 0
+		c.oracle.removed()
 	}
 	return nil
 }

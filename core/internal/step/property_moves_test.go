@@ -24,7 +24,10 @@ func movesOf(b []byte) []testMove {
 // play applies the moves to a new cluster, within budget of simulated time. It then checks that all
 // remaining runs end.
 func play(moves []testMove, budget clock.Micros) (trace []string, err error) {
-	c := newCluster(budget)
+	return newCluster(budget).play(moves)
+}
+
+func (c *cluster) play(moves []testMove) (trace []string, err error) {
 	for i, m := range moves {
 		if err = c.move(m); err != nil {
 			return c.trace, fmt.Errorf("move %d, %v: %w", i, m, err)
@@ -237,6 +240,9 @@ func someSchedule(n int, now clock.Micros) schedule.Schedule {
 		return schedule.Cron("* * * * *", "Europe/London")
 	case 6:
 		return schedule.At(now.Time().Truncate(time.Second).Add(3 * time.Second))
+	}
+	if n&32 != 0 {
+		return schedule.Union(schedule.Every(40*time.Minute), schedule.Cron("*/15 9-11 * * *", "Europe/London"))
 	}
 	return schedule.Cron("0 */2 * * *", "Asia/Seoul")
 }

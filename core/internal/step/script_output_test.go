@@ -2,6 +2,7 @@ package step
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -31,6 +32,9 @@ func (sc *script) decisions(before *State, ef *Effects, now clock.Micros) {
 	}
 	if ef.Discarded {
 		fmt.Fprintln(&sc.out, "replace with a marker")
+	}
+	if len(sc.st.Join) > 0 && !slices.Equal(before.Join, sc.st.Join) {
+		fmt.Fprintf(&sc.out, "join waits for %s\n", strings.Join(sc.st.Join.Missing(sc.spec), ", "))
 	}
 	reported := 0
 	for i := range sc.st.Runs {
