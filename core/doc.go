@@ -80,9 +80,10 @@
 // # Schedules
 //
 // [Every] fires at a fixed interval, [Cron] follows a cron expression in a time zone, and [At]
-// fires once. A [Manual] job runs only on request. [ParseSchedule] parses the text format used by
-// job files and the command line. A [Calendar] excludes dates, such as public holidays, from a
-// schedule.
+// fires once. [Union] combines such schedules. [AfterCompletion] fires a fixed time after the
+// previous run has ended, and a [Manual] job runs only on request. [ParseSchedule] parses the text
+// format used by job files and the command line. A [Calendar] excludes dates, such as public
+// holidays, from a schedule.
 //
 // # Handlers and retries
 //
@@ -104,7 +105,8 @@
 //
 // [Job.Group] limits the concurrent runs of several jobs across the cluster, and [Job.GroupRate]
 // limits how often they start. [Job.OnSuccess], [Job.OnFailure] and [Job.OnEnd] chain jobs
-// together. [Job.EveryPod] runs a job on all pods instead of one.
+// together, and [Job.Requires] waits for several upstream jobs. [Job.EveryPod] runs a job on all
+// pods instead of one.
 //
 // # Guarantees
 //

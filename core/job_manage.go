@@ -189,6 +189,9 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 // To cancel a skip, call [Scheduler.Unskip] or change the schedule. Pausing the job or changing its
 // calendars does not cancel a skip.
 //
+// During a run of a job with an [AfterCompletion] schedule, the next fire time is unknown. Skip then
+// needs a time, and returns an empty outcome.
+//
 // Skip returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] if the job is
 // paused or has no fire time to skip.
 func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time) (Outcome, error) {
@@ -265,7 +268,8 @@ func (s *Scheduler) RunNow(ctx context.Context, id string) (Trigger, error) {
 // [Run.Nominal].
 //
 // Backfill returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] if the range
-// contains more than a million fire times, or if the job already has eight backfills in progress.
+// contains more than a million fire times, if the job already has eight backfills in progress, or if
+// it has an [AfterCompletion] schedule.
 func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time) (int, error) {
 	n := 0
 	req := newRequest("backfill", id, step.Event{})
