@@ -49,6 +49,8 @@ const (
 	verdictPaused   = "paused"
 	verdictFinished = "finished"
 	verdictWaits    = "waits for a run"
+	verdictUpstream = "waits for upstream jobs"
+	verdictBlocked  = "blocked"
 	verdictUnknown  = "no longer known"
 )
 
@@ -111,6 +113,8 @@ func (f *Facts) Explain() *Explanation {
 		f.explainRun(e)
 	case f.dayOff != "":
 		e.Verdict = verdictDayOff
+	case !f.scheduled && afterCompletion(&f.job.Job):
+		f.explainBetweenFires(e)
 	case !f.scheduled || f.manual():
 		e.Verdict = verdictNone
 		f.explainAbsence(e)
@@ -136,6 +140,8 @@ func (f *Facts) Explain() *Explanation {
 // explainJob adds the conditions that affect the whole job, whichever fire time was asked for.
 func (f *Facts) explainJob(e *Explanation) {
 	f.explainStreak(e)
+	f.explainInterval(e)
+	f.explainJoin(e)
 	if f.job.IsTask() && !f.job.Deleted {
 		e.add("task", "%s", TaskSummary(&f.job))
 	}
@@ -155,6 +161,8 @@ func (f *Facts) explainIdle(e *Explanation) {
 	switch {
 	case f.job.Paused != nil:
 		f.explainPause(e)
+	case f.job.Join != nil:
+		e.Verdict = f.joinVerdict()
 	case f.job.Schedule == core.Manual():
 		e.Verdict = verdictNone
 		e.add("job", "the job has no schedule; start it with belfry job run %s", ShellQuote(f.job.ID))
@@ -176,6 +184,10 @@ func (f *Facts) explainPause(e *Explanation) {
 	}
 	e.add("job", "%s; a paused job does not fire", text)
 	switch {
+	case p.Until.IsZero() && f.job.Join != nil:
+		e.add("then", "run belfry job resume %s; until then, a complete set of successes is recorded as skipped", ShellQuote(f.job.ID))
+	case p.Until.IsZero() && afterCompletion(&f.job.Job):
+		e.add("then", "run belfry job resume %s; the job then runs at once if its interval has passed", ShellQuote(f.job.ID))
 	case p.Until.IsZero():
 		e.add("then", "run belfry job resume %s to continue from the next fire time", ShellQuote(f.job.ID))
 	case !f.fire.IsZero() && !f.fire.Before(p.Until):
@@ -193,22 +205,24 @@ func (f *Facts) explainSchedule(e *Explanation) {
 	case f.scheduled && f.job.IsTask():
 		e.add("schedule", "this is the task's start time")
 	case f.scheduled:
-		e.add("schedule", "%s matches this time", f.job.Schedule)
+		e.add("schedule", "%s", matchText(&f.job.Job, Together(&f.job.Job, f.fire)))
 	case f.dayOff != "" && (f.run != nil || f.outcome != nil):
 		e.add("schedule", "%s; the date was excluded after this fire time was processed", f.dayOff)
 	case f.run != nil || f.outcome != nil:
-		e.add("schedule", "%s does not match this time; the job had a different schedule then", f.job.Schedule)
+		e.add("schedule", "%s; the job had a different schedule then", mismatchText(&f.job.Job))
+	case f.job.Join != nil:
+		e.add("schedule", "the job has no fire times of its own, because its upstream jobs trigger it")
 	default:
 		for _, t := range []time.Time{f.before, f.after} {
 			if !t.IsZero() {
 				e.Nearest = append(e.Nearest, t)
 			}
 		}
-		why := f.dayOff
-		if why == "" {
-			why = f.job.Schedule.String() + " does not match this time"
+		why := cmp.Or(f.dayOff, mismatchText(&f.job.Job))
+		if len(e.Nearest) > 0 || !afterCompletion(&f.job.Job) {
+			why += "; " + nearestText(e.Nearest)
 		}
-		e.add("schedule", "%s; %s", why, nearestText(e.Nearest))
+		e.add("schedule", "%s", why)
 	}
 	if late := f.due.Sub(f.fire); !f.due.IsZero() && late > 0 {
 		e.add("due", "%s, delayed %v by the job's jitter", UTC(f.due), Round(late))

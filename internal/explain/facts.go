@@ -29,6 +29,7 @@ type Facts struct {
 	orderIsLater bool      // whether orderTime is later than the due time
 	pods         []core.Pod
 	group        core.GroupStatus // the job's concurrency group; Name is empty if there is none
+	join         *JoinWait        // nil unless the job waits for upstream jobs
 }
 
 // Gather reads the facts about a fire time. If asked has no fire time, Gather picks the job's most
@@ -43,10 +44,14 @@ func Gather(ctx context.Context, s *core.Scheduler, asked core.Trigger) (*Facts,
 		return nil, err
 	}
 	f := &Facts{now: now, job: job, fire: asked.Fire}
-	if f.fire.IsZero() {
+	if err := f.readJoin(ctx, s); err != nil {
+		return nil, err
+	}
+	if f.fire.IsZero() && !f.waitMattersMost() {
 		f.fire = chooseFire(&job, now)
 	}
 	f.find()
+	f.findJoinedRun()
 	if f.run == nil && f.outcome == nil && !f.fire.IsZero() && !f.fire.After(now) {
 		if err := f.findIncident(ctx, s); err != nil {
 			return nil, err
@@ -196,8 +201,14 @@ func (f *Facts) locateInSchedule() {
 		return
 	}
 	fire := Together(&f.job.Job, f.fire)
-	f.before, f.after = previousFire(&f.job.Job, fire), nextFire(&f.job.Job, fire)
-	f.scheduled = nextFire(&f.job.Job, fire.Add(-time.Millisecond)).Equal(fire)
+	switch {
+	case afterCompletion(&f.job.Job):
+		f.locateInHistory()
+	case f.job.Join == nil:
+		f.before = previousFire(&f.job.Job, fire)
+		f.after = nextFire(&f.job.Job, fire)
+		f.scheduled = nextFire(&f.job.Job, fire.Add(-time.Millisecond)).Equal(fire)
+	}
 	switch {
 	case f.manual():
 		f.due = fire

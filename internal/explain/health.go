@@ -16,6 +16,7 @@ const (
 	StateUnserved   = "unserved"
 	StateOverdue    = "overdue"
 	StateFailing    = "failing"
+	StateBlocked    = "blocked" // a join waits for an upstream job that needs attention
 	StateStuck      = "stuck"
 	StateRetrying   = "retrying"
 	StateSkipping   = "skipping"
@@ -29,8 +30,8 @@ const (
 // JobStates returns all health states, from most to least severe.
 func JobStates() []string {
 	return []string{
-		StateUnreadable, StateUnserved, StateOverdue, StateFailing, StateStuck, StateRetrying, StateSkipping, StateRunning, StatePaused,
-		StateHeld, StateFinished, StateWaiting,
+		StateUnreadable, StateUnserved, StateOverdue, StateFailing, StateBlocked, StateStuck, StateRetrying, StateSkipping, StateRunning,
+		StatePaused, StateHeld, StateFinished, StateWaiting,
 	}
 }
 
@@ -44,7 +45,7 @@ type Health struct {
 	AtLeast bool      `json:"at_least,omitzero"`    // there may have been more failures than Times, and before Since
 	Usually int64     `json:"usually_ms,omitempty"` // median duration of successful runs, in milliseconds
 
-	Period time.Duration `json:"-"` // interval between the next two fire times; 0 if there are none
+	Period time.Duration `json:"-"` // interval between the next two fire times, or after completion; 0 if there is none
 }
 
 // overdueAfter is how long a trigger may stay unclaimed before its job counts as overdue. It allows
@@ -66,6 +67,9 @@ type Judge struct {
 
 	// Text looks up the error message of an outcome, because job listings omit it. Text may be nil.
 	Text func(*core.Outcome) string
+
+	// Required holds the upstream jobs that joins wait for. If it is nil, their states are unknown.
+	Required RequiredJobs
 }
 
 // Health returns the health of j.
@@ -76,6 +80,7 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 		return l
 	}
 	if s := j.Schedule.For(j.ID); s.Err() == nil {
+		l.Period = s.CompletionInterval()
 		if first := s.Next(x.Now); !first.IsZero() {
 			l.Period = max(0, s.Next(first).Sub(first))
 		}
@@ -92,6 +97,7 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 	if blocked(j) && l.State != StateStuck {
 		l.Problem, l.Remedy, l.Since = "the job is waiting "+Backpressure(j), BacklogRemedy, j.Downstream.Since
 	}
+	x.applyJoin(j, &l)
 	if held := Held(x.Pods, &j.Job, x.Now); held != "" && x.waitsToStart(j) {
 		l.State = StateHeld
 		l.Problem, l.Remedy, _ = strings.Cut(held, "; ")

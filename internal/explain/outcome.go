@@ -18,7 +18,9 @@ func (f *Facts) explainOutcome(e *Explanation) {
 	}
 	switch o.Kind {
 	case core.SkippedMisfire:
-		f.explainMisfire(e)
+		if !f.explainJoinSkip(e) {
+			f.explainMisfire(e)
+		}
 		return
 	case core.SkippedOverlap:
 		f.explainOverlap(e)
@@ -142,6 +144,8 @@ func (f *Facts) explainAbsence(e *Explanation) {
 	}
 	kept := len(f.job.Recent)
 	switch {
+	case f.historyCovers() && f.job.Join != nil:
+		e.add("history", "there is no record of a run for this time")
 	case f.historyCovers():
 		e.Verdict = verdictNone
 		e.add("history", "there is no record of this time: the job did not exist yet, was paused, or had a different schedule")

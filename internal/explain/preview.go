@@ -15,7 +15,7 @@ const lateOneOff = time.Minute
 // PreviewFrom returns the earliest fire time that a job with schedule s can have if it is stored at
 // now.
 func PreviewFrom(s core.Schedule, now time.Time) time.Time {
-	if strings.HasPrefix(s.String(), "at ") {
+	if len(s.Parts()) == 1 && strings.HasPrefix(s.String(), "at ") {
 		return now.Add(-lateOneOff)
 	}
 	return now

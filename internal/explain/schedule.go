@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,12 +11,15 @@ import (
 )
 
 // ReadSchedule parses a schedule typed by a user. It accepts the text form of [core.Schedule], a
-// bare duration or a bare cron expression.
+// bare duration or a bare cron expression. Each part of a union can have any of these formats.
 //
 // A cron expression without a time zone uses zone, and zoneless is then true. If given is true, the
 // user specified zone explicitly, so it is also passed to [core.Cron] for a bare expression that
 // has its own zone.
 func ReadSchedule(text, zone string, given bool) (schedule core.Schedule, zoneless bool, err error) { //nolint:revive // given mirrors a command-line flag
+	if strings.Contains(text, ";") {
+		return readUnion(text, zone)
+	}
 	kind, expr, _ := strings.Cut(strings.TrimSpace(text), " ")
 	_, own := timetext.CutZone(expr)
 	if kind == "every" || kind == "at" || kind == "manual" || kind == "cron" && own != "" {
@@ -38,4 +42,26 @@ func ReadSchedule(text, zone string, given bool) (schedule core.Schedule, zonele
 		zone = ""
 	}
 	return core.Cron(expr, zone), own == "", nil
+}
+
+// readUnion is [ReadSchedule] for a text with several parts. A part may have its own time zone.
+func readUnion(text, zone string) (union core.Schedule, zoneless bool, err error) {
+	var parts []core.Schedule
+	for i, partText := range strings.Split(text, ";") {
+		partText = strings.TrimSpace(partText)
+		if partText == "" {
+			parts = append(parts, core.Schedule{}) // Union reports it
+			continue
+		}
+		part, partZoneless, err := ReadSchedule(partText, zone, false)
+		if invalid, ok := errors.AsType[*core.FieldError](err); ok {
+			err = &core.FieldError{Field: invalid.Field, Problem: fmt.Sprintf("part %d: %s", i+1, invalid.Problem), Remedy: invalid.Remedy}
+		}
+		if err != nil {
+			return core.Schedule{}, false, err
+		}
+		parts = append(parts, part)
+		zoneless = zoneless || partZoneless
+	}
+	return core.Union(parts...), zoneless, nil
 }

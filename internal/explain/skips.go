@@ -56,8 +56,12 @@ func trimAfter(j *core.Job, o *core.Outcome, t time.Time) bool {
 }
 
 // RestoredFireTimes returns the first and the last fire time that job j regains if skip is undone at
-// the time now. Both are zero if the skip covers no future fire time.
+// the time now. Both are zero if the skip covers no future fire time. For an "after completion"
+// schedule, it returns the rest of the skipped period instead.
 func RestoredFireTimes(j *core.Job, skip core.Skip, now time.Time) (first, last time.Time) {
+	if afterCompletion(j) && skip.Through.After(now) {
+		return Later(now, skip.From), skip.Through
+	}
 	first = nextFire(j, Later(now, skip.From.Add(-time.Microsecond)))
 	if first.IsZero() || first.After(skip.Through) {
 		return time.Time{}, time.Time{}

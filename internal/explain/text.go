@@ -35,6 +35,15 @@ func FormatOutput(text string, n int, format termtext.Format) (lines []string, c
 	return lines, cut
 }
 
+// listWords joins items as in "a, b and c".
+func listWords(items []string) string {
+	last := len(items) - 1
+	if last < 1 {
+		return strings.Join(items, "")
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
+}
+
 // AllLines is a limit for [OutputLines] that is larger than any output.
 const AllLines = 1 << 20
 

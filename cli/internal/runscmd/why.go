@@ -27,6 +27,9 @@ TIME is a fire time as shown by belfry runs. The form JOB@TIME is also accepted.
 command explains an overdue fire time. If none is overdue, the command uses the most recently
 processed fire time, or else the next fire time. JOB can also be the ID of a task.
 
+For a job that requires upstream jobs, the command also shows which of them are missing, and why.
+TIME can then be the fire time of the latest upstream run.
+
   belfry why backup
   belfry why backup 2026-01-02T03:00:00Z
   belfry why backup --output json`,

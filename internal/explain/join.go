@@ -1,0 +1,108 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
+)
+
+// A JoinWait describes a job's wait for the upstream jobs that it requires.
+type JoinWait struct {
+	Blocked bool   // the wait needs attention
+	Problem string // the missing jobs and their states, starting with those that need attention
+	Remedy  string // empty unless Blocked is true
+
+	// Unsettled is true if a wait that is not blocked may soon be blocked again. A notifier should
+	// not report a recovery yet.
+	Unsettled bool
+
+	missing      []missingJob
+	windowEnd    time.Time // zero if there is no time window or no success
+	windowMissed bool      // the window has ended, and a missing job is not running
+}
+
+// Join describes the wait of j. It returns nil if j waits for no upstream job.
+func (x *Judge) Join(j *core.JobStatus) *JoinWait {
+	if j.Join == nil || len(j.Join.Missing) == 0 || j.Deleted || j.Problem != "" {
+		return nil
+	}
+	w := &JoinWait{Unsettled: droppedSuccess(j)}
+	for _, id := range j.Join.Missing {
+		m := x.missingJob(j, id)
+		w.missing = append(w.missing, m)
+		w.Unsettled = w.Unsettled || m.active || m.unknown
+	}
+	if len(j.Join.Succeeded) > 0 && j.RequiresWithin > 0 {
+		w.windowEnd = j.Join.Succeeded[0].Nominal.Add(j.RequiresWithin)
+		w.windowMissed = x.Now.After(w.windowEnd) && slices.ContainsFunc(w.missing, func(m missingJob) bool { return !m.active })
+	}
+	if w.isLastRound(j) {
+		for i := range w.missing {
+			w.missing[i].remedy = ""
+		}
+	}
+	w.summarize(j)
+	return w
+}
+
+// droppedSuccess reports whether the latest success has displaced an earlier one instead of
+// completing the join. That starts a new time window, which may be missed like the previous one.
+func droppedSuccess(j *core.JobStatus) bool {
+	partWay := j.RequiresWithin > 0 && len(j.Join.Succeeded) > 0
+	return partWay && len(j.Recent) > 0 && j.Recent[0].Kind == core.SkippedMisfire
+}
+
+// isLastRound reports whether the job has been triggered, and all of its upstream jobs have finished
+// since. That is the normal end of a join of one-off jobs.
+func (w *JoinWait) isLastRound(j *core.JobStatus) bool {
+	allFinished := !slices.ContainsFunc(w.missing, func(m missingJob) bool { return !m.finished })
+	return allFinished && len(j.Join.Succeeded) == 0 && j.Counts.Fires > 0
+}
+
+// summarize sets Blocked, Problem and Remedy.
+func (w *JoinWait) summarize(j *core.JobStatus) {
+	var blocking, others, remedies []string
+	for _, m := range w.missing {
+		text := m.id
+		if !m.unknown {
+			text += " (" + m.state + ")"
+		}
+		if m.remedy == "" {
+			others = append(others, text)
+			continue
+		}
+		blocking = append(blocking, text)
+		remedies = append(remedies, m.remedy)
+	}
+
+	w.Problem = "waiting for " + listWords(slices.Concat(blocking, others))
+	w.Remedy = strings.Join(remedies, "; ")
+	if w.windowMissed {
+		w.Problem = "the " + timetext.Short(j.RequiresWithin) + " time window ended at " + UTC(w.windowEnd) + " while " + w.Problem
+		w.Remedy = cmp.Or(w.Remedy, windowRemedy(j))
+	}
+	w.Blocked = w.Remedy != ""
+}
+
+func windowRemedy(j *core.JobStatus) string {
+	return "run all required jobs again, or start the job without them with belfry job run " + ShellQuote(j.ID)
+}
+
+// applyJoin adds the wait of a join to the health of a job that is neither stalled nor failing.
+func (x *Judge) applyJoin(j *core.JobStatus, l *Health) {
+	w := x.Join(j)
+	switch {
+	case w == nil, l.State == StateStuck:
+	case w.Blocked:
+		l.State = StateBlocked
+		l.Problem = w.Problem
+		l.Remedy = w.Remedy
+		l.Since = time.Time{}
+	case l.State == StateWaiting && l.Problem == "":
+		l.Problem = w.Problem
+	}
+}

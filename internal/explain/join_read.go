@@ -1,0 +1,72 @@
+package explain
+
+import (
+	"context"
+	"errors"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A JobReader reads a job's status, as [core.Scheduler.Job] does.
+type JobReader interface {
+	Job(ctx context.Context, id string) (core.JobStatus, error)
+}
+
+// RequiredJobs holds the upstream jobs that some joins wait for, by ID. The value is nil for a job
+// that does not exist. A job whose state is unknown has no entry, for example because it is outside
+// the reader's scope.
+type RequiredJobs map[string]*core.JobStatus
+
+// ReadRequiredJobs returns the upstream jobs that the joins among jobs wait for. It reads up to
+// limit of those that are not in jobs, because a list can omit a job that exists.
+func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, limit int) (RequiredJobs, error) {
+	ids := missingUpstreamIDs(jobs)
+	unread := map[string]bool{}
+	for _, id := range ids {
+		unread[id] = true
+	}
+
+	required := RequiredJobs{}
+	for i := range jobs {
+		if j := &jobs[i]; unread[j.ID] && !j.Deleted {
+			required[j.ID] = j
+			delete(unread, j.ID)
+		}
+	}
+	for _, id := range ids {
+		if !unread[id] || limit == 0 {
+			continue
+		}
+		delete(unread, id)
+		limit--
+		if err := required.read(ctx, s, id); err != nil {
+			return nil, err
+		}
+	}
+	return required, nil
+}
+
+// missingUpstreamIDs returns the IDs that the joins among jobs wait for, with duplicates.
+func missingUpstreamIDs(jobs []core.JobStatus) []string {
+	var ids []string
+	for i := range jobs {
+		if join := jobs[i].Join; join != nil {
+			ids = append(ids, join.Missing...)
+		}
+	}
+	return ids
+}
+
+func (r RequiredJobs) read(ctx context.Context, s JobReader, id string) error {
+	job, err := s.Job(ctx, id)
+	switch {
+	case errors.Is(err, core.ErrForbidden), errors.Is(err, core.ErrMigrated): // the state is unknown
+	case errors.Is(err, core.ErrNotFound):
+		r[id] = nil
+	case err != nil:
+		return err
+	default:
+		r[id] = &job
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+package explain
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func joinNow() time.Time { return time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC) }
+
+// partWayJoin returns a join that received a success of "a" an hour ago and waits for "b".
+func partWayJoin() *core.JobStatus {
+	return &core.JobStatus{
+		Job: core.Job{ID: "report", Schedule: core.Manual(), Requires: []string{"a", "b"}},
+		Join: &core.JoinStatus{
+			Succeeded: []core.UpstreamSuccess{{Trigger: core.Trigger{Job: "a"}, Nominal: joinNow().Add(-time.Hour)}},
+			Missing:   []string{"b"},
+		},
+	}
+}
+
+func TestJoinHealth(t *testing.T) {
+	t.Parallel()
+	running := []core.RunStatus{{State: core.RunStarted}}
+	failed := []core.Outcome{{Kind: core.Failed, Error: "secret"}}
+	outbox := &core.DownstreamBacklog{Runs: map[string]int{"report": 1}}
+	for _, c := range []struct {
+		name    string
+		change  func(join, b *core.JobStatus)
+		problem string
+		remedy  string // empty if the join is not blocked
+	}{
+		{"not run yet", func(_, _ *core.JobStatus) {}, "waiting for b (not run yet, next fire time 2026-03-01T04:00:00Z)", ""},
+		{"overdue", func(_, b *core.JobStatus) { b.Next = joinNow().Add(-time.Minute) }, "overdue since", ""},
+		{"manual", func(_, b *core.JobStatus) { b.Next = time.Time{} }, "starts only manually or after another job", ""},
+		{"running", func(_, b *core.JobStatus) { b.Pending = running }, "b (running)", ""},
+		{"failing", func(_, b *core.JobStatus) { b.Recent = failed }, "b (failing, next fire time", "belfry why b"},
+		{"failing and running", func(_, b *core.JobStatus) {
+			b.Recent = failed
+			b.Pending = running
+		}, "b (failing, running)", "belfry why b"},
+		{"failing before any success", func(join, b *core.JobStatus) {
+			b.Recent = failed
+			join.Join.Succeeded = nil
+		}, "b (failing", ""},
+		{"paused", func(_, b *core.JobStatus) { b.Paused = &core.Paused{Reason: "secret"} }, "b (paused)", "belfry job resume b"},
+		{"finished", func(_, b *core.JobStatus) { b.Finished = true }, "b (finished", "give b a new schedule"},
+		{"last run is active", func(_, b *core.JobStatus) {
+			b.Finished = true
+			b.Pending = running
+		}, "b (running)", ""},
+		{"last success is in the outbox", func(_, b *core.JobStatus) {
+			b.Finished = true
+			b.Downstream = outbox
+		}, "still in its outbox", ""},
+		{"one-off jobs have been joined", func(join, b *core.JobStatus) {
+			b.Finished = true
+			join.Join.Succeeded = nil
+			join.Counts.Fires = 1
+		}, "b (finished", ""},
+		{"unlinked", func(_, b *core.JobStatus) { b.OnSuccess = []string{"x"} }, "has no on_success link to report", "belfry job update b --on-success x --on-success report"},
+		{"unlinked in a file", func(_, b *core.JobStatus) {
+			b.OnSuccess = nil
+			b.Source = &core.Source{Name: "jobs.yaml"}
+		}, "has no on_success link", "add report to on_success of b in jobs.yaml"},
+		{"linked by on_end", func(_, b *core.JobStatus) {
+			b.OnEnd = b.OnSuccess
+			b.OnSuccess = nil
+		}, "not run yet", ""},
+		{"window open", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Hour }, "not run yet", ""},
+		{"window missed", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Minute }, "the 1m time window ended at 2026-03-01T02:01:00Z while waiting for b", "belfry job run report"},
+		{"window ended during a run", func(join, b *core.JobStatus) {
+			join.RequiresWithin = time.Minute
+			b.Pending = running
+		}, "b (running)", ""},
+	} {
+		join := partWayJoin()
+		b := &core.JobStatus{Job: core.Job{ID: "b", OnSuccess: []string{"report"}}, Next: joinNow().Add(time.Hour)}
+		c.change(join, b)
+		judge := Judge{Now: joinNow(), Required: RequiredJobs{"b": b}}
+		h := judge.Health(join)
+		want := StateBlocked
+		if c.remedy == "" {
+			want = StateWaiting
+		}
+		matches := h.State == want && strings.Contains(h.Problem, c.problem) && strings.Contains(h.Remedy, c.remedy)
+		if !matches || strings.Contains(h.Problem, "secret") {
+			t.Errorf("%s: got %+v, want %s with %q and %q", c.name, h, want, c.problem, c.remedy)
+		}
+	}
+}
+
+// A fakeReader returns the error that it holds for an ID, and otherwise a job.
+type fakeReader struct {
+	errs map[string]error
+	read []string
+}
+
+func (r *fakeReader) Job(_ context.Context, id string) (core.JobStatus, error) {
+	r.read = append(r.read, id)
+	return core.JobStatus{Job: core.Job{ID: id, OnSuccess: []string{"report"}}, Pending: []core.RunStatus{{State: core.RunStarted}}}, r.errs[id]
+}
+
+func TestOnlyAReadProvesThatAJobDoesNotExist(t *testing.T) {
+	t.Parallel()
+	join := partWayJoin()
+	join.Join.Missing = []string{"listed", "unlisted", "hidden", "gone", "beyond-limit"}
+	jobs := []core.JobStatus{*join, *join, {Job: core.Job{ID: "listed"}}}
+	reader := &fakeReader{errs: map[string]error{"hidden": core.ErrForbidden, "gone": core.ErrNotFound}}
+	required, err := ReadRequiredJobs(t.Context(), reader, jobs, 3)
+	if err != nil || !slices.Equal(reader.read, []string{"unlisted", "hidden", "gone"}) {
+		t.Fatalf("read %v: %v", reader.read, err)
+	}
+	judge := Judge{Now: joinNow(), Required: required}
+	const want = "waiting for listed (has no on_success link to report), gone (does not exist), unlisted (running), hidden and beyond-limit"
+	if got := judge.Join(join).Problem; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+
+	reader.errs["unlisted"] = context.DeadlineExceeded
+	if _, err := ReadRequiredJobs(t.Context(), reader, jobs, 3); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got the error %v", err)
+	}
+}

@@ -1,0 +1,94 @@
+package explain
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A missingJob is a required job whose success a join has not received.
+type missingJob struct {
+	id     string
+	state  string // why the success is missing; never contains the job's errors or output
+	remedy string // empty unless the job blocks the join
+
+	active   bool // a run or a delivery is in progress
+	finished bool
+	unknown  bool
+}
+
+// missingJob explains why the join has no success of the job with the given ID.
+func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
+	upstream, known := x.Required[id]
+	switch {
+	case !known:
+		return missingJob{id: id, state: "outside your scope, or in another store", unknown: true}
+	case upstream == nil:
+		remedy := "create " + id + " with --on-success " + ShellQuote(join.ID) + ", or remove it from requires"
+		return missingJob{id: id, state: "does not exist", remedy: remedy}
+	case upstream.Problem != "":
+		return missingJob{id: id, state: "unreadable on this machine", unknown: true}
+	}
+
+	m := missingJob{id: id, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
+	_, failing := x.Failure(upstream)
+	switch {
+	case !failing && upstream.Downstream != nil && upstream.Downstream.Runs[join.ID] > 0:
+		m.state = "succeeded, but the success is still in its outbox"
+		m.active = true
+	case !slices.Contains(upstream.OnSuccess, join.ID) && !slices.Contains(upstream.OnEnd, join.ID):
+		m.state = "has no on_success link to " + join.ID
+		m.remedy = linkRemedy(upstream, join.ID)
+	case upstream.Paused != nil && !m.active:
+		m.state = "paused"
+		if until := upstream.Paused.Until; !until.IsZero() {
+			m.state += " until " + UTC(until)
+		}
+		m.remedy = "run belfry job resume " + ShellQuote(id)
+	case upstream.Finished && !m.active:
+		m.state = "finished, with no fire times left"
+		m.remedy = "give " + id + " a new schedule, run it manually, or remove it from requires"
+		m.finished = true
+	case failing:
+		m.state = "failing, " + x.nextChance(upstream)
+		if len(join.Join.Succeeded) > 0 {
+			m.remedy = "see the error with belfry why " + ShellQuote(id)
+		}
+	case m.active:
+		m.state = x.nextChance(upstream)
+	default:
+		m.state = "not run yet, " + x.nextChance(upstream)
+	}
+	return m
+}
+
+// nextChance describes the run of an upstream job that can deliver the next success.
+func (x *Judge) nextChance(upstream *core.JobStatus) string {
+	switch {
+	case slices.ContainsFunc(upstream.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) }):
+		return "running"
+	case len(upstream.Pending)+len(upstream.Fills) > 0:
+		return "a run is waiting to start"
+	case upstream.Join != nil:
+		return "waits for its own upstream jobs"
+	case upstream.Next.IsZero():
+		return "starts only manually or after another job"
+	case x.Now.Sub(upstream.Due(upstream.Next)) > overdueAfter:
+		return "overdue since " + UTC(upstream.Next)
+	}
+	return "next fire time " + UTC(upstream.Next)
+}
+
+// linkRemedy explains how to add a job to the on_success list of upstream. The command repeats the
+// existing links, because the flag replaces the list.
+func linkRemedy(upstream *core.JobStatus, id string) string {
+	if source := upstream.Source; source != nil && source.Left.IsZero() {
+		return "add " + id + " to on_success of " + upstream.ID + " in " + source.Name
+	}
+	words := []string{"run belfry job update", ShellQuote(upstream.ID)}
+	for _, link := range slices.Concat(upstream.OnSuccess, []string{id}) {
+		words = append(words, "--on-success", ShellQuote(link))
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,77 @@
+package explain
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestReadUnion(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		text, want string
+		zoneless   bool
+	}{
+		{"cron 0 9 * * * Asia/Seoul; every 1h", "cron 0 9 * * * Asia/Seoul; every 1h", false},
+		{"every 1h; cron 0 9 * * *", "every 1h; cron 0 9 * * * Europe/Paris", true},
+		{"0 9 * * * Asia/Seoul;90s", "cron 0 9 * * * Asia/Seoul; every 1m30s", false},
+	} {
+		s, zoneless, err := ReadSchedule(c.text, "Europe/Paris", false)
+		if err != nil || s.String() != c.want || zoneless != c.zoneless {
+			t.Errorf("%s: got %s, %v, %v", c.text, s, zoneless, err)
+		}
+	}
+	for _, text := range []string{"1h; soon", "1h; every day", "1h;", "1h; 99 * * * *"} {
+		s, _, err := ReadSchedule(text, "UTC", false)
+		if err == nil {
+			err = s.Err()
+		}
+		if err == nil || !strings.Contains(err.Error(), "part 2: ") {
+			t.Errorf("%s: got the error %v", text, err)
+		}
+	}
+}
+
+func TestUnionHasNoLateOneOff(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	if from := PreviewFrom(core.Union(core.At(now), core.Every(time.Second)), now); !from.Equal(now) {
+		t.Errorf("the preview starts %v early", now.Sub(from))
+	}
+}
+
+func TestHealthAfterCompletion(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	poll := core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
+	pods := []core.Pod{{Queues: []string{core.DefaultQueue}, Handlers: []string{"poll"}, Beat: now}}
+	for _, c := range []struct {
+		job   core.JobStatus
+		pods  []core.Pod
+		state string
+		next  time.Duration
+	}{
+		{core.JobStatus{Job: poll, Next: now.Add(time.Second)}, pods, StateWaiting, time.Second},
+		{core.JobStatus{Job: poll, Next: now.Add(-time.Hour)}, pods, StateOverdue, -time.Hour},
+		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunStarted}}}, pods, StateRunning, time.Minute},
+		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunWaiting}}}, nil, StateUnserved, time.Minute},
+	} {
+		judge := Judge{Now: now, Pods: c.pods}
+		h := judge.Health(&c.job)
+		if next := EarliestNext(&c.job, now).Sub(now); h.State != c.state || h.Period != time.Minute || next != c.next {
+			t.Errorf("got %+v and the next fire time in %v, want %s and %v", h, next, c.state, c.next)
+		}
+	}
+}
+
+func TestUndoneSkipAfterCompletion(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	poll := core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
+	skip := core.Skip{From: now.Add(-time.Hour), Through: now.Add(time.Hour)}
+	if first, last := RestoredFireTimes(&poll, skip, now); !first.Equal(now) || !last.Equal(skip.Through) {
+		t.Errorf("restored %v to %v", first, last)
+	}
+}
