@@ -12,12 +12,13 @@ import (
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
-// These are the kinds of [Notice]. The first four are job states that the dashboard also shows.
+// These are the kinds of [Notice]. The first five are job states that the dashboard also shows.
 const (
 	Failing    = explain.StateFailing    // the latest run failed and has no retries left
 	Unserved   = explain.StateUnserved   // no pod can run the job
 	Overdue    = explain.StateOverdue    // the job is due, but unclaimed or blocked by downstream jobs
 	Unreadable = explain.StateUnreadable // this pod cannot read the job's definition
+	Blocked    = explain.StateBlocked    // a join waits for an upstream job that needs attention
 	Silent     = "silent"                // the job has not succeeded within the duration in its success-within label
 	Recovered  = "recovered"             // the job's earlier problems are resolved
 )
@@ -69,7 +70,7 @@ type success struct {
 
 // evaluate updates the state from a snapshot and returns the new notices.
 func (m *state) evaluate(x *snapshot) []Notice {
-	judge := explain.Judge{Now: x.now, Pods: x.pods}
+	judge := explain.Judge{Now: x.now, Pods: x.pods, Required: x.required}
 	m.trackHolds(x)
 	before, successes := m.takeRead(x)
 	var notices []Notice
@@ -81,7 +82,7 @@ func (m *state) evaluate(x *snapshot) []Notice {
 			notices = append(notices, c.abandon(j.ID, "notifications for the job were turned off", x.now)...)
 			continue
 		}
-		found := slices.Concat(x.duringHold(&j.Job, c, conditionsOf(j, &judge)), m.checkSuccessWithin(j, c, successes, x))
+		found := slices.Concat(x.duringHold(&j.Job, c, conditionsOf(j, &judge)), x.checkJoin(j, c, &judge), m.checkSuccessWithin(j, c, successes, x))
 		alerts := len(m.Alerts) + len(before)
 		if x.subset != nil && !c.open() && len(found) > 0 {
 			if found = x.subset.admit(j, found, alerts, &m.Scan); len(found) == 0 {
@@ -272,6 +273,8 @@ func (c *alertState) due(t *condition, seen, now time.Time) bool {
 		return c.RecoveredAt.IsZero() || now.Sub(c.RecoveredAt) >= flapWindow || t.times >= 3
 	case Silent:
 		return !was
+	case Blocked:
+		return !was && now.Sub(seen) >= joinGracePeriod
 	}
 	return !was && !t.mild && now.Sub(seen) >= gracePeriod
 }

@@ -64,6 +64,11 @@ func (x *snapshot) holdsQueue(queue string) bool {
 	return slices.ContainsFunc(x.holds, func(h core.Hold) bool { return h.Covers(queue) })
 }
 
+// holdsJob reports whether a hold stops the job.
+func (x *snapshot) holdsJob(j *core.Job) bool {
+	return slices.ContainsFunc(x.holds, func(h core.Hold) bool { return h.Stops(j) })
+}
+
 // isDelay reports whether a notice of this kind is about work that has not started.
 func isDelay(kind string) bool { return kind == Overdue || kind == Unserved }
 
@@ -71,7 +76,7 @@ func isDelay(kind string) bool { return kind == Overdue || kind == Unserved }
 // pods may be down for the maintenance, so a delay causes no new alert. A delay that was reported
 // earlier stays open, because the hold does not show that it has ended.
 func (x *snapshot) duringHold(j *core.Job, c *alertState, found []condition) []condition {
-	if !slices.ContainsFunc(x.holds, func(h core.Hold) bool { return h.Stops(j) }) {
+	if !x.holdsJob(j) {
 		return found
 	}
 	found = slices.DeleteFunc(found, func(t condition) bool { return isDelay(t.kind) })

@@ -29,7 +29,7 @@ type Message struct {
 // A Notice reports a problem with one job, or the job's recovery.
 type Notice struct {
 	Job     string            `json:"job"`
-	Kind    string            `json:"kind"` // failing, unserved, overdue, unreadable, silent or recovered
+	Kind    string            `json:"kind"` // failing, unserved, overdue, unreadable, blocked, silent or recovered
 	Problem string            `json:"problem,omitempty"`
 	Remedy  string            `json:"remedy,omitempty"`
 	Since   time.Time         `json:"since"`
@@ -81,6 +81,7 @@ func wordings() []wording {
 		{Silent, "has not succeeded in time", "have not succeeded in time"},
 		{Unserved, "has no pod that can run it", "have no pod that can run them"},
 		{Overdue, "is overdue", "are overdue"},
+		{Blocked, "is blocked", "are blocked"},
 		{Unreadable, "cannot be read", "cannot be read"},
 		{Recovered, "recovered", "recovered"},
 	}

@@ -23,6 +23,8 @@ type snapshot struct {
 	pods []core.Pod
 	jobs []core.JobStatus
 
+	required explain.RequiredJobs
+
 	holds     []core.Hold
 	pastHolds []core.HoldPeriod
 
@@ -69,6 +71,9 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		if err := n.scan(ctx, &m.Scan, x); err != nil {
 			return nil, err
 		}
+	}
+	if x.required, err = explain.ReadRequiredJobs(ctx, n.s, x.jobs, includeJobs); err != nil {
+		return nil, err
 	}
 	return x, n.addHiddenTasks(ctx, m, x)
 }

@@ -41,7 +41,10 @@ type alert struct {
 const namedJobs = 5
 
 func alertOrder() []string {
-	return []string{alertMigration, explain.StateUnreadable, explain.StateUnserved, explain.StateOverdue, explain.StateFailing, alertTasks, explain.StateSkipping, alertPod, "store"}
+	return []string{
+		alertMigration, explain.StateUnreadable, explain.StateUnserved, explain.StateOverdue, explain.StateFailing, explain.StateBlocked,
+		alertTasks, explain.StateSkipping, alertPod, "store",
+	}
 }
 
 // alerts returns the cluster's problems, grouped by cause and sorted by severity. Within a
@@ -84,8 +87,11 @@ func (x *snapshot) jobAlerts() []alert {
 			continue
 		}
 		key := l.State + " " + digits.ReplaceAllString(l.Problem, "#")
-		if l.State == explain.StateSkipping {
+		switch l.State {
+		case explain.StateSkipping:
 			key = x.jobs[i].ID
+		case explain.StateBlocked: // the numbers are parts of job IDs
+			key = l.State + " " + l.Problem + " " + l.Remedy
 		}
 		at, ok := index[key]
 		if !ok {
@@ -131,7 +137,10 @@ func (x *snapshot) urgent(i int) bool {
 	case explain.StateOverdue:
 		return true
 	case explain.StateUnserved:
-		return !j.Next.IsZero() && j.Next.Sub(x.now) < incidentWindow
+		next := explain.EarliestNext(j, x.now)
+		return !next.IsZero() && next.Sub(x.now) < incidentWindow
+	case explain.StateBlocked: // a join without any success may still be under construction
+		return len(j.Join.Succeeded) > 0
 	case explain.StateFailing:
 		last := explain.LastFailure(j)
 		return last != nil && x.now.Sub(last.Ended) < incidentWindow && (l.Times >= 3 || !x.canWait(j))
@@ -141,25 +150,38 @@ func (x *snapshot) urgent(i int) bool {
 
 // canWait reports whether a failed job will run again soon, or runs only when started manually.
 func (x *snapshot) canWait(j *core.JobStatus) bool {
-	if j.Next.IsZero() && len(x.upstream[j.ID]) == 0 {
+	if explain.EarliestNext(j, x.now).IsZero() && len(x.upstream[j.ID]) == 0 {
 		return len(j.OnSuccess) == 0 // a failure that blocks downstream jobs cannot wait
 	}
 	return x.runsSoon(j, map[string]bool{})
 }
 
 // runsSoon reports whether the job's schedule or an upstream job starts it within 30 minutes.
-func (x *snapshot) runsSoon(j *core.JobStatus, seen map[string]bool) bool {
-	if seen[j.ID] || j.Paused != nil {
-		return false
+// The argument known holds the results for the jobs that were already visited.
+func (x *snapshot) runsSoon(j *core.JobStatus, known map[string]bool) bool {
+	if soon, visited := known[j.ID]; visited || j.Paused != nil {
+		return soon
 	}
-	seen[j.ID] = true
-	if !j.Next.IsZero() && j.Next.Sub(x.now) <= 30*time.Minute {
-		return true
+	known[j.ID] = false // ends a cycle
+	next := explain.EarliestNext(j, x.now)
+	soon := !next.IsZero() && next.Sub(x.now) <= 30*time.Minute || x.triggeredSoon(j, known)
+	known[j.ID] = soon
+	return soon
+}
+
+// triggeredSoon is [snapshot.runsSoon] for the job's upstream jobs. A join needs all of its missing
+// jobs, and any other job needs only one upstream job.
+func (x *snapshot) triggeredSoon(j *core.JobStatus, known map[string]bool) bool {
+	var soon []string
+	for _, u := range x.upstream[j.ID] {
+		if i, ok := x.find(u.ID); ok && u.On != onFailure && x.runsSoon(&x.jobs[i], known) {
+			soon = append(soon, u.ID)
+		}
 	}
-	return slices.ContainsFunc(x.upstream[j.ID], func(u upstreamJob) bool {
-		i, ok := x.find(u.ID)
-		return ok && u.On != onFailure && x.runsSoon(&x.jobs[i], seen)
-	})
+	if j.Join == nil {
+		return len(soon) > 0
+	}
+	return !slices.ContainsFunc(j.Join.Missing, func(id string) bool { return !slices.Contains(soon, id) })
 }
 
 func severity(isSevere bool) string { //nolint:revive // converts Finding.Severe
@@ -189,6 +211,8 @@ func (g *alert) title() string {
 		return pick("cannot be read by this pod", "cannot be read by this pod")
 	case explain.StateOverdue:
 		return pick("is overdue", "are overdue")
+	case explain.StateBlocked:
+		return pick("is blocked by an upstream job", "are blocked by an upstream job")
 	case explain.StateSkipping:
 		return pick("cannot keep up with its schedule", "cannot keep up with their schedules")
 	}

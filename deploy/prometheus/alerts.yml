@@ -62,6 +62,14 @@ groups:
           summary: "{{ $value }} jobs are failing"
           description: The latest run of these jobs did not succeed, and no retries remain. Search the dashboard for is:failing to list them.
 
+      - alert: BelfryJobsBlocked
+        expr: max(belfry_jobs{state="blocked"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} jobs are blocked by an upstream job that they require"
+          description: "Run `belfry doctor` to list the jobs, and `belfry why JOB` to see which upstream job is missing."
+
       - alert: BelfryTasksOverdue
         expr: max(belfry_overdue_tasks) > 0
         for: 5m

@@ -53,6 +53,10 @@ func (d *diagnosis) checkBackendClock(pods []core.Pod) {
 // stall ends. The job's fire times until then have already been processed and will not run again.
 func stalledByClockJump(job *core.JobStatus, now time.Time) (until time.Time, stalled bool) {
 	from := now.Add(maxClaimLead)
+	if interval := job.Schedule.CompletionInterval(); interval > 0 {
+		endsLater := func(o core.Outcome) bool { return o.Ended.After(from) }
+		return job.Next, job.Next.After(from.Add(interval)) && slices.ContainsFunc(job.Recent, endsLater)
+	}
 	if job.NotBefore.After(from) {
 		from = job.NotBefore.Add(-time.Microsecond)
 	}

@@ -30,6 +30,7 @@ func New(env *cmdutil.Env) *cli.Command {
 - Pods that send no heartbeats, have no free workers, are shutting down or have a wrong clock.
 - An archive that accepts no writes, or does not keep its limits.
 - Jobs that no pod can run, and jobs that are overdue, stuck or failing.
+- Jobs that are blocked by an upstream job that they require.
 - Tasks that have failed, and due tasks that no pod can run or that are overdue.
 - Calendars that have no future dates.
 - Tokens and TLS certificates that expire soon.

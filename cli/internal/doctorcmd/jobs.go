@@ -24,10 +24,14 @@ const overdueAfter = 5 * time.Second
 func (d *diagnosis) checkJobs(ctx context.Context, s client.Client, survey *core.Survey) error {
 	d.calendarUses = map[string]int{}
 	t := jobProblems{unserved: map[string]*output.NameList{}, late: map[string]time.Duration{}}
+	var joins []core.JobStatus
 	check := func(job *core.JobStatus) {
 		d.Jobs++
 		calendarcmd.CountUses(d.calendarUses, &job.Job)
 		t.check(d, job, survey.Pods)
+		if job.Join != nil && job.Paused == nil {
+			joins = append(joins, *job)
+		}
 	}
 	if survey.Census == nil || !d.all {
 		for i := range survey.Jobs {
@@ -54,7 +58,7 @@ func (d *diagnosis) checkJobs(ctx context.Context, s client.Client, survey *core
 		}
 	}
 	t.report(d)
-	return nil
+	return d.checkJoins(ctx, s, joins, survey.Jobs)
 }
 
 // jobProblems groups the jobs by the problem that they have.

@@ -17,6 +17,7 @@ const (
 	longRun        = time.Minute // shorter runs are never reported
 	longFactor     = 5           // multiple of the longest recent run that counts as unusually long
 	stuckFireTimes = 10          // fire times that must pass during a run for the job to count as stuck
+	longFirstRun   = time.Hour   // shorter first runs of an "after completion" schedule are never reported
 	failureStreak  = 3           // consecutive failures that mark a job as failing
 )
 
@@ -33,24 +34,36 @@ func (t *runProblems) check(job *core.JobStatus, now time.Time) {
 			continue
 		}
 		took, usual := now.Sub(r.Claimed), longest(job)
-		if took < longRun || took < longFactor*usual || usual == 0 && job.Behind < stuckFireTimes {
+		missed, unit := missedDuring(job, took)
+		if took < longRun || took < longFactor*usual || usual == 0 && missed < stuckFireTimes {
 			continue
 		}
 		text := fmt.Sprintf("%s for %v on %s", job.ID, explain.Round(took), cmp.Or(r.Pod, "a pod that has left"))
 		if usual > 0 {
 			text += fmt.Sprintf(" (recent runs took at most %v)", explain.Round(usual))
 		}
-		if job.Behind < stuckFireTimes {
+		if missed < stuckFireTimes {
 			t.long.Add(job.ID, text)
 			continue
 		}
-		t.stuck.Add(job.ID, fmt.Sprintf("%s, while %s passed", text, output.Plural(job.Behind, "fire time")))
+		t.stuck.Add(job.ID, fmt.Sprintf("%s, while %s passed", text, output.Plural(missed, unit)))
 	}
 	if p := job.PodFailure; p != nil && job.EveryPod != "" {
 		t.onPod.Add(job.ID, job.ID+" ("+explain.OnPod(&p.Latest, explain.CauseOf(&p.Latest))+")")
 	} else if failing(job) {
 		t.failing.Add(job.ID, job.ID)
 	}
+}
+
+// missedDuring counts the fire times that have passed during a run of the given duration. An "after
+// completion" schedule has none then, so it counts the intervals instead. Its runs may well be longer
+// than its interval, so the count is 0 unless the job has a usual duration or the run is very long.
+func missedDuring(job *core.JobStatus, took time.Duration) (count int, unit string) {
+	interval := job.Schedule.CompletionInterval()
+	if interval == 0 || longest(job) == 0 && took < longFirstRun {
+		return job.Behind, "fire time"
+	}
+	return int(took / interval), "interval"
 }
 
 // longest returns the longest duration among a job's recent runs.

@@ -54,6 +54,15 @@ tests:
       - {expr: *firing, eval_time: 14m, exp_samples: []}
       - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="BelfryJobsFailing"}', value: 1}]}
 
+  - name: BelfryJobsBlocked
+    interval: 1m
+    input_series:
+      - {series: 'belfry_store_up', values: '1x40'}
+      - {series: 'belfry_jobs{state="blocked"}', values: '3x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="BelfryJobsBlocked"}', value: 1}]}
+
   - name: BelfryTasksOverdue
     interval: 1m
     input_series:

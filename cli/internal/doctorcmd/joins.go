@@ -1,0 +1,66 @@
+package doctorcmd
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+const (
+	maxUpstreamReads = 200 // required jobs outside the survey that are read without --all
+	maxJoinFindings  = 10  // further blocked joins share one finding
+)
+
+// checkJoins reports the joins whose wait for an upstream job needs attention. The surveyed jobs
+// only save reads.
+func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins, surveyed []core.JobStatus) error {
+	if len(joins) == 0 || d.migrating { // an upstream job may be in the other backend
+		return nil
+	}
+	limit := maxUpstreamReads
+	if d.all {
+		limit = math.MaxInt
+		s = progressReader{JobReader: s, progressed: d.progressed}
+	}
+	required, err := explain.ReadRequiredJobs(ctx, s, slices.Concat(surveyed, joins), limit)
+	if err != nil {
+		return err
+	}
+
+	judge := explain.Judge{Now: d.Time, Required: required}
+	var further output.NameList
+	reported := 0
+	for i := range joins {
+		id := joins[i].ID
+		switch wait := judge.Join(&joins[i]); {
+		case wait == nil || !wait.Blocked:
+		case reported == maxJoinFindings:
+			further.Add(id, id)
+		default:
+			reported++
+			d.addJobs(severe, &output.NameList{IDs: []string{id}}, id+" is blocked: "+wait.Problem, wait.Remedy)
+		}
+	}
+	if n := len(further.IDs); n > 0 {
+		problem := fmt.Sprintf("upstream jobs also block %s: %s", output.Plural(n, "other job"), &further)
+		d.addJobs(severe, &further, problem, "run belfry why JOB to see which upstream job is missing")
+	}
+	return nil
+}
+
+// A progressReader reports each read, so that --wait limits single reads.
+type progressReader struct {
+	explain.JobReader
+
+	progressed func()
+}
+
+func (r progressReader) Job(ctx context.Context, id string) (core.JobStatus, error) {
+	defer r.progressed()
+	return r.JobReader.Job(ctx, id)
+}
