@@ -38,6 +38,9 @@ func (d *decoder) job(n *node) core.Job {
 	}
 	job.NotBefore, job.NotAfter = inUTC(job.NotBefore), inUTC(job.NotAfter)
 	job.Deadline = inUTC(job.Deadline)
+	if len(job.Requires) > 0 && job.Schedule == (core.Schedule{}) { // the only schedule that a join can have
+		job.Schedule = core.Manual()
+	}
 	e.validate(job)
 	e.checkUniqueID(job.ID)
 	return job
@@ -84,6 +87,10 @@ func (e *entry) fields(n *node, s *schema, prefix string) *node {
 			continue
 		}
 		if f.value.broken { // the parser has already reported the error
+			e.wrong[path] = true
+			continue
+		}
+		if path == scheduleField && f.value.kind == kindList && !e.checkScheduleList(f.value) {
 			e.wrong[path] = true
 			continue
 		}
@@ -181,11 +188,11 @@ func (e *entry) validate(job core.Job) {
 	}
 	kept := job
 	kept.Schedule = job.Schedule.Kept()
-	if bad := job.Schedule.Err(); bad != nil && kept.Schedule != job.Schedule && !e.wrong["schedule"] {
+	if bad := job.Schedule.Err(); bad != nil && kept.Schedule != job.Schedule && !e.wrong[scheduleField] {
 		if e.read.Lapsed == nil {
 			e.read.Lapsed = make(map[string]error)
 		}
-		e.read.Lapsed[job.ID] = &Error{File: e.problems.file, Line: e.lineOf("schedule"), Job: shorten(e.id), Problem: bad.Error()}
+		e.read.Lapsed[job.ID] = &Error{File: e.problems.file, Line: e.lineOf(scheduleField), Job: shorten(e.id), Problem: bad.Error()}
 	}
 	for _, err := range unjoin(kept.Validate()) {
 		wrong, ok := errors.AsType[*core.FieldError](err)

@@ -22,7 +22,8 @@ func decode(t *testing.T, name, text string) []core.Job {
 }
 
 // everyField returns a job with a non-default value in every field. It leaves out every_pod, which
-// conflicts with many other fields, and the fields that only a task can have.
+// conflicts with many other fields, the fields of a join, which needs a manual schedule, and the
+// fields that only a task can have.
 func everyField() core.Job {
 	return core.Job{
 		ID: "digest", Handler: "mail", Payload: core.JSON(map[string]any{"n": 1}),
@@ -42,7 +43,7 @@ func everyField() core.Job {
 func TestEveryFieldIsKnown(t *testing.T) {
 	v := reflect.ValueOf(everyField())
 	for i := range v.NumField() {
-		if v.Field(i).IsZero() && !slices.Contains([]string{"EveryPod", "Ordered", "Discard", "Deadline"}, v.Type().Field(i).Name) {
+		if v.Field(i).IsZero() && !slices.Contains([]string{"EveryPod", "Requires", "RequiresWithin", "Ordered", "Discard", "Deadline"}, v.Type().Field(i).Name) {
 			t.Errorf("everyField leaves out %s", v.Type().Field(i).Name)
 		}
 	}

@@ -55,6 +55,8 @@ func TestDiffNamesEveryField(t *testing.T) {
 	full.Ordered = true
 	full.Discard = true
 	full.Deadline = full.NotAfter
+	full.Requires = []string{"extract"}
+	full.RequiresWithin = time.Hour
 	for i := range reflect.TypeFor[core.Job]().NumField() {
 		f := reflect.TypeFor[core.Job]().Field(i)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")

@@ -67,6 +67,8 @@ func normalizeField(f field, t reflect.Type) *node {
 func normalize(v *node, t reflect.Type) *node {
 	normalized := *v
 	switch {
+	case v.kind == kindList && t == reflect.TypeFor[core.Schedule]():
+		return joinSchedules(v)
 	case v.kind == kindText && t == reflect.TypeFor[time.Time]():
 		if at, err := (timetext.Reader{}).Time(v.text); err == nil {
 			normalized.text = at.UTC().Format(time.RFC3339Nano)

@@ -158,7 +158,7 @@ func explainYAML(line, before, parser string) string {
 // schedule, it suggests the full "cron ..." form, which needs no quotes.
 func explainReserved(key, value string) string {
 	problem := fmt.Sprintf("an unquoted string cannot start with %c; write ", value[0])
-	if key == "schedule" {
+	if key == scheduleField {
 		whole := "cron " + value + " UTC"
 		if _, err := core.ParseSchedule(whole); err == nil {
 			return problem + "schedule: " + whole + ", with the zone that you need"
