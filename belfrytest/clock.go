@@ -69,6 +69,9 @@ func sleep(d time.Duration, wake <-chan struct{}) {
 // Scheduled returns the triggers that will become due within the given duration. The result is
 // sorted by fire time and omits paused and finished jobs. Scheduled does not advance the clock or
 // run anything.
+//
+// A job with a [core.AfterCompletion] schedule contributes only its next fire time, and nothing while
+// it runs. Runs that upstream jobs trigger are not included.
 func (c *Cluster) Scheduled(within time.Duration) []core.Trigger {
 	c.t.Helper()
 	var due []core.Trigger
@@ -79,6 +82,9 @@ func (c *Cluster) Scheduled(within time.Duration) []core.Trigger {
 		}
 		if job.Paused != nil || job.Finished {
 			continue
+		}
+		if job.Schedule.CompletionInterval() != 0 && !job.Next.IsZero() && !job.Next.After(end) {
+			due = append(due, core.Trigger{Job: job.ID, Fire: job.Next})
 		}
 		for fire := range job.FireTimes(time.Now()) {
 			if fire.After(end) {

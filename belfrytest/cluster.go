@@ -84,8 +84,8 @@ func (c *Cluster) Put(jobs ...core.Job) {
 }
 
 // Once runs a job a single time and returns the outcome. It uses the job's payload, timeout and
-// retry policy, but ignores the schedule. Once advances the clock to the time when the run ends, or
-// slightly later.
+// retry policy, but ignores the schedule and the required jobs. Once advances the clock to the time
+// when the run ends, or slightly later.
 //
 // The job must name its handler in job.Handler or job.ID. If both are set, job.Handler is used. All
 // other fields are optional.
@@ -97,6 +97,8 @@ func (c *Cluster) Once(job core.Job) core.Outcome {
 	c.onceCalls++
 	job.ID = fmt.Sprintf("once/%d", c.onceCalls)
 	job.Schedule = core.At(time.Now().Add(time.Second))
+	job.Requires = nil
+	job.RequiresWithin = 0
 	c.Put(job)
 	const longest = 366 * 24 * time.Hour
 	for end := time.Now().Add(longest); time.Now().Before(end); {

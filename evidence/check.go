@@ -147,7 +147,7 @@ func (rep *Report) jobLogs(run *Run, later []Run, records []Record, opts *Option
 	}
 	var jobLogs []*jobLog
 	for _, j := range run.Jobs {
-		p, err := makePlan(j, later, rep.Now, opts.Settle)
+		p, err := makePlan(j, later, byJob[j.Job], rep.Now, opts.Settle)
 		if err != nil {
 			rep.violate(Violation{Check: CheckNothing, Job: j.Job, Detail: err.Error()})
 			p = &plan{job: j}

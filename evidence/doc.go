@@ -87,6 +87,10 @@
 //   - Readability. Every line must be valid, except that a killed pod may leave a truncated last
 //     line. The trigger of a truncated line counts as missing.
 //
+// The fire times of an "after completion" schedule are not known in advance. Such a job must be
+// executed at least once, and its fire times must be at least one interval apart. The checker cannot
+// detect that the job stopped later.
+//
 // The checker cannot detect a missing manual trigger, or a missing first attempt if a later attempt
 // was logged. Lateness is the start time minus the fire time, measured over the first attempts of
 // scheduled triggers.

@@ -17,16 +17,22 @@ type plan struct {
 	job   Job
 	fires []time.Time // all fire times, in order
 	due   int         // number of leading fire times that should have executed by now
+
+	interval time.Duration // the interval of an "after completion" schedule, or 0
 }
 
 // makePlan lists the fire times of j, except those that a later test run covers. If the leader
-// restarts during a test run, the remaining fire times belong to its new test run.
-func makePlan(j Job, later []Run, now time.Time, settle time.Duration) (*plan, error) {
+// restarts during a test run, the remaining fire times belong to its new test run. records
+// holds the job's executions, which only an "after completion" schedule needs.
+func makePlan(j Job, later []Run, records []Record, now time.Time, settle time.Duration) (*plan, error) {
 	schedule, err := j.schedule()
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{job: j}
+	p := &plan{job: j, interval: schedule.CompletionInterval()}
+	if p.interval != 0 {
+		p.fires = slices.DeleteFunc(completionFires(&j, p.interval, records), func(f time.Time) bool { return covered(j.Job, f, later) })
+	}
 	f := schedule.Next(j.From.Add(-time.Millisecond))
 	for n := 0; !f.IsZero() && !f.After(j.To); n++ {
 		if n == maxFires {

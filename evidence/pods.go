@@ -135,7 +135,7 @@ func (rep *Report) checkSpread(run *Run) {
 func (rep *Report) dueAfter(run *Run, t time.Time) int {
 	n := 0
 	for _, j := range run.Jobs {
-		p, err := makePlan(j, nil, rep.Now, rep.Settle)
+		p, err := makePlan(j, nil, nil, rep.Now, rep.Settle)
 		if err != nil {
 			continue // checkJobs has already reported the error
 		}

@@ -127,6 +127,8 @@ func (p *plan) whyNot(fire time.Time) string {
 		return "this fire time is before the job's from, " + stamp(p.job.From)
 	case fire.After(p.job.To):
 		return "this fire time is after the job's to, " + stamp(p.job.To)
+	case p.interval != 0:
+		return fmt.Sprintf("this fire time is less than %v after the previous one", p.interval)
 	}
 	return fmt.Sprintf("schedule %q has no such fire time, and no nominal one is given", p.job.Schedule)
 }

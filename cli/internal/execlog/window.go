@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,8 +54,8 @@ func (w Window) bound(jobs []core.Job) []core.Job {
 }
 
 // Put stores the jobs, limited to the window, and returns the expected executions. It replaces
-// existing jobs with the same IDs. It returns an error if a job does not fire in the window,
-// because an empty execution log would then pass the check.
+// existing jobs with the same IDs. It returns an error if a job other than a join does not fire in
+// the window, because an empty execution log would then pass the check.
 func (w Window) Put(ctx context.Context, s *core.Scheduler, jobs []core.Job, pods int) (evidence.Run, error) {
 	bounded := w.bound(jobs)
 	if err := s.Put(ctx, bounded...); err != nil {
@@ -67,28 +68,54 @@ func (w Window) Put(ctx context.Context, s *core.Scheduler, jobs []core.Job, pod
 		if err != nil {
 			return evidence.Run{}, fmt.Errorf("cannot read the jobs after storing them: %w", err)
 		}
-		first := j.Schedule.For(j.ID).Next(j.NotBefore.Add(-time.Millisecond))
-		if first.IsZero() || first.After(j.NotAfter) {
-			return evidence.Run{}, &core.FieldError{
-				Field: "job " + j.ID, Problem: fmt.Sprintf("the schedule %q has no fire time between %s and %s", j.Schedule, explain.UTC(w.From), explain.UTC(w.To)),
-				Remedy: "increase --for, or remove the job",
-			}
+		expected := evidence.Job{Job: j.ID, Schedule: j.Schedule.String(), From: w.From, To: w.To, Attempts: maxAttempts(j)}
+		if len(j.Requires) == 0 { // a join has no fire times, and is listed so that its runs are not unexpected
+			expected.To = j.NotAfter
+			expected.From, err = w.start(j, &status, i)
 		}
-		start := firstStoredFire(&status, first)
-		if start.IsZero() {
-			err := fmt.Errorf("job %s should fire at %s, but the store shows no upcoming fire time for this job (job state: %s)", j.ID, explain.UTC(first), jobtext.NextFire(&status))
-			if i == 0 && status.Finished {
-				err = &MissedWindowError{err}
-			}
+		if err != nil {
 			return evidence.Run{}, err
-		}
-		expected := evidence.Job{Job: j.ID, Schedule: j.Schedule.String(), From: j.NotBefore, To: j.NotAfter, Attempts: maxAttempts(j)}
-		if start.After(first) { // the write was slow or the backend's clock is ahead
-			expected.From = start
 		}
 		run.Jobs = append(run.Jobs, expected)
 	}
 	return run, nil
+}
+
+// start returns the time from which the job j must fire. status is the job's state after it was
+// stored, and index is its position among the stored jobs.
+func (w Window) start(j *core.Job, status *core.JobStatus, index int) (time.Time, error) {
+	first := j.Schedule.For(j.ID).Next(j.NotBefore.Add(-time.Millisecond))
+	start := firstStoredFire(status, first)
+	if j.Schedule.CompletionInterval() != 0 {
+		first = j.NotBefore
+		start = firstCompletionFire(status)
+	}
+	switch {
+	case first.IsZero() || first.After(j.NotAfter):
+		return time.Time{}, &core.FieldError{
+			Field: "job " + j.ID, Problem: fmt.Sprintf("the schedule %q has no fire time between %s and %s", j.Schedule, explain.UTC(w.From), explain.UTC(w.To)),
+			Remedy: "increase --for, or remove the job",
+		}
+	case start.IsZero():
+		err := fmt.Errorf("job %s should fire at %s, but the store shows no upcoming fire time for this job (job state: %s)", j.ID, explain.UTC(first), jobtext.NextFire(status))
+		if index == 0 && status.Finished {
+			err = &MissedWindowError{err}
+		}
+		return time.Time{}, err
+	case start.After(first): // the write was slow, the backend's clock is ahead, or an interval has not passed yet
+		return start, nil
+	}
+	return j.NotBefore, nil
+}
+
+// firstCompletionFire is like firstStoredFire for a job with an "after completion" schedule.
+func firstCompletionFire(job *core.JobStatus) time.Time {
+	pending := slices.ContainsFunc(job.Pending, func(r core.RunStatus) bool { return !r.Fire.Before(job.NotBefore) })
+	ended := slices.ContainsFunc(job.Recent, func(o core.Outcome) bool { return !o.Fire.Before(job.NotBefore) })
+	if pending || ended {
+		return job.NotBefore
+	}
+	return job.Next
 }
 
 // A MissedWindowError reports that the first job had no fire time left when it was stored. Jobs are
