@@ -58,6 +58,39 @@ func TestValuesSurvive(t *testing.T) {
 	}
 }
 
+func TestSchedulesAndJoinsSurvive(t *testing.T) {
+	t.Parallel()
+	at := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
+	in := []core.JobStatus{
+		{Job: core.Job{Schedule: core.Union(core.Cron("H 9,17 * * *", "Europe/Paris"), core.Every(time.Hour), core.At(at))}},
+		{Job: core.Job{Schedule: core.AfterCompletion(5 * time.Minute)}},
+		{
+			Job: core.Job{Schedule: core.Manual(), Requires: []string{"a", "b"}, RequiresWithin: time.Hour},
+			Join: &core.JoinStatus{
+				Succeeded: []core.UpstreamSuccess{{Trigger: core.Trigger{Job: "a", Fire: at}, Nominal: at, Received: at}},
+				Missing:   []string{"b"},
+			},
+		},
+	}
+	if out := roundTrip(t, in); !reflect.DeepEqual(in, out) {
+		t.Errorf("got  %#v\nwant %#v", out, in)
+	}
+	if invalid := core.Union(core.Every(time.Hour), core.Manual()); roundTrip(t, invalid).Err() == nil {
+		t.Error("an invalid union has become valid")
+	}
+}
+
+// A server that predates a job field must refuse the job instead of storing it without that field.
+func TestOlderServerRefusesRequires(t *testing.T) {
+	t.Parallel()
+	var older struct{ ID string }
+	sent := encode(reflect.ValueOf(core.Job{ID: "report", Requires: []string{"orders"}}))
+	err := decoder{strict: true}.decode(sent, reflect.ValueOf(&older).Elem())
+	if err == nil || !strings.Contains(err.Error(), "the server does not know the field Requires") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestErrorsSurvive(t *testing.T) {
 	t.Parallel()
 	field := &core.FieldError{Field: "a", Problem: "b", Remedy: "c"}
