@@ -41,12 +41,17 @@ func WithFlagNames(c *cli.Context, err error) error {
 	return err
 }
 
+// ScheduleFlags returns the names of the flags that set a job's schedule.
+func ScheduleFlags() []string {
+	return []string{"schedule", "every", "cron", "at", "after-completion"}
+}
+
 // flagOf returns the flag on the command line that sets a field, or "".
 func flagOf(c *cli.Context, field string) string {
 	names := []string{strings.NewReplacer(".", "-", "_", "-").Replace(field)}
 	switch top, _, _ := strings.Cut(field, "."); {
 	case field == "schedule":
-		names = []string{"schedule", "every", "cron", "at"}
+		names = ScheduleFlags()
 	case field == "misfire.mode":
 		names = []string{"misfire"}
 	case top == "labels":

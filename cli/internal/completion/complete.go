@@ -45,8 +45,11 @@ func Complete(ctx context.Context, env *cmdutil.Env, commands []*cli.Command, wo
 }
 
 // flagValues returns the completions for the value of a flag.
-func flagValues(ctx context.Context, env *cmdutil.Env, backend string, f cli.Flag) [][2]string {
-	if slices.Contains(f.Names(), "days-off") {
+func flagValues(ctx context.Context, env *cmdutil.Env, backend string, f cli.Flag, word string) [][2]string {
+	switch f.Names()[0] {
+	case "requires", "on-success", "on-failure", "on-end":
+		return queryBackend(ctx, env, backendOrDefault(env, backend), func(ctx context.Context, s client.Client) [][2]string { return jobIDs(ctx, s, word) })
+	case "days-off":
 		return queryBackend(ctx, env, backendOrDefault(env, backend), calendarNames)
 	}
 	return staticFlagValues(f, "")
@@ -68,7 +71,7 @@ func candidates(ctx context.Context, env *cmdutil.Env, commands []*cli.Command, 
 			f := cmdline.FindFlag(flags, name)
 			if f != nil && !joined && !cmdline.IsBoolFlag(f) {
 				if i++; i == len(before) {
-					return flagValues(ctx, env, backend, f)
+					return flagValues(ctx, env, backend, f, word)
 				}
 				value = before[i]
 			}

@@ -18,14 +18,20 @@ func addCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "add",
 		Usage:     "create a job",
 		ArgsUsage: "ID [-- PROGRAM ARGUMENTS...]",
-		Description: `Set the schedule with exactly one of --every, --cron (with --tz), --at and --schedule. The arguments
-after "--" are a program for the exec handler to run. If a job with this ID exists, the command
-fails unless you add --replace.
+		Description: `Set the schedule with one of --every, --cron (with --tz), --at, --after-completion and --schedule.
+Repeat --cron or --schedule to give the job several schedules. A job with --requires needs no
+schedule.
+
+The arguments after "--" are a program for the exec handler to run. If a job with this ID exists,
+the command fails unless you add --replace.
 
   belfry job add hello --every 5s --handler log --payload '{"message":"hello"}'
   belfry job add backup --cron "0 3 * * *" --tz Europe/Berlin --recover rerun --timeout 1h -- pg_dump -f /backup/db app
   belfry job add nightly --cron "30 2 * * *" --tz Europe/Paris --handler log --dry-run
   belfry job add ping --every 1m --handler http --payload '{"url":"https://example.com/ping"}' --retry-max 3
+  belfry job add sync --cron "*/15 9-16 * * MON-FRI" --cron "0 * * * *" --tz Europe/Paris --handler log
+  belfry job add poll --after-completion 5m --handler log
+  belfry job add summary --requires orders --requires customers --requires-within 6h --handler log
   belfry job add once --at +10m --handler log
   belfry job add report --schedule "cron 0 9 * * MON-FRI Asia/Seoul" --handler report --label team=sales --misfire skip`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
@@ -52,6 +58,11 @@ func runAdd(env *cmdutil.Env, c *cli.Context) error {
 		return printDryRun(env, c, &result, &job)
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		if c.Bool("replace") {
+			if status, err := s.Job(ctx, job.ID); err == nil { // only a warning depends on the old definition
+				result.old = &status.Job
+			}
+		}
 		if err := storeJob(ctx, s, &job, c.Bool("replace")); err != nil {
 			return cmdutil.WithFlagNames(c, err)
 		}
@@ -90,6 +101,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		}
 		switch status, err := s.Job(ctx, job.ID); {
 		case errors.Is(err, core.ErrNotFound):
+			a.BrokenLinks = brokenLinks(ctx, s, nil, job)
 			return nil
 		case err != nil:
 			return err
@@ -97,6 +109,8 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 			return withExistsHint(fmt.Errorf("create job %q: %w", job.ID, core.ErrExists))
 		default:
 			a.stored = true
+			a.storedNext = status.Next
+			a.BrokenLinks = brokenLinks(ctx, s, &status.Job, job)
 			a.Fields, err = changesOf(&status.Job, job)
 			return err
 		}
@@ -110,11 +124,14 @@ func newJob(env *cmdutil.Env, c *cli.Context) (core.Job, error) {
 		return core.Job{}, err
 	}
 	job := core.Job{ID: id}
+	if len(nonEmptyValues(c)("requires")) > 0 {
+		job.Schedule = core.Manual()
+	}
 	if err := set(&job); err != nil {
 		return job, err
 	}
 	if job.Schedule == (core.Schedule{}) {
-		return job, cmdutil.Usagef("the schedule is missing; add --every, --cron or --at, or use \"--schedule manual\" for a job that runs only on request")
+		return job, cmdutil.Usagef("the schedule is missing; add --every, --cron, --at or --after-completion, or use \"--schedule manual\" for a job that runs only on request")
 	}
 	if job.IsTask() {
 		return job, cmdutil.Usagef("the ID %q is reserved for tasks; choose an ID without \"~\", or use \"belfry task enqueue\"", id)

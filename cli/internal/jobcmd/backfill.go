@@ -111,6 +111,9 @@ func (b *backfill) preview(ctx context.Context, s client.Client) error {
 	if err != nil {
 		return cmdutil.WithNotFoundHint(err)
 	}
+	if err := requireFixedFireTimes(&status.Job); err != nil {
+		return err
+	}
 	b.schedule = status.Schedule
 	b.First = []explain.FireTime{}
 	var last []time.Time
@@ -134,6 +137,17 @@ func (b *backfill) preview(ctx context.Context, s client.Client) error {
 	}
 	if b.Count == 0 {
 		return cmdutil.Usagef("job %s has no fire times between %s and %s, so there is nothing to backfill (the job's schedule is %s)", b.Job, explain.UTC(b.From), explain.UTC(b.To), status.Schedule)
+	}
+	return nil
+}
+
+// requireFixedFireTimes returns an error for a job whose runs depend on other runs.
+func requireFixedFireTimes(job *core.Job) error {
+	switch {
+	case job.Schedule.CompletionInterval() != 0:
+		return cmdutil.Usagef("job %s has no fixed fire times to backfill, because its schedule is %q; use \"belfry job run %s\" instead", job.ID, job.Schedule, output.ShellWord(job.ID))
+	case len(job.Requires) > 0:
+		return cmdutil.Usagef("job %s has no fire times to backfill, because it runs %s; backfill those jobs instead, one fire time at a time", job.ID, jobtext.JoinCondition(job))
 	}
 	return nil
 }

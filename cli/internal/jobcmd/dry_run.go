@@ -3,8 +3,6 @@ package jobcmd
 import (
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -22,17 +20,19 @@ const dryTimes = 5
 // printDryRun prints the fields that would change and the job's next fire times.
 func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Job) error {
 	from := time.Now()
-	scheduled := !a.stored || slices.ContainsFunc(a.Fields, func(f fieldChange) bool { return f.Field == "schedule" })
-	if scheduled {
+	if at, once := jobtext.OneOff(job.Schedule); once && a.changes("schedule") {
 		from = explain.PreviewFrom(job.Schedule, from)
+		if job.Schedule.Next(from).IsZero() {
+			return cmdutil.WithFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + explain.UTC(at) + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
+		}
 	}
 	a.Change = map[string]string{"updated": "would be updated", "created": "would be created", "put": "would be put"}[a.Change]
 	a.describe(c, job, time.Time{})
 	a.Next = explain.FirstTimes(job.FireTimes(from), dryTimes, job.Schedule.Location())
-	a.nextTimes = nextTimes{a.Next[:min(len(a.Next), shownTimes)]}
-	if once, ok := strings.CutPrefix(job.Schedule.String(), "at "); ok && scheduled && job.Schedule.Next(from).IsZero() {
-		return cmdutil.WithFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + once + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
+	if next := a.completionFire(job, from); !next.IsZero() {
+		a.Next = append(a.Next, explain.NewFireTime(next, time.UTC))
 	}
+	a.nextTimes = nextTimes{a.Next[:min(len(a.Next), shownTimes)]}
 	if a.Change == "would be updated" && len(a.Fields) == 0 {
 		a.Change = "would be unchanged"
 	}
@@ -45,8 +45,32 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 		for _, t := range a.Next {
 			jobtext.TimeRow(w, t, "next")
 		}
-		if len(a.Next) < dryTimes {
+		switch {
+		case job.Schedule.CompletionInterval() != 0:
+			fmt.Fprintln(w, jobtext.OnlyNextKnown)
+		case len(job.Requires) > 0:
+			fmt.Fprintln(w, "no fire times: the job runs", output.Cell(jobtext.JoinCondition(job)))
+		case len(a.Next) < dryTimes:
 			fmt.Fprintln(w, "no further fire times")
 		}
+		a.brokenLinkRows(w)
 	})
+}
+
+// completionFire returns the next fire time that a job with an "after completion" schedule would
+// have. It returns the zero time for other jobs, and if only storing the job can determine the time.
+func (a *redefinition) completionFire(job *core.Job, now time.Time) time.Time {
+	switch {
+	case job.Schedule.CompletionInterval() == 0:
+		return time.Time{}
+	case !a.changes("schedule", "not_before", "not_after", "days_off", "max_runs"):
+		return a.storedNext
+	case a.stored || len(job.DaysOff) > 0:
+		return time.Time{}
+	}
+	first := explain.Later(now.UTC().Truncate(time.Millisecond), job.NotBefore)
+	if !job.NotAfter.IsZero() && first.After(job.NotAfter) {
+		return time.Time{}
+	}
+	return first
 }

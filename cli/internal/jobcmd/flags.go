@@ -29,9 +29,10 @@ func definitionFlags() []cli.Flag {
 
 func scheduleFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "schedule", Usage: "`SCHEDULE` in job file syntax, such as \"every 5s\", \"cron 0 9 * * MON-FRI Asia/Seoul\", \"at 2026-01-02T03:04:05Z\" or \"manual\""},
+		&cli.StringSliceFlag{Name: "schedule", Usage: "`SCHEDULE` in job file syntax, such as \"every 5s\", \"cron 0 9 * * MON-FRI Asia/Seoul\", \"at 2026-01-02T03:04:05Z\" or \"manual\". Repeat the flag, or separate schedules with \";\", to run the job on several schedules"},
 		&cli.DurationFlag{Name: "every", Usage: "run the job every `DURATION`; fire times are aligned to the Unix epoch, regardless of when you add the job"},
-		&cli.StringFlag{Name: "cron", Usage: "run the job on the cron schedule `EXPR`. The expression has five fields, optionally preceded by a seconds field. A time zone is required (see --tz)"},
+		&cli.DurationFlag{Name: "after-completion", Usage: "run the job `DURATION` after its previous run has ended (a fixed delay); a new job runs immediately"},
+		&cli.StringSliceFlag{Name: "cron", Usage: "run the job on the cron schedule `EXPR`. The expression has five fields, optionally preceded by a seconds field. A time zone is required (see --tz). Repeat the flag to run the job on several schedules"},
 		&cli.StringFlag{Name: "tz", Usage: "IANA time `ZONE` in which to interpret cron schedules and local times; if you omit this flag when updating a job, the job keeps its zone"},
 		&cli.StringFlag{Name: "at", Usage: "run the job once at `TIME`. Give an RFC 3339 timestamp, an offset from now such as \"+90m\", or a local time such as \"2026-12-24 18:00\". A local time requires --tz"},
 		&cli.DurationFlag{Name: "jitter", Usage: "delay each start by a pseudo-random amount of up to `DURATION`"},
@@ -63,6 +64,8 @@ func policyFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "on-success", Usage: "`ID` of a downstream job to run after each successful run; may be repeated"},
 		&cli.StringSliceFlag{Name: "on-failure", Usage: "`ID` of a downstream job to run after each failed run. A run has failed if its last attempt returned an error, timed out or was lost. This flag may be repeated"},
 		&cli.StringSliceFlag{Name: "on-end", Usage: "`ID` of a downstream job to run after each run, whatever its outcome; may be repeated"},
+		&cli.StringSliceFlag{Name: "requires", Usage: "`ID` of an upstream job that must succeed first. Repeat the flag to run the job once when all of them have succeeded. Each upstream job must name this job in --on-success"},
+		&cli.DurationFlag{Name: "requires-within", Usage: "maximum `DURATION` between the fire times of the required jobs' runs; by default there is no limit"},
 		&cli.StringFlag{Name: cmdutil.FlagEveryPod, Usage: "run the job on every pod that has the job's handler and serves the job's queue. To run it only on pods with certain labels, give a list of `LABELS` such as \"disk=ssd,zone=a\""},
 		&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among a pod's runs that are due at the same time or already claimed, the highest priority starts first"},
 	}
@@ -139,6 +142,7 @@ func definePolicies(c *cli.Context, job *core.Job) error {
 	setIfGiven(c, "on-success", nonEmptyValues(c), &job.OnSuccess)
 	setIfGiven(c, "on-failure", nonEmptyValues(c), &job.OnFailure)
 	setIfGiven(c, "on-end", nonEmptyValues(c), &job.OnEnd)
+	defineJoin(c, job)
 	setIfGiven(c, cmdutil.FlagEveryPod, c.String, &job.EveryPod)
 	setIfGiven(c, "group", c.String, &job.Group)
 	setIfGiven(c, "group-limit", c.Int, &job.GroupLimit)

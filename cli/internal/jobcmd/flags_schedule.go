@@ -17,62 +17,40 @@ import (
 // schedule, the expression and the time zone can be changed independently.
 func defineSchedule(c *cli.Context, job *core.Job, now time.Time) error {
 	var given []string
-	for _, name := range []string{"schedule", "every", "cron", "at"} {
+	for _, name := range cmdutil.ScheduleFlags() {
 		if c.IsSet(name) {
 			given = append(given, name)
 		}
 	}
-	if len(given) > 1 {
-		return cmdutil.Usagef("--%s and --%s cannot be combined; remove one of them", given[0], given[1])
+	switch {
+	case len(given) > 1 && c.IsSet("after-completion"):
+		return cmdutil.Usagef("--%s and --after-completion cannot be combined, because an interval after completion is the job's only schedule; remove one of them", given[0])
+	case len(given) > 1:
+		return cmdutil.Usagef("--%s and --%s cannot be combined; remove one of them, or repeat --schedule to give the job several schedules", given[0], given[1])
 	}
-	expr, zone, isCron := cronOf(job.Schedule)
-	if c.IsSet("tz") {
-		zone = c.String("tz")
-	}
+
+	var err error
 	switch strings.Join(given, "") {
 	case "":
-		switch bounds := c.IsSet("not-before") || c.IsSet("not-after"); {
-		case !c.IsSet("tz"):
-		case isCron:
-			job.Schedule = core.Cron(expr, zone)
-		case job.Schedule != (core.Schedule{}) && !bounds:
-			return cmdutil.Usagef("--tz: the schedule %q does not use a time zone; remove --tz, or switch to --cron", job.Schedule)
+		if c.IsSet("tz") {
+			err = changeZone(c, job)
 		}
 	case "cron":
-		_, own := timetext.CutZone(c.String("cron"))
-		if own != "" && !c.IsSet("tz") {
-			zone = own
-		}
-		if zone == "" {
-			return cmdutil.Usagef("--cron needs a time zone; add \"--tz UTC\" or another IANA zone name%s", localZoneHint())
-		}
-		job.Schedule = core.Cron(c.String("cron"), zone)
+		job.Schedule, err = cronFlag(c, job.Schedule)
 	case "at":
-		at, err := oneOffTime(c, job, now)
-		if err != nil {
-			return err
-		}
+		var at time.Time
+		at, err = oneOffTime(c, job, now)
 		job.Schedule = core.At(at)
 	case "every":
 		job.Schedule = core.Every(c.Duration("every"))
-		return noZone(c)
+		err = noZone(c)
+	case "after-completion":
+		job.Schedule = core.AfterCompletion(c.Duration("after-completion"))
+		err = noZone(c)
 	case "schedule":
-		schedule, err := core.ParseSchedule(c.String("schedule"))
-		if err != nil {
-			return cmdutil.WithFlagNames(c, err)
-		}
-		job.Schedule = schedule
-		return noZone(c)
+		job.Schedule, err = scheduleFlag(c)
 	}
-	return nil
-}
-
-// noZone returns an error if --tz is set but no other flag uses it.
-func noZone(c *cli.Context) error {
-	if !c.IsSet("tz") || c.IsSet("not-before") || c.IsSet("not-after") {
-		return nil
-	}
-	return cmdutil.Usagef("--tz applies only to --cron, --at, --not-before and --not-after; add one of those flags, or remove --tz")
+	return err
 }
 
 // oneOffTime parses --at. Unlike the bounds of a schedule, it must not be empty.
@@ -86,10 +64,7 @@ func oneOffTime(c *cli.Context, job *core.Job, now time.Time) (time.Time, error)
 // jobTime parses a time flag. A time without a zone is interpreted in the zone of --tz, or else in
 // the zone of the job's cron schedule.
 func jobTime(c *cli.Context, job *core.Job, flag string, now time.Time) (time.Time, error) {
-	_, name, _ := cronOf(job.Schedule)
-	if c.IsSet("tz") {
-		name = c.String("tz")
-	}
+	name := defaultZone(c, job.Schedule)
 	if name == "" {
 		return cmdutil.ParseTime(flag, c.String(flag), now)
 	}
@@ -98,16 +73,6 @@ func jobTime(c *cli.Context, job *core.Job, flag string, now time.Time) (time.Ti
 		return time.Time{}, cmdutil.Usagef("--tz: %w", bad)
 	}
 	return cmdutil.ParseTimeIn(flag, c.String(flag), now, zone)
-}
-
-// cronOf returns the expression and time zone of a cron schedule. ok is false for other schedules.
-func cronOf(s core.Schedule) (expr, zone string, ok bool) {
-	text, ok := strings.CutPrefix(s.String(), "cron ")
-	at := strings.LastIndexByte(text, ' ')
-	if !ok || at < 0 {
-		return "", "", false
-	}
-	return text[:at], text[at+1:], true
 }
 
 // localZoneHint returns a hint that names this machine's time zone, which is usually the zone that

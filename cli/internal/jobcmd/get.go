@@ -19,6 +19,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -26,6 +27,7 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/fastjson"
 	"github.com/belfry-io/belfry/internal/termtext"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 func getCommand(env *cmdutil.Env) *cli.Command {
@@ -35,7 +37,8 @@ func getCommand(env *cmdutil.Env) *cli.Command {
 		ArgsUsage: "ID",
 		Description: `Only policies that differ from their defaults are shown. The "fires" row breaks down the total
 number of fire times into outcomes and pending runs. If no running pod can run the job, an
-"unserved" row gives the reason.
+"unserved" row gives the reason. "requires" rows show which required upstream jobs have succeeded
+and which are missing.
 
   belfry job get backup
   belfry job get backup --output yaml`,
@@ -65,6 +68,8 @@ type jobDetails struct {
 	unserved   string           // reason that no pod can run the job, if any
 	live       map[int][]string // output lines of running attempts, keyed by index in Pending
 	excluded   []string         // summary of the upcoming excluded dates, one per calendar
+
+	brokenLinks []joblinks.Broken
 }
 
 func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, format termtext.Format) (*jobDetails, error) {
@@ -77,6 +82,7 @@ func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, f
 		return nil, err
 	}
 	a.unserved = explain.UnservedJob(a.pods, &job.Job, a.now)
+	a.brokenLinks = brokenLinks(ctx, s, nil, &job.Job)
 	if a.policyText, err = policies(&job.Job); err != nil {
 		return nil, err
 	}
@@ -106,6 +112,9 @@ func timesOf(s *core.JobStatus) nextTimes {
 	if s.Next.IsZero() {
 		return nextTimes{[]explain.FireTime{}}
 	}
+	if s.Schedule.CompletionInterval() != 0 {
+		return nextTimes{[]explain.FireTime{explain.NewFireTime(s.Next, time.UTC)}}
+	}
 	return nextTimes{explain.FirstTimes(s.FireTimes(s.Next.Add(-time.Microsecond)), shownTimes, s.Schedule.Location())}
 }
 
@@ -115,6 +124,7 @@ const shownTimes = 3
 func jobTable(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	definitionRows(w, s, a)
 	nextRows(w, s)
+	joinRows(w, s, a.brokenLinks)
 	if a.unserved != "" && !jobtext.IsIdle(s) {
 		output.Row(w, "unserved", a.unserved)
 	}
@@ -230,6 +240,9 @@ func nextRows(w io.Writer, s *core.JobStatus) {
 	jobtext.TimeRow(w, explain.NewFireTime(s.Next, zone), "next")
 	if s.MaxRuns > 0 {
 		return
+	}
+	if interval := s.Schedule.CompletionInterval(); interval != 0 {
+		output.Row(w, "then", timetext.Short(interval)+" after each run ends")
 	}
 	for _, t := range explain.FirstTimes(s.FireTimes(s.Next), shownTimes-1, zone) {
 		jobtext.TimeRow(w, t, "then")

@@ -3,11 +3,13 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -28,6 +30,9 @@ file are created if they do not exist.
 
 An invalid payload for a built-in handler, such as one with a misspelt field, only causes a warning.
 With --strict, the command fails with exit code 2 and stores nothing. Use that flag in CI.
+
+A warning on standard error names each required job that does not exist, or that lacks an on_success
+link to the job that requires it.
 
 Stored jobs that are not in the file are kept. The output lists stored jobs that were imported from
 this file and are no longer listed in the file. --prune deletes those jobs and no others.
@@ -62,7 +67,8 @@ func runImport(env *cmdutil.Env, c *cli.Context) error {
 		}
 	}
 	report := newImportReport(env.Stdout, c.String(cmdutil.FlagOutput), cmdutil.DisplayName(c.Args().First()))
-	return report.end(env.WithClient(c, func(ctx context.Context, s client.Client) error {
+	var broken []joblinks.Broken
+	err = report.end(env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		var removed cmdutil.IDList
 		defer removed.Close()
 		if err := findRemoved(ctx, env, c, s, file, &removed); err != nil {
@@ -90,8 +96,29 @@ func runImport(env *cmdutil.Env, c *cli.Context) error {
 				return err
 			}
 		}
-		return handleRemoved(ctx, c, s, file.Source, &removed, report)
+		if err := handleRemoved(ctx, c, s, file.Source, &removed, report); err != nil {
+			return err
+		}
+		pruned := &cmdutil.IDList{}
+		if c.Bool("prune") {
+			pruned = &removed
+		}
+		broken, err = file.BrokenLinks(ctx, pruned)
+		return err
 	}))
+	warnOfBrokenLinks(env.Stderr, broken)
+	return err
+}
+
+// warnOfBrokenLinks prints the first broken links and the number of the others.
+func warnOfBrokenLinks(w io.Writer, broken []joblinks.Broken) {
+	shown := broken[:min(len(broken), output.MaxRows)]
+	for _, link := range shown {
+		fmt.Fprintln(w, "warning:", output.Cell(link.String()))
+	}
+	if n := len(broken) - len(shown); n > 0 {
+		fmt.Fprintf(w, "warning: %s not shown\n", output.Plural(n, "more missing link"))
+	}
 }
 
 // findRemoved adds the jobs that were removed from the file to removed. It asks for confirmation if

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -52,6 +53,10 @@ func skipJob(ctx context.Context, s client.Client, ch *change, reason string, un
 	// A failed read must not fail the command, because a retry would skip another fire time.
 	j, err := s.Job(ctx, ch.Job)
 	ch.Skipped = &skipped{Fire: o.Fire, Through: o.Through, Count: o.Count, Next: j.Next, NextUnknown: err != nil}
+	ch.Skipped.NextAfterRun = err == nil && jobtext.AwaitsCompletion(&j)
+	if o.Count == 0 { // the skip has no fire time yet
+		ch.Skipped.Through = until.UTC()
+	}
 	ch.detail = ch.Skipped.String()
 	return nil
 }
@@ -85,7 +90,11 @@ func unskipJob(ctx context.Context, s client.Client, ch *change) error {
 	}
 	// A failed read must not fail the command, because the skips are already undone.
 	ch.detail = "the restored fire times could not be read"
-	if j, err := s.Job(ctx, ch.Job); err == nil {
+	switch j, err := s.Job(ctx, ch.Job); {
+	case err != nil:
+	case j.Schedule.CompletionInterval() != 0:
+		ch.detail = "next " + jobtext.NextFire(&j)
+	default:
 		ch.detail = restoredRanges(&j.Job, ch.Unskipped, now)
 	}
 	return nil
@@ -113,21 +122,28 @@ func skipRange(k core.Skip) string {
 
 // A skipped describes the fire times that were skipped and the job's next fire time.
 type skipped struct {
-	Fire    time.Time `json:"fire"`
-	Through time.Time `json:"through,omitzero"` // last skipped fire time, if there are several
+	Fire    time.Time `json:"fire,omitzero"`
+	Through time.Time `json:"through,omitzero"` // last skipped fire time if there are several, or the end of the skip if Count is 0
 	Count   int       `json:"count"`
 	Next    time.Time `json:"next,omitzero"`
 
-	NextUnknown bool `json:"next_unknown,omitempty"` // the job could not be read after the skip
+	NextUnknown  bool `json:"next_unknown,omitempty"`   // the job could not be read after the skip
+	NextAfterRun bool `json:"next_after_run,omitempty"` // the next fire time depends on the end of the current run
 }
 
 func (s *skipped) String() string {
 	text := explain.UTC(s.Fire)
+	if s.Count == 0 {
+		text = "any fire time up to " + explain.UTC(s.Through)
+	}
 	if s.Count > 1 {
 		text = fmt.Sprintf("%s to %s", output.Plural(s.Count, "fire time")+", "+text, explain.UTC(s.Through))
 	}
 	if s.NextUnknown {
 		return text + "; the next fire time could not be read"
+	}
+	if s.NextAfterRun {
+		return text + "; next " + jobtext.AfterCurrentRun
 	}
 	if s.Next.IsZero() {
 		return text + "; no fire time is left"

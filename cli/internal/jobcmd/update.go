@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -16,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -33,7 +33,8 @@ from the current time. If another client changes the job concurrently, your chan
 updated job.
 
 To reset a field to its default, set a number or duration to 0, a text or time to "", and a policy
-to the name of its default. --label KEY- removes a label.
+to the name of its default. --label KEY- removes a label. The values of other repeatable flags, such
+as --cron and --requires, replace the stored list.
 
   belfry job update backup --cron "30 3 * * *" --tz Europe/Berlin
   belfry job update ping --retry-max 5 --timeout 0 --dry-run
@@ -58,6 +59,11 @@ type redefinition struct {
 	Unserved string             `json:"unserved,omitempty"` // reason that no live pod can run the job
 	Missing  []string           `json:"missing,omitempty"`  // downstream jobs that do not exist
 	nextTimes
+
+	BrokenLinks []joblinks.Broken `json:"broken_links,omitempty"` // required jobs that do not trigger their join
+
+	old        *core.Job // the definition before the change, if it is known
+	storedNext time.Time // for a dry run, the next fire time of the stored job
 
 	stored bool   // whether the job already existed
 	why    string // the next fire time as text, or the reason that there is none
@@ -90,6 +96,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 				return cmdutil.WithFlagNames(c, err)
 			}
 		}
+		result.old = &old
 		result.Fields, err = changesOf(&old, job)
 		return err
 	}
@@ -105,6 +112,8 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 			if status.Job, err = s.Resolve(ctx, status.Job); err != nil {
 				return cmdutil.WithFlagNames(c, err)
 			}
+			result.storedNext = status.Next
+			result.BrokenLinks = brokenLinks(ctx, s, result.old, &status.Job)
 			return printDryRun(env, c, &result, &status.Job)
 		}
 		if err := s.Edit(ctx, id, edit); err != nil {
@@ -120,21 +129,27 @@ func (a *redefinition) describe(c *cli.Context, job *core.Job, next time.Time) {
 	a.Schedule, a.Words, a.Caution = job.Schedule, job.Schedule.For(job.ID).Words(), job.Schedule.Caution()
 	a.when = jobtext.DescribeSchedule(job, next, time.Now())
 	zone, bad := timetext.Zone(c.String("tz"))
-	if once, ok := strings.CutPrefix(a.Schedule.String(), "at "); ok && bad == nil {
-		at, err := time.Parse(time.RFC3339Nano, once)
-		if err == nil {
-			a.Words = "once, on " + at.In(zone).Format("Mon 2 Jan 2006 at 15:04:05.999") + ", " + zone.String()
-			a.when = a.Words
-		}
+	if at, once := jobtext.OneOff(job.Schedule); once && bad == nil {
+		a.Words = "once, on " + at.In(zone).Format("Mon 2 Jan 2006 at 15:04:05.999") + ", " + zone.String()
+		a.when = a.Words
 	}
+}
+
+// changes reports whether the job is new or one of the given fields has changed.
+func (a *redefinition) changes(fields ...string) bool {
+	return !a.stored || slices.ContainsFunc(a.Fields, func(f fieldChange) bool { return slices.Contains(fields, f.Field) })
 }
 
 // whenRow writes the description of the schedule if the job is new or its timing has changed.
 func (a *redefinition) whenRow(w io.Writer) {
-	if !a.stored || slices.ContainsFunc(a.Fields, func(f fieldChange) bool {
-		return slices.Contains([]string{"schedule", "days_off", "every_pod"}, f.Field)
-	}) {
+	if a.changes("schedule", "days_off", "every_pod", "requires", "requires_within") {
 		fmt.Fprintln(w, "  fires "+output.Cell(a.when))
+	}
+}
+
+func (a *redefinition) brokenLinkRows(w io.Writer) {
+	for _, link := range a.BrokenLinks {
+		fmt.Fprintln(w, "  warning:", output.Cell(link.String()))
 	}
 }
 
@@ -191,10 +206,14 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		a.Unserved = unservedNow(ctx, s, &status.Job)
 	}
 	a.Missing = missingDownstreamJobs(ctx, s, &status.Job)
+	a.BrokenLinks = brokenLinks(ctx, s, a.old, &status.Job)
 	return env.Print(c, a, func(w io.Writer) {
 		next := "next " + a.why
-		if a.why == jobtext.NoNextFire {
+		switch {
+		case a.why == jobtext.NoNextFire:
 			next = "no scheduled runs"
+		case status.Join != nil:
+			next = a.why
 		}
 		fmt.Fprintf(w, "%s %s: %s, %s\n", a.Change, output.Cell(a.Job), output.Cell(a.Schedule.String()), next)
 		a.whenRow(w)
@@ -208,5 +227,6 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		for _, id := range a.Missing {
 			fmt.Fprintf(w, "  missing: downstream job %s does not exist; create it with belfry job add\n", output.Cell(id))
 		}
+		a.brokenLinkRows(w)
 	})
 }

@@ -78,7 +78,8 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 	if len(f.Progress[r.Job.ID].Skips) > 0 && ch.Kind == jobfile.Create && ch.Note == "" {
 		ch.Note = "with its skips"
 	}
-	if err == nil && ch.Note == "" && total <= output.MaxRows && (ch.Kind == jobfile.Create || slices.Contains(ch.Fields, "schedule")) {
+	newTiming := ch.Kind == jobfile.Create || slices.Contains(ch.Fields, "schedule") || slices.Contains(ch.Fields, "requires")
+	if err == nil && ch.Note == "" && total <= output.MaxRows && newTiming {
 		now := time.Now()
 		ch.Note = jobtext.DescribeSchedule(r.Job, r.Job.Schedule.For(r.Job.ID).Next(now), now)
 	}

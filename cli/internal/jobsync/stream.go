@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/jobfile"
 )
@@ -21,11 +22,15 @@ type Stream struct {
 
 	file  *os.File
 	spool cmdutil.Spool // a copy of input that can be read only once
+
+	displayName string
+	links       *joblinks.Checker // set by Put
+	notApplied  map[string]bool   // jobs that Put has rejected, or ignored because of their revision
 }
 
 // Open validates the named job file, or standard input if name is "-". The caller must call Close.
 func Open(ctx context.Context, env *cmdutil.Env, name string) (*Stream, error) {
-	f := &Stream{}
+	f := &Stream{displayName: cmdutil.DisplayName(name)}
 	if err := f.open(ctx, env, name); err != nil {
 		f.Close()
 		return nil, err
@@ -86,7 +91,9 @@ func (f *Stream) Close() {
 
 // Put stores the file's jobs and calls report with the result for each job. If dry is true, it only
 // computes the results. It stops if report returns an error.
-func (f *Stream) Put(ctx context.Context, s client.JobWriter, dry bool, report func(jobfile.Change, error) error) error {
+func (f *Stream) Put(ctx context.Context, s client.Client, dry bool, report func(jobfile.Change, error) error) error {
+	f.links = joblinks.NewChecker(s)
+	f.notApplied = map[string]bool{}
 	calendars := f.Calendars
 	var collector cmdutil.Collector
 	for page, err := range f.Pages() {
@@ -98,7 +105,9 @@ func (f *Stream) Put(ctx context.Context, s client.JobWriter, dry bool, report f
 		for r, err := range s.PutAll(ctx, page.Jobs, o) {
 			if err == nil {
 				collector.Add(1)
-				err = report(file.describe(&r, f.Len))
+				ch, rejection := file.describe(&r, f.Len)
+				f.noteLinks(&r, ch.Kind)
+				err = report(ch, rejection)
 			}
 			if err != nil {
 				return err

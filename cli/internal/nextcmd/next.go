@@ -1,8 +1,10 @@
 package nextcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -21,6 +23,8 @@ func New(env *cmdutil.Env) *cli.Command {
 		Usage:     "show the next fire times of a schedule",
 		ArgsUsage: "EXPR",
 		Description: `EXPR is a schedule in job file syntax, a bare cron expression or a duration. No backend is needed.
+Separate several schedules with ";" to see their merged fire times. An "after completion" schedule has
+no fixed fire times, so use belfry job get to see the next fire time of such a job.
 
 Each fire time is shown in UTC and in local time, with a note if a daylight saving change affects
 that time. A plain-English description of EXPR is printed on standard error.
@@ -30,6 +34,7 @@ UTC, but a job's cron schedule must always specify a zone.
 
   belfry next "0 9 * * MON-FRI" --tz Asia/Seoul
   belfry next "30 2 * * *" --tz Europe/Paris --from 2026-03-27T00:00:00Z -n 4
+  belfry next "*/15 9-16 * * MON-FRI; every 1h" --tz Europe/Paris
   belfry next 90s
   belfry next "cron 0 9 * * * UTC" --output json`,
 		Flags: []cli.Flag{
@@ -59,7 +64,7 @@ func runNext(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return cmdutil.Usagef("--tz: %w; use an IANA zone such as Asia/Seoul", err)
 	}
-	schedule, zoneless, err := explain.ReadSchedule(c.Args().First(), c.String("tz"), c.IsSet("tz"))
+	schedule, zoneless, err := readUnion(c)
 	if err != nil {
 		return err
 	}
@@ -75,19 +80,45 @@ func runNext(env *cmdutil.Env, c *cli.Context) error {
 		zone = schedule.Location()
 	}
 	times := explain.FirstTimes(schedule.After(from), n, zone)
+	afterCompletion := schedule.CompletionInterval() != 0
+	if afterCompletion {
+		fmt.Fprintf(env.Stderr, "%s; to see it, use belfry job get %s\n", jobtext.OnlyNextKnown, output.ShellWord(cmp.Or(c.String("id"), "ID")))
+	}
 	return env.Print(c, times, func(w io.Writer) {
 		fmt.Fprintln(env.Stderr, output.Cell(describeSchedule(schedule, zoneless && !c.IsSet("tz")))) // standard output has only the times, for scripts
 		jobtext.TimeRows(w, times)
-		if len(times) < n {
+		if len(times) < n && !afterCompletion {
 			output.Row(w, "no further fire times")
 		}
 	})
 }
 
+// readUnion parses EXPR, which can have several parts. zoneless is true if a part uses the zone of
+// --tz. A part of a union may have a different zone of its own.
+func readUnion(c *cli.Context) (union core.Schedule, zoneless bool, err error) {
+	texts := strings.Split(c.Args().First(), ";")
+	if len(texts) == 1 {
+		return explain.ReadSchedule(texts[0], c.String("tz"), c.IsSet("tz"))
+	}
+	parts := make([]core.Schedule, len(texts))
+	for i, text := range texts {
+		part, usesDefault, err := explain.ReadSchedule(strings.TrimSpace(text), c.String("tz"), false)
+		if err != nil {
+			return core.Schedule{}, false, fmt.Errorf("part %d: %w", i+1, err)
+		}
+		parts[i] = part
+		zoneless = zoneless || usesDefault
+	}
+	return core.Union(parts...), zoneless, nil
+}
+
 // describeSchedule returns the schedule in plain English, followed by any warnings.
 func describeSchedule(s core.Schedule, assumed bool) string { //nolint:revive // assumed is true if the time zone is the default
 	text := s.Words()
-	if assumed {
+	switch {
+	case assumed && len(s.Parts()) > 1:
+		text += " (UTC is the default zone; use --tz to change it)"
+	case assumed:
 		text += " (the default zone; use --tz to change it)"
 	}
 	return text + jobtext.Caution(s)

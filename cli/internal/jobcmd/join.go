@@ -1,0 +1,50 @@
+package jobcmd
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
+	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// defineJoin sets the required jobs and their time window. Clearing the list also clears the window.
+func defineJoin(c *cli.Context, job *core.Job) {
+	setIfGiven(c, "requires", nonEmptyValues(c), &job.Requires)
+	if len(job.Requires) == 0 {
+		job.RequiresWithin = 0
+	}
+	setIfGiven(c, "requires-within", c.Duration, &job.RequiresWithin)
+}
+
+// brokenLinks returns the links that job needs but lacks, and the links that other jobs need and
+// that job has lost since the definition old. old may be nil.
+func brokenLinks(ctx context.Context, s client.JobReader, old, job *core.Job) []joblinks.Broken {
+	links := joblinks.NewChecker(s)
+	links.Add(old, job)
+	links.Assume(job, "")
+	return links.Check(ctx)
+}
+
+// joinRows writes one row for each required job, followed by the broken links.
+func joinRows(w io.Writer, s *core.JobStatus, broken []joblinks.Broken) {
+	if s.Join == nil {
+		return
+	}
+	for _, id := range s.Requires {
+		state := "missing"
+		if i := slices.IndexFunc(s.Join.Succeeded, func(u core.UpstreamSuccess) bool { return u.Job == id }); i >= 0 {
+			state = "succeeded for " + explain.UTC(s.Join.Succeeded[i].Nominal)
+		}
+		output.Row(w, "requires", id+": "+state)
+	}
+	for _, link := range broken {
+		output.Row(w, "warning", link)
+	}
+}

@@ -1,0 +1,3 @@
+// Package joblinks finds joins that cannot complete, because a required job does not exist or has no
+// link to the join. The engine cannot refuse such a job, because jobs are created in any order.
+package joblinks

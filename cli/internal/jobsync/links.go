@@ -1,0 +1,72 @@
+package jobsync
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/jobfile"
+)
+
+// noteLinks passes a job that [Stream.Put] has processed to the check for broken links.
+func (f *Stream) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
+	if r.Err != nil || kind == jobfile.Older {
+		f.notApplied[r.Job.ID] = true
+		return
+	}
+	f.links.Add(r.Old, r.Job)
+}
+
+// BrokenLinks returns the joins that cannot complete after [Stream.Put]. The jobs in the file count
+// as stored and those in pruned as deleted, so a dry run has the same result. If the import affects
+// a join, BrokenLinks reads the file once more.
+func (f *Stream) BrokenLinks(ctx context.Context, pruned *cmdutil.IDList) ([]joblinks.Broken, error) {
+	involved := f.links.Involved(ctx)
+	if len(involved) == 0 {
+		return nil, nil
+	}
+	var collector cmdutil.Collector
+	for page, err := range f.Pages() {
+		if err != nil {
+			return nil, fmt.Errorf("read the jobs: %w", err)
+		}
+		for i := range page.Jobs {
+			if job := &page.Jobs[i]; involved[job.ID] && !f.notApplied[job.ID] {
+				f.links.Assume(job, f.displayName)
+			}
+		}
+		collector.Add(len(page.Jobs))
+	}
+	for ids, err := range pruned.Pages(core.MaxBatch) {
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range ids {
+			if involved[id] {
+				f.links.AssumeDeleted(id)
+			}
+		}
+	}
+	return f.links.Check(ctx), nil
+}
+
+// LogBrokenLinks warns about each join in the file that cannot complete.
+func (f *File) LogBrokenLinks(ctx context.Context, s client.JobReader, log *slog.Logger) {
+	links := joblinks.NewChecker(s)
+	for i := range f.Jobs {
+		links.Add(nil, &f.Jobs[i])
+	}
+	involved := links.Involved(ctx)
+	for i := range f.Jobs {
+		if job := &f.Jobs[i]; involved[job.ID] {
+			links.Assume(job, "the jobs file")
+		}
+	}
+	for _, link := range links.Check(ctx) {
+		log.Warn("a job in the jobs file will wait forever", slog.String("job", link.Job), slog.String("reason", link.Problem), slog.String("remedy", link.Remedy))
+	}
+}
