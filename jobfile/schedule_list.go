@@ -56,10 +56,10 @@ func (e *entry) checkScheduleList(list *node) bool {
 func splitAtComma(items []*node) bool {
 	const mostFragments = 64
 	first := items[0]
-	text := first.text
+	fragments := []string{first.text}
 	for _, item := range items[1:min(len(items), mostFragments)] {
-		text += "," + item.text
-		if _, err := core.ParseSchedule(text); err == nil && item.line == first.line {
+		fragments = append(fragments, item.text)
+		if _, err := core.ParseSchedule(strings.Join(fragments, ",")); err == nil && item.line == first.line {
 			return true
 		}
 	}

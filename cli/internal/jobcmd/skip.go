@@ -90,12 +90,11 @@ func unskipJob(ctx context.Context, s client.Client, ch *change) error {
 	}
 	// A failed read must not fail the command, because the skips are already undone.
 	ch.detail = "the restored fire times could not be read"
-	switch j, err := s.Job(ctx, ch.Job); {
-	case err != nil:
-	case j.Schedule.CompletionInterval() != 0:
-		ch.detail = "next " + jobtext.NextFire(&j)
-	default:
+	if j, err := s.Job(ctx, ch.Job); err == nil {
 		ch.detail = restoredRanges(&j.Job, ch.Unskipped, now)
+		if j.Schedule.CompletionInterval() != 0 { // only the next fire time is known
+			ch.detail = "next " + jobtext.NextFire(&j)
+		}
 	}
 	return nil
 }

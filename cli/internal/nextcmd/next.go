@@ -112,8 +112,9 @@ func readUnion(c *cli.Context) (union core.Schedule, zoneless bool, err error) {
 	return core.Union(parts...), zoneless, nil
 }
 
-// describeSchedule returns the schedule in plain English, followed by any warnings.
-func describeSchedule(s core.Schedule, assumed bool) string { //nolint:revive // assumed is true if the time zone is the default
+// describeSchedule returns the schedule in plain English, followed by any warnings. assumed is true
+// if the time zone is the default.
+func describeSchedule(s core.Schedule, assumed bool) string {
 	text := s.Words()
 	switch {
 	case assumed && len(s.Parts()) > 1:
