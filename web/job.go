@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -38,6 +37,11 @@ type jobResponse struct {
 	PodFailure *core.PodFailure        `json:"pod_failure,omitempty"`
 	Upstream   []upstreamJob           `json:"upstream,omitempty"`
 	Group      *core.GroupStatus       `json:"group_status,omitempty"`
+
+	Join             *core.JoinStatus `json:"join,omitempty"`
+	Unlinked         []string         `json:"unlinked,omitempty"`          // required jobs that do not exist or do not name this job
+	AfterCompletion  bool             `json:"after_completion,omitempty"`  // Ahead holds at most one fire time
+	AwaitsCompletion bool             `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
 
 	Census *censusResponse `json:"census,omitempty"`
 }
@@ -85,10 +89,14 @@ func (q *request) job() (any, error) {
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
 		Ahead: aheadOf(&j, x.now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
+		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: awaitsCompletion(&j),
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)
 		return a, nil
+	}
+	if a.Unlinked, err = q.unlinked(&j.Job, a.Upstream); err != nil {
+		return nil, err
 	}
 	if j.Group != "" {
 		group, err := q.api.s.Group(q.Context(), j.Group)
@@ -123,7 +131,7 @@ func aheadOf(j *core.JobStatus, now time.Time) []explain.FireTime {
 	if j.Paused != nil {
 		from = j.Paused.Until.Add(-time.Millisecond)
 	}
-	return explain.FirstTimes(j.FireTimes(from), shownAhead, j.Schedule.Location())
+	return formatFireTimes(&j.Job, knownFireTimes(j, from), shownAhead)
 }
 
 // etag returns the ETag of a job definition or a calendar. Runs and outcomes do not affect a job's
@@ -135,12 +143,4 @@ func etag(written any) (string, error) {
 	}
 	sum := sha256.Sum256(data)
 	return `"` + hex.EncodeToString(sum[:8]) + `"`, nil
-}
-
-// zoneOf returns the time zone of a cron schedule, and "" for any other schedule.
-func zoneOf(s core.Schedule) string {
-	if !strings.HasPrefix(s.String(), "cron ") {
-		return ""
-	}
-	return s.Location().String()
 }

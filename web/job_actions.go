@@ -32,7 +32,8 @@ type skipBody struct {
 	Until  time.Time `json:"until,omitzero"` // skip all fire times up to this time; if absent, skip only the next one
 }
 
-// A skipResponse holds the first and last skipped fire times and their count.
+// A skipResponse holds the first and last skipped fire times and their count. If the skipped fire
+// time is unknown until a run ends, the count is 0 and both times are the end of the skipped range.
 type skipResponse struct {
 	Fire    time.Time `json:"fire"`
 	Through time.Time `json:"through,omitzero"`
@@ -45,6 +46,9 @@ func (q *request) skip() (any, error) {
 		return nil, err
 	}
 	o, err := q.api.s.Skip(q.Context(), q.id(), q.reason(in.Reason), in.Until)
+	if o.Count == 0 {
+		return &skipResponse{Fire: in.Until.UTC(), Through: in.Until.UTC()}, err
+	}
 	return &skipResponse{o.Fire, o.Through, o.Count}, err
 }
 
@@ -151,6 +155,11 @@ func (q *request) backfill() (any, error) {
 		a.Count, err = q.api.s.Backfill(q.Context(), j.ID, in.From, in.To)
 		return a, err
 	}
+	if afterCompletion(j.Schedule) { // mirrors the error of Backfill
+		return nil, &core.FieldError{
+			Field: "job", Problem: `an "after completion" schedule has no fixed fire times to backfill`, Remedy: "run the job manually instead",
+		}
+	}
 	if !in.From.Before(in.To) || in.From.IsZero() {
 		return nil, &core.FieldError{Field: "to", Problem: `the time must be later than "from"`, Remedy: "specify a later time"}
 	}
@@ -187,9 +196,9 @@ func (a *backfillResponse) preview(ctx context.Context, j *core.JobStatus, in *b
 			last = last[1:]
 		}
 	}
-	zone := j.Schedule.Location()
 	a.Usually = explain.Usually(j.Recent)
-	a.First, a.Last = explain.FirstTimes(slices.Values(first), 5, zone), explain.FirstTimes(slices.Values(last), 2, zone)
+	a.First = formatFireTimes(&j.Job, slices.Values(first), len(first))
+	a.Last = formatFireTimes(&j.Job, slices.Values(last), len(last))
 }
 
 // A backfillEnd lists the unfinished parts of the backfills that were ended.

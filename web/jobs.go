@@ -32,6 +32,9 @@ type jobRow struct {
 	Pending  int               `json:"pending"`
 	Next     time.Time         `json:"next,omitzero"`
 	Paused   *core.Paused      `json:"paused,omitempty"`
+
+	Join             *core.JoinStatus `json:"join,omitempty"`
+	AwaitsCompletion bool             `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
 }
 
 // An outcomeSummary is the short form of an outcome in the job list.
@@ -96,6 +99,7 @@ func rowOf(j *core.JobStatus, l *explain.Health) jobRow {
 		ID: j.ID, Schedule: j.Schedule.String(), Words: wordsOf(j),
 		Handler: cmp.Or(j.Handler, j.ID), Queue: cmp.Or(j.Queue, core.DefaultQueue),
 		Labels: j.Labels, Health: *l, Recent: make([]outcomeSummary, len(j.Recent)), Pending: len(j.Pending), Next: j.Next, Paused: j.Paused,
+		Join: j.Join, AwaitsCompletion: awaitsCompletion(j),
 	}
 	if r.Labels == nil {
 		r.Labels = map[string]string{}
@@ -111,6 +115,9 @@ func rowOf(j *core.JobStatus, l *explain.Health) jobRow {
 func wordsOf(j *core.JobStatus) string {
 	if j.Problem != "" {
 		return j.Schedule.String()
+	}
+	if len(j.Requires) > 0 {
+		return joinWords(&j.Job)
 	}
 	return j.Schedule.For(j.ID).Words()
 }

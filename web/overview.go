@@ -126,7 +126,8 @@ func (x *snapshot) routing(o *overviewResponse) map[string]jobRouting {
 func (x *snapshot) upcoming() []upcoming {
 	list := []upcoming{}
 	for i := range x.jobs {
-		if j := &x.jobs[i]; !j.Next.IsZero() && (x.health[i].Period == 0 || x.health[i].Period > time.Minute) {
+		j := &x.jobs[i]
+		if every := x.interval(i); !j.Next.IsZero() && (every == 0 || every > time.Minute) {
 			list = append(list, upcoming{j.ID, j.Next, 1})
 		}
 	}

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -18,16 +19,21 @@ type previewResponse struct {
 	Zone     string             `json:"zone"`
 	Fires    []explain.FireTime `json:"fires"`
 	Off      []explain.FireTime `json:"off"` // first excluded fire time and name of each excluded date within Fires
+
+	AfterCompletion bool `json:"after_completion,omitempty"` // Fires is empty, because the times depend on the runs
 }
 
 // maxPreviewCalendars is the number of calendars that a job may have.
 const maxPreviewCalendars = 8
 
+// maxPreviewText is the length that the text of a union may have.
+const maxPreviewText = 2000
+
 // preview parses and describes a schedule typed by a user. The job form calls it as the user types.
 func (q *request) preview() (any, error) {
 	text, zone := strings.TrimSpace(q.query.Get("text")), cmp.Or(strings.TrimSpace(q.query.Get("zone")), "UTC")
-	if len(text) > 1000 {
-		return nil, &core.FieldError{Field: "schedule", Problem: "the schedule is too long", Remedy: "use at most 1,000 bytes"}
+	if len(text) > maxPreviewText {
+		return nil, &core.FieldError{Field: "schedule", Problem: "the schedule is too long", Remedy: "use at most 2,000 bytes"}
 	}
 	from, err := q.instant("from")
 	if err != nil {
@@ -38,19 +44,12 @@ func (q *request) preview() (any, error) {
 			return nil, err
 		}
 	}
-	stored, _, err := explain.ReadSchedule(text, zone, false)
-	s := stored
-	if err == nil {
-		s = stored.For(cmp.Or(q.query.Get("id"), "new-job")) // the cron field H is derived from the job ID
-		err = s.Err()
-	}
+	stored, err := readUnion(text, zone)
 	if err != nil {
-		if wrong, ok := errors.AsType[*core.FieldError](err); ok && wrong.Field == "EXPR" {
-			err = &core.FieldError{
-				Field: "schedule", Problem: wrong.Problem,
-				Remedy: `use a schedule such as "every 5m", "0 9 * * MON-FRI" or "at 2026-01-02T03:04:05Z"`,
-			}
-		}
+		return nil, err
+	}
+	s := stored.For(cmp.Or(q.query.Get("id"), "new-job")) // the cron field H is derived from the job ID
+	if err := s.Err(); err != nil {
 		return nil, err
 	}
 	job := core.Job{ID: cmp.Or(q.query.Get("id"), "new-job"), Schedule: s, DaysOff: namesIn(q.query.Get("days_off"))}
@@ -66,11 +65,40 @@ func (q *request) preview() (any, error) {
 			return nil, err
 		}
 	}
-	if q.query.Get("from") == "" {
+	if q.query.Get("from") == "" && len(s.Parts()) == 1 {
 		from = explain.PreviewFrom(s, from)
 	}
-	fires := explain.FirstTimes(job.Schedule.After(from.Add(-time.Microsecond)), shownAhead, s.Location())
-	return &previewResponse{stored.String(), s.Words(), stored.Caution(), zoneOf(s), fires, excludedAmong(&job, calendars, from, fires)}, nil
+	fires := formatFireTimes(&job, job.Schedule.After(from.Add(-time.Microsecond)), shownAhead)
+	return &previewResponse{
+		Schedule: stored.String(), Words: s.Words(), Caution: stored.Caution(), Zone: zoneOf(s),
+		Fires: fires, Off: excludedAmong(&job, calendars, from, fires), AfterCompletion: afterCompletion(s),
+	}, nil
+}
+
+// readUnion parses one schedule, or several that are separated by semicolons. The zone applies to
+// each cron expression that has none.
+func readUnion(text, zone string) (core.Schedule, error) {
+	texts := strings.Split(text, ";")
+	parts := make([]core.Schedule, len(texts))
+	for i := range texts {
+		var err error
+		if parts[i], _, err = explain.ReadSchedule(strings.TrimSpace(texts[i]), zone, false); err == nil {
+			continue
+		}
+		wrong, ok := errors.AsType[*core.FieldError](err)
+		if !ok {
+			return core.Schedule{}, err
+		}
+		if wrong.Field == "EXPR" {
+			wrong.Field = "schedule"
+			wrong.Remedy = `use a schedule such as "every 5m", "0 9 * * MON-FRI" or "at 2026-01-02T03:04:05Z"`
+		}
+		if len(texts) > 1 {
+			wrong.Problem = fmt.Sprintf("part %d: %s", i+1, wrong.Problem)
+		}
+		return core.Schedule{}, wrong
+	}
+	return core.Union(parts...), nil
 }
 
 // namesIn splits a comma-separated list and drops empty items.

@@ -64,12 +64,31 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 func (s schemas) fields(t reflect.Type, durations bool) object {
 	properties, required := object{}, []string{}
 	for _, field := range jsonFields(t) {
-		properties[field.name] = s.of(field.goType, durations)
+		schema := s.of(field.goType, durations)
+		if text := fieldDescription(t, field.name); text != "" {
+			schema["description"] = text
+		}
+		properties[field.name] = schema
 		if !field.optional {
 			required = append(required, field.name)
 		}
 	}
 	return object{"type": "object", "properties": properties, "required": required}
+}
+
+// fieldDescription explains a field whose format or meaning its name and type do not convey. It
+// returns "" for other fields.
+func fieldDescription(t reflect.Type, name string) string {
+	if t != reflect.TypeFor[core.Job]() {
+		return ""
+	}
+	return map[string]string{
+		"schedule": `One of "every 5m", "every 5m after completion", "cron 0 9 * * MON-FRI Europe/Paris", "at 2026-01-02T03:04:05Z" and "manual". ` +
+			`Semicolons combine up to 16 every, cron and at schedules, as in "cron */15 9-16 * * * Europe/Paris; every 1h".`,
+		"requires": `Up to 16 upstream jobs that must all succeed before this job runs. The schedule must be "manual", ` +
+			`and each upstream job must name this job in its on_success.`,
+		"requires_within": "The maximum time between the fire times of the required jobs' runs. By default there is no limit.",
+	}[name]
 }
 
 // schemaName returns the name of a struct type in the OpenAPI document. Generated clients depend on

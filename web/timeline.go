@@ -120,7 +120,8 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 	if len(j.Recent)+len(j.Pending)+len(excluded) == 0 && !p.has(j.Next) {
 		return lane{}, false
 	}
-	l := lane{Job: j.ID, State: health.State, Paused: j.Paused, Steady: health.Period > 0 && health.Period < steadyInterval, at: i, first: j.Next}
+	every := x.interval(i)
+	l := lane{Job: j.ID, State: health.State, Paused: j.Paused, Steady: every > 0 && every < steadyInterval, at: i, first: j.Next}
 	seen := map[int64]bool{}
 	past := slices.Concat(pointers(j.Recent), x.byJob[j.ID])
 	if j.EveryPod != "" { // if the runs of one fire time differ between pods, draw a failed one
@@ -142,7 +143,7 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 	l.addExcluded(excluded)
 	slices.SortFunc(l.Signs, func(a, b marker) int { return a.Fire.Compare(b.Fire) })
 	if l.Steady {
-		l.Signs = mergeMarkers(l.Signs, health.Period)
+		l.Signs = mergeMarkers(l.Signs, every)
 	}
 	if len(l.Signs) == 0 && (l.Steady || !p.has(j.Next)) {
 		return lane{}, false
@@ -151,7 +152,7 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 		l.first = l.Signs[0].Fire
 	}
 	if !l.Steady && l.rank == 0 {
-		l.rank = -int(daySpan/max(health.Period, time.Minute)) - 1
+		l.rank = -int(daySpan/max(every, time.Minute)) - 1
 		switch {
 		case j.Paused != nil:
 			l.rank = rankPaused
@@ -224,7 +225,7 @@ func (x *snapshot) addUpcoming(l *lane, p period) {
 	if after.Before(p.from) {
 		after = p.from
 	}
-	for t := range j.FireTimes(after) {
+	for t := range knownFireTimes(j, after) {
 		if !t.Before(p.to) {
 			return
 		}

@@ -15,9 +15,10 @@ type excludedDay struct {
 	period // the part of the day within the requested period
 
 	day     core.Day
-	name    string    // name of the calendar entry, or of the calendar if the entry has none
-	first   time.Time // first excluded fire time
-	several bool      // whether more than one fire time is excluded
+	name    string         // name of the calendar entry, or of the calendar if the entry has none
+	first   time.Time      // first excluded fire time
+	zone    *time.Location // time zone of the schedule that first belongs to
+	several bool           // whether more than one fire time is excluded
 }
 
 // excludedDays maps each calendar name to its dates within some period, and each date to its name.
@@ -57,29 +58,58 @@ func (f excludedDays) of(j *core.Job, p period) []excludedDay {
 	if len(names) == 0 {
 		return nil
 	}
-	plain := *j
-	var err error
-	if plain.Schedule, err = core.ParseSchedule(j.Schedule.String()); err != nil { // the text form omits the excluded dates
+	plain, err := core.ParseSchedule(j.Schedule.String()) // the text form omits the excluded dates
+	if err != nil {
 		return nil
 	}
-	zone := j.Schedule.Location()
 	var list []excludedDay
 	for _, d := range slices.Sorted(maps.Keys(names)) {
-		excluded := excludedDay{period: period{explain.Later(d.In(zone), p.from), earlier((d + 1).In(zone), p.to)}, day: d, name: names[d]}
-		for t := range plain.FireTimes(excluded.from.Add(-time.Millisecond)) {
-			if !excluded.has(t) {
-				break
-			}
-			if excluded.several = !excluded.first.IsZero(); excluded.several {
-				break
-			}
-			excluded.first = t
+		excluded := excludedDay{day: d, name: names[d]}
+		for _, part := range plain.Parts() {
+			excluded.addPart(j, part, p)
 		}
 		if !excluded.first.IsZero() {
 			list = append(list, excluded)
 		}
 	}
 	return list
+}
+
+// addPart adds the fire times in p that one part of the job's schedule loses on the day, which
+// begins and ends in the time zone of that part. The part must not have excluded dates.
+func (e *excludedDay) addPart(j *core.Job, part core.Schedule, p period) {
+	zone := part.Location()
+	day := period{explain.Later(e.day.In(zone), p.from), earlier((e.day + 1).In(zone), p.to)}
+	whole := j.Schedule.For(j.ID)
+	isUnion := len(whole.Parts()) > 1
+	plain := *j
+	plain.Schedule = part
+	for t := range plain.FireTimes(day.from.Add(-time.Millisecond)) {
+		if !day.has(t) {
+			return
+		}
+		if isUnion && firesAt(whole, t) { // another part fires then, on a different date in its zone
+			continue
+		}
+		e.add(t, zone, day)
+		if e.several {
+			return
+		}
+	}
+}
+
+// add adds one excluded fire time, which lies in the given day of the given zone.
+func (e *excludedDay) add(t time.Time, zone *time.Location, day period) {
+	if e.first.IsZero() {
+		e.period = day
+	} else {
+		e.period = period{earlier(e.from, day.from), explain.Later(e.to, day.to)}
+		e.several = e.several || !t.Equal(e.first)
+	}
+	if e.first.IsZero() || t.Before(e.first) {
+		e.first = t
+		e.zone = zone
+	}
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -105,7 +135,7 @@ func excludedAmong(j *core.Job, all []core.Calendar, from time.Time, ahead []exp
 		if len(list) == shownExcluded {
 			break
 		}
-		t := explain.NewFireTime(d.first, j.Schedule.Location())
+		t := explain.NewFireTime(d.first, d.zone)
 		t.Note = d.name
 		list = append(list, t)
 	}

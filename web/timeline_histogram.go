@@ -53,18 +53,18 @@ func (x *snapshot) bins(p period) []int {
 	known, steps := map[core.Schedule][]int{}, 0
 	for i := range x.jobs {
 		j := &x.jobs[i]
-		if every := x.health[i].Period; j.Problem != "" || every > 0 && every < 5*time.Minute {
+		if every := x.interval(i); j.Problem != "" || every > 0 && every < 5*time.Minute {
 			continue
 		}
 		s := j.Schedule.For(j.ID)
-		plain := j.Paused == nil && j.NotBefore.IsZero() && j.NotAfter.IsZero()
+		plain := j.Paused == nil && j.NotBefore.IsZero() && j.NotAfter.IsZero() && !afterCompletion(s)
 		one := known[s]
 		if one == nil || !plain {
 			if steps > maxSteps {
 				continue
 			}
 			one = make([]int, len(all))
-			for t := range j.FireTimes(p.from.Add(-time.Millisecond)) {
+			for t := range knownFireTimes(j, p.from.Add(-time.Millisecond)) {
 				if steps++; !t.Before(p.to) {
 					break
 				}
@@ -161,7 +161,7 @@ func (q *request) bin() (any, error) {
 func (x *snapshot) binFire(j *core.JobStatus, p period) binFire {
 	f := binFire{Job: j.ID}
 	if j.Problem == "" {
-		for t := range j.FireTimes(p.from.Add(-time.Millisecond)) {
+		for t := range knownFireTimes(j, p.from.Add(-time.Millisecond)) {
 			if !t.Before(p.to) {
 				break
 			}

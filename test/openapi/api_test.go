@@ -68,12 +68,19 @@ func pod(t *testing.T) (*core.Scheduler, http.Handler) {
 		}
 	})
 	for _, j := range []core.Job{
-		{ID: "team/a", Handler: "work"}, {ID: "bad"}, {ID: "slow"}, {ID: "orphan"}, {ID: "tries", Handler: "bad", Retry: core.Retry{Max: 2, Delay: time.Minute}},
+		{ID: "team/a", Handler: "work", OnSuccess: []string{"join"}},
+		{ID: "bad"},
+		{ID: "slow"},
+		{ID: "orphan"},
+		{ID: "tries", Handler: "bad", Retry: core.Retry{Max: 2, Delay: time.Minute}},
 	} {
 		j.Schedule = core.Every(time.Hour)
 		if err := s.Put(t.Context(), j); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if err := s.Put(t.Context(), core.Job{ID: "join", Handler: "work", Schedule: core.Manual(), Requires: []string{"team/a", "orphan"}}); err != nil {
+		t.Fatal(err)
 	}
 	if _, err := s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "1", AtMostOnce: true}); err != nil {
 		t.Fatal(err)
@@ -149,6 +156,14 @@ func TestResponsesMatchDocument(t *testing.T) {
 			{"DELETE", "calendars/de", ""},
 			{"DELETE", "calendars/none", ""},
 			{"GET", "schedules/preview?text=@daily", ""},
+			{"PUT", "jobs/union", `{"schedule": "cron 0 9 * * * Asia/Seoul; every 1h"}`},
+			{"GET", "jobs/union", ""},
+			{"PUT", "jobs/poll", `{"handler": "slow", "schedule": "every 5m after completion"}`},
+			{"GET", "jobs/poll", ""},
+			{"GET", "schedules/preview?text=every+5m+after+completion", ""},
+			{"PATCH", "jobs/join", `{"requires": ["team/a", "bad"], "requires_within": "6h"}`},
+			{"GET", "jobs/join", ""},
+			{"GET", "jobs", ""},
 			{"POST", "jobs/new/rollback", `{}`},
 			{"POST", "tokens", `{"name": "ci", "role": "editor", "prefixes": ["a/"]}`},
 			{"DELETE", "tokens/ci", ""},

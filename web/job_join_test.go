@@ -1,0 +1,37 @@
+package web
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+func TestJoinShowsMissingAndUnlinkedJobs(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		b.want(http.StatusCreated, "", "PUT", "jobs/report", `{"handler": "work", "schedule": "manual", "requires": ["a", "b", "c"], "requires_within": "6h"}`)
+		b.put(core.Job{ID: "a", Handler: "work", Schedule: core.Manual(), OnSuccess: []string{"report"}}, hourly("b", "work"))
+		b.read("POST", "/api/v1/jobs/a/runs", "")
+		time.Sleep(10 * time.Second)
+
+		for _, path := range []string{"jobs/report", "jobs?q=report"} {
+			b.want(http.StatusOK, `"words":"after a, b and c have succeeded within 6h of each other"`, "GET", path, "")
+			b.want(http.StatusOK, `"join":{"succeeded":[{"job":"a","fire":"2000-`, "GET", path, "")
+			b.want(http.StatusOK, `"missing":["b","c"]`, "GET", path, "")
+		}
+		b.want(http.StatusOK, `"unlinked":["b","c"]`, "GET", "jobs/report", "")
+
+		b.read("PATCH", "/api/v1/jobs/b", `{"on_end": ["report"]}`)
+		b.want(http.StatusOK, `"changed":["requires"]`, "PATCH", "jobs/report", `{"requires": ["a", "b"]}`)
+		b.want(http.StatusOK, `"requires":["a","b"],"requires_within":"6h0m0s"`, "GET", "jobs/report", "")
+		b.shows("GET", "jobs/report", "", "unlinked:", false)
+
+		b.want(http.StatusUnprocessableEntity, `"field":"requires"`, "PATCH", "jobs/report", `{"schedule": "every 1h"}`)
+		b.want(http.StatusUnprocessableEntity, "set requires as well", "PATCH", "jobs/report", `{"requires": null}`)
+		b.want(http.StatusUnprocessableEntity, `"field":"requires_within"`, "PATCH", "jobs/report", `{"requires_within": "soon"}`)
+	})
+}
