@@ -28,7 +28,8 @@ func fieldsOf(t reflect.Type, prefix string) []string {
 	return list
 }
 
-// full returns a job that sets every field except every_pod, which conflicts with other fields.
+// full returns a job that sets every field except every_pod and those of a join, which conflict with
+// other fields.
 func full(t *testing.T) core.Job {
 	t.Helper()
 	var j core.Job
@@ -77,7 +78,7 @@ func TestFormHasEveryField(t *testing.T) {
 		if !evaluate[bool](v, fmt.Sprintf(`!!document.getElementById("f-" + %q)?.labels.length`, name)) {
 			t.Errorf("the form has no field for %s", name)
 		}
-		if name != "every_pod" && evaluate[string](v, fmt.Sprintf(`document.getElementById("f-" + %q)?.value ?? ""`, name)) == "" {
+		if name != "every_pod" && !strings.HasPrefix(name, "requires") && evaluate[string](v, fmt.Sprintf(`document.getElementById("f-" + %q)?.value ?? ""`, name)) == "" {
 			t.Errorf("the field of %s is empty", name)
 		}
 	}

@@ -1,6 +1,7 @@
 // The form for creating and editing a job. It previews the schedule's fire times as the user types.
-import { h, plural, api, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
-import { main, usual, rare, more, known, typed, changes } from './fields.js';
+import { h, button, plural, api, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
+import { main, upstream, usual, rare, more, known, typed, changes } from './fields.js';
+import * as schedules from './schedule_fields.js';
 import { does } from './builtin.js';
 import { can, scopesOf, jobTarget } from './access.js';
 
@@ -66,8 +67,7 @@ export const page = {
 		[pods, { groups }, { calendars }, { jobs }] = await Promise.all(['pods', 'groups', 'calendars', 'jobs?limit=20'].map(get));
 		job = d ? typed(d.definition) : draft();
 		before = d;
-		const [, cron, zone] = job.schedule?.match(/^cron (.*) (\S+)$/) || [];
-		if (cron) [job.schedule, job.zone] = [cron, zone];
+		if (d) schedules.setParts(job, schedules.parse(job.schedule));
 		job.does = does[job.handler] ? job.handler : d || job.handler ? 'own' : Object.keys(does).find(name => pods.handlers[name]) || 'own';
 		split();
 		first = d ? { ...job } : {};
@@ -75,6 +75,20 @@ export const page = {
 		if (job.schedule) updatePreview(again);
 	},
 	render: (_, id) => job ? render(id) : [h('p.soft', 'Loading…')],
+	do: {
+		addSchedule(_, again) {
+			schedules.addPart(job);
+			again();
+			document.getElementById('f-' + schedules.nameOf('schedule', job.schedules - 1)).focus();
+		},
+		removeSchedule(data, again) {
+			schedules.removePart(job, +data.index);
+			// A focused input keeps its text in a redraw, although another schedule has moved into it.
+			document.activeElement.blur();
+			again();
+			updatePreview(again);
+		},
+	},
 	input(e, again) {
 		// Each action keeps its own payload.
 		if (e.name === 'does') {
@@ -86,13 +100,16 @@ export const page = {
 		// Copy the group's current limit, because a lower limit would apply to all jobs in the
 		// group.
 		if (e.name === 'group' && (job.group_limit || '') === limit(job.group)) job.group_limit = limit(e.value);
+		if (e.name === 'requires') schedules.followRequires(job, e.value);
+		if (e.name === 'interval') schedules.countInterval(job, e.value);
 		job[e.name] = e.value;
 		delete problems[e.name];
 		if (e.name === 'payload' || e.name === 'does') split();
 		else if (e.name === does[job.does]?.field[0]) join();
-		const explain = ['schedule', 'zone', 'id', 'days_off'].includes(e.name);
+		const explain = e.name === 'id' || isPreviewed(e.name);
 		if (!explain) again();
-		if (!explain && !e.name.startsWith('on_')) return;
+		if (e.name === 'requires' || e.name === 'interval') updatePreview(again);
+		if (!explain && offers[e.name] !== otherJobs) return;
 		clearTimeout(timer);
 		timer = setTimeout(explain ? updatePreview : search, 120, again, e.value);
 	},
@@ -141,11 +158,11 @@ function place(f) {
 	const [top, ...part] = f.split('.'), k = does[job.does];
 	if (top === 'payload') return k && k.key === part[0] && !job.odd ? [k.field[0]] : [top, part.join('.')];
 	if (f === 'handler' && k) return ['does'];
-	return [known(f) || ''];
+	return [isPreviewed(f) ? f : known(f) || ''];
 }
 
-const fetchPreview = f => api('GET', 'schedules/preview?' + new URLSearchParams({ text: f.schedule, zone: f.zone || 'UTC', id: f.id || '', days_off: f.days_off || '' }));
-const errorField = m => m.field === 'days_off' ? m.field : m.field === 'zone' || /zone/.test(m.problem) ? 'zone' : 'schedule';
+// isPreviewed reports whether the preview validates a field.
+const isPreviewed = name => ['schedule', 'zone', 'days_off'].includes(schedules.baseOf(name));
 
 // search loads job suggestions for the last name in a comma-separated list.
 async function search(again, text) {
@@ -158,30 +175,42 @@ async function updatePreview(again) {
 	const n = ++previews;
 	let got = null, wrong;
 	try {
-		if (job.schedule?.trim()) got = await fetchPreview(job);
+		got = await schedules.fetchPreview(job);
 	} catch (e) {
-		wrong = e.errors?.[0] || { problem: e.message };
+		wrong = e.errors?.[0] || { field: 'schedule', problem: e.message };
 	}
 	// Responses can arrive out of order, so ignore all but the latest.
 	if (n !== previews) return;
 	preview = got;
-	for (const name of ['schedule', 'zone', 'days_off']) delete problems[name];
-	if (wrong) problems[errorField(wrong)] = wrong;
+	for (const name of Object.keys(problems).filter(isPreviewed)) delete problems[name];
+	if (wrong) problems[wrong.field] = wrong;
 	again();
 }
 
 // stored returns the canonical schedule to save. It makes a new request, because the preview may
 // not reflect the latest keystroke yet.
 async function stored(f) {
-	if (!f.schedule?.trim()) return '';
-	if (f.schedule === first.schedule && f.zone === first.zone) return before.definition.schedule;
-	try {
-		return (await fetchPreview(f)).schedule;
-	} catch (e) {
-		for (const m of e.errors || []) m.field = errorField(m);
-		throw e;
-	}
+	const unchanged = before && JSON.stringify(schedules.partsOf(f)) === JSON.stringify(schedules.partsOf(first));
+	return unchanged ? before.definition.schedule : (await schedules.fetchPreview(f))?.schedule || '';
 }
+
+// scheduleFields renders each schedule with its time zone, and the buttons that add and remove one.
+function scheduleFields(by) {
+	const parts = schedules.partsOf(job), several = parts.length > 1;
+	job.interval = schedules.intervalOf(job);
+	return parts.map(({ index, text }) => {
+		const numbered = ([base, label, kind, help]) => field([schedules.nameOf(base, index), several ? `${label} ${index + 1}` : label, kind, index ? '' : help]);
+		const canAdd = index === parts.length - 1 && parts.length < schedules.maxSchedules && !job.requires?.trim() && job.interval === 'fixed';
+		const buttons = h('p.schedules', { 'data-k': 'buttons-' + index },
+			several && button('Remove', 'removeSchedule', { 'data-index': index, 'aria-label': `Remove schedule ${index + 1}` }),
+			canAdd && button('Add another', 'addSchedule', { 'aria-label': 'Add another schedule' }));
+		return [buttons, numbered(by.schedule), schedules.needsZone(text) && numbered(by.zone), schedules.hasInterval(job) && field(schedules.intervalField)];
+	});
+}
+
+// linkNote reminds the user of the links that a join needs, which this form cannot save.
+const linkNote = () => job.requires?.trim() && h('p.late', { id: 'link-note' },
+	`Each required job also needs an on_success link to this job. Edit each of them, and add ${job.id || 'this job'} to "Run after a success" in its advanced settings.`);
 
 function render(id) {
 	const k = does[job.does], by = Object.fromEntries([...main, ...more].map(f => [f[0], f]));
@@ -193,8 +222,9 @@ function render(id) {
 	return [
 		h('h1', id ? ['Edit ', h('a', { href: '#/jobs/' + path(id) }, id)] : 'New job'),
 		h('form.edit', { 'data-submit': 'edit', novalidate: true },
-			h('div', [!id && by.id, by.schedule, cron() && by.zone, queue, ['does', 'Action', allowedVerbs(), ''], k ? !job.odd && k.field : by.handler, !k && by.payload].filter(Boolean).map(field),
+			h('div', !id && field(by.id), scheduleFields(by), [queue, ['does', 'Action', allowedVerbs(), ''], k ? !job.odd && k.field : by.handler, !k && by.payload].filter(Boolean).map(field),
 				k && h('details', { 'data-k': 'more', open: job.more || !!problems.payload }, h('summary', 'Full payload as JSON'), field(['payload', 'Payload', 'area', `For example, ${k.more}`])),
+				h('details', { 'data-k': 'upstream', open: !!first.requires || wrong(upstream) }, h('summary', 'Wait for upstream jobs'), upstream.map(field), linkNote()),
 				h('details', { 'data-k': 'usual', open: wrong(usual) }, h('summary', 'Timeout, retries, overlap, excluded dates'), usual.map(field)),
 				h('details', { 'data-k': 'rare', open: wrong(all) }, h('summary', 'Advanced settings', used > 0 && ` (${used} in use)`), Object.entries(rare).map(([title, list]) => [h('h3', title), advanced(list).map(field)])),
 				problems[''] && h('p.problem', { role: 'alert' }, sentence(problems[''].problem, problems[''].remedy)),
@@ -210,7 +240,7 @@ const offers = {
 	handler: () => onPods(pods.handlers), queue: () => onPods(pods.queues), every_pod: () => [['all', 'every pod that serves the job'], ...onPods(pods.labels)],
 	group: () => groups.map(g => [g.name, `${plural(g.limit, 'run')} at once, ${g.rate ? g.rate + ', ' : ''}${plural(g.jobs, 'job')}`]),
 	days_off: () => calendars.map(c => [c.name, c.next[0] ? `next ${c.next[0].day} ${c.next[0].name || ''}` : 'no future dates']),
-	on_failure: otherJobs, on_success: otherJobs, on_end: otherJobs,
+	requires: otherJobs, on_failure: otherJobs, on_success: otherJobs, on_end: otherJobs,
 };
 
 // offer returns the suggestions for a field. In a list, each suggestion includes the names already
@@ -220,24 +250,30 @@ function offer(name, list) {
 	return offers[name]().filter(([x]) => !there.includes(x)).map(([x, says]) => [[...there, x].join(', '), says]);
 }
 
-// cron reports whether the schedule may be a cron expression, which needs a time zone.
-const cron = () => !/^\s*(every|at|manual)\b/.test(job.schedule || '');
-
 function field([name, label, kind, help]) {
 	const p = problems[name], at = { id: 'f-' + name, name, 'aria-invalid': p && 'true', 'aria-describedby': `h-${name}` };
+	const base = schedules.baseOf(name);
 	let input;
 	if (typeof kind === 'object') input = h('select', at, Object.entries(kind).map(([v, text]) => h('option', { value: v, selected: (job[name] || Object.keys(kind)[0]) === v }, text)));
 	else if (kind === 'area') input = h('textarea', { ...at, rows: Math.min(24, Math.max(name === 'payload' ? 4 : 1, (job[name] || '').split('\n').length)), spellcheck: 'false', autocapitalize: 'off', autocorrect: 'off' }, job[name] || '');
-	else input = h('input', { ...at, type: { time: 'datetime-local', number: kind }[kind] || 'text', step: kind === 'number' && 'any', value: job[name] || '', list: offers[name] && 'l-' + name, spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off' });
+	else input = h('input', { ...at, type: { time: 'datetime-local', number: kind }[kind] || 'text', step: kind === 'number' && 'any', value: job[name] || '', list: offers[base] && 'l-' + base, spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off' });
 	const handler = name === 'does' ? job.does !== 'own' && job.does : name === 'handler' && job.handler, nobody = handler && !pods.handlers[handler];
 	return h('div.field', { 'data-k': name }, h('label', { for: 'f-' + name }, label), input,
 		h('p' + (p ? '.problem' : nobody ? '.late' : '.soft'), { id: `h-${name}` }, p ? sentence(p.problem, p.remedy) : nobody ? `No live pod has the handler ${handler}.` : help),
-		name === 'schedule' && h('div.preview', { 'aria-live': 'polite' }, meaning()));
+		name === schedules.nameOf('schedule', (job.schedules || 1) - 1) && h('div.preview', { 'aria-live': 'polite' }, meaning()));
+}
+
+// ownZone shows a fire time in the zone of its own schedule if the schedules have different zones.
+function ownZone(fire) {
+	const [, , time, zone] = fire.local.split(' ');
+	return !preview.zone && zone !== 'UTC' && ` (${time.slice(0, 5)} ${zone})`;
 }
 
 function meaning() {
 	if (!preview) return [];
+	if (job.requires?.trim() && preview.schedule === 'manual') return [h('h2', 'After all required jobs have succeeded')];
 	return [h('h2', cap(preview.words)), preview.caution && h('p.late', `Warning: ${preview.caution}.`),
-		h('ol.fires', [...preview.fires, ...preview.off.map(f => ({ ...f, off: true }))].sort((a, b) => Date.parse(a.utc) - Date.parse(b.utc)).map(f => h(f.off ? 'li.off' : 'li', { 'data-k': f.utc }, both(f.utc, preview.zone, days(preview.fires.map(x => x.utc))), f.note && h('span.late', f.off ? `excluded date: ${f.note}` : f.note)))),
+		preview.after_completion && h('p.soft', 'A new job runs immediately. Each later fire time depends on the end of the run before it.'),
+		h('ol.fires', [...preview.fires, ...preview.off.map(f => ({ ...f, off: true }))].sort((a, b) => Date.parse(a.utc) - Date.parse(b.utc)).map(f => h(f.off ? 'li.off' : 'li', { 'data-k': f.utc }, both(f.utc, preview.zone, days(preview.fires.map(x => x.utc))), ownZone(f), f.note && h('span.late', f.off ? `excluded date: ${f.note}` : f.note)))),
 		preview.schedule.replace(/^cron (.*) \S+$/, '$1') !== (job.schedule || '').trim() && h('p.soft', 'Stored as ', h('code', preview.schedule))];
 }

@@ -16,6 +16,10 @@ export const usual = [
 	['overlap', 'If the previous run has not finished', { skip: 'skip the new run', queue: 'queue the new run', allow: 'run both at once', replace: 'cancel the previous run' }],
 	['days_off', 'Excluded dates', 'list', 'Calendar names, such as holidays. The job does not run on their dates.'],
 ];
+export const upstream = [
+	['requires', 'Required jobs', 'list', 'Job names, separated by commas. This job runs once when all of them have succeeded, so its schedule is "manual".'],
+	['requires_within', 'Time window', 'text', 'Maximum time between the fire times of their runs, such as 6h. Default: no limit.'],
+];
 export const rare = {
 	'Downstream jobs': [
 		['on_failure', 'Run after a failure', 'list', 'Job names, separated by commas.'],
@@ -57,7 +61,7 @@ export const rare = {
 		['revision', 'Revision', 'number', 'A definition with a lower revision never replaces one with a higher revision.'],
 	],
 };
-export const more = [...usual, ...Object.values(rare).flat()];
+export const more = [...upstream, ...usual, ...Object.values(rare).flat()];
 const fields = [...main, ...more];
 export const choices = Object.fromEntries(more.filter(f => typeof f[2] === 'object').map(([name, , kind]) => [name, kind]));
 

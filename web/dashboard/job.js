@@ -33,6 +33,15 @@ async function openChart(id, draw) {
 	durations.open(id, draw);
 }
 
+// The module that lists the required jobs, which loads only for a job that has some.
+let join;
+
+function required(d, again) {
+	if (!d.join || !d.definition) return '';
+	if (!join) import('./join.js').then(m => { join = m; again(); });
+	return join?.render(d);
+}
+
 function render(d, id, query, again) {
 	const ended = d.recent.map(o => ({ ...o, kind: kindOf(o), ms: o.started ? Date.parse(o.ended) - Date.parse(o.started) : 0 })).reverse();
 	const every = d.definition?.every_pod, isLate = o => o.started && scheduled(o) && !d.definition?.jitter && Date.parse(o.started) - Date.parse(o.fire) > 6e4;
@@ -49,10 +58,10 @@ function render(d, id, query, again) {
 	read(d.pending.find(r => r.fire === fire && r.state === 'started'), again);
 	const gap = all.length > 1 ? Date.parse(all.at(-1).fire) - Date.parse(all.at(-2).fire) : 0;
 	return [
-		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words)), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
+		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words), !!d.join), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
 			h('p.acts', button('Run now', 'run', { 'data-id': id }, 'r'), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
-				button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
-		state(d),
+				!d.after_completion && !d.join && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
+		state(d), required(d, again),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;
 			return h('li.' + (late ? 'late' : tone(o.kind)) + (i >= first ? '.ahead' : '') + (i === first ? '.first' : '') + ((i - current) % 2 ? '.odd' : ''), { 'data-k': o.fire },
@@ -87,7 +96,8 @@ function skips(d) {
 
 function upstream(d) {
 	const verbs = { success: ' succeeds', failure: ' fails', end: ' ends' };
-	return d.upstream && [' It runs after ', d.upstream.map((u, i) => [i ? ' or ' : '', h('a', { href: link(u.id) }, u.id), verbs[u.on]]), '.'];
+	const others = d.upstream?.filter(u => !d.definition?.requires?.includes(u.id));
+	return others?.length > 0 && [d.join ? ' It also runs after ' : ' It runs after ', others.map((u, i) => [i ? ' or ' : '', h('a', { href: link(u.id) }, u.id), verbs[u.on]]), '.'];
 }
 
 const since = l => l.since ? `, since ${at(l.since)}${l.at_least ? ' or earlier' : ''}. ` : '. ';
@@ -100,7 +110,7 @@ function streak(l) {
 function state(d) {
 	// A queued scheduled run starts before the next fire time, so Skip applies to that run.
 	const queued = d.pending.find(r => r.job === d.id && r.state === 'queued' && !r.session && scheduled(r));
-	const l = d.health, next = d.next ? ['Next run ', h('b', both(d.next, d.zone)), ', ', rel(d.next), l.usually_ms > 0 && `. It usually takes ${span(l.usually_ms)}`, '. ', !queued && Date.parse(d.next) > now() + 6e4 && button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': d.next })] : d.upstream ? '' : d.definition?.schedule === 'manual' ? 'This job runs only when started manually.' : 'This job has no more fire times.';
+	const l = d.health, next = d.next ? ['Next run ', h('b', both(d.next, d.zone)), ', ', rel(d.next), l.usually_ms > 0 && `. It usually takes ${span(l.usually_ms)}`, '. ', !queued && Date.parse(d.next) > now() + 6e4 && button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': d.next })] : d.awaits_completion ? 'The next run is scheduled when the current run ends.' : d.upstream || d.join ? '' : d.definition?.schedule === 'manual' ? 'This job runs only when started manually.' : 'This job has no more fire times.';
 	let text = '';
 	if (d.paused) return h('p.state', mark('paused', true), h('b', 'Paused'), ` since ${at(d.paused.since)}`, d.paused.reason && `: ${d.paused.reason}`, '. ', d.paused.until ? ['It resumes automatically ', rel(d.paused.until), `, at ${both(d.paused.until, d.zone)}.`] : 'It stays paused until someone resumes it.', upstream(d), skips(d));
 	if (l.state === 'failing' && d.pod_failure) text = [mark('failing', true), h('b', `Failing ${l.problem}`), since(l)];
@@ -159,13 +169,13 @@ function explain(d, fire, runs) {
 		run && log?.output && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, styled(log.output_spans, log.output)), whole(run, log)],
 		run && h('p.redo', button('Cancel this run', 'cancel', { 'data-id': run.job, 'data-fire': run.fire })),
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
-		o && o.kind !== 'succeeded' && o.job === d.id && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
+		o && o.kind !== 'succeeded' && o.job === d.id && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
 		note && h('p.late', note),
 		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
 }
 
 // Labels for the fields of the job's definition.
-const names = { schedule: 'Schedule', handler: 'Handler', command: 'Command', url: 'URL', message: 'Message', payload: 'Payload', queue: 'Queue', days_off: 'Excluded dates', timeout: 'Timeout', retry: 'Retries', overlap: 'If still running', misfire: 'If missed', recover: 'If its pod dies', every_pod: 'On every pod', on_success: 'After success', on_failure: 'After a failure', on_end: 'After each run', labels: 'Labels' };
+const names = { schedule: 'Schedule', requires: 'Requires', requires_within: 'Time window', handler: 'Handler', command: 'Command', url: 'URL', message: 'Message', payload: 'Payload', queue: 'Queue', days_off: 'Excluded dates', timeout: 'Timeout', retry: 'Retries', overlap: 'If still running', misfire: 'If missed', recover: 'If its pod dies', every_pod: 'On every pod', on_success: 'After success', on_failure: 'After a failure', on_end: 'After each run', labels: 'Labels' };
 
 function definition(d, id) {
 	const all = { handler: id, queue: 'default', ...d.definition }, c = d.counts, g = d.group_status, k = does[all.handler], rest = Object.keys(all.payload || {}).some(x => x !== k?.key && x !== 'shell'), said = k && !rest && k.read(all.payload || {});
@@ -208,7 +218,7 @@ function show(k, v) {
 	switch (k) {
 	case 'schedule': case 'group_rate': case 'command': case 'url': return h('code', v);
 	case 'handler': case 'queue': return among(`${k}:${v}`, v);
-	case 'on_success': case 'on_failure': case 'on_end': return v.map((x, i) => [i ? ', ' : '', h('a', { href: link(x) }, x)]);
+	case 'requires': case 'on_success': case 'on_failure': case 'on_end': return v.map((x, i) => [i ? ', ' : '', h('a', { href: link(x) }, x)]);
 	case 'days_off': return v.map((x, i) => [i ? ', ' : '', h('a', { href: '#/calendars' }, x)]);
 	case 'labels': return Object.entries(v).map(([name, x], i) => [i ? ', ' : '', among(`label:${name}=${x}`, `${name}=${x}`)]);
 	case 'payload': return h('pre', { tabindex: 0 }, pretty(v));

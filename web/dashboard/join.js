@@ -1,0 +1,16 @@
+// The part of the job page that shows which required upstream jobs have succeeded.
+import { h, mark, at, link, path } from './lib.js';
+
+export function render(d) {
+	const successes = new Map((d.join.succeeded || []).map(s => [s.job, s]));
+	return h('section', { id: 'join' }, h('h2', 'Required jobs'),
+		h('ul.required', d.definition.requires.map(id => row(d, id, successes.get(id)))));
+}
+
+function row(d, id, success) {
+	const state = success ? ['succeeded at ', h('a', { href: link(success.job, success.fire) }, at(success.received))] : 'missing';
+	return h('li', { 'data-k': id }, mark(success ? 'succeeded' : 'ahead', true), h('a', { href: link(id) }, id), ' ', h('span.soft', state),
+		success && at(success.nominal) !== at(success.received) && h('span.soft', `, for ${at(success.nominal)}`),
+		d.unlinked?.includes(id) && h('p.problem', 'This required job does not exist or has no on_success link, so its successes never arrive. ',
+			`Add ${d.id} to its field "Run after a success". `, h('a', { href: '#/edit/' + path(id) }, 'Edit the required job')));
+}
