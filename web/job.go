@@ -98,6 +98,13 @@ func (q *request) job() (any, error) {
 	if a.Unlinked, err = q.unlinked(&j.Job, a.Upstream); err != nil {
 		return nil, err
 	}
+	if j.Join != nil && x.census != nil { // the snapshot may hold neither the join nor its upstream jobs
+		judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf}
+		if judge.Required, err = explain.ReadRequiredJobs(q.Context(), q.api.s, []core.JobStatus{j}, len(j.Requires)); err != nil {
+			return nil, err
+		}
+		a.Health = judge.Health(&j)
+	}
 	if j.Group != "" {
 		group, err := q.api.s.Group(q.Context(), j.Group)
 		if err != nil {

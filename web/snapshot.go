@@ -23,6 +23,7 @@ type snapshot struct {
 	logGap    time.Time      // incidents up to this time may have left the log before they were read
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
+	required  explain.RequiredJobs     // upstream jobs that the joins in jobs wait for
 	findings  []core.Finding
 	migration *core.Migration
 	calendars []core.Calendar          // read only if a job uses a calendar
@@ -47,6 +48,9 @@ const (
 	checkTimeout   = 3 * time.Second
 	maxFailedCount = 10_000 // the snapshot stops counting failed tasks at this number
 )
+
+// maxRequiredReads limits how many required jobs a snapshot reads in addition to its survey.
+const maxRequiredReads = 100
 
 // A snapshotCache reads snapshots on demand and shares them between requests.
 type snapshotCache struct {
@@ -162,6 +166,9 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 		return nil, err
 	}
 	if err := f.readIncidents(ctx, x, old); err != nil {
+		return nil, err
+	}
+	if x.required, err = explain.ReadRequiredJobs(ctx, f.s, x.jobs, maxRequiredReads); err != nil {
 		return nil, err
 	}
 	x.upstream = upstreamJobs(x.jobs)
@@ -293,7 +300,7 @@ func (f *snapshotCache) checkStore(ctx context.Context) []core.Finding {
 
 // judge returns the health of a job.
 func (x *snapshot) judge(j *core.JobStatus) explain.Health {
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf}
+	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: x.required}
 	return judge.Health(j)
 }
 

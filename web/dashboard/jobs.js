@@ -1,7 +1,7 @@
 // The Jobs page: a filterable list of jobs with their recent outcomes, and single and bulk actions.
 import { h, mark, rel, at, link, button, plural, span, tone, word, api, times, now, named, kindOf } from './lib.js';
 
-const states = ['failing', 'unreadable', 'unserved', 'overdue', 'stuck', 'skipping', 'retrying', 'running', 'paused', 'finished'];
+const states = ['failing', 'unreadable', 'unserved', 'overdue', 'blocked', 'stuck', 'skipping', 'retrying', 'running', 'paused', 'finished'];
 export const chosen = new Set();
 let more = [];
 
