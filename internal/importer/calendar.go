@@ -23,6 +23,7 @@ var calendarWords = map[string]string{
 
 const (
 	withYear    = "cron expressions have no year field; remove the year, and set the job's not_before and not_after"
+	orUnion     = "; or pass --union to list each of its times in one job"
 	notCalendar = "this is not a valid systemd calendar event; run systemd-analyze calendar to see the error"
 	bothDays    = "the timer requires both a weekday and a day of month, but a cron expression fires when either matches; " +
 		"schedule the job by one of them, and check the other in the program"
@@ -70,9 +71,9 @@ func parseCalendar(text string) (calendarTime, bool) {
 	return c, len(words) == 1
 }
 
-// calendar converts an OnCalendar value. zone is the default zone. If belfry has no equivalent
-// schedule, lost gives the reason.
-func calendar(text, zone string) (s core.Schedule, lost string, err error) {
+// calendar converts an OnCalendar value. If belfry has no equivalent schedule, lost gives the
+// reason.
+func calendar(text string, opts Options) (s core.Schedule, lost string, err error) {
 	if epoch, ok := strings.CutPrefix(text, "@"); ok && numberOr(epoch, 0) > 0 {
 		return core.At(time.Unix(int64(numberOr(epoch, 0)), 0)), "", nil
 	}
@@ -80,18 +81,33 @@ func calendar(text, zone string) (s core.Schedule, lost string, err error) {
 	if !ok {
 		return s, notCalendar, nil
 	}
-	if c.zone = cmp.Or(c.zone, zone); c.zone == "" {
+	if c.zone = cmp.Or(c.zone, opts.Zone); c.zone == "" {
 		return s, "", ErrZone
 	}
 	if fraction.MatchString(c.second) {
 		return s, "cron expressions do not support fractions of a second", nil
 	}
 	if c.year != "*" {
-		s, lost = c.once()
+		s, lost = c.dated(opts.Union)
 	} else {
 		s, lost = c.recurring()
 	}
 	return s, lost, nil
+}
+
+// dated converts a calendar event that has a year. Several instants need a union.
+func (c *calendarTime) dated(union bool) (s core.Schedule, lost string) {
+	if s, lost = c.once(); lost != withYear {
+		return s, lost
+	}
+	instants, ok := c.instants()
+	switch {
+	case !ok:
+		return s, withYear
+	case !union:
+		return s, withYear + orUnion
+	}
+	return instants, ""
 }
 
 func (c *calendarTime) recurring() (s core.Schedule, lost string) {

@@ -22,13 +22,14 @@ func TestCalendar(t *testing.T) {
 		"Mon *-*-1/2":                 "cron 0 0 */2 * MON UTC",
 		"2027-01-31 10:00 Asia/Seoul": "at 2027-01-31T01:00:00Z",
 		"Mon *-*-13":                  bothDays,
-		"2027..2030-01-01":            withYear,
+		"2027..2030-01-01":            withYear + orUnion,
+		"2027..2030-*-01":             withYear,
 		"*-*-* 00:00:00.5":            "cron expressions do not support fractions of a second",
 		"every day":                   notCalendar,
 		"":                            notCalendar,
 		"daily Mars/Olympus":          notCalendar,
 	} {
-		s, lost, err := calendar(text, "UTC")
+		s, lost, err := calendar(text, Options{Zone: "UTC"})
 		got := lost
 		if lost == "" {
 			got = s.String()
@@ -37,7 +38,7 @@ func TestCalendar(t *testing.T) {
 			t.Errorf("%q is %q (%v, %v), want %q", text, got, err, s.Err(), want)
 		}
 	}
-	if _, _, err := calendar("daily", ""); !errors.Is(err, ErrZone) {
+	if _, _, err := calendar("daily", Options{}); !errors.Is(err, ErrZone) {
 		t.Errorf("without a zone: %v", err)
 	}
 }

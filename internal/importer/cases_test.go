@@ -16,6 +16,7 @@ type importCase struct {
 	text       string // default: the named file in testdata/cases
 	has, lacks string // substrings that the job file must and must not contain, separated by |
 	prints     string // output of the first job's command
+	union      bool   // sets Options.Union
 }
 
 func serviceWith(lines string) string {
@@ -118,7 +119,7 @@ func checkImports(t *testing.T, cases []importCase) {
 }
 
 func (c importCase) read() (*Result, error) {
-	text, opts := c.text, Options{Zone: "UTC"}
+	text, opts := c.text, Options{Zone: "UTC", Union: c.union}
 	if text == "" {
 		data, err := os.ReadFile("testdata/cases/" + c.name)
 		if err != nil {

@@ -25,6 +25,7 @@ const MaxLength = 16 << 20
 type Options struct {
 	Zone  string // default time zone; if "", a schedule without a zone causes [ErrZone]
 	Queue string // queue for all jobs; "" means the default queue
+	Union bool   // combine the schedules of a systemd timer in one job
 }
 
 // A Result holds the conversion of one file, or of several related files.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -25,11 +24,7 @@ func Timers(files []Unit, opts Options) (*Result, error) {
 		result.Entries = append(result.Entries, entries...)
 	}
 	if len(result.Entries) > 0 {
-		result.Differs = []string{
-			opts.placementRemark(),
-			"if a timer elapsed during a run, systemd could start the service afterwards, but belfry skips that fire time unless you set overlap: queue",
-			"systemd ran services without WorkingDirectory in / or the user's home directory, but belfry runs them in the pod's working directory unless the payload sets dir",
-		}
+		result.Differs = timerRemarks(result.Entries, opts)
 	}
 	if unused := units.unused(); len(unused) > 0 {
 		result.Differs = append(result.Differs, "these inputs do not belong to any timer and are not imported: "+strings.Join(unused, ", "))
@@ -38,15 +33,30 @@ func Timers(files []Unit, opts Options) (*Result, error) {
 	return &result, nil
 }
 
-// timer returns an entry for each schedule of a timer, because a job has only one schedule.
+// timerRemarks returns the differences in behavior that are not specific to one timer.
+func timerRemarks(entries []Entry, opts Options) []string {
+	remarks := []string{opts.placementRemark()}
+	if slices.ContainsFunc(entries, func(e Entry) bool { return !e.afterCompletion() }) {
+		remarks = append(remarks,
+			"if a timer elapsed during a run, systemd could start the service afterwards, but belfry skips that fire time unless you set overlap: queue")
+	}
+	return append(remarks,
+		"systemd ran services without WorkingDirectory in / or the user's home directory, but belfry runs them in the pod's working directory unless the payload sets dir")
+}
+
+// timer returns an entry for each schedule of a timer, or for each union with [Options.Union].
 func timer(t *unit, units *unitSet, opts Options) ([]Entry, error) {
-	entries, err := t.calendars(opts.Zone)
+	entries, err := t.calendars(opts)
 	if err != nil {
 		return nil, err
 	}
 	if entries = append(entries, t.interval()...); len(entries) == 0 {
 		entries = []Entry{t.unscheduled()}
 	}
+	if opts.Union {
+		entries = combineSchedules(entries)
+	}
+	separate := separateJobsRemark(entries, opts)
 	service := units.load(t.service())
 	for i := range entries {
 		e := &entries[i]
@@ -59,8 +69,8 @@ func timer(t *unit, units *unitSet, opts Options) ([]Entry, error) {
 		}
 		e.Job.ID = sanitizeID(t.stem())
 		e.Job.Jitter = t.duration("Timer.RandomizedDelaySec")
-		if len(entries) > 1 {
-			e.remark("the timer has several schedules and each becomes a separate job, so their runs can overlap")
+		if separate != "" {
+			e.remark("%s", separate)
 		}
 		service.setCommand(e)
 		t.report(e)
@@ -70,14 +80,14 @@ func timer(t *unit, units *unitSet, opts Options) ([]Entry, error) {
 }
 
 // calendars returns an entry for each distinct OnCalendar directive.
-func (u *unit) calendars(zone string) ([]Entry, error) {
+func (u *unit) calendars(opts Options) ([]Entry, error) {
 	var entries []Entry
 	persistent := u.isTrue("Timer.Persistent")
 	seen := make(map[string]bool)
 	for _, text := range u.all("Timer.OnCalendar") {
 		e := Entry{From: u.name, Text: "OnCalendar=" + text}
 		var err error
-		if e.Job.Schedule, e.Lost, err = calendar(u.specifiers(&e, text), zone); err != nil {
+		if e.Job.Schedule, e.Lost, err = calendar(u.specifiers(&e, text), opts); err != nil {
 			return nil, err
 		}
 		if e.Lost == "" && seen[e.Job.Schedule.String()] {
@@ -85,37 +95,15 @@ func (u *unit) calendars(zone string) ([]Entry, error) {
 		}
 		seen[e.Job.Schedule.String()] = true
 		if persistent {
-			e.Job.Misfire.Until = catchUp(e.Job.Schedule)
+			for _, part := range e.Job.Schedule.Parts() {
+				e.Job.Misfire.Until = max(e.Job.Misfire.Until, catchUp(part))
+			}
 		} else {
 			e.Job.Misfire.Mode = core.MisfireSkip
 		}
 		entries = append(entries, e)
 	}
 	return entries, nil
-}
-
-// interval returns an entry for each OnUnitActiveSec and OnUnitInactiveSec directive. Only the
-// shortest interval becomes a job, because every run restarts all intervals.
-func (u *unit) interval() []Entry {
-	var entries []Entry
-	best, shortest := -1, time.Duration(0)
-	for _, key := range []string{"OnUnitActiveSec", "OnUnitInactiveSec"} {
-		for _, text := range u.all("Timer." + key) {
-			e := Entry{From: u.name, Text: key + "=" + text, Lost: key + "=" + text + ": only the timer's shortest interval is imported"}
-			if d, ok := timespan(u.specifiers(&e, text)); !ok || d == 0 {
-				e.Lost = text + " is not a positive time span"
-			} else if best < 0 || d < shortest {
-				best, shortest = len(entries), d
-			}
-			entries = append(entries, e)
-		}
-	}
-	if best >= 0 {
-		e := &entries[best]
-		e.Job.Schedule, e.Lost = core.Every(shortest), ""
-		e.remark(intervalRemark)
-	}
-	return entries
 }
 
 // unscheduled explains why a timer without a calendar time or an interval is left out.

@@ -15,7 +15,7 @@ jobs:
     jitter: 12h0m0s
 
   # fstrim.timer: OnCalendar=Sat 03:30 UTC
-  # - the timer has several schedules and each becomes a separate job, so their runs can overlap
+  # - the timer has several schedules and each becomes a separate job, so their runs can overlap; pass --union to combine them in one job
   # - the command ran as root; belfry runs it as the pod's user
   - id: fstrim
     handler: exec
@@ -33,7 +33,7 @@ jobs:
       until: 168h0m0s
 
   # fstrim.timer: OnCalendar=Mon *-*-1..7 04:00
-  # - the timer has several schedules and each becomes a separate job, so their runs can overlap
+  # - the timer has several schedules and each becomes a separate job, so their runs can overlap; pass --union to combine them in one job
   # - the command ran as root; belfry runs it as the pod's user
   - id: fstrim-2
     handler: exec
