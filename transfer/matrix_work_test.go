@@ -25,6 +25,7 @@ func isFirstAttempt(r core.Run) bool { return r.Attempt == 1 } //nolint:gocritic
 func workFixtures() map[string]workFixture {
 	return map[string]workFixture{
 		"A future fire time, also of a one-off job":                       {fields: []string{"Cursor", "Last"}, create: futureFireTime},
+		"A future fire time of a union":                                   {create: unionFireTime},
 		"A fire time that a user has skipped":                             {fields: []string{"Skips"}, create: skippedFireTime},
 		"A fire time that waits for the job's previous run":               {fields: []string{"BusySince", "OverlapUntil"}, create: overlappingFireTime},
 		"A scheduled run that waits for its group":                        {fields: []string{"Runs"}, create: groupedRun("grouped", core.RecoverAbandon)},
