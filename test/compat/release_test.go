@@ -53,6 +53,7 @@ func checksFor(commit string) map[string]check {
 		"outputs":         testOutputs(commandLines),
 		"stored":          storeCheck(testStored).on(commit, 1, backends...),
 		"progress":        testProgress,
+		"unknown-timing":  testUnknownTiming,
 		"mixed-fleet":     storeCheck(testFleet).on(commit, fleetPods, backends...),
 		"rolling-upgrade": storeCheck(testUpgrade).on(commit, upgradePods, "redis", "raft"),
 	}
@@ -67,7 +68,11 @@ func checksFor(commit string) map[string]check {
 		maps.Copy(checks, map[string]check{
 			"newer":           testNewer,
 			"lapsed-schedule": testLapsedSchedule,
+			"resumed-timing":  testResumedTiming,
 		})
+	}
+	if commit == proctest.SecondRelease {
+		checks["dropped-join"] = testDroppedJoin
 	}
 	if since(commit, proctest.ThirdRelease) {
 		maps.Copy(checks, map[string]check{
@@ -87,6 +92,8 @@ func checksFor(commit string) map[string]check {
 			"declarations":        testDeclarations,
 			"split-notifications": testSplitNotifications,
 			"failure-streak":      testFailureStreak,
+			"remote-timing":       testRemoteTiming,
+			"mixed-join":          testMixedJoin,
 		})
 	} else {
 		maps.Copy(checks, map[string]check{
