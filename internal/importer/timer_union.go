@@ -68,4 +68,4 @@ func separateJobsRemark(entries []Entry, opts Options) string {
 }
 
 // unusable reports whether the entry has no valid schedule.
-func (e Entry) unusable() bool { return e.Lost != "" || e.Job.Schedule.Err() != nil } //nolint:gocritic // slices.DeleteFunc passes a value
+func (e Entry) unusable() bool { return e.Lost != "" || e.Job.Schedule.Err() != nil }

@@ -49,7 +49,7 @@ func (x *scenario) versions(ids []string) map[string]uint64 {
 	for _, id := range ids {
 		recs, err := store.Get(x.t.Context(), core.GetQuery{Keys: []string{"job/" + id}})
 		x.check(err)
-		versions[id] = uint64(recs[0].Version)
+		versions[id] = recs[0].Version
 	}
 	return versions
 }
