@@ -3,6 +3,7 @@ package compat_test
 import (
 	"encoding/json"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -65,6 +66,17 @@ func (x *scenario) expectInTable(bin string, ids ...string) {
 	}
 }
 
+// expectExportRejected checks that the release's export, which has placeholder schedules, cannot be
+// imported.
+func (x *scenario) expectExportRejected(released, current string) {
+	x.t.Helper()
+	file := filepath.Join(x.dir, "exported.yaml")
+	x.check(os.WriteFile(file, []byte(call(x.t, released, x.dir, x.s.client, "job export").out), 0o600))
+	if result := call(x.t, current, x.dir, x.s.client, "job import "+file); result.code == 0 {
+		x.t.Errorf("the release's export was imported: %s", result.out)
+	}
+}
+
 // testUnknownTiming checks that a pod of the release neither runs nor modifies a union, an "after
 // completion" job or a join. The release's commands must still list and delete those jobs.
 func testUnknownTiming(t *testing.T, released, current string) {
@@ -77,6 +89,7 @@ func testUnknownTiming(t *testing.T, released, current string) {
 	x.do(released, "job add plain --every 300ms --max-runs 4 -- sh DIR/program")
 	want := map[string]int{"plain": 4}
 	x.expect(want)
+	x.expectExportRejected(released, current)
 	if after := x.versions(timingJobs); !maps.Equal(before, after) {
 		t.Errorf("the release has modified the jobs: their versions were %v, and are %v", before, after)
 	}
@@ -122,7 +135,7 @@ func testResumedTiming(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	s := x.scheduler()
 	const interval = 1500 * time.Millisecond
-	offset := time.UnixMilli(250) // no fire time of the union is a whole second, as the placeholder's are
+	offset := time.UnixMilli(250) // no fire time of the union is also one of the placeholder
 	union := x.programJob("union", core.Union(core.Every(interval).From(offset), core.Every(2*interval).From(offset)))
 	union.MaxRuns = 2
 	poll := x.programJob("poll", core.AfterCompletion(interval))

@@ -54,7 +54,7 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 	if spec.needsNewerTiming() {
 		v.hideTiming()
 	}
-	if spec.NeedsLanePod() {
+	if spec.NeedsLanePod() || spec.needsNewerTiming() {
 		v.Handler += newerSuffix
 	}
 	runnable := spec.Handler != "" || !spec.Enqueued() // what remains of a deleted or discarded task has no handler

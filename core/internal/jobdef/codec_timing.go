@@ -14,7 +14,8 @@ import (
 //
 // A job with a union, an "after completion" schedule or a join is therefore stored with an invalid
 // excluded date, a field that only version 0.1.0 ignores. Its real schedule and excluded dates are
-// stored in another field.
+// stored in another field. The handler's name gets newerSuffix, which makes the name invalid, so that
+// an older command's export of the placeholder schedule cannot be imported.
 
 // needsNewerTiming reports whether version 0.3.0 and earlier would start the job at the wrong times.
 func (j *Job) needsNewerTiming() bool {

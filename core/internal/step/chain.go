@@ -89,7 +89,7 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 	if len(item.To) == 0 {
 		return
 	}
-	item.Partial = s.spec.EveryPod != "" && !s.succeededOnAllPods(ended.Run.Fire)
+	item.AllPods = s.spec.EveryPod != "" && s.succeededOnAllPods(ended.Run.Fire)
 	if a := ended.Run.Origin; a != nil {
 		item.Depth = a.depth + 1
 		item.Entry = a.entry
@@ -171,7 +171,7 @@ type downstreamRun struct {
 	nominal        clock.Micros
 	Origin         origin
 	kind           OutcomeKind // the outcome of the upstream run
-	partial        bool        // see outboxEntry.Partial
+	partial        bool        // the upstream job runs on every pod, and this run does not complete a success on all of them
 	cycleExhausted bool        // the run would continue a cycle that has used up maxCycleRuns
 }
 

@@ -91,7 +91,8 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 			entry = entryHash(spec.ID)
 		}
 		for _, id := range linksOf(spec).targets(item) {
-			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: spec.ID, fire: item.Fire}, kind: item.Kind, partial: item.Partial}
+			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: spec.ID, fire: item.Fire}, kind: item.Kind}
+			r.partial = spec.EveryPod != "" && !item.AllPods
 			if cyclic[id] {
 				r.Origin.depth = splitBudget(item.Depth-1, max(branches, 1))
 				if g.firstLap(entry, spec.ID, id) {

@@ -328,7 +328,7 @@ type outboxEntry struct {
 	Corrects OutcomeKind  `json:"w,omitempty"` // the outcome that Kind corrects; its downstream jobs were already triggered
 	Depth    int          `json:"d"`           // the run's origin.depth plus one
 	Entry    int          `json:"e,omitempty"` // the run's origin.entry
-	Partial  bool         `json:"p,omitempty"` // the run of an every_pod job does not complete a success on all pods
+	AllPods  bool         `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods; older pods never set this
 	To       []string     `json:"-"`           // the remaining downstream jobs; stored in the extension
 }
 
