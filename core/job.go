@@ -80,7 +80,7 @@ type Job struct {
 	// runs once, instead of once for each of them. Each upstream job must name this job in its
 	// OnSuccess list, and this job's schedule must be [Manual].
 	//
-	// Only successes since this job's last trigger count, so a manual run restarts the wait.
+	// Only successes since this job's last trigger count, so [Scheduler.RunNow] restarts the wait.
 	// [JobStatus.Join] shows which jobs are missing.
 	//
 	// RequiresWithin is the maximum time between the upstream runs, and 0 means no limit. It applies

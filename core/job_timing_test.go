@@ -133,6 +133,22 @@ func TestAfterCompletionContinuesAfterALostRun(t *testing.T) {
 	})
 }
 
+func TestImportContinuesTheInterval(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, from *cluster) {
+		job := core.Job{ID: "poll", Handler: "work", Schedule: core.AfterCompletion(time.Hour)}
+		from.put(job)
+		time.Sleep(time.Minute)
+		exported := from.job("poll")
+
+		to := newCluster(t)
+		options := core.PutOptions{Progress: map[string]core.Progress{"poll": exported.Progress}}
+		to.must(importJobs(t.Context(), to.client(), options, job))
+		if next := to.job("poll").Next; !next.Equal(exported.Next) || time.Until(next) < 58*time.Minute {
+			t.Errorf("the copy runs at %v, and the original at %v", next, exported.Next)
+		}
+	})
+}
+
 func join(id string, required ...string) core.Job {
 	return core.Job{ID: id, Handler: "work", Schedule: core.Manual(), Requires: required}
 }

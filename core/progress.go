@@ -20,6 +20,10 @@ type Progress struct {
 	Fired time.Time `json:"fired,omitzero"`  // a one-off's fire time, once it has started or was skipped
 	Due   time.Time `json:"due,omitzero"`    // a one-off's fire time, while it is overdue and has not started; for a task, until it has finished
 	Skips []Skip    `json:"skips,omitempty"` // skip requests that reach into the future
+
+	// IntervalStart is the time from which a job with an [AfterCompletion] schedule counts its
+	// interval. It is zero if the job has not run yet, and the current time during a run.
+	IntervalStart time.Time `json:"interval_start,omitzero"`
 }
 
 // A Skip is a request to skip the fire times in a range. Both ends are inclusive.
@@ -31,13 +35,16 @@ type Skip struct {
 
 // IsZero reports whether p is empty, in which case an export omits it.
 func (p Progress) IsZero() bool {
-	return p.Runs == 0 && p.Fired.IsZero() && p.Due.IsZero() && len(p.Skips) == 0
+	return p.Runs == 0 && p.Fired.IsZero() && p.Due.IsZero() && p.IntervalStart.IsZero() && len(p.Skips) == 0
 }
 
 // Validate checks p. It returns one [*FieldError] for each problem, combined with [errors.Join].
 func (p Progress) Validate() error {
 	var c validate.Errors
 	c.Within("progress.runs", p.Runs, 0, 1<<40)
+	if !p.IntervalStart.IsZero() {
+		c.Add(validate.StorableTime("progress.interval_start", p.IntervalStart))
+	}
 	if len(p.Skips) > step.MaxSkips {
 		c.Field("progress.skips", fmt.Sprintf("the list has %d entries", len(p.Skips)), fmt.Sprintf("use at most %d", step.MaxSkips))
 	}

@@ -74,9 +74,9 @@ func Union(schedules ...Schedule) Schedule {
 // also called a fixed delay. The interval must be a whole number of milliseconds and at least 10ms.
 //
 // A new job runs immediately, or at [Job.NotBefore]. Every run restarts the interval, whatever its
-// outcome and even if it was started manually. A run with retries ends with its last attempt, and a
-// lost run ends when belfry detects the loss. A job that is resumed runs immediately if its interval
-// has passed.
+// outcome and even if [Scheduler.RunNow] started it. A run with retries ends with its last attempt,
+// and a lost run ends when belfry detects the loss. A job that is resumed runs immediately if its
+// interval has passed.
 //
 // The fire times are not known in advance, so [Schedule.Next] returns none. [JobStatus.Next] holds
 // the job's next fire time, except while a run is active.

@@ -25,17 +25,25 @@ func (s *stepper) syncCompletionCursor() {
 }
 
 // fireAfterCompletion returns the job's next fire time, which is later than t. It returns 0 while a
-// run is active. A job that has no outcome yet has no interval to wait for.
+// run is active.
 func (s *stepper) fireAfterCompletion(t clock.Micros) clock.Micros {
 	if s.activeRuns() > 0 {
 		return 0
 	}
 	earliest := max(t, s.skippedThrough()) + 1
-	if s.state.Counts.Outcomes() > 0 {
-		start := max(s.state.IntervalStart, s.state.Last) // Last is later if a fire time was skipped in advance
+	if start := s.state.intervalStart(); start != 0 {
 		earliest = max(earliest, start+s.spec.Schedule.CompletionInterval())
 	}
 	return s.spec.FirstAllowed(earliest)
+}
+
+// intervalStart returns the time from which the job counts its interval, or 0 if the job is new and
+// has nothing to wait for.
+func (state *State) intervalStart() clock.Micros {
+	if state.Counts.Outcomes() == 0 {
+		return state.IntervalStart // Last may belong to a deleted job
+	}
+	return max(state.IntervalStart, state.Last) // Last is later if a fire time was skipped in advance
 }
 
 // skippedThrough returns the latest end of the skip ranges that the job has already reached, or 0 if

@@ -76,7 +76,8 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	sameBounds := exists && s.spec.NotBefore.Equal(next.NotBefore) && s.spec.NotAfter.Equal(next.NotAfter)
 	moved := rescheduled || !sameBounds // also true for a new job
 	scheduleEnds := moved || next.Exhausted(s.state.Claimed)
-	if exists && scheduleEnds && !s.decidePassed("edited") {
+	keepsFireTime := exists && s.spec.AfterCompletion() && next.AfterCompletion() // it is computed again
+	if exists && scheduleEnds && !keepsFireTime && !s.decidePassed("edited") {
 		return false
 	}
 
@@ -199,8 +200,8 @@ func (s *stepper) pause(event *Event) bool {
 	if s.state.Mode == ModePaused && event.Until != 0 && endsEarlier {
 		return true // the longer pause already covers this one
 	}
-	recurring := s.spec.Resolved.Fixed() == 0 // a one-off job keeps its only fire time
-	if recurring && !s.decidePassed("paused"+reasonSuffix(event.Reason)) {
+	keepsFireTime := s.spec.Resolved.Fixed() != 0 || s.spec.AfterCompletion() // the job has only one
+	if !keepsFireTime && !s.decidePassed("paused"+reasonSuffix(event.Reason)) {
 		return false
 	}
 

@@ -16,6 +16,8 @@ type Progress struct {
 	Fired time.Time
 	Due   time.Time
 	Skips []Skip
+
+	IntervalStart time.Time
 }
 
 // A Skip is a request to skip the fire times in a range.
@@ -39,6 +41,13 @@ func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 	}
 	for _, r := range state.activeSkips(now).Ranges {
 		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
+	}
+
+	if spec.AfterCompletion() {
+		p.IntervalStart = state.intervalStart().Time()
+		if len(state.Runs) > 0 && state.Cursor == 0 {
+			p.IntervalStart = now.Time()
+		}
 	}
 
 	at := spec.OneOff()
@@ -74,6 +83,7 @@ func (s *stepper) restoreProgress(next *jobdef.Spec, progress *Progress) {
 		return
 	}
 	s.state.Claimed = uint64(progress.Runs) //nolint:gosec // validated
+	s.state.IntervalStart = clock.FromTime(progress.IntervalStart)
 	if at := next.OneOff(); at == clock.FromTime(progress.Fired) {
 		s.state.Last = max(s.state.Last, at)
 	}
