@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -27,6 +28,16 @@ type SimState struct {
 	Recent       []Outcome // the latest Job.Keep outcomes, oldest first
 	Counts       Counts
 	Checkpoint   string
+	Outbox       []SimOutboxEntry
+}
+
+// A SimOutboxEntry is an outcome that some downstream jobs have not acknowledged yet.
+type SimOutboxEntry struct {
+	ID      int64
+	Fire    time.Time
+	Kind    OutcomeKind
+	Partial bool // an every_pod job has not succeeded on all pods yet
+	To      []string
 }
 
 // A SimRun is a run that is queued or in progress.
@@ -34,6 +45,7 @@ type SimRun struct {
 	Fire, Nominal  time.Time
 	Attempt, Moves int
 	Cause          Cause
+	After          string // the upstream job that triggered the run
 	Claim, Owner   string // empty while the run is waiting to be claimed
 	Token          uint64
 	At, Due        time.Time
@@ -68,6 +80,7 @@ func SimDecode(b []byte) (SimState, error) {
 			Attempt: r.Attempt,
 			Moves:   r.Takeovers,
 			Cause:   Cause(r.Cause),
+			After:   r.Origin.Trigger().Job,
 			Claim:   r.Claim,
 			Owner:   r.Owner(),
 			Token:   r.Token,
@@ -76,6 +89,11 @@ func SimDecode(b []byte) (SimState, error) {
 			Cancel:  r.Cancel,
 			Retired: r.Retired != nil,
 		})
+	}
+	if state.HasOutbox() {
+		for _, e := range state.Chain.Outbox {
+			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: OutcomeKind(e.Kind), Partial: e.Partial, To: e.To})
+		}
 	}
 	for _, o := range state.Rollouts {
 		out.Waiting = slices.AppendSeq(out.Waiting, maps.Values(o.Pods))
@@ -95,9 +113,11 @@ func SimJob(b []byte) (Job, uint64, error) {
 	return publicJob(&spec.Job), spec.Rev, nil
 }
 
-// SimDayOff reports whether t falls on one of the job's excluded dates.
+// SimDayOff reports whether the date of t, in t's location, is one of the job's excluded dates. It
+// ignores the time zones of the job's schedule, of which a union can have several.
 func SimDayOff(j *Job, t time.Time) bool {
-	_, off := j.Schedule.inner.ExcludedUntil(t)
+	inUTC := schedule.Every(time.Second).Excluding(j.Schedule.inner.Exclusions())
+	_, off := inUTC.ExcludedUntil(DayOf(t.Date()).In(time.UTC))
 	return off
 }
 

@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -57,6 +58,9 @@ type jobWatch struct {
 	success   time.Time           // latest fire time whose success was committed
 	succeeded map[int64]bool      // fire times whose handlers succeeded, without backfills
 	everyPod  bool                // the job has been an every-pod job
+
+	completion completionWatch
+	join       joinWatch
 }
 
 // An attempt identifies one attempt of a trigger.
@@ -78,9 +82,11 @@ type activeRun struct {
 	watch   *jobWatch
 	ignored bool // the pod was already dead when the handler started
 
-	result result // empty while the handler runs
-	cause  error  // why the context had ended when the handler returned
-	taken  bool   // the claim of a task was taken over or given up
+	began  time.Time
+	ended  time.Time // zero while the handler runs
+	result result    // empty while the handler runs
+	cause  error     // why the context had ended when the handler returned
+	taken  bool      // the claim of a task was taken over or given up
 }
 
 // A sessionWatch is the checker's model of one session.
@@ -129,6 +135,7 @@ func (c *checker) watch(id string) *jobWatch {
 			id: id, decided: map[int64]struct{}{}, claims: map[attempt]string{}, policies: map[uint64]core.Job{}, lives: map[int64]*interval{},
 			running: map[*activeRun]struct{}{}, starts: map[attempt]int{}, good: map[attempt]bool{}, after: map[core.Trigger]time.Time{}, queued: map[attempt]time.Time{},
 			saves: map[string]*save{}, progress: map[uint64]progress{}, succeeded: map[int64]bool{},
+			completion: newCompletionWatch(), join: joinWatch{nominal: map[int64]time.Time{}},
 		}
 		c.watched[id] = j
 	}
@@ -220,7 +227,7 @@ func (c *checker) started(ctx context.Context, p *pod, run *core.Run) *activeRun
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	j := c.watch(run.Job)
-	x := &activeRun{pod: p, run: *run, ctx: ctx, watch: j}
+	x := &activeRun{pod: p, run: *run, ctx: ctx, watch: j, began: time.Now()}
 	if x.ignored = !p.alive(); x.ignored {
 		return x
 	}
@@ -230,6 +237,8 @@ func (c *checker) started(ctx context.Context, p *pod, run *core.Run) *activeRun
 	c.checkTaskStart(x)
 	c.checkDebouncedStart(x)
 	c.checkRate(x)
+	c.checkInterval(x)
+	c.countTiming(x)
 	c.w.ledger.started(run)
 	j.running[x] = struct{}{}
 	if !c.since.IsZero() && run.Labels["probe"] != "" && !run.Fire.Before(c.since) {
@@ -300,6 +309,10 @@ func (c *checker) ended(x *activeRun, r result) {
 	c.checkClaimRenewed(x)
 	x.watch.good[attempt{x.run.Fire.UnixMicro(), x.run.Attempt}] = r == resultSucceeded
 	x.result, x.cause = r, context.Cause(x.ctx)
+	x.ended = time.Now()
+	if r == resultSucceeded {
+		x.watch.join.nominal[x.run.Fire.UnixMicro()] = cmp.Or(x.run.Nominal, x.run.Fire)
+	}
 	switch {
 	case r == resultSnoozed:
 		c.tot.Snoozes++

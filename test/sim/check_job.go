@@ -23,6 +23,8 @@ type transition struct {
 	known  bool           // whether the record existed before the commit
 	ends   []core.Outcome // outcomes that the commit recorded
 	whole  bool           // whether ends is complete
+
+	rolledBack bool // a failover has lost the previous commit that the checker saw
 }
 
 // jobCommit checks one change of a job's record.
@@ -30,7 +32,8 @@ func (c *checker) jobCommit(ch *change) {
 	j := c.watch(strings.TrimPrefix(ch.key, "job/"))
 	s := &transition{change: ch, c: c, j: j, known: ch.before.Version != 0}
 	if s.known {
-		if s.old = j.state; j.version != ch.before.Version { // a failover rolled the record back
+		s.rolledBack = j.version != ch.before.Version
+		if s.old = j.state; s.rolledBack {
 			s.old = decode(ch.before.State)
 		}
 		j.define(ch.before.Spec)
@@ -77,6 +80,10 @@ func (c *checker) jobCommit(ch *change) {
 	s.checkRevision()
 	s.checkProgress()
 	s.checkTask()
+	if c.w.Timing {
+		s.checkAfterCompletion()
+		s.checkJoins()
+	}
 }
 
 func decode(b []byte) core.SimState {
@@ -218,6 +225,9 @@ func (s *transition) takeBackSkips() {
 		return
 	}
 	ahead := s.plan.fires(&s.oldJob, s.sent.Add(-s.c.w.slack()), s.old.Last)
+	if s.plan.Rest > 0 {
+		ahead = s.skippedAhead()
+	}
 	if n > len(ahead) {
 		s.fail("last", "%d skips were taken back, but only %d decided fire times had not passed", n, len(ahead))
 		return
@@ -249,9 +259,9 @@ func (s *transition) reapplySkips() {
 		return
 	}
 	switch first := s.ends[i].Fire; {
-	case first.Before(s.old.Cursor) && core.SimDayOff(&s.oldJob, first):
+	case first.Before(s.old.Cursor) && s.plan.dayOff(&s.oldJob, first):
 		s.old.Cursor, s.oldJob = first, s.j.job
-	case first.After(s.old.Cursor) && core.SimDayOff(&s.j.job, s.old.Cursor) && !scheduleChanged(&s.oldJob, &s.j.job):
+	case first.After(s.old.Cursor) && s.plan.dayOff(&s.j.job, s.old.Cursor) && !scheduleChanged(&s.oldJob, &s.j.job):
 		s.oldJob = s.j.job
 	}
 }
@@ -303,7 +313,9 @@ func (s *transition) checkDecided() {
 	if s.new.Last.After(s.old.Last) && !from.IsZero() {
 		fires = s.plan.fires(&s.oldJob, from, s.new.Last)
 	}
-	if at := s.j.plan.At; s.new.Rev != s.old.Rev && at != s.plan.At && at == s.new.Last.UnixMilli() && find(s.new.Runs, s.new.Last) != nil && find(s.old.Runs, s.new.Last) == nil {
+	if s.plan.Rest > 0 || s.j.plan.Rest > 0 {
+		fires = append(fires, s.completionFires(fires)...)
+	} else if at := s.j.plan.At; s.new.Rev != s.old.Rev && at != s.plan.At && at == s.new.Last.UnixMilli() && find(s.new.Runs, s.new.Last) != nil && find(s.old.Runs, s.new.Last) == nil {
 		fires = append(fires, at) // a late one-off, queued by the commit that stores it
 	}
 	manual := 0

@@ -36,6 +36,18 @@
 // compares its requests with the runs that the handlers executed. Two of every three seeds lower
 // the engine's limits to 4 live runs, 2 outbox entries and 2 receipts.
 //
+// # Unions, intervals after completion and joins
+//
+// In TestSim, users also choose these kinds of timing, combine them with the other policies, and
+// edit jobs from one kind to another. The choices come from their own random source, so the other
+// tests' seeds do not depend on them.
+//
+// The checker computes a union's fire times from its parts, each in its own time zone. It measures
+// an interval after completion from the return of the previous handler, or from its start if the run
+// was lost or cancelled. Every such job that is still enabled must run again after the faults. A
+// joined run needs an unused success of a handler of each required job, and must exist once those
+// successes have been delivered. With Shape.Weak, a success may be used twice.
+//
 // # Tasks
 //
 // TestTasks replaces most jobs with tasks. Users enqueue them in concurrent bursts, repeat their

@@ -22,6 +22,10 @@ type plan struct {
 	Secs   []int `json:"s,omitempty"` // seconds field of a cron schedule
 	Mins   []int `json:"m,omitempty"` // minutes field of a cron schedule; nil means every minute
 	At     int64 `json:"t,omitempty"`
+
+	Behind int    `json:"z,omitempty"` // hours by which the time zone of a cron schedule is behind UTC
+	Parts  []plan `json:"u,omitempty"` // parts of a union
+	Rest   int64  `json:"r,omitempty"` // interval after completion, in milliseconds
 }
 
 // drawPlan returns a random schedule. An interval schedule has a period of at least low.
@@ -51,9 +55,22 @@ func drawPlan(r *rand.Rand, now time.Time, low time.Duration) plan {
 	return plan{At: now.Add(time.Duration(r.IntN(8000)+100) * time.Millisecond).UnixMilli()}
 }
 
+// manualPlan returns the plan of a job that has no fire times.
+func manualPlan() plan {
+	return plan{At: time.Date(9999, time.December, 31, 23, 59, 59, 999e6, time.UTC).UnixMilli()}
+}
+
 // schedule converts the plan to a core.Schedule.
 func (p *plan) schedule() core.Schedule {
 	switch {
+	case p.Parts != nil:
+		var parts []core.Schedule
+		for i := range p.Parts {
+			parts = append(parts, p.Parts[i].schedule())
+		}
+		return core.Union(parts...)
+	case p.Rest > 0:
+		return core.AfterCompletion(p.rest())
 	case p.Every > 0:
 		return core.Every(time.Duration(p.Every) * time.Millisecond).From(time.UnixMilli(p.Anchor))
 	case p.At > 0:
@@ -63,8 +80,14 @@ func (p *plan) schedule() core.Schedule {
 	if p.Mins != nil {
 		minutes = list(p.Mins)
 	}
-	return core.Cron(list(p.Secs)+" "+minutes+" * * * *", "UTC")
+	zone := "UTC"
+	if p.Behind > 0 {
+		zone = fmt.Sprint("Etc/GMT+", p.Behind)
+	}
+	return core.Cron(list(p.Secs)+" "+minutes+" * * * *", zone)
 }
+
+func (p *plan) rest() time.Duration { return time.Duration(p.Rest) * time.Millisecond }
 
 func list(n []int) string { return strings.ReplaceAll(strings.Trim(fmt.Sprint(n), "[]"), " ", ",") }
 
@@ -76,7 +99,8 @@ func (p *plan) label() string {
 	return string(b)
 }
 
-// fires returns the fire times in [from, to], within the job's bounds, in milliseconds.
+// fires returns the fire times in [from, to], within the job's bounds, in milliseconds. An
+// interval after completion has none.
 func (p *plan) fires(j *core.Job, from, to time.Time) []int64 {
 	lo, hi := ceilMilli(from), to.UnixMilli()
 	if !j.NotBefore.IsZero() {
@@ -87,6 +111,13 @@ func (p *plan) fires(j *core.Job, from, to time.Time) []int64 {
 	}
 	var out []int64
 	switch {
+	case p.Parts != nil:
+		for i := range p.Parts {
+			out = append(out, p.Parts[i].fires(j, from, to)...)
+		}
+		slices.Sort(out)
+		return slices.Compact(out)
+	case p.Rest > 0:
 	case p.At > 0:
 		if p.At >= lo && p.At <= hi {
 			out = append(out, p.At)
@@ -103,9 +134,27 @@ func (p *plan) fires(j *core.Job, from, to time.Time) []int64 {
 		}
 	}
 	if len(j.DaysOff) > 0 {
-		out = slices.DeleteFunc(out, func(f int64) bool { return core.SimDayOff(j, time.UnixMilli(f)) })
+		out = slices.DeleteFunc(out, func(f int64) bool { return p.dayOff(j, time.UnixMilli(f)) })
 	}
 	return out
+}
+
+// dayOff reports whether the job's excluded dates remove the fire time t. A union loses a fire time
+// only if all of the parts that have it lose it.
+func (p *plan) dayOff(j *core.Job, t time.Time) bool {
+	if p.Parts != nil {
+		return p.partsAt(j, t) == 0
+	}
+	return core.SimDayOff(j, t.UTC().Add(-time.Duration(p.Behind)*time.Hour))
+}
+
+// partsAt returns the number of a union's parts that fire at t.
+func (p *plan) partsAt(j *core.Job, t time.Time) int {
+	n := 0
+	for i := range p.Parts {
+		n += len(p.Parts[i].fires(j, t, t))
+	}
+	return n
 }
 
 func ceilMilli(t time.Time) int64 {

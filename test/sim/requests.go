@@ -24,7 +24,7 @@ const (
 func requestedJob(id string, at time.Time, payload string) core.Job {
 	pl := plan{At: at.UnixMilli()}
 	if at.IsZero() {
-		pl.At = time.Date(9999, time.December, 31, 23, 59, 59, 999e6, time.UTC).UnixMilli()
+		pl = manualPlan()
 	}
 	return core.Job{
 		ID: id, Handler: "h0", Schedule: pl.schedule(), Payload: core.Bytes([]byte(payload)), Keep: core.MaxSlots,

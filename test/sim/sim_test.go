@@ -42,6 +42,7 @@ func simulate(t *testing.T, o Options) (tot Totals, err error) {
 func withRequests(seed uint64) func(*Shape) {
 	return func(s *Shape) {
 		s.Requests, s.LowCaps = true, seed%3 != 0
+		s.Timing = true
 		if seed%4 == 0 { // some stores have no clock
 			withoutClock(seed%8 == 0)(s)
 		}
@@ -68,4 +69,7 @@ func TestSim(t *testing.T) {
 		}
 	}
 	t.Logf("%s; %d violations", sum.String(), bad)
+	if bad == 0 && sum.Seeds >= 8 && min(sum.SharedStarts, sum.Intervals, sum.Survivors, sum.JoinedInWindow) == 0 {
+		t.Error("the workload did not include unions, intervals after completion and joins")
+	}
 }

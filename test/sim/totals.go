@@ -14,6 +14,7 @@ import (
 type Totals struct {
 	Seeds, Fires, Claims, Starts, Commits, Conflicts, Uncertain, Late, Refused, Kills, Freezes, Drains, Failovers, Lost, UserOps, Locks, Batches, Grouped, Followed, Everywhere, Requested uint64
 	Tasks, Parked, Debounced, Expired, Metered, Checkpoints, Snoozes                                                                                                                       uint64
+	UnionStarts, SharedStarts, Intervals, Survivors, Joined, JoinedInWindow                                                                                                                uint64
 	Terms, Installs, Resets, Renewed                                                                                                                                                       uint64 // Raft only
 }
 
@@ -31,11 +32,16 @@ func (t *Totals) String() string {
 	if t.Terms > 0 {
 		members = fmt.Sprintf(", %d terms of leaders, %d snapshots sent, %d connections reset, %d disks lost", t.Terms, t.Installs, t.Resets, t.Renewed)
 	}
+	timing := ""
+	if t.UnionStarts+t.Intervals+t.Joined > 0 {
+		timing = fmt.Sprintf(", %d starts of unions (%d at shared times), %d intervals after completion (%d such jobs ran after the faults), %d joined starts (%d with a window)",
+			t.UnionStarts, t.SharedStarts, t.Intervals, t.Survivors, t.Joined, t.JoinedInWindow)
+	}
 	return fmt.Sprintf("%d seeds: %d fire times decided, %d claims, %d starts, %d commits in %d batches, %d conflicts, %d unknown outcomes (%d executed late), "+
 		"%d refused for their epoch, %d kills, %d freezes, %d drains, %d failovers (%d commits lost), %d user operations, %d locks, %d starts in groups, %d downstream starts, %d triggers for every pod, %d requested runs, "+
-		"%d tasks (parked %d times), %d debounced requests, %d passed deadlines, %d rate-limited starts, %d checkpoints, %d snoozes%s",
+		"%d tasks (parked %d times), %d debounced requests, %d passed deadlines, %d rate-limited starts, %d checkpoints, %d snoozes%s%s",
 		t.Seeds, t.Fires, t.Claims, t.Starts, t.Commits, t.Batches, t.Conflicts, t.Uncertain, t.Late, t.Refused, t.Kills, t.Freezes, t.Drains,
-		t.Failovers, t.Lost, t.UserOps, t.Locks, t.Grouped, t.Followed, t.Everywhere, t.Requested, t.Tasks, t.Parked, t.Debounced, t.Expired, t.Metered, t.Checkpoints, t.Snoozes, members)
+		t.Failovers, t.Lost, t.UserOps, t.Locks, t.Grouped, t.Followed, t.Everywhere, t.Requested, t.Tasks, t.Parked, t.Debounced, t.Expired, t.Metered, t.Checkpoints, t.Snoozes, timing, members)
 }
 
 // counters holds the totals while a simulation is running.

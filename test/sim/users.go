@@ -17,6 +17,8 @@ type user struct {
 	w *world
 	c *core.Scheduler
 	r *rand.Rand
+
+	timing *rand.Rand // source of the choices that Shape.Timing adds; nil without them
 }
 
 // putJobs creates the jobs and lets simulated users change them until the faults end.
@@ -26,6 +28,9 @@ func (w *world) putJobs(ctx context.Context) {
 		panic(err)
 	}
 	p := &user{w: w, c: c, r: w.fork()}
+	if w.Timing {
+		p.timing = rand.New(rand.NewPCG(w.opts.Seed, timingStream))
+	}
 	if w.Requests && !w.Weak { // a weak store loses accepted requests
 		requester := &user{w: w, c: c, r: w.fork()}
 		w.life.Go(func() { requester.request(ctx) })
@@ -41,6 +46,9 @@ func (w *world) putJobs(ctx context.Context) {
 	for p.putCalendar(ctx, false) != nil && w.pause(100*time.Millisecond) {
 	}
 	p.putWithRetry(ctx, probes...)
+	if w.Timing {
+		p.putWithRetry(ctx, p.draw(joinJobs()[0]), p.draw(joinJobs()[1]))
+	}
 	for i := range w.Jobs {
 		p.putWithRetry(ctx, p.draw(fmt.Sprintf("j%d", i)))
 	}
@@ -131,11 +139,14 @@ func (p *user) draw(id string) core.Job {
 	if p.w.Tasks && j.EveryPod == "" && r.IntN(2) == 0 {
 		j.Group, j.GroupLimit, j.GroupRate = rateGroup, 0, p.w.groupRate()
 	}
+	if p.timing != nil {
+		p.drawTiming(&j, &pl)
+	}
 	return j
 }
 
-// calendar is the name of the calendar that jobs refer to. It excludes either no dates or all dates
-// of the simulation.
+// calendar is the name of the calendar that jobs refer to. It excludes either no dates or all UTC
+// dates of the simulation.
 const calendar = "holidays"
 
 func (p *user) putCalendar(ctx context.Context, off bool) error { //nolint:revive // the flag selects one of two calendars
@@ -143,6 +154,9 @@ func (p *user) putCalendar(ctx context.Context, off bool) error { //nolint:reviv
 	if off {
 		today := core.DayOf(time.Now().UTC().Date())
 		c.Days = []core.DayOff{{Day: today - 1, Last: today + 1}}
+		if p.timing != nil && p.timing.IntN(2) == 0 {
+			c.Days[0].Day = today // the simulation begins at midnight UTC, so zones behind UTC still fire
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
@@ -159,6 +173,9 @@ func (p *user) act(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
 	id := fmt.Sprintf("j%d", p.r.IntN(p.w.Jobs))
+	if p.timing != nil && p.timing.IntN(8) == 0 {
+		id = joinJobs()[p.timing.IntN(2)]
+	}
 	verb, err := p.randomOperation(ctx, id)
 	p.w.count.userOps.Add(1)
 	p.w.note(id, "a user tries to %s %s: %v", verb, id, err)

@@ -41,6 +41,7 @@ type Shape struct {
 	Locks          bool
 	Requests       bool    // a user asks for one-offs, manual runs and downstream runs; ignored if Weak
 	Tasks          bool    // users enqueue, cancel, reschedule and retry tasks
+	Timing         bool    // users also choose unions, intervals after completion and joins
 	LowCaps        bool    // lowers the engine's limits
 	Rate           float64 // the server's capacity in operations per second
 	Counter        bool    // record versions are plain counters, which breaks rule R2
@@ -271,6 +272,7 @@ func (w *world) run(ctx context.Context) {
 	if w.pause(measuring) {
 		w.check.lateness()
 		w.ledger.verify()
+		w.awaitCompletionJobs()
 	}
 	if w.pause(0) {
 		w.finish(ctx)

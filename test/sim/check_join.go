@@ -1,0 +1,138 @@
+//go:build belfrysim
+
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A joinWatch holds what the checks of joins know about a job (rule R45).
+type joinWatch struct {
+	nominal map[int64]time.Time // nominal times of the job's successful handlers, by fire time in Unix microseconds
+
+	unused    []upstreamSuccess // in the order in which the upstream jobs committed them
+	newest    time.Time         // latest nominal time of any upstream success
+	defined   time.Time         // when the definition last changed
+	committed time.Time         // when the record last changed
+}
+
+// An upstreamSuccess is a handler's success that is on its way to a join, or has arrived there.
+type upstreamSuccess struct {
+	job       string
+	entry     int64 // ID in the upstream job's outbox
+	nominal   time.Time
+	committed time.Time
+	delivered bool // the entry has left the outbox
+	owed      bool // nothing has happened that would allow the join to ignore the success
+}
+
+// checkJoins checks a commit of a join or of one of its upstream jobs.
+func (s *transition) checkJoins() {
+	for _, id := range joinJobs() {
+		if id == s.j.id {
+			s.checkJoinedRuns()
+		} else if len(s.old.Outbox)+len(s.new.Outbox) > 0 {
+			join := s.c.watch(id)
+			s.trackDeliveries(join)
+			s.c.checkJoinNotStalled(join)
+		}
+	}
+}
+
+// trackDeliveries records the successes that the commit sends to a join, or knows to be delivered.
+func (s *transition) trackDeliveries(to *jobWatch) {
+	watch := &to.join
+	pending := func(outbox []core.SimOutboxEntry, id int64) bool {
+		return slices.ContainsFunc(outbox, func(e core.SimOutboxEntry) bool { return e.ID == id && slices.Contains(e.To, to.id) })
+	}
+	for _, e := range s.new.Outbox {
+		nominal, succeeded := s.j.join.nominal[e.Fire.UnixMicro()]
+		if !succeeded || !slices.Contains(e.To, to.id) || pending(s.old.Outbox, e.ID) {
+			continue
+		}
+		visible := time.Since(watch.defined) > 2*staleness // a stale read may not find a new job
+		owed := visible && e.Kind == core.Succeeded && !e.Partial
+		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed})
+		if nominal.After(watch.newest) {
+			watch.newest = nominal
+		}
+	}
+	for i := range watch.unused {
+		if u := &watch.unused[i]; u.job == s.j.id && !pending(s.new.Outbox, u.entry) {
+			u.delivered = true
+		}
+	}
+}
+
+// checkJoinNotStalled checks that a join does not keep waiting when it has received a success of
+// every required job since its last run.
+func (c *checker) checkJoinNotStalled(j *jobWatch) {
+	if len(j.job.Requires) == 0 || j.version == 0 || j.state.Mode != "enabled" || !j.join.committed.After(c.lostAt) {
+		return
+	}
+	for _, job := range j.job.Requires {
+		if !slices.ContainsFunc(j.join.unused, func(u upstreamSuccess) bool {
+			return u.job == job && u.owed && u.delivered && u.committed.After(c.lostAt) && u.within(&j.job, j.join.newest)
+		}) {
+			return
+		}
+	}
+	c.w.fail("join stalled", j.id, "each of %v has succeeded since the last run, but no run was queued", j.job.Requires)
+}
+
+// within reports whether the time window of a join allows u in a run for the given nominal time.
+func (u *upstreamSuccess) within(join *core.Job, nominal time.Time) bool {
+	return !u.nominal.After(nominal) && (join.RequiresWithin == 0 || nominal.Sub(u.nominal) <= join.RequiresWithin)
+}
+
+// checkJoinedRuns checks that each new run of a join has an unused success of every required job.
+func (s *transition) checkJoinedRuns() {
+	watch := &s.j.join
+	watch.committed = time.Now()
+	if !s.known || s.rolledBack || s.new.Rev != s.old.Rev || s.old.Mode == "deleted" {
+		watch.defined = time.Now()
+		watch.release()
+	}
+	if s.old.Mode == "paused" || s.new.Mode == "paused" { // a joined run is skipped
+		watch.release()
+	}
+	for i := range s.new.Runs {
+		r := &s.new.Runs[i]
+		podCopy := r.Fire.UnixMicro()%500 != 0
+		if r.Cause != core.CauseManual || podCopy || find(s.old.Runs, r.Fire) != nil {
+			continue
+		}
+		if slices.Contains(s.j.job.Requires, r.After) {
+			for _, job := range s.j.job.Requires {
+				s.useSuccess(job, r)
+			}
+		}
+		watch.release()
+		if !s.c.w.Weak {
+			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool { return u.delivered })
+		}
+	}
+}
+
+// useSuccess uses up the first success of a required job that fits the run r. The join may have
+// taken a later one, but deliveries keep their order, so it cannot take this one afterwards.
+func (s *transition) useSuccess(job string, r *core.SimRun) {
+	watch := &s.j.join
+	i := slices.IndexFunc(watch.unused, func(u upstreamSuccess) bool { return u.job == job && u.within(&s.j.job, r.Nominal) })
+	switch {
+	case i < 0:
+		s.fail("join", "the run of %s for %s has no unused success of %s; the window is %v", stamp(r.Fire), stamp(r.Nominal), job, s.j.job.RequiresWithin)
+	case !s.c.w.Weak: // a rollback brings used successes back
+		watch.unused = slices.Delete(watch.unused, i, i+1)
+	}
+}
+
+// release stops expecting a run for the successes so far.
+func (watch *joinWatch) release() {
+	for i := range watch.unused {
+		watch.unused[i].owed = false
+	}
+}
