@@ -35,6 +35,7 @@ type ledger struct {
 	fleets   map[time.Time]string // fleet that ran each fire time of the every-pod job
 	starts   map[string]time.Time // when the handler of each rate-limited task began, by trigger
 	reported map[string]time.Time // when a pod reported the start of each task; nil in virtual time
+	polled   time.Time            // when the latest run of the polling job ended
 	inGroup  int
 	inLock   int
 	worst    time.Duration // lateness of the plain jobs
@@ -67,6 +68,8 @@ func (l *ledger) jobs() []core.Job {
 		{ID: "long", Handler: "long", Schedule: core.At(l.from), Group: "pool", GroupLimit: groupLimit, Recover: core.RecoverRerun, Misfire: core.Misfire{After: time.Hour}},
 		{ID: "everywhere", Handler: "everywhere", Schedule: core.Every(time.Second), EveryPod: "all"},
 	}
+	jobs = append(jobs, each("union", "plain", func(j *core.Job) { j.Schedule = everySecondInParts() }))
+	jobs = append(jobs, l.timingJobs()...)
 	for i := range 3 {
 		jobs = append(jobs,
 			each(fmt.Sprint("grouped-", i), "grouped", func(j *core.Job) { j.Group, j.GroupLimit = "pool", groupLimit }),
@@ -106,6 +109,9 @@ func (l *ledger) register(s *core.Scheduler, fleet string) {
 		l.locked(func() { l.worst = max(l.worst, time.Since(r.Fire)) })
 		return r.String(), nil
 	})
+	handle("poll", l.poll)
+	handle("extract", func(_ context.Context, r core.Run) (string, error) { return r.Job, nil })
+	handle("report", l.report)
 	handle("down", func(_ context.Context, r core.Run) (string, error) { return r.Job + " after " + r.After.String(), nil })
 	handle("retry", func(_ context.Context, r core.Run) (string, error) {
 		if r.Attempt == 1 {
@@ -266,7 +272,7 @@ func (l *ledger) enqueue(ctx context.Context, s *core.Scheduler, fleet string) {
 
 // missing returns the work that was due by the given time and has not been done.
 func (l *ledger) missing(until time.Time) (names []string) {
-	want := []string{"long"}
+	want := []string{"long", "report"}
 	for _, j := range l.jobs() {
 		for fire := l.from; !j.NotBefore.IsZero() && !fire.After(until); fire = fire.Add(time.Second) {
 			trigger := core.Trigger{Job: j.ID, Fire: fire.UTC()}.String()
@@ -278,6 +284,9 @@ func (l *ledger) missing(until time.Time) (names []string) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.polled.Before(until) {
+		want = append(want, "the next poll")
+	}
 	for name, at := range l.accepted {
 		if !at.After(until) {
 			want = append(want, name)
