@@ -30,6 +30,7 @@ func (p *config) taskHandler(log *runlog.Writer) core.Handler {
 	return func(_ context.Context, run core.Run) error {
 		log.Add(&runlog.Line{
 			Step: runlog.Start, Trigger: run.Trigger, Attempt: run.Attempt, Session: run.Session, Token: run.Token, Claimed: run.Claimed, After: run.After,
+			Nominal: run.Nominal,
 		})
 		if takes, err := time.ParseDuration(run.Labels["takes"]); err == nil {
 			<-time.After(takes)

@@ -13,6 +13,7 @@ import (
 type nemesisLog struct {
 	jobs      map[string]expectation
 	holds     []confirmedHold
+	healed    time.Time // when the last fault had ended
 	processes []*process
 	incidents []core.Outcome // from the store; they can only explain why a run is not in the logs
 }
@@ -25,6 +26,10 @@ type expectation struct {
 	atMostOnce   bool
 	grouped      bool
 	downstream   string // the job that each success triggers
+
+	interval time.Duration // interval after completion
+	requires []string      // upstream jobs of a join
+	sameFire bool          // the join's window pairs only runs for the same fire time
 }
 
 // A confirmedHold is a period in which some pods must claim nothing.

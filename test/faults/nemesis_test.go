@@ -41,10 +41,11 @@ type nemesis struct {
 	tasks    sync.WaitGroup // faults that need a working store to begin or end
 	busy     map[string]bool
 	injected map[string]int // number of faults of each kind
+	healed   time.Time      // when the last fault had ended
 }
 
-// TestRelease_Nemesis runs recurring jobs, tasks, groups and chains on real pods under random
-// faults, and judges the result by the handlers' log. See README.md.
+// TestRelease_Nemesis runs recurring jobs, tasks, groups, chains and joins on real pods under
+// random faults, and judges the result by the handlers' log. See README.md.
 func TestRelease_Nemesis(t *testing.T) {
 	t.Parallel()
 	redis.Quiet()
@@ -71,6 +72,7 @@ func (n *nemesis) run(seed uint64, length time.Duration) {
 		n.tick()
 		return n.target.health(n.t.Context())
 	})
+	n.healed = time.Now()
 	n.drain()
 	for end := time.Now().Add(3 * nemesisTTL); time.Now().Before(end); { // a forgotten claim would be rerun by then
 		n.tick()
@@ -172,6 +174,7 @@ func (n *nemesis) background(f func()) (done func() bool) {
 // history returns what has happened so far.
 func (n *nemesis) history() *nemesisLog {
 	h := n.work.history()
+	h.healed = n.healed
 	for _, f := range n.fleets {
 		h.processes = append(h.processes, f.processes...)
 	}

@@ -52,6 +52,7 @@ func (h *nemesisLog) problems() []string {
 	}
 	j.checkLosses()
 	j.checkTriggers()
+	j.checkTiming()
 	j.checkGroup()
 	j.checkHolds()
 	slices.Sort(j.found)
@@ -119,6 +120,7 @@ func (j *judge) checkCompleteness() {
 		done[trigger.Job] = true
 	}
 	for id, want := range j.jobs {
+		j.checkTimingCompleteness(id, &want)
 		if want.oneOff && !done[id] && (want.acknowledged || len(j.triggers[id]) > 0) {
 			j.report("%s did not run to its end%s", id, j.recorded(id, time.Time{}))
 		}
@@ -186,6 +188,7 @@ func (j *judge) checkTriggers() {
 			upstream := j.byTrigger[trigger][0].After
 			switch {
 			case want.oneOff || !known:
+			case want.interval != 0 || want.requires != nil: // see checkTiming
 			case want.fires != nil:
 				if !slices.ContainsFunc(want.fires, trigger.Fire.Equal) {
 					j.report("%v is not in its job's schedule", trigger)
@@ -248,5 +251,5 @@ func (h *nemesisLog) summary() string {
 	for attempts := range maps.Values(j.byTrigger) {
 		starts += len(attempts)
 	}
-	return fmt.Sprintf("%d starts, %d reruns, %d runs lost with their pods", starts, starts-len(j.byTrigger), len(j.lost))
+	return fmt.Sprintf("%d starts, %d reruns, %d runs lost with their pods, %s", starts, starts-len(j.byTrigger), len(j.lost), j.timingSummary())
 }

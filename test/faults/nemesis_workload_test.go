@@ -84,6 +84,7 @@ func (w *workload) putRecurring(length time.Duration) {
 		}
 		jobs, w.jobs[j.ID] = append(jobs, j), want
 	}
+	jobs = append(jobs, w.timingJobs(first, first.Add(length))...)
 	store := connect(w.t, w.home.backend)
 	defer store.Close()
 	putBackdated(w.t, store, jobs)

@@ -36,6 +36,7 @@ type Line struct {
 	Token   uint64       `json:"token,omitempty"`
 	Claimed time.Time    `json:"claimed,omitzero"`
 	After   core.Trigger `json:"after,omitzero"` // the upstream run
+	Nominal time.Time    `json:"nominal,omitzero"`
 }
 
 // A Writer appends to a log. It is safe for concurrent use.
