@@ -106,7 +106,7 @@ func (s *transition) trackRunEnds() {
 func (s *transition) earliestEnd(x *activeRun) time.Time {
 	o := s.outcome(x.run.Fire)
 	switch {
-	case o == nil || o.Token != x.run.Token || o.Kind == core.Lost && s.c.w.Weak:
+	case o == nil || o.Attempt != x.run.Attempt || o.Kind == core.Lost && s.c.w.Weak:
 		return time.Time{}
 	case o.Kind == core.Lost || x.cause != nil || x.ended.IsZero():
 		return x.began

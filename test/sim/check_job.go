@@ -313,6 +313,7 @@ func (s *transition) checkDecided() {
 	if s.new.Last.After(s.old.Last) && !from.IsZero() {
 		fires = s.plan.fires(&s.oldJob, from, s.new.Last)
 	}
+	fires = s.withoutNewlyExcluded(fires)
 	if s.plan.Rest > 0 || s.j.plan.Rest > 0 {
 		fires = append(fires, s.completionFires(fires)...)
 	} else if at := s.j.plan.At; s.new.Rev != s.old.Rev && at != s.plan.At && at == s.new.Last.UnixMilli() && find(s.new.Runs, s.new.Last) != nil && find(s.old.Runs, s.new.Last) == nil {
@@ -347,6 +348,18 @@ func (s *transition) checkDecided() {
 	if !kept {
 		s.checkRestart()
 	}
+}
+
+// withoutNewlyExcluded removes the overdue fire times of a union that the commit has excluded
+// instead of deciding them. The first one stays due. Any other schedule loses such fire times too,
+// but it has no part that could carry the commit past them.
+func (s *transition) withoutNewlyExcluded(fires []int64) []int64 {
+	allDecided := uint64(len(fires)) <= s.new.Counts.Fires-s.old.Counts.Fires
+	if s.plan.Parts == nil || allDecided || s.new.Rev == s.old.Rev || scheduleChanged(&s.oldJob, &s.j.job) {
+		return fires
+	}
+	first := fires[0]
+	return slices.DeleteFunc(fires, func(f int64) bool { return f != first && s.plan.dayOff(&s.j.job, time.UnixMilli(f)) })
 }
 
 // keptByPause reports whether a one-off job was paused before its only fire time was decided. That
