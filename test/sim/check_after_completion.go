@@ -178,10 +178,12 @@ func (c *checker) idleCompletionJob(states map[string]core.SimState) string {
 		if j.plan.Rest == 0 || !current || !j.mustContinue(&state) || j.plan.dayOff(&j.job, time.Now()) {
 			continue
 		}
-		if j.completion.started.Before(c.since) {
+		switch {
+		case !j.completion.started.Before(c.since):
+			c.tot.Survivors++
+		case len(state.Outbox) == 0: // otherwise a busy downstream job may hold it back; see nothingLeft
 			return id
 		}
-		c.tot.Survivors++
 	}
 	return ""
 }

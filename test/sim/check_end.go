@@ -108,6 +108,9 @@ func (c *checker) nothingLeft() {
 		if st := states[id]; len(st.Waiting) > 0 && len(st.Runs) == 0 {
 			c.w.fail("stuck", id, "the sessions %v still wait for their runs", st.Waiting)
 		}
+		if n := len(states[id].Outbox); n > 0 && c.w.Timing && len(states[id].Runs) == 0 && joinsIdle(states) {
+			c.w.fail("stuck", id, "%d outcomes have not reached the downstream jobs", n)
+		}
 		for _, r := range states[id].Runs {
 			since := j.queued[attempt{r.Fire.UnixMicro(), r.Attempt}]
 			if time.Since(since) > c.w.stuckAfter() {

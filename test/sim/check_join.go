@@ -130,6 +130,11 @@ func (s *transition) useSuccess(job string, r *core.SimRun) {
 	}
 }
 
+// joinsIdle reports whether no join has a run, so that each has room for deliveries.
+func joinsIdle(states map[string]core.SimState) bool {
+	return !slices.ContainsFunc(joinJobs(), func(id string) bool { return len(states[id].Runs) > 0 })
+}
+
 // release stops expecting a run for the successes so far.
 func (watch *joinWatch) release() {
 	for i := range watch.unused {
