@@ -36,7 +36,7 @@ type SimOutboxEntry struct {
 	ID      int64
 	Fire    time.Time
 	Kind    OutcomeKind
-	Partial bool // an every_pod job has not succeeded on all pods yet
+	AllPods bool // the run completes a success of an every_pod job on all pods
 	To      []string
 }
 
@@ -92,7 +92,7 @@ func SimDecode(b []byte) (SimState, error) {
 	}
 	if state.HasOutbox() {
 		for _, e := range state.Chain.Outbox {
-			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: OutcomeKind(e.Kind), Partial: e.Partial, To: e.To})
+			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: OutcomeKind(e.Kind), AllPods: e.AllPods, To: e.To})
 		}
 	}
 	for _, o := range state.Rollouts {

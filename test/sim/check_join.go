@@ -54,7 +54,8 @@ func (s *transition) trackDeliveries(to *jobWatch) {
 			continue
 		}
 		visible := time.Since(watch.defined) > 2*staleness // a stale read may not find a new job
-		owed := visible && e.Kind == core.Succeeded && !e.Partial
+		whole := e.AllPods || !s.j.everyPod
+		owed := visible && e.Kind == core.Succeeded && whole
 		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed})
 		if nominal.After(watch.newest) {
 			watch.newest = nominal
