@@ -297,6 +297,9 @@ func (s *stepper) unskip() {
 		s.rewindSkips()
 		s.state.Skips = nil
 		s.effects.Changed = true
+		if s.spec.AfterCompletion() && s.state.Cursor > s.env.Now { // a range outlasts its only skipped fire time
+			s.resetCursor(s.env.Now)
+		}
 	}
 }
 
