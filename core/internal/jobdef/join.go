@@ -28,7 +28,7 @@ func (c *jobValidator) join(job *Job) {
 	c.Between("requires_within", job.RequiresWithin, 0, validate.MaxDuration)
 	if len(job.Requires) == 0 {
 		if job.RequiresWithin != 0 {
-			c.Field("requires_within", "a time window is set, but the job requires no upstream jobs", "set requires as well")
+			c.Field("requires_within", "a time window is set, but the job requires no upstream jobs", "set requires as well, or remove requires_within")
 		}
 		return
 	}

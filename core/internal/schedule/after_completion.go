@@ -26,9 +26,12 @@ func (s Schedule) CompletionInterval() clock.Micros {
 	return clock.Micros(s.every) * clock.Millisecond
 }
 
-// parseAfterCompletion parses the words between "every" and "after completion".
+// parseAfterCompletion parses the words before "after completion".
 func parseAfterCompletion(words []string) Schedule {
-	s := parseEvery(words)
+	if words[0] != "every" {
+		return Schedule{}.withError(`"after completion" applies only to an interval`, `write "every 5m after completion"`)
+	}
+	s := parseEvery(words[1:])
 	if s.problem != "" {
 		return s
 	}

@@ -35,11 +35,11 @@ func parse(text string) Schedule {
 	if len(words) == 0 {
 		return Schedule{}
 	}
+	if interval, ok := strings.CutSuffix(strings.Join(words, " "), afterCompletionSuffix); ok {
+		return parseAfterCompletion(strings.Fields(interval))
+	}
 	switch rest := words[1:]; words[0] {
 	case "every":
-		if interval, ok := strings.CutSuffix(strings.Join(words, " "), afterCompletionSuffix); ok {
-			return parseAfterCompletion(strings.Fields(interval)[1:])
-		}
 		return parseEvery(rest)
 	case "at":
 		return parseAt(rest)

@@ -166,16 +166,17 @@ func TestInvalidCombinationsOfSchedules(t *testing.T) {
 		long = append(long, fmt.Sprintf("cron %s0 %d * * * UTC", strings.Repeat("1,", 220), hour))
 	}
 	for text, want := range map[string]string{
-		intervals(MaxUnionParts + 1):          "17 schedules are combined, and the limit is 16",
-		strings.Join(long, ";"):               "bytes, and the limit is 2000",
-		strings.Repeat("every 1m;", 1000):     "the text has 9000 bytes",
-		"every 1m;":                           "part 2: the schedule is empty",
-		";":                                   "the schedule is missing",
-		"every 1m; every 1m; cron 0 9 * * *":  "part 3: cron",
-		"every 1m; manual":                    `"manual" cannot be combined`,
-		"every 1m after completion; every 1h": `"after completion" cannot be combined`,
-		"every 1ms after completion":          "too short",
-		"every after completion":              "requires a duration",
+		intervals(MaxUnionParts + 1):                          "17 schedules are combined, and the limit is 16",
+		strings.Join(long, ";"):                               "bytes, and the limit is 2000",
+		strings.Repeat("every 1m;", 1000):                     "the text has 9000 bytes",
+		"every 1m;":                                           "part 2: the schedule is empty",
+		";":                                                   "the schedule is missing",
+		"every 1m; every 1m; cron 0 9 * * *":                  "part 3: cron",
+		"every 1m; manual":                                    `"manual" cannot be combined`,
+		"every 1m after completion; every 1h":                 `"after completion" cannot be combined`,
+		"cron 0 * * * * UTC after completion":                 "only to an interval",
+		"every 1ms after completion":                          "too short",
+		"every after completion":                              "requires a duration",
 		"every 1m from 2026-01-02T03:04:05Z after completion": `"from" cannot be combined`,
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
