@@ -80,12 +80,13 @@ type Job struct {
 	// runs once, instead of once for each of them. Each upstream job must name this job in its
 	// OnSuccess list, and this job's schedule must be [Manual].
 	//
-	// Only successes since this job's last trigger count, so [Scheduler.RunNow] restarts the wait.
+	// Each success counts once, and [Scheduler.RunNow] discards the successes so far.
 	// [JobStatus.Join] shows which jobs are missing.
 	//
 	// RequiresWithin is the maximum time between the upstream runs, and 0 means no limit. It applies
 	// to the times that the runs were for: [Run.Nominal] if that is set, and otherwise the fire time.
-	// A success that is too far before the newest one is dropped and recorded as a skipped run.
+	// A success is dropped, and recorded as a skipped run, once another required job has moved past
+	// that time without a success.
 	Requires       []string      `json:"requires,omitempty"`
 	RequiresWithin time.Duration `json:"requires_within,omitempty"`
 

@@ -195,6 +195,42 @@ func TestJoinWaitsForRoomInItsQueue(t *testing.T) {
 	})
 }
 
+// Each run of the slow job ends after the other job has succeeded twice more.
+func TestJoinPairsTheRunsOfASlowJob(t *testing.T) {
+	withPods(t, 2, slowJob("slow", 11*time.Second), func(t *testing.T, c *cluster) {
+		report := join("report", "fast", "slow")
+		report.RequiresWithin = 2 * time.Second
+		c.put(report)
+		for _, id := range report.Requires {
+			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Every(5 * time.Second), Overlap: core.OverlapAllow, MaxRuns: 8, OnSuccess: []string{"report"}})
+		}
+		time.Sleep(time.Minute)
+		c.wantDownstreamRuns("report", 8)
+		for i, run := range c.ran("report") {
+			if want := c.ran("fast")[i].Fire; !run.Nominal.Equal(want) {
+				t.Errorf("run %d is for %v, want %v", i, run.Nominal, want)
+			}
+		}
+	})
+}
+
+// A join holds 64 successes, so the first of 65 days is skipped.
+func TestJoinPairsConsecutiveBackfills(t *testing.T) {
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		report := join("report", strings.Repeat("x", 200), "stock")
+		report.RequiresWithin = time.Hour
+		c.put(report)
+		for _, id := range report.Requires {
+			c.backfillDays(manual(id, "report"), 65)
+			time.Sleep(20 * time.Second)
+		}
+		c.wantDownstreamRuns("report", 64)
+		if job := c.job("report"); job.Counts.SkippedMisfire == 0 || len(job.Join.Succeeded) != 0 {
+			t.Errorf("counts %+v, join %+v", job.Counts, job.Join)
+		}
+	})
+}
+
 func TestJoinCountsAnEveryPodJobOnce(t *testing.T) {
 	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
 		c.start(core.Options{Name: "slow"}, slowJob("flush", 10*time.Second))

@@ -7,7 +7,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A JoinStatus describes a job's wait for the upstream jobs in [Job.Requires].
+// A JoinStatus describes a job's wait for the upstream jobs in [Job.Requires]. It omits the
+// successes that are more than [Job.RequiresWithin] before the newest one, although a slow upstream
+// job can still complete their round.
 type JoinStatus struct {
 	Succeeded []UpstreamSuccess `json:"succeeded,omitempty"` // the latest unused success of each job, earliest Nominal first
 	Missing   []string          `json:"missing,omitempty"`   // the jobs without one, in the order of Job.Requires
@@ -26,8 +28,9 @@ func joinStatusOf(spec *jobdef.Spec, join step.Join) *JoinStatus {
 	if len(spec.Requires) == 0 {
 		return nil
 	}
-	status := &JoinStatus{Succeeded: convertAll(join, publicUpstreamSuccess)}
-	status.Missing = append(status.Missing, join.Missing(spec)...)
+	round := join.LatestRound(spec)
+	status := &JoinStatus{Succeeded: convertAll(round, publicUpstreamSuccess)}
+	status.Missing = append(status.Missing, round.Missing(spec)...)
 	return status
 }
 

@@ -106,14 +106,18 @@ func (s *transition) checkJoinedRuns() {
 		if r.Cause != core.CauseManual || podCopy || find(s.old.Runs, r.Fire) != nil {
 			continue
 		}
-		if slices.Contains(s.j.job.Requires, r.After) {
+		joined := slices.Contains(s.j.job.Requires, r.After)
+		if joined {
 			for _, job := range s.j.job.Requires {
 				s.useSuccess(job, r)
 			}
 		}
 		watch.release()
 		if !s.c.w.Weak {
-			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool { return u.delivered })
+			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool {
+				laterRound := joined && u.nominal.After(r.Nominal)
+				return u.delivered && !laterRound
+			})
 		}
 	}
 }

@@ -200,7 +200,7 @@ func (s *stepper) accept(delivery *Delivery) {
 		if r.ID <= s.state.Chain.Receipt(delivery.From) {
 			continue
 		}
-		if len(s.effects.Ended) >= storetype.MaxEntries {
+		if len(s.effects.Ended) >= storetype.MaxEntries-1 { // a run for a join can record two outcomes
 			return
 		}
 		if !s.acceptRun(delivery, r) {

@@ -6,64 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A job with required upstream jobs stores their successes instead of queueing a run for each one.
-// The write that accepts the last missing success also queues the run and clears the list (R45).
-
-// An UpstreamSuccess is a success of a required job that no run has used yet. The JSON names are
-// part of the stored format.
-type UpstreamSuccess struct {
-	Job      string       `json:"j"`
-	Fire     clock.Micros `json:"f"`
-	Nominal  clock.Micros `json:"n"` // the time that the run was for, to which the time window applies
-	Received clock.Micros `json:"at"`
-}
-
-// A Join holds the latest unused success of each required job, ordered by nominal time. It is
-// immutable.
-type Join []UpstreamSuccess
-
-// Missing returns the jobs that spec requires and that have no success in the join.
-func (j Join) Missing(spec *jobdef.Spec) []string {
-	return slices.DeleteFunc(slices.Clone(spec.Requires), j.has)
-}
-
-func (j Join) has(job string) bool {
-	return slices.ContainsFunc(j, func(s UpstreamSuccess) bool { return s.Job == job })
-}
-
-func (j Join) complete(spec *jobdef.Spec) bool { return len(j) > 0 && len(j.Missing(spec)) == 0 }
-
-// with returns the successes of j and success, ordered by nominal time.
-func (j Join) with(success UpstreamSuccess) Join {
-	all := append(slices.Clone(j), success)
-	slices.SortStableFunc(all, func(a, b UpstreamSuccess) int { return cmp.Compare(a.Nominal, b.Nominal) })
-	return all
-}
-
-// prune returns the latest success of each required job. It separates those that are too far before
-// the newest success for the time window.
-func (j Join) prune(spec *jobdef.Spec) (kept, expired Join) {
-	window := clock.FromDuration(spec.RequiresWithin)
-	for _, success := range slices.Backward(j) {
-		switch {
-		case !slices.Contains(spec.Requires, success.Job): // an edit has removed the job
-		case window != 0 && len(kept) > 0 && kept[0].Nominal-success.Nominal > window:
-			expired = append(expired, success)
-		case !kept.has(success.Job):
-			kept = append(kept, success)
-		}
-	}
-	slices.Reverse(kept)
-	return kept, expired
-}
+// The write that accepts the last missing success of a round also queues the run and removes that
+// round's successes (R45).
 
 // acceptRequired handles a run of the required job with the given ID. It returns false if the run
-// would complete the join while the job's queue is full, and so has to stay in the outbox.
+// would complete a round while the job's queue is full, and so has to stay in the outbox.
 func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstreamRun) bool {
 	if run.kind != Succeeded {
 		s.skipDownstream(run, SkippedMisfire, fmt.Sprintf("the job requires a success, but the outcome is %s", run.kind))
@@ -74,50 +25,73 @@ func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstream
 	}
 
 	nominal := min(run.nominalTime(), run.Origin.fire) // a backfill of the future must not make later successes too old
-	all := s.state.Join.with(UpstreamSuccess{Job: job, Fire: run.Origin.fire, Nominal: nominal, Received: s.env.Now})
-	kept, expired := all.prune(s.spec)
-	if kept.complete(s.spec) {
-		joined := *run
-		joined.nominal = kept[len(kept)-1].Nominal
-		if !s.queueDownstream(delivery, &joined) {
-			return false
-		}
-		kept = nil
+	success := UpstreamSuccess{Job: job, Fire: run.Origin.fire, Nominal: nominal, Received: s.env.Now}
+	all := s.state.Join.with(success)
+	if round := all.completeRound(s.spec); round != nil {
+		return s.queueRound(all, round, delivery, *run)
 	}
-	s.recordExpired(all, expired)
+
+	behind, kept := all.leftBehindBy(s.spec, success)
+	kept = kept.thin(s.spec, job)
+	if len(behind) > 0 {
+		s.recordUnpaired(all, behind)
+	} else if len(kept) > maxJoinSuccesses {
+		s.recordOverflow(kept)
+		kept = kept[1:]
+	}
 	s.state.Join = kept
 	return true
 }
 
-// syncJoin adapts the stored successes to an edited definition. If the edit has removed the last
-// missing job, the run is queued as soon as the queue has room.
+// syncJoin adapts the stored successes to an edited definition. If the edit has completed a round,
+// its run is queued as soon as the queue has room.
 func (s *stepper) syncJoin() {
 	if len(s.state.Join) == 0 {
 		return
 	}
-	kept, expired := s.state.Join.prune(s.spec)
-	s.recordExpired(s.state.Join, expired)
-	if kept.complete(s.spec) && s.queueDownstream(&Delivery{}, kept[len(kept)-1].run()) {
-		kept = nil
-	}
-	if len(kept) != len(s.state.Join) {
+	required, removed := s.state.Join.split(func(u UpstreamSuccess) bool { return slices.Contains(s.spec.Requires, u.Job) })
+	if len(removed) > 0 {
+		s.state.Join = required
 		s.effects.Changed = true
 	}
-	s.state.Join = kept
+	round := required.completeRound(s.spec)
+	if round != nil && s.queueRound(required, round, &Delivery{}, *round.newest().run()) {
+		s.effects.Changed = true
+	}
 }
 
-// recordExpired records one skipped run for the successes that have left the time window. Its
-// reason names the jobs that had no success close enough to the oldest of them.
-func (s *stepper) recordExpired(all, expired Join) {
-	if len(expired) == 0 {
+// queueRound queues the run for a complete round, and keeps only the later successes of all. It
+// returns false if the job's queue has no room.
+func (s *stepper) queueRound(all, round Join, delivery *Delivery, run downstreamRun) bool {
+	run.nominal = round.newest().Nominal
+	if !s.queueDownstream(delivery, &run) {
+		return false
+	}
+	later, earlier := all.split(func(u UpstreamSuccess) bool { return u.Nominal > run.nominal })
+	tooOld, _ := earlier.split(func(u UpstreamSuccess) bool { return run.nominal-u.Nominal > joinWindow(s.spec) })
+	s.recordUnpaired(all, tooOld)
+	s.state.Join = later
+	return true
+}
+
+// recordUnpaired records one skipped run for the successes that no run will use. Its reason names
+// the jobs that had no success close enough to the oldest of them.
+func (s *stepper) recordUnpaired(all, dropped Join) {
+	i := slices.IndexFunc(dropped, func(u UpstreamSuccess) bool { return !all.superseded(s.spec, u) })
+	if i < 0 {
 		return
 	}
-	oldest := expired[len(expired)-1]
-	window := clock.FromDuration(s.spec.RequiresWithin)
-	near := slices.DeleteFunc(slices.Clone(all), func(other UpstreamSuccess) bool { return other.Nominal-oldest.Nominal > window })
-	missing := cmp.Or(strings.Join(near.Missing(s.spec), ", "), "the other required jobs")
+	missing := cmp.Or(strings.Join(all.near(s.spec, dropped[i]).Missing(s.spec), ", "), "all other required jobs")
 	reason := fmt.Sprintf("no success of %s within %s of this run", missing, timetext.Short(s.spec.RequiresWithin))
-	s.skipDownstream(oldest.run(), SkippedMisfire, reason)
+	s.skipDownstream(dropped[i].run(), SkippedMisfire, reason)
+}
+
+// recordOverflow records a skipped run for the oldest success of a join that has become too long.
+// Refusing the newest success instead would let one broken upstream job stop the others.
+func (s *stepper) recordOverflow(all Join) {
+	missing := cmp.Or(strings.Join(all.near(s.spec, all[0]).Missing(s.spec), ", "), "the other required jobs")
+	reason := fmt.Sprintf("still waiting for %s after %d later successes", missing, maxJoinSuccesses)
+	s.skipDownstream(all[0].run(), SkippedMisfire, reason)
 }
 
 // run returns the downstream run that the success would have triggered without a join.

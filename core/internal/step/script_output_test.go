@@ -34,7 +34,7 @@ func (sc *script) decisions(before *State, ef *Effects, now clock.Micros) {
 		fmt.Fprintln(&sc.out, "replace with a marker")
 	}
 	if len(sc.st.Join) > 0 && !slices.Equal(before.Join, sc.st.Join) {
-		fmt.Fprintf(&sc.out, "join waits for %s\n", strings.Join(sc.st.Join.Missing(sc.spec), ", "))
+		fmt.Fprintf(&sc.out, "join waits for %s\n", strings.Join(sc.st.Join.LatestRound(sc.spec).Missing(sc.spec), ", "))
 	}
 	reported := 0
 	for i := range sc.st.Runs {

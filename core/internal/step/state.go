@@ -57,7 +57,7 @@ type State struct {
 
 	Checkpoint *Checkpoint `json:"cp,omitempty"` // nil unless a handler has saved a checkpoint; immutable
 	Chain      *ChainState `json:"fo,omitempty"` // nil unless the job has upstream or downstream jobs
-	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs, at most jobdef.MaxRequiredJobs
+	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs, at most maxJoinSuccesses
 	Transit    *Transit    `json:"mv,omitempty"` // nil except around a migration or a restore
 
 	// The following fields have no JSON keys of their own. They are stored together under the "ext"
