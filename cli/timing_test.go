@@ -31,6 +31,11 @@ func TestUnionCommands(t *testing.T) {
 		f.run(0, "job update a --tz Asia/Seoul", "cron 0 9 * * * Asia/Seoul; every 12h; cron 0 13 * * * Asia/Seoul")
 		f.runArgs(0, []string{"job", "update", "a", "--cron", "0 1 * * *", "--cron", "0 2 * * * UTC"}, "cron 0 1 * * * Asia/Seoul; cron 0 2 * * * UTC")
 		f.run(2, "job update a --tz Europe/Paris", "uses several time zones")
+		for _, command := range []string{
+			"job get a", "job update a --timeout 1m --dry-run", "job backfill a --from 1999-12-30T00:00:00Z --to 1999-12-31T00:00:00Z --dry-run",
+		} {
+			f.run(0, command, "01:00:00 KST", "02:00:00 UTC")
+		}
 	})
 }
 
@@ -44,7 +49,7 @@ func TestAfterCompletionCommands(t *testing.T) {
 		f.run(0, "job skip poll --until 2000-01-01T05:00:00Z", "any fire time up to 2000-01-01T05:00:00Z; next after the current run ends")
 		<-time.After(15 * time.Second)
 		f.run(0, "job get poll", "2000-01-01T05:00:00.001Z", "1h after each run ends")
-		f.run(0, "job unskip poll", "next 2000-01-01T01:00:1")
+		f.run(0, "job unskip poll", "2000-01-01T01:00:1", " to 2000-01-01T05:00:00Z")
 		f.run(0, "job get poll -o json", `"utc": "2000-01-01T01:00:1`)
 		f.run(0, "job update poll --timeout 1m --dry-run", "2000-01-01T01:00:1", "!no further fire times")
 		f.run(2, "job backfill poll --from -2h --to -1h --yes", "no fixed fire times", "belfry job run poll")

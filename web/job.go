@@ -89,21 +89,16 @@ func (q *request) job() (any, error) {
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
 		Ahead: aheadOf(&j, x.now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
-		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: awaitsCompletion(&j),
+		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j),
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)
 		return a, nil
 	}
-	if a.Unlinked, err = q.unlinked(&j.Job, a.Upstream); err != nil {
-		return nil, err
-	}
-	if j.Join != nil && x.census != nil { // the snapshot may hold neither the join nor its upstream jobs
-		judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf}
-		if judge.Required, err = explain.ReadRequiredJobs(q.Context(), q.api.s, []core.JobStatus{j}, len(j.Requires)); err != nil {
+	if len(j.Requires) > 0 {
+		if err := q.addRequiredJobs(a, &j, x); err != nil {
 			return nil, err
 		}
-		a.Health = judge.Health(&j)
 	}
 	if j.Group != "" {
 		group, err := q.api.s.Group(q.Context(), j.Group)
@@ -138,7 +133,7 @@ func aheadOf(j *core.JobStatus, now time.Time) []explain.FireTime {
 	if j.Paused != nil {
 		from = j.Paused.Until.Add(-time.Millisecond)
 	}
-	return formatFireTimes(&j.Job, knownFireTimes(j, from), shownAhead)
+	return explain.FormatFireTimes(&j.Job, knownFireTimes(j, from), shownAhead)
 }
 
 // etag returns the ETag of a job definition or a calendar. Runs and outcomes do not affect a job's

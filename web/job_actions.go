@@ -197,8 +197,8 @@ func (a *backfillResponse) preview(ctx context.Context, j *core.JobStatus, in *b
 		}
 	}
 	a.Usually = explain.Usually(j.Recent)
-	a.First = formatFireTimes(&j.Job, slices.Values(first), len(first))
-	a.Last = formatFireTimes(&j.Job, slices.Values(last), len(last))
+	a.First = explain.FormatFireTimes(&j.Job, slices.Values(first), len(first))
+	a.Last = explain.FormatFireTimes(&j.Job, slices.Values(last), len(last))
 }
 
 // A backfillEnd lists the unfinished parts of the backfills that were ended.

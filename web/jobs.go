@@ -99,7 +99,7 @@ func rowOf(j *core.JobStatus, l *explain.Health) jobRow {
 		ID: j.ID, Schedule: j.Schedule.String(), Words: wordsOf(j),
 		Handler: cmp.Or(j.Handler, j.ID), Queue: cmp.Or(j.Queue, core.DefaultQueue),
 		Labels: j.Labels, Health: *l, Recent: make([]outcomeSummary, len(j.Recent)), Pending: len(j.Pending), Next: j.Next, Paused: j.Paused,
-		Join: j.Join, AwaitsCompletion: awaitsCompletion(j),
+		Join: j.Join, AwaitsCompletion: explain.AwaitsCompletion(j),
 	}
 	if r.Labels == nil {
 		r.Labels = map[string]string{}
@@ -117,7 +117,7 @@ func wordsOf(j *core.JobStatus) string {
 		return j.Schedule.String()
 	}
 	if len(j.Requires) > 0 {
-		return joinWords(&j.Job)
+		return explain.JoinWords(&j.Job)
 	}
 	return j.Schedule.For(j.ID).Words()
 }

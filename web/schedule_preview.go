@@ -3,7 +3,6 @@ package web
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -44,7 +43,7 @@ func (q *request) preview() (any, error) {
 			return nil, err
 		}
 	}
-	stored, err := readUnion(text, zone)
+	stored, err := readSchedule(text, zone)
 	if err != nil {
 		return nil, err
 	}
@@ -65,40 +64,24 @@ func (q *request) preview() (any, error) {
 			return nil, err
 		}
 	}
-	if q.query.Get("from") == "" && len(s.Parts()) == 1 {
+	if q.query.Get("from") == "" {
 		from = explain.PreviewFrom(s, from)
 	}
-	fires := formatFireTimes(&job, job.Schedule.After(from.Add(-time.Microsecond)), shownAhead)
+	fires := explain.FormatFireTimes(&job, job.Schedule.After(from.Add(-time.Microsecond)), shownAhead)
 	return &previewResponse{
 		Schedule: stored.String(), Words: s.Words(), Caution: stored.Caution(), Zone: zoneOf(s),
 		Fires: fires, Off: excludedAmong(&job, calendars, from, fires), AfterCompletion: afterCompletion(s),
 	}, nil
 }
 
-// readUnion parses one schedule, or several that are separated by semicolons. The zone applies to
-// each cron expression that has none.
-func readUnion(text, zone string) (core.Schedule, error) {
-	texts := strings.Split(text, ";")
-	parts := make([]core.Schedule, len(texts))
-	for i := range texts {
-		var err error
-		if parts[i], _, err = explain.ReadSchedule(strings.TrimSpace(texts[i]), zone, false); err == nil {
-			continue
-		}
-		wrong, ok := errors.AsType[*core.FieldError](err)
-		if !ok {
-			return core.Schedule{}, err
-		}
-		if wrong.Field == "EXPR" {
-			wrong.Field = "schedule"
-			wrong.Remedy = `use a schedule such as "every 5m", "0 9 * * MON-FRI" or "at 2026-01-02T03:04:05Z"`
-		}
-		if len(texts) > 1 {
-			wrong.Problem = fmt.Sprintf("part %d: %s", i+1, wrong.Problem)
-		}
-		return core.Schedule{}, wrong
+// readSchedule is [explain.ReadSchedule] with errors that refer to the form's field.
+func readSchedule(text, zone string) (core.Schedule, error) {
+	s, _, err := explain.ReadSchedule(text, zone, false)
+	if wrong, ok := errors.AsType[*core.FieldError](err); ok && wrong.Field == "EXPR" {
+		wrong.Field = "schedule"
+		wrong.Remedy = `use a schedule such as "every 5m", "0 9 * * MON-FRI" or "at 2026-01-02T03:04:05Z"`
 	}
-	return core.Union(parts...), nil
+	return s, err
 }
 
 // namesIn splits a comma-separated list and drops empty items.

@@ -88,7 +88,7 @@ func (e *excludedDay) addPart(j *core.Job, part core.Schedule, p period) {
 		if !day.has(t) {
 			return
 		}
-		if isUnion && firesAt(whole, t) { // another part fires then, on a different date in its zone
+		if isUnion && explain.FiresAt(whole, t) { // another part fires then, on a different date in its zone
 			continue
 		}
 		e.add(t, zone, day)

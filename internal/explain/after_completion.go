@@ -10,15 +10,16 @@ import (
 
 func afterCompletion(job *core.Job) bool { return job.Schedule.CompletionInterval() > 0 }
 
-// awaitsCompletion reports whether the job's next fire time is unknown until its active run ends.
-func awaitsCompletion(j *core.JobStatus) bool {
-	return afterCompletion(&j.Job) && j.Next.IsZero() && len(j.Pending) > 0 && !j.Finished && j.Paused == nil && !j.Deleted
+// AwaitsCompletion reports whether the job's next fire time is unknown until its active run ends.
+func AwaitsCompletion(j *core.JobStatus) bool {
+	enabled := j.Problem == "" && j.Paused == nil && !j.Finished && !j.Deleted
+	return enabled && afterCompletion(&j.Job) && j.Next.IsZero()
 }
 
 // EarliestNext returns the job's next fire time. If that time depends on the end of an active run,
 // it assumes that the run ends now. It returns the zero time if the job has no next fire time.
 func EarliestNext(j *core.JobStatus, now time.Time) time.Time {
-	if awaitsCompletion(j) {
+	if AwaitsCompletion(j) {
 		return now.Add(j.Schedule.CompletionInterval())
 	}
 	return j.Next
@@ -87,7 +88,7 @@ func (f *Facts) activityAt() string {
 // explainInterval adds the next fire time of an "after completion" schedule.
 func (f *Facts) explainInterval(e *Explanation) {
 	switch {
-	case awaitsCompletion(&f.job):
+	case AwaitsCompletion(&f.job):
 		e.add("next", "%s after the active run ends", timetext.Short(f.job.Schedule.CompletionInterval()))
 	case afterCompletion(&f.job.Job) && !f.job.Next.IsZero() && !f.job.Next.Equal(f.fire):
 		e.add("next", "%s; later fire times depend on when that run ends", Instant(f.job.Next))

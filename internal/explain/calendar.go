@@ -36,7 +36,7 @@ func DayOff(calendars []core.Calendar, job *core.Job, at time.Time) string {
 	for i, part := range parts {
 		text := excludedDate(calendars, job, at.In(part.Location()))
 		plain, err := core.ParseSchedule(part.String()) // the text form omits the excluded dates
-		if text != "" && err == nil && firesAt(plain.For(job.ID), Together(job, at)) {
+		if text != "" && err == nil && FiresAt(plain.For(job.ID), Together(job, at)) {
 			return fmt.Sprintf("part %d (%s) matches this time, but in %s, %s", i+1, part, part.Location(), text)
 		}
 	}

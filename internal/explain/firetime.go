@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
@@ -20,14 +21,17 @@ func NewFireTime(t time.Time, zone *time.Location) FireTime {
 	return FireTime{t, t.In(zone).Format("Mon 2006-01-02 15:04:05.999 MST"), clockChange(t.In(zone))}
 }
 
-// FirstTimes formats the first n of times. The result is never nil.
-func FirstTimes(times iter.Seq[time.Time], n int, zone *time.Location) []FireTime {
+// FormatFireTime formats a fire time of the job in the time zone of the cron schedule that causes it.
+func FormatFireTime(job *core.Job, t time.Time) FireTime { return NewFireTime(t, ZoneAt(job, t)) }
+
+// FormatFireTimes applies [FormatFireTime] to the first n of times. The result is never nil.
+func FormatFireTimes(job *core.Job, times iter.Seq[time.Time], n int) []FireTime {
 	list := []FireTime{}
 	for t := range times {
 		if len(list) == n {
 			break
 		}
-		list = append(list, NewFireTime(t, zone))
+		list = append(list, FormatFireTime(job, t))
 	}
 	return list
 }

@@ -25,6 +25,19 @@ type JoinWait struct {
 	windowMissed bool      // the window has ended, and a missing job is not running
 }
 
+// JoinWords describes when a job with required jobs runs, for example "after orders and customers
+// have succeeded within 6h of each other".
+func JoinWords(job *core.Job) string {
+	if len(job.Requires) == 1 {
+		return "after " + job.Requires[0] + " has succeeded"
+	}
+	words := "after " + listWords(job.Requires) + " have succeeded"
+	if job.RequiresWithin != 0 {
+		words += " within " + timetext.Short(job.RequiresWithin) + " of each other"
+	}
+	return words
+}
+
 // Join describes the wait of j. It returns nil if j waits for no upstream job.
 func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	if j.Join == nil || len(j.Join.Missing) == 0 || j.Deleted || j.Problem != "" {

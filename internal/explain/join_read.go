@@ -39,7 +39,7 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 		}
 		delete(unread, id)
 		limit--
-		if err := required.read(ctx, s, id); err != nil {
+		if err := required.Read(ctx, s, id); err != nil {
 			return nil, err
 		}
 	}
@@ -57,7 +57,8 @@ func missingUpstreamIDs(jobs []core.JobStatus) []string {
 	return ids
 }
 
-func (r RequiredJobs) read(ctx context.Context, s JobReader, id string) error {
+// Read adds the job with the given ID to r, unless its state is unknown.
+func (r RequiredJobs) Read(ctx context.Context, s JobReader, id string) error {
 	job, err := s.Job(ctx, id)
 	switch {
 	case errors.Is(err, core.ErrForbidden), errors.Is(err, core.ErrMigrated): // the state is unknown

@@ -68,6 +68,14 @@ func TestJoinHealth(t *testing.T) {
 			b.OnSuccess = nil
 			b.Source = &core.Source{Name: "jobs.yaml"}
 		}, "has no on_success link", "add report to on_success of b in jobs.yaml"},
+		{"deleted during a run", func(_, b *core.JobStatus) {
+			b.Deleted = true
+			b.Pending = running
+		}, "b (does not exist)", "create b with --on-success report"},
+		{"unreadable", func(_, b *core.JobStatus) {
+			b.OnSuccess = nil
+			b.Problem = "secret"
+		}, "waiting for b", ""},
 		{"linked by on_end", func(_, b *core.JobStatus) {
 			b.OnEnd = b.OnSuccess
 			b.OnSuccess = nil

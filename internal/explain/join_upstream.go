@@ -2,7 +2,6 @@ package explain
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -21,12 +20,12 @@ type missingJob struct {
 // missingJob explains why the join has no success of the job with the given ID.
 func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
 	upstream, known := x.Required[id]
+	broken := x.Required.BrokenLink(join.ID, id)
 	switch {
 	case !known:
 		return missingJob{id: id, state: "outside your scope, or in another store", unknown: true}
 	case upstream == nil:
-		remedy := "create " + id + " with --on-success " + ShellQuote(join.ID) + ", or remove it from requires"
-		return missingJob{id: id, state: "does not exist", remedy: remedy}
+		return missingJob{id: id, state: broken.State, remedy: broken.Remedy}
 	case upstream.Problem != "":
 		return missingJob{id: id, state: "unreadable on this machine", unknown: true}
 	}
@@ -37,9 +36,9 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
 	case !failing && upstream.Downstream != nil && upstream.Downstream.Runs[join.ID] > 0:
 		m.state = "succeeded, but the success is still in its outbox"
 		m.active = true
-	case !slices.Contains(upstream.OnSuccess, join.ID) && !slices.Contains(upstream.OnEnd, join.ID):
-		m.state = "has no on_success link to " + join.ID
-		m.remedy = linkRemedy(upstream, join.ID)
+	case broken != nil:
+		m.state = broken.State
+		m.remedy = broken.Remedy
 	case upstream.Paused != nil && !m.active:
 		m.state = "paused"
 		if until := upstream.Paused.Until; !until.IsZero() {
@@ -78,17 +77,4 @@ func (x *Judge) nextChance(upstream *core.JobStatus) string {
 		return "overdue since " + UTC(upstream.Next)
 	}
 	return "next fire time " + UTC(upstream.Next)
-}
-
-// linkRemedy explains how to add a job to the on_success list of upstream. The command repeats the
-// existing links, because the flag replaces the list.
-func linkRemedy(upstream *core.JobStatus, id string) string {
-	if source := upstream.Source; source != nil && source.Left.IsZero() {
-		return "add " + id + " to on_success of " + upstream.ID + " in " + source.Name
-	}
-	words := []string{"run belfry job update", ShellQuote(upstream.ID)}
-	for _, link := range slices.Concat(upstream.OnSuccess, []string{id}) {
-		words = append(words, "--on-success", ShellQuote(link))
-	}
-	return strings.Join(words, " ")
 }

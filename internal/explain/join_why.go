@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // readJoin reads the upstream jobs that the job is waiting for, if any.
@@ -49,15 +48,6 @@ func (f *Facts) findJoinedRun() {
 	}
 }
 
-// joinRule describes when a join runs.
-func joinRule(job *core.Job) string {
-	text := "a new success of " + listWords(job.Requires) + " for each run"
-	if job.RequiresWithin > 0 {
-		text += ", within a time window of " + timetext.Short(job.RequiresWithin)
-	}
-	return text
-}
-
 // joinVerdict returns the verdict for a join that has no run to explain.
 func (f *Facts) joinVerdict() string {
 	if f.join != nil && f.join.Blocked {
@@ -71,7 +61,7 @@ func (f *Facts) explainJoin(e *Explanation) {
 	if f.job.Join == nil || f.job.Deleted {
 		return
 	}
-	e.add("requires", "%s", joinRule(&f.job.Job))
+	e.add("requires", "the job runs %s; each run needs new successes", JoinWords(&f.job.Job))
 	for _, success := range f.job.Join.Succeeded {
 		e.add("received", "%s succeeded; received at %s", success.Trigger, UTC(success.Received))
 	}

@@ -20,7 +20,7 @@ func matchText(job *core.Job, fire time.Time) string {
 
 	var matching []string
 	for i, part := range parts {
-		if firesAt(part.For(job.ID), fire) {
+		if FiresAt(part.For(job.ID), fire) {
 			matching = append(matching, fmt.Sprintf("part %d (%s)", i+1, part))
 		}
 	}
@@ -40,5 +40,3 @@ func mismatchText(job *core.Job) string {
 	}
 	return job.Schedule.String() + " does not match this time"
 }
-
-func firesAt(s core.Schedule, t time.Time) bool { return s.Next(t.Add(-time.Millisecond)).Equal(t) }

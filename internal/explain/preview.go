@@ -2,7 +2,6 @@ package explain
 
 import (
 	"iter"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -15,7 +14,7 @@ const lateOneOff = time.Minute
 // PreviewFrom returns the earliest fire time that a job with schedule s can have if it is stored at
 // now.
 func PreviewFrom(s core.Schedule, now time.Time) time.Time {
-	if len(s.Parts()) == 1 && strings.HasPrefix(s.String(), "at ") {
+	if _, once := OneOff(s); once {
 		return now.Add(-lateOneOff)
 	}
 	return now

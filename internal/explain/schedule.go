@@ -13,9 +13,9 @@ import (
 // ReadSchedule parses a schedule typed by a user. It accepts the text form of [core.Schedule], a
 // bare duration or a bare cron expression. Each part of a union can have any of these formats.
 //
-// A cron expression without a time zone uses zone, and zoneless is then true. If given is true, the
-// user specified zone explicitly, so it is also passed to [core.Cron] for a bare expression that
-// has its own zone.
+// A cron expression or a time that lacks a time zone uses zone, and zoneless is then true. If given
+// is true, the user specified zone explicitly, so it is also passed to [core.Cron] for a single bare
+// expression that has its own zone.
 func ReadSchedule(text, zone string, given bool) (schedule core.Schedule, zoneless bool, err error) { //nolint:revive // given mirrors a command-line flag
 	if strings.Contains(text, ";") {
 		return readUnion(text, zone)
@@ -23,8 +23,9 @@ func ReadSchedule(text, zone string, given bool) (schedule core.Schedule, zonele
 	kind, expr, _ := strings.Cut(strings.TrimSpace(text), " ")
 	_, own := timetext.CutZone(expr)
 	if kind == "every" || kind == "at" || kind == "manual" || kind == "cron" && own != "" {
+		text, zoneless = WithDefaultZone(text, zone)
 		schedule, err = core.ParseSchedule(text)
-		return schedule, false, err
+		return schedule, zoneless, err
 	}
 	if kind != "cron" {
 		expr = text
@@ -64,4 +65,27 @@ func readUnion(text, zone string) (union core.Schedule, zoneless bool, err error
 		zoneless = zoneless || partZoneless
 	}
 	return core.Union(parts...), zoneless, nil
+}
+
+// WithDefaultZone appends zone to each part of text that is incomplete without a time zone, and
+// reports whether there was such a part. text has the syntax of [core.ParseSchedule].
+func WithDefaultZone(text, zone string) (completed string, zoneless bool) {
+	parts := strings.Split(text, ";")
+	for i, part := range parts {
+		if lacksZone(part) {
+			parts[i] = part + " " + zone
+			zoneless = true
+		}
+	}
+	return strings.Join(parts, ";"), zoneless
+}
+
+func lacksZone(part string) bool {
+	if expr, isCron := strings.CutPrefix(strings.TrimSpace(part), "cron "); isCron {
+		_, own := timetext.CutZone(expr)
+		return own == ""
+	}
+	_, without := core.ParseSchedule(part)
+	_, with := core.ParseSchedule(part + " UTC")
+	return without != nil && with == nil
 }

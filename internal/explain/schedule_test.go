@@ -16,6 +16,8 @@ func TestReadUnion(t *testing.T) {
 	}{
 		{"cron 0 9 * * * Asia/Seoul; every 1h", "cron 0 9 * * * Asia/Seoul; every 1h", false},
 		{"every 1h; cron 0 9 * * *", "every 1h; cron 0 9 * * * Europe/Paris", true},
+		{"at 2100-01-01 12:00; every 1h", "at 2100-01-01T11:00:00Z; every 1h", true},
+		{"0 9 * * *; 0 10 * * *", "cron 0 9 * * * Europe/Paris; cron 0 10 * * * Europe/Paris", true},
 		{"0 9 * * * Asia/Seoul;90s", "cron 0 9 * * * Asia/Seoul; every 1m30s", false},
 	} {
 		s, zoneless, err := ReadSchedule(c.text, "Europe/Paris", false)
@@ -69,9 +71,17 @@ func TestHealthAfterCompletion(t *testing.T) {
 func TestUndoneSkipAfterCompletion(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	poll := core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
+	poll := core.JobStatus{Job: core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}}
 	skip := core.Skip{From: now.Add(-time.Hour), Through: now.Add(time.Hour)}
 	if first, last := RestoredFireTimes(&poll, skip, now); !first.Equal(now) || !last.Equal(skip.Through) {
+		t.Errorf("during a run: restored %v to %v", first, last)
+	}
+	poll.Next = now.Add(time.Minute)
+	if first, last := RestoredFireTimes(&poll, skip, now); !first.Equal(poll.Next) || !last.Equal(skip.Through) {
 		t.Errorf("restored %v to %v", first, last)
+	}
+	poll.Next = now.Add(2 * time.Hour)
+	if first, _ := RestoredFireTimes(&poll, skip, now); !first.IsZero() {
+		t.Errorf("restored %v, although the next fire time is after the skip", first)
 	}
 }

@@ -57,14 +57,15 @@ func trimAfter(j *core.Job, o *core.Outcome, t time.Time) bool {
 
 // RestoredFireTimes returns the first and the last fire time that job j regains if skip is undone at
 // the time now. Both are zero if the skip covers no future fire time. For an "after completion"
-// schedule, it returns the rest of the skipped period instead.
-func RestoredFireTimes(j *core.Job, skip core.Skip, now time.Time) (first, last time.Time) {
-	if afterCompletion(j) && skip.Through.After(now) {
-		return Later(now, skip.From), skip.Through
+// schedule, it returns the rest of the skipped period, from j.Next on if that time is known. j must
+// therefore be the status after the skip was undone.
+func RestoredFireTimes(j *core.JobStatus, skip core.Skip, now time.Time) (first, last time.Time) {
+	if start := Later(Later(now, j.Next), skip.From); afterCompletion(&j.Job) && !start.After(skip.Through) {
+		return start, skip.Through
 	}
-	first = nextFire(j, Later(now, skip.From.Add(-time.Microsecond)))
+	first = nextFire(&j.Job, Later(now, skip.From.Add(-time.Microsecond)))
 	if first.IsZero() || first.After(skip.Through) {
 		return time.Time{}, time.Time{}
 	}
-	return first, previousFire(j, skip.Through.Add(time.Microsecond))
+	return first, previousFire(&j.Job, skip.Through.Add(time.Microsecond))
 }

@@ -34,6 +34,7 @@ func TestFormEditsUnionIntervalAndJoin(t *testing.T) {
 	v.saveAs(`"cron 0 8 29 2 * Europe/Paris; cron 0 7 29 2 * Asia/Seoul"`)
 
 	v.do("an interval", edit, click("[data-do=removeSchedule]"), wait(`document.getElementById("f-zone").value === "Asia/Seoul"`),
+		typeIn("#f-schedule", "at 2100-01-01 12:00"), see("at 2100-01-01T03:00:00Z"), wait(`!!document.getElementById("f-zone")`),
 		typeIn("#f-schedule", "every 5h"), typeIn("#f-interval", "completion"), see("A new job runs immediately"))
 	v.saveAs(`"every 5h after completion"`)
 	v.do("it runs", see("The next run is scheduled when the current run ends"), navigate(v.base+"#/jobs"), see("after this run"))
@@ -58,7 +59,8 @@ func TestJoinShowsTheMissingJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.do("the job's page", desktop(), navigate(v.base+"#/jobs/report"),
-		see("orders succeeded at"), see(longJob+" missing"), see("has no on_success link"))
+		see("orders succeeded at"), see(longJob+" missing"), see("Explanation"), see("each run needs new successes"),
+		wait(`document.body.innerText.split("does not exist").length === 2`), see("--on-success report"))
 	v.fitsPhones("join")
 	v.do("the list", navigate(v.base+"#/jobs"), wait(`document.querySelector("[data-k=report] .what")?.textContent.includes("`+longJob+`")`))
 	v.checkScriptErrors()

@@ -171,7 +171,7 @@ function explain(d, fire, runs) {
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
 		o && o.kind !== 'succeeded' && o.job === d.id && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
 		note && h('p.late', note),
-		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
+		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
 }
 
 // Labels for the fields of the job's definition.

@@ -63,13 +63,12 @@ function render(d, _, query) {
 
 function row(j) {
 	const l = j.health, top = Math.max(...j.recent.map(o => o.ms), 1), runs = l.state === 'running';
-	const words = j.join?.missing && !runs ? 'waiting for ' + j.join.missing.join(', ') : j.words;
 	// Job names such as sync-5m must not be formatted as durations.
-	const said = times(words, !!j.join);
+	const said = times(j.words, !!j.join);
 	return h('li', { 'data-k': j.id },
 		h('input', { type: 'checkbox', 'data-do': 'choose', 'data-id': j.id, checked: chosen.has(j.id), 'aria-label': 'Select ' + j.id }),
 		h('a.row.job', { href: link(j.id), 'data-id': j.id, 'data-paused': !!j.paused, title: j.id }, named(j.id)),
-		h('span.what.' + tone(runs ? 'ok' : l.state), { title: l.problem || words }, l.problem || runs || j.paused ? [mark(l.state, !runs), l.problem || (j.paused ? 'paused' : said)] : said),
+		h('span.what.' + tone(runs ? 'ok' : l.state), { title: l.problem || j.words }, l.problem || runs || j.paused ? [mark(l.state, !runs), l.problem || (j.paused ? 'paused' : said)] : said),
 		h('span.spark', { role: 'img', 'aria-label': 'Latest runs: ' + (j.recent.map(o => word(kindOf(o))).join(', ') || 'none') },
 			j.recent.slice(0, 12).reverse().map(o => h('i.' + tone(kindOf(o)), { '--v': Math.sqrt(o.ms / top).toFixed(2), title: `${at(o.fire)} ${word(kindOf(o))}, ${span(o.ms)}` }))),
 		h('span.next', j.paused ? (j.paused.until ? ['until ', at(j.paused.until)] : 'paused') : j.next ? l.state !== 'overdue' && Date.parse(j.next) < now() + 1e3 ? 'now' : rel(j.next) : j.awaits_completion ? 'after this run' : j.schedule === 'manual' ? '–' : 'finished'),

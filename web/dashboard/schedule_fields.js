@@ -31,8 +31,9 @@ export const parse = schedule => schedule.split('; ').map(text => {
 export const addPart = form => setParts(form, [...partsOf(form), { text: '', zone: form.zone || here }]);
 export const removePart = (form, index) => setParts(form, partsOf(form).filter(part => part.index !== index));
 
-// needsZone reports whether a text may contain a cron expression.
-export const needsZone = text => text.split(';').some(part => !/^\s*(every|at|manual)\b/.test(part));
+// needsZone reports whether a text may contain a cron expression, or has a time without a zone.
+const localTime = /\b(at|from)\s+\d{4}-\d\d-\d\d([T ]+[\d:.]+)?\s*$/;
+export const needsZone = text => text.split(';').some(part => !/^\s*(every|at|manual)\b/.test(part) || localTime.test(part));
 
 // The interval field has no stored value. It adds or removes the suffix "after completion".
 export const intervalField = ['interval', 'Count the interval', { fixed: 'between fire times (fixed rate)', completion: 'from the end of the previous run (fixed delay)' }, ''];

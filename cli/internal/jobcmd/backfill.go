@@ -125,7 +125,7 @@ func (b *backfill) preview(ctx context.Context, s client.Client) error {
 			return cmdutil.Usagef("--to: the range that starts at %s is too long: it contains more than %d fire times; use a shorter range", explain.UTC(b.From), maxBackfill)
 		}
 		if len(b.First) < backfillFirst {
-			b.First = append(b.First, explain.NewFireTime(t, status.Schedule.Location()))
+			b.First = append(b.First, explain.FormatFireTime(&status.Job, t))
 			continue
 		}
 		if last = append(last, t); len(last) > backfillLast {
@@ -133,7 +133,7 @@ func (b *backfill) preview(ctx context.Context, s client.Client) error {
 		}
 	}
 	for _, t := range last {
-		b.Last = append(b.Last, explain.NewFireTime(t, status.Schedule.Location()))
+		b.Last = append(b.Last, explain.FormatFireTime(&status.Job, t))
 	}
 	if b.Count == 0 {
 		return cmdutil.Usagef("job %s has no fire times between %s and %s, so there is nothing to backfill (the job's schedule is %s)", b.Job, explain.UTC(b.From), explain.UTC(b.To), status.Schedule)
@@ -147,7 +147,7 @@ func requireFixedFireTimes(job *core.Job) error {
 	case job.Schedule.CompletionInterval() != 0:
 		return cmdutil.Usagef("job %s has no fixed fire times to backfill, because its schedule is %q; use \"belfry job run %s\" instead", job.ID, job.Schedule, output.ShellWord(job.ID))
 	case len(job.Requires) > 0:
-		return cmdutil.Usagef("job %s has no fire times to backfill, because it runs %s; backfill those jobs instead, one fire time at a time", job.ID, jobtext.JoinCondition(job))
+		return cmdutil.Usagef("job %s has no fire times to backfill, because it runs %s; backfill those jobs instead, one fire time at a time", job.ID, explain.JoinWords(job))
 	}
 	return nil
 }

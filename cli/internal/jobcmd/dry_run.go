@@ -20,7 +20,7 @@ const dryTimes = 5
 // printDryRun prints the fields that would change and the job's next fire times.
 func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Job) error {
 	from := time.Now()
-	if at, once := jobtext.OneOff(job.Schedule); once && a.changes("schedule") {
+	if at, once := explain.OneOff(job.Schedule); once && a.changes("schedule") {
 		from = explain.PreviewFrom(job.Schedule, from)
 		if job.Schedule.Next(from).IsZero() {
 			return cmdutil.WithFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + explain.UTC(at) + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
@@ -28,9 +28,9 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 	}
 	a.Change = map[string]string{"updated": "would be updated", "created": "would be created", "put": "would be put"}[a.Change]
 	a.describe(c, job, time.Time{})
-	a.Next = explain.FirstTimes(job.FireTimes(from), dryTimes, job.Schedule.Location())
+	a.Next = explain.FormatFireTimes(job, job.FireTimes(from), dryTimes)
 	if next := a.completionFire(job, from); !next.IsZero() {
-		a.Next = append(a.Next, explain.NewFireTime(next, time.UTC))
+		a.Next = append(a.Next, explain.FormatFireTime(job, next))
 	}
 	a.nextTimes = nextTimes{a.Next[:min(len(a.Next), shownTimes)]}
 	if a.Change == "would be updated" && len(a.Fields) == 0 {
@@ -49,7 +49,7 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 		case job.Schedule.CompletionInterval() != 0:
 			fmt.Fprintln(w, jobtext.OnlyNextKnown)
 		case len(job.Requires) > 0:
-			fmt.Fprintln(w, "no fire times: the job runs", output.Cell(jobtext.JoinCondition(job)))
+			fmt.Fprintln(w, "no fire times: the job runs", output.Cell(explain.JoinWords(job)))
 		case len(a.Next) < dryTimes:
 			fmt.Fprintln(w, "no further fire times")
 		}

@@ -1,26 +1,20 @@
 package jobcmd
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
-
-// flagParts returns the schedules in the values of a repeatable flag. A value can hold several
-// schedules, separated by semicolons.
-func flagParts(c *cli.Context, flag string) []string {
-	return strings.Split(strings.Join(c.StringSlice(flag), ";"), ";")
-}
 
 // cronFlag returns the union of the --cron expressions. An expression without a time zone gets the
 // zone of --tz, or else the zone of the job's current schedule.
 func cronFlag(c *cli.Context, current core.Schedule) (core.Schedule, error) {
-	exprs := flagParts(c, "cron")
+	exprs := strings.Split(strings.Join(c.StringSlice("cron"), ";"), ";") // a value can hold several
 	parts := make([]core.Schedule, len(exprs))
 	for i, expr := range exprs {
 		zone := defaultZone(c, current)
@@ -39,40 +33,26 @@ func cronFlag(c *cli.Context, current core.Schedule) (core.Schedule, error) {
 // scheduleFlag returns the union of the --schedule values. A part that lacks a time zone gets the
 // zone of --tz.
 func scheduleFlag(c *cli.Context) (core.Schedule, error) {
-	parts := flagParts(c, "schedule")
+	text := strings.Join(c.StringSlice("schedule"), ";")
 	zoneUsed := false
-	for i, part := range parts {
-		if c.IsSet("tz") && lacksZone(part) {
-			parts[i] = part + " " + c.String("tz")
-			zoneUsed = true
-		}
+	if c.IsSet("tz") {
+		text, zoneUsed = explain.WithDefaultZone(text, c.String("tz"))
 	}
-	schedule, err := core.ParseSchedule(strings.Join(parts, ";"))
+	schedule, err := core.ParseSchedule(text)
 	if err != nil || zoneUsed {
 		return schedule, cmdutil.WithFlagNames(c, err)
 	}
 	return schedule, noZone(c)
 }
 
-// lacksZone reports whether a schedule in job file syntax is incomplete without a time zone.
-func lacksZone(text string) bool {
-	if expr, isCron := strings.CutPrefix(strings.TrimSpace(text), "cron "); isCron {
-		_, own := timetext.CutZone(expr)
-		return own == ""
-	}
-	_, without := core.ParseSchedule(text)
-	_, with := core.ParseSchedule(text + " UTC")
-	return without != nil && with == nil
-}
-
 // changeZone applies --tz to the job's cron schedules when no schedule flag was given.
 func changeZone(c *cli.Context, job *core.Job) error {
-	zones := cronZones(job.Schedule)
+	zones := explain.CronZones(job.Schedule)
 	switch bounds := c.IsSet("not-before") || c.IsSet("not-after"); {
 	case len(zones) == 1:
 		parts := job.Schedule.Parts()
 		for i, part := range parts {
-			if expr, _, isCron := cronOf(part); isCron {
+			if expr, _, isCron := explain.CronOf(part); isCron {
 				parts[i] = core.Cron(expr, c.String("tz"))
 			}
 		}
@@ -89,32 +69,10 @@ func changeZone(c *cli.Context, job *core.Job) error {
 // defaultZone returns the zone of --tz, or else the zone that all cron parts of s share. It returns
 // "" if there is no such zone.
 func defaultZone(c *cli.Context, s core.Schedule) string {
-	if zones := cronZones(s); !c.IsSet("tz") && len(zones) == 1 {
+	if zones := explain.CronZones(s); !c.IsSet("tz") && len(zones) == 1 {
 		return zones[0]
 	}
 	return c.String("tz")
-}
-
-// cronZones returns the distinct time zones of the cron parts of s.
-func cronZones(s core.Schedule) []string {
-	var zones []string
-	for _, part := range s.Parts() {
-		if _, zone, isCron := cronOf(part); isCron && !slices.Contains(zones, zone) {
-			zones = append(zones, zone)
-		}
-	}
-	return zones
-}
-
-// cronOf returns the expression and time zone of one part of a schedule. ok is false unless the
-// part is a cron schedule.
-func cronOf(part core.Schedule) (expr, zone string, ok bool) {
-	text, ok := strings.CutPrefix(part.String(), "cron ")
-	at := strings.LastIndexByte(text, ' ')
-	if !ok || at < 0 {
-		return "", "", false
-	}
-	return text[:at], text[at+1:], true
 }
 
 // noZone returns an error if --tz is set but no other flag uses it.

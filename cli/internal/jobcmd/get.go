@@ -113,9 +113,9 @@ func timesOf(s *core.JobStatus) nextTimes {
 		return nextTimes{[]explain.FireTime{}}
 	}
 	if s.Schedule.CompletionInterval() != 0 {
-		return nextTimes{[]explain.FireTime{explain.NewFireTime(s.Next, time.UTC)}}
+		return nextTimes{[]explain.FireTime{explain.FormatFireTime(&s.Job, s.Next)}}
 	}
-	return nextTimes{explain.FirstTimes(s.FireTimes(s.Next.Add(-time.Microsecond)), shownTimes, s.Schedule.Location())}
+	return nextTimes{explain.FormatFireTimes(&s.Job, s.FireTimes(s.Next.Add(-time.Microsecond)), shownTimes)}
 }
 
 // shownTimes is the number of upcoming fire times to show.
@@ -236,15 +236,14 @@ func nextRows(w io.Writer, s *core.JobStatus) {
 		output.Row(w, "next", jobtext.NextFire(s))
 		return
 	}
-	zone := s.Schedule.Location()
-	jobtext.TimeRow(w, explain.NewFireTime(s.Next, zone), "next")
+	jobtext.TimeRow(w, explain.FormatFireTime(&s.Job, s.Next), "next")
 	if s.MaxRuns > 0 {
 		return
 	}
 	if interval := s.Schedule.CompletionInterval(); interval != 0 {
 		output.Row(w, "then", timetext.Short(interval)+" after each run ends")
 	}
-	for _, t := range explain.FirstTimes(s.FireTimes(s.Next), shownTimes-1, zone) {
+	for _, t := range explain.FormatFireTimes(&s.Job, s.FireTimes(s.Next), shownTimes-1) {
 		jobtext.TimeRow(w, t, "then")
 	}
 }

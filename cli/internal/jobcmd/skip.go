@@ -53,7 +53,7 @@ func skipJob(ctx context.Context, s client.Client, ch *change, reason string, un
 	// A failed read must not fail the command, because a retry would skip another fire time.
 	j, err := s.Job(ctx, ch.Job)
 	ch.Skipped = &skipped{Fire: o.Fire, Through: o.Through, Count: o.Count, Next: j.Next, NextUnknown: err != nil}
-	ch.Skipped.NextAfterRun = err == nil && jobtext.AwaitsCompletion(&j)
+	ch.Skipped.NextAfterRun = err == nil && explain.AwaitsCompletion(&j)
 	if o.Count == 0 { // the skip has no fire time yet
 		ch.Skipped.Through = until.UTC()
 	}
@@ -91,10 +91,7 @@ func unskipJob(ctx context.Context, s client.Client, ch *change) error {
 	// A failed read must not fail the command, because the skips are already undone.
 	ch.detail = "the restored fire times could not be read"
 	if j, err := s.Job(ctx, ch.Job); err == nil {
-		ch.detail = restoredRanges(&j.Job, ch.Unskipped, now)
-		if j.Schedule.CompletionInterval() != 0 { // only the next fire time is known
-			ch.detail = "next " + jobtext.NextFire(&j)
-		}
+		ch.detail = restoredRanges(&j, ch.Unskipped, now)
 	}
 	return nil
 }
@@ -102,7 +99,7 @@ func unskipJob(ctx context.Context, s client.Client, ch *change) error {
 const noFutureSkips = "no future fire time is skipped"
 
 // restoredRanges describes the fire times that job regains if skips are undone at the time now.
-func restoredRanges(job *core.Job, skips []core.Skip, now time.Time) string {
+func restoredRanges(job *core.JobStatus, skips []core.Skip, now time.Time) string {
 	var ranges []string
 	for _, skip := range skips {
 		if first, last := explain.RestoredFireTimes(job, skip, now); !first.IsZero() {

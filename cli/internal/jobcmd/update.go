@@ -129,7 +129,7 @@ func (a *redefinition) describe(c *cli.Context, job *core.Job, next time.Time) {
 	a.Schedule, a.Words, a.Caution = job.Schedule, job.Schedule.For(job.ID).Words(), job.Schedule.Caution()
 	a.when = jobtext.DescribeSchedule(job, next, time.Now())
 	zone, bad := timetext.Zone(c.String("tz"))
-	if at, once := jobtext.OneOff(job.Schedule); once && bad == nil {
+	if at, once := explain.OneOff(job.Schedule); once && bad == nil {
 		a.Words = "once, on " + at.In(zone).Format("Mon 2 Jan 2006 at 15:04:05.999") + ", " + zone.String()
 		a.when = a.Words
 	}
@@ -200,7 +200,7 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 	a.describe(c, &status.Job, status.Next)
 	a.Next, a.nextTimes, a.why = []explain.FireTime{}, timesOf(&status), jobtext.NextFire(&status)
 	if !status.Next.IsZero() {
-		a.Next = append(a.Next, explain.NewFireTime(status.Next, status.Schedule.Location()))
+		a.Next = append(a.Next, explain.FormatFireTime(&status.Job, status.Next))
 	}
 	if !jobtext.IsIdle(&status) {
 		a.Unserved = unservedNow(ctx, s, &status.Job)

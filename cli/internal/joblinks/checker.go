@@ -2,59 +2,46 @@ package joblinks
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// links holds the parts of a job definition that a join depends on.
-type links struct {
-	id                         string
-	onSuccess, onEnd, requires []string
-
-	file   string // the job file that is being imported, if it defines the job
-	source string // the source of a stored job
-}
-
-func linksOf(job *core.Job) *links {
-	return &links{id: job.ID, onSuccess: job.OnSuccess, onEnd: job.OnEnd, requires: job.Requires}
-}
-
-// triggers reports whether a success of the job is delivered to the job id.
-func (l *links) triggers(id string) bool {
-	return slices.Contains(l.onSuccess, id) || slices.Contains(l.onEnd, id)
+// linksOf copies the parts of a definition that a join depends on, which saves the memory of the
+// payload. source may be nil.
+func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
+	return &core.JobStatus{Job: core.Job{ID: job.ID, OnSuccess: job.OnSuccess, OnEnd: job.OnEnd, Requires: job.Requires}, Source: source}
 }
 
 // A Checker finds the broken links that result from a set of changed jobs. It keeps only joins and
 // their required jobs in memory.
 type Checker struct {
 	store   client.JobReader
-	joins   map[string]bool   // IDs of the jobs to check
-	jobs    map[string]*links // definitions that are known; nil if the job does not exist
-	skipped map[string]bool   // jobs that could not be read
+	joins   map[string]bool      // IDs of the jobs to check
+	jobs    explain.RequiredJobs // definitions that are known; nil if the job does not exist
+	skipped map[string]bool      // jobs that could not be read
 }
 
 // NewChecker returns a Checker that reads from store the jobs that it was not told about.
 func NewChecker(store client.JobReader) *Checker {
-	return &Checker{store: store, joins: map[string]bool{}, jobs: map[string]*links{}, skipped: map[string]bool{}}
+	return &Checker{store: store, joins: map[string]bool{}, jobs: explain.RequiredJobs{}, skipped: map[string]bool{}}
 }
 
 // Add selects job for the check if it is a join. It also selects the downstream jobs that job has
 // lost since the definition old, which may be nil.
 func (c *Checker) Add(old, job *core.Job) {
-	current := linksOf(job)
 	if len(job.Requires) > 0 {
 		c.joins[job.ID] = true
-		c.jobs[job.ID] = current
+		c.jobs[job.ID] = linksOf(job, nil)
 	}
 	if old == nil {
 		return
 	}
 	for _, id := range slices.Concat(old.OnSuccess, old.OnEnd) {
-		if !current.triggers(id) {
+		if !explain.Delivers(job, id) {
 			c.joins[id] = true
 		}
 	}
@@ -63,9 +50,11 @@ func (c *Checker) Add(old, job *core.Job) {
 // Assume makes the check use job instead of the stored definition. file is the name of the job file
 // that defines the job, or "".
 func (c *Checker) Assume(job *core.Job, file string) {
-	assumed := linksOf(job)
-	assumed.file = file
-	c.jobs[job.ID] = assumed
+	var source *core.Source
+	if file != "" {
+		source = &core.Source{Name: file}
+	}
+	c.jobs[job.ID] = linksOf(job, source)
 }
 
 // AssumeDeleted makes the check treat a job as deleted.
@@ -88,11 +77,9 @@ func (c *Checker) Check(ctx context.Context) []Broken {
 	var broken []Broken
 	for _, join := range slices.Sorted(maps.Keys(c.joins)) {
 		for _, id := range c.requiredBy(ctx, join) {
-			switch upstream := c.find(ctx, id); {
-			case upstream == nil && !c.skipped[id]:
-				broken = append(broken, missingUpstream(join, id))
-			case upstream != nil && !upstream.triggers(join):
-				broken = append(broken, missingLink(join, upstream))
+			c.load(ctx, id)
+			if link := c.jobs.BrokenLink(join, id); link != nil {
+				broken = append(broken, Broken{Job: join, Upstream: id, Problem: "its required job " + id + " " + link.State, Remedy: link.Remedy})
 			}
 		}
 	}
@@ -100,27 +87,22 @@ func (c *Checker) Check(ctx context.Context) []Broken {
 }
 
 func (c *Checker) requiredBy(ctx context.Context, id string) []string {
-	if job := c.find(ctx, id); job != nil {
-		return job.requires
+	c.load(ctx, id)
+	if job := c.jobs[id]; job != nil && !job.Deleted {
+		return job.Requires
 	}
 	return nil
 }
 
-// find returns nil if the job does not exist or cannot be read.
-func (c *Checker) find(ctx context.Context, id string) *links {
-	if job, known := c.jobs[id]; known {
-		return job
+// load reads a job from the store, unless the job is known or an earlier read has failed.
+func (c *Checker) load(ctx context.Context, id string) {
+	if _, known := c.jobs[id]; known || c.skipped[id] {
+		return
 	}
-	var job *links
-	switch status, err := c.store.Job(ctx, id); {
-	case err == nil:
-		job = linksOf(&status.Job)
-		if status.Source != nil {
-			job.source = status.Source.Name
-		}
-	case !errors.Is(err, core.ErrNotFound):
+	if err := c.jobs.Read(ctx, c.store, id); err != nil {
 		c.skipped[id] = true
 	}
-	c.jobs[id] = job
-	return job
+	if job := c.jobs[id]; job != nil && job.Problem == "" && !job.Deleted {
+		c.jobs[id] = linksOf(&job.Job, job.Source)
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // DescribeSchedule returns a one-line description of when a job fires, in the schedule's time zone:
@@ -22,12 +21,12 @@ func DescribeSchedule(job *core.Job, next, now time.Time) string {
 	words := schedule.Words()
 	switch {
 	case len(job.Requires) > 0:
-		words = JoinCondition(job)
+		words = explain.JoinWords(job)
 	case schedule == core.Manual():
 		words = "only when started manually or by another job"
 	}
 	words += exceptions(job)
-	if _, once := OneOff(schedule); once || next.IsZero() {
+	if _, once := explain.OneOff(schedule); once || next.IsZero() {
 		return words + Caution(job.Schedule)
 	}
 	layout := "Mon 2 Jan 15:04"
@@ -39,28 +38,6 @@ func DescribeSchedule(job *core.Job, next, now time.Time) string {
 		layout += ":05"
 	}
 	return words + "; next " + next.Format(layout) + Caution(job.Schedule)
-}
-
-// OneOff returns the fire time of a one-off schedule. ok is false for any other schedule, including
-// a union of one-off times.
-func OneOff(s core.Schedule) (at time.Time, ok bool) {
-	text, ok := strings.CutPrefix(s.String(), "at ")
-	at, err := time.Parse(time.RFC3339Nano, text)
-	return at, ok && err == nil
-}
-
-// JoinCondition describes when a job with required jobs runs, for example "when orders and
-// customers have succeeded within 6h of each other".
-func JoinCondition(job *core.Job) string {
-	last := len(job.Requires) - 1
-	if last == 0 {
-		return "when " + job.Requires[0] + " has succeeded"
-	}
-	text := "when " + strings.Join(job.Requires[:last], ", ") + " and " + job.Requires[last] + " have succeeded"
-	if job.RequiresWithin != 0 {
-		text += " within " + timetext.Short(job.RequiresWithin) + " of each other"
-	}
-	return text
 }
 
 // exceptions describes the job's calendars and pod selection, for example ", except on the dates in
@@ -104,16 +81,11 @@ func TimeRow(w io.Writer, t explain.FireTime, before ...any) {
 // NoNextFire is the text that [NextFire] returns for a job with a manual schedule.
 const NoNextFire = "none (manual runs only)"
 
-// AfterCurrentRun is the text that [NextFire] returns while [AwaitsCompletion] is true.
+// AfterCurrentRun is the text that [NextFire] returns while [explain.AwaitsCompletion] is true.
 const AfterCurrentRun = "after the current run ends"
 
 // OnlyNextKnown explains why no list of fire times is shown for an "after completion" schedule.
 const OnlyNextKnown = "only the next fire time can be known, because each one depends on the end of the previous run"
-
-// AwaitsCompletion reports whether the job's next fire time depends on the end of its current run.
-func AwaitsCompletion(s *core.JobStatus) bool {
-	return s.Schedule.CompletionInterval() != 0 && s.Next.IsZero() && s.Paused == nil && !s.Finished
-}
 
 // NextFire returns the job's next fire time as text, or the reason that there is none.
 func NextFire(s *core.JobStatus) string {
@@ -126,7 +98,7 @@ func NextFire(s *core.JobStatus) string {
 		return "paused until " + explain.UTC(s.Paused.Until)
 	case s.Finished:
 		return "finished"
-	case AwaitsCompletion(s):
+	case explain.AwaitsCompletion(s):
 		return AfterCurrentRun
 	case s.Join != nil && len(s.Join.Missing) == 0:
 		return "waits for room in its queue"
@@ -139,7 +111,7 @@ func NextFire(s *core.JobStatus) string {
 }
 
 // IsIdle reports whether a job has no next fire time and nothing left to run, so that it needs no
-// pod.
+// pod. Like any downstream job, a join is idle until its upstream jobs have queued a run.
 func IsIdle(job *core.JobStatus) bool {
 	return job.Next.IsZero() && len(job.Pending) == 0 && len(job.Fills) == 0
 }

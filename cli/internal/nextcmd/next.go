@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -29,8 +28,8 @@ no fixed fire times, so use belfry job get to see the next fire time of such a j
 Each fire time is shown in UTC and in local time, with a note if a daylight saving change affects
 that time. A plain-English description of EXPR is printed on standard error.
 
-A cron expression without a time zone is interpreted in the zone of --tz. This command defaults to
-UTC, but a job's cron schedule must always specify a zone.
+A cron expression or a time without a time zone is interpreted in the zone of --tz. This command
+defaults to UTC, but a job's schedule must always specify a zone.
 
   belfry next "0 9 * * MON-FRI" --tz Asia/Seoul
   belfry next "30 2 * * *" --tz Europe/Paris --from 2026-03-27T00:00:00Z -n 4
@@ -38,7 +37,7 @@ UTC, but a job's cron schedule must always specify a zone.
   belfry next 90s
   belfry next "cron 0 9 * * * UTC" --output json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "tz", Value: "UTC", Usage: "IANA time `ZONE` in which to show local times; it is also the default zone for a cron expression"},
+			&cli.StringFlag{Name: "tz", Value: "UTC", Usage: "IANA time `ZONE` in which to show local times; it is also the default zone for EXPR"},
 			&cli.IntFlag{Name: "n", Value: 10, Usage: "`NUMBER` of fire times to show (range: 1 to 10000)"},
 			&cli.StringFlag{Name: "from", Usage: "show fire times after `TIME`; defaults to the current time"},
 			&cli.StringFlag{Name: "id", Usage: "job `ID`; required if the cron expression contains \"H\", which stands for a value derived from a hash of the ID"},
@@ -64,7 +63,7 @@ func runNext(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return cmdutil.Usagef("--tz: %w; use an IANA zone such as Asia/Seoul", err)
 	}
-	schedule, zoneless, err := readUnion(c)
+	schedule, zoneless, err := explain.ReadSchedule(c.Args().First(), c.String("tz"), c.IsSet("tz"))
 	if err != nil {
 		return err
 	}
@@ -76,10 +75,11 @@ func runNext(env *cmdutil.Env, c *cli.Context) error {
 	if err := schedule.Err(); err != nil {
 		return err
 	}
-	if !c.IsSet("tz") {
-		zone = schedule.Location()
+	job := &core.Job{ID: c.String("id"), Schedule: schedule}
+	times := explain.FormatFireTimes(job, schedule.After(from), n)
+	if c.IsSet("tz") {
+		convertTimes(job, times, zone)
 	}
-	times := explain.FirstTimes(schedule.After(from), n, zone)
 	afterCompletion := schedule.CompletionInterval() != 0
 	if afterCompletion {
 		fmt.Fprintf(env.Stderr, "%s; to see it, use belfry job get %s\n", jobtext.OnlyNextKnown, output.ShellWord(cmp.Or(c.String("id"), "ID")))
@@ -93,23 +93,15 @@ func runNext(env *cmdutil.Env, c *cli.Context) error {
 	})
 }
 
-// readUnion parses EXPR, which can have several parts. zoneless is true if a part uses the zone of
-// --tz. A part of a union may have a different zone of its own.
-func readUnion(c *cli.Context) (union core.Schedule, zoneless bool, err error) {
-	texts := strings.Split(c.Args().First(), ";")
-	if len(texts) == 1 {
-		return explain.ReadSchedule(texts[0], c.String("tz"), c.IsSet("tz"))
-	}
-	parts := make([]core.Schedule, len(texts))
-	for i, text := range texts {
-		part, usesDefault, err := explain.ReadSchedule(strings.TrimSpace(text), c.String("tz"), false)
-		if err != nil {
-			return core.Schedule{}, false, fmt.Errorf("part %d: %w", i+1, err)
+// convertTimes formats the job's fire times in zone. It keeps a note about a clock change in the
+// schedule's own zone, unless the new local time needs a note itself.
+func convertTimes(job *core.Job, times []explain.FireTime, zone *time.Location) {
+	for i, t := range times {
+		times[i] = explain.NewFireTime(t.UTC, zone)
+		if times[i].Note == "" && t.Note != "" {
+			times[i].Note = "in " + explain.ZoneAt(job, t.UTC).String() + ", " + t.Note
 		}
-		parts[i] = part
-		zoneless = zoneless || usesDefault
 	}
-	return core.Union(parts...), zoneless, nil
 }
 
 // describeSchedule returns the schedule in plain English, followed by any warnings. assumed is true

@@ -1,0 +1,47 @@
+package explain
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A BrokenLink explains why the successes of a required job cannot reach a join.
+type BrokenLink struct {
+	State  string // completes a sentence that starts with the ID of the required job
+	Remedy string
+}
+
+// Delivers reports whether the successes of upstream are delivered to the job with the given ID.
+func Delivers(upstream *core.Job, id string) bool {
+	return slices.Contains(upstream.OnSuccess, id) || slices.Contains(upstream.OnEnd, id)
+}
+
+// BrokenLink checks that the required job id exists and delivers its successes to the job join. It
+// returns nil if so, and also if the job's definition is unknown or unreadable.
+func (r RequiredJobs) BrokenLink(join, id string) *BrokenLink {
+	switch upstream, known := r[id]; {
+	case !known:
+		return nil
+	case upstream == nil || upstream.Deleted:
+		remedy := "create " + id + " with --on-success " + ShellQuote(join) + ", or remove it from requires"
+		return &BrokenLink{State: "does not exist", Remedy: remedy}
+	case upstream.Problem == "" && !Delivers(&upstream.Job, join):
+		return &BrokenLink{State: "has no on_success link to " + join, Remedy: linkRemedy(upstream, join)}
+	}
+	return nil
+}
+
+// linkRemedy explains how to add a job to the on_success list of upstream. The command repeats the
+// existing links, because the flag replaces the list.
+func linkRemedy(upstream *core.JobStatus, id string) string {
+	if source := upstream.Source; source != nil && source.Left.IsZero() {
+		return "add " + id + " to on_success of " + upstream.ID + " in " + source.Name
+	}
+	words := []string{"run belfry job update", ShellQuote(upstream.ID)}
+	for _, link := range slices.Concat(upstream.OnSuccess, []string{id}) {
+		words = append(words, "--on-success", ShellQuote(link))
+	}
+	return strings.Join(words, " ")
+}

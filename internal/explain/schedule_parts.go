@@ -1,0 +1,54 @@
+package explain
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// OneOff returns the fire time of a one-off schedule. ok is false for any other schedule, including
+// a union of one-off times.
+func OneOff(s core.Schedule) (at time.Time, ok bool) {
+	text, ok := strings.CutPrefix(s.String(), "at ")
+	at, err := time.Parse(time.RFC3339Nano, text)
+	return at, ok && err == nil
+}
+
+// CronOf returns the expression and time zone of one part of a schedule. ok is false unless the
+// part is a cron schedule.
+func CronOf(part core.Schedule) (expr, zone string, ok bool) {
+	text, ok := strings.CutPrefix(part.String(), "cron ")
+	at := strings.LastIndexByte(text, ' ')
+	if !ok || at < 0 {
+		return "", "", false
+	}
+	return text[:at], text[at+1:], true
+}
+
+// CronZones returns the distinct time zones of the cron parts of s.
+func CronZones(s core.Schedule) []string {
+	var zones []string
+	for _, part := range s.Parts() {
+		if _, zone, isCron := CronOf(part); isCron && !slices.Contains(zones, zone) {
+			zones = append(zones, zone)
+		}
+	}
+	return zones
+}
+
+// FiresAt reports whether t is a fire time of s, in which H must be resolved.
+func FiresAt(s core.Schedule, t time.Time) bool { return s.Next(t.Add(-time.Millisecond)).Equal(t) }
+
+// ZoneAt returns the time zone of the job's first cron schedule that fires at t. If there is none,
+// it returns the location of the whole schedule.
+func ZoneAt(job *core.Job, t time.Time) *time.Location {
+	s := job.Schedule.For(job.ID)
+	for _, part := range s.Parts() {
+		if _, _, isCron := CronOf(part); isCron && FiresAt(part, t) {
+			return part.Location()
+		}
+	}
+	return s.Location()
+}
