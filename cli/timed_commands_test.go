@@ -21,7 +21,10 @@ func TestPodRunsForItsDuration(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file, log := filepath.Join(dir, "jobs.yaml"), filepath.Join(dir, "evidence")
-	const jobs = "jobs: [{id: a, handler: record, schedule: every 1s}, {id: b, handler: record, schedule: every 1s}]"
+	jobs := "jobs:\n"
+	for i := range 10 { // with few jobs, the random assignment can give all runs to one pod
+		jobs += fmt.Sprintf("- {id: j%d, handler: record, schedule: every 1s}\n", i)
+	}
 	if err := os.WriteFile(file, []byte(jobs), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -31,14 +34,14 @@ func TestPodRunsForItsDuration(t *testing.T) {
 		other.Go(func() { f.run(0, "pod --name other --for 6s --evidence "+log) })
 		f.run(0, leader+" --for 4s")
 		other.Wait()
-		f.run(0, "analyze "+log, "Total executions: 8\n", "Number of pods: 2\n", "!FAIL")
+		f.run(0, "analyze "+log, "Total executions: 40\n", "Number of pods: 2\n", "!FAIL")
 
 		began := time.Now()
 		f.run(0, leader+" --for 3s --settle 10s")
 		if took := time.Since(began).Round(time.Second); took < 15*time.Second || took > 18*time.Second {
 			f.t.Errorf("the pod ran for %v, want the lead-in of 2s, --for, --settle and a drain of up to 3s", took)
 		}
-		f.run(0, "analyze "+log, "Total executions: 6\n", "!FAIL")
+		f.run(0, "analyze "+log, "Total executions: 30\n", "!FAIL")
 	})
 }
 
