@@ -68,6 +68,7 @@ func TestJoinCommands(t *testing.T) {
 		f.run(0, "job run a")
 		<-time.After(5 * time.Second)
 		f.run(0, "job get report", "a: succeeded for 2000-01-01T00:00:03", "b: missing", "requires_within 1h", "!manual runs only")
+		f.run(0, "job get report", "belfry why report shows the state of each missing job")
 		f.run(0, "job list", "waits for b")
 		f.run(0, "job run b")
 		<-time.After(5 * time.Second)

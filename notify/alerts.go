@@ -70,7 +70,7 @@ type success struct {
 
 // evaluate updates the state from a snapshot and returns the new notices.
 func (m *state) evaluate(x *snapshot) []Notice {
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Required: x.required}
+	judge := explain.Judge{Now: x.now, Pods: x.pods, Required: x.required, Starters: x.starters}
 	m.trackHolds(x)
 	before, successes := m.takeRead(x)
 	var notices []Notice

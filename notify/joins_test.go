@@ -78,3 +78,17 @@ func TestBlockedJoinDuringMaintenance(t *testing.T) {
 		}
 	}
 }
+
+func TestCycleOfJoinsIsReported(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://all"})
+		r.startFlaky()
+		for id, other := range map[string][]string{"c1": {"c2"}, "c2": {"c1"}} {
+			r.must(r.s.Put(t.Context(), core.Job{ID: id, Handler: "flaky", Schedule: core.Manual(), Requires: other, OnSuccess: other}))
+		}
+		r.wantChecks(graceChecks+2, "c1 blocked", "c2 blocked")
+		r.putUpstream("start", core.Manual(), "c1")
+		r.wantChecks(graceChecks+2, "c1 recovered", "c2 recovered")
+	})
+}

@@ -40,6 +40,7 @@ type jobResponse struct {
 
 	Join             *core.JoinStatus `json:"join,omitempty"`
 	Unlinked         []string         `json:"unlinked,omitempty"`          // required jobs that do not exist or do not name this job
+	Absent           []string         `json:"absent,omitempty"`            // the jobs in Unlinked that do not exist
 	AfterCompletion  bool             `json:"after_completion,omitempty"`  // Ahead holds at most one fire time
 	AwaitsCompletion bool             `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
 

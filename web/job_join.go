@@ -1,6 +1,8 @@
 package web
 
 import (
+	"maps"
+
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -10,6 +12,9 @@ import (
 // required jobs that were missing when it was read.
 func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot) error {
 	required := explain.RequiredJobs{}
+	if x.starters != nil { // a cycle can include jobs that j does not require
+		maps.Copy(required, x.required)
+	}
 	for _, id := range j.Requires {
 		if err := required.Read(q.Context(), q.api.s, id); err != nil {
 			return err
@@ -17,8 +22,11 @@ func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot
 		if required.BrokenLink(j.ID, id) != nil {
 			a.Unlinked = append(a.Unlinked, id)
 		}
+		if required.Absent(id) {
+			a.Absent = append(a.Absent, id)
+		}
 	}
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: required}
+	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: required, Starters: x.starters}
 	a.Health = judge.Health(j)
 	return nil
 }

@@ -24,6 +24,7 @@ func TestJoinShowsMissingAndUnlinkedJobs(t *testing.T) {
 			b.want(http.StatusOK, `"missing":["b","c"]`, "GET", path, "")
 		}
 		b.want(http.StatusOK, `"unlinked":["b","c"]`, "GET", "jobs/report", "")
+		b.want(http.StatusOK, `"absent":["c"]`, "GET", "jobs/report", "")
 
 		b.read("PATCH", "/api/v1/jobs/b", `{"on_end": ["report"]}`)
 		b.want(http.StatusOK, `"changed":["requires"]`, "PATCH", "jobs/report", `{"requires": ["a", "b"]}`)
@@ -33,5 +34,19 @@ func TestJoinShowsMissingAndUnlinkedJobs(t *testing.T) {
 		b.want(http.StatusUnprocessableEntity, `"field":"requires"`, "PATCH", "jobs/report", `{"schedule": "every 1h"}`)
 		b.want(http.StatusUnprocessableEntity, "set requires as well", "PATCH", "jobs/report", `{"requires": null}`)
 		b.want(http.StatusUnprocessableEntity, `"field":"requires_within"`, "PATCH", "jobs/report", `{"requires_within": "soon"}`)
+	})
+}
+
+func TestCycleOfJoinsIsBlocked(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		join := func(id, requires, next string) core.Job {
+			return core.Job{ID: id, Handler: "work", Schedule: core.Manual(), Requires: []string{requires}, OnSuccess: []string{next}}
+		}
+		b.put(join("c1", "c2", "c3"), join("c2", "c3", "c1"), join("c3", "c1", "c2"))
+		for _, path := range []string{"overview", "jobs/c1", "jobs?q=is:blocked"} {
+			b.want(http.StatusOK, "waiting for c2 (in a cycle of joins: it requires c3, which requires c1)", "GET", path, "")
+		}
 	})
 }

@@ -24,6 +24,7 @@ type snapshot struct {
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
 	required  explain.RequiredJobs     // upstream jobs that the joins in jobs wait for
+	starters  explain.JoinStarters     // nil unless some joins form a cycle
 	findings  []core.Finding
 	migration *core.Migration
 	calendars []core.Calendar          // read only if a job uses a calendar
@@ -171,6 +172,7 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 	if x.required, err = explain.ReadRequiredJobs(ctx, f.s, x.jobs, maxRequiredReads); err != nil {
 		return nil, err
 	}
+	x.starters = explain.ReadJoinStarters(ctx, f.s, v, x.required)
 	x.upstream = upstreamJobs(x.jobs)
 	x.findings, x.migration = f.checkStore(ctx), v.Migration
 	x.health = make([]explain.Health, len(x.jobs))
@@ -300,7 +302,7 @@ func (f *snapshotCache) checkStore(ctx context.Context) []core.Finding {
 
 // judge returns the health of a job.
 func (x *snapshot) judge(j *core.JobStatus) explain.Health {
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: x.required}
+	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: x.required, Starters: x.starters}
 	return judge.Health(j)
 }
 

@@ -70,6 +70,9 @@ type Judge struct {
 
 	// Required holds the upstream jobs that joins wait for. If it is nil, their states are unknown.
 	Required RequiredJobs
+
+	// Starters holds the jobs that can start a join directly. If it is nil, no cycle of joins is reported.
+	Starters JoinStarters
 }
 
 // Health returns the health of j.

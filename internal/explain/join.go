@@ -21,7 +21,7 @@ type JoinWait struct {
 	Unsettled bool
 
 	missing      []missingJob
-	windowEnd    time.Time // zero if there is no time window or no success
+	windowEnd    time.Time // of the newest round; zero if there is no time window or no success
 	windowMissed bool      // the window has ended, and a missing job is not running
 }
 
@@ -43,7 +43,7 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	if j.Join == nil || len(j.Join.Missing) == 0 || j.Deleted || j.Problem != "" {
 		return nil
 	}
-	w := &JoinWait{Unsettled: droppedSuccess(j)}
+	w := &JoinWait{}
 	for _, id := range j.Join.Missing {
 		m := x.missingJob(j, id)
 		w.missing = append(w.missing, m)
@@ -52,6 +52,7 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	if len(j.Join.Succeeded) > 0 && j.RequiresWithin > 0 {
 		w.windowEnd = j.Join.Succeeded[0].Nominal.Add(j.RequiresWithin)
 		w.windowMissed = x.Now.After(w.windowEnd) && slices.ContainsFunc(w.missing, func(m missingJob) bool { return !m.active })
+		w.Unsettled = w.Unsettled || w.mayMissWindow(j)
 	}
 	if w.isLastRound(j) {
 		for i := range w.missing {
@@ -62,11 +63,15 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	return w
 }
 
-// droppedSuccess reports whether the latest success has displaced an earlier one instead of
-// completing the join. That starts a new time window, which may be missed like the previous one.
-func droppedSuccess(j *core.JobStatus) bool {
-	partWay := j.RequiresWithin > 0 && len(j.Join.Succeeded) > 0
-	return partWay && len(j.Recent) > 0 && j.Recent[0].Kind == core.SkippedMisfire
+// mayMissWindow reports whether a missing job is not due within the time window, unless the join ran
+// just before that window. Each new success opens a new window, which alone is not a recovery.
+func (w *JoinWait) mayMissWindow(j *core.JobStatus) bool {
+	since := j.Join.Succeeded[0].Nominal.Add(-j.RequiresWithin)
+	ranLately := func(o core.Outcome) bool { return !o.Started.IsZero() && o.Ended.After(since) }
+	if len(j.Pending) > 0 || slices.ContainsFunc(j.Recent, ranLately) {
+		return false
+	}
+	return slices.ContainsFunc(w.missing, func(m missingJob) bool { return m.next.IsZero() || m.next.After(w.windowEnd) })
 }
 
 // isLastRound reports whether the job has been triggered, and all of its upstream jobs have finished

@@ -18,13 +18,19 @@ func Delivers(upstream *core.Job, id string) bool {
 	return slices.Contains(upstream.OnSuccess, id) || slices.Contains(upstream.OnEnd, id)
 }
 
+// Absent reports whether the job with the given ID is known not to exist.
+func (r RequiredJobs) Absent(id string) bool {
+	job, known := r[id]
+	return known && (job == nil || job.Deleted)
+}
+
 // BrokenLink checks that the required job id exists and delivers its successes to the job join. It
 // returns nil if so, and also if the job's definition is unknown or unreadable.
 func (r RequiredJobs) BrokenLink(join, id string) *BrokenLink {
 	switch upstream, known := r[id]; {
 	case !known:
 		return nil
-	case upstream == nil || upstream.Deleted:
+	case r.Absent(id):
 		remedy := "create " + id + " with --on-success " + ShellQuote(join) + ", or remove it from requires"
 		return &BrokenLink{State: "does not exist", Remedy: remedy}
 	case upstream.Problem == "" && !Delivers(&upstream.Job, join):

@@ -28,6 +28,9 @@ func TestJoinHealth(t *testing.T) {
 	t.Parallel()
 	running := []core.RunStatus{{State: core.RunStarted}}
 	failed := []core.Outcome{{Kind: core.Failed, Error: "secret"}}
+	retryIn := func(d time.Duration) []core.RunStatus {
+		return []core.RunStatus{{Run: core.Run{Attempt: 2}, State: core.RunWaiting, At: joinNow().Add(d)}}
+	}
 	outbox := &core.DownstreamBacklog{Runs: map[string]int{"report": 1}}
 	for _, c := range []struct {
 		name    string
@@ -36,6 +39,13 @@ func TestJoinHealth(t *testing.T) {
 		remedy  string // empty if the join is not blocked
 	}{
 		{"not run yet", func(_, _ *core.JobStatus) {}, "waiting for b (not run yet, next fire time 2026-03-01T04:00:00Z)", ""},
+		{"has run before", func(_, b *core.JobStatus) { b.Counts.Fires = 5 }, "b (no new success, next fire time", ""},
+		{"awaits a retry", func(_, b *core.JobStatus) { b.Pending = retryIn(time.Minute) }, "b (the last attempt failed, retry at 2026-03-01T03:01:00Z)", ""},
+		{"retry is due", func(_, b *core.JobStatus) { b.Pending = retryIn(-time.Minute) }, "retry due since 2026-03-01T02:59:00Z", ""},
+		{"snoozed", func(_, b *core.JobStatus) {
+			b.Pending = retryIn(time.Minute)
+			b.Pending[0].Attempts = []core.Attempt{{Snoozed: true}}
+		}, "b (a run is waiting to start)", ""},
 		{"overdue", func(_, b *core.JobStatus) { b.Next = joinNow().Add(-time.Minute) }, "overdue since", ""},
 		{"manual", func(_, b *core.JobStatus) { b.Next = time.Time{} }, "starts only manually or after another job", ""},
 		{"running", func(_, b *core.JobStatus) { b.Pending = running }, "b (running)", ""},
@@ -99,6 +109,30 @@ func TestJoinHealth(t *testing.T) {
 		matches := h.State == want && strings.Contains(h.Problem, c.problem) && strings.Contains(h.Remedy, c.remedy)
 		if !matches || strings.Contains(h.Problem, "secret") {
 			t.Errorf("%s: got %+v, want %s with %q and %q", c.name, h, want, c.problem, c.remedy)
+		}
+	}
+}
+
+func TestNewWindowIsNotAlwaysARecovery(t *testing.T) {
+	t.Parallel()
+	ranAt := func(t time.Time) []core.Outcome { return []core.Outcome{{Kind: core.Succeeded, Started: t, Ended: t}} }
+	for name, c := range map[string]struct {
+		next      time.Time
+		recent    []core.Outcome
+		unsettled bool
+	}{
+		"due in the window":    {joinNow().Add(time.Hour), nil, false},
+		"due after the window": {joinNow().Add(2 * time.Hour), nil, true},
+		"not scheduled":        {time.Time{}, ranAt(joinNow().Add(-24 * time.Hour)), true},
+		"the join has run":     {time.Time{}, ranAt(joinNow().Add(-2 * time.Hour)), false},
+	} {
+		join := partWayJoin()
+		join.RequiresWithin = 2 * time.Hour
+		join.Recent = c.recent
+		b := &core.JobStatus{Job: core.Job{ID: "b", OnSuccess: []string{"report"}}, Next: c.next}
+		judge := Judge{Now: joinNow(), Required: RequiredJobs{"b": b}}
+		if w := judge.Join(join); w.Blocked || w.Unsettled != c.unsettled {
+			t.Errorf("%s: got %+v", name, w)
 		}
 	}
 }

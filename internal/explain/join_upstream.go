@@ -2,17 +2,20 @@ package explain
 
 import (
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
 
-// A missingJob is a required job whose success a join has not received.
+// A missingJob is a required job that has no success in the newest round of a join.
 type missingJob struct {
 	id     string
 	state  string // why the success is missing; never contains the job's errors or output
 	remedy string // empty unless the job blocks the join
 
-	active   bool // a run or a delivery is in progress
+	next     time.Time // the next fire time, if any
+	active   bool      // a run or a delivery is in progress
 	finished bool
 	unknown  bool
 }
@@ -30,8 +33,9 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
 		return missingJob{id: id, state: "unreadable on this machine", unknown: true}
 	}
 
-	m := missingJob{id: id, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
+	m := missingJob{id: id, next: upstream.Next, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
 	_, failing := x.Failure(upstream)
+	cycle := x.deadlock(join, id)
 	switch {
 	case !failing && upstream.Downstream != nil && upstream.Downstream.Runs[join.ID] > 0:
 		m.state = "succeeded, but the success is still in its outbox"
@@ -49,6 +53,9 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
 		m.state = "finished, with no fire times left"
 		m.remedy = "give " + id + " a new schedule, run it manually, or remove it from requires"
 		m.finished = true
+	case cycle != nil:
+		m.state = "in a cycle of joins: it requires " + strings.Join(cycle[1:], ", which requires ")
+		m.remedy = "remove " + id + " from requires, or link a job outside the cycle to " + join.ID + " with --on-success"
 	case failing:
 		m.state = "failing, " + x.nextChance(upstream)
 		if len(join.Join.Succeeded) > 0 {
@@ -56,17 +63,24 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
 		}
 	case m.active:
 		m.state = x.nextChance(upstream)
-	default:
+	case upstream.Counts.Fires == 0:
 		m.state = "not run yet, " + x.nextChance(upstream)
+	default:
+		m.state = "no new success, " + x.nextChance(upstream)
 	}
 	return m
 }
 
 // nextChance describes the run of an upstream job that can deliver the next success.
 func (x *Judge) nextChance(upstream *core.JobStatus) string {
+	retry := nextRetry(upstream)
 	switch {
 	case slices.ContainsFunc(upstream.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) }):
 		return "running"
+	case retry.After(x.Now):
+		return "the last attempt failed, retry at " + UTC(retry)
+	case !retry.IsZero():
+		return "the last attempt failed, retry due since " + UTC(retry)
 	case len(upstream.Pending)+len(upstream.Fills) > 0:
 		return "a run is waiting to start"
 	case upstream.Join != nil:
@@ -77,4 +91,16 @@ func (x *Judge) nextChance(upstream *core.JobStatus) string {
 		return "overdue since " + UTC(upstream.Next)
 	}
 	return "next fire time " + UTC(upstream.Next)
+}
+
+// nextRetry returns the time of the job's earliest waiting retry, or the zero time if there is none.
+func nextRetry(j *core.JobStatus) time.Time {
+	var earliest time.Time
+	for i := range j.Pending {
+		r := &j.Pending[i]
+		if IsWaiting(r) && r.Attempt > 1 && !snoozed(r) && (earliest.IsZero() || r.At.Before(earliest)) {
+			earliest = r.At
+		}
+	}
+	return earliest
 }

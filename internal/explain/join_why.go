@@ -1,19 +1,32 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
 
 // readJoin reads the upstream jobs that the job is waiting for, if any.
-func (f *Facts) readJoin(ctx context.Context, s JobReader) error {
-	required, err := ReadRequiredJobs(ctx, s, []core.JobStatus{f.job}, len(f.job.Requires))
+func (f *Facts) readJoin(ctx context.Context, s *core.Scheduler) error {
+	jobs := []core.JobStatus{f.job}
+	required, err := ReadRequiredJobs(ctx, s, jobs, len(f.job.Requires))
 	if err != nil {
 		return err
 	}
+	if err := required.readNestedJoins(ctx, s, missingUpstreamIDs(jobs)); err != nil {
+		return err
+	}
 	judge := Judge{Now: f.now, Required: required}
+	if required.hasCycle() { // only a cycle is worth the cost of a survey
+		survey, err := s.Survey(ctx, core.SurveyQuery{})
+		if err != nil {
+			return err
+		}
+		judge.Starters = ReadJoinStarters(ctx, s, survey, required)
+	}
 	f.join = judge.Join(&f.job)
 	return nil
 }
@@ -63,7 +76,7 @@ func (f *Facts) explainJoin(e *Explanation) {
 	}
 	e.add("requires", "the job runs %s; each run needs new successes", JoinWords(&f.job.Job))
 	for _, success := range f.job.Join.Succeeded {
-		e.add("received", "%s succeeded; received at %s", success.Trigger, UTC(success.Received))
+		e.add("received", "%s succeeded; received at %s", upstreamRunText(success.Trigger, success.Nominal), UTC(success.Received))
 	}
 	if f.join == nil {
 		e.add("waits", "all required jobs have succeeded, and the run is queued when the job's queue has room")
@@ -73,8 +86,8 @@ func (f *Facts) explainJoin(e *Explanation) {
 	dropped := droppedSuccesses(&f.job)
 	for _, m := range f.join.missing {
 		text := m.id + ": " + m.state
-		if success, ok := dropped[m.id]; ok {
-			text += "; its success of " + Instant(success.Fire) + " was too old for the time window"
+		if fate, ok := dropped[m.id]; ok {
+			text += "; " + fate
 		}
 		e.add("missing", "%s", text)
 	}
@@ -92,6 +105,7 @@ func (f *Facts) explainJoin(e *Explanation) {
 // These are the beginnings of the engine's reasons for the skipped outcomes of a join.
 const (
 	reasonWindow     = "no success of "
+	reasonOverflow   = "still waiting for "
 	reasonNotSuccess = "the job requires a success"
 )
 
@@ -107,18 +121,32 @@ func splitSkipReason(o *core.Outcome) (upstream core.Trigger, cause string) {
 	return upstream, cause
 }
 
-// droppedSuccesses returns the latest success of each job that the time window has dropped since the
-// join last ran.
-func droppedSuccesses(j *core.JobStatus) map[string]core.Trigger {
-	dropped := map[string]core.Trigger{}
+// upstreamRunText names an upstream run. It adds the nominal time, which the time window applies to,
+// if that time is noticeably different, as for a backfilled run.
+func upstreamRunText(run core.Trigger, nominal time.Time) string {
+	if nominal.IsZero() || run.Fire.Sub(nominal).Abs() < time.Second {
+		return run.String()
+	}
+	return run.String() + " (for " + UTC(nominal) + ")"
+}
+
+// droppedSuccesses describes, for each job, the latest success that the join has dropped since it
+// last ran.
+func droppedSuccesses(j *core.JobStatus) map[string]string {
+	dropped := map[string]string{}
 	for i := range j.Recent {
 		o := &j.Recent[i]
 		if o.Kind != core.SkippedMisfire || len(j.Pending) > 0 {
 			break
 		}
 		upstream, cause := splitSkipReason(o)
-		if _, known := dropped[upstream.Job]; !known && strings.HasPrefix(cause, reasonWindow) {
-			dropped[upstream.Job] = upstream
+		success := "its success for " + UTC(cmp.Or(o.Nominal, upstream.Fire))
+		switch _, known := dropped[upstream.Job]; {
+		case known:
+		case strings.HasPrefix(cause, reasonWindow):
+			dropped[upstream.Job] = success + " was too old for the time window"
+		case strings.HasPrefix(cause, reasonOverflow):
+			dropped[upstream.Job] = success + " was dropped, because the join was " + cause
 		}
 	}
 	return dropped
@@ -128,12 +156,16 @@ func droppedSuccesses(j *core.JobStatus) map[string]core.Trigger {
 // outcome.
 func (f *Facts) explainJoinSkip(e *Explanation) bool {
 	upstream, cause := splitSkipReason(f.outcome)
+	run := upstreamRunText(upstream, f.outcome.Nominal)
 	switch {
 	case strings.HasPrefix(cause, reasonWindow):
 		e.add("skipped", "the success of %s was dropped at %s, because there was %s (requires_within)",
-			upstream, UTC(f.outcome.Ended), strings.Replace(cause, "this run", "it", 1))
+			run, UTC(f.outcome.Ended), strings.Replace(cause, "this run", "it", 1))
+	case strings.HasPrefix(cause, reasonOverflow):
+		e.add("skipped", "the success of %s was dropped at %s, because the join was %s, which is the most that it stores",
+			run, UTC(f.outcome.Ended), cause)
 	case strings.HasPrefix(cause, reasonNotSuccess):
-		e.add("skipped", "%s did not count: %s", upstream, cause)
+		e.add("skipped", "%s did not count: %s", run, cause)
 	default:
 		return false
 	}

@@ -20,6 +20,14 @@ function row(d, id, success) {
 	const state = success ? ['succeeded at ', h('a', { href: link(success.job, success.fire) }, at(success.received))] : 'missing';
 	return h('li', { 'data-k': id }, mark(success ? 'succeeded' : 'ahead', true), h('a', { href: link(id) }, id), ' ', h('span.soft', state),
 		success && at(success.nominal) !== at(success.received) && h('span.soft', `, for ${at(success.nominal)}`),
-		d.unlinked?.includes(id) && !inStatus(d, id) && h('p.problem', 'This required job does not exist or has no on_success link, so its successes never arrive. ',
-			`Add ${d.id} to its field "Run after a success". `, h('a', { href: '#/edit/' + path(id) }, 'Edit the required job')));
+		d.unlinked?.includes(id) && !inStatus(d, id) && h('p.problem', brokenLink(d, id)));
+}
+
+function brokenLink(d, id) {
+	if (d.absent?.includes(id)) {
+		return [`This required job does not exist. Create it with ${d.id} in its field "Run after a success", or remove it from the required jobs. `,
+			h('a', { href: '#/new' }, 'New job')];
+	}
+	return [`This required job has no on_success link, so its successes never arrive. Add ${d.id} to its field "Run after a success". `,
+		h('a', { href: '#/edit/' + path(id) }, 'Edit the required job')];
 }

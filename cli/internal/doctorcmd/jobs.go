@@ -58,7 +58,7 @@ func (d *diagnosis) checkJobs(ctx context.Context, s client.Client, survey *core
 		}
 	}
 	t.report(d)
-	return d.checkJoins(ctx, s, joins, survey.Jobs)
+	return d.checkJoins(ctx, s, joins, survey)
 }
 
 // jobProblems groups the jobs by the problem that they have.

@@ -16,9 +16,9 @@ const (
 	maxJoinFindings  = 10  // further blocked joins share one finding
 )
 
-// checkJoins reports the joins whose wait for an upstream job needs attention. The surveyed jobs
-// only save reads.
-func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins, surveyed []core.JobStatus) error {
+// checkJoins reports the joins whose wait for an upstream job needs attention. The survey saves
+// reads, and shows whether a job outside a cycle of joins can start it.
+func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins []core.JobStatus, survey *core.Survey) error {
 	if len(joins) == 0 || d.migrating { // an upstream job may be in the other backend
 		return nil
 	}
@@ -27,12 +27,12 @@ func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins, 
 		limit = math.MaxInt
 		s = progressReader{JobReader: s, progressed: d.progressed}
 	}
-	required, err := explain.ReadRequiredJobs(ctx, s, slices.Concat(surveyed, joins), limit)
+	required, err := explain.ReadRequiredJobs(ctx, s, slices.Concat(survey.Jobs, joins), limit)
 	if err != nil {
 		return err
 	}
 
-	judge := explain.Judge{Now: d.Time, Required: required}
+	judge := explain.Judge{Now: d.Time, Required: required, Starters: explain.ReadJoinStarters(ctx, s, survey, required)}
 	var further output.NameList
 	reported := 0
 	for i := range joins {

@@ -35,7 +35,7 @@ func TestDoctorReportsBlockedJoins(t *testing.T) {
 
 	reads := 0
 	d := &diagnosis{all: true, progressed: func() { reads++ }}
-	if err := d.checkJoins(t.Context(), store, joins, nil); err != nil || len(d.Findings) != maxJoinFindings+1 || reads != 2 {
+	if err := d.checkJoins(t.Context(), store, joins, &core.Survey{}); err != nil || len(d.Findings) != maxJoinFindings+1 || reads != 2 {
 		t.Fatalf("%v after %d reads: %+v", err, reads, d.Findings)
 	}
 	if f := d.Findings[0]; f.Problem != "j0 is blocked: waiting for gone (does not exist)" || !strings.Contains(f.Remedy, "--on-success j0") {
@@ -46,7 +46,7 @@ func TestDoctorReportsBlockedJoins(t *testing.T) {
 	}
 
 	d = &diagnosis{migrating: true}
-	if err := d.checkJoins(t.Context(), store, joins, nil); err != nil || len(d.Findings) > 0 {
+	if err := d.checkJoins(t.Context(), store, joins, &core.Survey{}); err != nil || len(d.Findings) > 0 {
 		t.Errorf("during a migration: %v, %+v", err, d.Findings)
 	}
 }

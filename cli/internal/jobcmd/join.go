@@ -32,7 +32,7 @@ func brokenLinks(ctx context.Context, s client.JobReader, old, job *core.Job) []
 	return links.Check(ctx)
 }
 
-// joinRows writes one row for each required job, followed by the broken links.
+// joinRows writes one row for each required job, followed by a hint and the broken links.
 func joinRows(w io.Writer, s *core.JobStatus, broken []joblinks.Broken) {
 	if s.Join == nil {
 		return
@@ -43,6 +43,9 @@ func joinRows(w io.Writer, s *core.JobStatus, broken []joblinks.Broken) {
 			state = "succeeded for " + explain.UTC(s.Join.Succeeded[i].Nominal)
 		}
 		output.Row(w, "requires", id+": "+state)
+	}
+	if len(s.Join.Missing) > 0 {
+		output.Row(w, "details", "belfry why "+explain.ShellQuote(s.ID)+" shows the state of each missing job")
 	}
 	for _, link := range broken {
 		output.Row(w, "warning", link)

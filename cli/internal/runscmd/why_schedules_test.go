@@ -89,12 +89,12 @@ func TestWhyJoin(t *testing.T) {
 		x.want("report", "blocked", "window: ended at 2000-01-01T00:06:00Z", "belfry job run report")
 
 		time.Sleep(2 * time.Minute)
-		x.want("report", "waits for upstream jobs", "its success of 2000-01-01T00:01:00Z was too old for the time window")
+		x.want("report", "waits for upstream jobs", "its success for 2000-01-01T00:01:00Z was too old for the time window")
 		x.want("report@2000-01-01T00:01:00Z", "skipped-misfire", "the success of a@2000-01-01T00:01:00Z was dropped",
 			"no success of b within 5m of it", "!paused", "!misfire policy")
 
 		time.Sleep(150 * time.Second)
-		x.want("report", "succeeded", "triggered after a@2000-01-01T00:11:00Z", "missing: a:", "missing: b:", "!too old")
+		x.want("report", "succeeded", "triggered after a@2000-01-01T00:11:00Z", "missing: a: no new success", "missing: b: no new success", "!too old")
 		x.want("report@2000-01-01T00:11:00Z", "succeeded")
 
 		x.access = core.Access{{Role: core.RoleViewer, Prefixes: report}}

@@ -1,0 +1,47 @@
+package explain
+
+import (
+	"testing"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestCycleOfJoins(t *testing.T) {
+	t.Parallel()
+	join := func(id, requires, next string) core.JobStatus {
+		return core.JobStatus{
+			Job:  core.Job{ID: id, Requires: []string{requires}, OnSuccess: []string{next}},
+			Join: &core.JoinStatus{Missing: []string{requires}},
+		}
+	}
+	const outside = 3
+	for name, c := range map[string]struct {
+		change  func(*core.Survey)
+		blocked bool
+	}{
+		"idle":                  {func(*core.Survey) {}, true},
+		"extra link inside":     {func(v *core.Survey) { v.Jobs[0].OnEnd = []string{"b"} }, true},
+		"link from outside":     {func(v *core.Survey) { v.Jobs[outside].OnFailure = []string{"c"} }, false},
+		"running":               {func(v *core.Survey) { v.Jobs[2].Pending = []core.RunStatus{{State: core.RunStarted}} }, false},
+		"delivering":            {func(v *core.Survey) { v.Jobs[2].Downstream = &core.DownstreamBacklog{} }, false},
+		"waits for another job": {func(v *core.Survey) { v.Jobs[2].Join.Missing = []string{"other"} }, false},
+		"large store":           {func(v *core.Survey) { v.Census = &core.Census{} }, false},
+		"migration":             {func(v *core.Survey) { v.Migration = &core.Migration{} }, false},
+		"unreadable job":        {func(v *core.Survey) { v.Jobs[outside].Problem = "corrupt" }, false},
+		"required job outside": {func(v *core.Survey) {
+			v.Jobs[1].Requires = []string{"c", "other"}
+			v.Jobs[outside].OnSuccess = []string{"b"}
+		}, true},
+	} {
+		survey := &core.Survey{Jobs: []core.JobStatus{join("a", "b", "c"), join("b", "c", "a"), join("c", "a", "b"), {Job: core.Job{ID: "other"}}}}
+		c.change(survey)
+		required, err := ReadRequiredJobs(t.Context(), &fakeReader{}, survey.Jobs, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		judge := Judge{Now: joinNow(), Required: required, Starters: ReadJoinStarters(t.Context(), &fakeReader{}, survey, required)}
+		if w := judge.Join(&survey.Jobs[0]); w.Blocked != c.blocked {
+			t.Errorf("%s: got %+v", name, w)
+		}
+	}
+}
