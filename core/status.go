@@ -47,7 +47,7 @@ type JobStatus struct {
 	// triggers have been delivered.
 	Downstream *DownstreamBacklog `json:"downstream,omitempty"`
 
-	// Join shows which of the jobs in [Job.Requires] have succeeded since this job's last trigger.
+	// Join shows which of the jobs in [Job.Requires] have succeeded for this job's next run.
 	// It is nil if the job requires no upstream jobs.
 	Join *JoinStatus `json:"join,omitempty"`
 

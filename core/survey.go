@@ -43,6 +43,9 @@ type Survey struct {
 
 	Census *Census
 
+	// Scoped is true if the caller's [Access] covers only some jobs, so that others may be missing.
+	Scoped bool `json:",omitempty"`
+
 	// Migration is not nil if some or all jobs may be in another store. See [Scheduler.Migration].
 	Migration *Migration
 

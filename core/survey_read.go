@@ -29,6 +29,7 @@ const (
 // The first survey that finds more than [MaxSurvey] jobs asks the pods to keep a [Census].
 func (s *Scheduler) Survey(ctx context.Context, q SurveyQuery) (*Survey, error) {
 	v := &surveyor{scheduler: s, query: q, access: accessOf(ctx)}
+	v.Scoped = !v.access.AllowsAll(RoleViewer)
 	if err := v.run(ctx); err != nil {
 		return nil, fmt.Errorf("survey the jobs: %w", err)
 	}

@@ -76,7 +76,7 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 	if x.required, err = explain.ReadRequiredJobs(ctx, n.s, x.jobs, includeJobs); err != nil {
 		return nil, err
 	}
-	x.starters = explain.ReadJoinStarters(ctx, n.s, v, x.required)
+	x.starters = explain.FindJoinStarters(v, x.required)
 	return x, n.addHiddenTasks(ctx, m, x)
 }
 

@@ -172,7 +172,7 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 	if x.required, err = explain.ReadRequiredJobs(ctx, f.s, x.jobs, maxRequiredReads); err != nil {
 		return nil, err
 	}
-	x.starters = explain.ReadJoinStarters(ctx, f.s, v, x.required)
+	x.starters = explain.FindJoinStarters(v, x.required)
 	x.upstream = upstreamJobs(x.jobs)
 	x.findings, x.migration = f.checkStore(ctx), v.Migration
 	x.health = make([]explain.Health, len(x.jobs))

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
@@ -15,10 +14,10 @@ const maxCycleSearch = 64
 // Such a job starts the join directly. A nil JoinStarters means that these jobs are unknown.
 type JoinStarters map[string][]string
 
-// ReadJoinStarters finds the starters of the joins in required. It returns nil if these joins form
+// FindJoinStarters finds the starters of the joins in required. It returns nil if these joins form
 // no cycle, or if the survey may lack some link.
-func ReadJoinStarters(ctx context.Context, s JobReader, survey *core.Survey, required RequiredJobs) JoinStarters {
-	if survey.Census != nil || survey.Migration != nil || !required.hasCycle() || !seesAllJobs(ctx, s) {
+func FindJoinStarters(survey *core.Survey, required RequiredJobs) JoinStarters {
+	if survey.Census != nil || survey.Migration != nil || survey.Scoped || !required.hasCycle() {
 		return nil
 	}
 	starters := JoinStarters{}
@@ -34,13 +33,6 @@ func ReadJoinStarters(ctx context.Context, s JobReader, survey *core.Survey, req
 		}
 	}
 	return starters
-}
-
-// seesAllJobs reports whether the reader's scope is unlimited, which a survey does not show. It
-// reads an ID that only the prefix "0" matches, so other limited scopes return [core.ErrForbidden].
-func seesAllJobs(ctx context.Context, s JobReader) bool {
-	_, err := s.Job(ctx, "0")
-	return err == nil || errors.Is(err, core.ErrNotFound)
 }
 
 // deadlock returns the cycle through which join waits for itself, starting with the missing job id.

@@ -26,6 +26,7 @@ func TestCycleOfJoins(t *testing.T) {
 		"delivering":            {func(v *core.Survey) { v.Jobs[2].Downstream = &core.DownstreamBacklog{} }, false},
 		"waits for another job": {func(v *core.Survey) { v.Jobs[2].Join.Missing = []string{"other"} }, false},
 		"large store":           {func(v *core.Survey) { v.Census = &core.Census{} }, false},
+		"limited scope":         {func(v *core.Survey) { v.Scoped = true }, false},
 		"migration":             {func(v *core.Survey) { v.Migration = &core.Migration{} }, false},
 		"unreadable job":        {func(v *core.Survey) { v.Jobs[outside].Problem = "corrupt" }, false},
 		"required job outside": {func(v *core.Survey) {
@@ -39,7 +40,7 @@ func TestCycleOfJoins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		judge := Judge{Now: joinNow(), Required: required, Starters: ReadJoinStarters(t.Context(), &fakeReader{}, survey, required)}
+		judge := Judge{Now: joinNow(), Required: required, Starters: FindJoinStarters(survey, required)}
 		if w := judge.Join(&survey.Jobs[0]); w.Blocked != c.blocked {
 			t.Errorf("%s: got %+v", name, w)
 		}

@@ -25,7 +25,7 @@ func (f *Facts) readJoin(ctx context.Context, s *core.Scheduler) error {
 		if err != nil {
 			return err
 		}
-		judge.Starters = ReadJoinStarters(ctx, s, survey, required)
+		judge.Starters = FindJoinStarters(survey, required)
 	}
 	f.join = judge.Join(&f.job)
 	return nil

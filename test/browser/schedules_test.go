@@ -3,6 +3,7 @@ package browser
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/web"
@@ -63,5 +64,18 @@ func TestJoinShowsTheMissingJob(t *testing.T) {
 		wait(`document.body.innerText.split("does not exist").length === 2`), see("--on-success report"))
 	v.fitsPhones("join")
 	v.do("the list", navigate(v.base+"#/jobs"), wait(`document.querySelector("[data-k=report] .what")?.textContent.includes("`+longJob+`")`))
+	v.checkScriptErrors()
+}
+
+func TestPausedJoinOffersToEditOnlyExistingJobs(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.put(core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"orders", "gone"}},
+		core.Job{ID: "orders", Handler: "work", Schedule: core.Manual()})
+	if err := v.s.Pause(t.Context(), "report", "", time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	v.do("the job's page", desktop(), navigate(v.base+"#/jobs/report"), see("This required job does not exist. Create it"),
+		wait(`!!document.querySelector('#join [href="#/edit/orders"]') && !document.querySelector('#join [href="#/edit/gone"]')`))
 	v.checkScriptErrors()
 }

@@ -32,7 +32,7 @@ func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins [
 		return err
 	}
 
-	judge := explain.Judge{Now: d.Time, Required: required, Starters: explain.ReadJoinStarters(ctx, s, survey, required)}
+	judge := explain.Judge{Now: d.Time, Required: required, Starters: explain.FindJoinStarters(survey, required)}
 	var further output.NameList
 	reported := 0
 	for i := range joins {
