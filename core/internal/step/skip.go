@@ -277,7 +277,7 @@ func (s *stepper) rewindSkips() {
 	if s.spec.AfterCompletion() { // each of its fire times has its own outcome
 		restored = max(1, len(s.state.Recent)-len(history))
 	}
-	n := min(uint64(restored), s.state.Counts.SkippedMisfire) //nolint:gosec // a count is never negative
+	n := min(uint64(restored), s.state.Counts.SkippedMisfire)
 	s.state.Counts.Fires -= n
 	s.state.Counts.SkippedMisfire -= n
 
