@@ -3,7 +3,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -311,7 +310,7 @@ func (c *checker) ended(x *activeRun, r result) {
 	x.result, x.cause = r, context.Cause(x.ctx)
 	x.ended = time.Now()
 	if r == resultSucceeded {
-		x.watch.join.nominal[x.run.Fire.UnixMicro()] = cmp.Or(x.run.Nominal, x.run.Fire)
+		x.watch.join.nominal[x.run.Fire.UnixMicro()] = joinTime(&x.run)
 	}
 	switch {
 	case r == resultSnoozed:

@@ -29,6 +29,15 @@ type upstreamSuccess struct {
 	owed      bool // nothing has happened that would allow the join to ignore the success
 }
 
+// joinTime returns the time for which a join counts the success of run. A backfill of the future
+// counts for its own fire time.
+func joinTime(run *core.Run) time.Time {
+	if run.Nominal.IsZero() || run.Nominal.After(run.Fire) {
+		return run.Fire
+	}
+	return run.Nominal
+}
+
 // checkJoins checks a commit of a join or of one of its upstream jobs.
 func (s *transition) checkJoins() {
 	for _, id := range joinJobs() {
