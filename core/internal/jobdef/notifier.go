@@ -12,6 +12,9 @@ const (
 
 	// HeartbeatID is the ID of the job with which a user pings a dead man's switch.
 	HeartbeatID = MonitoringPrefix + "heartbeat"
+
+	// labelReceiver is the label in which the notifier names the receiver of a delivery.
+	labelReceiver = "notify-receiver"
 )
 
 // IsMonitoring reports whether the job continues during a hold that is not strict. A job with a group
@@ -37,4 +40,13 @@ func (j *Job) NeedsWorker() bool {
 // edit can give it a group or target pods, and pods then treat it like any other job.
 func (j *Job) IsDelivery() bool {
 	return strings.HasPrefix(j.ID, notifierID+":") && j.Schedule.Fixed() != 0 && j.Group == "" && j.EveryPod == "" && !j.IsTask()
+}
+
+// A Receiver identifies the destination of a delivery. Name is empty if version 0.4.0 or earlier
+// created the delivery.
+type Receiver struct{ Handler, Name string }
+
+// Receiver returns the destination of a job for which [Job.IsDelivery] is true.
+func (j *Job) Receiver() Receiver {
+	return Receiver{Handler: j.HandlerName(), Name: j.Labels[labelReceiver]}
 }

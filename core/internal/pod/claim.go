@@ -69,9 +69,7 @@ func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
 	if len(pod.jobs.chores.heap) > 0 && pod.mayClaim(now) {
 		next = pod.jobs.chores.heap[0].when
 	}
-	if len(pod.claims.deliveries.heap) > 0 && pod.deliveryBudget(now) > 0 {
-		next = min(next, pod.claims.deliveries.heap[0].when)
-	}
+	next = min(next, pod.nextDeliveryTime(now))
 	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.freeWorkers(now) > 0) {
 		next = min(next, first.when)
 	}

@@ -44,7 +44,7 @@ func (pod *Pod) budgetFor(job *heldJob, now clock.Reading) int {
 	case job.spec.WaitsInLane() || job.rec.Queue == keyspace.WaitingQueue || !pod.mayClaim(now):
 		return 0 // only a turn claims from a lane
 	case job.spec.IsDelivery():
-		return pod.deliveryBudget(now)
+		return pod.deliveryBudget(pod.claims.receiverOf(job.spec), now)
 	case !job.spec.NeedsWorker():
 		return 1
 	case job.spec.ClaimsAhead():

@@ -23,8 +23,8 @@ type claimPlanner struct {
 	// stay in jobTable.timed for their other runs.
 	overlapping map[*heldJob]bool
 
-	// deliveries holds the jobs that pass a notification to a handler; see deliveryBudget.
-	deliveries jobQueue
+	// receivers holds the jobs that pass a notification to a handler.
+	receivers map[jobdef.Receiver]*receiver
 
 	// writing holds the jobs that have a change in flight, by the time from which they need a worker.
 	writing jobQueue

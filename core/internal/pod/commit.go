@@ -199,7 +199,9 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.session = pod.session.id
 	pending.claims = len(effects.Start)
 	if job.spec.IsDelivery() {
-		pending.deliveries = pending.claims
+		pending.receiver = pod.claims.receiverOf(job.spec)
+		pending.receiver.active += pending.claims
+		pod.commits.deliveryClaims += pending.claims
 	}
 	for i := range effects.Start {
 		if claimedEarly(&effects.Start[i], job.spec, now.Store) {
@@ -217,7 +219,6 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	op := pod.opOf(b, job, pending)
 	pod.commits.pendingClaims += pending.claims
 	pod.commits.earlyClaims += pending.early
-	pod.commits.deliveryClaims += pending.deliveries
 	job.change = pending
 	job.inFlight = true
 	pod.beginWrite(job, env)

@@ -115,7 +115,7 @@ type change struct {
 	tries          int           // number of sends that may have been applied
 	claims         int           // number of triggers that the change claims
 	early          int           // those of them that are not due yet
-	deliveries     int           // number of claims that deliver a notification
+	receiver       *receiver     // set if the claims deliver a notification
 	uncertainSince time.Duration // monotonic time of the first uncertain result
 	handoff        bool          // the change is announced so that another pod takes the entry
 }

@@ -68,7 +68,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	case held && job.isChore():
 		pod.jobs.chores.push(job, job.due)
 	case held && job.spec.IsDelivery():
-		pod.claims.deliveries.push(job, job.due)
+		pod.claims.receiverOf(job.spec).waiting.push(job, job.due)
 	case held && !job.spec.NeedsWorker():
 		pod.jobs.timed.push(job, job.due)
 	case held:

@@ -64,7 +64,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		pod.runs.workerless++
 	}
 	if job.spec.IsDelivery() {
-		pod.runs.deliveries++
+		pod.claims.receiverOf(job.spec).active++
 	}
 	if t := job.turn; t != nil {
 		job.turn = nil
@@ -108,7 +108,7 @@ func (pod *Pod) freeWorker(held *heldRun) {
 		pod.runs.workerless--
 	}
 	if held.spec.IsDelivery() {
-		pod.runs.deliveries--
+		pod.claims.receiverOf(held.spec).active--
 	}
 	if held.turn != nil {
 		pod.lanes.chooser.Release(held.turn.lane.contender)

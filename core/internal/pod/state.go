@@ -127,7 +127,6 @@ type heldRuns struct {
 	dispatcher *dispatcher
 	busy       int // number of runs whose handlers have not returned
 	workerless int // those of them that need no worker
-	deliveries int // number of workerless runs that deliver a notification
 
 	byClass map[holdClass]int // divides up busy
 	ending  []*heldRun        // cancelled runs whose handlers have neither returned nor been abandoned
@@ -166,7 +165,10 @@ func (c *commitState) dropChange(job *heldJob) {
 	if job.change != nil {
 		c.pendingClaims -= job.change.claims
 		c.earlyClaims -= job.change.early
-		c.deliveryClaims -= job.change.deliveries
+		if r := job.change.receiver; r != nil {
+			r.active -= job.change.claims
+			c.deliveryClaims -= job.change.claims
+		}
 		job.change = nil
 	}
 }
