@@ -50,6 +50,10 @@ type Receiver struct {
 	Mail    *Mail             `yaml:"mail"`
 	Handler string            `yaml:"handler"` // handler that receives each message in a one-off job
 
+	// Timeout limits one call of Handler, after which the message is retried. The default is ten
+	// minutes.
+	Timeout time.Duration `yaml:"timeout"`
+
 	// Body is a template for the webhook's request body or the handler's payload. If Body is empty,
 	// the whole message is sent as JSON.
 	//
@@ -191,6 +195,12 @@ func (r *Receiver) check(at string, invalid func(field, problem, remedy string))
 	}
 	if len(r.Headers) > 0 && r.URL == "" {
 		invalid(at+".headers", "headers can only be used with url", "remove the headers")
+	}
+	if r.Timeout != 0 && r.Handler == "" {
+		invalid(at+".timeout", "a timeout can only be used with handler", "remove the timeout")
+	}
+	if r.Timeout != 0 && (r.Timeout < time.Second || r.Timeout > 24*time.Hour) {
+		invalid(at+".timeout", fmt.Sprintf("%v is out of range", r.Timeout), "use 1s to 24h")
 	}
 	if r.Body != "" && r.Mail != nil {
 		invalid(at+".body", "a body cannot be used with mail, which always sends the message text", "remove the body")

@@ -5,52 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 )
 
 // maxRefusals is the number of refused messages after which a run stops sending to a receiver.
 const maxRefusals = 50
 
-// deliver sends queued notices to all receivers concurrently, so that a slow receiver does not
-// delay the others.
-func (n *Notifier) deliver(ctx context.Context, m *state) error {
-	destinations := n.destinations()
-	errs := make([]error, len(destinations))
-	var wg sync.WaitGroup
-	for i, r := range destinations {
-		wg.Go(func() {
-			d := delivery{n: n, m: m, r: r, deadline: time.Now().Add(phaseTime), limit: maxNotices}
-			if err := d.report(d.flush(ctx)); err != nil {
-				errs[i] = fmt.Errorf("receiver %s: %w", r.Name, err)
-			}
-		})
-	}
-	wg.Wait()
-	if m.dirty || len(m.delivered) > 0 { // save the queues, because older pods ignore the progress counts
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTimeout)
-		defer cancel()
-		return errors.Join(errors.Join(errs...), n.save(ctx, m))
-	}
-	return errors.Join(errs...)
-}
-
 // A delivery sends one receiver's queue during one run of the notifier.
 type delivery struct {
-	n        *Notifier
-	m        *state
+	*round
+
 	r        *Receiver
 	deadline time.Time
 
 	limit     int // notices per message; a refusal halves it and a success doubles it
 	accepted  int
 	refusals  int
+	err       error // the error that stopped the delivery
 	refusal   error // the latest refusal that set a notice aside
 	rejection error // the latest rejection of mail addresses
 }
 
-// report adds the problems that did not stop the delivery to err.
-func (d *delivery) report(err error) error {
+// report returns the delivery's problems, including those that did not stop it.
+func (d *delivery) report() error {
+	err := d.err
 	p := d.m.queue(d.r.Name)
 	if p.Refused > 0 {
 		err = errors.Join(err, fmt.Errorf("the receiver refused %d notice(s); belfry will retry them, but you should check the receiver's configuration", p.Refused))
@@ -64,6 +42,8 @@ func (d *delivery) report(err error) error {
 // flush sends the queue in order, and then retries refused notices until one is refused again. At
 // the deadline it leaves the rest to the next run.
 func (d *delivery) flush(ctx context.Context) error {
+	d.gate.RLock()
+	defer d.gate.RUnlock()
 	for time.Now().Before(d.deadline) && d.refusals < maxRefusals {
 		p := d.m.queue(d.r.Name)
 		if ready, err := d.wait(ctx, p.NotBefore); !ready {
@@ -93,13 +73,11 @@ func (d *delivery) wait(ctx context.Context, until time.Time) (bool, error) {
 	if err != nil || until.Sub(now) > time.Until(d.deadline) {
 		return false, err
 	}
-	select {
-	case <-time.After(until.Sub(now)):
-		d.m.update(d.r.Name, func(p *pending) { p.NotBefore = time.Time{} })
-		return true, nil
-	case <-ctx.Done():
-		return false, context.Cause(ctx)
+	if err := d.sleep(ctx, until.Sub(now)); err != nil {
+		return false, err
 	}
+	d.m.update(d.r.Name, func(p *pending) { p.NotBefore = time.Time{} })
+	return true, nil
 }
 
 // settle updates the queue with the result of an attempt. If it returns an error, the delivery
@@ -151,13 +129,12 @@ func (d *delivery) refused(msg *Message, err error) {
 // mail in order.
 func (d *delivery) attempt(ctx context.Context, msg *Message) error {
 	if d.r.Mail == nil {
-		_, err := d.n.send(ctx, d.r, msg)
-		return err
+		return d.send(ctx, d.r, msg)
 	}
 	r, mail := *d.r, *d.r.Mail
 	r.Mail = &mail
 	mail.skip = slices.DeleteFunc(mail.recipients(), func(to string) bool { return len(d.m.queue(r.only(to).Name).Notices) == 0 })
-	_, err := d.n.send(ctx, &r, msg)
+	err := d.send(ctx, &r, msg)
 	if partial, ok := errors.AsType[*partialError](err); ok {
 		mail.skip, d.rejection = append(mail.skip, partial.rejected...), err
 	} else if err != nil {

@@ -212,6 +212,8 @@ func TestInvalidReceivers(t *testing.T) {
 		"{type: ntfy, url: 'http://localhost/'}":     "has no topic",
 		"{type: pagerduty, url: 'http://localhost'}": "routing_key",
 		"{type: slack, handler: exec}":               "cannot be combined",
+		"{handler: exec, timeout: -1s}":              "out of range",
+		"{url: 'http://localhost', timeout: 1m}":     "only be used with handler",
 		"{mail: {too: a}}":                           "field too not found",
 		"{mail: {ca_file: missing.pem}}":             "missing.pem",
 		"{headers: s3cr3t}":                          "!!str into",

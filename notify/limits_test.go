@@ -238,24 +238,3 @@ func TestSuccessorRepeatsOnlyTheMessageInFlight(t *testing.T) {
 		r.wantAll("each")
 	})
 }
-
-func TestFullQueuePausesChecks(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, Receiver{URL: "http://healthy"}, Receiver{URL: "http://dead"})
-		m, err := r.n.load(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		m.Pending = map[string]*pending{"2": {Notices: make([]Notice, maxQueued)}}
-		if err := r.n.save(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
-		r.fail(3, 0)
-		r.respond = down("dead")
-		r.run("receiver 2 has 100000 undelivered notices")
-		r.n.config.Receivers = r.n.config.Receivers[:1]
-		r.run("")
-		r.wantAll("healthy")
-	})
-}

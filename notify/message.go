@@ -23,7 +23,7 @@ type Message struct {
 	Title   string   `json:"title"`          // one-line summary, such as "backup failed" or "100 jobs failed"
 	Text    string   `json:"text"`           // the title, followed by one line per job
 	Notices []Notice `json:"notices"`        // at most 500; the rest follow in further messages
-	More    int      `json:"more,omitempty"` // number of notices that a pod of an earlier release discarded
+	More    int      `json:"more,omitempty"` // number of notices that were omitted because the receiver's queue was full
 }
 
 // A Notice reports a problem with one job, or the job's recovery.

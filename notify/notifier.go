@@ -3,7 +3,6 @@ package notify
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -31,7 +30,9 @@ const (
 func Job() core.Job {
 	return core.Job{
 		ID: JobID, Schedule: core.Every(checkInterval), Recover: core.RecoverRerun, Disconnect: core.DisconnectStop,
-		Timeout: 5 * time.Minute, Retry: core.Retry{Max: 5, Delay: 10 * time.Second, Cap: time.Minute},
+		Timeout: 5 * time.Minute,
+		// One failing receiver fails the attempt, so a growing delay would slow the checks for all.
+		Retry: core.Retry{Max: 12, Delay: 10 * time.Second, Cap: 10 * time.Second},
 	}
 }
 
@@ -62,26 +63,31 @@ func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error)
 // Run is the handler for the notification job (see [Job]). It checks the jobs and queues a notice
 // for each new problem or recovery. It then sends all queued notices.
 func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
-	migration, err := n.s.Migration(ctx)
-	if err != nil || migration != nil && migration.Role == core.MigrationSource { // the state moves first, and this job follows within seconds
-		return err
-	}
 	m, err := n.load(ctx)
 	if err != nil {
 		return err
 	}
-	if err := n.checkQueueLimit(m); err != nil {
-		return errors.Join(err, n.deliver(ctx, m))
+	if checked, err := n.check(ctx, m); !checked {
+		return err
+	}
+	return n.deliver(ctx, m)
+}
+
+// check queues a notice for each new problem or recovery, and reports whether it has saved m.
+func (n *Notifier) check(ctx context.Context, m *state) (bool, error) {
+	migration, err := n.s.Migration(ctx)
+	if err != nil || migration != nil && migration.Role == core.MigrationSource { // the state moves first, and this job follows within seconds
+		return false, err
 	}
 	x, err := n.readSnapshot(ctx, m)
 	if err != nil {
-		return err
+		return false, err
 	}
 	m.updateIncidentNames(x.pods)
 	if x.partial = migration != nil; !x.partial {
 		failed, err := n.readTasks(ctx, m, x)
 		if err != nil {
-			return err
+			return false, err
 		}
 		n.reportTasks(ctx, m, failed, x.now)
 	}
@@ -91,10 +97,8 @@ func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
 	}
 	n.enqueue(m, notices)
 	// Store the notices before sending them, so that they are not lost if this pod dies.
-	if err := n.save(ctx, m); err != nil {
-		return err
-	}
-	return n.deliver(ctx, m)
+	err = n.save(ctx, m)
+	return err == nil, err
 }
 
 // addDetails adds a dashboard link to each notice. It also adds the cause of each failure, which

@@ -2,14 +2,9 @@ package notify
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 )
-
-// maxQueued is the queue length at which the notifier stops checking jobs. A single check may grow
-// a queue beyond it.
-const maxQueued = 100_000
 
 // A pending is the queue of notices that a receiver has not accepted yet.
 type pending struct {
@@ -37,21 +32,8 @@ type pending struct {
 	// message ID.
 	Batch int `json:"batch,omitempty"`
 
-	// The More field counts the notices that an earlier version of belfry dropped from the queue.
-	// This version never drops notices.
+	// The More field counts the notices that were removed because the queue was full.
 	More int `json:"more,omitempty"`
-}
-
-// checkQueueLimit returns an error if the queue of a configured receiver is full.
-func (n *Notifier) checkQueueLimit(m *state) error {
-	for _, r := range n.destinations() {
-		name := r.Name
-		if p := m.Pending[name]; p != nil && len(p.Notices) >= maxQueued {
-			return fmt.Errorf("receiver %s has %d undelivered notices, so belfry has stopped checking jobs for new problems; fix or remove the receiver",
-				name, len(p.Notices))
-		}
-	}
-	return nil
 }
 
 // destinations returns one Receiver for each queue: the configured receivers, plus one for each of
@@ -109,6 +91,7 @@ func (m *state) push(receiver string, notices []Notice) {
 	p.Batch = cmp.Or(p.Batch, len(p.Notices)-p.Refused)
 	p.Notices = append(p.Notices, notices...)
 	m.Incidents.nameIncidents(p.Notices[len(p.Notices)-len(notices):])
+	p.condense(maxQueued)
 	m.Pending[receiver], m.dirty = p, true
 }
 

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,14 @@ const (
 const (
 	defaultRetryAfter = 30 * time.Second // after a 429 response without Retry-After
 	maxRetryAfter     = 24 * time.Hour
+)
+
+const (
+	handlerTimeout = 10 * time.Minute // the default of [Receiver.Timeout]
+
+	// labelReceiver names the receiver on a handler's job. Pods limit these jobs for each receiver.
+	labelReceiver = "notify-receiver"
+	maxLabel      = 200 // bytes in the value of a label
 )
 
 // errRefused marks a failure that may be specific to one message. Other messages to the same
@@ -135,7 +144,8 @@ func (n *Notifier) submitToHandler(ctx context.Context, r *Receiver, m *Message,
 	}
 	job := core.Job{
 		ID: JobID + ":" + r.Handler + ":" + m.ID, Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
-		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Labels: map[string]string{LabelNotify: off},
+		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Timeout: cmp.Or(r.Timeout, handlerTimeout),
+		Labels: map[string]string{LabelNotify: off, labelReceiver: truncate(strings.ToValidUTF8(r.Name, "?"), maxLabel)},
 	}
 	err = n.s.Create(ctx, job)
 	if errors.Is(err, core.ErrInvalid) {

@@ -55,9 +55,26 @@ func (plan *podPlan) ensureNotifyJob(ctx context.Context, s *core.Scheduler) {
 		case <-time.After(wait):
 		}
 		wait = checkInterval
-		if err := s.Create(ctx, notify.Job()); err != nil && !errors.Is(err, core.ErrExists) && !errors.Is(err, core.ErrMigrated) && ctx.Err() == nil {
+		if err := storeNotifyJob(ctx, s); err != nil && !errors.Is(err, core.ErrMigrated) && ctx.Err() == nil {
 			plan.options.Logger.Warn("cannot create the notification job, so notifications may not be sent; retrying", slog.Any("error", err))
 			wait = retryInterval
 		}
 	}
+}
+
+// storeNotifyJob creates the notification job. In an existing job, it replaces only the retry policy
+// that versions up to 0.4.0 stored, with which one failing receiver slows the checks.
+func storeNotifyJob(ctx context.Context, s *core.Scheduler) error {
+	if err := s.Create(ctx, notify.Job()); !errors.Is(err, core.ErrExists) {
+		return err
+	}
+	outdated := core.Retry{Max: 5, Delay: 10 * time.Second, Cap: time.Minute}
+	stored, err := s.Job(ctx, notify.JobID)
+	if err != nil || stored.Retry != outdated {
+		return err
+	}
+	return s.Edit(ctx, notify.JobID, func(j *core.Job) error {
+		j.Retry = notify.Job().Retry
+		return nil
+	})
 }
