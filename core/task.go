@@ -88,8 +88,13 @@ const (
 // TaskID returns the job ID of the task with the given [Task.Handler] and [Task.ID].
 func TaskID(handler, id string) string { return handler + keyspace.TaskMark + id }
 
-// job returns the validated definition under which the task is stored.
-func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error) {
+// Job returns the one-off job that [Scheduler.Enqueue] would store for the task, with the task's
+// defaults filled in. It does not validate the task. Enqueue also generates a missing ID, applies
+// Debounce, and moves a zero or past start time to the present.
+func (t Task) Job() Job { return publicJob(t.definition()) }
+
+// definition is the only conversion from a task to a job.
+func (t *Task) definition() *jobdef.Job {
 	j := &jobdef.Job{
 		ID:         TaskID(t.Handler, t.ID),
 		Handler:    t.Handler,
@@ -98,7 +103,7 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 		Misfire:    jobdef.Misfire{After: validate.MaxDuration},
 		Recover:    jobdef.RecoverRerun,
 		Retry:      jobdef.Retry(t.Retry),
-		Retention:  t.Retention,
+		Retention:  t.retention(),
 		Timeout:    t.Timeout,
 		Priority:   t.Priority,
 		Queue:      t.Queue,
@@ -110,32 +115,43 @@ func (t *Task) job(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error)
 		Discard:    t.Discard,
 		Deadline:   t.Deadline.UTC(),
 	}
-	retention := namedTaskRetention
+	switch {
+	case t.AtMostOnce:
+		j.Recover = jobdef.RecoverAbandon
+		j.Retry = jobdef.Retry{}
+	case t.Retry.Max < 0:
+		j.Retry.Max = 0
+	case t.Retry.Max == 0:
+		j.Retry.Max = taskRetries
+	}
+	return j
+}
+
+func (t *Task) retention() time.Duration {
+	switch {
+	case t.Retention != 0:
+		return t.Retention
+	case t.ID != "":
+		return namedTaskRetention
+	case t.Discard:
+		return markerRetention
+	}
+	return taskRetention
+}
+
+// validDefinition returns the validated definition under which the task is stored.
+func (t *Task) validDefinition(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef.Job, error) {
+	j := t.definition()
 	if t.ID == "" {
 		j.ID += ids.Next(keyspace.JobPrefix+j.ID, now)
-		retention = taskRetention
-		if t.Discard {
-			retention = markerRetention
-		}
-	}
-	if j.Retention == 0 {
-		j.Retention = retention
 	}
 
 	var c validate.Errors
 	switch {
 	case t.AtMostOnce && t.Retry.Max > 0:
 		c.Field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
-	case t.AtMostOnce:
-		j.Recover = jobdef.RecoverAbandon
-		j.Retry = jobdef.Retry{}
-	case t.Retry.Max < -1:
+	case !t.AtMostOnce && t.Retry.Max < -1:
 		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, 0 for the default, or 1 to 1000")
-		j.Retry.Max = 0
-	case t.Retry.Max == -1:
-		j.Retry.Max = 0
-	case t.Retry.Max == 0:
-		j.Retry.Max = taskRetries
 	}
 	t.checkDebounce(&c)
 	c.Add(checkStartBeforeDeadline(t.At, t.Deadline))

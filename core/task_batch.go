@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
 // An EnqueueResult is the result of [Scheduler.EnqueueAll] for one task.
@@ -103,8 +101,7 @@ func (t *Task) runsInSequence() bool {
 	if t.Group == "" {
 		return false
 	}
-	limits := jobdef.Job{GroupLimit: t.GroupLimit, GroupRate: jobdef.Rate(t.GroupRate), Ordered: t.Ordered}
-	return limits.ConcurrencyLimit() == 1 || t.GroupRate.Starts == 1
+	return t.definition().ConcurrencyLimit() == 1 || t.GroupRate.Starts == 1
 }
 
 func (b *taskBatch) store(ctx context.Context) {

@@ -39,7 +39,7 @@ func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 }
 
 func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
-	job, err := task.job(&s.taskIDs, s.clock.StoreTime())
+	job, err := task.validDefinition(&s.taskIDs, s.clock.StoreTime())
 	access := accessOf(ctx)
 	allowed := err == nil && access.allowsJob(RoleEditor, job) && access.allowsStoringID(job.ID)
 	if allowed {

@@ -48,6 +48,7 @@ type Options struct {
 	//   - submits a complete job definition
 	//   - changes a job's handler or payload
 	//   - starts a run with a custom payload
+	//   - enqueues a task, which CheckJob sees with its defaults (see [core.Task.Job])
 	//
 	// To validate payloads for the built-in "exec", "http" and "log" handlers, set CheckJob to
 	// handlers.Check.

@@ -88,7 +88,9 @@ func (q *request) checkArguments(args []any) error {
 		case []core.Job:
 			jobs = append(jobs, arg...)
 		case core.Task:
-			jobs = append(jobs, *jobOfTask(&arg))
+			if err := q.api.checkTask(&arg); err != nil {
+				return err
+			}
 		case core.Payload: // RunWith
 			id, _ := args[0].(string)
 			j, err := q.api.s.Job(q.Context(), id)

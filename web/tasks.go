@@ -58,7 +58,12 @@ func (q *request) decodeTask(data []byte, t *core.Task) error {
 	return q.api.checkTask(t)
 }
 
-func (a *api) checkTask(t *core.Task) error { return a.check(jobOfTask(t)) }
+// checkTask applies [Options.CheckJob] to the job that would be stored for a task.
+func (a *api) checkTask(t *core.Task) error {
+	task := *t
+	task.At = orTime(t.At, time.Now())
+	return a.check(new(task.Job()))
+}
 
 // A rescheduleBody holds the new start time of a task. A past time means now.
 type rescheduleBody struct {
@@ -95,14 +100,4 @@ func (q *request) withPathHint(err error) error {
 		return fmt.Errorf("%w, which is written as HANDLER,ID in a path", err)
 	}
 	return err
-}
-
-// jobOfTask returns the job that would be stored for a task.
-func jobOfTask(t *core.Task) *core.Job {
-	return &core.Job{
-		ID: core.TaskID(t.Handler, t.ID), Handler: t.Handler, Payload: t.Payload, Schedule: core.At(orTime(t.At, time.Now())),
-		Retry: t.Retry, Retention: t.Retention, Timeout: t.Timeout, Priority: t.Priority, Queue: t.Queue, Labels: t.Labels,
-		Group: t.Group, GroupLimit: t.GroupLimit, GroupRate: t.GroupRate, Ordered: t.Ordered, Discard: t.Discard,
-		Deadline: t.Deadline,
-	}
 }
