@@ -2,6 +2,7 @@ package cmdutil
 
 import (
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/belfry-io/belfry/internal/textfile"
@@ -31,4 +32,54 @@ func DisplayName(file string) string {
 		return "standard input"
 	}
 	return file
+}
+
+// A ReplayInput is input that a command reads twice in constant memory, so that it can check
+// everything before it changes anything. Input that is not a regular file is copied to a [Spool].
+type ReplayInput struct {
+	in      io.Reader
+	opened  *os.File // nil for standard input
+	regular bool
+	size    int64 // bytes read so far
+	spool   Spool
+}
+
+// OpenReplayInput opens a file, or standard input if name is "-". The caller must call Close.
+func (env *Env) OpenReplayInput(name string) (*ReplayInput, error) {
+	r := &ReplayInput{in: env.Stdin}
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, err //nolint:wrapcheck // the error already names the file and the operation
+		}
+		info, err := f.Stat()
+		r = &ReplayInput{in: f, opened: f, regular: err == nil && info.Mode().IsRegular()}
+	}
+	if !r.regular {
+		r.in = io.TeeReader(r.in, &r.spool)
+	}
+	return r, nil
+}
+
+// Read reads the input for the first time.
+func (r *ReplayInput) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	r.size += int64(n)
+	return n, err //nolint:wrapcheck // callers compare it with io.EOF
+}
+
+// Replay returns a reader of the part that has been read, even if the file has grown since.
+func (r *ReplayInput) Replay() (io.Reader, error) {
+	if r.regular {
+		return io.NewSectionReader(r.opened, 0, r.size), nil
+	}
+	return r.spool.Reader()
+}
+
+// Close releases the file and its copy.
+func (r *ReplayInput) Close() {
+	if r.opened != nil {
+		_ = r.opened.Close() // the file was only read
+	}
+	r.spool.Close()
 }

@@ -10,95 +10,121 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
-	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/remote"
 )
 
-// maxTaskFile is the size limit of --file. The whole file is checked before the first task is stored.
-const maxTaskFile = 256 << 20
+// maxPendingBytes bounds the text of the tasks that are held for the next batch.
+const maxPendingBytes = 4 << 20
 
-// A lineResult is the output for one task of a file.
-type lineResult struct {
-	*core.Enqueued // nil if Error is set
-
-	Line  int    `json:"line"`
-	Error string `json:"error,omitempty"`
-}
-
-// runBatch enqueues the tasks in --file. The command line provides their defaults.
-func runBatch(env *cmdutil.Env, c *cli.Context, defaults *core.Task) error {
-	name := c.String("file")
-	text, err := env.ReadInput(name, maxTaskFile)
+// runBatch enqueues the tasks in --file. The command line provides their defaults. It reads the file
+// twice, because the whole file is checked before the first task is stored.
+func runBatch(env *cmdutil.Env, c *cli.Context, flags *core.Task) error {
+	format, err := cmdutil.OutputFormat(c)
 	if err != nil {
-		return cmdutil.Usagef("--file: %w", err)
+		return err
 	}
-	file, err := parseTaskFile(cmdutil.DisplayName(name), text, defaults)
+	defaults, err := newTaskDefaults(*flags)
 	if err != nil {
 		return cmdutil.Usagef("%w\nno task was enqueued", err)
 	}
+	in, err := env.OpenReplayInput(c.String("file"))
+	if err != nil {
+		return cmdutil.Usagef("--file: %w", err)
+	}
+	defer in.Close()
+	file := &taskFile{name: cmdutil.DisplayName(c.String("file")), defaults: defaults}
+	count, err := file.check(in)
+	if err != nil {
+		return cmdutil.Usagef("%w\nno task was enqueued", err)
+	}
+	checked, err := in.Replay()
+	if err != nil {
+		return err
+	}
+
+	report := newBatchReport(format)
+	defer report.spool.Close()
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		results, err := file.enqueue(ctx, s, env.NewTaskProgress("enqueued", len(file.tasks)))
-		if err != nil && len(results) == 0 {
+		progress := env.NewTaskProgress("enqueued", count)
+		sender := batchSender{client: s, report: report, progress: progress.Add, failures: lineErrors{file: file.name}}
+		err := sender.sendFile(ctx, file, checked, count)
+		progress.Clear()
+		err = errors.Join(sender.failures.err(), err)
+		if err != nil && report.count == 0 {
 			return err
 		}
-		return errors.Join(err, env.Print(c, results, func(w io.Writer) { writeTotals(w, results) }))
+		return errors.Join(err, report.print(env.Stdout))
 	})
 }
 
-// enqueue stores the tasks in batches. It continues after a task is rejected, unless that task is
-// ordered, and stops after any other error. The results cover the batches that it has sent.
-func (f *taskFile) enqueue(ctx context.Context, s client.Client, progress *cmdutil.Progress) ([]lineResult, error) {
-	defer progress.Clear()
-	results := make([]lineResult, 0, len(f.tasks))
-	failures := lineErrors{file: f.name}
-	var stop error
-	for len(results) < len(f.tasks) && stop == nil {
-		rest := f.tasks[len(results):]
-		batch, err := s.EnqueueBatch(ctx, rest[:remote.BatchLen(rest)])
-		stop = err
-		for i := range batch {
-			r, line := &batch[i], f.lines[len(results)]
-			if r.Err == nil {
-				results = append(results, lineResult{Enqueued: &r.Enqueued, Line: line})
-				continue
-			}
-			results = append(results, lineResult{Line: line, Error: r.Err.Error()})
-			failures.add(line, r.Err)
-			if rest[i].Ordered || !errors.Is(r.Err, core.ErrInvalid) && !errors.Is(r.Err, core.ErrForbidden) {
-				stop = r.Err
-			}
-		}
-		progress.Add(len(batch))
-	}
-	if len(results) < len(f.tasks) {
-		return results, errors.Join(failures.err(), fmt.Errorf("the command stopped at line %d: %w", f.lines[len(results)], stop))
-	}
-	return results, failures.err()
+// A batchSender stores tasks in batches. It continues after a task is rejected, unless that task is
+// ordered, and stops after any other error.
+type batchSender struct {
+	client   client.Client
+	report   *batchReport
+	progress func(tasks int)
+	failures lineErrors
+	stop     error // prevents further batches
+
+	pending []core.Task
+	lines   []int // parallel to pending
+	bytes   int   // size of pending in the file
 }
 
-func writeTotals(w io.Writer, results []lineResult) {
-	var added, duplicates, replaced, failed int
-	for _, r := range results {
-		switch {
-		case r.Enqueued == nil:
-			failed++
-		case r.Duplicate:
-			duplicates++
-		case r.Replaced:
-			replaced++
-		default:
-			added++
+// sendFile sends the tasks of an input in which the check has found count tasks.
+func (b *batchSender) sendFile(ctx context.Context, file *taskFile, in io.Reader, count int) error {
+	changed := fmt.Errorf("%s changed while its tasks were being enqueued; enqueue the remaining tasks from a copy", file.name)
+	for t, err := range file.tasks(in) {
+		if err != nil {
+			return err
+		}
+		if t.err != nil {
+			return changed
+		}
+		b.pending = append(b.pending, t.task)
+		b.lines = append(b.lines, t.line)
+		b.bytes += t.size
+		if len(b.pending) < remote.MaxEnqueue && b.bytes < maxPendingBytes {
+			continue
+		}
+		if err := b.flush(ctx); err != nil {
+			return err
 		}
 	}
-	fmt.Fprint(w, "enqueued ", output.Plural(added, "task"))
-	note := func(n int, text string) {
-		if n > 0 {
-			fmt.Fprintf(w, ", %d %s", n, text)
-		}
+	if b.report.count+len(b.pending) != count {
+		return changed
 	}
-	note(replaced, "replaced")
-	note(duplicates, "already stored")
-	note(failed, "failed")
-	fmt.Fprintln(w)
+	return b.flush(ctx)
+}
+
+// flush sends the pending tasks. It returns an error if it leaves any of them unsent.
+func (b *batchSender) flush(ctx context.Context) error {
+	for len(b.pending) > 0 {
+		if b.stop != nil {
+			return fmt.Errorf("the command stopped at line %d: %w", b.lines[0], b.stop)
+		}
+		results, err := b.client.EnqueueBatch(ctx, b.pending[:remote.BatchLen(b.pending)])
+		b.stop = err
+		for i := range results {
+			b.record(&b.pending[i], b.lines[i], &results[i])
+		}
+		b.progress(len(results))
+		b.pending = b.pending[len(results):]
+		b.lines = b.lines[len(results):]
+	}
+	b.bytes = 0
+	return nil
+}
+
+func (b *batchSender) record(task *core.Task, line int, r *core.EnqueueResult) {
+	b.report.add(line, r)
+	if r.Err == nil {
+		return
+	}
+	b.failures.add(line, r.Err)
+	rejected := errors.Is(r.Err, core.ErrInvalid) || errors.Is(r.Err, core.ErrForbidden)
+	if task.Ordered || !rejected {
+		b.stop = r.Err
+	}
 }

@@ -1,26 +1,50 @@
 package taskcmd
 
 import (
-	"slices"
+	"context"
+	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 )
 
+func fileWith(t *testing.T, flags core.Task) *taskFile {
+	t.Helper()
+	defaults, err := newTaskDefaults(flags)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &taskFile{name: "f", defaults: defaults}
+}
+
+func readTasks(t *testing.T, flags core.Task, text string) (all []taskLine) {
+	t.Helper()
+	for task, err := range fileWith(t, flags).tasks(strings.NewReader(text)) {
+		if err != nil || task.err != nil {
+			t.Fatal(text, err, task.err)
+		}
+		all = append(all, task)
+	}
+	return all
+}
+
 func TestLinesReplaceTheDefaults(t *testing.T) {
 	t.Parallel()
-	defaults := &core.Task{Handler: "mail", Queue: "bulk", Timeout: time.Minute, Payload: core.Bytes([]byte(`"<a>"`))}
-	f, err := parseTaskFile("f", []byte(`{"at": "2099-01-02 03:04:05+0100"}
+	defaults := core.Task{Handler: "mail", Queue: "bulk", Timeout: time.Minute, Payload: core.Bytes([]byte(`"<a>"`))}
+	got := readTasks(t, defaults, `{"at": "2099-01-02 03:04:05+0100"}
 
 {
   "queue": "urgent", "payload": {"html": "<b>", "n": 12345678901234567890}
-}`), defaults)
-	if err != nil || !slices.Equal(f.lines, []int{1, 3}) {
-		t.Fatalf("got %+v, %v", f, err)
+}`)
+	if len(got) != 2 || got[0].line != 1 || got[1].line != 3 {
+		t.Fatalf("got %+v", got)
 	}
-	first, second := f.tasks[0], f.tasks[1]
+	first, second := got[0].task, got[1].task
 	if !first.At.Equal(time.Date(2099, 1, 2, 2, 4, 5, 0, time.UTC)) || first.Queue != "bulk" || string(first.Payload.Bytes()) != `"<a>"` {
 		t.Errorf("the first task: %+v with %s", first, first.Payload.Bytes())
 	}
@@ -46,9 +70,95 @@ func TestMalformedTaskFiles(t *testing.T) {
 		`{"handler": ""}`:          "handler: the name is missing",
 		`{"handler": "http"}`:      "payload",
 		strings.Repeat("1\n", 25):  "and 15 more",
+		"[{},\n":                   "line 2: the array does not end",
+		"{}\n\n{\n\"id\"":          "line 3: invalid JSON",
+		"{}\n\xe9":                 "line 2 is not UTF-8",
+		`{"retry": 3}`:             "retry: this field does not accept",
+		`{"tries": null}`:          `"tries" is not a field`,
+
+		strings.Repeat("{}\r\n", 3000) + "1":  "line 3001: the value is not an object",
+		"{}\n\"" + strings.Repeat("a", 9<<20): "line 2: the task is larger than 8 MiB",
 	} {
-		if _, err := parseTaskFile("f", []byte(text), &core.Task{Handler: "mail"}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %s", text, err, want)
+		if _, err := fileWith(t, core.Task{Handler: "mail"}).check(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.40q: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestOmittedPartsKeepTheirFlags(t *testing.T) {
+	t.Parallel()
+	flags := func() core.Task {
+		at := time.Date(2099, 1, 2, 0, 0, 0, 0, time.UTC)
+		return core.Task{
+			Handler: "mail", Payload: core.JSON(map[string]int{"a": 1}), At: at, Deadline: at.Add(time.Hour),
+			Retry: core.Retry{Max: -1, Delay: time.Minute}, AtMostOnce: true, Retention: time.Hour, Timeout: time.Hour,
+			Priority: 5, Queue: "bulk", Group: "g", GroupLimit: 1, GroupRate: core.Rate{Starts: 5, Per: time.Minute},
+			Labels: map[string]string{"team": "a"}, Ordered: true, Discard: true, Debounce: time.Second, MaxDelay: time.Minute,
+		}
+	}
+	unchanged := func(*core.Task) {}
+	cases := map[string]func(*core.Task){
+		`{"retry": {}, "labels": {}}`:                                   unchanged,
+		`{"retry": {"max": null}, "labels": {"team": null, "x": null}}`: unchanged,
+
+		`{"retry": {"cap": "2h"}}`:   func(t *core.Task) { t.Retry.Cap = 2 * time.Hour },
+		`{"retry": {"max": 3}}`:      func(t *core.Task) { t.Retry.Max = 3 },
+		`{"labels": {"retry": "b"}}`: func(t *core.Task) { t.Labels["retry"] = "b" },
+		`{"labels": {"team": "b"}}`:  func(t *core.Task) { t.Labels["team"] = "b" },
+		`{"priority": 0}`:            func(t *core.Task) { t.Priority = 0 },
+		`{"ordered": false}`:         func(t *core.Task) { t.Ordered = false },
+		`{"payload": {"b":null}}`:    func(t *core.Task) { t.Payload = core.JSON(map[string]any{"b": nil}) },
+	}
+	for field := range reflect.TypeFor[core.Task]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		cases[fmt.Sprintf("{%q: null}", name)] = unchanged
+	}
+	for line, change := range cases {
+		want := flags()
+		change(&want)
+		got := readTasks(t, flags(), line+"\n{}")
+		if !reflect.DeepEqual(got[0].task, want) || !reflect.DeepEqual(got[1].task, flags()) {
+			t.Errorf("%s: got %+v, want %+v and then the flags", line, got, want)
+		}
+	}
+}
+
+// A batchClient rejects the task with the ID "bad", and records the unread input at each batch.
+type batchClient struct {
+	client.Client
+
+	in     *strings.Reader
+	unread []int
+}
+
+func (c *batchClient) EnqueueBatch(_ context.Context, tasks []core.Task) ([]core.EnqueueResult, error) {
+	c.unread = append(c.unread, c.in.Len())
+	results := make([]core.EnqueueResult, len(tasks))
+	for i := range tasks {
+		if tasks[i].ID == "bad" {
+			results[i].Err = core.ErrInvalid
+		}
+	}
+	return results, nil
+}
+
+func TestTasksAreSentWhileTheFileIsRead(t *testing.T) {
+	t.Parallel()
+	rest := strings.Repeat(`{"payload": "some text for the handler"}`+"\n", 2500)
+	for first, want := range map[string]struct{ totals, err string }{
+		`{}`:                             {"enqueued 2501 tasks", "<nil>"},
+		`{"id": "bad"}`:                  {"enqueued 2500 tasks, 1 failed", "<nil>"},
+		`{"id": "bad", "ordered": true}`: {"enqueued 999 tasks, 1 failed", "stopped at line 1001"},
+		``:                               {"enqueued 2000 tasks", "f changed"},
+	} {
+		c := &batchClient{in: strings.NewReader(first + "\n" + rest)}
+		sender := batchSender{client: c, report: newBatchReport(output.FormatTable), progress: func(int) {}}
+		err := sender.sendFile(t.Context(), fileWith(t, core.Task{Handler: "mail"}), c.in, 2501)
+		if got := sender.report.totals(); got != want.totals || !strings.Contains(fmt.Sprint(err), want.err) {
+			t.Errorf("%s: got %s, %v; want %v", first, got, err, want)
+		}
+		if c.unread[0] < len(rest)/2 {
+			t.Errorf("%s: only %d bytes were unread at the first batch", first, c.unread[0])
 		}
 	}
 }

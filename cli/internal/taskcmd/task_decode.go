@@ -1,0 +1,170 @@
+package taskcmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/cli/handlers"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
+)
+
+const objectRemedy = `write one JSON object for each task, such as {"handler": "email", "payload": {"user": 42}}`
+
+// taskDefaults holds the fields that the command line sets for all tasks of a file.
+type taskDefaults struct {
+	members map[string]json.RawMessage
+	payload core.Payload
+	now     time.Time // the base of times such as "+2h"
+}
+
+func newTaskDefaults(flags core.Task) (*taskDefaults, error) {
+	d := &taskDefaults{payload: flags.Payload, now: time.Now().Truncate(time.Millisecond)}
+	flags.Payload = core.Payload{} // the tasks share it, instead of decoding a copy each
+	data, err := json.Marshal(flags)
+	return d, errors.Join(err, json.Unmarshal(data, &d.members))
+}
+
+// isOmitted reports whether a member is missing or null. Exports write null for an empty column.
+func isOmitted(value json.RawMessage) bool { return value == nil || string(value) == "null" }
+
+// merge returns an object with the given members, and the defaults of the omitted members. It merges
+// retry and labels in the same way, because their members have separate flags.
+func merge(defaults, members map[string]json.RawMessage) map[string]any {
+	merged := make(map[string]any, len(defaults)+len(members))
+	for name, value := range defaults {
+		merged[name] = value
+	}
+	for name, value := range members {
+		if !isOmitted(value) {
+			merged[name] = value
+		}
+	}
+	for _, name := range []string{"retry", "labels"} {
+		if object := membersOf(members[name]); object != nil {
+			merged[name] = merge(membersOf(defaults[name]), object)
+		}
+	}
+	return merged
+}
+
+// membersOf returns the members of an object, or nil for any other value.
+func membersOf(value json.RawMessage) (members map[string]json.RawMessage) {
+	if value == nil || json.Unmarshal(value, &members) != nil {
+		return nil
+	}
+	return members
+}
+
+// decodeTask decodes and checks one task.
+func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ error) {
+	members := membersOf(value)
+	if members == nil {
+		return task, errors.New("the value is not an object; " + objectRemedy)
+	}
+	if err := checkNames(members, reflect.TypeFor[core.Task](), ""); err != nil {
+		return task, err
+	}
+	if string(members["id"]) == `""` { // an empty variable must not silently disable deduplication
+		return task, errors.New("id: the ID is empty; give an ID, or omit the field")
+	}
+	if err := errors.Join(d.normalizeTime(members, "at"), d.normalizeTime(members, "deadline")); err != nil {
+		return task, err
+	}
+	var data bytes.Buffer
+	e := json.NewEncoder(&data)
+	e.SetEscapeHTML(false) // keeps the text of the payload
+	if err := e.Encode(merge(d.members, members)); err != nil {
+		return task, fmt.Errorf("apply the defaults: %w", err)
+	}
+	if json.Unmarshal(data.Bytes(), &task) != nil {
+		return task, invalidMember(members)
+	}
+	if isOmitted(members["payload"]) {
+		task.Payload = d.payload
+	}
+	if task.Handler == "" {
+		return task, errors.New("handler: the name is missing; add the field, or give HANDLER on the command line")
+	}
+	err := checkPayload(&task)
+	return task, err
+}
+
+// normalizeTime rewrites a member in RFC 3339 format, so that a file accepts the same times as the flags.
+func (d *taskDefaults) normalizeTime(members map[string]json.RawMessage, name string) error {
+	value := members[name]
+	if isOmitted(value) {
+		return nil
+	}
+	var text string
+	if json.Unmarshal(value, &text) != nil {
+		return fmt.Errorf(`%s: the time is not a string; use a value such as "2026-01-02T03:04:05Z"`, name)
+	}
+	t, err := timetext.Reader{Now: d.now}.Time(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	members[name] = strconv.AppendQuote(nil, t.UTC().Format(time.RFC3339Nano))
+	return nil
+}
+
+// checkPayload validates the payload of a built-in handler.
+func checkPayload(task *core.Task) error {
+	return handlers.Check(new(task.Job()))
+}
+
+// checkNames rejects a member that is not a JSON field of the struct type t. A json.Decoder cannot do that
+// for a type that has its own UnmarshalJSON method.
+func checkNames(members map[string]json.RawMessage, t reflect.Type, prefix string) error {
+	names := make([]string, t.NumField())
+	for i := range names {
+		names[i], _, _ = strings.Cut(t.Field(i).Tag.Get("json"), ",")
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("%q is not a field of a task; use one of %s, and put the handler's data in payload", prefix+name, strings.Join(names, ", "))
+		}
+	}
+	retry := membersOf(members["retry"]) // decodeTask reports a wrong type
+	if len(retry) == 0 {
+		return nil
+	}
+	return checkNames(retry, reflect.TypeFor[core.Retry](), "retry.")
+}
+
+// invalidMember names the member that a task cannot decode, which the errors of package json often omit.
+func invalidMember(members map[string]json.RawMessage) error {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", name, members[name]), new(core.Task))
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+			return fmt.Errorf("%s: this field does not accept a JSON %s; %s", name, wrong.Value, typeRemedy(wrong.Type))
+		}
+		if wrong, ok := errors.AsType[*core.FieldError](err); ok {
+			return &core.FieldError{Field: name, Problem: wrong.Problem, Remedy: wrong.Remedy}
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return errors.New("the task does not fit the defaults on the command line; remove the flags")
+}
+
+func typeRemedy(t reflect.Type) string {
+	switch t.Kind() { //nolint:exhaustive // the other fields are strings in JSON
+	case reflect.Int, reflect.Float64:
+		return "use a number without quotes, such as 3"
+	case reflect.Bool:
+		return "use true or false"
+	case reflect.Map, reflect.Struct:
+		return "use an object"
+	}
+	return "use a string in quotes"
+}
