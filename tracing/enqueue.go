@@ -30,7 +30,7 @@ func OnEnqueue(provider trace.TracerProvider) func(context.Context, []core.Task)
 			return nil
 		}
 		name, attributes := describeSend(tasks)
-		_, span := tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindProducer),
+		_, span := tracer.Start(ctx, exportable(name), trace.WithSpanKind(trace.SpanKindProducer),
 			trace.WithAttributes(attributes...), trace.WithLinks(linksOf(tasks)...))
 		attach(span.SpanContext(), tasks)
 		return func(results []core.EnqueueResult) {
@@ -47,10 +47,10 @@ func describeSend(tasks []core.Task) (string, []attribute.KeyValue) {
 	queue := cmp.Or(tasks[0].Queue, core.DefaultQueue)
 	if !slices.ContainsFunc(tasks, func(t core.Task) bool { return cmp.Or(t.Queue, core.DefaultQueue) != queue }) {
 		name += " " + queue
-		attributes = append(attributes, keyDestination.String(queue))
+		attributes = append(attributes, textAttribute(keyDestination, queue))
 	}
 	if !slices.ContainsFunc(tasks, func(t core.Task) bool { return t.Handler != tasks[0].Handler }) {
-		attributes = append(attributes, attribute.String("belfry.handler", tasks[0].Handler))
+		attributes = append(attributes, textAttribute("belfry.handler", tasks[0].Handler))
 	}
 	if len(tasks) > 1 {
 		attributes = append(attributes, keyBatchSize.Int(len(tasks)))
@@ -85,9 +85,9 @@ func recordResults(span trace.Span, results []core.EnqueueResult) {
 	switch {
 	case firstErr != nil:
 		span.SetAttributes(attribute.Int("belfry.failures", failures), keyErrorType.String(errorTypeOf(firstErr)))
-		span.SetStatus(codes.Error, firstErr.Error())
+		span.SetStatus(codes.Error, exportable(firstErr.Error()))
 	case len(results) == 1:
-		span.SetAttributes(keyMessageID.String(results[0].Job))
+		span.SetAttributes(textAttribute(keyMessageID, results[0].Job))
 	}
 }
 

@@ -39,15 +39,15 @@ func Middleware(provider trace.TracerProvider) core.Middleware {
 	return func(next core.Handler) core.Handler {
 		return func(ctx context.Context, run core.Run) (err error) {
 			ctx, options := placeInTrace(ctx, &run)
-			ctx, span := tracer.Start(ctx, nameOf(&run), append(options, trace.WithAttributes(
-				attribute.String("belfry.job", run.Job),
+			ctx, span := tracer.Start(ctx, exportable(nameOf(&run)), append(options, trace.WithAttributes(
+				textAttribute("belfry.job", run.Job),
 				attribute.String("belfry.fire_time", run.Fire.UTC().Format(time.RFC3339Nano)),
-				attribute.String("belfry.trigger", run.String()),
+				textAttribute("belfry.trigger", run.String()),
 				attribute.Int("belfry.attempt", run.Attempt),
 				attribute.String("belfry.cause", run.Cause.String()),
-				attribute.String("belfry.handler", run.Handler),
-				attribute.String("belfry.queue", run.Queue),
-				attribute.String("belfry.pod", run.Pod),
+				textAttribute("belfry.handler", run.Handler),
+				textAttribute("belfry.queue", run.Queue),
+				textAttribute("belfry.pod", run.Pod),
 			))...)
 			defer span.End()
 			// The span keeps these values if the handler, or a method of its error, panics.
@@ -56,7 +56,7 @@ func Middleware(provider trace.TracerProvider) core.Middleware {
 				span.SetAttributes(attribute.String("belfry.outcome", outcome))
 				if outcome != core.Succeeded.String() && outcome != snoozed {
 					span.SetAttributes(keyErrorType.String(outcome))
-					span.SetStatus(codes.Error, text)
+					span.SetStatus(codes.Error, exportable(text))
 				}
 			}()
 			if err = next(ctx, run); err != nil {
@@ -84,7 +84,7 @@ func placeInTrace(ctx context.Context, run *core.Run) (context.Context, []trace.
 	options := []trace.SpanStartOption{
 		trace.WithSpanKind(trace.SpanKindConsumer),
 		trace.WithAttributes(messagingAttributes(operationProcess)...),
-		trace.WithAttributes(keyDestination.String(run.Queue), keyMessageID.String(run.Job)),
+		trace.WithAttributes(textAttribute(keyDestination, run.Queue), textAttribute(keyMessageID, run.Job)),
 	}
 	origin, continues := originOf(run.Labels)
 	if origin.IsValid() {

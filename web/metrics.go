@@ -149,7 +149,8 @@ func (m *Metrics) Observe(ev core.Event) {
 
 // label returns a handler's label value, and creates all series of a new value.
 func (m *Metrics) label(handler string) string {
-	handler, _, _ = strings.Cut(handler, taskMark) // the events of a deleted task may carry its ID instead of its handler
+	handler, _, _ = strings.Cut(handler, taskMark)   // the events of a deleted task may carry its ID instead of its handler
+	handler = strings.ToValidUTF8(handler, "\uFFFD") // the Prometheus client panics on an invalid label
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
