@@ -33,7 +33,8 @@ func (c *checker) jobCommit(ch *change) {
 	s := &transition{change: ch, c: c, j: j, known: ch.before.Version != 0}
 	if s.known {
 		s.rolledBack = j.version != ch.before.Version
-		if s.old = j.state; s.rolledBack {
+		s.old = j.state
+		if s.rolledBack {
 			s.old = decode(ch.before.State)
 		}
 		j.define(ch.before.Spec)

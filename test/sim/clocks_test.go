@@ -129,3 +129,32 @@ func TestWrongClockAmongSilentPods(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestClockJumpWhilePeersAreReplaced sets the clock of a frozen pod ahead, and replaces all other
+// pods. The thawed pod cannot tell how old the first heartbeats of the new pods are, so they must
+// not confirm its clock.
+func TestClockJumpWhilePeersAreReplaced(t *testing.T) {
+	if err := core.BreakRule(""); err != nil {
+		t.Fatal(err)
+	}
+	for _, push := range []bool{true, false} {
+		_, err := simulate(t, Options{Seed: 1, For: 25 * time.Second, Shape: func(s *Shape) {
+			plain(40, 500*time.Millisecond)(s)
+			withoutClock(push)(s)
+		}, Script: func(ctx context.Context, n *nemesis) {
+			n.w.pause(4 * time.Second)
+			frozen := n.pods[0]
+			frozen.freeze()
+			frozen.jump(1800 * time.Millisecond)
+			for _, p := range n.pods[1:] {
+				n.w.newPod(ctx, p.name+"-new", n.r, true).jump(0)
+				p.stop()
+			}
+			n.w.pause(12*time.Second + 100*time.Millisecond)
+			frozen.thaw()
+		}})
+		if err != nil {
+			t.Errorf("push %v: %v", push, err)
+		}
+	}
+}

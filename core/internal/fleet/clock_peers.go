@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
@@ -16,6 +17,7 @@ type peerClocks struct {
 	heartbeats  map[string]uint64 // latest heartbeat number, by session
 	readBefore  bool              // the sessions have been read at least once
 	lastRequest time.Duration     // monotonic time at which the previous read was sent
+	ceiling     clock.Micros      // upper bound of the median at the previous comparison; 0 before the first
 }
 
 func newPeerClocks() peerClocks {
@@ -174,7 +176,7 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 		m.pollBetweenHeartbeats = m.pollBetweenHeartbeats || p.polled
 	}
 	bounds := all.MedianBounds()
-	m.clock.SetBounds(bounds)
+	m.clock.SetBounds(m.clocks.confirmedBounds(own, clocks, now.Mono))
 
 	// A live pod has normally sent a heartbeat after 2.5 intervals. If heartbeats are late, the
 	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits
@@ -185,6 +187,24 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 		m.clock.MarkCompared()
 	}
 	return m.flagWrongClocks(clocks, bounds, now.Mono)
+}
+
+// confirmedBounds returns the bounds within which the pod may follow its own clock, whose offset is
+// own. A peer's clock without an upper bound would agree with any clock that is ahead. It therefore
+// raises the previous ceiling only as far as its lower bound proves.
+func (c *peerClocks) confirmedBounds(own clock.Micros, peers map[process]*peerClock, mono time.Duration) *clock.Bounds {
+	var all clock.Set
+	all.Add(own, own)
+	for _, p := range peers {
+		low, high := p.bounds(mono)
+		if p.heartbeats == 0 {
+			high = max(low, cmp.Or(c.ceiling, own))
+		}
+		all.Add(low, high)
+	}
+	bounds := all.MedianBounds()
+	c.ceiling = bounds.High
+	return bounds
 }
 
 // liveClocks returns the clocks of the other pods that may be alive, including pods that have

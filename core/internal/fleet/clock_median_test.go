@@ -1,0 +1,60 @@
+package fleet
+
+import (
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// pollPeers lets m read a new heartbeat of each named pod, whose clock is off by skew.
+func pollPeers(t *testing.T, m *SessionManager, skew time.Duration, names ...string) {
+	t.Helper()
+	now := m.clock.Now()
+	info, err := encodeInfo(&Info{Started: 1, Clock: clock.FromTime(time.Now().Add(skew)), Mono: clock.FromDuration(now.Mono)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sessions []storetype.Session
+	for _, name := range names {
+		session := storetype.Session{ID: name, Pod: name, Beat: 1, TTL: m.ttl, Info: info}
+		if known := m.peers[name]; known != nil {
+			session.Beat += known.Beat
+		}
+		sessions = append(sessions, session)
+	}
+	m.findExpired(sessions, sessionsRead{clock: m.clock, sent: now.Mono, received: now.Mono})
+	m.compareClocks(now)
+}
+
+// A pod's clock is set ahead during a freeze, in which three pods join the three that it knows.
+func TestHeartbeatsOfUnknownAgeDoNotConfirmAClock(t *testing.T) {
+	const interval = HeartbeatInterval / 2
+	for _, jump := range []time.Duration{1200 * ms, 24 * time.Hour} {
+		bubble.Test(t, func(t *testing.T) {
+			var skew time.Duration
+			own := clock.New(func() time.Time { return time.Now().Add(skew) })
+			m := NewSessionManager(nil, own, "self", 10*time.Second, Hooks{Self: func() Info { return Info{} }})
+			pods := []string{"a", "b", "c", "d", "e", "f"}
+			for range 2 {
+				time.Sleep(interval)
+				pollPeers(t, m, 0, pods[:3]...)
+			}
+
+			time.Sleep(14 * time.Second)
+			skew = jump
+			pollPeers(t, m, 0, pods...)
+			if ahead := time.Until(own.Now().Store.Time()); ahead > interval+clock.Tolerance.Duration() {
+				t.Errorf("after a jump of %v, the pod is %v ahead of all others", jump, ahead)
+			}
+
+			time.Sleep(14 * time.Second)
+			pollPeers(t, m, jump, pods...)
+			if ahead := time.Until(own.Now().Store.Time()); ahead != jump {
+				t.Errorf("all clocks have moved by %v, but the pod's time has moved by %v", jump, ahead)
+			}
+		})
+	}
+}
