@@ -140,7 +140,7 @@ func (s *Store) collectResults(b *batch, v *view, calls []*call) (unsent []int, 
 		case c.err == nil && c.reply.refused:
 			failed = append(failed, failure{c.node, s.epochError(c)})
 		case c.err == nil:
-			s.observeEpoch(c.partition, c.known, c.reply.epoch)
+			s.observeEpoch(c)
 			b.mayHaveWritten = b.mayHaveWritten || len(c.plan.ops) > 0
 			b.recordResults(c.plan, c.reply)
 			continue

@@ -91,6 +91,10 @@ func (s *Store) waitCommand(ctx context.Context, calls []*call) *goredis.Cmd {
 	return goredis.NewCmd(ctx, "wait", c.Replicas, c.Within.Milliseconds())
 }
 
+// needsConfirmation reports whether the call's reply counts only if the replicas confirm it. An
+// empty or refused call writes no record, so WAIT does not cover what it has read.
+func (c *call) needsConfirmation() bool { return !c.reply.refused && len(c.plan.ops) > 0 }
+
 // checkConfirmed returns an error unless enough replicas acknowledged the write.
 func (s *Store) checkConfirmed(wait *goredis.Cmd) error {
 	if wait == nil {

@@ -1,8 +1,11 @@
 package redis
 
 import (
+	"context"
 	"errors"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,6 +80,95 @@ func TestConfirmedClaimsOutliveFailover(t *testing.T) {
 		t.Fatalf("the promoted replica has %q: it was not behind", r.State)
 	}
 	apply(t, after, update(r, epochDay.Add(time.Second), "claimed by another")) // the only claim that is granted
+}
+
+// Clients see the commit number of an unconfirmed write in several ways. A failover that loses this
+// write is a rollback only for a client that needs no confirmation.
+func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
+	t.Parallel()
+	primary, replica, link := lagging(t)
+	var address atomic.Pointer[string]
+	address.Store(&primary.Addr)
+	connect := func(query string) *Store { return openFollowing(t, primary.URL(query), &address) }
+
+	const confirm = "confirm=replicas:1/10s"
+	probed, outdated := connect(confirm), connect(confirm)
+	if _, err := probed.Adopt(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	apply(t, probed, create("a", epochDay, "confirmed"))
+	link.Set(proctest.Lose, proctest.Lose)
+	unconfirmed(t, connect("confirm=replicas:1/10ms"), create("b", epochDay, "unconfirmed"))
+
+	apply(t, probed)
+	if _, err := outdated.Apply(t.Context(), nil); !errors.Is(err, core.ErrEpoch) {
+		t.Fatalf("the first call after an adoption: %v", err)
+	}
+	cases := []struct {
+		name  string
+		store *Store
+		want  error
+	}{
+		{"sent an empty batch", probed, nil},
+		{"learned of an adoption", outdated, nil},
+		{"connected", connect(confirm), nil},
+		{"connected without confirm", connect(""), core.ErrEpoch},
+	}
+	failOver(t, primary, replica)
+	address.Store(&replica.Addr)
+	for _, tc := range cases {
+		if err := epochVerdict(t, tc.store); !errors.Is(err, tc.want) {
+			t.Errorf("a client that %s during the stall got %v, want %v", tc.name, err, tc.want)
+		}
+	}
+}
+
+// One replica confirms a write, and the other one is promoted.
+func TestLossOfConfirmedWritesIsARollback(t *testing.T) {
+	t.Parallel()
+	primary, stale, link := lagging(t)
+	proctest.StartReplica(t, primary.Addr)
+	apply(t, open(t, primary.URL("confirm=replicas:2/10s")), create("a", epochDay, "on both replicas"))
+	var address atomic.Pointer[string]
+	address.Store(&primary.Addr)
+	s := openFollowing(t, primary.URL("confirm=replicas:1/10s"), &address)
+
+	link.Set(proctest.Lose, proctest.Lose)
+	apply(t, s, create("b", epochDay, "on one replica"))
+	apply(t, s)
+	failOver(t, primary, stale)
+	address.Store(&stale.Addr)
+	if err := epochVerdict(t, s); err == nil || !strings.Contains(err.Error(), "gone back") {
+		t.Errorf("got %v, want a rollback", err)
+	}
+}
+
+// openFollowing opens a store whose new connections go to the current value of address.
+func openFollowing(t *testing.T, url string, address *atomic.Pointer[string]) *Store {
+	t.Helper()
+	settings, err := ParseURL(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings.Server.Dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, *address.Load())
+	}
+	s, err := New(t.Context(), settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+// epochVerdict waits until the server accepts or rejects the client's epoch.
+func epochVerdict(t *testing.T, s *Store) (err error) {
+	t.Helper()
+	waitfor.Condition(t, "the server responds", func() bool {
+		_, err = s.Apply(t.Context(), nil)
+		return err == nil || errors.Is(err, core.ErrEpoch)
+	})
+	return err
 }
 
 // TestUnconfirmedClaimIsSettled checks that resending an uncertain write gives a definite result

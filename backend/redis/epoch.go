@@ -71,18 +71,24 @@ func (s *Store) allEpochsKnown() bool {
 	return !slices.ContainsFunc(s.known.byPartition, func(m epochState) bool { return m.id == "" })
 }
 
-// observeEpoch records the epoch state got from a response, keeping the highest commit number. The
-// argument asked is the state that was sent with the request. A response to a request from before
-// an adoption is ignored.
-func (s *Store) observeEpoch(partition int, asked, got epochState) {
+// observeEpoch records the epoch state in the response to c, keeping the highest commit number. A
+// response to a request from before an adoption is ignored.
+//
+// If writes need confirmation, only a confirmed commit number counts. Any other may include writes
+// that were never acknowledged, whose loss in a failover is not a rollback.
+func (s *Store) observeEpoch(c *call) {
+	got := c.reply.epoch
+	if s.settings.Confirm.Replicas > 0 && !c.needsConfirmation() {
+		got.commit = 0
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch k := &s.known.byPartition[partition]; k.id {
+	switch k := &s.known.byPartition[c.partition]; k.id {
 	case got.id:
 		if got.commit >= k.commit {
 			*k = got
 		}
-	case asked.id:
+	case c.known.id:
 		*k = got
 		s.known.updateName()
 	}
@@ -100,7 +106,7 @@ func (s *Store) epochError(c *call) error {
 	e := &rollbackError{partition: c.partition, known: known.id}
 	switch {
 	case r.adopted:
-		s.observeEpoch(c.partition, known, r.epoch)
+		s.observeEpoch(c)
 		return fmt.Errorf("%w: the store's new epoch, %s, has replaced epoch %s", core.ErrEpoch, r.epoch.id, known.id)
 	case r.epoch.id == "":
 		e.problem = fmt.Sprintf("%s is empty, but it had epoch %s before", where, known.id)

@@ -140,7 +140,7 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 		}
 		c.reply, c.err = parseReply(v)
 		c.reply.epoch.runID = n.server.runID
-		if c.err == nil && !c.reply.refused && len(c.plan.ops) > 0 {
+		if c.err == nil && c.needsConfirmation() {
 			c.err = s.checkConfirmed(wait)
 		}
 		c.sent = true
