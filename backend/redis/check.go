@@ -21,13 +21,14 @@ type serverInfo struct {
 	node        string            // node address; set only in a cluster
 	info        map[string]string // fields returned by INFO
 	config      map[string]string // CONFIG GET values for checkedSettings
+	policy      string            // eviction policy; empty if the server allows no command that reports it
 	unavailable []string          // commands that the server refused to run
 }
 
-// checkedSettings returns the settings that must be read with CONFIG GET because INFO does not
+// checkedSettings returns the settings that must be read with CONFIG GET because INFO may not
 // report them.
 func checkedSettings() []string {
-	return []string{"appendfsync", "save", "min-replicas-to-write", "cluster-require-full-coverage", "auto-aof-rewrite-percentage"}
+	return []string{"appendfsync", "save", "min-replicas-to-write", "cluster-require-full-coverage", "auto-aof-rewrite-percentage", "maxmemory-policy"}
 }
 
 // Check implements [core.Checker].
@@ -114,6 +115,10 @@ func readServerInfo(ctx context.Context, c *goredis.Client, settings []string) (
 		}
 		f.config[name] = got[name]
 	}
+	f.policy = cmp.Or(f.info["maxmemory_policy"], f.config["maxmemory-policy"])
+	if f.policy == "" && len(f.info) > 0 {
+		f.policy = unreportedPolicy
+	}
 	return f, nil
 }
 
@@ -130,9 +135,9 @@ func serverFindings(f serverInfo) []core.Finding {
 		found.Add(command, "the server does not allow this command, so some of its settings cannot be checked",
 			"allow the command (ACL SETUSER ... +info +config|get); if a hosted server has disabled it, check the settings manually")
 	}
-	if p := f.info["maxmemory_policy"]; evicts(p) {
-		found.Severe("maxmemory-policy", p+" lets the server evict jobs and claims when it runs out of memory",
-			configRemedy("maxmemory-policy", "noeviction"))
+	if mayEvict(f.policy) {
+		problem, remedy := evictionRisk(f.policy)
+		found.Severe("maxmemory-policy", problem, remedy)
 	}
 	if r := f.info["role"]; r != "" && r != "master" {
 		found.Severe("role", "the server is a "+r+", so it rejects writes and its data may be stale",

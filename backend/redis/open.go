@@ -73,7 +73,7 @@ func Open(ctx context.Context, rawURL string) (*Store, error) {
 // store.
 //
 // New returns an error that explains how to fix the problem in these cases:
-//   - The server evicts keys.
+//   - The server's eviction policy is unsafe or unknown.
 //   - The server is a replica.
 //   - The server's persistence settings do not provide the required durability.
 //   - The server does not report its "run_id", which is needed to detect restarts.

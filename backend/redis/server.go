@@ -62,14 +62,6 @@ func (e *versionError) Error() string {
 	return "redis " + e.version + " is too old; upgrade to 6.2 or newer"
 }
 
-// A policyError reports that the server's eviction policy can delete belfry's keys.
-type policyError struct{ policy string }
-
-func (e *policyError) Error() string {
-	return fmt.Sprintf("maxmemory-policy: %s lets the server evict jobs and claims when it runs out of memory; %s, or accept the risk with unsafe=maxmemory-policy",
-		e.policy, configRemedy("maxmemory-policy", "noeviction"))
-}
-
 // newNodePool returns a connection pool for the server srv at addr. Connections are opened on first
 // use.
 func (s *Store) newNodePool(addr string, srv server) *nodePool {
@@ -158,16 +150,12 @@ func (s *Store) checkNewConnection(srv server, info map[string]string) error {
 	if s.checked[srv.runID] {
 		return nil
 	}
-	if p := info["maxmemory_policy"]; evicts(p) && !s.settings.accepts("maxmemory-policy") {
+	if p := info["maxmemory_policy"]; mayEvict(p) && !s.settings.accepts("maxmemory-policy") {
 		return &policyError{policy: p}
 	}
-	s.checked[srv.runID] = true
+	s.checked[srv.runID] = srv.runID != unidentified // without a run_id, any connection may reach a new process
 	return nil
 }
-
-// evicts reports whether a maxmemory policy can evict keys that have no expiry. None of belfry's
-// keys has an expiry.
-func evicts(policy string) bool { return strings.HasPrefix(policy, "allkeys-") }
 
 // identify runs INFO on a new connection, and returns the server's identity and all INFO fields.
 func (s *Store) identify(ctx context.Context, cn *goredis.Conn) (server, map[string]string, error) {

@@ -1,0 +1,74 @@
+package redis
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+)
+
+func TestMayEvict(t *testing.T) {
+	for policy, want := range map[string]bool{
+		"noeviction": false, "volatile-lru": false, "volatile-lfu": false, "volatile-random": false, "volatile-ttl": false,
+		"allkeys-lru": true, "optimistic-volatile": true, "eviction": true, "volatile-then-all": true,
+	} {
+		if got := mayEvict(policy); got != want {
+			t.Errorf("mayEvict(%q) = %v", policy, got)
+		}
+	}
+}
+
+// A renamingConn replaces a text in the server's replies with another text of the same length.
+type renamingConn struct {
+	net.Conn
+
+	from, to string
+}
+
+func (c renamingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	copy(p, bytes.ReplaceAll(p[:n], []byte(c.from), []byte(c.to)))
+	return n, err
+}
+
+func TestUnknownEvictionPolicyIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		name, from, to, want string
+		args                 []string
+	}{
+		{"another name", "allkeys-lru", "make-a-room", "make-a-room is unknown", nil},
+		{"only in CONFIG GET", "maxmemory_policy", "some_other_field", "allkeys-lru lets", nil},
+		{"hidden", "maxmemory_policy", "some_other_field", "not reported", []string{"--rename-command", "CONFIG", ""}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			r := proctest.StartRedis(t, append(tc.args, "--maxmemory-policy", "allkeys-lru")...)
+			connect := func(query string) (*Store, error) {
+				settings, err := ParseURL(r.URL(query))
+				if err != nil {
+					t.Fatal(err)
+				}
+				settings.Server.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+					conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+					return renamingConn{conn, tc.from, tc.to}, err
+				}
+				return New(t.Context(), settings)
+			}
+			if _, err := connect(""); err == nil || !strings.Contains(err.Error(), tc.want) {
+				t.Errorf("open: %v, want an error with %q", err, tc.want)
+			}
+
+			s, err := connect("unsafe=maxmemory-policy")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			if f, _ := findingFor(check(t, s), "maxmemory-policy"); !f.Severe || !strings.Contains(f.Problem, tc.want) {
+				t.Errorf("the finding is %+v, want a severe one with %q", f, tc.want)
+			}
+		})
+	}
+}
