@@ -8,7 +8,8 @@
 // Its "record" handler writes to the execution log when a run starts, whereas the belfry binary's
 // handler writes when a run ends. A killed run therefore leaves a line, and a trigger that started
 // twice leaves two. The handler ignores cancellation. With -task-log, the pod also has a "task"
-// handler, which logs the start and the end of each run (see package runlog).
+// handler, which logs the start and the end of each run (see package runlog). With -http-socket, it
+// serves the health checks and the metrics.
 package main
 
 import (
@@ -31,6 +32,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
 	"github.com/belfry-io/belfry/test/internal/runlog"
+	"github.com/belfry-io/belfry/web"
 )
 
 func main() {
@@ -49,6 +51,7 @@ type config struct {
 	backend  string
 	evidence string
 	taskLog  string
+	socket   string
 	adopt    string
 	options  core.Options
 	faults   faults
@@ -84,6 +87,7 @@ func parse(args []string) (*config, error) {
 	f.StringVar(&p.backend, "backend", "", "URL of the store")
 	f.StringVar(&p.evidence, "evidence", "", "directory for the execution log")
 	f.StringVar(&p.taskLog, "task-log", "", "file to which the task handler appends")
+	f.StringVar(&p.socket, "http-socket", "", "Unix socket on which to serve HTTP")
 	f.StringVar(&p.options.Name, "name", "", "the pod's name")
 	f.DurationVar(&p.options.SessionTTL, "session-ttl", 10*time.Second, "time without a heartbeat after which other pods take over")
 	f.IntVar(&p.options.Concurrency, "concurrency", 0, "number of handlers that may run at once")
@@ -140,13 +144,14 @@ func run(ctx context.Context, args []string) error {
 	p.options.Logger = slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	slog.SetDefault(p.options.Logger) // also used by stores that log
 	p.faults.log = p.options.Logger
+	metrics := web.NewMetrics()
 	var tasks *runlog.Writer
 	if p.taskLog != "" {
 		if tasks, err = runlog.Append(p.taskLog); err != nil {
 			return err
 		}
 		defer tasks.Close() //nolint:errcheck // every write is unbuffered and checked
-		p.options.OnEvent = p.onEvent(tasks)
+		p.options.OnEvent = p.onEvent(tasks, metrics)
 	}
 	store, err := all.Openers().Open(ctx, p.backend)
 	if err != nil {
@@ -162,6 +167,11 @@ func run(ctx context.Context, args []string) error {
 	s.Handle("record", p.handler(writer))
 	if p.taskLog != "" {
 		s.Handle("task", p.taskHandler(tasks))
+	}
+	if p.socket != "" {
+		if err := serve(ctx, p.socket, web.Handler(s, &web.Options{Metrics: metrics})); err != nil {
+			return errors.Join(err, store.Close())
+		}
 	}
 	stop := p.faults.listen()
 	err = s.Run(ctx)

@@ -24,6 +24,7 @@ type fleet struct {
 	name    string
 	args    []string
 	backend testBackend
+	polled  *monitorTotals
 
 	store  core.Store
 	client *core.Scheduler
@@ -38,13 +39,14 @@ type fleetPod struct {
 
 	process  *process
 	reader   *runlog.Reader
+	monitor  *monitor
 	keepDown bool // a fault has killed the pod
 	mayExit  bool // a fault has filled the pod's disk
 }
 
 func (n *nemesis) startFleet(name string, backend testBackend, pods int, args ...string) *fleet {
 	n.t.Helper()
-	f := &fleet{t: n.t, bin: n.bin, dir: n.t.TempDir(), name: name, backend: backend, pods: make([]*fleetPod, pods)}
+	f := &fleet{t: n.t, bin: n.bin, dir: n.t.TempDir(), name: name, backend: backend, polled: &n.polled, pods: make([]*fleetPod, pods)}
 	f.args = append(args, "--evidence", f.dir, "--session-ttl", nemesisTTL.String(), "--concurrency", fmt.Sprint(fleetSlots/pods)) //nolint:gocritic // args is a fresh slice
 	for i := range pods {
 		f.start(i)
@@ -68,8 +70,9 @@ func (f *fleet) start(i int) {
 		f.t.Fatal(err)
 	}
 	f.t.Cleanup(func() { _ = file.Close() }) // the file is only read
-	pod := f.backend.start(i, f.bin, p.name, slices.Concat(f.args, []string{"--task-log", file.Name()}))
-	f.pods[i] = &fleetPod{Pod: pod, process: p, reader: runlog.NewReader(file)}
+	socket := filepath.Join(f.dir, p.name)
+	pod := f.backend.start(i, f.bin, p.name, slices.Concat(f.args, []string{"--task-log", file.Name(), "--http-socket", socket}))
+	f.pods[i] = &fleetPod{Pod: pod, process: p, reader: runlog.NewReader(file), monitor: startMonitor(f.t, p.name, socket, f.polled)}
 	f.processes = append(f.processes, p)
 }
 
@@ -88,6 +91,7 @@ func (f *fleet) supervise() {
 		case running:
 		case p.process.exited.IsZero():
 			p.process.exited = time.Now()
+			p.monitor.stop()
 			if p.joined() && !p.mayExit {
 				f.t.Errorf("%s exited by itself at %s", p.Name, clockTime(p.process.exited))
 			}
@@ -119,4 +123,5 @@ func (p *fleetPod) kill() {
 		p.process.exited = time.Now()
 	}
 	p.Kill()
+	p.monitor.stop()
 }

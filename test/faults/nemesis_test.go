@@ -37,6 +37,7 @@ type nemesis struct {
 	home   *fleet   // the fleet on the backend under test
 	fleets []*fleet // home, and the fleet of each migration
 	work   *workload
+	polled monitorTotals
 
 	tasks    sync.WaitGroup // faults that need a working store to begin or end
 	busy     map[string]bool
@@ -82,8 +83,10 @@ func (n *nemesis) run(seed uint64, length time.Duration) {
 	for _, problem := range problems[:min(len(problems), maxProblems)] {
 		n.t.Error(problem)
 	}
+	n.work.checkNoHold()
+	n.checkMonitors()
 	n.target.checkConsistency()
-	n.t.Logf("seed %d, %v: %d problems; %s; faults: %s", seed, length, len(problems), h.summary(), n.faultSummary())
+	n.t.Logf("seed %d, %v: %d problems; %s; %v; faults: %s", seed, length, len(problems), h.summary(), &n.polled, n.faultSummary())
 }
 
 // An activeFault has begun and has not ended yet.

@@ -165,15 +165,39 @@ func (w *workload) hold(length time.Duration) {
 		<-time.After(250 * time.Millisecond)
 	}
 	confirmed.until = time.Now()
-	w.retry(w.onCurrentFleet(func(ctx context.Context, c *core.Scheduler) error {
-		if err := c.EndHold(ctx, ""); !errors.Is(err, core.ErrNotFound) {
-			return err
-		}
-		return nil
-	}))
+	w.retry(w.onCurrentFleet(endHold))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.holds = append(w.holds, confirmed)
+}
+
+// endHold returns nil once the fleet's hold has certainly ended. No response of a standby shows
+// that, because the old backend may have a hold that the migration will bring along.
+func endHold(ctx context.Context, c *core.Scheduler) error {
+	migration, err := c.Migration(ctx)
+	if err != nil {
+		return err
+	}
+	switch err := c.EndHold(ctx, ""); {
+	case migration != nil && migration.Role == core.MigrationStandby:
+		return errors.Join(errors.New("a standby cannot end the hold of the old backend"), err)
+	case errors.Is(err, core.ErrNotFound): // the response to an earlier attempt was lost
+		return nil
+	default:
+		return err
+	}
+}
+
+// checkNoHold checks that no hold has outlasted its end.
+func (w *workload) checkNoHold() {
+	w.t.Helper()
+	waitfor.Success(w.t, "the holds are read", func() error {
+		m, err := w.home.client.Maintenance(w.t.Context())
+		if len(m.Holds) > 0 {
+			w.t.Errorf("these holds are still in effect: %+v", m.Holds)
+		}
+		return err
+	})
 }
 
 // onCurrentFleet returns a call that goes to the fleet that clients use at present.
