@@ -130,7 +130,7 @@ func (s *Scheduler) CreateToken(ctx context.Context, t Token) (secret string, er
 }
 
 // RevokeToken makes a token invalid on all servers within a few seconds. It returns [ErrNotFound]
-// if the token does not exist.
+// if the token does not exist, or [ErrMigrating] if a migration may still bring it.
 func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 	now, err := s.Now(ctx)
 	if err == nil {
@@ -140,7 +140,7 @@ func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 	if err == nil {
 		err = records.UpdateShared(ctx, s.client, keyspace.TokenPrefix+name, func(t *storedToken) error {
 			if t.Name == "" {
-				return ErrNotFound
+				return records.ErrNoEntry
 			}
 			detail = t.auditDetail()
 			t.Hash = ""

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/validate"
@@ -21,6 +22,10 @@ import (
 type Maintenance struct {
 	Holds   []Hold   `json:"holds"`
 	Cordons []Cordon `json:"cordons"`
+
+	// Incomplete is set by [Scheduler.Maintenance] while the store waits for a migration to bring the
+	// holds and cordons of the old store, which are not listed.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // A Hold stops new starts in one queue or in the whole fleet. That includes retries, manual
@@ -86,15 +91,20 @@ const maxMaintenance = 60
 func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	now, err := s.Now(ctx)
 	var stored records.Maintenance
+	var move *meta.Move
 	if err == nil {
-		stored, _, err = records.ReadMaintenance(ctx, s.client)
+		stored, move, err = records.ReadMaintenance(ctx, s.client)
 	}
 	if err != nil {
 		return Maintenance{}, fmt.Errorf("read the maintenance state: %w", err)
 	}
 	stored.DropEnded(clock.FromTime(now))
 	m := publicMaintenance(stored)
-	return Maintenance{Holds: append([]Hold{}, m.Holds...), Cordons: append([]Cordon{}, m.Cordons...)}, nil
+	return Maintenance{
+		Holds:      append([]Hold{}, m.Holds...),
+		Cordons:    append([]Cordon{}, m.Cordons...),
+		Incomplete: move.AwaitsShared(),
+	}, nil
 }
 
 // Hold starts a hold, or replaces the hold on the same queue and keeps its Since. It returns
@@ -133,7 +143,7 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 }
 
 // EndHold ends the hold on a queue, or the hold on the whole fleet if queue is empty. It returns
-// [ErrNotFound] if there is no such hold.
+// [ErrNotFound] if there is no such hold, or [ErrMigrating] if a migration may still bring one.
 func (s *Scheduler) EndHold(ctx context.Context, queue string) error {
 	return s.changeMaintenance(ctx, AuditMaintenance, queue, "resumed", "", func(m *records.Maintenance, now clock.Micros) error {
 		matches := func(h records.Hold) bool { return h.Queue == queue }
@@ -163,7 +173,7 @@ func (s *Scheduler) Cordon(ctx context.Context, pod, reason string) error {
 }
 
 // Uncordon lets the pods with the given name start runs again. It returns [ErrNotFound] if they are
-// not cordoned.
+// not cordoned, or [ErrMigrating] if a migration may still bring their cordon.
 func (s *Scheduler) Uncordon(ctx context.Context, pod string) error {
 	return s.changeMaintenance(ctx, AuditPod, pod, "uncordoned", "", func(m *records.Maintenance, _ clock.Micros) error {
 		return removeOne(&m.Cordons, "cordon", func(c records.Cordon) bool { return c.Pod == pod })
@@ -172,7 +182,7 @@ func (s *Scheduler) Uncordon(ctx context.Context, pod string) error {
 
 func removeOne[T any](list *[]T, what string, match func(T) bool) error {
 	if !slices.ContainsFunc(*list, match) {
-		return fmt.Errorf("%s %w; belfry maintenance status lists the holds and cordons", what, ErrNotFound)
+		return fmt.Errorf("%s %w; belfry maintenance status lists the holds and cordons", what, records.ErrNoEntry)
 	}
 	*list = slices.DeleteFunc(*list, match)
 	return nil

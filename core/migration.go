@@ -30,6 +30,10 @@ type Migration struct {
 	Moved   int      `json:"moved"`             // jobs and tasks that have moved
 	Total   int      `json:"total"`             // jobs and tasks at the start
 	Waiting []string `json:"waiting,omitempty"` // the first few runs and locks that must end first
+
+	// Silent is set if the migration waits for runs or locks while no pod of the source sends
+	// heartbeats. See [MigrateOptions.AssumeDead].
+	Silent bool `json:"silent,omitempty"`
 }
 
 // Migration returns the store's migration status. It returns nil for a store in normal operation,
@@ -57,6 +61,7 @@ func migrationOf(m *meta.Move) *Migration {
 		Moved:    m.Moved,
 		Total:    m.Total,
 		Waiting:  slices.Clone(m.Waiting),
+		Silent:   m.Silent,
 	}
 }
 
@@ -68,6 +73,12 @@ type MigrateOptions struct {
 
 	// AllowUnserved starts the migration even if no pod of the target can run some of the jobs.
 	AllowUnserved bool
+
+	// AssumeDead treats a pod of the source as dead after a session TTL without heartbeats, even if
+	// all pods are silent. By default, the migration then waits for their runs and locks, because the
+	// pods may only have lost their connection. Set it only if their processes have ended, or their
+	// runs may start a second time.
+	AssumeDead bool
 
 	// Confirm is called once the checks have passed. If it returns an error, MigrateTo changes
 	// nothing and returns that error.
@@ -97,7 +108,9 @@ type MigrationPlan struct {
 
 // MigrateTo moves everything in the store of s to the store of target, while the pods of both
 // stores keep running. Each fire time is claimed in only one of the stores. A job moves when none
-// of its runs is in progress, so MigrateTo waits for long runs and for held locks.
+// of its runs is in progress, so MigrateTo waits for long runs and for held locks. If all pods
+// of s have crashed, set [MigrateOptions.AssumeDead]. Holds and cordons move too, and the plan's
+// warnings name them.
 //
 // MigrateTo first checks both stores. If a check fails, it changes nothing and returns the plan
 // together with an error that wraps [ErrRefused].
@@ -109,7 +122,7 @@ type MigrationPlan struct {
 // If the target runs out of space, MigrateTo returns [ErrFull], and the jobs that have not arrived
 // stay in the store of s. Reversing that migration needs no free space in the full store.
 func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateOptions) (*MigrationPlan, error) {
-	opts := migrate.Options{SourceName: o.SourceName, TargetName: o.TargetName, AllowUnserved: o.AllowUnserved}
+	opts := migrate.Options{SourceName: o.SourceName, TargetName: o.TargetName, AllowUnserved: o.AllowUnserved, AssumeDead: o.AssumeDead}
 	if o.Confirm != nil {
 		opts.Confirm = func(plan *migrate.Plan) error { return o.Confirm((*MigrationPlan)(plan)) }
 	}

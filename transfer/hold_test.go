@@ -3,6 +3,8 @@ package transfer_test
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -145,5 +147,56 @@ func TestRestoredHoldIsStrict(t *testing.T) {
 		if len(clone.ran(core.HeartbeatJob)) == 0 {
 			t.Error("the heartbeat job did not run after the hold was replaced")
 		}
+	})
+}
+
+func TestStandbyDoesNotDenyTheHoldsOfTheOldBackend(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		ctx, a, b := t.Context(), newSite(t, core.Options{}), newSite(t, core.Options{Standby: true}).start()
+		check := func(incomplete bool, want error, text string) {
+			t.Helper()
+			for _, err := range []error{b.EndHold(ctx, ""), b.Uncordon(ctx, "p"), b.RevokeToken(ctx, "leaked")} {
+				wantError(t, err, want, text)
+			}
+			wantError(t, b.Cordon(ctx, "p", ""), core.ErrNotFound, "")
+			if m, err := b.Maintenance(ctx); err != nil || m.Incomplete != incomplete {
+				t.Errorf("the state is %+v: %v", m, err)
+			}
+		}
+		must(t, b.Hold(ctx, core.Hold{Reason: "the standby's own"}))
+		must(t, b.EndHold(ctx, ""))
+		check(true, core.ErrMigrating, "the old backend keeps its holds")
+		must(t, a.migrateTo(b))
+		check(false, core.ErrNotFound, "")
+	})
+}
+
+// The holds change between the checks and the start, and again before the move back.
+func TestMigrationNamesTheHolds(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		ctx, a, b := t.Context(), newSite(t, core.Options{Name: "p"}).start(), newSite(t, core.Options{Standby: true}).start()
+		wantWarnings := func(plan *core.MigrationPlan, want ...string) {
+			t.Helper()
+			if !slices.EqualFunc(plan.Warnings, want, strings.Contains) {
+				t.Errorf("the warnings are %q, want %q", plan.Warnings, want)
+			}
+		}
+		must(t, a.Hold(ctx, core.Hold{Queue: "billing", Reason: "early"}))
+		must(t, a.Cordon(ctx, "p", ""))
+		plan, err := transfer.Migrate(ctx, a.store, b.store, core.MigrateOptions{Confirm: func(plan *core.MigrationPlan) error {
+			wantWarnings(plan, "uncordon p", "resume --queue billing")
+			must(t, a.EndHold(ctx, "billing"))
+			return a.Hold(ctx, core.Hold{Reason: "late"})
+		}})
+		must(t, err)
+		wantWarnings(plan, "uncordon p", `the fleet stays on hold in the target ("late")`)
+
+		must(t, b.EndHold(ctx, ""))
+		plan, err = transfer.Migrate(ctx, b.store, a.store, core.MigrateOptions{Confirm: func(plan *core.MigrationPlan) error {
+			wantWarnings(plan, "uncordon p")
+			return nil
+		}})
+		must(t, err)
+		wantWarnings(plan, "uncordon p")
 	})
 }

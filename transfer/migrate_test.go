@@ -226,7 +226,7 @@ func TestMigrateFromDeadPods(t *testing.T) {
 		a.put(job("long", core.At(time.Now().Add(time.Second)), "hang"))
 		time.Sleep(2 * time.Second)
 		must(t, store.Close())
-		must(t, a.migrateTo(b))
+		must(t, a.migrateFromDeadPods(b))
 		time.Sleep(time.Minute)
 		if c := b.job("long").Counts; c.Lost != 1 || len(b.runs) > 0 {
 			t.Errorf("%+v", c)
@@ -258,7 +258,7 @@ func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 				a.start().put(job("long", core.At(time.Now().Add(time.Second)), ""))
 				time.Sleep(2 * time.Second)
 				store.Down.Store(true)
-				must(t, a.migrateTo(b))
+				must(t, a.migrateFromDeadPods(b))
 				store.Down.Store(false)
 				if time.Sleep(time.Minute); ended.Load() {
 					t.Error("the run did not survive the partition")

@@ -112,6 +112,11 @@ func (s *site) migrateTo(to *site) error {
 	return err
 }
 
+func (s *site) migrateFromDeadPods(to *site) error {
+	_, err := transfer.Migrate(s.t.Context(), s.store, to.store, core.MigrateOptions{AssumeDead: true})
+	return err
+}
+
 func job(id string, schedule core.Schedule, does string) core.Job {
 	return core.Job{ID: id, Handler: "work", Schedule: schedule, Labels: map[string]string{"does": does}}
 }

@@ -16,8 +16,14 @@ const migrationStalled = 15 * time.Second
 // awaitsMigration completes "the job is waiting" for a job with [core.JobStatus.AwaitsMigration].
 const awaitsMigration = "for a migration or a restore; belfry doctor shows its progress"
 
+// The problem and the remedy of a migration with [core.Migration.Silent].
+const (
+	SilentSource       = "no pod of the old backend sends heartbeats, but their runs may still be in progress"
+	SilentSourceRemedy = "reconnect the pods; if their processes have ended, run belfry migrate again with --assume-dead"
+)
+
 // Migration describes a store's migration status as a finding. The finding is severe unless a command
-// is working on the migration.
+// is working on the migration and can finish it.
 func Migration(m *core.Migration, now time.Time) core.Finding {
 	f := core.Finding{Setting: "migration"}
 	peer, command := cmp.Or(m.Peer, "another backend"), "belfry migrate"
@@ -40,6 +46,8 @@ func Migration(m *core.Migration, now time.Time) core.Finding {
 	f.Remedy = "if " + command + " is not running, run it again with the arguments that it had last; until then, some jobs may not run"
 	if silent := now.Sub(m.Updated); silent > migrationStalled {
 		f.Severe, f.Problem = true, fmt.Sprintf("%s; the command has reported no progress for %v", f.Problem, silent.Round(time.Second))
+	} else if m.Silent {
+		f.Severe, f.Problem, f.Remedy = true, f.Problem+"; "+SilentSource, SilentSourceRemedy
 	}
 	return f
 }

@@ -165,6 +165,10 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 			status.Warnings = append(status.Warnings, "no pod serves the queue "+h.Queue+"; check the name with belfry pods")
 		}
 	}
+	if m.Incomplete {
+		status.Warnings = append(status.Warnings, "the old backend keeps its holds and cordons until the migration brings them here; "+
+			"run belfry maintenance status on that backend")
+	}
 	return env.Print(c, status, func(w io.Writer) {
 		for i := range m.Holds {
 			fmt.Fprintln(w, output.Cell(explain.HoldText(&m.Holds[i])))
@@ -174,7 +178,7 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		}
 		if len(m.Holds) > 0 {
 			fmt.Fprintln(w, explain.HoldEffect)
-		} else if len(m.Cordons) == 0 {
+		} else if len(m.Cordons) == 0 && !m.Incomplete {
 			fmt.Fprintln(w, "nothing is on hold")
 		}
 		for _, warning := range status.Warnings {

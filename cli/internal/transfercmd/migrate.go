@@ -27,6 +27,10 @@ time is claimed in only one of the two backends. Group limits, chains and locks 
 The command first checks that the new backend has enough space and pods for all queues and handlers,
 that the clocks agree, and that all pods support migration. A run finishes on the pod where it started,
 so the command waits for long runs. Once it has started, the old backend rejects new jobs and tasks.
+Holds and cordons move too, and the command names them.
+
+If no old pod sends heartbeats, the command keeps waiting for their runs, because the pods may only
+have lost their connection. Add --assume-dead if their processes have ended.
 
 If the command is interrupted, run it again. To move back, swap --from and --to. If the new backend
 fills up during the migration, the move back needs no free space there.
@@ -43,6 +47,7 @@ first.
 			&cli.StringFlag{Name: "to", Usage: "`URL` of the backend that receives the jobs"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "run the checks, but move nothing"},
 			&cli.BoolFlag{Name: "allow-unserved", Usage: "migrate even if no pod of the new backend can run some of the jobs"},
+			&cli.BoolFlag{Name: "assume-dead", Usage: "recover the runs of old pods that send no heartbeats, even if no old pod is left"},
 			&cli.BoolFlag{Name: "abandon", Usage: "give up a migration, a restore or standby, and let the backend in --backend continue on its own"},
 			cmdutil.YesFlag(),
 			cmdutil.ActorFlag(),
@@ -65,9 +70,7 @@ func (r *migrationResult) table(w io.Writer) {
 	output.Row(w, "to", r.To, output.Plural(r.TargetPods, "pod"))
 	output.Row(w, "jobs", r.Jobs)
 	fmt.Fprintln(w)
-	for _, text := range r.Warnings {
-		fmt.Fprintln(w, "warning:", output.Cell(text))
-	}
+	printWarnings(w, r.Warnings)
 	for _, text := range r.Problems {
 		fmt.Fprintln(w, "problem:", output.Cell(text))
 	}
@@ -78,6 +81,12 @@ func (r *migrationResult) table(w io.Writer) {
 		fmt.Fprintln(w, "All jobs have moved. Point all clients at the new backend, and stop the old pods.")
 	default:
 		fmt.Fprintf(w, "The checks passed. Run the command without --dry-run to %s the migration.\n", r.Action)
+	}
+}
+
+func printWarnings(w io.Writer, warnings []string) {
+	for _, text := range warnings {
+		fmt.Fprintln(w, "warning:", output.Cell(text))
 	}
 }
 
@@ -107,12 +116,14 @@ func runMigrate(env *cmdutil.Env, c *cli.Context) error {
 	r := &migrationResult{From: nameOf(c.String("from")), To: nameOf(c.String("to"))}
 	status, started := &statusLine{w: env.Stderr}, false
 	r.MigrationPlan, err = transfer.Migrate(env.WithActor(c.Context, c), from, to, core.MigrateOptions{
-		SourceName: r.From, TargetName: r.To, AllowUnserved: c.Bool("allow-unserved"), Progress: status.show,
+		SourceName: r.From, TargetName: r.To, AllowUnserved: c.Bool("allow-unserved"), AssumeDead: c.Bool("assume-dead"),
+		Progress: status.show,
 		Confirm: func(plan *core.MigrationPlan) (err error) {
 			switch {
 			case c.Bool("dry-run"):
 				return errDryRun
 			case !c.Bool("yes") && plan.Action != core.MigrateNothing:
+				printWarnings(env.Stderr, plan.Warnings)
 				err = env.Confirm(c.Context, fmt.Sprintf("Move %s from %s to %s?", output.Plural(plan.Jobs, "job"), r.From, r.To), "add --yes")
 			}
 			started = err == nil
@@ -139,11 +150,18 @@ func nameOf(url string) string { return backend.Redact(cmdutil.ClientURL(url)) }
 type statusLine struct {
 	w       io.Writer
 	printed time.Time
+	silent  bool // the latest status was core.Migration.Silent
 }
 
 const statusInterval = 10 * time.Second
 
 func (s *statusLine) show(m *core.Migration) {
+	if m.Silent && !s.silent {
+		s.clear()
+		fmt.Fprintf(s.w, "warning: %s; %s\n", explain.SilentSource, explain.SilentSourceRemedy)
+	}
+	s.silent = m.Silent
+
 	text := explain.Printable(explain.MigrationProgress(m))
 	switch {
 	case output.IsTerminal(s.w):
@@ -200,6 +218,7 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 	if result.TakenBack, err = s.AbandonMigration(env.WithActor(c.Context, c)); err != nil {
 		return err
 	}
+	warnOfHolds(env, c, store)
 	return env.Print(c, &result, func(w io.Writer) {
 		if fmt.Fprintln(w, "The backend works on its own."); result.TakenBack > 0 {
 			fmt.Fprintf(w, "It took back %s.\n", output.Plural(result.TakenBack, "job"))

@@ -94,6 +94,7 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	warnOfHolds(env, c, store)
 	return env.Print(c, &result, func(w io.Writer) {
 		added := result.Info
 		added.Jobs -= result.Kept

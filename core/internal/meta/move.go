@@ -40,6 +40,7 @@ type Move struct {
 	Moved   int          `json:"moved,omitempty"`
 	Total   int          `json:"total,omitempty"`
 	Waiting []string     `json:"waiting,omitempty"`
+	Silent  bool         `json:"silent,omitempty"`
 }
 
 // Values of [Move.Role].
@@ -80,6 +81,9 @@ func (m *Move) Sending() bool { return m.Outgoing() && m.Active() }
 
 // Incoming reports whether the store receives jobs or waits for them on standby.
 func (m *Move) Incoming() bool { return m.Active() && m.Role != RoleSource }
+
+// AwaitsShared reports whether another store's holds, cordons and tokens have yet to arrive.
+func (m *Move) AwaitsShared() bool { return m.Incoming() && m.Role != RoleRestore && m.Shared == 0 }
 
 // Gone reports whether the store is the source of a finished move.
 func (m *Move) Gone() bool { return m.Outgoing() && m.Finished != 0 }

@@ -70,6 +70,9 @@ func (m *migrator) check(ctx context.Context, source, target Host) error {
 		m.plan.Warnings = append(m.plan.Warnings, "an interrupted move back may have left jobs in transit; they move too, but are not counted")
 	}
 	m.checkRoom()
+	if err := m.checkMaintenance(ctx); err != nil {
+		return err
+	}
 	if len(m.plan.Problems) > 0 {
 		return fmt.Errorf("%w: %s", errs.ErrRefused, strings.Join(m.plan.Problems, "\n"))
 	}

@@ -44,6 +44,7 @@ func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool
 
 	m.stopping = move.Stopping
 	m.sessions.readOnly = true
+	m.sessions.assumeDead = true // the store accepts neither heartbeats nor outcomes
 	if err := m.attach(ctx, &move); err != nil {
 		return false, err
 	}

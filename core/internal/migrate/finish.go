@@ -20,6 +20,7 @@ func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[st
 	var finished meta.Move
 	err := e.editMove(ctx, id, func(move *meta.Move) error {
 		move.Waiting = nil
+		move.Silent = false
 		if move.Finished == 0 {
 			move.Finished = e.now()
 		}

@@ -174,8 +174,8 @@ func (m *migrator) busy(p *parcel, now clock.Micros) string {
 			continue
 		}
 		pod, live := m.sessions.pod(r.PodOf())
-		claimUnexpired := claimed && r.Due > now
-		if live || claimUnexpired {
+		claimStands := claimed && (r.Due > now || m.sessions.reconnected(r.PodOf()))
+		if live || claimStands {
 			return fmt.Sprintf("job %s on pod %s", id, pod)
 		}
 	}

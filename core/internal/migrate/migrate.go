@@ -20,6 +20,7 @@ import (
 // returns the plan.
 func Run(ctx context.Context, source, target Host, options Options) (*Plan, error) {
 	m := &migrator{options: options, plan: &Plan{}}
+	m.sessions.assumeDead = options.AssumeDead
 	if err := m.check(ctx, source, target); err != nil {
 		return m.plan, err
 	}
@@ -28,7 +29,10 @@ func Run(ctx context.Context, source, target Host, options Options) (*Plan, erro
 			return m.plan, err
 		}
 	}
-	return m.plan, m.runDespiteFullStores(ctx)
+	if err := m.runDespiteFullStores(ctx); err != nil {
+		return m.plan, err
+	}
+	return m.plan, m.warnOfMaintenance(ctx, m.to) // a hold may have begun or ended since the checks
 }
 
 // A migrator carries out one call of [Run] (R33). Everything that it needs to continue is in the
@@ -39,6 +43,7 @@ type migrator struct {
 	from, to *endpoint
 	queues   []string // job queues of the source
 	room     room
+	held     []string // the plan's warnings about holds and cordons
 
 	sourceMove, targetMove *meta.Move // as the checks or readMoves have read them
 
@@ -256,6 +261,7 @@ func (m *migrator) finish(ctx context.Context, move *meta.Move) error {
 			move.Finished = m.from.now()
 			move.Moved = max(move.Total, int(m.moved.Load()))
 			move.Waiting = nil
+			move.Silent = false
 		}
 		return nil
 	})

@@ -11,6 +11,7 @@ import (
 type Options struct {
 	SourceName, TargetName string
 	AllowUnserved          bool
+	AssumeDead             bool
 	Confirm                func(*Plan) error
 	Progress               func(*meta.Move)
 }

@@ -200,6 +200,7 @@ func (r *rounds) report(ctx context.Context) error {
 		move.Updated = now
 		move.Moved = min(move.Total, int(r.moved.Load()))
 		move.Waiting = waiting[:min(len(waiting), format.MaxNamed)]
+		move.Silent = len(waiting) > 0 && r.sessions.silent()
 	}
 	if mono := r.clock.Now().Mono; r.options.Progress != nil && mono-r.shown >= time.Second/2 {
 		move := *r.move

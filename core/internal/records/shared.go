@@ -3,6 +3,7 @@ package records
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/belfry-io/belfry/core/internal/errs"
@@ -43,12 +44,16 @@ func EncodeShared[T any](value T) []byte {
 	return format.MarshalPlain(&versioned[T]{format.Version, value})
 }
 
+// ErrNoEntry is the errs.ErrNotFound of a change to something that a shared record lacks. A standby
+// cannot know that, so [UpdateShared] returns errs.ErrMigrating there instead.
+var ErrNoEntry = fmt.Errorf("%w", errs.ErrNotFound)
+
 // UpdateShared changes the value of a shared record. change may be called more than once.
 func UpdateShared[T any](ctx context.Context, client *storeio.Client, key string, change func(*T) error) error {
 	return client.Update(ctx, storeio.Update{
 		Keys: []string{key},
 		Change: func(_ int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error) {
-			if move.Incoming() && move.Role == meta.RoleTarget && move.Shared == 0 {
+			if move.AwaitsShared() && move.Role == meta.RoleTarget {
 				return nil, fmt.Errorf("%w, and the other backend's holds and tokens have not arrived yet; "+
 					"try again in a few seconds, or repeat the latest belfry migrate command if it has stopped", errs.ErrMigrating)
 			}
@@ -56,7 +61,12 @@ func UpdateShared[T any](ctx context.Context, client *storeio.Client, key string
 			if err != nil {
 				return nil, err
 			}
-			if err := change(&value); err != nil {
+			err = change(&value)
+			if errors.Is(err, ErrNoEntry) && move.AwaitsShared() {
+				return nil, fmt.Errorf("%w, and the old backend keeps its holds, cordons and tokens until then; "+
+					"make the change in the old backend, or here after the migration", errs.ErrMigrating)
+			}
+			if err != nil {
 				return nil, err
 			}
 			return &storetype.Op{New: storetype.Record{State: EncodeShared(value)}, Announce: true}, nil
