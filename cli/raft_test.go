@@ -82,6 +82,15 @@ func (f *fakeCluster) on(t *testing.T, args ...string) (code int, stdout, stderr
 	return code, out.String(), errs.String()
 }
 
+func TestRaftMembersWithStalledVoter(t *testing.T) {
+	f := newFakeCluster()
+	f.status.Members[1].Stalled = 5 * time.Second
+	code, out, _ := f.on(t, "raft", "members")
+	if code != ExitFailed || !strings.Contains(out, "stalled for 5s") || !strings.Contains(out, "writes are blocked") {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+}
+
 func TestRaftMembers(t *testing.T) {
 	f := newFakeCluster()
 	code, out, errs := f.on(t, "raft", "members")

@@ -204,7 +204,7 @@ func (n *node) member(s hraft.Server, l *leadership) Member {
 		defer n.peers.mu.Unlock()
 		p := n.peers.get(m.ID)
 		m.Applied, m.Skew = p.ping.Applied, p.skew
-		m.Silent = p.silentFor(time.Now())
+		m.Silent, m.Stalled = p.silentFor(time.Now()), p.replication.stalled
 	default:
 		m.Unknown = true // only the leader pings the other members
 	}

@@ -57,12 +57,16 @@ func checkCluster(st *Status) []core.Finding {
 		m := &st.Members[i]
 		if m.Voter {
 			voters++
-			if m.Silent == 0 {
+			if m.Silent == 0 && m.Stalled == 0 {
 				reachable++
 			}
 		}
 		if m.Silent > 0 {
 			found.add(false, memberLabel(m), "restart its pod, or remove the member: belfry raft remove "+m.ID, "the member has been unreachable for %v", m.Silent.Round(time.Second))
+		}
+		if m.Stalled > 0 {
+			found.add(false, memberLabel(m), "unless it is installing a large snapshot, check its log, its disk and its network",
+				"the member is reachable, but has accepted no log entries for %v", m.Stalled.Round(time.Second))
 		}
 		if m.Skew.Abs() > maxSkew {
 			found.add(true, memberLabel(m), "correct the clock of its machine, preferably with NTP", "the member's clock differs from the leader's by %v, which can affect the store clock if it becomes the leader", m.Skew.Round(time.Millisecond))
@@ -74,7 +78,9 @@ func checkCluster(st *Status) []core.Finding {
 		found.add(true, "leader", fmt.Sprintf("start more voters: %d of %d must be running and able to reach each other", needed, voters), "the cluster has no leader, so no job can be claimed")
 	case voters == 1:
 		found.add(false, "voters", "start pods with a data directory on two more machines", "the cluster has only one voter: no job starts while it is down, and the jobs are lost if its disk fails")
-	case spare <= 0:
+	case spare < 0:
+		found.add(true, "voters", "restart the unreachable or stalled voters", "only %d of %d voters accept log entries, so no job can be claimed", reachable, voters)
+	case spare == 0:
 		found.add(true, "voters", "restart the unreachable voters, or start more pods with a data directory", "%d of %d voters are reachable: one more failure stops the cluster", reachable, voters)
 	case voters%2 == 0:
 		found.add(false, "voters", "start another pod with a data directory; the leader restores an odd number of voters when all are reachable, so check its log if this persists",

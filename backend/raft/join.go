@@ -210,7 +210,7 @@ func (n *node) removeServer(ctx context.Context, id hraft.ServerID) error {
 			continue
 		}
 		voters++
-		if s.ID == n.id() || n.peers.isReachable(string(s.ID)) {
+		if s.ID == n.id() || n.peers.isAvailable(string(s.ID)) {
 			reachable++
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,6 +26,9 @@ type linkCluster struct {
 	cut   map[link]bool
 	held  map[link]chan struct{} // replies on a link wait until its channel is closed
 	conns map[*linkConn]bool
+
+	// If filter is set, it decides the fate of all data that is sent to an address.
+	filter func(to string, data []byte) fate
 }
 
 // A link stands for the connections that one member dials to the address of another.
@@ -145,11 +149,46 @@ type linkConn struct {
 
 	cluster *linkCluster
 	link    link
-	greeted bool // the reply to the preamble, which is never delayed, has been read
+	greeted bool        // the reply to the preamble, which is never delayed, has been read
+	deaf    atomic.Bool // the next reply is lost
+}
+
+// A fate is what happens to a request on a link.
+type fate int
+
+const (
+	delivered fate = iota
+	requestLost
+	replyLost
+)
+
+func (c *linkCluster) setFilter(filter func(to string, data []byte) fate) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.filter = filter
+}
+
+func (l *linkConn) Write(b []byte) (int, error) {
+	outcome := delivered
+	l.cluster.mu.Lock()
+	if l.cluster.filter != nil {
+		outcome = l.cluster.filter(l.link.to, b)
+	}
+	l.cluster.mu.Unlock()
+	if outcome == requestLost {
+		return 0, syscall.ECONNRESET
+	}
+	if outcome == replyLost {
+		l.deaf.Store(true)
+	}
+	return l.Conn.Write(b)
 }
 
 func (l *linkConn) Read(b []byte) (int, error) {
 	n, err := l.Conn.Read(b)
+	if l.deaf.Load() {
+		return 0, syscall.ECONNRESET
+	}
 	l.cluster.mu.Lock()
 	held := l.cluster.held[l.link]
 	l.cluster.mu.Unlock()

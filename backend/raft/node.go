@@ -159,7 +159,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	trans := hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
 		Stream: n.stream, MaxPool: transportPool, MaxRPCsInFlight: 1, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
 	})
-	wrapped := transport.New(trans, n.logStore(), n.replicatesTo, n.currentTerm)
+	wrapped := transport.New(trans, n.logStore(), transport.Member{IsLeaderOf: n.replicatesTo, CurrentTerm: n.currentTerm, AppliedIndex: n.appliedIndex})
 	r, err := hraft.NewRaft(n.config(), n.raftFSM(), wrapped.LogStore(), n.disk.StableStore(), n.disk.SnapshotStore(), wrapped)
 	if err != nil {
 		return errors.Join(fmt.Errorf("cannot start raft in directory %s: %w", n.settings.Dir, err), wrapped.Close())
@@ -264,6 +264,15 @@ func (n *node) currentTerm() uint64 {
 		return 0
 	}
 	return n.raft.CurrentTerm()
+}
+
+// appliedIndex returns the index of the latest entry that Raft has passed to the FSM, or 0 if Raft
+// has not started.
+func (n *node) appliedIndex() uint64 {
+	if !n.running() {
+		return 0
+	}
+	return n.raft.AppliedIndex()
 }
 
 // replicatesTo reports whether this member is the leader and other is still in the configuration.

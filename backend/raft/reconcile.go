@@ -50,6 +50,7 @@ type peer struct {
 	stableSince time.Time // start of the current streak of successful pings
 	ping        ping
 	skew        time.Duration
+	replication stallDetector
 	warned      bool // the member has been logged as unreachable
 }
 
@@ -90,11 +91,12 @@ func (p *peerTracker) recordJoin(id string, nonVoter bool) {
 	entry.ping.NonVoter, entry.ping.Leaving = nonVoter, false
 }
 
-// isReachable reports whether the latest ping of the member succeeded.
-func (p *peerTracker) isReachable(id string) bool {
+// isAvailable reports whether the member answered the latest ping and accepts log entries.
+func (p *peerTracker) isAvailable(id string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.get(id).reachable
+	entry := p.get(id)
+	return entry.reachable && entry.replication.stalled == 0
 }
 
 // markLeaving records that a member has asked to leave.
@@ -169,7 +171,7 @@ func (n *node) recordPing(s hraft.Server, p ping, ok bool, begin time.Time) { //
 	entry, now := n.peers.get(string(s.ID)), time.Now()
 	_, addr := membership.SplitAddr(s.Address)
 	if !ok {
-		entry.reachable = false
+		entry.reachable, entry.replication = false, stallDetector{}
 		if silent := now.Sub(entry.lastContact); silent > staleAfter && !entry.warned {
 			entry.warned = true
 			n.log.Warn("member is unreachable", slog.String("silent", string(s.ID)), slog.String("at", addr), slog.Duration("for", silent.Round(time.Millisecond)))
@@ -185,6 +187,7 @@ func (n *node) recordPing(s hraft.Server, p ping, ok bool, begin time.Time) { //
 	}
 	entry.reachable, entry.lastContact, entry.ping = true, now, p
 	entry.skew = p.Wall.Sub(begin.Add(now.Sub(begin) / 2))
+	entry.replication.observe(n.transport.MatchIndex(s.ID, n.raft.CurrentTerm()), n.raft.LastIndex(), now)
 }
 
 // reconcileOnce applies the next membership change, if there is one, and reports whether it did.
@@ -251,6 +254,9 @@ func (n *node) peerStates() []membership.Peer {
 			state.Leaving, state.NonVoter = p.ping.Leaving, p.ping.NonVoter
 			if state.Silent = p.silentFor(now); state.Silent == 0 {
 				state.Stable = now.Sub(p.stableSince)
+			}
+			if p.replication.stalled > 0 {
+				state.Silent = time.Nanosecond // unavailable but never dead, because it may be installing a large snapshot
 			}
 			state.Lag = commit - min(commit, p.ping.Applied)
 		}

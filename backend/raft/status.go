@@ -50,6 +50,10 @@ type Member struct {
 	Unknown bool          `json:"unknown,omitempty"` // reachability is unknown, because the reporting member is not the leader
 	Applied uint64        `json:"applied,omitempty"` // index of the latest applied entry; 0 if unknown
 	Skew    time.Duration `json:"skew"`              // the member's clock minus the leader's clock
+
+	// Stalled is how long a reachable member has accepted none of the log entries that wait for it, or
+	// 0 if it makes progress. A stalled voter does not count towards the quorum.
+	Stalled time.Duration `json:"stalled,omitempty"`
 }
 
 // A Digest is the hash of a member's state at a log index. Digests with the same index must have

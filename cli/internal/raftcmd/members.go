@@ -24,10 +24,11 @@ quorum. BEHIND is the number of committed log entries that the member has not ye
 the offset of the member's clock from the leader's clock.
 
 STATE is "answers" if the leader can reach the member. Otherwise STATE is "silent for", followed by
-the time since the last contact. STATE is "unknown" if no leader could be queried.
+the time since the last contact. STATE is "unknown" if no leader could be queried. It is "stalled
+for" if the member is reachable but accepts no log entries, as while it installs a large snapshot.
 
-The exit code is 1 if there is no leader, or if the voters that are known to be reachable do not
-form a quorum.
+The exit code is 1 if there is no leader, or if the voters in the state "answers" do not form a
+quorum.
 
   belfry raft members
   belfry raft members --backend raft://a:7000,b:7000 --output json`,
@@ -62,7 +63,7 @@ type memberList struct {
 	LogSize   int64        `json:"log_size"`  // bytes logged since the latest snapshot
 	Voters    int          `json:"voters"`    // number of voters
 	Needed    int          `json:"needed"`    // quorum size
-	Answering int          `json:"answering"` // number of voters known to be reachable
+	Answering int          `json:"answering"` // number of voters known to be reachable and not stalled
 	Unknown   int          `json:"unknown"`   // number of voters whose reachability is unknown
 	Members   []memberLine `json:"members"`
 }
@@ -75,6 +76,7 @@ type memberLine struct {
 	Skew    string `json:"skew"`              // the member's clock minus the leader's clock
 	output.SkewMS
 	Silent  string `json:"silent,omitempty"`  // time since the leader last heard from the member
+	Stalled string `json:"stalled,omitempty"` // time for which a reachable member has accepted no log entries
 	Unknown bool   `json:"unknown,omitempty"` // reachability is unknown, because no leader could be queried
 }
 
@@ -88,6 +90,9 @@ func listMembers(status *raft.Status) *memberList {
 		line := memberLine{ID: m.ID, Addr: m.Addr, Role: Role(m, status.Leader), Applied: m.Applied, Skew: m.Skew.Round(time.Millisecond).String(), SkewMS: output.SkewMS{Skew: output.Milliseconds(m.Skew)}, Unknown: m.Unknown}
 		if m.Silent > 0 {
 			line.Silent = explain.Round(m.Silent).String()
+		}
+		if m.Stalled > 0 {
+			line.Stalled = explain.Round(m.Stalled).String()
 		}
 		if m.Voter && m.Unknown {
 			list.Unknown++
@@ -118,6 +123,8 @@ func (l *memberList) table(w io.Writer) {
 		switch {
 		case m.Silent != "":
 			state = "silent for " + m.Silent
+		case m.Stalled != "":
+			state = "stalled for " + m.Stalled
 		case m.Unknown:
 			state = "unknown"
 		}

@@ -121,7 +121,7 @@ func voters(status *raft.Status) (all, needed, reachable int) {
 	for _, m := range status.Members {
 		if m.Voter {
 			all++
-			if m.Silent == 0 && !m.Unknown {
+			if m.Silent == 0 && m.Stalled == 0 && !m.Unknown {
 				reachable++
 			}
 		}

@@ -22,7 +22,7 @@ func (t *Transport) Consumer() <-chan hraft.RPC { return t.requests }
 // so it is true whatever the main loop is doing.
 func (t *Transport) handleHeartbeat(rpc hraft.RPC) {
 	heartbeat, ok := rpc.Command.(*hraft.AppendEntriesRequest)
-	if !ok || heartbeat.Term != t.currentTerm() {
+	if !ok || heartbeat.Term != t.member.CurrentTerm() {
 		select {
 		case t.heartbeats <- rpc:
 		case <-t.closed:
@@ -48,9 +48,13 @@ func (t *Transport) dispatch() {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			if install, ok := rpc.Command.(*hraft.InstallSnapshotRequest); ok {
-				t.installSnapshot(rpc, install)
-			} else {
+			switch request := rpc.Command.(type) {
+			case *hraft.InstallSnapshotRequest:
+				t.installSnapshot(rpc, request)
+			case *hraft.AppendEntriesRequest:
+				t.skipCompacted(request)
+				t.deliver(rpc)
+			default:
 				t.deliver(rpc)
 			}
 		case rpc := <-t.heartbeats:

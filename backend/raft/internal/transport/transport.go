@@ -22,13 +22,12 @@ const leaderCheckInterval = 500 * time.Millisecond
 // A Transport wraps the transport of hashicorp/raft. It splits large AppendEntries requests into
 // several RPCs. It returns at most one replication error while a follower is unreachable, because
 // each error doubles the library's backoff, up to ten seconds. It also passes all incoming requests
-// to Raft's main loop (see inbound.go and log_reset.go).
+// to Raft's main loop (see inbound.go, log_reset.go and compacted_log.go).
 type Transport struct {
 	*hraft.NetworkTransport
 
-	logs        hraft.LogStore
-	isLeaderOf  func(hraft.ServerID) bool
-	currentTerm func() uint64
+	logs   hraft.LogStore
+	member Member
 
 	requests   chan hraft.RPC // read by Raft's main loop
 	heartbeats chan hraft.RPC // heartbeats on their way to requests
@@ -37,19 +36,24 @@ type Transport struct {
 
 	mu          sync.Mutex
 	progress    map[hraft.ServerID]sendProgress  // followers that have received part of a split request
-	matched     map[hraft.ServerID]sendProgress  // the end of the last request that each follower accepted
+	matched     map[hraft.ServerID]sendProgress  // the end of the last RPC that each follower accepted
 	unreachable map[hraft.ServerID]chan struct{} // unreachable followers; each channel is closed when the follower responds
 }
 
-// New wraps a transport of hashicorp/raft for the member whose log is logs. The function isLeaderOf
-// reports whether this member is still the leader of the given member. The function currentTerm
-// returns this member's term, or 0 if it is not known yet. The Transport must be closed.
-func New(inner *hraft.NetworkTransport, logs hraft.LogStore, isLeaderOf func(hraft.ServerID) bool, currentTerm func() uint64) *Transport {
+// A Member gives a Transport access to the state of the local Raft instance.
+type Member struct {
+	IsLeaderOf   func(hraft.ServerID) bool // reports whether this member is still the leader of another
+	CurrentTerm  func() uint64             // returns 0 until Raft has started
+	AppliedIndex func() uint64             // returns 0 until Raft has started
+}
+
+// New wraps a transport of hashicorp/raft for the member whose log is logs. The Transport must be
+// closed.
+func New(inner *hraft.NetworkTransport, logs hraft.LogStore, member Member) *Transport {
 	t := &Transport{
 		NetworkTransport: inner,
 		logs:             logs,
-		isLeaderOf:       isLeaderOf,
-		currentTerm:      currentTerm,
+		member:           member,
 		requests:         make(chan hraft.RPC),
 		heartbeats:       make(chan hraft.RPC, 1),
 		closed:           make(chan struct{}),
@@ -123,7 +127,7 @@ func (t *Transport) waitReachable(id hraft.ServerID) {
 		t.unreachable[id] = c
 	}
 	t.mu.Unlock()
-	for t.isLeaderOf(id) {
+	for t.member.IsLeaderOf(id) {
 		select {
 		case <-c:
 			return
@@ -155,7 +159,9 @@ func (t *Transport) send(id hraft.ServerID, target hraft.ServerAddress, args *hr
 			t.setProgress(id, sendProgress{})
 			return nil
 		}
-		t.setProgress(id, sendProgress{args.Term, message.Entries[n-1].Index})
+		accepted := sendProgress{args.Term, message.Entries[n-1].Index}
+		t.setProgress(id, accepted)
+		t.recordMatch(id, accepted)
 	}
 }
 

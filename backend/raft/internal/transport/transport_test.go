@@ -36,7 +36,7 @@ func TestFollowerCommitsOnlyMatchedEntries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	leader := New(loopbackTransport(t), hraft.NewInmemStore(), func(hraft.ServerID) bool { return false }, func() uint64 { return 2 })
+	leader := New(loopbackTransport(t), hraft.NewInmemStore(), Member{IsLeaderOf: func(hraft.ServerID) bool { return false }})
 
 	request := hraft.AppendEntriesRequest{
 		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax},
