@@ -78,7 +78,7 @@ func safeOptions() []string {
 		"durability", "confirm", "unsafe", "master", "db", "protocol", "client_name", "skip_verify", // redis
 		"dial_timeout", "read_timeout", "write_timeout", "pool_timeout", "pool_size", "max_retries",
 		"max_txn_ops", "max_request_bytes", // etcd
-		"dir", "listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election", // raft
+		"dir", "listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election", "memory_quota", // raft
 	}
 }
 

@@ -162,6 +162,10 @@ func (n *node) status() Status {
 	st.DiskSize, st.DiskFree = n.disk.Capacity()
 	_, at := n.fsm.Identity()
 	st.Epoch, st.Now, st.Records = at.Epoch, table.Time(n.fsm.Clock()), n.fsm.RecordCount()
+	st.MemoryUsed = n.fsm.Size()
+	if l.self {
+		st.MemoryQuota = n.quota.cluster.Load()
+	}
 	st.RolledBack = n.rolledBack(at.Epoch)
 	for _, s := range n.servers() {
 		st.Members = append(st.Members, n.member(s, l))
@@ -198,12 +202,12 @@ func (n *node) member(s hraft.Server, l *leadership) Member {
 	m := Member{ID: string(s.ID), Addr: addr, Voter: s.Suffrage == hraft.Voter, Leader: string(s.ID) == l.id}
 	switch {
 	case s.ID == n.id():
-		m.Applied = n.raft.AppliedIndex()
+		m.Applied, m.MemoryQuota = n.raft.AppliedIndex(), n.quota.own
 	case l.self:
 		n.peers.mu.Lock()
 		defer n.peers.mu.Unlock()
 		p := n.peers.get(m.ID)
-		m.Applied, m.Skew = p.ping.Applied, p.skew
+		m.Applied, m.Skew, m.MemoryQuota = p.ping.Applied, p.skew, p.ping.MemoryQuota
 		m.Silent, m.Stalled = p.silentFor(time.Now()), p.replication.stalled
 	default:
 		m.Unknown = true // only the leader pings the other members

@@ -207,7 +207,7 @@ func (n *node) awaitLeader(ctx context.Context, l *leadership) error {
 func (n *node) writeOnce(ctx context.Context, l *leadership, k codec.Kind, path string, body []byte) (*codec.ApplyResult, error) {
 	switch {
 	case l.self && l.ready:
-		return n.propose(ctx, k, body)
+		return n.proposeWithinQuota(ctx, k, body)
 	case l.self:
 		return nil, fmt.Errorf("%w: this member was elected leader but is not ready yet", transport.ErrNotSent)
 	case l.addr == "":

@@ -19,6 +19,7 @@ const (
 
 // Check implements [core.Checker]. It reports these problems:
 //   - The cluster cannot survive the loss of a member.
+//   - The data is close to a memory quota.
 //   - A member is unhealthy.
 //   - The leader can reach a member, but the caller cannot.
 func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
@@ -26,7 +27,7 @@ func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("check: %w", err)
 	}
-	return slices.Concat(checkCluster(&st), s.checkMembers(ctx, &st), s.checkCertificates(ctx, &st)), nil
+	return slices.Concat(checkCluster(&st), checkMemory(&st), s.checkMembers(ctx, &st), s.checkCertificates(ctx, &st)), nil
 }
 
 // checkCertificates checks the certificate of each member that is not known to be unreachable.
@@ -85,6 +86,25 @@ func checkCluster(st *Status) []core.Finding {
 	case voters%2 == 0:
 		found.add(false, "voters", "start another pod with a data directory; the leader restores an odd number of voters when all are reachable, so check its log if this persists",
 			"%d voters tolerate no more failures than %d would", voters, voters-1)
+	}
+	return found
+}
+
+// checkMemory compares the size of the data with the quota of each member.
+func checkMemory(st *Status) []core.Finding {
+	var found findings
+	used := mebibytes(st.MemoryUsed)
+	for i := range st.Members {
+		m := &st.Members[i]
+		switch quota := mebibytes(m.MemoryQuota); {
+		case !memorySpace(st.MemoryUsed, m.MemoryQuota).Low:
+		case !m.Voter:
+			found.add(false, memberLabel(m), remedyFull, "the data takes %s, and this non-voter may run out of memory, because its quota of %s is not enforced", used, quota)
+		case st.MemoryUsed < m.MemoryQuota:
+			found.add(false, memberLabel(m), remedyFull, "the data takes %s of the memory quota of %s, at which new jobs and tasks are refused", used, quota)
+		default:
+			found.add(true, memberLabel(m), remedyFull, "the store is full: the data takes %s of the memory quota of %s, so new jobs and tasks are refused", used, quota)
+		}
 	}
 	return found
 }

@@ -109,7 +109,7 @@ func (n *node) serveChange(k codec.Kind, valid func([]byte) error) http.HandlerF
 		ctx, cancel := context.WithCancel(context.WithoutCancel(r.Context()))
 		defer cancel()
 		defer context.AfterFunc(n.ctx, cancel)()
-		a, err := n.propose(ctx, k, body)
+		a, err := n.proposeWithinQuota(ctx, k, body)
 		if err != nil {
 			transport.WriteError(w, toResponseError(err))
 			return

@@ -41,6 +41,7 @@ type node struct {
 	leadership  atomic.Pointer[leadership]
 	clock       leaderClock
 	peers       peerTracker
+	quota       memoryQuota
 	freshness   freshness
 	configLock  chan struct{}         // held during a configuration change or a leadership transfer
 	joinErr     atomic.Pointer[error] // error of the latest join request
@@ -80,6 +81,7 @@ func openNode(ctx context.Context, s Settings) (*node, error) {
 	n.freshness.asOf.Store(-int64(time.Hour)) // the state starts out stale
 	n.ctx, n.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	n.leadership.Store(&leadership{changed: make(chan struct{})})
+	n.quota.init(s.MemoryQuota)
 	n.fsm = fsm.New(n.fatal)
 	if err := n.open(ctx); err != nil {
 		return nil, errors.Join(err, n.close())

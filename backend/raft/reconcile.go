@@ -24,11 +24,14 @@ type ping struct {
 	Stopping bool      `json:"stopping,omitempty"`
 	NonVoter bool      `json:"nonVoter"`
 	Leads    bool      `json:"leads"`
+
+	MemoryQuota int64 `json:"memoryQuota,omitempty"` // 0 up to version 0.4.0
 }
 
 // ping returns this member's health and replication progress.
 func (n *node) ping() ping {
 	p := ping{ID: string(n.id()), Addr: n.addr, Wall: n.wallNow().UTC(), Leaving: n.leaving.Load(), Stopping: n.stopping.Load(), NonVoter: n.settings.NonVoter}
+	p.MemoryQuota = n.quota.own
 	if n.running() {
 		p.Leads = n.isReadyLeader() // read before the indexes: a leader that steps down afterwards commits nothing more
 		_, at := n.fsm.Identity()
@@ -119,6 +122,7 @@ func (n *node) reconcile(ctx context.Context) {
 		if round%2 == 0 {
 			n.pingAll(ctx)
 		}
+		n.refreshQuota()
 		n.stepDownIfNonVoter(ctx)
 		for n.reconcileOnce(ctx) {
 			n.pingAll(ctx)

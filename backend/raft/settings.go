@@ -35,6 +35,11 @@ type Settings struct {
 	Election time.Duration // election timeout; 100 ms to 10 s; 0 means 500 ms
 	Timeout  time.Duration // timeout of one network request; 100 ms to 1 min; 0 means 3 s
 
+	// MemoryQuota is the size of the data, in bytes, at which new jobs and tasks are refused with
+	// [core.ErrFull]. The smallest quota of all voters applies. It must be at least 1 MB. If it is 0,
+	// it is 40% of GOMEMLIMIT or 32% of the memory of the container or machine, whichever is less.
+	MemoryQuota int64
+
 	Logger *slog.Logger // nil means [slog.Default]
 
 	// Fatal is a callback that should exit the process. The member calls it when the disk hangs,

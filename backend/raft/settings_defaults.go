@@ -24,6 +24,9 @@ func (s *Settings) applyDefaults() error {
 	if s.Dir == "" && s.disk == nil {
 		return s.checkClient()
 	}
+	if s.MemoryQuota != 0 && s.MemoryQuota < minQuota {
+		return &core.FieldError{Field: "memory_quota", Problem: fmt.Sprintf("%d bytes are too few", s.MemoryQuota), Remedy: "use at least 1MB"}
+	}
 	if err := s.defaultAddrs(detectLocalHost()); err != nil {
 		return err
 	}

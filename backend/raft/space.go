@@ -9,15 +9,31 @@ import (
 
 var _ core.SpaceReporter = (*Store)(nil)
 
-// Space implements [core.SpaceReporter]. It describes the disk of the reachable member that has the
-// least free space.
+// Space implements [core.SpaceReporter]. It describes the memory quota or the disk of a reachable
+// member, whichever is closest to full.
 func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	st, err := s.Status(ctx)
 	if err != nil {
 		return core.Space{}, fmt.Errorf("space: %w", err)
 	}
 	each, _ := s.memberStatuses(ctx, st.Members) // Check reports unreachable members
-	return spaceOf(each), nil
+	return tighter(spaceOf(each), memorySpace(st.MemoryUsed, st.MemoryQuota)), nil
+}
+
+// tighter returns the space that is low, or else the one with fewer free bytes.
+func tighter(a, b core.Space) core.Space {
+	switch {
+	case b.Limit == 0, a.Low && !b.Low:
+		return a
+	case a.Limit == 0, b.Low && !a.Low, b.Limit-b.Used < a.Limit-a.Used:
+		return b
+	}
+	return a
+}
+
+// memorySpace compares the size of the data with a quota, which is 0 if it is unknown.
+func memorySpace(used, quota int64) core.Space {
+	return core.Space{Used: used, Limit: quota, Low: quota > 0 && used >= quota/100*lowQuotaPercent}
 }
 
 func spaceOf(members []Status) core.Space {

@@ -24,3 +24,14 @@ func TestSpaceOf(t *testing.T) {
 		}
 	}
 }
+
+func TestTighter(t *testing.T) {
+	ascending := []core.Space{{}, memorySpace(0, 1000), memorySpace(0, 100), memorySpace(800, 1000), memorySpace(200, 100)}
+	for i, tight := range ascending {
+		for _, loose := range ascending[:i] {
+			if tighter(tight, loose) != tight || tighter(loose, tight) != tight {
+				t.Errorf("%+v is not tighter than %+v", tight, loose)
+			}
+		}
+	}
+}

@@ -28,6 +28,11 @@ type Status struct {
 	DiskSize int64 `json:"diskSize"`
 	DiskFree int64 `json:"diskFree"` // bytes available to this member
 
+	// MemoryUsed is the estimated size of the data in bytes. MemoryQuota is the smallest quota of all
+	// voters. It is 0 unless the reporting member is a leader that enforces a quota.
+	MemoryUsed  int64 `json:"memoryUsed,omitempty"`
+	MemoryQuota int64 `json:"memoryQuota,omitempty"`
+
 	Members []Member `json:"members"`
 
 	// RolledBack is true if the leader has detected that the store was rolled back to older data.
@@ -54,6 +59,8 @@ type Member struct {
 	// Stalled is how long a reachable member has accepted none of the log entries that wait for it, or
 	// 0 if it makes progress. A stalled voter does not count towards the quorum.
 	Stalled time.Duration `json:"stalled,omitempty"`
+
+	MemoryQuota int64 `json:"memoryQuota,omitempty"` // see [Settings.MemoryQuota]; 0 if unknown
 }
 
 // A Digest is the hash of a member's state at a log index. Digests with the same index must have

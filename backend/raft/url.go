@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/storeurl"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/bytesize"
 	"github.com/belfry-io/belfry/internal/textfile"
 )
 
@@ -158,6 +159,11 @@ func readQuery(query string) (Settings, error) {
 		NonVoter: !p.Bool("voter", true), Stay: !p.Bool("leave", true),
 		Dead: p.Duration("dead_after", 1), Disk: p.Duration("disk_timeout", 1), Election: p.Duration("election", 1), Timeout: p.Duration("timeout", 1),
 	}
+	if size := p.Take("memory_quota"); size != "" {
+		if s.MemoryQuota = bytesize.Parse(size); s.MemoryQuota == 0 {
+			p.Fail("memory_quota", strconv.Quote(size)+" is not a size", "use a value such as 500MB or 2GiB")
+		}
+	}
 	if err := p.End(); err != nil {
 		return Settings{}, err
 	}
@@ -170,7 +176,7 @@ func readQuery(query string) (Settings, error) {
 // checkQuery rejects empty parameters. It also rejects member parameters in a client URL, even if
 // they have their default value.
 func checkQuery(values url.Values) error {
-	members := []string{"listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election"}
+	members := []string{"listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election", "memory_quota"}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		switch {
 		case values.Get(name) == "":

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/internal/backloghint"
+	"github.com/belfry-io/belfry/internal/membudget"
 )
 
 // A pod has a small live heap and allocates in bursts. While the pod is busy, collecting garbage
@@ -30,6 +31,14 @@ const (
 func startGCTuner() {
 	if os.Getenv("GOGC") == "" {
 		newGCTuner(gcPeriodSeconds * time.Second)
+	}
+}
+
+// limitHeap makes the garbage collector respect the process's memory limit, unless GOMEMLIMIT is
+// set. With the GC target alone, a Raft member could run out of memory well below its quota.
+func limitHeap() {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(membudget.Bytes())
 	}
 }
 

@@ -16,6 +16,7 @@ func main() {
 			os.Exit(code)
 		}
 	}
+	limitHeap()
 	startGCTuner()
 	redis.Quiet()
 	ctx, stop := signalContext(context.Background())

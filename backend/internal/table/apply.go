@@ -180,6 +180,7 @@ func (t *Table) remove(i id, key string) {
 	t.partitions.leave(i, t.records.at(i))
 	t.order.remove(key)
 	t.index.remove(i)
+	t.ringBytes -= t.rings[i].size()
 	delete(t.rings, i)
 	t.records.drop(i)
 }
@@ -200,7 +201,7 @@ func (t *Table) log(i id, op *core.Op) {
 			incident: e.Incident,
 		}
 		if i != none {
-			history.set(l)
+			t.ringBytes += history.set(l)
 		}
 		if e.Incident {
 			t.incidents.add(incident{strings.Clone(op.Old.Key), l})

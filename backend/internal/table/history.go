@@ -18,14 +18,17 @@ type historyEntry struct {
 // A ring is a record's history, sorted by slot. Most records have no history.
 type ring []historyEntry
 
-// set stores l in its slot and replaces any previous entry there.
-func (r *ring) set(l historyEntry) {
+// set stores l in its slot and replaces any previous entry there. It returns the number of bytes
+// by which the ring has grown, which may be negative.
+func (r *ring) set(l historyEntry) int64 {
 	i, found := slices.BinarySearchFunc(*r, l.slot, func(a historyEntry, slot uint8) int { return cmp.Compare(a.slot, slot) })
 	if found {
+		growth := l.size() - (*r)[i].size()
 		(*r)[i] = l
-		return
+		return growth
 	}
 	*r = slices.Insert(*r, i, l)
+	return l.size()
 }
 
 // newest returns a copy of the entries, newest first.

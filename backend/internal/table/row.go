@@ -58,6 +58,7 @@ func (t *Table) load(r *row, pending map[int32][]dueEntry) {
 	}
 	if len(r.history) > 0 {
 		t.rings[i] = r.history
+		t.ringBytes += r.history.size()
 	}
 }
 

@@ -30,6 +30,7 @@ type Table struct {
 	order      order      // records sorted by key
 	partitions partitions // due index
 	rings      map[id]ring
+	ringBytes  int64 // total size of the rings
 	incidents  incidents
 	images     []*Image // images being written
 	version    uint64   // highest version ever assigned

@@ -16,6 +16,7 @@ type values struct {
 	classes  [classes]class
 	long     [][]byte
 	longFree []ref // free indexes in long
+	bytes    int64 // total size of the occupied slots and the long values
 }
 
 // A ref locates a value. If its highest bit is set, the other bits are the index of a long value.
@@ -127,6 +128,7 @@ func (v *values) slot(at ref) []byte {
 // allocLong allocates a long value of n bytes.
 func (v *values) allocLong(n int) (ref, []byte) {
 	b := make([]byte, n)
+	v.bytes += int64(n)
 	if last := len(v.longFree) - 1; last >= 0 {
 		at := v.longFree[last]
 		v.longFree = v.longFree[:last]
@@ -148,6 +150,7 @@ func (v *values) alloc(c int) ref {
 	if b.data == nil {
 		b.data = make([]byte, int(b.slots)*int(b.size))
 	}
+	v.bytes += int64(b.size)
 	slot := b.fresh
 	if b.free == 0 {
 		b.fresh++
@@ -184,6 +187,7 @@ func (v *values) free(at ref) {
 	case at == 0:
 		return
 	case at >= isLong:
+		v.bytes -= int64(len(v.long[at&^isLong]))
 		v.long[at&^isLong] = nil
 		v.longFree = append(v.longFree, at)
 		return
@@ -193,6 +197,7 @@ func (v *values) free(at ref) {
 	binary.LittleEndian.PutUint16(v.slot(at), b.free)
 	b.free = uint16(at%maxSlots) + 1
 	b.used--
+	v.bytes -= int64(b.size)
 	k := &v.classes[b.class]
 	if b.used == b.slots-1 {
 		v.releaseIfEmpty(k.next())

@@ -27,7 +27,7 @@ func ClientURL(address string) string {
 		return address // opening the store will report the error
 	}
 	advertise, listen := values.Get("advertise"), values.Get("listen")
-	for _, name := range []string{"dir", "listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election"} {
+	for _, name := range []string{"dir", "listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election", "memory_quota"} {
 		values.Del(name)
 	}
 	if strings.HasSuffix(before, "://") || strings.HasSuffix(before, "@") { // a member's URL may omit the hosts

@@ -3,8 +3,6 @@ package podcmd
 import (
 	"context"
 	"log/slog"
-	"regexp"
-	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -12,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/bytesize"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
@@ -52,23 +51,11 @@ func (plan *podPlan) openArchive(env *cmdutil.Env, c *cli.Context) error {
 	if o.MaxAge, _ = timetext.Duration(age); o.MaxAge < time.Minute {
 		return cmdutil.Usagef("--archive-max-age: %q is not a duration of at least 1m; use a value such as 90d", age)
 	}
-	if o.MaxSize = parseSize(size); o.MaxSize < 1e6 {
+	if o.MaxSize = bytesize.Parse(size); o.MaxSize < 1e6 {
 		return cmdutil.Usagef("--archive-max-size: %q is not a size of at least 1MB; use a value such as 500MB or 10GiB", size)
 	}
 	plan.archive = archive.NewWriter(a, o)
 	return nil
-}
-
-var sizeSyntax = regexp.MustCompile(`^(\d{1,6}(?:\.\d+)?) ?([MGT]i?B)$`)
-
-// parseSize returns the number of bytes in a size such as 1.5GB, or 0 if text is not a size.
-func parseSize(text string) int64 {
-	m := sizeSyntax.FindStringSubmatch(text)
-	if m == nil {
-		return 0
-	}
-	n, _ := strconv.ParseFloat(m[1], 64) // the pattern matches only numbers
-	return int64(n * map[string]float64{"MB": 1e6, "GB": 1e9, "TB": 1e12, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}[m[2]])
 }
 
 // startArchive starts the uploads, and gives the dashboard access to the archives of all pods. The

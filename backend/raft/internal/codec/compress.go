@@ -45,6 +45,12 @@ func Decompress(buf, body []byte) ([]byte, error) {
 	return b, nil
 }
 
+// DecompressedLen returns the size of the batch in a valid body of a KindBatch entry.
+func DecompressedLen(body []byte) int {
+	n, _ := s2.DecodedLen(body) // 0 for an invalid body
+	return n
+}
+
 // CheckCompressedBatch returns an error if the FSM could not decode body as a KindBatch entry.
 func CheckCompressedBatch(body []byte) error {
 	buf := bufferPool.Get().(*[]byte) //nolint:forcetypeassert // the pool holds only this type

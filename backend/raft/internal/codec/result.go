@@ -2,6 +2,7 @@ package codec
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/belfry-io/belfry/backend/internal/pack"
 	"github.com/belfry-io/belfry/core"
@@ -84,6 +85,10 @@ const (
 	errCodeOther // followed by the text
 )
 
+// fullPrefix marks the text of a [core.ErrFull], and is part of the wire format. That error cannot
+// have its own code, because clients up to version 0.4.0 cannot decode a result with an unknown code.
+const fullPrefix = "store full: "
+
 // appendError encodes an error. Errors that callers test with errors.Is are encoded by code,
 // without their wrapping. Any other error is encoded as text.
 func appendError(b []byte, err error) []byte {
@@ -99,6 +104,8 @@ func appendError(b []byte, err error) []byte {
 		return append(b, errCodeUncertain)
 	case errors.Is(err, core.ErrEpoch):
 		return append(b, errCodeEpoch)
+	case errors.Is(err, core.ErrFull):
+		return pack.AppendString(append(b, errCodeOther), fullPrefix+strings.TrimPrefix(err.Error(), fullPrefix))
 	case errors.As(err, &field):
 		return pack.AppendString(pack.AppendString(pack.AppendString(append(b, errCodeField), field.Field), field.Problem), field.Remedy)
 	case errors.Is(err, core.ErrInvalid): // encode as a FieldError so that it still matches ErrInvalid
@@ -134,3 +141,8 @@ type textError string
 
 // Error returns the text.
 func (e textError) Error() string { return string(e) }
+
+// Is reports whether target is [core.ErrFull] and e is its encoded form.
+func (e textError) Is(target error) bool {
+	return target == core.ErrFull && strings.HasPrefix(string(e), fullPrefix)
+}

@@ -202,6 +202,20 @@ func (m *FSM) RecordCount() int {
 	return m.table.Len()
 }
 
+// Size returns the estimated memory of the records, in bytes.
+func (m *FSM) Size() int64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.table.Size()
+}
+
+// SpecLen returns the length of a record's spec, or 0 if the record does not exist.
+func (m *FSM) SpecLen(key string) int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.table.SpecLen(key)
+}
+
 // Get returns the records with the given keys from the local table.
 func (m *FSM) Get(q core.GetQuery) ([]core.Record, error) {
 	return queryTable(m, q, (*table.Table).Get)

@@ -1,0 +1,183 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
+)
+
+const largeSpec = 50_000 // bytes
+
+func createLarge(key string) core.Op {
+	return core.Op{Old: core.Record{Key: key}, New: core.Record{Spec: make([]byte, largeSpec)}}
+}
+
+// fillQuota creates records until the store refuses one.
+func fillQuota(t *testing.T, s *Store, prefix string) {
+	t.Helper()
+	for i := range 100 {
+		a, err := s.Apply(t.Context(), []core.Op{createLarge(fmt.Sprint(prefix, i))})
+		if err == nil && errors.Is(a.Results[0].Err, core.ErrFull) {
+			return
+		}
+	}
+	t.Errorf("no record under %s was refused", prefix)
+}
+
+func TestDefaultQuota(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(200e6))
+	var q memoryQuota
+	if q.init(0); q.own != 80e6 {
+		t.Errorf("the quota is %d, want 40%% of the memory limit", q.own)
+	}
+}
+
+func TestSmallestVoterBoundsConcurrentWriters(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const quota = 2 * minQuota
+		c := newCluster(t).grow(2)
+		c.base.MemoryQuota = quota
+		c.grow(1)
+		c.base.MemoryQuota, c.base.NonVoter = minQuota, true
+		c.grow(1)
+		c.awaitVoters(c.mem[0], 3, 1)
+		time.Sleep(time.Second)
+
+		client := c.client()
+		var writers sync.WaitGroup
+		for i, s := range slices.Repeat([]*Store{c.mem[0], c.mem[1], client}, 8) {
+			writers.Go(func() { fillQuota(t, s, fmt.Sprint("job/", i, "-")) })
+		}
+		writers.Wait()
+		fillQuota(t, client, "job/last")
+		space, err := client.Space(t.Context())
+		if err != nil || !space.Low || space.Limit != quota || space.Used < quota || space.Used > quota+2*largeSpec {
+			t.Errorf("the space is %+v, %v", space, err)
+		}
+		found, err := client.Check(t.Context())
+		if !slices.ContainsFunc(found, func(f core.Finding) bool { return f.Severe && strings.Contains(f.Problem, "the store is full") }) {
+			t.Errorf("the full store is not reported: %+v, %v", found, err)
+		}
+		assertSameDigests(t, client, 4)
+	})
+}
+
+func TestBatchInFullStore(t *testing.T) {
+	for filled, wantInReserve := range map[string]error{"job/more": nil, "other/": core.ErrFull} {
+		bubble.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			c.base.MemoryQuota = minQuota
+			s := c.grow(1).client()
+			fillQuota(t, s, "job/")
+			fillQuota(t, s, filled)
+			jobs, err := s.List(t.Context(), core.ListQuery{Prefix: "job/", Limit: 6})
+			if err != nil {
+				t.Fatal(err)
+			}
+			outcome := func(size int) []core.Entry { return []core.Entry{{Time: time.Now(), Data: make([]byte, size)}} }
+			cases := []struct {
+				name string
+				op   core.Op
+				want error
+			}{
+				{"resent creation", createLarge(jobs[0].Key), core.ErrConflict},
+				{"new job", createLarge("job/new"), core.ErrFull},
+				{"larger spec", core.Op{Old: jobs[1], New: core.Record{Spec: make([]byte, 2*largeSpec)}}, core.ErrFull},
+				{"spec of equal size", core.Op{Old: jobs[2], New: core.Record{Spec: make([]byte, largeSpec)}}, nil},
+				{"outcome", core.Op{Old: jobs[3], History: outcome(1000)}, nil},
+				{"outcome with long output", core.Op{Old: jobs[4], History: outcome(20_000)}, wantInReserve},
+				{"audit entry", createLarge("audit/new"), wantInReserve},
+				{"group", core.Op{Old: core.Record{Key: "group/new"}, New: core.Record{State: []byte("slots")}}, nil},
+				{"deletion", core.Op{Old: jobs[5], Delete: true}, nil},
+			}
+			var ops []core.Op
+			for _, tc := range cases {
+				ops = append(ops, tc.op)
+			}
+			a, err := s.Apply(t.Context(), ops)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, tc := range cases {
+				if got := a.Results[i].Err; !errors.Is(got, tc.want) {
+					t.Errorf("filled with %s: %s: %v, want %v", filled, tc.name, got, tc.want)
+				}
+			}
+			if got := len(a.Results[0].Current.Spec); got != largeSpec {
+				t.Errorf("the conflict has a spec of %d bytes, want %d", got, largeSpec)
+			}
+		})
+	}
+}
+
+// TestOverfullStoreDrains restarts a full member with a third of its quota. Each task needs a group
+// slot, prints a lot and fails once.
+func TestOverfullStoreDrains(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.base.MemoryQuota = 3 * minQuota
+		c.grow(1)
+		scheduler := func() *core.Scheduler {
+			s, err := core.New(c.mem[0], &core.Options{Logger: discardLogger()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		}
+		s := scheduler()
+		enqueue := func(i int) error {
+			_, err := s.Enqueue(t.Context(), core.Task{
+				Handler: "mail", Payload: core.JSON(strings.Repeat("x", largeSpec)), Group: "smtp", GroupLimit: 8,
+				Retry: core.Retry{Max: 1, Delay: time.Second}, Retention: time.Minute, Discard: i%2 == 0,
+			})
+			return err
+		}
+		accepted := 0
+		for accepted < 100 && enqueue(accepted) == nil {
+			accepted++
+		}
+		if err := enqueue(0); !errors.Is(err, core.ErrFull) || accepted < 55 || accepted > 60 {
+			t.Fatalf("after %d tasks: %v, want ErrFull at the quota", accepted, err)
+		}
+
+		c.kill(0)
+		c.base.MemoryQuota = minQuota
+		c.restart(0)
+		s = scheduler()
+		var mu sync.Mutex
+		attempts := map[string]int{}
+		s.Handle("mail", func(_ context.Context, run core.Run) error {
+			mu.Lock()
+			defer mu.Unlock()
+			fmt.Fprint(run.Output(), strings.Repeat("output\n", 2000))
+			if attempts[run.Job]++; attempts[run.Job] == 1 {
+				return errors.New("try again")
+			}
+			return nil
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- s.Run(ctx) }()
+		time.Sleep(time.Minute)
+		waitfor.Condition(t, "all tasks have expired", func() bool { return c.mem[0].node.fsm.Size() < largeSpec })
+		stop()
+		if err := errors.Join(<-ended, enqueue(0)); err != nil || len(attempts) != accepted {
+			t.Errorf("%d of %d tasks ran; error %v", len(attempts), accepted, err)
+		}
+		for id, n := range attempts {
+			if n != 2 {
+				t.Errorf("%s had %d attempts, want 2", id, n)
+			}
+		}
+	})
+}
