@@ -43,6 +43,7 @@ func rules() []rule {
 		expiry    = "internal/expiry"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
+		membudget = "internal/membudget"
 		operation = "internal/operation"
 		termtext  = "internal/termtext"
 		textfile  = "internal/textfile"
@@ -77,7 +78,7 @@ func rules() []rule {
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", expiry, fsync, pack, remote, storeurl, table, textfile, watchgap},
+			dir: "backend/raft", own: []string{"core", "backend", "internal/bytesize", expiry, fsync, membudget, pack, remote, storeurl, table, textfile, watchgap},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -111,6 +112,8 @@ func rules() []rule {
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},
 		{dir: fsync},
+		{dir: "internal/bytesize"},
+		{dir: membudget, external: []string{"github.com/KimMachineGun/automemlimit"}},
 		{dir: termtext},
 		{dir: traceKeys},
 		{dir: "internal/spelling"},
@@ -121,7 +124,7 @@ func rules() []rule {
 			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel},
 			tests: []string{"github.com/rogpeppe/go-internal", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf", "google.golang.org/grpc"},
 		},
-		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli"}},
+		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
 		{dir: "bench/chart"},
 		{dir: "bench/figure", own: []string{"core"}},

@@ -3,30 +3,8 @@ package redis
 import (
 	"iter"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/backend/internal/table"
 )
-
-// Size limits, in bytes, for the history entries and updated job definitions that are still written
-// when the server is out of memory.
-const (
-	smallEntry = 8 << 10
-	smallSpec  = 2 << 10
-)
-
-// growsStore reports whether op adds a significant amount of data. Such operations are rejected
-// when the server is out of memory. Claims, outcomes with little output, sessions, locks, pauses,
-// small job updates and deletions are still applied.
-func growsStore(op *core.Op) bool {
-	if op.Delete {
-		return false
-	}
-	for i := range op.History {
-		if len(op.History[i].Data) > smallEntry {
-			return true
-		}
-	}
-	return len(op.New.Spec) > smallSpec || len(op.New.Spec) > 0 && op.Old.Version == 0
-}
 
 // outOfMemory reports whether the node rejected the call because it reached maxmemory.
 func (f failure) outOfMemory() bool { return errorCode(f.err) == "OOM" }
@@ -56,7 +34,7 @@ func (b *batch) byPurpose(ops []int) iter.Seq2[purpose, []int] {
 		}
 		var small, large []int
 		for _, at := range ops {
-			if growsStore(&b.Ops[at]) {
+			if table.Grows(&b.Ops[at], 0) {
 				large = append(large, at)
 			} else {
 				small = append(small, at)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -45,8 +46,8 @@ func TestFullServer(t *testing.T) {
 
 			s = opened()
 			grow, loud := update(get(t, s, "a"), epochDay.Add(time.Second), "two"), update(get(t, s, "d"), epochDay, "two")
-			grow.New.Spec = make([]byte, smallSpec+1)
-			loud.History = []core.Entry{{Time: epochDay, Data: make([]byte, smallEntry+1)}}
+			grow.New.Spec = make([]byte, table.SmallSpec+1)
+			loud.History = []core.Entry{{Time: epochDay, Data: make([]byte, table.SmallEntry+1)}}
 			if _, err := s.Apply(t.Context(), []core.Op{grow, loud}); !errors.Is(err, core.ErrFull) || errors.Is(err, core.ErrUncertain) || !strings.Contains(err.Error(), "has reached maxmemory: delete unused jobs") {
 				t.Errorf("what grows: %v", err)
 			}
