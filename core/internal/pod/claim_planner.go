@@ -222,8 +222,8 @@ func (p *claimPlanner) eventTime(job *heldJob, now clock.Reading) clock.Micros {
 	return min(job.writeBy, queuedRunDue(&job.state, now.Store))
 }
 
-// blockedFireDue returns when the fire time is due that cannot be claimed until the job's pending
-// events are written. It returns 0 if there is no such fire time.
+// blockedFireDue returns the due time of the job's next fire time, if the pod must write the job's
+// pending events before it can claim that fire time. Otherwise it returns 0.
 func (job *heldJob) blockedFireDue() clock.Micros {
 	switch event := &job.events[0]; {
 	case job.state.Mode != step.ModeEnabled:

@@ -6,9 +6,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// afterCompletionSuffix ends the text of an AfterCompletion schedule.
-const afterCompletionSuffix = " after completion"
-
 // AfterCompletion returns a schedule that fires d after the job's previous run has ended. The fire
 // times depend on the job's state, so [Schedule.Next] returns none.
 func AfterCompletion(d time.Duration) Schedule {

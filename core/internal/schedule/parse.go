@@ -35,8 +35,8 @@ func parse(text string) Schedule {
 	if len(words) == 0 {
 		return Schedule{}
 	}
-	if interval, ok := strings.CutSuffix(strings.Join(words, " "), afterCompletionSuffix); ok {
-		return parseAfterCompletion(strings.Fields(interval))
+	if n := len(words) - 2; n > 0 && words[n] == "after" && words[n+1] == "completion" {
+		return parseAfterCompletion(words[:n])
 	}
 	switch rest := words[1:]; words[0] {
 	case "every":
@@ -127,7 +127,7 @@ func (s Schedule) String() string {
 		}
 		return text
 	case scheduleAfterCompletion:
-		return "every " + timetext.Short(time.Duration(s.every)*time.Millisecond) + afterCompletionSuffix
+		return "every " + timetext.Short(time.Duration(s.every)*time.Millisecond) + " after completion"
 	case scheduleCron:
 		return "cron " + s.expr + " " + s.zone
 	case scheduleAt:

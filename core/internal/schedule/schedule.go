@@ -199,7 +199,11 @@ func (s Schedule) For(id string) Schedule {
 		return s
 	}
 	if s.kind == scheduleUnion {
-		return s.mapParts(func(part Schedule) Schedule { return part.For(id) })
+		parts := s.Parts()
+		for i := range parts {
+			parts[i] = parts[i].For(id)
+		}
+		return Union(parts...).Excluding(s.excluded)
 	}
 	return Cron(cron.Resolve(s.expr, hashOf(id)), s.zone).Kept().Excluding(s.excluded)
 }

@@ -133,15 +133,6 @@ func (s Schedule) eachPart() iter.Seq[Schedule] {
 	}
 }
 
-// mapParts returns the union of the results of change for each part.
-func (s Schedule) mapParts(change func(Schedule) Schedule) Schedule {
-	parts := s.Parts()
-	for i := range parts {
-		parts[i] = change(parts[i])
-	}
-	return Union(parts...).Excluding(s.excluded)
-}
-
 // nextOfParts returns the earliest fire time after t among the parts of a union. Each part applies
 // the excluded dates in its own time zone.
 func (s Schedule) nextOfParts(t time.Time) time.Time {
