@@ -95,7 +95,10 @@ func rules() []rule {
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, operation}},
-		{dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, termtext, "jobfile"}, external: []string{"github.com/prometheus/client_golang", otel}},
+		{
+			dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, termtext, "jobfile"},
+			external: []string{"github.com/prometheus/client_golang", otel}, tests: []string{"transfer"},
+		},
 		{
 			dir: "notify", own: []string{"core", explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},

@@ -15,7 +15,12 @@ type Payload struct{ inner jobdef.Payload }
 // uses the payload.
 func JSON(v any) Payload { return Payload{jobdef.JSON(v)} }
 
-// Bytes returns a payload that contains a copy of b.
+// RawJSON is like [JSON] for a value that is already encoded. It removes the white space between
+// tokens, and an export may escape characters differently. Use [Bytes] if the exact text matters.
+func RawJSON(text []byte) Payload { return Payload{jobdef.RawJSON(text)} }
+
+// Bytes returns a payload that contains a copy of b. The handler receives exactly these bytes, even
+// if they happen to be JSON.
 func Bytes(b []byte) Payload { return Payload{jobdef.Bytes(b)} }
 
 // Bytes returns a copy of the payload's contents.
@@ -40,7 +45,8 @@ func (p Payload) String() string { return p.inner.String() }
 func (p Payload) GoString() string { return p.inner.GoString() }
 
 // MarshalJSON returns the payload itself if it is valid JSON with at most 9,900 levels of nesting.
-// It encodes any other payload as {"$base64": "..."}.
+// It encodes any other payload as {"$base64": "..."}. It also does so for a payload from [Bytes]
+// that a JSON encoder would alter, such as one with white space or an unescaped "&".
 func (p Payload) MarshalJSON() ([]byte, error) { return p.inner.MarshalJSON() }
 
 // UnmarshalJSON decodes the format written by MarshalJSON.

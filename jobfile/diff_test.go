@@ -14,7 +14,7 @@ func TestDiff(t *testing.T) {
 		{ID: "z-gone", Schedule: core.Every(time.Minute)},
 		{ID: "a-gone", Schedule: core.Every(time.Minute)},
 		everyField(),
-		{ID: "same", Schedule: core.Every(time.Minute), Payload: core.Bytes([]byte(`{"b": 1, "a": "<"}`)), Revision: 4},
+		{ID: "same", Schedule: core.Every(time.Minute), Payload: core.RawJSON([]byte(`{"b": 1, "a": "<"}`)), Revision: 4},
 		{ID: "newer", Schedule: core.Every(time.Minute), Revision: 4},
 	}
 	changed := everyField()

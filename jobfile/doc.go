@@ -19,5 +19,5 @@
 // A payload can be any YAML or JSON value. It is converted to canonical JSON: compact, with keys in
 // file order, numbers as written, and strings escaped as by encoding/json. As a result, importing
 // the same file again, or importing an exported file, changes nothing. Write a payload that is not
-// JSON as {"$base64": "..."}.
+// JSON, or whose exact bytes matter, as {"$base64": "..."}.
 package jobfile

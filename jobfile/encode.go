@@ -32,8 +32,9 @@ const base64Key = "$base64"
 // Encode writes jobs to w as a job file, in the given order. It omits fields that have their
 // default value.
 //
-// [Decode] can read the output back into the same job definitions. JSON payloads may come back with
-// different white space or escape sequences, which [core.Scheduler.Put] does not treat as a change.
+// [Decode] can read the output back into the same job definitions. A payload from [core.Bytes] keeps
+// its bytes. Other payloads may come back with different escape sequences, which
+// [core.Scheduler.Put] does not treat as a change.
 func Encode(w io.Writer, jobs []core.Job, format Format) error {
 	return (&File{Jobs: jobs}).Write(w, format)
 }

@@ -88,10 +88,10 @@ func TestHTTPSecrets(t *testing.T) {
 	h := &HTTP{Client: server.Client(), Secrets: secrets}
 	o := outcomeOf(t, h.Run, `{"url": "`+server.URL+`/hook/${pw}", "headers": {"Authorization": "Bearer ${pw}"}, "body": {"a": "${token} ${other}"},
 		"secrets": {"pw": "env:JOB_PW", "token": "file:`+file+`"}}`)
-	if want := `/hook/hunter2 Bearer hunter2 {"a":"to\"ken/1 ${other}"}`; got != want {
+	if want := `/hook/hunter2 Bearer hunter2 {"a": "to\"ken/1 ${other}"}`; got != want {
 		t.Errorf("server received %s, want %s", got, want)
 	}
-	if want := `/hook/*** Bearer *** {"a":"*** ${other}"}`; o.Output != want {
+	if want := `/hook/*** Bearer *** {"a": "*** ${other}"}`; o.Output != want {
 		t.Errorf("output is %s, want %s", o.Output, want)
 	}
 	if !strings.Contains(o.Error, "/hook/*** failed: the server responded with 403") {

@@ -84,7 +84,7 @@ func encodeOpaque(v reflect.Value) (any, bool) {
 		return fmt.Sprint(t.Unix(), t.Nanosecond(), offset, " ", t.Location()), true
 	case reflect.TypeFor[core.Payload]():
 		p, _ := reflect.TypeAssert[core.Payload](v)
-		return append([]byte{}, p.Bytes()...), true
+		return encodePayload(p), true
 	case reflect.TypeFor[core.Schedule]():
 		s, _ := reflect.TypeAssert[core.Schedule](v)
 		data, _ := s.MarshalBinary() // strings always encode
@@ -193,10 +193,7 @@ func decodeText(in string, v reflect.Value) (err error) {
 	case *[]byte:
 		*to, err = base64.StdEncoding.DecodeString(in)
 	case *core.Payload:
-		var data []byte
-		if data, err = base64.StdEncoding.DecodeString(in); len(data) > 0 {
-			*to = core.Bytes(data)
-		}
+		*to, err = decodePayload(in)
 	case *core.Schedule:
 		err = to.UnmarshalBinary([]byte(in))
 	case *core.Attempts:

@@ -33,5 +33,5 @@ func (env *Env) ReadPayload(text string) (core.Payload, error) {
 	if err := json.Compact(&compact, data); err != nil {
 		return core.Payload{}, Usagef("--payload: invalid JSON: %w; use '{\"key\":\"value\"}', @FILE, or \"-\" for standard input", err)
 	}
-	return core.Bytes(compact.Bytes()), nil
+	return core.RawJSON(compact.Bytes()), nil
 }

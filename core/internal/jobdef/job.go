@@ -121,7 +121,11 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 // Equal reports whether two jobs have the same definition, including the revision and the excluded
 // dates.
 func (j *Job) Equal(other *Job) bool {
-	a, errA := j.MarshalJSON()
+	own := *j
+	if bytes.Equal(j.Payload.data, other.Payload.data) && j.Payload.err == nil {
+		own.Payload = other.Payload // the same bytes have two encodings; see Payload.rewritable
+	}
+	a, errA := own.MarshalJSON()
 	b, errB := other.MarshalJSON()
 	sameJSON := errA == nil && errB == nil && bytes.Equal(a, b)
 	return sameJSON && j.Schedule.Exclusions() == other.Schedule.Exclusions()
@@ -134,6 +138,18 @@ func (j *Job) ConcurrencyLimit() int {
 		return MaxGroupSlots
 	}
 	return max(j.GroupLimit, 1)
+}
+
+// GroupWidth returns how many runs the limits of the job's group let start at once, or 0 if it has
+// no group.
+func (j *Job) GroupWidth() int {
+	switch {
+	case j.Group == "":
+		return 0
+	case j.GroupRate.IsZero():
+		return j.ConcurrencyLimit()
+	}
+	return min(j.ConcurrencyLimit(), j.GroupRate.Starts)
 }
 
 // MayPark reports whether the job may wait in a lane. Pods of version 0.2.0 and earlier do not read

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/fastjson"
@@ -19,12 +21,37 @@ const maxPayload = 256 << 10
 type Payload struct {
 	data []byte
 	err  error
+
+	// rewritable is set if data was given as a JSON value and its spelling is not canonical. Only its
+	// meaning must be kept, so it can be embedded in other JSON although that may change its escapes.
+	rewritable bool
 }
 
 // JSON returns a payload that contains the JSON encoding of v.
 func JSON(v any) Payload {
 	b, err := json.Marshal(v)
-	return Payload{b, err}
+	if err != nil {
+		return Payload{err: err}
+	}
+	return jsonValue(b)
+}
+
+// RawJSON returns a payload that contains a JSON text without its white space.
+func RawJSON(text []byte) Payload {
+	var b bytes.Buffer
+	if err := json.Compact(&b, text); err != nil {
+		return Payload{err: err}
+	}
+	return jsonValue(b.Bytes())
+}
+
+// jsonValue is like RawJSON for a valid text that the payload may keep.
+func jsonValue(text []byte) Payload {
+	form := spellingOf(text)
+	if form == spaced {
+		return RawJSON(text)
+	}
+	return Payload{data: text, rewritable: form != canonical}
 }
 
 // Bytes returns a payload that contains a copy of b.
@@ -45,6 +72,22 @@ func (p Payload) Decode(v any) error {
 		return p.err
 	}
 	return json.Unmarshal(p.data, v) //nolint:wrapcheck // the caller adds the context
+}
+
+// hasField reports whether the payload is a JSON object with the given lowercase field. Like
+// package json, it ignores case.
+func (p Payload) hasField(name string) bool {
+	if !bytes.Contains(bytes.ToLower(p.data), []byte(name)) && spellingOf(p.data) == canonical {
+		return false // avoids parsing most payloads
+	}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(p.data, &fields) // any other payload has no fields
+	for field := range fields {
+		if strings.EqualFold(field, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // LogValue implements [slog.LogValuer]. It logs only the payload's size.
@@ -75,22 +118,24 @@ func (p Payload) Check() error {
 	return nil
 }
 
-// base64Key is the JSON object key under which a non-JSON payload is encoded.
+// jsonNull is the encoding of an empty payload.
+const jsonNull = "null"
+
+// base64Key is the JSON object key for a payload that cannot be embedded as JSON.
 const base64Key = "$base64"
 
 // maxEmbeddedDepth is the deepest nesting of a payload that is embedded in other JSON. Package json
 // rejects a document with more than 10,000 levels, including the levels around the payload.
 const maxEmbeddedDepth = 9_900
 
-// MarshalJSON returns the payload itself if it is valid JSON with at most 9,900 levels of nesting.
-// It encodes any other payload as {"$base64": "..."}.
+// MarshalJSON returns the payload itself or {"$base64": "..."}, as core.Payload.MarshalJSON documents.
 func (p Payload) MarshalJSON() ([]byte, error) {
 	switch {
 	case p.err != nil:
 		return nil, p.err
 	case len(p.data) == 0:
-		return []byte("null"), nil
-	case embeddable(p.data) && !isBase64Object(p.data):
+		return []byte(jsonNull), nil
+	case (p.rewritable || spellingOf(p.data) == canonical) && embeddable(p.data) && !isBase64Object(p.data):
 		return p.data, nil
 	}
 	return json.Marshal(map[string]string{base64Key: base64.StdEncoding.EncodeToString(p.data)})
@@ -99,12 +144,12 @@ func (p Payload) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON decodes the format written by MarshalJSON.
 func (p *Payload) UnmarshalJSON(b []byte) error {
 	*p = Payload{}
-	if bytes.Equal(bytes.TrimSpace(b), []byte("null")) {
+	if bytes.Equal(bytes.TrimSpace(b), []byte(jsonNull)) {
 		return nil
 	}
 	if !isBase64Object(b) {
-		p.data = slices.Clone(b)
-		return nil
+		*p = jsonValue(slices.Clone(b))
+		return p.err
 	}
 	var coded map[string]string
 	if err := json.Unmarshal(b, &coded); err != nil {
@@ -124,7 +169,7 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 
 // embeddable reports whether b is JSON that can still be decoded as part of another document.
 func embeddable(b []byte) bool {
-	if !json.Valid(b) {
+	if !json.Valid(b) || !utf8.Valid(b) {
 		return false
 	}
 	if bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) <= maxEmbeddedDepth {
