@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
@@ -18,7 +19,7 @@ import (
 type Turn struct {
 	Pod     string `json:"pod"`
 	Session string `json:"session"`
-	Able    bool   `json:"able"`          // whether the pod has the job's handler; if not, it leaves the fire time to the next pod
+	Able    bool   `json:"able"`          // whether the pod has the job's handler and features; if not, it leaves the fire time to the next pod
 	Idle    string `json:"idle,omitzero"` // why the pod is not claiming: "draining", "cordoned", "full", "silent" or "clock off"; empty if it is claiming
 }
 
@@ -62,7 +63,7 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 		t := Turn{
 			Pod:     all[i].Pod,
 			Session: all[i].ID,
-			Able:    info.HasHandler(definition.HandlerName()),
+			Able:    info.HasHandler(definition.HandlerName()) && info.HasFeatures(definition.Features()),
 			Idle:    idleReason(&all[i], &info, min(at, clock.FromTime(now))),
 		}
 		turns[t.Session] = t
@@ -140,6 +141,8 @@ type Pod struct {
 	Monitors     bool     `json:"monitors,omitzero"`
 	HeldStrictly []string `json:"held_strictly,omitempty"` // the queues in Held whose hold is strict
 
+	Features []string `json:"features,omitempty"` // the features of definitions that the pod supports, beyond those of version 0.4.0
+
 	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
 }
 
@@ -148,16 +151,23 @@ type Pod struct {
 // The pod lists its handlers in its heartbeat, which has room for only a few hundred names. If that
 // list was truncated, the pod is assumed to have every handler.
 func (p *Pod) Serves(queue, handler string) bool {
-	if !slices.Contains(p.Queues, queue) {
+	handler, needs := jobdef.SplitHandler(handler) // an unreadable job has a qualified handler
+	if !slices.Contains(p.Queues, queue) || len(jobdef.MissingFeatures(needs, p.Features)) > 0 {
 		return false
 	}
 	return p.HandlersTruncated || slices.Contains(p.Handlers, handler)
 }
 
 // CanRun reports whether the pod can run the job. The pod must serve the job's queue and have the
-// job's handler. It must also have any labels that [Job.EveryPod] requires.
+// job's handler and features. It must also have any labels that [Job.EveryPod] requires.
 func (p *Pod) CanRun(job *Job) bool {
-	return p.Serves(cmp.Or(job.Queue, DefaultQueue), cmp.Or(job.Handler, job.ID)) && job.internal().MatchesPod(p.Labels)
+	return p.Serves(cmp.Or(job.Queue, DefaultQueue), cmp.Or(job.Handler, job.ID)) && job.internal().MatchesPod(p.Labels) &&
+		len(p.MissingFeatures(job)) == 0
+}
+
+// MissingFeatures returns the features that the job needs and that the pod's version lacks.
+func (p *Pod) MissingFeatures(job *Job) []string {
+	return jobdef.MissingFeatures(job.internal().Features(), p.Features)
 }
 
 // Pods returns the pods that have an open session, sorted by name.
@@ -173,6 +183,7 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			Version:           info.Version,
 			Queues:            info.Queues,
 			Handlers:          info.Handlers,
+			Features:          info.Features,
 			Labels:            info.Labels,
 			Running:           info.Running,
 			Slots:             info.Slots,

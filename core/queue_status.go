@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
 )
@@ -49,10 +50,11 @@ type QueueStatus struct {
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
-// UnservedTasks counts the ready and waiting tasks of a handler that no pod of their queue has.
+// UnservedTasks counts the ready and waiting tasks of a handler that no pod of their queue can run.
 type UnservedTasks struct {
 	Handler string `json:"handler"`
 	Tasks   int    `json:"tasks"`
+	Feature string `json:"feature,omitempty"` // a feature that the pods with the handler lack; empty if no pod has the handler
 }
 
 // DrainTime estimates how long the pods need for the ready and waiting tasks at the current rates. It
@@ -153,9 +155,29 @@ func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.
 	q.In = float64(wholeTasks(c.Recent)+flow.Due) / fleet.FlowSeconds
 	q.Out = float64(flow.Started) / fleet.FlowSeconds
 
-	for _, handler := range slices.Sorted(maps.Keys(c.Due)) {
-		if !slices.ContainsFunc(pods, func(p *fleet.Peer) bool { return p.Status.HasHandler(handler) }) {
-			q.Unserved = append(q.Unserved, UnservedTasks{Handler: handler, Tasks: wholeTasks(c.Due[handler])})
-		}
+	q.Unserved = unservedTasks(pods, c.Due)
+}
+
+// unservedTasks returns the due tasks that none of the pods can run. The keys of due are qualified
+// handlers.
+func unservedTasks(pods []*fleet.Peer, due map[string]float64) (list []UnservedTasks) {
+	podWith := func(name string) int {
+		return slices.IndexFunc(pods, func(p *fleet.Peer) bool { return p.Status.HasHandler(name) })
 	}
+	byHandler := map[string]UnservedTasks{}
+	for _, name := range slices.Sorted(maps.Keys(due)) {
+		if podWith(name) >= 0 {
+			continue
+		}
+		handler, needs := jobdef.SplitHandler(name)
+		tasks := UnservedTasks{Handler: handler, Tasks: byHandler[handler].Tasks + wholeTasks(due[name])}
+		if i := podWith(handler); i >= 0 {
+			tasks.Feature = jobdef.MissingFeatures(needs, pods[i].Status.Features)[0]
+		}
+		byHandler[handler] = tasks
+	}
+	for _, handler := range slices.Sorted(maps.Keys(byHandler)) {
+		list = append(list, byHandler[handler])
+	}
+	return list
 }

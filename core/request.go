@@ -122,6 +122,17 @@ func (req *request) replaces() bool {
 	return req.makeEvent == nil && !slices.ContainsFunc(req.events, needsDefinition)
 }
 
+// repeatsUnsupported reports whether the request only puts the stored definition of a job that needs
+// a feature that this build lacks.
+func (req *request) repeatsUnsupported() bool {
+	if req.spec == nil || req.spec.Problem == nil || req.state.Mode == step.ModeDeleted || len(req.events) != 1 {
+		return false
+	}
+	event := &req.events[0]
+	plainPut := event.Type == step.EventPut && !event.Create && !event.Debounces() && event.Source.Paused == nil
+	return plainPut && jobdef.RepeatsUnsupported(req.rec.Spec, event.Job)
+}
+
 // prepare builds the request's event from the current definition and resolves the calendars of the
 // jobs that it puts.
 func (req *request) prepare() error {
@@ -147,6 +158,11 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	env.StoreFull = req.storeFull
 	if err := req.admit(env.Move, access); err != nil {
 		req.err = req.wrap(err)
+		return Op{}, false
+	}
+
+	if req.repeatsUnsupported() {
+		req.next, req.effects = req.state, step.Effects{}
 		return Op{}, false
 	}
 

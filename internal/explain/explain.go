@@ -271,7 +271,7 @@ func (f *Facts) turnText(t *core.Turn) string {
 	text := t.Pod + f.id(" (%s)", t.Session)
 	switch {
 	case !t.Able:
-		text += " (lacks the handler)"
+		text += " (lacks the handler or a feature)"
 	case t.Idle != "":
 		text += " " + t.Idle
 	}

@@ -42,17 +42,45 @@ func PodOf(pods []core.Pod, session string) *core.Pod {
 	return nil
 }
 
-// UnservedJob is like [Unserved] for the job's queue and handler. For an every_pod job it also
-// checks the pods' labels.
+// UnservedJob is like [Unserved] for the job's queue, handler and features. For an every_pod job it
+// also checks the pods' labels.
 func UnservedJob(pods []core.Pod, job *core.Job, now time.Time) string {
 	queue, handler := cmp.Or(job.Queue, core.DefaultQueue), cmp.Or(job.Handler, job.ID)
-	if problem := Unserved(pods, queue, handler, now); problem != "" || job.EveryPod == "" {
+	if problem := cmp.Or(Unserved(pods, queue, handler, now), unsupported(pods, job, now)); problem != "" || job.EveryPod == "" {
 		return problem
 	}
 	if slices.ContainsFunc(pods, func(p core.Pod) bool { return now.Sub(p.Beat) <= Silence && p.CanRun(job) }) {
 		return ""
 	}
 	return "no live pod that serves the job has the labels " + job.EveryPod + "; start a pod with --label " + strings.ReplaceAll(strings.ReplaceAll(job.EveryPod, " ", ""), ",", " --label ")
+}
+
+// unsupported names a missing feature if all pods that would take the job are too old for it.
+func unsupported(pods []core.Pod, job *core.Job, now time.Time) (problem string) {
+	queue, handler := cmp.Or(job.Queue, core.DefaultQueue), cmp.Or(job.Handler, job.ID)
+	for i := range pods {
+		p := &pods[i]
+		if now.Sub(p.Beat) > Silence || !takes(p, queue, handler) {
+			continue
+		}
+		missing := p.MissingFeatures(job)
+		if len(missing) == 0 {
+			return ""
+		}
+		problem = missingFeature(queue, handler, missing[0]) + "; " + upgradeRemedy
+	}
+	return problem
+}
+
+const upgradeRemedy = "upgrade belfry on one of those pods"
+
+func missingFeature(queue, handler, feature string) string {
+	return "the pods that serve the handler " + handler + " on the queue " + queue + " lack the feature " + feature
+}
+
+// takes reports whether a pod serves the queue and the handler, and is not stopped by a cordon alone.
+func takes(p *core.Pod, queue, handler string) bool {
+	return p.Serves(queue, handler) && (!p.Cordoned || slices.Contains(p.Held, queue))
 }
 
 // Unserved explains why no live pod can run jobs with the given queue and handler. The result has
@@ -66,9 +94,7 @@ func Unserved(pods []core.Pod, queue, handler string, now time.Time) string {
 		return "no pod is running; start a pod with belfry pod"
 	case !serves(func(*core.Pod) bool { return true }):
 		return "no pod is alive: all registered pods have stopped sending heartbeats; start a pod with belfry pod"
-	case serves(func(p *core.Pod) bool {
-		return p.Serves(queue, handler) && (!p.Cordoned || slices.Contains(p.Held, queue))
-	}):
+	case serves(func(p *core.Pod) bool { return takes(p, queue, handler) }):
 		return ""
 	case serves(func(p *core.Pod) bool { return p.Serves(queue, handler) }):
 		return "every pod on the queue " + queue + " that has the handler " + handler + " is cordoned; run belfry maintenance uncordon POD, or start another pod"

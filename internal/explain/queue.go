@@ -53,6 +53,9 @@ func queueProblems(q *core.QueueStatus) []QueueProblem {
 }
 
 func missingHandler(queue string, u core.UnservedTasks) QueueProblem {
+	if u.Feature != "" {
+		return QueueProblem{Handler: u.Handler, Tasks: u.Tasks, Problem: missingFeature(queue, u.Handler, u.Feature), Remedy: upgradeRemedy}
+	}
 	return QueueProblem{
 		Handler: u.Handler, Tasks: u.Tasks,
 		Problem: "no live pod on the queue " + queue + " has the handler " + u.Handler,

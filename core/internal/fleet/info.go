@@ -19,6 +19,7 @@ type Info struct {
 	Version           string              `json:"v,omitempty"` // core.Options.Version
 	Queues            []string            `json:"q"`
 	Handlers          []string            `json:"h"`
+	Features          []string            `json:"ft,omitempty"` // see jobdef.SupportedFeatures
 	Labels            map[string]string   `json:"l,omitempty"`
 	Truncated         bool                `json:"cut,omitempty"` // whether Handlers was shortened to fit storetype.MaxInfo
 	Slots             int                 `json:"n"`
@@ -107,12 +108,25 @@ func DecodeInfo(data []byte) (Info, error) {
 	return info, nil
 }
 
-// HasHandler reports whether the pod has a handler. A pod whose list was truncated may have any.
+// HasHandler reports whether the pod has a handler, and the features with which its name is
+// qualified. A pod whose list was truncated may have any handler.
 func (p *Info) HasHandler(name string) bool {
-	return p.Truncated || slices.Contains(p.Handlers, name)
+	handler, needs := jobdef.SplitHandler(name)
+	return (p.Truncated || slices.Contains(p.Handlers, handler)) && p.HasFeatures(needs)
 }
 
-// CanRun reports whether the pod has the queue, the handler and the labels that a job requires.
+// ListsHandler is like HasHandler, but assumes nothing about a truncated list.
+func (p *Info) ListsHandler(name string) bool {
+	handler, needs := jobdef.SplitHandler(name)
+	return slices.Contains(p.Handlers, handler) && p.HasFeatures(needs)
+}
+
+// HasFeatures reports whether the pod has all of the features.
+func (p *Info) HasFeatures(needs []string) bool {
+	return len(jobdef.MissingFeatures(needs, p.Features)) == 0
+}
+
+// CanRun reports whether the pod has the queue, handler, labels and features that a job requires.
 func (p *Info) CanRun(job *jobdef.Job) bool {
-	return slices.Contains(p.Queues, job.QueueName()) && p.HasHandler(job.HandlerName()) && job.MatchesPod(p.Labels)
+	return slices.Contains(p.Queues, job.QueueName()) && p.HasHandler(job.HandlerName()) && job.MatchesPod(p.Labels) && p.HasFeatures(job.Features())
 }

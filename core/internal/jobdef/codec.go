@@ -2,6 +2,7 @@ package jobdef
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -30,6 +31,9 @@ type specJSON struct {
 	JobJSON
 	Newer  *newerJSON  `json:"newer,omitempty"`  // set if version 0.1.0 must not run the job
 	Timing *timingJSON `json:"timing,omitempty"` // set if versions 0.2.0 and 0.3.0 must not read the job
+
+	Needs       []string `json:"needs,omitempty"`     // see Spec.Needs
+	HiddenDates []string `json:"needs_off,omitempty"` // the real excluded dates if Needs is set
 }
 
 // EncodeSpec returns the stored form of spec. It fails only for a payload or schedule that Validate
@@ -51,19 +55,7 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 		v.Expires = false
 		v.Schedule = schedule.StoredManual()
 	}
-	if spec.needsNewerTiming() {
-		v.hideTiming()
-	}
-	if spec.NeedsLanePod() || spec.needsNewerTiming() {
-		v.Handler += newerSuffix
-	}
-	runnable := spec.Handler != "" || !spec.Enqueued() // what remains of a deleted or discarded task has no handler
-	if runnable && spec.needsNewerPod() {
-		v.hideFromOldPods()
-	}
-	if runnable && spec.needsCurrentPod() {
-		v.hideFromOldPods() // the second level hides the job from version 0.2.0
-	}
+	v.hide(spec)
 	b, err := format.Marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the definition of job %s: %w", spec.ID, err)
@@ -72,7 +64,7 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 }
 
 // DecodeSpec decodes the result of EncodeSpec. It ignores unknown fields. It returns
-// [errs.ErrFormat] if the definition has a newer format.
+// [errs.ErrFormat] if the definition has a newer format or needs a feature that this build lacks.
 //
 // A schedule that cannot be evaluated, for example because its time zone is unknown on this
 // machine, is also an error. Otherwise the job would have no fire times and would appear to be
@@ -80,16 +72,23 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 func DecodeSpec(b []byte) (*Spec, error) {
 	var v specJSON
 	err := json.Unmarshal(b, &v)
-	if f := laterFormat(b, v.Format, err); f > specFormat {
-		return nil, fmt.Errorf("the job's definition has format version %d, but this build supports only versions up to %d: %w",
-			f, specFormat, errs.ErrFormat)
+	head := specHead{Format: v.Format, Needs: v.Needs}
+	if err != nil {
+		head = headOf(b) // a newer version may have changed the other fields
+	}
+	if err := head.check(); err != nil {
+		return nil, err
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", err)
 	}
+	return v.spec(len(b))
+}
 
+// spec converts a stored form of the given size in bytes.
+func (v *specJSON) spec(size int) (*Spec, error) {
 	v.unhideTiming()
-	hidden := v.unhide()
+	hidden := errors.Join(v.unhide(), v.unlistNeeds())
 	job := v.job()
 	if hidden != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, hidden)
@@ -97,7 +96,7 @@ func DecodeSpec(b []byte) (*Spec, error) {
 	if job.ID == "" {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", &fastjson.Error{
 			Field: "id", Problem: "the field is missing",
-			At: len(b),
+			At: size,
 		})
 	}
 	if job.Handler == "" && job.Enqueued() {
@@ -109,7 +108,8 @@ func DecodeSpec(b []byte) (*Spec, error) {
 	}
 	job.Schedule = job.Schedule.Kept().Excluding(excluded)
 
-	s := NewSpec(job, v.Rev)
+	s := newSpec(&job, v.Rev)
+	s.Needs = v.Needs
 	s.Source = v.Source
 	s.RemovedAt = v.RemovedAt
 	s.DebouncedSince = v.DebouncedSince
@@ -118,22 +118,25 @@ func DecodeSpec(b []byte) (*Spec, error) {
 	if err := s.Resolved.Err(); err != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, err)
 	}
-	s.size = len(b)
+	s.size = size
 	return s, nil
 }
 
-// laterFormat returns the format number stored in b. The arguments read and err are the result of
-// decoding all of b. A newer format can change field types and make that decoding fail, so after an
-// error laterFormat decodes the format field alone.
-func laterFormat(b []byte, read int, err error) int {
-	if err == nil {
-		return read
+// specHead holds the fields that decide whether this build may read the rest of a definition.
+type specHead struct {
+	Format int      `json:"fmt"`
+	Needs  []string `json:"needs"`
+}
+
+func headOf(b []byte) (head specHead) {
+	_ = json.Unmarshal(b, &head) // a corrupt definition is not a newer one
+	return head
+}
+
+func (h specHead) check() error {
+	if h.Format > specFormat {
+		return fmt.Errorf("the job's definition has format version %d, but this build supports only versions up to %d: %w",
+			h.Format, specFormat, errs.ErrFormat)
 	}
-	var head struct {
-		Format int `json:"fmt"`
-	}
-	if json.Unmarshal(b, &head) != nil {
-		return 0
-	}
-	return head.Format
+	return CheckFeatures(h.Needs)
 }

@@ -1,10 +1,7 @@
 package jobdef
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 )
 
@@ -18,75 +15,35 @@ import (
 // this handler, so that version 0.1.0 does not warn that no pod serves the job.
 const newerHandler = "newer pods only"
 
-// newerSuffix hides a task from version 0.3.0, which reads every level of newerJSON. It is appended
-// to the real handler, whose name cannot contain it.
+// newerSuffix hides a job or task from version 0.3.0, which reads every level of newerJSON. It is
+// appended to the real handler and makes the name invalid, so an export with it cannot be imported.
 const newerSuffix = ", " + newerHandler
 
-// needsNewerPod reports whether the job uses a feature that version 0.1.0 lacks. If you add a Job
-// field that affects whether, when or where a job runs, check for it here.
+// hide changes the stored form so that no version runs it that lacks one of its features. Each
+// version sees through the means that were made for its predecessors, so they add up.
 //
 // Old clients can still write the job's state. For example, their resume command sets the cursor
 // without regard to excluded dates.
-func (j *Job) needsNewerPod() bool {
-	newerScheduling := j.Group != "" || len(j.DaysOff) > 0 || j.EveryPod != ""
-	if newerScheduling || j.HasDownstream() || j.needsNewerTiming() {
-		return true
+func (v *specJSON) hide(spec *Spec) {
+	oldest := spec.oldestGeneration()
+	if oldest > version4 {
+		v.listNeeds(spec)
 	}
-	return j.usesSecrets() || j.needsCurrentPod()
-}
-
-// needsCurrentPod reports whether the job uses a feature that version 0.2.0 lacks too.
-func (j *Job) needsCurrentPod() bool { return j.MayPark() || j.usesHTTPOptions() }
-
-// NeedsLanePod reports whether the task uses a feature that version 0.3.0 lacks too.
-func (j *Job) NeedsLanePod() bool { return j.Ordered || !j.Deadline.IsZero() }
-
-// usesSecrets reports whether the payload of an exec or http job refers to secrets. The handlers of
-// version 0.1.0 would reject such a payload and fail the run permanently.
-func (j *Job) usesSecrets() bool {
-	h := j.HandlerName()
-	builtIn := h == "exec" || h == "http"
-	return builtIn && bytes.Contains(j.Payload.data, []byte(`"secrets":`))
-}
-
-// httpOptionsHandler is the pseudo-handler that a pod advertises if its http handler supports the
-// follow_redirects and expect_status fields.
-const httpOptionsHandler = "http response options"
-
-// WithCapabilities returns a pod's handlers, followed by the pseudo-handlers that the pod
-// advertises.
-func WithCapabilities(handlers []string) []string {
-	if slices.Contains(handlers, "http") {
-		return append(handlers, newerHandler, httpOptionsHandler)
+	if spec.needsNewerTiming() {
+		v.hideTiming()
 	}
-	return append(handlers, newerHandler)
-}
-
-// IsCapability reports whether name is a pseudo-handler.
-func IsCapability(name string) bool { return name == newerHandler || name == httpOptionsHandler }
-
-// Capability returns the pseudo-handler that a pod must advertise to be assigned an every-pod run.
-func (j *Job) Capability() string {
-	if j.usesHTTPOptions() {
-		return httpOptionsHandler
+	if oldest > version3 {
+		v.Handler += newerSuffix
 	}
-	return newerHandler
-}
-
-// usesHTTPOptions reports whether the payload has http handler fields that versions 0.1.0 and 0.2.0
-// reject.
-func (j *Job) usesHTTPOptions() bool {
-	if j.HandlerName() != "http" {
-		return false
+	if spec.Handler == "" && spec.Enqueued() {
+		return // the remainder of a deleted or discarded task cannot run
 	}
-	var p struct {
-		Follow json.RawMessage `json:"follow_redirects"`
-		Expect json.RawMessage `json:"expect_status"`
+	if oldest > version2 {
+		v.hideFromOldPods()
 	}
-	if json.Unmarshal(j.Payload.data, &p) != nil {
-		return false
+	if oldest > version1 {
+		v.hideFromOldPods()
 	}
-	return p.Follow != nil || p.Expect != nil
 }
 
 // newerJSON holds the real handler of a definition that is hidden from older pods.
@@ -102,6 +59,9 @@ func (v *specJSON) hideFromOldPods() {
 	v.Handler = newerHandler
 }
 
+var errFieldsLost = errors.New("the job lost some fields when it was saved by an older belfry version that does not support them; " +
+	"save the job's full definition again")
+
 // unhide restores the handler that hideFromOldPods replaced. It fails if an older version has
 // rewritten the definition and dropped the real handler.
 func (v *specJSON) unhide() error {
@@ -110,7 +70,7 @@ func (v *specJSON) unhide() error {
 	}
 	v.Handler = strings.TrimSuffix(v.Handler, newerSuffix)
 	if v.Handler == newerHandler {
-		return errors.New("the job lost some fields when it was saved by an older belfry version that does not support them; save the job's full definition again")
+		return errFieldsLost
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 func goldenSpec() (*Spec, string) {
 	s := NewSpec(Job{
-		ID: "digest", Handler: "mail", Payload: Bytes([]byte(`{"to":"<ann&bob>"}`)), Schedule: schedule.Every(5 * time.Second),
+		ID: "digest", Handler: "mail", Payload: RawJSON([]byte(`{"to":"<ann&bob>"}`)), Schedule: schedule.Every(5 * time.Second),
 		Overlap: OverlapQueue, Misfire: Misfire{Mode: MisfireAll, Limit: 3}, Timeout: 90 * time.Second,
 		NotBefore: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Revision: 4, Labels: map[string]string{"team": "ops"},
 	}, 7)
@@ -116,7 +116,7 @@ func TestSecretsNeedNewerPods(t *testing.T) {
 		{"mine", `{"secrets":{}}`, false},
 	} {
 		j := Job{ID: "j", Handler: c.handler, Payload: Bytes([]byte(c.payload)), Schedule: schedule.Manual()}
-		if got := j.needsNewerPod(); got != c.want {
+		if got := NewSpec(j, 1).oldestGeneration() > version1; got != c.want {
 			t.Errorf("%s %s: %t, want %t", c.handler, c.payload, got, c.want)
 		}
 	}

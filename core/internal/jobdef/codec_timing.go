@@ -17,11 +17,6 @@ import (
 // stored in another field. The handler's name gets newerSuffix, which makes the name invalid, so that
 // an older command's export of the placeholder schedule cannot be imported.
 
-// needsNewerTiming reports whether version 0.3.0 and earlier would start the job at the wrong times.
-func (j *Job) needsNewerTiming() bool {
-	return j.Schedule.IsUnion() || j.AfterCompletion() || len(j.Requires) > 0
-}
-
 // timingJSON holds the fields that hideTiming has replaced.
 type timingJSON struct {
 	Schedule      schedule.Schedule `json:"schedule"`

@@ -11,6 +11,7 @@ import (
 )
 
 // SalvageSpec decodes a definition field by field, skipping the fields that cannot be decoded.
+// The handler stays qualified, so that an export of the incomplete job cannot be imported.
 func SalvageSpec(record *storetype.Record, rev uint64) *Spec {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(record.Spec, &fields)
@@ -27,7 +28,7 @@ func SalvageSpec(record *storetype.Record, rev uint64) *Spec {
 	_ = json.Unmarshal(fields["schedule"], &stored.Schedule)
 	_ = json.Unmarshal(fields["timing"], &stored) // if the field exists, the other schedule is a placeholder
 	job.Schedule = schedule.Unsupported(stored.Schedule)
-	return NewSpec(job, rev)
+	return newSpec(&job, rev)
 }
 
 // specFacts holds the fields of a definition that a migration needs. Unlike a spec, they are cheap
@@ -43,7 +44,7 @@ type specFacts struct {
 	Newer     *newerJSON `json:"newer"`
 }
 
-// FactsOf decodes only the job's ID and the fields in specFacts.
+// FactsOf decodes only the job's ID and the fields in specFacts. The handler stays qualified.
 func FactsOf(rec *storetype.Record) Job {
 	var f specFacts
 	_ = json.Unmarshal(rec.Spec, &f) // a corrupt definition moves unchanged

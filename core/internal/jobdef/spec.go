@@ -3,6 +3,7 @@ package jobdef
 import (
 	"iter"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -21,6 +22,10 @@ type Spec struct {
 	Resolved  schedule.Schedule // the schedule with cron H fields resolved
 	size      int               // size of the stored form in bytes
 
+	// Needs lists the features that a pod or client must have, as the writer of the definition has
+	// stored them. It lacks any feature that the writer did not know.
+	Needs []string
+
 	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
 
 	DebouncedSince clock.Micros // time of the earliest request that a debounced task stands for; otherwise 0
@@ -31,7 +36,18 @@ type Spec struct {
 
 // NewSpec returns revision rev of a definition, with its schedule resolved for the job's ID.
 func NewSpec(job Job, rev uint64) *Spec {
-	return &Spec{Job: job, Rev: rev, Resolved: job.Schedule.For(job.ID)}
+	spec := newSpec(&job, rev)
+	spec.Needs = spec.Features()
+	return spec
+}
+
+func newSpec(job *Job, rev uint64) *Spec {
+	return &Spec{Job: *job, Rev: rev, Resolved: job.Schedule.For(job.ID)}
+}
+
+// Defines reports whether storing job would change nothing, not even the list of features.
+func (s *Spec) Defines(job *Job) bool {
+	return s.Problem == nil && s.Equal(job) && slices.Equal(s.Needs, s.Features())
 }
 
 // Fast reports whether the job fires more often than once a minute. The defaults in ClaimsAhead and
@@ -197,7 +213,7 @@ func (s *Spec) Backoff(fire clock.Micros, n int) clock.Micros {
 
 // FireTimes returns an iterator over the job's scheduled fire times after t, in order.
 func (j Job) FireTimes(t time.Time) iter.Seq[time.Time] {
-	spec := NewSpec(j, 0)
+	spec := newSpec(&j, 0)
 	if spec.Manual() {
 		return func(func(time.Time) bool) {}
 	}

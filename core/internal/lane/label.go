@@ -24,8 +24,8 @@ type Label struct {
 	Queue    string
 	Priority int
 	Group    string
-	Handler  string
-	Width    int // how many runs the group's limits let start at once; 0 without a group
+	Handler  string // see jobdef.Spec.QualifiedHandler
+	Width    int    // how many runs the group's limits let start at once; 0 without a group
 	Job      bool
 	Ordered  bool
 	Deadline clock.Micros // 0 if there is none
@@ -33,22 +33,16 @@ type Label struct {
 
 // LabelOf returns the label of a job or task.
 func LabelOf(spec *jobdef.Spec) Label {
-	label := Label{
+	return Label{
 		Queue:    spec.QueueName(),
 		Priority: spec.Priority,
 		Group:    spec.Group,
-		Handler:  spec.HandlerName(),
+		Handler:  spec.QualifiedHandler(),
+		Width:    spec.GroupWidth(),
 		Job:      !spec.WaitsInLane(),
 		Ordered:  spec.Ordered,
 		Deadline: spec.DeadlineAt(),
 	}
-	if spec.Group != "" {
-		label.Width = spec.ConcurrencyLimit()
-	}
-	if !spec.GroupRate.IsZero() {
-		label.Width = min(label.Width, spec.GroupRate.Starts)
-	}
-	return label
 }
 
 // Lane returns the lane in which a record with this label waits.

@@ -97,6 +97,9 @@ func classifyJobs(page []storetype.Record) (classes map[jobClass]bool, jobs int,
 		if hasWork || !strings.Contains(page[i].Key, keyspace.TaskMark) {
 			job := jobdef.FactsOf(&page[i])
 			classes[jobClass{job.QueueName(), job.HandlerName(), job.EveryPod}] = true
+			if _, needs := jobdef.SplitHandler(job.Handler); jobdef.CheckFeatures(needs) != nil {
+				unreadable = append(unreadable, page[i].Key+" for the handler "+job.Handler)
+			}
 		}
 	}
 	return classes, jobs, unreadable

@@ -53,6 +53,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		Version:           pod.opts.Version,
 		Queues:            pod.opts.Queues,
 		Handlers:          handlers,
+		Features:          jobdef.SupportedFeatures(),
 		Labels:            pod.opts.Labels,
 		Slots:             pod.opts.Concurrency,
 		Free:              pod.opts.Concurrency,

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -116,8 +117,7 @@ func (pod *Pod) yieldTo(l *heldLane, task *waitingTask, now clock.Reading) {
 // noteLaneChange processes the change notification of a record in a lane. The key and the position
 // identify a lane without a group, so such a task needs no read.
 func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
-	position := clock.FromTime(change.Due)
-	line, handler := lane.LineAt(position), lane.HandlerOf(change.Key)
+	line := lane.LineAt(clock.FromTime(change.Due))
 	if line < lane.FirstPlainLine || !pod.lanes.scope.active {
 		return
 	}
@@ -127,8 +127,16 @@ func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 		pod.noteGroupChange(change.Key, line)
 		return
 	}
+	for handler := range jobdef.HandlerVariants(lane.HandlerOf(change.Key)) { // the scan finds other combinations
+		pod.notePlainChange(change, handler, now)
+	}
+}
+
+// notePlainChange takes note of an announced task if its line is that of the given handler.
+func (pod *Pod) notePlainChange(change *storetype.Change, handler string, now clock.Reading) {
+	position := clock.FromTime(change.Due)
 	for _, queue := range pod.opts.Queues {
-		if id, ok := line.PlainLane(queue, handler); ok {
+		if id, ok := lane.LineAt(position).PlainLane(queue, handler); ok {
 			at := lane.TimeAt(position, now.Store)
 			pod.noteEntry(&step.LaneEntry{
 				Label:  lane.Label{Queue: queue, Priority: id.Priority, Handler: handler},
@@ -143,9 +151,14 @@ func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 
 // noteGroupChange queues a read of an announced record, if its line may be assigned to this pod.
 func (pod *Pod) noteGroupChange(key string, line lane.Line) {
-	lanes, handler := &pod.lanes, lane.HandlerOf(key)
+	lanes := &pod.lanes
 	mayOwn := func(queue string) bool {
-		return pod.takesWork(queue, handler) && lanes.owners.shareOf(queue, handler).own[lanes.owners.stripeOf(line)]
+		for handler := range jobdef.HandlerVariants(lane.HandlerOf(key)) {
+			if pod.takesWork(queue, handler) && lanes.owners.shareOf(queue, handler).own[lanes.owners.stripeOf(line)] {
+				return true
+			}
+		}
+		return false
 	}
 	switch {
 	case strings.Contains(key, keyspace.TaskMark) && !slices.ContainsFunc(pod.opts.Queues, mayOwn): // another pod's task

@@ -46,7 +46,7 @@ func (o *laneOwners) shareOf(queue, handler string) *laneShare {
 
 	able := map[string]*fleet.Info{}
 	for _, peer := range o.view.Eligible {
-		if peer.ID != o.self && peer.Status.Lanes && slices.Contains(peer.Status.Handlers, handler) {
+		if peer.ID != o.self && peer.Status.Lanes && peer.Status.ListsHandler(handler) {
 			able[peer.ID] = &peer.Status
 		}
 	}
@@ -77,7 +77,7 @@ func (pod *Pod) waitsForOtherPod(entry *step.LaneEntry) bool {
 // peerTakes reports whether an eligible pod can run a class of tasks. Any goroutine may call it.
 func (pod *Pod) peerTakes(class taskClass) bool {
 	return slices.ContainsFunc(pod.shared.view.Load().Eligible, func(peer *fleet.Peer) bool {
-		return slices.Contains(peer.Status.Queues, class.queue) && slices.Contains(peer.Status.Handlers, class.handler)
+		return slices.Contains(peer.Status.Queues, class.queue) && peer.Status.ListsHandler(class.handler)
 	})
 }
 

@@ -174,7 +174,7 @@ func (read *laneRead) add(r *dueReader, recs []storetype.Record) {
 			if !slices.ContainsFunc(read.others, func(other step.LaneEntry) bool { return other.Lane() == id }) {
 				read.others = append(read.others, *entry)
 			}
-		case r.pod.handlers[entry.Handler] != nil || r.pod.waitsForOtherPod(entry):
+		case r.pod.hasHandler(entry.Handler) || r.pod.waitsForOtherPod(entry):
 			read.tasks = append(read.tasks, newWaitingTask(entry, read.began))
 		}
 	}

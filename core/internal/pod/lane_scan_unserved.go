@@ -90,5 +90,5 @@ func (s *unservedScan) readPage(ctx context.Context, r *dueReader) error {
 
 // isUnserved reports whether tasks are in one of this pod's queues, and no pod can run them.
 func (pod *Pod) isUnserved(class taskClass) bool {
-	return pod.handlers[class.handler] == nil && slices.Contains(pod.opts.Queues, class.queue) && !pod.peerTakes(class)
+	return !pod.hasHandler(class.handler) && slices.Contains(pod.opts.Queues, class.queue) && !pod.peerTakes(class)
 }

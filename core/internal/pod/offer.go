@@ -28,7 +28,7 @@ func (pod *Pod) Expects(op *storetype.Op, effects *step.Effects) bool {
 	pod.clients.mu.Lock()
 	defer pod.clients.mu.Unlock()
 	pod.clients.owners.setView(view, pod.SessionID())
-	return pod.clients.owners.shareOf(spec.QueueName(), spec.HandlerName()).own[op.Old.Stripe]
+	return pod.clients.owners.shareOf(spec.QueueName(), spec.QualifiedHandler()).own[op.Old.Stripe]
 }
 
 // sharedOwners is a laneOwners for the goroutines that call the methods of core.Scheduler.

@@ -239,7 +239,7 @@ func (pod *Pod) takesWork(queue, handler string) bool {
 
 // offers reports whether the pod serves the queue and has the handler.
 func (pod *Pod) offers(queue, handler string) bool {
-	return pod.handlers[handler] != nil && slices.Contains(pod.opts.Queues, queue)
+	return pod.hasHandler(handler) && slices.Contains(pod.opts.Queues, queue)
 }
 
 // serves reports whether this pod can process the job. If it cannot, the next-ranked pod takes the

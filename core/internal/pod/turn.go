@@ -183,7 +183,7 @@ func (pod *Pod) settleTurn(t *turn, job *heldJob, now clock.Reading) {
 	l := t.lane
 	entry, inLane := job.laneEntry(now.Store)
 	stays := inLane && entry.Lane() == l.id && entry.At == t.task.at
-	if !stays || pod.handlers[entry.Handler] == nil && !pod.waitsForOtherPod(&entry) {
+	if !stays || !pod.hasHandler(entry.Handler) && !pod.waitsForOtherPod(&entry) {
 		l.backoff = 0
 		pod.endTurn(t, nil, now)
 		return

@@ -37,8 +37,16 @@ func (pod *Pod) loadTurns() {
 				r.reportError(err)
 				return func(now clock.Reading) { pod.handleFailedLoad(turns, now) }
 			}
-			jobs := r.decode(ctx, withSpec(recs))
-			return func(now clock.Reading) { pod.handleLoad(turns, jobs, now) }
+			recs = withSpec(recs)
+			jobs := r.decode(ctx, recs)
+			var unsupported []step.LaneEntry
+			if len(jobs) < len(recs) {
+				unsupported = r.unsupportedHeads(recs)
+			}
+			return func(now clock.Reading) {
+				pod.awaitNewerPod(unsupported, now)
+				pod.handleLoad(turns, jobs, now)
+			}
 		})
 	}
 }

@@ -48,7 +48,7 @@ func (s *stepper) put(event *Event) bool {
 		if j.Revision == 0 {
 			j.Revision = s.spec.Revision
 		}
-		if s.spec.Problem == nil && s.spec.Equal(&j) {
+		if s.spec.Defines(&j) {
 			s.updateSource(&event.Source)
 			return s.pauseAs(event.Source.Paused)
 		}

@@ -102,7 +102,7 @@ func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
 // queue lack. Such tasks collect at the head, so they say nothing about the tasks behind them.
 func (c *counter) hidesOtherHandlers(head *Task) bool {
 	servesQueue := func(p *fleet.Peer) bool { return slices.Contains(p.Status.Queues, head.Queue) }
-	canRun := func(p *fleet.Peer) bool { return p.Status.CanRun(head.Job()) }
+	canRun := func(p *fleet.Peer) bool { return servesQueue(p) && p.Status.HasHandler(head.Handler) }
 	return head.Group != "" && slices.ContainsFunc(c.pods, servesQueue) && !slices.ContainsFunc(c.pods, canRun)
 }
 

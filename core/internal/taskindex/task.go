@@ -95,7 +95,8 @@ func dueState(group string) State {
 
 // Job returns the fields of the task's definition that decide who may see it.
 func (t *Task) Job() *jobdef.Job {
-	return &jobdef.Job{ID: strings.TrimPrefix(t.Key, keyspace.JobPrefix), Queue: t.Queue, Handler: t.Handler}
+	handler, _ := jobdef.SplitHandler(t.Handler)
+	return &jobdef.Job{ID: strings.TrimPrefix(t.Key, keyspace.JobPrefix), Queue: t.Queue, Handler: handler}
 }
 
 // RunsWithPayload reports whether the task was created by core.Scheduler.RunWith. Its Handler is then

@@ -1,0 +1,91 @@
+package core_test
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// needMoonPhase makes a job, or an ordered task of the group "hooks", need a feature of a future
+// version. It returns the version of the record.
+func (c *cluster) needMoonPhase(id string) uint64 {
+	c.t.Helper()
+	c.corrupt(id, func(r *core.Record) {
+		r.Spec = bytes.Replace(r.Spec, []byte(`{"rev"`), []byte(`{"needs":["moon-phase"],"rev"`), 1)
+		r.State = bytes.Replace(r.State, []byte("hooks,1,o"), []byte("hooks,1,o,work [needs moon-phase]"), 1)
+	})
+	return c.record(id).Version
+}
+
+func TestJobWithUnknownFeatureIsLeftAlone(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		job := core.Job{ID: "tide", Handler: "work", Schedule: core.Every(time.Second)}
+		c.put(job, core.Job{ID: "plain", Handler: "work", Schedule: core.Every(time.Second), MaxRuns: 10})
+		version := c.needMoonPhase("tide")
+		c.start(core.Options{}, nil)
+		time.Sleep(time.Minute)
+
+		client, ctx := c.client(), t.Context()
+		_, runErr := client.RunNow(ctx, "tide")
+		for _, err := range []error{runErr, client.Pause(ctx, "tide", "", time.Time{}), client.Edit(ctx, "tide", func(*core.Job) error { return nil })} {
+			if !errors.Is(err, core.ErrFormat) || !strings.Contains(err.Error(), "moon-phase") {
+				t.Errorf("the error does not name the feature: %v", err)
+			}
+		}
+		for result, err := range client.PutAll(ctx, []core.Job{job}, core.PutOptions{}) {
+			if err != nil || result.Kind != core.PutSame {
+				t.Errorf("the unchanged definition: %+v, %v", result, err)
+			}
+		}
+		if len(c.ran("tide")) != 0 || len(c.ran("plain")) != 10 || c.record("tide").Version != version {
+			t.Errorf("the jobs ran %d and %d times, and the record is %s", len(c.ran("tide")), len(c.ran("plain")), c.record("tide").State)
+		}
+		if !c.saw(core.EventUnreadable, func(e core.Event) bool { return strings.Contains(e.Err.Error(), "moon-phase") }) {
+			t.Error("the pod did not report the feature")
+		}
+		c.must(client.Delete(ctx, "tide"))
+	})
+}
+
+func TestOrderedTaskWithUnknownFeatureKeepsItsPlace(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		client, ctx := c.client(), t.Context()
+		for _, task := range []core.Task{{ID: "1", Group: "hooks"}, {ID: "2", Group: "hooks"}, {ID: "3", Group: "hooks"}, {ID: "4", Group: "other"}} {
+			task.Handler, task.Ordered = "work", true
+			_, err := client.Enqueue(ctx, task)
+			c.must(err)
+		}
+		version := c.needMoonPhase("work~2")
+		c.start(core.Options{Concurrency: 1}, nil)
+		time.Sleep(time.Minute)
+
+		for id, want := range map[string]int{"work~1": 1, "work~2": 0, "work~3": 0, "work~4": 1} {
+			if got := len(c.ran(id)); got != want {
+				t.Errorf("%s ran %d times, want %d", id, got, want)
+			}
+		}
+		if c.record("work~2").Version != version {
+			t.Error("the pod has modified the task")
+		}
+		queues, err := client.Queues(ctx)
+		c.must(err)
+		if got := queues[0].Unserved; len(got) != 1 || got[0] != (core.UnservedTasks{Handler: "work", Tasks: 1, Feature: "moon-phase"}) {
+			t.Errorf("unserved: %+v", got)
+		}
+
+		c.must(client.Delete(ctx, "work~2"))
+		time.Sleep(5 * time.Second)
+		if len(c.ran("work~3")) != 1 {
+			t.Error("the group did not continue after the task was deleted")
+		}
+	})
+}
