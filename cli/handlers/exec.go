@@ -32,6 +32,10 @@ type ExecPayload struct {
 	// "env:PGPASSWORD"} or {"pw": "file:/run/secrets/pg"}. To use the secret named "pw", write
 	// ${pw} in the Env or Stdin field.
 	Secrets map[string]string `json:"secrets,omitempty"`
+
+	// LiteralStdin is like Stdin, but references to secrets are not replaced. Use it instead of Stdin
+	// for data from users, who could otherwise make the input reveal a secret.
+	LiteralStdin string `json:"literal_stdin,omitempty"`
 }
 
 // Exec is the handler that runs external programs.
@@ -116,9 +120,16 @@ func (e *Exec) Run(ctx context.Context, run core.Run) error {
 }
 
 // fill substitutes secrets into Env and Stdin. It does not substitute them into Argv, because every
-// user on the machine can see a program's arguments.
+// user on the machine can see a program's arguments. Afterwards, Stdin holds the input, even if that
+// is literal.
 func (p *ExecPayload) fill(secrets *runSecrets) error {
 	p.Env, p.Stdin = secrets.fillAll(p.Env), secrets.fill(p.Stdin)
+	if p.LiteralStdin != "" {
+		if p.Stdin != "" {
+			return payloadError("literal_stdin", "the payload also has stdin", "remove one of the two fields")
+		}
+		p.Stdin = p.LiteralStdin
+	}
 	if err := secrets.unused("env or stdin"); err != nil {
 		return err
 	}

@@ -26,8 +26,8 @@ type HTTPPayload struct {
 	Method  string            `json:"method,omitempty"` // defaults to GET, or to POST if there is a body
 	Headers map[string]string `json:"headers,omitempty"`
 
-	// Body is the request body. A string is sent as is. Any other value is sent as JSON with the
-	// content type application/json.
+	// Body is the request body. A string is sent as text. Any other value is sent as JSON with the
+	// content type application/json. References to secrets are replaced in both.
 	Body json.RawMessage `json:"body,omitempty"`
 
 	// Timeout is the time limit for sending the request and reading the response. The value is a
@@ -48,6 +48,10 @@ type HTTPPayload struct {
 	// includes a redirect status such as 302, the handler treats that response as a success and
 	// does not follow the redirect.
 	ExpectStatus []int `json:"expect_status,omitempty"`
+
+	// LiteralBody is like Body, but references to secrets are not replaced. Use it instead of Body
+	// for data from users, who could otherwise make the request reveal a secret.
+	LiteralBody json.RawMessage `json:"literal_body,omitempty"`
 }
 
 // HTTP is the handler that sends HTTP requests.
@@ -108,9 +112,16 @@ func (h *HTTP) Run(ctx context.Context, run core.Run) error {
 	return redactError(h.send(ctx, run, &p, secrets, newRedactor(run.Output(), forms)), forms)
 }
 
-// fill substitutes secrets into the URL, the headers and the body.
+// fill substitutes secrets into the URL, the headers and the body. Afterwards, Body holds the body
+// to send, even if that is literal.
 func (p *HTTPPayload) fill(secrets *runSecrets) error {
 	p.URL, p.Headers, p.Body = secrets.fill(p.URL), secrets.fillAll(p.Headers), secrets.fillJSON(p.Body)
+	if isGiven(p.LiteralBody) {
+		if isGiven(p.Body) {
+			return payloadError("literal_body", "the payload also has a body", "remove one of the two fields")
+		}
+		p.Body = p.LiteralBody
+	}
 	return secrets.unused("url, headers or body")
 }
 
@@ -228,8 +239,10 @@ func (h *HTTP) request(ctx context.Context, run core.Run, p *HTTPPayload) (*http
 	return req, checkHeader(req.Header)
 }
 
+func isGiven(value json.RawMessage) bool { return len(value) > 0 && string(value) != "null" }
+
 func (p *HTTPPayload) body() (body []byte, contentType string, err error) {
-	if len(p.Body) == 0 || bytes.Equal(p.Body, []byte("null")) {
+	if !isGiven(p.Body) {
 		return nil, "", nil
 	}
 	if p.Body[0] != '"' {
