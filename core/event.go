@@ -61,12 +61,14 @@ const (
 	EventUnreadable                      // this pod cannot read a job's record and leaves the job to other pods; Err gives the reason
 	EventSpace                           // the store is close to full; Err gives the amounts
 	EventRepeated                        // a summary of the failures that [Event.Log] has omitted; each was also delivered as its own event
+	EventStuck                           // a handler has ignored its cancellation for five seconds; Err has its stack trace
+	EventSuspect                         // a run that has lost its pod repeatedly is starting apart from other such runs
 )
 
 //nolint:gochecknoglobals // constant table
 var eventNames = []string{
 	"", "claimed", "started", "retry", "ended", "skipped", "conflict", "refused", "session", "pod", "clock", "store", "unserved", "unreadable", "space",
-	"repeated",
+	"repeated", "stuck", "suspect",
 }
 
 // String returns the kind's name.
@@ -85,7 +87,7 @@ func (e *Event) level() slog.Level {
 			return slog.LevelDebug
 		}
 		return slog.LevelWarn
-	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace, EventRepeated:
+	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace, EventRepeated, EventStuck, EventSuspect:
 		return slog.LevelWarn
 	case EventSession, EventStore:
 		if e.Err != nil {
@@ -138,6 +140,10 @@ func (e *Event) message() string {
 		return "this pod cannot read a job and leaves it to other pods; fix the cause on this machine, or replace or delete the job"
 	case EventSpace:
 		return "the store is nearly full; add capacity or delete jobs and tasks (belfry doctor gives the steps for this backend)"
+	case EventStuck:
+		return "a handler ignores its cancellation and keeps its worker; make it return when its context ends, and restart this pod"
+	case EventSuspect:
+		return "starting a run that was present at repeated crashes; if this pod crashes now, that run is the likely cause"
 	case EventRepeated:
 		if e.Outcome.Kind == 0 {
 			return "more runs did not succeed and will be retried; only the latest is shown"

@@ -24,8 +24,9 @@ import (
 // inherit that context's cancellation. The scheduler cancels ctx when the handler must stop.
 // [context.Cause] gives the reason: [ErrTimeout], [ErrCancelled], [ErrSessionLost] or [ErrDrained].
 //
-// A handler that ignores the cancellation keeps running. If a newer attempt starts before that
-// handler returns, the scheduler discards the handler's result.
+// A handler that ignores the cancellation keeps running and keeps its worker. After five seconds,
+// the scheduler ends the attempt without the handler's result and emits [EventStuck]. A job with two
+// such handlers gets no further attempt until one of them returns.
 type Handler func(ctx context.Context, run Run) error
 
 // Middleware wraps a handler. The first element of [Options.Middleware] is the outermost wrapper.

@@ -83,7 +83,7 @@ func TestIdlePeriod(t *testing.T) {
 				for i := range 40 { // vary the delay and the offset within the second @cgqgq81 -
 					at := time.Now().Add(time.Duration(i+1) * 130 * time.Millisecond)
 					c.put(core.Job{ID: fmt.Sprint("one-off-", i), Handler: "work", Schedule: core.At(at), Labels: map[string]string{"fails": "yes"}, Retry: core.Retry{Max: 1, Delay: 1700 * time.Millisecond}})
-					advanceTime(7 * time.Second)
+					advanceTime(7*time.Second + limit)
 					runs := c.ran(fmt.Sprint("one-off-", i))
 					if len(runs) != 2 || runs[0].at.Sub(at) > limit {
 						t.Fatalf("put for %v: ran %v", at, runs)

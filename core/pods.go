@@ -122,6 +122,7 @@ type Pod struct {
 	Handlers []string          `json:"handlers"`
 	Labels   map[string]string `json:"labels,omitempty"` // Options.Labels
 	Running  int               `json:"running"`          // number of running handlers
+	Stuck    int               `json:"stuck,omitzero"`   // number of handlers that ignore their cancellation; see [EventStuck]
 	Slots    int               `json:"slots"`            // maximum number of concurrent handlers
 	Skew     time.Duration     `json:"skew"`             // the pod's clock minus the backend's clock
 	Beat     time.Time         `json:"beat"`             // time of the latest heartbeat (sent every second), by the pod's estimate of the backend's clock
@@ -186,6 +187,7 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			Features:          info.Features,
 			Labels:            info.Labels,
 			Running:           info.Running,
+			Stuck:             info.Stuck.Handlers,
 			Slots:             info.Slots,
 			Skew:              info.Skew.Duration(),
 			Beat:              info.HeartbeatTime().Time(),

@@ -27,6 +27,10 @@ type QueueStatus struct {
 	Retrying  int `json:"retrying"`
 	Failed    int `json:"failed"`
 
+	// Stuck counts the handlers that ignore their cancellation. Each holds a worker, although its
+	// attempt has ended and its task is in another state.
+	Stuck int `json:"stuck,omitzero"`
+
 	// Runnable counts the tasks that could start now if workers were free. These are the ready
 	// tasks, and the waiting ones for which their group has a slot. It is an estimate if more than
 	// about 1,000 groups have tasks.
@@ -147,6 +151,7 @@ func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.
 
 	var flow fleet.Flow
 	for _, pod := range pods {
+		q.Stuck += pod.Status.Stuck.Tasks[q.Name]
 		if from, _ := fleet.FlowWindow(now); pod.Status.HeartbeatTime() >= from {
 			flow.Due += pod.Status.Flows[q.Name].Due
 			flow.Started += pod.Status.Flows[q.Name].Started

@@ -61,6 +61,12 @@
 // In every simulation, handlers snooze and save checkpoints. The checks verify the checkpoint and
 // the last success that each attempt receives.
 //
+// # Broken parts
+//
+// TestContainment runs a backlog of slow tasks beside a pod that fails everything, handlers that never
+// return and tasks that kill their pod. Every healthy task must succeed, in its order and within its
+// group's limit.
+//
 // # Recovery
 //
 // After the faults end, the cluster has 2 TTLs + 12 s to recover. The simulation then measures the

@@ -50,6 +50,10 @@ type Info struct {
 	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
 	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see core.Scheduler.Sync
 	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
+	Failing           []string            `json:"fail,omitempty"` // handlers whose latest attempts have all failed (R47)
+	Stuck             Stuck               `json:"stuck,omitzero"`
+	TakesOffers       bool                `json:"takes,omitempty"` // the pod reads the Offers of the others
+	Offers            map[string][]string `json:"offer,omitempty"` // keys of tasks that the pod leaves to others, by their session (R46)
 }
 
 // Archive is the stored form of core.ArchiveStatus.
@@ -67,8 +71,8 @@ type Archive struct {
 func (p *Info) HeartbeatTime() clock.Micros { return p.Clock - p.Skew }
 
 // encodeInfo returns the stored form of info. If the result would exceed storetype.MaxInfo, it
-// drops the flows, and then drops handlers from the end of the list and sets Truncated. Queues are
-// never dropped, so it returns an errs.ErrInvalid if the result is still too long.
+// drops the hints to other pods, and then drops handlers from the end of the list and sets Truncated.
+// Queues are never dropped, so it returns an errs.ErrInvalid if the result is still too long.
 func encodeInfo(info *Info) ([]byte, error) {
 	data := format.MarshalPlain(info)
 	if len(data) <= storetype.MaxInfo {
@@ -76,8 +80,17 @@ func encodeInfo(info *Info) ([]byte, error) {
 	}
 
 	short := *info
-	short.Flows = nil
-	data = format.MarshalPlain(&short)
+	for _, drop := range []func(){
+		func() { short.Flows = nil },
+		func() { short.Offers = nil },
+		func() { short.Failing = nil },
+		func() { short.Stuck = Stuck{Handlers: short.Stuck.Handlers} },
+	} {
+		if len(data) > storetype.MaxInfo {
+			drop()
+			data = format.MarshalPlain(&short)
+		}
+	}
 	for len(data) > storetype.MaxInfo && len(short.Handlers) > 0 {
 		short.Truncated = true
 		over := len(data) - storetype.MaxInfo
@@ -114,6 +127,9 @@ func (p *Info) HasHandler(name string) bool {
 	handler, needs := jobdef.SplitHandler(name)
 	return (p.Truncated || slices.Contains(p.Handlers, handler)) && p.HasFeatures(needs)
 }
+
+// Fails reports whether a handler, given by its qualified name, is failing on the pod.
+func (p *Info) Fails(handler string) bool { return slices.Contains(p.Failing, handler) }
 
 // ListsHandler is like HasHandler, but assumes nothing about a truncated list.
 func (p *Info) ListsHandler(name string) bool {

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -33,12 +34,14 @@ func (p *Peer) outdatedBy(listed *storetype.Session) bool {
 
 // A View is an immutable snapshot of all sessions that a pod knows.
 type View struct {
-	live     map[string]step.Liveness
-	name     map[string]string            // pod names by session, including dead sessions
-	Pods     map[string][]assign.Assignee // pods that serve each queue
-	All      []*Peer                      // open sessions, including this pod's
-	Eligible []*Peer                      // open sessions of pods that are not draining and have a correct clock
-	ReadLead clock.Micros                 // the longest prefetch lead time that any pod needs
+	live      map[string]step.Liveness
+	name      map[string]string            // pod names by session, including dead sessions
+	suspected map[string]bool              // open sessions whose heartbeats are overdue
+	stuck     Stuck                        // the jobs with stuck handlers on the other pods
+	Pods      map[string][]assign.Assignee // pods that serve each queue
+	All       []*Peer                      // open sessions, including this pod's
+	Eligible  []*Peer                      // open sessions of pods that are not draining and have a correct clock
+	ReadLead  clock.Micros                 // the longest prefetch lead time that any pod needs
 }
 
 // Liveness returns the liveness of a session. A nil view knows no sessions.
@@ -186,6 +189,12 @@ func (m *SessionManager) buildView(now clock.Reading) *View {
 		leavesAtOnce := peer.Status.Draining && peer.Status.ClaimsUntil == 0
 		notClaiming := wrongClock || peer.Status.Full || leavesAtOnce
 		suspected := peer.ID != m.session.ID && now.Mono-peer.seen > m.suspectAfter()
+		if suspected {
+			view.suspected = lazymap.Set(view.suspected, peer.ID, true)
+		}
+		if peer.ID != m.session.ID {
+			view.stuck.addJobsOf(&peer.Status.Stuck)
+		}
 		pod := assign.NewAssignee(peer.ID, peer.Status.AssignmentVersion, peer.Status.Sticky)
 		pod.Bypassed = notClaiming || suspected
 		pod.ClaimsUntil = peer.Status.ClaimsUntil

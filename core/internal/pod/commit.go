@@ -209,6 +209,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 		}
 	}
 	pending.handoff = effects.Queue == "" && pod.shouldHandOff(job, effects.Due, now)
+	pod.handOffRetry(job, pending, now)
 	if effects.Queue == "" && !pending.handoff {
 		waitsForSlot := env.GroupWait != 0
 		if waitsForSlot || pod.keepsAfterChange(pending, now.Store) {
@@ -219,6 +220,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	op := pod.opOf(b, job, pending)
 	pod.commits.pendingClaims += pending.claims
 	pod.commits.earlyClaims += pending.early
+	pod.suspects.noteClaims(job, effects.Start)
 	job.change = pending
 	job.inFlight = true
 	pod.beginWrite(job, env)
@@ -237,7 +239,10 @@ func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Re
 	env.Epoch = pod.server.epoch
 	env.Self = pod.session.id
 	env.Free = max(budget, 0)
-	env.CanRun = pod.canRun(job.spec)
+	env.CanRun = pod.canRun(job.spec) && pod.admitsFireTimes(job, now)
+	if job.turn != nil {
+		env.Declines = declinesTakeover(job)
+	}
 	env.TTL += pod.clock.Jump() // claims must also look valid to pods that follow the store's clock
 	env.Disturbed = min(clock.Micros(pod.shared.storeFailed.Load()), now.Store)
 	if pod.session.id == "" {
@@ -262,7 +267,7 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 		op.New.Spec, _ = jobdef.EncodeSpec(pending.effects.Spec) // cannot fail, because the fields were stored before
 	}
 	entersLane := !op.Delete && step.InLane(&op.New) && !op.New.Due.Equal(op.Old.Due)
-	op.Announce = op.Announce || pending.handoff || entersLane
+	op.Announce = op.Announce || pending.handoff || entersLane || job.advancesRetry(&pending.effects)
 	if t := job.earlyDue(&pending.state, &pending.effects); t != 0 {
 		op.New.Due = t.Time()
 	}
@@ -270,6 +275,13 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 		op.Server = pod.server.name
 	}
 	return op
+}
+
+// advancesRetry reports whether a change claims a later attempt from a lane, or ends such an attempt
+// of an ordered task. Another pod may have set the task aside, or may wait for its end.
+func (job *heldJob) advancesRetry(effects *step.Effects) bool {
+	isRetry := job.rec.Queue == keyspace.WaitingQueue && len(job.state.Runs) > 0 && job.state.Runs[0].Attempt > 1
+	return isRetry && len(effects.Start)+len(effects.Ended)+len(effects.Retries) > 0
 }
 
 // queueClaimRenewals queues a renewal for each of the job's claims that is due for one.

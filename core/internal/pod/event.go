@@ -45,4 +45,6 @@ const (
 	EventUnreadable
 	EventSpace
 	EventRepeated // package core derives it from the other events
+	EventStuck
+	EventSuspect
 )

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime/pprof"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -63,6 +64,12 @@ func (pod *Pod) postCompletion(held *heldRun, failed *Failure) {
 
 // callHandler runs the handler until the job's timeout or the task's deadline.
 func (pod *Pod) callHandler(held *heldRun) *Failure {
+	if held.spec.EveryPod != "" && pod.waitsForStuckHandlers(held.spec) { // such a run is claimed without this pod's admission
+		return &Failure{Text: "the handler was not called, because earlier calls ignore their cancellation; restart this pod"}
+	}
+	pprof.SetGoroutineLabels(pprof.WithLabels(pod.values, pprof.Labels(claimLabel, held.run.Claim)))
+	defer pprof.SetGoroutineLabels(pod.values)
+
 	timeout := held.spec.Timeout
 	if deadline := held.spec.DeadlineAt(); deadline != 0 {
 		left := (deadline - held.started).Duration()

@@ -62,6 +62,8 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		ReadLead:          pod.shared.requiredLead(),
 		Sticky:            pod.shared.stickyRequest(),
 		Flows:             pod.self.flows.Read(pod.clock.StoreTime()),
+		Stuck:             *pod.runs.stuck.Load(),
+		TakesOffers:       true,
 		Lanes:             true,
 		Migrates:          true,
 		Monitors:          true,
@@ -75,6 +77,8 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.Draining = status.claimsUntil != 0
 		info.ClaimsUntil = status.claimsUntil
 		info.Finishing = status.finishing
+		info.Failing = status.failing
+		info.Offers = status.offers
 	}
 	pod.addMaintenance(&info)
 	pod.host.Describe(&info)
@@ -113,6 +117,8 @@ func (pod *Pod) publishStatus() {
 		claimsUntil: pod.drainState.at,
 		clockOff:    pod.self.clockOff,
 		finishing:   pod.finishingQueues(),
+		failing:     pod.failures.failing,
+		offers:      pod.lanes.aside.offers,
 	})
 }
 
@@ -132,4 +138,6 @@ type podStatus struct {
 	backlog        bool
 	claimsUntil    clock.Micros // 0 if the pod is not draining
 	finishing      []string     // see core.Pod.Finishing
+	failing        []string
+	offers         map[string][]string
 }

@@ -30,9 +30,11 @@ type heldLane struct {
 	taskBytes  int // estimated size of a definition
 
 	// These fields are used only for the lane of a group.
-	ordered bool     // the pod has seen an ordered task in the lane
-	turns   []*turn  // oldest first
-	skipped []string // records that could not be used; reads omit them until the scan finds them again
+	ordered  bool     // the pod has seen an ordered task in the lane
+	turns    []*turn  // oldest first
+	aside    []*turn  // the turns that are set aside and do not block the lane
+	visiting bool     // another pod has offered a task, so this one takes the retries at the head
+	skipped  []string // records that could not be used; reads omit them until the scan finds them again
 }
 
 // wantsWorkerAt returns when the lane can use another worker. It returns never if that depends on
@@ -59,6 +61,9 @@ func (l *heldLane) wantsWorkerAt() clock.Micros {
 // groupHasRoom reports whether the lane may begin another turn. It allows one turn more than the
 // group can run, so that the write which releases a slot can grant it to the next task.
 func (l *heldLane) groupHasRoom() bool {
+	if first := l.first(); l.visiting && first != nil && !first.retry {
+		return false
+	}
 	if len(l.turns) == 0 {
 		return true
 	}
@@ -72,6 +77,12 @@ func (l *heldLane) groupHasRoom() bool {
 // aboutToAsk reports whether a worker is set aside for a task that has yet to request its slot.
 func (l *heldLane) aboutToAsk() bool {
 	return l.workers > 0 || l.turnAt(stageLoading) != nil || l.turnAt(stageLoaded) != nil
+}
+
+func (l *heldLane) removeTurn(t *turn) {
+	same := func(other *turn) bool { return other == t }
+	l.turns = slices.DeleteFunc(l.turns, same)
+	l.aside = slices.DeleteFunc(l.aside, same)
 }
 
 // turnAt returns the lane's oldest turn at the given stage, or nil.

@@ -38,6 +38,7 @@ func (pod *Pod) noteEntries(entries []step.LaneEntry, now clock.Reading) {
 // noteScanned takes note of a page of the scan, and tells the scan if the page had a new lane.
 func (pod *Pod) noteScanned(entries []step.LaneEntry, now clock.Reading) {
 	known := len(pod.lanes.byID)
+	pod.expectOffers(entries, now)
 	pod.noteEntries(entries, now)
 	if len(pod.lanes.byID) > known {
 		pod.shared.scan.discovered.Store(true)
@@ -48,8 +49,8 @@ func (pod *Pod) noteScanned(entries []step.LaneEntry, now clock.Reading) {
 // takes it. A shorter time would make pods that progress alike compete for the same tasks.
 const maxLaneLag = clock.Second
 
-// notePlainTask adds a task without a group to its lane, if the task is assigned to this pod or if
-// its pod has fallen behind (R38).
+// notePlainTask adds a task without a group to its lane, if the task is assigned or offered to this
+// pod, or if its pod has fallen behind (R38).
 func (pod *Pod) notePlainTask(entry *step.LaneEntry, task *waitingTask, now clock.Reading) {
 	id := entry.Lane()
 	l := pod.lanes.byID[id]
@@ -63,10 +64,11 @@ func (pod *Pod) notePlainTask(entry *step.LaneEntry, task *waitingTask, now cloc
 		if next := l.wantsWorkerAt(); next <= now.Store && !l.borrowed {
 			lagging = next - maxLaneLag
 		}
-		if entry.Ready > lagging || entry.At > l.unread {
+		needsHelp := entry.Ready <= lagging || pod.lanes.offered[entry.Key]
+		if !needsHelp || entry.At > l.unread || !pod.mayHelp(entry, now) {
 			return
 		}
-		l.borrowed = l.borrowed || l.wantsWorkerAt() > now.Store
+		l.borrowed = l.borrowed || entry.Ready <= lagging && l.wantsWorkerAt() > now.Store
 	} else if entry.Ready < now.Store-pod.claims.grace() && l.wantsWorkerAt() > now.Store {
 		l.rewind(min(entry.At, entry.Ready)) // the pod has missed this task, and probably others behind it
 	}
@@ -80,17 +82,21 @@ func (pod *Pod) notePlainTask(entry *step.LaneEntry, task *waitingTask, now cloc
 func (pod *Pod) noteGroupTask(entry *step.LaneEntry, now clock.Reading) {
 	id := entry.Lane()
 	l := pod.lanes.byID[id]
-	if l == nil {
+	if l == nil || l.visiting {
 		earlierMayFollow := entry.Width == 1 && pod.shared.scan.unfiled.Load() || entry.Ordered && pod.lanes.scope.receiving
 		if earlierMayFollow {
 			return
 		}
 		overdue := entry.Ready < now.Store-pod.claims.grace() && now.Mono >= pod.lanes.limited[id]
 		helps := overdue && pod.ownerIsBehind(&id, entry.Handler) && pod.lanes.chooser.Outranks(&id)
-		if !helps && !pod.ownsGroupLane(&id, entry.Handler) {
-			return
+		serves := helps && pod.mayHelp(entry, now) || pod.ownsGroupLane(&id, entry.Handler)
+		if l == nil {
+			if !serves && !pod.lanes.offered[entry.Key] {
+				return
+			}
+			l = pod.openLane(&id, entry.Handler, now)
 		}
-		l = pod.openLane(&id, entry.Handler, now)
+		l.visiting = !serves
 	}
 
 	l.ordered = l.ordered || entry.Ordered
@@ -169,8 +175,12 @@ func (pod *Pod) noteGroupChange(key string, line lane.Line) {
 	}
 }
 
-// unblockLane makes the pod read an ordered task again that has changed while its lane waits for it.
+// unblockLane makes the pod read a task again that has changed while it is set aside, or while its
+// lane waits for it.
 func (pod *Pod) unblockLane(key string, now clock.Reading) {
+	if t := pod.lanes.turns[key]; t != nil && t.stage == stageAside {
+		pod.cancelTurn(t, now)
+	}
 	if l := pod.lanes.blocked[key]; l != nil && len(l.tasks) > 0 && l.tasks[0].key == key {
 		l.tasks[0].ready = now.Store
 		pod.updateLane(l, now)

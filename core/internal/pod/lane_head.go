@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
@@ -19,8 +20,12 @@ type waitingTask struct {
 	ready     clock.Micros // when the pod should try to start it
 	width     int          // see lane.Label.Width
 	ordered   bool
+	retry     bool     // the task has had an attempt
 	loaded    *heldJob // the record, if it was offered or preloaded
 	preloaded bool     // a preload has included the task
+
+	offeredAttempt int           // the attempt to which offeredAt applies
+	offeredAt      time.Duration // when that attempt first had a turn
 }
 
 // How long an ordered task may block its lane before the pod reads it again.
@@ -30,7 +35,7 @@ const (
 )
 
 func newWaitingTask(entry *step.LaneEntry, now clock.Micros) *waitingTask {
-	task := &waitingTask{key: entry.Key, at: entry.At, ready: entry.Ready, width: entry.Width, ordered: entry.Ordered}
+	task := &waitingTask{key: entry.Key, at: entry.At, ready: entry.Ready, width: entry.Width, ordered: entry.Ordered, retry: entry.Retry}
 	if entry.Group != "" {
 		task.rev = entry.Rev
 	}

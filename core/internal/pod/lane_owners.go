@@ -1,11 +1,13 @@
 package pod
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -22,11 +24,17 @@ type laneOwners struct {
 // A taskClass holds the properties of a task that decide which pods can run it.
 type taskClass struct{ queue, handler string }
 
+func classOf(spec *jobdef.Spec) taskClass {
+	return taskClass{spec.QueueName(), spec.QualifiedHandler()}
+}
+
 // A laneShare is this pod's part of the tasks of one class.
 type laneShare struct {
 	stripes []int
-	own     []bool // by stripe
-	behind  []bool // by stripe: a pod that ranks before this one has a backlog
+	owner   []string // the session that serves each stripe
+	own     []bool   // by stripe
+	home    []bool   // by stripe: this pod ranks first even if no pod is bypassed
+	behind  []bool   // by stripe: a pod that ranks before this one has a backlog
 }
 
 func (o *laneOwners) setView(view *fleet.View, self string) {
@@ -54,19 +62,57 @@ func (o *laneOwners) shareOf(queue, handler string) *laneShare {
 	pods = append(pods, assign.NewAssignee(o.self, assign.Version, assign.StickyPeriod{}))
 	assignment := assign.New(assign.Key{Queue: queue, IgnoreSticky: true}, o.stripes, pods)
 
-	share := &laneShare{stripes: assignment.PrimaryStripes(o.self), own: make([]bool, o.stripes), behind: make([]bool, o.stripes)}
+	healthy, failing := map[string]bool{}, map[string]bool{}
+	for _, peer := range o.view.Takers(queue, handler) {
+		failing[peer.ID] = peer.Status.Fails(handler)
+		healthy[peer.ID] = !failing[peer.ID]
+	}
+	share := &laneShare{}
 	for stripe, ranking := range assignment.Rank {
-		first := ranking[slices.IndexFunc(ranking, func(i int) bool { return !pods[i].Bypassed })]
-		owner := able[pods[first].Session]
-		share.own[stripe] = owner == nil
-		share.behind[stripe] = owner != nil && owner.Backlog
+		owner := ownerOf(pods, ranking, healthy, failing)
+		share.owner = append(share.owner, owner)
+		share.own = append(share.own, owner == o.self)
+		share.home = append(share.home, pods[ranking[0]].Session == o.self)
+		share.behind = append(share.behind, owner != o.self && able[owner].Backlog)
+		if owner == o.self {
+			share.stripes = append(share.stripes, stripe)
+		}
 	}
 	o.shares = lazymap.Set(o.shares, class, share)
 	return share
 }
 
+// ownerOf returns the session that serves a stripe. If the first pod is bypassed, a healthy pod
+// replaces it even if it is full, because a pod that fails fast always has free workers (R47).
+func ownerOf(pods []assign.Assignee, ranking []int, healthy, failing map[string]bool) string {
+	firstWith := func(wanted func(*assign.Assignee) bool) string {
+		for _, i := range ranking {
+			if wanted(&pods[i]) {
+				return pods[i].Session
+			}
+		}
+		return ""
+	}
+	if first := &pods[ranking[0]]; !first.Bypassed {
+		return first.Session
+	}
+	return cmp.Or(
+		firstWith(func(p *assign.Assignee) bool { return !p.Bypassed && !failing[p.Session] }),
+		firstWith(func(p *assign.Assignee) bool { return healthy[p.Session] }),
+		firstWith(func(p *assign.Assignee) bool { return !p.Bypassed }),
+	)
+}
+
 // stripeOf returns the stripe whose pod serves all of a group's line.
 func (o *laneOwners) stripeOf(line lane.Line) int { return int(line) % o.stripes }
+
+// stripeFor returns the stripe that decides which pod serves a record of the given lane and stripe.
+func (o *laneOwners) stripeFor(id *lane.ID, stripe int) int {
+	if id.Group != "" {
+		return o.stripeOf(id.Line())
+	}
+	return stripe % o.stripes
+}
 
 // waitsForOtherPod reports whether a task whose handler this pod lacks blocks the later tasks of its
 // lane. Any goroutine may call it.

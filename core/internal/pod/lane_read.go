@@ -64,7 +64,7 @@ func (pod *Pod) readLane(l *heldLane, now clock.Reading) {
 
 	read := &laneRead{id: l.id, stripes: l.stripes, limit: l.pageSize, began: now.Store, cursor: l.cursor}
 	read.taken = slices.Clone(l.skipped)
-	for _, t := range l.turns {
+	for _, t := range slices.Concat(l.turns, l.aside) {
 		read.taken = append(read.taken, t.task.key)
 	}
 	pod.readInBackground(func(ctx context.Context, r *dueReader) func(clock.Reading) {

@@ -33,6 +33,8 @@ type heldLanes struct {
 	loads     int         // loads in flight
 	reads     int         // reads of groups' lanes in flight
 	lookingUp bool
+	aside     asideTurns
+	offered   map[string]bool // keys of the tasks that other pods leave to this one
 
 	waitingSince time.Duration // since when a lane has waited for a worker; 0 if none does
 	lastTurn     time.Duration // when a lane last got a worker
@@ -130,7 +132,7 @@ func (pod *Pod) dropLane(l *heldLane, now clock.Reading) {
 	pod.lanes.sleeping.cancel(l)
 	delete(pod.lanes.byID, l.id)
 	delete(pod.lanes.blocked, l.blockedBy)
-	for _, t := range slices.Clone(l.turns) {
+	for _, t := range slices.Concat(l.turns, l.aside) {
 		pod.cancelTurn(t, now)
 	}
 }
@@ -157,7 +159,7 @@ func (pod *Pod) updateLane(l *heldLane, now clock.Reading) {
 			l.blockedBy = first.key
 			pod.lanes.blocked[first.key] = l
 		}
-	case l.id.Group != "" && len(l.turns) == 0 && !l.reading:
+	case l.id.Group != "" && len(l.turns)+len(l.aside) == 0 && !l.reading:
 		pod.dropLane(l, now)
 	}
 	if l.borrowed {
@@ -207,7 +209,7 @@ func (pod *Pod) checkLaneScope(now clock.Reading) {
 func (pod *Pod) serveLanes(now clock.Reading) {
 	lanes := &pod.lanes
 	lanes.sleeping.ring(now.Mono, func(l *heldLane) { pod.updateLane(l, now) })
-	for now.Mono >= lanes.opensAt {
+	for now.Mono >= lanes.opensAt && pod.suspects.alone == nil {
 		l, ok := lanes.chooser.Next(pod.workersForTasks(now) - lanes.preparing)
 		if !ok {
 			break
@@ -255,7 +257,7 @@ const backlogAfter = 150 * time.Millisecond
 // backlogged reports whether the pod has tasks that it cannot start.
 func (h *heldLanes) backlogged(now time.Duration) bool {
 	failing := h.failedAt != 0 && now-h.failedAt < 2*fleet.HeartbeatInterval
-	return failing || h.waitingSince != 0 && now-h.waitingSince >= backlogAfter
+	return failing || len(h.aside.list) > maxOffers || h.waitingSince != 0 && now-h.waitingSince >= backlogAfter
 }
 
 // stalled reports whether tasks wait and no worker has become free for a while.
@@ -268,6 +270,9 @@ func (h *heldLanes) wait(now time.Duration) time.Duration {
 	wait := h.sleeping.wait(now)
 	if h.waitingSince != 0 || len(h.toClaim) > 0 {
 		wait = min(wait, backlogAfter)
+	}
+	if len(h.aside.list) > 0 {
+		wait = min(wait, h.aside.checkAt-now)
 	}
 	return wait
 }

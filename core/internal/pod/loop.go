@@ -33,6 +33,8 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkSession(now)
 		pod.checkRuns(now)
 		pod.checkLaneScope(now)
+		pod.checkSuspects(now)
+		pod.checkAside(now)
 		pod.expireKeptWorkers(now)
 		pod.serveLanes(now)
 		pod.commitReady(now)
@@ -217,6 +219,7 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	pod.fleet.assigner.SetPods(view.Pods)
 	pod.shared.view.Store(view)
 	pod.reassignLanes(now)
+	pod.readOffers()
 }
 
 // sleepTime returns how long the event loop may sleep.

@@ -43,6 +43,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		groups:         newHeldGroups(),
 		lanes:          newHeldLanes(opts, stripes),
 	}
+	pod.runs.stuck.Store(&fleet.Stuck{})
 	pod.allStripes = pod.newReader().stripes(0, stripes)
 
 	pod.env = step.Env{
@@ -52,6 +53,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		Pods:        pod.eligiblePods,
 		Held:        pod.runs.holds,
 		Cordoned:    pod.isCordoned,
+		Declines:    pod.declinesRun,
 		NextClaim:   pod.session.nextClaim,
 	}
 	pod.fleet.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, pod.sessionHooks())

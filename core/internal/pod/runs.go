@@ -19,9 +19,6 @@ import (
 // pod claims only for free slots and releases the runs that are waiting.
 const stallThreshold = 50 * time.Millisecond
 
-// abandonAfter is how long the pod waits for a cancelled handler to return.
-const abandonAfter = 5 * time.Second
-
 // start registers a run that this pod has claimed and passes it to the dispatcher.
 func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Reading) {
 	if pod.runs.byClaim[run.Claim] != nil {
@@ -83,6 +80,9 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	held.bindSlot()
 	if pod.host.Wants(EventClaimed) {
 		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))
+	}
+	if run.Suspect() {
+		pod.reportSuspect(held, now)
 	}
 	pod.dispatch(held, now.Store)
 }
@@ -170,36 +170,13 @@ func (pod *Pod) stop(held *heldRun, cause error, now clock.Reading) {
 		pod.inbox.call(func(now clock.Reading) { pod.requeue(job, now) })
 		return
 	}
-	pod.runs.ending = append(pod.runs.ending, held)
+	pod.runs.cancelled = append(pod.runs.cancelled, held)
 }
 
 // checkRuns enforces the deadlines of cancelled handlers and of claim renewals.
 func (pod *Pod) checkRuns(now clock.Reading) {
-	pod.abandonStuckHandlers(now)
+	pod.checkCancelledHandlers(now)
 	pod.stopUnrenewedRuns(now)
-}
-
-// abandonStuckHandlers records the outcomes of handlers that have ignored their cancellation for
-// abandonAfter.
-func (pod *Pod) abandonStuckHandlers(now clock.Reading) {
-	kept := pod.runs.ending[:0]
-	for _, held := range pod.runs.ending {
-		held.mu.Lock()
-		due := !held.done && now.Mono-held.cancelledAt >= abandonAfter
-		held.abandoned = held.abandoned || due
-		done := held.done || held.abandoned
-		held.mu.Unlock()
-		if due {
-			c := held.completion(&Failure{Text: context.Cause(held.ctx).Error()}, now.Store)
-			c.Started = held.started
-			pod.queueCompletion(held, c.event(), now)
-		}
-		if !done {
-			kept = append(kept, held)
-		}
-	}
-	clear(pod.runs.ending[len(kept):])
-	pod.runs.ending = kept
 }
 
 // stopUnrenewedRuns cancels runs whose claims were not renewed in time, unless their disconnect
@@ -236,6 +213,9 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 	if pod.runs.byClaim[held.run.Claim] == nil { // the run was taken over, or the job's record is gone
 		pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
 		return
+	}
+	if event.Type == step.EventFinished {
+		pod.failures.observe(held.spec, event.Kind, now.Mono)
 	}
 	job := held.job
 	job.events = append(job.events, event)

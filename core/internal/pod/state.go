@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
@@ -36,6 +37,8 @@ type Pod struct {
 	runs       heldRuns     // claimed runs
 	groups     heldGroups
 	lanes      heldLanes
+	failures   failureStreaks
+	suspects   suspectRuns
 	commits    commitState // batches in flight
 	drainState drainDeadline
 	self       selfReport
@@ -128,8 +131,11 @@ type heldRuns struct {
 	busy       int // number of runs whose handlers have not returned
 	workerless int // those of them that need no worker
 
+	cancelled        []*heldRun // cancelled runs whose handlers have not returned
+	cancelledChecked time.Duration
+	stuck            atomic.Pointer[fleet.Stuck] // counts of cancelled; never nil
+
 	byClass map[holdClass]int // divides up busy
-	ending  []*heldRun        // cancelled runs whose handlers have neither returned nor been abandoned
 	checked time.Duration     // when checkRuns last checked all runs
 	poolProgress
 	lastProgress time.Duration // monotonic time at which a worker last took a run or a slot was free

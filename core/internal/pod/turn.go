@@ -26,13 +26,15 @@ type turn struct {
 type turnStage uint8
 
 const (
-	stageLoading  turnStage = iota // the record is being read
-	stageLoaded                    // waits for a batch
-	stageAsking                    // a group slot is being requested
-	stageRefused                   // waits for a group slot, without a worker
-	stageGranted                   // has a group slot, and waits for a worker
-	stageClaiming                  // the claim is being written
-	stageRunning                   // the run has the worker
+	stageLoading   turnStage = iota // the record is being read
+	stageLoaded                     // waits for a batch
+	stageIsolating                  // waits for the other tasks to end; see suspectRuns.alone
+	stageAsking                     // a group slot is being requested
+	stageRefused                    // waits for a group slot, without a worker
+	stageGranted                    // has a group slot, and waits for a worker
+	stageAside                      // was not admitted, and has neither a worker nor a record
+	stageClaiming                   // the claim is being written
+	stageRunning                    // the run has the worker
 	stageEnded
 )
 
@@ -47,7 +49,7 @@ func (t *turn) unstarted() bool { return t.stage < stageRunning }
 // setStage moves a turn to another stage, and releases its worker if that stage needs none.
 func (h *heldLanes) setStage(t *turn, next turnStage, now time.Duration) {
 	hadWorker := t.stage.preparing() || t.stage == stageClaiming
-	needsNone := next.waiting() || next == stageEnded
+	needsNone := next.waiting() || next == stageAside || next == stageEnded
 	if hadWorker && needsNone {
 		h.chooser.Release(t.lane.contender)
 	}
@@ -109,6 +111,7 @@ func (pod *Pod) addTasks(b *batch, now clock.Reading) {
 		t := lanes.toClaim[0]
 		switch {
 		case t.stage != stageLoaded: // the turn was cancelled
+		case !pod.admitTurn(t, now):
 		case pod.workersForTasks(now) > 0:
 			lanes.setStage(t, stageClaiming, now.Mono)
 			pod.add(b, t.job, 1, noLead, now)
@@ -156,7 +159,7 @@ func (pod *Pod) refuseTurn(t *turn, now clock.Reading) {
 
 	hasSlot := func(t *turn) bool { return !t.unstarted() || t.job != nil && t.job.hasReservedSlot() }
 	stillHelps := pod.ownerIsBehind(&l.id, l.handler) && slices.ContainsFunc(l.turns, hasSlot)
-	if !stillHelps && !pod.ownsGroupLane(&l.id, l.handler) {
+	if !stillHelps && !l.visiting && !pod.ownsGroupLane(&l.id, l.handler) {
 		if len(pod.lanes.limited) >= maxLanes {
 			clear(pod.lanes.limited)
 		}
@@ -212,7 +215,7 @@ func (pod *Pod) endTurn(t *turn, again *waitingTask, now clock.Reading) {
 	}
 	pod.lanes.setStage(t, stageEnded, now.Mono)
 	delete(pod.lanes.turns, t.task.key)
-	l.turns = slices.DeleteFunc(l.turns, func(other *turn) bool { return other == t })
+	l.removeTurn(t)
 	if again != nil && !l.dropped {
 		l.insert(again, pod.lanes.headLimit())
 		pod.yieldTo(l, again, now)

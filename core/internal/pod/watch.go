@@ -54,7 +54,7 @@ func (r *dueReader) watch(ctx context.Context) {
 // readChanged fetches the records named in change notifications, if they concern this pod:
 //
 //   - jobs that the pod holds;
-//   - every-pod jobs that may have a run for this pod;
+//   - every-pod jobs that may have a run for this pod, and retries that may be handed to it;
 //   - entries assigned to this pod in buckets that were already prefetched.
 //
 // The records are read in the background and passed to handleRecord.
@@ -91,6 +91,9 @@ func (pod *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
 		pod.fetch(page)
 	}
 	for page := range slices.Chunk(broadcasts, storetype.MaxBatch) {
-		pod.fetchWhere(page, func(r *storetype.Record) bool { return hasAssignedRunIn(r, pod.fleet.sessions.Session().ID) })
+		pod.fetchWhere(page, func(r *storetype.Record) bool {
+			session := pod.fleet.sessions.Session().ID
+			return hasAssignedRunIn(r, session) || namesHolder(r, session)
+		})
 	}
 }

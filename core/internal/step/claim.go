@@ -82,6 +82,10 @@ func (s *stepper) claimWaiting(manual bool) { //nolint:revive // both passes sha
 		if s.waitsForOthers(r) {
 			continue
 		}
+		if s.declines(r) {
+			s.env.CanRun = s.spec.Overlap == jobdef.OverlapAllow // otherwise no later run may pass it
+			continue
+		}
 		if manual && s.spec.Overlap != jobdef.OverlapAllow {
 			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
@@ -90,6 +94,16 @@ func (s *stepper) claimWaiting(manual bool) { //nolint:revive // both passes sha
 		}
 		s.claim(i)
 	}
+}
+
+// declines reports whether the pod leaves a due run to other pods or to a later step (R46). The pod
+// does not know the claims of this step yet, so one step claims only one suspect.
+func (s *stepper) declines(run *Run) bool {
+	if run.Attempt == 1 || s.env.Declines == nil {
+		return false
+	}
+	secondSuspect := run.Suspect() && slices.ContainsFunc(s.effects.Start, func(r Run) bool { return r.Suspect() })
+	return secondSuspect || s.env.Declines(s.spec, run)
 }
 
 // claimCursor claims the fire time at the cursor. If the run cannot start yet, for example because

@@ -28,11 +28,12 @@ type Env struct {
 	Outputs   map[uint64]Output // published output of the runs in Effects.Recovered, by token
 
 	Alive       func(session string) Liveness
-	Pods        func(*jobdef.Spec) []string // returns the sessions of all live pods that can run the job, including this pod
-	Held        func(claim string) bool     // reports whether this pod still holds one of its own claims
-	Reconnected func(session string) bool   // reports whether the pod of a dead session has a live one; may be nil
-	Cordoned    func(session string) bool   // may be nil
-	NextClaim   func() string               // returns a new claim ID
+	Pods        func(*jobdef.Spec) []string   // returns the sessions of all live pods that can run the job, including this pod
+	Held        func(claim string) bool       // reports whether this pod still holds one of its own claims
+	Reconnected func(session string) bool     // reports whether the pod of a dead session has a live one; may be nil
+	Cordoned    func(session string) bool     // may be nil
+	Declines    func(*jobdef.Spec, *Run) bool // reports whether this pod leaves a due retry or rerun unclaimed; may be nil
+	NextClaim   func() string                 // returns a new claim ID
 }
 
 // Liveness is the status of a session as seen by one pod.

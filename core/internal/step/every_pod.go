@@ -44,7 +44,7 @@ const (
 
 	// BroadcastMark is a special value for the microsecond part of a due time. When a change with
 	// such a due time is announced, every pod reads the record to check whether it was assigned a
-	// run.
+	// run or named as the holder.
 	BroadcastMark = 7
 )
 

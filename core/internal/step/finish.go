@@ -76,6 +76,22 @@ func (s *stepper) nextAttempt(r *Run, kind OutcomeKind, event *Event) (due clock
 	return event.At + max(s.spec.Backoff(r.Fire, n), after), true
 }
 
+// FailedOn returns the sessions on which the run's attempts have failed, oldest first. It returns nil
+// unless the run waits for the retry of a failure.
+func (r *Run) FailedOn() (sessions []string) {
+	if n := len(r.PastAttempts); r.Claim != "" || n == 0 || !r.PastAttempts[n-1].failed() {
+		return nil
+	}
+	for i := range r.PastAttempts {
+		if attempt := &r.PastAttempts[i]; attempt.failed() {
+			sessions = append(sessions, attempt.Session)
+		}
+	}
+	return sessions
+}
+
+func (t *PastAttempt) failed() bool { return t.Kind == Failed || t.Kind == TimedOut }
+
 // Snoozed is the kind of an attempt that ended with core.Snooze. It reuses Cancelled, because older
 // pods cannot decode a new kind. This is unambiguous, because a cancelled attempt is never retried.
 const Snoozed = Cancelled

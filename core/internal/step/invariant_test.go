@@ -200,7 +200,7 @@ func checkStable(sp *jobdef.Spec, st State, ef *Effects, e Env) error {
 		return fmt.Errorf("a second step changed the state, although it is not due until %s:\n%+v\n%+v", clockText(ef.Due), st, again)
 	case !ef2.Changed && !ef2.NeedsSessions && ef2.Due != ef.Due && len(ef.Remaining) == 0:
 		return fmt.Errorf("due time changed from %s to %s in a second step", clockText(ef.Due), clockText(ef2.Due))
-	case isDue && !findable && !ef2.Changed && !ef2.NeedsSessions && e.Free > 0 && e.CanRun:
+	case isDue && !findable && !ef2.Changed && !ef2.NeedsSessions && e.Free > 0 && e.CanRun && e.Declines == nil:
 		return fmt.Errorf("due %s, but there is nothing to do:\n%+v", clockText(ef.Due), st)
 	}
 	return nil

@@ -108,6 +108,8 @@ type LaneEntry struct {
 	At       clock.Micros // the time for which the position stands
 	Ready    clock.Micros // see State.ReadyAt
 	Rev      uint64       // orders the tasks that were enqueued in one millisecond
+	FailedOn []string     // see Run.FailedOn
+	Retry    bool         // the record waits for an attempt other than the first
 	Running  bool
 	Stray    bool // the record must leave the line: its label names another line, or its deadline has passed
 }
@@ -122,7 +124,11 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 	position := clock.FromTime(rec.Due)
 	label := lane.DecodeLabel(rec.Key, state.Lane)
 	id := label.Lane()
-	running := len(state.Runs) > 0 && state.Runs[0].Claim != ""
+	run := &Run{}
+	if len(state.Runs) > 0 {
+		run = &state.Runs[0]
+	}
+	running := run.Claim != ""
 	expired := label.Deadline != 0 && label.Deadline <= now && !running
 	return LaneEntry{
 		Label:    label,
@@ -132,6 +138,8 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 		At:       lane.TimeAt(position, now),
 		Ready:    state.ReadyAt(),
 		Rev:      state.SpecRev,
+		FailedOn: run.FailedOn(),
+		Retry:    run.Attempt > 1 && !running,
 		Running:  running,
 		Stray:    id.Line() != lane.LineAt(position) || expired,
 	}

@@ -13,6 +13,16 @@ import (
 // count.
 const maxTakeovers = 3
 
+// Suspect reports whether the run has lost its pod more than once, so that it may be the cause (R49).
+// An attempt whose handler has returned clears the run until it loses another pod.
+func (r *Run) Suspect() bool {
+	n := len(r.PastAttempts)
+	return r.Takeovers > 1 && (n == 0 || r.PastAttempts[n-1].Kind == Lost)
+}
+
+// LastChance reports whether the run is lost if its pod dies again.
+func (r *Run) LastChance() bool { return r.Takeovers >= maxTakeovers }
+
 // takeOver recovers the claimed runs that have been abandoned by their pods.
 func (s *stepper) takeOver() {
 	for i := len(s.state.Runs) - 1; i >= 0; i-- {
@@ -91,7 +101,7 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 	r := &s.state.Runs[i]
 	ranUntil := max(known.At, r.At)
 	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Output: known.Output, Wrote: known.Wrote}
-	withinTakeoverLimit := r.Takeovers < maxTakeovers || known.Uncounted
+	withinTakeoverLimit := !r.LastChance() || known.Uncounted
 	switch {
 	case r.Cancel != "":
 		o.Kind = Cancelled
@@ -103,8 +113,8 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 		s.noHandlerRan(ranUntil, s.env.Now)
 		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
 		return
-	case s.spec.Recover == jobdef.RecoverRerun && r.Takeovers >= maxTakeovers:
-		o.Reason = "its pods died too often"
+	case s.spec.Recover == jobdef.RecoverRerun && r.LastChance():
+		o.Reason = "its pods died too often, so it probably crashes them"
 	}
 	s.end(i, o)
 	s.runEnded(ranUntil)

@@ -151,6 +151,9 @@ func (sc *script) env(pod string, a *args) Env {
 	}
 	if pod != "" {
 		e.Free, e.CanRun = a.number("free", 10), !a.flag("unable")
+		if a.flag("declines") {
+			e.Declines = func(*jobdef.Spec, *Run) bool { return true }
+		}
 		if a.flag("no-slot") {
 			e.Free, e.GroupWait = 0, GroupWait
 		}

@@ -1,0 +1,64 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+)
+
+// Takers returns the pods to which an attempt can be handed over (R46). A nil view has none.
+func (v *View) Takers(queue, handler string) (takers []*Peer) {
+	if v == nil {
+		return nil
+	}
+	for _, peer := range v.Eligible {
+		info := &peer.Status
+		if info.TakesOffers && !v.suspected[peer.ID] && slices.Contains(info.Queues, queue) && info.ListsHandler(handler) {
+			takers = append(takers, peer)
+		}
+	}
+	return takers
+}
+
+// A Handover is an attempt that one pod leaves to another.
+type Handover struct {
+	From     string // the session that leaves the attempt
+	Queue    string
+	Handler  string
+	Spread   string   // handovers with the same value go to the same pod, if pods are equal otherwise
+	FailedOn []string // the sessions on which the run has failed, oldest first
+}
+
+// TakerOf returns the session that should take an attempt, or "" if there is none. It prefers a pod
+// whose handler is not failing, then the pod that has failed the run least recently, and then a pod
+// with a free worker.
+func (v *View) TakerOf(h *Handover) string {
+	takers := slices.DeleteFunc(v.Takers(h.Queue, h.Handler), func(peer *Peer) bool { return peer.ID == h.From })
+	if len(takers) == 0 {
+		return ""
+	}
+	latestFailure := map[string]int{}
+	for i, session := range h.FailedOn {
+		latestFailure[session] = i + 1
+	}
+	spread := keyspace.Hash(h.Spread)
+	return slices.MinFunc(takers, func(a, b *Peer) int {
+		return cmp.Or(
+			falseFirst(a.Status.Fails(h.Handler), b.Status.Fails(h.Handler)),
+			cmp.Compare(latestFailure[a.ID], latestFailure[b.ID]),
+			falseFirst(a.Status.Full, b.Status.Full),
+			cmp.Compare(keyspace.Mix(spread^keyspace.Hash(a.ID)), keyspace.Mix(spread^keyspace.Hash(b.ID))),
+		)
+	}).ID
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}

@@ -1,0 +1,103 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+)
+
+const (
+	// abandonAfter is how long the pod waits for a cancelled handler to return. It then records the
+	// outcome, and the handler counts as stuck (R48).
+	abandonAfter = 5 * time.Second
+
+	// lingerAfter is when heartbeats start to list a cancelled handler, so that the other pods know
+	// of it before its run can be retried.
+	lingerAfter = time.Second
+
+	// maxStuckHandlers is the number of stuck handlers at which a job gets no further attempt. It lets
+	// a job continue after a single hang.
+	maxStuckHandlers = 2
+
+	cancelledCheckInterval = 100 * time.Millisecond
+)
+
+// checkCancelledHandlers abandons the handlers that have ignored their cancellation for abandonAfter,
+// and counts those that have not returned.
+func (pod *Pod) checkCancelledHandlers(now clock.Reading) {
+	runs := &pod.runs
+	if len(runs.cancelled) == 0 || now.Mono-runs.cancelledChecked < cancelledCheckInterval {
+		return
+	}
+	runs.cancelledChecked = now.Mono
+
+	var stuck fleet.Stuck
+	var kept, newlyStuck []*heldRun
+	for _, held := range runs.cancelled {
+		held.mu.Lock()
+		returned := held.done
+		abandons := !returned && !held.abandoned && now.Mono-held.cancelledAt >= abandonAfter
+		held.abandoned = held.abandoned || abandons
+		held.mu.Unlock()
+		if returned {
+			continue
+		}
+		kept = append(kept, held)
+		held.countIn(&stuck, now.Mono)
+		if abandons {
+			newlyStuck = append(newlyStuck, held)
+		}
+	}
+	runs.cancelled = kept
+	runs.stuck.Store(&stuck)
+
+	for _, held := range newlyStuck {
+		c := held.completion(&Failure{Text: context.Cause(held.ctx).Error()}, now.Store)
+		c.Started = held.started
+		pod.queueCompletion(held, c.event(), now)
+	}
+	pod.reportStuck(newlyStuck, now)
+}
+
+// countIn adds a cancelled handler that has not returned to the counts.
+func (held *heldRun) countIn(stuck *fleet.Stuck, now time.Duration) {
+	if now-held.cancelledAt >= lingerAfter {
+		stuck.AddJob(held.spec.ID)
+	}
+	if !held.abandoned {
+		return
+	}
+	stuck.Handlers++
+	if queue := held.spec.QueueName(); held.spec.IsTask() {
+		stuck.Tasks = lazymap.Set(stuck.Tasks, queue, stuck.Tasks[queue]+1)
+	}
+}
+
+// waitsForStuckHandlers reports whether a job already holds as many workers with stuck handlers as it
+// may. The runs of an every-pod job count only on their own pod. Any goroutine may call it.
+func (pod *Pod) waitsForStuckHandlers(spec *jobdef.Spec) bool {
+	local := pod.runs.stuck.Load()
+	copies := local.OfJob(spec.ID)
+	if spec.EveryPod == "" {
+		copies += pod.shared.view.Load().StuckElsewhere(spec.ID)
+	}
+	if copies == 0 {
+		return false
+	}
+
+	limit := maxStuckHandlers
+	if spec.Group != "" {
+		limit = min(limit, spec.ConcurrencyLimit())
+	}
+	workers := pod.opts.Concurrency - local.Handlers
+	if queue := spec.QueueName(); spec.WaitsInLane() {
+		queueLimit := cmp.Or(pod.opts.QueueLimits[queue], pod.opts.Concurrency)
+		workers = min(workers-pod.opts.ReservedWorkers, queueLimit-local.Tasks[queue])
+	}
+	return copies >= limit || workers <= 1
+}

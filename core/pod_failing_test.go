@@ -1,0 +1,170 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+var errBrokenPod = errors.New("the disk is full")
+
+// enqueueCopies enqueues n copies of a task for the handler "work", and returns their job IDs.
+func (c *cluster) enqueueCopies(n int, task core.Task) (ids []string) {
+	c.t.Helper()
+	client, prefix := c.client(), task.ID
+	task.Handler = "work"
+	for i := range n {
+		task.ID = fmt.Sprint(prefix, "-", i)
+		_, err := client.Enqueue(c.t.Context(), task)
+		c.must(err)
+		ids = append(ids, "work~"+task.ID)
+	}
+	return ids
+}
+
+// podsOf returns the pod of each handler call of a job.
+func (c *cluster) podsOf(id string) (pods []string) {
+	for _, run := range c.ran(id) {
+		pods = append(pods, run.Pod)
+	}
+	return pods
+}
+
+func TestRetryMovesToAnotherPod(t *testing.T) {
+	failsOnce := func(_ context.Context, run core.Run) error {
+		if run.Attempt == 1 && !strings.Contains(run.Job, "healthy") {
+			return errBrokenPod
+		}
+		return nil
+	}
+	for _, delay := range []time.Duration{time.Millisecond, 4 * time.Second} {
+		withPods(t, 3, failsOnce, func(t *testing.T, c *cluster) {
+			retry := core.Retry{Max: 1, Delay: delay}
+			for i := range 20 {
+				var id string
+				name := fmt.Sprint("n", i)
+				c.enqueueCopies(20, core.Task{ID: "healthy" + name}) // so that no pod counts as failing
+				switch i % 4 {
+				case 0:
+					id = c.enqueueCopies(1, core.Task{ID: name, Retry: retry})[0]
+				case 1, 2:
+					id = c.enqueueCopies(1, core.Task{ID: name, Retry: retry, Group: name, Ordered: i%4 == 2})[0]
+				default:
+					c.put(core.Job{ID: name, Handler: "work", Schedule: core.Manual(), Retry: retry})
+					id = c.runNow(name).Job
+				}
+				time.Sleep(delay + 2500*time.Millisecond)
+				if pods := c.podsOf(id); len(pods) != 2 || pods[0] == pods[1] {
+					t.Errorf("%s with a delay of %v ran on %v, want two different pods", id, delay, pods)
+				}
+			}
+		})
+	}
+}
+
+func TestRetriesContinueIfEveryPodFails(t *testing.T) {
+	for _, pods := range []int{1, 3} {
+		withPods(t, pods, func(context.Context, core.Run) error { return errBrokenPod }, func(t *testing.T, c *cluster) {
+			retry := core.Retry{Max: 3, Delay: 100 * time.Millisecond}
+			c.enqueueCopies(30, core.Task{ID: "plain", Retry: retry})
+			c.enqueueCopies(30, core.Task{ID: "grouped", Retry: retry, Group: "g", GroupLimit: 5})
+			time.Sleep(15 * time.Second)
+			if n := len(c.ran("")); n != 240 {
+				t.Errorf("%d pods made %d attempts, want 240", pods, n)
+			}
+		})
+	}
+}
+
+func TestFailingPodKeepsToItsShare(t *testing.T) { testFailingPodInBacklog(t, 300) }
+
+// The broken pod's share exceeds the number of tasks that a pod can set aside.
+func TestRelease_FailingPodInLargeBacklog(t *testing.T) { testFailingPodInBacklog(t, 36_000) }
+
+func testFailingPodInBacklog(t *testing.T, tasks int) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		for _, name := range []string{"a", "b"} {
+			c.start(core.Options{Name: name, Concurrency: tasks / 60}, func(context.Context, core.Run) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+		}
+		c.start(core.Options{Name: "broken", Concurrency: tasks / 60}, func(context.Context, core.Run) error { return errBrokenPod })
+		time.Sleep(2 * time.Second)
+		c.enqueueCopies(tasks, core.Task{ID: "t", Retry: core.Retry{Max: 4, Delay: 100 * time.Millisecond}})
+		time.Sleep(45 * time.Second) // the healthy workers need 30 s
+
+		calls := map[string]int{}
+		for _, run := range c.ran("") {
+			calls[run.Pod]++
+		}
+		if calls["a"]+calls["b"] != tasks || calls["broken"] > tasks*45/100 {
+			t.Errorf("handler calls for %d tasks: %v; want all on the healthy pods, and about a third on the broken one", tasks, calls)
+		}
+	})
+}
+
+func TestRepairedPodTakesRetriesWhileTheOthersAreBusy(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		c.start(core.Options{Name: "busy", Concurrency: 1}, func(ctx context.Context, _ core.Run) error {
+			<-ctx.Done()
+			return nil
+		})
+		c.enqueueCopies(1, core.Task{ID: "long"})
+		time.Sleep(2 * time.Second)
+		repaired := time.Now().Add(10 * time.Second)
+		c.start(core.Options{Name: "repaired"}, func(context.Context, core.Run) error {
+			if time.Now().Before(repaired) {
+				return errBrokenPod
+			}
+			return nil
+		})
+		ids := c.enqueueCopies(20, core.Task{ID: "t", Retry: core.Retry{Max: 3, Delay: 100 * time.Millisecond}})
+		time.Sleep(25 * time.Second)
+		for _, id := range ids {
+			if runs := c.ran(id); len(runs) == 0 || runs[len(runs)-1].at.Before(repaired) {
+				t.Errorf("%s did not run after the repair; it ran on %v", id, c.podsOf(id))
+			}
+		}
+	})
+}
+
+func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		for _, name := range []string{"a", "b"} {
+			c.start(core.Options{Name: name, Concurrency: 2}, func(context.Context, core.Run) error {
+				time.Sleep(700 * time.Millisecond)
+				return nil
+			})
+		}
+		c.start(core.Options{Name: "broken"}, func(context.Context, core.Run) error { return errBrokenPod })
+		time.Sleep(2 * time.Second)
+		c.enqueueCopies(600, core.Task{ID: "backlog", AtMostOnce: true})
+		const n = 100
+		for i := range n {
+			at := time.Now().Add(3*time.Second + time.Duration(i)*450*time.Millisecond)
+			c.put(core.Job{ID: fmt.Sprint("job", i), Handler: "work", Schedule: core.At(at)})
+		}
+		time.Sleep(55 * time.Second)
+
+		calls := map[string]int{}
+		for i := range n {
+			calls[fmt.Sprint(c.podsOf(fmt.Sprint("job", i)))]++
+		}
+		if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > n*6/10 {
+			t.Errorf("jobs by their pods: %v; want each to run once, and about a third on the broken pod", calls)
+		}
+	})
+}

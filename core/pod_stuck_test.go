@@ -1,0 +1,104 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// hangUntil returns a handler that ignores its context until the given time, for the jobs named "hung".
+func hangUntil(end time.Time) core.Handler {
+	return func(_ context.Context, run core.Run) error {
+		if strings.Contains(run.Job, "hung") {
+			advanceTime(time.Until(end))
+		}
+		return nil
+	}
+}
+
+func TestHungTaskHoldsFewWorkers(t *testing.T) {
+	for name, test := range map[string]struct {
+		pods   int
+		opts   core.Options
+		group  string
+		copies int
+	}{
+		"many workers":     {3, core.Options{Concurrency: 8}, "", 2},
+		"group limit of 1": {2, core.Options{Concurrency: 2}, "g", 1},
+		"last worker":      {1, core.Options{Concurrency: 2}, "", 1},
+		"queue limit":      {1, core.Options{QueueLimits: map[string]int{core.DefaultQueue: 2}}, "", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				defer c.stopAll()
+				end := time.Now().Add(40 * time.Second)
+				for i := range test.pods {
+					test.opts.Name = fmt.Sprint("pod-", i)
+					c.start(test.opts, hangUntil(end))
+				}
+				hung := c.enqueueCopies(1, core.Task{ID: "hung", Group: test.group, Timeout: time.Second, Retry: core.Retry{Delay: time.Millisecond}})[0]
+				time.Sleep(35 * time.Second)
+				c.enqueueCopies(20, core.Task{ID: "healthy", Group: test.group})
+				time.Sleep(3 * time.Second)
+				if copies, all := len(c.ran(hung)), len(c.ran("")); copies != test.copies || all != copies+20 {
+					t.Errorf("%d copies hang and %d healthy tasks ran, want %d and 20", copies, all-copies, test.copies)
+				}
+				c.expectStuck(test.copies)
+				namesThePlace := func(e core.Event) bool {
+					return e.Trigger.Job == hung && strings.Contains(e.Err.Error(), "hangUntil") && strings.Contains(e.Err.Error(), "pod_stuck_test.go:")
+				}
+				if c.count(core.EventStuck) != test.copies || !c.saw(core.EventStuck, namesThePlace) {
+					t.Errorf("%d events about stuck handlers, want %d with a stack trace", c.count(core.EventStuck), test.copies)
+				}
+
+				time.Sleep(10 * time.Second)
+				if n := c.job(hung).Counts; n.Succeeded != 1 {
+					t.Errorf("after the handlers have returned: %+v", n)
+				}
+				c.expectStuck(0)
+			})
+		})
+	}
+}
+
+func (c *cluster) expectStuck(want int) {
+	c.t.Helper()
+	queues, err := c.client().Queues(c.t.Context())
+	c.must(err)
+	pods, err := c.client().Pods(c.t.Context())
+	c.must(err)
+	onPods := 0
+	for _, p := range pods {
+		onPods += p.Stuck
+	}
+	if queues[0].Stuck != want || onPods != want {
+		c.t.Errorf("the queue counts %d stuck handlers and the pods %d, want %d", queues[0].Stuck, onPods, want)
+	}
+}
+
+func TestHungJobHoldsFewWorkers(t *testing.T) {
+	for everyPod, copies := range map[string]int{"": 2, core.AllPods: 4} {
+		bubble.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			defer c.stopAll()
+			for _, name := range []string{"a", "b"} {
+				c.start(core.Options{Name: name}, hangUntil(time.Now().Add(41*time.Second)))
+			}
+			c.put(core.Job{ID: "hung", Handler: "work", Schedule: core.Every(2 * time.Second), Timeout: time.Second, EveryPod: everyPod})
+			time.Sleep(40 * time.Second)
+			if n := len(c.ran("hung")); n != copies {
+				t.Errorf("every_pod %q: %d copies hang, want %d", everyPod, n, copies)
+			}
+			time.Sleep(10 * time.Second)
+			if n := c.job("hung").Counts; n.Succeeded == 0 {
+				t.Errorf("every_pod %q, after the handlers have returned: %+v", everyPod, n)
+			}
+		})
+	}
+}

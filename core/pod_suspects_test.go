@@ -1,0 +1,106 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// runUntilCrash starts a pod on which the jobs named "poison" crash the process after a second, and
+// the others take the given time. It returns after the crash, or kills the pod after limit.
+func (c *cluster) runUntilCrash(healthy, limit time.Duration) {
+	store := c.store.Connect()
+	process, crash := context.WithTimeout(c.t.Context(), limit)
+	defer crash()
+	c.startWith(store, core.Options{SessionTTL: 3 * time.Second}, func(ctx context.Context, run core.Run) error {
+		if strings.Contains(run.Job, "poison") {
+			time.AfterFunc(time.Second, crash)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(healthy):
+			return nil
+		}
+	})
+	<-process.Done()
+	c.must(store.Close())
+}
+
+func TestOnlyTheRunThatCrashesPodsIsLost(t *testing.T) {
+	for name, task := range map[string]*core.Task{"task": {}, "ordered task": {Group: "p", Ordered: true}, "job": nil} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				defer c.stopAll()
+				rerun := func(id string) string {
+					c.put(core.Job{ID: id, Handler: "work", Schedule: core.Manual(), Recover: core.RecoverRerun})
+					return c.runNow(id).Job
+				}
+				healthy := append(c.enqueueCopies(3, core.Task{ID: "plain"}), rerun("job"))
+				healthy = append(healthy, c.enqueueCopies(2, core.Task{ID: "grouped", Group: "g", GroupLimit: 2})...)
+				healthy = append(healthy, c.enqueueCopies(2, core.Task{ID: "ordered", Group: "o", Ordered: true})...)
+				poison := "poison"
+				if task == nil {
+					rerun(poison)
+				} else {
+					task.ID = poison
+					poison = c.enqueueCopies(1, *task)[0]
+				}
+				for range 5 {
+					c.runUntilCrash(4*time.Second, time.Minute)
+				}
+
+				for _, id := range healthy {
+					if n := c.job(id).Counts; n.Succeeded != 1 {
+						t.Errorf("%s after %d attempts: %+v", id, len(c.ran(id)), n)
+					}
+				}
+				if o := c.job(poison).Recent; len(o) != 1 || o[0].Kind != core.Lost || !strings.Contains(o[0].Reason, "probably crashes them") {
+					t.Errorf("the outcomes of the culprit: %+v", o)
+				}
+				if !c.saw(core.EventSuspect, func(e core.Event) bool { return e.Trigger.Job == poison }) {
+					t.Error("no event names the culprit")
+				}
+			})
+		})
+	}
+}
+
+func TestStreamOfCrashingTasksSparesAHealthyOne(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		healthy := c.enqueueCopies(1, core.Task{ID: "healthy"})[0]
+		for i := range 5 {
+			c.enqueueCopies(1, core.Task{ID: fmt.Sprint("poison", i), At: time.Now().Add(12 * time.Second), AtMostOnce: true})
+			c.runUntilCrash(20*time.Second, time.Minute)
+		}
+		if n := c.job(healthy).Counts; n.Succeeded != 1 || len(c.ran(healthy)) != 4 {
+			t.Errorf("after %d attempts: %+v; want the fourth to succeed", len(c.ran(healthy)), n)
+		}
+	})
+}
+
+func TestLongRunsAfterOrdinaryCrashes(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		c.enqueueCopies(10, core.Task{ID: "long"})
+		c.runUntilCrash(time.Hour, 2*time.Second)
+		c.runUntilCrash(time.Hour, 6*time.Second)
+		if n := len(c.ran("")); n != 20 {
+			t.Fatalf("%d attempts after one crash, want all 10 tasks to run again at once", n)
+		}
+		c.enqueueCopies(5, core.Task{ID: "new", At: time.Now().Add(10 * time.Second)})
+		c.runUntilCrash(time.Hour, 90*time.Second)
+		if n := len(c.ran("")) - 20; n != 7 {
+			t.Errorf("%d attempts after the second crash, want the 5 new tasks and one suspect a minute", n)
+		}
+	})
+}
