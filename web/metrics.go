@@ -55,7 +55,7 @@ type Metrics struct {
 	delay    prometheus.Histogram
 	dispatch prometheus.Histogram
 
-	jobs, pods, running, slots, up, success, failing, failures, failedTasks, overdueTasks, censusAge *prometheus.Desc
+	jobs, pods, running, stuck, slots, up, success, failing, failures, failedTasks, overdueTasks, censusAge *prometheus.Desc
 
 	storeUsed, storeLimit, storeLow *prometheus.Desc
 
@@ -99,6 +99,7 @@ func NewMetrics() *Metrics {
 		jobs:     desc("jobs", "Number of jobs in the cluster, by state. Aggregate across pods with max.", "state"),
 		pods:     desc("pods", "Number of pods in the cluster, by state. Aggregate across pods with max.", "state"),
 		running:  desc("running", "Number of handlers currently running in the cluster. Aggregate across pods with max."),
+		stuck:    desc("stuck_handlers", "Number of handlers in the cluster that ignore their cancellation. Aggregate across pods with max."),
 		slots:    desc("slots", "Maximum number of handlers that the cluster can run concurrently. Aggregate across pods with max."),
 		up:       desc("store_up", "Whether the store is responding (1) or not (0)."),
 		success:  desc("job_last_success_timestamp_seconds", "Unix time of the job's last successful run.", "belfry_job"),
@@ -181,7 +182,7 @@ func (m *Metrics) Describe(c chan<- *prometheus.Desc) {
 		v.Describe(c)
 	}
 	for _, d := range []*prometheus.Desc{
-		m.jobs, m.pods, m.running, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge,
+		m.jobs, m.pods, m.running, m.stuck, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge,
 		m.storeUsed, m.storeLimit, m.storeLow, m.archiveFailing,
 	} {
 		c <- d
@@ -245,10 +246,13 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 }
 
 func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
-	jobs, pods, running, slots := x.states(), map[string]int{}, 0, 0
+	jobs, pods := x.states(), map[string]int{}
+	var running, stuck, slots int
 	for _, p := range podResponses(x) {
 		if pods[p.State]++; p.State != podSilent {
-			running, slots = running+p.Running, slots+p.Slots
+			running += p.Running
+			stuck += p.Stuck
+			slots += p.Slots
 		}
 	}
 	for _, state := range explain.JobStates() {
@@ -258,6 +262,7 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 		sendGauge(c, m.pods, float64(pods[state]), state)
 	}
 	sendGauge(c, m.running, float64(running))
+	sendGauge(c, m.stuck, float64(stuck))
 	sendGauge(c, m.slots, float64(slots))
 	sendGauge(c, m.failedTasks, float64(x.failedTasks))
 	sendGauge(c, m.overdueTasks, float64(x.overdueTaskCount()))

@@ -24,6 +24,7 @@ type podResponse struct {
 	Handlers []string          `json:"handlers"`
 	Labels   map[string]string `json:"labels,omitempty"`
 	Running  int               `json:"running"`
+	Stuck    int               `json:"stuck,omitempty"` // handlers that ignore their cancellation
 	Slots    int               `json:"slots"`
 	State    string            `json:"state"`             // one of podStates
 	Heard    time.Time         `json:"heard,omitzero"`    // time of the last heartbeat; set only for a silent pod
@@ -44,7 +45,7 @@ func podResponses(x *snapshot) []podResponse {
 		p := &x.pods[i]
 		state, _, _ := strings.Cut(explain.PodState(p, x.now), " for")
 		a := podResponse{
-			Name: p.Name, Session: p.Session, Version: p.Version, Started: p.Started,
+			Name: p.Name, Session: p.Session, Version: p.Version, Started: p.Started, Stuck: p.Stuck,
 			Queues: orEmpty(p.Queues), Handlers: orEmpty(p.Handlers), Labels: p.Labels, Running: p.Running, Slots: p.Slots, State: strings.ReplaceAll(state, " ", "-"),
 		}
 		if a.State == podSilent {

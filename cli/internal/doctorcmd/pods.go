@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -20,6 +21,10 @@ func (d *diagnosis) checkPods(pods []core.Pod) {
 				problem += ", so it claims no runs: the backend has no clock, and the pods rely on their own clocks"
 			}
 			d.add(severe, name, problem, "synchronize the clock of the pod's machine with NTP")
+		}
+		if p.Stuck > 0 {
+			d.add(notice, name, "stuck handlers ignore their cancellation and hold "+output.Plural(p.Stuck, "worker")+", so their jobs may be waiting",
+				"search the pod's log for event=stuck, which has the job and the stack trace, and then restart the pod")
 		}
 		switch state := explain.PodState(p, d.Time); state {
 		case "serving":

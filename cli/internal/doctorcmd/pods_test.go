@@ -14,7 +14,7 @@ import (
 func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	pod := core.Pod{Name: "p", Session: "s", Queues: []string{"default"}, Handlers: []string{"work"}, Running: 4, Slots: 4, Beat: now}
+	pod := core.Pod{Name: "p", Session: "s", Queues: []string{"default"}, Handlers: []string{"work"}, Running: 4, Stuck: 2, Slots: 4, Beat: now}
 	late := core.JobStatus{Job: core.Job{ID: "late", Handler: "work"}, Next: now.Add(-time.Minute)}
 	busy := core.JobStatus{Job: core.Job{ID: "busy", Handler: "work"}, Next: now.Add(-time.Minute), Pending: []core.RunStatus{{}}}
 	if by := overdue(&late, now); by != time.Minute {
@@ -32,7 +32,7 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 	d.reportOverdue(map[string]time.Duration{"late": time.Minute, "later": time.Hour})
 	var text strings.Builder
 	d.table(&text)
-	for _, want := range []string{"it is full: all 4 workers are busy", "it has been silent for 1h0m0s: it has crashed", "it is draining", "2 jobs are overdue although suitable pods are running: later for 1h0m0s, late for 1m0s"} {
+	for _, want := range []string{"ignore their cancellation and hold 2 workers", "it is full: all 4 workers are busy", "it has been silent for 1h0m0s: it has crashed", "it is draining", "2 jobs are overdue although suitable pods are running: later for 1h0m0s, late for 1m0s"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, text.String())
 		}

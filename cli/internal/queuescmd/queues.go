@@ -97,6 +97,11 @@ func notes(q *explain.QueueReport) (lines []string) {
 			"  do: "+output.Cell(p.Remedy))
 	}
 	name := output.Cell(q.Name)
+	if q.Stuck > 0 {
+		lines = append(lines,
+			fmt.Sprintf("problem: tasks of the queue %s ignore their cancellation and still hold %s", name, output.Plural(q.Stuck, "worker")),
+			"  do: run belfry doctor, which names the pods")
+	}
 	if q.Held {
 		lines = append(lines, "note: a maintenance hold covers the queue "+name+"; see belfry maintenance status")
 	}
