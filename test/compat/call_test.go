@@ -46,7 +46,7 @@ func call(t *testing.T, bin, dir, backend, line string) result {
 }
 
 // clientCommands manage jobs, either directly in a store or through a server's HTTP API.
-var clientCommands = []string{"job", "task", "runs", "why", "pods", "locks", "calendar", "doctor", "audit", "token", "maintenance"}
+var clientCommands = []string{"job", "task", "runs", "why", "pods", "locks", "calendar", "doctor", "audit", "token", "maintenance", "queues", "archive"}
 
 // withoutTimeout adds a --wait flag that a busy machine does not exceed, if the command has that flag.
 func withoutTimeout(args []string) []string {

@@ -71,6 +71,14 @@ const operationRequests = `201 POST /tasks {"handler":"log","id":"a","queue":"no
 204 DELETE /pods/pod/cordon
 `
 
+// laneRequests use the routes that version 0.4.0 added.
+const laneRequests = `200 POST /task-batches {"tasks":[{"handler":"log","id":"b","queue":"none","group":"g","ordered":true},{"id":"c"}]}
+200 GET /tasks?state=waiting
+200 POST /task-changes {"action":"cancel","queue":"none"}
+404 GET /tasks/log,nobody/outcome
+200 GET /me
+`
+
 // testHTTP returns a check that compares the OpenAPI description, the metrics and the responses to
 // the requests in script.
 func testHTTP(script string) check {

@@ -137,6 +137,19 @@ migrate --abandon
 migrate
 `
 
+// laneLines lists commands that use the features added in version 0.4.0.
+const laneLines = `task enqueue log --id first --queue none --group hooks --ordered --discard --deadline +1h -o json
+task enqueue log --id soon --queue none --debounce 1h -o json
+task enqueue log --id soon --queue none --debounce 1h -o json
+task enqueue log --ordered
+task list --state scheduled --queue none -o json
+task wait log~nobody
+queues -o json
+task cancel --queue none --dry-run -o json
+task delete log~soon -o json
+archive list -o json
+`
+
 // A client runs the lines of a script on a store of its own.
 type client struct {
 	name     string

@@ -53,7 +53,7 @@ func checksFor(commit string) map[string]check {
 		"outputs":         testOutputs(commandLines),
 		"stored":          storeCheck(testStored).on(commit, 1, backends...),
 		"progress":        testProgress,
-		"unknown-timing":  testUnknownTiming,
+		"unknown-feature": testUnknownFeature,
 		"mixed-fleet":     storeCheck(testFleet).on(commit, fleetPods, backends...),
 		"rolling-upgrade": storeCheck(testUpgrade).on(commit, upgradePods, "redis", "raft"),
 	}
@@ -82,18 +82,14 @@ func checksFor(commit string) map[string]check {
 			"remote-values":       testRemoteValues,
 			"stored-operations":   storeCheck(testStoredOperations).on(commit, 1, backends...),
 			"mixed-operations":    testMixedOperations,
-			"backlog":             testBacklog,
 			"backup":              testBackup,
 			"resumed-migration":   testResumedMigration,
 			"abandoned-migration": testAbandonedMigration,
 			"archive":             testArchive,
-			"archive-mixed":       testMixedArchive,
 			"archived-audit":      testArchivedAudit(commit),
 			"declarations":        testDeclarations,
 			"split-notifications": testSplitNotifications,
 			"failure-streak":      testFailureStreak,
-			"remote-timing":       testRemoteTiming,
-			"mixed-join":          testMixedJoin,
 		})
 	} else {
 		maps.Copy(checks, map[string]check{
@@ -102,7 +98,37 @@ func checksFor(commit string) map[string]check {
 			"unknown-migration":   testUnknownMigration,
 		})
 	}
+	maps.Copy(checks, laneChecksFor(commit, backends))
 	return checks
+}
+
+// laneChecksFor returns the checks that depend on whether a release has the features of version 0.4.0.
+func laneChecksFor(commit string, backends []string) map[string]check {
+	const lines = commandLines + featureLines + operationLines + laneLines
+	switch {
+	case since(commit, proctest.FourthRelease):
+		return map[string]check{
+			"outputs":               testOutputs(lines),
+			"remote-outputs":        testRemoteOutputs(lines),
+			"http":                  testHTTP(requests + operationRequests + laneRequests),
+			"stored-lanes":          storeCheck(testStoredLanes).on(commit, 1, backends...),
+			"downgraded-lanes":      testDowngradedLanes,
+			"mixed-lanes":           testMixedLanes,
+			"repeated-put":          testRepeatedPut,
+			"archive-segments":      testSegments,
+			"unknown-feature-lanes": testUnknownFeatureInLanes,
+			"unlisted-feature":      testUnlistedFeature,
+		}
+	case commit == proctest.ThirdRelease:
+		return map[string]check{
+			"unknown-timing": testUnknownTiming,
+			"remote-timing":  testRemoteTiming,
+			"backlog":        testBacklog,
+			"mixed-join":     testMixedJoin,
+			"archive-mixed":  testMixedArchive,
+		}
+	}
+	return map[string]check{"unknown-timing": testUnknownTiming}
 }
 
 // since reports whether commit is the release first or a later release.

@@ -2,7 +2,6 @@ package compat_test
 
 import (
 	"encoding/json"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -82,7 +81,7 @@ func (x *scenario) expectExportRejected(released, current string) {
 func testUnknownTiming(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	x.putTimingJobs()
-	before := x.versions(timingJobs)
+	expectUnmodified := x.watch(timingJobs...)
 
 	// The plain job is due after the others, so its runs show that the pod has read them all.
 	startServing(t, released, x.s, "old")
@@ -90,9 +89,7 @@ func testUnknownTiming(t *testing.T, released, current string) {
 	want := map[string]int{"plain": 4}
 	x.expect(want)
 	x.expectExportRejected(released, current)
-	if after := x.versions(timingJobs); !maps.Equal(before, after) {
-		t.Errorf("the release has modified the jobs: their versions were %v, and are %v", before, after)
-	}
+	expectUnmodified()
 	x.expectInTable(released, "plain", "union", "poll", "report")
 	x.expectListed(released, timingJobs...)
 
