@@ -61,6 +61,7 @@
 //   - Control access: [Scheduler.CreateToken], [Scheduler.RevokeToken], [Scheduler.Tokens],
 //     [Scheduler.Authenticate], [Scheduler.AccessOf], [Scheduler.CheckVisible].
 //   - Audit changes: [Scheduler.Audit], [Scheduler.Rollback], [Scheduler.ArchiveAudit].
+//   - Publish the faults of your program: [Scheduler.ReportProblems].
 //   - Connect an archive: [Scheduler.ReportArchive], [Scheduler.ChangeArchive], [Scheduler.VisibleOutcomes].
 //   - Back up and migrate: [Scheduler.Dump], [Scheduler.Load], [Scheduler.MigrateTo],
 //     [Scheduler.Migration], [Scheduler.AbandonMigration].

@@ -78,6 +78,7 @@ func (h *podHost) Describe(info *fleet.Info) {
 	info.ArchivesAudit = h.scheduler.archiveAudit != nil
 	info.Archive = h.scheduler.describeArchive()
 	info.ArchiveFormat = archiveFormat
+	info.Problems = h.scheduler.describeProblems()
 	info.Sets = h.scheduler.sets.hashes()
 }
 

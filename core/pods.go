@@ -144,6 +144,8 @@ type Pod struct {
 
 	Features []string `json:"features,omitempty"` // the features of definitions that the pod supports, beyond those of version 0.4.0
 
+	Problems []string `json:"problems,omitempty"` // see [Scheduler.ReportProblems]
+
 	HandlersTruncated bool `json:"-"` // the pod has more handlers than fit in a heartbeat
 }
 
@@ -200,6 +202,7 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			Cordoned:          info.Cordoned,
 			Outdated:          !info.Migrates,
 			Archive:           publicArchiveStatus(info.Archive),
+			Problems:          info.Problems,
 			ArchiveFormat:     archiveFormatOf(info),
 			HandlersTruncated: info.Truncated,
 		})

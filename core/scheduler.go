@@ -35,6 +35,7 @@ type Scheduler struct {
 	lastAudit     atomic.Int64 // time of the latest audit entry
 	archiveAudit  func(context.Context, []AuditEntry) error
 	archiveStatus atomic.Pointer[func() ArchiveStatus]
+	problems      atomic.Pointer[func() []string]
 	queues        taskQueues
 	enqueued      enqueueClock
 	debounced     debounceQueue

@@ -14,18 +14,31 @@ import (
 const minTokenLength = 16
 
 func readToken(env *cmdutil.Env, c *cli.Context, flag, variable string) (string, error) {
-	token, _ := env.LookupEnv(variable)
-	where := variable
-	if name := c.String(flag); name != "" {
-		data, err := env.ReadInput(name, 4096)
-		if err != nil {
-			return "", cmdutil.Usagef("--%s: %w", flag, err)
-		}
-		token, where = string(data), "--"+flag
-		if strings.TrimSpace(token) == "" {
-			return "", cmdutil.Usagef("--%s: %s is empty; generate a token with: openssl rand -hex 32", flag, cmdutil.DisplayName(name))
-		}
+	name := c.String(flag)
+	if name == "" {
+		token, _ := env.LookupEnv(variable)
+		return checkToken(token, variable)
 	}
+	token, err := readTokenFile(env, flag, name)
+	if err != nil {
+		return "", &FileError{err}
+	}
+	return token, nil
+}
+
+func readTokenFile(env *cmdutil.Env, flag, name string) (string, error) {
+	data, err := env.ReadInput(name, 4096)
+	if err != nil {
+		return "", cmdutil.Usagef("--%s: %w", flag, err)
+	}
+	if strings.TrimSpace(string(data)) == "" {
+		return "", cmdutil.Usagef("--%s: %s is empty; generate a token with: openssl rand -hex 32", flag, cmdutil.DisplayName(name))
+	}
+	return checkToken(string(data), "--"+flag)
+}
+
+// checkToken trims a token from the named flag or variable, and rejects a short one.
+func checkToken(token, where string) (string, error) {
 	token = strings.TrimSpace(token)
 	if token != "" && len(token) < minTokenLength {
 		return "", cmdutil.Usagef("%s: the token is too short; generate one with: openssl rand -hex 32", where)

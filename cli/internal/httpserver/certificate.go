@@ -32,7 +32,7 @@ func loadCertificate(certFile, keyFile string) (*certificate, error) {
 	}
 	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {
-		return nil, cmdutil.Usagef("--%s, --%s: %w; use a certificate and its private key in PEM format", flagCert, flagKey, err)
+		return nil, &FileError{cmdutil.Usagef("--%s, --%s: %w; use a certificate and its private key in PEM format", flagCert, flagKey, err)}
 	}
 	return &certificate{certFile: certFile, keyFile: keyFile, current: &pair, read: time.Now()}, nil
 }

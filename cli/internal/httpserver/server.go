@@ -33,6 +33,12 @@ type Server struct {
 	lastStreamEnd atomic.Int64 // Unix time at which a stream last closed; 0 if none has
 }
 
+// A FileError is an error of [Listen] that concerns a token or certificate file rather than the flags.
+type FileError struct{ error }
+
+// Unwrap returns the cause.
+func (e *FileError) Unwrap() error { return e.error }
+
 // Listen validates the --http flags and opens the listener, so that errors are reported before the
 // command starts any work. It returns nil if --http is empty.
 func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {

@@ -57,7 +57,7 @@ func podFlags() []cli.Flag {
 	}
 }
 
-// newPodPlan parses and validates the flags.
+// newPodPlan parses and validates the flags. It leaves the errors of files to checkFiles.
 func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 	log, err := env.NewLogger(c.String("log-level"), c.String("log-format"))
 	if err != nil {
@@ -91,10 +91,15 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 	if err := plan.restrictExec(c); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(plan.readFile(env, c), plan.readNotify(env, c), plan.openArchive(env, c)); err != nil {
+	plan.problems.set(problemJobsFile, plan.readFile(env, c))
+	if err := errors.Join(plan.readNotify(env, c), plan.openArchive(env, c)); err != nil {
 		return nil, err
 	}
 	plan.web, err = httpserver.Listen(env, c) // last, so that no error path leaks the listener
+	if cmdutil.IsType[*httpserver.FileError](err) {
+		plan.problems.set(problemHTTP, err)
+		return plan, nil
+	}
 	return plan, err
 }
 
@@ -110,22 +115,22 @@ func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
 	}
 	plan.strict = c.Bool("strict")
 	plan.file, err = plan.readJobs(env, c.String("jobs-file"))
-	if err != nil {
-		return err
-	}
-	if len(plan.file.Jobs) == 0 {
-		return cmdutil.Usagef("--jobs-file: there are no jobs in %s", c.String("jobs-file"))
-	}
-	return nil
+	return err
 }
 
-// readJobs reads a job file. With --strict, it also checks the payloads.
+// readJobs reads a job file, which must not be empty. With --strict, it also checks the payloads.
 func (plan *podPlan) readJobs(env *cmdutil.Env, name string) (*jobsync.File, error) {
 	file, err := jobsync.Read(env, name)
 	if err == nil && plan.strict {
 		err = file.CheckPayloads()
 	}
-	return file, err
+	if err != nil {
+		return nil, err
+	}
+	if len(file.Jobs) == 0 {
+		return nil, cmdutil.Usagef("--jobs-file: there are no jobs in %s; add one, or use belfry job delete to delete the last job", name)
+	}
+	return file, nil
 }
 
 func (plan *podPlan) check(c *cli.Context) error {

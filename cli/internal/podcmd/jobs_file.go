@@ -52,13 +52,23 @@ func withGrace(ctx context.Context) context.Context {
 
 // declareFile declares the jobs of --jobs-file at startup.
 func (plan *podPlan) declareFile(ctx context.Context, s *core.Scheduler) error {
-	if plan.set == "" {
-		ctx, progressed, end := cmdutil.IdleTimeout(ctx, plan.wait)
-		if err := end(plan.chooseSet(ctx, s, progressed)); err != nil {
-			return fmt.Errorf("store the jobs: %w", err)
-		}
+	if err := plan.ensureSet(ctx, s, plan.file); err != nil {
+		return err
 	}
 	return plan.sync(ctx, s, plan.file, plan.syncOptions(plan.file))
+}
+
+// ensureSet chooses the set if file is the pod's first valid job file.
+func (plan *podPlan) ensureSet(ctx context.Context, s *core.Scheduler, file *jobsync.File) error {
+	if plan.set != "" {
+		return nil
+	}
+	plan.file = file
+	ctx, progressed, end := cmdutil.IdleTimeout(ctx, plan.wait)
+	if err := end(plan.chooseSet(ctx, s, progressed)); err != nil {
+		return fmt.Errorf("store the jobs: %w", err)
+	}
+	return nil
 }
 
 // chooseSet chooses the name under which the jobs are declared, which is normally the file's
@@ -94,7 +104,12 @@ func (plan *podPlan) chooseSet(ctx context.Context, s *core.Scheduler, progresse
 
 func (plan *podPlan) syncOptions(file *jobsync.File) *core.SyncOptions {
 	o := &core.SyncOptions{KeepRemoved: !plan.prune, Paused: file.Paused, Progress: file.Progress, Calendars: file.Calendars, Timeout: max(plan.wait, 0)}
-	o.Report = func(r core.SyncResult, err error) { plan.logSync(file, o, &r, err) }
+	o.Report = func(r core.SyncResult, err error) {
+		if err == nil || r.Jobs != nil {
+			plan.problems.set(problemImport, nil)
+		}
+		plan.logSync(file, o, &r, err)
+	}
 	return o
 }
 
@@ -103,6 +118,7 @@ func (plan *podPlan) syncOptions(file *jobsync.File) *core.SyncOptions {
 func (plan *podPlan) sync(ctx context.Context, s *core.Scheduler, file *jobsync.File, o *core.SyncOptions) error {
 	log := plan.options.Logger
 	if r, err := s.Sync(ctx, plan.set, file.Jobs, o); err != nil && r.Jobs == nil {
+		plan.problems.set(problemImport, err)
 		return fmt.Errorf("store the jobs: %w", err)
 	}
 	file.LogInvalidPayloads(log)
@@ -187,6 +203,11 @@ func (plan *podPlan) importJobsWithRetry(ctx context.Context, s *core.Scheduler)
 		last, err := plan.importJobs(ctx, s)
 		if errors.Is(err, core.ErrMigrated) { // the pod may be needed to move the jobs back
 			plan.options.Logger.Warn("the jobs file was not imported", slog.Any("error", err))
+			plan.problems.set(problemImport, nil)
+			return last, nil
+		}
+		if plan.survivesImport(ctx, s, err) {
+			plan.options.Logger.Error(problemImport, slog.Any("error", err))
 			return last, nil
 		}
 		if err == nil || errors.Is(err, core.ErrInvalid) || errors.Is(err, core.ErrEpoch) || errors.Is(err, core.ErrFormat) || cmdutil.IsType[*cmdutil.UsageError](err) {

@@ -24,7 +24,8 @@ func (plan *podPlan) readNotify(env *cmdutil.Env, c *cli.Context) (err error) {
 		return cmdutil.Usagef("--%s: to send notifications, this pod must run jobs from the queue %q; add that queue to --queues", notifycmd.FlagFile, core.DefaultQueue)
 	}
 	plan.notify, err = notifycmd.ReadReceivers(env, c)
-	return err
+	plan.problems.set(problemNotify, err)
+	return nil
 }
 
 // registerNotifier registers the handler that sends notifications. An error means that the

@@ -53,7 +53,8 @@ With --leader, the pod imports --jobs-file at startup. Jobs that already match t
 modified, so restarting is safe. Jobs that were removed from the file stay scheduled and are listed
 in the log. --prune deletes them. During a rolling deploy, a pod with an older version of the file
 changes nothing while a pod with a newer version is running. With --reload, the pod also imports the
-file whenever it changes.
+file whenever it changes. An invalid file stops the first start of a cluster. A pod of an existing
+cluster reports the file instead, and runs the stored jobs.
 
 With --for, the pod runs for the given duration plus the --settle time, then drains and exits. If
 --leader is also set, the imported jobs fire only for that duration, starting two seconds after
@@ -86,13 +87,14 @@ type podPlan struct {
 	archive  *archive.Writer    // nil without --archive
 	web      *httpserver.Server // nil without --http
 	notify   *notify.Config     // notification receivers; nil without --notify-file
-	file     *jobsync.File      // jobs to import at startup; nil without --leader
+	file     *jobsync.File      // jobs to import at startup; nil without --leader, or until the file is valid
 	strict   bool               // an invalid payload makes the job file invalid
 	watcher  *fileWatcher       // nil without --reload
 	set      string             // name under which the file's jobs are declared; see chooseSet
 	prune    bool
 	length   time.Duration
 	settle   time.Duration
+	problems problemList
 }
 
 func runPod(env *cmdutil.Env, c *cli.Context) error {
@@ -108,6 +110,9 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	}
 	log := plan.options.Logger
 	defer plan.web.Close()
+	if err := plan.checkFiles(c.Context, env); err != nil {
+		return err
+	}
 	store, err := openStoreWithRetry(c.Context, env, plan.url, plan.wait, log)
 	if err != nil {
 		return err
@@ -127,6 +132,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}
+	s.ReportProblems(plan.problems.texts)
 	registerHandlers(env, s, plan, writer, c.Done())
 	if err := plan.registerNotifier(store, s); err != nil {
 		return errors.Join(err, store.Close())

@@ -86,12 +86,18 @@ func (plan *podPlan) reloadOnChange(ctx context.Context, s *core.Scheduler) {
 		if !versionOf(w.path).equal(version) {
 			continue // the file changed during the read
 		}
-		inPlace := version.sameFile(w.loaded)
-		w.loaded = version
+		plan.problems.set(problemJobsFile, err)
 		if err != nil {
+			w.loaded = version
 			log.Error("cannot reload the jobs file; the previous jobs stay in effect", slog.String("path", w.path), slog.Any("error", err))
 			continue
 		}
+		if err := plan.ensureSet(ctx, s, file); err != nil {
+			log.Warn("cannot import the reloaded jobs file; retrying", slog.String("path", w.path), slog.Any("error", err))
+			continue
+		}
+		inPlace := version.sameFile(w.loaded)
+		w.loaded = version
 		log.Info("reloading the jobs file", slog.String("path", w.path))
 		o := plan.syncOptions(file)
 		o.KeepRemoved = o.KeepRemoved || inPlace // the first half of a file can be valid YAML
@@ -101,15 +107,13 @@ func (plan *podPlan) reloadOnChange(ctx context.Context, s *core.Scheduler) {
 	}
 }
 
-// readAgain reads the job file and checks that it can replace the file that the pod started with.
+// readAgain reads the job file and checks that it can replace the pod's first valid file.
 func (plan *podPlan) readAgain() (*jobsync.File, error) {
 	file, err := plan.readJobs(plan.watcher.env, plan.watcher.path)
 	switch {
 	case err != nil:
 		return nil, err
-	case len(file.Jobs) == 0:
-		return nil, fmt.Errorf("there are no jobs in %s; to delete the last job, use belfry job delete", plan.watcher.path)
-	case file.Name != plan.file.Name:
+	case plan.set != "" && file.Name != plan.file.Name:
 		return nil, fmt.Errorf("the file's name changed from %q to %q; restore the name, or restart the pod", plan.file.Name, file.Name)
 	}
 	return file, nil

@@ -36,11 +36,17 @@ func openStore(ctx context.Context, env *cmdutil.Env, address string) (core.Stor
 	if address != cmdutil.BareRaft {
 		return env.OpenStore(ctx, address)
 	}
-	state, err := stateDir(env)
+	base, err := localRaftDir(env)
 	if err != nil {
 		return nil, err
 	}
-	return openLocalRaft(ctx, env, filepath.Join(state, "belfry", "raft"), backend.LocalRaft())
+	return openLocalRaft(ctx, env, base, backend.LocalRaft())
+}
+
+// localRaftDir returns the parent of the local members' data directories.
+func localRaftDir(env *cmdutil.Env) (string, error) {
+	state, err := stateDir(env)
+	return filepath.Join(state, "belfry", "raft"), err
 }
 
 // openLocalRaft opens the first local member whose directory and address are not in use.

@@ -44,6 +44,7 @@ type Info struct {
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
 	ArchivesAudit     bool                `json:"aa,omitempty"` // see core.Scheduler.ArchiveAudit
+	Problems          []string            `json:"pr,omitempty"` // see core.Scheduler.ReportProblems
 	Archive           *Archive            `json:"arch,omitempty"`
 	ArchiveFormat     int                 `json:"af,omitempty"`  // highest format of archives that the pod reads
 	Former            []string            `json:"was,omitempty"` // the latest sessions that this process has lost
