@@ -32,6 +32,8 @@ func rules() []rule {
 		etcd      = "go.etcd.io/etcd"
 		zap       = "go.uber.org/zap"
 		otel      = "go.opentelemetry.io/otel"
+		otlp      = "go.opentelemetry.io/proto/otlp"
+		protobuf  = "google.golang.org/protobuf"
 		porcupine = "github.com/anishathalye/porcupine"
 		runewidth = "github.com/mattn/go-runewidth"
 		robfig    = "github.com/robfig/cron/v3"
@@ -124,8 +126,8 @@ func rules() []rule {
 
 		// Programs.
 		{
-			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel},
-			tests: []string{"github.com/rogpeppe/go-internal", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf", "google.golang.org/grpc"},
+			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel, otlp, protobuf},
+			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc"},
 		},
 		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
