@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,6 +37,9 @@ func newTaskDefaults(flags core.Task) (*taskDefaults, error) {
 // isOmitted reports whether a member is missing or null. Exports write null for an empty column.
 func isOmitted(value json.RawMessage) bool { return value == nil || string(value) == "null" }
 
+// zeroFraction matches a number such as 3.0, which exports write in an integer column that has nulls.
+var zeroFraction = regexp.MustCompile(`^(-?\d+)\.0+$`)
+
 // merge returns an object with the given members, and the defaults of the omitted members. It merges
 // retry and labels in the same way, because their members have separate flags.
 func merge(defaults, members map[string]json.RawMessage) map[string]any {
@@ -44,6 +48,9 @@ func merge(defaults, members map[string]json.RawMessage) map[string]any {
 		merged[name] = value
 	}
 	for name, value := range members {
+		if name != "payload" {
+			value = zeroFraction.ReplaceAll(value, []byte("$1"))
+		}
 		if !isOmitted(value) {
 			merged[name] = value
 		}
@@ -86,7 +93,7 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 		return task, fmt.Errorf("apply the defaults: %w", err)
 	}
 	if json.Unmarshal(data.Bytes(), &task) != nil {
-		return task, invalidMember(members)
+		return task, invalidMember(membersOf(data.Bytes()))
 	}
 	if isOmitted(members["payload"]) {
 		task.Payload = d.payload

@@ -73,6 +73,7 @@ func TestMalformedTaskFiles(t *testing.T) {
 		"[{},\n":                   "line 2: the array does not end",
 		"{}\n\n{\n\"id\"":          "line 3: invalid JSON",
 		"{}\n\xe9":                 "line 2 is not UTF-8",
+		`{"priority": 3.5}`:        "priority: this field does not accept",
 		`{"retry": 3}`:             "retry: this field does not accept",
 		`{"tries": null}`:          `"tries" is not a field`,
 
@@ -105,6 +106,8 @@ func TestOmittedPartsKeepTheirFlags(t *testing.T) {
 		`{"retry": {"max": 3}}`:      func(t *core.Task) { t.Retry.Max = 3 },
 		`{"labels": {"retry": "b"}}`: func(t *core.Task) { t.Labels["retry"] = "b" },
 		`{"labels": {"team": "b"}}`:  func(t *core.Task) { t.Labels["team"] = "b" },
+		`{"retry": {"max": 3.0}}`:    func(t *core.Task) { t.Retry.Max = 3 },
+		`{"priority": -10.0}`:        func(t *core.Task) { t.Priority = -10 },
 		`{"priority": 0}`:            func(t *core.Task) { t.Priority = 0 },
 		`{"ordered": false}`:         func(t *core.Task) { t.Ordered = false },
 		`{"payload": {"b":null}}`:    func(t *core.Task) { t.Payload = core.JSON(map[string]any{"b": nil}) },
