@@ -124,6 +124,7 @@ linters:
       extra-ignore-sigs:
         - .Err( # context errors are returned unwrapped
         - context.Cause( # same as .Err
+        - os.NewSyscallError( # wraps the error with the name of the call
         - json.Marshal( # called from MarshalJSON methods, whose errors encoding/json already wraps
       ignore-interface-regexps:
         - go-redis/v9\.Pipeliner$ # see the go-redis entry below
@@ -182,7 +183,7 @@ linters:
           - errcheck # examples ignore errors from deferred Close calls
           - sloglint # key-value pairs are more familiar to readers
           - wrapcheck # error wrapping would distract from the example
-      - path: ^(backend/backendtest|backend/raft/internal/testutil|belfrytest|internal|test)/
+      - path: ^(backend/backendtest|backend/raft/internal/testutil|belfrytest|internal/testutil|test)/
         linters:
           - forbidigo # test helpers create root contexts and sleep under synctest
           - gochecknoglobals # tables of test cases are globals

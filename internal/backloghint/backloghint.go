@@ -4,7 +4,7 @@ package backloghint
 
 import "sync/atomic"
 
-var reported atomic.Bool
+var reported atomic.Bool //nolint:gochecknoglobals // describes the process's heap
 
 // Report records that a pod has a backlog. The pod repeats the call while the backlog lasts.
 func Report() { reported.Store(true) }

@@ -8,11 +8,13 @@ import (
 )
 
 // calendarWords maps systemd shorthands and English words to cron expressions.
-var calendarWords = map[string]string{
-	"minutely": "* * * * *", "hourly": "@hourly", "daily": "@daily", "weekly": "0 0 * * MON", "monthly": "@monthly",
-	"quarterly": "0 0 1 */3 *", "semiannually": "0 0 1 */6 *", "yearly": "@yearly", "annually": "@yearly",
-	"minute": "* * * * *", "hour": "@hourly", "day": "@daily", "week": "0 0 * * MON", "month": "@monthly", "year": "@yearly",
-	"midnight": "@daily", "noon": "0 12 * * *",
+func calendarWords() map[string]string {
+	return map[string]string{
+		"minutely": "* * * * *", "hourly": "@hourly", "daily": "@daily", "weekly": "0 0 * * MON", "monthly": "@monthly",
+		"quarterly": "0 0 1 */3 *", "semiannually": "0 0 1 */6 *", "yearly": "@yearly", "annually": "@yearly",
+		"minute": "* * * * *", "hour": "@hourly", "day": "@daily", "week": "0 0 * * MON", "month": "@monthly", "year": "@yearly",
+		"midnight": "@daily", "noon": "0 12 * * *",
+	}
 }
 
 // bareHour matches an hour without minutes, such as "at 9".
@@ -24,8 +26,8 @@ func suggestCalendar(text string) suggestion {
 	const problem = "is not in crontab format"
 	words := strings.Fields(bareHour.ReplaceAllString(strings.ToLower(text), "at $1:00"))
 	words = slices.DeleteFunc(words, func(w string) bool { return w == "every" || w == "each" || w == "on" || w == "at" })
-	if len(words) == 1 && calendarWords[words[0]] != "" {
-		return suggestion{expr: calendarWords[words[0]], problem: problem}
+	if len(words) == 1 && calendarWords()[words[0]] != "" {
+		return suggestion{expr: calendarWords()[words[0]], problem: problem}
 	}
 	second, clock, date, day := "0", "", "* *", "*"
 	for _, word := range words {

@@ -7,6 +7,7 @@ package cron
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -72,7 +73,7 @@ const (
 	fieldDow
 )
 
-var columns = [6]column{
+var columns = [6]column{ //nolint:gochecknoglobals // a constant table that is read for every item
 	fieldSecond: {"second", 0, 59, nil, `a value 0-59, a list "0,30", a range "0-9", a step "*/10", "*" or "H"`},
 	fieldMinute: {"minute", 0, 59, nil, `a value 0-59, a list "0,30", a range "0-9", a step "*/15", "*" or "H"`},
 	fieldHour:   {"hour", 0, 23, nil, `a value 0-23, a list "8,20", a range "9-17", a step "*/2", "*" or "H"`},
@@ -90,14 +91,16 @@ var columns = [6]column{
 }
 
 // descriptors maps each shorthand, such as @daily, to its six-field expression.
-var descriptors = map[string]string{
-	"@yearly":   "0 0 0 1 1 *",
-	"@annually": "0 0 0 1 1 *",
-	"@monthly":  "0 0 0 1 * *",
-	"@weekly":   "0 0 0 * * 0",
-	"@daily":    "0 0 0 * * *",
-	"@midnight": "0 0 0 * * *",
-	"@hourly":   "0 0 * * * *",
+func descriptors() map[string]string {
+	return map[string]string{
+		"@yearly":   "0 0 0 1 1 *",
+		"@annually": "0 0 0 1 1 *",
+		"@monthly":  "0 0 0 1 * *",
+		"@weekly":   "0 0 0 * * 0",
+		"@daily":    "0 0 0 * * *",
+		"@midnight": "0 0 0 * * *",
+		"@hourly":   "0 0 * * * *",
+	}
 }
 
 // Compile compiles a canonical expression. The spread result reports whether the expression
@@ -121,8 +124,12 @@ func Compile(expr string, loc *time.Location, hash Hash) (spec Spec, spread bool
 		spread = spread || hashed
 	}
 	spec.loc = loc
-	spec.second, spec.minute, spec.hour = s[fieldSecond], s[fieldMinute], uint32(s[fieldHour])
-	spec.dom, spec.month, spec.dow = uint32(s[fieldDom]), uint16(s[fieldMonth]), uint8(s[fieldDow])
+	spec.second = s[fieldSecond]
+	spec.minute = s[fieldMinute]
+	spec.hour = uint32(s[fieldHour] & math.MaxUint32)
+	spec.dom = uint32(s[fieldDom] & math.MaxUint32)
+	spec.month = uint16(s[fieldMonth] & math.MaxUint16)
+	spec.dow = uint8(s[fieldDow] & math.MaxUint8)
 	spec.either = !hasStar(fields[fieldDom]) && !hasStar(fields[fieldDow])
 	spec.realTime = hasStar(fields[fieldHour]) || strings.Contains(fields[fieldHour], "/")
 	if _, ok := spec.Next(neverProbe); !ok {
@@ -176,7 +183,7 @@ func split(expr string) ([]string, *timetext.Error) {
 }
 
 func splitDescriptor(expr string) ([]string, *timetext.Error) {
-	if fields, ok := descriptors[expr]; ok {
+	if fields, ok := descriptors()[expr]; ok {
 		return strings.Fields(fields), nil
 	}
 	return nil, &timetext.Error{

@@ -41,11 +41,16 @@ func resolveField(i int, text string, hash Hash) (resolved string, hashed bool, 
 			continue // for example, the H is part of a name such as THU
 		}
 		hashed = true
-		if items[n], bad = resolveItem(i, item, hash(uint64(i*1000+n+1))); bad != nil {
+		if items[n], bad = resolveItem(i, item, hash(uint64(i*1000+n+1))); bad != nil { //nolint:gosec // indexes are not negative
 			return "", false, bad
 		}
 	}
 	return strings.Join(items, ","), hashed, nil
+}
+
+// pick maps a hash to a number below n, which must be positive.
+func pick(hash uint64, n int) int {
+	return int(hash % uint64(n)) //nolint:gosec // the result is below n
 }
 
 func isHash(item string) bool {
@@ -69,14 +74,14 @@ func resolveItem(i int, item string, hash uint64) (string, *timetext.Error) {
 		size += columns[i].size()
 	}
 	if step == 0 {
-		return strconv.Itoa(columns[i].wrap(low + int(hash%uint64(size)))), nil
+		return strconv.Itoa(columns[i].wrap(low + pick(hash, size))), nil
 	}
 	if step > size {
 		return "", &timetext.Error{
 			Problem: fmt.Sprintf("%q: the step is longer than the range %d-%d", timetext.Clip(item), low, high), Remedy: "use H without a step",
 		}
 	}
-	first := columns[i].wrap(low + int(hash%uint64(step)))
+	first := columns[i].wrap(low + pick(hash, step))
 	return fmt.Sprintf("%d-%d/%d", first, high, step), nil
 }
 

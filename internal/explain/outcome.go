@@ -162,7 +162,7 @@ func (f *Facts) explainAbsence(e *Explanation) {
 func (f *Facts) historyCovers() bool {
 	var fires uint64
 	for i := range f.job.Recent {
-		fires += uint64(f.job.Recent[i].Count)
+		fires += uint64(max(f.job.Recent[i].Count, 0))
 	}
 	if fires == f.job.Counts.Fires-f.job.Counts.Pending {
 		return true

@@ -1,6 +1,9 @@
 package fastjson
 
-import "strconv"
+import (
+	"math"
+	"strconv"
+)
 
 // digits reads an unsigned decimal integer.
 func (d *Decoder) digits() uint64 {
@@ -47,7 +50,12 @@ func (d *Decoder) Uint(limit uint64) uint64 {
 }
 
 // Int reads an integer between 0 and limit.
-func (d *Decoder) Int(limit int) int { return int(d.Uint(uint64(limit))) }
+func (d *Decoder) Int(limit int) int { return int(d.natural(int64(limit))) }
+
+// natural reads an integer between 0 and limit.
+func (d *Decoder) natural(limit int64) int64 {
+	return int64(d.Uint(uint64(max(limit, 0)))) //nolint:gosec // the result is at most limit
+}
 
 // checkWhole records an error if a fraction or an exponent follows.
 func (d *Decoder) checkWhole() {
@@ -64,12 +72,12 @@ func (d *Decoder) Signed(limit int64) int64 {
 		return 0
 	}
 	if d.peek() != '-' {
-		return int64(d.Uint(uint64(limit)))
+		return d.natural(limit)
 	}
 	d.i++
 	v := d.digits()
 	d.checkWhole()
-	if d.err != nil || v > uint64(limit) {
+	if d.err != nil || v > math.MaxInt64 || int64(v) > limit {
 		d.Fail("the value is too small")
 		return 0
 	}
@@ -87,7 +95,7 @@ func (d *Decoder) Thousandths(limit int64) int64 {
 		d.i++
 	}
 	whole := d.digits()
-	if whole > uint64(limit/1000) {
+	if whole > math.MaxInt64 || int64(whole) > limit/1000 {
 		d.Fail("the value is too large")
 		return 0
 	}

@@ -14,11 +14,13 @@ import (
 )
 
 // calendarWords maps systemd's shorthands to full calendar events.
-var calendarWords = map[string]string{
-	"minutely": "*-*-* *:*:00", "hourly": "*-*-* *:00:00", "daily": "*-*-* 00:00:00", "weekly": "Mon *-*-* 00:00:00",
-	"monthly": "*-*-01 00:00:00", "quarterly": "*-01,04,07,10-01 00:00:00", "semiannually": "*-01,07-01 00:00:00",
-	"semi-annually": "*-01,07-01 00:00:00", "bi-annually": "*-01,07-01 00:00:00", "biannually": "*-01,07-01 00:00:00",
-	"yearly": "*-01-01 00:00:00", "annually": "*-01-01 00:00:00",
+func calendarWords() map[string]string {
+	return map[string]string{
+		"minutely": "*-*-* *:*:00", "hourly": "*-*-* *:00:00", "daily": "*-*-* 00:00:00", "weekly": "Mon *-*-* 00:00:00",
+		"monthly": "*-*-01 00:00:00", "quarterly": "*-01,04,07,10-01 00:00:00", "semiannually": "*-01,07-01 00:00:00",
+		"semi-annually": "*-01,07-01 00:00:00", "bi-annually": "*-01,07-01 00:00:00", "biannually": "*-01,07-01 00:00:00",
+		"yearly": "*-01-01 00:00:00", "annually": "*-01-01 00:00:00",
+	}
 }
 
 const (
@@ -52,7 +54,7 @@ func parseCalendar(text string) (calendarTime, bool) {
 	if len(words) == 0 {
 		return c, false
 	}
-	words = append(strings.Fields(cmp.Or(calendarWords[strings.ToLower(words[0])], words[0])), words[1:]...)
+	words = append(strings.Fields(cmp.Or(calendarWords()[strings.ToLower(words[0])], words[0])), words[1:]...)
 	words = append(words, "") // The end marker matches no component.
 	count := len(words)
 	if weekdays.MatchString(words[0]) {
@@ -81,7 +83,8 @@ func calendar(text string, opts Options) (s core.Schedule, lost string, err erro
 	if !ok {
 		return s, notCalendar, nil
 	}
-	if c.zone = cmp.Or(c.zone, opts.Zone); c.zone == "" {
+	c.zone = cmp.Or(c.zone, opts.Zone)
+	if c.zone == "" {
 		return s, "", ErrZone
 	}
 	if fraction.MatchString(c.second) {

@@ -10,8 +10,10 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// calendarYears is the range of years that systemd accepts.
-var calendarYears = calendarField{low: 1970, high: 2199}
+// calendarYears returns the range of years that systemd accepts.
+func calendarYears() calendarField {
+	return calendarField{low: 1970, high: 2199}
+}
 
 // instants converts a calendar event that has a year to a union of one-off schedules. It returns
 // false if the event is invalid, never elapses, or has more instants than a union can hold.
@@ -42,7 +44,7 @@ func (c *calendarTime) dates() iter.Seq[time.Time] {
 	days := calendarField{low: 1, high: 31, fromEnd: c.fromEnd}.values(c.day)
 	names := weekdayNames(c.weekday)
 	return func(yield func(time.Time) bool) {
-		for _, year := range calendarYears.values(c.year) {
+		for _, year := range calendarYears().values(c.year) {
 			for _, month := range months {
 				last := time.Date(year, time.Month(month)+1, 0, 0, 0, 0, 0, time.UTC)
 				for day := last.AddDate(0, 0, 1-last.Day()); !day.After(last); day = day.AddDate(0, 0, 1) {

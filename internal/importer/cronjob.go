@@ -74,7 +74,7 @@ func CronJob(r io.Reader, opts Options) (*Result, error) {
 			if bytes.Contains(data, []byte("{{")) {
 				return nil, fmt.Errorf("%w; if the file is a template, render it first, for example with \"helm template\"", err)
 			}
-			return nil, err
+			return nil, fmt.Errorf("%w; correct the syntax of the manifest", err)
 		}
 		if err := found.add(&doc, ""); err != nil {
 			return nil, err

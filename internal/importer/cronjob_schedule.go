@@ -32,7 +32,7 @@ func (c *cronJob) schedule(e *Entry, opts Options) {
 		zone = "UTC"
 		e.remark("the CronJob has no timeZone, so UTC is assumed; if the cluster uses another time zone, pass --tz")
 	}
-	if fields := strings.Fields(expr); len(fields) == len(cronFields) {
+	if fields := strings.Fields(expr); len(fields) == len(cronFields()) {
 		expr = kubernetesCron(fields)
 	} else if !strings.HasPrefix(expr, "@") {
 		e.Lost = fmt.Sprintf("spec.schedule has %d fields; Kubernetes requires five", len(fields))
@@ -48,11 +48,11 @@ func (c *cronJob) schedule(e *Entry, opts Options) {
 // rewritten as a range.
 func kubernetesCron(fields []string) string {
 	for i := range fields {
-		fields[i] = kubernetesField(fields[i], cronFields[i])
+		fields[i] = kubernetesField(fields[i], cronFields()[i])
 	}
 	if fields[dayOfMonth] != "*" && fields[dayOfWeek] != "*" {
 		for _, i := range []int{dayOfMonth, dayOfWeek} {
-			fields[i] = cronFields[i].withoutStars(fields[i])
+			fields[i] = cronFields()[i].withoutStars(fields[i])
 		}
 	}
 	return strings.Join(fields, " ")

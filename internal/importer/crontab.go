@@ -51,8 +51,10 @@ var (
 )
 
 // commonPrograms lists common commands that must not be mistaken for user names.
-var commonPrograms = strings.Fields("cd test echo printf find rm cp mv cat touch tar curl wget rsync date " +
-	"systemctl export for while")
+func commonPrograms() []string {
+	return strings.Fields("cd test echo printf find rm cp mv cat touch tar curl wget rsync date " +
+		"systemctl export for while")
+}
 
 // Crontab converts a crontab to jobs. The name argument is the file's path, or "" if it has none.
 func Crontab(name string, r io.Reader, kind Kind, opts Options) (*Result, error) {
@@ -152,7 +154,7 @@ func (t *crontabParser) read(e *Entry, line string) error {
 func (t *crontabParser) cutUser(e *Entry, command string) string {
 	if !t.system {
 		who := maybeUser.FindStringSubmatch(command)
-		if who != nil && t.guessed && !slices.Contains(wrappers, who[1]) && !slices.Contains(commonPrograms, who[1]) {
+		if who != nil && t.guessed && !slices.Contains(wrappers(), who[1]) && !slices.Contains(commonPrograms(), who[1]) {
 			e.remark("%s is treated as a program; if it is the user that the command ran as, add --system", who[1])
 		}
 		return command
@@ -212,25 +214,25 @@ func (t *crontabParser) command(e *Entry, whole string) {
 // cutInput splits a crontab command at the first unescaped %. The rest of the line is the command's
 // standard input, in which each further unescaped % is a newline.
 func cutInput(line string) (command, input string) {
-	var parts [2]strings.Builder
-	at := 0
+	var before, after strings.Builder
+	part := &before
 	for i := 0; i < len(line); i++ {
 		switch {
 		case line[i] == '\\' && i+1 < len(line) && line[i+1] == '%':
-			parts[at].WriteByte('%')
+			part.WriteByte('%')
 			i++
 		case strings.HasPrefix(line[i:], `\\`): // The second backslash escapes nothing.
-			parts[at].WriteString(`\\`)
+			part.WriteString(`\\`)
 			i++
-		case line[i] == '%' && at == 0:
-			at = 1
+		case line[i] == '%' && part == &before:
+			part = &after
 		case line[i] == '%':
-			parts[at].WriteByte('\n')
+			part.WriteByte('\n')
 		default:
-			parts[at].WriteByte(line[i])
+			part.WriteByte(line[i])
 		}
 	}
-	return strings.TrimRight(parts[0].String(), " \t"), parts[1].String()
+	return strings.TrimRight(before.String(), " \t"), after.String()
 }
 
 // remarks adds the differences from cron that apply to every job in the crontab.

@@ -11,7 +11,9 @@ import (
 // A cronField is the range of one of the five standard fields.
 type cronField struct{ low, high int }
 
-var cronFields = [...]cronField{{0, 59}, {0, 23}, {1, 31}, {1, 12}, {0, 6}}
+func cronFields() []cronField {
+	return []cronField{{0, 59}, {0, 23}, {1, 31}, {1, 12}, {0, 6}}
+}
 
 // Indexes of the day fields in cronFields.
 const (
@@ -36,10 +38,10 @@ const extraFields = "the line has more than five time fields, and cron programs 
 // crontabTimes converts the time fields of a crontab line.
 func crontabTimes(e *Entry, times string) string {
 	fields := strings.Fields(times)
-	if len(fields) != len(cronFields) {
+	if len(fields) != len(cronFields()) {
 		return times
 	}
-	for i, f := range cronFields {
+	for i, f := range cronFields() {
 		fields[i] = randomRange.ReplaceAllStringFunc(fields[i], func(item string) string {
 			e.remark("cron picked a random time at each start; the job uses H instead, which derives a fixed time from the job's id")
 			if item == "~" {
@@ -55,7 +57,7 @@ func crontabTimes(e *Entry, times string) string {
 	}
 	for _, i := range []int{dayOfMonth, dayOfWeek} {
 		if fields[i][0] != '*' { // cron looks for the star only in the first character.
-			fields[i] = cronFields[i].withoutStars(fields[i])
+			fields[i] = cronFields()[i].withoutStars(fields[i])
 		}
 	}
 	return strings.Join(fields, " ")

@@ -82,7 +82,8 @@ type otherFields map[string]yaml.Node
 
 // harmlessFields lists fields that need no remark because they are bookkeeping or defaults that the
 // API server fills in. An item of the form name=value matches only that value.
-var harmlessFields = strings.Fields(`apiVersion kind status
+func harmlessFields() []string {
+	return strings.Fields(`apiVersion kind status
 	metadata.uid metadata.resourceVersion metadata.generation metadata.creationTimestamp
 	metadata.managedFields metadata.selfLink metadata.labels metadata.annotations
 	spec.successfulJobsHistoryLimit spec.failedJobsHistoryLimit jobTemplate.metadata
@@ -90,6 +91,7 @@ var harmlessFields = strings.Fields(`apiVersion kind status
 	pod.restartPolicy pod.imagePullSecrets pod.dnsPolicy=ClusterFirst
 	pod.schedulerName=default-scheduler pod.terminationGracePeriodSeconds=30
 	container.imagePullPolicy container.terminationMessagePath container.terminationMessagePolicy`)
+}
 
 // names returns the prefixed names of the fields that are neither empty nor harmless.
 func (f otherFields) names(prefix string) []string {
@@ -97,7 +99,7 @@ func (f otherFields) names(prefix string) []string {
 	for _, key := range slices.Sorted(maps.Keys(f)) {
 		node, name := f[key], prefix+key
 		empty := node.Tag == "!!null" || node.Value == "" && len(node.Content) == 0
-		if !empty && !slices.Contains(harmlessFields, name) && !slices.Contains(harmlessFields, name+"="+node.Value) {
+		if !empty && !slices.Contains(harmlessFields(), name) && !slices.Contains(harmlessFields(), name+"="+node.Value) {
 			names = append(names, name)
 		}
 	}

@@ -10,11 +10,15 @@ import (
 
 // wrappers lists programs and shell keywords that only start another program. A job is never named
 // after one of them.
-var wrappers = strings.Fields("sudo doas env nice ionice chrt timeout time exec nohup setsid chronic flock command " +
-	"run-parts systemd-cat sh bash dash zsh ksh python python3 perl ruby php node java if then else do ! . source eval")
+func wrappers() []string {
+	return strings.Fields("sudo doas env nice ionice chrt timeout time exec nohup setsid chronic flock command " +
+		"run-parts systemd-cat sh bash dash zsh ksh python python3 perl ruby php node java if then else do ! . source eval")
+}
 
 // preludes lists commands that only prepare for or delay the next command.
-var preludes = []string{"sleep", "ulimit", "umask"}
+func preludes() []string {
+	return []string{"sleep", "ulimit", "umask"}
+}
 
 // noName matches options, numbers, durations, assignments and redirections.
 var noName = regexp.MustCompile(`^-|^[\d.]+[smhd]?$|^[A-Za-z_]\w*=|[<>]`)
@@ -33,11 +37,11 @@ func nameOf(command string) string {
 			if end := slices.Index(words[i:], ";"); end >= 0 {
 				i += end
 			}
-		case slices.Contains(preludes, word) && slices.Contains(words[i:], ";"):
+		case slices.Contains(preludes(), word) && slices.Contains(words[i:], ";"):
 			i += slices.Index(words[i:], ";")
 		case word == "cd", word == "flock", word == "-u":
 			skip = 1 // skip the argument: a directory, a lock file or a user
-		case word == "" || word == ";" || noName.MatchString(word) || slices.Contains(wrappers, path.Base(word)):
+		case word == "" || word == ";" || noName.MatchString(word) || slices.Contains(wrappers(), path.Base(word)):
 		case skip > 0:
 			skip--
 		default:

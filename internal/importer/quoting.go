@@ -67,5 +67,5 @@ func unescapeC(text string) (value string, size int) {
 	case multibyte:
 		return string(r), len(text) - len(rest)
 	}
-	return string([]byte{byte(r)}), len(text) - len(rest)
+	return string([]byte{byte(r & 0xff)}), len(text) - len(rest)
 }

@@ -108,10 +108,10 @@ func (u *unit) calendars(opts Options) ([]Entry, error) {
 
 // unscheduled explains why a timer without a calendar time or an interval is left out.
 func (u *unit) unscheduled() Entry {
-	i := slices.IndexFunc(timeKeys, func(key string) bool { return u.last(key) != "" })
+	i := slices.IndexFunc(timeKeys(), func(key string) bool { return u.last(key) != "" })
 	if i < 0 {
 		return Entry{From: u.name, Text: "[Timer]", Lost: "the timer has no OnCalendar, OnUnitActiveSec or OnUnitInactiveSec"}
 	}
-	text := strings.TrimPrefix(timeKeys[i], "Timer.") + "=" + u.last(timeKeys[i])
+	text := strings.TrimPrefix(timeKeys()[i], "Timer.") + "=" + u.last(timeKeys()[i])
 	return Entry{From: u.name, Text: text, Lost: "the timer is relative to startup, and a cluster has no single boot time; keep this timer in systemd"}
 }

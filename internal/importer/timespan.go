@@ -11,11 +11,13 @@ import (
 
 var spanPart = regexp.MustCompile(`^(\d*\.?\d+)\s*(\pL*)\s*`)
 
-// spanUnits are the units of systemd.time(7). Case matters: M is a month and m is a minute.
-var spanUnits = map[string]time.Duration{
-	"us,usec,µs,μs": time.Microsecond, "ms,msec": time.Millisecond, ",s,sec,second,seconds": time.Second,
-	"m,min,minute,minutes": time.Minute, "h,hr,hour,hours": time.Hour, "d,day,days": 24 * time.Hour,
-	"w,week,weeks": 7 * 24 * time.Hour, "M,month,months": 2629800 * time.Second, "y,year,years": 31557600 * time.Second,
+// spanUnits returns the units of systemd.time(7). Case matters: M is a month and m is a minute.
+func spanUnits() map[string]time.Duration {
+	return map[string]time.Duration{
+		"us,usec,µs,μs": time.Microsecond, "ms,msec": time.Millisecond, ",s,sec,second,seconds": time.Second,
+		"m,min,minute,minutes": time.Minute, "h,hr,hour,hours": time.Hour, "d,day,days": 24 * time.Hour,
+		"w,week,weeks": 7 * 24 * time.Hour, "M,month,months": 2629800 * time.Second, "y,year,years": 31557600 * time.Second,
+	}
 }
 
 // timespan parses a systemd time span.
@@ -37,7 +39,7 @@ func timespan(text string) (time.Duration, bool) {
 }
 
 func spanUnit(name string) time.Duration {
-	for names, size := range spanUnits {
+	for names, size := range spanUnits() {
 		if slices.Contains(strings.Split(names, ","), name) {
 			return size
 		}

@@ -27,8 +27,10 @@ var harmlessDirective = regexp.MustCompile(`^(?:Install\..*|Unit\.(?:Description
 
 // timeKeys lists the directives that schedule a timer. An empty value for any of them resets all of
 // them.
-var timeKeys = strings.Fields("Timer.OnCalendar Timer.OnUnitActiveSec Timer.OnUnitInactiveSec " +
-	"Timer.OnBootSec Timer.OnStartupSec Timer.OnActiveSec")
+func timeKeys() []string {
+	return strings.Fields("Timer.OnCalendar Timer.OnUnitActiveSec Timer.OnUnitInactiveSec " +
+		"Timer.OnBootSec Timer.OnStartupSec Timer.OnActiveSec")
+}
 
 // apply adds the directives of a file.
 func (u *unit) apply(f unitFile) {
@@ -52,8 +54,8 @@ func (u *unit) set(key, value string) {
 		u.set("Service.TimeoutStartSec", value)
 	case value != "":
 		u.values[key] = append(u.values[key], value)
-	case slices.Contains(timeKeys, key):
-		for _, k := range timeKeys {
+	case slices.Contains(timeKeys(), key):
+		for _, k := range timeKeys() {
 			delete(u.values, k)
 		}
 	case key == "Service.CapabilityBoundingSet": // An empty set is a restriction, not a reset.

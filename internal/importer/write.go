@@ -64,7 +64,7 @@ func comment(out *bytes.Buffer, indent, text string) {
 }
 
 // notInYAML replaces the characters that YAML treats as line breaks or does not allow.
-var notInYAML = strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", " ", "\ufffe", "?", "\uffff", "?")
+var notInYAML = strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", " ", "\ufffe", "?", "\uffff", "?") //nolint:gochecknoglobals // compiled once, like a regexp
 
 // oneLine returns text without line breaks and terminal control characters.
 func oneLine(text string) string {

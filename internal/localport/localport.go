@@ -53,7 +53,7 @@ func Reserve(n int) (*Reservation, error) {
 
 // add reserves addr if it is unused.
 func (r *Reservation) add(addr string) error {
-	socket, err := net.ListenPacket("udp", addr)
+	socket, err := net.ListenPacket("udp", addr) //nolint:noctx // binding an IP address does not block
 	if err != nil {
 		return fmt.Errorf("reserve a port: %w", err)
 	}
@@ -71,11 +71,12 @@ func (r *Reservation) add(addr string) error {
 func checkUnused(addr string) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	listener, err := net.Listen("tcp", addr)
+	listener, err := net.Listen("tcp", addr) //nolint:noctx // binding an IP address does not block
 	if err != nil {
-		return err
+		return fmt.Errorf("probe the TCP port: %w", err)
 	}
-	return listener.Close()
+	_ = listener.Close() // nothing was accepted
+	return nil
 }
 
 // Release frees the addresses. It does nothing if r is nil.

@@ -60,7 +60,7 @@ type rule struct {
 	reach  reach
 }
 
-var rules = map[Operation]rule{
+var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table that is read for every request
 	ReadJobs:      {role: core.RoleViewer, effect: reading},
 	ReadRuns:      {role: core.RoleViewer, effect: reading},
 	ReadTasks:     {role: core.RoleViewer, effect: reading},

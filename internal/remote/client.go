@@ -62,7 +62,7 @@ func (c *Client) exchange(ctx context.Context, method string, args []any, handle
 	var resp *http.Response
 	if err := c.Watch(ctx, func() (err error) {
 		resp, err = c.HTTP.Do(req) //nolint:bodyclose // closed below
-		return err
+		return err                 //nolint:wrapcheck // lost adds the context
 	}); err != nil {
 		return lost(err)
 	}
@@ -116,7 +116,10 @@ func (c *Client) call(ctx context.Context, method string, results []any, args ..
 		}
 		return false, decodeAll(f.Results, append(results, &failure))
 	})
-	return cmp.Or(err, failure)
+	if err != nil {
+		return err
+	}
+	return failure
 }
 
 func decodeAll(in, pointers []any) error {

@@ -18,37 +18,39 @@ import (
 
 // methodsByOperation lists the methods of [Local] that perform each operation. A client cannot call
 // any other method.
-var methodsByOperation = map[operation.Operation][]string{
-	operation.ReadJobs:       {"Job", "Inspect", "Jobs", "Resolve", "Definition"},
-	operation.ReadRuns:       {"Outcomes", "EffectiveOutcomes", "Output", "ReadLog", "Explain"},
-	operation.ReadTasks:      {"FailedTasks", "CountFailedTasks", "Queues", "TaskPage", "WaitTask"},
-	operation.ReadCalendars:  {"Calendars"},
-	operation.ReadCluster:    {"Pods", "Survey", "Locks", "Maintenance"},
-	operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore"},
-	operation.ReadAudit:      {"Audit", "FullAudit"},
-	operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes", "ArchiveLocations"},
-	operation.PauseJob:       {"Pause", "Resume"},
-	operation.SkipFireTimes:  {"Skip", "Unskip"},
-	operation.RunJob:         {"RunNow"},
-	operation.CancelRun:      {"Cancel"},
-	operation.Backfill:       {"Backfill", "EndBackfills"},
-	operation.ControlTask:    {"RescheduleTask", "RetryTask", "CancelTask", "ChangeTasks"},
-	operation.EditJobs:       {"Create", "Put", "PutAll", "Replace", "MarkLeft", "Rollback"},
-	operation.DeleteJobs:     {"Delete", "DeleteAll", "Prune"},
-	operation.RunWithPayload: {"RunWith"},
-	operation.EnqueueTask:    {"Enqueue", "EnqueueBatch"},
-	operation.EditCalendars:  {"PutCalendar", "DeleteCalendar"},
-	operation.ManageTokens:   {"CreateToken", "RevokeToken", "Tokens"},
-	operation.HoldStarts:     {"Hold", "EndHold"},
-	operation.CordonPod:      {"Cordon", "Uncordon"},
-	operation.ForgetArchive:  {"ForgetArchive"},
+func methodsByOperation() map[operation.Operation][]string {
+	return map[operation.Operation][]string{
+		operation.ReadJobs:       {"Job", "Inspect", "Jobs", "Resolve", "Definition"},
+		operation.ReadRuns:       {"Outcomes", "EffectiveOutcomes", "Output", "ReadLog", "Explain"},
+		operation.ReadTasks:      {"FailedTasks", "CountFailedTasks", "Queues", "TaskPage", "WaitTask"},
+		operation.ReadCalendars:  {"Calendars"},
+		operation.ReadCluster:    {"Pods", "Survey", "Locks", "Maintenance"},
+		operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore"},
+		operation.ReadAudit:      {"Audit", "FullAudit"},
+		operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes", "ArchiveLocations"},
+		operation.PauseJob:       {"Pause", "Resume"},
+		operation.SkipFireTimes:  {"Skip", "Unskip"},
+		operation.RunJob:         {"RunNow"},
+		operation.CancelRun:      {"Cancel"},
+		operation.Backfill:       {"Backfill", "EndBackfills"},
+		operation.ControlTask:    {"RescheduleTask", "RetryTask", "CancelTask", "ChangeTasks"},
+		operation.EditJobs:       {"Create", "Put", "PutAll", "Replace", "MarkLeft", "Rollback"},
+		operation.DeleteJobs:     {"Delete", "DeleteAll", "Prune"},
+		operation.RunWithPayload: {"RunWith"},
+		operation.EnqueueTask:    {"Enqueue", "EnqueueBatch"},
+		operation.EditCalendars:  {"PutCalendar", "DeleteCalendar"},
+		operation.ManageTokens:   {"CreateToken", "RevokeToken", "Tokens"},
+		operation.HoldStarts:     {"Hold", "EndHold"},
+		operation.CordonPod:      {"Cordon", "Uncordon"},
+		operation.ForgetArchive:  {"ForgetArchive"},
+	}
 }
 
 // Methods returns the methods of [Local] that a client may call, and the operation that each one
 // performs.
 func Methods() map[string]operation.Operation {
 	all := map[string]operation.Operation{}
-	for performed, names := range methodsByOperation {
+	for performed, names := range methodsByOperation() {
 		for _, name := range names {
 			all[name] = performed
 		}

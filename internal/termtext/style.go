@@ -148,10 +148,11 @@ func (s *Style) set(code int) {
 
 // setBasic applies code if it selects one of the 16 basic colors.
 func (s *Style) setBasic(code int) {
-	if code%10 > 7 {
+	index := code % 10
+	if index < 0 || index > 7 {
 		return
 	}
-	color := palette | Color(code%10)
+	color := palette | Color(index)
 	switch code / 10 {
 	case 3:
 		s.Color = color
@@ -188,7 +189,7 @@ func (s *Style) setExtended(code int, args [][]byte) int {
 	return used
 }
 
-func channel(digits []byte) Color { return Color(min(number(digits), 255)) }
+func channel(digits []byte) Color { return Color(min(number(digits), 255) & 0xff) }
 
 // number parses the leading digits of a parameter. It returns at most [Width].
 func number(param []byte) int {

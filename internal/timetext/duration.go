@@ -11,7 +11,7 @@ import (
 var amount = regexp.MustCompile(`^(\d{1,15}(?:\.\d{1,9})?) ?([a-zµ]+)(?:,? |$)?(?:and )?`)
 
 // units maps the singular name of each unit to its duration.
-var units = map[string]time.Duration{
+var units = map[string]time.Duration{ //nolint:gochecknoglobals // a constant table that is read for every duration
 	"ms": time.Millisecond, "msec": time.Millisecond, "millisecond": time.Millisecond, "milli": time.Millisecond,
 	"s": time.Second, "sec": time.Second, "second": time.Second,
 	"m": time.Minute, "min": time.Minute, "minute": time.Minute,

@@ -18,7 +18,7 @@ const zoneRemedy = "use an IANA zone such as UTC, Asia/Seoul or America/New_York
 // zones caches loaded time zones. time.LoadLocation returns a new pointer on each call, but equal
 // schedules must share the same pointer to compare equal. The cache is bounded because it holds
 // only zones that exist.
-var zones sync.Map // string -> *time.Location
+var zones sync.Map //nolint:gochecknoglobals // a cache of *time.Location by name
 
 // Zone returns the IANA time zone with the given name. It rejects zones whose rules depend on the
 // machine.
