@@ -16,8 +16,9 @@ import (
 // cluster would lose its pods one by one, long after the change. On a first start there is nothing to
 // keep running, so the pod exits instead.
 
-// probeTimeout limits how long a pod with an invalid file looks for an existing cluster.
-const probeTimeout = 5 * time.Second
+// raftProbeTimeout limits how long a pod with an invalid file looks for an existing Raft cluster. On
+// a first start, no member will ever respond.
+const raftProbeTimeout = 5 * time.Second
 
 // checkFiles returns the errors of the pod's files, or logs them if the pod must start regardless.
 // It runs before the store is opened, so that a failed first start bootstraps no Raft cluster.
@@ -60,7 +61,11 @@ func isRaftMember(env *cmdutil.Env, url string) bool {
 // backendHasJobs connects as a client and calls hasJobs. It returns false if the backend is
 // unreachable.
 func (plan *podPlan) backendHasJobs(ctx context.Context, env *cmdutil.Env) bool {
-	ctx, cancel := context.WithTimeout(ctx, min(plan.wait, probeTimeout))
+	wait := plan.wait
+	if cmdutil.IsRaft(plan.url) {
+		wait = min(wait, raftProbeTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	store, err := env.OpenAsClient(ctx, plan.url)
 	if err != nil {
