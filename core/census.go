@@ -163,7 +163,7 @@ func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 	if spec.Problem != nil || spec.RemovedAt != 0 {
 		return true
 	}
-	hasBacklog := len(state.Backfills)+len(state.Rollouts)+len(state.Join) > 0 || state.HasOutbox()
+	hasBacklog := len(state.Backfills)+len(state.Rollouts)+len(state.Join.LatestRound(spec)) > 0 || state.HasOutbox()
 	if hasBacklog || state.Check() != nil {
 		return true
 	}

@@ -85,8 +85,8 @@ type Job struct {
 	//
 	// RequiresWithin is the maximum time between the upstream runs, and 0 means no limit. It applies
 	// to the times that the runs were for: [Run.Nominal] if that is set, and otherwise the fire time.
-	// A success is dropped, and recorded as a skipped run, once another required job has moved past
-	// that time without a success.
+	// The runs may end in any order. A success is recorded as a skipped run once another required job
+	// has moved past that time without a success, but a backfill of that job can still use it.
 	Requires       []string      `json:"requires,omitempty"`
 	RequiresWithin time.Duration `json:"requires_within,omitempty"`
 

@@ -214,23 +214,6 @@ func TestJoinPairsTheRunsOfASlowJob(t *testing.T) {
 	})
 }
 
-// A join holds 64 successes, so the first of 65 days is skipped.
-func TestJoinPairsConsecutiveBackfills(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		report := join("report", strings.Repeat("x", 200), "stock")
-		report.RequiresWithin = time.Hour
-		c.put(report)
-		for _, id := range report.Requires {
-			c.backfillDays(manual(id, "report"), 65)
-			time.Sleep(20 * time.Second)
-		}
-		c.wantDownstreamRuns("report", 64)
-		if job := c.job("report"); job.Counts.SkippedMisfire == 0 || len(job.Join.Succeeded) != 0 {
-			t.Errorf("counts %+v, join %+v", job.Counts, job.Join)
-		}
-	})
-}
-
 func TestJoinCountsAnEveryPodJobOnce(t *testing.T) {
 	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
 		c.start(core.Options{Name: "slow"}, slowJob("flush", 10*time.Second))

@@ -169,7 +169,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	req.next, req.effects = step.Apply(req.spec, req.state, req.events, env)
 	req.backfills = nil
 	if len(req.next.Backfills) == 0 {
-		req.backfills = backfillsOf(req.spec, req.state.Backfills)
+		req.backfills = backfillsOf(req.spec, &req.state)
 	}
 	if req.effects.Fire != 0 {
 		req.fire = req.effects.Fire

@@ -194,6 +194,11 @@ type Fill struct {
 	Next  time.Time `json:"next"`  // next fire time to backfill
 	To    time.Time `json:"to"`    // end of the range, exclusive
 	Count int       `json:"count"` // number of fire times that have no trigger yet
+
+	// FullJoin is set while the backfill waits, because that job downstream has no room for more
+	// successes. WaitsFor is then the job in its [Job.Requires] that has to catch up.
+	FullJoin string `json:"full_join,omitempty"`
+	WaitsFor string `json:"waits_for,omitempty"`
 }
 
 // A Paused value records why a job is paused, when the pause began and when it ends.

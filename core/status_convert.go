@@ -64,7 +64,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
 	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
-	status.Fills = backfillsOf(spec, state.Backfills)
+	status.Fills = backfillsOf(spec, state)
 	status.Downstream = backlogOf(spec, state)
 	status.Join = joinStatusOf(spec, state.Join)
 	for _, h := range slices.Backward(state.Audit) {
@@ -76,10 +76,15 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	return status
 }
 
-func backfillsOf(spec *jobdef.Spec, ranges []step.BackfillRange) []Fill {
+func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {
 	var backfills []Fill
-	for _, f := range ranges {
-		backfills = append(backfills, Fill{Next: f.Next.Time(), To: f.To.Time(), Count: f.Spec(spec).CountFires(f.Next, f.To)})
+	for _, f := range state.Backfills {
+		fill := Fill{Next: f.Next.Time(), To: f.To.Time(), Count: f.Spec(spec).CountFires(f.Next, f.To)}
+		if state.BackfillWait.Blocks(f) {
+			fill.FullJoin = state.BackfillWait.Join
+			fill.WaitsFor = state.BackfillWait.Missing
+		}
+		backfills = append(backfills, fill)
 	}
 	return backfills
 }

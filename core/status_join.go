@@ -15,7 +15,8 @@ type JoinStatus struct {
 	Missing   []string          `json:"missing,omitempty"`   // the jobs without one, in the order of Job.Requires
 }
 
-// An UpstreamSuccess is a success of a required job that no run has used yet.
+// An UpstreamSuccess is a success of a required job that no run has used yet. If the success was
+// skipped, or has had 64 later ones, Received is zero and Fire equals Nominal.
 type UpstreamSuccess struct {
 	Trigger
 

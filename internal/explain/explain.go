@@ -118,9 +118,9 @@ func (f *Facts) Explain() *Explanation {
 	case !f.scheduled || f.manual():
 		e.Verdict = verdictNone
 		f.explainAbsence(e)
-	case slices.ContainsFunc(f.job.Fills, func(b core.Fill) bool { return !f.fire.Before(b.Next) && f.fire.Before(b.To) }):
+	case slices.ContainsFunc(f.job.Fills, f.inBackfill):
 		e.Verdict = verdictWaits
-		e.add("backfill", "a backfill includes this fire time and is waiting %s", f.waitReason())
+		e.add("backfill", "a backfill includes this fire time and is waiting %s", f.backfillWaitReason())
 	case f.job.Deleted:
 		e.Verdict = verdictUnknown
 	case f.job.Paused != nil && !f.fire.Before(f.job.Paused.Since):
@@ -374,4 +374,19 @@ func describeRun(r *core.RunStatus) string {
 		return r.State.String()
 	}
 	return fmt.Sprintf("%s on %s", r.State, cmp.Or(r.Pod, r.Session))
+}
+
+// inBackfill reports whether the requested fire time is in the remaining range of a backfill.
+func (f *Facts) inBackfill(fill core.Fill) bool {
+	return !f.fire.Before(fill.Next) && f.fire.Before(fill.To)
+}
+
+// backfillWaitReason explains why a backfill has not reached the requested fire time.
+func (f *Facts) backfillWaitReason() string {
+	for _, fill := range f.job.Fills {
+		if f.inBackfill(fill) && fill.FullJoin != "" {
+			return BackfillWait(fill)
+		}
+	}
+	return f.waitReason()
 }

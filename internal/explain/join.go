@@ -38,6 +38,12 @@ func JoinWords(job *core.Job) string {
 	return words
 }
 
+// BackfillWait describes a backfill's wait for a full join, starting with "for".
+func BackfillWait(fill core.Fill) string {
+	return "for " + fill.WaitsFor + ", because the join " + fill.FullJoin + " is full; backfill " + fill.WaitsFor +
+		" for the same times, or pause " + fill.FullJoin + " to continue without its runs"
+}
+
 // Join describes the wait of j. It returns nil if j waits for no upstream job.
 func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	if j.Join == nil || len(j.Join.Missing) == 0 || j.Deleted || j.Problem != "" {

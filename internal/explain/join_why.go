@@ -76,6 +76,10 @@ func (f *Facts) explainJoin(e *Explanation) {
 	}
 	e.add("requires", "the job runs %s; each run needs new successes", JoinWords(&f.job.Job))
 	for _, success := range f.job.Join.Succeeded {
+		if success.Received.IsZero() {
+			e.add("received", "%s succeeded for %s", success.Job, UTC(success.Nominal))
+			continue
+		}
 		e.add("received", "%s succeeded; received at %s", upstreamRunText(success.Trigger, success.Nominal), UTC(success.Received))
 	}
 	if f.join == nil {
@@ -162,7 +166,7 @@ func (f *Facts) explainJoinSkip(e *Explanation) bool {
 		e.add("skipped", "the success of %s was dropped at %s, because there was %s (requires_within)",
 			run, UTC(f.outcome.Ended), strings.Replace(cause, "this run", "it", 1))
 	case strings.HasPrefix(cause, reasonOverflow):
-		e.add("skipped", "the success of %s was dropped at %s, because the join was %s, which is the most that it stores",
+		e.add("skipped", "the success of %s was dropped at %s, because the join was %s, which is its limit",
 			run, UTC(f.outcome.Ended), cause)
 	case strings.HasPrefix(cause, reasonNotSuccess):
 		e.add("skipped", "%s did not count: %s", run, cause)

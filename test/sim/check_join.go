@@ -124,8 +124,8 @@ func (s *transition) checkJoinedRuns() {
 		watch.release()
 		if !s.c.w.Weak {
 			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool {
-				laterRound := joined && u.nominal.After(r.Nominal)
-				return u.delivered && !laterRound
+				otherRound := joined && !u.within(&s.j.job, r.Nominal)
+				return u.delivered && !otherRound
 			})
 		}
 	}

@@ -116,7 +116,7 @@ function state(d) {
 	if (l.state === 'failing' && d.pod_failure) text = [mark('failing', true), h('b', `Failing ${l.problem}`), since(l)];
 	else if (l.state === 'failing') text = streak(l);
 	else if (l.problem) text = [mark(l.state, true), h('b', cap(l.problem)), l.remedy && `: ${l.remedy}`, '. '];
-	return h('p.state', text, queued && [`The run of ${at(queued.fire)} is queued. `, button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': queued.fire }), ' '], next, upstream(d), skips(d), d.fills.map(f => [` A backfill has ${plural(f.count, 'fire time')} left. `, button('Stop backfill', 'endBackfills', { 'data-id': d.id })]));
+	return h('p.state', text, queued && [`The run of ${at(queued.fire)} is queued. `, button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': queued.fire }), ' '], next, upstream(d), skips(d), d.fills.map(f => [` A backfill has ${plural(f.count, 'fire time')} left. `, f.full_join && `It waits until ${f.waits_for} is backfilled too, because the join ${f.full_join} is full. `, button('Stop backfill', 'endBackfills', { 'data-id': d.id })]));
 }
 
 // ask fetches the "belfry why" explanation of a fire time. It fetches it again whenever the job's

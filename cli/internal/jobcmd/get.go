@@ -141,6 +141,9 @@ func jobTable(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	}
 	for _, f := range s.Fills {
 		output.Row(w, "backfill", fmt.Sprintf("%s left, next for %s, to before %s", output.Plural(f.Count, "fire time"), explain.UTC(f.Next), explain.UTC(f.To)))
+		if f.FullJoin != "" {
+			output.Row(w, "waiting", explain.BackfillWait(f))
+		}
 	}
 	for i := range s.Pending {
 		r := &s.Pending[i]

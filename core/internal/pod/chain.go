@@ -59,11 +59,15 @@ func (pod *Pod) deliverOutbox(job *heldJob, outbox *step.ChainState) {
 			return
 		}
 
-		ack := &step.DeliveryAck{Accepted: map[string]clock.Micros{}}
+		ack := &step.DeliveryAck{Accepted: map[string]clock.Micros{}, Sent: outbox.Sent}
 		all := graph.Deliveries(spec, outbox)
 		for _, id := range slices.Sorted(maps.Keys(all)) {
-			pod.deliver(ctx, server, id, all[id], ack)
+			reply := pod.deliver(ctx, server, id, all[id], ack)
+			if reply != nil && len(reply.Spec.Requires) > 0 { // the delivery may have filled the join
+				graph[id] = step.ChainNodeOf(reply.Spec, &reply.After)
+			}
 		}
+		ack.BackfillWait = graph.BackfillWait(spec.ID)
 		pod.inbox.call(func(now clock.Reading) { pod.acknowledge(spec.ID, ack, now) })
 	})
 }
@@ -86,7 +90,7 @@ func newAck(id string, ack *step.DeliveryAck) Request {
 	return Request{Verb: "acknowledge the downstream runs of", Job: id, Event: step.Event{Type: step.EventDeliveryAck, Ack: ack}}
 }
 
-// readChain reads every job that is reachable from root, so that cycles can be detected.
+// readChain reads every job that is reachable from root, to detect cycles and full joins.
 func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode) (step.ChainGraph, error) {
 	graph := step.ChainGraph{root: node}
 	for next := slices.Clone(node.Next); len(next) > 0; {
@@ -110,7 +114,7 @@ func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode)
 		for i := range recs {
 			if state, spec := step.DecodeRecord(&recs[i]); spec != nil && state.Mode != step.ModeDeleted {
 				graph[spec.ID] = step.ChainNodeOf(spec, &state)
-				next = append(next, graph[spec.ID].Next...)
+				next = append(next, graph[spec.ID].Related()...)
 			}
 		}
 	}
@@ -118,13 +122,14 @@ func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode)
 }
 
 // deliver sends a delivery to one downstream job and adds the result to ack. The request is bound
-// to the server that stored the outcome, because a failover may have lost that write.
-func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.Delivery, ack *step.DeliveryAck) {
+// to the server that stored the outcome, because a failover may have lost that write. It returns
+// nil if the request failed.
+func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.Delivery, ack *step.DeliveryAck) *Reply {
 	select {
 	case pod.deliveries.of(id) <- struct{}{}:
 		defer func() { <-pod.deliveries.of(id) }()
 	case <-ctx.Done():
-		return
+		return nil
 	}
 
 	request := Request{Verb: "run", Job: id, Server: server, Event: step.Event{Type: step.EventDelivery, Delivery: delivery}}
@@ -145,7 +150,7 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 		if reply.Spec != nil && reply.Spec.Problem != nil {
 			pod.reportUnreadable(keyspace.JobPrefix+id, reply.Spec.Problem) // another pod may be able to read it
 		}
-		return
+		return nil
 	case chain != nil:
 		ack.Accepted[id] = chain.Receipt(delivery.From)
 		ack.Floor = max(ack.Floor, chain.Floor)
@@ -156,6 +161,10 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 	if ack.Accepted[id] < last.ID {
 		ack.Backoff = wait + deliveryJitter(delivery.From, now, wait)
 	}
+	if err != nil {
+		return nil
+	}
+	return &reply
 }
 
 // deliveryBackoff returns the delay before a refused delivery is sent again. The outbox stores no

@@ -52,7 +52,7 @@ func (pod *Pod) updateWriting(job *heldJob, now clock.Reading) {
 // queuedRunDue returns when the first waiting run or backfill of a job can start once the job's
 // active runs have ended. The result is not earlier than now, and is never if nothing waits.
 func queuedRunDue(state *step.State, now clock.Micros) clock.Micros {
-	if len(state.Backfills) > 0 {
+	if state.ReadyBackfill() >= 0 {
 		return now
 	}
 	due := never

@@ -85,16 +85,32 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 		l = ended.Run.Retired.links
 	}
 	item := outboxEntry{Fire: ended.Run.Fire, Nominal: ended.Run.Nominal, Kind: ended.Kind, Corrects: corrects, Depth: 1}
-	item.To = l.targets(&item)
-	if len(item.To) == 0 {
-		return
-	}
-	item.AllPods = s.spec.EveryPod != "" && s.succeededOnAllPods(ended.Run.Fire)
+	item.AllPods = s.spec.EveryPod != "" && s.completesTrigger(ended, corrects)
 	if a := ended.Run.Origin; a != nil {
 		item.Depth = a.depth + 1
 		item.Entry = a.entry
 	}
+	item.To = l.targets(&item)
+	s.appendToOutbox(item)
 
+	if corrects != 0 && ended.Kind == Succeeded {
+		forJoins := item
+		forJoins.Corrects = Succeeded
+		forJoins.To = slices.DeleteFunc(l.triggeredBy(Succeeded), func(id string) bool { return slices.Contains(item.To, id) })
+		s.appendToOutbox(forJoins)
+	}
+}
+
+// onlyForJoins reports whether the entry carries a late success to the jobs that the corrected
+// outcome has already triggered. Those jobs must not run again, but a join still needs the success.
+// Older pods derive no targets for such an entry, and discard it.
+func (e *outboxEntry) onlyForJoins() bool { return e.Corrects == Succeeded }
+
+// appendToOutbox gives an entry its ID and stores it, unless it has no downstream jobs.
+func (s *stepper) appendToOutbox(item outboxEntry) {
+	if len(item.To) == 0 {
+		return
+	}
 	chain := s.editChain()
 	chain.Newest = max(chain.Newest+1, s.env.Now)
 	chain.RedeliverAt = s.env.Now
@@ -107,9 +123,15 @@ func (state *State) OutboxFull(spec *jobdef.Spec) bool {
 	return state.HasOutbox() && len(state.Chain.Outbox) >= rules.MaxOutbox && spec.HasDownstream()
 }
 
+// needsDelivery reports whether a pod must deliver the outbox at RedeliverAt. While a backfill waits,
+// even an empty outbox is delivered, because each delivery checks the joins again.
+func (state *State) needsDelivery() bool {
+	return state.HasOutbox() || (state.Chain != nil && state.BackfillWait != nil)
+}
+
 // sendOutbox asks the pod to deliver the outbox once the step is committed.
 func (s *stepper) sendOutbox() {
-	if s.env.Self == "" || !s.state.HasOutbox() || s.state.Chain.RedeliverAt > s.env.Now {
+	if s.env.Self == "" || !s.state.needsDelivery() || s.state.Chain.RedeliverAt > s.env.Now {
 		return
 	}
 	chain := s.editChain()
@@ -123,10 +145,14 @@ type DeliveryAck struct {
 	Accepted map[string]clock.Micros // newest outbox entry that each downstream job has accepted
 	Backoff  clock.Micros            // delay before redelivering the rest; 0 leaves RedeliverAt unchanged
 	Floor    clock.Micros            // the next delivery's sequence number must exceed this value
+
+	Sent         clock.Micros  // sequence number of the delivery; 0 if the joins were not checked
+	BackfillWait *BackfillWait // nil if the job's backfills may continue
 }
 
 // acknowledge removes delivered entries from the outbox.
 func (s *stepper) acknowledge(ack *DeliveryAck) {
+	s.updateBackfillWait(ack)
 	if !s.state.HasOutbox() {
 		return
 	}
@@ -161,6 +187,9 @@ type Delivery struct {
 	Runs     []downstreamRun
 	deadlock bool // the two jobs block each other, so runs that do not fit are skipped
 
+	pending pendingTimes      // the sender's unfinished work
+	waiting []waitingUpstream // empty unless the receiver is a full join
+
 	Evict []DeliveryReceipt // receipts that their upstream jobs have acknowledged
 	Floor clock.Micros      // at least the sequence number of any delivery that the evicted receipts cover
 }
@@ -172,6 +201,7 @@ type downstreamRun struct {
 	Origin         origin
 	kind           OutcomeKind // the outcome of the upstream run
 	partial        bool        // the upstream job runs on every pod, and this run does not complete a success on all of them
+	onlyForJoins   bool        // see outboxEntry.onlyForJoins
 	cycleExhausted bool        // the run would continue a cycle that has used up maxCycleRuns
 }
 
@@ -195,12 +225,13 @@ func (s *stepper) accept(delivery *Delivery) {
 	if s.state.Chain != nil && s.state.Chain.Receipt(delivery.From) == 0 && !s.makeRoomForReceipt(delivery) {
 		return
 	}
+	s.skipOmittedRounds(delivery.waiting)
 	for i := range delivery.Runs {
 		r := &delivery.Runs[i]
 		if r.ID <= s.state.Chain.Receipt(delivery.From) {
 			continue
 		}
-		if len(s.effects.Ended) >= storetype.MaxEntries-1 { // a run for a join can record two outcomes
+		if len(s.effects.Ended)+maxJoinOutcomes > storetype.MaxEntries {
 			return
 		}
 		if !s.acceptRun(delivery, r) {
@@ -237,7 +268,7 @@ func (s *stepper) acceptRun(delivery *Delivery, run *downstreamRun) bool {
 	if job := s.spec.RequiredJob(delivery.From); job != "" {
 		return s.acceptRequired(job, delivery, run)
 	}
-	return s.queueDownstream(delivery, run)
+	return run.onlyForJoins || s.queueDownstream(delivery, run)
 }
 
 // queueDownstream queues one downstream run, or records why it does not run. It returns false if

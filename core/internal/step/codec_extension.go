@@ -17,7 +17,8 @@ import (
 type extension struct {
 	Names     jobNames               `json:"names,omitempty"`
 	Retired   []retiredRun           `json:"retired,omitempty"`
-	Targets   map[clock.Micros][]int `json:"to,omitempty"` // remaining downstream jobs, keyed by outbox entry ID
+	Targets   map[clock.Micros][]int `json:"to,omitempty"`    // remaining downstream jobs, keyed by outbox entry ID
+	Joins     map[clock.Micros][]int `json:"joins,omitempty"` // the same for entries that older pods must not deliver
 	Sent      clock.Micros           `json:"sent,omitempty"`
 	Floor     clock.Micros           `json:"floor,omitempty"`
 	Rollouts  []storedRollout        `json:"rollouts,omitempty"`
@@ -25,6 +26,14 @@ type extension struct {
 	Skips     *skips                 `json:"skips,omitempty"`
 	Success   clock.Micros           `json:"success,omitempty"`
 	Uncounted map[clock.Micros]int   `json:"uncounted,omitempty"` // Run.Uncounted, keyed by fire time
+}
+
+// targetsFor returns the map that stores the downstream jobs of an outbox entry.
+func (x *extension) targetsFor(item *outboxEntry) map[clock.Micros][]int {
+	if item.onlyForJoins() {
+		return x.Joins
+	}
+	return x.Targets
 }
 
 // A storedRollout is the stored form of a rollout. It includes the upstream run that triggered the
@@ -51,12 +60,16 @@ type jobNames []string
 func (n *jobNames) indexes(ids []string) []int {
 	var list []int
 	for _, id := range ids {
-		if !slices.Contains(*n, id) {
-			*n = append(*n, id)
-		}
-		list = append(list, slices.Index(*n, id))
+		list = append(list, n.index(id))
 	}
 	return list
+}
+
+func (n *jobNames) index(id string) int {
+	if !slices.Contains(*n, id) {
+		*n = append(*n, id)
+	}
+	return slices.Index(*n, id)
 }
 
 func (d *decoder) jobIDs(indexes []int) []string {
@@ -109,8 +122,10 @@ func encodeExtension(state *State) []byte {
 		x.Sent = chain.Sent
 		x.Floor = chain.Floor
 		x.Targets = map[clock.Micros][]int{}
+		x.Joins = map[clock.Micros][]int{}
 		for i := range chain.Outbox {
-			x.Targets[chain.Outbox[i].ID] = x.Names.indexes(chain.Outbox[i].To)
+			item := &chain.Outbox[i]
+			x.targetsFor(item)[item.ID] = x.Names.indexes(item.To)
 		}
 	}
 	return format.MarshalPlain(&x)
@@ -143,7 +158,8 @@ func (d *decoder) mergeExtension(state *State) {
 		chain.Sent = x.Sent
 		chain.Floor = x.Floor
 		for i := range chain.Outbox {
-			chain.Outbox[i].To = d.jobIDs(x.Targets[chain.Outbox[i].ID])
+			item := &chain.Outbox[i]
+			item.To = d.jobIDs(x.targetsFor(item)[item.ID])
 		}
 	}
 	for i := range state.Runs {

@@ -69,8 +69,9 @@ func AppendState(b []byte, state *State) []byte {
 	if state.Chain != nil {
 		b = append(append(b, `,"fo":`...), format.MarshalPlain(state.Chain)...)
 	}
-	if len(state.Join) > 0 {
-		b = append(append(b, `,"jn":`...), format.MarshalPlain(state.Join)...)
+	b = appendJoin(b, state.Join)
+	if state.BackfillWait != nil {
+		b = append(append(b, `,"bw":`...), format.MarshalPlain(state.BackfillWait)...)
 	}
 	if state.Transit != nil {
 		b = appendTransit(append(b, `,"mv":`...), state.Transit)

@@ -118,8 +118,11 @@ func (d *decoder) stateField(state *State, name []byte) {
 	case "iv":
 		state.IntervalStart = d.instant()
 	case "jn":
-		state.Join = append(Join(nil), *decodeJSON[Join](d)...) // an empty list becomes nil
-		state.Join = slices.Clip(state.Join)
+		state.Join = state.Join.with(*decodeJSON[Join](d)...)
+	case "ja":
+		state.Join = state.Join.with(d.abridgedSuccesses()...)
+	case "bw":
+		state.BackfillWait = decodeJSON[BackfillWait](d)
 	case "cp":
 		state.Checkpoint = decodeJSON[Checkpoint](d)
 	case "h":

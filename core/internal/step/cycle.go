@@ -24,13 +24,30 @@ type ChainGraph map[string]ChainNode
 type ChainNode struct {
 	Next    []string // IDs of the downstream jobs
 	stalled bool     // the job's queue and outbox are both full
+
+	triggered bool // other jobs have triggered the job
+	pending   pendingTimes
+	backfills []BackfillRange
+	join      *fullJoin // nil unless the job is a full join
+}
+
+// Related returns the IDs of the jobs that a graph with this node must also hold.
+func (n ChainNode) Related() []string {
+	if n.join == nil {
+		return n.Next
+	}
+	return slices.Concat(n.Next, n.join.spec.Requires)
 }
 
 // ChainNodeOf returns the node for a job.
 func ChainNodeOf(spec *jobdef.Spec, state *State) ChainNode {
 	return ChainNode{
-		Next:    slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd),
-		stalled: state.OutboxFull(spec) && state.QueueFull(),
+		Next:      slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd),
+		stalled:   state.OutboxFull(spec) && state.QueueFull(),
+		triggered: state.Chain != nil && len(state.Chain.Receipts) > 0,
+		pending:   pendingTimesOf(state),
+		backfills: state.Backfills,
+		join:      fullJoinOf(spec, state),
 	}
 }
 
@@ -93,6 +110,7 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 		for _, id := range linksOf(spec).targets(item) {
 			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: spec.ID, fire: item.Fire}, kind: item.Kind}
 			r.partial = spec.EveryPod != "" && !item.AllPods
+			r.onlyForJoins = item.onlyForJoins()
 			if cyclic[id] {
 				r.Origin.depth = splitBudget(item.Depth-1, max(branches, 1))
 				if g.firstLap(entry, spec.ID, id) {
@@ -102,7 +120,8 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 			}
 			if all[id] == nil {
 				stalled := g.postorder(id, func(n ChainNode) bool { return n.stalled })
-				all[id] = &Delivery{From: spec.ID, Sent: outbox.Sent, deadlock: stalled[spec.ID] != 0}
+				all[id] = &Delivery{From: spec.ID, Sent: outbox.Sent, pending: g[spec.ID].pending, deadlock: stalled[spec.ID] != 0}
+				all[id].waiting = g.waitingUpstreams(g[id].join)
 			}
 			all[id].Runs = append(all[id].Runs, r)
 		}

@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -60,8 +61,8 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 	if s.waitsWithDeadline() {
 		soonest(s.spec.DeadlineAt())
 	}
-	if s.state.HasOutbox() {
-		soonest(s.state.Chain.RedeliverAt)
+	if s.state.needsDelivery() {
+		soonest(cmp.Or(s.state.Chain.RedeliverAt, s.env.Now))
 	}
 	if t := s.removalTime(); t != 0 {
 		if t <= s.env.Now && s.keptForMove() {
@@ -75,7 +76,7 @@ func (s *stepper) nextDue(done bool) clock.Micros { //nolint:revive // done is i
 
 // backfillOrRolloutReady reports whether a backfill or a rollout has a run that could start now.
 func (s *stepper) backfillOrRolloutReady() bool {
-	if len(s.state.Backfills) > 0 && s.hasRoom() {
+	if s.state.ReadyBackfill() >= 0 && s.hasRoom() {
 		return true
 	}
 	_, podAvailable := s.waitingPods()

@@ -27,6 +27,10 @@ type PodFailure struct {
 	// has changed since then, this PodFailure is stale. The comparison is needed because older
 	// belfry versions do not clear the PodFailure after a success.
 	Succeeded uint64 `json:"ok,omitempty"`
+
+	// FailedTriggers lists the latest failed trigger of an every_pod job, and the failed triggers that were
+	// still live then. It is nil if they are unknown, because an older pod has dropped the field.
+	FailedTriggers []clock.Micros `json:"t,omitempty"`
 }
 
 // shortHistory is the history size below which ordinary jobs also keep a PodFailure.
@@ -63,16 +67,44 @@ func (s *stepper) trackFailure(ended *EndedRun) {
 				failure.Triggers++
 			}
 		}
+		failure.FailedTriggers = s.failedTriggersWith(trigger)
 		s.state.Failure = failure
 	case ended.Kind == Succeeded && old != nil && s.clearsFailure(&ended.Run, old):
 		s.state.Failure = nil
 	}
 }
 
+// failedTriggersWith returns the value of PodFailure.FailedTriggers after a failed run of trigger.
+func (s *stepper) failedTriggersWith(trigger clock.Micros) []clock.Micros {
+	old := s.state.Failure
+	switch {
+	case s.spec.EveryPod == "":
+		return nil
+	case old == nil:
+		return []clock.Micros{trigger}
+	case old.FailedTriggers == nil:
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(old.FailedTriggers), func(t clock.Micros) bool { return t == trigger || !s.state.triggerIsLive(t) })
+	return append(others, trigger)
+}
+
+// completesTrigger reports whether an outcome ends an every_pod trigger that has failed on no pod,
+// even if overlapping triggers have failed. corrects is the same as for addToOutbox.
+func (s *stepper) completesTrigger(ended *EndedRun, corrects OutcomeKind) bool {
+	failure := s.state.Failure
+	if failure == nil || failure.FailedTriggers == nil || corrects != 0 {
+		return s.succeededOnAllPods(ended.Run.Fire)
+	}
+	trigger := triggerOf(ended.Run.Fire)
+	return !s.state.triggerIsLive(trigger) && !slices.Contains(failure.FailedTriggers, trigger)
+}
+
 // clearsFailure reports whether the success of run shows that every pod has recovered from failure.
 func (s *stepper) clearsFailure(run *Run, failure *PodFailure) bool {
 	trigger := triggerOf(run.Fire)
-	if trigger <= failure.Fire {
+	failedSince := slices.ContainsFunc(failure.FailedTriggers, func(t clock.Micros) bool { return t >= trigger })
+	if trigger <= failure.Fire || failedSince {
 		return false
 	}
 	if !run.Manual() && !s.spec.MustRun() && trigger <= failure.End {

@@ -3,21 +3,37 @@ package step
 import (
 	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
-
-// maxJoinSuccesses is the maximum length of a Join.
-const maxJoinSuccesses = 64
 
 // An UpstreamSuccess is a success of a required job that no run has used yet. The JSON names are
 // part of the stored format.
 type UpstreamSuccess struct {
 	Job      string       `json:"j"`
 	Fire     clock.Micros `json:"f"`
-	Nominal  clock.Micros `json:"n"` // the time that the run was for, to which the time window applies
-	Received clock.Micros `json:"at"`
+	Nominal  clock.Micros `json:"n"`  // the time that the run was for, to which the time window applies
+	Received clock.Micros `json:"at"` // 0 once the success is abridged, which also sets Fire to Nominal
+
+	// Backfill is true if the run was triggered after its window had ended, which identifies a
+	// backfill even through intermediate jobs. It is cleared when the backfill of a missing job
+	// passes the round.
+	Backfill bool `json:"b,omitempty"`
+
+	// Skipped is true if the round was recorded as skipped. A late success can still complete it.
+	Skipped bool `json:"-"`
+}
+
+// needed reports whether the join has to keep the success.
+func (u UpstreamSuccess) needed() bool { return !u.Skipped || u.Backfill }
+
+func compareSuccesses(a, b UpstreamSuccess) int {
+	if a.Nominal != b.Nominal {
+		return cmp.Compare(a.Nominal, b.Nominal)
+	}
+	return cmp.Compare(a.Received, b.Received)
 }
 
 // A Join holds the unused successes of a job's required jobs, ordered by nominal time. With a time
@@ -35,11 +51,17 @@ func (j Join) Missing(spec *jobdef.Spec) []string {
 	return slices.DeleteFunc(slices.Clone(spec.Requires), j.has)
 }
 
-// LatestRound returns the latest success of each job, if it is within the window of the newest one.
+// LatestRound returns the latest success of each job, if it is within the window of the newest
+// success that still waits.
 func (j Join) LatestRound(spec *jobdef.Spec) Join {
+	waiting := j.where(func(u UpstreamSuccess) bool { return !u.Skipped })
+	if len(waiting) == 0 {
+		return nil
+	}
 	var round Join
-	for _, success := range slices.Backward(j) {
-		if j.newest().Nominal-success.Nominal <= joinWindow(spec) && !round.has(success.Job) {
+	newest := waiting.newest().Nominal
+	for _, success := range slices.Backward(j.between(newest-joinWindow(spec), newest)) {
+		if !round.has(success.Job) {
 			round = append(round, success)
 		}
 	}
@@ -51,57 +73,76 @@ func (j Join) has(job string) bool {
 	return slices.ContainsFunc(j, func(s UpstreamSuccess) bool { return s.Job == job })
 }
 
-func (j Join) newest() *UpstreamSuccess { return &j[len(j)-1] }
+func (j Join) newest() UpstreamSuccess { return j[len(j)-1] }
 
-// with returns the successes of j and success.
-func (j Join) with(success UpstreamSuccess) Join {
-	all := append(slices.Clone(j), success)
-	slices.SortStableFunc(all, func(a, b UpstreamSuccess) int { return cmp.Compare(a.Nominal, b.Nominal) })
+// with returns the successes of j and the given ones.
+func (j Join) with(successes ...UpstreamSuccess) Join {
+	all := slices.Concat(j, successes)
+	slices.SortStableFunc(all, compareSuccesses)
 	return all
 }
 
-// split separates the successes that satisfy selected from the others.
-func (j Join) split(selected func(UpstreamSuccess) bool) (matching, others Join) {
-	for _, success := range j {
+// where returns the successes that satisfy selected.
+func (j Join) where(selected func(UpstreamSuccess) bool) Join {
+	var matching Join
+	for i, success := range j {
 		if selected(success) {
-			matching = append(matching, success)
-		} else {
-			others = append(others, success)
+			matching = append(slices.Grow(matching, len(j)-i), success)
 		}
 	}
-	return matching, others
+	return matching
 }
 
 // between returns the successes whose nominal times are in [from, through].
 func (j Join) between(from, through clock.Micros) Join {
-	inside, _ := j.split(func(s UpstreamSuccess) bool { return from <= s.Nominal && s.Nominal <= through })
-	return inside
+	rest := j[sort.Search(len(j), func(i int) bool { return j[i].Nominal >= from }):]
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].Nominal > through })]
 }
 
-// near returns the successes that are close enough to success to be used with it.
-func (j Join) near(spec *jobdef.Spec, success UpstreamSuccess) Join {
-	return j.between(success.Nominal-joinWindow(spec), success.Nominal+joinWindow(spec))
+// near returns the successes that can be used with a success for the given nominal time.
+func (j Join) near(spec *jobdef.Spec, nominal clock.Micros) Join {
+	return j.between(nominal-joinWindow(spec), nominal+joinWindow(spec))
 }
 
-// completeRound returns the latest successes that fit in the window and include every required job,
-// or nil if there are none.
-func (j Join) completeRound(spec *jobdef.Spec) Join {
-	if len(j.Missing(spec)) > 0 {
+// roundFrom returns the successes in the window that begins with first, or nil unless they include
+// every required job.
+func (j Join) roundFrom(spec *jobdef.Spec, first UpstreamSuccess) Join {
+	round := j.between(first.Nominal, first.Nominal+joinWindow(spec))
+	if slices.ContainsFunc(spec.Requires, func(job string) bool { return !round.has(job) }) {
 		return nil
 	}
-	for _, first := range slices.Backward(j) {
-		if round := j.between(first.Nominal, first.Nominal+joinWindow(spec)); len(round.Missing(spec)) == 0 {
+	return round
+}
+
+// firstRound returns the earliest complete round, or nil.
+func (j Join) firstRound(spec *jobdef.Spec) Join {
+	for _, first := range j {
+		if round := j.roundFrom(spec, first); round != nil {
 			return round
 		}
 	}
 	return nil
 }
 
-// leftBehindBy separates the successes that have lost their chance, because the job of latest has
-// moved past their window without a success in it.
-func (j Join) leftBehindBy(spec *jobdef.Spec, latest UpstreamSuccess) (behind, others Join) {
-	return j.split(func(s UpstreamSuccess) bool {
-		return s.Nominal < latest.Nominal && !j.near(spec, s).has(latest.Job)
+// roundWith returns the latest complete round that includes success, or nil.
+func (j Join) roundWith(spec *jobdef.Spec, success UpstreamSuccess) Join {
+	for _, first := range slices.Backward(j.between(success.Nominal-joinWindow(spec), success.Nominal)) {
+		if round := j.roundFrom(spec, first); round != nil {
+			return round
+		}
+	}
+	return nil
+}
+
+// withoutRound removes the successes that the run for a round uses. These include the superseded
+// successes that could have been paired with last, which completed the round.
+func (j Join) withoutRound(spec *jobdef.Spec, round Join, last UpstreamSuccess) Join {
+	end := round.newest().Nominal
+	return j.where(func(u UpstreamSuccess) bool {
+		if u.Nominal > end || u.Nominal < last.Nominal-joinWindow(spec) {
+			return true
+		}
+		return u.Nominal < end-joinWindow(spec) && !j.superseded(spec, u)
 	})
 }
 
@@ -109,7 +150,7 @@ func (j Join) leftBehindBy(spec *jobdef.Spec, latest UpstreamSuccess) (behind, o
 // is needed. With a window, a success is redundant if the job's previous and next ones are within a
 // window of each other, because every window that includes it also includes one of those.
 func (j Join) thin(spec *jobdef.Spec, job string) Join {
-	own, _ := j.split(func(s UpstreamSuccess) bool { return s.Job == job })
+	own := j.where(func(s UpstreamSuccess) bool { return s.Job == job })
 	thinned := slices.Clone(j)
 	for i := len(own) - 2; i >= 0; i-- {
 		bridged := i > 0 && own[i+1].Nominal-own[i-1].Nominal <= joinWindow(spec)

@@ -93,12 +93,13 @@ func (s *stepper) endBackfills() {
 	}
 }
 
-// claimBackfill creates and claims runs for the oldest backfill. It starts one run at a time,
-// unless the overlap policy is "allow".
+// claimBackfill creates and claims runs for the oldest ready backfill. It starts one run at a
+// time, unless the overlap policy is "allow".
 func (s *stepper) claimBackfill() {
-	for len(s.state.Backfills) > 0 && s.canStartBackfillRun() {
+	for s.state.ReadyBackfill() >= 0 && s.canStartBackfillRun() {
 		s.budget--
-		backfill := s.state.Backfills[0]
+		i := s.state.ReadyBackfill()
+		backfill := s.state.Backfills[i]
 		s.state.Runs = append(s.state.Runs, Run{Fire: s.manualFire(), Nominal: backfill.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
 		s.state.Counts.Fires++
 		if s.spec.Overlap != jobdef.OverlapAllow {
@@ -109,10 +110,10 @@ func (s *stepper) claimBackfill() {
 		s.state.Backfills = slices.Clone(s.state.Backfills)
 		backfill.Next = backfill.Spec(s.spec).Next(backfill.Next)
 		if backfill.Next == 0 || backfill.Next >= backfill.To {
-			s.state.Backfills = s.state.Backfills[1:]
+			s.state.Backfills = slices.Delete(s.state.Backfills, i, i+1)
 			continue
 		}
-		s.state.Backfills[0] = backfill
+		s.state.Backfills[i] = backfill
 	}
 }
 

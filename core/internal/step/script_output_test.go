@@ -28,12 +28,16 @@ func (sc *script) decisions(before *State, ef *Effects, now clock.Micros) {
 	}
 	for i := 0; ef.Outbox != nil && i < len(ef.Outbox.Outbox); i++ {
 		up := &ef.Outbox.Outbox[i]
-		fmt.Fprintf(&sc.out, "deliver downstream %s: %s\n", clockText(up.Fire), strings.Join(up.To, ", "))
+		audience := "downstream"
+		if up.onlyForJoins() {
+			audience = "only to joins"
+		}
+		fmt.Fprintf(&sc.out, "deliver %s %s: %s\n", audience, clockText(up.Fire), strings.Join(up.To, ", "))
 	}
 	if ef.Discarded {
 		fmt.Fprintln(&sc.out, "replace with a marker")
 	}
-	if len(sc.st.Join) > 0 && !slices.Equal(before.Join, sc.st.Join) {
+	if len(sc.st.Join.LatestRound(sc.spec)) > 0 && !slices.Equal(before.Join, sc.st.Join) {
 		fmt.Fprintf(&sc.out, "join waits for %s\n", strings.Join(sc.st.Join.LatestRound(sc.spec).Missing(sc.spec), ", "))
 	}
 	reported := 0

@@ -60,6 +60,8 @@ type State struct {
 	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs, at most maxJoinSuccesses
 	Transit    *Transit    `json:"mv,omitempty"` // nil except around a migration or a restore
 
+	BackfillWait *BackfillWait `json:"bw,omitempty"` // nil unless a join downstream is full
+
 	// The following fields have no JSON keys of their own. They are stored together under the "ext"
 	// key of the encoded state (see the extension type). To change one of these fields, assign a
 	// new value; do not modify the old value in place.

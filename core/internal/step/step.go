@@ -63,6 +63,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 
 	s.unpauseFinishedTask()
 	s.reannounceUnaccepted()
+	s.endBackfillWait()
 	s.sendOutbox()
 	s.endTransit()
 	s.discardSucceeded()

@@ -1,0 +1,104 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func nightlyReport() core.Job {
+	report := join("report", "sales", "stock")
+	report.RequiresWithin = time.Hour
+	return report
+}
+
+// wantReports checks that the report has run exactly once for each of n nights.
+func (c *cluster) wantReports(n int) {
+	c.t.Helper()
+	runs := c.ran("report")
+	nights := map[int64]bool{}
+	for i := range runs {
+		nights[runs[i].Nominal.Unix()] = true
+	}
+	if len(runs) != n || len(nights) != n {
+		c.t.Errorf("the report ran %d times for %d nights, want %d", len(runs), len(nights), n)
+	}
+}
+
+func TestJoinPairsConsecutiveBackfills(t *testing.T) {
+	for _, nights := range []int{90, 900} {
+		t.Run(fmt.Sprint(nights), func(t *testing.T) {
+			withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+				c.put(nightlyReport())
+				for _, id := range []string{"sales", "stock"} {
+					c.backfillDays(manual(id, "report"), nights)
+					time.Sleep(time.Minute)
+				}
+				c.wantReports(nights)
+				if job := c.job("report"); job.Counts.SkippedMisfire != 0 || len(job.Join.Succeeded) != 0 {
+					t.Errorf("counts %+v, join %+v", job.Counts, job.Join)
+				}
+			})
+		})
+	}
+}
+
+// The backfill reaches the join through an intermediate job. The join requires 16 jobs, which makes
+// its room for each of them small.
+func TestBackfillWaitsForAFullJoin(t *testing.T) {
+	const nights = 400
+	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+		report := nightlyReport()
+		for i := range 14 {
+			report.Requires = append(report.Requires, fmt.Sprint("other", i))
+		}
+		c.put(report, manual("sales", "report"))
+		c.put(core.Job{ID: "extract", Handler: "work", Schedule: core.Cron("2 0 * * *", "UTC"), OnSuccess: []string{"sales"}})
+		_, err := c.client().Backfill(t.Context(), "extract", time.Now().AddDate(0, 0, -nights), time.Now())
+		c.must(err)
+		time.Sleep(time.Minute)
+		if fills := c.job("extract").Fills; len(fills) != 1 || fills[0].FullJoin != "report" || fills[0].WaitsFor != "stock" {
+			t.Fatalf("backfills: %+v", fills)
+		}
+
+		before := len(c.ran("sales"))
+		time.Sleep(time.Minute)
+		if got := len(c.ran("sales")) - before; got != 1 {
+			t.Errorf("%d runs during the wait, want only the scheduled one", got)
+		}
+
+		report.Requires = []string{"sales"}
+		c.put(report)
+		time.Sleep(time.Minute)
+		c.wantReports(nights + 1)
+	})
+}
+
+func TestBackfillRepairsASkippedRound(t *testing.T) {
+	failOnce := func(_ context.Context, run core.Run) error {
+		if run.Job == "sales" && run.Cause != core.CauseBackfill && run.Fire.Second() == 10 {
+			return errors.New("no data")
+		}
+		return nil
+	}
+	withPods(t, 2, failOnce, func(t *testing.T, c *cluster) {
+		report := nightlyReport()
+		report.RequiresWithin = time.Second
+		c.put(report)
+		for _, id := range report.Requires {
+			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Cron("10,20,30 * * * * *", "UTC"), OnSuccess: []string{"report"}})
+		}
+		time.Sleep(35 * time.Second)
+		c.wantReports(2)
+
+		failed := c.ran("sales")[0].Fire
+		_, err := c.client().Backfill(t.Context(), "sales", failed, failed.Add(time.Second))
+		c.must(err)
+		time.Sleep(5 * time.Second)
+		c.wantReports(3)
+	})
+}
