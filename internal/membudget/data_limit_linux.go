@@ -5,9 +5,10 @@ import (
 	"syscall"
 )
 
-// dataLimit returns the limit on the data segment, which on Linux includes the Go heap.
+// dataLimit returns the memory that fits within "ulimit -d". A quarter is deducted, because that limit
+// also counts address space that the Go runtime has never used or has already released.
 func dataLimit() (uint64, error) {
 	var limit syscall.Rlimit
 	err := syscall.Getrlimit(syscall.RLIMIT_DATA, &limit)
-	return limit.Cur, os.NewSyscallError("getrlimit", err)
+	return limit.Cur / 4 * 3, os.NewSyscallError("getrlimit", err)
 }

@@ -16,7 +16,7 @@ const Unlimited = math.MaxInt64
 const hardLimitPercent = 80
 
 // Bytes returns the memory that the Go runtime may use. That is 80% of the smallest of the cgroup's
-// limit, the limit of "ulimit -d" and the physical memory, or GOMEMLIMIT if that is lower.
+// limit, the physical memory and three quarters of "ulimit -d", or GOMEMLIMIT if that is lower.
 func Bytes() int64 {
 	return budget(debug.SetMemoryLimit(-1), memlimit.FromCgroup, dataLimit, memlimit.FromSystem)
 }
