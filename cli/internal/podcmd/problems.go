@@ -60,6 +60,6 @@ func (l *problemList) err() error {
 
 func (l *problemList) log(log *slog.Logger) {
 	for _, problem := range l.texts() {
-		log.Error(problem, slog.Any("error", l.cause(problem)))
+		log.Error(problem, slog.Any("error", l.cause(problem))) //nolint:sloglint // each problem is one of the constants above
 	}
 }
