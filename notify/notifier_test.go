@@ -198,7 +198,7 @@ func TestByHandler(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if run := waitfor.Value(t, "the handler runs", got); string(run.Payload.Bytes()) != `{"text":"job-1 failed"}` {
+		if run := waitfor.Value(t, "the handler runs", got); string(run.Payload.Bytes()) != `{"text": "job-1 failed"}` {
 			t.Errorf("the handler got %s", run.Payload.Bytes())
 		}
 		time.Sleep(time.Minute)
