@@ -168,3 +168,39 @@ func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
 		}
 	})
 }
+
+func TestBadTenantDoesNotIdleTheOnlyFreePod(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		work := func(ctx context.Context, run core.Run) error {
+			if strings.Contains(run.Job, "long") {
+				<-ctx.Done()
+			}
+			if strings.Contains(run.Job, "bad") || strings.Contains(run.Job, "flaky") && run.Attempt == 1 {
+				return errBrokenPod
+			}
+			return nil
+		}
+		c.start(core.Options{Name: "busy", Concurrency: 1}, work)
+		c.enqueueCopies(1, core.Task{ID: "long"})
+		time.Sleep(2 * time.Second)
+		c.start(core.Options{Name: "free"}, work)
+		retry := core.Retry{Delay: time.Second}
+		for i := range 10 {
+			c.enqueueCopies(10, core.Task{ID: fmt.Sprint("bad", i), Group: "bad", GroupLimit: 5, Retry: retry})
+			time.Sleep(3 * time.Second)
+			id := c.enqueueCopies(1, core.Task{ID: fmt.Sprint("healthy", i)})[0]
+			time.Sleep(2 * time.Second)
+			if len(c.ran(id)) != 1 {
+				t.Errorf("%s has not started beside a free pod", id)
+			}
+		}
+
+		flaky := c.enqueueCopies(1, core.Task{ID: "flaky", Retry: retry})[0]
+		time.Sleep(45 * time.Second)
+		if n := len(c.ran(flaky)); n != 2 {
+			t.Errorf("%s has had %d attempts, want 2", flaky, n)
+		}
+	})
+}

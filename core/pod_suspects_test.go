@@ -104,3 +104,32 @@ func TestLongRunsAfterOrdinaryCrashes(t *testing.T) {
 		}
 	})
 }
+
+func TestLastAttemptPausesOnlyOnePod(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		last := c.enqueueCopies(1, core.Task{ID: "last"})[0]
+		for range 3 {
+			c.runUntilCrash(time.Hour, 7*time.Second)
+		}
+		for i := range 3 {
+			c.start(core.Options{Name: fmt.Sprint("pod-", i)}, func(context.Context, core.Run) error {
+				time.Sleep(20 * time.Second)
+				return nil
+			})
+		}
+		for i := range 50 {
+			c.enqueueCopies(4, core.Task{ID: fmt.Sprint("healthy", i)})
+			time.Sleep(time.Second)
+		}
+		for _, run := range c.ran("") {
+			if wait := run.at.Sub(run.Fire); run.Job != last && wait > 4*time.Second {
+				t.Fatalf("%s waited for %v", run.Job, wait)
+			}
+		}
+		if n := len(c.ran(last)); n != 4 {
+			t.Errorf("the suspect has had %d attempts, want 4", n)
+		}
+	})
+}

@@ -53,6 +53,7 @@ type Info struct {
 	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
 	Failing           []string            `json:"fail,omitempty"` // handlers whose latest attempts have all failed (R47)
 	Stuck             Stuck               `json:"stuck,omitzero"`
+	Isolating         bool                `json:"alone,omitempty"` // the pod starts no tasks because of a last attempt (R49)
 	TakesOffers       bool                `json:"takes,omitempty"` // the pod reads the Offers of the others
 	Offers            map[string][]string `json:"offer,omitempty"` // keys of tasks that the pod leaves to others, by their session (R46)
 }

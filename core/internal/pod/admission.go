@@ -30,7 +30,7 @@ func (pod *Pod) admit(spec *jobdef.Spec, run *step.Run, waited time.Duration, no
 	switch {
 	case !needsAdmission(spec):
 		return admitted
-	case pod.waitsForStuckHandlers(spec), pod.suspects.excludes(run, now.Store):
+	case pod.waitsForStuckHandlers(spec), pod.suspects.excludes(run, now.Store), pod.awaitsOtherIsolation(spec, run):
 		return mustWait
 	}
 
@@ -38,11 +38,10 @@ func (pod *Pod) admit(spec *jobdef.Spec, run *step.Run, waited time.Duration, no
 	if len(failedOn) == 0 || spec.MissesDeadline(now.Store+clock.FromDuration(handoverWait)) {
 		return admitted
 	}
-	class := classOf(spec)
-	if pod.failsAlone(class) && !pod.failures.grantTrial(spec, now.Mono) {
+	if pod.leavesRetry(spec, failedOn, waited, now) {
 		return mustWait
 	}
-	if waited < handoverWait && pod.prefersOtherPod(class, failedOn) {
+	if waited < handoverWait && pod.prefersOtherPod(classOf(spec), failedOn) {
 		return prefersOther
 	}
 	return admitted

@@ -277,11 +277,13 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 	return op
 }
 
-// advancesRetry reports whether a change claims a later attempt from a lane, or ends such an attempt
-// of an ordered task. Another pod may have set the task aside, or may wait for its end.
+// advancesRetry reports whether a change of a record in a lane schedules, claims or ends a retry.
+// Another pod may be about to take the task, may have set it aside, or may wait for its end.
 func (job *heldJob) advancesRetry(effects *step.Effects) bool {
-	isRetry := job.rec.Queue == keyspace.WaitingQueue && len(job.state.Runs) > 0 && job.state.Runs[0].Attempt > 1
-	return isRetry && len(effects.Start)+len(effects.Ended)+len(effects.Retries) > 0
+	if job.rec.Queue != keyspace.WaitingQueue || len(job.state.Runs) == 0 {
+		return false
+	}
+	return len(effects.Retries) > 0 || job.state.Runs[0].Attempt > 1 && len(effects.Start)+len(effects.Ended) > 0
 }
 
 // queueClaimRenewals queues a renewal for each of the job's claims that is due for one.

@@ -78,6 +78,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.ClaimsUntil = status.claimsUntil
 		info.Finishing = status.finishing
 		info.Failing = status.failing
+		info.Isolating = status.isolating
 		info.Offers = status.offers
 	}
 	pod.addMaintenance(&info)
@@ -95,7 +96,7 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 
 	// Briefly waiting for short runs to finish does not make the pod full.
 	jobsStalled := noBudget && pod.claims.overdue(now.Store)
-	tasksStalled := noWorker && pod.lanes.stalled(now.Mono)
+	tasksStalled := noWorker && pod.lanes.stalled(now.Mono) || pod.suspects.alone != nil
 	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
 	backlog := pod.lanes.backlogged(now.Mono)
 	if backlog {
@@ -118,6 +119,7 @@ func (pod *Pod) publishStatus() {
 		clockOff:    pod.self.clockOff,
 		finishing:   pod.finishingQueues(),
 		failing:     pod.failures.failing,
+		isolating:   pod.suspects.alone != nil,
 		offers:      pod.lanes.aside.offers,
 	})
 }
@@ -139,5 +141,6 @@ type podStatus struct {
 	claimsUntil    clock.Micros // 0 if the pod is not draining
 	finishing      []string     // see core.Pod.Finishing
 	failing        []string
+	isolating      bool
 	offers         map[string][]string
 }

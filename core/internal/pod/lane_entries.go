@@ -130,7 +130,7 @@ func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 	pod.shared.scan.expectEntries()
 
 	if line >= lane.FirstGroupLine {
-		pod.noteGroupChange(change.Key, line)
+		pod.noteGroupChange(change.Key, clock.FromTime(change.Due), now)
 		return
 	}
 	for handler := range jobdef.HandlerVariants(lane.HandlerOf(change.Key)) { // the scan finds other combinations
@@ -156,8 +156,11 @@ func (pod *Pod) notePlainChange(change *storetype.Change, handler string, now cl
 }
 
 // noteGroupChange queues a read of an announced record, if its line may be assigned to this pod.
-func (pod *Pod) noteGroupChange(key string, line lane.Line) {
-	lanes := &pod.lanes
+// Every pod reads a record with an old position, which is usually the retry of an ordered task: its
+// group would otherwise wait until the scan has shown the retry to the pod that takes it (R46).
+func (pod *Pod) noteGroupChange(key string, position clock.Micros, now clock.Reading) {
+	lanes, line := &pod.lanes, lane.LineAt(position)
+	recent := now.Store-lane.TimeAt(position, now.Store) < clock.Second
 	mayOwn := func(queue string) bool {
 		for handler := range jobdef.HandlerVariants(lane.HandlerOf(key)) {
 			if pod.takesWork(queue, handler) && lanes.owners.shareOf(queue, handler).own[lanes.owners.stripeOf(line)] {
@@ -167,7 +170,7 @@ func (pod *Pod) noteGroupChange(key string, line lane.Line) {
 		return false
 	}
 	switch {
-	case strings.Contains(key, keyspace.TaskMark) && !slices.ContainsFunc(pod.opts.Queues, mayOwn): // another pod's task
+	case recent && strings.Contains(key, keyspace.TaskMark) && !slices.ContainsFunc(pod.opts.Queues, mayOwn): // another pod's task
 	case len(lanes.toLookUp) < maxHints:
 		lanes.toLookUp = append(lanes.toLookUp, key)
 	default:
@@ -175,10 +178,10 @@ func (pod *Pod) noteGroupChange(key string, line lane.Line) {
 	}
 }
 
-// unblockLane makes the pod read a task again that has changed while it is set aside, or while its
-// lane waits for it.
+// unblockLane makes the pod read a task again that has changed while its turn is deferred, or
+// while its lane waits for it.
 func (pod *Pod) unblockLane(key string, now clock.Reading) {
-	if t := pod.lanes.turns[key]; t != nil && t.stage == stageAside {
+	if t := pod.lanes.turns[key]; t != nil && (t.stage == stageAside || t.stage == stageIsolating) {
 		pod.cancelTurn(t, now)
 	}
 	if l := pod.lanes.blocked[key]; l != nil && len(l.tasks) > 0 && l.tasks[0].key == key {
@@ -205,6 +208,7 @@ func (pod *Pod) lookUpTasks() {
 		entries := r.laneEntries(recs)
 		return func(now clock.Reading) {
 			lanes.lookingUp = false
+			pod.expectOffers(entries, now)
 			pod.noteEntries(entries, now)
 		}
 	})

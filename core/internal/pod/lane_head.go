@@ -73,6 +73,7 @@ func (h *laneHead) insert(task *waitingTask, limit int) {
 	i, known := slices.BinarySearchFunc(h.tasks, task, compareTasks)
 	if known {
 		h.tasks[i].ready = task.ready
+		h.tasks[i].retry = task.retry
 		return
 	}
 	h.tasks = slices.Insert(h.tasks, i, task)

@@ -1,11 +1,13 @@
 package pod
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -69,12 +71,37 @@ func (pod *Pod) checkSuspects(now clock.Reading) {
 	switch t := s.alone; {
 	case t == nil:
 	case t.stage == stageIsolating:
-		if now.Mono-t.since >= probation || !pod.hasTasksOnProbation(now) {
+		if peer := pod.isolatingPeer(t.job.spec); peer != "" && peer < pod.session.id { // both began at once
+			pod.cancelTurn(t, now)
+			s.alone = nil
+		} else if now.Mono-t.since >= probation || !pod.hasTasksOnProbation(now) {
 			pod.lanes.queueClaim(t, now.Mono)
 		}
 	case t.stage.waiting(), t.stage == stageAside, t.stage == stageEnded, now.Mono-t.since >= probation:
 		s.alone = nil
 	}
+}
+
+// isolatingPeer returns the lowest session of the other pods that could run a task but are isolating
+// a last attempt, or "" if there is none.
+func (pod *Pod) isolatingPeer(spec *jobdef.Spec) (lowest string) {
+	class := classOf(spec)
+	for _, peer := range pod.fleet.view.Takers(class.queue, class.handler) {
+		if peer.Status.Isolating && peer.ID != pod.session.id {
+			lowest = min(cmp.Or(lowest, peer.ID), peer.ID)
+		}
+	}
+	return lowest
+}
+
+// awaitsOtherIsolation reports whether a task's last attempt must wait for another pod. Without this
+// wait, every pod that sees the overdue task would stop its other tasks.
+func (pod *Pod) awaitsOtherIsolation(spec *jobdef.Spec, run *step.Run) bool {
+	return needsIsolation(spec, run) && pod.suspects.alone == nil && pod.isolatingPeer(spec) != ""
+}
+
+func needsIsolation(spec *jobdef.Spec, run *step.Run) bool {
+	return run.Suspect() && run.LastChance() && spec.WaitsInLane()
 }
 
 // hasTasksOnProbation reports whether a task other than suspectRuns.alone has started recently or is
@@ -92,7 +119,7 @@ func (pod *Pod) hasTasksOnProbation(now clock.Reading) bool {
 // itself. That attempt waits for the running tasks, and any other task returns to its lane.
 func (pod *Pod) isolate(t *turn, run *step.Run, now clock.Reading) bool {
 	switch alone := pod.suspects.alone; {
-	case alone == nil && run.Suspect() && run.LastChance():
+	case alone == nil && needsIsolation(t.job.spec, run):
 		pod.suspects.alone = t
 		if !pod.hasTasksOnProbation(now) {
 			return false

@@ -47,7 +47,9 @@ func (pod *Pod) admitTurn(t *turn, now clock.Reading) bool {
 	if pod.exceedsShare(t, now) {
 		pod.releaseRecord(t)
 		if t.lane.id.Group != "" {
-			pod.dropLane(t.lane, now)
+			t.lane.visiting = true // the lane ends at this task
+			t.task.retry = false
+			pod.cancelTurn(t, now)
 		} else {
 			pod.endTurn(t, nil, now)
 		}
@@ -159,7 +161,7 @@ func (pod *Pod) readOffers() {
 	}
 }
 
-// expectOffers finds the retries on a page of the scan that their pod is about to offer to this one,
+// expectOffers finds the retries among the entries that their pod is about to offer to this one,
 // so that they need not wait for a heartbeat.
 func (pod *Pod) expectOffers(entries []step.LaneEntry, now clock.Reading) {
 	owners := &pod.lanes.owners
