@@ -2,7 +2,6 @@ package jobdef
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -32,9 +31,12 @@ func (v *specJSON) unlistNeeds() error {
 	case len(v.Needs) > 0:
 		v.ExcludedDates = v.HiddenDates
 	case len(needs) > 0: // an older version has rewritten the definition
+		if err := CheckFeatures(needs); err != nil {
+			return err
+		}
 		v.Needs = needs
 		if job := v.job(); !slices.Equal(job.Features(), needs) {
-			return cmp.Or(CheckFeatures(needs), errFieldsLost)
+			return errFieldsLost
 		}
 	}
 	return nil
