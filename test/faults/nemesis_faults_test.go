@@ -164,25 +164,21 @@ func operationKinds() []faultKind {
 func (n *nemesis) migrate(f *plannedFault) func() bool {
 	backend := newRedisBackend(n.t, 2, "")
 	away := n.startFleet(fmt.Sprint("away", len(n.fleets)), backend, 2, "--standby")
-	move := func(ctx context.Context, from, to *fleet) error {
-		_, err := transfer.Migrate(ctx, from.store, to.store, core.MigrateOptions{SourceName: from.name, TargetName: to.name, AllowUnserved: true})
-		return err
-	}
 	done := n.background(func() {
 		n.work.retry(func(ctx context.Context) error { return awaitStandby(ctx, away) })
 		n.work.pointAt(away)
 		<-time.After(5 * time.Second) // one-off work falls due on the standby
 		if f.choice%3 == 0 {
 			ctx, cancel := context.WithTimeout(n.t.Context(), 8*time.Second)
-			n.work.persist(ctx, func(ctx context.Context) error { return move(ctx, n.home, away) })
+			n.work.persist(ctx, func(ctx context.Context) error { return n.move(ctx, n.home, away) })
 			cancel()
 		}
 		if f.choice%3 != 0 || !hasMigration(n.t.Context(), away) {
-			n.work.persist(n.t.Context(), func(ctx context.Context) error { return move(ctx, n.home, away) })
+			n.work.persist(n.t.Context(), func(ctx context.Context) error { return n.move(ctx, n.home, away) })
 			<-time.After(5 * time.Second)
 		}
 		n.work.pointAt(n.home)
-		n.work.persist(n.t.Context(), func(ctx context.Context) error { return move(ctx, away, n.home) })
+		n.work.persist(n.t.Context(), func(ctx context.Context) error { return n.move(ctx, away, n.home) })
 	})
 	return func() bool {
 		if !done() {
@@ -194,6 +190,22 @@ func (n *nemesis) migrate(f *plannedFault) func() bool {
 		backend.server.Kill()
 		return true
 	}
+}
+
+// move runs one migrator. It logs the progress and the result, which show why a migration is slow.
+func (n *nemesis) move(ctx context.Context, from, to *fleet) error {
+	logged := time.Now()
+	_, err := transfer.Migrate(ctx, from.store, to.store, core.MigrateOptions{
+		SourceName: from.name, TargetName: to.name, AllowUnserved: true,
+		Progress: func(m *core.Migration) {
+			if time.Since(logged) >= 2*nemesisTTL {
+				logged = time.Now()
+				n.t.Logf("%s the migrator to %s has moved %d of %d jobs, and waits for %q", clockTime(logged), to.name, m.Moved, m.Total, m.Waiting)
+			}
+		},
+	})
+	n.t.Logf("%s the migrator to %s returned %v", clockTime(time.Now()), to.name, err)
+	return err
 }
 
 // awaitStandby returns an error unless all pods of the fleet have started.

@@ -94,6 +94,7 @@ func (f *fleet) supervise() {
 			p.monitor.stop()
 			if p.joined() && !p.mayExit {
 				f.t.Errorf("%s exited by itself at %s", p.Name, clockTime(p.process.exited))
+				p.Wait() // reports the exit code or the signal
 			}
 		case !p.keepDown && time.Since(p.process.exited) > time.Second:
 			f.start(i)
