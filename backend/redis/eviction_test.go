@@ -45,6 +45,7 @@ func TestUnknownEvictionPolicyIsRefused(t *testing.T) {
 		{"hidden", "maxmemory_policy", "some_other_field", "not reported", []string{"--rename-command", "CONFIG", ""}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
 			r := proctest.StartRedis(t, append(tc.args, "--maxmemory-policy", "allkeys-lru")...)
 			connect := func(query string) (*Store, error) {
 				settings, err := ParseURL(r.URL(query))
