@@ -80,7 +80,7 @@ func TestIdlePeriod(t *testing.T) {
 				if noWatch {
 					limit = 4 * time.Second
 				}
-				for i := range 40 { // vary the delay and the offset within the second @cgqgq81 -
+				for i := range 40 { // vary the delay and the offset within the second
 					at := time.Now().Add(time.Duration(i+1) * 130 * time.Millisecond)
 					c.put(core.Job{ID: fmt.Sprint("one-off-", i), Handler: "work", Schedule: core.At(at), Labels: map[string]string{"fails": "yes"}, Retry: core.Retry{Max: 1, Delay: 1700 * time.Millisecond}})
 					advanceTime(7*time.Second + limit)
