@@ -12,8 +12,11 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// jobKeyPrefix starts the keys under which package core stores jobs and tasks.
-const jobKeyPrefix = "job/"
+// isUserWork reports whether package core stores a job or task under key. The jobs that deliver
+// notifications do not count, because a full store must not silence the alerts.
+func isUserWork(key string) bool {
+	return strings.HasPrefix(key, "job/") && !strings.HasPrefix(key, "job/belfry:notify")
+}
 
 // An admission is the leader's decision about a batch.
 type admission struct {
@@ -68,7 +71,7 @@ func (n *node) admit(body []byte, quota int64) (admission, error) {
 		op := &ops[i]
 		storedSpec := n.fsm.SpecLen(op.Old.Key)
 		room := free - a.bytes
-		if newWork := strings.HasPrefix(op.Old.Key, jobKeyPrefix) && table.GrowsSpec(op, storedSpec); !newWork {
+		if newWork := isUserWork(op.Old.Key) && table.GrowsSpec(op, storedSpec); !newWork {
 			room += quota / 100 * reservePercent
 		}
 		switch {

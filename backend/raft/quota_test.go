@@ -96,6 +96,7 @@ func TestBatchInFullStore(t *testing.T) {
 				{"spec of equal size", core.Op{Old: jobs[2], New: core.Record{Spec: make([]byte, largeSpec)}}, nil},
 				{"outcome", core.Op{Old: jobs[3], History: outcome(1000)}, nil},
 				{"outcome with long output", core.Op{Old: jobs[4], History: outcome(20_000)}, wantInReserve},
+				{"notification", createLarge("job/belfry:notify:http:1"), wantInReserve},
 				{"audit entry", createLarge("audit/new"), wantInReserve},
 				{"group", core.Op{Old: core.Record{Key: "group/new"}, New: core.Record{State: []byte("slots")}}, nil},
 				{"deletion", core.Op{Old: jobs[5], Delete: true}, nil},
