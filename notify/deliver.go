@@ -44,12 +44,19 @@ func (d *delivery) report() error {
 func (d *delivery) flush(ctx context.Context) error {
 	d.gate.RLock()
 	defer d.gate.RUnlock()
+	if err := d.forgetEnded(ctx); err != nil {
+		return err
+	}
 	for time.Now().Before(d.deadline) && d.refusals < maxRefusals {
 		p := d.m.queue(d.r.Name)
 		if ready, err := d.wait(ctx, p.NotBefore); !ready {
 			return err
 		}
 		switch msg := p.next(d.r, d.limit); {
+		case msg != nil && d.mustWait(msg):
+			if found, err := d.promoteReady(ctx); err != nil || !found {
+				return err
+			}
 		case msg != nil:
 			if err := d.settle(ctx, msg, d.attempt(ctx, msg)); err != nil {
 				return err
@@ -87,6 +94,9 @@ func (d *delivery) settle(ctx context.Context, msg *Message, result error) error
 	if result == nil {
 		d.accepted++
 		d.limit = min(2*d.limit, maxNotices)
+		if d.r.Handler != "" {
+			return d.recordDelivery(ctx, msg)
+		}
 		return d.n.saveProgress(ctx, d.m, d.r.Name, count)
 	}
 	if errors.Is(result, errRefused) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -22,6 +24,9 @@ type round struct {
 // deliver sends the queued notices.
 func (n *Notifier) deliver(ctx context.Context, m *state) error {
 	r := &round{n: n, m: m}
+	maps.DeleteFunc(m.Deliveries, func(name string, _ openDeliveries) bool {
+		return !slices.ContainsFunc(n.config.Receivers, func(configured Receiver) bool { return configured.Name == name })
+	})
 	var deliveries []*delivery
 	for _, receiver := range n.destinations() {
 		deliveries = append(deliveries, &delivery{round: r, r: receiver, limit: maxNotices})

@@ -143,7 +143,7 @@ func (n *Notifier) submitToHandler(ctx context.Context, r *Receiver, m *Message,
 		return "", err
 	}
 	job := core.Job{
-		ID: JobID + ":" + r.Handler + ":" + m.ID, Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
+		ID: r.deliveryID(m), Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
 		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Timeout: cmp.Or(r.Timeout, handlerTimeout),
 		Labels: map[string]string{LabelNotify: off, labelReceiver: truncate(strings.ToValidUTF8(r.Name, "?"), maxLabel)},
 	}

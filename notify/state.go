@@ -39,7 +39,9 @@ type state struct {
 	Pending   map[string]*pending      `json:"pending,omitempty"`   // by receiver
 	Chunks    []string                 `json:"chunks,omitempty"`    // keys of the chunks; set only in formatChunked
 
-	mu        sync.Mutex  // guards Pending and the fields below during delivery
+	Deliveries map[string]openDeliveries `json:"deliveries,omitempty"` // by receiver
+
+	mu        sync.Mutex  // guards Pending, Deliveries and the fields below during delivery
 	record    core.Record // key and version
 	delivered progress
 	dirty     bool // the queues need a full write, because more than the delivered counts has changed
