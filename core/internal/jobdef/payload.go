@@ -149,6 +149,9 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 	}
 	if !isBase64Object(b) {
 		*p = jsonValue(slices.Clone(b))
+		if p.Len() > maxPayload { // an encoder may have enlarged a payload that was accepted
+			*p = jsonValue(unescapeHTML(p.data))
+		}
 		return p.err
 	}
 	var coded map[string]string

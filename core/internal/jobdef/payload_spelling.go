@@ -3,7 +3,15 @@ package jobdef
 import (
 	"bytes"
 	"strconv"
+	"strings"
 )
+
+// unescapeHTML undoes the escaping with which package json makes a text safe for HTML. It consumes
+// escaped backslashes, so that they start no escape sequence.
+func unescapeHTML(text []byte) []byte {
+	r := strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&", `\u2028`, "\u2028", `\u2029`, "\u2029")
+	return []byte(r.Replace(string(text)))
+}
 
 // A spelling says how far a JSON text is from the form that package json writes. Encoders and job
 // files rewrite an embedded payload to that form, so only a canonical text passes them unchanged.
