@@ -113,6 +113,11 @@ func (w *JoinWait) summarize(j *core.JobStatus) {
 }
 
 func windowRemedy(j *core.JobStatus) string {
+	first := j.Join.Succeeded[0]
+	abridged := first.Received.IsZero() && first.Fire.Equal(first.Nominal)
+	if abridged || first.Fire.Sub(first.Nominal) > time.Minute { // a manual run would count for the present
+		return "backfill " + listWords(j.Join.Missing) + " for the same times as " + first.Job + " with belfry job backfill"
+	}
 	return "run all required jobs again, or start the job without them with belfry job run " + ShellQuote(j.ID)
 }
 

@@ -92,6 +92,10 @@ func TestJoinHealth(t *testing.T) {
 		}, "not run yet", ""},
 		{"window open", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Hour }, "not run yet", ""},
 		{"window missed", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Minute }, "the 1m time window ended at 2026-03-01T02:01:00Z while waiting for b", "belfry job run report"},
+		{"backfilled", func(join, _ *core.JobStatus) {
+			join.RequiresWithin = time.Minute
+			join.Join.Succeeded[0].Fire = joinNow()
+		}, "while waiting for b", "backfill b for the same times as a"},
 		{"window ended during a run", func(join, b *core.JobStatus) {
 			join.RequiresWithin = time.Minute
 			b.Pending = running

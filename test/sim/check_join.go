@@ -9,6 +9,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+const shortestJoinWindow = 300 * time.Millisecond
+
 // A joinWatch holds what the checks of joins know about a job (rule R45).
 type joinWatch struct {
 	nominal map[int64]time.Time // nominal times of the job's successful handlers, by fire time in Unix microseconds
@@ -25,6 +27,7 @@ type upstreamSuccess struct {
 	entry     int64 // ID in the upstream job's outbox
 	nominal   time.Time
 	committed time.Time
+	late      bool // the join may count the success as backfilled
 	delivered bool // the entry has left the outbox
 	owed      bool // nothing has happened that would allow the join to ignore the success
 }
@@ -65,7 +68,8 @@ func (s *transition) trackDeliveries(to *jobWatch) {
 		visible := time.Since(watch.defined) > 2*staleness // a stale read may not find a new job
 		whole := e.AllPods || !s.j.everyPod
 		owed := visible && e.Kind == core.Succeeded && whole
-		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed})
+		late := e.Fire.Sub(nominal) > shortestJoinWindow
+		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed, late: late})
 		if nominal.After(watch.newest) {
 			watch.newest = nominal
 		}
@@ -116,16 +120,19 @@ func (s *transition) checkJoinedRuns() {
 			continue
 		}
 		joined := slices.Contains(s.j.job.Requires, r.After)
+		singly := joined && slices.ContainsFunc(watch.unused, func(u upstreamSuccess) bool {
+			return u.late && s.j.job.RequiresWithin > 0 && u.within(&s.j.job, r.Nominal)
+		})
 		if joined {
 			for _, job := range s.j.job.Requires {
-				s.useSuccess(job, r)
+				s.useSuccess(job, r, singly)
 			}
 		}
 		watch.release()
-		if !s.c.w.Weak {
+		if !s.c.w.Weak && !singly {
 			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool {
 				otherRound := joined && !u.within(&s.j.job, r.Nominal)
-				return u.delivered && !otherRound
+				return u.delivered && !otherRound && (joined || !u.late)
 			})
 		}
 	}
@@ -133,12 +140,15 @@ func (s *transition) checkJoinedRuns() {
 
 // useSuccess uses up the first success of a required job that fits the run r. The join may have
 // taken a later one, but deliveries keep their order, so it cannot take this one afterwards.
-func (s *transition) useSuccess(job string, r *core.SimRun) {
+// A backfilled round pairs singly and keeps the others, so its success is known only if just one fits.
+func (s *transition) useSuccess(job string, r *core.SimRun, singly bool) {
 	watch := &s.j.join
-	i := slices.IndexFunc(watch.unused, func(u upstreamSuccess) bool { return u.job == job && u.within(&s.j.job, r.Nominal) })
+	fits := func(u upstreamSuccess) bool { return u.job == job && u.within(&s.j.job, r.Nominal) }
+	i := slices.IndexFunc(watch.unused, fits)
 	switch {
 	case i < 0:
 		s.fail("join", "the run of %s for %s has no unused success of %s; the window is %v", stamp(r.Fire), stamp(r.Nominal), job, s.j.job.RequiresWithin)
+	case singly && slices.ContainsFunc(watch.unused[i+1:], fits):
 	case !s.c.w.Weak: // a rollback brings used successes back
 		watch.unused = slices.Delete(watch.unused, i, i+1)
 	}

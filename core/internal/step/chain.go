@@ -189,6 +189,8 @@ type Delivery struct {
 
 	pending pendingTimes      // the sender's unfinished work
 	waiting []waitingUpstream // empty unless the receiver is a full join
+	surplus Join              // see ChainGraph.surplus
+	direct  bool              // no other job has triggered the sender
 
 	Evict []DeliveryReceipt // receipts that their upstream jobs have acknowledged
 	Floor clock.Micros      // at least the sequence number of any delivery that the evicted receipts cover
@@ -225,6 +227,7 @@ func (s *stepper) accept(delivery *Delivery) {
 	if s.state.Chain != nil && s.state.Chain.Receipt(delivery.From) == 0 && !s.makeRoomForReceipt(delivery) {
 		return
 	}
+	s.releaseSurplus(delivery.surplus)
 	s.skipOmittedRounds(delivery.waiting)
 	for i := range delivery.Runs {
 		r := &delivery.Runs[i]
@@ -281,7 +284,7 @@ func (s *stepper) queueDownstream(delivery *Delivery, run *downstreamRun) bool {
 		s.skipDownstream(run, SkippedOverlap, fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns))
 	case !s.state.QueueFull():
 		s.addDownstream(run)
-		s.state.Join = nil
+		s.state.Join = s.state.Join.backfilled()
 	case delivery.deadlock || rules.BreakBackpressure:
 		s.skipDownstream(run, SkippedOverlap, "the jobs form a cycle and all of their queues are full")
 	default:

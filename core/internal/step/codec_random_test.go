@@ -27,7 +27,7 @@ func (randomState) Generate(r *rand.Rand, size int) reflect.Value {
 		})
 	}
 	for range r.Intn(maxBackfills + 1) {
-		st.Backfills = append(st.Backfills, BackfillRange{g.instant(), g.instant(), ""})
+		st.Backfills = append(st.Backfills, BackfillRange{g.instant(), g.instant(), "", g.instant()})
 	}
 	for range r.Intn(MaxRequestIDs + 1) {
 		st.RequestIDs = append(st.RequestIDs, g.text())

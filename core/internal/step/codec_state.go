@@ -104,6 +104,7 @@ func appendBackfill(b []byte, backfill *BackfillRange) []byte {
 	b = strconv.AppendInt(append(b, `{"n":`...), int64(backfill.Next), 10)
 	b = strconv.AppendInt(append(b, `,"to":`...), int64(backfill.To), 10)
 	b = fastjson.AppendText(b, `,"s":`, backfill.Schedule)
+	b = fastjson.AppendInt(b, `,"from":`, int64(backfill.From))
 	return append(b, '}')
 }
 

@@ -206,6 +206,8 @@ func (d *decoder) backfill() BackfillRange {
 			f.To = d.instant()
 		case "s":
 			f.Schedule = d.Text()
+		case "from":
+			f.From = d.instant()
 		default:
 			d.Raw()
 		}

@@ -25,6 +25,7 @@ type ChainNode struct {
 	Next    []string // IDs of the downstream jobs
 	stalled bool     // the job's queue and outbox are both full
 
+	spec      *jobdef.Spec
 	triggered bool // other jobs have triggered the job
 	pending   pendingTimes
 	backfills []BackfillRange
@@ -44,6 +45,7 @@ func ChainNodeOf(spec *jobdef.Spec, state *State) ChainNode {
 	return ChainNode{
 		Next:      slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd),
 		stalled:   state.OutboxFull(spec) && state.QueueFull(),
+		spec:      spec,
 		triggered: state.Chain != nil && len(state.Chain.Receipts) > 0,
 		pending:   pendingTimesOf(state),
 		backfills: state.Backfills,
@@ -122,6 +124,8 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 				stalled := g.postorder(id, func(n ChainNode) bool { return n.stalled })
 				all[id] = &Delivery{From: spec.ID, Sent: outbox.Sent, pending: g[spec.ID].pending, deadlock: stalled[spec.ID] != 0}
 				all[id].waiting = g.waitingUpstreams(g[id].join)
+				all[id].surplus = g.surplus(g[id].join)
+				all[id].direct = !g[spec.ID].triggered
 			}
 			all[id].Runs = append(all[id].Runs, r)
 		}

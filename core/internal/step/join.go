@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
@@ -39,15 +40,20 @@ func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstream
 
 	nominal := min(run.nominalTime(), run.Origin.fire) // a backfill of the future must not make later successes too old
 	success := UpstreamSuccess{Job: job, Fire: run.Origin.fire, Nominal: nominal, Received: s.env.Now}
-	success.Backfill = success.Fire-nominal > joinWindow(s.spec)
+	success.Backfill = delivery.isBackfill(s.spec, success)
+	pending := delivery.pending.after(run.ID)
 	all := s.state.Join.with(success)
-	round := all.roundWith(s.spec, success)
+	round := all.roundFor(s.spec, success, pending)
 	if round != nil && !s.queueRound(round, delivery, *run) {
 		return false
 	}
 
 	if delivery.From == job { // a run with another payload does not know what its original has pending
-		all = s.skipPassedRounds(all, success, delivery.pending.after(run.ID))
+		tried := pending.backfilledSince(nominal)
+		if !delivery.direct && round != nil { // the range is unknown, but all jobs have come this far
+			tried = all[0].Nominal
+		}
+		all = s.skipPassedRounds(all, success, pending, tried)
 	}
 	if round != nil {
 		s.state.Join = all.withoutRound(s.spec, round, success).abridged()
@@ -67,10 +73,17 @@ func (s *stepper) syncJoin() {
 	})
 	for len(kept) > 0 && len(s.effects.Ended) < storetype.MaxEntries {
 		round := kept.where(UpstreamSuccess.needed).firstRound(s.spec)
-		if round == nil || !s.queueRound(round, &Delivery{}, *round.newest().run()) {
+		if round == nil {
 			break
 		}
-		kept = kept.withoutRound(s.spec, round, round.newest())
+		last := round.newest()
+		if last.pairsSingly(s.spec) {
+			round = round.closestTo(round[0])
+		}
+		if !s.queueRound(round, &Delivery{}, *round.newest().run()) {
+			break
+		}
+		kept = kept.withoutRound(s.spec, round, last)
 	}
 	s.effects.Changed = s.effects.Changed || len(kept) < len(s.state.Join)
 	s.state.Join = kept
@@ -84,7 +97,8 @@ func (s *stepper) queueRound(round Join, delivery *Delivery, run downstreamRun) 
 
 // skipPassedRounds stops waiting for the earlier rounds in which the job of latest has neither a
 // success nor pending work. Their successes remain stored, so that a backfill can still use them.
-func (s *stepper) skipPassedRounds(all Join, latest UpstreamSuccess, pending pendingTimes) Join {
+// They give up their space only from the time tried, at which the backfill of latest began.
+func (s *stepper) skipPassedRounds(all Join, latest UpstreamSuccess, pending pendingTimes, tried clock.Micros) Join {
 	var skipped Join
 	marked := slices.Clone(all)
 	for i, u := range all {
@@ -98,7 +112,7 @@ func (s *stepper) skipPassedRounds(all Join, latest UpstreamSuccess, pending pen
 			skipped = append(skipped, u)
 		}
 		marked[i].Skipped = true
-		if latest.Backfill { // a scheduled run does not show whether a backfill will follow
+		if latest.Backfill && u.Nominal >= tried { // a scheduled run does not show whether a backfill will follow
 			marked[i].Backfill = false
 		}
 	}

@@ -20,11 +20,13 @@ type BackfillWait struct {
 	Missing string       `json:"m"` // a required job that has to catch up
 	After   clock.Micros `json:"a"` // earlier fire times may run, because other backfills may be waiting for them
 	Sent    clock.Micros `json:"s"` // sequence number of the delivery that found the join full
+
+	Except clock.Micros `json:"x,omitempty"` // end of a backfill that may run, because it completes stored rounds
 }
 
 // Blocks reports whether the backfill has to wait. A nil BackfillWait blocks nothing.
 func (w *BackfillWait) Blocks(backfill BackfillRange) bool {
-	return w != nil && backfill.Next > w.After
+	return w != nil && backfill.Next > w.After && backfill.To != w.Except
 }
 
 // ReadyBackfill returns the index of the oldest backfill that waits for no join, or -1.
@@ -80,7 +82,7 @@ func fullJoinOf(spec *jobdef.Spec, state *State) *fullJoin {
 	if len(spec.Requires) == 0 || state.Mode != ModeEnabled {
 		return nil
 	}
-	backfilled := state.Join.where(func(u UpstreamSuccess) bool { return u.Backfill })
+	backfilled := state.Join.backfilled()
 	if len(backfilled) < len(spec.Requires)*backfillShare(spec) {
 		return nil
 	}
@@ -121,9 +123,12 @@ func (g ChainGraph) BackfillWait(root string) *BackfillWait {
 		if g[id].join == nil {
 			continue
 		}
-		wait := g.waitForJoin(g[id].join, g[root].backfills[0].Next, supplied)
+		wait := g.waitForJoin(g[id].join, g[root].backfills, supplied)
 		if wait == nil {
 			continue
+		}
+		if strictest != nil && strictest.Except != wait.Except { // all joins must allow the exception
+			strictest.Except, wait.Except = 0, 0
 		}
 		if strictest == nil || wait.After < strictest.After {
 			strictest = wait
@@ -132,13 +137,15 @@ func (g ChainGraph) BackfillWait(root string) *BackfillWait {
 	return strictest
 }
 
-// waitForJoin returns the wait for a backfill with the given next fire time, or nil. supplied lists
-// the jobs that the backfill itself runs, for which it must never wait.
-func (g ChainGraph) waitForJoin(join *fullJoin, next clock.Micros, supplied []string) *BackfillWait {
+// waitForJoin returns the wait for the backfills of one job, or nil. supplied lists
+// the jobs that the backfills themselves run, for which they must never wait.
+func (g ChainGraph) waitForJoin(join *fullJoin, backfills []BackfillRange, supplied []string) *BackfillWait {
 	own := slices.DeleteFunc(slices.Clone(join.spec.Requires), func(job string) bool { return !slices.Contains(supplied, job) })
-	oldest, found := join.backlog(own...)
-	completesRound := len(join.missingAt(next, own)) == 0
-	if !found || completesRound {
+	surplus := g.surplus(join) // the next delivery releases it
+	wanted := fullJoin{spec: join.spec, successes: join.successes.where(func(u UpstreamSuccess) bool { return !surplus.includes(u) })}
+	oldest, found := wanted.backlog(own...)
+	completing := slices.IndexFunc(backfills, func(b BackfillRange) bool { return len(join.missingAt(b.Next, own)) == 0 })
+	if !found || completing == 0 {
 		return nil
 	}
 	missing := join.missingAt(oldest, own)
@@ -147,7 +154,11 @@ func (g ChainGraph) waitForJoin(join *fullJoin, next clock.Micros, supplied []st
 			return nil // waiting would be a deadlock, and the next delivery skips the round
 		}
 	}
-	return &BackfillWait{Join: join.spec.ID, Missing: missing[0], After: oldest + joinWindow(join.spec)}
+	wait := &BackfillWait{Join: join.spec.ID, Missing: missing[0], After: oldest + joinWindow(join.spec)}
+	if completing > 0 {
+		wait.Except = backfills[completing].To
+	}
+	return wait
 }
 
 // A waitingUpstream is a required job whose backfill waits for a full join. It delivers nothing, so
@@ -158,9 +169,9 @@ type waitingUpstream struct {
 	pending pendingTimes
 }
 
-// omits reports whether the job has passed a nominal time for good.
+// omits reports whether the job's backfill has passed a nominal time without a success.
 func (w *waitingUpstream) omits(join *jobdef.Spec, nominal clock.Micros) bool {
-	return nominal < w.oldest && !w.pending.near(join, nominal)
+	return w.pending.backfilledSince(w.oldest) <= nominal && nominal < w.oldest && !w.pending.near(join, nominal)
 }
 
 // waitingUpstreams returns the jobs that wait for join, which may be nil.
@@ -170,8 +181,7 @@ func (g ChainGraph) waitingUpstreams(join *fullJoin) []waitingUpstream {
 	}
 	var waiting []waitingUpstream
 	for _, job := range join.spec.Requires {
-		mayBeBackfilled := len(g[job].backfills) > 0 || g[job].triggered
-		if oldest, found := join.backlog(job); found && mayBeBackfilled {
+		if oldest, found := join.backlog(job); found && len(g[job].backfills) > 0 {
 			waiting = append(waiting, waitingUpstream{job: job, oldest: oldest, pending: g[job].pending})
 		}
 	}
@@ -182,7 +192,7 @@ func (g ChainGraph) waitingUpstreams(join *fullJoin) []waitingUpstream {
 func (s *stepper) skipOmittedRounds(waiting []waitingUpstream) {
 	for _, w := range waiting {
 		position := UpstreamSuccess{Job: w.job, Nominal: w.oldest, Backfill: true}
-		join := s.skipPassedRounds(s.state.Join, position, w.pending).abridged()
+		join := s.skipPassedRounds(s.state.Join, position, w.pending, w.pending.backfilledSince(w.oldest)).abridged()
 		s.effects.Changed = s.effects.Changed || !slices.Equal(join, s.state.Join)
 		s.state.Join = join
 	}

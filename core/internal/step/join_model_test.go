@@ -170,9 +170,9 @@ func TestRelease_JoinOfLongBackfills(t *testing.T) {
 	}{
 		"same nights":     {backfills: []ranges{{{0, 3000}}, {{0, 3000}}}},
 		"many failures":   {backfills: []ranges{{{0, 5000}}, {{0, 5000}}}, failures: 0.5},
-		"different start": {backfills: []ranges{{{0, 4000}}, {{2500, 4000}}}},
+		"different start": {backfills: []ranges{{{0, 4000}}, {{2500, 4000}, {0, 2500}}}},
 		"opposite order":  {backfills: []ranges{{{0, 1500}, {1500, 3000}}, {{1500, 3000}, {0, 1500}}}},
-		"three jobs":      {backfills: []ranges{{{0, 3000}}, {{1000, 3000}}, {{500, 3000}}}, failures: 0.1},
+		"three jobs":      {backfills: []ranges{{{0, 3000}}, {{1000, 3000}, {0, 1000}}, {{500, 3000}, {0, 500}}}, failures: 0.1},
 		"sixteen jobs":    {backfills: slices.Repeat([]ranges{{{0, 400}}}, 16)},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -15,6 +15,7 @@ type pendingTimes []pendingRange
 type pendingRange struct {
 	from, through clock.Micros
 	entry         clock.Micros // ID of the outbox entry if the run has ended, otherwise 0
+	began         clock.Micros // start of the whole range if this is the rest of a backfill, otherwise 0
 }
 
 func pendingTimesOf(state *State) pendingTimes {
@@ -35,7 +36,7 @@ func pendingTimesOf(state *State) pendingTimes {
 	}
 
 	for _, backfill := range state.Backfills {
-		pending = append(pending, pendingRange{from: backfill.Next, through: backfill.To - 1})
+		pending = append(pending, pendingRange{from: backfill.Next, through: backfill.To - 1, began: backfill.From})
 	}
 	if state.Cursor != 0 {
 		pending = append(pending, pendingRange{from: state.Cursor, through: clock.MaxInstant})
@@ -46,6 +47,18 @@ func pendingTimesOf(state *State) pendingTimes {
 // after returns the times that are still pending once the given outbox entry has been delivered.
 func (p pendingTimes) after(entry clock.Micros) pendingTimes {
 	return slices.DeleteFunc(slices.Clone(p), func(r pendingRange) bool { return r.entry != 0 && r.entry <= entry })
+}
+
+// backfilledSince returns the start of the backfill in progress that includes nominal, or nominal
+// if there is none.
+func (p pendingTimes) backfilledSince(nominal clock.Micros) clock.Micros {
+	since := nominal
+	for _, r := range p {
+		if r.began != 0 && nominal <= r.through {
+			since = min(since, r.began)
+		}
+	}
+	return since
 }
 
 // near reports whether a pending time is within the join's window of nominal.

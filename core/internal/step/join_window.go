@@ -17,9 +17,8 @@ type UpstreamSuccess struct {
 	Nominal  clock.Micros `json:"n"`  // the time that the run was for, to which the time window applies
 	Received clock.Micros `json:"at"` // 0 once the success is abridged, which also sets Fire to Nominal
 
-	// Backfill is true if the run was triggered after its window had ended, which identifies a
-	// backfill even through intermediate jobs. It is cleared when the backfill of a missing job
-	// passes the round.
+	// Backfill is true if the success comes from a backfill (see Delivery.isBackfill). It is cleared
+	// when the backfill of a missing job passes the round, or if the success is surplus.
 	Backfill bool `json:"b,omitempty"`
 
 	// Skipped is true if the round was recorded as skipped. A late success can still complete it.
@@ -134,9 +133,12 @@ func (j Join) roundWith(spec *jobdef.Spec, success UpstreamSuccess) Join {
 	return nil
 }
 
-// withoutRound removes the successes that the run for a round uses. These include the superseded
-// successes that could have been paired with last, which completed the round.
+// withoutRound removes the successes that the run for a round uses. Unless last, which completed
+// the round, is backfilled, these include the superseded successes that it could have been paired with.
 func (j Join) withoutRound(spec *jobdef.Spec, round Join, last UpstreamSuccess) Join {
+	if last.pairsSingly(spec) {
+		return j.where(func(u UpstreamSuccess) bool { return !round.includes(u) })
+	}
 	end := round.newest().Nominal
 	return j.where(func(u UpstreamSuccess) bool {
 		if u.Nominal > end || u.Nominal < last.Nominal-joinWindow(spec) {
@@ -149,11 +151,15 @@ func (j Join) withoutRound(spec *jobdef.Spec, round Join, last UpstreamSuccess) 
 // thin removes the successes of one job that no round needs. Without a window, only the latest one
 // is needed. With a window, a success is redundant if the job's previous and next ones are within a
 // window of each other, because every window that includes it also includes one of those.
+// A backfilled success is redundant only if it has been repeated.
 func (j Join) thin(spec *jobdef.Spec, job string) Join {
 	own := j.where(func(s UpstreamSuccess) bool { return s.Job == job })
 	thinned := slices.Clone(j)
 	for i := len(own) - 2; i >= 0; i-- {
 		bridged := i > 0 && own[i+1].Nominal-own[i-1].Nominal <= joinWindow(spec)
+		if own[i].Backfill {
+			bridged = own[i+1].Backfill && own[i+1].Nominal == own[i].Nominal
+		}
 		if bridged || spec.RequiresWithin == 0 {
 			k := slices.Index(thinned, own[i])
 			thinned = slices.Delete(thinned, k, k+1)

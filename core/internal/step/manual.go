@@ -29,7 +29,7 @@ func (s *stepper) runNow() {
 		Due:     s.env.Now,
 	})
 	s.state.Counts.Fires++
-	s.state.Join = nil
+	s.state.Join = s.state.Join.backfilled()
 	s.effects.Fire = f
 	s.effects.Changed = true
 }
@@ -52,7 +52,7 @@ func (s *stepper) backfill(from, to clock.Micros) {
 		return
 	}
 	if first := s.spec.FirstFrom(from); first != 0 && first < to {
-		s.state.Backfills = append(slices.Clone(s.state.Backfills), BackfillRange{Next: first, To: to})
+		s.state.Backfills = append(slices.Clone(s.state.Backfills), BackfillRange{From: first, Next: first, To: to})
 		s.effects.Changed = true
 	}
 }

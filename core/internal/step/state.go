@@ -169,6 +169,8 @@ type BackfillRange struct {
 	// The copy is made only when an edit changes Job.Schedule, Job.NotBefore or Job.NotAfter. Until
 	// then, the field is empty.
 	Schedule string `json:"s,omitempty"`
+
+	From clock.Micros `json:"from,omitempty"` // start of the whole range; 0 if an older version stored it
 }
 
 // A RecentOutcome is the summary of an outcome that is stored in the state. Any details are stored
