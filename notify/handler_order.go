@@ -129,6 +129,9 @@ func (d *delivery) readEnded(ctx context.Context, ids map[string]bool) (map[stri
 			break
 		}
 		j, err := d.n.s.Job(ctx, id)
+		if errors.Is(err, core.ErrMigrating) {
+			continue // the job may still arrive from the old backend
+		}
 		gone := errors.Is(err, core.ErrNotFound)
 		if err != nil && !gone {
 			return ended, err
