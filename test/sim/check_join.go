@@ -13,6 +13,7 @@ const shortestJoinWindow = 300 * time.Millisecond
 
 // A joinWatch holds what the checks of joins know about a job (rule R45).
 type joinWatch struct {
+	spent   map[string]int      // by job: how many of the successes in unused were used, although it is unknown which
 	nominal map[int64]time.Time // nominal times of the job's successful handlers, by fire time in Unix microseconds
 
 	unused    []upstreamSuccess // in the order in which the upstream jobs committed them
@@ -132,7 +133,11 @@ func (s *transition) checkJoinedRuns() {
 		if !s.c.w.Weak && !singly {
 			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool {
 				otherRound := joined && !u.within(&s.j.job, r.Nominal)
-				return u.delivered && !otherRound && (joined || !u.late)
+				dropped := u.delivered && !otherRound && (joined || !u.late)
+				if dropped && watch.spent[u.job] > 0 {
+					watch.spent[u.job]--
+				}
+				return dropped
 			})
 		}
 	}
@@ -145,11 +150,17 @@ func (s *transition) useSuccess(job string, r *core.SimRun, singly bool) {
 	watch := &s.j.join
 	fits := func(u upstreamSuccess) bool { return u.job == job && u.within(&s.j.job, r.Nominal) }
 	i := slices.IndexFunc(watch.unused, fits)
+	ofJob := slices.DeleteFunc(slices.Clone(watch.unused), func(u upstreamSuccess) bool { return u.job != job })
 	switch {
-	case i < 0:
+	case i < 0 || len(ofJob) <= watch.spent[job]:
 		s.fail("join", "the run of %s for %s has no unused success of %s; the window is %v", stamp(r.Fire), stamp(r.Nominal), job, s.j.job.RequiresWithin)
+	case s.c.w.Weak: // a rollback brings used successes back
 	case singly && slices.ContainsFunc(watch.unused[i+1:], fits):
-	case !s.c.w.Weak: // a rollback brings used successes back
+		if watch.spent == nil {
+			watch.spent = map[string]int{}
+		}
+		watch.spent[job]++
+	default:
 		watch.unused = slices.Delete(watch.unused, i, i+1)
 	}
 }

@@ -49,11 +49,7 @@ func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstream
 	}
 
 	if delivery.From == job { // a run with another payload does not know what its original has pending
-		tried := pending.backfilledSince(nominal)
-		if !delivery.direct && round != nil { // the range is unknown, but all jobs have come this far
-			tried = all[0].Nominal
-		}
-		all = s.skipPassedRounds(all, success, pending, tried)
+		all = s.skipPassedRounds(all, success, pending, pending.backfilledSince(nominal))
 	}
 	if round != nil {
 		s.state.Join = all.withoutRound(s.spec, round, success).abridged()
