@@ -18,6 +18,7 @@ func TestRelease_WaitingBackfillContinues(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				origin := newSite(t, core.Options{}).start()
 				other := newSite(t, core.Options{Standby: true}).start()
+				defer time.Sleep(slowRun) // a slow handler ignores its context
 				defer origin.stop()
 				defer other.stop()
 				join := job("joined", core.Manual(), "")
@@ -36,6 +37,10 @@ func TestRelease_WaitingBackfillContinues(t *testing.T) {
 				if n := len(origin.ran("a")); n == 0 || n == nights {
 					t.Fatalf("the backfill has run %d times, so it is not waiting", n)
 				}
+
+				// A running job gives the migration enough writes to be interrupted.
+				origin.put(job("active", core.AfterCompletion(time.Hour), "slow"))
+				time.Sleep(15 * time.Second)
 
 				final := op.run(origin, other)
 				_, err = final.Backfill(t.Context(), "b", from, to)
