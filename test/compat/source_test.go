@@ -55,7 +55,7 @@ func clientFiles(t *testing.T, release string) []string {
 	for len(imports) > 0 {
 		path := imports[0]
 		imports = imports[1:]
-		isHelper := strings.HasPrefix(path, modulePrefix+"internal/")
+		isHelper := strings.HasPrefix(path, modulePrefix+"internal/") || strings.HasPrefix(path, modulePrefix+"core/internal/")
 		if !isHelper || added[path] {
 			continue
 		}
@@ -83,7 +83,10 @@ func writeOverlay(t *testing.T, root, release string, files []string) string {
 		return path
 	}
 	// Only the imports of helpers are redirected. All other imports resolve to the current source.
-	redirect := strings.NewReplacer(modulePrefix+"internal/", modulePrefix+overlayDir+"/internal/")
+	redirect := strings.NewReplacer(
+		modulePrefix+"internal/", modulePrefix+overlayDir+"/internal/",
+		modulePrefix+"core/internal/", modulePrefix+overlayDir+"/core/internal/",
+	)
 	replacements := map[string]string{}
 	for _, name := range files {
 		source, err := os.ReadFile(filepath.Join(release, name))
