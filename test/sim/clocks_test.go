@@ -123,7 +123,7 @@ func TestWrongClockAmongSilentPods(t *testing.T) {
 			n.cut(p, 5*time.Second)
 		}
 		n.w.pause(100 * time.Millisecond)
-		n.w.newPod(ctx, "ahead", n.r, true).jump(24 * time.Hour)
+		n.w.newPod(ctx, "ahead", n.r).jump(24 * time.Hour)
 	}})
 	if err != nil {
 		t.Error(err)
@@ -147,7 +147,7 @@ func TestClockJumpWhilePeersAreReplaced(t *testing.T) {
 			frozen.freeze()
 			frozen.jump(1800 * time.Millisecond)
 			for _, p := range n.pods[1:] {
-				n.w.newPod(ctx, p.name+"-new", n.r, true).jump(0)
+				n.w.newPod(ctx, p.name+"-new", n.r).jump(0)
 				p.stop()
 			}
 			n.w.pause(12*time.Second + 100*time.Millisecond)

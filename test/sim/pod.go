@@ -36,12 +36,13 @@ type pod struct {
 	leaving   bool
 }
 
-// newPod starts a pod. If all is true, the pod serves every queue and has every handler.
-func (w *world) newPod(ctx context.Context, name string, r *rand.Rand, all bool) *pod {
-	return w.newPodAt(ctx, name, r, all, nil)
+// newPod starts a pod that serves every queue and has every handler.
+func (w *world) newPod(ctx context.Context, name string, r *rand.Rand) *pod {
+	return w.newPodAt(ctx, name, r, true, nil)
 }
 
-// newPodAt is like newPod, but also runs a Raft member at the given site if it is not nil.
+// newPodAt starts a pod, with a Raft member at the given site if that is not nil. Unless all is true,
+// the pod lacks some queues and handlers.
 func (w *world) newPodAt(ctx context.Context, name string, r *rand.Rand, all bool, at *site) *pod { //nolint:revive // the flag describes the simulated pod
 	p := &pod{w: w, name: name, site: at, done: make(chan struct{}), dead: make(chan struct{})}
 	p.conn = w.connectAt(name, p.wait, at)

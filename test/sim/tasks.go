@@ -219,7 +219,7 @@ func (w *world) outlastOutage(ctx context.Context, c *core.Scheduler) {
 	if !w.pause(longOutage) {
 		return
 	}
-	w.newPod(ctx, "after", w.fork(), true)
+	w.newPod(ctx, "after", w.fork())
 	w.verifyTasks(ctx, c)
 	w.verifyExpiry()
 }

@@ -263,7 +263,7 @@ func (w *world) run(ctx context.Context) {
 		w.note("", "the faults are over")
 		w.calm.Store(true)
 		w.healAll()
-		w.newPod(ctx, "all", w.fork(), true) // serves every queue and handler, so that no run waits for one
+		w.newPod(ctx, "all", w.fork()) // serves every queue and handler, so that no run waits for one
 	}
 	if w.pause(w.settling()) {
 		w.note("", "the lateness measurement starts")
