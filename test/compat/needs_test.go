@@ -35,6 +35,7 @@ func testUnknownFeature(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	s := x.scheduler()
 	job := core.Job{ID: "literal", Handler: "exec", Payload: x.literalPayload(), Schedule: core.Every(100 * time.Millisecond), MaxRuns: 1}
+	job.Misfire.After = time.Hour // on a slow machine, the second put would otherwise record misfires
 	everywhere := job
 	everywhere.ID, everywhere.EveryPod = "everywhere", "all"
 	x.check(s.Put(t.Context(), job, everywhere))
