@@ -89,3 +89,43 @@ func TestOrderedTaskWithUnknownFeatureKeepsItsPlace(t *testing.T) {
 		}
 	})
 }
+
+// A task that is due in more than ten minutes is outside its lane until a pod moves it there.
+func TestDelayedOrderedTaskWithUnknownFeatureKeepsItsPlace(t *testing.T) {
+	const delay = 11 * time.Minute
+	for name, downtime := range map[string]time.Duration{"running pod": delay - time.Minute, "late pod": delay + time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				defer c.stopAll()
+				client, ctx := c.client(), t.Context()
+				for i, id := range []string{"1", "2", "3"} {
+					at := time.Now().Add(delay + time.Duration(i)*time.Second)
+					_, err := client.Enqueue(ctx, core.Task{ID: id, Handler: "work", Group: "hooks", Ordered: true, At: at})
+					c.must(err)
+				}
+				c.needMoonPhase("work~2")
+				definition := c.record("work~2").Spec
+				time.Sleep(downtime)
+				c.start(core.Options{}, nil)
+				time.Sleep(2 * time.Minute)
+
+				for id, want := range map[string]int{"work~1": 1, "work~2": 0, "work~3": 0} {
+					if got := len(c.ran(id)); got != want {
+						t.Errorf("%s ran %d times, want %d", id, got, want)
+					}
+				}
+				rec := c.record("work~2")
+				if !bytes.Equal(rec.Spec, definition) || !bytes.Contains(rec.State, []byte("hooks,1,o,work [needs moon-phase]")) {
+					t.Errorf("the task has the definition %s and the state %s", rec.Spec, rec.State)
+				}
+
+				c.must(client.Delete(ctx, "work~2"))
+				time.Sleep(5 * time.Second)
+				if len(c.ran("work~3")) != 1 {
+					t.Error("the group did not continue after the task was deleted")
+				}
+			})
+		})
+	}
+}

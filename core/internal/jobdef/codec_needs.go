@@ -42,6 +42,17 @@ func (v *specJSON) unlistNeeds() error {
 	return nil
 }
 
+// DecodeOrdered decodes an ordered task even if it needs a feature that this build lacks, and returns
+// nil for any other definition. The result may be incomplete, so it must not be run or stored.
+func DecodeOrdered(b []byte) *Spec {
+	var v specJSON
+	if json.Unmarshal(b, &v) != nil || v.Format > specFormat || !v.Ordered {
+		return nil
+	}
+	spec, _ := v.spec(len(b))
+	return spec
+}
+
 // RepeatsUnsupported reports whether stored needs a feature that this build lacks, and otherwise
 // is exactly the given job. That happens if the feature is in the payload. Storing the job again
 // would only remove the list, and so expose the job to pods that cannot run it.

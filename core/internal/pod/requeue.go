@@ -226,10 +226,10 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 	return false
 }
 
-// canRun reports whether this pod has the handler, queue and labels that a job requires, and
-// whether the job is not on hold.
+// canRun reports whether this pod has the handler, features, queue and labels that a job requires,
+// and whether the job is not on hold.
 func (pod *Pod) canRun(spec *jobdef.Spec) bool {
-	return pod.offers(spec.QueueName(), spec.HandlerName()) && !pod.holdsBack(spec) && spec.MatchesPod(pod.opts.Labels)
+	return pod.offers(spec.QueueName(), spec.QualifiedHandler()) && !pod.holdsBack(spec) && spec.MatchesPod(pod.opts.Labels)
 }
 
 // takesWork reports whether the pod can run work with the given queue and handler at present.
