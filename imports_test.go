@@ -42,6 +42,7 @@ func rules() []rule {
 		storeurl  = "backend/internal/storeurl"
 		table     = "backend/internal/table"
 		backlog   = "internal/backloghint"
+		cliptext  = "internal/cliptext"
 		expiry    = "internal/expiry"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
@@ -102,11 +103,11 @@ func rules() []rule {
 			external: []string{"github.com/prometheus/client_golang", otel}, tests: []string{"transfer"},
 		},
 		{
-			dir: "notify", own: []string{"core", explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
-		{dir: "tracing", own: []string{"core", traceKeys}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
+		{dir: "tracing", own: []string{"core", cliptext, traceKeys}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
 		{dir: "cli/handlers", own: []string{"core", "evidence", termtext, textfile}, external: []string{otel}},
 		{
 			dir: "internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
@@ -119,6 +120,7 @@ func rules() []rule {
 		{dir: fsync},
 		{dir: "internal/bytesize"},
 		{dir: membudget, external: []string{"github.com/KimMachineGun/automemlimit"}},
+		{dir: cliptext},
 		{dir: termtext},
 		{dir: traceKeys},
 		{dir: "internal/spelling"},

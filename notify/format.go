@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/cliptext"
 )
 
 const (
@@ -65,7 +67,7 @@ func (r *Receiver) message(notices []Notice, more int) *Message {
 	m := messageOf(notices, more)
 	m.ID = m.idFor(r.Name)
 	if f := r.format(); f.maxText > 0 {
-		m.Text = truncate(f.text(notices, more), f.maxText)
+		m.Text = cliptext.To(f.text(notices, more), f.maxText)
 	}
 	return m
 }
@@ -97,13 +99,4 @@ func (r *Receiver) fits(notices []Notice, more int) bool {
 	}
 	body, err := r.payload(r.message(notices, more))
 	return err != nil || len(body) <= maxPayload
-}
-
-// truncate shortens text to limit bytes without splitting a character.
-func truncate(text string, limit int) string {
-	const ellipsis = "..."
-	if len(text) <= limit {
-		return text
-	}
-	return strings.ToValidUTF8(text[:limit-len(ellipsis)], "") + ellipsis
 }

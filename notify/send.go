@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/cliptext"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -145,7 +146,7 @@ func (n *Notifier) submitToHandler(ctx context.Context, r *Receiver, m *Message,
 	job := core.Job{
 		ID: r.deliveryID(m), Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
 		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Timeout: cmp.Or(r.Timeout, handlerTimeout),
-		Labels: map[string]string{LabelNotify: off, labelReceiver: truncate(strings.ToValidUTF8(r.Name, "?"), maxLabel)},
+		Labels: map[string]string{LabelNotify: off, labelReceiver: cliptext.To(r.Name, maxLabel)},
 	}
 	err = n.s.Create(ctx, job)
 	if errors.Is(err, core.ErrInvalid) {

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/cliptext"
 )
 
 const (
@@ -83,7 +85,7 @@ func ntfyBody(_ *Receiver, m *Message) ([]byte, error) { return []byte(m.Text), 
 
 func prepareNtfy(req *http.Request, m *Message) {
 	req.Header.Set("Content-Type", "text/plain; charset=utf-8")
-	req.Header.Set("X-Title", mime.BEncoding.Encode("UTF-8", truncate(m.Title, maxNtfyTitle)))
+	req.Header.Set("X-Title", mime.BEncoding.Encode("UTF-8", cliptext.To(m.Title, maxNtfyTitle)))
 }
 
 // pagerDutyBody returns an Events API v2 event.

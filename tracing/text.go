@@ -1,9 +1,9 @@
 package tracing
 
 import (
-	"strings"
-
 	"go.opentelemetry.io/otel/attribute"
+
+	"github.com/belfry-io/belfry/internal/cliptext"
 )
 
 // maxText keeps a default batch of 512 failed spans below gRPC's default message limit of 4 MiB.
@@ -11,14 +11,7 @@ const maxText = 4 << 10
 
 // exportable returns text as valid UTF-8 of at most maxText bytes. An exporter loses a whole batch
 // of spans if one string is invalid or makes the batch too large.
-func exportable(text string) string {
-	const ellipsis = "..."
-	text = strings.ToValidUTF8(text, "\uFFFD")
-	if len(text) <= maxText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxText-len(ellipsis)], "") + ellipsis
-}
+func exportable(text string) string { return cliptext.To(text, maxText) }
 
 // textAttribute returns an attribute for text that comes from a user.
 func textAttribute(key attribute.Key, text string) attribute.KeyValue {
