@@ -21,7 +21,7 @@ type delivery struct {
 	limit     int // notices per message; a refusal halves it and a success doubles it
 	accepted  int
 	refusals  int
-	err       error // the error that stopped the delivery
+	err       error // the error that stopped the latest flush
 	refusal   error // the latest refusal that set a notice aside
 	rejection error // the latest rejection of mail addresses
 }

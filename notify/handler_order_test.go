@@ -54,6 +54,43 @@ func TestHandlerGetsTheNoticesOfAJobInOrder(t *testing.T) {
 	}
 }
 
+// A running delivery stays in the old backend, while the queues move at the start of the migration.
+func TestHandlerGetsNoticesInOrderDuringAMigration(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		receiver := Receiver{Handler: "page"}
+		to := newRig(t, receiver)
+		from := &rig{t: t, store: memory.New()}
+		blocked, release := context.WithCancel(t.Context())
+		defer release()
+		from.s = startPod(t, from.store, func() bool { return true }, func(s *core.Scheduler) {
+			s.Handle("page", func(_ context.Context, run core.Run) error {
+				<-blocked.Done()
+				var m Message
+				err := run.Payload.Decode(&m)
+				to.accept("page", &m)
+				return err
+			})
+		})
+		from.n = notifier(t, from.store, from.s, receiver)
+		from.sendNotices(Notice{Job: "a", Kind: Failing})
+
+		migrated := make(chan error, 1)
+		go func() {
+			_, err := from.s.MigrateTo(t.Context(), to.s, core.MigrateOptions{})
+			migrated <- err
+		}()
+		time.Sleep(checkInterval)
+		to.sendNotices(Notice{Job: "a", Kind: Recovered}, Notice{Job: "b", Kind: Failing})
+		to.wantLines("page", "b failed")
+
+		release()
+		to.must(<-migrated)
+		to.sendNotices()
+		to.wantLines("page", "b failed", "a failed", "a recovered")
+	})
+}
+
 // sendNotices queues notices for the first receiver, runs the notifier and waits for the next check.
 func (r *rig) sendNotices(notices ...Notice) {
 	r.t.Helper()

@@ -128,6 +128,26 @@ func TestIncidentIsResolvedAfterAMigration(t *testing.T) {
 	})
 }
 
+func TestNotifierIgnoresAStateThatHasMoved(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		from := newRig(t, Receiver{URL: "http://hook"})
+		to := newRig(t, Receiver{URL: "http://hook"})
+		m, err := from.n.load(t.Context())
+		from.must(err)
+		m.push("1", []Notice{{Job: "a", Kind: Failing}, {Job: "b", Kind: Failing}})
+		from.must(from.n.save(t.Context(), m))
+		from.must(from.n.saveProgress(t.Context(), m, "1", 1)) // the migration interrupts a delivery
+		_, err = from.s.MigrateTo(t.Context(), to.s, core.MigrateOptions{})
+		from.must(err)
+
+		from.run("")
+		from.wantLines("hook")
+		to.run("")
+		to.wantLines("hook", "b failed")
+	})
+}
+
 func TestTestLeavesNoIncidentOpen(t *testing.T) {
 	t.Parallel()
 	template := strings.Replace(pagerTemplate, ".Job", ".Incident", 1)

@@ -122,6 +122,50 @@ func TestBrokenReceiverDelaysNoCheck(t *testing.T) {
 	}
 }
 
+func TestSlowReceiverDelaysNoRetry(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://slow", Each: true}, Receiver{URL: "http://flaky"})
+		var requests atomic.Int64
+		r.respond = func(host string, _ *Message) error {
+			if host == "slow" {
+				time.Sleep(checkInterval - time.Second)
+			} else if requests.Add(1) == 1 {
+				return errors.New("unavailable")
+			}
+			return nil
+		}
+		r.fail(2, 0)
+		r.run("") // lasts for one more check
+		r.wantAll("flaky")
+		r.wantAll("slow")
+	})
+}
+
+// The pod that has taken over sends the same queue, so every further message would arrive twice.
+func TestReplacedNotifierStopsSending(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://slow"}, Receiver{URL: "http://fast", Each: true})
+		r.respond = func(host string, _ *Message) error {
+			if host == "slow" {
+				time.Sleep(checkInterval + time.Second)
+				return nil
+			}
+			m, err := r.n.load(t.Context())
+			if err != nil {
+				return err
+			}
+			return r.n.save(t.Context(), m) // as another pod does when it takes over
+		}
+		r.fail(2, 0)
+		r.run("write notification state")
+		if got := len(r.got["fast"]); got != 1 {
+			t.Errorf("the receiver got %d notices, want only the one that was in flight", got)
+		}
+	})
+}
+
 func TestFullQueueStopsNoCheck(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

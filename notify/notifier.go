@@ -3,6 +3,7 @@ package notify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -63,31 +64,44 @@ func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error)
 // Run is the handler for the notification job (see [Job]). It checks the jobs and queues a notice
 // for each new problem or recovery. It then sends all queued notices.
 func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
-	m, err := n.load(ctx)
-	if err != nil {
-		return err
+	m, err := n.check(ctx, nil)
+	if errors.Is(err, errTakenOver) {
+		return nil
 	}
-	if checked, err := n.check(ctx, m); !checked {
+	if err != nil {
 		return err
 	}
 	return n.deliver(ctx, m)
 }
 
-// check queues a notice for each new problem or recovery, and reports whether it has saved m.
-func (n *Notifier) check(ctx context.Context, m *state) (bool, error) {
+// errTakenOver skips a check without failing the run.
+var errTakenOver = errors.New("another pod or backend has taken over the notification state")
+
+// check reads the state, queues a notice for each new problem or recovery, and saves the result. If
+// inUse is not nil, it must still be the stored state, so that the messages in flight match the queues.
+func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
+	m, loadErr := n.load(ctx) // read first, so that a record that a migration has sealed is never used
 	migration, err := n.s.Migration(ctx)
-	if err != nil || migration != nil && migration.Role == core.MigrationSource { // the state moves first, and this job follows within seconds
-		return false, err
+	switch {
+	case err != nil:
+		return nil, err
+	case migration != nil && migration.Role == core.MigrationSource: // the state moves first, and this job follows within seconds
+		return nil, errTakenOver
+	case loadErr != nil:
+		return nil, loadErr
+	case inUse != nil && inUse.record.Version != m.record.Version:
+		return nil, errTakenOver
 	}
+
 	x, err := n.readSnapshot(ctx, m)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	m.updateIncidentNames(x.pods)
 	if x.partial = migration != nil; !x.partial {
 		failed, err := n.readTasks(ctx, m, x)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		n.reportTasks(ctx, m, failed, x.now)
 	}
@@ -97,8 +111,10 @@ func (n *Notifier) check(ctx context.Context, m *state) (bool, error) {
 	}
 	n.enqueue(m, notices)
 	// Store the notices before sending them, so that they are not lost if this pod dies.
-	err = n.save(ctx, m)
-	return err == nil, err
+	if err := n.save(ctx, m); err != nil {
+		return nil, err
+	}
+	return m, nil
 }
 
 // addDetails adds a dashboard link to each notice. It also adds the cause of each failure, which

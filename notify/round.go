@@ -47,7 +47,7 @@ func (r *round) run(ctx context.Context, deliveries []*delivery) (err error) {
 	ended := make(chan *delivery, len(deliveries))
 	startIdle := func(limit time.Duration) {
 		for _, d := range deliveries {
-			if busy[d] || d.err != nil {
+			if busy[d] {
 				continue
 			}
 			busy[d] = true
@@ -67,11 +67,16 @@ func (r *round) run(ctx context.Context, deliveries []*delivery) (err error) {
 			delete(busy, d)
 		case <-nextCheck:
 			err = r.checkAgain(ctx)
-			startIdle(max(time.Until(deadline), time.Second))
+			if err == nil { // otherwise another pod or backend may own the queues
+				startIdle(max(time.Until(deadline), time.Second))
+			}
 			if time.Now().Before(deadline) {
 				nextCheck = time.After(checkInterval)
 			}
 		}
+	}
+	if errors.Is(err, errTakenOver) {
+		return nil
 	}
 	return err
 }
@@ -83,15 +88,8 @@ func (r *round) checkAgain(ctx context.Context) error {
 	if err := r.saveQueues(ctx); err != nil {
 		return err
 	}
-	m, err := r.n.load(ctx)
-	if err != nil {
-		return err
-	}
-	if m.record.Version != r.m.record.Version {
-		return nil // the messages in flight may not match these queues, so the next run checks
-	}
-	checked, err := r.n.check(ctx, m)
-	if checked {
+	m, err := r.n.check(ctx, r.m)
+	if err == nil {
 		r.m = m
 	}
 	return err
