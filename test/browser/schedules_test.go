@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -64,6 +65,29 @@ func TestJoinShowsTheMissingJob(t *testing.T) {
 		wait(`document.body.innerText.split("does not exist").length === 2`), see("--on-success report"))
 	v.fitsPhones("join")
 	v.do("the list", navigate(v.base+"#/jobs"), wait(`document.querySelector("[data-k=report] .what")?.textContent.includes("`+longJob+`")`))
+	v.checkScriptErrors()
+}
+
+func TestBackfillNamesTheFullJoin(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.put(hourly("orders", "work"))
+	fills, err := json.Marshal([]core.Fill{{Count: 3, FullJoin: "report", WaitsFor: "stock"}, {Count: 2}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.do("add backfills to the job's status", desktop(), navigate(v.base+"#/jobs"), wait(`(() => {
+		window.EventSource = class extends EventSource {
+			addEventListener(name, listener) {
+				const withFills = e => listener({ data: JSON.stringify({ ...JSON.parse(e.data), fills: `+string(fills)+` }) });
+				super.addEventListener(name, withFills);
+			}
+		};
+		return true;
+	})()`))
+	v.do("the job's page", navigate(v.base+"#/jobs/orders"),
+		see("A backfill has 3 fire times left. It waits until stock is backfilled too, because the join report is full."),
+		wait(`document.querySelector(".state").textContent.endsWith("A backfill has 2 fire times left. Stop backfill")`))
 	v.checkScriptErrors()
 }
 

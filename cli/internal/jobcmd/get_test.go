@@ -70,3 +70,18 @@ func TestWhyBackfilled(t *testing.T) {
 		stop()
 	})
 }
+
+func TestGetNamesTheFullJoinOfABackfill(t *testing.T) {
+	t.Parallel()
+	job := core.JobStatus{
+		Job:   core.Job{ID: "orders", Schedule: core.Every(time.Hour)},
+		Fills: []core.Fill{{Count: 2}, {Count: 3, FullJoin: "report", WaitsFor: "stock"}},
+	}
+	var table strings.Builder
+	jobTable(&table, &job, &jobDetails{format: termtext.Line.Text})
+	before, after, _ := strings.Cut(table.String(), "3 fire times left")
+	const want = "waiting\tfor stock, because the join report is full; backfill stock for the same times, or pause report"
+	if strings.Contains(before, "waiting") || !strings.Contains(after, want) {
+		t.Errorf("want %q for the second backfill only:\n%s", want, table.String())
+	}
+}
