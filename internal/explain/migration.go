@@ -26,28 +26,37 @@ const (
 // is working on the migration and can finish it.
 func Migration(m *core.Migration, now time.Time) core.Finding {
 	f := core.Finding{Setting: "migration"}
-	peer, command := cmp.Or(m.Peer, "another backend"), "belfry migrate"
+	peer := cmp.Or(m.Peer, "another backend")
+	command := "belfry migrate"
 	switch m.Role {
 	case core.MigrationStandby:
-		f.Severe, f.Problem = true, "the backend is on standby, so its jobs do not run"
+		f.Severe = true
+		f.Problem = "the backend is on standby, so its jobs do not run"
 		f.Remedy = "run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon"
 		return f
 	case core.MigrationSource:
-		if f.Problem = "the jobs are moving to " + peer; !m.Finished.IsZero() {
-			f.Severe, f.Problem, f.Remedy = true, "the jobs have moved to "+peer, "use that backend, and stop the pods of this one"
+		if !m.Finished.IsZero() {
+			f.Severe = true
+			f.Problem = "the jobs have moved to " + peer
+			f.Remedy = "use that backend, and stop the pods of this one"
 			return f
 		}
+		f.Problem = "the jobs are moving to " + peer
 	case core.MigrationRestore:
-		f.Problem, command = "the jobs are being restored from "+peer, "belfry restore"
+		f.Problem = "the jobs are being restored from " + peer
+		command = "belfry restore"
 	default:
 		f.Problem = "the jobs are arriving from " + peer
 	}
 	f.Problem += "; " + MigrationProgress(m)
 	f.Remedy = "if " + command + " is not running, run it again with the arguments that it had last; until then, some jobs may not run"
 	if silent := now.Sub(m.Updated); silent > migrationStalled {
-		f.Severe, f.Problem = true, fmt.Sprintf("%s; the command has reported no progress for %v", f.Problem, silent.Round(time.Second))
+		f.Severe = true
+		f.Problem += fmt.Sprintf("; the command has reported no progress for %v", silent.Round(time.Second))
 	} else if m.Silent {
-		f.Severe, f.Problem, f.Remedy = true, f.Problem+"; "+SilentSource, SilentSourceRemedy
+		f.Severe = true
+		f.Problem += "; " + SilentSource
+		f.Remedy = SilentSourceRemedy
 	}
 	return f
 }

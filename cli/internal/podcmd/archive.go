@@ -47,11 +47,14 @@ func (plan *podPlan) openArchive(env *cmdutil.Env, c *cli.Context) error {
 		return nil
 	}
 	o := &archive.WriterOptions{SpoolDir: env.Setting(c, "archive-spool", envSpool), Logger: plan.options.Logger}
-	age, size := env.Setting(c, "archive-max-age", envMaxAge), env.Setting(c, "archive-max-size", envMaxSize)
-	if o.MaxAge, _ = timetext.Duration(age); o.MaxAge < time.Minute {
+	age := env.Setting(c, "archive-max-age", envMaxAge)
+	o.MaxAge, _ = timetext.Duration(age)
+	if o.MaxAge < time.Minute {
 		return cmdutil.Usagef("--archive-max-age: %q is not a duration of at least 1m; use a value such as 90d", age)
 	}
-	if o.MaxSize = bytesize.Parse(size); o.MaxSize < 1e6 {
+	size := env.Setting(c, "archive-max-size", envMaxSize)
+	o.MaxSize = bytesize.Parse(size)
+	if o.MaxSize < 1e6 {
 		return cmdutil.Usagef("--archive-max-size: %q is not a size of at least 1MB; use a value such as 500MB or 10GiB", size)
 	}
 	plan.archive = archive.NewWriter(a, o)
