@@ -202,13 +202,17 @@ func (n *node) member(s hraft.Server, l *leadership) Member {
 	m := Member{ID: string(s.ID), Addr: addr, Voter: s.Suffrage == hraft.Voter, Leader: string(s.ID) == l.id}
 	switch {
 	case s.ID == n.id():
-		m.Applied, m.MemoryQuota = n.raft.AppliedIndex(), n.quota.own
+		m.Applied = n.raft.AppliedIndex()
+		m.MemoryQuota = n.quota.own
 	case l.self:
 		n.peers.mu.Lock()
 		defer n.peers.mu.Unlock()
 		p := n.peers.get(m.ID)
-		m.Applied, m.Skew, m.MemoryQuota = p.ping.Applied, p.skew, p.ping.MemoryQuota
-		m.Silent, m.Stalled = p.silentFor(time.Now()), p.replication.stalled
+		m.Applied = p.ping.Applied
+		m.MemoryQuota = p.ping.MemoryQuota
+		m.Skew = p.skew
+		m.Silent = p.silentFor(time.Now())
+		m.Stalled = p.replication.stalled
 	default:
 		m.Unknown = true // only the leader pings the other members
 	}

@@ -160,7 +160,8 @@ func readQuery(query string) (Settings, error) {
 		Dead: p.Duration("dead_after", 1), Disk: p.Duration("disk_timeout", 1), Election: p.Duration("election", 1), Timeout: p.Duration("timeout", 1),
 	}
 	if size := p.Take("memory_quota"); size != "" {
-		if s.MemoryQuota = bytesize.Parse(size); s.MemoryQuota == 0 {
+		s.MemoryQuota = bytesize.Parse(size)
+		if s.MemoryQuota == 0 {
 			p.Fail("memory_quota", strconv.Quote(size)+" is not a size", "use a value such as 500MB or 2GiB")
 		}
 	}
