@@ -93,7 +93,7 @@ func (s *Store) applyRound(ctx context.Context, b *batch) error {
 		calls := s.newCalls(v, b, round)
 		begin := time.Now()
 		s.send(ctx, v, calls)
-		if !b.needsInit && slices.ContainsFunc(calls, (*call).uninitialized) {
+		if !b.needsInit && s.needsFirstEpoch(calls) {
 			b.needsInit = true
 			try--
 			continue

@@ -3,7 +3,6 @@ package redis
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -80,20 +79,36 @@ func (e *unconfirmedError) Error() string {
 	return fmt.Sprintf("the write was confirmed by %d of %d replicas within %v; check that the replicas are connected and not lagging", e.got, e.want.Replicas, e.want.Within)
 }
 
-// waitCommand returns the WAIT command to send after calls, or nil if no confirmation is needed. It
-// must be sent on the same connection as the calls, because WAIT only covers writes made on its own
-// connection.
-func (s *Store) waitCommand(ctx context.Context, calls []*call) *goredis.Cmd {
+// waitCommand returns the WAIT command to send after writes, or nil if no confirmation is
+// configured. It must be sent on the same connection, because WAIT only covers writes made on its
+// own connection.
+func (s *Store) waitCommand(ctx context.Context) *goredis.Cmd {
 	c := s.settings.Confirm
-	if c.Replicas == 0 || !slices.ContainsFunc(calls, func(c *call) bool { return len(c.plan.ops) > 0 }) {
+	if c.Replicas == 0 {
 		return nil
 	}
 	return goredis.NewCmd(ctx, "wait", c.Replicas, c.Within.Milliseconds())
 }
 
-// needsConfirmation reports whether the call's reply counts only if the replicas confirm it. An
-// empty or refused call writes no record, so WAIT does not cover what it has read.
-func (c *call) needsConfirmation() bool { return !c.reply.refused && len(c.plan.ops) > 0 }
+// needsConfirmation reports whether the call's reply counts only if the replicas confirm it. A
+// read-only or refused call writes nothing, so WAIT does not cover what it has read.
+func (c *call) needsConfirmation() bool { return !c.reply.refused && c.confirm }
+
+// confirmsFirstEpoch reports whether a new store can be opened only once the replicas have its epoch.
+func (s *Store) confirmsFirstEpoch() bool {
+	return s.settings.Confirm.Replicas > 0 && !s.settings.accepts("replicas")
+}
+
+// addWaits ends each node's pipeline with WAIT, if confirmation is configured.
+func (r *readPipeline) addWaits(ctx context.Context) (waits []*goredis.Cmd) {
+	for _, p := range r.pipes {
+		if wait := r.store.waitCommand(ctx); wait != nil && p != nil {
+			_ = p.Process(ctx, wait) // errors are stored in the command
+			waits = append(waits, wait)
+		}
+	}
+	return waits
+}
 
 // checkConfirmed returns an error unless enough replicas acknowledged the write.
 func (s *Store) checkConfirmed(wait *goredis.Cmd) error {

@@ -58,8 +58,8 @@ func TestConfirmedClaimsOutliveFailover(t *testing.T) {
 	t.Parallel()
 	primary, replica, link := lagging(t)
 	s := open(t, primary.URL("confirm=replicas:1/10s"))
-	hasty := open(t, primary.URL("confirm=replicas:1/200ms")) // for writes that cannot be confirmed
 	apply(t, s, create("a", epochDay, "due"), create("b", epochDay, "due"))
+	hasty := open(t, primary.URL("confirm=replicas:1/200ms")) // for writes that cannot be confirmed
 	a, b := get(t, s, "a"), get(t, s, "b")
 	apply(t, s, update(a, epochDay.Add(time.Second), "claimed")) // confirmed
 
@@ -140,6 +140,43 @@ func TestLossOfConfirmedWritesIsARollback(t *testing.T) {
 	address.Store(&stale.Addr)
 	if err := epochVerdict(t, s); err == nil || !strings.Contains(err.Error(), "gone back") {
 		t.Errorf("got %v, want a rollback", err)
+	}
+}
+
+// A client must not rely on an epoch that a failover can undo.
+func TestNewEpochsNeedConfirmation(t *testing.T) {
+	t.Parallel()
+	primary, replica, link := lagging(t)
+	patient := open(t, primary.URL("confirm=replicas:1/10s"))
+	confirmed, err := patient.Adopt(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	waitForReplica(t, primary)
+	link.Set(proctest.Lose, proctest.Lose)
+
+	const hasty = "confirm=replicas:1/10ms"
+	var address atomic.Pointer[string]
+	address.Store(&primary.Addr)
+	s := openFollowing(t, primary.URL(hasty), &address)
+	var want *unconfirmedError
+	if _, err := s.Adopt(t.Context()); !errors.As(err, &want) {
+		t.Errorf("an adoption that no replica has received returned %v", err)
+	}
+	for _, client := range []string{"creates", "finds"} {
+		opened, err := tryOpen(t.Context(), primary.URL(hasty+"&prefix=new"))
+		if err == nil {
+			_ = opened.Close()
+		}
+		if !errors.As(err, &want) {
+			t.Errorf("a client that %s an unconfirmed first epoch got %v", client, err)
+		}
+	}
+
+	failOver(t, primary, replica)
+	address.Store(&replica.Addr)
+	if err := epochVerdict(t, s); err != nil || s.epoch() != confirmed {
+		t.Errorf("after the failover: epoch %s and error %v, want epoch %s", s.epoch(), err, confirmed)
 	}
 }
 

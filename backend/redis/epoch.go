@@ -71,6 +71,19 @@ func (s *Store) allEpochsKnown() bool {
 	return !slices.ContainsFunc(s.known.byPartition, func(m epochState) bool { return m.id == "" })
 }
 
+// needsFirstEpoch reports whether the responses to calls show a store whose first epoch has yet to
+// be written or confirmed. Clients commit only under a confirmed epoch, so any commit proves the
+// confirmation.
+func (s *Store) needsFirstEpoch(calls []*call) bool {
+	if slices.ContainsFunc(calls, (*call).uninitialized) {
+		return true
+	}
+	mayBeInUse := func(c *call) bool {
+		return c.purpose != purposeRead || c.err != nil || c.known.id != "" || c.reply.epoch.commit > 0
+	}
+	return !slices.ContainsFunc(calls, mayBeInUse) && s.confirmsFirstEpoch()
+}
+
 // observeEpoch records the epoch state in the response to c, keeping the highest commit number. A
 // response to a request from before an adoption is ignored.
 //

@@ -77,6 +77,7 @@ func Open(ctx context.Context, rawURL string) (*Store, error) {
 //   - The server is a replica.
 //   - The server's persistence settings do not provide the required durability.
 //   - The server does not report its "run_id", which is needed to detect restarts.
+//   - The store is new, and fewer replicas than [Confirm] requires have received its first epoch.
 func New(ctx context.Context, settings Settings) (*Store, error) {
 	if err := settings.complete(); err != nil {
 		return nil, fmt.Errorf("cannot open redis: %w", err)
@@ -161,8 +162,8 @@ func (s *Store) begin() error {
 //
 // A client that switches gets [core.ErrEpoch] from one call. Its later calls work normally.
 //
-// If Adopt fails, call it again. In a Redis Cluster, the failed attempt may have updated only some
-// of the shards.
+// If Adopt fails, call it again. The failed attempt may have updated only some shards of a Redis
+// Cluster, or may have reached fewer replicas than [Confirm] requires.
 func (s *Store) Adopt(ctx context.Context) (string, error) {
 	s.mu.Lock()
 	known := slices.Clone(s.known.byPartition)
@@ -187,8 +188,14 @@ func (s *Store) adopt(ctx context.Context, r *readPipeline, epoch string, known 
 	for partition, k := range known {
 		cmds[partition] = r.of(ctx, s.layout.tagOf(partition)).Eval(ctx, adoptScript, []string{s.layout.epoch(partition)}, epoch, k.id)
 	}
+	waits := r.addWaits(ctx)
 	if err := r.exec(ctx); err != nil {
 		return nil, err
+	}
+	for _, wait := range waits {
+		if err := s.checkConfirmed(wait); err != nil {
+			return nil, err
+		}
 	}
 	adopted := make([]epochState, len(known))
 	for partition, cmd := range cmds {

@@ -121,7 +121,7 @@ func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, 
 	p.args[0], p.args[1] = known.id, known.commit
 	p.args[2], p.args[3] = first, l.feed()
 	p.args[4], p.args[5], p.args[7] = len(sections), greatest, ""
-	if l.confirm && len(positions) > 0 {
+	if l.confirm && to != purposeRead {
 		p.args[7] = "1"
 	}
 	p.args[8], p.args[9], p.args[10] = on.runID, known.runIDFor(on), ""

@@ -20,6 +20,7 @@ type call struct {
 	known     epochState // epoch state sent to the script
 	plan      *plan
 	purpose   purpose
+	confirm   bool // the call writes something that must reach the replicas, if any are required
 	guard     *sendGuard
 
 	reply     reply
@@ -61,7 +62,8 @@ func (s *Store) newCalls(v *view, b *batch, round []int) []*call {
 			}
 			calls = append(calls, &call{
 				node: node, partition: partition, known: known, purpose: to,
-				plan: s.layout.planFor(s.reusedPlan(), b.Ops, ops, partition, to, known, node.server, first),
+				confirm: len(ops) > 0 || b.needsInit && s.confirmsFirstEpoch(),
+				plan:    s.layout.planFor(s.reusedPlan(), b.Ops, ops, partition, to, known, node.server, first),
 			})
 		}
 	}
@@ -123,7 +125,10 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 		}
 		cmds = append(cmds, c.command(ctx, "evalsha", sc.sha))
 	}
-	wait := s.waitCommand(ctx, calls)
+	var wait *goredis.Cmd
+	if slices.ContainsFunc(calls, func(c *call) bool { return c.confirm }) {
+		wait = s.waitCommand(ctx)
+	}
 	if wait != nil {
 		cmds = append(cmds, wait)
 	}
