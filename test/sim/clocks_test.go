@@ -105,28 +105,30 @@ func percentile(d []time.Duration, n int) time.Duration {
 	return d[len(d)*n/100]
 }
 
-// TestWrongClockAmongSilentPods starts a pod whose clock is a day ahead while the heartbeats of the
+// TestWrongClockAmongSilentPods starts a pod whose clock is ahead while the heartbeats of the
 // other pods are late. The pod must not claim anything.
 func TestWrongClockAmongSilentPods(t *testing.T) {
 	if err := core.BreakRule(""); err != nil {
 		t.Fatal(err)
 	}
-	_, err := simulate(t, Options{Seed: 1, For: 20 * time.Second, Shape: func(s *Shape) {
-		plain(8, 500*time.Millisecond)(s)
-		withoutClock(false)(s)
-	}, Script: func(ctx context.Context, n *nemesis) {
-		for _, p := range n.pods {
-			p.jump(0)
+	for _, ahead := range []time.Duration{8 * time.Second, 24 * time.Hour} {
+		_, err := simulate(t, Options{Seed: 1, For: 20 * time.Second, Shape: func(s *Shape) {
+			plain(8, 500*time.Millisecond)(s)
+			withoutClock(false)(s)
+		}, Script: func(ctx context.Context, n *nemesis) {
+			for _, p := range n.pods {
+				p.jump(0)
+			}
+			n.w.pause(8 * time.Second)
+			for _, p := range n.pods {
+				n.cut(p, 6*time.Second)
+			}
+			n.w.pause(100 * time.Millisecond)
+			n.w.newPod(ctx, "ahead", n.r).jump(ahead)
+		}})
+		if err != nil {
+			t.Errorf("%v ahead: %v", ahead, err)
 		}
-		n.w.pause(8 * time.Second)
-		for _, p := range n.pods {
-			n.cut(p, 5*time.Second)
-		}
-		n.w.pause(100 * time.Millisecond)
-		n.w.newPod(ctx, "ahead", n.r).jump(24 * time.Hour)
-	}})
-	if err != nil {
-		t.Error(err)
 	}
 }
 

@@ -58,3 +58,38 @@ func TestHeartbeatsOfUnknownAgeDoNotConfirmAClock(t *testing.T) {
 		})
 	}
 }
+
+// A new pod reads one old heartbeat of each peer, after which only some of the peers send more.
+func TestNewPodAmongSilentPeers(t *testing.T) {
+	const (
+		ttl      = 10 * time.Second
+		interval = HeartbeatInterval / 2
+	)
+	peers := []string{"a", "b"}
+	for name, tc := range map[string]struct {
+		ahead     time.Duration
+		heard     []string
+		pollEvery time.Duration
+		wantWait  time.Duration
+	}{
+		"fast clock, all silent":     {8 * time.Second, nil, interval, ttl},
+		"fast clock, one silent":     {1500 * ms, peers[:1], interval, ttl},
+		"correct clock, one silent":  {0, peers[:1], interval, 3 * time.Second},
+		"correct clock, none silent": {0, peers, interval, interval},
+		"polls too slow for bounds":  {100 * ms, peers, 2 * time.Second, ttl},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			own := clock.New(func() time.Time { return time.Now().Add(tc.ahead) })
+			m := NewSessionManager(nil, own, "self", ttl, Hooks{Self: func() Info { return Info{} }})
+			pollPeers(t, m, -interval, peers...)
+			for own.Unreliable(own.Now()) && m.reachable < 2*ttl {
+				time.Sleep(tc.pollEvery)
+				m.reachable += tc.pollEvery
+				pollPeers(t, m, 0, tc.heard...)
+			}
+			if m.reachable != tc.wantWait {
+				t.Errorf("%s: the pod may claim after %v, want %v", name, m.reachable, tc.wantWait)
+			}
+		})
+	}
+}

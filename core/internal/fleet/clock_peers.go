@@ -176,35 +176,38 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 		m.pollBetweenHeartbeats = m.pollBetweenHeartbeats || p.polled
 	}
 	bounds := all.MedianBounds()
-	m.clock.SetBounds(m.clocks.confirmedBounds(own, clocks, now.Mono))
+	allowed := cappedBounds(own, clocks, cmp.Or(m.clocks.ceiling, own), now.Mono)
+	m.clocks.ceiling = allowed.High
+	m.clock.SetBounds(allowed)
 
-	// A live pod has normally sent a heartbeat after 2.5 intervals. If heartbeats are late, the
-	// median has no upper bound, and would confirm a clock that is far ahead. The pod then waits
-	// for the heartbeats, or for one TTL, after which the silent pods no longer count.
-	unconfirmed := bounds != nil && own <= bounds.High && own-bounds.Low > clock.FromDuration(m.ttl+clock.MaxSkew)
-	waitedEnough := m.reachable > m.Interval()*5/2 && !unconfirmed
-	if compared || waitedEnough {
+	// A live pod has normally sent a heartbeat after 2.5 intervals. The pod stops waiting for the
+	// rest if their clocks, however slow, cannot put the median behind the time that it uses.
+	proven := cappedBounds(own, clocks, 0, now.Mono)
+	confirmed := m.reachable > m.Interval()*5/2 && min(own, allowed.High) <= proven.High
+
+	// Silent pods no longer count after one TTL. A store that is too slow for any heartbeat to get
+	// an upper bound then blocks only a pod whose clock is far ahead.
+	plausible := m.reachable >= m.ttl && own-bounds.Low <= clock.FromDuration(m.ttl+clock.MaxSkew)
+	if compared || confirmed || plausible {
 		m.clock.MarkCompared()
 	}
 	return m.flagWrongClocks(clocks, bounds, now.Mono)
 }
 
-// confirmedBounds returns the bounds within which the pod may follow its own clock, whose offset is
-// own. A peer's clock without an upper bound would agree with any clock that is ahead. It therefore
-// raises the previous ceiling only as far as its lower bound proves.
-func (c *peerClocks) confirmedBounds(own clock.Micros, peers map[process]*peerClock, mono time.Duration) *clock.Bounds {
+// cappedBounds returns the bounds of the median of the peers' clocks and the pod's own clock, whose
+// offset is own. A peer's clock without an upper bound would agree with any clock that is ahead. It
+// therefore exceeds ceiling only as far as its lower bound proves.
+func cappedBounds(own clock.Micros, peers map[process]*peerClock, ceiling clock.Micros, mono time.Duration) *clock.Bounds {
 	var all clock.Set
 	all.Add(own, own)
 	for _, p := range peers {
 		low, high := p.bounds(mono)
 		if p.heartbeats == 0 {
-			high = max(low, cmp.Or(c.ceiling, own))
+			high = max(low, ceiling)
 		}
 		all.Add(low, high)
 	}
-	bounds := all.MedianBounds()
-	c.ceiling = bounds.High
-	return bounds
+	return all.MedianBounds()
 }
 
 // liveClocks returns the clocks of the other pods that may be alive, including pods that have
