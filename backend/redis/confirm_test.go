@@ -180,6 +180,20 @@ func TestNewEpochsNeedConfirmation(t *testing.T) {
 	}
 }
 
+func TestRelease_ClusterConfirmsEpochsOnEveryNode(t *testing.T) {
+	t.Parallel()
+	c := proctest.StartReplicatedCluster(t)
+	if _, err := open(t, c.URL("confirm=replicas:1/10s")).Adopt(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	hasty := open(t, c.URL("confirm=replicas:1/200ms"))
+	c.Replicas[1].Kill()
+	var want *unconfirmedError
+	if _, err := hasty.Adopt(t.Context()); !errors.As(err, &want) {
+		t.Errorf("an adoption without one node's replica returned %v", err)
+	}
+}
+
 // openFollowing opens a store whose new connections go to the current value of address.
 func openFollowing(t *testing.T, url string, address *atomic.Pointer[string]) *Store {
 	t.Helper()
