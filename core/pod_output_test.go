@@ -165,6 +165,41 @@ func TestFullStoreHarmsNoRun(t *testing.T) {
 	})
 }
 
+// A smallEntriesOnly store rejects history entries above 8 KiB, as a full Redis does.
+type smallEntriesOnly struct{ core.Store }
+
+func (s smallEntriesOnly) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	for i := range ops {
+		for _, e := range ops[i].History {
+			if len(e.Data) > 8<<10 {
+				return core.Applied{}, core.ErrFull
+			}
+		}
+	}
+	return s.Store.Apply(ctx, ops)
+}
+
+// The earlier attempts make an outcome too large for a full store, even after its own error and
+// output were truncated.
+func TestFullStoreAcceptsOutcomeAfterManyAttempts(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		text := strings.Repeat("x", 2000)
+		p := c.startWith(smallEntriesOnly{c.store.Connect()}, core.Options{}, func(_ context.Context, run core.Run) error {
+			_, _ = io.WriteString(run.Output(), text)
+			return errors.New(text)
+		})
+		retry := core.Retry{Max: 10, Delay: time.Second, Cap: time.Second}
+		c.put(core.Job{ID: "loud", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Retry: retry})
+		time.Sleep(time.Minute)
+		if recent := c.job("loud").Recent; len(recent) != 1 || recent[0].Attempt != 11 || recent[0].Error != text[:200] {
+			t.Errorf("the outcomes are %+v, want the failure of attempt 11", recent)
+		}
+		p.stop()
+		c.wg.Wait()
+	})
+}
+
 // Another pod deletes a dead pod's output record but keeps the records of active runs.
 func TestOutputOfADeadPodIsSwept(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

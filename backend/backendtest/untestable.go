@@ -12,6 +12,7 @@ func Untestable() map[string]string {
 		settings = "the settings are specific to each backend, which must test them itself"
 		design   = "describes how to implement a backend"
 		clocks   = "describes the design; this suite cannot skew a clock"
+		optional = "permits a behavior without requiring it"
 	)
 	return map[string]string{
 		"Store is the only interface that a backend must implement":                                                                         prose,
@@ -22,7 +23,7 @@ func Untestable() map[string]string {
 		"If your store can lose writes in this way, compute the version as max(old version + 1, store time in microseconds)":                faults,
 		"A store sends each write only once": faults,
 		"Automatic retries in client libraries must be disabled for Apply, because only the engine may resend a write":   faults,
-		"If there are many ended sessions, the result may omit the oldest ones, but not those that have only just ended": "permits a behavior without requiring it",
+		"If there are many ended sessions, the result may omit the oldest ones, but not those that have only just ended": optional,
 		"The cost of the query must not depend on the number of records outside the requested range":                     "a performance requirement, which the benchmarks measure",
 		"Watch reconnects automatically": faults,
 		"If every result has the error ErrUncertain, the server's reply never arrived, and only the Results field is meaningful": faults,
@@ -34,7 +35,9 @@ func Untestable() map[string]string {
 		"With it, [Scheduler.Queues] counts a backlog of any size":                                                                             prose,
 		"The engine passes all stripes, no AfterKey and no Limit":                                                                              caller,
 		"The cost must not grow in proportion to the result":                                                                                   "a performance requirement, which depends on the backend's data structures",
-		"A store that cannot count at present returns an error that matches [errors.ErrUnsupported]":                                           "permits a behavior without requiring it",
+		"A store that cannot count at present returns an error that matches [errors.ErrUnsupported]":                                           optional,
+		"A store may set Overfull if it is so far above its quota that the results of accepted work could exhaust it":                          optional,
+		"Pods then store results without their details":                                                                                        caller,
 		"A Finding is a problem or a notable fact about a server's configuration":                                                              prose,
 		"whether claims can be lost":                                                                                                           example,
 		"for example, \"maxmemory-policy\"":                                                                                                    example,

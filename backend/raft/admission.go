@@ -38,8 +38,12 @@ func (n *node) proposeWithinQuota(ctx context.Context, k codec.Kind, body []byte
 	}
 	defer n.quota.pending.Add(-admitted.bytes)
 	a, err := n.propose(ctx, k, admitted.body)
-	if err != nil || a.Err != nil || len(admitted.refused) == 0 {
+	if err != nil || a.Err != nil {
 		return a, err
+	}
+	a.Overfull = n.fsm.Size() >= quota+reserveOf(quota)
+	if len(admitted.refused) == 0 {
+		return a, nil
 	}
 
 	full := fmt.Errorf("%w: the data has reached the memory quota of %s; %s", core.ErrFull, mebibytes(quota), remedyFull)
@@ -72,7 +76,7 @@ func (n *node) admit(body []byte, quota int64) (admission, error) {
 		storedSpec := n.fsm.SpecLen(op.Old.Key)
 		room := free - a.bytes
 		if newWork := isUserWork(op.Old.Key) && table.GrowsSpec(op, storedSpec); !newWork {
-			room += quota / 100 * reservePercent
+			room += reserveOf(quota)
 		}
 		switch {
 		case !table.Grows(op, storedSpec):

@@ -89,6 +89,7 @@ func (s *Store) send(ctx context.Context, ops []core.Op) (core.Applied, error) {
 			a = &codec.ApplyResult{Results: failAll(n, err)}
 		default:
 			all.Now, all.Epoch, all.Server = table.Time(a.Now), a.Position.Epoch, a.Server
+			all.Overfull = a.Overfull
 		}
 		if first {
 			all.Results = a.Results

@@ -24,6 +24,8 @@ const (
 	remedyFull = "run or delete tasks, shorten their retention, or give the Raft members more memory and raise memory_quota if it is set"
 )
 
+func reserveOf(quota int64) int64 { return quota / 100 * reservePercent }
+
 // A memoryQuota limits the size of the table. Only the leader enforces it; see admission.go.
 type memoryQuota struct {
 	own     int64        // this member's quota

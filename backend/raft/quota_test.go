@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -179,6 +180,68 @@ func TestOverfullStoreDrains(t *testing.T) {
 			if n != 2 {
 				t.Errorf("%s had %d attempts, want 2", id, n)
 			}
+		}
+	})
+}
+
+func TestResultsOfABacklogFitInMemory(t *testing.T) {
+	drainLoudBacklog(t, nil, 1)
+}
+
+func TestRelease_RetriesAndFailuresOfABacklogFitInMemory(t *testing.T) {
+	drainLoudBacklog(t, errors.New(strings.Repeat("error ", 200)), 4)
+}
+
+// drainLoudBacklog fills the quota with small tasks, whose results are many times their size.
+func drainLoudBacklog(t *testing.T, result error, attemptsEach int64) {
+	t.Helper()
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.base.MemoryQuota = minQuota
+		store := c.grow(1).client()
+		s, err := core.New(store, &core.Options{Logger: discardLogger(), Concurrency: 16})
+		if err != nil {
+			t.Fatal(err)
+		}
+		task := core.Task{Handler: "mail", Retry: core.Retry{Max: 3, Delay: time.Second}}
+		var accepted int64
+		for ; accepted < 10_000; accepted++ {
+			if _, err = s.Enqueue(t.Context(), task); err != nil {
+				break
+			}
+		}
+		if !errors.Is(err, core.ErrFull) {
+			t.Fatalf("after %d tasks: %v, want ErrFull", accepted, err)
+		}
+
+		var attempts atomic.Int64
+		s.Handle("mail", func(_ context.Context, run core.Run) error {
+			attempts.Add(1)
+			fmt.Fprint(run.Output(), strings.Repeat("output ", 800))
+			return result
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- s.Run(ctx) }()
+		var peak int64
+		for range 30 {
+			time.Sleep(time.Second)
+			peak = max(peak, c.mem[0].node.fsm.Size())
+		}
+		stop()
+		if err := <-ended; err != nil || attempts.Load() != accepted*attemptsEach {
+			t.Errorf("%d tasks had %d attempts, want %d each; error %v", accepted, attempts.Load(), attemptsEach, err)
+		}
+		if budget := int64(minQuota * 100 / defaultQuotaPercent); peak > budget {
+			t.Errorf("the data grew to %d bytes, but the memory budget is %d", peak, budget)
+		}
+		if result == nil {
+			return
+		}
+		incidents, err := store.Log(t.Context(), core.LogQuery{Limit: 10_000})
+		incidents = slices.DeleteFunc(incidents, func(e core.Entry) bool { return !strings.Contains(string(e.Data), "error error") })
+		if err != nil || int64(len(incidents)) != accepted {
+			t.Errorf("%d of %d failures are listed with their error: %v", len(incidents), accepted, err)
 		}
 	})
 }

@@ -66,6 +66,10 @@ type Applied struct {
 	Now     time.Time // the store's time at some point during the call; zero if the store has no clock
 	Epoch   string    // identifies the generation of the store's data; changes when the store is emptied or adopted (see [Adopter])
 	Server  string    // identifies the responding server; changes when a different or restarted server responds
+
+	// A store may set Overfull if it is so far above its quota that the results of accepted work
+	// could exhaust it. Pods then store results without their details.
+	Overfull bool
 }
 
 // A GetQuery lists the records to read.

@@ -233,6 +233,7 @@ func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Re
 	env := pod.env
 	env.Park = job.rec.Queue == keyspace.WaitingQueue && job.spec.Group != "" && job.spec.MayPark()
 	env.Outputs = job.outputs
+	env.Terse = pod.server.overfull || job.refusals == terseAfterRefusals
 	env.Move = pod.shared.move.Load()
 	env.Now = now.Store
 	env.Lead = lead

@@ -20,6 +20,7 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	answered := func(r storetype.Result) bool { return !uncertain(r) }
 	if b.err == nil && slices.ContainsFunc(b.applied.Results, answered) {
 		pod.noteServer(b.applied.Server, b.applied.Epoch, now) // must run while the jobs are still marked as in flight
+		pod.server.overfull = b.applied.Overfull
 	}
 
 	pod.commits.inFlight--
@@ -155,6 +156,7 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	job.outputs = nil
 	job.handedBack = false
 	job.takenFrom = 0
+	job.refusals = 0
 
 	job.rec.Version = version
 	job.rec.Queue = pending.op.New.Queue
@@ -208,10 +210,15 @@ func (pod *Pod) consumeEvents(job *heldJob, pending *change, now clock.Reading) 
 // when the store is full.
 const maxTextWhenFull = 1 << 10
 
+// terseAfterRefusals is the number of rejections by a full store after which a change omits all
+// details. A truncated outcome can still be too large, because it includes the earlier attempts.
+const terseAfterRefusals = 2
+
 // truncateOutputs shortens the error text and handler output in changes that a full store rejected,
 // so that large output cannot block a job. It reports the full store at most once a minute.
 func (pod *Pod) truncateOutputs(err error, now clock.Reading, jobs ...*heldJob) {
 	for _, job := range jobs {
+		job.refusals = min(job.refusals+1, terseAfterRefusals)
 		for i := range job.events {
 			event := &job.events[i]
 			event.Text = format.FirstBytes(event.Text, maxTextWhenFull)

@@ -29,6 +29,7 @@ type heldJob struct {
 	group      *heldGroup             // the group in which the job last requested a slot
 	takenFrom  clock.Micros           // the position from which a turn took the job; its lane knows that entry
 	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
+	refusals   uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
 	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
 
 	definitionReads uint8 // see awaitDefinition

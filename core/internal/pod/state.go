@@ -82,6 +82,7 @@ type serverState struct {
 	noClaimsBefore clock.Micros  // claims are suspended until this time after a failover or adoption
 	blocked        bool          // claims are stopped because the store was emptied or rolled back
 	fullReportedAt time.Duration // monotonic time at which a full store was last reported
+	overfull       bool          // the latest value of storetype.Applied.Overfull
 }
 
 // An ownSession is the session under which the pod claims triggers.

@@ -94,7 +94,11 @@ func RecordOp(rec storetype.Record, spec *jobdef.Spec, effects *Effects, pod fun
 	}
 	op.New.Queue = cmp.Or(effects.Queue, spec.QueueName())
 	op.New.Due = effects.Due.Time()
-	if !effects.Discarded {
+	switch {
+	case effects.Discarded:
+	case effects.Terse:
+		op.History = terseHistoryOf(spec, effects.Ended, pod)
+	default:
 		op.History = HistoryOf(spec, effects.Ended, pod)
 	}
 	return op

@@ -24,6 +24,7 @@ type Env struct {
 	GroupWait clock.Micros      // recheck delay while the job's concurrency group is full; otherwise 0
 	Park      bool              // move the job to keyspace.WaitingQueue if it only waits for a group slot
 	StoreFull bool              // the store has no room for a tombstone
+	Terse     bool              // the store has no room for the details of results; see terse.go
 	Move      *meta.Move        // the store's latest migration; nil if there was none
 	Outputs   map[uint64]Output // published output of the runs in Effects.Recovered, by token
 
@@ -148,6 +149,7 @@ type Effects struct {
 	Remaining     []Event      // events that exceeded the step's budget; the caller must step again
 	Remove        bool         // the record can be deleted from the store
 	Discarded     bool         // the record has become a marker, which has no history
+	Terse         bool         // copied from Env.Terse
 	Replaced      bool         // a debounced put has replaced a task that had not started
 	Outbox        *ChainState  // outbox that the pod delivers after the commit
 	Past          clock.Micros // fire time of a one-off job that was not stored because it is too old

@@ -67,6 +67,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	s.sendOutbox()
 	s.endTransit()
 	s.discardSucceeded()
+	s.omitDetails()
 	s.state.fit()
 	s.effects.Due = s.nextDue(done)
 	s.chooseQueue()

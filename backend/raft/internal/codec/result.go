@@ -16,6 +16,7 @@ type ApplyResult struct {
 	Server   string        // cluster ID
 	Err      error         // core.ErrEpoch, a FieldError for the whole batch, or the reason why the FSM halted
 	Follow   bool          // set with ErrEpoch if the client may switch to the adopted epoch
+	Overfull bool          // set by the leader, and only without Err; see core.Applied
 }
 
 const (
@@ -24,9 +25,10 @@ const (
 )
 
 // AppendApplyResult appends the encoding of a to b. Versions are delta-encoded, and usually differ
-// by 1.
+// by 1. Follow and Overfull share one flag, because clients up to version 0.4.0 reject additional
+// bytes, but ignore the flag in a result without an error.
 func AppendApplyResult(b []byte, a *ApplyResult) []byte {
-	b = pack.AppendInt(pack.AppendBool(b, a.Follow), a.Now)
+	b = pack.AppendInt(pack.AppendBool(b, a.Follow || a.Overfull), a.Now)
 	b = appendPosition(b, a.Position)
 	b = pack.AppendString(b, a.Server)
 	b = appendError(b, a.Err)
@@ -49,11 +51,13 @@ func AppendApplyResult(b []byte, a *ApplyResult) []byte {
 func DecodeApplyResult(b []byte) (ApplyResult, error) {
 	dec := Decoder{pack.Read(b)}
 	var a ApplyResult
-	a.Follow = dec.Bool()
+	flag := dec.Bool()
 	a.Now = dec.Int()
 	a.Position = dec.position()
 	a.Server = dec.String()
 	a.Err = dec.error()
+	a.Follow = flag && a.Err != nil
+	a.Overfull = flag && a.Err == nil
 	if n := dec.Items(maxOps, minResultSize); n > 0 {
 		a.Results = make([]core.Result, n)
 	}

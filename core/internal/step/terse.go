@@ -1,0 +1,54 @@
+package step
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// A task's results can be many times its size, so a backlog that fits in a store could exhaust the
+// store by running. With Env.Terse, the results of a task add less than the task's own size.
+
+// tersePastAttempts is the number of past attempts that a terse step keeps, so that a retry can
+// still avoid the pods on which the run has just failed.
+const tersePastAttempts = 2
+
+// omitDetails reduces the past attempts in the state, if the step is terse. The effects keep their
+// details, because the pod still logs and reports them.
+func (s *stepper) omitDetails() {
+	if !s.env.Terse {
+		return
+	}
+	s.effects.Terse = true
+	for i := range s.state.Runs {
+		r := &s.state.Runs[i]
+		kept := r.PastAttempts[max(0, len(r.PastAttempts)-tersePastAttempts):]
+		r.PastAttempts = slices.Clone(kept) // copy, because the input state shares the slice
+		for j := range r.PastAttempts {
+			r.PastAttempts[j].shorten(0)
+		}
+	}
+}
+
+// terseHistoryOf is like HistoryOf, but omits output and past attempts, and shortens errors. A task's
+// error is kept only in the incident list, which has a fixed length.
+func terseHistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) string) []storetype.Entry {
+	outcomes = slices.Clone(outcomes)
+	for i := range outcomes {
+		o := &outcomes[i]
+		o.Error = format.FirstBytes(o.Error, maxBriefText)
+		o.Output = ""
+		o.Run.PastAttempts = nil
+	}
+	entries := HistoryOf(spec, outcomes, pod)
+	if !spec.IsTask() || len(outcomes) != 1 || outcomes[0].Error == "" || len(entries) == 0 {
+		return entries
+	}
+
+	// An incident also enters the task's history, where a later entry in the same slot replaces it.
+	o := OutcomeOf(spec, &outcomes[0], pod)
+	summary := Outcome{Trigger: o.Trigger, Count: o.Count, Kind: o.Kind, Attempt: o.Attempt, Cause: o.Cause, Started: o.Started, Ended: o.Ended}
+	return append(entries, storetype.Entry{Slot: entries[0].Slot, Time: entries[0].Time, Data: EncodeBrief(&summary)})
+}
