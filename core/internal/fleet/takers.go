@@ -2,31 +2,35 @@ package fleet
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
 // Takers returns the pods to which an attempt can be handed over (R46). A nil view has none.
-func (v *View) Takers(queue, handler string) (takers []*Peer) {
-	if v == nil {
-		return nil
-	}
-	for _, peer := range v.Eligible {
-		info := &peer.Status
-		if info.TakesOffers && !v.suspected[peer.ID] && slices.Contains(info.Queues, queue) && info.ListsHandler(handler) {
-			takers = append(takers, peer)
+func (v *View) Takers(queue, handler string) iter.Seq[*Peer] {
+	return func(yield func(*Peer) bool) {
+		if v == nil {
+			return
+		}
+		for _, peer := range v.Eligible {
+			info := &peer.Status
+			takes := info.TakesOffers && !v.suspected[peer.ID] && slices.Contains(info.Queues, queue) && info.ListsHandler(handler)
+			if takes && !yield(peer) {
+				return
+			}
 		}
 	}
-	return takers
 }
 
 // A Handover is an attempt that one pod leaves to another.
 type Handover struct {
 	From     string // the session that leaves the attempt
+	Key      string // of the job's record
 	Queue    string
 	Handler  string
-	Spread   string   // handovers with the same value go to the same pod, if pods are equal otherwise
+	Group    string   // the handovers of a group go to the same pod, if pods are equal otherwise
 	FailedOn []string // the sessions on which the run has failed, oldest first
 }
 
@@ -34,7 +38,7 @@ type Handover struct {
 // whose handler is not failing, then the pod that has failed the run least recently, and then a pod
 // with a free worker.
 func (v *View) TakerOf(h *Handover) string {
-	takers := slices.DeleteFunc(v.Takers(h.Queue, h.Handler), func(peer *Peer) bool { return peer.ID == h.From })
+	takers := slices.DeleteFunc(slices.Collect(v.Takers(h.Queue, h.Handler)), func(peer *Peer) bool { return peer.ID == h.From })
 	if len(takers) == 0 {
 		return ""
 	}
@@ -42,7 +46,7 @@ func (v *View) TakerOf(h *Handover) string {
 	for i, session := range h.FailedOn {
 		latestFailure[session] = i + 1
 	}
-	spread := keyspace.Hash(h.Spread)
+	spread := keyspace.Hash(cmp.Or(h.Group, h.Key))
 	return slices.MinFunc(takers, func(a, b *Peer) int {
 		return cmp.Or(
 			falseFirst(a.Status.Fails(h.Handler), b.Status.Fails(h.Handler)),

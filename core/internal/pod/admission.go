@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -62,7 +61,8 @@ func (pod *Pod) takerOf(spec *jobdef.Spec, run *step.Run) string {
 		From:     pod.session.id,
 		Queue:    class.queue,
 		Handler:  class.handler,
-		Spread:   cmp.Or(spec.Group, keyspace.JobPrefix+spec.ID),
+		Group:    spec.Group,
+		Key:      keyspace.JobPrefix + spec.ID,
 		FailedOn: run.FailedOn(),
 	})
 }
@@ -84,7 +84,7 @@ func declinesTakeover(job *heldJob) func(*jobdef.Spec, *step.Run) bool {
 
 // admitsFireTimes reports whether the pod claims new runs of a job that it is able to run.
 func (pod *Pod) admitsFireTimes(job *heldJob, now clock.Reading) bool {
-	if !needsAdmission(job.spec) {
+	if job.turn != nil || !needsAdmission(job.spec) { // admitTurn has decided about a turn
 		return true
 	}
 	return !pod.waitsForStuckHandlers(job.spec) && !pod.leavesToFullPod(job, now)

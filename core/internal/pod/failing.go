@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -18,30 +17,32 @@ import (
 // with each failure of the run on this pod, so that long tasks elsewhere cost only a few attempts.
 const busyPeerWait = 15 * time.Second
 
-// healthyPeers returns the other pods that can take a class of work and on which it is not failing.
-func (pod *Pod) healthyPeers(class taskClass) []*fleet.Peer {
-	return slices.DeleteFunc(pod.fleet.view.Takers(class.queue, class.handler), func(peer *fleet.Peer) bool {
-		return peer.ID == pod.session.id || peer.Status.Fails(class.handler)
-	})
+// hasPeer reports whether another pod can take a class of work and satisfies selected.
+func (pod *Pod) hasPeer(class taskClass, selected func(*fleet.Peer) bool) bool {
+	for peer := range pod.fleet.view.Takers(class.queue, class.handler) {
+		if peer.ID != pod.session.id && selected(peer) {
+			return true
+		}
+	}
+	return false
 }
 
-func (pod *Pod) hasHealthyPeer(class taskClass) bool { return len(pod.healthyPeers(class)) > 0 }
+func (c taskClass) worksOn(peer *fleet.Peer) bool { return !peer.Status.Fails(c.handler) }
+
+func (pod *Pod) hasHealthyPeer(class taskClass) bool { return pod.hasPeer(class, class.worksOn) }
 
 // leavesRetry reports whether the pod is failing, and a retry should keep waiting for a healthy pod.
+// If a trial is due, the retry gets it instead of waiting.
 func (pod *Pod) leavesRetry(spec *jobdef.Spec, failedOn []string, waited time.Duration, now clock.Reading) bool {
 	class := classOf(spec)
 	blocksNextRun := spec.Period() != 0 && waited >= spec.Period().Duration()
-	if !pod.failures.fails(class.handler) || blocksNextRun {
-		return false
-	}
-	peers := pod.healthyPeers(class)
-	if len(peers) == 0 {
+	if !pod.failures.fails(class.handler) || blocksNextRun || !pod.hasHealthyPeer(class) {
 		return false
 	}
 
 	streak := pod.failures.byHandler[class.handler]
-	active := func(peer *fleet.Peer) bool { return peer.Status.Flows[class.queue].Started > 0 }
-	if slices.ContainsFunc(peers, active) {
+	active := func(peer *fleet.Peer) bool { return class.worksOn(peer) && peer.Status.Flows[class.queue].Started > 0 }
+	if pod.hasPeer(class, active) {
 		streak.peerActive = lazymap.Set(streak.peerActive, class.queue, now.Mono)
 	}
 	limit := busyPeerWait
@@ -56,10 +57,8 @@ func (pod *Pod) leavesRetry(spec *jobdef.Spec, failedOn []string, waited time.Du
 // hasEqualPeer reports whether another pod can take a class of work, and is not failing unless this
 // pod is too.
 func (pod *Pod) hasEqualPeer(class taskClass) bool {
-	if !pod.failures.fails(class.handler) {
-		return pod.hasHealthyPeer(class)
-	}
-	return slices.ContainsFunc(pod.fleet.view.Takers(class.queue, class.handler), func(peer *fleet.Peer) bool { return peer.ID != pod.session.id })
+	failing := pod.failures.fails(class.handler)
+	return pod.hasPeer(class, func(peer *fleet.Peer) bool { return failing || class.worksOn(peer) })
 }
 
 // keepsToShare reports whether the pod takes a task from another pod's share only as a trial. That
@@ -78,7 +77,8 @@ func (pod *Pod) mayHelp(entry *step.LaneEntry, now clock.Reading) bool {
 	return !pod.keepsToShare(entry, now) || now.Mono >= pod.failures.byHandler[entry.Handler].help.next
 }
 
-// exceedsShare reports whether a failing pod is about to start a task of another pod's share.
+// exceedsShare reports whether a failing pod is about to start a task of another pod's share. If a
+// trial is due, the task gets it and does not count.
 func (pod *Pod) exceedsShare(t *turn, now clock.Reading) bool {
 	if len(pod.failures.failing) == 0 {
 		return false
@@ -96,14 +96,14 @@ func (pod *Pod) exceedsShare(t *turn, now clock.Reading) bool {
 // free worker. The job then waits briefly for that pod's next worker, but never becomes a misfire.
 func (pod *Pod) leavesToFullPod(job *heldJob, now clock.Reading) bool {
 	class := classOf(job.spec)
-	if !pod.failures.predictsFailure(class.handler, job.spec.Group, job.spec.ID) || job.turn != nil {
+	if !pod.failures.predictsFailure(class.handler, job.spec.Group, job.spec.ID) {
 		return false
 	}
 	if now.Store-job.due >= min(clock.FromDuration(handoverWait), job.spec.MisfireThreshold(job.due)/2) {
 		return false
 	}
 	assignment := pod.fleet.assigner.ForBucket(class.queue, assign.BucketOf(job.due))
-	return slices.ContainsFunc(pod.healthyPeers(class), func(peer *fleet.Peer) bool {
-		return peer.Status.Full && assignment.RankOf(job.rec.Stripe, peer.ID) == 0
+	return pod.hasPeer(class, func(peer *fleet.Peer) bool {
+		return class.worksOn(peer) && peer.Status.Full && assignment.RankOf(job.rec.Stripe, peer.ID) == 0
 	})
 }

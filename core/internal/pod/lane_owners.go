@@ -63,7 +63,7 @@ func (o *laneOwners) shareOf(queue, handler string) *laneShare {
 	assignment := assign.New(assign.Key{Queue: queue, IgnoreSticky: true}, o.stripes, pods)
 
 	healthy, failing := map[string]bool{}, map[string]bool{}
-	for _, peer := range o.view.Takers(queue, handler) {
+	for peer := range o.view.Takers(queue, handler) {
 		failing[peer.ID] = peer.Status.Fails(handler)
 		healthy[peer.ID] = !failing[peer.ID]
 	}

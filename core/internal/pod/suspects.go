@@ -86,7 +86,7 @@ func (pod *Pod) checkSuspects(now clock.Reading) {
 // a last attempt, or "" if there is none.
 func (pod *Pod) isolatingPeer(spec *jobdef.Spec) (lowest string) {
 	class := classOf(spec)
-	for _, peer := range pod.fleet.view.Takers(class.queue, class.handler) {
+	for peer := range pod.fleet.view.Takers(class.queue, class.handler) {
 		if peer.Status.Isolating && peer.ID != pod.session.id {
 			lowest = min(cmp.Or(lowest, peer.ID), peer.ID)
 		}

@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -177,7 +176,7 @@ func (pod *Pod) expectOffers(entries []step.LaneEntry, now clock.Reading) {
 		}
 
 		owner := owners.shareOf(entry.Queue, entry.Handler).owner[owners.stripeFor(&id, entry.Stripe)]
-		handover := fleet.Handover{From: owner, Queue: entry.Queue, Handler: entry.Handler, Spread: cmp.Or(id.Group, entry.Key), FailedOn: entry.FailedOn}
+		handover := fleet.Handover{From: owner, Queue: entry.Queue, Handler: entry.Handler, Group: id.Group, Key: entry.Key, FailedOn: entry.FailedOn}
 		if entry.FailedOn[len(entry.FailedOn)-1] == owner && pod.fleet.view.TakerOf(&handover) == pod.session.id {
 			pod.lanes.offered = lazymap.Set(pod.lanes.offered, entry.Key, true)
 		}
