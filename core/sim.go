@@ -33,11 +33,12 @@ type SimState struct {
 
 // A SimOutboxEntry is an outcome that some downstream jobs have not acknowledged yet.
 type SimOutboxEntry struct {
-	ID      int64
-	Fire    time.Time
-	Kind    OutcomeKind
-	AllPods bool // the run completes a success of an every_pod job on all pods
-	To      []string
+	ID       int64
+	Fire     time.Time
+	Kind     OutcomeKind
+	AllPods  bool // the run completes a success of an every_pod job on all pods
+	Backfill bool // a backfill has caused the run
+	To       []string
 }
 
 // A SimRun is a run that is queued or in progress.
@@ -92,7 +93,7 @@ func SimDecode(b []byte) (SimState, error) {
 	}
 	if state.HasOutbox() {
 		for _, e := range state.Chain.Outbox {
-			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: OutcomeKind(e.Kind), AllPods: e.AllPods, To: e.To})
+			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: OutcomeKind(e.Kind), AllPods: e.AllPods, Backfill: e.Backfill, To: e.To})
 		}
 	}
 	for _, o := range state.Rollouts {

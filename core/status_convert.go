@@ -80,9 +80,9 @@ func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {
 	var backfills []Fill
 	for _, f := range state.Backfills {
 		fill := Fill{Next: f.Next.Time(), To: f.To.Time(), Count: f.Spec(spec).CountFires(f.Next, f.To)}
-		if state.BackfillWait.Blocks(f) {
-			fill.FullJoin = state.BackfillWait.Join
-			fill.WaitsFor = state.BackfillWait.Missing
+		if state.JoinCheck.Blocks(f) {
+			fill.FullJoin = state.JoinCheck.Full
+			fill.WaitsFor = state.JoinCheck.Missing
 		}
 		backfills = append(backfills, fill)
 	}

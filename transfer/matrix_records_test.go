@@ -27,7 +27,7 @@ func recordFixtures() map[string]recordFixture {
 		},
 		"A job's checkpoint":                                  {fields: []string{"Checkpoint"}, create: createCheckpoint},
 		"A job's pause":                                       {fields: []string{"Mode", "PauseReason", "Since", "Until"}, create: createPause},
-		"The successes that a join has collected":             {fields: []string{"Join"}, create: createHalfJoin},
+		"The successes that a join has collected":             {fields: []string{"Join", "JoinHeldFrom"}, create: createHalfJoin},
 		"The current interval of an `after completion` job":   {fields: []string{"IntervalStart"}, create: createInterval},
 		"The incident log":                                    {fields: []string{"RemoveAt"}, create: createIncident},
 		"The audit log":                                       {keys: []string{"audit/"}, fields: []string{"Audit"}, create: createAuditEntry},

@@ -37,7 +37,7 @@ func workFixtures() map[string]workFixture {
 		"A retry":                       {create: retriedRun},
 		"A retry of an `every_pod` run": {fields: []string{"Rollouts"}, create: retriedEveryPodRun},
 		"A manual run":                  {fields: []string{"Manual", "RequestIDs"}, create: manualRun},
-		"A backfill":                    {fields: []string{"Backfills", "BackfillWait"}, create: backfilledRun},
+		"A backfill":                    {fields: []string{"Backfills", "JoinCheck"}, create: backfilledRun},
 		"A downstream run":              {fields: []string{"Chain"}, create: downstreamRun},
 		"A run in progress":             {create: runInProgress("running", core.RecoverAbandon)},
 		"A run in progress, with `recover: rerun`": {create: runInProgress("running-rerun", core.RecoverRerun)},

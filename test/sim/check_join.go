@@ -9,8 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-const shortestJoinWindow = 300 * time.Millisecond
-
 // A joinWatch holds what the checks of joins know about a job (rule R45).
 type joinWatch struct {
 	spent   map[string]int      // by job: how many of the successes in unused were used, although it is unknown which
@@ -28,7 +26,7 @@ type upstreamSuccess struct {
 	entry     int64 // ID in the upstream job's outbox
 	nominal   time.Time
 	committed time.Time
-	late      bool // the join may count the success as backfilled
+	backfill  bool
 	delivered bool // the entry has left the outbox
 	owed      bool // nothing has happened that would allow the join to ignore the success
 }
@@ -69,8 +67,7 @@ func (s *transition) trackDeliveries(to *jobWatch) {
 		visible := time.Since(watch.defined) > 2*staleness // a stale read may not find a new job
 		whole := e.AllPods || !s.j.everyPod
 		owed := visible && e.Kind == core.Succeeded && whole
-		late := e.Fire.Sub(nominal) > shortestJoinWindow
-		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed, late: late})
+		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed, backfill: e.Backfill})
 		if nominal.After(watch.newest) {
 			watch.newest = nominal
 		}
@@ -122,7 +119,7 @@ func (s *transition) checkJoinedRuns() {
 		}
 		joined := slices.Contains(s.j.job.Requires, r.After)
 		singly := joined && slices.ContainsFunc(watch.unused, func(u upstreamSuccess) bool {
-			return u.late && s.j.job.RequiresWithin > 0 && u.within(&s.j.job, r.Nominal)
+			return u.backfill && s.j.job.RequiresWithin > 0 && u.within(&s.j.job, r.Nominal)
 		})
 		if joined {
 			for _, job := range s.j.job.Requires {
@@ -133,7 +130,7 @@ func (s *transition) checkJoinedRuns() {
 		if !s.c.w.Weak && !singly {
 			watch.unused = slices.DeleteFunc(watch.unused, func(u upstreamSuccess) bool {
 				otherRound := joined && !u.within(&s.j.job, r.Nominal)
-				dropped := u.delivered && !otherRound && (joined || !u.late)
+				dropped := u.delivered && !otherRound && (joined || !u.backfill)
 				if dropped && watch.spent[u.job] > 0 {
 					watch.spent[u.job]--
 				}

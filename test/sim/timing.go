@@ -74,7 +74,7 @@ func (p *user) drawJoin(j *core.Job) plan {
 	if p.timing.IntN(4) == 0 {
 		j.Requires = append(j.Requires, "j2")
 	}
-	j.RequiresWithin = []time.Duration{0, shortestJoinWindow, 2 * time.Second}[p.timing.IntN(3)]
+	j.RequiresWithin = []time.Duration{0, 300 * time.Millisecond, 2 * time.Second}[p.timing.IntN(3)]
 	j.Jitter = 0
 	j.NotBefore = time.Time{}
 	j.NotAfter = time.Time{}

@@ -12,8 +12,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/core/internal/storeio"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
 const (
@@ -59,7 +57,7 @@ func (pod *Pod) deliverOutbox(job *heldJob, outbox *step.ChainState) {
 			return
 		}
 
-		ack := &step.DeliveryAck{Accepted: map[string]clock.Micros{}, Sent: outbox.Sent}
+		ack := &step.DeliveryAck{Accepted: map[string]clock.Micros{}}
 		all := graph.Deliveries(spec, outbox)
 		for _, id := range slices.Sorted(maps.Keys(all)) {
 			reply := pod.deliver(ctx, server, id, all[id], ack)
@@ -67,7 +65,7 @@ func (pod *Pod) deliverOutbox(job *heldJob, outbox *step.ChainState) {
 				graph[id] = step.ChainNodeOf(reply.Spec, &reply.After)
 			}
 		}
-		ack.BackfillWait = graph.BackfillWait(spec.ID)
+		ack.Joins = graph.CheckJoins(spec.ID, outbox.Sent)
 		pod.inbox.call(func(now clock.Reading) { pod.acknowledge(spec.ID, ack, now) })
 	})
 }
@@ -90,37 +88,6 @@ func newAck(id string, ack *step.DeliveryAck) Request {
 	return Request{Verb: "acknowledge the downstream runs of", Job: id, Event: step.Event{Type: step.EventDeliveryAck, Ack: ack}}
 }
 
-// readChain reads every job that is reachable from root, to detect cycles and full joins.
-func (pod *Pod) readChain(ctx context.Context, root string, node step.ChainNode) (step.ChainGraph, error) {
-	graph := step.ChainGraph{root: node}
-	for next := slices.Clone(node.Next); len(next) > 0; {
-		var keys []string
-		for len(next) > 0 && len(keys) < storeio.PageSize {
-			id := next[0]
-			next = next[1:]
-			if _, seen := graph[id]; !seen {
-				graph[id] = step.ChainNode{}
-				keys = append(keys, keyspace.JobPrefix+id)
-			}
-		}
-		if len(keys) == 0 {
-			break
-		}
-
-		recs, err := pod.store.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
-		if err != nil {
-			return nil, err
-		}
-		for i := range recs {
-			if state, spec := step.DecodeRecord(&recs[i]); spec != nil && state.Mode != step.ModeDeleted {
-				graph[spec.ID] = step.ChainNodeOf(spec, &state)
-				next = append(next, graph[spec.ID].Related()...)
-			}
-		}
-	}
-	return graph, nil
-}
-
 // deliver sends a delivery to one downstream job and adds the result to ack. The request is bound
 // to the server that stored the outcome, because a failover may have lost that write. It returns
 // nil if the request failed.
@@ -138,7 +105,17 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 		pod.findEvictable(ctx, server, id, reply.After.Chain.Receipts, delivery)
 		reply, err = pod.host.Request(ctx, request)
 	}
+	if len(delivery.Runs) > 0 {
+		pod.addToAck(ack, id, delivery, &reply, err)
+	}
+	if err != nil {
+		return nil
+	}
+	return &reply
+}
 
+// addToAck records which runs of a delivery were accepted, and when to send the others again.
+func (pod *Pod) addToAck(ack *step.DeliveryAck, id string, delivery *step.Delivery, reply *Reply, err error) {
 	now := pod.clock.Now().Store
 	last := &delivery.Runs[len(delivery.Runs)-1]
 	wait := deliveryBackoff(now - delivery.Runs[0].ID)
@@ -150,7 +127,7 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 		if reply.Spec != nil && reply.Spec.Problem != nil {
 			pod.reportUnreadable(keyspace.JobPrefix+id, reply.Spec.Problem) // another pod may be able to read it
 		}
-		return nil
+		return
 	case chain != nil:
 		ack.Accepted[id] = chain.Receipt(delivery.From)
 		ack.Floor = max(ack.Floor, chain.Floor)
@@ -161,10 +138,6 @@ func (pod *Pod) deliver(ctx context.Context, server, id string, delivery *step.D
 	if ack.Accepted[id] < last.ID {
 		ack.Backoff = wait + deliveryJitter(delivery.From, now, wait)
 	}
-	if err != nil {
-		return nil
-	}
-	return &reply
 }
 
 // deliveryBackoff returns the delay before a refused delivery is sent again. The outbox stores no

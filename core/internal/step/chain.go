@@ -85,6 +85,7 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 		l = ended.Run.Retired.links
 	}
 	item := outboxEntry{Fire: ended.Run.Fire, Nominal: ended.Run.Nominal, Kind: ended.Kind, Corrects: corrects, Depth: 1}
+	item.Backfill = ended.Run.fromBackfill()
 	item.AllPods = s.spec.EveryPod != "" && s.completesTrigger(ended, corrects)
 	if a := ended.Run.Origin; a != nil {
 		item.Depth = a.depth + 1
@@ -123,11 +124,8 @@ func (state *State) OutboxFull(spec *jobdef.Spec) bool {
 	return state.HasOutbox() && len(state.Chain.Outbox) >= rules.MaxOutbox && spec.HasDownstream()
 }
 
-// needsDelivery reports whether a pod must deliver the outbox at RedeliverAt. While a backfill waits,
-// even an empty outbox is delivered, because each delivery checks the joins again.
-func (state *State) needsDelivery() bool {
-	return state.HasOutbox() || (state.Chain != nil && state.BackfillWait != nil)
-}
+// needsDelivery reports whether a pod must deliver the outbox at RedeliverAt.
+func (state *State) needsDelivery() bool { return state.HasOutbox() || state.repeatsJoinCheck() }
 
 // sendOutbox asks the pod to deliver the outbox once the step is committed.
 func (s *stepper) sendOutbox() {
@@ -145,14 +143,12 @@ type DeliveryAck struct {
 	Accepted map[string]clock.Micros // newest outbox entry that each downstream job has accepted
 	Backoff  clock.Micros            // delay before redelivering the rest; 0 leaves RedeliverAt unchanged
 	Floor    clock.Micros            // the next delivery's sequence number must exceed this value
-
-	Sent         clock.Micros  // sequence number of the delivery; 0 if the joins were not checked
-	BackfillWait *BackfillWait // nil if the job's backfills may continue
+	Joins    *JoinCheck              // nil if the joins were not checked
 }
 
 // acknowledge removes delivered entries from the outbox.
 func (s *stepper) acknowledge(ack *DeliveryAck) {
-	s.updateBackfillWait(ack)
+	s.storeJoinCheck(ack.Joins)
 	if !s.state.HasOutbox() {
 		return
 	}
@@ -187,10 +183,8 @@ type Delivery struct {
 	Runs     []downstreamRun
 	deadlock bool // the two jobs block each other, so runs that do not fit are skipped
 
-	pending pendingTimes      // the sender's unfinished work
-	waiting []waitingUpstream // empty unless the receiver is a full join
-	surplus Join              // see ChainGraph.surplus
-	direct  bool              // no other job has triggered the sender
+	pending  supply   // of the sender
+	supplies supplies // nil unless the receiver is a join that is being backfilled
 
 	Evict []DeliveryReceipt // receipts that their upstream jobs have acknowledged
 	Floor clock.Micros      // at least the sequence number of any delivery that the evicted receipts cover
@@ -227,8 +221,6 @@ func (s *stepper) accept(delivery *Delivery) {
 	if s.state.Chain != nil && s.state.Chain.Receipt(delivery.From) == 0 && !s.makeRoomForReceipt(delivery) {
 		return
 	}
-	s.releaseSurplus(delivery.surplus)
-	s.skipOmittedRounds(delivery.waiting)
 	for i := range delivery.Runs {
 		r := &delivery.Runs[i]
 		if r.ID <= s.state.Chain.Receipt(delivery.From) {
@@ -271,7 +263,12 @@ func (s *stepper) acceptRun(delivery *Delivery, run *downstreamRun) bool {
 	if job := s.spec.RequiredJob(delivery.From); job != "" {
 		return s.acceptRequired(job, delivery, run)
 	}
-	return run.onlyForJoins || s.queueDownstream(delivery, run)
+	runs := len(s.state.Runs)
+	accepted := run.onlyForJoins || s.queueDownstream(delivery, run)
+	if len(s.state.Runs) > runs { // like a manual run, this one restarts the wait of a join
+		s.state.Join = s.state.Join.backfilled()
+	}
+	return accepted
 }
 
 // queueDownstream queues one downstream run, or records why it does not run. It returns false if
@@ -284,7 +281,6 @@ func (s *stepper) queueDownstream(delivery *Delivery, run *downstreamRun) bool {
 		s.skipDownstream(run, SkippedOverlap, fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns))
 	case !s.state.QueueFull():
 		s.addDownstream(run)
-		s.state.Join = s.state.Join.backfilled()
 	case delivery.deadlock || rules.BreakBackpressure:
 		s.skipDownstream(run, SkippedOverlap, "the jobs form a cycle and all of their queues are full")
 	default:

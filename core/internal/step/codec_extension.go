@@ -40,10 +40,11 @@ func (x *extension) targetsFor(item *outboxEntry) map[clock.Micros][]int {
 // rollout, if there is one.
 type storedRollout struct {
 	rollout
-	Job     string       `json:"j,omitempty"`
-	JobFire clock.Micros `json:"o,omitempty"`
-	Depth   int          `json:"d,omitempty"`
-	Entry   int          `json:"e,omitempty"`
+	Job      string       `json:"j,omitempty"`
+	JobFire  clock.Micros `json:"o,omitempty"`
+	Depth    int          `json:"d,omitempty"`
+	Entry    int          `json:"e,omitempty"`
+	Backfill bool         `json:"b,omitempty"`
 }
 
 // A retiredRun is the stored form of a run's retirement.
@@ -107,7 +108,7 @@ func encodeExtension(state *State) []byte {
 	x := extension{Failure: state.Failure, Skips: state.Skips, Success: state.OldSuccess}
 	for _, o := range state.Rollouts {
 		a := cmp.Or(o.Origin, &origin{})
-		x.Rollouts = append(x.Rollouts, storedRollout{o, a.job, a.fire, a.depth, a.entry})
+		x.Rollouts = append(x.Rollouts, storedRollout{o, a.job, a.fire, a.depth, a.entry, a.backfill})
 	}
 	for i := range state.Runs {
 		if r := &state.Runs[i]; r.Uncounted != 0 {
@@ -150,7 +151,7 @@ func (d *decoder) mergeExtension(state *State) {
 	state.OldSuccess = x.Success
 	for _, o := range x.Rollouts {
 		if o.Job != "" {
-			o.Origin = &origin{o.Job, o.JobFire, o.Depth, o.Entry}
+			o.Origin = &origin{o.Job, o.JobFire, o.Depth, o.Entry, o.Backfill}
 		}
 		state.Rollouts = append(state.Rollouts, o.rollout)
 	}

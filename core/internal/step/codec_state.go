@@ -70,8 +70,9 @@ func AppendState(b []byte, state *State) []byte {
 		b = append(append(b, `,"fo":`...), format.MarshalPlain(state.Chain)...)
 	}
 	b = appendJoin(b, state.Join)
-	if state.BackfillWait != nil {
-		b = append(append(b, `,"bw":`...), format.MarshalPlain(state.BackfillWait)...)
+	b = fastjson.AppendInt(b, `,"jh":`, int64(state.JoinHeldFrom))
+	if state.JoinCheck != nil {
+		b = append(append(b, `,"jc":`...), format.MarshalPlain(state.JoinCheck)...)
 	}
 	if state.Transit != nil {
 		b = appendTransit(append(b, `,"mv":`...), state.Transit)
@@ -332,6 +333,9 @@ func appendOrigins(b []byte, key string, runs []Run) []byte {
 		b = fastjson.AppendText(b, `,"j":`, o.job)
 		b = fastjson.AppendInt(b, `,"o":`, int64(o.fire))
 		b = fastjson.AppendInt(b, `,"e":`, int64(o.entry))
+		if o.backfill {
+			b = append(b, `,"b":1`...)
+		}
 		b = append(fastjson.AppendInt(b, `,"d":`, int64(o.depth)), '}')
 	}
 	if len(b) > before {

@@ -121,8 +121,10 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Join = state.Join.with(*decodeJSON[Join](d)...)
 	case "ja":
 		state.Join = state.Join.with(d.abridgedSuccesses()...)
-	case "bw":
-		state.BackfillWait = decodeJSON[BackfillWait](d)
+	case "jh":
+		state.JoinHeldFrom = d.instant()
+	case "jc":
+		state.JoinCheck = decodeJSON[JoinCheck](d)
 	case "cp":
 		state.Checkpoint = decodeJSON[Checkpoint](d)
 	case "h":
@@ -423,6 +425,8 @@ func (d *decoder) origin() runOrigin {
 			o.depth = d.Int(1 << 30)
 		case "e":
 			o.entry = d.Int(1 << 30)
+		case "b":
+			o.backfill = d.Int(1) == 1
 		default:
 			d.Raw()
 		}

@@ -25,7 +25,7 @@ func golden() (State, string) {
 			{
 				Fire: 1767225600000000, Nominal: 1767225500000000, Attempt: 2, Takeovers: 1, Cause: CauseBackfill,
 				Claim: "s7.42", Token: 1767225600000123, At: 1767225600000200, Due: 1767225610000200, Cancel: "replaced",
-				Origin: &origin{"backup", 1767225500000000, 2, 0},
+				Origin: &origin{"backup", 1767225500000000, 2, 0, false},
 			},
 			{Fire: 1767225601000000, Attempt: 1, Due: 1767225601000000},
 		},
@@ -143,7 +143,7 @@ func setSome(v reflect.Value) {
 		if v.Type().Elem().Field(0).IsExported() {
 			setSome(v.Elem())
 		} else if o, ok := reflect.TypeAssert[*origin](v); ok {
-			*o = origin{"some", 1, 1, 1}
+			*o = origin{"some", 1, 1, 1, true}
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {

@@ -3,6 +3,7 @@ package step
 import (
 	"slices"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
@@ -17,39 +18,27 @@ const maxCycleRuns = 20
 // maxCycleRuns means that the budget is too small for n branches.
 func splitBudget(depth, n int) int { return maxCycleRuns + 1 - max(0, maxCycleRuns-depth)/n }
 
-// A ChainGraph holds the jobs that are reachable from one upstream job.
+// A ChainGraph holds the jobs that are reachable from one upstream job, and its [ChainGraph.Suppliers].
 type ChainGraph map[string]ChainNode
 
 // A ChainNode is one job in a [ChainGraph].
 type ChainNode struct {
 	Next    []string // IDs of the downstream jobs
+	Sources []string // IDs of the known upstream jobs
 	stalled bool     // the job's queue and outbox are both full
 
-	spec      *jobdef.Spec
-	triggered bool // other jobs have triggered the job
-	pending   pendingTimes
-	backfills []BackfillRange
-	join      *fullJoin // nil unless the job is a full join
-}
-
-// Related returns the IDs of the jobs that a graph with this node must also hold.
-func (n ChainNode) Related() []string {
-	if n.join == nil {
-		return n.Next
-	}
-	return slices.Concat(n.Next, n.join.spec.Requires)
+	supply supply    // see ownSupply
+	join   *joinNode // nil unless the job is a join with a time window
 }
 
 // ChainNodeOf returns the node for a job.
 func ChainNodeOf(spec *jobdef.Spec, state *State) ChainNode {
 	return ChainNode{
-		Next:      slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd),
-		stalled:   state.OutboxFull(spec) && state.QueueFull(),
-		spec:      spec,
-		triggered: state.Chain != nil && len(state.Chain.Receipts) > 0,
-		pending:   pendingTimesOf(state),
-		backfills: state.Backfills,
-		join:      fullJoinOf(spec, state),
+		Next:    slices.Concat(spec.OnSuccess, spec.OnFailure, spec.OnEnd),
+		stalled: state.OutboxFull(spec) && state.QueueFull(),
+		Sources: sourcesOf(spec, state),
+		supply:  ownSupply(spec, state),
+		join:    joinNodeOf(spec, state),
 	}
 }
 
@@ -94,7 +83,7 @@ func (g ChainGraph) firstLap(entry int, from, to string) bool {
 }
 
 // Deliveries splits an outbox into one delivery per downstream job. Links that are part of a cycle
-// are charged to the cycle budget.
+// are charged to the cycle budget. A join with unpaired rounds gets a delivery even without runs.
 func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string]*Delivery {
 	cyclic := map[string]bool{}
 	for _, id := range g[spec.ID].Next {
@@ -102,6 +91,9 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 	}
 
 	all := map[string]*Delivery{}
+	for _, id := range g.unpairedJoins(spec.ID) {
+		all[id] = g.newDelivery(spec.ID, id, outbox.Sent)
+	}
 	for i := range outbox.Outbox {
 		item := &outbox.Outbox[i]
 		branches := len(slices.DeleteFunc(linksOf(spec).triggeredBy(item.Kind), func(id string) bool { return !cyclic[id] }))
@@ -113,7 +105,9 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 			r := downstreamRun{ID: item.ID, nominal: item.Nominal, Origin: origin{job: spec.ID, fire: item.Fire}, kind: item.Kind}
 			r.partial = spec.EveryPod != "" && !item.AllPods
 			r.onlyForJoins = item.onlyForJoins()
+			r.Origin.backfill = item.Backfill
 			if cyclic[id] {
+				r.Origin.backfill = item.Backfill && len(spec.Requires) == 0 // a backfilled round would restart the budget
 				r.Origin.depth = splitBudget(item.Depth-1, max(branches, 1))
 				if g.firstLap(entry, spec.ID, id) {
 					r.Origin.entry = entry
@@ -121,14 +115,19 @@ func (g ChainGraph) Deliveries(spec *jobdef.Spec, outbox *ChainState) map[string
 				r.cycleExhausted = r.Origin.depth > maxCycleRuns && r.Origin.entry == 0
 			}
 			if all[id] == nil {
-				stalled := g.postorder(id, func(n ChainNode) bool { return n.stalled })
-				all[id] = &Delivery{From: spec.ID, Sent: outbox.Sent, pending: g[spec.ID].pending, deadlock: stalled[spec.ID] != 0}
-				all[id].waiting = g.waitingUpstreams(g[id].join)
-				all[id].surplus = g.surplus(g[id].join)
-				all[id].direct = !g[spec.ID].triggered
+				all[id] = g.newDelivery(spec.ID, id, outbox.Sent)
 			}
 			all[id].Runs = append(all[id].Runs, r)
 		}
 	}
 	return all
+}
+
+func (g ChainGraph) newDelivery(from, to string, sent clock.Micros) *Delivery {
+	stalled := g.postorder(to, func(n ChainNode) bool { return n.stalled })
+	delivery := &Delivery{From: from, Sent: sent, pending: *g.supplyOf(from, to), deadlock: stalled[from] != 0}
+	if g.needsSupplies(from, g[to].join) {
+		delivery.supplies = g.suppliesOf(g[to].join, from)
+	}
+	return delivery
 }

@@ -118,6 +118,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 		s.pinBackfills()
 	}
 	s.adoptInterval(next)
+	s.redefineJoin(next)
 	s.redefine(next)
 
 	needsCursor := scheduleEnds || datesMoveCursor || s.state.Cursor == 0

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
@@ -16,19 +16,20 @@ import (
 // round's successes (R45).
 
 const (
-	// maxJoinSuccesses is the maximum length of a Join.
+	// maxJoinSuccesses is the length from which a Join forgets the successes of skipped rounds.
 	maxJoinSuccesses = 2048
 
 	// maxWaitingSuccesses is how many successes, apart from backfilled ones, wait before the oldest
 	// is recorded as skipped.
 	maxWaitingSuccesses = 64
 
-	// maxJoinOutcomes is how many outcomes a join can record for one upstream run.
-	maxJoinOutcomes = 3
+	// maxJoinOutcomes is how many outcomes a join can record for one upstream run, including
+	// those of settleJoin.
+	maxJoinOutcomes = 5
 )
 
-// acceptRequired handles a run of the required job with the given ID. It returns false if the run
-// would complete a round while the job's queue is full, and so has to stay in the outbox.
+// acceptRequired handles a run of the required job with the given ID. It returns false if the job
+// has no room, so that the run has to stay in the outbox.
 func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstreamRun) bool {
 	if run.kind != Succeeded {
 		s.skipDownstream(run, SkippedMisfire, fmt.Sprintf("the job requires a success, but the outcome is %s", run.kind))
@@ -40,49 +41,73 @@ func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstream
 
 	nominal := min(run.nominalTime(), run.Origin.fire) // a backfill of the future must not make later successes too old
 	success := UpstreamSuccess{Job: job, Fire: run.Origin.fire, Nominal: nominal, Received: s.env.Now}
-	success.Backfill = delivery.isBackfill(s.spec, success)
-	pending := delivery.pending.after(run.ID)
+	if run.Origin.backfill && s.spec.RequiresWithin > 0 && nominal < success.Fire {
+		return s.acceptBackfilled(success, delivery)
+	}
+
+	s.storeBackfilled(delivery)
 	all := s.state.Join.with(success)
-	round := all.roundFor(s.spec, success, pending)
+	round := all.roundWith(s.spec, success)
 	if round != nil && !s.queueRound(round, delivery, *run) {
 		return false
 	}
-
 	if delivery.From == job { // a run with another payload does not know what its original has pending
-		all = s.skipPassedRounds(all, success, pending, pending.backfilledSince(nominal))
+		all = s.skipPassedRounds(all, success, delivery.pending.after(run.ID))
 	}
 	if round != nil {
-		s.state.Join = all.withoutRound(s.spec, round, success).abridged()
+		s.state.Join = all.withoutRound(s.spec, round, success)
 		return true
 	}
-	all = s.limitWaiting(all.thin(s.spec, job))
-	s.state.Join = s.limitLength(all, success).abridged()
+	s.state.Join = s.limitWaiting(all.thin(s.spec, job)).trimmedAround(success)
 	return true
 }
 
-// syncJoin adapts the stored successes to an edited definition. If the edit has completed rounds,
-// their runs are queued as soon as the queue has room.
+// settleJoin is called after each delivery.
+func (s *stepper) settleJoin(delivery *Delivery) {
+	s.storeBackfilled(delivery)
+	if len(s.state.Join) > 0 && delivery.describes(s.spec) {
+		s.pairBackfilled(delivery.supplies.undelivered(s.state.Chain))
+	}
+	s.state.Join = s.state.Join.abridged()
+}
+
+// redefineJoin prepares the stored successes for a new definition, which must not complete the rounds
+// that were given up.
+func (s *stepper) redefineJoin(next *jobdef.Spec) {
+	if len(s.state.Join) == 0 || (next.RequiresWithin == s.spec.RequiresWithin && slices.Equal(next.Requires, s.spec.Requires)) {
+		return
+	}
+	s.state.Join = slices.Clone(s.state.Join)
+	for i := range s.state.Join {
+		if u := &s.state.Join[i]; !u.Reserved || next.RequiresWithin == 0 {
+			u.Backfill = false
+			u.Reserved = false
+		}
+	}
+}
+
+// syncJoin adapts the stored successes to an edited definition, and queues the runs of complete
+// rounds as soon as the queue has room.
 func (s *stepper) syncJoin() {
+	if len(s.state.Join) == 0 {
+		s.state.JoinHeldFrom = 0
+		return
+	}
 	kept := s.state.Join.where(func(u UpstreamSuccess) bool {
 		unrepairable := u.Skipped && s.spec.RequiresWithin == 0 // it would pair with any later success
 		return slices.Contains(s.spec.Requires, u.Job) && !unrepairable
 	})
-	for len(kept) > 0 && len(s.effects.Ended) < storetype.MaxEntries {
-		round := kept.where(UpstreamSuccess.needed).firstRound(s.spec)
-		if round == nil {
+	for len(s.effects.Ended) < storetype.MaxEntries {
+		round := kept.where(UpstreamSuccess.waitsOnSchedule).firstRound(s.spec)
+		if round == nil || !s.queueRound(round, &Delivery{}, *round.newest().run()) {
 			break
 		}
-		last := round.newest()
-		if last.pairsSingly(s.spec) {
-			round = round.closestTo(round[0])
-		}
-		if !s.queueRound(round, &Delivery{}, *round.newest().run()) {
-			break
-		}
-		kept = kept.withoutRound(s.spec, round, last)
+		kept = kept.withoutRound(s.spec, round, round.newest())
+		s.effects.Changed = true
 	}
 	s.effects.Changed = s.effects.Changed || len(kept) < len(s.state.Join)
 	s.state.Join = kept
+	s.queueBackfilledRounds()
 }
 
 // queueRound queues the run for a complete round. It returns false if the job's queue has no room.
@@ -93,23 +118,19 @@ func (s *stepper) queueRound(round Join, delivery *Delivery, run downstreamRun) 
 
 // skipPassedRounds stops waiting for the earlier rounds in which the job of latest has neither a
 // success nor pending work. Their successes remain stored, so that a backfill can still use them.
-// They give up their space only from the time tried, at which the backfill of latest began.
-func (s *stepper) skipPassedRounds(all Join, latest UpstreamSuccess, pending pendingTimes, tried clock.Micros) Join {
+func (s *stepper) skipPassedRounds(all Join, latest UpstreamSuccess, pending *supply) Join {
 	var skipped Join
 	marked := slices.Clone(all)
 	for i, u := range all {
 		if u.Nominal >= latest.Nominal {
 			break
 		}
-		if !u.needed() || all.near(s.spec, u.Nominal).has(latest.Job) || pending.near(s.spec, u.Nominal) {
+		if u.Skipped || u.Job == latest.Job || all.near(s.spec, u.Nominal).has(latest.Job) {
 			continue
 		}
-		if !u.Skipped {
+		if !pending.pendingIn(windowAround(s.spec, u.Nominal)) {
 			skipped = append(skipped, u)
-		}
-		marked[i].Skipped = true
-		if latest.Backfill && u.Nominal >= tried { // a scheduled run does not show whether a backfill will follow
-			marked[i].Backfill = false
+			marked[i].Skipped = true
 		}
 	}
 	s.recordUnpaired(all, skipped)
@@ -130,39 +151,33 @@ func (s *stepper) recordUnpaired(all, skipped Join) {
 // limitWaiting skips the oldest waiting success if there are too many. Refusing the newest one
 // instead would let one broken upstream job stop the scheduled runs of the others.
 func (s *stepper) limitWaiting(all Join) Join {
-	waiting := all.where(func(u UpstreamSuccess) bool { return !u.Skipped && !u.Backfill })
+	waiting := all.where(UpstreamSuccess.waitsOnSchedule)
 	if len(waiting) <= maxWaitingSuccesses {
 		return all
 	}
-	s.recordOverflow(all, waiting[0], maxWaitingSuccesses)
+	reason := fmt.Sprintf("still waiting for %s after %d later successes", s.missingFor(all, waiting[0]), maxWaitingSuccesses)
+	s.skipDownstream(waiting[0].run(), SkippedMisfire, reason)
 	marked := slices.Clone(all)
 	marked[slices.Index(all, waiting[0])].Skipped = true
 	return marked
 }
 
-// limitLength removes one success from a join that has become too long. Backfills wait before they
-// fill the join, so it normally has skipped successes. The one furthest from latest is the least
-// likely to be used soon.
-func (s *stepper) limitLength(all Join, latest UpstreamSuccess) Join {
-	if len(all) <= maxJoinSuccesses {
-		return all
+// trimmedAround removes successes that are no longer needed from a join that has become too long.
+// Those furthest from latest are the least likely to be used soon.
+func (j Join) trimmedAround(latest UpstreamSuccess) Join {
+	excess := len(j) - maxJoinSuccesses
+	if excess <= 0 {
+		return j
 	}
-	spare := all.where(func(u UpstreamSuccess) bool { return !u.needed() })
-	if len(spare) == 0 {
-		s.recordOverflow(all, all[0], maxJoinSuccesses)
-		return all[1:]
+	spare := j.where(func(u UpstreamSuccess) bool { return !u.needed() })
+	for ; excess > 0 && len(spare) > 0; excess-- {
+		if spare.newest().Nominal-latest.Nominal > latest.Nominal-spare[0].Nominal {
+			spare = spare[:len(spare)-1]
+		} else {
+			spare = spare[1:]
+		}
 	}
-	furthest := spare[0]
-	if spare.newest().Nominal-latest.Nominal > latest.Nominal-furthest.Nominal {
-		furthest = spare.newest()
-	}
-	return all.where(func(u UpstreamSuccess) bool { return u != furthest })
-}
-
-// recordOverflow records a skipped run for the success that exceeds a limit.
-func (s *stepper) recordOverflow(all Join, oldest UpstreamSuccess, limit int) {
-	reason := fmt.Sprintf("still waiting for %s after %d later successes", s.missingFor(all, oldest), limit)
-	s.skipDownstream(oldest.run(), SkippedMisfire, reason)
+	return j.where(UpstreamSuccess.needed).with(spare...)
 }
 
 // missingFor names the jobs that have no success close enough to the given one.

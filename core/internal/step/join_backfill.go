@@ -1,199 +1,192 @@
 package step
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// A backfill can produce successes much faster than a join's other upstream jobs. The join cannot
-// refuse them, because the job's scheduled runs share the outbox. Instead, the pod that delivers the
-// outbox checks every join downstream, and its acknowledgement makes the backfill wait (R45).
+// A join stores backfilled successes first, and then pairs them in the order of their nominal times.
+// The rounds therefore do not depend on the order in which the runs end (R45).
 
-// A BackfillWait stops a job's backfills until a join has room. It is immutable, and its JSON names
-// are part of the stored format.
-type BackfillWait struct {
-	Join    string       `json:"j"`
-	Missing string       `json:"m"` // a required job that has to catch up
-	After   clock.Micros `json:"a"` // earlier fire times may run, because other backfills may be waiting for them
-	Sent    clock.Micros `json:"s"` // sequence number of the delivery that found the join full
-
-	Except clock.Micros `json:"x,omitempty"` // end of a backfill that may run, because it completes stored rounds
+// fromBackfill reports whether a backfill has caused the run, directly or through upstream jobs.
+func (r *Run) fromBackfill() bool {
+	return r.Cause == CauseBackfill || (r.Origin != nil && r.Origin.backfill)
 }
 
-// Blocks reports whether the backfill has to wait. A nil BackfillWait blocks nothing.
-func (w *BackfillWait) Blocks(backfill BackfillRange) bool {
-	return w != nil && backfill.Next > w.After && backfill.To != w.Except
+func (j Join) backfilled() Join {
+	return j.where(func(u UpstreamSuccess) bool { return u.Backfill })
 }
 
-// ReadyBackfill returns the index of the oldest backfill that waits for no join, or -1.
-func (state *State) ReadyBackfill() int {
-	return slices.IndexFunc(state.Backfills, func(b BackfillRange) bool { return !state.BackfillWait.Blocks(b) })
+func (j Join) reservedBy(job string) int {
+	return j.count(func(u UpstreamSuccess) bool { return u.Reserved && u.Job == job })
 }
 
-// updateBackfillWait stores the result of a delivery's check, unless a later delivery began the wait.
-func (s *stepper) updateBackfillWait(ack *DeliveryAck) {
-	var old, found BackfillWait
-	if s.state.BackfillWait != nil {
-		old = *s.state.BackfillWait
+// includes reports whether j has a success of the job for the nominal time.
+func (j Join) includes(job string, nominal clock.Micros) bool {
+	return j.between(nominal, nominal).has(job)
+}
+
+// acceptBackfilled accepts a backfilled success. It returns false if the run has to stay in the outbox.
+func (s *stepper) acceptBackfilled(success UpstreamSuccess, delivery *Delivery) bool {
+	if !delivery.describes(s.spec) {
+		return false
 	}
-	if ack.BackfillWait != nil {
-		found = *ack.BackfillWait
-		found.Sent = old.Sent // finding the same wait again needs no write
+	join := s.state.Join
+	incomplete := len(join.near(s.spec, success.Nominal).with(success).Missing(s.spec)) > 0
+	overflows := incomplete && join.count(UpstreamSuccess.needed)+len(s.backfilled) >= maxJoinSuccesses
+	if (overflows || s.state.QueueFull()) && s.mayRefuse(delivery) {
+		return false
 	}
-	if ack.Sent <= old.Sent || found == old {
+
+	success.Backfill = true
+	success.Skipped = delivery.supplies.surplus(s.spec, success.Job, success.Nominal)
+	success.Reserved = !success.Skipped
+	s.backfilled = s.backfilled.with(success)
+	return true
+}
+
+// mayRefuse reports whether the job makes a sender wait when it has no room, instead of skipping runs.
+func (s *stepper) mayRefuse(delivery *Delivery) bool {
+	return s.state.Mode != ModePaused && !delivery.deadlock
+}
+
+// storeBackfilled adds the accepted successes to the join. It handles them together, because each
+// change copies the join.
+func (s *stepper) storeBackfilled(delivery *Delivery) {
+	if len(s.backfilled) == 0 {
 		return
 	}
+	latest := s.backfilled.newest()
+	all := s.state.Join.with(s.backfilled...)
+	s.backfilled = nil
 
-	s.effects.Changed = true
-	s.state.BackfillWait = nil
-	if ack.BackfillWait != nil {
-		found.Sent = ack.Sent
-		s.state.BackfillWait = &found
+	if !s.mayRefuse(delivery) && all.reservedBy(latest.Job) >= backfillLimit(s.spec) {
+		all = s.giveUp(all, func(u UpstreamSuccess) bool { return u.Job == latest.Job })
 	}
+	pending := delivery.pending.after(s.state.Chain.Receipt(delivery.From))
+	s.state.Join = s.skipPassedRounds(all, latest, pending).thin(s.spec, latest.Job).trimmedAround(latest)
 }
 
-// endBackfillWait removes the wait of a job that has no backfills left.
-func (s *stepper) endBackfillWait() {
-	if s.state.BackfillWait != nil && len(s.state.Backfills) == 0 {
-		s.state.BackfillWait = nil
+// describes reports whether the delivery has the supply of each required job. It does not if no
+// backfill is in progress, or if the join was edited after the sender had read it.
+func (d *Delivery) describes(join *jobdef.Spec) bool {
+	lacksSupply := func(job string) bool { return d.supplies[job] == nil }
+	return len(d.supplies) == len(join.Requires) && !slices.ContainsFunc(join.Requires, lacksSupply)
+}
+
+// pairBackfilled queues the backfilled rounds that no pending run can change, and gives up the
+// rounds that the backfill of a missing job has passed.
+func (s *stepper) pairBackfilled(pending supplies) {
+	heldFrom, _ := s.state.Join.firstHeldRound(s.spec, pending)
+	if heldFrom != s.state.JoinHeldFrom {
+		s.state.JoinHeldFrom = heldFrom
 		s.effects.Changed = true
 	}
+
+	join := s.state.Join
+	s.state.Join = s.giveUp(join, func(u UpstreamSuccess) bool {
+		return slices.ContainsFunc(s.spec.Requires, func(job string) bool {
+			passed := job != u.Job && pending[job].backfillStart(u.Nominal) != 0 && !pending[job].pendingIn(windowAround(s.spec, u.Nominal))
+			return passed && !join.near(s.spec, u.Nominal).has(job)
+		})
+	})
+	s.queueBackfilledRounds()
 }
 
-// A fullJoin is a join in which the backfilled successes have used up their shares.
-type fullJoin struct {
-	spec      *jobdef.Spec
-	successes Join
-}
-
-// backfillShare returns how many backfilled successes each required job may always store. It leaves
-// room for the runs in progress, and for one job to use all shares before the others begin.
-func backfillShare(join *jobdef.Spec) int {
-	inProgress := rules.MaxLiveRuns + rules.MaxOutbox
-	return ((maxJoinSuccesses-maxWaitingSuccesses)/len(join.Requires) - inProgress) / 2
-}
-
-// fullJoinOf returns nil unless the job is a full join. A paused job makes no backfill wait.
-func fullJoinOf(spec *jobdef.Spec, state *State) *fullJoin {
-	if len(spec.Requires) == 0 || state.Mode != ModeEnabled {
-		return nil
-	}
-	backfilled := state.Join.backfilled()
-	if len(backfilled) < len(spec.Requires)*backfillShare(spec) {
-		return nil
-	}
-	return &fullJoin{spec: spec, successes: state.Join}
-}
-
-// missingAt returns the required jobs that have no success for a nominal time, apart from the
-// supplied ones.
-func (j *fullJoin) missingAt(nominal clock.Micros, supplied []string) []string {
-	missing := j.successes.near(j.spec, nominal).Missing(j.spec)
-	return slices.DeleteFunc(missing, func(job string) bool { return slices.Contains(supplied, job) })
-}
-
-// backlog returns the time of the oldest backfilled success of jobs that lacks a success of another
-// job. It returns false if there is none, or if jobs are within their shares.
-func (j *fullJoin) backlog(jobs ...string) (oldest clock.Micros, found bool) {
-	own := j.successes.where(func(u UpstreamSuccess) bool { return u.Backfill && slices.Contains(jobs, u.Job) })
-	if len(own) < len(jobs)*backfillShare(j.spec) {
-		return 0, false
-	}
-	for _, u := range own {
-		if len(j.missingAt(u.Nominal, jobs)) > 0 {
-			return u.Nominal, true
-		}
-	}
-	return 0, false
-}
-
-// BackfillWait returns the strictest wait that a join downstream imposes on the backfills of root,
-// or nil if there is none.
-func (g ChainGraph) BackfillWait(root string) *BackfillWait {
-	if len(g[root].backfills) == 0 {
-		return nil
-	}
-	var strictest *BackfillWait
-	supplied := slices.Sorted(maps.Keys(g.postorder(root, nil)))
-	for _, id := range supplied {
-		if g[id].join == nil {
+// giveUp skips the reserved successes that satisfy selected, and frees their space.
+func (s *stepper) giveUp(all Join, selected func(UpstreamSuccess) bool) Join {
+	var skipped Join
+	marked := slices.Clone(all)
+	for i, u := range all {
+		if !u.Reserved || !selected(u) {
 			continue
 		}
-		wait := g.waitForJoin(g[id].join, g[root].backfills, supplied)
-		if wait == nil {
+		if !u.Skipped {
+			skipped = append(skipped, u)
+		}
+		marked[i].Skipped = true
+		marked[i].Reserved = false
+		s.effects.Changed = true
+	}
+	s.recordUnpaired(all, skipped)
+	return marked
+}
+
+// backfilledRounds returns the complete rounds that have a backfilled success, oldest first. Each
+// round takes the latest unused success of every job, as if the successes had arrived on schedule.
+func (j Join) backfilledRounds(spec *jobdef.Spec) []Join {
+	var rounds []Join
+	var round Join
+	unused := make([][]int, len(spec.Requires)) // for each job, a stack of indexes in j
+	for i, u := range j {
+		if job := slices.Index(spec.Requires, u.Job); job >= 0 {
+			unused[job] = j.push(unused[job], i)
+		}
+		if i+1 < len(j) && j[i+1].Nominal == u.Nominal {
 			continue
 		}
-		if strictest != nil && strictest.Except != wait.Except { // all joins must allow the exception
-			strictest.Except, wait.Except = 0, 0
-		}
-		if strictest == nil || wait.After < strictest.After {
-			strictest = wait
-		}
-	}
-	return strictest
-}
 
-// waitForJoin returns the wait for the backfills of one job, or nil. supplied lists
-// the jobs that the backfills themselves run, for which they must never wait.
-func (g ChainGraph) waitForJoin(join *fullJoin, backfills []BackfillRange, supplied []string) *BackfillWait {
-	own := slices.DeleteFunc(slices.Clone(join.spec.Requires), func(job string) bool { return !slices.Contains(supplied, job) })
-	surplus := g.surplus(join) // the next delivery releases it
-	wanted := fullJoin{spec: join.spec, successes: join.successes.where(func(u UpstreamSuccess) bool { return !surplus.includes(u) })}
-	oldest, found := wanted.backlog(own...)
-	completing := slices.IndexFunc(backfills, func(b BackfillRange) bool { return len(join.missingAt(b.Next, own)) == 0 })
-	if !found || completing == 0 {
-		return nil
-	}
-	missing := join.missingAt(oldest, own)
-	for _, other := range g.waitingUpstreams(join) {
-		if slices.Contains(missing, other.job) && other.omits(join.spec, oldest) {
-			return nil // waiting would be a deadlock, and the next delivery skips the round
+		round = round[:0]
+		for _, stack := range unused {
+			if len(stack) > 0 && u.Nominal-j[stack[len(stack)-1]].Nominal <= joinWindow(spec) {
+				round = append(round, j[stack[len(stack)-1]])
+			}
+		}
+		if len(round) < len(spec.Requires) || len(round.backfilled()) == 0 {
+			continue
+		}
+		rounds = append(rounds, slices.SortedStableFunc(slices.Values(round), compareSuccesses))
+		for job, stack := range unused {
+			unused[job] = stack[:len(stack)-1]
 		}
 	}
-	wait := &BackfillWait{Join: join.spec.ID, Missing: missing[0], After: oldest + joinWindow(join.spec)}
-	if completing > 0 {
-		wait.Except = backfills[completing].To
+	return rounds
+}
+
+// push adds the index of a success to its job's stack. Successes for the same time count as one.
+func (j Join) push(stack []int, i int) []int {
+	top := len(stack) - 1
+	if top < 0 || j[stack[top]].Nominal < j[i].Nominal {
+		return append(stack, i)
 	}
-	return wait
-}
-
-// A waitingUpstream is a required job whose backfill waits for a full join. It delivers nothing, so
-// the deliveries of the other jobs report which rounds it has passed.
-type waitingUpstream struct {
-	job     string
-	oldest  clock.Micros // see fullJoin.backlog
-	pending pendingTimes
-}
-
-// omits reports whether the job's backfill has passed a nominal time without a success.
-func (w *waitingUpstream) omits(join *jobdef.Spec, nominal clock.Micros) bool {
-	return w.pending.backfilledSince(w.oldest) <= nominal && nominal < w.oldest && !w.pending.near(join, nominal)
-}
-
-// waitingUpstreams returns the jobs that wait for join, which may be nil.
-func (g ChainGraph) waitingUpstreams(join *fullJoin) []waitingUpstream {
-	if join == nil {
-		return nil
+	if j[i].Backfill {
+		stack[top] = i
 	}
-	var waiting []waitingUpstream
-	for _, job := range join.spec.Requires {
-		if oldest, found := join.backlog(job); found && len(g[job].backfills) > 0 {
-			waiting = append(waiting, waitingUpstream{job: job, oldest: oldest, pending: g[job].pending})
+	return stack
+}
+
+// firstHeldRound returns the nominal time of the first round whose successes an earlier backfilled
+// run could still pair differently, and the job of that run. The time is 0 if there is no such round.
+func (j Join) firstHeldRound(spec *jobdef.Spec, pending supplies) (nominal clock.Micros, lateJob string) {
+	for _, round := range j.backfilledRounds(spec) {
+		reach := timeRange{round[0].Nominal - joinWindow(spec), round.newest().Nominal}
+		for _, job := range spec.Requires {
+			if pending[job].mayBackfill(reach, func(t clock.Micros) bool { return j.includes(job, t) }) {
+				return reach.Through, job
+			}
 		}
 	}
-	return waiting
+	return 0, ""
 }
 
-// skipOmittedRounds stops waiting for the rounds that the waiting jobs have passed.
-func (s *stepper) skipOmittedRounds(waiting []waitingUpstream) {
-	for _, w := range waiting {
-		position := UpstreamSuccess{Job: w.job, Nominal: w.oldest, Backfill: true}
-		join := s.skipPassedRounds(s.state.Join, position, w.pending, w.pending.backfilledSince(w.oldest)).abridged()
-		s.effects.Changed = s.effects.Changed || !slices.Equal(join, s.state.Join)
-		s.state.Join = join
+// queueBackfilledRounds queues the rounds that are not held, as far as the job's queue has room.
+func (s *stepper) queueBackfilledRounds() {
+	var used Join
+	for _, round := range s.state.Join.backfilledRounds(s.spec) {
+		held := s.state.JoinHeldFrom != 0 && round.newest().Nominal >= s.state.JoinHeldFrom
+		run := slices.MaxFunc(round, func(a, b UpstreamSuccess) int { return cmp.Compare(a.Received, b.Received) }).run()
+		run.Origin.backfill = true
+		if held || len(s.effects.Ended) >= storetype.MaxEntries || !s.queueRound(round, &Delivery{}, *run) {
+			break
+		}
+		used = used.with(round...)
+	}
+	if len(used) > 0 {
+		s.state.Join = s.state.Join.where(func(u UpstreamSuccess) bool { return !used.includes(u.Job, u.Nominal) })
+		s.effects.Changed = true
 	}
 }

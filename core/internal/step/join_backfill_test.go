@@ -2,6 +2,8 @@ package step
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,13 +26,50 @@ func (m *joinModel) reschedule(window time.Duration, inOrder bool, hours ...stri
 	}
 }
 
+// addIntermediateJobs moves the schedule of each required job to a new job that triggers it.
+func (m *joinModel) addIntermediateJobs() {
+	for i, id := range m.required {
+		job := m.records[id].spec.Job
+		m.sources[i] = fmt.Sprint("extract", i)
+		m.add(jobdef.Job{ID: m.sources[i], Schedule: job.Schedule, Overlap: job.Overlap, OnSuccess: []string{id}})
+		job.Schedule = schedule.Manual()
+		m.add(job)
+	}
+}
+
+// wantRoundsInOrder checks the reports of two required jobs against a join that receives their
+// successes in the order of the nominal times.
+func (m *joinModel) wantRoundsInOrder() {
+	m.t.Helper()
+	var want []clock.Micros
+	var unused [2][]clock.Micros
+	all := slices.Concat(m.times[m.required[0]], m.times[m.required[1]])
+	for _, now := range slices.Compact(slices.Sorted(slices.Values(all))) {
+		complete := true
+		for i, id := range m.required {
+			if slices.Contains(m.times[id], now) {
+				unused[i] = append(unused[i], now)
+			}
+			complete = complete && len(unused[i]) > 0 && (now-slices.Max(unused[i])).Duration() <= m.records["report"].spec.RequiresWithin
+		}
+		if complete {
+			want = append(want, now)
+			for i := range unused {
+				unused[i] = unused[i][:len(unused[i])-1]
+			}
+		}
+	}
+	if got := slices.Sorted(slices.Values(m.times["report"])); len(want) == 0 || !slices.Equal(got, want) {
+		m.t.Errorf("the times of the %d reports differ from those of the %d rounds", len(got), len(want))
+	}
+}
+
 // turns advances every job n times.
 func (m *joinModel) turns(n int) {
 	for range n {
-		for _, id := range m.required {
+		for _, id := range slices.Sorted(maps.Keys(m.records)) {
 			m.advance(id)
 		}
-		m.advance("report")
 	}
 }
 
@@ -97,4 +136,96 @@ func TestManualRunOfAJoinKeepsBackfilledRounds(t *testing.T) {
 	m.backfill(1, 0, 8)
 	m.turns(30)
 	m.wantReports(0, 8, 1)
+}
+
+func TestJoinPairsSimultaneousBackfillsInOrder(t *testing.T) {
+	for _, c := range []struct {
+		a, b   string
+		window time.Duration
+		nights clock.Micros
+	}{
+		{"2", "3", 24 * time.Hour, 80},
+		{"1", "20", 20 * time.Hour, 80},
+		{"*", "*", 6 * time.Hour, 4},
+		{"*", "3", 6 * time.Hour, 4},
+		{"*/2", "*/3", 72 * time.Hour, 8},
+	} {
+		for seed := range uint64(8) {
+			t.Run(fmt.Sprint(c, seed), func(t *testing.T) {
+				m := newJoinModel(t, seed, 2)
+				m.reschedule(c.window, false, c.a, c.b)
+				m.delays = 0.4
+				m.failures = 0.1 * float64(seed%2)
+				if seed%4 >= 2 {
+					m.addIntermediateJobs()
+				}
+				m.backfill(0, 0, c.nights)
+				m.backfill(1, 0, c.nights)
+				m.finish(3)
+				m.wantRoundsInOrder()
+			})
+		}
+	}
+}
+
+// Most successes have no partner, and would fill the join several times.
+func TestRelease_JoinOfLongBackfillsWithFewRounds(t *testing.T) {
+	for name, c := range map[string]struct {
+		a, b     string
+		window   time.Duration
+		nights   clock.Micros
+		failures float64
+	}{
+		"different frequencies": {"*/2", "1-23/6", 3 * time.Hour, 600, 0},
+		"many failures":         {"2", "3", 6 * time.Hour, 5000, 0.3},
+		"wide window":           {"2", "3", 24 * time.Hour, 3000, 0.1},
+	} {
+		for variant := range 4 {
+			t.Run(fmt.Sprint(name, variant), func(t *testing.T) {
+				m := newJoinModel(t, 1, 2)
+				m.reschedule(c.window, false, c.a, c.b)
+				m.failures = c.failures
+				if variant >= 2 {
+					m.addIntermediateJobs()
+				}
+				m.backfill(variant%2, 0, c.nights)
+				m.turns(150)
+				m.backfill(1-variant%2, 0, c.nights)
+				m.finish(6)
+				m.wantRoundsInOrder()
+			})
+		}
+	}
+}
+
+func TestShortBackfillsWaitForAFullJoin(t *testing.T) {
+	m := newJoinModel(t, 1, 2)
+	var nights clock.Micros
+	for len(m.records[m.required[0]].st.Backfills) == 0 {
+		if nights > maxJoinSuccesses {
+			t.Fatal("no backfill waits")
+		}
+		m.backfill(0, nights, nights+20)
+		nights += 20
+		m.turns(3)
+	}
+	m.backfill(1, 0, nights)
+	m.run(3)
+	m.wantReports(0, int(nights), 1)
+}
+
+func TestPausingAFullJoinLetsABackfillFinish(t *testing.T) {
+	const nights = 300
+	m := newJoinModel(t, 1, 8)
+	m.backfill(0, 0, nights)
+	m.turns(30)
+	if len(m.nights[m.required[0]]) == nights {
+		t.Fatal("the backfill does not wait")
+	}
+	m.records["report"].step(Event{Type: EventPause})
+	m.finish(1)
+
+	m.records["report"].step(Event{Type: EventResume})
+	m.backfill(0, nights, nights+1)
+	m.finish(1)
 }

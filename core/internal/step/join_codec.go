@@ -23,10 +23,11 @@ type abridgedSuccesses struct {
 
 // These are the parts of a tag.
 const (
-	tagUnitMask = 0b0011 // index in differenceUnits
-	tagBackfill = 0b0100
-	tagSkipped  = 0b1000
-	tagJobShift = 4 // the remaining bits are the index in Jobs
+	tagUnitMask = 0b00011 // index in differenceUnits
+	tagBackfill = 0b00100
+	tagSkipped  = 0b01000
+	tagReserved = 0b10000
+	tagJobShift = 5 // the remaining bits are the index in Jobs
 )
 
 func differenceUnits() []clock.Micros {
@@ -75,6 +76,9 @@ func encodeAbridged(join Join) []byte {
 		if u.Backfill {
 			tag |= tagBackfill
 		}
+		if u.Reserved {
+			tag |= tagReserved
+		}
 		if u.Skipped {
 			tag |= tagSkipped
 		}
@@ -107,6 +111,7 @@ func (d *decoder) abridgedSuccesses() Join {
 			Fire:     nominal,
 			Nominal:  nominal,
 			Backfill: tag&tagBackfill != 0,
+			Reserved: tag&tagReserved != 0,
 			Skipped:  tag&tagSkipped != 0,
 		})
 	}

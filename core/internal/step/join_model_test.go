@@ -20,10 +20,13 @@ type joinModel struct {
 	t        *testing.T
 	random   *rand.Rand
 	required []string
-	pods     int // runs for each upstream trigger
+	sources  []string // the job that is backfilled for each required job
+	delays   float64  // probability that another step overtakes a delivery
+	pods     int      // runs for each upstream trigger
 	records  map[string]*fleetRecord
-	failures float64                // share of the upstream runs that fail
-	nights   map[string]map[int]int // successful runs, by job and night
+	failures float64                   // share of the upstream runs that fail
+	nights   map[string]map[int]int    // successful runs, by job and night
+	times    map[string][]clock.Micros // nominal times of the successful runs, by job
 }
 
 const firstNight = scriptDay - 10_000*clock.Day
@@ -37,6 +40,8 @@ func newJoinModel(t *testing.T, seed uint64, jobs int) *joinModel {
 		nightly := schedule.Cron(fmt.Sprintf("%d 20 * * *", m.random.IntN(60)), "UTC")
 		m.add(jobdef.Job{ID: id, Schedule: nightly, Overlap: jobdef.OverlapAllow, OnSuccess: []string{"report"}})
 	}
+	m.sources = slices.Clone(m.required)
+	m.times = map[string][]clock.Micros{}
 	m.add(jobdef.Job{ID: "report", Schedule: schedule.Manual(), Overlap: jobdef.OverlapAllow, Requires: m.required, RequiresWithin: time.Hour})
 	return m
 }
@@ -47,7 +52,7 @@ func (m *joinModel) add(job jobdef.Job) {
 }
 
 func (m *joinModel) backfill(job int, from, to clock.Micros) {
-	m.records[m.required[job]].step(Event{Type: EventBackfill, From: firstNight + from*clock.Day, To: firstNight + to*clock.Day})
+	m.records[m.sources[job]].step(Event{Type: EventBackfill, From: firstNight + from*clock.Day, To: firstNight + to*clock.Day})
 }
 
 // advance ends about half of a job's runs, and delivers its outbox. Some acknowledgements are lost.
@@ -64,6 +69,7 @@ func (m *joinModel) advance(id string) {
 		if id == "report" || m.random.Float64() >= m.failures {
 			result.Kind = Succeeded
 			m.nights[id][int((run.Nominal-firstNight)/clock.Day)]++
+			m.times[id] = append(m.times[id], run.Nominal)
 		}
 		events = append(events, Event{Type: EventFinished, RunResult: result})
 	}
@@ -75,14 +81,23 @@ func (m *joinModel) advance(id string) {
 	}
 }
 
+// deliver delivers a job's outbox. Other jobs may advance between its reads and its writes.
 func (m *joinModel) deliver(id string) *DeliveryAck {
 	from := m.records[id]
-	ack := &DeliveryAck{Accepted: map[string]clock.Micros{}, Sent: from.st.Chain.Sent}
-	for to, delivery := range m.graph().Deliveries(from.spec, from.st.Chain) {
-		m.records[to].step(Event{Type: EventDelivery, Delivery: delivery})
-		ack.Accepted[to] = m.records[to].st.Chain.Receipt(id)
+	graph := m.graph()
+	ack := &DeliveryAck{Accepted: map[string]clock.Micros{}}
+	sent := from.st.Chain.Sent
+	deliveries := graph.Deliveries(from.spec, from.st.Chain)
+	for m.random.Float64() < m.delays {
+		m.advance(m.required[m.random.IntN(len(m.required))])
 	}
-	ack.BackfillWait = m.graph().BackfillWait(id)
+	for _, to := range slices.Sorted(maps.Keys(deliveries)) {
+		record := m.records[to]
+		record.step(Event{Type: EventDelivery, Delivery: deliveries[to]})
+		ack.Accepted[to] = record.st.Chain.Receipt(id)
+		graph[to] = ChainNodeOf(record.spec, &record.st)
+	}
+	ack.Joins = graph.CheckJoins(id, sent)
 	return ack
 }
 
@@ -94,16 +109,22 @@ func (m *joinModel) graph() ChainGraph {
 	return graph
 }
 
-// run advances the jobs in bursts of random length until all work has ended, and checks the result.
+// run finishes all work, and checks that each complete night has one report.
 func (m *joinModel) run(burst int) {
 	m.t.Helper()
-	for range 3000 {
+	m.finish(burst)
+	m.check()
+}
+
+// finish advances the jobs in bursts of random length until all work has ended.
+func (m *joinModel) finish(burst int) {
+	m.t.Helper()
+	for range 10_000 {
 		busy := slices.DeleteFunc(slices.Sorted(maps.Keys(m.records)), func(id string) bool {
 			state := &m.records[id].st
-			return len(state.Runs)+len(state.Backfills) == 0 && !state.HasOutbox()
+			return len(state.Runs)+len(state.Backfills) == 0 && !state.needsDelivery()
 		})
 		if len(busy) == 0 {
-			m.check()
 			return
 		}
 		id := busy[m.random.IntN(len(busy))]

@@ -17,16 +17,21 @@ type UpstreamSuccess struct {
 	Nominal  clock.Micros `json:"n"`  // the time that the run was for, to which the time window applies
 	Received clock.Micros `json:"at"` // 0 once the success is abridged, which also sets Fire to Nominal
 
-	// Backfill is true if the success comes from a backfill (see Delivery.isBackfill). It is cleared
-	// when the backfill of a missing job passes the round, or if the success is surplus.
+	// Backfill is true if the success comes from a backfill, and the join has a time window.
 	Backfill bool `json:"b,omitempty"`
+
+	// Reserved is true while a backfilled success waits for the backfills of the other jobs.
+	Reserved bool `json:"r,omitempty"`
 
 	// Skipped is true if the round was recorded as skipped. A late success can still complete it.
 	Skipped bool `json:"-"`
 }
 
 // needed reports whether the join has to keep the success.
-func (u UpstreamSuccess) needed() bool { return !u.Skipped || u.Backfill }
+func (u UpstreamSuccess) needed() bool { return !u.Skipped || u.Reserved }
+
+// waitsOnSchedule reports whether the success waits for its round and is not backfilled.
+func (u UpstreamSuccess) waitsOnSchedule() bool { return !u.Skipped && !u.Backfill }
 
 func compareSuccesses(a, b UpstreamSuccess) int {
 	if a.Nominal != b.Nominal {
@@ -43,6 +48,11 @@ type Join []UpstreamSuccess
 // joinWindow returns the longest time between the successes that one run can use.
 func joinWindow(spec *jobdef.Spec) clock.Micros {
 	return cmp.Or(clock.FromDuration(spec.RequiresWithin), clock.MaxInstant)
+}
+
+// windowAround returns the times of the successes that can pair with one for the given nominal time.
+func windowAround(spec *jobdef.Spec, nominal clock.Micros) timeRange {
+	return timeRange{nominal - joinWindow(spec), nominal + joinWindow(spec)}
 }
 
 // Missing returns the jobs that spec requires and that have no success in the join.
@@ -83,13 +93,23 @@ func (j Join) with(successes ...UpstreamSuccess) Join {
 
 // where returns the successes that satisfy selected.
 func (j Join) where(selected func(UpstreamSuccess) bool) Join {
-	var matching Join
-	for i, success := range j {
+	matching := slices.Grow(Join(nil), j.count(selected))
+	for _, success := range j {
 		if selected(success) {
-			matching = append(slices.Grow(matching, len(j)-i), success)
+			matching = append(matching, success)
 		}
 	}
 	return matching
+}
+
+func (j Join) count(selected func(UpstreamSuccess) bool) int {
+	n := 0
+	for _, success := range j {
+		if selected(success) {
+			n++
+		}
+	}
+	return n
 }
 
 // between returns the successes whose nominal times are in [from, through].
@@ -133,14 +153,14 @@ func (j Join) roundWith(spec *jobdef.Spec, success UpstreamSuccess) Join {
 	return nil
 }
 
-// withoutRound removes the successes that the run for a round uses. Unless last, which completed
-// the round, is backfilled, these include the superseded successes that it could have been paired with.
+// withoutRound removes the successes that the run for a round uses. These include the superseded
+// successes that last, which completed the round, could have been paired with, unless they are reserved.
 func (j Join) withoutRound(spec *jobdef.Spec, round Join, last UpstreamSuccess) Join {
-	if last.pairsSingly(spec) {
-		return j.where(func(u UpstreamSuccess) bool { return !round.includes(u) })
-	}
 	end := round.newest().Nominal
 	return j.where(func(u UpstreamSuccess) bool {
+		if u.Reserved {
+			return !round.includes(u.Job, u.Nominal) || round.superseded(spec, u)
+		}
 		if u.Nominal > end || u.Nominal < last.Nominal-joinWindow(spec) {
 			return true
 		}

@@ -57,10 +57,11 @@ type State struct {
 
 	Checkpoint *Checkpoint `json:"cp,omitempty"` // nil unless a handler has saved a checkpoint; immutable
 	Chain      *ChainState `json:"fo,omitempty"` // nil unless the job has upstream or downstream jobs
-	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs, at most maxJoinSuccesses
+	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs
 	Transit    *Transit    `json:"mv,omitempty"` // nil except around a migration or a restore
 
-	BackfillWait *BackfillWait `json:"bw,omitempty"` // nil unless a join downstream is full
+	JoinHeldFrom clock.Micros `json:"jh,omitempty"` // backfilled rounds from this nominal time on wait for an earlier run
+	JoinCheck    *JoinCheck   `json:"jc,omitempty"` // nil unless a join downstream is full or has unpaired rounds
 
 	// The following fields have no JSON keys of their own. They are stored together under the "ext"
 	// key of the encoded state (see the extension type). To change one of these fields, assign a
@@ -333,6 +334,7 @@ type outboxEntry struct {
 	Depth    int          `json:"d"`           // the run's origin.depth plus one
 	Entry    int          `json:"e,omitempty"` // the run's origin.entry
 	AllPods  bool         `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods; older pods never set this
+	Backfill bool         `json:"b,omitempty"` // see Run.fromBackfill; older pods never set this
 	To       []string     `json:"-"`           // the remaining downstream jobs; stored in the extension
 }
 
@@ -362,6 +364,8 @@ type origin struct {
 	fire  clock.Micros
 	depth int // how much of maxCycleRuns the chain has used; 0 outside cycles
 	entry int // the entryHash during the first lap of a cycle, otherwise 0
+
+	backfill bool // see Run.fromBackfill
 }
 
 // An auditEntry is the form in which the state stores a core.Act.

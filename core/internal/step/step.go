@@ -21,6 +21,8 @@ type stepper struct {
 	podCache []string // cached result of env.Pods
 	timed    bool     // the record has a future due time, apart from a recheck of its group
 	behind   bool     // a run ended in this step, and its overlaps must wait behind older backlog
+
+	backfilled Join // successes of the current delivery that state.Join does not have yet
 }
 
 // Apply is the state transition function of a job. It applies events and the passage of time to
@@ -63,7 +65,6 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 
 	s.unpauseFinishedTask()
 	s.reannounceUnaccepted()
-	s.endBackfillWait()
 	s.sendOutbox()
 	s.endTransit()
 	s.discardSucceeded()
@@ -247,6 +248,7 @@ func (s *stepper) applyRequest(event *Event) bool {
 		s.unskip()
 	case EventDelivery:
 		s.accept(event.Delivery)
+		s.settleJoin(event.Delivery)
 	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventDeliveryAck, EventFence,
 		EventWake, EventCheckpoint, EventSkipPassed:
 		// not requests; applyEvent handles them
