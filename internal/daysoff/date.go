@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 const (
@@ -60,6 +61,6 @@ func (l *listReader) day(text string) (core.Day, bool) {
 			return dayOf(t), true
 		}
 	}
-	l.fail(l.line, fmt.Sprintf("%q is not a valid date", short(text)), "write it like 2026-12-25")
+	l.fail(l.line, fmt.Sprintf("%q is not a valid date", timetext.Clip(text)), "write it like 2026-12-25")
 	return 0, false
 }

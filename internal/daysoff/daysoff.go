@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 const (
@@ -127,7 +128,7 @@ func newBuilder(ctx context.Context, name string, o Options) (*builder, error) {
 	if o.Zone != "" {
 		var err error
 		if b.zone, err = time.LoadLocation(o.Zone); err != nil {
-			return nil, &core.FieldError{Field: "zone", Problem: fmt.Sprintf("%q is not a time zone", short(o.Zone)), Remedy: "use a name such as Europe/Paris"}
+			return nil, &core.FieldError{Field: "zone", Problem: fmt.Sprintf("%q is not a time zone", timetext.Clip(o.Zone)), Remedy: "use a name such as Europe/Paris"}
 		}
 	}
 	return b, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 var today = time.Date(2026, time.June, 15, 12, 0, 0, 0, time.UTC)
@@ -198,7 +199,7 @@ END:VCALENDAR`
 		strings.Repeat("BEGIN:X\n", 100):                                "file:11: the calendar's components are nested too deeply; export or download the file again",
 	} {
 		if got := read(text); got != want {
-			t.Errorf("%q: %s, want %s", short(text), got, want)
+			t.Errorf("%q: %s, want %s", timetext.Clip(text), got, want)
 		}
 	}
 }

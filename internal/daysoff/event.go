@@ -9,6 +9,7 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // An event holds the properties of a VEVENT that affect the excluded dates.
@@ -70,7 +71,7 @@ func (b *builder) parseProperty(e *event, number int, line string) {
 	}
 	p, err := ics.ParseProperty(ics.ContentLine(line))
 	if err != nil || p == nil {
-		b.reject(e, number, name, fmt.Sprintf("%q is not a valid iCalendar line", short(line)), exportAgain)
+		b.reject(e, number, name, fmt.Sprintf("%q is not a valid iCalendar line", timetext.Clip(line)), exportAgain)
 		return
 	}
 	b.setProperty(e, number, name, p)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // maxRow limits a line or a CSV record, in bytes.
@@ -104,7 +105,7 @@ func (l *listReader) ambiguousPair(first, second string) {
 }
 
 func (l *listReader) noDate(text string) {
-	l.fail(l.line, fmt.Sprintf("%q has no date in a known format", short(text)), "write 2026-12-25 or 2026-12-24..2026-12-26, then an optional name")
+	l.fail(l.line, fmt.Sprintf("%q has no date in a known format", timetext.Clip(text)), "write 2026-12-25 or 2026-12-24..2026-12-26, then an optional name")
 }
 
 // entry adds a date or a range, which must match leadingDates.
@@ -165,12 +166,4 @@ func nameOf(text string) string {
 		text = strings.ToValidUTF8(text[:maxName], "")
 	}
 	return text
-}
-
-func short(text string) string {
-	const most = 40
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A moment is an iCalendar date or wall-clock time. It ignores the TZID for two reasons: a whole
@@ -44,7 +45,7 @@ func readMoment(text string) (moment, error) {
 			return m, nil
 		}
 	}
-	return moment{}, fmt.Errorf("%q is not a valid date", short(text))
+	return moment{}, fmt.Errorf("%q is not a valid date", timetext.Clip(text))
 }
 
 // day returns the day that begins at m. A UTC time is assumed to be midnight in some other zone,

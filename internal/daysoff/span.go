@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A span describes the whole days that the first occurrence of an event covers.
@@ -35,7 +36,7 @@ func (b *builder) span(e *event) (s span, problem string) {
 	end, known := e.ends()
 	switch allDay := e.start.date || e.allDay; {
 	case !known:
-		return s, fmt.Sprintf("has the invalid duration %q", short(e.length))
+		return s, fmt.Sprintf("has the invalid duration %q", timetext.Clip(e.length))
 	case !allDay && end.Sub(e.start.Time).Abs() < shortestDay:
 		return s, ""
 	case end.Before(e.start.Time):

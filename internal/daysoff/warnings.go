@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A warning reports one kind of input that was skipped or interpreted, with the first examples.
@@ -27,7 +29,7 @@ const maxExamples = 10
 func (w warning) String() string {
 	var quoted []string
 	for _, example := range w.examples {
-		quoted = append(quoted, fmt.Sprintf("%q", short(example)))
+		quoted = append(quoted, fmt.Sprintf("%q", timetext.Clip(example)))
 	}
 	if len(quoted) > maxExamples {
 		quoted[maxExamples] = "and more"
