@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func nightlyReport() core.Job {
@@ -100,5 +101,39 @@ func TestBackfillRepairsASkippedRound(t *testing.T) {
 		c.must(err)
 		time.Sleep(5 * time.Second)
 		c.wantReports(3)
+	})
+}
+
+// The window reaches the neighbouring nights, and the runs end out of order in two stages. The first
+// night of one extract fails last, so no delivery of a run ends the wait for it.
+func TestJoinPairsSimultaneousBackfillsOnBusyPods(t *testing.T) {
+	const nights = 60
+	bubble.Test(t, func(t *testing.T) {
+		first := time.Now().AddDate(0, 0, -nights)
+		work := func(_ context.Context, run core.Run) error {
+			if run.Job == "extract-stock" && run.Nominal.Sub(first) < 24*time.Hour {
+				time.Sleep(time.Minute)
+				return errors.New("no data")
+			}
+			time.Sleep(time.Duration(run.Nominal.YearDay()*int(run.Job[len(run.Job)-1])%7) * 200 * time.Millisecond)
+			return nil
+		}
+		c := newCluster(t)
+		defer c.stopAll()
+		for i := range 3 {
+			store := &highLatencyStore{Store: c.store.Connect(), roundTrip: time.Duration(1+i) * 10 * time.Millisecond}
+			c.startWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 6}, work)
+		}
+		time.Sleep(2 * time.Second)
+
+		report := nightlyReport()
+		report.RequiresWithin = 24 * time.Hour
+		c.put(report)
+		for _, id := range report.Requires {
+			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow, OnSuccess: []string{"report"}})
+			c.backfillDays(core.Job{ID: "extract-" + id, Handler: "work", Overlap: core.OverlapAllow, OnSuccess: []string{id}}, nights)
+		}
+		time.Sleep(3 * time.Minute)
+		c.wantReports(nights - 1)
 	})
 }
