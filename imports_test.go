@@ -113,7 +113,10 @@ func rules() []rule {
 			dir: "internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
 		},
-		{dir: "internal/daysoff", own: []string{"core", textfile}, external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"}},
+		{
+			dir: "internal/daysoff", own: []string{"core", textfile, timetext},
+			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
+		},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},
