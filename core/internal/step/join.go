@@ -79,7 +79,8 @@ func (s *stepper) redefineJoin(next *jobdef.Spec) {
 	}
 	s.state.Join = slices.Clone(s.state.Join)
 	for i := range s.state.Join {
-		if u := &s.state.Join[i]; !u.Reserved || next.RequiresWithin == 0 {
+		u := &s.state.Join[i]
+		if givenUp := u.Skipped && !u.Reserved; givenUp || next.RequiresWithin == 0 {
 			u.Backfill = false
 			u.Reserved = false
 		}

@@ -43,8 +43,8 @@ func (s *stepper) acceptBackfilled(success UpstreamSuccess, delivery *Delivery) 
 	}
 
 	success.Backfill = true
-	success.Skipped = delivery.supplies.surplus(s.spec, success.Job, success.Nominal)
-	success.Reserved = !success.Skipped
+	success.Reserved = !delivery.supplies.surplus(s.spec, success.Job, success.Nominal)
+	success.Skipped = !success.Reserved && !delivery.supplies.isolated(s.spec, success.Job, success.Nominal)
 	s.backfilled = s.backfilled.with(success)
 	return true
 }
@@ -186,7 +186,19 @@ func (s *stepper) queueBackfilledRounds() {
 		used = used.with(round...)
 	}
 	if len(used) > 0 {
-		s.state.Join = s.state.Join.where(func(u UpstreamSuccess) bool { return !used.includes(u.Job, u.Nominal) })
+		s.state.Join = s.state.Join.withoutUsed(s.spec, used).abridged()
 		s.effects.Changed = true
 	}
+}
+
+// withoutUsed removes the successes that backfilled rounds have used. The backfilled successes that
+// those supersede can still pair, but are not recorded as skipped runs if they do not.
+func (j Join) withoutUsed(spec *jobdef.Spec, used Join) Join {
+	rest := j.where(func(u UpstreamSuccess) bool { return !used.includes(u.Job, u.Nominal) })
+	for i, u := range rest {
+		if u.Backfill && used.superseded(spec, u) {
+			rest[i].Skipped = true
+		}
+	}
+	return rest
 }

@@ -229,3 +229,57 @@ func TestPausingAFullJoinLetsABackfillFinish(t *testing.T) {
 	m.backfill(0, nights, nights+1)
 	m.finish(1)
 }
+
+// The history must explain a missing run, but successes that count as one are not missing runs.
+func TestJoinRecordsOnlyTheBackfilledSuccessesThatCannotPair(t *testing.T) {
+	for name, c := range map[string]struct {
+		a, b     string
+		window   time.Duration
+		reports  int
+		recorded bool
+	}{
+		"window too short":      {"1", "6", time.Hour, 0, true},
+		"one of two times":      {"1,13", "2", 2 * time.Hour, 1, true},
+		"hourly and nightly":    {"*", "3", 6 * time.Hour, 1, false},
+		"different frequencies": {"*/2", "1-23/6", 3 * time.Hour, 4, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const nights = 4
+			m := newJoinModel(t, 1, 2)
+			m.reschedule(c.window, false, c.a, c.b)
+			for job := range m.required {
+				m.backfill(job, 0, nights)
+				m.finish(1)
+			}
+			m.wantReports(0, nights, c.reports)
+			if skipped := m.records["report"].st.Counts.SkippedMisfire; (skipped > 0) != c.recorded {
+				t.Errorf("%d runs were recorded as skipped, want any: %t", skipped, c.recorded)
+			}
+		})
+	}
+}
+
+func TestBackfilledSuccessesThatCannotPairDoNotFillAJoin(t *testing.T) {
+	m := newJoinModel(t, 1, 2)
+	m.reschedule(time.Hour, false, "1", "6")
+	m.backfill(0, 0, maxJoinSuccesses+100)
+	m.finish(1)
+	if stored := len(m.records["report"].st.Join); stored > maxJoinSuccesses {
+		t.Errorf("the join stores %d successes, want at most %d", stored, maxJoinSuccesses)
+	}
+}
+
+func TestWiderWindowPairsWaitingBackfilledSuccesses(t *testing.T) {
+	const nights = 2 * maxWaitingSuccesses
+	m := newJoinModel(t, 1, 2)
+	m.reschedule(time.Hour, false, "1", "6")
+	m.backfill(0, 0, nights)
+	m.finish(1)
+
+	report := m.records["report"].spec.Job
+	report.RequiresWithin = 6 * time.Hour
+	m.records["report"].step(Event{Type: EventPut, Job: &report})
+	m.backfill(1, 0, nights)
+	m.finish(1)
+	m.wantReports(0, nights, 1)
+}

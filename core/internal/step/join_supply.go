@@ -234,3 +234,18 @@ func (all supplies) surplus(join *jobdef.Spec, job string, nominal clock.Micros)
 	}
 	return false
 }
+
+// isolated reports whether the window of a job's success has neither a later fire time of that job
+// nor a fire time of every other job. The join has to record such a success as a skipped run.
+func (all supplies) isolated(join *jobdef.Spec, job string, nominal clock.Micros) bool {
+	window := windowAround(join, nominal)
+	if _, next := all[job].nextFire(nominal + 1); window.contains(next) {
+		return false
+	}
+	for other, p := range all {
+		if fire, _ := p.nextFire(window.From); other != job && !window.contains(fire) {
+			return true
+		}
+	}
+	return false
+}

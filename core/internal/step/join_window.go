@@ -23,12 +23,13 @@ type UpstreamSuccess struct {
 	// Reserved is true while a backfilled success waits for the backfills of the other jobs.
 	Reserved bool `json:"r,omitempty"`
 
-	// Skipped is true if the round was recorded as skipped. A late success can still complete it.
+	// Skipped is true if the round was recorded as skipped, or if another backfilled success takes
+	// the place of this one. A late success can still complete the round.
 	Skipped bool `json:"-"`
 }
 
 // needed reports whether the join has to keep the success.
-func (u UpstreamSuccess) needed() bool { return !u.Skipped || u.Reserved }
+func (u UpstreamSuccess) needed() bool { return u.Reserved || u.waitsOnSchedule() }
 
 // waitsOnSchedule reports whether the success waits for its round and is not backfilled.
 func (u UpstreamSuccess) waitsOnSchedule() bool { return !u.Skipped && !u.Backfill }
