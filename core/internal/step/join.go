@@ -24,7 +24,7 @@ const (
 	maxWaitingSuccesses = 64
 
 	// maxJoinOutcomes is how many outcomes a join can record for one upstream run, including
-	// those of settleJoin.
+	// those of endJoinDelivery.
 	maxJoinOutcomes = 5
 )
 
@@ -62,13 +62,12 @@ func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstream
 	return true
 }
 
-// settleJoin is called after each delivery.
-func (s *stepper) settleJoin(delivery *Delivery) {
+// endJoinDelivery stores and pairs the backfilled successes of a delivery.
+func (s *stepper) endJoinDelivery(delivery *Delivery) {
 	s.storeBackfilled(delivery)
 	if len(s.state.Join) > 0 && delivery.describes(s.spec) {
 		s.pairBackfilled(delivery.supplies.undelivered(s.state.Chain))
 	}
-	s.state.Join = s.state.Join.abridged()
 }
 
 // redefineJoin prepares the stored successes for a new definition, which must not complete the rounds
@@ -80,7 +79,7 @@ func (s *stepper) redefineJoin(next *jobdef.Spec) {
 	s.state.Join = slices.Clone(s.state.Join)
 	for i := range s.state.Join {
 		u := &s.state.Join[i]
-		if givenUp := u.Skipped && !u.Reserved; givenUp || next.RequiresWithin == 0 {
+		if givenUp := u.Settled && !u.Reserved; givenUp || next.RequiresWithin == 0 {
 			u.Backfill = false
 			u.Reserved = false
 		}
@@ -95,7 +94,7 @@ func (s *stepper) syncJoin() {
 		return
 	}
 	kept := s.state.Join.where(func(u UpstreamSuccess) bool {
-		unrepairable := u.Skipped && s.spec.RequiresWithin == 0 // it would pair with any later success
+		unrepairable := u.Settled && s.spec.RequiresWithin == 0 // it would pair with any later success
 		return slices.Contains(s.spec.Requires, u.Job) && !unrepairable
 	})
 	for len(s.effects.Ended) < storetype.MaxEntries {
@@ -126,12 +125,12 @@ func (s *stepper) skipPassedRounds(all Join, latest UpstreamSuccess, pending *su
 		if u.Nominal >= latest.Nominal {
 			break
 		}
-		if u.Skipped || u.Job == latest.Job || all.near(s.spec, u.Nominal).has(latest.Job) {
+		if u.Settled || u.Job == latest.Job || all.near(s.spec, u.Nominal).has(latest.Job) {
 			continue
 		}
 		if !pending.pendingIn(windowAround(s.spec, u.Nominal)) {
 			skipped = append(skipped, u)
-			marked[i].Skipped = true
+			marked[i].Settled = true
 		}
 	}
 	s.recordUnpaired(all, skipped)
@@ -159,7 +158,7 @@ func (s *stepper) limitWaiting(all Join) Join {
 	reason := fmt.Sprintf("still waiting for %s after %d later successes", s.missingFor(all, waiting[0]), maxWaitingSuccesses)
 	s.skipDownstream(waiting[0].run(), SkippedMisfire, reason)
 	marked := slices.Clone(all)
-	marked[slices.Index(all, waiting[0])].Skipped = true
+	marked[slices.Index(all, waiting[0])].Settled = true
 	return marked
 }
 

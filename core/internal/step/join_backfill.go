@@ -44,7 +44,7 @@ func (s *stepper) acceptBackfilled(success UpstreamSuccess, delivery *Delivery) 
 
 	success.Backfill = true
 	success.Reserved = !delivery.supplies.surplus(s.spec, success.Job, success.Nominal)
-	success.Skipped = !success.Reserved && !delivery.supplies.isolated(s.spec, success.Job, success.Nominal)
+	success.Settled = !success.Reserved && !delivery.supplies.isolated(s.spec, success.Job, success.Nominal)
 	s.backfilled = s.backfilled.with(success)
 	return true
 }
@@ -105,10 +105,10 @@ func (s *stepper) giveUp(all Join, selected func(UpstreamSuccess) bool) Join {
 		if !u.Reserved || !selected(u) {
 			continue
 		}
-		if !u.Skipped {
+		if !u.Settled {
 			skipped = append(skipped, u)
 		}
-		marked[i].Skipped = true
+		marked[i].Settled = true
 		marked[i].Reserved = false
 		s.effects.Changed = true
 	}
@@ -186,18 +186,18 @@ func (s *stepper) queueBackfilledRounds() {
 		used = used.with(round...)
 	}
 	if len(used) > 0 {
-		s.state.Join = s.state.Join.withoutUsed(s.spec, used).abridged()
+		s.state.Join = s.state.Join.withoutUsed(s.spec, used)
 		s.effects.Changed = true
 	}
 }
 
-// withoutUsed removes the successes that backfilled rounds have used. The backfilled successes that
-// those supersede can still pair, but are not recorded as skipped runs if they do not.
+// withoutUsed removes the successes that backfilled rounds have used. It settles each earlier
+// backfilled success of the same job within the window, because the two count as one.
 func (j Join) withoutUsed(spec *jobdef.Spec, used Join) Join {
 	rest := j.where(func(u UpstreamSuccess) bool { return !used.includes(u.Job, u.Nominal) })
 	for i, u := range rest {
 		if u.Backfill && used.superseded(spec, u) {
-			rest[i].Skipped = true
+			rest[i].Settled = true
 		}
 	}
 	return rest

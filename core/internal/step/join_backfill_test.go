@@ -283,3 +283,21 @@ func TestWiderWindowPairsWaitingBackfilledSuccesses(t *testing.T) {
 	m.finish(1)
 	m.wantReports(0, nights, 1)
 }
+
+// An edit queues the round here, so no delivery is involved.
+func TestWiderWindowSettlesSupersededSuccesses(t *testing.T) {
+	m := newJoinModel(t, 1, 2)
+	m.reschedule(time.Hour, true, "1,3", "6")
+	m.backfill(1, 0, 1)
+	m.finish(1)
+	m.backfill(0, 0, 1)
+	m.finish(1)
+
+	report := m.records["report"]
+	job := report.spec.Job
+	job.RequiresWithin = 6 * time.Hour
+	report.step(Event{Type: EventPut, Job: &job})
+	if join := report.st.Join; len(report.st.Runs) != 1 || len(join) != 1 || !join[0].Settled {
+		t.Errorf("%d runs and the successes %+v, want one run and one settled success", len(report.st.Runs), join)
+	}
+}

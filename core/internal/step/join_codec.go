@@ -25,7 +25,7 @@ type abridgedSuccesses struct {
 const (
 	tagUnitMask = 0b00011 // index in differenceUnits
 	tagBackfill = 0b00100
-	tagSkipped  = 0b01000
+	tagSettled  = 0b01000
 	tagReserved = 0b10000
 	tagJobShift = 5 // the remaining bits are the index in Jobs
 )
@@ -41,7 +41,7 @@ func (j Join) abridged() Join {
 	all := slices.Clone(j)
 	room := maxDetailedSuccesses
 	for i, u := range slices.Backward(all) {
-		if u.detailed() && !u.Skipped && room > 0 {
+		if u.detailed() && !u.Settled && room > 0 {
 			room--
 			continue
 		}
@@ -79,8 +79,8 @@ func encodeAbridged(join Join) []byte {
 		if u.Reserved {
 			tag |= tagReserved
 		}
-		if u.Skipped {
-			tag |= tagSkipped
+		if u.Settled {
+			tag |= tagSettled
 		}
 		stored.Data = binary.AppendVarint(stored.Data, int64(tag))
 		stored.Data = binary.AppendVarint(stored.Data, int64(difference/units[unit]))
@@ -112,7 +112,7 @@ func (d *decoder) abridgedSuccesses() Join {
 			Nominal:  nominal,
 			Backfill: tag&tagBackfill != 0,
 			Reserved: tag&tagReserved != 0,
-			Skipped:  tag&tagSkipped != 0,
+			Settled:  tag&tagSettled != 0,
 		})
 	}
 	return join

@@ -23,16 +23,16 @@ type UpstreamSuccess struct {
 	// Reserved is true while a backfilled success waits for the backfills of the other jobs.
 	Reserved bool `json:"r,omitempty"`
 
-	// Skipped is true if the round was recorded as skipped, or if another backfilled success takes
-	// the place of this one. A late success can still complete the round.
-	Skipped bool `json:"-"`
+	// Settled is true if the join no longer owes the success an outcome, because a skipped run was
+	// recorded or a later success of its job counts instead. A settled success can still pair.
+	Settled bool `json:"-"`
 }
 
 // needed reports whether the join has to keep the success.
 func (u UpstreamSuccess) needed() bool { return u.Reserved || u.waitsOnSchedule() }
 
 // waitsOnSchedule reports whether the success waits for its round and is not backfilled.
-func (u UpstreamSuccess) waitsOnSchedule() bool { return !u.Skipped && !u.Backfill }
+func (u UpstreamSuccess) waitsOnSchedule() bool { return !u.Settled && !u.Backfill }
 
 func compareSuccesses(a, b UpstreamSuccess) int {
 	if a.Nominal != b.Nominal {
@@ -64,7 +64,7 @@ func (j Join) Missing(spec *jobdef.Spec) []string {
 // LatestRound returns the latest success of each job, if it is within the window of the newest
 // success that still waits.
 func (j Join) LatestRound(spec *jobdef.Spec) Join {
-	waiting := j.where(func(u UpstreamSuccess) bool { return !u.Skipped })
+	waiting := j.where(func(u UpstreamSuccess) bool { return !u.Settled })
 	if len(waiting) == 0 {
 		return nil
 	}

@@ -2,6 +2,7 @@ package step
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,9 @@ func (f *fleetRecord) step(events ...Event) Effects {
 	var err error
 	if f.st, err = DecodeState(stored); err != nil || ef.Err != nil || len(stored) > storetype.MaxState {
 		f.t.Fatalf("the state has %d bytes: %v, %v", len(stored), err, ef.Err)
+	}
+	if !slices.Equal(next.Join, f.st.Join) {
+		f.t.Fatalf("the join %+v is stored as %+v", next.Join, f.st.Join)
 	}
 	f.spec = ef.SpecOr(f.spec)
 	return ef

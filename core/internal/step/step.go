@@ -69,6 +69,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	s.endTransit()
 	s.discardSucceeded()
 	s.omitDetails()
+	s.state.Join = s.state.Join.abridged()
 	s.state.fit()
 	s.effects.Due = s.nextDue(done)
 	s.chooseQueue()
@@ -248,7 +249,7 @@ func (s *stepper) applyRequest(event *Event) bool {
 		s.unskip()
 	case EventDelivery:
 		s.accept(event.Delivery)
-		s.settleJoin(event.Delivery)
+		s.endJoinDelivery(event.Delivery)
 	case EventFinished, EventClaimRenewed, EventReleased, EventReturned, EventDeliveryAck, EventFence,
 		EventWake, EventCheckpoint, EventSkipPassed:
 		// not requests; applyEvent handles them
