@@ -162,6 +162,7 @@ func (j Join) push(stack []int, i int) []int {
 // firstHeldRound returns the nominal time of the first round whose successes an earlier backfilled
 // run could still pair differently, and the job of that run. The time is 0 if there is no such round.
 func (j Join) firstHeldRound(spec *jobdef.Spec, pending supplies) (nominal clock.Micros, lateJob string) {
+	pending = j.withoutBlockedRanges(spec, pending)
 	for _, round := range j.backfilledRounds(spec) {
 		reach := timeRange{round[0].Nominal - joinWindow(spec), round.newest().Nominal}
 		for _, job := range spec.Requires {

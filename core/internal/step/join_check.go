@@ -128,7 +128,7 @@ func (g ChainGraph) fullJoins(root string) []*fullJoin {
 				join.reached[job] = join.pending[job].reached()
 			}
 		}
-		if !node.paused && slices.ContainsFunc(join.own, join.atLimit) {
+		if !node.paused && node.successes.fullFor(node.spec, join.own, join.pending) {
 			join.heldFrom, join.lateJob = node.successes.firstHeldRound(node.spec, join.pending)
 			full = append(full, join)
 		}
@@ -136,8 +136,11 @@ func (g ChainGraph) fullJoins(root string) []*fullJoin {
 	return full
 }
 
-func (j *fullJoin) atLimit(job string) bool {
-	return j.successes.reservedBy(job)+len(j.pending[job].backfilling()) >= backfillLimit(j.spec)
+// fullFor reports whether one of the given required jobs has reached backfillLimit.
+func (j Join) fullFor(spec *jobdef.Spec, jobs []string, pending supplies) bool {
+	return slices.ContainsFunc(jobs, func(job string) bool {
+		return j.reservedBy(job)+len(pending[job].backfilling()) >= backfillLimit(spec)
+	})
 }
 
 // reached returns the times that the backfills in progress have run, or will run within backfillLead.
@@ -163,10 +166,42 @@ func (j *fullJoin) awaited(fire clock.Micros) string {
 	if endsHold || !slices.ContainsFunc(j.own, needsSpace) {
 		return ""
 	}
-	for _, job := range j.others {
-		if !j.successes.near(j.spec, fire).has(job) && !slices.ContainsFunc(j.reached[job], windowAround(j.spec, fire).overlaps) {
+	return j.successes.laggingJob(j.spec, fire, j.reached)
+}
+
+// laggingJob returns a job in reached that has no success for a fire time and is not about to
+// backfill it, or "".
+func (j Join) laggingJob(spec *jobdef.Spec, fire clock.Micros, reached map[string][]timeRange) string {
+	for _, job := range spec.Requires {
+		times, included := reached[job]
+		if included && !j.near(spec, fire).has(job) && !slices.ContainsFunc(times, windowAround(spec, fire).overlaps) {
 			return job
 		}
 	}
 	return ""
+}
+
+// withoutBlockedRanges shortens each backfill that waits for space in the join to its next fire time.
+// Holding rounds for the rest of the range would deadlock, because those rounds occupy the space.
+func (j Join) withoutBlockedRanges(spec *jobdef.Spec, pending supplies) supplies {
+	if !j.fullFor(spec, spec.Requires, pending) {
+		return pending
+	}
+	reached := map[string][]timeRange{}
+	for job, p := range pending {
+		reached[job] = p.reached()
+	}
+
+	shortened := supplies{}
+	for job, p := range pending {
+		rest := *p
+		rest.backfills = slices.Clone(p.backfills)
+		for i, backfill := range rest.backfills {
+			if j.laggingJob(spec, backfill.Next, reached) != "" {
+				rest.backfills[i].To = backfill.Next + 1
+			}
+		}
+		shortened[job] = &rest
+	}
+	return shortened
 }

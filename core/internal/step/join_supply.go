@@ -46,6 +46,10 @@ func (r timeRange) overlaps(other timeRange) bool {
 	return r.From <= other.Through && other.From <= r.Through
 }
 
+func (r timeRange) intersection(other timeRange) timeRange {
+	return timeRange{max(r.From, other.From), min(r.Through, other.Through)}
+}
+
 // ownSupply returns the part of a job's supply that is in its own record.
 func ownSupply(spec *jobdef.Spec, state *State) supply {
 	var own supply
@@ -139,14 +143,24 @@ func (p *supply) backfilling() []clock.Micros {
 	return times
 }
 
-// mayBackfill reports whether a backfilled run is under way for a time in the range whose success
-// is not stored. If the supply is outdated, every fire time counts.
+// mayBackfill reports whether a backfill may still deliver a success that is not stored for a time in
+// the range. If the supply is outdated, every fire time counts.
 func (p *supply) mayBackfill(times timeRange, stored func(clock.Micros) bool) bool {
-	if !p.outdated {
-		return slices.ContainsFunc(p.backfilling(), func(t clock.Micros) bool { return times.contains(t) && !stored(t) })
+	if p.outdated {
+		return p.firesIn(times, stored)
 	}
+	running := func(run pendingRun) bool { return run.backfill && times.contains(run.nominal) && !stored(run.nominal) }
+	queued := func(b pendingBackfill) bool {
+		rest := timeRange{b.Next, b.To - 1}
+		return times.overlaps(rest) && p.firesIn(times.intersection(rest), stored)
+	}
+	return slices.ContainsFunc(p.runs, running) || slices.ContainsFunc(p.backfills, queued)
+}
+
+// firesIn reports whether the range has a fire time that does not satisfy except.
+func (p *supply) firesIn(times timeRange, except func(clock.Micros) bool) bool {
 	fire, _ := p.nextFire(times.From)
-	for times.contains(fire) && stored(fire) {
+	for times.contains(fire) && except(fire) {
 		fire, _ = p.nextFire(fire + 1)
 	}
 	return times.contains(fire)
