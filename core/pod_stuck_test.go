@@ -67,6 +67,64 @@ func TestHungTaskHoldsFewWorkers(t *testing.T) {
 	}
 }
 
+func TestHungGroupHoldsFewWorkers(t *testing.T) {
+	for _, test := range []struct{ pods, workers, limit, atMost int }{
+		{1, 8, 1, 2},
+		{1, 5, 3, 3},
+		{2, 2, 1, 3},
+		{5, 4, 1, 4},
+		{3, 8, 2, 8},
+	} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				defer c.stopAll()
+				end := time.Now().Add(3 * time.Minute)
+				for i := range test.pods {
+					c.start(core.Options{Name: fmt.Sprint("pod-", i), Concurrency: test.workers}, hangUntil(end))
+				}
+				task := core.Task{ID: "hung", Group: "g", GroupLimit: test.limit, Timeout: time.Second, Retry: core.Retry{Delay: time.Millisecond}}
+				hung := c.enqueueCopies(30, task)
+				time.Sleep(170 * time.Second)
+				stuck := len(c.ran(""))
+				c.enqueueCopies(20, core.Task{ID: "healthy"})
+				time.Sleep(9 * time.Second)
+				if healthy := len(c.ran("")) - stuck; stuck > test.atMost || healthy != 20 {
+					t.Errorf("%d handlers hang and %d healthy tasks ran, want at most %d and 20", stuck, healthy, test.atMost)
+				}
+
+				time.Sleep(time.Minute)
+				for _, id := range hung {
+					if n := c.job(id).Counts; n.Succeeded != 1 {
+						t.Errorf("%s, after the handlers have returned: %+v", id, n)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestHungPodDoesNotStopAGroup(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		const groups, tasks = 6, 30
+		c.start(core.Options{Name: "broken", Concurrency: 32}, hangUntil(time.Now().Add(2*time.Minute)))
+		for i := range groups {
+			c.enqueueCopies(tasks, core.Task{ID: fmt.Sprint("hung", i), Group: fmt.Sprint("g", i), Timeout: time.Second})
+		}
+		time.Sleep(30 * time.Second)
+		stuck := len(c.ran(""))
+
+		c.start(core.Options{Name: "healthy", Concurrency: 1}, hangUntil(time.Now()))
+		time.Sleep(time.Minute)
+		if started := len(c.ran("")); stuck != 2*groups || started != groups*tasks {
+			t.Errorf("%d handlers hang and %d tasks have started, want %d and %d", stuck, started, 2*groups, groups*tasks)
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
 func (c *cluster) expectStuck(want int) {
 	c.t.Helper()
 	queues, err := c.client().Queues(c.t.Context())

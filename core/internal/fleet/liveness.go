@@ -37,7 +37,7 @@ type View struct {
 	live      map[string]step.Liveness
 	name      map[string]string            // pod names by session, including dead sessions
 	suspected map[string]bool              // open sessions whose heartbeats are overdue
-	stuck     Stuck                        // the jobs with stuck handlers on the other pods
+	stuck     []Stuck                      // see StuckElsewhere
 	Pods      map[string][]assign.Assignee // pods that serve each queue
 	All       []*Peer                      // open sessions, including this pod's
 	Eligible  []*Peer                      // open sessions of pods that are not draining and have a correct clock
@@ -192,8 +192,8 @@ func (m *SessionManager) buildView(now clock.Reading) *View {
 		if suspected {
 			view.suspected = lazymap.Set(view.suspected, peer.ID, true)
 		}
-		if peer.ID != m.session.ID {
-			view.stuck.addJobsOf(&peer.Status.Stuck)
+		if peer.ID != m.session.ID && len(peer.Status.Stuck.Jobs) > 0 {
+			view.stuck = append(view.stuck, peer.Status.Stuck)
 		}
 		pod := assign.NewAssignee(peer.ID, peer.Status.AssignmentVersion, peer.Status.Sticky)
 		pod.Bypassed = notClaiming || suspected

@@ -11,34 +11,31 @@ type Stuck struct {
 	Handlers int            `json:"n,omitempty"`
 	Tasks    map[string]int `json:"q,omitempty"` // the handlers of tasks, by queue
 
-	// Jobs has the count for each job by a hash of its ID, so that hundreds fit into a heartbeat. It
-	// includes the handlers that are about to be abandoned.
-	Jobs map[uint64]int `json:"j,omitempty"`
+	// Jobs and Groups include the handlers that are about to be abandoned.
+	Jobs   StuckCounts `json:"j,omitempty"`
+	Groups StuckCounts `json:"g,omitempty"`
 }
 
-// AddJob counts a handler in Jobs.
-func (s *Stuck) AddJob(id string) {
-	s.Jobs = lazymap.Set(s.Jobs, keyspace.Hash(id), s.OfJob(id)+1)
+// StuckCounts counts handlers by the hash of a name, so that hundreds of names fit into a heartbeat.
+type StuckCounts map[uint64]int
+
+// Add counts one handler, and returns the counts like append. c may be nil.
+func (c StuckCounts) Add(name string) StuckCounts {
+	return lazymap.Set(c, keyspace.Hash(name), c.Of(name)+1)
 }
 
-// OfJob returns the count for a job.
-func (s *Stuck) OfJob(id string) int {
-	if len(s.Jobs) == 0 {
+// Of returns the count for a name.
+func (c StuckCounts) Of(name string) int {
+	if len(c) == 0 {
 		return 0
 	}
-	return s.Jobs[keyspace.Hash(id)]
+	return c[keyspace.Hash(name)]
 }
 
-func (s *Stuck) addJobsOf(other *Stuck) {
-	for job, n := range other.Jobs {
-		s.Jobs = lazymap.Set(s.Jobs, job, s.Jobs[job]+n)
-	}
-}
-
-// StuckElsewhere returns the number of a job's stuck handlers on the other pods.
-func (v *View) StuckElsewhere(id string) int {
+// StuckElsewhere returns the counts of the other pods that have stuck handlers.
+func (v *View) StuckElsewhere() []Stuck {
 	if v == nil {
-		return 0
+		return nil
 	}
-	return v.stuck.OfJob(id)
+	return v.stuck
 }

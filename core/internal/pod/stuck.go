@@ -1,13 +1,11 @@
 package pod
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 )
 
@@ -19,10 +17,6 @@ const (
 	// lingerAfter is when heartbeats start to list a cancelled handler, so that the other pods know
 	// of it before its run can be retried.
 	lingerAfter = time.Second
-
-	// maxStuckHandlers is the number of stuck handlers at which a job gets no further attempt. It lets
-	// a job continue after a single hang.
-	maxStuckHandlers = 2
 
 	cancelledCheckInterval = 100 * time.Millisecond
 )
@@ -67,7 +61,10 @@ func (pod *Pod) checkCancelledHandlers(now clock.Reading) {
 // countIn adds a cancelled handler that has not returned to the counts.
 func (held *heldRun) countIn(stuck *fleet.Stuck, now time.Duration) {
 	if now-held.cancelledAt >= lingerAfter {
-		stuck.AddJob(held.spec.ID)
+		stuck.Jobs = stuck.Jobs.Add(held.spec.ID)
+		if held.spec.Group != "" {
+			stuck.Groups = stuck.Groups.Add(held.spec.Group)
+		}
 	}
 	if !held.abandoned {
 		return
@@ -76,28 +73,4 @@ func (held *heldRun) countIn(stuck *fleet.Stuck, now time.Duration) {
 	if queue := held.spec.QueueName(); held.spec.IsTask() {
 		stuck.Tasks = lazymap.Set(stuck.Tasks, queue, stuck.Tasks[queue]+1)
 	}
-}
-
-// waitsForStuckHandlers reports whether a job already holds as many workers with stuck handlers as it
-// may. The runs of an every-pod job count only on their own pod. Any goroutine may call it.
-func (pod *Pod) waitsForStuckHandlers(spec *jobdef.Spec) bool {
-	local := pod.runs.stuck.Load()
-	copies := local.OfJob(spec.ID)
-	if spec.EveryPod == "" {
-		copies += pod.shared.view.Load().StuckElsewhere(spec.ID)
-	}
-	if copies == 0 {
-		return false
-	}
-
-	limit := maxStuckHandlers
-	if spec.Group != "" {
-		limit = min(limit, spec.ConcurrencyLimit())
-	}
-	workers := pod.opts.Concurrency - local.Handlers
-	if queue := spec.QueueName(); spec.WaitsInLane() {
-		queueLimit := cmp.Or(pod.opts.QueueLimits[queue], pod.opts.Concurrency)
-		workers = min(workers-pod.opts.ReservedWorkers, queueLimit-local.Tasks[queue])
-	}
-	return copies >= limit || workers <= 1
 }
