@@ -101,7 +101,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		}
 		switch status, err := s.Job(ctx, job.ID); {
 		case errors.Is(err, core.ErrNotFound):
-			a.BrokenLinks = brokenLinks(ctx, s, nil, job)
+			a.Findings = checkJoins(ctx, s, nil, job)
 			return nil
 		case err != nil:
 			return err
@@ -110,7 +110,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		default:
 			a.stored = true
 			a.storedNext = status.Next
-			a.BrokenLinks = brokenLinks(ctx, s, &status.Job, job)
+			a.Findings = checkJoins(ctx, s, &status.Job, job)
 			a.Fields, err = changesOf(&status.Job, job)
 			return err
 		}

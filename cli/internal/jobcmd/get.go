@@ -69,7 +69,7 @@ type jobDetails struct {
 	live       map[int][]string // output lines of running attempts, keyed by index in Pending
 	excluded   []string         // summary of the upcoming excluded dates, one per calendar
 
-	brokenLinks []joblinks.Broken
+	joinFindings joblinks.Findings
 }
 
 func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, format termtext.Format) (*jobDetails, error) {
@@ -82,7 +82,9 @@ func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, f
 		return nil, err
 	}
 	a.unserved = explain.UnservedJob(a.pods, &job.Job, a.now)
-	a.brokenLinks = brokenLinks(ctx, s, nil, &job.Job)
+	if job.Join != nil {
+		a.joinFindings = checkJoins(ctx, s, nil, &job.Job)
+	}
 	if a.policyText, err = policies(&job.Job); err != nil {
 		return nil, err
 	}
@@ -124,7 +126,7 @@ const shownTimes = 3
 func jobTable(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	definitionRows(w, s, a)
 	nextRows(w, s)
-	joinRows(w, s, a.brokenLinks)
+	joinRows(w, s, a.joinFindings)
 	if a.unserved != "" && !jobtext.IsIdle(s) {
 		output.Row(w, "unserved", a.unserved)
 	}

@@ -67,7 +67,7 @@ func runImport(env *cmdutil.Env, c *cli.Context) error {
 		}
 	}
 	report := newImportReport(env.Stdout, c.String(cmdutil.FlagOutput), cmdutil.DisplayName(c.Args().First()))
-	var broken []joblinks.Broken
+	var found joblinks.Findings
 	err = report.end(env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		var removed cmdutil.IDList
 		defer removed.Close()
@@ -103,21 +103,21 @@ func runImport(env *cmdutil.Env, c *cli.Context) error {
 		if c.Bool("prune") {
 			pruned = &removed
 		}
-		broken, err = file.BrokenLinks(ctx, pruned)
+		found, err = file.CheckJoins(ctx, pruned)
 		return err
 	}))
-	warnOfBrokenLinks(env.Stderr, broken)
+	printWarnings(env.Stderr, found.Warnings())
 	return err
 }
 
-// warnOfBrokenLinks prints the first broken links and the number of the others.
-func warnOfBrokenLinks(w io.Writer, broken []joblinks.Broken) {
-	shown := broken[:min(len(broken), output.MaxRows)]
-	for _, link := range shown {
-		fmt.Fprintln(w, "warning:", output.Cell(link.String()))
+// printWarnings prints the first warnings and the number of the others.
+func printWarnings(w io.Writer, warnings []string) {
+	shown := warnings[:min(len(warnings), output.MaxRows)]
+	for _, warning := range shown {
+		fmt.Fprintln(w, "warning:", output.Cell(warning))
 	}
-	if n := len(broken) - len(shown); n > 0 {
-		fmt.Fprintf(w, "warning: %s not shown\n", output.Plural(n, "more missing link"))
+	if n := len(warnings) - len(shown); n > 0 {
+		fmt.Fprintf(w, "warning: %s not shown\n", output.Plural(n, "more warning"))
 	}
 }
 

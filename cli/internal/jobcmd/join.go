@@ -23,17 +23,17 @@ func defineJoin(c *cli.Context, job *core.Job) {
 	setIfGiven(c, "requires-within", c.Duration, &job.RequiresWithin)
 }
 
-// brokenLinks returns the links that job needs but lacks, and the links that other jobs need and
-// that job has lost since the definition old. old may be nil.
-func brokenLinks(ctx context.Context, s client.JobReader, old, job *core.Job) []joblinks.Broken {
+// checkJoins checks job if it is a join, the time windows of its downstream jobs, and the joins to
+// which it has lost a link since the definition old. old may be nil.
+func checkJoins(ctx context.Context, s client.JobReader, old, job *core.Job) joblinks.Findings {
 	links := joblinks.NewChecker(s)
 	links.Add(old, job)
 	links.Assume(job, "")
-	return links.Check(ctx)
+	return links.Check(ctx, slices.Concat(job.OnSuccess, job.OnEnd)...)
 }
 
-// joinRows writes one row for each required job, followed by a hint and the broken links.
-func joinRows(w io.Writer, s *core.JobStatus, broken []joblinks.Broken) {
+// joinRows writes one row for each required job, followed by a hint and the warnings.
+func joinRows(w io.Writer, s *core.JobStatus, found joblinks.Findings) {
 	if s.Join == nil {
 		return
 	}
@@ -47,7 +47,7 @@ func joinRows(w io.Writer, s *core.JobStatus, broken []joblinks.Broken) {
 	if len(s.Join.Missing) > 0 {
 		output.Row(w, "details", "belfry why "+explain.ShellQuote(s.ID)+" shows the state of each missing job")
 	}
-	for _, link := range broken {
-		output.Row(w, "warning", link)
+	for _, warning := range found.Warnings() {
+		output.Row(w, "warning", warning)
 	}
 }

@@ -59,8 +59,7 @@ type redefinition struct {
 	Unserved string             `json:"unserved,omitempty"` // reason that no live pod can run the job
 	Missing  []string           `json:"missing,omitempty"`  // downstream jobs that do not exist
 	nextTimes
-
-	BrokenLinks []joblinks.Broken `json:"broken_links,omitempty"` // required jobs that do not trigger their join
+	joblinks.Findings
 
 	old        *core.Job // the definition before the change, if it is known
 	storedNext time.Time // for a dry run, the next fire time of the stored job
@@ -113,7 +112,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 				return cmdutil.WithFlagNames(c, err)
 			}
 			result.storedNext = status.Next
-			result.BrokenLinks = brokenLinks(ctx, s, result.old, &status.Job)
+			result.Findings = checkJoins(ctx, s, result.old, &status.Job)
 			return printDryRun(env, c, &result, &status.Job)
 		}
 		if err := s.Edit(ctx, id, edit); err != nil {
@@ -147,9 +146,9 @@ func (a *redefinition) whenRow(w io.Writer) {
 	}
 }
 
-func (a *redefinition) brokenLinkRows(w io.Writer) {
-	for _, link := range a.BrokenLinks {
-		fmt.Fprintln(w, "  warning:", output.Cell(link.String()))
+func (a *redefinition) joinWarningRows(w io.Writer) {
+	for _, warning := range a.Warnings() {
+		fmt.Fprintln(w, "  warning:", output.Cell(warning))
 	}
 }
 
@@ -206,7 +205,7 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		a.Unserved = unservedNow(ctx, s, &status.Job)
 	}
 	a.Missing = missingDownstreamJobs(ctx, s, &status.Job)
-	a.BrokenLinks = brokenLinks(ctx, s, a.old, &status.Job)
+	a.Findings = checkJoins(ctx, s, a.old, &status.Job)
 	return env.Print(c, a, func(w io.Writer) {
 		next := "next " + a.why
 		switch {
@@ -227,6 +226,6 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		for _, id := range a.Missing {
 			fmt.Fprintf(w, "  missing: downstream job %s does not exist; create it with belfry job add\n", output.Cell(id))
 		}
-		a.brokenLinkRows(w)
+		a.joinWarningRows(w)
 	})
 }

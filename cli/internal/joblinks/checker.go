@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
@@ -13,10 +14,18 @@ import (
 // linksOf copies the parts of a definition that a join depends on, which saves the memory of the
 // payload. source may be nil.
 func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
-	return &core.JobStatus{Job: core.Job{ID: job.ID, OnSuccess: job.OnSuccess, OnEnd: job.OnEnd, Requires: job.Requires}, Source: source}
+	links := core.Job{
+		ID:             job.ID,
+		Schedule:       job.Schedule.For(job.ID),
+		OnSuccess:      job.OnSuccess,
+		OnEnd:          job.OnEnd,
+		Requires:       job.Requires,
+		RequiresWithin: job.RequiresWithin,
+	}
+	return &core.JobStatus{Job: links, Source: source}
 }
 
-// A Checker finds the broken links that result from a set of changed jobs. It keeps only joins and
+// A Checker checks the joins that a set of changed jobs affects. It keeps only joins and
 // their required jobs in memory.
 type Checker struct {
 	store   client.JobReader
@@ -71,19 +80,48 @@ func (c *Checker) Involved(ctx context.Context) map[string]bool {
 	return ids
 }
 
-// Check returns the broken links of the selected jobs, ordered by the ID of the join. It ignores
-// jobs that it cannot read, because the result is only a warning.
-func (c *Checker) Check(ctx context.Context) []Broken {
+// Check returns the findings for the selected jobs, ordered by the ID of the join. It checks only the
+// time windows of the jobs in downstream. It ignores jobs that it cannot read, because the result is
+// only a warning.
+func (c *Checker) Check(ctx context.Context, downstream ...string) Findings {
+	joins := slices.AppendSeq(slices.Clone(downstream), maps.Keys(c.joins))
+	slices.Sort(joins)
+
+	var found Findings
+	for _, join := range slices.Compact(joins) {
+		if c.joins[join] {
+			found.BrokenLinks = append(found.BrokenLinks, c.brokenLinks(ctx, join)...)
+		}
+		if window := c.checkWindow(ctx, join); window != nil {
+			found.WideWindows = append(found.WideWindows, *window)
+		}
+	}
+	return found
+}
+
+func (c *Checker) brokenLinks(ctx context.Context, join string) []Broken {
 	var broken []Broken
-	for _, join := range slices.Sorted(maps.Keys(c.joins)) {
-		for _, id := range c.requiredBy(ctx, join) {
-			c.load(ctx, id)
-			if link := c.jobs.BrokenLink(join, id); link != nil {
-				broken = append(broken, Broken{Job: join, Upstream: id, Problem: "its required job " + id + " " + link.State, Remedy: link.Remedy})
-			}
+	for _, id := range c.requiredBy(ctx, join) {
+		c.load(ctx, id)
+		if link := c.jobs.BrokenLink(join, id); link != nil {
+			broken = append(broken, Broken{Job: join, Upstream: id, Problem: "its required job " + id + " " + link.State, Remedy: link.Remedy})
 		}
 	}
 	return broken
+}
+
+func (c *Checker) checkWindow(ctx context.Context, join string) *WideWindow {
+	var required []*core.Job
+	for _, id := range c.requiredBy(ctx, join) {
+		c.load(ctx, id)
+		if job := c.jobs[id]; job != nil && !job.Deleted {
+			required = append(required, &job.Job)
+		}
+	}
+	if len(required) == 0 {
+		return nil
+	}
+	return wideWindow(&c.jobs[join].Job, required, time.Now())
 }
 
 func (c *Checker) requiredBy(ctx context.Context, id string) []string {

@@ -21,18 +21,18 @@ func (f *Stream) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
 	f.links.Add(r.Old, r.Job)
 }
 
-// BrokenLinks returns the joins that cannot complete after [Stream.Put]. The jobs in the file count
+// CheckJoins checks the affected joins after [Stream.Put]. The jobs in the file count
 // as stored and those in pruned as deleted, so a dry run has the same result. If the import affects
-// a join, BrokenLinks reads the file once more.
-func (f *Stream) BrokenLinks(ctx context.Context, pruned *cmdutil.IDList) ([]joblinks.Broken, error) {
+// a join, CheckJoins reads the file once more.
+func (f *Stream) CheckJoins(ctx context.Context, pruned *cmdutil.IDList) (joblinks.Findings, error) {
 	involved := f.links.Involved(ctx)
 	if len(involved) == 0 {
-		return nil, nil
+		return joblinks.Findings{}, nil
 	}
 	var collector cmdutil.Collector
 	for page, err := range f.Pages() {
 		if err != nil {
-			return nil, fmt.Errorf("read the jobs: %w", err)
+			return joblinks.Findings{}, fmt.Errorf("read the jobs: %w", err)
 		}
 		for i := range page.Jobs {
 			if job := &page.Jobs[i]; involved[job.ID] && !f.notApplied[job.ID] {
@@ -43,7 +43,7 @@ func (f *Stream) BrokenLinks(ctx context.Context, pruned *cmdutil.IDList) ([]job
 	}
 	for ids, err := range pruned.Pages(core.MaxBatch) {
 		if err != nil {
-			return nil, err
+			return joblinks.Findings{}, err
 		}
 		for _, id := range ids {
 			if involved[id] {
@@ -54,8 +54,8 @@ func (f *Stream) BrokenLinks(ctx context.Context, pruned *cmdutil.IDList) ([]job
 	return f.links.Check(ctx), nil
 }
 
-// LogBrokenLinks warns about each join in the file that cannot complete.
-func (f *File) LogBrokenLinks(ctx context.Context, s client.JobReader, log *slog.Logger) {
+// LogJoinWarnings warns about each join in the file that cannot complete or can pair the wrong runs.
+func (f *File) LogJoinWarnings(ctx context.Context, s client.JobReader, log *slog.Logger) {
 	links := joblinks.NewChecker(s)
 	for i := range f.Jobs {
 		links.Add(nil, &f.Jobs[i])
@@ -66,7 +66,12 @@ func (f *File) LogBrokenLinks(ctx context.Context, s client.JobReader, log *slog
 			links.Assume(job, "the jobs file")
 		}
 	}
-	for _, link := range links.Check(ctx) {
+	found := links.Check(ctx)
+	for _, link := range found.BrokenLinks {
 		log.Warn("a job in the jobs file will wait forever", slog.String("job", link.Job), slog.String("reason", link.Problem), slog.String("remedy", link.Remedy))
+	}
+	for _, window := range found.WideWindows {
+		log.Warn("a job in the jobs file can pair the wrong runs",
+			slog.String("job", window.Job), slog.String("reason", window.Problem), slog.String("remedy", window.Remedy))
 	}
 }

@@ -1,0 +1,36 @@
+package joblinks
+
+import "fmt"
+
+// Findings is the result of a check.
+type Findings struct {
+	BrokenLinks []Broken     `json:"broken_links,omitempty"`
+	WideWindows []WideWindow `json:"wide_windows,omitempty"`
+}
+
+// Warnings returns one sentence for each finding.
+func (f Findings) Warnings() []string {
+	var warnings []string
+	for _, link := range f.BrokenLinks {
+		warnings = append(warnings, fmt.Sprintf("%s will wait forever, because %s; %s", link.Job, link.Problem, link.Remedy))
+	}
+	for _, window := range f.WideWindows {
+		warnings = append(warnings, fmt.Sprintf("%s can pair the wrong runs, because %s; %s", window.Job, window.Problem, window.Remedy))
+	}
+	return warnings
+}
+
+// A Broken is a missing link from a required job to the job that requires it.
+type Broken struct {
+	Job      string `json:"job"`      // the job that waits
+	Upstream string `json:"upstream"` // the required job
+	Problem  string `json:"problem"`
+	Remedy   string `json:"remedy"`
+}
+
+// A WideWindow is a time window that reaches the next round, so that one failure shifts all later pairs.
+type WideWindow struct {
+	Job     string `json:"job"`
+	Problem string `json:"problem"`
+	Remedy  string `json:"remedy"`
+}
