@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -104,24 +105,76 @@ func TestHungGroupHoldsFewWorkers(t *testing.T) {
 	}
 }
 
-func TestHungPodDoesNotStopAGroup(t *testing.T) {
+// startBesideHungPod lets the groups hang on one pod until the test ends. It then starts healthy pods
+// that have slow handlers and store latency.
+func (c *cluster) startBesideHungPod(pods, workers int) {
+	c.start(core.Options{Name: "broken", Concurrency: 32}, func(_ context.Context, run core.Run) error {
+		if strings.Contains(run.Job, "hung") {
+			<-c.t.Context().Done()
+		}
+		return nil
+	})
+	advanceTime(90 * time.Second)
+	for i := range pods {
+		store := &highLatencyStore{Store: c.store.Connect(), roundTrip: time.Duration(1+i) * 10 * time.Millisecond}
+		c.startWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: workers}, func(context.Context, core.Run) error {
+			advanceTime(200 * time.Millisecond)
+			return nil
+		})
+	}
+}
+
+func TestHungPodDoesNotStopTheTasksOfAGroup(t *testing.T) {
+	for _, test := range []struct{ pods, workers, groups, tasks, limit, others int }{
+		{2, 8, 6, 10, 3, 0},
+		{1, 8, 6, 10, 1, 0},
+		{1, 1, 6, 30, 1, 0},
+		{1, 8, 3, 300, 3, 0},
+		{2, 2, 6, 10, 2, 1500},
+	} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				defer c.stopAll()
+				var ids []string
+				for i := range test.groups {
+					task := core.Task{ID: fmt.Sprint("hung", i), Group: fmt.Sprint("g", i), GroupLimit: test.limit, Timeout: time.Second}
+					ids = append(ids, c.enqueueCopies(test.tasks, task)...)
+				}
+				c.startBesideHungPod(test.pods, test.workers)
+				c.enqueueCopies(test.others, core.Task{ID: "other"})
+				time.Sleep(2 * time.Minute)
+				for _, id := range ids {
+					pods := c.podsOf(id)
+					if !slices.Contains(pods, "broken") && len(pods) != 1 {
+						t.Errorf("%s ran on %v, want one healthy pod", id, pods)
+						break
+					}
+				}
+			})
+		})
+	}
+}
+
+// Most of the jobs are parked in the lanes of their groups.
+func TestHungPodDoesNotStopTheJobsOfAGroup(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		defer c.stopAll()
-		const groups, tasks = 6, 30
-		c.start(core.Options{Name: "broken", Concurrency: 32}, hangUntil(time.Now().Add(2*time.Minute)))
-		for i := range groups {
-			c.enqueueCopies(tasks, core.Task{ID: fmt.Sprint("hung", i), Group: fmt.Sprint("g", i), Timeout: time.Second})
+		const groups, jobs = 3, 600
+		for i := range jobs {
+			c.put(core.Job{
+				ID: fmt.Sprint("hung", i), Handler: "work", Schedule: core.Every(time.Minute), Timeout: time.Second,
+				Group: fmt.Sprint("g", i%groups), GroupLimit: 3, GroupRate: core.Rate{Starts: 8, Per: time.Second},
+			})
 		}
-		time.Sleep(30 * time.Second)
-		stuck := len(c.ran(""))
-
-		c.start(core.Options{Name: "healthy", Concurrency: 1}, hangUntil(time.Now()))
+		c.startBesideHungPod(1, 16)
+		time.Sleep(89 * time.Second)
+		before := len(c.ran(""))
 		time.Sleep(time.Minute)
-		if started := len(c.ran("")); stuck != 2*groups || started != groups*tasks {
-			t.Errorf("%d handlers hang and %d tasks have started, want %d and %d", stuck, started, 2*groups, groups*tasks)
+		if runs := len(c.ran("")) - before; runs != jobs {
+			t.Errorf("%d runs in a minute, want %d", runs, jobs)
 		}
-		time.Sleep(time.Minute)
 	})
 }
 

@@ -33,8 +33,10 @@ type heldLane struct {
 	ordered  bool     // the pod has seen an ordered task in the lane
 	turns    []*turn  // oldest first
 	aside    []*turn  // the turns that are set aside and do not block the lane
-	visiting bool     // another pod has offered a task, so this one takes the retries at the head
+	visiting bool     // another pod has offered a task, so this one takes retries and offers at the head
 	skipped  []string // records that could not be used; reads omit them until the scan finds them again
+
+	offered map[string]bool // the same map as heldLanes.offered
 }
 
 // wantsWorkerAt returns when the lane can use another worker. It returns never if that depends on
@@ -61,7 +63,7 @@ func (l *heldLane) wantsWorkerAt() clock.Micros {
 // groupHasRoom reports whether the lane may begin another turn. It allows one turn more than the
 // group can run, so that the write which releases a slot can grant it to the next task.
 func (l *heldLane) groupHasRoom() bool {
-	if first := l.first(); l.visiting && first != nil && !first.retry {
+	if first := l.first(); l.visiting && first != nil && !first.retry && !l.offered[first.key] {
 		return false
 	}
 	if len(l.turns) == 0 {

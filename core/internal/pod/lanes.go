@@ -69,6 +69,7 @@ func newHeldLanes(opts *Options, stripes int) heldLanes {
 		blocked: map[string]*heldLane{},
 		owners:  laneOwners{stripes: stripes},
 		turns:   map[string]*turn{},
+		offered: map[string]bool{},
 	}
 }
 
@@ -87,6 +88,7 @@ func (pod *Pod) openLane(id *lane.ID, handler string, now clock.Reading) *heldLa
 		l.stripes = pod.lanes.owners.shareOf(id.Queue, handler).stripes
 	} else {
 		l.unread = never // the caller rewinds to the entry that it has seen
+		l.offered = pod.lanes.offered
 	}
 	l.contender = pod.lanes.chooser.Add(id, l)
 	pod.lanes.byID[*id] = l

@@ -48,6 +48,7 @@ func (pod *Pod) admitTurn(t *turn, now clock.Reading) bool {
 		if t.lane.id.Group != "" {
 			t.lane.visiting = true // the lane ends at this task
 			t.task.retry = false
+			delete(pod.lanes.offered, t.task.key)
 			pod.cancelTurn(t, now)
 		} else {
 			pod.endTurn(t, nil, now)
@@ -153,7 +154,7 @@ func (pod *Pod) readOffers() {
 	for _, peer := range pod.fleet.view.All {
 		for _, key := range peer.Status.Offers[pod.session.id] {
 			if lanes.turns[key] == nil && len(lanes.toLookUp) < maxHints {
-				lanes.offered = lazymap.Set(lanes.offered, key, true)
+				lanes.offered[key] = true
 				lanes.toLookUp = append(lanes.toLookUp, key)
 			}
 		}
@@ -178,7 +179,7 @@ func (pod *Pod) expectOffers(entries []step.LaneEntry, now clock.Reading) {
 		owner := owners.shareOf(entry.Queue, entry.Handler).owner[owners.stripeFor(&id, entry.Stripe)]
 		handover := fleet.Handover{From: owner, Queue: entry.Queue, Handler: entry.Handler, Group: id.Group, Key: entry.Key, FailedOn: entry.FailedOn}
 		if entry.FailedOn[len(entry.FailedOn)-1] == owner && pod.fleet.view.TakerOf(&handover) == pod.session.id {
-			pod.lanes.offered = lazymap.Set(pod.lanes.offered, entry.Key, true)
+			pod.lanes.offered[entry.Key] = true
 		}
 	}
 }
