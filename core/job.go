@@ -80,8 +80,8 @@ type Job struct {
 	// runs once, instead of once for each of them. Each upstream job must name this job in its
 	// OnSuccess list, and this job's schedule must be [Manual].
 	//
-	// Each success counts once, and [Scheduler.RunNow] discards the successes so far.
-	// [JobStatus.Join] shows which jobs are missing.
+	// Each success counts once, and [Scheduler.RunNow] discards the successes so far, except for
+	// backfilled successes in a join with a time window. [JobStatus.Join] shows which jobs are missing.
 	//
 	// RequiresWithin is the maximum time between the upstream runs, and 0 means no limit. It applies
 	// to the times that the runs were for: [Run.Nominal] if that is set, and otherwise the fire time.

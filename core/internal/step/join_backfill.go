@@ -81,6 +81,7 @@ func (d *Delivery) describes(join *jobdef.Spec) bool {
 // pairBackfilled queues the backfilled rounds that no pending run can change, and gives up the
 // rounds that the backfill of a missing job has passed.
 func (s *stepper) pairBackfilled(pending supplies) {
+	pending = s.state.Join.withoutMutualWaits(s.spec, pending)
 	heldFrom, _ := s.state.Join.firstHeldRound(s.spec, pending)
 	if heldFrom != s.state.JoinHeldFrom {
 		s.state.JoinHeldFrom = heldFrom

@@ -118,7 +118,8 @@ type fullJoin struct {
 func (g ChainGraph) fullJoins(root string) []*fullJoin {
 	var full []*fullJoin
 	for _, node := range g.joinsAfter(root) {
-		join := &fullJoin{joinNode: node, pending: g.suppliesOf(node, root).undelivered(node.chain), reached: map[string][]timeRange{}}
+		pending := node.successes.withoutMutualWaits(node.spec, g.suppliesOf(node, root).undelivered(node.chain))
+		join := &fullJoin{joinNode: node, pending: pending, reached: map[string][]timeRange{}}
 		triggered := g.postorder(root, nil)
 		for _, job := range node.spec.Requires {
 			if triggered[job] != 0 {
@@ -179,29 +180,4 @@ func (j Join) laggingJob(spec *jobdef.Spec, fire clock.Micros, reached map[strin
 		}
 	}
 	return ""
-}
-
-// withoutBlockedRanges shortens each backfill that waits for space in the join to its next fire time.
-// Holding rounds for the rest of the range would deadlock, because those rounds occupy the space.
-func (j Join) withoutBlockedRanges(spec *jobdef.Spec, pending supplies) supplies {
-	if !j.fullFor(spec, spec.Requires, pending) {
-		return pending
-	}
-	reached := map[string][]timeRange{}
-	for job, p := range pending {
-		reached[job] = p.reached()
-	}
-
-	shortened := supplies{}
-	for job, p := range pending {
-		rest := *p
-		rest.backfills = slices.Clone(p.backfills)
-		for i, backfill := range rest.backfills {
-			if j.laggingJob(spec, backfill.Next, reached) != "" {
-				rest.backfills[i].To = backfill.Next + 1
-			}
-		}
-		shortened[job] = &rest
-	}
-	return shortened
 }
