@@ -8,8 +8,9 @@ import (
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
-// sampledFireTimes is how many fire times of each job the check compares.
-const sampledFireTimes = 16
+// sampledFireTimes is how many fire times of each job the check compares. For a daily job they
+// include the short day on which daylight saving time begins.
+const sampledFireTimes = 400
 
 // wideWindow checks the time window of a join against the schedules of its required jobs. A window
 // that only covers several runs of the more frequent job is fine, because those count as one.
