@@ -16,7 +16,6 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
-	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A nemesisTarget is a backend in a test network, and the faults that it must survive.
@@ -126,7 +125,13 @@ func (g *redisTarget) failOver(_ *nemesis, f *plannedFault) func() bool {
 	return nil
 }
 
-// promote makes r a primary, and reports false if r is not an up-to-date replica.
+const (
+	failoverAttempts = 2
+	failoverTimeout  = 6 * time.Second // Redis abandons a manual failover after five seconds
+)
+
+// promote makes r a primary. It reports false if r is not an up-to-date replica or is not elected.
+// A node votes to replace the same primary only once in two node timeouts, which is two hours here.
 func (g *redisTarget) promote(r *proctest.Redis) bool {
 	ctx := g.t.Context()
 	c := goredis.NewClient(&goredis.Options{Addr: r.Addr})
@@ -135,12 +140,16 @@ func (g *redisTarget) promote(r *proctest.Redis) bool {
 	if !reports("master_link_status:up") {
 		return false
 	}
-	waitfor.Condition(g.t, "the replica has become the primary", func() bool {
-		c.ClusterFailover(ctx) // a failed attempt is repeated
-		<-time.After(500 * time.Millisecond)
-		return reports("role:master")
-	})
-	return true
+	for range failoverAttempts {
+		c.ClusterFailover(ctx) // the role shows the result
+		for end := time.Now().Add(failoverTimeout); time.Now().Before(end); <-time.After(nemesisTick) {
+			if reports("role:master") {
+				return true
+			}
+		}
+	}
+	g.t.Logf("%s Redis has not promoted the replica %s", clockTime(time.Now()), r.Addr)
+	return false
 }
 
 // An etcdTarget is a cluster of three members.
