@@ -21,6 +21,9 @@ const (
 	minHeapGrowth   = 8 << 20 // bytes of heap growth to allow between collections, within maxGCPercent
 	gcPeriodSeconds = 4       // desired seconds between collections, within maxGCPercent
 
+	// firstRecheck is the delay from a collection to the first recheck of the GC target.
+	firstRecheck = gcPeriodSeconds * time.Second
+
 	// smallHeap is the size within which the heap stays during a backlog of tasks, as long as at most
 	// half of it is live, so that the pod fits into a small container. The heap is not bounded at
 	// other times, because the bound costs a fifth more CPU time with many frequent jobs.
@@ -30,8 +33,16 @@ const (
 // startGCTuner starts adapting the GC target to the allocation rate, unless GOGC is set.
 func startGCTuner() {
 	if os.Getenv("GOGC") == "" {
-		newGCTuner(gcPeriodSeconds * time.Second)
+		afterEachCollection(newGCTuner().collected)
 	}
+}
+
+// afterEachCollection calls f after every garbage collection, until the process exits.
+func afterEachCollection(f func()) {
+	runtime.AddCleanup(new([32]byte), func(struct{}) {
+		afterEachCollection(f)
+		f()
+	}, struct{}{})
 }
 
 // limitHeap makes the garbage collector respect the process's memory limit, unless GOMEMLIMIT is
@@ -44,8 +55,6 @@ func limitHeap() {
 
 // A gcTuner adjusts the GC target (GOGC) to the allocation rate.
 type gcTuner struct {
-	first time.Duration // delay from a collection to the first recheck of the GC target
-
 	mu        sync.Mutex
 	timer     *time.Timer
 	wait      time.Duration
@@ -54,24 +63,21 @@ type gcTuner struct {
 	percent   int
 }
 
-func newGCTuner(first time.Duration) *gcTuner {
+func newGCTuner() *gcTuner {
 	debug.SetGCPercent(maxGCPercent)
-	c := &gcTuner{first: first, wait: first, last: time.Now(), percent: maxGCPercent}
+	c := &gcTuner{wait: firstRecheck, last: time.Now(), percent: maxGCPercent}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.timer = time.AfterFunc(first, c.recheck)
-	c.waitForCollection()
+	c.timer = time.AfterFunc(firstRecheck, c.recheck)
 	return c
 }
 
-func (c *gcTuner) waitForCollection() {
-	runtime.AddCleanup(new([32]byte), func(struct{}) {
-		c.waitForCollection()
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.wait = c.first
-		c.adjust()
-	}, struct{}{})
+// collected adjusts the GC target after a collection and restarts the rechecks.
+func (c *gcTuner) collected() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.wait = firstRecheck
+	c.adjust()
 }
 
 // recheck runs at doubling intervals between collections. Without it, a high GC target would remain

@@ -3,13 +3,16 @@ package main
 import (
 	"context"
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -83,31 +86,51 @@ func TestOnlyABacklogLimitsTheGCTarget(t *testing.T) {
 	}
 }
 
-// TestGCRunsAfterAllocationBurst checks that the GC target drops after a burst of allocations,
-// without waiting for the next collection.
-func TestGCRunsAfterAllocationBurst(t *testing.T) {
-	proctest.SkipIfShort(t, "waits several seconds for the GC target to drop")
+// TestHeapGoalFollowsAllocationBursts checks that the heap goal rises in a burst of allocations, and
+// that it drops afterwards without a collection. The heap is real, but time is simulated, so the
+// allocation rate does not depend on the machine.
+func TestHeapGoalFollowsAllocationBursts(t *testing.T) {
 	const mb = 1 << 20
-	goal := func() uint64 {
-		s := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
-		metrics.Read(s)
-		return s[0].Value.Uint64()
-	}
-	kept := make([]byte, 64*mb)
-	c := newGCTuner(500 * time.Millisecond)
-	defer c.timer.Stop()
-	var garbage []byte
-	for range 400 {
-		garbage = make([]byte, 1*mb)
-	}
-	// A starved process allocates too slowly for the highest target, so the burst continues until it is fast.
-	waitfor.Condition(t, "the heap goal is four times the live heap", func() bool {
-		for i := 0; i < 400 && goal() < 256*mb; i++ {
-			garbage = make([]byte, 1*mb)
+	defer debug.SetGCPercent(debug.SetGCPercent(maxGCPercent))
+	bubble.Test(t, func(t *testing.T) {
+		kept := make([]byte, 64*mb)
+		defer runtime.KeepAlive(kept)
+		tuner := newGCTuner()
+		defer tuner.timer.Stop()
+
+		for burst := range 2 {
+			for range 400 {
+				runtime.KeepAlive(make([]byte, mb))
+			}
+			time.Sleep(time.Second)
+			// A collection counts what is allocated while it runs as live, so the last one must
+			// start after the burst.
+			runtime.GC()
+			tuner.collected()
+			if goal := heapGoal() / mb; goal < 256 {
+				t.Errorf("in burst %d, the heap goal is %d MB, want at least four times the live heap", burst, goal)
+			}
+
+			time.Sleep(firstRecheck)
+			synctest.Wait()
+			if goal := heapGoal() / mb; goal > 128 {
+				t.Errorf("after burst %d, the heap goal is %d MB, want at most twice the live heap", burst, goal)
+			}
 		}
-		return goal() >= 256*mb
 	})
-	waitfor.Condition(t, "the heap goal has dropped to twice the live heap", func() bool { return goal() <= 128*mb })
-	runtime.KeepAlive(garbage)
-	runtime.KeepAlive(kept)
+}
+
+func heapGoal() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+func TestAfterEachCollectionRepeats(t *testing.T) {
+	var calls atomic.Int64
+	afterEachCollection(func() { calls.Add(1) })
+	waitfor.Condition(t, "three collections have been reported", func() bool {
+		runtime.GC()
+		return calls.Load() >= 3
+	})
 }
