@@ -53,6 +53,8 @@ type redisTarget struct {
 	net     *proctest.Network // hosts of the servers, then of the pods
 	servers []*proctest.Redis
 	url     string
+
+	promoted, refused int // the results of promote
 }
 
 func durableRedis() []string {
@@ -70,7 +72,13 @@ func newRedisClusterTarget(t *testing.T) *redisTarget {
 	t.Helper()
 	net := proctest.StartNetwork(t, proctest.ReplicatedClusterSize+nemesisPods)
 	c := proctest.StartReplicatedClusterOn(t, net, durableRedis()...)
-	return &redisTarget{t: t, net: net, servers: slices.Concat(c.Primaries, c.Replicas), url: c.URL("timeout=1s")}
+	g := &redisTarget{t: t, net: net, servers: slices.Concat(c.Primaries, c.Replicas), url: c.URL("timeout=1s")}
+	t.Cleanup(func() {
+		if g.refused > 0 && g.promoted == 0 {
+			t.Errorf("Redis refused all %d promotions, so this run has tested no failover", g.refused)
+		}
+	})
+	return g
 }
 
 func (g *redisTarget) start(i int, bin, name string, args []string) *proctest.Pod {
@@ -144,10 +152,12 @@ func (g *redisTarget) promote(r *proctest.Redis) bool {
 		c.ClusterFailover(ctx) // the role shows the result
 		for end := time.Now().Add(failoverTimeout); time.Now().Before(end); <-time.After(nemesisTick) {
 			if reports("role:master") {
+				g.promoted++
 				return true
 			}
 		}
 	}
+	g.refused++
 	g.t.Logf("%s Redis has not promoted the replica %s", clockTime(time.Now()), r.Addr)
 	return false
 }
