@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -101,7 +102,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		}
 		switch status, err := s.Job(ctx, job.ID); {
 		case errors.Is(err, core.ErrNotFound):
-			a.Findings = checkJoins(ctx, s, nil, job)
+			a.Findings = joblinks.NewChecker(s).CheckJob(ctx, nil, job)
 			return nil
 		case err != nil:
 			return err
@@ -110,7 +111,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		default:
 			a.stored = true
 			a.storedNext = status.Next
-			a.Findings = checkJoins(ctx, s, &status.Job, job)
+			a.Findings = joblinks.NewChecker(s).CheckJob(ctx, &status.Job, job)
 			a.Fields, err = changesOf(&status.Job, job)
 			return err
 		}

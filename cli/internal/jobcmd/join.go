@@ -1,13 +1,11 @@
 package jobcmd
 
 import (
-	"context"
 	"io"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -21,15 +19,6 @@ func defineJoin(c *cli.Context, job *core.Job) {
 		job.RequiresWithin = 0
 	}
 	setIfGiven(c, "requires-within", c.Duration, &job.RequiresWithin)
-}
-
-// checkJoins checks job if it is a join, the time windows of its downstream jobs, and the joins to
-// which it has lost a link since the definition old. old may be nil.
-func checkJoins(ctx context.Context, s client.JobReader, old, job *core.Job) joblinks.Findings {
-	links := joblinks.NewChecker(s)
-	links.Add(old, job)
-	links.Assume(job, "")
-	return links.Check(ctx, slices.Concat(job.OnSuccess, job.OnEnd)...)
 }
 
 // joinRows writes one row for each required job, followed by a hint and the warnings.

@@ -3,7 +3,6 @@ package jobcmd
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -112,7 +111,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 				return cmdutil.WithFlagNames(c, err)
 			}
 			result.storedNext = status.Next
-			result.Findings = checkJoins(ctx, s, result.old, &status.Job)
+			result.Findings = joblinks.NewChecker(s).CheckJob(ctx, result.old, &status.Job)
 			return printDryRun(env, c, &result, &status.Job)
 		}
 		if err := s.Edit(ctx, id, edit); err != nil {
@@ -176,17 +175,6 @@ func unservedNow(ctx context.Context, s client.Client, job *core.Job) string {
 	return explain.UnservedJob(pods, job, now)
 }
 
-// missingDownstreamJobs returns the downstream jobs of job that do not exist. This is not an error,
-// because they may be added later.
-func missingDownstreamJobs(ctx context.Context, s client.Client, job *core.Job) []string {
-	ids := slices.Concat(job.OnSuccess, job.OnFailure, job.OnEnd)
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
-		_, err := s.Job(ctx, id)
-		return !errors.Is(err, core.ErrNotFound)
-	})
-}
-
 // printDefinition reads the job back after a change and prints the result.
 func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, a *redefinition) error {
 	status, err := s.Job(ctx, a.Job)
@@ -204,8 +192,9 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 	if !jobtext.IsIdle(&status) {
 		a.Unserved = unservedNow(ctx, s, &status.Job)
 	}
-	a.Missing = missingDownstreamJobs(ctx, s, &status.Job)
-	a.Findings = checkJoins(ctx, s, a.old, &status.Job)
+	links := joblinks.NewChecker(s)
+	a.Missing = links.MissingDownstream(ctx, &status.Job)
+	a.Findings = links.CheckJob(ctx, a.old, &status.Job)
 	return env.Print(c, a, func(w io.Writer) {
 		next := "next " + a.why
 		switch {

@@ -80,9 +80,9 @@ func (c *Checker) Involved(ctx context.Context) map[string]bool {
 	return ids
 }
 
-// Check returns the findings for the selected jobs, ordered by the ID of the join. It checks only the
-// time windows of the jobs in downstream. It ignores jobs that it cannot read, because the result is
-// only a warning.
+// Check returns the findings for the selected jobs, ordered by the ID of the join. For the jobs in
+// downstream, it also checks the time windows, but not the links. It ignores jobs that it cannot read,
+// because the result is only a warning.
 func (c *Checker) Check(ctx context.Context, downstream ...string) Findings {
 	joins := slices.AppendSeq(slices.Clone(downstream), maps.Keys(c.joins))
 	slices.Sort(joins)
@@ -99,6 +99,26 @@ func (c *Checker) Check(ctx context.Context, downstream ...string) Findings {
 	return found
 }
 
+// CheckJob checks job if it is a join, the time windows of its downstream jobs, and the joins to which
+// it has lost a link since the definition old. old may be nil.
+func (c *Checker) CheckJob(ctx context.Context, old, job *core.Job) Findings {
+	c.Add(old, job)
+	c.Assume(job, "")
+	return c.Check(ctx, slices.Concat(job.OnSuccess, job.OnEnd)...)
+}
+
+// MissingDownstream returns the downstream jobs of job that do not exist. This is not an error,
+// because they may be added later.
+func (c *Checker) MissingDownstream(ctx context.Context, job *core.Job) []string {
+	ids := slices.Concat(job.OnSuccess, job.OnFailure, job.OnEnd)
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
+		c.load(ctx, id)
+		stored, known := c.jobs[id]
+		return !known || stored != nil
+	})
+}
+
 func (c *Checker) brokenLinks(ctx context.Context, join string) []Broken {
 	var broken []Broken
 	for _, id := range c.requiredBy(ctx, join) {
@@ -111,15 +131,16 @@ func (c *Checker) brokenLinks(ctx context.Context, join string) []Broken {
 }
 
 func (c *Checker) checkWindow(ctx context.Context, join string) *WideWindow {
+	ids := c.requiredBy(ctx, join)
+	if len(ids) == 0 || c.jobs[join].RequiresWithin == 0 {
+		return nil
+	}
 	var required []*core.Job
-	for _, id := range c.requiredBy(ctx, join) {
+	for _, id := range ids {
 		c.load(ctx, id)
 		if job := c.jobs[id]; job != nil && !job.Deleted {
 			required = append(required, &job.Job)
 		}
-	}
-	if len(required) == 0 {
-		return nil
 	}
 	return wideWindow(&c.jobs[join].Job, required, time.Now())
 }
