@@ -62,6 +62,9 @@ func (s *stuckHandlers) blockJob(spec *jobdef.Spec) bool {
 // blockGroup reports whether the job's group has to wait. One hung job must not stop its group, and
 // neither must one hung pod, so the other pod with the highest count is left out.
 func (s *stuckHandlers) blockGroup(spec *jobdef.Spec) bool {
+	if spec.Group == "" {
+		return false
+	}
 	counted := s.local.Groups.Of(spec.Group)
 	leftOut := 0
 	for _, other := range s.elsewhere {

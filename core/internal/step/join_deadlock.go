@@ -30,6 +30,9 @@ func (j Join) withoutBlockedRanges(spec *jobdef.Spec, pending supplies) supplies
 // Each would wait for the other, so the times between the two starts count as passed, except for
 // those that the waiting job has queued too.
 func (j Join) withoutMutualWaits(spec *jobdef.Spec, pending supplies) supplies {
+	if !j.fullFor(spec, spec.Requires, pending) {
+		return pending
+	}
 	return pending.withAdjustedBackfills(func(job string, backfill *pendingBackfill) {
 		if !j.fullFor(spec, []string{job}, pending) {
 			return

@@ -34,6 +34,9 @@ type pendingBackfill struct {
 	spec *jobdef.Spec // produces the fire times
 }
 
+// remaining returns the times that the backfill has not started yet.
+func (b *pendingBackfill) remaining() timeRange { return timeRange{b.Next, b.To - 1} }
+
 // A timeRange includes both of its ends. The JSON names are part of the stored format.
 type timeRange struct {
 	From    clock.Micros `json:"f"`
@@ -125,7 +128,7 @@ func (p *supply) after(entry clock.Micros) *supply {
 // pendingIn reports whether a success may still come for a time in the range.
 func (p *supply) pendingIn(times timeRange) bool {
 	return slices.ContainsFunc(p.runs, func(run pendingRun) bool { return times.contains(run.nominal) }) ||
-		slices.ContainsFunc(p.backfills, func(b pendingBackfill) bool { return times.overlaps(timeRange{b.Next, b.To - 1}) }) ||
+		slices.ContainsFunc(p.backfills, func(b pendingBackfill) bool { return times.overlaps(b.remaining()) }) ||
 		slices.ContainsFunc(p.later, times.overlaps)
 }
 
@@ -151,7 +154,7 @@ func (p *supply) mayBackfill(times timeRange, stored func(clock.Micros) bool) bo
 	}
 	running := func(run pendingRun) bool { return run.backfill && times.contains(run.nominal) && !stored(run.nominal) }
 	queued := func(b pendingBackfill) bool {
-		rest := timeRange{b.Next, b.To - 1}
+		rest := b.remaining()
 		return times.overlaps(rest) && p.firesIn(times.intersection(rest), stored)
 	}
 	return slices.ContainsFunc(p.runs, running) || slices.ContainsFunc(p.backfills, queued)

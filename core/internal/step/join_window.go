@@ -23,8 +23,8 @@ type UpstreamSuccess struct {
 	// Reserved is true while a backfilled success waits for the backfills of the other jobs.
 	Reserved bool `json:"r,omitempty"`
 
-	// Settled is true if the join no longer owes the success an outcome, because a skipped run was
-	// recorded or a later success of its job counts instead. A settled success can still pair.
+	// Settled is true if the success can be dropped without recording a skipped run, because one was
+	// already recorded or a later success of its job counts instead. A settled success can still pair.
 	Settled bool `json:"-"`
 }
 
