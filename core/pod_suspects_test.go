@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -70,6 +71,35 @@ func TestOnlyTheRunThatCrashesPodsIsLost(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestFailedAttemptKeepsSuspectsApart lets a broken pod fail both tasks between the crashes.
+func TestFailedAttemptKeepsSuspectsApart(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		retry := core.Retry{Max: 10, Delay: time.Minute}
+		healthy := c.enqueueCopies(1, core.Task{ID: "healthy", Retry: retry})[0]
+		poison := c.enqueueCopies(1, core.Task{ID: "poison", Retry: retry})[0]
+		for range 5 {
+			c.runUntilCrash(4*time.Second, time.Minute)
+
+			store := c.store.Connect()
+			c.startWith(store, core.Options{SessionTTL: 3 * time.Second}, func(context.Context, core.Run) error {
+				return errors.New("this pod is broken")
+			})
+			time.Sleep(15 * time.Second)
+			c.must(store.Close())
+			time.Sleep(time.Hour) // both retries become due
+		}
+
+		if n := c.job(healthy).Counts; n.Succeeded != 1 {
+			t.Errorf("the healthy task after %d attempts: %+v", len(c.ran(healthy)), n)
+		}
+		if n := c.job(poison).Counts; n.Lost != 1 {
+			t.Errorf("the culprit after %d attempts: %+v", len(c.ran(poison)), n)
+		}
+	})
 }
 
 func TestStreamOfCrashingTasksSparesAHealthyOne(t *testing.T) {

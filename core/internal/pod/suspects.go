@@ -101,7 +101,7 @@ func (pod *Pod) awaitsOtherIsolation(spec *jobdef.Spec, run *step.Run) bool {
 }
 
 func needsIsolation(spec *jobdef.Spec, run *step.Run) bool {
-	return run.Suspect() && run.LastChance() && spec.WaitsInLane()
+	return run.LastChance() && spec.WaitsInLane()
 }
 
 // hasTasksOnProbation reports whether a task other than suspectRuns.alone has started recently or is

@@ -14,11 +14,7 @@ import (
 const maxTakeovers = 3
 
 // Suspect reports whether the run has lost its pod more than once, so that it may be the cause (R49).
-// An attempt whose handler has returned clears the run until it loses another pod.
-func (r *Run) Suspect() bool {
-	n := len(r.PastAttempts)
-	return r.Takeovers > 1 && (n == 0 || r.PastAttempts[n-1].Kind == Lost)
-}
+func (r *Run) Suspect() bool { return r.Takeovers > 1 }
 
 // LastChance reports whether the run is lost if its pod dies again.
 func (r *Run) LastChance() bool { return r.Takeovers >= maxTakeovers }
