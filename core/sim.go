@@ -138,6 +138,14 @@ func SimCame(j Job, fire time.Time) time.Time {
 // function while pods are running.
 func SimLowCaps() (restore func()) { return rules.LowerLimits() }
 
+// SimSmallLanes shrinks the pages in which a pod reads waiting tasks, and its caches of those tasks.
+// Like [SimLowCaps], it affects the whole process.
+func SimSmallLanes() (restore func()) { return rules.ShrinkLanes() }
+
+// SimSmallHash reduces the hash by which the index stores groups to four values, so that groups
+// collide. Like [SimLowCaps], it affects the whole process.
+func SimSmallHash() (restore func()) { return rules.ShrinkHash() }
+
 // BreakRule makes the scheduler violate some of its correctness rules, so that tests can verify
 // that the simulation detects the violations. The names argument is a comma-separated list of the
 // rules to violate. If the list is empty, the scheduler obeys all rules again.

@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -50,6 +51,9 @@ func (id *ID) Line() Line {
 		first, end = FirstGroupLine, firstCommonLine
 	}
 	hash := keyspace.Mix(keyspace.Hash(id.Queue)) ^ keyspace.Hash(cmp.Or(id.Group, id.Handler))
+	if rules.SmallHash && id.Group != "" {
+		hash = keyspace.Mix(hash % 4)
+	}
 	// The priorities have adjacent lines, so that they cannot collide with each other.
 	middle := first + jobdef.MaxPriority + Line(hash>>1)%(end-first-2*jobdef.MaxPriority)
 	return middle - Line(id.Priority)

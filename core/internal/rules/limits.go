@@ -11,3 +11,11 @@ const (
 	// pod parks further jobs in a line, where they cost nothing until their turn comes (R28).
 	defaultHeldWaiters = 64
 )
+
+// These sizes bound a pod's reads and memory for lanes.
+const (
+	defaultLanePage  = 8       // smallest page that is read from one lane
+	defaultLanes     = 20_000  // lanes that a pod caches
+	defaultHeadTasks = 100_000 // cached tasks in all lanes together
+	defaultScanPage  = 500     // largest page of a scan
+)

@@ -43,3 +43,14 @@ const (
 	MaxReceipts    = storedReceipts
 	MaxHeldWaiters = defaultHeldWaiters
 )
+
+// The simulation can shrink these sizes. They are described in limits.go.
+const (
+	LanePage     = defaultLanePage
+	MaxLanes     = defaultLanes
+	MaxHeadTasks = defaultHeadTasks
+	ScanPage     = defaultScanPage
+)
+
+// SmallHash makes most groups share their line with other groups. Only the simulation sets it.
+const SmallHash = false

@@ -64,6 +64,37 @@ func LowerLimits() (restore func()) {
 	}
 }
 
+// These are the values that [ShrinkLanes] and [ShrinkHash] change. See rules.go.
+//
+//nolint:gochecknoglobals // variable only in simulation builds
+var (
+	LanePage     = defaultLanePage
+	MaxLanes     = defaultLanes
+	MaxHeadTasks = defaultHeadTasks
+	ScanPage     = defaultScanPage
+	SmallHash    bool
+)
+
+// ShrinkLanes shrinks the pages and caches of lanes so that a small simulation exceeds them.
+func ShrinkLanes() (restore func()) {
+	LanePage = 2
+	MaxLanes = 16
+	MaxHeadTasks = 48
+	ScanPage = 16
+	return func() {
+		LanePage = defaultLanePage
+		MaxLanes = defaultLanes
+		MaxHeadTasks = defaultHeadTasks
+		ScanPage = defaultScanPage
+	}
+}
+
+// ShrinkHash makes the hashes of groups collide.
+func ShrinkHash() (restore func()) {
+	SmallHash = true
+	return func() { SmallHash = false }
+}
+
 // Break turns on the switches in the comma-separated list names, and turns off all others. Do not
 // call it while pods are running.
 func Break(names string) error {
