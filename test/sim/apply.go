@@ -81,7 +81,9 @@ func (c *conn) firstSent(ops []core.Op) []time.Time {
 		if old := c.first[key]; old.version == s.version && old.state == s.state {
 			s.at = old.at
 		}
-		c.first[key] = s
+		if !deletesNothing(&ops[i]) {
+			c.first[key] = s
+		}
 		out[i] = s.at
 	}
 	return out

@@ -27,6 +27,9 @@ type conn struct {
 	once   sync.Once
 	gate   func() // blocks while the client is frozen
 
+	// If readTime is set, it alone selects the time of the snapshot that a read sees.
+	readTime func() time.Time
+
 	mu    sync.Mutex
 	rand  *rand.Rand
 	cut   bool              // the network between the client and the server is down
@@ -198,7 +201,9 @@ func read[T any](ctx context.Context, c *conn, act string, cost float64, ask fun
 		return zero, fmt.Errorf("%s: %w", act, errReset)
 	}
 	at := time.Now()
-	if c.roll(c.w.faults.Stale) {
+	if c.readTime != nil {
+		at = c.readTime()
+	} else if c.roll(c.w.faults.Stale) {
 		at = at.Add(-c.within(staleness - 50*time.Millisecond))
 	}
 	s := c.w.server
@@ -274,7 +279,7 @@ func (c *conn) Log(ctx context.Context, _ core.LogQuery) ([]core.Entry, error) {
 
 // knownAt is like known for a read of the data at the given time. A current read needs no copy.
 func (c *conn) knownAt(at time.Time) map[string]uint64 {
-	if !at.Before(time.Now()) {
+	if c.readTime != nil || !at.Before(time.Now()) {
 		return nil
 	}
 	return c.known()
@@ -291,16 +296,8 @@ func (c *conn) known() map[string]uint64 {
 
 // Watch implements [core.Store].
 func (c *conn) Watch(ctx context.Context, fn func(core.Change)) error {
-	ch := make(chan core.Change, 256)
-	s := c.w.server
-	s.mu.Lock()
-	s.watch[ch] = struct{}{}
-	s.mu.Unlock()
-	defer func() {
-		s.mu.Lock()
-		delete(s.watch, ch)
-		s.mu.Unlock()
-	}()
+	ch, unsubscribe := c.w.server.subscribe(256)
+	defer unsubscribe()
 	for {
 		select {
 		case <-ctx.Done():

@@ -5,7 +5,6 @@ package sim
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -122,6 +121,11 @@ func (s *server) apply(c *conn, op *core.Op, sent time.Time) core.Result {
 			cur.Spec = nil
 		}
 		return core.Result{Err: fmt.Errorf("apply %s: %w", key, core.ErrConflict), Current: cur}
+	case deletesNothing(op):
+		if op.Announce {
+			s.notifyWatchers(core.ChangeOf(core.Record{Key: key}), key)
+		}
+		return core.Result{}
 	}
 	s.seq++
 	now := s.clock()
@@ -152,6 +156,10 @@ func (s *server) apply(c *conn, op *core.Op, sent time.Time) core.Result {
 	return core.Result{Version: next.Version}
 }
 
+// deletesNothing reports whether op deletes a record that does not exist. Such an operation can be
+// announced, but leaves no state behind.
+func deletesNothing(op *core.Op) bool { return op.Delete && op.Old.Version == 0 }
+
 // version returns the next version number of a record. It never reuses a number, unless rule R2 is
 // disabled.
 func (s *server) version(old uint64, now time.Time) uint64 {
@@ -168,6 +176,19 @@ func (s *server) trim(p *past) {
 	}
 	if old > 0 {
 		*p = slices.Clone((*p)[old:])
+	}
+}
+
+// subscribe returns a channel of the announced changes. A change is dropped if the buffer is full.
+func (s *server) subscribe(buffer int) (changes <-chan core.Change, unsubscribe func()) {
+	ch := make(chan core.Change, buffer)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.watch[ch] = struct{}{}
+	return ch, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.watch, ch)
 	}
 }
 
@@ -223,7 +244,7 @@ func (s *server) view(key string, t time.Time, seen map[string]uint64) core.Reco
 // scan returns the client's view of the records with the given prefix, sorted by key.
 func (s *server) scan(prefix, after string, t time.Time, seen map[string]uint64) []core.Record {
 	var out []core.Record
-	for _, key := range slices.Sorted(maps.Keys(s.keys)) {
+	for key := range s.keys {
 		if key <= after || !strings.HasPrefix(key, prefix) {
 			continue
 		}
@@ -231,6 +252,7 @@ func (s *server) scan(prefix, after string, t time.Time, seen map[string]uint64)
 			out = append(out, r)
 		}
 	}
+	slices.SortFunc(out, func(a, b core.Record) int { return cmp.Compare(a.Key, b.Key) })
 	return out
 }
 
