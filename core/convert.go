@@ -156,12 +156,12 @@ func publicEvent(e *pod.Event) Event {
 
 func (p Progress) internal() *step.Progress {
 	skips := convertAll(p.Skips, func(s Skip) step.Skip { return step.Skip(s) })
-	return &step.Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips, IntervalStart: p.IntervalStart}
+	return &step.Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips, IntervalStart: p.IntervalStart, Ticket: p.Ticket, Timed: p.Timed}
 }
 
 func publicProgress(p step.Progress) Progress {
 	skips := convertAll(p.Skips, func(s step.Skip) Skip { return Skip(s) })
-	return Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips, IntervalStart: p.IntervalStart}
+	return Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips, IntervalStart: p.IntervalStart, Ticket: p.Ticket, Timed: p.Timed}
 }
 
 func publicMaintenance(m records.Maintenance) Maintenance {

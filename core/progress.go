@@ -24,6 +24,11 @@ type Progress struct {
 	// IntervalStart is the time from which a job with an [AfterCompletion] schedule counts its
 	// interval. It is zero if the job has not run yet, and the current time during a run.
 	IntervalStart time.Time `json:"interval_start,omitzero"`
+
+	// Ticket is the place of an unfinished [Task.Ordered] task in its group. Timed is true if the task
+	// was given a future start time, in which case its place is the later of the two times.
+	Ticket time.Time `json:"ticket,omitzero"`
+	Timed  bool      `json:"timed,omitempty"`
 }
 
 // A Skip is a request to skip the fire times in a range. Both ends are inclusive.
@@ -35,7 +40,7 @@ type Skip struct {
 
 // IsZero reports whether p is empty, in which case an export omits it.
 func (p Progress) IsZero() bool {
-	return p.Runs == 0 && p.Fired.IsZero() && p.Due.IsZero() && p.IntervalStart.IsZero() && len(p.Skips) == 0
+	return p.Runs == 0 && p.Fired.IsZero() && p.Due.IsZero() && p.IntervalStart.IsZero() && p.Ticket.IsZero() && len(p.Skips) == 0
 }
 
 // Validate checks p. It returns one [*FieldError] for each problem, combined with [errors.Join].
@@ -44,6 +49,9 @@ func (p Progress) Validate() error {
 	c.Within("progress.runs", p.Runs, 0, 1<<40)
 	if !p.IntervalStart.IsZero() {
 		c.Add(validate.StorableTime("progress.interval_start", p.IntervalStart))
+	}
+	if !p.Ticket.IsZero() {
+		c.Add(validate.StorableTime("progress.ticket", p.Ticket))
 	}
 	if len(p.Skips) > step.MaxSkips {
 		c.Field("progress.skips", fmt.Sprintf("the list has %d entries", len(p.Skips)), fmt.Sprintf("use at most %d", step.MaxSkips))

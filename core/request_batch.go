@@ -21,6 +21,9 @@ func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry boo
 		if err != nil || dry {
 			return err
 		}
+		if err := s.addTickets(ctx, sent, ops); err != nil {
+			return err
+		}
 		if err := s.writeAll(ctx, sent, ops); err != nil {
 			return err
 		}

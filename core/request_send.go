@@ -93,6 +93,9 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 		req.done = req.err == nil
 		return nil
 	}
+	if err := s.addTicket(ctx, req, &op); err != nil {
+		return err
+	}
 	op.Server = server
 	return s.write(ctx, req, &op)
 }
@@ -163,6 +166,12 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 	if !ok {
 		req.err = nil // the result may be different for an existing job
 		return nil
+	}
+	switch err := s.addTicket(ctx, req, &op); {
+	case errors.Is(err, ErrFull):
+		return nil // a duplicate needs no ticket
+	case err != nil:
+		return err
 	}
 	op.Server = stamp.Server
 	return s.write(ctx, req, &op)

@@ -55,6 +55,9 @@ type Task struct {
 
 	// Ordered makes the later tasks with the same Group, Queue and Priority wait until this task has
 	// an outcome, even while it waits for a retry. It needs a Group, whose limit is then 1.
+	//
+	// If one Enqueue returns before another begins, and neither sets a future At, their tasks run in
+	// that order, even if the clients' clocks differ. This costs one or two more round trips.
 	Ordered bool `json:"ordered,omitempty"`
 
 	// Discard removes the payload and the outcome as soon as the task has succeeded. Only a small

@@ -110,10 +110,11 @@ func (b *taskBatch) store(ctx context.Context) {
 		_, _ = b.scheduler.client.StripeCount(ctx)
 	}
 	for _, round := range b.rounds {
+		var ticket sharedTicket
 		var taken atomic.Int64
 		work := func() {
 			for n := int(taken.Add(1)); n <= len(round); n = int(taken.Add(1)) {
-				b.storeTask(ctx, round[n-1])
+				b.storeTask(ctx, round[n-1], &ticket)
 			}
 		}
 		var workers sync.WaitGroup
@@ -127,14 +128,14 @@ func (b *taskBatch) store(ctx context.Context) {
 
 var errEarlierTask = errors.New("enqueue task: the task was not sent, because an earlier task of its group has an error; enqueue both again")
 
-func (b *taskBatch) storeTask(ctx context.Context, i int) {
+func (b *taskBatch) storeTask(ctx context.Context, i int, ticket *sharedTicket) {
 	result := &b.results[i]
 	before, follows := b.previous[i]
 	afterError := follows && b.blocked[before]
 	if afterError && b.tasks[i].Ordered {
 		result.Err = errEarlierTask
 	} else {
-		result.Enqueued, result.Err = b.scheduler.enqueue(ctx, &b.tasks[i])
+		result.Enqueued, result.Err = b.scheduler.enqueue(ctx, &b.tasks[i], ticket)
 	}
 	b.blocked[i] = afterError || result.Err != nil
 }

@@ -32,13 +32,14 @@ type Enqueued struct {
 // stored. You can safely repeat the call if the task has an ID.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if s.opts.OnEnqueue == nil {
-		return s.enqueue(ctx, &task)
+		return s.enqueue(ctx, &task, nil)
 	}
 	result := s.enqueueWithHook(ctx, []Task{task})[0]
 	return result.Enqueued, result.Err
 }
 
-func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
+// enqueue stores one task. ticket is nil unless the task shares a ticket with others.
+func (s *Scheduler) enqueue(ctx context.Context, task *Task, ticket *sharedTicket) (Enqueued, error) {
 	job, err := task.validDefinition(&s.taskIDs, s.clock.StoreTime())
 	access := accessOf(ctx)
 	allowed := err == nil && access.allowsJob(RoleEditor, job) && access.allowsStoringID(job.ID)
@@ -49,14 +50,14 @@ func (s *Scheduler) enqueue(ctx context.Context, task *Task) (Enqueued, error) {
 		return Enqueued{}, fmt.Errorf("enqueue task: %w", err)
 	}
 	if task.Debounce == 0 || !allowed {
-		return s.putTask(ctx, task, job)
+		return s.putTask(ctx, task, job, ticket)
 	}
 	key := debounceKey{job: job.ID, queue: job.QueueName()}
-	return s.debounced.do(ctx, key, func() (Enqueued, error) { return s.putTask(ctx, task, job) })
+	return s.debounced.do(ctx, key, func() (Enqueued, error) { return s.putTask(ctx, task, job, ticket) })
 }
 
 // putTask stores the job that stands for a task.
-func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job) (Enqueued, error) {
+func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ticket *sharedTicket) (Enqueued, error) {
 	req := newRequest("enqueue", job.ID, step.Event{
 		Type:     step.EventPut,
 		Job:      job,
@@ -65,6 +66,7 @@ func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job) (E
 		UniqueID: task.ID == "",
 		Debounce: task.debounce(),
 	})
+	req.ticket = ticket
 	err := s.request(ctx, req)
 	switch {
 	case errors.Is(err, ErrExists):

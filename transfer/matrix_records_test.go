@@ -35,6 +35,7 @@ func recordFixtures() map[string]recordFixture {
 		"`Sync` declarations":                                 {keys: []string{"sync/"}, create: createDeclaration},
 		"A group's rate-limit window":                         {keys: []string{"group/"}, create: createRateWindow},
 		"A lock's fencing token":                              {keys: []string{"lock/"}, create: createLock},
+		"The order of ordered tasks":                          {keys: []string{"ticket"}, fields: []string{"Place"}, create: createOrderedTask},
 		"The names of task queues":                            {keys: []string{"queue/"}, create: createQueue},
 		"The notification state":                              {keys: []string{"notify"}, create: opaque("notify", "notify/chunk/1")},
 		"The location of the archive":                         {keys: []string{"archive/"}, create: opaque("archive/1")},
@@ -77,6 +78,15 @@ func createFailedJob(origin *site) func(*site) bool {
 		kept := j.Counts.Failed == 1 && len(j.Recent) == 1 && strings.HasPrefix(j.Recent[0].Error, "failure of failed@")
 		kept = kept && j.FailureStreak != nil && j.FailureStreak.Since.Equal(first.Fire)
 		return kept && s.runOnce("failed").Token > first.Token
+	}
+}
+
+func createOrderedTask(origin *site) func(*site) bool {
+	task, err := origin.Enqueue(origin.t.Context(), core.Task{Handler: "unserved", Group: "ordered", Ordered: true, At: time.Now().AddDate(1, 0, 0)})
+	must(origin.t, err)
+	ticket, clock := origin.job(task.Job).Progress.Ticket, origin.record("ticket").State
+	return func(s *site) bool {
+		return !ticket.IsZero() && s.job(task.Job).Progress.Ticket.Equal(ticket) && bytes.Equal(s.record("ticket").State, clock)
 	}
 }
 

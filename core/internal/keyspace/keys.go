@@ -5,6 +5,7 @@ const (
 	MetaKey        = "belfry"      // the settings that all pods agree on, and the latest move
 	MaintenanceKey = "maintenance" // the holds and cordons (R36)
 	CensusKey      = "census"      // a summary; exists only above core.MaxSurvey jobs (R32)
+	TicketKey      = "ticket"      // the clock that orders the ordered tasks (R50)
 	JobPrefix      = "job/"        // a job or a task, by job ID
 	OutputPrefix   = "output/"     // the live output of a run, by job ID and fencing token
 	QueuePrefix    = "queue/"      // a task queue other than the default one, by name

@@ -84,6 +84,8 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 // meet handles a parcel whose key the target uses independently, for the record here.
 func (r *receiver) meet(p, here *parcel) (*storetype.Op, error) {
 	switch {
+	case p.rec.Key == keyspace.TicketKey && storeio.LastTicket(&p.rec, r.now()) > storeio.LastTicket(&here.rec, r.now()):
+		return storeio.Rewrite(&here.rec, p.rec.State), nil // new tasks must follow those that arrive (R50)
 	case !p.isJob() || p.deleted():
 		return storeio.NoWrite()
 	case here.readable && p.state.Transit.Waits():
@@ -226,7 +228,7 @@ func (r *receiver) arrive(p *parcel, current *storetype.Record) (*storetype.Op, 
 		}
 	}
 
-	if now := r.now(); a.state.HasOutbox() {
+	if now := r.now(); a.state.HasOutbox() && !step.InLane(&a.Record) {
 		chain := *a.state.Chain
 		chain.RedeliverAt = now
 		a.state.Chain = &chain

@@ -61,6 +61,9 @@ func (e *endpoint) release(ctx context.Context, keys []string, move *meta.Move) 
 func (r *receiver) stopWaiting(a *arrival, decided clock.Micros) {
 	a.state.Transit = &step.Transit{Arrived: r.move.ID}
 	a.Queue, a.Due = releasedPosition(&a.Record, &a.state, r.now())
+	if jobdef.DecodeOrdered(a.Spec) != nil { // it blocks later tasks only from within its lane
+		_ = r.advance(a, step.Alive) // after an error, a pod moves the task
+	}
 
 	now := r.now()
 	until := max(decided, r.move.ID, r.move.Abandoned)

@@ -20,6 +20,7 @@ func (randomState) Generate(r *rand.Rand, size int) reflect.Value {
 		Until: g.instant(), RemoveAt: g.instant(), Cursor: g.instant(), Last: g.instant(), Manual: g.instant(),
 		BusySince: g.instant(), OverlapUntil: g.instant(), Token: r.Uint64(), Claimed: uint64(r.Intn(3)), Seq: r.Uint64() >> r.Intn(64), Holder: g.text(), //nolint:gosec // the value is positive
 	}
+	st.Place = Place{g.instant(), g.instant(), placeKind(r.Intn(3))}
 	for range r.Intn(min(size, rules.MaxLiveRuns) + 1) {
 		st.Runs = append(st.Runs, Run{
 			Fire: g.instant(), Nominal: g.instant(), Attempt: r.Intn(4), Takeovers: r.Intn(3), Cause: Cause(r.Intn(4)), //nolint:gosec // the value is small

@@ -54,6 +54,7 @@ func AppendState(b []byte, state *State) []byte {
 	b = fastjson.AppendInt(b, `,"iv":`, int64(state.IntervalStart))
 	b = fastjson.AppendText(b, `,"h":`, state.Holder)
 	b = fastjson.AppendText(b, `,"w":`, state.Lane)
+	b = appendPlace(b, `,"pl":`, state.Place)
 	b = fastjson.AppendList(b, `,"runs":`, state.Runs, appendRun)
 	b = appendPastAttempts(b, `,"tr":`, state.Runs)
 	b = appendOrigins(b, `,"af":`, state.Runs)
@@ -85,6 +86,17 @@ func AppendState(b []byte, state *State) []byte {
 		b = append(b, state.extra[i].value...)
 	}
 	return append(b, '}')
+}
+
+// appendPlace appends a place as [fire, rank, kind].
+func appendPlace(b []byte, key string, place Place) []byte {
+	if place == (Place{}) {
+		return b
+	}
+	b = strconv.AppendInt(append(append(b, key...), '['), int64(place.Fire), 10)
+	b = strconv.AppendInt(append(b, ','), int64(place.Rank), 10)
+	b = strconv.AppendInt(append(b, ','), int64(place.Kind), 10)
+	return append(b, ']')
 }
 
 func appendRun(b []byte, run *Run) []byte {

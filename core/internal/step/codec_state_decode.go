@@ -131,6 +131,8 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Holder = d.session()
 	case "w":
 		state.Lane = d.Text()
+	case "pl":
+		state.Place = d.place()
 	case "runs":
 		state.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
 	case "tr":
@@ -442,4 +444,10 @@ func (o *runOrigin) attach(runs []Run) {
 			runs[i].Origin = &o.origin
 		}
 	}
+}
+
+func (d *decoder) place() Place {
+	var fields [3]clock.Micros
+	copy(fields[:], decodeList(d, len(fields), len(fields), (*decoder).instant))
+	return Place{Fire: fields[0], Rank: fields[1], Kind: placeKind(fields[2])}
 }

@@ -146,6 +146,7 @@ type Effects struct {
 	Fire          clock.Micros // fire time of the manual trigger that the step created
 	Err           error        // why a request was rejected; if set, nothing may be written
 	NeedsSessions bool         // nothing was decided; the caller must read the sessions and step again
+	NeedsTicket   bool         // the task has a new place; the caller must call SetTicket before it writes
 	Remaining     []Event      // events that exceeded the step's budget; the caller must step again
 	Remove        bool         // the record can be deleted from the store
 	Discarded     bool         // the record has become a marker, which has no history

@@ -17,19 +17,22 @@ func (s *stepper) placeTask() {
 		s.effects.Due = s.expiryLine().ExpiryPosition(s.effects.Due)
 		return
 	}
-	leavesWhileRunning := s.claimedRuns() > 0 && !s.spec.Ordered
-	leavesWhilePaused := s.state.pausedBeforeItsRun() && !s.spec.Ordered
-	if s.state.ReadyAt() == 0 || leavesWhileRunning || leavesWhilePaused || s.hasOtherWork() {
+	onlyWaits := s.claimedRuns() == 0 && !s.state.pausedBeforeItsRun() && !s.hasOtherWork()
+	if s.state.ReadyAt() == 0 || !onlyWaits && !s.spec.Ordered {
 		return
 	}
 
 	due := s.state.TaskDue(s.spec)
-	if due <= s.env.Now+lane.Horizon {
+	start := due
+	if s.spec.Ordered && s.state.Place.Fire != 0 {
+		start = s.state.Place.Fire // the ticket can be far ahead of it
+	}
+	if start <= s.env.Now+lane.Horizon || s.spec.Ordered && s.state.Place.Kind == placeImmediate {
 		s.enterLane(due)
 		return
 	}
 	spread := clock.Micros(keyspace.Hash(s.spec.ID) % uint64(lane.Horizon-clock.Minute))
-	s.effects.Due = min(cmp.Or(s.effects.Due, due), due-lane.Horizon+spread)
+	s.effects.Due = min(cmp.Or(s.effects.Due, start), start-lane.Horizon+spread)
 }
 
 // expiryLine returns the line of a finished task. Pods of version 0.3.0 read only the head of a
@@ -53,6 +56,9 @@ func (s *stepper) enterLane(due clock.Micros) {
 // TaskDue returns the time that orders an unfinished task among the others. A retry goes behind the
 // tasks that are due before it, but a task keeps its place if its pod has failed or if it is ordered.
 func (state *State) TaskDue(spec *jobdef.Spec) clock.Micros {
+	if spec.Ordered && state.hasPlace(spec.OneOff()) {
+		return state.Place.at()
+	}
 	if len(state.Runs) == 0 {
 		return spec.OneOff()
 	}
@@ -105,9 +111,9 @@ type LaneEntry struct {
 	Key      string
 	Stripe   int
 	Position clock.Micros
-	At       clock.Micros // the time for which the position stands
+	At       clock.Micros // the time for which the position stands; a ticket can put it after Ready
 	Ready    clock.Micros // see State.ReadyAt
-	Rev      uint64       // orders the tasks that were enqueued in one millisecond
+	Rev      uint64       // see State.Rank
 	FailedOn []string     // see Run.FailedOn
 	Retry    bool         // the record waits for an attempt other than the first
 	Running  bool
@@ -137,7 +143,7 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 		Position: position,
 		At:       lane.TimeAt(position, now),
 		Ready:    state.ReadyAt(),
-		Rev:      state.SpecRev,
+		Rev:      state.Rank(),
 		FailedOn: run.FailedOn(),
 		Retry:    run.Attempt > 1 && !running,
 		Running:  running,

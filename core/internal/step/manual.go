@@ -32,6 +32,9 @@ func (s *stepper) runNow() {
 	s.state.Join = s.state.Join.backfilled()
 	s.effects.Fire = f
 	s.effects.Changed = true
+	if s.spec.Ordered {
+		s.useTicket(f, placeImmediate)
+	}
 }
 
 func (s *stepper) backfill(from, to clock.Micros) {

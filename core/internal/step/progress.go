@@ -18,6 +18,18 @@ type Progress struct {
 	Skips []Skip
 
 	IntervalStart time.Time
+
+	Ticket time.Time
+	Timed  bool
+}
+
+// place returns the place of an imported ordered task.
+func (p *Progress) place(fire clock.Micros) Place {
+	place := Place{Fire: fire, Rank: clock.FromTime(p.Ticket), Kind: placeImmediate}
+	if p.Timed {
+		place.Kind = placeTimed
+	}
+	return place
 }
 
 // A Skip is a request to skip the fire times in a range.
@@ -53,6 +65,9 @@ func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 	at := spec.OneOff()
 	if at == 0 || len(p.Skips) > 0 {
 		return p
+	}
+	if spec.Ordered && !state.Idle() && state.hasPlace(at) && state.Place.Kind != placeEdited {
+		p.Ticket, p.Timed = state.Place.Rank.Time(), state.Place.Kind == placeTimed
 	}
 	overdue := state.Cursor == at && at <= now
 	passed := state.Mode == ModeEnabled && state.Cursor == 0 && at <= now

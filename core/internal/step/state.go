@@ -47,6 +47,7 @@ type State struct {
 	IntervalStart clock.Micros `json:"iv,omitempty"` // when the current interval of an "after completion" schedule began
 	Holder        string       `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
 	Lane          string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane; the queue of a failed task
+	Place         Place        `json:"pl,omitzero"`  // set for an ordered task, and for an edited task of a group
 
 	Runs       []Run           `json:"runs,omitempty"` // live runs, at most rules.MaxLiveRuns
 	Backfills  []BackfillRange `json:"bf,omitempty"`   // backfills in progress, at most maxBackfills

@@ -68,6 +68,7 @@ func Apply(spec *jobdef.Spec, state State, events []Event, env Env) (State, Effe
 	s.sendOutbox()
 	s.endTransit()
 	s.discardSucceeded()
+	s.dropUnusedPlace()
 	s.omitDetails()
 	s.state.Join = s.state.Join.abridged()
 	s.state.fit()
@@ -223,7 +224,7 @@ func (s *stepper) applyAndAudit(event *Event) bool {
 func (s *stepper) applyRequest(event *Event) bool {
 	switch event.Type {
 	case EventPut:
-		return s.put(event)
+		return s.putAndPlace(event)
 	case EventPause:
 		return s.pause(event)
 	case EventResume:

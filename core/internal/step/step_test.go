@@ -63,6 +63,7 @@ type script struct {
 	tokens   map[uint64]int // maps fencing tokens to the small numbers that scripts use
 	byToken  map[string]Run // runs as they were claimed, by script token number
 	requests int
+	ticket   clock.Micros // for the current command
 	out      strings.Builder
 }
 
@@ -82,6 +83,7 @@ func (sc *script) forget() {
 func (sc *script) run(td *datadriven.TestData) error {
 	a := args{td: td}
 	sc.now = a.instant("at", sc.now)
+	sc.ticket = a.instant("ticket", sc.now)
 	if err := sc.command(td.Cmd, &a); err != nil {
 		return err
 	}
@@ -123,6 +125,9 @@ func (sc *script) command(cmd string, a *args) error {
 		return nil
 	case "counts":
 		sc.counts()
+		return nil
+	case "rank":
+		fmt.Fprintln(&sc.out, clockText(clock.Micros(sc.st.Rank()))) //nolint:gosec // a time
 		return nil
 	case "work":
 		return sc.work(a)
@@ -183,6 +188,11 @@ func (sc *script) step(events []Event, e Env, show bool) error {
 	}
 	if err := sc.watch.commit(&next, &ef); err != nil {
 		return err
+	}
+	if ef.NeedsTicket {
+		rec := storetype.Record{Queue: ef.Queue, Due: ef.Due.Time()}
+		SetTicket(&rec, &next, sc.ticket)
+		ef.Due = clock.FromTime(rec.Due)
 	}
 	before := sc.st
 	sc.st = next

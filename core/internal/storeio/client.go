@@ -21,6 +21,8 @@ type Client struct {
 	pings   combiner[struct{}, *Stamp]
 	reads   combiner[string, storetype.Record]
 	writes  combiner[*storetype.Op, storetype.Result]
+	tickets combiner[clock.Micros, clock.Micros]
+	ticket  atomic.Pointer[knownTicket]
 	latest  atomic.Pointer[Stamp] // from the latest response; nil after an error
 	epoch   atomic.Pointer[knownEpoch]
 	stripes atomic.Int64 // 0 until the metadata record has been read
@@ -45,6 +47,7 @@ func NewClient(store Store, clock *clock.Clock, standby bool) *Client {
 	c.pings.send = c.sendPings
 	c.reads.send = c.sendReads
 	c.writes.send = c.sendWrites
+	c.tickets.send = c.sendTickets
 	return c
 }
 

@@ -51,7 +51,7 @@ func Describe(rec *storetype.Record, now clock.Micros) Task {
 		return Task{Key: rec.Key}
 	}
 
-	task := Task{Key: rec.Key, ReadyAt: state.ReadyAt(), Rev: state.SpecRev}
+	task := Task{Key: rec.Key, ReadyAt: state.ReadyAt(), Rev: state.Rank()}
 	switch {
 	case step.InLane(rec), rec.Queue == keyspace.FailedQueue && state.Lane != "":
 		task.Label = lane.DecodeLabel(rec.Key, state.Lane)

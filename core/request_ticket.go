@@ -1,0 +1,74 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// A sharedTicket is the ticket of the requests of one call that need no order among themselves (R50).
+// The first request that needs the ticket takes it.
+type sharedTicket struct {
+	once  sync.Once
+	taken chan struct{} // closed when value and err are set
+	value clock.Micros
+	err   error
+}
+
+func (t *sharedTicket) get(take func() (clock.Micros, error)) (clock.Micros, error) {
+	first := false
+	t.once.Do(func() { first, t.taken = true, make(chan struct{}) })
+	if first { // outside Do, because waiting for a mutex would stop simulated time
+		t.value, t.err = take()
+		close(t.taken)
+	}
+	<-t.taken
+	return t.value, t.err
+}
+
+// addTicket gives the operation of a request a ticket, if its state transition needs one.
+// A request that is rejected or changes nothing therefore takes no ticket.
+func (s *Scheduler) addTicket(ctx context.Context, req *request, op *Op) error {
+	if !req.effects.NeedsTicket {
+		return nil
+	}
+	if req.ticket == nil {
+		req.ticket = &sharedTicket{}
+	}
+	ticket, err := req.ticket.get(func() (clock.Micros, error) { return s.client.Ticket(ctx, req.next.Place.Rank) })
+	if err != nil {
+		return req.wrap(fmt.Errorf("cannot reserve a place in the group's order: %w", err))
+	}
+	step.SetTicket(&op.New, &req.next, ticket)
+	return nil
+}
+
+// addTickets calls addTicket for a batch. The tasks of each group get increasing tickets, in the
+// order in which they were enqueued, and different groups share those tickets.
+func (s *Scheduler) addTickets(ctx context.Context, requests []*request, ops []Op) error {
+	var positions []int
+	for i, req := range requests {
+		if req.effects.NeedsTicket {
+			positions = append(positions, i)
+		}
+	}
+	slices.SortStableFunc(positions, func(a, b int) int { return cmp.Compare(requests[a].state.Rank(), requests[b].state.Rank()) })
+
+	tickets := make([]sharedTicket, len(positions))
+	used := map[string]int{}
+	for _, i := range positions {
+		req := requests[i]
+		group := req.effects.SpecOr(req.spec).Group
+		req.ticket = &tickets[used[group]]
+		used[group]++
+		if err := s.addTicket(ctx, req, &ops[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
