@@ -17,7 +17,7 @@ func (k Kind[P]) TaskID(id string) string { return TaskID(string(k), id) }
 
 // RescheduleTask changes the start time of a waiting task. The id argument is the task's job ID. A
 // zero or past time means now. If the task was waiting for a retry, it starts again with its first
-// attempt.
+// attempt. To start that retry now without losing the task's place, use [Scheduler.RetryTask].
 //
 // RescheduleTask returns [ErrNotFound] if the task does not exist or has finished. It returns
 // [ErrInvalid] if the task is running, or would not start before its deadline.
@@ -64,16 +64,16 @@ func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
 // RetryTask runs a failed task again, with a new trigger and all of its retries. The id argument is
 // the task's job ID.
 //
+// If the task waits for a retry or is snoozed, RetryTask instead makes its next attempt due now. The
+// task keeps its trigger, its count of attempts and, with [Task.Ordered], its place in its group.
+//
 // RetryTask returns [ErrNotFound] if the task does not exist. It returns [ErrInvalid] if the task
-// has not failed, so a repeated call cannot run the task twice.
+// is in any other state or its attempt is already due, so
+// a repeated call cannot run the task twice.
 func (s *Scheduler) RetryTask(ctx context.Context, id string) (Trigger, error) {
 	req := newTaskRequest("retry", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
 		if !state.EndedInFailure() {
-			return step.Event{}, &FieldError{
-				Field:   "id",
-				Problem: "the task has not failed, or is already being retried",
-				Remedy:  "check the task's status",
-			}
+			return step.Event{Type: step.EventRetryNow}, nil
 		}
 		return step.Event{Type: step.EventRunNow}, nil
 	})

@@ -245,3 +245,35 @@ func TestEditedTasksKeepTheirPlaces(t *testing.T) {
 		})
 	}
 }
+
+func TestRetryTaskStartsAWaitingAttemptNow(t *testing.T) {
+	t.Parallel()
+	for _, result := range []error{errors.New("failed"), core.Snooze(time.Hour)} {
+		for ordered, want := range map[bool][2]string{true: {"c", "ccba"}, false: {"cba", "cbac"}} {
+			handler := func(_ context.Context, run core.Run) error {
+				if run.Job == "work~c" && run.Attempt == 1 {
+					return result
+				}
+				return nil
+			}
+			withPods(t, 2, handler, func(t *testing.T, c *cluster) {
+				client := c.client()
+				for _, id := range "cba" {
+					c.enqueueFrom(client, core.Task{Handler: "work", ID: string(id), Group: "g", Ordered: ordered, Retry: core.Retry{Delay: time.Hour}})
+				}
+				c.expectLetters(want[0])
+				asked := time.Now()
+				trigger, err := client.RetryTask(t.Context(), "work~c")
+				c.must(err)
+				if _, err := client.RetryTask(t.Context(), "work~c"); !errors.Is(err, core.ErrInvalid) {
+					t.Errorf("the repeated call returned %v", err)
+				}
+				c.expectLetters(want[1])
+				runs := c.ran("work~c")
+				if last := runs[len(runs)-1]; last.Attempt != 2 || !trigger.Fire.Equal(runs[0].Fire) || last.at.Sub(asked) > time.Second {
+					t.Errorf("attempt %d of %v started after %v", last.Attempt, trigger, last.at.Sub(asked))
+				}
+			})
+		}
+	}
+}

@@ -80,7 +80,7 @@ func routeTable() []route {
 		{method: get, path: "/failed-tasks", operation: operation.ReadTasks, handle: (*request).failedTasks, out: taskList{}, query: page, summary: "List failed tasks with their errors, starting with the task that expires first"},
 		{method: patch, path: pathTask, operation: operation.ControlTask, handle: (*request).rescheduleTask, in: rescheduleBody{}, out: rescheduleResponse{}, summary: "Change the start time of a waiting task"},
 		{method: del, path: pathTask, operation: operation.ControlTask, handle: (*request).cancelTask, summary: "Cancel and delete an unfinished task"},
-		{method: post, path: pathTask + "/retry", operation: operation.ControlTask, handle: (*request).retryTask, out: runResponse{}, summary: "Run a failed task again"},
+		{method: post, path: pathTask + "/retry", operation: operation.ControlTask, handle: (*request).retryTask, out: runResponse{}, summary: "Run a failed task again, or start a waiting retry now"},
 		{method: get, path: "/pods", operation: operation.ReadCluster, cacheable: true, quick: true, handle: (*request).pods, out: podList{}, summary: "List pods, with the number of pods for each handler and queue"},
 		{method: get, path: "/groups", operation: operation.ReadCluster, cacheable: true, handle: (*request).groups, out: groupList{}, summary: "List concurrency groups and their limits"},
 		{method: get, path: "/groups/{name}", operation: operation.ReadCluster, handle: (*request).group, out: core.GroupStatus{}, summary: "Get a group's occupied slots, waiting runs and starts in the current rate limit window"},

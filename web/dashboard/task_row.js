@@ -13,6 +13,8 @@ export function row(t, listed) {
 	// The problem of a failed task also has the last line of its output.
 	const error = t.health.state === 'failing' && t.health.problem || t.error && styled(t.error_spans, t.error);
 	const facts = [`queue ${t.queue}`, t.group && `group ${t.group}`, t.attempts && plural(t.attempts, 'attempt'), t.deadline && `deadline ${at(t.deadline)}`];
+	const delayed = ['retrying', 'snoozed'].includes(state) && Date.parse(t.start) > now();
+	const retry = delayed ? 'Retry now' : failures.includes(state) && 'Retry';
 	return h('li', { 'data-k': t.id },
 		mark(stalled ? t.health.state : kinds[state] || state, true),
 		h('div',
@@ -21,7 +23,7 @@ export function row(t, listed) {
 			error && h('p.error', error),
 			t.payload_bytes && payload(t),
 			h('p.soft', facts.filter(Boolean).join(' · '))),
-		failures.includes(state) && h('div.acts', button('Retry', 'retry', { 'data-id': t.id, 'aria-label': 'Retry ' + t.id })));
+		retry && h('div.acts', button(retry, 'retry', { 'data-id': t.id, 'aria-label': `${retry} ${t.id}` })));
 }
 
 function when(t, state) {

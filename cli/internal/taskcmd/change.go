@@ -20,10 +20,12 @@ import (
 func retryCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:      "retry",
-		Usage:     "run failed tasks again",
+		Usage:     "run failed tasks again, or start a waiting retry now",
 		ArgsUsage: "[TASK]...",
-		Description: `Each task starts again with all of its retries. A task that has not failed is refused, so repeating
-the command cannot run a task twice.
+		Description: `A failed task starts again with all of its retries. A task that waits for a retry or is snoozed
+starts that attempt now, and keeps its place if it is ordered; name such a task by its ID, because
+filters select only failed tasks. Any other task is refused, so repeating the command cannot run a
+task twice.
 
 ` + bulkHelp + `
 --failed, alone or with --handler, instead lists each task that it retries and does not ask.

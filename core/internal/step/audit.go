@@ -24,7 +24,7 @@ func (s *stepper) auditAction(event *Event) string {
 		return "skip undone"
 	case EventDelete:
 		return "deleted"
-	case EventRunNow:
+	case EventRunNow, EventRetryNow:
 		return "run"
 	case EventBackfill:
 		return "backfilled"
@@ -52,7 +52,7 @@ func (s *stepper) audit(event *Event, action string) {
 	}
 	entry := auditEntry{At: s.env.Now, Action: action, Actor: s.env.Actor, Fire: event.Fire}
 	switch event.Type { //nolint:exhaustive // other events carry their own fire time, or have none
-	case EventRunNow:
+	case EventRunNow, EventRetryNow:
 		entry.Fire = s.effects.Fire
 	case EventSkip:
 		entry.Fire = s.state.Last

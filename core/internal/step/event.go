@@ -116,6 +116,7 @@ const (
 	EventWake        // the record may need a step although no due-index entry says so
 	EventCheckpoint  // a handler saves a checkpoint
 	EventSkipPassed  // overdue fire times may have run in another store
+	EventRetryNow    // a task stops waiting for its next attempt
 )
 
 // PutSource holds the options of a put that are not part of the definition.

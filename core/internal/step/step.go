@@ -164,7 +164,7 @@ func (s *stepper) applyEvent(event *Event) bool {
 	case EventCheckpoint:
 		s.saveCheckpoint(event)
 	case EventPut, EventPause, EventResume, EventDelete, EventRunNow, EventBackfill, EventEndBackfills,
-		EventCancel, EventRemovedFromSource, EventSkip, EventUnskip, EventDelivery:
+		EventCancel, EventRemovedFromSource, EventSkip, EventUnskip, EventDelivery, EventRetryNow:
 		return s.applyOnce(event)
 	}
 	return true
@@ -236,6 +236,8 @@ func (s *stepper) applyRequest(event *Event) bool {
 		return s.remove()
 	case EventRunNow:
 		s.runNow()
+	case EventRetryNow:
+		s.retryNow()
 	case EventBackfill:
 		s.backfill(event.From, event.To)
 	case EventEndBackfills:

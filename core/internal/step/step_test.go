@@ -287,6 +287,8 @@ func (sc *script) event(cmd string, a *args) (evs []Event, pod string, err error
 		ev.Type = EventDelete
 	case "run":
 		ev.Type = EventRunNow
+	case "retry-now":
+		ev.Type = EventRetryNow
 	case "backfill":
 		ev.Type, ev.From, ev.To = EventBackfill, a.instant("from", 0), a.instant("to", 0)
 	case "end-backfills":

@@ -1,6 +1,8 @@
 package step
 
 import (
+	"slices"
+
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -29,6 +31,7 @@ func (s *stepper) checkTaskRequest(event *Event) error {
 	if !s.exists() || !s.spec.Enqueued() {
 		return nil
 	}
+	startsAttempt := event.Type == EventRunNow || event.Type == EventRetryNow
 	switch {
 	case event.Type == EventRunNow && !s.state.EndedInFailure(), event.Type == EventBackfill:
 		return &storetype.FieldError{
@@ -36,7 +39,7 @@ func (s *stepper) checkTaskRequest(event *Event) error {
 			Problem: "a task runs only once",
 			Remedy:  "reschedule the task to start it now, or enqueue another task",
 		}
-	case event.Type == EventRunNow && s.spec.MissesDeadline(s.env.Now):
+	case startsAttempt && s.spec.MissesDeadline(s.env.Now):
 		return &storetype.FieldError{
 			Field:   "id",
 			Problem: "the task's deadline has passed",
@@ -48,6 +51,31 @@ func (s *stepper) checkTaskRequest(event *Event) error {
 		return &storetype.FieldError{Field: "id", Problem: "the task has already finished", Remedy: "check the task's status"}
 	}
 	return nil
+}
+
+// retryNow ends the delay of a retry or a snooze. It adds no attempt, so repeating it cannot run a
+// task twice.
+func (s *stepper) retryNow() {
+	for i := range s.state.Runs {
+		r := &s.state.Runs[i]
+		if r.Claim != "" || r.Fresh() || r.Due <= s.env.Now {
+			continue
+		}
+		r.Due = s.env.Now
+		if n := len(r.PastAttempts); n > 0 {
+			r.PastAttempts = slices.Clone(r.PastAttempts) // copy, because the input state shares the slice
+			r.PastAttempts[n-1].Next = r.Due
+		}
+		s.effects.Fire = r.Fire
+		s.effects.Changed = true
+	}
+	if s.effects.Fire == 0 {
+		s.effects.Err = &storetype.FieldError{
+			Field:   "id",
+			Problem: "the task has not failed, or is already being retried",
+			Remedy:  "check the task's status",
+		}
+	}
 }
 
 // unpauseFinishedTask ends the pause of a task that has nothing left to run. A paused task would
