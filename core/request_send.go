@@ -59,6 +59,7 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	}
 
 	key := keyspace.JobPrefix + req.id
+	sent := s.clock.Now().Mono
 	rec, err := s.client.Get(ctx, key)
 	if err != nil {
 		return req.wrap(err)
@@ -80,7 +81,7 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	if req.unverifiable() {
 		return req.wrap(errUnconfirmed)
 	}
-	if wait := req.yieldTime(env.Now); wait > 0 {
+	if wait := req.yieldTime(s.clock.StoreTime(), s.clock.Now().Mono-sent); wait > 0 {
 		clock.Sleep(ctx, wait)
 		return nil
 	}

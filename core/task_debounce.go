@@ -40,23 +40,39 @@ func (t *Task) debounce() step.Debounce {
 	}
 }
 
-// All clients leave a contended task alone during the first quietTime of each quietPeriod.
+// Clients leave a contended task alone during one quiet time in every quietPeriod (R42).
 const (
-	quietPeriod = 400 * clock.Millisecond
-	quietTime   = 100 * clock.Millisecond
+	minQuietTime    = 100 * clock.Millisecond
+	quietRoundTrips = 12 // twice what a pod needs, because other clients' writes may still be in flight
+	quietPeriod     = 4  // in quiet times
 )
+
+// quietTime returns how long a pod needs a record for itself. The result doubles in steps, so that
+// the quiet times of clients that measure different round trips still begin together.
+func quietTime(roundTrip time.Duration) clock.Micros {
+	quiet := minQuietTime
+	for quiet < quietRoundTrips*clock.FromDuration(roundTrip) {
+		quiet *= 2
+	}
+	return quiet
+}
 
 // yieldTime returns how long a debounced request must wait before it reads the record again. A
 // steady stream of such requests would otherwise win every compare-and-set against the pod that
-// must claim the task or store its result (R42).
-func (req *request) yieldTime(now clock.Micros) time.Duration {
-	if !req.events[0].Debounces() || req.spec == nil {
+// must claim the task or store its result (R42). roundTrip is how long the last read took.
+func (req *request) yieldTime(now clock.Micros, roundTrip time.Duration) time.Duration {
+	if !req.events[0].Debounces() || req.spec == nil || req.state.Cursor == 0 && len(req.state.Runs) == 0 {
 		return 0
 	}
-	podNeedsRecord := len(req.state.Runs) > 0 || req.state.Cursor != 0 && req.state.Cursor <= now
-	justReplaced := req.state.SpecRev > uint64(now-quietTime) //nolint:gosec // a revision is a positive time
-	if !podNeedsRecord || !justReplaced {
+	quiet := quietTime(roundTrip)
+	start := max(req.spec.OneOff(), req.spec.DebouncedSince+quiet/2) // clients get a turn between two runs
+	if runs := req.state.Runs; len(runs) > 0 && runs[0].Claim != "" {
+		start = runs[0].At
+	}
+	justReplaced := req.state.SpecRev > uint64(now-quiet) //nolint:gosec // a revision is a positive time
+	if now < start || !justReplaced {
 		return 0
 	}
-	return max(0, quietTime-now%quietPeriod).Duration()
+	left := max(0, quiet-(now-start)%(quietPeriod*quiet))
+	return min(left, quiet/4, clock.Second).Duration() // the pod may finish early, or the read was unusually slow
 }

@@ -279,3 +279,77 @@ func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 		}
 	})
 }
+
+// A roundTripStore adds a round trip of the given length to the calls that a task needs.
+type roundTripStore struct {
+	core.Store
+
+	roundTrip time.Duration
+}
+
+// travel waits for the request to arrive, and returns a function that waits for the response.
+func (s roundTripStore) travel(ctx context.Context) func() {
+	clock.Sleep(ctx, s.roundTrip/2)
+	return func() { clock.Sleep(ctx, s.roundTrip/2) }
+}
+
+func (s roundTripStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	defer s.travel(ctx)()
+	return s.Store.Apply(ctx, ops)
+}
+
+func (s roundTripStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	defer s.travel(ctx)()
+	return s.Store.Get(ctx, q)
+}
+
+func (s roundTripStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	defer s.travel(ctx)()
+	return s.Store.Due(ctx, q)
+}
+
+func TestConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
+	t.Parallel()
+	for _, roundTrip := range []time.Duration{5 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond} {
+		t.Run(roundTrip.String(), func(t *testing.T) {
+			t.Parallel()
+			withCluster(t, func(t *testing.T, c *cluster) { debounceConstantly(t, c, roundTrip) })
+		})
+	}
+}
+
+func debounceConstantly(t *testing.T, c *cluster, roundTrip time.Duration) {
+	t.Helper()
+	c.startWith(roundTripStore{c.store.Connect(), roundTrip}, core.Options{}, nil)
+	time.Sleep(5 * time.Second)
+	task := core.Task{Handler: "work", ID: "doc", Group: "g", Debounce: 500 * time.Millisecond, MaxDelay: time.Second}
+	const wantRuns = 20
+	cycle := task.MaxDelay + 25*roundTrip
+	end := time.Now().Add(wantRuns * cycle)
+	var callers sync.WaitGroup
+	for range 4 {
+		client := c.clientOf(roundTripStore{c.store.Connect(), roundTrip})
+		callers.Go(func() {
+			calls := 0
+			for ; time.Now().Before(end); calls++ {
+				if _, err := client.Enqueue(t.Context(), task); err != nil {
+					t.Error(err)
+				}
+			}
+			if calls < wantRuns/2 {
+				t.Errorf("a client completed only %d calls", calls)
+			}
+		})
+		time.Sleep(roundTrip * 3 / 4)
+	}
+	time.Sleep(3 * cycle)
+	other := c.enqueue(core.Task{Group: "g"})
+	time.Sleep(2 * cycle)
+	if len(c.ran(other.Job)) != 1 {
+		t.Errorf("%v: another task of the group has not run", roundTrip)
+	}
+	callers.Wait()
+	if runs := len(c.ran("work~doc")); runs < wantRuns {
+		t.Errorf("%v: the task ran %d times, want at least %d", roundTrip, runs, wantRuns)
+	}
+}
