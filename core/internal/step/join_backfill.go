@@ -81,8 +81,8 @@ func (d *Delivery) describes(join *jobdef.Spec) bool {
 // pairBackfilled queues the backfilled rounds that no pending run can change, and gives up the
 // rounds that the backfill of a missing job has passed.
 func (s *stepper) pairBackfilled(pending supplies) {
-	pending = s.state.Join.withoutMutualWaits(s.spec, pending)
-	heldFrom, _ := s.state.Join.firstHeldRound(s.spec, pending)
+	pending, awaited := s.state.Join.withoutDeadlocks(s.spec, pending)
+	heldFrom, _ := s.state.Join.firstHeldRound(s.spec, awaited)
 	if heldFrom != s.state.JoinHeldFrom {
 		s.state.JoinHeldFrom = heldFrom
 		s.effects.Changed = true
@@ -163,7 +163,6 @@ func (j Join) push(stack []int, i int) []int {
 // firstHeldRound returns the nominal time of the first round whose successes an earlier backfilled
 // run could still pair differently, and the job of that run. The time is 0 if there is no such round.
 func (j Join) firstHeldRound(spec *jobdef.Spec, pending supplies) (nominal clock.Micros, lateJob string) {
-	pending = j.withoutBlockedRanges(spec, pending)
 	for _, round := range j.backfilledRounds(spec) {
 		reach := timeRange{round[0].Nominal - joinWindow(spec), round.newest().Nominal}
 		for _, job := range spec.Requires {

@@ -118,7 +118,7 @@ type fullJoin struct {
 func (g ChainGraph) fullJoins(root string) []*fullJoin {
 	var full []*fullJoin
 	for _, node := range g.joinsAfter(root) {
-		pending := node.successes.withoutMutualWaits(node.spec, g.suppliesOf(node, root).undelivered(node.chain))
+		pending, awaited := node.successes.withoutDeadlocks(node.spec, g.suppliesOf(node, root).undelivered(node.chain))
 		join := &fullJoin{joinNode: node, pending: pending, reached: map[string][]timeRange{}}
 		triggered := g.postorder(root, nil)
 		for _, job := range node.spec.Requires {
@@ -130,7 +130,7 @@ func (g ChainGraph) fullJoins(root string) []*fullJoin {
 			}
 		}
 		if !node.paused && node.successes.fullFor(node.spec, join.own, join.pending) {
-			join.heldFrom, join.lateJob = node.successes.firstHeldRound(node.spec, join.pending)
+			join.heldFrom, join.lateJob = node.successes.firstHeldRound(node.spec, awaited)
 			full = append(full, join)
 		}
 	}

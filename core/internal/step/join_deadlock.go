@@ -9,12 +9,18 @@ import (
 // Waiting for space in a full join can form two kinds of cycle. The join breaks both by adjusting its
 // view of the backfills, whose stored ranges and order do not change (R45).
 
+// withoutDeadlocks returns the join's view of the supplies, and the part of it for which rounds are held.
+func (j Join) withoutDeadlocks(spec *jobdef.Spec, pending supplies) (adjusted, awaited supplies) {
+	if !j.fullFor(spec, spec.Requires, pending) {
+		return pending, pending
+	}
+	adjusted = j.withoutMutualWaits(spec, pending)
+	return adjusted, j.withoutBlockedRanges(spec, adjusted)
+}
+
 // withoutBlockedRanges shortens each backfill that waits for space in the join to its next fire time.
 // Holding rounds for the rest of the range would deadlock, because those rounds occupy the space.
 func (j Join) withoutBlockedRanges(spec *jobdef.Spec, pending supplies) supplies {
-	if !j.fullFor(spec, spec.Requires, pending) {
-		return pending
-	}
 	reached := map[string][]timeRange{}
 	for job, p := range pending {
 		reached[job] = p.reached()
@@ -30,9 +36,6 @@ func (j Join) withoutBlockedRanges(spec *jobdef.Spec, pending supplies) supplies
 // Each would wait for the other, so the times between the two starts count as passed, except for
 // those that the waiting job has queued too.
 func (j Join) withoutMutualWaits(spec *jobdef.Spec, pending supplies) supplies {
-	if !j.fullFor(spec, spec.Requires, pending) {
-		return pending
-	}
 	return pending.withAdjustedBackfills(func(job string, backfill *pendingBackfill) {
 		if !j.fullFor(spec, []string{job}, pending) {
 			return
