@@ -102,7 +102,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		}
 		switch status, err := s.Job(ctx, job.ID); {
 		case errors.Is(err, core.ErrNotFound):
-			a.Findings = joblinks.NewChecker(s).CheckJob(ctx, nil, job)
+			a.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, nil, job)
 			return nil
 		case err != nil:
 			return err
@@ -111,7 +111,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		default:
 			a.stored = true
 			a.storedNext = status.Next
-			a.Findings = joblinks.NewChecker(s).CheckJob(ctx, &status.Job, job)
+			a.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, &status.Job, job)
 			a.Fields, err = changesOf(&status.Job, job)
 			return err
 		}

@@ -83,7 +83,7 @@ func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, f
 	}
 	a.unserved = explain.UnservedJob(a.pods, &job.Job, a.now)
 	if job.Join != nil {
-		a.joinFindings = joblinks.NewChecker(s).CheckJob(ctx, nil, &job.Job)
+		a.joinFindings = joblinks.NewChecker(s).CheckJoinsOf(ctx, nil, &job.Job)
 	}
 	if a.policyText, err = policies(&job.Job); err != nil {
 		return nil, err

@@ -111,7 +111,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 				return cmdutil.WithFlagNames(c, err)
 			}
 			result.storedNext = status.Next
-			result.Findings = joblinks.NewChecker(s).CheckJob(ctx, result.old, &status.Job)
+			result.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, result.old, &status.Job)
 			return printDryRun(env, c, &result, &status.Job)
 		}
 		if err := s.Edit(ctx, id, edit); err != nil {
@@ -194,7 +194,7 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 	}
 	links := joblinks.NewChecker(s)
 	a.Missing = links.MissingDownstream(ctx, &status.Job)
-	a.Findings = links.CheckJob(ctx, a.old, &status.Job)
+	a.Findings = links.CheckJoinsOf(ctx, a.old, &status.Job)
 	return env.Print(c, a, func(w io.Writer) {
 		next := "next " + a.why
 		switch {

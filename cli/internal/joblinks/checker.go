@@ -80,10 +80,12 @@ func (c *Checker) Involved(ctx context.Context) map[string]bool {
 	return ids
 }
 
-// Check returns the findings for the selected jobs, ordered by the ID of the join. For the jobs in
-// downstream, it also checks the time windows, but not the links. It ignores jobs that it cannot read,
-// because the result is only a warning.
-func (c *Checker) Check(ctx context.Context, downstream ...string) Findings {
+// Check returns the findings for the selected jobs, ordered by the ID of the join. It ignores jobs
+// that it cannot read, because the result is only a warning.
+func (c *Checker) Check(ctx context.Context) Findings { return c.findings(ctx, nil) }
+
+// findings is like Check, but also checks the time windows of the jobs in downstream.
+func (c *Checker) findings(ctx context.Context, downstream []string) Findings {
 	joins := slices.AppendSeq(slices.Clone(downstream), maps.Keys(c.joins))
 	slices.Sort(joins)
 
@@ -99,12 +101,12 @@ func (c *Checker) Check(ctx context.Context, downstream ...string) Findings {
 	return found
 }
 
-// CheckJob checks job if it is a join, the time windows of its downstream jobs, and the joins to which
+// CheckJoinsOf checks job if it is a join, the time windows of its downstream jobs, and the joins to which
 // it has lost a link since the definition old. old may be nil.
-func (c *Checker) CheckJob(ctx context.Context, old, job *core.Job) Findings {
+func (c *Checker) CheckJoinsOf(ctx context.Context, old, job *core.Job) Findings {
 	c.Add(old, job)
 	c.Assume(job, "")
-	return c.Check(ctx, slices.Concat(job.OnSuccess, job.OnEnd)...)
+	return c.findings(ctx, slices.Concat(job.OnSuccess, job.OnEnd))
 }
 
 // MissingDownstream returns the downstream jobs of job that do not exist. This is not an error,
