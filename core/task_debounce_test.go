@@ -321,7 +321,7 @@ func TestConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
 func debounceConstantly(t *testing.T, c *cluster, roundTrip time.Duration) {
 	t.Helper()
 	c.startWith(roundTripStore{c.store.Connect(), roundTrip}, core.Options{}, nil)
-	time.Sleep(5 * time.Second)
+	clock.Sleep(t.Context(), 5*time.Second)
 	task := core.Task{Handler: "work", ID: "doc", Group: "g", Debounce: 500 * time.Millisecond, MaxDelay: time.Second}
 	const wantRuns = 20
 	cycle := task.MaxDelay + 25*roundTrip
@@ -340,16 +340,16 @@ func debounceConstantly(t *testing.T, c *cluster, roundTrip time.Duration) {
 				t.Errorf("a client completed only %d calls", calls)
 			}
 		})
-		time.Sleep(roundTrip * 3 / 4)
+		clock.Sleep(t.Context(), roundTrip*3/4)
 	}
-	time.Sleep(3 * cycle)
+	clock.Sleep(t.Context(), 3*cycle)
 	other := c.enqueue(core.Task{Group: "g"})
-	time.Sleep(2 * cycle)
+	clock.Sleep(t.Context(), 2*cycle)
 	if len(c.ran(other.Job)) != 1 {
-		t.Errorf("%v: another task of the group has not run", roundTrip)
+		t.Errorf("another task of the group has not run")
 	}
 	callers.Wait()
 	if runs := len(c.ran("work~doc")); runs < wantRuns {
-		t.Errorf("%v: the task ran %d times, want at least %d", roundTrip, runs, wantRuns)
+		t.Errorf("the task ran %d times, want at least %d", runs, wantRuns)
 	}
 }

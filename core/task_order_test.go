@@ -70,7 +70,7 @@ func (c *cluster) enqueueSkewed(ids string, task core.Task) {
 // expectLetters waits ten seconds, and checks the one-letter IDs of the tasks that have started.
 func (c *cluster) expectLetters(want string) {
 	c.t.Helper()
-	time.Sleep(10 * time.Second)
+	clock.Sleep(c.t.Context(), 10*time.Second)
 	var got strings.Builder
 	for _, run := range c.ran("") {
 		got.WriteString(strings.TrimPrefix(run.Job, "work~"))
