@@ -269,7 +269,7 @@ bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a re
 		--tasks $(BENCH_TASKS) $(COMPARE_FLAGS) --within $$(($(BENCH_SECONDS) - SECONDS))s --dir bin/bench
 
 TASKS_BACKENDS ?= redis,etcd,raft:3
-TASKS_WORKLOADS ?= mixed,submit,drain,enqueue,batch,size,expiry,overload
+TASKS_WORKLOADS ?= mixed,submit,drain,enqueue,batch,size,expiry,overload,wait-small,wait-usual,busy-plain,busy-tenants,busy-limit,busy-ordered,group-reads
 TASKS_PEERS ?= asynq,river,nats
 TASKS_SIZE ?=
 TASKS_FLAGS ?=

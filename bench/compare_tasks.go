@@ -85,6 +85,10 @@ func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 	w.Handler = 0
 	w.Payload = 0
 	spec := w.taskLoad()
+	if d := spec.dispatch; spec.isDispatch() {
+		w.Pods, w.Concurrency = d.pods, d.workers
+		w.Warmup, w.Window = d.warmup, cmp.Or(d.window, w.Window)
+	}
 	var all []task
 	for n := range repeats {
 		for _, e := range c.Entrants {
@@ -92,7 +96,7 @@ func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 			if strings.HasPrefix(e.Scheme(), "etcd") {
 				w.Tasks = cmp.Or(load.Tasks, spec.etcdTasks)
 			}
-			if !e.inProcess() && (e.Program == "" || !spec.sustained) {
+			if spec.runsOn(e) {
 				all = append(all, task{part: figure.Tasks, system: e, workload: w, repeat: n + 1})
 			}
 		}
@@ -155,8 +159,9 @@ func (c *Comparison) expectedDuration(part figure.Part, w Workload) time.Duratio
 		return ceilingTrials * run
 	case figure.Tasks:
 		spec := w.taskLoad()
-		if w.TaskLoad != "" && !spec.sustained {
+		if w.TaskLoad != "" && !spec.sustained && spec.dispatch.window == 0 {
 			run -= w.Window
+			run += time.Duration(w.Tasks) * meanGap(w.Pods*w.Concurrency, spec.dispatch.taskLength)
 		}
 		return run + cmp.Or(spec.retention, time.Duration(w.Tasks)*taskTime)
 	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload, figure.TakeOver, figure.Stall:

@@ -115,7 +115,7 @@ type pod struct {
 	submit  SubmitTask    // nil except in the task benchmark
 
 	// submitBatch stores the tasks numbered from to to-1. It is nil for a third-party scheduler.
-	submitBatch func(ctx context.Context, from, to int) error
+	submitBatch func(ctx context.Context, from, to int, length time.Duration) error
 
 	accepted atomic.Int64    // tasks that submit has stored
 	begin    <-chan struct{} // if not nil, the pod runs no task until the channel is closed
@@ -308,7 +308,7 @@ func wait(ctx context.Context, d time.Duration) error {
 
 // ready waits until every pod has opened a session.
 func (h *host) ready(ctx context.Context) (*readyResponse, error) {
-	a := &readyResponse{GOGC: gogc(), Web: h.web, Deferred: h.begin != nil}
+	a := &readyResponse{GOGC: gogc(), Web: h.web, Deferred: h.begin != nil, Dispatch: true}
 	for i, p := range h.pods {
 		for p.session() == "" {
 			if err := wait(ctx, 10*time.Millisecond); err != nil {

@@ -71,6 +71,7 @@ type readyResponse struct {
 	Web      string   `json:"web,omitempty"`      // dashboard URL
 	Tasks    bool     `json:"tasks,omitempty"`    // the pods can submit one-off tasks
 	Deferred bool     `json:"deferred,omitempty"` // the pods wait for a Begin request
+	Dispatch bool     `json:"dispatch,omitempty"` // the host supports the dispatch workloads
 }
 
 // stopResponse reports that the pods have stopped and their records are on disk.

@@ -173,8 +173,8 @@ func (r *run) compose(t *tally, facts []figure.Fact) *Report {
 func (w *Workload) Info() figure.Workload {
 	if w.TaskLoad != "" {
 		spec := w.taskLoad()
-		info := figure.Workload{Pods: w.Pods, Concurrency: w.Concurrency, HandlerSeconds: spec.handler.Seconds(), Tasks: w.Tasks, TaskLoad: w.TaskLoad}
-		if spec.sustained {
+		info := figure.Workload{Pods: w.Pods, Concurrency: w.Concurrency, HandlerSeconds: max(spec.handler, spec.dispatch.taskLength).Seconds(), Tasks: w.Tasks, TaskLoad: w.TaskLoad}
+		if spec.sustained || spec.dispatch.window > 0 {
 			info.WarmupSeconds, info.WindowSeconds = w.Warmup.Seconds(), w.Window.Seconds()
 		}
 		return info

@@ -178,6 +178,15 @@ func (r *run) open(ctx context.Context) error {
 	if r.target, err = openTarget(ctx, &r.Config, r.name, &r.w); err != nil {
 		return err
 	}
+	if delay := r.w.taskLoad().replyDelay; delay > 0 {
+		t, ok := r.target.(delayTarget)
+		if !ok {
+			return fmt.Errorf(`the %s workload delays the store's replies, so it needs its own server; use "raft:3", or "redis" or "etcd" with "--start"`, r.w.TaskLoad)
+		}
+		if err := t.delayReplies(ctx, delay); err != nil {
+			return err
+		}
+	}
 	if r.dir, err = os.MkdirTemp("", "belfry-bench-"); err != nil {
 		return fmt.Errorf("cannot create a directory for execution records: %w", err)
 	}

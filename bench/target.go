@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/bench/figure"
@@ -30,6 +31,12 @@ type target interface {
 	meter() Meter
 
 	close() error
+}
+
+// A delayTarget is a target that can simulate network latency.
+type delayTarget interface {
+	// delayReplies puts a [delayProxy] between the pods and the store. Call it before the pods start.
+	delayReplies(ctx context.Context, delay time.Duration) error
 }
 
 // A Meter reads statistics from a store's server. The statistics cover the whole server, including

@@ -22,6 +22,9 @@ import (
 type raftTarget struct {
 	dir     string
 	members *localport.Reservation // the first pods are members, and the rest are clients
+
+	proxies []*delayProxy
+	listen  *localport.Reservation // the addresses of the members behind the proxies; nil without proxies
 }
 
 // openRaft reserves ports and creates the parent of the members' data directories.
@@ -65,7 +68,26 @@ func (s *raftTarget) pod(n int) string {
 		return s.address()
 	}
 	q := url.Values{"dir": {filepath.Join(s.dir, strconv.Itoa(n))}, "advertise": {s.members.Addrs[n]}, "leave": {"false"}}
+	if s.listen != nil {
+		q.Set("listen", s.listen.Addrs[n])
+	}
 	return s.address() + "?" + q.Encode()
+}
+
+// delayReplies starts a proxy on each advertised address, because clients discover those addresses
+// and would bypass any other proxy. The replies between members are therefore delayed too.
+func (s *raftTarget) delayReplies(ctx context.Context, delay time.Duration) (err error) {
+	if s.listen, err = localport.Reserve(len(s.members.Addrs)); err != nil {
+		return fmt.Errorf("choose the listen addresses of the Raft members: %w", err)
+	}
+	for i, advertised := range s.members.Addrs {
+		proxy, err := startDelayProxy(ctx, advertised, s.listen.Addrs[i], delay)
+		if err != nil {
+			return err
+		}
+		s.proxies = append(s.proxies, proxy)
+	}
+	return nil
 }
 
 // voters returns the final number of voters: the largest odd number that does not exceed the member
@@ -123,6 +145,10 @@ func (s *raftTarget) meter() Meter                { return nil }
 func (s *raftTarget) clean(context.Context) error { return nil } // close removes the data directories
 
 func (s *raftTarget) close() error {
+	for _, proxy := range s.proxies {
+		proxy.close()
+	}
+	s.listen.Release()
 	s.members.Release()
 	if err := os.RemoveAll(s.dir); err != nil {
 		return fmt.Errorf("cannot remove the directories of the Raft members: %w", err)

@@ -14,7 +14,7 @@ import (
 // A TaskLoad selects a named task workload for a [Comparison]. The package's README describes the
 // workloads.
 type TaskLoad struct {
-	Name  string // "submit", "drain", "enqueue", "batch", "size", "expiry" or "overload"
+	Name  string // such as "drain", "overload" or "busy-ordered"
 	Tasks int    // number of tasks; 0 selects the default for the workload and the backend
 }
 
@@ -45,6 +45,24 @@ type taskLoadSpec struct {
 	sustained   bool          // runs for Workload.Window, and only on belfry
 	raftClients bool          // the pods are not Raft members, which separates their memory from Raft's data
 	stream      bool          // execution records go straight to disk, so they use none of the pod's memory
+	redisOnly   bool          // the measures come from Redis's command statistics
+	replyDelay  time.Duration // simulated network latency of the store
+	groups      grouping
+	dispatch    dispatchSpec // zero except in a dispatch workload
+}
+
+// belfryOnly reports whether the workload needs features that the other schedulers lack.
+func (s *taskLoadSpec) belfryOnly() bool { return s.sustained || s.groups.count > 0 }
+
+// runsOn reports whether a comparison runs the workload on the system.
+func (s *taskLoadSpec) runsOn(e Entrant) bool {
+	if e.Program != "" {
+		return !s.belfryOnly()
+	}
+	if s.redisOnly {
+		return slices.Contains([]string{"redis", "rediss", "unix"}, e.Scheme())
+	}
+	return !e.inProcess()
 }
 
 func taskLoads() []taskLoadSpec {
@@ -56,6 +74,13 @@ func taskLoads() []taskLoadSpec {
 		{name: "size", tasks: 100_000, etcdTasks: 100_000, run: (*taskLoadRun).size, raftClients: true},
 		{name: "expiry", tasks: 600_000, etcdTasks: 120_000, run: (*taskLoadRun).expiry, retention: minRetention, sustained: true},
 		{name: "overload", tasks: 1_000_000, etcdTasks: 100_000, run: (*taskLoadRun).overload, handler: 20 * time.Millisecond, sustained: true, raftClients: true, stream: true},
+		waitSpec("wait-small", 16, 2, time.Second),
+		waitSpec("wait-usual", 8, 10, 500*time.Millisecond),
+		busySpec("busy-plain", 25_000, grouping{}),
+		busySpec("busy-tenants", 25_000, grouping{name: "tenant", count: 200, limit: 5}),
+		busySpec("busy-limit", 25_000, grouping{name: "api", count: 1, limit: 30}),
+		busySpec("busy-ordered", 6000, grouping{name: "hooks", count: 10, limit: 1, ordered: true}),
+		groupReadsSpec(),
 	}
 }
 

@@ -18,8 +18,10 @@ import (
 type taskLoadRun struct {
 	*run
 
-	pods     *fleet // the processes that run tasks; the run's other processes are only Raft members
-	measures figure.Measures
+	pods      *fleet // the processes that run tasks; the run's other processes are Raft members or the producer
+	producer  *proc  // the first pod, or a separate process in a dispatch workload
+	submitted int    // tasks that the producer has stored
+	measures  figure.Measures
 }
 
 func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
@@ -31,8 +33,11 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 		members, c.Address = w.Pods, fmt.Sprint("raft:", w.Pods)
 	}
 	spec, firstPod := w.taskLoad(), 0
-	if spec.sustained && c.Peer != nil {
+	if spec.belfryOnly() && c.Peer != nil {
 		return nil, fmt.Errorf("the %s workload runs only on belfry; choose another workload", spec.name)
+	}
+	if spec.redisOnly && !spec.runsOn(Entrant{Address: c.Address}) {
+		return nil, fmt.Errorf("the %s workload runs only on Redis; choose another workload", spec.name)
 	}
 	if spec.raftClients {
 		firstPod = members
@@ -41,18 +46,21 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 	r.w.Tasks = w.Tasks
 	r.w.TaskLoad = w.TaskLoad
 	r.w.Pods = max(members, firstPod+w.Pods)
+	producer := firstPod
+	if spec.isDispatch() {
+		producer = r.w.Pods
+		r.w.Pods++
+	}
 	rep := &TaskReport{Measures: r.measures}
 
 	limit := c.Wait + w.taskLoadLimit()
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the workload exceeded its time limit of %v", limit))
 	defer cancel()
 	err = r.withCluster(ctx, func(ctx context.Context) (err error) {
-		if _, shared := r.target.(*sharedTarget); shared {
-			return errors.New(`the named task workloads do not support this backend; use Redis, etcd or "raft:3"`)
+		if err := r.checkSupport(); err != nil {
+			return err
 		}
-		if !r.ready[0].Deferred || !r.ready[0].Tasks {
-			return errors.New("the program that runs the pods has no named task workloads; use a newer build")
-		}
+		r.producer = r.fleet.procs[producer]
 		r.pods = &fleet{procs: r.fleet.procs[firstPod : firstPod+w.Pods]}
 		if err := spec.run(r, ctx); err != nil {
 			return err
@@ -67,6 +75,18 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 	}
 	rep.Notes = r.problems
 	return rep, nil
+}
+
+// checkSupport returns an error if the backend or the pods' program cannot run the workload.
+func (r *taskLoadRun) checkSupport() error {
+	if _, shared := r.target.(*sharedTarget); shared {
+		return errors.New(`the named task workloads do not support this backend; use Redis, etcd or "raft:3"`)
+	}
+	spec, ready := r.w.taskLoad(), r.ready[0]
+	if !ready.Deferred || !ready.Tasks || spec.isDispatch() && !ready.Dispatch {
+		return fmt.Errorf("the program that runs the pods has no %s workload; use a newer build", spec.name)
+	}
+	return nil
 }
 
 func (r *taskLoadRun) note(format string, args ...any) {
@@ -86,18 +106,20 @@ func (r *taskLoadRun) startPods(ctx context.Context, warmup time.Duration) error
 	return wait(ctx, warmup)
 }
 
-// submit makes the first pod submit a phase, by default within the workload's timeout. It returns
+// submit makes the producer submit a phase, by default within the workload's timeout. It returns
 // the number of stored tasks and the period of the calls.
 func (r *taskLoadRun) submit(ctx context.Context, phase taskPhase) (int, span, error) {
 	r.Progress("submitting %d tasks", phase.size())
 	if phase.Within == 0 {
 		phase.Within = r.w.TaskTimeout
 	}
-	a, err := r.pods.procs[0].call(ctx, request{Submit: &phase})
+	a, err := r.producer.call(ctx, request{Submit: &phase})
 	if err != nil {
 		return 0, span{}, err
 	}
-	return a.Accepted, a.Submitted, r.checkSubmitted(a.Accepted, phase)
+	stored := a.Accepted - r.submitted
+	r.submitted = a.Accepted
+	return stored, a.Submitted, r.checkSubmitted(stored, phase)
 }
 
 // checkSubmitted adds a note if a phase ended early, and returns an error if it stored no task.
@@ -119,6 +141,22 @@ func (r *taskLoadRun) finish(ctx context.Context, submitted int) ([]record, erro
 		return nil, err
 	}
 	timedOut := time.Now().After(deadline)
+	first, err := r.stopAndCheck(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if left := max(submitted-len(first), 0); timedOut && left > 0 {
+		r.measures[figure.TasksLeft] = float64(left)
+		r.note("%d of %d tasks had not run after %v", left, submitted, r.w.TaskTimeout)
+	} else {
+		r.measures[figure.Missing] = float64(left)
+	}
+	return first, nil
+}
+
+// stopAndCheck stops the pods, counts duplicate executions and checks the limits and the order of
+// the groups. It returns the first execution of each task, ordered by start time.
+func (r *taskLoadRun) stopAndCheck(ctx context.Context) ([]record, error) {
 	if err := r.stopPods(ctx, r.pods); err != nil {
 		return nil, err
 	}
@@ -128,13 +166,7 @@ func (r *taskLoadRun) finish(ctx context.Context, submitted int) ([]record, erro
 	}
 	first := firstExecutions(records)
 	r.measures[figure.Executions], r.measures[figure.Duplicates] = float64(len(records)), float64(len(records)-len(first))
-	if left := max(submitted-len(first), 0); timedOut && left > 0 {
-		r.measures[figure.TasksLeft] = float64(left)
-		r.note("%d of %d tasks had not run after %v", left, submitted, r.w.TaskTimeout)
-	} else {
-		r.measures[figure.Missing] = float64(left)
-	}
-	return first, nil
+	return first, r.w.taskLoad().groups.check(first)
 }
 
 // firstExecutions returns the earliest record of each task or fire time, ordered by start time.

@@ -41,7 +41,8 @@ type TaskReport struct {
 //  2. It schedules Workload.Tasks tasks for the next day, as fast as possible.
 //  3. It submits Workload.Tasks tasks to run now, as fast as possible.
 //
-// If Workload.TaskLoad is set, RunTasks runs that named workload instead of these phases.
+// If Workload.TaskLoad is set, RunTasks runs that named workload instead of these phases. It
+// returns an error if a dispatch workload exceeds the limit of a group or breaks its order.
 //
 // RunTasks ignores the workload's Spread, Payload, Handler and Idle. It returns errors as [Run]
 // does. Missing and duplicate executions are not errors; the report counts them.
@@ -80,6 +81,10 @@ type taskPhase struct {
 	Producers int           `json:"producers,omitempty"` // 0 means taskProducers
 	Batch     int           `json:"batch,omitempty"`     // tasks in one call, if the scheduler has a batch call
 	Within    time.Duration `json:"within,omitempty"`    // time after which the remaining tasks are dropped; 0 means no limit
+
+	Length  time.Duration `json:"length,omitempty"`   // how long each task runs; the mean if MeanGap is set
+	MeanGap time.Duration `json:"mean_gap,omitempty"` // if set, one producer submits the series of randomTasks
+	Pause   time.Duration `json:"pause,omitempty"`    // how long a producer waits before each call
 }
 
 func (p taskPhase) size() int      { return p.To - p.From }

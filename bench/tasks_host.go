@@ -15,14 +15,16 @@ import (
 type TaskArgs struct {
 	Number    uint32 `json:"n"`
 	Submitted int64  `json:"at"` // Unix nanoseconds
+
+	Length time.Duration `json:"length,omitempty"` // how long the handler runs
 }
 
 // A SubmitTask function stores one task and returns after the store has accepted it. The task is
 // due at the given time, or immediately if the time is zero.
 type SubmitTask func(ctx context.Context, args TaskArgs, at time.Time) error
 
-// HandleTask records the execution of a task. A third-party scheduler must call HandleTask at the
-// start of every execution in [RunTasks].
+// HandleTask sleeps for args.Length and records the execution of a task. A third-party scheduler
+// must call HandleTask at the start of every execution in [RunTasks].
 func (p *PeerPod) HandleTask(args TaskArgs) { p.pod.handleTask(args) }
 
 // SubmitWith sets the function with which [RunTasks] submits tasks to a third-party scheduler. Call
@@ -30,8 +32,13 @@ func (p *PeerPod) HandleTask(args TaskArgs) { p.pod.handleTask(args) }
 func (p *PeerPod) SubmitWith(submit SubmitTask) { p.pod.submit = submit }
 
 func (p *pod) handleTask(args TaskArgs) {
-	now := time.Now().UnixNano()
-	p.recorder.add(record{job: args.Number, fire: args.Submitted, start: now, end: now})
+	start := time.Now().UnixNano()
+	end := start
+	if args.Length > 0 {
+		time.Sleep(args.Length)
+		end = time.Now().UnixNano()
+	}
+	p.recorder.add(record{job: args.Number, fire: args.Submitted, start: start, end: end})
 }
 
 // serveTasks makes a belfry pod submit and run the tasks of the given queue.
@@ -45,16 +52,18 @@ func (p *pod) serveTasks(s *core.Scheduler, queue string, spec taskLoadSpec) {
 		return wait(ctx, spec.handler)
 	})
 	taskOf := func(args TaskArgs, at time.Time) core.Task {
-		return core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at, Retention: spec.retention}
+		task := core.Task{Handler: handlerName, Queue: queue, Payload: core.JSON(args), At: at, Retention: spec.retention}
+		spec.groups.assign(&task, int(args.Number))
+		return task
 	}
 	p.submit = func(ctx context.Context, args TaskArgs, at time.Time) error {
 		_, err := s.Enqueue(ctx, taskOf(args, at))
 		return err
 	}
-	p.submitBatch = func(ctx context.Context, from, to int) error {
+	p.submitBatch = func(ctx context.Context, from, to int, length time.Duration) error {
 		tasks := make([]core.Task, to-from)
 		for i := range tasks {
-			args := TaskArgs{Number: uint32(from + i), Submitted: time.Now().UnixNano()} //nolint:gosec // Workload.Validate limits the number of tasks
+			args := TaskArgs{Number: uint32(from + i), Submitted: time.Now().UnixNano(), Length: length} //nolint:gosec // Workload.Validate limits the number of tasks
 			tasks[i] = taskOf(args, time.Time{})
 		}
 		_, err := s.EnqueueAll(ctx, tasks)
@@ -67,10 +76,30 @@ func (p *pod) submitBatches(ctx context.Context, phase taskPhase) (span, error) 
 	begun := time.Now()
 	for from := phase.From; from < phase.To && time.Since(begun) < phase.Within; from += phase.Batch {
 		to := min(from+phase.Batch, phase.To)
-		if err := p.submitBatch(ctx, from, to); err != nil {
+		if err := p.submitBatch(ctx, from, to, phase.Length); err != nil {
 			return span{}, fmt.Errorf("submit a batch: %w", err)
 		}
 		p.accepted.Add(int64(to - from))
+	}
+	return span{From: begun, To: time.Now()}, nil
+}
+
+// submitRandom is like submitAll, with one producer that submits the series of randomTasks.
+func (p *pod) submitRandom(ctx context.Context, phase taskPhase) (span, error) {
+	begun, n := time.Now(), phase.From
+	for at, length := range randomTasks(phase.MeanGap, phase.Length) {
+		if n == phase.To || time.Since(begun) >= phase.Within {
+			break
+		}
+		if err := wait(ctx, at-time.Since(begun)); err != nil {
+			return span{}, err
+		}
+		args := TaskArgs{Number: uint32(n), Submitted: time.Now().UnixNano(), Length: length} //nolint:gosec // Workload.Validate limits the number of tasks
+		if err := p.submit(ctx, args, time.Time{}); err != nil {
+			return span{}, fmt.Errorf("submit a task: %w", err)
+		}
+		p.accepted.Add(1)
+		n++
 	}
 	return span{From: begun, To: time.Now()}, nil
 }
@@ -80,6 +109,9 @@ func (p *pod) submitBatches(ctx context.Context, phase taskPhase) (span, error) 
 func (p *pod) submitAll(ctx context.Context, phase taskPhase) (span, error) {
 	if phase.Batch > 0 && p.submitBatch != nil {
 		return p.submitBatches(ctx, phase)
+	}
+	if phase.MeanGap > 0 {
+		return p.submitRandom(ctx, phase)
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -111,6 +143,9 @@ func (p *pod) submitAll(ctx context.Context, phase taskPhase) (span, error) {
 // time. If all producers were busy at that time, the task's delay counts from the planned time.
 // Otherwise a stalled scheduler would hide its stall by holding up the producers.
 func (p *pod) submitOne(ctx context.Context, phase taskPhase, i int, begun time.Time) error {
+	if err := wait(ctx, phase.Pause); err != nil {
+		return err
+	}
 	submitted := time.Now()
 	if phase.Rate > 0 {
 		planned := begun.Add(time.Duration(float64(i) / phase.Rate * float64(time.Second)))
@@ -127,7 +162,7 @@ func (p *pod) submitOne(ctx context.Context, phase taskPhase, i int, begun time.
 	if phase.Later {
 		at = submitted.Add(farFuture)
 	}
-	return p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano()}, at) //nolint:gosec // Workload.Validate limits the number of tasks
+	return p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano(), Length: phase.Length}, at) //nolint:gosec // Workload.Validate limits the number of tasks
 }
 
 // executions returns the number of executions that the host's pods have recorded.

@@ -108,6 +108,10 @@ const (
 	PodPeakMemory      Measure = "pod_peak_memory_bytes"       // highest resident set size of any pod's process
 	LostSessions       Measure = "sessions_lost"               // sessions that ended while their pods were running
 	TasksLeft          Measure = "tasks_left"                  // tasks that had not started at the time limit
+	TaskDelayP90       Measure = "task_delay_p90_ms"           // 90th percentile of the time from submit to start
+	WorkerUtilization  Measure = "worker_utilization_percent"  // share of the usable workers' time that was spent in handlers
+	RangeReads         Measure = "task_range_reads"            // range reads in Redis per task without a group
+	GroupedRangeReads  Measure = "grouped_task_range_reads"    // range reads in Redis per task that has its own group
 )
 
 // MuchOfCore is the percentage of the machine's CPU that other programs may use before a report
@@ -175,6 +179,7 @@ func Infos() []Info {
 		{TasksLater, "scheduled for later", "1/s", true},
 		{TasksNow, "submitted and run", "1/s", true},
 		{TaskDelayP50, "submit to start p50", "ms", false},
+		{TaskDelayP90, "submit to start p90", "ms", false},
 		{TaskDelayP99, "submit to start p99", "ms", false},
 		{TasksDrained, "drained", "1/s", true},
 		{TasksEnqueued, "enqueued by one goroutine", "1/s", true},
@@ -193,6 +198,9 @@ func Infos() []Info {
 		{UrgentWaitP99, "urgent wait p99", "ms", false},
 		{PodPeakMemory, "peak memory of a pod", "B", false},
 		{LostSessions, "sessions lost", "", false},
+		{WorkerUtilization, "worker utilization", "%", true},
+		{RangeReads, "range reads per task", "", false},
+		{GroupedRangeReads, "range reads per grouped task", "", false},
 		{TasksLeft, "still waiting", "", false},
 	}
 }

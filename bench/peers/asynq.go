@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -16,6 +17,20 @@ import (
 // dominate the lateness.
 const asynqCheck = 10 * time.Millisecond
 
+// asynqDispatchCheck replaces asynqCheck in the dispatch workloads, which model a deployment with
+// many polling pods.
+const asynqDispatchCheck = 100 * time.Millisecond
+
+// asynqDispatchLoads returns the dispatch workloads that need no concurrency groups.
+func asynqDispatchLoads() []string { return []string{"wait-small", "wait-usual", "busy-plain"} }
+
+func asynqCheckFor(w *bench.Workload) time.Duration {
+	if slices.Contains(asynqDispatchLoads(), w.TaskLoad) {
+		return asynqDispatchCheck
+	}
+	return asynqCheck
+}
+
 // asynqPeer returns asynq in its documented setup: one process enqueues the periodic tasks, and all
 // processes execute them.
 func asynqPeer() peer {
@@ -25,7 +40,8 @@ func asynqPeer() peer {
 		check:    checkAsynq,
 		notes:    []string{"a single pod enqueues all tasks; if that pod fails, no other pod takes over"},
 		run:      func(ctx context.Context, p *bench.PeerPod, ready func()) error { return runAsynq(ctx, p, ready, 1) },
-		runTasks: runAsynqTasks, taskSettings: asynqTaskSettings, taskLoads: []string{"", "submit", "drain", "enqueue", "batch", "size"},
+		runTasks: runAsynqTasks, taskSettings: asynqTaskSettings,
+		taskLoads: append([]string{"", "submit", "drain", "enqueue", "batch", "size"}, asynqDispatchLoads()...),
 	}
 }
 
@@ -77,7 +93,7 @@ func (j asynqJobs) GetConfigs() ([]*asynq.PeriodicTaskConfig, error) { return j,
 
 func asynqServer(p *bench.PeerPod) *asynq.Server {
 	return asynq.NewServer(asynq.RedisClientOpt{Addr: redisAddr(p)}, asynq.Config{
-		Concurrency: p.Workload.Concurrency, TaskCheckInterval: asynqCheck, LogLevel: asynq.FatalLevel, ShutdownTimeout: p.Workload.Handler + drainFor,
+		Concurrency: p.Workload.Concurrency, TaskCheckInterval: asynqCheckFor(&p.Workload), LogLevel: asynq.FatalLevel, ShutdownTimeout: p.Workload.Handler + drainFor,
 	})
 }
 

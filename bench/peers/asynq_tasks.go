@@ -14,7 +14,7 @@ import (
 )
 
 func asynqTaskSettings(w *bench.Workload) []figure.Fact {
-	return facts("TaskCheckInterval", asynqCheck.String(), "Concurrency", strconv.Itoa(w.Concurrency))
+	return facts("TaskCheckInterval", asynqCheckFor(w).String(), "Concurrency", strconv.Itoa(w.Concurrency))
 }
 
 // runAsynqTasks runs one asynq pod of the task benchmark, with a client and a server.

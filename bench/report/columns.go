@@ -27,8 +27,9 @@ func columns(p figure.Part) []figure.Measure {
 	case figure.Tasks:
 		return []figure.Measure{
 			figure.TasksLater, figure.TasksNow, figure.TasksDrained, figure.TasksEnqueued, figure.TasksBatched,
-			figure.WaitingBytes, figure.FinishedBytes,
-			figure.TasksRun, figure.TaskDelayP50, figure.TaskDelayP99, figure.ExpiryRun, figure.ExpiryDelayP99, figure.TasksPastRetention, figure.TasksExpired,
+			figure.WaitingBytes, figure.FinishedBytes, figure.WorkerUtilization, figure.RangeReads, figure.GroupedRangeReads,
+			figure.TasksRun, figure.TaskDelayP50, figure.TaskDelayP90, figure.TaskDelayP99,
+			figure.ExpiryRun, figure.ExpiryDelayP99, figure.TasksPastRetention, figure.TasksExpired,
 			figure.FireTimes, figure.FireTimesSkipped, figure.LateP99, figure.UrgentTasks, figure.UrgentLeft, figure.UrgentWaitP99,
 			figure.PodPeakMemory, figure.LostSessions, figure.TasksLeft,
 			figure.Executions, figure.Missing, figure.Duplicates, figure.Unexpected,
