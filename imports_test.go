@@ -310,7 +310,7 @@ func TestImportRules(t *testing.T) {
 func coreLayers() []string {
 	return []string{
 		"errs", "storetype", "rules", "lazymap", "clock", "format", "keyspace", "validate", // basics
-		"schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", // decisions, without I/O
+		"schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
 		"taskindex", "migrate", "pod",
 		"core",

@@ -63,6 +63,9 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 			continue
 		}
 		for _, job := range m.Jobs {
+			if job == "" { // the pod gives this slot up as soon as another needs it
+				continue
+			}
 			if ok, err := visible.of(ctx, job); err != nil || !ok {
 				job = ""
 			}

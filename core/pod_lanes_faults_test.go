@@ -161,8 +161,8 @@ func TestUnservedTasksDoNotHideTheirGroup(t *testing.T) {
 	})
 }
 
-// Only a scan of every entry finds a group that waits behind another group in the same line. That
-// scan has to pass the backlog of an unrelated queue first.
+// Only a scan of every entry finds a group that waits behind another group in the same line. The
+// backlog of an unrelated queue must not delay it.
 func TestGroupHiddenInASharedLineIsFound(t *testing.T) {
 	slow, fast := groupsInOneLine()
 	withCluster(t, func(_ *testing.T, c *cluster) {
@@ -192,13 +192,14 @@ func TestGapDuringADeepScanRepeatsIt(t *testing.T) {
 	})
 }
 
-// expectHiddenStarts checks that the hidden tasks have started after two tasks of a rate-limited group.
+// expectHiddenStarts checks that the hidden tasks have started in order, beside two tasks of a rate-limited group.
 func (c *cluster) expectHiddenStarts(hidden []string) {
 	c.t.Helper()
 	runs := c.ran("")
 	sameJob := func(run execution, id string) bool { return run.Job == id }
-	if len(runs) < 2 || !slices.EqualFunc(runs[2:], hidden, sameJob) {
-		c.t.Errorf("the runs were %v, want two of the limited group and then %v", runs, hidden)
+	found := slices.DeleteFunc(slices.Clone(runs), func(run execution) bool { return !slices.Contains(hidden, run.Job) })
+	if len(runs) != len(hidden)+2 || !slices.EqualFunc(found, hidden, sameJob) {
+		c.t.Errorf("the runs were %v, want two of the limited group and %v", runs, hidden)
 	}
 }
 

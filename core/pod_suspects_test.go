@@ -163,3 +163,28 @@ func TestLastAttemptPausesOnlyOnePod(t *testing.T) {
 		}
 	})
 }
+
+// Each attempt of the snoozing task first waits for the running tasks, of which every tenth is long.
+func TestSnoozingSuspectDoesNotStallItsPod(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		snoozer := c.enqueueCopies(1, core.Task{ID: "snoozer", Priority: 1})[0]
+		for range 3 {
+			c.runUntilCrash(time.Hour, 15*time.Second)
+		}
+		for range 110 {
+			c.enqueueSlow(9, time.Second, core.Task{})
+			c.enqueueSlow(1, 21*time.Second, core.Task{})
+			time.Sleep(time.Millisecond)
+		}
+		c.start(core.Options{Concurrency: 10, Drain: -1}, func(ctx context.Context, run core.Run) error {
+			if run.Job == snoozer {
+				return core.Snooze(time.Second)
+			}
+			return takesAsNamed(ctx, run)
+		})
+		time.Sleep(5 * time.Minute) // enough for 1,000 tasks
+		if snoozes := len(c.ran(snoozer)); snoozes < 5 || len(c.ran(""))-snoozes < 750 {
+			t.Errorf("%d other tasks have started beside %d attempts, want at least 750 and 5", len(c.ran(""))-snoozes, snoozes)
+		}
+	})
+}

@@ -200,7 +200,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	case r.Err == nil:
 		req.done = len(req.effects.Remaining) == 0
 		if local {
-			own.Offer(op, r.Version, &req.next, &req.effects)
+			own.Receive(op, r.Version, &req.next, &req.effects)
 		}
 		if op.Old.Version == 0 {
 			return req.wrap(s.client.ConfirmCreation(ctx))

@@ -31,7 +31,9 @@ import "context"
 //
 // Get, Due, List, Log and Sessions may return stale data. However, a read must reflect every commit
 // that is more than one second old. A read must also reflect every commit that this client has
-// already observed.
+// already observed. [Task.Ordered] relies on one more property: once a read has shown a commit, later
+// reads reflect all commits that were acknowledged before that one was sent. A store has it if it
+// reads from a primary, or from a replica that applies commits in order.
 //
 // A page of results holds at most q.Limit items, and its total size is capped at about 4 MiB. Only
 // an empty page marks the end of the results; a partly filled page does not.
@@ -79,6 +81,9 @@ type Store interface {
 	// come from the same goroutine. Watch returns nil when ctx is done. Notifications are only
 	// hints: changes may be coalesced or missed, and missed changes are not replayed. Watch
 	// reconnects automatically.
+	//
+	// Pods pass waiting tasks to each other by announcing the deletion of records that do not exist.
+	// If a store does not report those, an idle pod needs a few seconds to help a full one.
 	Watch(ctx context.Context, fn func(Change)) error
 
 	// Close releases the resources that were acquired when the store was opened. Closing a store

@@ -54,8 +54,8 @@ type Info struct {
 	Failing           []string            `json:"fail,omitempty"` // handlers whose latest attempts have all failed (R47)
 	Stuck             Stuck               `json:"stuck,omitzero"`
 	Isolating         bool                `json:"alone,omitempty"` // the pod starts no tasks because of a last attempt (R49)
-	TakesOffers       bool                `json:"takes,omitempty"` // the pod reads the Offers of the others
-	Offers            map[string][]string `json:"offer,omitempty"` // keys of tasks that the pod leaves to others, by their session (R46)
+	TakesOffers       bool                `json:"takes,omitempty"` // the pod sends and takes offers (R52)
+	NeededHelp        clock.Micros        `json:"help,omitempty"`  // when a pod with waiting tasks last sent an offer or failed to read them
 }
 
 // Archive is the stored form of core.ArchiveStatus.
@@ -84,7 +84,6 @@ func encodeInfo(info *Info) ([]byte, error) {
 	short := *info
 	for _, drop := range []func(){
 		func() { short.Flows = nil },
-		func() { short.Offers = nil },
 		func() { short.Failing = nil },
 		func() { short.Stuck = Stuck{Handlers: short.Stuck.Handlers} },
 	} {

@@ -52,6 +52,9 @@ func (v *View) Liveness(session string) step.Liveness {
 	return v.live[session]
 }
 
+// Suspected reports whether the heartbeats of an open session are overdue.
+func (v *View) Suspected(session string) bool { return v.suspected[session] }
+
 // NameOf returns the name of the pod that owns a session, or "" if it is unknown.
 func (v *View) NameOf(session string) string {
 	if v == nil {

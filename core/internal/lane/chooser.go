@@ -5,6 +5,8 @@ import (
 	"container/heap"
 	"math"
 	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 )
 
 // A Chooser decides which lane gets a free worker (R37). T is the caller's type for a lane.
@@ -27,20 +29,35 @@ type Share struct {
 type queue[T any] struct {
 	Share
 
-	ready   readyLanes[T]
-	running int
-	pass    float64 // turns divided by weight
+	plain, groups readyLanes[T]
+	groupsNext    map[int]bool // by priority: the latest turn went to a lane without a group
+	running       int
+	pass          float64 // turns divided by weight
 }
 
 // A Contender is a lane's state in a Chooser.
 type Contender[T any] struct {
 	lane     T
 	queue    *queue[T]
+	ready    *readyLanes[T] // the heap for this kind of lane in queue
 	priority int
+	standing Standing
 	running  int
 	lastTurn int64
-	index    int // position in queue.ready; -1 if the lane is not ready
+	index    int // position in ready; -1 if the lane is not ready
 }
+
+// A Standing orders the lanes of one priority.
+type Standing int
+
+// A lane with the standing Spare gets only the workers that no Regular lane can use.
+const (
+	Regular Standing = iota
+	Spare
+)
+
+// AnyPriority is below the priority of every lane.
+const AnyPriority = math.MinInt
 
 // NewChooser returns a chooser that lets the tasks of the given queues use at most limit workers.
 func NewChooser[T any](limit int, shares []Share) *Chooser[T] {
@@ -53,50 +70,55 @@ func NewChooser[T any](limit int, shares []Share) *Chooser[T] {
 	return c
 }
 
-// beforeAllTurns is added to a turn's number to order it before every turn that a lane has had.
-const beforeAllTurns = math.MinInt64
-
-// Add returns the contender for a new lane in one of the chooser's queues. The lane of a group waits
-// behind the known lanes, so that a stream of new groups cannot starve them. Lanes without a group
-// are few and are kept while they are empty, so their first turn does not wait for a whole round.
+// Add returns the contender for a new lane in one of the chooser's queues. It waits behind the known
+// lanes, so that a stream of new groups cannot starve them.
 func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
-	c.turns++
-	contender := &Contender[T]{lane: lane, queue: &c.jobs, priority: id.Priority, lastTurn: c.turns, index: -1}
-	if id.Group == "" {
-		contender.lastTurn += beforeAllTurns
-	}
+	q := &c.jobs
 	if !id.Jobs {
-		contender.queue = c.queues[slices.IndexFunc(c.queues, func(q *queue[T]) bool { return q.Queue == id.Queue })]
+		q = c.queues[slices.IndexFunc(c.queues, func(q *queue[T]) bool { return q.Queue == id.Queue })]
+	}
+	c.turns++
+	contender := &Contender[T]{lane: lane, queue: q, ready: &q.groups, priority: id.Priority, lastTurn: c.turns, index: -1}
+	if id.Group == "" {
+		contender.ready = &q.plain
 	}
 	return contender
 }
 
 // Enter records that a lane can use a worker.
-func (l *Contender[T]) Enter() {
+func (l *Contender[T]) Enter(standing Standing) {
+	if standing != l.standing {
+		l.Leave()
+		l.standing = standing
+	}
 	if l.index < 0 {
-		heap.Push(&l.queue.ready, l)
+		heap.Push(l.ready, l)
 	}
 }
 
 // Leave records that a lane cannot use another worker.
 func (l *Contender[T]) Leave() {
 	if l.index >= 0 {
-		heap.Remove(&l.queue.ready, l.index)
+		heap.Remove(l.ready, l.index)
 	}
 }
 
-// Next gives one of the free workers to a lane, which keeps it until Release. It returns false if
-// no lane may have one.
-func (c *Chooser[T]) Next(free int) (lane T, ok bool) {
+// Waiting reports whether the lane waits for a worker.
+func (l *Contender[T]) Waiting() bool { return l.index >= 0 }
+
+// Next gives one of the free workers to a lane with a priority above the given one. The lane keeps
+// the worker until Release. Next returns false if no lane may have one.
+func (c *Chooser[T]) Next(free, above int) (lane T, ok bool) {
 	q := &c.jobs
-	if len(q.ready) == 0 {
-		q = c.nextQueue(min(free, c.limit-c.running))
+	if !q.waitsAbove(above) {
+		q = c.nextQueue(min(free, c.limit-c.running), above)
 	}
 	if q == nil || free <= 0 {
 		return lane, false
 	}
 
-	chosen := q.ready[0]
+	chosen := q.first()
+	q.groupsNext = lazymap.Set(q.groupsNext, chosen.priority, chosen.ready == &q.plain)
 	c.turns++
 	chosen.lastTurn = c.turns
 	c.count(chosen, 1)
@@ -104,20 +126,20 @@ func (c *Chooser[T]) Next(free int) (lane T, ok bool) {
 }
 
 // nextQueue returns the queue whose turn it is, or nil if none may have a worker.
-func (c *Chooser[T]) nextQueue(free int) (next *queue[T]) {
+func (c *Chooser[T]) nextQueue(free, above int) (next *queue[T]) {
 	if free <= 0 {
 		return nil
 	}
 	workers, weights := free, 0
 	for _, q := range c.queues {
-		if q.competes() {
+		if q.competes(above) {
 			workers += q.running
 			weights += q.Weight
 		}
 	}
 	for _, q := range c.queues {
 		q.pass = max(q.pass, c.pass) // a queue cannot save up turns
-		belowShare := q.competes() && q.running*weights < workers*q.Weight
+		belowShare := q.competes(above) && q.running*weights < workers*q.Weight
 		if belowShare && (next == nil || q.pass < next.pass) {
 			next = q
 		}
@@ -129,7 +151,30 @@ func (c *Chooser[T]) nextQueue(free int) (next *queue[T]) {
 	return next
 }
 
-func (q *queue[T]) competes() bool { return len(q.ready) > 0 && q.running < q.Limit }
+func (q *queue[T]) competes(above int) bool { return q.waitsAbove(above) && q.running < q.Limit }
+
+func (q *queue[T]) waitsAbove(priority int) bool {
+	return len(q.plain)+len(q.groups) > 0 && q.first().priority > priority
+}
+
+// first returns the lane with the next turn. Lanes with and without a group alternate if they are
+// equal otherwise, because a round through all groups can take minutes.
+func (q *queue[T]) first() *Contender[T] {
+	switch {
+	case len(q.plain) == 0:
+		return q.groups[0]
+	case len(q.groups) == 0:
+		return q.plain[0]
+	}
+	if order := compareNeeds(q.groups[0], q.plain[0]); order < 0 || order == 0 && q.groupsNext[q.plain[0].priority] {
+		return q.groups[0]
+	}
+	return q.plain[0]
+}
+
+func compareNeeds[T any](a, b *Contender[T]) int {
+	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), a.running-b.running)
+}
 
 // Release takes back a worker that Next gave to a lane.
 func (c *Chooser[T]) Release(lane *Contender[T]) { c.count(lane, -1) }
@@ -141,30 +186,27 @@ func (c *Chooser[T]) count(lane *Contender[T], workers int) {
 		c.running += workers
 	}
 	if lane.index >= 0 {
-		heap.Fix(&lane.queue.ready, lane.index)
+		heap.Fix(lane.ready, lane.index)
 	}
 }
 
 // Waiting reports whether any lane waits for a worker.
 func (c *Chooser[T]) Waiting() bool {
-	return len(c.jobs.ready) > 0 || slices.ContainsFunc(c.queues, func(q *queue[T]) bool { return len(q.ready) > 0 })
+	waits := func(q *queue[T]) bool { return q.waitsAbove(AnyPriority) }
+	return waits(&c.jobs) || slices.ContainsFunc(c.queues, waits)
 }
 
-// Outranks reports whether a lane would go before all lanes that wait in its queue.
-func (c *Chooser[T]) Outranks(id *ID) bool {
-	return id.Jobs || !slices.ContainsFunc(c.queues, func(q *queue[T]) bool {
-		return q.Queue == id.Queue && len(q.ready) > 0 && q.ready[0].priority >= id.Priority
-	})
-}
+// Workers returns the number of workers that tasks have.
+func (c *Chooser[T]) Workers() int { return c.running }
 
-// readyLanes is a heap whose first lane has the next turn in its queue.
+// readyLanes is a heap whose first lane has the next turn.
 type readyLanes[T any] []*Contender[T]
 
 func (h *readyLanes[T]) Len() int { return len(*h) }
 
 func (h *readyLanes[T]) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
-	return cmp.Or(b.priority-a.priority, a.running-b.running, cmp.Compare(a.lastTurn, b.lastTurn)) < 0
+	return cmp.Or(compareNeeds(a, b), cmp.Compare(a.lastTurn, b.lastTurn)) < 0
 }
 
 func (h *readyLanes[T]) Swap(i, j int) {

@@ -52,7 +52,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		}
 		d.ScanArgs(t, "queue", &id.Queue)
 		s.lanes[name] = s.chooser.Add(&id, name)
-		s.lanes[name].Enter()
+		s.lanes[name].Enter(lane.Regular)
 	case "empty":
 		s.lanes[name].Leave()
 	case "finish":
@@ -61,12 +61,12 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		}
 	case "free":
 		for free := number("workers"); free > 0; free-- {
-			next, _ := s.chooser.Next(free)
+			next, _ := s.chooser.Next(free, lane.AnyPriority)
 			chosen = append(chosen, cmp.Or(next, "idle"))
 		}
 	case "cycle":
 		for range number("tasks") {
-			next, _ := s.chooser.Next(1)
+			next, _ := s.chooser.Next(1, lane.AnyPriority)
 			chosen = append(chosen, next)
 			s.chooser.Release(s.lanes[next])
 		}

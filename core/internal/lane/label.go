@@ -61,8 +61,13 @@ func (l *Label) SlotOrder(due clock.Micros) clock.Micros {
 	if l.Job {
 		return due
 	}
-	return due + clock.Micros(jobdef.MaxPriority+1-l.Priority)*100*clock.Day
+	return due + clock.Micros(jobdef.MaxPriority+1-l.Priority)*slotLevel
 }
+
+const slotLevel = 100 * clock.Day
+
+// SameSlotPriority reports whether two results of [Label.SlotOrder] belong to the same priority.
+func SameSlotPriority(a, b clock.Micros) bool { return max(a-b, b-a) < slotLevel/2 }
 
 // HandlerOf returns the handler that the key of a task's record names.
 func HandlerOf(key string) string {

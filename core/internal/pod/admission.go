@@ -29,7 +29,7 @@ func (pod *Pod) admit(spec *jobdef.Spec, run *step.Run, waited time.Duration, no
 	switch {
 	case !needsAdmission(spec):
 		return admitted
-	case pod.waitsForStuckHandlers(spec), pod.suspects.excludes(run, now.Store), pod.awaitsOtherIsolation(spec, run):
+	case pod.waitsForStuckHandlers(spec), pod.suspects.excludes(run, now.Store), pod.suspects.rests(spec, run, now.Mono), pod.awaitsOtherIsolation(spec, run):
 		return mustWait
 	}
 

@@ -1,6 +1,8 @@
 package pod
 
 import (
+	"math"
+
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
@@ -8,9 +10,13 @@ import (
 // noLead is the claim lead time for an entry that is already due.
 const noLead clock.Micros = 0
 
+// never is later than any due time.
+const never clock.Micros = math.MaxInt64
+
 // addClaims adds the queued entries that are ready to be claimed to b.
 func (pod *Pod) addClaims(b *batch, now clock.Reading) {
-	budget := pod.claimBudget(now)
+	lent := pod.workersLentToTasks(now)
+	budget := pod.claimBudget(now) - lent
 	inTurns := budget > maxBatchOps // the size of the batch is the limit, not the worker slots
 	if inTurns && len(pod.claims.ahead.heap) > 0 && pod.claims.claimTime() <= now.Store {
 		// Upcoming triggers get half of the remaining room, so that overdue entries cannot fill the batch.
@@ -19,13 +25,13 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 	}
 
 	inTurns = inTurns || pod.claims.hasDue(now.Store-minGrace)
-	for len(b.ops) < maxBatchOps && pod.freeWorkers(now) > 0 {
+	for len(b.ops) < maxBatchOps && pod.freeWorkers(now) > lent {
 		job := pod.claims.nextDue(now.Store, inTurns)
 		if job == nil {
 			break
 		}
 		pod.claims.lastDueClaim = now.Mono
-		budget -= pod.add(b, job, pod.freeWorkers(now), noLead, now)
+		budget -= pod.add(b, job, pod.freeWorkers(now)-lent, noLead, now)
 	}
 
 	if len(pod.claims.ahead.heap) > 0 {
@@ -65,18 +71,18 @@ func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
 	if now.Store < pod.server.noClaimsBefore {
 		return pod.server.noClaimsBefore
 	}
-	next := never
+	next, lent := never, pod.workersLentToTasks(now)
 	if len(pod.jobs.chores.heap) > 0 && pod.mayClaim(now) {
 		next = pod.jobs.chores.heap[0].when
 	}
 	next = min(next, pod.nextDeliveryTime(now))
-	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.freeWorkers(now) > 0) {
+	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.freeWorkers(now) > lent) {
 		next = min(next, first.when)
 	}
-	if len(pod.claims.ahead.heap) > 0 && pod.claimBudget(now) > 0 {
+	if len(pod.claims.ahead.heap) > 0 && pod.claimBudget(now) > lent {
 		next = min(next, pod.claims.claimTime())
 	}
-	if len(pod.lanes.toClaim) > 0 && pod.workersForTasks(now) > 0 {
+	if t := pod.lanes.NextLoaded(); t != nil && pod.hasWorkerFor(t, now) {
 		next = min(next, now.Store)
 	}
 	return next

@@ -29,6 +29,8 @@ type claimPlanner struct {
 	// writing holds the jobs that have a change in flight, by the time from which they need a worker.
 	writing jobQueue
 
+	burstSince     time.Duration // since when jobs have been claimed while others were due; otherwise 0
+	refreshedAt    time.Duration // see refreshOverdue
 	lastDueClaim   time.Duration // when an entry of atDue last got a worker
 	lastEarlyClaim clock.Micros  // when a trigger was last claimed ahead of its due time
 	lastSpread     clock.Micros  // when the queued due times last exceeded spreadThreshold
@@ -113,6 +115,19 @@ func (p *claimPlanner) grace() clock.Micros {
 func (p *claimPlanner) hasDue(t clock.Micros) bool {
 	first := p.earliest()
 	return first != nil && first.when <= t
+}
+
+// firstDue returns the job with the highest priority among the first due jobs of all queues, or nil.
+func (p *claimPlanner) firstDue(now clock.Micros) (first *heldJob) {
+	if p.ahead.hasDue(now) {
+		first = p.ahead.heap[0].job
+	}
+	for i := range p.atDue {
+		if queue := &p.atDue[i]; queue.hasDue(now) && (first == nil || queue.heap[0].job.spec.Priority > first.spec.Priority) {
+			first = queue.heap[0].job
+		}
+	}
+	return first
 }
 
 // claimTime returns when the next entries should be claimed ahead of their due time. That is

@@ -17,7 +17,19 @@ import (
 const (
 	maxCommits  = 2   // maximum batches in flight; more would only add latency
 	maxBatchOps = 512 // maximum operations in a batch
+
+	// While only a few operations are in flight, they wait for the network and not for the store. A
+	// task with a free worker then gets a further batch.
+	maxSmallCommits = 6
+	fewOps          = 32
 )
+
+// mayCommit reports whether the pod may send another batch.
+func (pod *Pod) mayCommit() bool {
+	c := &pod.commits
+	forTask := c.inFlight < maxSmallCommits && c.opsInFlight < fewOps && pod.lanes.NextLoaded() != nil
+	return pod.server.known && (c.inFlight < maxCommits || forTask)
+}
 
 // A batch is a group commit: changes to several jobs that are sent to the store in one request.
 type batch struct {
@@ -38,12 +50,12 @@ func (b *batch) encode(state *step.State) []byte {
 	return b.states[from:len(b.states):len(b.states)]
 }
 
-// commitReady builds and sends batches until nothing is ready or maxCommits batches are in flight.
+// commitReady builds and sends batches until nothing is ready or enough batches are in flight.
 // Claims take priority over pending events, but overdue events get half of each batch. Events that
 // are due can also fill half of a batch before the claims of tasks, because a job can claim while
 // it writes its events (R39).
 func (pod *Pod) commitReady(now clock.Reading) {
-	for pod.server.known && pod.commits.inFlight < maxCommits {
+	for pod.mayCommit() {
 		b := takeSpare(&pod.commits.spareBatches)
 		b.created = now.Mono
 		if pod.writeTime() < now.Store-maxWriteDeferral {
@@ -109,7 +121,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 	env := pod.envFor(job, budget, lead, now)
 	if job.spec.Group != "" && !pod.requestGroupSlot(job, &env, now) {
 		if job.turn != nil {
-			pod.lanes.setStage(job.turn, stageAsking, now.Mono)
+			pod.lanes.Hold(job.turn)
 		} else {
 			pod.jobs.timed.push(job, now.Store+clock.Second) // or earlier, when the slot request returns
 		}
@@ -190,6 +202,9 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	if len(effects.Start) > 0 && job.turn == nil {
 		pod.claims.late = now.Store - job.due
 		pod.claims.lateAt = now.Store
+		if pod.claims.burstSince == 0 && job.spec.NeedsWorker() {
+			pod.claims.burstSince = max(now.Mono, 1)
+		}
 	}
 
 	pending := takeSpare(&pod.commits.spareChanges)
@@ -268,7 +283,7 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 		op.New.Spec, _ = jobdef.EncodeSpec(pending.effects.Spec) // cannot fail, because the fields were stored before
 	}
 	entersLane := !op.Delete && step.InLane(&op.New) && !op.New.Due.Equal(op.Old.Due)
-	op.Announce = op.Announce || pending.handoff || entersLane || job.advancesRetry(&pending.effects)
+	op.Announce = op.Announce || pending.handoff || entersLane || pod.concernsOtherPods(job, &pending.effects)
 	if t := job.earlyDue(&pending.state, &pending.effects); t != 0 {
 		op.New.Due = t.Time()
 	}
@@ -276,15 +291,6 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 		op.Server = pod.server.name
 	}
 	return op
-}
-
-// advancesRetry reports whether a change of a record in a lane schedules, claims or ends a retry.
-// Another pod may be about to take the task, may have set it aside, or may wait for its end.
-func (job *heldJob) advancesRetry(effects *step.Effects) bool {
-	if job.rec.Queue != keyspace.WaitingQueue || len(job.state.Runs) == 0 {
-		return false
-	}
-	return len(effects.Retries) > 0 || job.state.Runs[0].Attempt > 1 && len(effects.Start)+len(effects.Ended) > 0
 }
 
 // queueClaimRenewals queues a renewal for each of the job's claims that is due for one.
@@ -307,6 +313,7 @@ func (job *heldJob) queueClaimRenewal(held *heldRun) {
 // sendBatch sends b in the background and posts the results to the inbox.
 func (pod *Pod) sendBatch(b *batch) {
 	pod.commits.inFlight++
+	pod.commits.opsInFlight += len(b.ops)
 	for i, job := range b.jobs {
 		job.change.tries++
 		job.change.op = &b.ops[i]

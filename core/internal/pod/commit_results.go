@@ -24,6 +24,7 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	}
 
 	pod.commits.inFlight--
+	pod.commits.opsInFlight -= len(b.ops)
 	for _, job := range b.jobs {
 		job.inFlight = false
 		if b.err != nil {
@@ -155,7 +156,6 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	pod.commits.dropChange(job)
 	job.outputs = nil
 	job.handedBack = false
-	job.takenFrom = 0
 	job.refusals = 0
 
 	job.rec.Version = version

@@ -77,6 +77,7 @@ func (pod *Pod) resolveClaims(job *heldJob, pending *change, now clock.Reading) 
 		pod.report(job, &pending.effects, now)
 	case len(pending.effects.Start) > 0:
 		job.lost = true
+		pod.refreshOverdue(now)
 		pod.host.Emit(Event{
 			Kind:    EventConflict,
 			Time:    now.Store.Time(),
@@ -136,7 +137,7 @@ func (pod *Pod) handleDeleted(job *heldJob, now clock.Reading) {
 		pod.dropRun(held, now)
 	}
 	if job.turn != nil {
-		pod.endTurn(job.turn, nil, now)
+		pod.dropTurn(pod.detachTurn(job))
 	}
 	job.runs = nil
 	job.events = nil

@@ -21,6 +21,9 @@ import (
 const (
 	pageSize         = 256
 	prefetchPageSize = storetype.MaxBatch // the most records whose definitions one Get can fetch
+
+	firstDecodeChunk = 64 // definitions that are read at a time while their size is unknown
+	maxDecodeBytes   = 4 << 20
 )
 
 // A dueReader reads and decodes job records for the pod. Each reading goroutine has its own
@@ -89,7 +92,7 @@ func (r *dueReader) decode(ctx context.Context, recs []storetype.Record) []*held
 func (r *dueReader) post(ctx context.Context, recs []storetype.Record) (foundWork bool) {
 	shared := &r.pod.shared
 	for len(recs) > 0 && ctx.Err() == nil {
-		r.chunk = cmp.Or(r.chunk, maxLoadBytes/unknownTaskBytes)
+		r.chunk = cmp.Or(r.chunk, firstDecodeChunk)
 		n := min(len(recs), r.chunk)
 		jobs := r.decode(ctx, recs[:n])
 		recs = recs[n:]
@@ -100,7 +103,7 @@ func (r *dueReader) post(ctx context.Context, recs []storetype.Record) (foundWor
 			hasChores = hasChores || job.isChore()
 			foundWork = foundWork || hasChores || r.pod.canRun(job.spec)
 		}
-		r.chunk = min(max(1, maxLoadBytes/largest), prefetchPageSize)
+		r.chunk = min(max(1, maxDecodeBytes/largest), prefetchPageSize)
 		r.pod.inbox.read(jobs)
 		for hasChores && shared.chores.Load() > int64(2*r.chunk) && !shared.notClaiming.Load() && ctx.Err() == nil {
 			clock.Sleep(ctx, throttlePoll)

@@ -1,16 +1,13 @@
 package pod
 
 import (
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // busyPeerWait is how long a failing pod leaves a retry to healthy pods that start nothing. It doubles
@@ -61,35 +58,16 @@ func (pod *Pod) hasEqualPeer(class taskClass) bool {
 	return pod.hasPeer(class, func(peer *fleet.Peer) bool { return failing || class.worksOn(peer) })
 }
 
-// keepsToShare reports whether the pod takes a task from another pod's share only as a trial. That
-// applies to first attempts, because leavesRetry decides about the others.
-func (pod *Pod) keepsToShare(entry *step.LaneEntry, now clock.Reading) bool {
-	urgent := entry.Deadline != 0 && (entry.Deadline-now.Store).Duration() < handoverWait
-	if entry.Retry || urgent {
+// keepsToShare reports whether a failing pod leaves an offered task to the healthy pods. That applies
+// to first attempts, because leavesRetry decides about the others. If a trial is due, the task gets it.
+func (pod *Pod) keepsToShare(job *heldJob, now clock.Reading) bool {
+	spec, class := job.spec, classOf(job.spec)
+	retry := len(job.state.Runs) > 0 && job.state.Runs[0].Attempt > 1
+	if retry || spec.MissesDeadline(now.Store+clock.FromDuration(handoverWait)) {
 		return false
 	}
-	job := strings.TrimPrefix(entry.Key, keyspace.JobPrefix)
-	return pod.failures.predictsFailure(entry.Handler, entry.Group, job) && pod.hasHealthyPeer(taskClass{entry.Queue, entry.Handler})
-}
-
-// mayHelp reports whether the pod takes note of a task in the share of another pod.
-func (pod *Pod) mayHelp(entry *step.LaneEntry, now clock.Reading) bool {
-	return !pod.keepsToShare(entry, now) || now.Mono >= pod.failures.byHandler[entry.Handler].help.next
-}
-
-// exceedsShare reports whether a failing pod is about to start a task of another pod's share. If a
-// trial is due, the task gets it and does not count.
-func (pod *Pod) exceedsShare(t *turn, now clock.Reading) bool {
-	if len(pod.failures.failing) == 0 {
-		return false
-	}
-	entry, _ := t.job.laneEntry(now.Store)
-	if !pod.keepsToShare(&entry, now) {
-		return false
-	}
-	owners := &pod.lanes.owners
-	home := owners.shareOf(entry.Queue, entry.Handler).home[owners.stripeFor(&t.lane.id, entry.Stripe)]
-	return !home && !pod.failures.byHandler[entry.Handler].help.grant(t.job.spec.ID, now.Mono)
+	fails := pod.failures.predictsFailure(class.handler, spec.Group, spec.ID) && pod.hasHealthyPeer(class)
+	return fails && !pod.failures.byHandler[class.handler].help.grant(spec.ID, now.Mono)
 }
 
 // leavesToFullPod reports whether a failing pod would get a job only because a healthy pod has no

@@ -23,13 +23,13 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 	}
 
 	group := pod.groups.open(job.spec.Group)
-	if slot := group.reservedSlot(job); slot != nil && slot.request.SameLimits(&want) {
-		pod.groups.forgetMissedSlot(slot)
+	if pod.groups.useReservedSlot(job, &want) {
 		return true
 	}
 	if job.turn != nil {
 		pod.groups.ask(group, job, &want, now.Mono)
-		return false
+		pod.passSlots(group, now)
+		return pod.groups.useReservedSlot(job, &want)
 	}
 	env.Free = 0
 	if job.lost { // another pod holds the job and requests the slot
@@ -50,6 +50,16 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 	}
 	pod.groups.ask(group, job, &want, now.Mono)
 	return len(job.events) > 0
+}
+
+// useReservedSlot reports whether the job has a slot that satisfies a request.
+func (h *heldGroups) useReservedSlot(job *heldJob, want *semaphore.Request) bool {
+	if !job.hasReservedSlot() || job.group.name != job.spec.Group {
+		return false
+	}
+	slot := job.group.reservedSlot(job)
+	h.forgetMissedSlot(slot)
+	return slot.request.SameLimits(want)
 }
 
 // slotRequest returns the request for the run that the job would claim if it had a slot.
@@ -80,9 +90,10 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (sema
 // is nil for a job that has made no request.
 func (pod *Pod) slotBudget(group *heldGroup, now clock.Reading) int {
 	budget := max(0, pod.claimBudget(now), pod.freeWorkers(now))
-	shortTasks := now.Mono-pod.lanes.lastTurn < slotReservation
-	awaitsGrant := group != nil && len(group.requests) > 0 && group.grantedAt <= pod.lanes.lastTurn
-	if pod.lanes.waitingSince != 0 && (shortTasks || awaitsGrant) {
+	lastTurn := pod.lanes.Activity().LastTurn
+	shortTasks := now.Mono-lastTurn < slotReservation
+	awaitsGrant := group != nil && len(group.requests) > 0 && group.grantedAt <= lastTurn
+	if pod.lanes.waiting() && (shortTasks || awaitsGrant) {
 		return max(budget, 1)
 	}
 	return budget
@@ -95,7 +106,7 @@ func (pod *Pod) shouldPark(job *heldJob, group *heldGroup) bool {
 		return false
 	}
 	label := lane.LabelOf(job.spec)
-	othersParked := pod.lanes.byID[label.Lane()] != nil
+	othersParked := pod.lanes.Tracks(label.Lane())
 	if request := group.requests[job]; request != nil {
 		// A slot that is being granted would go unused.
 		return request.refused && !group.busy && othersParked

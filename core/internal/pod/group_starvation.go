@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/rules"
 )
 
 // A run in a group needs a slot and a worker at the same time. It normally gives up either while it
@@ -23,7 +24,7 @@ type slotWaiter struct {
 
 func waiterOf(job *heldJob) slotWaiter {
 	if job.turn != nil {
-		return slotWaiter{lane: job.turn.lane.id}
+		return slotWaiter{lane: job.turn.Lane()}
 	}
 	return slotWaiter{job: job.rec.Key}
 }
@@ -38,7 +39,7 @@ type missedSlot struct {
 
 // noteMissedSlot is called when an unused slot expires.
 func (h *heldGroups) noteMissedSlot(slot *groupSlot) {
-	if len(h.missed) >= maxLanes { // the entries of work that has run elsewhere accumulate
+	if len(h.missed) >= rules.MaxLanes { // the entries of work that has run elsewhere accumulate
 		clear(h.missed)
 	}
 	waiter := waiterOf(slot.job)
@@ -81,7 +82,7 @@ func (pod *Pod) keepOrFreeWorker(request *pendingSlotRequest, now clock.Reading)
 		groups.keeping[request.job] = now.Mono + wait
 		return
 	}
-	pod.freeAskingWorker(request.job, now)
+	pod.freeAskingWorker(request.job)
 }
 
 // expireKeptWorkers frees the workers that have waited too long for a slot, or whose lane has started
@@ -89,14 +90,14 @@ func (pod *Pod) keepOrFreeWorker(request *pendingSlotRequest, now clock.Reading)
 func (pod *Pod) expireKeptWorkers(now clock.Reading) {
 	for job, until := range pod.groups.keeping {
 		if now.Mono >= until || pod.groups.keepTimeout(job) == 0 {
-			pod.freeAskingWorker(job, now)
+			pod.freeAskingWorker(job)
 		}
 	}
 }
 
-func (pod *Pod) freeAskingWorker(job *heldJob, now clock.Reading) {
+func (pod *Pod) freeAskingWorker(job *heldJob) {
 	pod.groups.stopAsking(job)
 	if job.turn != nil {
-		pod.refuseTurn(job.turn, now)
+		pod.refuseTurn(job)
 	}
 }

@@ -1,13 +1,13 @@
 package pod
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
@@ -25,7 +25,10 @@ const (
 // requests. It writes the groups in batches.
 func (pod *Pod) syncGroups(now clock.Reading) {
 	groups := &pod.groups
-	groups.sleeping.ring(now.Mono, func(group *heldGroup) { groups.active[group] = true })
+	groups.sleeping.Ring(now.Mono, func(group *heldGroup) { groups.active[group] = true })
+	for group := range groups.active {
+		pod.passSlots(group, now)
+	}
 	canWrite := pod.session.id != "" && pod.server.known && !pod.server.blocked
 	if len(groups.active) == 0 || !canWrite || groups.writes[commonBatch] >= maxGroupWrites {
 		return
@@ -61,8 +64,8 @@ func (pod *Pod) batchOf(group *heldGroup) int {
 func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	groups := &pod.groups
 	group.releaseSlots(func(slot *groupSlot) bool {
-		release := !pod.slotInUse(slot, now)
-		if release && slot.run == nil && !slot.job.lost {
+		release := !slot.spare() && !pod.slotInUse(slot, now) || pod.yieldsSlot(group, slot)
+		if release && slot.run == nil && !slot.job.lost && now.Mono-slot.since >= slot.timeout {
 			groups.noteMissedSlot(slot)
 		}
 		return release
@@ -74,43 +77,52 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	}
 
 	write := pod.desiredGroupEntry(group, now)
-	if group.needsSync(&write.member, write.requests, now.Mono) {
+	if group.needsSync(&write, now.Mono) {
+		for _, request := range write.answers {
+			request.sent = true
+		}
 		group.busy = true
 		group.stale = false
 		return new(write)
 	}
 
-	if len(group.slots) == 0 && len(write.requests) == len(group.requests) {
+	if !slices.ContainsFunc(group.slots, (*groupSlot).inTransition) && len(write.requests) == len(group.requests) {
 		delete(groups.active, group)
 	}
 	switch {
 	case len(group.slots)+len(group.requests) == 0 && !group.uncertain:
 		delete(groups.byName, group.name)
-		groups.sleeping.cancel(group)
+		groups.sleeping.Cancel(group)
 	case group.stored.Pending > 0:
-		groups.sleeping.set(group, now.Mono+startPoll)
+		groups.sleeping.Set(group, now.Mono+startPoll)
+	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, group.stored.Jobs):
+		groups.sleeping.Set(group, now.Mono+spareCheckInterval)
 	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
-		groups.sleeping.set(group, group.next)
+		groups.sleeping.Set(group, group.next)
 	}
 	return nil
 }
 
 // needsSync reports whether the pod should now write its entry and its requests to the group's
 // record.
-func (g *heldGroup) needsSync(member *semaphore.Member, requests []semaphore.Request, now time.Duration) bool {
+func (g *heldGroup) needsSync(write *groupWrite, now time.Duration) bool {
+	member, requests := &write.member, write.requests
 	pollDue := now >= g.next
 	if g.uncertain {
 		return pollDue // a failed write is not repeated at once
 	}
 
-	slotsChanged := !slices.Equal(member.Jobs, g.stored.Jobs) || member.Pending != g.stored.Pending
+	renamed := now-g.syncedAt >= renameDelay && !slices.Equal(member.Jobs, g.stored.Jobs)
+	slotsChanged := renamed || len(member.Jobs) != len(g.stored.Jobs) || member.Pending != g.stored.Pending
 	sessionChanged := len(member.Jobs)+len(g.stored.Waits) > 0 && member.Session != g.stored.Session
 	stoppedWaiting := len(requests) == 0 && len(g.stored.Waits) > 0
 	if slotsChanged || sessionChanged || stoppedWaiting {
 		return true
 	}
-	mayBeGranted := g.stale || pollDue
-	return len(requests) > 0 && mayBeGranted
+	if len(requests) == 0 {
+		return g.stale && len(member.Jobs) > 0 // another pod may be waiting for one of the slots
+	}
+	return g.stale || pollDue || slices.ContainsFunc(write.answers, func(request *pendingSlotRequest) bool { return !request.sent })
 }
 
 // startPoll is how often a pod checks whether the handlers that hold rate-limited slots have
@@ -125,12 +137,27 @@ func (pod *Pod) slotInUse(slot *groupSlot, now clock.Reading) bool {
 		return slot.job.awaitsStore() || aboutToClaim
 	}
 	// A returned run keeps its slot until it is back in the store, so that the next run cannot pass it.
-	if pod.runs.byClaim[held.run.Claim] != nil && (!held.finished() || !held.begun()) {
+	if pod.runs.byClaim[held.run.Claim] != nil && (!held.finished() || !held.begun() || held.keepsSlotForSuccessor()) {
 		return true
 	}
 	// A lower priority would get the slot if it were released before the lane has requested it again.
-	t := held.turn
-	return t != nil && t.task.width == 1 && t.lane.aboutToAsk()
+	return held.turn != nil && held.spec.GroupWidth() == 1 && held.turn.SuccessorHasWorker()
+}
+
+// keepsSlotForSuccessor reports whether the next task of the lane cannot request the slot of a run
+// that has ended: the event loop has yet to free the worker, or to store the result of an ordered task.
+func (held *heldRun) keepsSlotForSuccessor() bool {
+	return held.turn != nil && (held.spec.Ordered || held.turn.Stage() == dispatch.Running)
+}
+
+// yieldsSlot reports whether a slot waits for a worker, although another pod has taken the offer of
+// the slot's task and waits for the slot.
+func (pod *Pod) yieldsSlot(group *heldGroup, slot *groupSlot) bool {
+	if slot.spare() || slot.run != nil || slot.job.turn == nil {
+		return false
+	}
+	rival, contested := group.record.FirstWaiter(pod.groups.pod)
+	return contested && rival <= slot.request.Since && slot.job.turn.Shared() && slot.job.turn.Stage() == dispatch.Granted
 }
 
 // desiredGroupEntry returns a write with the slots that the pod holds in a group and its slot
@@ -149,13 +176,11 @@ func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrit
 	}
 	slices.Sort(member.Jobs)
 
-	write := groupWrite{group: group, member: member, force: group.uncertain}
+	write := groupWrite{group: group, member: member, force: group.uncertain, sentAt: now.Mono}
 	if len(group.requests) == 0 {
 		return write
 	}
-	write.answers = slices.SortedFunc(maps.Values(group.requests), func(a, b *pendingSlotRequest) int {
-		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Job, b.Job))
-	})
+	write.answers = slices.SortedFunc(maps.Values(group.requests), compareRequests)
 	budget := pod.slotBudget(group, now)
 	for _, request := range write.answers {
 		if request.job.turn == nil {
@@ -196,6 +221,9 @@ func (pod *Pod) handleGroupWrite(write *groupWrite, now clock.Reading) {
 		write.granted = nil
 		group.next = now.Mono + semaphore.Poll/4
 	} else {
+		group.record = write.stored
+		group.moving = write.moving
+		group.syncedAt = write.sentAt
 		group.stored = write.stored.Member(pod.groups.pod)
 		group.next = write.nextPoll(now)
 		group.stale = group.stale || len(write.granted) > 0 && len(write.requests) < len(write.answers)
@@ -204,12 +232,9 @@ func (pod *Pod) handleGroupWrite(write *groupWrite, now clock.Reading) {
 	for _, request := range write.answers {
 		granted := slices.Contains(write.granted, request.Job)
 		switch {
-		case group.requests[request.job] != request: // withdrawn during the write
-			if granted && !request.Rate.IsZero() {
-				group.unused++
-			}
 		case granted:
 			pod.grantSlot(group, request, now)
+		case group.requests[request.job] != request: // withdrawn during the write
 		case !request.refused:
 			pod.refuseSlot(request, now)
 		}
@@ -231,20 +256,34 @@ func (write *groupWrite) nextPoll(now clock.Reading) time.Duration {
 	return now.Mono + min(max((at-now.Store).Duration(), startPoll), maxRateSleep)
 }
 
+// grantSlot adds a slot that the store has granted. The request may have ended during the write.
 func (pod *Pod) grantSlot(group *heldGroup, request *pendingSlotRequest, now clock.Reading) {
+	slot := &groupSlot{session: pod.session.id, acquiredAt: now.Mono, request: request.Request}
+	switch {
+	case group.requests[request.job] == request:
+		group.slots = append(group.slots, slot)
+		pod.reserveSlot(group, slot, request, now)
+	case !request.Rate.IsZero():
+		group.unused++
+	case request.turn != nil:
+		group.slots = append(group.slots, slot)
+		slot.makeSpare(request.turn, now.Mono)
+	}
+}
+
+// reserveSlot answers a request with one of the group's slots.
+func (pod *Pod) reserveSlot(group *heldGroup, slot *groupSlot, request *pendingSlotRequest, now clock.Reading) {
 	job := request.job
 	delete(group.requests, job)
 	pod.groups.stopAsking(job)
-	group.slots = append(group.slots, &groupSlot{
-		job:     job,
-		request: request.Request,
-		since:   now.Mono,
-		waited:  now.Mono - request.askedAt,
-		refused: request.refused,
-		timeout: max(slotReservation, pod.groups.keepTimeout(job)),
-	})
+	slot.job = job
+	slot.request = request.Request
+	slot.since = now.Mono
+	slot.waited = now.Mono - request.askedAt
+	slot.refused = request.refused
+	slot.timeout = max(slotReservation, pod.groups.keepTimeout(job))
 	if job.turn != nil {
-		pod.grantTurn(job.turn, now)
+		pod.lanes.Grant(job.turn)
 	} else {
 		group.grantedAt = now.Mono
 		pod.requeue(job, now)

@@ -3,7 +3,7 @@ package pod
 import (
 	"cmp"
 	"context"
-	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -21,9 +21,11 @@ type groupWrite struct {
 	member   semaphore.Member
 	requests []semaphore.Request
 	answers  []*pendingSlotRequest // all pending requests, including those that are not sent
-	force    bool                  // write even if the record seems to be up to date
+	sentAt   time.Duration
+	force    bool // write even if the record seems to be up to date
 
 	stored  semaphore.State
+	moving  bool     // the store takes part in a migration
 	granted []string // the jobs that received a slot
 	err     error
 }
@@ -55,6 +57,7 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 		return nil
 	}
 	old.EndMove(move)
+	write.moving = !move.HasAllJobs()
 	grantable := write.requests
 	if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
 		grantable = nil
@@ -74,9 +77,7 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 	}
 
 	op := storeio.Rewrite(rec, format.MarshalPlain(next))
-	self := write.member.Pod
-	madeRoom := next.SlotsInUse() < old.SlotsInUse() || !slices.Equal(old.Member(self).Waits, next.Member(self).Waits)
-	op.Announce = madeRoom && slices.ContainsFunc(next.Pods, func(m semaphore.Member) bool { return m.Pod != self && len(m.Waits) > 0 })
+	op.Announce = next.ConcernsOthers(&old, write.member.Pod)
 	if requestsHandover {
 		op.New.Queue = keyspace.IncomingQueue
 		op.New.Due = pod.clock.StoreTime().Time()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -79,7 +80,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.Finishing = status.finishing
 		info.Failing = status.failing
 		info.Isolating = status.isolating
-		info.Offers = status.offers
+		info.NeededHelp = status.neededHelp
 	}
 	pod.addMaintenance(&info)
 	pod.host.Describe(&info)
@@ -91,8 +92,8 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 func (pod *Pod) publishLoad(now clock.Reading) {
 	noWorker := pod.freeWorkers(now) <= 0
 	noBudget := pod.claimBudget(now) <= 0
-	workWaits := pod.claims.hasDue(now.Store) || len(pod.lanes.toClaim)+len(pod.claims.overlapping) > 0
-	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waitingSince != 0)
+	workWaits := pod.claims.hasDue(now.Store) || pod.lanes.Count(dispatch.Loaded)+len(pod.claims.overlapping) > 0
+	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waiting())
 
 	// Briefly waiting for short runs to finish does not make the pod full.
 	jobsStalled := noBudget && pod.claims.overdue(now.Store)
@@ -120,7 +121,7 @@ func (pod *Pod) publishStatus() {
 		finishing:   pod.finishingQueues(),
 		failing:     pod.failures.failing,
 		isolating:   pod.suspects.alone != nil,
-		offers:      pod.lanes.aside.offers,
+		neededHelp:  pod.neededHelp(pod.lastWake),
 	})
 }
 
@@ -142,5 +143,5 @@ type podStatus struct {
 	finishing      []string     // see core.Pod.Finishing
 	failing        []string
 	isolating      bool
-	offers         map[string][]string
+	neededHelp     clock.Micros
 }

@@ -1,10 +1,13 @@
 package pod
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
@@ -15,7 +18,7 @@ type heldGroups struct {
 	byName map[string]*heldGroup
 
 	active   map[*heldGroup]bool // the groups that syncGroups must check
-	sleeping alarms[*heldGroup]
+	sleeping clock.Alarms[*heldGroup]
 	asking   map[*heldJob]bool // jobs whose request keeps a worker from the tasks
 	writes   map[int]int       // number of batches in flight; see batchOf
 
@@ -46,13 +49,19 @@ func (h *heldGroups) open(name string) *heldGroup {
 	return group
 }
 
+// wake has syncGroups check a group, if the pod tracks it.
+func (h *heldGroups) wake(name string) {
+	if group := h.byName[name]; group != nil {
+		h.active[group] = true
+	}
+}
+
 // ask replaces any slot or request of a job with a new request.
 func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request, now time.Duration) {
 	h.withdraw(job)
 	h.extendTimeout(job, now)
 	job.group = group
-	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, askedAt: now}
-	group.stale = true
+	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, turn: job.turn, askedAt: now}
 	if job.turn == nil {
 		h.asking[job] = true
 	}
@@ -69,11 +78,14 @@ type heldGroup struct {
 	name      string
 	slots     []*groupSlot
 	requests  map[*heldJob]*pendingSlotRequest
+	record    semaphore.State  // as of the latest successful write
+	moving    bool             // see groupWrite.moving
+	syncedAt  time.Duration    // when that write was sent
 	stored    semaphore.Member // this pod's entry in the group's record
 	unused    int              // see semaphore.Member.Unused
 	busy      bool             // a write is in flight
 	failed    bool             // the latest write has failed
-	stale     bool             // the record has changed, or the pod has a new request
+	stale     bool             // the record has changed, or a request was withdrawn
 	uncertain bool             // stored may be wrong, after a lost response or a failover
 	next      time.Duration    // monotonic time of the next poll
 	grantedAt time.Duration    // when a job, as opposed to a turn, last got a slot
@@ -81,21 +93,37 @@ type heldGroup struct {
 
 // A groupSlot is a concurrency group slot that this pod holds for one run.
 type groupSlot struct {
-	job     *heldJob
+	session    string         // under which the store has granted the slot
+	acquiredAt time.Duration  // when it has done so
+	previous   *dispatch.Task // the task that has left the slot as a spare
+
+	job     *heldJob          // nil for a spare slot
 	request semaphore.Request // the request that was granted
 	run     *heldRun          // nil until the run is claimed
-	since   time.Duration     // monotonic time at which the slot was granted
+	since   time.Duration     // monotonic time at which the job got the slot, or it became a spare
 	waited  time.Duration     // how long the request was pending
 	refused bool              // the request was refused at first
 	timeout time.Duration     // how long the slot waits for a worker
+}
+
+// inTransition reports whether the slot's run has yet to be claimed, or has ended. The group of such a
+// slot is checked in every round of the event loop.
+func (slot *groupSlot) inTransition() bool {
+	return !slot.spare() && (slot.run == nil || slot.run.finished())
 }
 
 // A pendingSlotRequest is a slot request that has not been granted yet.
 type pendingSlotRequest struct {
 	semaphore.Request
 	job     *heldJob
+	turn    *dispatch.Task // of the job at the time of the request
 	askedAt time.Duration
+	sent    bool // a write has considered the request
 	refused bool
+}
+
+func compareRequests(a, b *pendingSlotRequest) int {
+	return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Job, b.Job))
 }
 
 // releaseSlots releases the selected slots.
@@ -143,6 +171,9 @@ func (h *heldGroups) withdraw(job *heldJob) {
 	if group.requests[job] != nil {
 		delete(group.requests, job)
 		group.stale = true
+	}
+	if slot := group.reservedSlot(job); slot != nil && job.turn != nil && slot.request.Rate.IsZero() {
+		slot.makeSpare(job.turn, slot.since) // another pod has usually taken the task
 	}
 	group.releaseSlots(func(slot *groupSlot) bool { return slot.job == job && slot.run == nil })
 }

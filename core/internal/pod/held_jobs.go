@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -25,9 +26,8 @@ type heldJob struct {
 	outputs    map[uint64]step.Output // output published by runs that are about to be recovered, by fencing token
 	change     *change                // change that is in flight or whose result is unknown
 	inFlight   bool                   // a store request for this job is in flight
-	turn       *turn                  // set while the pod prepares to claim the job from its lane
+	turn       *dispatch.Task         // set while the pod prepares to claim the job from its lane
 	group      *heldGroup             // the group in which the job last requested a slot
-	takenFrom  clock.Micros           // the position from which a turn took the job; its lane knows that entry
 	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
 	refusals   uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
 	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
@@ -44,17 +44,17 @@ type heldRun struct {
 	run             step.Run
 	spec            *jobdef.Spec
 	job             *heldJob
-	class           holdClass    // key in runs.byClass
-	turn            *turn        // nil unless the run was claimed from a lane
-	early           bool         // see claimedEarly
-	session         string       // session under which the run was claimed
-	owner           string       // session named in the record; a renewal updates it to the pod's current session
-	renewedUntil    clock.Micros // when the claim expires
-	unaccepted      bool         // another pod assigned the run, and the acceptance is not stored yet
-	lost            bool         // recorded as lost; the claim is not renewed, but the outcome can still count
-	brief           bool         // expected to finish at once, so it can share a goroutine with other runs
-	durationUnknown bool         // the job has no recent run to estimate the duration from
-	lastSuccess     clock.Micros // see core.Run.LastSuccess
+	class           holdClass      // key in runs.byClass
+	turn            *dispatch.Task // nil unless the run was claimed from a lane
+	early           bool           // see claimedEarly
+	session         string         // session under which the run was claimed
+	owner           string         // session named in the record; a renewal updates it to the pod's current session
+	renewedUntil    clock.Micros   // when the claim expires
+	unaccepted      bool           // another pod assigned the run, and the acceptance is not stored yet
+	lost            bool           // recorded as lost; the claim is not renewed, but the outcome can still count
+	brief           bool           // expected to finish at once, so it can share a goroutine with other runs
+	durationUnknown bool           // the job has no recent run to estimate the duration from
+	lastSuccess     clock.Micros   // see core.Run.LastSuccess
 	checkpoint      *step.Checkpoint
 	output          tailBuffer
 

@@ -1,24 +1,25 @@
 package pod
 
 import (
-	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // laneOwners divides the lanes between the pods (R38). It is not safe for concurrent use.
 type laneOwners struct {
-	stripes int
-	view    *fleet.View
-	self    string
-	shares  map[taskClass]*laneShare
+	pod    *Pod
+	view   *fleet.View
+	self   string
+	silent []string // the sessions whose shares the pod helps with; see silentPods
+	shares map[taskClass]*dispatch.Share
+	roles  []string // see rolesIn
 }
 
 // A taskClass holds the properties of a task that decide which pods can run it.
@@ -26,15 +27,6 @@ type taskClass struct{ queue, handler string }
 
 func classOf(spec *jobdef.Spec) taskClass {
 	return taskClass{spec.QueueName(), spec.QualifiedHandler()}
-}
-
-// A laneShare is this pod's part of the tasks of one class.
-type laneShare struct {
-	stripes []int
-	owner   []string // the session that serves each stripe
-	own     []bool   // by stripe
-	home    []bool   // by stripe: this pod ranks first even if no pod is bypassed
-	behind  []bool   // by stripe: a pod that ranks before this one has a backlog
 }
 
 func (o *laneOwners) setView(view *fleet.View, self string) {
@@ -46,138 +38,87 @@ func (o *laneOwners) setView(view *fleet.View, self string) {
 }
 
 // shareOf returns the pod's part of the tasks with the given queue and handler.
-func (o *laneOwners) shareOf(queue, handler string) *laneShare {
+func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
 	class := taskClass{queue, handler}
 	if share := o.shares[class]; share != nil {
 		return share
 	}
 
-	able := map[string]*fleet.Info{}
-	for _, peer := range o.view.Eligible {
-		if peer.ID != o.self && peer.Status.Lanes && peer.Status.ListsHandler(handler) {
-			able[peer.ID] = &peer.Status
-		}
-	}
-	pods := slices.DeleteFunc(slices.Clone(o.view.Pods[queue]), func(p assign.Assignee) bool { return able[p.Session] == nil })
-	pods = append(pods, assign.NewAssignee(o.self, assign.Version, assign.StickyPeriod{}))
-	assignment := assign.New(assign.Key{Queue: queue, IgnoreSticky: true}, o.stripes, pods)
-
-	healthy, failing := map[string]bool{}, map[string]bool{}
-	for peer := range o.view.Takers(queue, handler) {
-		failing[peer.ID] = peer.Status.Fails(handler)
-		healthy[peer.ID] = !failing[peer.ID]
-	}
-	share := &laneShare{}
-	for stripe, ranking := range assignment.Rank {
-		owner := ownerOf(pods, ranking, healthy, failing)
-		share.owner = append(share.owner, owner)
-		share.own = append(share.own, owner == o.self)
-		share.home = append(share.home, pods[ranking[0]].Session == o.self)
-		share.behind = append(share.behind, owner != o.self && able[owner].Backlog)
-		if owner == o.self {
-			share.stripes = append(share.stripes, stripe)
-		}
-	}
+	share := &dispatch.Share{Self: o.self, Runs: o.pod.offers(queue, handler), Owns: make([]bool, o.pod.stripes)}
 	o.shares = lazymap.Set(o.shares, class, share)
+	for peer := range o.view.Takers(queue, handler) {
+		if peer.ID == o.self {
+			continue
+		}
+		share.Takers = append(share.Takers, peer.ID)
+		if !peer.Status.Backlog {
+			share.FreeWorkers += max(0, peer.Status.Free)
+		}
+	}
+
+	pods := []assign.Assignee{assign.NewAssignee(o.self, assign.Version, assign.StickyPeriod{})}
+	for _, peer := range o.view.Eligible {
+		if peer.ID == o.self || !slices.Contains(peer.Status.Queues, queue) || !peer.Status.ListsHandler(handler) {
+			continue
+		}
+		share.RunsElsewhere = true
+		if peer.Status.Lanes {
+			pod := assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{})
+			pod.Bypassed = o.view.Suspected(peer.ID) || slices.Contains(o.silent, peer.ID)
+			pods = append(pods, pod)
+		}
+	}
+	if share.Runs {
+		share.Stripes = assign.New(assign.Key{Queue: queue, IgnoreSticky: true}, o.pod.stripes, pods).PrimaryStripes(o.self)
+	}
+	for _, stripe := range share.Stripes {
+		share.Owns[stripe] = true
+	}
 	return share
 }
 
-// ownerOf returns the session that serves a stripe. If the first pod is bypassed, a healthy pod
-// replaces it even if it is full, because a pod that fails fast always has free workers (R47).
-func ownerOf(pods []assign.Assignee, ranking []int, healthy, failing map[string]bool) string {
-	firstWith := func(wanted func(*assign.Assignee) bool) string {
-		for _, i := range ranking {
-			if wanted(&pods[i]) {
-				return pods[i].Session
-			}
-		}
-		return ""
-	}
-	if first := &pods[ranking[0]]; !first.Bypassed {
-		return first.Session
-	}
-	return cmp.Or(
-		firstWith(func(p *assign.Assignee) bool { return !p.Bypassed && !failing[p.Session] }),
-		firstWith(func(p *assign.Assignee) bool { return healthy[p.Session] }),
-		firstWith(func(p *assign.Assignee) bool { return !p.Bypassed }),
-	)
+// sharedOwners is a laneOwners for the goroutines other than the event loop.
+type sharedOwners struct {
+	mu     sync.Mutex
+	owners laneOwners
 }
 
-// stripeOf returns the stripe whose pod serves all of a group's line.
-func (o *laneOwners) stripeOf(line lane.Line) int { return int(line) % o.stripes }
-
-// stripeFor returns the stripe that decides which pod serves a record of the given lane and stripe.
-func (o *laneOwners) stripeFor(id *lane.ID, stripe int) int {
-	if id.Group != "" {
-		return o.stripeOf(id.Line())
-	}
-	return stripe % o.stripes
+// sharedShareOf is like laneOwners.shareOf, but ignores silent pods. The pod must have a view.
+func (pod *Pod) sharedShareOf(queue, handler string) *dispatch.Share {
+	pod.clients.mu.Lock()
+	defer pod.clients.mu.Unlock()
+	pod.clients.owners.setView(pod.shared.view.Load(), pod.SessionID())
+	return pod.clients.owners.shareOf(queue, handler)
 }
 
-// waitsForOtherPod reports whether a task whose handler this pod lacks blocks the later tasks of its
-// lane. Any goroutine may call it.
-func (pod *Pod) waitsForOtherPod(entry *step.LaneEntry) bool {
-	return entry.Ordered || entry.Width == 1 && pod.peerTakes(taskClass{entry.Queue, entry.Handler})
-}
-
-// peerTakes reports whether an eligible pod can run a class of tasks. Any goroutine may call it.
-func (pod *Pod) peerTakes(class taskClass) bool {
-	return slices.ContainsFunc(pod.shared.view.Load().Eligible, func(peer *fleet.Peer) bool {
-		return slices.Contains(peer.Status.Queues, class.queue) && peer.Status.ListsHandler(class.handler)
-	})
-}
-
-// ownsGroupLane reports whether a group's lane is assigned to this pod.
-func (pod *Pod) ownsGroupLane(id *lane.ID, handler string) bool {
-	owners := &pod.lanes.owners
-	return owners.shareOf(id.Queue, handler).own[owners.stripeOf(id.Line())]
-}
-
-// ownerIsBehind reports whether a group's lane is assigned to another pod that has a backlog.
-func (pod *Pod) ownerIsBehind(id *lane.ID, handler string) bool {
-	owners := &pod.lanes.owners
-	return owners.shareOf(id.Queue, handler).behind[owners.stripeOf(id.Line())]
+// hasHandler reports whether the pod has a handler, and the features with which its name is qualified.
+func (pod *Pod) hasHandler(name string) bool {
+	handler, needs := jobdef.SplitHandler(name)
+	return pod.handlers[handler] != nil && jobdef.CheckFeatures(needs) == nil
 }
 
 // reassignLanes adapts the lanes to a new view of the cluster.
 func (pod *Pod) reassignLanes(now clock.Reading) {
-	owners := &pod.lanes.owners
-	if !slices.Equal(laneServers(owners.view), laneServers(pod.fleet.view)) {
+	lanes, view := &pod.lanes, pod.fleet.view
+	idle := !lanes.waiting() && len(pod.failures.failing) == 0
+	lanes.owners.silent = lanes.silent.update(view, pod.session.id, idle, now.Store)
+	lanes.owners.setView(view, pod.session.id)
+	if roles := rolesIn(view, lanes.owners.silent); !slices.Equal(roles, lanes.owners.roles) {
+		lanes.owners.roles = roles
+		lanes.Reassign()
 		pod.shared.scan.hurry()
-	}
-	owners.setView(pod.fleet.view, pod.session.id)
-
-	needsHelp := func(peer *fleet.Peer) bool { return peer.ID != pod.session.id && peer.Status.Backlog }
-	helping := slices.ContainsFunc(pod.fleet.view.All, needsHelp) && !pod.lanes.chooser.Waiting()
-	pod.shared.scan.helping.Store(helping)
-	if helping {
-		clock.Signal(pod.shared.scan.wake)
-	}
-
-	for _, l := range pod.lanes.byID {
-		if l.id.Group != "" {
-			continue
-		}
-		if stripes := owners.shareOf(l.id.Queue, l.handler).stripes; !slices.Equal(stripes, l.stripes) {
-			l.stripes = stripes
-			l.tasks = nil
-			l.rewind(0)
-			pod.updateLane(l, now)
-		}
 	}
 }
 
-// laneServers returns the sorted sessions of the pods that serve their lanes, even if slowly.
-func laneServers(view *fleet.View) (sessions []string) {
-	if view == nil {
-		return nil
-	}
+// rolesIn describes everything in a view that decides which pod owns a lane.
+func rolesIn(view *fleet.View, silent []string) (roles []string) {
 	for _, peer := range view.Eligible {
-		suspected := func(p assign.Assignee) bool { return p.Session == peer.ID && p.Bypassed && !peer.Status.Full }
-		if queues := peer.Status.Queues; len(queues) > 0 && !slices.ContainsFunc(view.Pods[queues[0]], suspected) {
-			sessions = append(sessions, peer.ID)
+		role := peer.ID
+		if view.Suspected(peer.ID) || slices.Contains(silent, peer.ID) {
+			role += " bypassed"
 		}
+		roles = append(roles, role)
 	}
-	slices.Sort(sessions)
-	return sessions
+	slices.Sort(roles)
+	return roles
 }

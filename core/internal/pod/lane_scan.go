@@ -5,17 +5,13 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // scanSignals lets the event loop steer the scan of the lanes.
@@ -23,8 +19,6 @@ type scanSignals struct {
 	wake    chan struct{}
 	active  atomic.Bool // the pod takes tasks
 	hurried atomic.Bool // the pod may be missing lanes, so the next pass must not pause
-	unfiled atomic.Bool // overdue tasks may be outside their lanes; see awaitUnfiled
-	helping atomic.Bool // another pod has a backlog, and this one has none
 	resting atomic.Bool // the lanes were empty, so the scan runs rarely
 
 	gap        atomic.Bool // change notifications were lost
@@ -55,27 +49,23 @@ func (s *scanSignals) expectEntries() {
 const (
 	maxScanRest   = 10 * time.Second // interval of the scan while the lanes stay empty
 	scanPages     = 2                // pages of each region in a round
-	fastScanPages = 32               // the same while the pod is in a hurry or helps others
-	minScanPage   = 16
-	gapRestRatio  = 4  // after a fast pass, a gap waits for this many times the duration of the pass
-	scanRestRatio = 20 // a round without hurry is followed by at least this many times its duration
+	fastScanPages = 32               // the same while the pod is in a hurry
+	gapRestRatio  = 4                // after a fast pass, a gap waits for this many times the duration of the pass
+	scanRestRatio = 20               // a round without hurry is followed by at least this many times its duration
 )
 
-// A laneScanner guarantees that every waiting task is found, as the sweep does for jobs (R38). Two
-// scans visit the head of each line. A slow third one visits every entry, and a fourth looks behind
-// tasks that no pod can run.
+// A laneScanner guarantees that every waiting task is found, as the sweep does for jobs (R38). It
+// visits the head of each line, and leaves the rest of the long lines to a deepScan.
 type laneScanner struct {
-	reader        *dueReader
-	plain         regionScan
-	groups        regionScan
-	deep          deepScan
-	unserved      unservedScan
-	hurried       bool
-	rest          time.Duration // interval while the lanes are empty; 0 if they are not
-	hurriedAt     time.Duration // when the latest fast pass began
-	nextGapPass   time.Duration
-	neededAt      time.Duration // when the scan of the groups was last useful
-	unfiledRounds int           // rounds for which awaitUnfiled has waited
+	reader      *dueReader
+	plain       regionScan
+	groups      regionScan
+	deep        deepScan
+	hurried     bool
+	rest        time.Duration // interval while the lanes are empty; 0 if they are not
+	hurriedAt   time.Duration // when the latest fast pass began
+	nextGapPass time.Duration
+	neededAt    time.Duration // when the scan of the groups was last useful
 }
 
 // scanLanes passes the entries that it finds to the event loop until ctx ends.
@@ -84,9 +74,7 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 		reader: r,
 		plain:  regionScan{first: lane.FirstPlainLine, end: lane.FirstGroupLine},
 		groups: regionScan{first: lane.FirstGroupLine, end: lane.EndOfLines},
-		deep:   deepScan{region: regionScan{first: lane.FirstPlainLine, end: lane.EndOfLines, everyEntry: true}},
 	}
-	s.groups.unserved = &s.unserved
 	signals := &r.pod.shared.scan
 	timer := time.NewTimer(maxScanRest)
 	defer timer.Stop()
@@ -109,9 +97,9 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 		switch {
 		case err != nil:
 			r.reportError(err)
-			r.pod.inbox.call(func(now clock.Reading) { r.pod.lanes.failedAt = now.Mono })
+			r.pod.inbox.call(func(clock.Reading) { r.pod.lanes.NoteFailedScan() })
 			timer.Reset(assign.SweepInterval)
-		case s.hurried || signals.hurried.Load() || len(s.unserved.pending) > 0:
+		case s.hurried || signals.hurried.Load() || s.rest == 0 && s.deep.hurries(r.pod):
 			timer.Reset(0)
 		default:
 			timer.Reset(max(assign.SweepInterval, s.rest, min(scanRestRatio*took, maxScanRest)))
@@ -124,9 +112,6 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 func (s *laneScanner) round(ctx context.Context) error {
 	pod := s.reader.pod
 	signals := &pod.shared.scan
-	if err := s.awaitUnfiled(ctx); err != nil {
-		return err
-	}
 	s.readSignals(pod.clock.Now().Mono)
 	if s.rest != 0 {
 		if empty, err := s.staysEmpty(ctx); empty || err != nil {
@@ -135,7 +120,7 @@ func (s *laneScanner) round(ctx context.Context) error {
 	}
 
 	pages, plainPages := scanPages, 2*scanPages
-	if s.hurried || signals.helping.Load() {
+	if s.hurried {
 		pages, plainPages = fastScanPages, fastScanPages
 	}
 	if s.hurried && !s.groups.inPass() {
@@ -151,22 +136,21 @@ func (s *laneScanner) round(ctx context.Context) error {
 		if !signals.hurried.Load() {
 			pod.inbox.call(func(clock.Reading) { pod.lanes.opensAt = 0 })
 		}
-		return nil
+		if s.hurried {
+			return nil
+		}
 	}
 
-	if err := s.unserved.advance(ctx, s.reader); err != nil {
-		return err
-	}
-	if !s.plain.found && !s.groups.found && len(s.unserved.pending) == 0 {
+	if !s.plain.found && !s.groups.found {
 		s.rest = assign.SweepInterval
 		return nil
 	}
 	s.groups.pace(now, 0, min(now-s.neededAt, maxScanRest))
-	return s.deep.advance(ctx, s.reader)
+	return s.deep.advance(ctx, s.reader, slices.Concat(s.plain.longLines, s.groups.longLines))
 }
 
 // readSignals starts a fast pass if one was requested. It also stops delaying the scan of the groups
-// while that scan finds new lanes or a pod has a backlog.
+// while that scan finds new lanes.
 func (s *laneScanner) readSignals(now time.Duration) {
 	pod := s.reader.pod
 	signals := &pod.shared.scan
@@ -178,50 +162,13 @@ func (s *laneScanner) readSignals(now time.Duration) {
 		s.rest = 0
 		s.plain.query.Limit = 0
 		s.groups.query.Limit = 0
-		s.deep.request(now)
-		s.unserved.repeat()
+		s.deep.requested = true
 	}
 
-	backlogged := slices.ContainsFunc(pod.shared.view.Load().All, func(peer *fleet.Peer) bool { return peer.Status.Backlog })
-	if signals.discovered.Swap(false) || s.hurried || backlogged {
+	if signals.discovered.Swap(false) || s.hurried {
 		s.neededAt = now
 		s.groups.restsUntil = 0
 	}
-}
-
-// maxUnfiledRounds ends the wait of awaitUnfiled if some task cannot be moved.
-const maxUnfiledRounds = 200
-
-// awaitUnfiled checks whether the job queues still hold overdue tasks, which happens after an
-// upgrade, a hold or a time without pods. The sweep moves those tasks to their lanes in any order,
-// so the groups with a limit of 1 must not start until it is done.
-func (s *laneScanner) awaitUnfiled(ctx context.Context) error {
-	pod := s.reader.pod
-	if !pod.shared.scan.unfiled.Load() {
-		return nil
-	}
-	now := pod.clock.StoreTime()
-	for _, queue := range pod.opts.Queues {
-		if pod.onHold(queue) || s.unfiledRounds >= maxUnfiledRounds {
-			continue
-		}
-		query := storetype.DueQuery{Queue: queue, Stripes: pod.allStripes, From: time.Unix(0, 0).UTC(), To: (now - backlogAge).Time(), Limit: pageSize}
-		recs, err := s.reader.due(ctx, query)
-		if err != nil {
-			return err
-		}
-		recs = slices.DeleteFunc(recs, func(rec storetype.Record) bool { return !strings.Contains(rec.Key, keyspace.TaskMark) })
-		unfiled := func(job *heldJob) bool { return job.spec.WaitsInLane() && job.state.RunningHandlers(now) == 0 }
-		if slices.ContainsFunc(s.reader.decode(ctx, recs[:min(len(recs), minScanPage)]), unfiled) {
-			s.unfiledRounds++
-			s.rest = 0
-			return nil
-		}
-	}
-	s.unfiledRounds = 0
-	pod.shared.scan.unfiled.Store(false)
-	pod.shared.scan.hurried.Store(true)
-	return nil
 }
 
 // staysEmpty checks all lanes with one query, and lengthens the rest if they are still empty.

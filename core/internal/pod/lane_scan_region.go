@@ -6,24 +6,31 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// A regionScan passes over a range of lines again and again.
+// noLine is a line that holds no lane.
+const noLine = lane.ExpiryLine
+
+// A regionScan passes over the heads of a range of lines again and again.
 type regionScan struct {
+	scanPace
+
 	first, end lane.Line
-	everyEntry bool
 	query      storetype.DueQuery // for the next page; the Limit is 0 between passes
 	found      bool               // the current or latest pass has found entries
-	unpaced    int                // entries since pace last delayed the scan
-	restsUntil time.Duration
-	unserved   *unservedScan // if set, it sees each page whose last line is skipped
+	skipped    []lane.Line        // the long lines of the current pass
+	longLines  []lane.Line        // those of the latest complete pass
 }
 
 // inPass reports whether a pass has begun and not ended.
 func (s *regionScan) inPass() bool { return s.query.Limit != 0 }
+
+// headEntries returns how many entries of a line a regionScan reads before it skips the rest.
+func headEntries() int { return 2 * rules.LanePage }
 
 // advance reads up to the given number of pages, and stops at the end of a pass.
 func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error {
@@ -33,77 +40,74 @@ func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error
 	if !s.inPass() {
 		s.query = lane.Query(s.first.Start(), s.end.Start())
 		s.query.Stripes = r.pod.allStripes
-		s.query.Limit = 4 * minScanPage
+		s.query.Limit = min(4*headEntries(), rules.ScanPage)
 		s.found = false
+		s.skipped = nil
 	}
 	for range pages {
-		switch {
-		case s.everyEntry:
-			s.query.Limit = deepScanPage
-		case s.first == lane.FirstPlainLine && r.pod.shared.scan.helping.Load():
-			s.query.Limit = pageSize
-		}
 		recs, err := r.due(ctx, s.query)
 		if err != nil {
 			return err
 		}
 		if len(recs) == 0 {
 			s.query.Limit = 0
+			s.longLines = slices.Compact(s.skipped)
 			break
 		}
-
 		s.found = true
 		s.unpaced += len(recs)
-		entries := r.laneEntries(recs)
-		r.pod.inbox.call(func(now clock.Reading) { r.pod.noteScanned(entries, now) })
-		last := &recs[len(recs)-1]
-		s.query.From = last.Due
-		s.query.AfterKey = last.Key
-		if r.moveStrays(ctx, recs, entries) {
-			s.query.Limit = deepScanPage
-		} else if !s.everyEntry {
-			s.skipLine(recs, r.pod.clock.StoreTime())
-			if s.unserved != nil {
-				s.unserved.noteHead(r.pod, entries)
-			}
-		}
+		page := r.observe(recs)
+		r.postScanned(ctx, recs, page, s.continueAfter(page, r.pod.clock.StoreTime()))
 	}
 	return nil
+}
+
+// continueAfter sets the query for the next page. If the page ends in a long line, it skips the rest
+// of that line and returns it. Pages grow while lines are short or have entries that must leave.
+func (s *regionScan) continueAfter(page []dispatch.Observation, now clock.Micros) (skipped lane.Line) {
+	last := &page[len(page)-1]
+	line := lane.LineAt(last.Position)
+	head := page[slices.IndexFunc(page, func(o dispatch.Observation) bool { return lane.LineAt(o.Position) == line }):]
+	short := len(head) < min(headEntries(), s.query.Limit)
+	if short || slices.ContainsFunc(head, func(o dispatch.Observation) bool { return o.Stray }) {
+		s.query.From = last.Position.Time()
+		s.query.AfterKey = last.Key
+		s.query.Limit = min(2*s.query.Limit, rules.ScanPage)
+		return noLine
+	}
+	s.query.From = lane.NextHead(last.Position, now).Time()
+	s.query.AfterKey = ""
+	s.query.Limit = max(s.query.Limit/2, headEntries())
+	s.skipped = append(s.skipped, line)
+	return line
+}
+
+// postScanned passes a page to the dispatcher. The records that are in the wrong line or past their
+// deadline also go to the event loop, which moves or ends them.
+func (r *dueReader) postScanned(ctx context.Context, recs []storetype.Record, page []dispatch.Observation, skipped lane.Line) {
+	var strays []storetype.Record
+	for i := range page {
+		if page[i].Stray {
+			strays = append(strays, recs[i])
+		}
+	}
+	r.pod.inbox.call(func(now clock.Reading) { r.pod.noteScanned(page, skipped, now) })
+	r.post(ctx, strays)
 }
 
 // restPerEntry limits a scan that finds nothing new to 50 entries per second.
 const restPerEntry = 20 * time.Millisecond
 
+// A scanPace slows a scan down.
+type scanPace struct {
+	unpaced    int // entries since pace last delayed the scan
+	restsUntil time.Duration
+}
+
 // pace delays the scan's next page in proportion to the entries that it has read, within limits.
-func (s *regionScan) pace(now, shortest, longest time.Duration) {
+func (s *scanPace) pace(now, shortest, longest time.Duration) {
 	if now >= s.restsUntil {
 		s.restsUntil = now + max(shortest, min(time.Duration(s.unpaced)*restPerEntry, longest))
 		s.unpaced = 0
 	}
-}
-
-// skipLine skips the rest of the line in which a page has ended. Pages grow while lines are short.
-func (s *regionScan) skipLine(page []storetype.Record, now clock.Micros) {
-	last := clock.FromTime(page[len(page)-1].Due)
-	s.query.From = lane.NextHead(last, now).Time()
-	s.query.AfterKey = ""
-	inLastLine := func(rec storetype.Record) bool { return lane.LineAt(clock.FromTime(rec.Due)) == lane.LineAt(last) }
-	if len(page)-slices.IndexFunc(page, inLastLine) >= minScanPage {
-		s.query.Limit = max(s.query.Limit/2, minScanPage)
-	} else {
-		s.query.Limit = min(2*s.query.Limit, pageSize)
-	}
-}
-
-// moveStrays passes the records that are in the wrong line or past their deadline to the event loop,
-// which moves or ends them. It reports whether there were any.
-func (r *dueReader) moveStrays(ctx context.Context, recs []storetype.Record, entries []step.LaneEntry) bool {
-	var strays []storetype.Record
-	for i := range entries {
-		if entries[i].Stray {
-			strays = append(strays, recs[slices.IndexFunc(recs, func(rec storetype.Record) bool { return rec.Key == entries[i].Key })])
-		}
-	}
-	r.post(ctx, strays)
-	return len(strays) > 0
 }

@@ -26,6 +26,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 
 		now := pod.clock.Now()
 		pod.handleClockRewind(now)
+		pod.lanes.Advance(now)
 		pod.readInbox(now)
 		pod.checkServer(now)
 		pod.refreshStale(&stale)
@@ -36,9 +37,11 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkSuspects(now)
 		pod.checkAside(now)
 		pod.expireKeptWorkers(now)
+		pod.checkBurst(now)
 		pod.serveLanes(now)
 		pod.commitReady(now)
 		pod.serveLanes(now) // again, for the workers that no claim has taken
+		pod.lanes.Flush()
 		pod.publishBacklog(now)
 		pod.syncGroups(now)
 
@@ -178,6 +181,9 @@ func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
 			pod.requeue(job, now)
 		}
 	}
+	for name := range pod.groups.byName { // and the slots
+		pod.groups.wake(name)
+	}
 }
 
 // loseSession stops the work that must not outlive session id:
@@ -219,19 +225,18 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	pod.fleet.assigner.SetPods(view.Pods)
 	pod.shared.view.Store(view)
 	pod.reassignLanes(now)
-	pod.readOffers()
 }
 
 // sleepTime returns how long the event loop may sleep.
 func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	next := now.Store + clock.FromDuration(maxLoopSleep)
-	if pod.server.known && pod.commits.inFlight < maxCommits {
+	if pod.mayCommit() {
 		next = min(next, pod.writeTime(), pod.nextClaimTime(now))
 	}
 	if pod.runs.busy-pod.runs.workerless > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
-	wait := min((next - now.Store).Duration(), pod.groups.sleeping.wait(now.Mono), pod.lanes.wait(now.Mono))
+	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.lanes.wait(now.Mono))
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
 	}

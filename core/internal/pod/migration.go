@@ -69,7 +69,7 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 	})
 
 	if job.turn != nil {
-		pod.endTurn(job.turn, nil, now)
+		pod.dropTurn(pod.detachTurn(job))
 	}
 	job.events = nil
 	job.lost = true

@@ -31,7 +31,6 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		},
 		inbox:          inbox{wake: make(chan struct{}, 1)},
 		shared:         sharedState{queues: newQueueStates(opts.Queues), scan: scanSignals{wake: make(chan struct{}, 1)}},
-		clients:        sharedOwners{owners: laneOwners{stripes: stripes}},
 		controlChanged: make(chan struct{}, 1),
 		fleet:          fleetState{unserved: map[string]clock.Micros{}, assigner: assign.NewAssigner(stripes)},
 		jobs:           jobTable{byKey: map[string]*heldJob{}},
@@ -41,10 +40,11 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		stopDispatcher: make(chan struct{}),
 		fatal:          make(chan error, 1),
 		groups:         newHeldGroups(),
-		lanes:          newHeldLanes(opts, stripes),
 	}
 	pod.runs.stuck.Store(&fleet.Stuck{})
 	pod.allStripes = pod.newReader().stripes(0, stripes)
+	pod.lanes = newHeldLanes(pod)
+	pod.clients.owners.pod = pod
 
 	pod.env = step.Env{
 		TTL:         clock.FromDuration(opts.SessionTTL),

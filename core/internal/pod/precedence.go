@@ -2,8 +2,11 @@ package pod
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -11,13 +14,71 @@ import (
 // time, it keeps one free worker from the tasks, because a long task would otherwise take the
 // worker that the job is about to claim (R39).
 
-// workersForTasks returns the number of free workers that no due job needs.
-func (pod *Pod) workersForTasks(now clock.Reading) int {
-	if pod.claims.hasDue(now.Store) || pod.claims.ahead.hasDue(now.Store) {
-		return 0
+// burstAfter is how long due jobs must have taken every free worker before they count as a burst.
+const burstAfter = 250 * time.Millisecond
+
+// checkBurst ends a burst of jobs when none is due. A pod with one worker cannot share it, so the
+// jobs start over after each task.
+func (pod *Pod) checkBurst(now clock.Reading) {
+	taskHasOnlyWorker := pod.opts.Concurrency == 1 && pod.lanes.Count(dispatch.Running) > 0
+	if pod.claims.firstDue(now.Store) == nil || taskHasOnlyWorker {
+		pod.claims.burstSince = 0
 	}
+}
+
+// inBurst reports whether the due jobs share the workers with tasks of a higher priority (R39).
+func (p *claimPlanner) inBurst(now time.Duration) bool {
+	return p.burstSince != 0 && now-p.burstSince >= burstAfter
+}
+
+// workersForTasks returns the number of free workers that tasks may reserve, and the priority that
+// those tasks must exceed.
+func (pod *Pod) workersForTasks(now clock.Reading) (free, above int) {
 	keptForJobs := len(pod.groups.asking) + len(pod.claims.overlapping) + pod.claims.writing.countDue(now.Store)
-	return pod.freeWorkers(now) - keptForJobs
+	job := pod.claims.firstDue(now.Store)
+	switch {
+	case job == nil:
+		return pod.freeWorkers(now) - keptForJobs, lane.AnyPriority
+	case pod.claims.inBurst(now.Mono):
+		share := max(1, pod.opts.Concurrency/2) - pod.lanes.Workers() + pod.lanes.Reserved()
+		return min(pod.freeWorkers(now), share), job.spec.Priority
+	}
+	return 0, lane.AnyPriority
+}
+
+// hasWorkerFor reports whether the worker that a task has reserved is still free.
+func (pod *Pod) hasWorkerFor(t *dispatch.Task, now clock.Reading) bool {
+	free, above := pod.workersForTasks(now)
+	return free > 0 && t.Lane().Priority > above
+}
+
+// workersLentToTasks returns the number of free workers that due jobs must not take.
+func (pod *Pod) workersLentToTasks(now clock.Reading) int {
+	if pod.claims.inBurst(now.Mono) {
+		return pod.lanes.Reserved()
+	}
+	return 0
+}
+
+// refreshOverdue is called after a lost claim. If the pod was full, other pods have probably taken
+// more of its overdue jobs, and each would keep a worker from the tasks until its claim fails.
+func (pod *Pod) refreshOverdue(now clock.Reading) {
+	claims := &pod.claims
+	if !pod.lanes.waiting() || now.Mono-claims.refreshedAt < claims.grace().Duration() {
+		return
+	}
+	claims.refreshedAt = now.Mono
+	for _, queue := range append([]jobQueue{claims.ahead}, claims.atDue...) {
+		var keys []string
+		for _, item := range queue.heap[:min(len(queue.heap), prefetchPageSize)] {
+			if item.when < now.Store-minGrace {
+				keys = append(keys, item.job.rec.Key)
+			}
+		}
+		if len(keys) > 0 {
+			pod.fetch(keys)
+		}
+	}
 }
 
 // beginWrite adds a job with a new change to claimPlanner.writing, at the time from which it needs

@@ -23,11 +23,8 @@ func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
 		return
 	case read.rec.Version < job.rec.Version:
 		return
-	case read.rec.Version == job.rec.Version && job.rec.Queue == keyspace.WaitingQueue && job.spec.Rev == read.spec.Rev:
-		if _, inLane := read.laneEntry(now.Store); !inLane && job.turn != nil {
-			pod.cancelTurn(job.turn, now) // the task's deadline has passed, and the next scan ends it
-		}
-		return // otherwise the job keeps its turn, or its place among the chores
+	case read.rec.Version == job.rec.Version && job.rec.Queue == keyspace.WaitingQueue && (job.turn != nil || job.spec.Rev == read.spec.Rev):
+		return // the job keeps its turn, or its place among the chores
 	}
 
 	newer := read.rec.Version > job.rec.Version
@@ -51,8 +48,8 @@ func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
 		return
 	}
 	if job.rec.Queue == keyspace.WaitingQueue {
-		if entry, ok := job.laneEntry(now.Store); ok {
-			pod.noteEntry(&entry, now)
+		if o := job.observation(now.Store); o.InLane {
+			pod.lanes.Observe(&o)
 			return
 		}
 		pod.jobs.byKey[job.rec.Key] = job // its retention or deadline has ended, or it is in the wrong line

@@ -121,9 +121,9 @@ func (pod *Pod) checkServed(handler, key string, fire clock.Micros, now clock.Re
 // reportOrderedTasks emits an event if a stopping pod leaves ordered tasks in a queue that has an
 // older pod. Other current pods do not count, because a downgrade is about to stop them too.
 func (pod *Pod) reportOrderedTasks(now clock.Reading) {
-	for id, l := range pod.lanes.byID {
+	for _, id := range pod.lanes.OrderedLanes() {
 		older := func(p *fleet.Peer) bool { return !p.Status.Lanes && slices.Contains(p.Status.Queues, id.Queue) }
-		if !l.ordered || !slices.ContainsFunc(pod.fleet.view.All, older) {
+		if !slices.ContainsFunc(pod.fleet.view.All, older) {
 			continue
 		}
 		err := fmt.Errorf("ordered tasks are waiting, for example in group %s, and pods of version 0.3.0 or earlier cannot run them; "+

@@ -25,12 +25,12 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	}
 
 	if job.turn != nil {
-		pod.settleTurn(job.turn, job, now)
+		pod.settleTurn(pod.detachTurn(job), job, now)
 	}
 	if job.rec.Queue == keyspace.WaitingQueue { // the due time is a position
 		job.lost = true
-		if entry, ok := job.laneEntry(now.Store); ok && job.due != job.takenFrom {
-			pod.noteEntry(&entry, now)
+		if step.InLane(&job.rec) {
+			pod.lanes.Observe(new(job.observation(now.Store)))
 		}
 	}
 	if job.lost {
@@ -189,7 +189,7 @@ func (pod *Pod) release(job *heldJob, now clock.Reading) {
 func (pod *Pod) forget(job *heldJob) {
 	job.unqueue()
 	if job.turn != nil {
-		pod.settleTurn(job.turn, job, pod.lastWake)
+		pod.settleTurn(pod.detachTurn(job), job, pod.lastWake)
 	}
 	pod.groups.withdraw(job)
 	delete(pod.claims.overlapping, job)
@@ -230,11 +230,6 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 // and whether the job is not on hold.
 func (pod *Pod) canRun(spec *jobdef.Spec) bool {
 	return pod.offers(spec.QueueName(), spec.QualifiedHandler()) && !pod.holdsBack(spec) && spec.MatchesPod(pod.opts.Labels)
-}
-
-// takesWork reports whether the pod can run work with the given queue and handler at present.
-func (pod *Pod) takesWork(queue, handler string) bool {
-	return pod.offers(queue, handler) && !pod.onHold(queue)
 }
 
 // offers reports whether the pod serves the queue and has the handler.

@@ -67,8 +67,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		job.turn = nil
 		held.turn = t
 		held.priority -= 2*jobdef.MaxPriority + 1 // below every job
-		pod.lanes.setStage(t, stageRunning, now.Mono)
-		pod.updateLane(t.lane, now)
+		pod.lanes.Start(t)
 	}
 	if job.spec.IsTask() {
 		due := held.due
@@ -102,6 +101,7 @@ func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
 
 // freeWorker records that a run's handler has returned or will never start.
 func (pod *Pod) freeWorker(held *heldRun) {
+	pod.groups.wake(held.spec.Group)
 	pod.runs.busy--
 	pod.runs.byClass[held.class]--
 	if !held.spec.NeedsWorker() {
@@ -111,15 +111,16 @@ func (pod *Pod) freeWorker(held *heldRun) {
 		pod.claims.receiverOf(held.spec).active--
 	}
 	if held.turn != nil {
-		pod.lanes.chooser.Release(held.turn.lane.contender)
+		pod.lanes.FreeWorker(held.turn)
 	}
 }
 
 // dropRun stops tracking a run that the job's record does not list as this pod's.
 func (pod *Pod) dropRun(held *heldRun, now clock.Reading) {
 	delete(pod.runs.byClaim, held.run.Claim)
-	if t := held.turn; t != nil && t.stage == stageRunning {
-		pod.settleTurn(t, held.job, now)
+	pod.groups.wake(held.spec.Group)
+	if held.turn != nil {
+		pod.settleTurn(held.turn, held.job, now)
 	}
 }
 

@@ -148,6 +148,7 @@ func (r *heldRuns) holds(claim string) bool { return r.byClaim[step.OriginalClai
 // commitState tracks the pod's writes to the store.
 type commitState struct {
 	inFlight       int           // number of batches in flight
+	opsInFlight    int           // number of their operations
 	pendingClaims  int           // number of triggers claimed by pending changes
 	earlyClaims    int           // those of them that are claimed before they are due
 	deliveryClaims int           // number of pending claims that deliver a notification

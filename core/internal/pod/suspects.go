@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -15,12 +16,19 @@ import (
 // probation is how long a run must leave its pod alive before other runs stop waiting for it (R49).
 const probation = time.Minute
 
+// isolationRestRatio limits the time that a busy pod spends on the retries and snoozes of isolated tasks.
+const isolationRestRatio = 4
+
 // suspectRuns separates the runs that were present at repeated crashes.
 type suspectRuns struct {
 	jobs map[*heldJob]bool // jobs for which the pod has sent the claim of a suspect
 
-	// alone is the turn of a task's last attempt. It keeps its worker, and no other turn begins.
-	alone *turn
+	// alone is the turn of a last attempt, which is any attempt of a task after its third crash. It
+	// keeps its worker, and no other turn begins.
+	alone      *dispatch.Task
+	draining   bool // alone waits for the other tasks to end
+	aloneSince time.Duration
+	restsUntil time.Duration // no retry or snooze is isolated earlier
 }
 
 // noteClaims is called with the runs that a change claims.
@@ -70,16 +78,27 @@ func (pod *Pod) checkSuspects(now clock.Reading) {
 
 	switch t := s.alone; {
 	case t == nil:
-	case t.stage == stageIsolating:
-		if peer := pod.isolatingPeer(t.job.spec); peer != "" && peer < pod.session.id { // both began at once
-			pod.cancelTurn(t, now)
+	case s.draining && t.Stage() == dispatch.Held:
+		if peer := pod.isolatingPeer(pod.jobOf(t).spec); peer != "" && peer < pod.session.id { // both began at once
+			pod.lanes.Cancel(t)
 			s.alone = nil
-		} else if now.Mono-t.since >= probation || !pod.hasTasksOnProbation(now) {
-			pod.lanes.queueClaim(t, now.Mono)
+		} else if now.Mono-t.Since() >= probation || !pod.hasTasksOnProbation(now) {
+			s.draining = false
+			pod.lanes.Grant(t)
 		}
-	case t.stage.waiting(), t.stage == stageAside, t.stage == stageEnded, now.Mono-t.since >= probation:
+	case !t.Stage().HasWorker(), now.Mono-t.Since() >= probation:
 		s.alone = nil
+		if pod.lanes.waiting() {
+			s.restsUntil = now.Mono + isolationRestRatio*(now.Mono-s.aloneSince)
+		}
 	}
+}
+
+// rests reports whether a last attempt must wait because the previous isolation has delayed other
+// tasks. A rerun does not wait, because only retries and snoozes can repeat without end.
+func (s *suspectRuns) rests(spec *jobdef.Spec, run *step.Run, now time.Duration) bool {
+	past := run.PastAttempts
+	return now < s.restsUntil && needsIsolation(spec, run) && len(past) > 0 && past[len(past)-1].Kind != step.Lost
 }
 
 // isolatingPeer returns the lowest session of the other pods that could run a task but are isolating
@@ -107,28 +126,30 @@ func needsIsolation(spec *jobdef.Spec, run *step.Run) bool {
 // hasTasksOnProbation reports whether a task other than suspectRuns.alone has started recently or is
 // about to start.
 func (pod *Pod) hasTasksOnProbation(now clock.Reading) bool {
-	for _, t := range pod.lanes.turns {
-		if t.stage == stageClaiming || t.stage == stageRunning && now.Mono-t.since < probation {
+	for _, held := range pod.runs.byClaim {
+		if held.turn != nil && now.Mono-held.turn.Since() < probation {
 			return true
 		}
 	}
-	return false
+	return pod.lanes.Count(dispatch.Claiming) > 0
 }
 
 // isolate reports whether a turn cannot be claimed now because a last attempt needs the pod for
 // itself. That attempt waits for the running tasks, and any other task returns to its lane.
-func (pod *Pod) isolate(t *turn, run *step.Run, now clock.Reading) bool {
-	switch alone := pod.suspects.alone; {
-	case alone == nil && needsIsolation(t.job.spec, run):
-		pod.suspects.alone = t
-		if !pod.hasTasksOnProbation(now) {
+func (pod *Pod) isolate(job *heldJob, run *step.Run, now clock.Reading) bool {
+	switch s := &pod.suspects; {
+	case s.alone == nil && needsIsolation(job.spec, run):
+		s.alone = job.turn
+		s.aloneSince = now.Mono
+		s.draining = pod.hasTasksOnProbation(now)
+		if !s.draining {
 			return false
 		}
-		pod.lanes.setStage(t, stageIsolating, now.Mono)
-	case alone == nil || alone == t:
+		pod.lanes.Hold(job.turn)
+	case s.alone == nil || s.alone == job.turn:
 		return false
 	default:
-		pod.cancelTurn(t, now)
+		pod.lanes.Cancel(job.turn)
 	}
 	return true
 }

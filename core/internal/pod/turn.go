@@ -1,234 +1,108 @@
 package pod
 
 import (
-	"slices"
-	"time"
-
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A turn takes one task from the head of a lane to the stored end of its attempt.
-type turn struct {
-	lane  *heldLane
-	task  *waitingTask
-	stage turnStage
-	since time.Duration // when the stage began
-	job   *heldJob      // nil until the record is loaded
+// A task that the dispatcher has loaded becomes a held job, and is claimed like any other.
 
-	unloaded bool // job lacks its payload
-}
-
-type turnStage uint8
-
-const (
-	stageLoading   turnStage = iota // the record is being read
-	stageLoaded                     // waits for a batch
-	stageIsolating                  // waits for the other tasks to end; see suspectRuns.alone
-	stageAsking                     // a group slot is being requested
-	stageRefused                    // waits for a group slot, without a worker
-	stageGranted                    // has a group slot, and waits for a worker
-	stageAside                      // was not admitted, and has neither a worker nor a record
-	stageClaiming                   // the claim is being written
-	stageRunning                    // the run has the worker
-	stageEnded
-)
-
-// preparing reports whether a worker is set aside for a task that is not claimed yet.
-func (s turnStage) preparing() bool { return s <= stageAsking }
-
-// waiting reports whether the task has given up its worker because of its group.
-func (s turnStage) waiting() bool { return s == stageRefused || s == stageGranted }
-
-func (t *turn) unstarted() bool { return t.stage < stageRunning }
-
-// setStage moves a turn to another stage, and releases its worker if that stage needs none.
-func (h *heldLanes) setStage(t *turn, next turnStage, now time.Duration) {
-	hadWorker := t.stage.preparing() || t.stage == stageClaiming
-	needsNone := next.waiting() || next == stageAside || next == stageEnded
-	if hadWorker && needsNone {
-		h.chooser.Release(t.lane.contender)
+// jobOf returns the held job of a task that has not started, or nil.
+func (pod *Pod) jobOf(t *dispatch.Task) *heldJob {
+	if job := pod.jobs.byKey[t.Key()]; job != nil && job.turn == t {
+		return job
 	}
-	h.count(t.stage, -1)
-	h.count(next, 1)
-	t.stage = next
-	t.since = now
-}
-
-func (h *heldLanes) count(stage turnStage, turns int) {
-	switch {
-	case stage.preparing():
-		h.preparing += turns
-	case stage.waiting():
-		h.refused += turns
-	}
-}
-
-// beginTurn gives a worker that was set aside for a lane to the lane's first task.
-func (pod *Pod) beginTurn(l *heldLane, now clock.Reading) {
-	t := &turn{lane: l, task: l.first()}
-	l.removeFirst()
-	if pod.lanes.turns[t.task.key] != nil { // the record was seen at two positions
-		pod.lanes.setStage(t, stageEnded, now.Mono)
-		return
-	}
-	pod.lanes.turns[t.task.key] = t
-	if l.id.Group != "" {
-		l.turns = append(l.turns, t)
-	}
-	if job := t.task.loaded; job != nil {
-		t.task.loaded = nil
-		pod.handleLoaded(t, job, now)
-		return
-	}
-	pod.lanes.toLoad = append(pod.lanes.toLoad, t)
-}
-
-// resumeTurn gives a worker that was set aside for a lane to a task that has got its group slot.
-func (pod *Pod) resumeTurn(t *turn, now clock.Reading) {
-	pod.lanes.preparing-- // the stage counts the worker from now on
-	if t.unloaded {
-		pod.lanes.setStage(t, stageLoading, now.Mono)
-		pod.lanes.toLoad = append(pod.lanes.toLoad, t)
-		return
-	}
-	pod.lanes.queueClaim(t, now.Mono)
-}
-
-func (h *heldLanes) queueClaim(t *turn, now time.Duration) {
-	h.setStage(t, stageLoaded, now)
-	h.toClaim = append(h.toClaim, t)
+	return nil
 }
 
 // addTasks adds the claims of loaded tasks to b, but only for free workers (R17).
 func (pod *Pod) addTasks(b *batch, now clock.Reading) {
-	lanes := &pod.lanes
-	for len(lanes.toClaim) > 0 && len(b.ops) < maxBatchOps {
-		t := lanes.toClaim[0]
-		switch {
-		case t.stage != stageLoaded: // the turn was cancelled
-		case !pod.admitTurn(t, now):
-		case pod.workersForTasks(now) > 0:
-			lanes.setStage(t, stageClaiming, now.Mono)
-			pod.add(b, t.job, 1, noLead, now)
-		case now.Mono-t.since < stallThreshold:
+	for t := pod.lanes.NextLoaded(); t != nil && len(b.ops) < maxBatchOps; t = pod.lanes.NextLoaded() {
+		switch job := pod.holdTask(t, now); {
+		case job == nil || !pod.admitTurn(job, now): // the turn has moved on
+		case pod.hasWorkerFor(t, now):
+			pod.lanes.Claim(t)
+			pod.add(b, job, 1, noLead, now)
+		case now.Mono-t.Since() < stallThreshold:
 			return
 		default: // a job has taken the worker, and a more urgent task may need the next one
-			pod.cancelTurn(t, now)
+			pod.lanes.Cancel(t)
 		}
-		lanes.toClaim[0] = nil
-		lanes.toClaim = lanes.toClaim[1:]
 	}
 }
 
-// grantTurn continues a turn that has got its group slot.
-func (pod *Pod) grantTurn(t *turn, now clock.Reading) {
-	if t.stage == stageAsking {
-		pod.lanes.queueClaim(t, now.Mono)
-		return
+// holdTask returns the held job of a loaded task. If the pod cannot claim the task, it ends the turn
+// and returns nil.
+func (pod *Pod) holdTask(t *dispatch.Task, now clock.Reading) *heldJob {
+	loaded, _ := t.Record().(*heldJob)
+	switch held := pod.jobs.byKey[t.Key()]; {
+	case loaded.spec == nil && t.Lane().Group == "":
+		pod.dropTurn(t)
+	case loaded.spec == nil: // a read of the group's lane would find it again at once
+		pod.setAside(t, nil, &step.Run{})
+	case held != nil && held.turn == t:
+		held.spec = loaded.spec // see refuseTurn
+		return held
+	case held != nil:
+		pod.lanes.Settle(t, new(loaded.observation(now.Store)))
+	default:
+		loaded.turn = t
+		pod.jobs.byKey[t.Key()] = loaded
+		return loaded
 	}
-	pod.lanes.setStage(t, stageGranted, now.Mono)
-	pod.updateLane(t.lane, now)
+	return nil
 }
 
-// Bounds of the memory for tasks that wait for group slots.
-const (
-	maxRefusedTurns   = 1000 // above this, only one task of each lane keeps its slot request
-	maxRefusedPayload = 512  // a larger payload is loaded again when the slot is granted
-)
+// maxRefusedBytes bounds the payloads of the tasks that wait for group slots, within a small factor.
+const maxRefusedBytes = 1 << 20
 
 // refuseTurn frees the worker of a task that must wait for its group. The slot request stays in
 // the group's record, so that later runs cannot pass it.
-func (pod *Pod) refuseTurn(t *turn, now clock.Reading) {
-	l := t.lane
-	if pod.lanes.refused >= maxRefusedTurns && l.turnAt(stageRefused) != nil {
-		pod.cancelTurn(t, now)
-		return
+func (pod *Pod) refuseTurn(job *heldJob) {
+	if job.spec.Payload.Len()*pod.lanes.Count(dispatch.Refused) > maxRefusedBytes {
+		job.spec = withoutPayload(job.spec)
+		job.turn.Unload()
 	}
-	pod.lanes.setStage(t, stageRefused, now.Mono)
-	if t.job.spec.Payload.Len() > maxRefusedPayload {
-		spec := *t.job.spec
-		spec.Payload = jobdef.Payload{}
-		t.job.spec = &spec
-		t.unloaded = true
-	}
-
-	hasSlot := func(t *turn) bool { return !t.unstarted() || t.job != nil && t.job.hasReservedSlot() }
-	stillHelps := pod.ownerIsBehind(&l.id, l.handler) && slices.ContainsFunc(l.turns, hasSlot)
-	if !stillHelps && !l.visiting && !pod.ownsGroupLane(&l.id, l.handler) {
-		if len(pod.lanes.limited) >= maxLanes {
-			clear(pod.lanes.limited)
-		}
-		pod.lanes.limited = lazymap.Set(pod.lanes.limited, l.id, max(t.job.group.next, now.Mono+semaphore.Poll))
-		pod.dropLane(l, now) // two pods that wait for one task would delay each other
-	}
-	pod.updateLane(l, now)
+	pod.lanes.Refuse(job.turn)
 }
 
-// cancelTurn returns a task to its lane, unless its claim may have been sent.
-func (pod *Pod) cancelTurn(t *turn, now clock.Reading) {
-	if t.stage >= stageClaiming {
-		return
-	}
-	pod.endTurn(t, t.task, now)
-	if t.job != nil {
-		pod.requeue(t.job, now)
-	}
+// withoutPayload returns a copy of a definition from which no run can be claimed.
+func withoutPayload(spec *jobdef.Spec) *jobdef.Spec {
+	short := *spec
+	short.Payload = jobdef.Payload{}
+	short.Rev = 0
+	return &short
 }
 
-// settleTurn ends a turn after the pod has written or read its record. A task that has kept its
-// position stays ahead of the others.
-func (pod *Pod) settleTurn(t *turn, job *heldJob, now clock.Reading) {
-	l := t.lane
-	entry, inLane := job.laneEntry(now.Store)
-	stays := inLane && entry.Lane() == l.id && entry.At == t.task.at
-	if !stays || !pod.hasHandler(entry.Handler) && !pod.waitsForOtherPod(&entry) {
-		l.backoff = 0
-		pod.endTurn(t, nil, now)
-		return
-	}
-
-	again := newWaitingTask(&entry, now.Store)
-	replaced := job.state.SpecRev > job.spec.Rev && job.spec.Rev != 0 // a backoff would block the lane behind a debounced task
-	if t.unstarted() && again.ready <= now.Store && !replaced {
-		l.backoff = max(10*clock.Millisecond, min(2*l.backoff, clock.Second))
-		again.ready = now.Store + l.backoff
-	}
-	pod.endTurn(t, again, now)
+// detachTurn separates a job from its turn, and returns the turn.
+func (pod *Pod) detachTurn(job *heldJob) *dispatch.Task {
+	t := job.turn
+	pod.groups.withdraw(job)
+	job.turn = nil
+	return t
 }
 
-// endTurn ends a turn. If again is not nil, it returns to the lane's head.
-func (pod *Pod) endTurn(t *turn, again *waitingTask, now clock.Reading) {
-	l := t.lane
-	if t.unstarted() && t.job != nil {
-		t.job.turn = nil
-		pod.groups.withdraw(t.job)
-		if t.unloaded {
-			spec := *t.job.spec
-			spec.Rev = 0 // no run can be claimed until the definition has been read again
-			t.job.spec = &spec
-		}
-	}
-	pod.lanes.setStage(t, stageEnded, now.Mono)
-	delete(pod.lanes.turns, t.task.key)
-	l.removeTurn(t)
-	if again != nil && !l.dropped {
-		l.insert(again, pod.lanes.headLimit())
-		pod.yieldTo(l, again, now)
-	}
-	pod.updateLane(l, now)
+// settleTurn ends a turn after the pod has written or read the job's record.
+func (pod *Pod) settleTurn(t *dispatch.Task, job *heldJob, now clock.Reading) {
+	pod.lanes.Settle(t, new(job.observation(now.Store)))
 }
 
-// laneEntry describes the job's record, and reports whether it is in the lane of its definition.
-func (job *heldJob) laneEntry(now clock.Micros) (step.LaneEntry, bool) {
-	if job.spec == nil || !step.InLane(&job.rec) {
-		return step.LaneEntry{}, false
+// dropTurn ends the turn of a task that the pod will not try again.
+func (pod *Pod) dropTurn(t *dispatch.Task) {
+	pod.lanes.Settle(t, &dispatch.Observation{LaneEntry: step.LaneEntry{Key: t.Key()}})
+}
+
+// concernsOtherPods reports whether another pod may be waiting for a change of a record in a lane:
+// the task was offered, or it leaves the way free for the next task of a serial lane.
+func (pod *Pod) concernsOtherPods(job *heldJob, effects *step.Effects) bool {
+	if !step.InLane(&job.rec) {
+		return false
 	}
-	entry := step.LaneEntryOf(&job.rec, &job.state, now)
-	outdatedLabel := job.spec.Rev == job.state.SpecRev && entry.Label != lane.LabelOf(job.spec)
-	return entry, !entry.Stray && !outdatedLabel
+	if job.turn != nil && job.turn.Shared() {
+		return true
+	}
+	moves := effects.Due != job.due || len(effects.Start) == 0 && len(effects.Retries)+len(effects.Ended) > 0
+	return moves && job.spec.GroupWidth() == 1 && len(pod.fleet.view.All) > 1
 }

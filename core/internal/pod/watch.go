@@ -66,10 +66,13 @@ func (pod *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
 		if len(pod.groups.byName) > 0 {
 			pod.groups.markStale(c.Key)
 		}
-		pod.unblockLane(c.Key, now)
-		if pod.jobs.byKey[c.Key] == nil {
+		pod.noteLaneChange(c, now)
+		job := pod.jobs.byKey[c.Key]
+		if job != nil && c.Version == job.rec.Version && job.spec.WaitsInLane() {
+			continue // the pod's own write
+		}
+		if job == nil {
 			if c.Queue == keyspace.WaitingQueue {
-				pod.noteLaneChange(c, now)
 				continue
 			}
 			if due%clock.Millisecond == step.BroadcastMark {

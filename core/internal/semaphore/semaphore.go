@@ -69,7 +69,7 @@ func (group *State) EndMove(move *meta.Move) {
 type Member struct {
 	Pod       string         `json:"id"`          // identifies the running pod across its sessions
 	Session   string         `json:"s"`           // current session, which other pods check for liveness
-	Jobs      []string       `json:"j,omitempty"` // job ID for each slot held
+	Jobs      []string       `json:"j,omitempty"` // job ID for each slot held; "" between two runs
 	Limit     int            `json:"n,omitempty"` // lowest group limit among Jobs
 	Waits     []clock.Micros `json:"w,omitempty"` // due times of the runs that wait for a slot, oldest first
 	WaitLimit int            `json:"l,omitempty"` // lowest group limit among the waiting runs
@@ -192,6 +192,36 @@ func (group *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
 		}
 	}
 	return n, limit
+}
+
+// FirstWaiter returns the due time of the first run for which a pod other than the given one waits.
+func (group *State) FirstWaiter(except string) (since clock.Micros, ok bool) {
+	for i := range group.Pods {
+		if m := &group.Pods[i]; m.Pod != except && len(m.Waits) > 0 && (!ok || m.Waits[0] < since) {
+			since, ok = m.Waits[0], true
+		}
+	}
+	return since, ok
+}
+
+// AllowsHandover reports whether a slot with the given limit may pass to another run without a write
+// (R53). A group can be above its limit after a pod was wrongly declared dead, and must then shrink.
+func (group *State) AllowsHandover(limit int) bool {
+	for i := range group.Pods {
+		limit = LowerLimit(limit, group.Pods[i].Limit)
+	}
+	return group.SlotsInUse() <= limit
+}
+
+// ConcernsOthers reports whether a pod's change of the old state may let another pod's request
+// succeed, or needs a slot that another pod would otherwise pass to its own next task.
+func (group *State) ConcernsOthers(old *State, pod string) bool {
+	before, after := old.Member(pod).Waits, group.Member(pod).Waits
+	if _, othersWait := group.FirstWaiter(pod); othersWait && (group.SlotsInUse() < old.SlotsInUse() || !slices.Equal(before, after)) {
+		return true
+	}
+	newFirstRequest := len(after) > 0 && (len(before) == 0 || after[0] < before[0])
+	return newFirstRequest && len(group.Pods) > 1
 }
 
 // Member returns the entry for pod, or the zero value if the pod has none.

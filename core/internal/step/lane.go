@@ -114,8 +114,6 @@ type LaneEntry struct {
 	At       clock.Micros // the time for which the position stands; a ticket can put it after Ready
 	Ready    clock.Micros // see State.ReadyAt
 	Rev      uint64       // see State.Rank
-	FailedOn []string     // see Run.FailedOn
-	Retry    bool         // the record waits for an attempt other than the first
 	Running  bool
 	Stray    bool // the record must leave the line: its label names another line, or its deadline has passed
 }
@@ -130,11 +128,7 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 	position := clock.FromTime(rec.Due)
 	label := lane.DecodeLabel(rec.Key, state.Lane)
 	id := label.Lane()
-	run := &Run{}
-	if len(state.Runs) > 0 {
-		run = &state.Runs[0]
-	}
-	running := run.Claim != ""
+	running := len(state.Runs) > 0 && state.Runs[0].Claim != ""
 	expired := label.Deadline != 0 && label.Deadline <= now && !running
 	return LaneEntry{
 		Label:    label,
@@ -144,8 +138,6 @@ func LaneEntryOf(rec *storetype.Record, state *State, now clock.Micros) LaneEntr
 		At:       lane.TimeAt(position, now),
 		Ready:    state.ReadyAt(),
 		Rev:      state.Rank(),
-		FailedOn: run.FailedOn(),
-		Retry:    run.Attempt > 1 && !running,
 		Running:  running,
 		Stray:    id.Line() != lane.LineAt(position) || expired,
 	}

@@ -135,7 +135,7 @@ func (x *Index) skipInLine(q *storetype.DueQuery, page []storetype.Record, searc
 	switch {
 	case task.State == 0:
 		return
-	case otherLane, search.State == Running, !isDue && search.State.Due():
+	case otherLane, search.State == Running, !isDue && !task.State.Due() && search.State.Due(): // a ticket can be ahead
 		position = lane.NextHead(position, x.now)
 	case isDue && !search.State.Due() && position < line.Position(x.now):
 		position = line.Position(x.now)

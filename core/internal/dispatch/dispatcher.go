@@ -1,0 +1,161 @@
+package dispatch
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/lane"
+)
+
+// Config holds the settings of a pod that affect its tasks.
+type Config struct {
+	Workers int // the most workers that tasks may use
+	Queues  []lane.Share
+	Stripes []int // all stripes of the store
+}
+
+// A Dispatcher holds what one pod knows about the waiting tasks. It is not safe for concurrent use.
+type Dispatcher struct {
+	config Config
+	host   Host
+	now    clock.Reading
+	queues []string // the queues from which the pod takes tasks at present
+
+	lanes     map[lane.ID]*laneState
+	tasks     map[string]*Task // by record key
+	laneCount map[string]int   // by queue
+	departed  departures
+	lastTurn  map[level]time.Duration
+	chooser   *lane.Chooser[*laneState]
+	sleeping  clock.Alarms[*laneState]
+	stages    stageCounts
+	loaded    []*Task // oldest first; includes tasks that have left that stage
+
+	reads    readQueue
+	fetches  fetchQueue
+	offers   offerQueues
+	repeats  clock.Alarms[*laneState] // lanes with open offers
+	overflow overflow
+	activity Activity
+}
+
+// Activity holds the monotonic times from which a pod derives its load. A time is 0 if there is none.
+type Activity struct {
+	WaitingSince time.Duration // since when some lane has waited for a worker
+	LastTurn     time.Duration // when a lane last got a worker
+	LastOffer    time.Duration
+	LastFailure  time.Duration // when a store call last failed
+}
+
+// New returns a Dispatcher that takes no tasks until SetQueues is called.
+func New(config Config, host Host) *Dispatcher {
+	return &Dispatcher{
+		config:    config,
+		host:      host,
+		lanes:     map[lane.ID]*laneState{},
+		tasks:     map[string]*Task{},
+		laneCount: map[string]int{},
+		lastTurn:  map[level]time.Duration{},
+		chooser:   lane.NewChooser[*laneState](config.Workers, config.Queues),
+		overflow:  overflow{readyAt: never},
+	}
+}
+
+// Advance sets the time for the following calls.
+func (d *Dispatcher) Advance(now clock.Reading) {
+	d.now = now
+	d.now.Mono = max(now.Mono, 1)
+	d.departed.expire(d.now.Mono)
+	d.sleeping.Ring(d.now.Mono, d.update)
+	d.repeats.Ring(d.now.Mono, d.queueForOffers)
+}
+
+// SetQueues selects the queues from which the pod takes tasks, and forgets the unclaimed tasks of
+// the others.
+func (d *Dispatcher) SetQueues(queues []string) {
+	d.queues = queues
+	d.departed = departures{} // a store that was rolled back has older versions
+	for _, l := range d.lanes {
+		if !slices.Contains(queues, l.id.Queue) {
+			d.abandon(l)
+		}
+	}
+}
+
+// Reassign adapts the lanes after the pod's shares or the set of pods have changed.
+func (d *Dispatcher) Reassign() {
+	for _, l := range d.lanes {
+		stripes := d.stripesOf(&l.id, l.handler)
+		if l.owned() && (l.mixed || !slices.Equal(stripes, l.stripes)) {
+			d.disown(l)
+			l.own(l.handler, stripes)
+			l.rewind(0)
+		}
+		l.repeatOffers()
+		d.update(l)
+	}
+}
+
+// Assign gives free workers to the lanes with a priority above the given one. The number includes
+// the workers that are [Dispatcher.Reserved] already.
+func (d *Dispatcher) Assign(free, above int) {
+	for {
+		l, ok := d.chooser.Next(free-d.Reserved(), above)
+		if !ok {
+			return
+		}
+		d.activity.LastTurn = d.now.Mono
+		d.lastTurn[l.level()] = d.now.Mono
+		l.offering.waitingSince = d.now.Mono
+		if !d.beginTurn(l) {
+			d.awaitRead(l)
+		}
+		d.update(l)
+	}
+}
+
+// Flush offers the tasks that have got no worker, and starts the store calls that the lanes need.
+func (d *Dispatcher) Flush() {
+	d.sendOffers()
+	d.startReads()
+	d.startFetches()
+	d.findForgotten()
+
+	switch {
+	case !d.chooser.Waiting():
+		d.activity.WaitingSince = 0
+	case d.activity.WaitingSince == 0:
+		d.activity.WaitingSince = d.now.Mono
+	}
+}
+
+// Wait returns how long the host may sleep before it calls Advance, Assign and Flush again.
+func (d *Dispatcher) Wait() time.Duration {
+	return min(d.sleeping.Wait(d.now.Mono), d.repeats.Wait(d.now.Mono), d.offers.wait(d.now.Mono), d.nextSearch())
+}
+
+// Reserved returns the number of free workers that wait for a read or for a claim to be prepared.
+func (d *Dispatcher) Reserved() int { return d.stages.preparing() + d.reads.workers }
+
+// Workers returns the number of workers that tasks use or have reserved.
+func (d *Dispatcher) Workers() int { return d.chooser.Workers() }
+
+// Count returns the number of tasks at a stage of their turn.
+func (d *Dispatcher) Count(stage Stage) int { return d.stages[stage] }
+
+// Activity returns the times of recent events.
+func (d *Dispatcher) Activity() Activity { return d.activity }
+
+// Tracks reports whether the pod knows of tasks in a group's lane.
+func (d *Dispatcher) Tracks(id lane.ID) bool { return d.lanes[id] != nil }
+
+// OrderedLanes returns the lanes in which the pod has seen ordered tasks.
+func (d *Dispatcher) OrderedLanes() (ids []lane.ID) {
+	for id, l := range d.lanes {
+		if l.ordered {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

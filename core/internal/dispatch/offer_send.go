@@ -1,0 +1,249 @@
+package dispatch
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+)
+
+// Every pod receives every offer, so a pod sends few unless the others take them. In each period, a
+// class may send probeOffers, one for each free worker elsewhere, and two for each taken offer.
+const (
+	probeOffers       = 4
+	minOfferPeriod    = 100 * time.Millisecond
+	offerPeriodPerPod = 25 * time.Millisecond // keeps the probes of a busy fleet constant in total
+	maxLaneOffers     = 256                   // open at a time
+
+	// An open offer is repeated at doubling intervals, in case it or its claim was not noticed.
+	firstOfferRepeat = 500 * time.Millisecond
+	maxOfferRepeat   = 4 * time.Second
+
+	offerGrace = 300 * time.Millisecond // how long the owner leaves an offered task to the others
+
+	// Offers are urgent if the pod has had no worker for their level or their lane for this long.
+	stalledLevel = 300 * time.Millisecond
+	starvedLane  = 2 * time.Second
+)
+
+// A level holds the properties of the lanes that take turns with each other.
+type level struct {
+	queue    string
+	priority int
+}
+
+func (l *laneState) level() level { return level{l.id.Queue, l.id.Priority} }
+
+// An offerClass holds the properties of a lane that decide whether other pods take its offers.
+type offerClass struct {
+	level
+
+	handler string
+}
+
+// An offerQueue lets the lanes of one class take turns at its budget.
+type offerQueue struct {
+	lanes   []*laneState
+	budget  int
+	taken   int // in this period
+	renewAt time.Duration
+}
+
+type offerQueues map[offerClass]*offerQueue
+
+// laneOffers describes the offers of one lane.
+type laneOffers struct {
+	queued       bool
+	takenAt      time.Duration // when another pod last took an offer
+	waitingSince time.Duration // for a worker of this pod
+}
+
+func (l *laneState) offerClass() offerClass { return offerClass{l.level(), l.handler} }
+
+func (queues offerQueues) wait(now time.Duration) time.Duration {
+	wait := time.Duration(math.MaxInt64)
+	for _, q := range queues {
+		if len(q.lanes) > 0 {
+			wait = min(wait, q.renewAt-now)
+		}
+	}
+	return wait
+}
+
+// repeatOffers allows the open offers of a lane to be sent again at once, because a new pod has missed them.
+func (l *laneState) repeatOffers() {
+	for _, t := range slices.Concat(l.tasks, l.turns, l.aside) {
+		t.offer.repeat()
+	}
+}
+
+// noteTaken is called when a task has changed without this pod's doing.
+func (d *Dispatcher) noteTaken(t *Task) {
+	if t.offer.interval == 0 {
+		return
+	}
+	t.lane.offering.takenAt = d.now.Mono
+	if q := d.offers[t.lane.offerClass()]; q != nil {
+		q.budget += 2
+		q.taken++
+	}
+}
+
+// headNeedsHelp reports whether other pods could start the first tasks of the head. A full group
+// needs offers only while other pods hold its slots and pass them from task to task.
+func (d *Dispatcher) headNeedsHelp(l *laneState) bool {
+	if l.gates > 0 || l.ownReadyAt() > d.now.Store {
+		return false
+	}
+	if l.id.Group != "" && l.stages[Running] >= max(l.width, 1) {
+		return false
+	}
+	helped := l.offering.takenAt != 0 && d.now.Mono-l.offering.takenAt < offerGrace
+	return l.contender.Waiting() || l.stages[Refused] > 0 && helped || l.knows(0) && l.tasks[0].foreign
+}
+
+// queueForOffers has the next Flush look for offers in a lane, if it may have any.
+func (d *Dispatcher) queueForOffers(l *laneState) {
+	if l.offering.queued || !l.owned() || len(l.aside)+l.stages[Granted] == 0 && !d.headNeedsHelp(l) {
+		return
+	}
+	class := l.offerClass()
+	if d.offers[class] == nil {
+		d.offers = lazymap.Set(d.offers, class, &offerQueue{})
+	}
+	d.offers[class].lanes = append(d.offers[class].lanes, l)
+	l.offering.queued = true
+}
+
+func (d *Dispatcher) sendOffers() {
+	var offers []Offer
+	for class, q := range d.offers {
+		if q.renewAt <= d.now.Mono {
+			if len(q.lanes) == 0 {
+				delete(d.offers, class)
+				continue
+			}
+			share := d.host.Share(class.queue, class.handler)
+			q.budget = probeOffers + min(share.FreeWorkers+q.taken, maxLaneOffers)
+			q.taken = 0
+			q.renewAt = d.now.Mono + max(minOfferPeriod, time.Duration(len(share.Takers))*offerPeriodPerPod)
+		}
+		offers = d.spendBudget(q, offers)
+	}
+	if len(offers) > 0 {
+		d.activity.LastOffer = d.now.Mono
+		d.host.Send(offers)
+	}
+}
+
+// spendBudget appends one offer of each lane in turn. A lane that needs a read keeps its place.
+func (d *Dispatcher) spendBudget(q *offerQueue, offers []Offer) []Offer {
+	for reading := 0; reading < min(len(q.lanes), q.budget); {
+		l := q.lanes[reading]
+		t, open := d.nextOffer(l)
+		if t == nil && l.read != nil && d.readIsPrompt(l) {
+			reading++
+			continue
+		}
+		q.lanes[reading] = q.lanes[0]
+		q.lanes = q.lanes[1:]
+		if t != nil {
+			offers = append(offers, d.offer(t))
+			q.budget--
+			q.lanes = append(q.lanes, l)
+			continue
+		}
+		l.offering.queued = false
+		if open {
+			d.repeats.Set(l, d.now.Mono+firstOfferRepeat)
+		}
+	}
+	return offers
+}
+
+// nextOffer returns the next task of a lane to offer, or nil. It also reports whether the lane has
+// offers that must be repeated later.
+func (d *Dispatcher) nextOffer(l *laneState) (next *Task, open bool) {
+	if !l.mixed && len(d.host.Share(l.id.Queue, l.handler).Takers) == 0 {
+		return nil, false
+	}
+	consider := func(t *Task) {
+		open = true
+		due := t.offer.repeatAt <= d.now.Mono || !t.offer.urgent && d.isUrgent(t)
+		if due && (next == nil || t.offer.interval < next.offer.interval) && d.hasTakers(t) {
+			next = t
+		}
+	}
+	for i, own := 0, 0; i < len(l.aside) && own < maxLaneOffers; i++ {
+		if t := l.aside[i]; !t.Guest() {
+			consider(t)
+			own++
+		}
+	}
+	for _, t := range l.turns {
+		if t.stage == Granted && !t.Guest() {
+			consider(t)
+		}
+	}
+	if !d.headNeedsHelp(l) {
+		return next, open
+	}
+
+	for i := 0; i < maxLaneOffers && (next == nil || next.offer.interval > 0); i++ {
+		if !l.knows(i) {
+			d.readAhead(l, i)
+			break
+		}
+		t := l.tasks[i]
+		if t.readyAt() > d.now.Store || t.serial() && i > 0 {
+			break
+		}
+		consider(t)
+		if t.serial() {
+			break
+		}
+	}
+	return next, open
+}
+
+// isUrgent returns the value of [Offer.Urgent]. Pods that are merely busy must not send urgent
+// offers, because they would trade all of their tasks.
+func (d *Dispatcher) isUrgent(t *Task) bool {
+	l := t.lane
+	if t.stage == Aside || t.foreign || d.now.Mono-d.lastTurn[l.level()] >= stalledLevel {
+		return true
+	}
+	isNext := t.stage == Granted || t == l.tasks[0]
+	return isNext && d.now.Mono-max(l.offering.waitingSince, l.offering.takenAt) >= starvedLane
+}
+
+func (d *Dispatcher) hasTakers(t *Task) bool {
+	return len(d.host.Share(t.lane.id.Queue, t.handler).Takers) > 0
+}
+
+// offer records that a task is being offered, and returns the message.
+func (d *Dispatcher) offer(t *Task) Offer {
+	state, id := &t.offer, &t.lane.id
+	if state.interval > 0 {
+		d.lookUp(t.key)
+	}
+	if !state.shared {
+		state.shared = true
+		state.leftUntil = d.now.Mono + offerGrace
+	}
+	state.interval = max(firstOfferRepeat, min(2*state.interval, maxOfferRepeat))
+	state.urgent = d.isUrgent(t)
+	state.repeatAt = d.now.Mono + state.interval
+	return Offer{
+		From:    d.host.Share(id.Queue, t.handler).Self,
+		To:      state.taker,
+		Urgent:  state.urgent,
+		Key:     t.key,
+		Label:   lane.Label{Queue: id.Queue, Priority: id.Priority, Group: id.Group, Job: id.Jobs, Handler: t.handler, Width: t.width, Ordered: t.ordered},
+		Version: t.version,
+		At:      t.at,
+		Rev:     t.rev,
+	}
+}

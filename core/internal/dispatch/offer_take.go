@@ -1,0 +1,108 @@
+package dispatch
+
+import (
+	"math/bits"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+const (
+	maxGuests     = 4 * maxLaneOffers // in one lane
+	maxClockError = clock.Second      // a guest that is not due within this time is dropped
+)
+
+// An offerState describes the offers of one task.
+type offerState struct {
+	shared bool          // the task has been offered, by this pod or to it
+	guest  bool          // another pod owns the task
+	takeAt time.Duration // when this pod may take the guest
+	urgent bool          // see Offer.Urgent
+
+	leftUntil time.Duration // until when the owner prefers the later tasks of the lane
+	taker     string        // see Offer.To
+	interval  time.Duration // between two offers; 0 before the first
+	repeatAt  time.Duration
+}
+
+// repeat allows the next offer at once.
+func (o *offerState) repeat() {
+	o.interval = 0
+	o.repeatAt = 0
+}
+
+// HandleOffer processes an offer of any pod.
+func (d *Dispatcher) HandleOffer(offer *Offer) {
+	if !slices.Contains(d.queues, offer.Label.Queue) {
+		return
+	}
+	share := d.host.Share(offer.Label.Queue, offer.Label.Handler)
+	if !share.Runs || offer.From == share.Self {
+		return
+	}
+	if t := d.tasks[offer.Key]; t != nil {
+		t.offer.shared = true
+		outdated := t.Guest() && t.stage < Claiming && t.version < offer.Version
+		if !outdated {
+			t.offer.urgent = offer.Urgent
+			d.update(t.lane)
+			return
+		}
+		d.move(t, Gone)
+	}
+
+	o := &Observation{LaneEntry: step.LaneEntry{Label: offer.Label, Key: offer.Key, At: offer.At, Rev: offer.Rev}, Version: offer.Version}
+	l := d.openLane(o)
+	if l == nil || len(l.guests) >= maxGuests {
+		return
+	}
+	if o.Ordered && len(l.aside) > 0 && l.aside[0].Guest() { // the owner has moved on
+		d.setStage(l.aside[0], Gone)
+	}
+	t := newTask(l, o)
+	t.offer = offerState{shared: true, guest: true, urgent: offer.Urgent, takeAt: d.now.Mono + d.takeDelay(offer, share)}
+	d.move(t, Waiting)
+}
+
+// takeDelay returns how long the pod leaves an offer to the pods that rank before it. Twice as many
+// pods may try after each time that a claim takes, so few compete and none waits long.
+func (d *Dispatcher) takeDelay(offer *Offer, share *Share) time.Duration {
+	if offer.To == share.Self {
+		return 0
+	}
+	task := keyspace.Hash(offer.Key)
+	score := func(session string) uint64 { return keyspace.Mix(task ^ keyspace.Hash(session)) }
+	own, rank := score(share.Self), uint(0)
+	for _, other := range share.Takers {
+		if other == offer.To || other != offer.From && score(other) < own {
+			rank++
+		}
+	}
+
+	roundTrips := 2 // to load and to claim
+	if offer.Label.Group != "" {
+		roundTrips += 2 // to get a slot
+	}
+	return time.Duration(bits.Len(rank)) * (time.Millisecond + time.Duration(roundTrips)*d.host.RoundTrip())
+}
+
+// nextGuest returns the guest that the pod should take first, or nil. Urgent offers go before the others.
+func (l *laneState) nextGuest() *Task {
+	if len(l.guests) == 0 {
+		return nil
+	}
+	return l.guests[max(0, slices.IndexFunc(l.guests, func(t *Task) bool { return t.offer.urgent }))]
+}
+
+// adopt makes a guest one of the pod's own tasks, if the pod has become its owner.
+func (d *Dispatcher) adopt(t *Task, o *Observation) {
+	if !t.Guest() || d.ownLane(o) == nil || !d.belongs(t.lane, o) {
+		return
+	}
+	d.unlist(t)
+	t.offer.guest = false
+	d.list(t)
+}

@@ -1,0 +1,91 @@
+package dispatch
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/rules"
+)
+
+const (
+	busyLaneRead = 500 * time.Millisecond // a lane that is read again this soon gets larger pages
+	busyLaneTurn = 2 * time.Second        // a lane that gets workers this often is prefetched
+
+	// A lane loads as many records in advance as it has used in about this time.
+	minLoadWindow        = 10 * time.Millisecond
+	loadWindowRoundTrips = 4
+)
+
+// A pace measures how fast a lane is used.
+type pace struct {
+	page      int
+	readAt    time.Duration // when the latest read began
+	taskBytes int           // estimated size of a definition; 0 if none has been read
+
+	turnAt          time.Duration // 0 if the lane has had no turn
+	windowEnd       time.Duration
+	turns, previous int // in the current and the previous window
+}
+
+// nextPage returns the size of the page for a read that begins now.
+func (p *pace) nextPage(now time.Duration, workers, limit int) int {
+	if p.readAt != 0 && now-p.readAt < busyLaneRead {
+		p.page *= 4
+	} else {
+		p.page /= 2
+	}
+	p.page = max(rules.LanePage, min(max(p.page, workers), limit))
+	p.readAt = now
+	return p.page
+}
+
+func (p *pace) noteSize(size int) { p.taskBytes = max(size, p.taskBytes-p.taskBytes/16) }
+
+// noteTurn returns the number of recent turns, or 0 if the lane is slow.
+func (p *pace) noteTurn(now, window time.Duration) int {
+	if now >= p.windowEnd {
+		p.previous = p.turns
+		p.turns = 0
+		p.windowEnd = now + window
+	}
+	p.turns++
+	busy := p.turnAt != 0 && now-p.turnAt < busyLaneTurn
+	p.turnAt = now
+	if !busy {
+		return 0
+	}
+	return max(p.turns, p.previous)
+}
+
+// prefetch reads the entries and the records for the next turns of a busy lane, so that a worker
+// waits only for the claim.
+func (d *Dispatcher) prefetch(l *laneState) {
+	turns := l.pace.noteTurn(d.now.Mono, max(minLoadWindow, loadWindowRoundTrips*d.host.RoundTrip()))
+	if turns == 0 {
+		return
+	}
+	next := d.nextOwn(l)
+	d.readAhead(l, next+2*turns)
+
+	fitting := maxLoadBytes / len(d.lanes) / cmp.Or(l.pace.taskBytes, unknownTaskBytes)
+	n := min(turns, 2*d.config.Workers, fitting)
+	if middle := next + n/2; middle < len(l.tasks) && (l.tasks[middle].loading || l.tasks[middle].record != nil) {
+		return // loads are cheaper in batches
+	}
+	for i := next; n > 0 && d.canStart(l, i); i++ {
+		d.load(l.tasks[i])
+		n--
+	}
+	for _, guest := range l.guests[:min(n, len(l.guests))] {
+		d.load(guest)
+	}
+}
+
+// readAhead starts a read unless the head has more than n usable tasks, or ends in the future.
+func (d *Dispatcher) readAhead(l *laneState, n int) {
+	n = min(n, d.headLimit()/2-1)
+	last := min(n, len(l.tasks)) - 1
+	if (last < 0 || l.tasks[last].readyAt() <= d.now.Store) && l.needsRead(n, d.now.Store) {
+		d.requestRead(l)
+	}
+}

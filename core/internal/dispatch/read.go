@@ -1,0 +1,287 @@
+package dispatch
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+const (
+	maxGroupReads = 16          // queries of groups' lanes in flight
+	readPatience  = time.Second // how long workers wait for a read, so that no lower priority passes
+
+	// The delay after a failed read doubles from 60 ms to about half a second.
+	firstReadRetry   = 60 * clock.Millisecond
+	maxReadDoublings = 3
+
+	// maxTiedTasks is the number of serial tasks with one due time that still run in the order in
+	// which they were enqueued. The index orders them by key, so a read must find all of them.
+	maxTiedTasks = 2000
+)
+
+// ErrIncomplete is the host's response to a serial read while tasks may still be on their way into
+// the lane.
+var ErrIncomplete = errors.New("the lane may be incomplete")
+
+// A Read extends the head of one lane, in as many pages as it needs.
+type Read struct {
+	Queue   string
+	Serial  bool // the read starts at the beginning of the lane, and confirms the order (R51)
+	Ordered bool // the lane has had ordered tasks
+
+	lane      *laneState
+	requested time.Duration
+	began     clock.Micros
+	queries   []storetype.DueQuery // the rest of the line; nil until the read begins
+	cursor    lane.Cursor
+	found     []Observation
+}
+
+// Query returns the query for the next page.
+func (r *Read) Query() storetype.DueQuery { return r.queries[0] }
+
+// readQueue holds the reads of groups, which wait for each other because there can be thousands.
+type readQueue struct {
+	waiting  []*Read // highest priority first
+	inFlight int
+	workers  int // the sum of laneState.readers
+}
+
+// requestRead starts a read of a lane, unless it has one or must wait after a failure.
+func (d *Dispatcher) requestRead(l *laneState) {
+	if l.read == nil && l.retryAt <= d.now.Store {
+		l.read = &Read{Queue: l.id.Queue, lane: l, requested: d.now.Mono}
+		d.queueRead(l.read)
+	}
+}
+
+func (d *Dispatcher) queueRead(read *Read) {
+	id := &read.lane.id
+	if id.Group == "" {
+		d.sendRead(read)
+		return
+	}
+	i := len(d.reads.waiting)
+	for i > 0 && d.reads.waiting[i-1].lane.id.Priority < id.Priority {
+		i--
+	}
+	d.reads.waiting = slices.Insert(d.reads.waiting, i, read)
+}
+
+func (d *Dispatcher) startReads() {
+	for len(d.reads.waiting) > 0 && d.reads.inFlight < maxGroupReads {
+		read := d.reads.waiting[0]
+		d.reads.waiting = d.reads.waiting[1:]
+		if read.lane.read == read {
+			d.sendRead(read)
+		}
+	}
+}
+
+func (d *Dispatcher) sendRead(read *Read) {
+	if read.queries == nil {
+		d.beginRead(read)
+	}
+	d.reads.inFlight++
+	d.host.Read(read)
+}
+
+func (d *Dispatcher) beginRead(read *Read) {
+	l := read.lane
+	l.reads++
+	l.missed = never
+	read.began = d.now.Store
+	read.Serial = l.serial
+	read.Ordered = l.ordered
+
+	limit := l.pace.nextPage(d.now.Mono, l.readers, d.headLimit()/2)
+	if read.Serial { // the page also has the tasks that the pod knows
+		limit += len(l.tasks) + len(l.turns) + len(l.aside) + l.stages.claimed()
+	} else {
+		read.cursor = l.cursor
+	}
+	read.queries = l.id.Line().Queries(read.cursor, read.began)
+	for i := range read.queries {
+		read.queries[i].Stripes = l.stripes
+		read.queries[i].Limit = min(limit, storetype.MaxBatch)
+	}
+}
+
+// HandlePage processes the result of [Host.Read]. The page has one observation for each record, each
+// with its Position and At.
+func (d *Dispatcher) HandlePage(read *Read, page []Observation, err error) {
+	d.reads.inFlight--
+	l := read.lane
+	if l.read != read {
+		return
+	}
+	if err != nil {
+		d.noteFailure(l, err)
+		d.endRead(l)
+		return
+	}
+
+	d.addPage(read, page)
+	switch {
+	case len(read.queries) == 0 || d.hasEnough(read):
+		d.extendHead(read)
+		d.endRead(l)
+	case d.readIsPrompt(l):
+		d.sendRead(read)
+	default: // a long read must not delay the others
+		d.queueRead(read)
+	}
+}
+
+func (d *Dispatcher) noteFailure(l *laneState, err error) {
+	if !errors.Is(err, ErrIncomplete) {
+		d.activity.LastFailure = d.now.Mono
+	}
+	l.retryAt = d.now.Store + firstReadRetry<<min(l.failures, maxReadDoublings)
+	l.failures++
+}
+
+func (d *Dispatcher) addPage(read *Read, page []Observation) {
+	if len(page) == 0 {
+		read.queries = read.queries[1:]
+		return
+	}
+	for i := range page {
+		if o := &page[i]; o.InLane && o.Lane() == read.lane.id && d.belongs(read.lane, o) {
+			read.found = append(read.found, *o)
+		}
+	}
+	last, query := &page[len(page)-1], &read.queries[0]
+	read.cursor = lane.Cursor{At: last.At, Key: last.Key}
+	query.From = last.Position.Time()
+	query.AfterKey = last.Key
+	query.Limit = min(max(2*query.Limit, rules.ScanPage/4), storetype.MaxBatch)
+}
+
+// hasEnough reports whether a read has found the next task.
+func (d *Dispatcher) hasEnough(read *Read) bool {
+	if !read.Serial {
+		return len(read.found) > 0
+	}
+	i := slices.IndexFunc(read.found, func(o Observation) bool {
+		t := d.tasks[o.Key]
+		return !d.departed.outdate(&o) && (t == nil || t.stage == Waiting)
+	})
+	return i >= 0 && (read.found[i].At < read.cursor.At || len(read.found)-i >= maxTiedTasks)
+}
+
+// extendHead adds the result of a read to its lane.
+func (d *Dispatcher) extendHead(read *Read) {
+	l := read.lane
+	end := read.cursor.At
+	if len(read.queries) == 0 {
+		end = never
+	}
+	l.cursor = read.cursor
+	l.unread = end
+	l.failures = 0
+	l.retryAt = 0
+	l.rewind(l.missed)
+
+	for i := range read.found {
+		o := &read.found[i]
+		if d.tasks[o.Key] != nil {
+			d.Observe(o)
+		} else if !d.departed.outdate(o) {
+			d.track(l, o)
+		}
+	}
+	if read.Serial {
+		d.confirm(read, end)
+	}
+}
+
+// confirm marks the tasks whose predecessors a serial read must have found (R51). The read has
+// covered the times before end.
+func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
+	l := read.lane
+	found, tied := make(map[place]bool, len(read.found)), 0
+	for i := range read.found {
+		found[placeOf(&read.found[i])] = true
+		if read.found[i].At == end {
+			tied++
+		}
+	}
+	for _, t := range slices.Clone(l.tasks) {
+		covered := t.at < end || t.at == end && tied >= maxTiedTasks
+		switch {
+		case t.knownAt == l.reads || !covered: // the read proves nothing
+		case !found[t.place]:
+			d.distrust(t)
+		case min(t.at, t.ready) <= read.began: // until it is due, a new task can go before it
+			t.confirmed = true
+		}
+	}
+}
+
+// awaitRead lets a worker that the chooser has given to a lane wait for the lane's next task.
+func (d *Dispatcher) awaitRead(l *laneState) {
+	if !l.needsRead(0, d.now.Store) { // the store's clock has stepped back
+		d.chooser.Release(l.contender)
+		return
+	}
+	l.readers++
+	d.reads.workers++
+	d.requestRead(l)
+}
+
+// endRead passes the workers that have waited for a read to the lane's tasks.
+func (d *Dispatcher) endRead(l *laneState) {
+	l.read = nil
+	workers := l.readers
+	l.readers = 0
+	d.reads.workers -= workers
+	for range workers {
+		switch {
+		case d.beginTurn(l):
+		case l.hasRoom() && d.readIsPrompt(l):
+			d.awaitRead(l)
+		default:
+			d.chooser.Release(l.contender)
+		}
+	}
+	d.update(l)
+}
+
+func (d *Dispatcher) releaseReaders(l *laneState) {
+	d.reads.workers -= l.readers
+	for ; l.readers > 0; l.readers-- {
+		d.chooser.Release(l.contender)
+	}
+}
+
+// readIsPrompt reports whether a worker should wait for a read of the lane.
+func (d *Dispatcher) readIsPrompt(l *laneState) bool {
+	if l.read == nil || l.read.queries == nil {
+		return l.failures == 0
+	}
+	return l.failures == 0 && d.now.Mono-l.read.requested < d.patience()
+}
+
+func (d *Dispatcher) patience() time.Duration { return max(readPatience, 10*d.host.RoundTrip()) }
+
+// superviseRead repeats a failed read and frees the workers of a slow one. It returns when it must be
+// called again.
+func (d *Dispatcher) superviseRead(l *laneState) clock.Micros {
+	switch {
+	case l.readers > 0 && d.readIsPrompt(l):
+		return d.now.Store + clock.FromDuration(readPatience)/4
+	case l.read != nil:
+		d.releaseReaders(l)
+	case l.retryAt > d.now.Store:
+		return l.retryAt
+	case l.failures > 0:
+		d.requestRead(l)
+	}
+	return never
+}

@@ -1,0 +1,212 @@
+package dispatch_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// scriptStart is the store's time at the start of a script.
+const scriptStart = 20_000 * clock.Day
+
+// A script holds the state of one pod.
+type script struct {
+	scriptHost
+
+	now      clock.Reading
+	workers  int
+	running  map[string]*dispatch.Task
+	declined string // the key of a task that the pod does not admit
+	earlier  map[string]dispatch.Observation
+}
+
+// TestScripts runs the scripts in testdata, which specify the dispatcher. Each command prints what
+// the pod does until it has nothing left to do. Times are milliseconds since the start.
+//
+//	pod workers= [peers=(…)] [guest]    start a pod, which owns all lanes or, as a guest, none
+//	put TASK [at=] [rank=] [group=] [limit=] [ordered] [priority=] [lost]
+//	                                    store a task; with lost, the pod gets no notification
+//	remove TASK [lost]                  end a task elsewhere
+//	finish TASK [retry=]                end an attempt, and schedule a retry if a time is given
+//	offer TASK [urgent] [to=]           receive an offer from the pod "owner"
+//	scan TASK [stale]                   find the task's record, or its previous version, in a scan
+//	miss TASK                           omit a task from the next page, as if it were committed during the read
+//	decline TASK                        never admit a task
+//	shard down|up                       fail the reads of lanes, or stop doing so
+//	own all                             become the owner of all lanes
+//	wait ms=                            let time pass
+func TestScripts(t *testing.T) {
+	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		s := &script{}
+		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+			s.log = nil
+			s.apply(t, d)
+			s.settle()
+			return strings.Join(s.log, "\n")
+		})
+	})
+}
+
+func argument[T any](t *testing.T, d *datadriven.TestData, name string) (value T) {
+	t.Helper()
+	d.MaybeScanArgs(t, name, &value)
+	return value
+}
+
+func timeArgument(t *testing.T, d *datadriven.TestData, name string) clock.Micros {
+	t.Helper()
+	return scriptStart + clock.Micros(argument[int](t, d, name))*clock.Millisecond
+}
+
+func (s *script) apply(t *testing.T, d *datadriven.TestData) {
+	t.Helper()
+	switch key := keyPrefix + d.CmdArgs[0].Key; d.Cmd {
+	case "pod":
+		s.start(t, d)
+	case "put":
+		s.announce(d, s.write(newEntry(t, d, key)))
+	case "remove":
+		s.announce(d, s.write(step.LaneEntry{Key: key}))
+	case "finish":
+		s.finish(t, d, key)
+	case "offer":
+		o := s.records[key]
+		s.dispatcher.HandleOffer(&dispatch.Offer{
+			From: "owner", To: argument[string](t, d, "to"), Urgent: d.HasArg("urgent"),
+			Key: key, Label: o.Label, Version: o.Version, At: o.At, Rev: o.Rev,
+		})
+	case "scan":
+		o := s.records[key]
+		if d.HasArg("stale") {
+			o = s.earlier[key]
+		}
+		s.dispatcher.ObserveScan([]dispatch.Observation{o}, 0)
+	case "miss":
+		s.missed = key
+	case "decline":
+		s.declined = key
+	case "shard":
+		s.down = d.HasArg("down")
+	case "own":
+		s.ownAll()
+	case "wait":
+		s.wait(time.Duration(argument[int](t, d, "ms")) * time.Millisecond)
+	default:
+		d.Fatalf(t, "unknown command")
+	}
+}
+
+func (s *script) start(t *testing.T, d *datadriven.TestData) {
+	t.Helper()
+	*s = script{
+		now:     clock.Reading{Store: scriptStart, Mono: time.Hour},
+		workers: argument[int](t, d, "workers"),
+		running: map[string]*dispatch.Task{},
+		earlier: map[string]dispatch.Observation{},
+	}
+	s.records = map[string]dispatch.Observation{}
+	s.share = dispatch.Share{Self: "self", Runs: true, Owns: []bool{false}, Takers: argument[[]string](t, d, "peers")}
+	s.dispatcher = dispatch.New(dispatch.Config{Workers: s.workers, Queues: []lane.Share{{Queue: "q"}}, Stripes: []int{0}}, s)
+	s.dispatcher.Advance(s.now)
+	s.dispatcher.SetQueues([]string{"q"})
+	if !d.HasArg("guest") {
+		s.ownAll()
+	}
+}
+
+func (s *script) ownAll() {
+	s.share.Owns[0] = true
+	s.share.Stripes = []int{0}
+	s.dispatcher.Reassign()
+}
+
+func newEntry(t *testing.T, d *datadriven.TestData, key string) step.LaneEntry {
+	t.Helper()
+	label := lane.Label{Queue: "q", Handler: "work", Group: argument[string](t, d, "group"), Priority: argument[int](t, d, "priority"), Ordered: d.HasArg("ordered")}
+	if label.Group != "" {
+		label.Width = max(1, argument[int](t, d, "limit"))
+	}
+	id, at := label.Lane(), timeArgument(t, d, "at")
+	return step.LaneEntry{Label: label, Key: key, Position: id.Line().Position(at), At: at, Ready: at, Rev: argument[uint64](t, d, "rank")}
+}
+
+// write stores the next version of a record, which is in no lane if the entry has no position.
+func (s *script) write(entry step.LaneEntry) *dispatch.Observation {
+	s.earlier[entry.Key] = s.records[entry.Key]
+	s.records[entry.Key] = dispatch.Observation{LaneEntry: entry, Version: s.records[entry.Key].Version + 1, InLane: entry.Position != 0}
+	return new(s.records[entry.Key])
+}
+
+func (s *script) announce(d *datadriven.TestData, o *dispatch.Observation) {
+	if !d.HasArg("lost") {
+		s.dispatcher.HandleChange(&storetype.Change{Key: o.Key, Version: o.Version, Queue: keyspace.WaitingQueue, Due: o.Position.Time()})
+	}
+}
+
+func (s *script) finish(t *testing.T, d *datadriven.TestData, key string) {
+	t.Helper()
+	entry := step.LaneEntry{Key: key}
+	if d.HasArg("retry") {
+		entry = s.records[key].LaneEntry
+		entry.Running = false
+		entry.Ready = timeArgument(t, d, "retry")
+	}
+	s.dispatcher.FreeWorker(s.running[key])
+	s.dispatcher.Settle(s.running[key], s.write(entry))
+	delete(s.running, key)
+}
+
+func (s *script) wait(d time.Duration) {
+	for d > 0 {
+		sleep := min(d, s.dispatcher.Wait())
+		d -= sleep
+		s.now.Mono += sleep
+		s.now.Store += clock.FromDuration(sleep)
+		s.dispatcher.Advance(s.now)
+		s.settle()
+	}
+}
+
+// settle runs the event loop until no store call is in flight.
+func (s *script) settle() {
+	for {
+		s.dispatcher.Assign(s.workers-len(s.running), lane.AnyPriority)
+		if task := s.dispatcher.NextLoaded(); task != nil {
+			s.claim(task)
+			continue
+		}
+		s.dispatcher.Flush()
+		if len(s.responses) == 0 {
+			return
+		}
+		respond := s.responses[0]
+		s.responses = s.responses[1:]
+		respond()
+	}
+}
+
+func (s *script) claim(task *dispatch.Task) {
+	if task.Key() == s.declined {
+		s.dispatcher.SetAside(task, "")
+		return
+	}
+	entry := s.records[task.Key()].LaneEntry
+	entry.Running = true
+	if !entry.Ordered {
+		entry.Position = 0
+	}
+	s.write(entry)
+	s.dispatcher.Claim(task)
+	s.dispatcher.Start(task)
+	s.running[task.Key()] = task
+	s.logf("start %s", task.Key())
+}

@@ -1,0 +1,137 @@
+package dispatch
+
+import (
+	"cmp"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/lane"
+)
+
+// never is later than any due time.
+const never clock.Micros = math.MaxInt64
+
+// A Task is a record at one place in a lane. A record that moves becomes another Task.
+type Task struct {
+	place
+
+	lane    *laneState
+	handler string
+	width   int // see lane.Label.Width
+	ordered bool
+	version uint64
+	ready   clock.Micros // see step.State.ReadyAt
+	running bool         // the record shows a claim
+	foreign bool         // the pod cannot run the task, but later tasks must not pass it
+
+	knownAt   int  // the number of reads of the lane that had begun when the pod learned of the task
+	confirmed bool // the pod knows every task that must precede this one (R51)
+
+	stage     Stage
+	since     time.Duration // when the stage began
+	firstTurn time.Duration // when this version first got a worker
+	record    any           // see Observation.Record
+	loading   bool          // a load is queued or in flight
+	backoff   clock.Micros  // the latest delay after a turn that has changed nothing
+	notBefore clock.Micros  // the end of that delay
+	newer     *Observation  // the latest observation since the claim was sent
+
+	offer offerState
+}
+
+// A place orders the tasks of a lane.
+type place struct {
+	at  clock.Micros
+	rev uint64 // orders equal times in a group; 0 without a group
+	key string
+}
+
+func placeOf(o *Observation) place {
+	if o.Group == "" { // a change notification does not show the revision
+		return place{at: o.At, key: o.Key}
+	}
+	return place{at: o.At, rev: o.Rev, key: o.Key}
+}
+
+func comparePlaces(a, b *Task) int {
+	if a.at != b.at {
+		return cmp.Compare(a.at, b.at)
+	}
+	return cmp.Or(cmp.Compare(a.rev, b.rev), strings.Compare(a.key, b.key))
+}
+
+func newTask(l *laneState, o *Observation) *Task {
+	t := &Task{place: placeOf(o), lane: l, handler: o.Handler, width: o.Width, ordered: o.Ordered, knownAt: l.reads}
+	t.refresh(o)
+	return t
+}
+
+// matches reports whether an observation shows the task at its place and with its label.
+func (t *Task) matches(o *Observation) bool {
+	sameLabel := o.Handler == t.handler && o.Width == t.width && o.Ordered == t.ordered
+	return o.InLane && sameLabel && placeOf(o) == t.place && o.Lane() == t.lane.id
+}
+
+// refresh copies the state of the record from an observation that matches the task.
+func (t *Task) refresh(o *Observation) {
+	if o.Version != t.version {
+		t.version = o.Version
+		t.record = nil
+		t.firstTurn = 0
+		t.notBefore = 0
+		t.offer.repeat()
+	}
+	t.ready = o.Ready
+	t.running = o.Running
+	if o.Record != nil {
+		t.record = o.Record
+	}
+}
+
+// serial reports whether the task's group starts one task at a time, and so keeps their order.
+func (t *Task) serial() bool { return t.width == 1 }
+
+// readyAt returns when the task can have a turn.
+func (t *Task) readyAt() clock.Micros { return max(t.ready, t.notBefore) }
+
+// Key returns the key of the task's record.
+func (t *Task) Key() string { return t.key }
+
+// Lane returns the task's lane.
+func (t *Task) Lane() lane.ID { return t.lane.id }
+
+// Stage returns the stage of the task's turn.
+func (t *Task) Stage() Stage { return t.stage }
+
+// Since returns the monotonic time at which the task's stage began.
+func (t *Task) Since() time.Duration { return t.since }
+
+// FirstTurn returns the monotonic time at which the task first got a worker for its next attempt.
+func (t *Task) FirstTurn() time.Duration { return t.firstTurn }
+
+// Record returns the [Observation.Record] of a task that has been loaded.
+func (t *Task) Record() any { return t.record }
+
+// Unload drops the record of a task without a worker. It is loaded again before the claim.
+func (t *Task) Unload() { t.record = nil }
+
+// Guest reports whether another pod owns the task and has offered it.
+func (t *Task) Guest() bool { return t.offer.guest }
+
+// Shared reports whether other pods may be about to take the task.
+func (t *Task) Shared() bool { return t.offer.shared }
+
+// HasSuccessor reports whether another task of the lane is due and could use the task's group slot.
+func (t *Task) HasSuccessor(now clock.Micros) bool {
+	l := t.lane
+	return t.SuccessorHasWorker() || l.ownReadyAt() <= now || len(l.guests) > 0
+}
+
+// SuccessorHasWorker reports whether a worker is reserved for a task of the lane that has yet to
+// request its group slot.
+func (t *Task) SuccessorHasWorker() bool {
+	l := t.lane
+	return l.readers+l.stages[Loading]+l.stages[Loaded] > 0
+}

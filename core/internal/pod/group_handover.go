@@ -1,0 +1,85 @@
+package pod
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+// When a task ends, its slot becomes a spare that passes to the pod's next run in the group without
+// a write. The number of the pod's slots does not change, so no limit can be exceeded (R53).
+
+const (
+	// maxRecordAge is how long a pod passes slots on without having read the group's record, in case
+	// it misses the notification of another pod's request. It also limits the life of a spare slot.
+	// Even after a stale read, the pod stops before a migration moves the first task.
+	maxRecordAge = storeio.MoveSettle - time.Second
+
+	// slotLease is how long a slot may pass between a pod's tasks although another pod waits with an
+	// earlier task of the same priority. Moving a slot leaves it idle for several round trips.
+	slotLease = time.Second
+
+	// renameDelay is how long the record may name the previous holders of the pod's slots.
+	renameDelay = 500 * time.Millisecond
+
+	spareCheckInterval = 100 * time.Millisecond
+)
+
+// spare reports whether the slot waits for the next run of its group.
+func (slot *groupSlot) spare() bool { return slot.job == nil }
+
+// passSlots gives the slots of the tasks that have ended to the first requests, and releases those
+// that may not wait for one.
+func (pod *Pod) passSlots(group *heldGroup, now clock.Reading) {
+	for _, slot := range group.slots {
+		if held := slot.run; held != nil && held.turn != nil && slot.request.Rate.IsZero() && !pod.slotInUse(slot, now) {
+			slot.makeSpare(held.turn, now.Mono)
+		}
+	}
+	if !slices.ContainsFunc(group.slots, (*groupSlot).spare) {
+		return
+	}
+	for _, slot := range slices.Clone(group.slots) { // a job that gets a slot can release it at once
+		if slot.spare() && !pod.useSpare(group, slot, now) {
+			group.releaseSlots(func(other *groupSlot) bool { return other == slot })
+		}
+	}
+}
+
+func (slot *groupSlot) makeSpare(previous *dispatch.Task, now time.Duration) {
+	slot.job = nil
+	slot.run = nil
+	slot.request.Job = ""
+	slot.previous = previous
+	slot.since = now
+}
+
+// useSpare reports whether a spare slot has gone to a request or should wait for one.
+func (pod *Pod) useSpare(group *heldGroup, slot *groupSlot, now clock.Reading) bool {
+	current := !group.uncertain && slot.session == pod.session.id && now.Mono-group.syncedAt < maxRecordAge
+	if !current || group.moving || !group.record.AllowsHandover(slot.request.Limit) {
+		return false
+	}
+
+	rival, contested := group.record.FirstWaiter(pod.groups.pod)
+	if len(group.requests) == 0 {
+		if contested {
+			return slot.previous.SuccessorHasWorker()
+		}
+		return now.Mono-slot.since < maxRecordAge && slot.previous.HasSuccessor(now.Store)
+	}
+
+	first := slices.MinFunc(slices.Collect(maps.Values(group.requests)), compareRequests)
+	leased := first.job.turn != nil && now.Mono-slot.acquiredAt < slotLease && lane.SameSlotPriority(first.Since, rival)
+	if first.job.lost || !first.SameLimits(&slot.request) || contested && rival < first.Since && !leased {
+		return false
+	}
+	pod.reserveSlot(group, slot, first, now)
+	clock.Signal(pod.inbox.wake) // the event loop may have assigned its workers already
+	return true
+}

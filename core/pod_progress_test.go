@@ -1,0 +1,154 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestTasksWithoutAGroupRunBesideManyGroups(t *testing.T) { testBesideManyGroups(t, 2000) }
+
+func TestRelease_TasksWithoutAGroupRunBesideMoreGroupsThanAPodTracks(t *testing.T) {
+	testBesideManyGroups(t, 100_000)
+}
+
+func testBesideManyGroups(t *testing.T, groups int) {
+	t.Helper()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueEach(groups, func(i int) core.Task { return core.Task{Group: strconv.Itoa(i)} })
+		c.start(core.Options{Concurrency: groups / 200}, tasksTake(100*time.Millisecond))
+		for range 10 {
+			id := c.enqueueSeries(1, core.Task{})[0]
+			time.Sleep(250 * time.Millisecond)
+			if len(c.ran(id)) != 1 {
+				t.Fatalf("a task without a group still waits after %d others", len(c.ran("")))
+			}
+		}
+		time.Sleep(20 * time.Second) // all tasks together need that long
+		if n := len(c.ran("")); n != groups+10 {
+			t.Errorf("%d of %d tasks have run", n, groups+10)
+		}
+	})
+}
+
+func TestOrderedGroupsThatAreDueLaterCostNoReads(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const groups = 1000
+		store := &readCounter{Store: c.store.Connect()}
+		c.startWith(store, core.Options{}, nil)
+		at := time.Now().Add(70 * time.Second)
+		c.enqueueEach(groups, func(i int) core.Task { return core.Task{Group: strconv.Itoa(i), Ordered: true, At: at} })
+		time.Sleep(5 * time.Second)
+		store.reads.Store(0)
+		time.Sleep(time.Minute)
+		if rate := store.reads.Load() / 60; rate > 15 {
+			t.Errorf("the idle pod makes %d reads a second", rate)
+		}
+		time.Sleep(time.Until(at) + 100*time.Millisecond)
+		if n := len(c.ran("")); n != groups {
+			t.Errorf("%d of %d tasks have run on time", n, groups)
+		}
+	})
+}
+
+// The first pod has free workers that tasks may not use, and the second has a backlog.
+func TestGroupsOfALimitedPodGetTheirTurnsElsewhere(t *testing.T) {
+	for _, limited := range []core.Options{
+		{Concurrency: 5, ReservedWorkers: 1, Drain: -1},
+		{Concurrency: 5, QueueLimits: map[string]int{core.DefaultQueue: 4}, Drain: -1},
+	} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			c.start(limited, takesAsNamed)
+			c.enqueueSlow(4, time.Hour, core.Task{})
+			time.Sleep(time.Second)
+			c.start(core.Options{Concurrency: 4}, takesAsNamed)
+			c.enqueueSlow(600, 100*time.Millisecond, core.Task{})
+			time.Sleep(time.Second)
+			var ids []string
+			for i := range 40 {
+				ids = append(ids, c.enqueueSeries(1, core.Task{Group: strconv.Itoa(i), Ordered: i%2 == 0})...)
+			}
+			time.Sleep(2 * time.Second)
+			if n := c.countStarts(ids...); n != len(ids) {
+				t.Errorf("%d of %d groups have had a turn", n, len(ids))
+			}
+		})
+	}
+}
+
+func TestIdlePodHelpsWithoutNotifications(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+		c.enqueueSlow(1, time.Hour, core.Task{})
+		time.Sleep(time.Second)
+		store := &laneFaultStore{Store: c.store.Connect()}
+		store.deaf.Store(true)
+		c.startWith(store, core.Options{}, takesAsNamed)
+		time.Sleep(2 * time.Second)
+		ids := c.enqueueSeries(50, core.Task{})
+		for i := range 20 {
+			ids = append(ids, c.enqueueSeries(3, core.Task{Group: strconv.Itoa(i), Ordered: true})...)
+		}
+		time.Sleep(5 * time.Second)
+		if n := c.countStarts(ids...); n != len(ids) {
+			t.Errorf("%d of %d tasks have run", n, len(ids))
+		}
+	})
+}
+
+func TestBurstOfJobsSharesWorkersWithHigherPriorities(t *testing.T) {
+	for _, claim := range []core.Claim{core.ClaimAt, core.ClaimAhead} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			const workers, burst = 8, 100
+			var digests atomic.Int64
+			c.start(core.Options{Concurrency: workers, Drain: -1}, func(ctx context.Context, run core.Run) error {
+				if strings.HasPrefix(run.Job, "digest") {
+					digests.Add(1)
+				}
+				return takesAsNamed(ctx, run)
+			})
+			at := core.At(time.Now().Add(2 * time.Second))
+			for i := range burst {
+				c.put(core.Job{ID: fmt.Sprint("digest", i, "-500ms"), Handler: "work", Schedule: at, Claim: claim})
+			}
+			time.Sleep(2100 * time.Millisecond)
+			equal := c.enqueueSeries(1, core.Task{})
+			urgent := c.enqueueSlow(workers, time.Hour, core.Task{Priority: 1})
+
+			time.Sleep(time.Second)
+			if n := c.countStarts(urgent...); n != workers/2 || c.countStarts(equal...) != 0 {
+				t.Errorf("%d urgent tasks have started, want %d and no other task", n, workers/2)
+			}
+			time.Sleep(12 * time.Second)
+			if n := digests.Load(); n != burst {
+				t.Errorf("%d of %d jobs have started beside the long tasks", n, burst)
+			}
+		})
+	}
+}
+
+// Each run of the first pod passes its slot to the next one, which must not starve the second pod.
+func TestSlotsLeaveAPodThatAlwaysHasANextTask(t *testing.T) {
+	for _, deaf := range []bool{false, true} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			rival := c.enqueueSeries(1, core.Task{Queue: "other", Group: "g", GroupLimit: 2})
+			time.Sleep(time.Second)
+			c.enqueueSeries(1000, core.Task{Group: "g", GroupLimit: 2})
+			store := &laneFaultStore{Store: c.store.Connect()}
+			store.deaf.Store(deaf)
+			c.startWith(store, core.Options{}, tasksTake(10*time.Millisecond))
+			time.Sleep(100 * time.Millisecond)
+			c.start(core.Options{Queues: []string{"other"}}, nil)
+			time.Sleep(1500 * time.Millisecond)
+			if c.countStarts(rival...) != 1 {
+				t.Errorf("deaf %v: the oldest task of the group still waits after %d others", deaf, len(c.ran("")))
+			}
+		})
+	}
+}
