@@ -67,6 +67,34 @@
 // return and tasks that kill their pod. Every healthy task must succeed, in its order and within its
 // group's limit.
 //
+// # Dispatch
+//
+// TestDispatch compares the calls of task handlers with a reference model. The model reads no
+// records, so it does not depend on how the engine dispatches. It checks these properties:
+//
+//   - Order: an ordered task never passes one that is due earlier. Between two tasks without a time,
+//     the order of the Enqueue calls decides, whatever the clients' clocks show.
+//   - Progress: a task that may run waits beside a free worker for at most 30 round trips and 200 ms,
+//     plus the lag of stale reads. A worker or slot counts as free 8 round trips after its handler
+//     has returned. The bound grows by 5 s after a fault or with reported losses of notifications,
+//     and by 15 s with silent losses. Nothing needs to start for two TTLs after a crash. Retries,
+//     failing pods and suspects have the exceptions in docs/guides/policies.md.
+//   - Fairness: a pod does not keep starting the tasks of one group while another group of the queue,
+//     with at least that priority, gets no turn. A burst of jobs leaves workers to more urgent tasks.
+//   - Limits: group limits, rates, concurrency, queue limits, reserved workers and holds are obeyed.
+//   - No task is lost, and none is repeated without a crash.
+//
+// Each seed enables a random subset of dispatchFeatures, which lists the kinds of tasks, operations
+// and faults. Two features shrink the engine's pages, caches and group hash. Stale reads are causally
+// consistent in this test. It does not cover queue weights, lost responses or failovers.
+//
+// A failure prints the seed's configuration and the history of the group, or all history with
+// -history. To find the cause, force features on and off:
+//
+//	go test -C test -tags belfrysim ./sim -run Dispatch -seeds=500
+//	go test -C test -tags belfrysim ./sim -run Dispatch -seeds=1 -from=7 -without=skew,stale
+//	go test -C test -tags belfrysim ./sim -run Dispatch -without=all -with=ordered,downtime,jobs
+//
 // # Recovery
 //
 // After the faults end, the cluster has 2 TTLs + 12 s to recover. The simulation then measures the

@@ -1,0 +1,140 @@
+//go:build belfrysim
+
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+const burstPriority = -2 // of the recurring jobs
+
+var errCrashed = errors.New("the pod has crashed")
+
+// startPods starts the pods that are down.
+func (d *dispatchSim) startPods() {
+	for n, p := range d.live {
+		if p == nil || !p.serving {
+			d.startPod(n)
+		}
+	}
+}
+
+func (d *dispatchSim) startPod(n int) {
+	p := &modelPod{
+		podConfig: d.pods[n], index: n, serving: true, dead: make(chan struct{}),
+		byQueue: map[string]*occupancy{core.DefaultQueue: {}, secondQueue: {}},
+		streak:  map[string]int{}, recovered: map[string]time.Time{},
+	}
+	store := d.connect(p.name)
+	s, err := core.New(store, &core.Options{
+		Name: p.name, Concurrency: p.workers, ReservedWorkers: p.reserved, Queues: p.queues, QueueLimits: p.queueLimits,
+		SessionTTL: dispatchTTL, OnEvent: func(core.Event) {},
+	})
+	if err != nil {
+		panic(err)
+	}
+	for _, handler := range p.handlers {
+		s.Handle(handler, func(ctx context.Context, run core.Run) error { return d.runTask(ctx, p, &run) })
+	}
+	s.Handle("job", func(ctx context.Context, _ core.Run) error { return d.runJob(ctx, p) })
+
+	ctx, stop := context.WithCancel(d.t.Context())
+	stopped := make(chan struct{})
+	d.w.life.Go(func() {
+		defer close(stopped)
+		_ = s.Run(ctx)
+	})
+	p.drain = func() {
+		stop()
+		<-stopped
+	}
+	p.kill = func() {
+		_ = store.Close()
+		close(p.dead)
+		stop()
+	}
+	d.live[n] = p
+	for _, t := range d.open {
+		t.waits[n] = taskWait{}
+	}
+	if d.crashes > 0 && time.Now().Before(d.disturbedUntil) {
+		d.disturb(dispatchTTL) // no other pod may have observed the dead session for long enough
+	}
+	d.disturb(0)
+	d.note(nil, "%s starts", p.name)
+}
+
+// runTask is the handler of all tasks.
+func (d *dispatchSim) runTask(ctx context.Context, p *modelPod, run *core.Run) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	select {
+	case <-p.dead:
+		return errCrashed
+	default:
+	}
+	t := d.tasks[run.Job]
+	d.note(t.lane, "%s starts attempt %d on %s", t.ID, run.Attempt, p.name)
+	d.begin(t, p)
+	err := d.work(ctx, p, t.duration)
+	switch {
+	case errors.Is(err, errCrashed):
+	case err != nil:
+		if !t.unsure && !t.cancelled && !d.mayHaveExpired(t) {
+			d.violate("repeat", t, "was interrupted without a crash: %v", err)
+		}
+	case t.doomed:
+		err = core.Permanent(errors.New("failed for good"))
+	case t.failures > 0:
+		t.failures--
+		err = errWork
+	}
+	d.note(t.lane, "%s returns %v on %s", t.ID, err, p.name)
+	revision, _ := strconv.Atoi(string(run.Payload.Bytes())) // only debounced tasks have a payload
+	d.end(t, p, revision, err)
+	return err
+}
+
+// runJob is the handler of all recurring jobs.
+func (d *dispatchSim) runJob(ctx context.Context, p *modelPod) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p.all.running++
+	defer p.all.release(d.turnover())
+	d.checkConcurrency(p)
+	d.checkJobFairness(p)
+	return d.work(ctx, p, d.jobTime)
+}
+
+func (d *dispatchSim) work(ctx context.Context, p *modelPod, duration time.Duration) (err error) {
+	d.unlocked(func() {
+		select {
+		case <-p.dead:
+			err = errCrashed
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		case <-time.After(duration):
+		}
+	})
+	return err
+}
+
+// putJobs stores recurring jobs that fire together, and are all overdue after a downtime.
+func (d *dispatchSim) putJobs(r *rand.Rand) {
+	first := time.Now().UTC().Add(between(r, 2*time.Second, 20*time.Second))
+	schedule := core.Cron(fmt.Sprintf("%d */5 * * * *", first.Second()), "UTC")
+	jobs := make([]core.Job, oneOf(r, 20, 300, 300))
+	for n := range jobs {
+		jobs[n] = core.Job{ID: fmt.Sprint("job-", n), Handler: "job", Schedule: schedule, Priority: burstPriority}
+	}
+	d.call(nil, fmt.Sprintf("%d jobs that take %v are stored with %v", len(jobs), d.jobTime, schedule), func(ctx context.Context) error {
+		return d.operator.Put(ctx, jobs...)
+	})
+}

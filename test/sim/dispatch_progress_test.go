@@ -1,0 +1,173 @@
+//go:build belfrysim
+
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	recoveryTime    = 3 * time.Second // how long the cluster counts as disturbed after a fault
+	disturbedBound  = 5 * time.Second
+	silentLossBound = 15 * time.Second
+	crowdedBound    = 20 * time.Second // see exceedsMemory
+	lostAfter       = 90 * time.Second
+	expiryTime      = 5 * time.Second // how long a task may block its group after its deadline
+
+	shrunkLanes = 16 // the lanes that a pod tracks with the feature small-lanes
+
+	// These exceptions are described in docs/guides/policies.md.
+	retryAvoidance = 3 * time.Second
+	failingStreak  = 3
+	suspectCrashes = 2
+)
+
+// A taskWait describes the uninterrupted period for which one pod has been allowed to start a task.
+type taskWait struct {
+	since      time.Time
+	idleSince  time.Time          // since when the pod has also had a free worker
+	turnSince  time.Time          // since when the task's lane has also had no running task
+	passedBy   map[*modelLane]int // starts of other lanes on the pod
+	jobsInARow int
+	jobsSince  time.Time // when the first job of that row started
+}
+
+// turnover is how long a worker or a slot counts as used after its handler has returned.
+func (m *dispatchModel) turnover() time.Duration { return 8 * m.roundTrip() }
+
+// progressBound returns how long a task may wait beside a free worker, if the wait began at since.
+func (m *dispatchModel) progressBound(since time.Time) time.Duration {
+	bound := 30*m.roundTrip() + 200*time.Millisecond + m.replicaLag
+	switch {
+	case m.on["silent-loss"]:
+		bound += silentLossBound
+	case m.on["reported-loss"], since.Before(m.disturbedUntil):
+		bound += disturbedBound
+	}
+	if since.Before(m.crowdedUntil) {
+		bound += crowdedBound
+	}
+	return bound
+}
+
+// exceedsMemory reports whether more lanes have tasks than a pod tracks, so that they may have to
+// take turns in its memory.
+func (m *dispatchModel) exceedsMemory() bool {
+	lanes := 0
+	for _, l := range m.lanes {
+		lanes += min(len(l.open), 1)
+	}
+	return m.on["small-lanes"] && lanes > shrunkLanes
+}
+
+// disturb records a fault that may stop all progress for the given time.
+func (m *dispatchModel) disturb(blocked time.Duration) {
+	m.blockedUntil = laterOf(m.blockedUntil, time.Now().Add(blocked))
+	m.disturbedUntil = m.blockedUntil.Add(recoveryTime)
+}
+
+// checkProgress updates the waits of all tasks, and checks that none waits beside a free worker.
+func (m *dispatchModel) checkProgress() {
+	now := time.Now()
+	if m.exceedsMemory() {
+		m.crowdedUntil = now.Add(recoveryTime)
+	}
+	var expired []*modelTask
+	for _, t := range m.open {
+		if !t.Deadline.IsZero() && now.Sub(t.Deadline) > expiryTime {
+			expired = append(expired, t)
+		}
+		if now.Before(m.blockedUntil) || !m.laneIsOpen(t.lane, now) {
+			clear(t.waits)
+			continue
+		}
+		for _, p := range m.live {
+			m.checkWait(t, p, now)
+		}
+	}
+	for _, t := range expired {
+		m.finish(t)
+	}
+}
+
+func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
+	wait := &t.waits[p.index]
+	if !m.isReady(t, p, now) || m.mayBeBlocked(t, p, now) {
+		*wait = taskWait{}
+		return
+	}
+	if wait.since.IsZero() {
+		*wait = taskWait{since: now, idleSince: now, turnSince: now}
+	}
+	if t.lane.slots.used(now) > 0 {
+		wait.turnSince = now
+		wait.passedBy = nil
+	}
+	if p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now) {
+		wait.idleSince = now
+		return
+	}
+	idle := now.Sub(wait.idleSince)
+	if slices.Contains(t.failedOn, p.name) { // the pod first leaves the retry to the others
+		idle -= retryAvoidance
+	}
+	m.longestIdle = max(m.longestIdle, idle)
+	if idle > m.progressBound(wait.idleSince) && !m.reported["progress"] {
+		m.violate("progress", t, "(%s) has waited for %v beside a free worker of %s; %s",
+			m.describe(t), idle.Round(time.Millisecond), p.name, m.describeLoad())
+	}
+}
+
+func (p *modelPod) belowTaskLimits(queue string, now time.Time) bool {
+	return p.tasks.used(now) < p.workers-p.reserved && p.byQueue[queue].used(now) < p.queueLimit(queue)
+}
+
+// laneIsOpen reports whether the holds and the group's limits certainly allow another start.
+func (m *dispatchModel) laneIsOpen(l *modelLane, now time.Time) bool {
+	if _, held := m.holds[l.template.Queue]; held {
+		return false
+	}
+	if rate := l.template.GroupRate; rate.Starts > 0 && l.startedWithin(rate.Starts, rate.Per+m.turnover()) {
+		return false
+	}
+	return l.template.Group == "" || l.slots.used(now) < l.template.GroupLimit
+}
+
+// isReady reports whether p must be willing to run t, apart from limits and order.
+func (m *dispatchModel) isReady(t *modelTask, p *modelPod, now time.Time) bool {
+	switch {
+	case t.running, t.unsure, now.Before(t.place.latest), m.mayHaveExpired(t):
+		return false
+	case !p.serving, !slices.Contains(p.queues, t.Queue), !slices.Contains(p.handlers, t.Handler):
+		return false
+	case p.streak[t.Handler] >= failingStreak, now.Before(p.recovered[t.Handler].Add(recoveryTime)):
+		return false
+	case t.interrupted && m.crashes >= suspectCrashes: // the other crash may have followed a claim
+		return false
+	}
+	return len(t.failedOn) == 0 || now.After(t.retryAt)
+}
+
+// mayBeBlocked reports whether the next task of a group with a limit of 1 may be one that p need
+// not run. With small heads, such tasks can also hide the others of a wider group.
+func (m *dispatchModel) mayBeBlocked(t *modelTask, p *modelPod, now time.Time) bool {
+	narrow := t.GroupLimit == 1 || t.Group != "" && m.on["small-lanes"] && m.on["handlers"]
+	return narrow && slices.ContainsFunc(t.lane.open, func(other *modelTask) bool {
+		if t.Ordered {
+			leftToOthers := other != t && slices.Contains(other.failedOn, p.name)
+			return other.precedes(t) || !t.precedes(other) && (leftToOthers || !m.isReady(other, p, now))
+		}
+		return other.Debounce == 0 && other.place.earliest.Before(now) && !m.isReady(other, p, now)
+	})
+}
+
+func (m *dispatchModel) describeLoad() string {
+	var parts []string
+	for _, p := range m.live {
+		parts = append(parts, fmt.Sprintf("%s runs %d/%d", p.name, p.all.running, p.workers))
+	}
+	return strings.Join(parts, ", ")
+}
