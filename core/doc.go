@@ -58,6 +58,7 @@
 //   - Use distributed locks: [Scheduler.Lock], [Scheduler.TryLock], [Scheduler.Locks].
 //   - Stop work for maintenance: [Scheduler.Hold], [Scheduler.EndHold], [Scheduler.Cordon],
 //     [Scheduler.Uncordon], [Scheduler.Maintenance].
+//   - Finish an upgrade: [Scheduler.Upgrade], [Scheduler.FinishUpgrade], [Scheduler.UndoUpgrade].
 //   - Control access: [Scheduler.CreateToken], [Scheduler.RevokeToken], [Scheduler.Tokens],
 //     [Scheduler.Authenticate], [Scheduler.AccessOf], [Scheduler.CheckVisible].
 //   - Audit changes: [Scheduler.Audit], [Scheduler.Rollback], [Scheduler.ArchiveAudit].

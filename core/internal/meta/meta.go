@@ -6,7 +6,6 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // Settings is the store's metadata record. It holds settings that all pods must agree on.
@@ -14,7 +13,14 @@ type Settings struct {
 	Format  int   `json:"format"`
 	Stripes int   `json:"stripes"` // never changes
 	Move    *Move `json:"move,omitempty"`
+	Level   int   `json:"level,omitempty"` // unlike Format, it does not stop older clients, which ignore it
 }
+
+// The levels of a store. A format that older pods cannot read is written only from a certain level on.
+const (
+	FirstLevel  = 1 // the formats of version 0.4.0
+	LatestLevel = 2 // a core.Upgrader may change its layout
+)
 
 // MigratingFormat is the format number of the metadata record during a migration, and after the
 // jobs have left. It stops older versions from opening the store.
@@ -22,7 +28,7 @@ const MigratingFormat = 2
 
 // Decode decodes and validates the State of the metadata record.
 func Decode(state []byte) (Settings, error) {
-	var m Settings
+	m := Settings{Level: FirstLevel}
 	if err := json.Unmarshal(state, &m); err != nil {
 		return m, fmt.Errorf("the store's metadata record is corrupt: %w", err)
 	}
@@ -43,13 +49,4 @@ func Encode(settings Settings) []byte {
 		settings.Format = MigratingFormat
 	}
 	return format.MarshalPlain(&settings)
-}
-
-// MoveIn returns the move in a metadata record, which may be missing after the store was emptied.
-func MoveIn(rec *storetype.Record) (*Move, error) {
-	if rec.Version == 0 {
-		return nil, nil //nolint:nilnil // a nil move is valid
-	}
-	m, err := Decode(rec.State)
-	return m.Move, err
 }

@@ -62,7 +62,7 @@ func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
 			continue
 		}
 		share.RunsElsewhere = true
-		if peer.Status.Lanes {
+		if o.pod.canOwnLanes(&peer.Status) {
 			pod := assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{})
 			pod.Bypassed = o.view.Suspected(peer.ID) || slices.Contains(o.silent, peer.ID)
 			pods = append(pods, pod)
@@ -103,17 +103,25 @@ func (pod *Pod) reassignLanes(now clock.Reading) {
 	idle := !lanes.waiting() && len(pod.failures.failing) == 0
 	lanes.owners.silent = lanes.silent.update(view, pod.session.id, idle, now.Store)
 	lanes.owners.setView(view, pod.session.id)
-	if roles := rolesIn(view, lanes.owners.silent); !slices.Equal(roles, lanes.owners.roles) {
+	if roles := pod.rolesIn(view, lanes.owners.silent); !slices.Equal(roles, lanes.owners.roles) {
 		lanes.owners.roles = roles
 		lanes.Reassign()
 		pod.shared.scan.hurry()
 	}
 }
 
+// canOwnLanes reports whether a peer's version can read all lanes at the store's level.
+func (pod *Pod) canOwnLanes(peer *fleet.Info) bool {
+	return peer.TakesOffers || peer.Lanes && !pod.client.Upgraded()
+}
+
 // rolesIn describes everything in a view that decides which pod owns a lane.
-func rolesIn(view *fleet.View, silent []string) (roles []string) {
+func (pod *Pod) rolesIn(view *fleet.View, silent []string) (roles []string) {
 	for _, peer := range view.Eligible {
 		role := peer.ID
+		if !pod.canOwnLanes(&peer.Status) {
+			role += " older"
+		}
 		if view.Suspected(peer.ID) || slices.Contains(silent, peer.ID) {
 			role += " bypassed"
 		}

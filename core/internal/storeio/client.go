@@ -27,6 +27,8 @@ type Client struct {
 	epoch   atomic.Pointer[knownEpoch]
 	stripes atomic.Int64 // 0 until the metadata record has been read
 	move    atomic.Pointer[knownMove]
+
+	upgraded atomic.Bool
 }
 
 // A Stamp identifies the server and the epoch of a response from the store.

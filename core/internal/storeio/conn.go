@@ -124,7 +124,7 @@ func (c *Conn) GetWithMove(ctx context.Context, q storetype.GetQuery) ([]storety
 	if err != nil {
 		return nil, nil, err
 	}
-	move, err := meta.MoveIn(&recs[n])
+	move, err := c.Client.noteMeta(&recs[n])
 	return recs[:n], move, err
 }
 

@@ -21,6 +21,7 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 	}
 	sent := c.Clock.Now().Mono
 	var stored meta.Settings
+	var created bool
 	err := c.Update(ctx, Update{
 		Keys:  []string{keyspace.MetaKey},
 		Guard: Unguarded,
@@ -30,6 +31,7 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 				return nil, err
 			}
 			stored = m
+			created = created || rec.Version == 0
 			if rec.Version != 0 && !standby {
 				return NoWrite()
 			}
@@ -39,6 +41,11 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("cannot read or create the store's metadata record: %w", err)
 	}
+	upgraded := stored.Level > meta.FirstLevel
+	if created && upgraded {
+		_ = c.SetLayout(ctx, stored.Level) // the old layout works too, and ReadLevel reports it
+	}
+	c.upgraded.Store(upgraded)
 	c.move.Store(&knownMove{stored.Move, sent})
 	c.stripes.Store(int64(stored.Stripes))
 	return stored.Stripes, nil
@@ -50,6 +57,8 @@ func (c *Client) initialMeta(ctx context.Context, rec *storetype.Record) (m meta
 	m = (meta.Settings{Stripes: keyspace.DefaultStripes})
 	if rec.Version != 0 {
 		m, err = meta.Decode(rec.State)
+	} else {
+		m.Level, err = c.initialLevel(ctx)
 	}
 	if err != nil || !c.standby || m.Move != nil {
 		return m, false, err
@@ -93,7 +102,7 @@ func (c *Client) MoveWithin(ctx context.Context, age time.Duration) (*meta.Move,
 	if err != nil {
 		return nil, err
 	}
-	move, err := meta.MoveIn(&rec)
+	move, err := c.noteMeta(&rec)
 	if err == nil {
 		c.move.Store(&knownMove{move, sent})
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/meta"
 )
 
 // A knownEpoch is the epoch in which the store last accepted a Scheduler.
@@ -46,7 +45,7 @@ func (c *Client) restoredSinceEpoch(ctx context.Context) bool {
 	if known == nil || err != nil {
 		return false
 	}
-	move, err := meta.MoveIn(&rec)
+	move, err := c.noteMeta(&rec)
 	if err != nil || move == nil {
 		return false
 	}

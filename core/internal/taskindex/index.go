@@ -15,6 +15,11 @@ type fastCounter interface {
 	CountDue(ctx context.Context, q storetype.DueQuery) (int, error)
 }
 
+// A sampler is a store that implements core.DueSampler.
+type sampler interface {
+	SampleDue(ctx context.Context, q storetype.DueQuery) ([]storetype.Record, error)
+}
+
 // An Index reads tasks from the due index.
 type Index struct {
 	client  *storeio.Client
@@ -54,6 +59,16 @@ func (x *Index) count(ctx context.Context, q storetype.DueQuery) (int, bool, err
 		return 0, false, nil
 	}
 	return n, true, err
+}
+
+// sample returns the store's own sample of a range, or errors.ErrUnsupported.
+func (x *Index) sample(ctx context.Context, q storetype.DueQuery, limit int) ([]storetype.Record, error) {
+	store, ok := x.client.Store.(sampler)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	q.Stripes, q.Limit = x.stripes, limit
+	return store.SampleDue(ctx, q)
 }
 
 // read returns the first limit entries of a range, or all of them if there are fewer. It reads all

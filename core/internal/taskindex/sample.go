@@ -2,6 +2,7 @@ package taskindex
 
 import (
 	"context"
+	"errors"
 
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -97,12 +98,19 @@ func (c *counter) addBound(ctx context.Context, r *mixedRange, limit int) error 
 }
 
 // addSample divides the exact size of a range between the queues and states in a sample. The sample
-// consists of whole stripes, because a stripe holds the keys with one hash value.
+// consists of whole stripes, because a stripe holds the keys with one hash value, unless the
+// store takes the sample itself.
 func (c *counter) addSample(ctx context.Context, r *mixedRange, limit int) error {
 	q := r.query
 	q.Stripes = c.stripes[:max(1, min(len(c.stripes), len(c.stripes)*limit/r.size))]
 	most := sampleSize + sampleSize/4 // the sizes of the stripes vary
-	recs, err := c.read(ctx, q, most)
+	recs, err := []storetype.Record(nil), errors.ErrUnsupported
+	if limit < r.size {
+		recs, err = c.sample(ctx, r.query, limit)
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		recs, err = c.read(ctx, q, most)
+	}
 	if err == nil && len(recs) == 0 { // the keys happen to be in other stripes
 		recs, err = c.read(ctx, r.query, limit)
 	}

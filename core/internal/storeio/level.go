@@ -1,0 +1,84 @@
+package storeio
+
+import (
+	"context"
+
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// An upgrader is a core.Upgrader.
+type upgrader interface {
+	SetLevel(ctx context.Context, level int) (done bool, err error)
+	HasLevel(ctx context.Context, level int) (bool, error)
+}
+
+// Upgraded reports whether the store was above the first level when the client last read its move.
+func (c *Client) Upgraded() bool { return c.upgraded.Load() }
+
+// noteMeta remembers the level in a metadata record, which may be missing, and returns its move.
+func (c *Client) noteMeta(rec *storetype.Record) (*meta.Move, error) {
+	if rec.Version == 0 {
+		return nil, nil //nolint:nilnil // a nil move is valid
+	}
+	m, err := meta.Decode(rec.State)
+	c.upgraded.Store(m.Level > meta.FirstLevel)
+	return m.Move, err
+}
+
+// ReadLevel returns the recorded level, and whether the store's layout matches it. For a store
+// without metadata, it returns the level that the store will get.
+func (c *Client) ReadLevel(ctx context.Context) (level int, complete bool, err error) {
+	rec, err := c.Get(ctx, keyspace.MetaKey)
+	if err != nil {
+		return 0, false, err
+	}
+	m, _, err := c.initialMeta(ctx, &rec)
+	store, ok := c.Store.(upgrader)
+	if err != nil || !ok || rec.Version == 0 {
+		return m.Level, true, err
+	}
+	complete, err = store.HasLevel(ctx, m.Level)
+	return m.Level, complete, err
+}
+
+// WriteLevel records the level, and reports whether the store had another one.
+func (c *Client) WriteLevel(ctx context.Context, level int) (changed bool, err error) {
+	err = c.Update(ctx, Update{
+		Keys:  []string{keyspace.MetaKey},
+		Guard: Unguarded,
+		Change: func(_ int, rec *storetype.Record, _ *meta.Move) (*storetype.Op, error) {
+			m, _, err := c.initialMeta(ctx, rec)
+			if err != nil || m.Level == level && rec.Version != 0 {
+				return nil, err
+			}
+			m.Level, changed = level, true
+			return &storetype.Op{New: storetype.Record{State: meta.Encode(m)}, Announce: true}, nil
+		},
+	})
+	return changed, err
+}
+
+// SetLayout changes the store's own layout to that of the level, if the store has several.
+func (c *Client) SetLayout(ctx context.Context, level int) error {
+	store, ok := c.Store.(upgrader)
+	if !ok {
+		return nil
+	}
+	for {
+		if done, err := store.SetLevel(ctx, level); done || err != nil {
+			return err
+		}
+	}
+}
+
+// initialLevel returns the level of a store without metadata. Such a store has sessions only if it was
+// emptied under running pods, which may be older.
+func (c *Client) initialLevel(ctx context.Context) (int, error) {
+	sessions, err := c.Store.Sessions(ctx)
+	if len(sessions) > 0 {
+		return meta.FirstLevel, err
+	}
+	return meta.LatestLevel, err
+}
