@@ -77,6 +77,11 @@ func (s *Store) due(ctx context.Context, r *readPipeline, q core.DueQuery) ([]co
 func (s *Store) dueEntries(
 	ctx context.Context, r *readPipeline, q core.DueQuery,
 ) (entries []entry, more bool, err error) {
+	if s.layout.onlyGroups(q) {
+		if entries, ok, err := s.groupEntries(ctx, r, q); ok || err != nil {
+			return entries, len(entries) == q.Limit, err
+		}
+	}
 	return remote.ReadShares(q.Limit, len(q.Stripes), func(share int) ([]entry, bool, error) {
 		return s.mergeStripes(ctx, r, q, share)
 	})
@@ -84,12 +89,11 @@ func (s *Store) dueEntries(
 
 // mergeStripes reads up to share entries from each due index and merges them.
 func (s *Store) mergeStripes(ctx context.Context, r *readPipeline, q core.DueQuery, share int) (entries []entry, more bool, err error) {
-	from, to := micros(q.From), micros(q.To)
-	upper := "(" + to
-	if q.To.UnixMicro() > maxExactScore {
-		upper = to // the score is rounded, so dueRecords checks the exact time
+	readLists := s.dueLists
+	if s.layout.reachesGroups(q) {
+		readLists = s.mergedLists
 	}
-	lists, err := s.dueLists(ctx, r, q, from, upper, share)
+	lists, err := readLists(ctx, r, q, micros(q.From), upperBound(q), share)
 	if err != nil {
 		return nil, false, err
 	}
@@ -99,10 +103,27 @@ func (s *Store) mergeStripes(ctx context.Context, r *readPipeline, q core.DueQue
 		if err != nil {
 			return nil, false, err
 		}
-		m.Add(part, len(part) == share)
+		m.Add(part, len(part) >= share)
 	}
 	entries, more = m.Result()
-	return entries, more, nil
+	return slices.Compact(entries), more, nil // an older client can repeat an entry of the group index
+}
+
+// upperBound returns the end of the query's range in ZCOUNT syntax.
+func upperBound(q core.DueQuery) string {
+	if q.To.UnixMicro() > maxExactScore {
+		return micros(q.To) // the score is rounded, so dueRecords checks the exact time
+	}
+	return "(" + micros(q.To)
+}
+
+// mergedLists is like dueLists, but also reads a whole page from the group index. It always uses one
+// script call, so that no entry can move between the reads.
+func (s *Store) mergedLists(ctx context.Context, r *readPipeline, q core.DueQuery, from, upper string, limit int) ([][]string, error) {
+	if q.AfterKey != "" {
+		return s.ranges(ctx, r, s.pageScript, s.layout.mergedKeys(q), from, q.AfterKey, upper, limit, q.Limit)
+	}
+	return s.ranges(ctx, r, s.rangesScript, s.layout.mergedKeys(q), "score", from, upper, limit, q.Limit)
 }
 
 // dueLists reads a range from each due index. The result may omit empty ranges.
@@ -158,13 +179,8 @@ const manyRanges = 24
 // ranges runs a script that reads a range from each sorted set, and returns the non-empty results.
 // It cannot be used in a cluster, where all keys of a command must have the same hash tag.
 func (s *Store) ranges(ctx context.Context, r *readPipeline, script *goredis.Script, keys []string, args ...any) ([][]string, error) {
-	n := r.view.nodes[0]
-	v, err := script.Run(ctx, n.clientFor(ctx), keys, args...).Slice()
-	if err != nil {
-		r.failed = append(r.failed, failure{n, err})
-		return nil, err
-	}
-	return listsOf(v), nil
+	v, err := r.script(ctx, script, keys, args...).Slice()
+	return listsOf(v), err
 }
 
 // listsOf extracts the lists from a script reply in which set numbers and lists alternate.
@@ -208,6 +224,9 @@ func (s *Store) dueRecords(
 	}
 	if err != nil {
 		return nil, 0, err
+	}
+	if s.layout.reachesGroups(q) {
+		s.dropStale(ctx, r, entries, page)
 	}
 	recs = page[:0]
 	for i, rec := range page {

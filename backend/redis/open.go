@@ -29,6 +29,7 @@ type Store struct {
 	settings Settings
 	layout   layout
 	scripts  applyScripts
+	groups   *groupState
 
 	rangesScript         *goredis.Script
 	pageScript           *goredis.Script
@@ -87,7 +88,7 @@ func New(ctx context.Context, settings Settings) (*Store, error) {
 	s := &Store{
 		settings: settings, scripts: newApplyScripts(), rangesScript: goredis.NewScript(rangesText), pageScript: goredis.NewScript(pageText), scanSessionsScript: goredis.NewScript(scanSessionsText), rereadSessionsScript: goredis.NewScript(rereadSessionsText),
 		layout:       layout{prefix: settings.Prefix, confirm: settings.Confirm.Replicas > 0, cluster: len(settings.Cluster) > 0},
-		topologyLock: make(chan struct{}, 1), checked: map[string]bool{},
+		topologyLock: make(chan struct{}, 1), checked: map[string]bool{}, groups: newGroupState(),
 	}
 	s.lifetime, s.endLifetime = context.WithCancel(context.WithoutCancel(ctx))
 	s.workers = newWorkerPool(s.lifetime.Done())

@@ -28,6 +28,16 @@ func (r *readPipeline) of(ctx context.Context, tag int) goredis.Pipeliner {
 	return r.pipes[i]
 }
 
+// script runs a script at once. It cannot be used in a cluster.
+func (r *readPipeline) script(ctx context.Context, script *goredis.Script, keys []string, args ...any) *goredis.Cmd {
+	n := r.view.nodes[0]
+	cmd := script.Run(ctx, n.clientFor(ctx), keys, args...)
+	if err := cmd.Err(); err != nil {
+		r.failed = append(r.failed, failure{n, err})
+	}
+	return cmd
+}
+
 // exec runs the pipelines of all nodes concurrently and returns the first error.
 func (r *readPipeline) exec(ctx context.Context) error {
 	errs := make([]error, len(r.pipes))

@@ -95,7 +95,7 @@ func (l layout) groupByPartition(ops []core.Op, left []int) [][]int {
 // one partition. The argument on is the target server. The argument first is the epoch ID to assign
 // if the partition has no epoch, or "" to assign none.
 func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, to purpose, known epochState, on server, first string) *plan {
-	sections := sectionsOf(ops, positions)
+	sections := l.sectionsOf(ops, positions)
 	p.reset(ops, positions, len(sections))
 	p.keys[0], p.keys[1] = l.epoch(partition), l.incidents(partition)
 	for i := range sections {
@@ -104,19 +104,16 @@ func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, 
 	var greatest uint64
 	for i := range sections {
 		s := &sections[i]
-		p.args = append(p.args, len(s.ops))
-		p.addIndex(l, s, s.queue)
-		if s.leavesIndex {
-			p.addIndex(l, s, s.oldQueue)
-		} else {
-			p.args = append(p.args, 0)
-		}
+		p.addSection(l, s)
 		for _, at := range s.ops {
 			p.ops = append(p.ops, at)
 			p.add(&ops[at])
 			greatest = max(greatest, ops[at].Old.Version)
 		}
 		p.declare(l, s.shard, ops, s.ops)
+	}
+	if slices.ContainsFunc(sections, func(s section) bool { return s.grouped || s.wasGrouped }) {
+		p.keys = append(p.keys, l.groups())
 	}
 	p.args[0], p.args[1] = known.id, known.commit
 	p.args[2], p.args[3] = first, l.feed()
@@ -154,10 +151,25 @@ func (p *plan) declare(l layout, shard int, ops []core.Op, group []int) {
 	}
 }
 
-// addIndex adds a section's due index of the given queue to the keys, and its position to the arguments.
-func (p *plan) addIndex(l layout, s *section, queue string) {
+// addSection adds the arguments that precede a section's operations.
+func (p *plan) addSection(l layout, s *section) {
+	enters, leaves := p.addIndex(l, s, s.queue), 0
+	if s.leavesIndex {
+		leaves = p.addIndex(l, s, s.oldQueue)
+	}
+	if s.grouped {
+		enters = -enters
+	}
+	if s.wasGrouped {
+		leaves = -leaves
+	}
+	p.args = append(p.args, len(s.ops), enters, leaves)
+}
+
+// addIndex adds a section's due index of the given queue to the keys, and returns its position.
+func (p *plan) addIndex(l layout, s *section, queue string) int {
 	p.keys = append(p.keys, l.due(l.index(s.shard, s.stripe), queue))
-	p.args = append(p.args, len(p.keys))
+	return len(p.keys)
 }
 
 // add appends the arguments of op to the plan.

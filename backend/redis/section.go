@@ -19,12 +19,22 @@ type sectionKey struct {
 	queue         string
 	oldQueue      string // set only with leavesIndex
 	leavesIndex   bool
+
+	grouped, wasGrouped bool // the new entry, and the entry that is left, are group entries
+	staysInQueue        bool // the format decides whether the entry leaves its sorted set
 }
 
-func sectionKeyOf(op *core.Op) sectionKey {
+func (l layout) sectionKeyOf(op *core.Op) sectionKey {
 	key := sectionKey{shard: shardOf(op.Old.Key), stripe: op.Old.Stripe, queue: op.New.Queue}
-	indexed := op.Old.Version != 0 && !op.Old.Due.IsZero()
-	if indexed && (op.Delete || op.New.Due.IsZero() || op.New.Queue != op.Old.Queue) {
+	key.grouped = !op.Delete && l.isGroupEntry(&op.New, key.stripe)
+	if op.Old.Version == 0 || op.Old.Due.IsZero() {
+		return key
+	}
+	wasGrouped := l.isGroupEntry(&op.Old, key.stripe)
+	leavesQueue := op.Delete || op.New.Due.IsZero() || op.New.Queue != op.Old.Queue
+	if leavesQueue || (key.grouped || wasGrouped) && !sameEntry(op) {
+		key.wasGrouped = wasGrouped
+		key.staysInQueue = !leavesQueue
 		key.leavesIndex = true
 		key.oldQueue = op.Old.Queue
 	}
@@ -32,10 +42,10 @@ func sectionKeyOf(op *core.Op) sectionKey {
 }
 
 // sectionsOf groups the operations at the given batch positions.
-func sectionsOf(ops []core.Op, positions []int) []section {
+func (l layout) sectionsOf(ops []core.Op, positions []int) []section {
 	var byShard [shards][]section
 	for _, at := range positions {
-		key := sectionKeyOf(&ops[at])
+		key := l.sectionKeyOf(&ops[at])
 		list := byShard[key.shard]
 		i := slices.IndexFunc(list, func(s section) bool { return s.sectionKey == key })
 		if i < 0 {

@@ -13,7 +13,8 @@
 -- KEYS  1    epoch hash
 --       2    incident set
 --       3..  the state hash of each section; then, in any order, the due indexes and the spec, keys,
---            floor and log keys that the operations need (see plan.declare)
+--            floor and log keys that the operations need (see plan.declare); last, the group index
+--            if a section has group entries
 -- ARGV  1    the client's epoch, or ''
 --       2    the highest commit number that the client has seen
 --       3    the epoch ID to assign if there is no epoch yet, or ''
@@ -26,7 +27,7 @@
 --       10   the run_id of the server that gave the client its commit number
 --       11   1 to write even if the server is out of memory
 --       12.. for each section: the number of operations, the KEYS position of their due index, and the
---            position of the index that they leave or 0;
+--            position of the index that they leave or 0; a position is negated for group entries;
 --            then for each operation: the key, the expected header or '', the new value without its
 --            version or '' to delete, and the score or '' to leave the due index unchanged
 --       The extras follow, each as: operation number, kind, number of values, values.
@@ -57,7 +58,8 @@ local nows = format('%.0f', now)
 -- base is the commit number that the data had before this server process first wrote to it. A client
 -- that got its commit number from another server is checked against base, because new commits
 -- could otherwise hide the lost ones.
-local e = call('HMGET', KEYS[1], 'epoch', 'n', 'run', 'base', 'by')
+local e = call('HMGET', KEYS[1], 'epoch', 'n', 'run', 'base', 'by', 'format', 'gathered')
+local gathered = e[7] and e[7] == e[2] -- the striped indexes have no group entries
 local epoch, n = e[1], tonumber(e[2] or '0')
 local base = e[3] == A[9] and tonumber(e[4]) or n
 if A[1] ~= '' then
@@ -128,7 +130,11 @@ if any then n = n + 1 end
 if any or A[8] ~= '' or not epoch and A[3] ~= '' then
   epoch = epoch or A[3]
   local ns = format('%.0f', n)
-  call('HSET', KEYS[1], 'epoch', epoch, 'n', ns, 'by', ns)
+  if gathered then
+    call('HSET', KEYS[1], 'epoch', epoch, 'n', ns, 'by', ns, 'gathered', ns)
+  else
+    call('HSET', KEYS[1], 'epoch', epoch, 'n', ns, 'by', ns)
+  end
   if listed then call('HSET', KEYS[1], 'list', ns .. ' ' .. nows) end
   if e[3] ~= A[9] then call('HSET', KEYS[1], 'run', A[9], 'base', format('%.0f', base)) end
 end
@@ -143,7 +149,10 @@ local sets, adds, specs, dels, news, entries, stale = {}, {}, {}, {}, {}, {}, {}
 
 -- commit writes the operations from first to last, which are those of section s and start at A[p].
 local function commit(s, first, last, p)
-  local state, index, staleIndex = KEYS[2 + s], KEYS[A[p - 2] + 0], KEYS[A[p - 1] + 0]
+  local enters, leaves = A[p - 2] + 0, A[p - 1] + 0
+  local state, index, staleIndex = KEYS[2 + s], KEYS[enters], KEYS[leaves]
+  if enters < 0 then index = e[6] == '2' and KEYS[#KEYS] or KEYS[-enters] end
+  if leaves < 0 then staleIndex = KEYS[#KEYS] end
   local base, floor = sub(state, 1, -6), floors[state]
   local floorNow = floor
   local nSets, nAdds, nSpecs, nDels, nNews, nEntries, nStale = 0, 0, 0, 0, 0, 0, 0
@@ -227,7 +236,12 @@ local function commit(s, first, last, p)
     for i = 1, nDels do dels[i] = base .. 'log:' .. dels[i] end
     try('DEL', unpack(dels, 1, nDels))
   end
-  if nStale > 0 then try('ZREM', staleIndex, unpack(stale, 1, nStale)) end
+  if nStale > 0 then
+    -- An old group entry can be in either index. In the index that was entered, ZADD has replaced it.
+    local entered, striped = nEntries > 0 and index, leaves < 0 and not gathered and KEYS[-leaves]
+    if staleIndex ~= entered then try('ZREM', staleIndex, unpack(stale, 1, nStale)) end
+    if striped and striped ~= entered then try('ZREM', striped, unpack(stale, 1, nStale)) end
+  end
   for i = 1, nNews do try('PUBLISH', A[4], news[i]) end
 end
 

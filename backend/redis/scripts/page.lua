@@ -2,7 +2,7 @@
 -- sorted by their bytes, so the start position is found by binary search.
 --
 -- KEYS  due indexes
--- ARGV  1 score, 2 key, 3 upper bound in ZCOUNT syntax, 4 limit
+-- ARGV  1 score, 2 key, 3 upper bound in ZCOUNT syntax, 4 limit, 5 optionally another limit for the first index
 -- Reply {position in KEYS, {key, score, ...}, ...} for each index with a non-empty result
 
 -- less compares two strings byte by byte. Lua's < operator would use the server's locale.
@@ -14,9 +14,9 @@ local function less(a, b)
   return #a < #b
 end
 
-local score, key, upper, limit = ARGV[1], ARGV[2], ARGV[3], tonumber(ARGV[4])
+local score, key, upper = ARGV[1], ARGV[2], ARGV[3]
 
-local function page(z)
+local function page(z, limit)
   -- Fast path: usually the previous page was the last page.
   local last = redis.call('ZRANGE', z, upper, score, 'BYSCORE', 'REV', 'LIMIT', 0, 1, 'WITHSCORES')
   if not last[1] or tonumber(last[2]) == tonumber(score) and not less(key, last[1]) then return {} end
@@ -35,7 +35,7 @@ end
 
 local out, n = {}, 0
 for i = 1, #KEYS do
-  local part = page(KEYS[i])
+  local part = page(KEYS[i], tonumber(i == 1 and ARGV[5] or ARGV[4]))
   if #part > 0 then
     out[n + 1], out[n + 2] = i, part
     n = n + 2

@@ -2,7 +2,8 @@
 -- set when most results are empty, as in a sweep of all due indexes or a listing of a rare prefix.
 --
 -- KEYS  sorted sets
--- ARGV  1 'score' or 'lex', 2 lower bound, 3 upper bound, 4 limit
+-- ARGV  1 'score' or 'lex', 2 lower bound, 3 upper bound, 4 limit, 5 optionally another limit for the first
+--       set, with 'score'
 -- Reply {position in KEYS, {member, score, ...}, ...} for each set with a non-empty result;
 --       scores are omitted for 'lex'
 
@@ -11,7 +12,7 @@ local out, n = {}, 0
 for i = 1, #KEYS do
   local part
   if ARGV[1] == 'score' then
-    part = call('ZRANGEBYSCORE', KEYS[i], lo, hi, 'WITHSCORES', 'LIMIT', 0, limit)
+    part = call('ZRANGEBYSCORE', KEYS[i], lo, hi, 'WITHSCORES', 'LIMIT', 0, i == 1 and ARGV[5] or limit)
   else
     part = call('ZRANGEBYLEX', KEYS[i], lo, hi, 'LIMIT', 0, limit)
   end

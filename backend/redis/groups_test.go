@@ -1,0 +1,250 @@
+package redis
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+)
+
+// openOlder returns a client that writes as version 0.4.0 does: it knows neither the new fields of the
+// epoch hash nor the group index.
+func openOlder(t *testing.T, url string) *Store {
+	t.Helper()
+	text := applyText
+	for current, older := range map[string]string{", 'format', 'gathered')": ")", "staleIndex = KEYS[#KEYS]": "staleIndex = KEYS[-leaves]"} {
+		if !strings.Contains(text, current) {
+			t.Fatalf("apply.lua no longer contains %s", current)
+		}
+		text = strings.Replace(text, current, older, 1)
+	}
+	s := open(t, url)
+	s.scripts.plain = newScript(text)
+	s.scripts.flagged[purposeWrite] = s.scripts.plain
+	return s
+}
+
+func groupTime(offset int) time.Time { return time.UnixMicro(firstGroupScore + int64(offset)).UTC() }
+
+func groupQuery(from, to int) core.DueQuery {
+	return core.DueQuery{Queue: groupQueue, Stripes: allStripes(), From: groupTime(from), To: groupTime(to), Limit: 1000}
+}
+
+// addGroupEntries creates one record for each offset in [from, to).
+func addGroupEntries(t *testing.T, s core.Store, from, to int) {
+	t.Helper()
+	var ops []core.Op
+	for i := from; i < to; i++ {
+		op := create(fmt.Sprint("task", i), groupTime(i), "waiting")
+		op.New.Queue = groupQueue
+		ops = append(ops, op)
+	}
+	for batch := range slices.Chunk(ops, core.MaxBatch) {
+		apply(t, s, batch...)
+	}
+}
+
+// dueOverPages describes the records of all pages.
+func dueOverPages(t *testing.T, s core.Store, q core.DueQuery) (all []string) {
+	t.Helper()
+	for {
+		page, err := s.Due(t.Context(), q)
+		if err != nil || len(page) > q.Limit {
+			t.Fatalf("%d records, %v", len(page), err)
+		}
+		if len(page) == 0 {
+			return all
+		}
+		for _, r := range page {
+			all = append(all, fmt.Sprint(r.Key, "@", r.Due.UnixMicro()-firstGroupScore))
+			q.From, q.AfterKey = r.Due, r.Key
+		}
+	}
+}
+
+// stepTo does one part of a change of the level, as a client does that is then killed.
+func stepTo(t *testing.T, s *Store, level int) (done bool) {
+	t.Helper()
+	done, err := s.SetLevel(t.Context(), level)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if has, err := s.HasLevel(t.Context(), level); err != nil || done && !has {
+		t.Fatalf("HasLevel(%d) = %v, %v after the last step", level, has, err)
+	}
+	return done
+}
+
+func endPauses(s *Store) {
+	s.groups.readPause.since.Store(nil)
+	s.groups.repairPause.since.Store(nil)
+}
+
+// A groupModel makes the same random writes to Redis and to the memory store.
+type groupModel struct {
+	*rand.Rand
+
+	t              *testing.T
+	current, older *Store
+	want           *memory.Store
+	stale          bool // an older client may have left stale entries
+}
+
+func (m *groupModel) write(writer *Store) {
+	ops := map[core.Store][]core.Op{}
+	for _, n := range m.Perm(60)[:1+m.IntN(20)] {
+		due := []time.Time{{}, groupTime(m.IntN(8) - 3), groupTime(m.IntN(5))}[min(2, m.IntN(6))]
+		queue := []string{"default", groupQueue}[min(1, m.IntN(6))]
+		op := core.Op{New: core.Record{Queue: queue, Due: due}, Delete: m.IntN(6) == 0}
+		stripe := []int{0, 0, 1, 63, 64}[m.IntN(5)]
+		for _, s := range []core.Store{writer, m.want} {
+			if op.Old = get(m.t, s, fmt.Sprint("k", n)); op.Old.Version == 0 {
+				op.Old.Stripe, op.Delete = stripe, false
+			}
+			ops[s] = append(ops[s], op)
+		}
+	}
+	for s, batch := range ops {
+		apply(m.t, s, batch...)
+	}
+	m.stale = m.stale || writer == m.older
+}
+
+func (m *groupModel) compare() {
+	q := groupQuery(m.IntN(6)-2, m.IntN(8))
+	q.Stripes = [][]int{q.Stripes, q.Stripes, append(allStripes(), 64), {1}, {0, 64}}[m.IntN(5)]
+	q.Limit = 1 + m.IntN(20)
+	want := dueOverPages(m.t, m.want, q)
+	if len(q.Stripes) >= shards {
+		if n, err := m.current.CountDue(m.t.Context(), q); err != nil || n < len(want) || n > len(want) && !m.stale {
+			m.t.Fatalf("CountDue(%+v) = %d, %v, want %d", q, n, err, len(want))
+		}
+	}
+	if got := dueOverPages(m.t, m.current, q); !slices.Equal(got, want) {
+		m.t.Fatalf("Due(%+v) = %v, want %v", q, got, want)
+	}
+}
+
+// settle completes a change of the level and reads all entries, after which counts must be exact.
+func (m *groupModel) settle(level int) {
+	for done := false; !done; {
+		done = stepTo(m.t, m.current, level)
+	}
+	endPauses(m.current)
+	dueOverPages(m.t, m.current, groupQuery(0, 8))
+	m.stale = false
+}
+
+func TestGroupIndexMatchesMemoryStore(t *testing.T) {
+	t.Parallel()
+	r := proctest.StartRedis(t)
+	requireDeclaredKeys(t, r)
+	for seed := range uint64(2) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			url := r.URL(fmt.Sprint("prefix=seed", seed))
+			m := &groupModel{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, current: open(t, url), older: openOlder(t, url), want: memory.New()}
+			m.current.groups.batch = 4
+			for range 250 {
+				switch level := min(2, 1+m.IntN(3)); m.IntN(8) {
+				case 0:
+					m.write(m.older)
+				case 1:
+					stepTo(t, m.current, level)
+				case 2:
+					m.settle(level)
+				case 3, 4:
+					endPauses(m.current)
+				default:
+					m.write(m.current)
+				}
+				m.compare()
+			}
+		})
+	}
+}
+
+func TestGroupReadTakesOneRange(t *testing.T) {
+	t.Parallel()
+	r := proctest.StartRedis(t)
+	s, admin := open(t, r.URL("")), raw(t, r)
+	stepTo(t, s, 2)
+	addGroupEntries(t, openOlder(t, r.URL("")), 0, 10)
+	if _, err := s.Adopt(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	dueOverPages(t, s, groupQuery(0, 1)) // moves the older client's entries
+	addGroupEntries(t, s, 10, 20)
+	endPauses(s)
+
+	admin.ConfigResetStat(t.Context())
+	page, err := s.Due(t.Context(), groupQuery(0, 20))
+	stats := parseInfo(admin.Info(t.Context(), "commandstats").Val())["cmdstat_zrangebyscore"]
+	if err != nil || len(page) != 20 || !strings.HasPrefix(stats, "calls=1,") {
+		t.Errorf("%d records, %v, with the range commands %s", len(page), err, stats)
+	}
+}
+
+func TestGroupIndexOnServerThatRejectsWrites(t *testing.T) {
+	t.Parallel()
+	for _, setting := range []string{"maxmemory", "min-replicas-to-write"} {
+		r := proctest.StartRedis(t)
+		s, older := open(t, r.URL("")), openOlder(t, r.URL(""))
+		stepTo(t, s, 2)
+		addGroupEntries(t, s, 0, 5)
+		addGroupEntries(t, older, 5, 10)
+		apply(t, older, core.Op{Old: get(t, older, "task0"), Delete: true})
+		if err := raw(t, r).ConfigSet(t.Context(), setting, "1").Err(); err != nil {
+			t.Fatal(err)
+		}
+		if got := dueOverPages(t, s, groupQuery(0, 10)); len(got) != 9 {
+			t.Errorf("with %s: %v", setting, got)
+		}
+		if setting == "maxmemory" {
+			stepTo(t, s, 1)
+			stepTo(t, s, 2)
+		}
+	}
+}
+
+func TestEngineUsesGroupIndexInNewStore(t *testing.T) {
+	t.Parallel()
+	r := proctest.StartRedis(t)
+	store := open(t, r.URL(""))
+	s, err := core.New(store, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, task := range []core.Task{{Handler: "h"}, {Handler: "h", Group: "g"}, {Handler: "h", Group: "g", Priority: 1}} {
+		if _, err := s.Enqueue(t.Context(), task); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := raw(t, r).ZCard(t.Context(), store.layout.groups()).Val(); n != 2 {
+		t.Errorf("the group index has %d entries, want 2", n)
+	}
+}
+
+func TestSampleCoversTheRange(t *testing.T) {
+	t.Parallel()
+	s := open(t, proctest.StartRedis(t).URL(""))
+	stepTo(t, s, 2)
+	addGroupEntries(t, s, 0, 300)
+	q := groupQuery(100, 200)
+	q.Limit = 10
+	sample, err := s.SampleDue(t.Context(), q)
+	if err != nil || len(sample) != 10 {
+		t.Fatalf("%d records, %v", len(sample), err)
+	}
+	for i, r := range sample {
+		if !inRange(r.Due, groupQuery(100+10*i, 110+10*i)) {
+			t.Errorf("record %d is %s", i, r.Key)
+		}
+	}
+}
