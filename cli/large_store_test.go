@@ -112,7 +112,7 @@ func TestEveryCommandHasAKnownCost(t *testing.T) {
 	readEveryJob := []string{"job export", "job import", "calendar put", "calendar delete", "backup", "restore", "migrate"}
 	noJobQuery := []string{ // servers, and commands that do not read a cluster's jobs
 		"demo", "pod", "serve", "adopt", "notify", "raft", "analyze", "bench", "bench-host", "next", "import", "health", "completion", "man", "version",
-		"token", "maintenance", "archive",
+		"token", "maintenance", "archive", "upgrade",
 	}
 	for _, name := range leafCommands("", newApp(newEnv(Config{})).Commands) {
 		group, _, _ := strings.Cut(name, " ")

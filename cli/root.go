@@ -29,6 +29,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/taskcmd"
 	"github.com/belfry-io/belfry/cli/internal/tokencmd"
 	"github.com/belfry-io/belfry/cli/internal/transfercmd"
+	"github.com/belfry-io/belfry/cli/internal/upgradecmd"
 )
 
 func newApp(env *cmdutil.Env) *cli.App {
@@ -57,6 +58,7 @@ func newApp(env *cmdutil.Env) *cli.App {
 			archivecmd.New(env),
 			maintenancecmd.New(env),
 			tokencmd.New(env),
+			upgradecmd.New(env),
 			adoptcmd.New(env),
 			transfercmd.NewBackup(env),
 			transfercmd.NewRestore(env),

@@ -40,6 +40,7 @@ const (
 	CordonPod    // cordon or uncordon a pod
 
 	ForgetArchive // remove a published archive location
+	UpgradeStore  // finish or undo an upgrade
 )
 
 // An effect is what an operation does to the store.
@@ -90,6 +91,7 @@ var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table th
 	CordonPod:    {role: core.RoleAdmin, effect: controlling, name: "cordon_pod", reach: wholeCluster},
 
 	ForgetArchive: {role: core.RoleAdmin, effect: controlling, name: "forget_archive", reach: wholeCluster},
+	UpgradeStore:  {role: core.RoleAdmin, effect: controlling, name: "upgrade_store", reach: wholeCluster},
 }
 
 // Role returns the lowest role that may perform the operation. For an unknown operation it returns

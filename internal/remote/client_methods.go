@@ -311,6 +311,21 @@ func (c *Client) Tokens(ctx context.Context) ([]core.Token, error) {
 	return get[[]core.Token](ctx, c, "Tokens")
 }
 
+// Upgrade calls the server's method of the same name.
+func (c *Client) Upgrade(ctx context.Context) (core.Upgrade, error) {
+	return get[core.Upgrade](ctx, c, "Upgrade")
+}
+
+// FinishUpgrade calls the server's method of the same name.
+func (c *Client) FinishUpgrade(ctx context.Context) error {
+	return c.call(ctx, "FinishUpgrade", nil)
+}
+
+// UndoUpgrade calls the server's method of the same name.
+func (c *Client) UndoUpgrade(ctx context.Context) error {
+	return c.call(ctx, "UndoUpgrade", nil)
+}
+
 // Maintenance calls the server's method of the same name.
 func (c *Client) Maintenance(ctx context.Context) (core.Maintenance, error) {
 	return get[core.Maintenance](ctx, c, "Maintenance")

@@ -60,12 +60,16 @@ func (l *Local) StoreRollback(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// CheckStore returns the result of [core.Checker], if the store implements it.
-func (l *Local) CheckStore(ctx context.Context) ([]core.Finding, error) {
+// CheckStore returns the result of [core.Checker], if the store implements it, and any finding about
+// the store's level.
+func (l *Local) CheckStore(ctx context.Context) (found []core.Finding, err error) {
 	if c, ok := l.Backend.(core.Checker); ok {
-		return c.Check(ctx)
+		if found, err = c.Check(ctx); err != nil {
+			return nil, err
+		}
 	}
-	return nil, nil
+	upgrade, err := l.Upgrade(ctx)
+	return append(found, explain.Upgrade(upgrade)...), err
 }
 
 // Definition returns the job that Edit would pass to its function. A client edits a job by calling

@@ -25,7 +25,7 @@ func methodsByOperation() map[operation.Operation][]string {
 		operation.ReadTasks:      {"FailedTasks", "CountFailedTasks", "Queues", "TaskPage", "WaitTask"},
 		operation.ReadCalendars:  {"Calendars"},
 		operation.ReadCluster:    {"Pods", "Survey", "Locks", "Maintenance"},
-		operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore"},
+		operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore", "Upgrade"},
 		operation.ReadAudit:      {"Audit", "FullAudit"},
 		operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes", "ArchiveLocations"},
 		operation.PauseJob:       {"Pause", "Resume"},
@@ -43,6 +43,7 @@ func methodsByOperation() map[operation.Operation][]string {
 		operation.HoldStarts:     {"Hold", "EndHold"},
 		operation.CordonPod:      {"Cordon", "Uncordon"},
 		operation.ForgetArchive:  {"ForgetArchive"},
+		operation.UpgradeStore:   {"FinishUpgrade", "UndoUpgrade"},
 	}
 }
 

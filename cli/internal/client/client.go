@@ -32,6 +32,7 @@ type Administrator interface {
 	TokenManager
 	MaintenanceController
 	ArchiveManager
+	UpgradeController
 }
 
 // JobReader reads jobs and their status.
@@ -163,4 +164,11 @@ type MaintenanceController interface {
 	EndHold(ctx context.Context, queue string) error
 	Cordon(ctx context.Context, pod, reason string) error
 	Uncordon(ctx context.Context, pod string) error
+}
+
+// UpgradeController reads and changes the store's level.
+type UpgradeController interface {
+	Upgrade(ctx context.Context) (core.Upgrade, error)
+	FinishUpgrade(ctx context.Context) error
+	UndoUpgrade(ctx context.Context) error
 }

@@ -166,3 +166,30 @@ func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
 	}
 	return watched(ctx, reporter, func(ctx context.Context, r core.SpaceReporter) (core.Space, error) { return r.Space(ctx) })
 }
+
+// SampleDue implements [core.DueSampler].
+func (s watchedStore) SampleDue(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	sampler, ok := s.Store.(core.DueSampler)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return watched(ctx, q, sampler.SampleDue)
+}
+
+// SetLevel implements [core.Upgrader].
+func (s watchedStore) SetLevel(ctx context.Context, level int) (bool, error) {
+	upgrader, ok := s.Store.(core.Upgrader)
+	if !ok {
+		return true, nil
+	}
+	return watched(ctx, level, upgrader.SetLevel)
+}
+
+// HasLevel implements [core.Upgrader].
+func (s watchedStore) HasLevel(ctx context.Context, level int) (bool, error) {
+	upgrader, ok := s.Store.(core.Upgrader)
+	if !ok {
+		return true, nil
+	}
+	return watched(ctx, level, upgrader.HasLevel)
+}

@@ -26,7 +26,7 @@ func New(env *cmdutil.Env) *cli.Command {
 		Description: `Checks the following, without changing any job:
 
 - The backend: latency, clock, settings, and whether it was rolled back or emptied.
-- An unfinished migration or restore, and holds for maintenance.
+- An unfinished upgrade, migration or restore, and holds for maintenance.
 - Pods that send no heartbeats, have no free workers, are shutting down or have a wrong clock.
 - An archive that accepts no writes, or does not keep its limits.
 - Jobs that no pod can run, and jobs that are overdue, stuck or failing.

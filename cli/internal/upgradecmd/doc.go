@@ -1,0 +1,2 @@
+// Package upgradecmd implements "belfry upgrade", which shows and changes the store's level.
+package upgradecmd

@@ -1,0 +1,31 @@
+package explain
+
+import (
+	"strings"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Upgrade describes what is left to do about the store's level, in at most one finding.
+func Upgrade(u core.Upgrade) []core.Finding {
+	f := core.Finding{Setting: "upgrade"}
+	older := strings.Join(u.OlderPods, ", ")
+	switch {
+	case older != "" && (u.Level >= u.Latest || u.Incomplete):
+		f.Severe = true
+		f.Problem = "pods that are too old for the store's level can miss the tasks of groups, or run them out of order: " + older
+		f.Remedy = "upgrade or stop these pods, or run belfry upgrade undo"
+	case older != "":
+		f.Problem = "the upgrade cannot be finished while pods run an older version: " + older
+		f.Remedy = "upgrade these pods, and then run belfry upgrade finish"
+	case u.Incomplete:
+		f.Problem = "a change of the store's level is in progress or was interrupted"
+		f.Remedy = "run belfry upgrade finish, or belfry upgrade undo before a downgrade"
+	case u.Level < u.Latest:
+		f.Problem = "no older pod is running, so the upgrade can be finished"
+		f.Remedy = "belfry upgrade finish"
+	default:
+		return nil
+	}
+	return []core.Finding{f}
+}
