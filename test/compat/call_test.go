@@ -50,7 +50,7 @@ var clientCommands = []string{"job", "task", "runs", "why", "pods", "locks", "ca
 
 // withoutTimeout adds a --wait flag that a busy machine does not exceed, if the command has that flag.
 func withoutTimeout(args []string) []string {
-	if !slices.Contains(clientCommands, args[0]) && !slices.Contains([]string{"backup", "restore", "migrate"}, args[0]) {
+	if !slices.Contains(clientCommands, args[0]) && !slices.Contains([]string{"backup", "restore", "migrate", "upgrade"}, args[0]) {
 		return args
 	}
 	end := slices.Index(args, "--")

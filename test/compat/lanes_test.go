@@ -51,6 +51,12 @@ func (x *scenario) importLaneJobs(bin string) {
 // testStoredLanes checks that one version continues with the waiting tasks, the marker of a discarded
 // task and the half-complete join that another version has left.
 func testStoredLanes(t *testing.T, s store, writer, reader string) {
+	handOverLanes(t, s, writer, reader, "")
+}
+
+// handOverLanes is testStoredLanes with commands that the writer runs last.
+func handOverLanes(t *testing.T, s store, writer, reader, last string) {
+	t.Helper()
 	const discarded = "task enqueue --id discarded --discard -- sh DIR/program"
 	x := newScenario(t, s)
 	p := startServing(t, writer, s, "writer")
@@ -65,6 +71,7 @@ func testStoredLanes(t *testing.T, s store, writer, reader string) {
 	x.do(writer, "maintenance hold --reason upgrade --drain\n"+laneTasks)
 	before := must(t, writer, s, "task list -o json").json(t)
 	stop(p)
+	x.do(writer, last)
 
 	startServing(t, reader, s, "reader")
 	for _, what := range lacks("$", before, must(t, reader, s, "task list -o json").json(t), true) {
@@ -85,7 +92,7 @@ func testStoredLanes(t *testing.T, s store, writer, reader string) {
 
 // testDowngradedLanes checks that the release runs all of that when the current version has stored it.
 func testDowngradedLanes(t *testing.T, released, current string) {
-	testStoredLanes(t, redisStore(t), current, released)
+	handOverLanes(t, redisStore(t), current, released, "upgrade undo")
 }
 
 // testMixedLanes lets both versions enqueue and run tasks at once, and feed one join.

@@ -91,6 +91,7 @@ func testUnknownFeatureInLanes(t *testing.T, released, current string) {
 	enqueue("three", "hooks", plain)
 	expectUnmodified := x.watch("exec~backlog0", "exec~grouped0", "exec~two")
 
+	x.do(current, "upgrade undo")
 	startServing(t, released, x.s, "old")
 	x.do(released, "job add clock --every 300ms --max-runs 4 -- sh DIR/program")
 	want["clock"] = 4

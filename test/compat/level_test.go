@@ -1,0 +1,182 @@
+package compat_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
+)
+
+// TestRelease_FinishUpgrade upgrades a store of version 0.4.0 while a producer of that version keeps
+// enqueuing ordered tasks, and kills the last step midway.
+func TestRelease_FinishUpgrade(t *testing.T) {
+	t.Parallel()
+	released, current := proctest.BuildReleased(t, proctest.FourthRelease), proctest.BuildBelfry(t)
+	server := proctest.StartRedis(t)
+	x := newScenario(t, serverStore("redis", server.URL("")))
+	want := x.enqueueGroups(released, "held", 3000) // more than one part of the step moves
+	x.do(released, "maintenance hold --queue held --reason backlog")
+	p := x.startProducer(released)
+	p.await(20)
+
+	serve := func(bin, name string) *proctest.Pod {
+		defer p.await(10)
+		return startServing(t, bin, x.s, name, "--queues", "default,held", "--concurrency", "8", "--session-ttl", waitfor.Limit.String())
+	}
+	for i, old := range []*proctest.Pod{serve(released, "old0"), serve(released, "old1")} {
+		x.expectReply(current, "upgrade finish", 1, "old1; upgrade or stop them")
+		stop(old)
+		serve(current, fmt.Sprint("new", i))
+	}
+	if r := call(t, current, x.dir, x.s.client, "doctor"); !strings.Contains(r.out, "notice: upgrade: no older pod") {
+		t.Errorf("the upgrade is not mentioned: %+v", r)
+	}
+
+	x.killMidway(current, server.Addr)
+	x.do(current, "upgrade finish")
+	if status := must(t, current, x.s, "upgrade status").out; strings.Contains(status, "do:") {
+		t.Errorf("the upgrade is not finished: %s", status)
+	}
+	x.do(released, "task cancel exec~task0\ntask reschedule exec~task1 --at +1s")
+	delete(want, "exec~task0")
+	p.await(40)
+	x.do(released, "maintenance resume --queue held")
+	p.await(40)
+
+	groups := p.stop()
+	for _, ids := range groups {
+		for _, id := range ids {
+			want[id] = 1
+		}
+	}
+	x.expect(want)
+	for _, ids := range groups {
+		x.expectOrder(ids...)
+	}
+}
+
+// TestRelease_OlderPodAfterUpgrade checks that a pod that cannot see the groups stalls none of them.
+func TestRelease_OlderPodAfterUpgrade(t *testing.T) {
+	t.Parallel()
+	released, current := proctest.BuildReleased(t, proctest.FourthRelease), proctest.BuildBelfry(t)
+	x := newScenario(t, redisStore(t))
+	want := x.enqueueGroups(current, core.DefaultQueue, 50)
+	startServing(t, released, x.s, "old")
+	startServing(t, current, x.s, "new")
+	x.expect(want)
+	x.expectReply(current, "doctor", 1, ": old\n  do: upgrade or stop these pods, or run belfry upgrade undo")
+}
+
+func (x *scenario) expectReply(bin, line string, code int, text string) {
+	x.t.Helper()
+	if r := call(x.t, bin, x.dir, x.s.client, line); r.code != code || !strings.Contains(r.out+r.errors, text) {
+		x.t.Fatalf("got %+v, want exit code %d and %q", r, code, text)
+	}
+}
+
+// enqueueGroups enqueues n tasks in 50 groups, and returns the executions to expect.
+func (x *scenario) enqueueGroups(bin, queue string, n int) map[string]int {
+	x.t.Helper()
+	const line = `{"id":"task%d","group":"tenant%d","queue":%q,"handler":"exec","payload":{"argv":["sh",%q]}}` + "\n"
+	var lines strings.Builder
+	want := map[string]int{}
+	for i := range n {
+		fmt.Fprintf(&lines, line, i, i%50, queue, filepath.Join(x.dir, "program"))
+		want[fmt.Sprint("exec~task", i)] = 1
+	}
+	write(x.t, filepath.Join(x.dir, "tasks.jsonl"), lines.String())
+	x.do(bin, "task enqueue --file DIR/tasks.jsonl")
+	return want
+}
+
+// A producer enqueues ordered tasks one after another, in two groups of each queue.
+type producer struct {
+	cancel   context.CancelFunc
+	enqueued chan struct{} // closed at the end
+	groups   [4][]string
+}
+
+func (x *scenario) startProducer(bin string) *producer {
+	ctx, cancel := context.WithCancel(x.t.Context())
+	p := &producer{cancel: cancel, enqueued: make(chan struct{})}
+	x.t.Cleanup(func() { p.stop() })
+	go func() {
+		defer close(p.enqueued)
+		for i := 0; ctx.Err() == nil; i++ {
+			id, group := fmt.Sprint("ordered", 99999-i), i%len(p.groups) // the IDs sort against the order
+			queue := []string{"default", "held"}[group%2]
+			x.do(bin, fmt.Sprintf("task enqueue --id %s --queue %s --group g%d --ordered -- sh DIR/program", id, queue, group))
+			p.groups[group] = append(p.groups[group], "exec~"+id)
+			select {
+			case p.enqueued <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	return p
+}
+
+// await waits for n more tasks.
+func (p *producer) await(n int) {
+	for range n {
+		<-p.enqueued
+	}
+}
+
+// stop returns the IDs of each group's tasks in their order.
+func (p *producer) stop() [4][]string {
+	p.cancel()
+	for open := true; open; {
+		_, open = <-p.enqueued
+	}
+	return p.groups
+}
+
+// killMidway runs "upgrade finish" through a proxy, and sends it SIGKILL when Redis replies that it
+// has moved some entries and that more are left.
+func (x *scenario) killMidway(bin, server string) {
+	x.t.Helper()
+	listener, err := new(net.ListenConfig).Listen(x.t.Context(), "tcp", "127.0.0.1:0")
+	x.check(err)
+	defer listener.Close()
+	ctx, kill := context.WithCancel(x.t.Context())
+	defer kill()
+	go func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			go relayUntil(ctx, client, server, ":1\r\n", kill)
+		}
+	}()
+	cmd := exec.CommandContext(ctx, bin, "upgrade", "finish", "--wait", waitfor.Limit.String(), "--backend", "redis://"+listener.Addr().String())
+	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != -1 {
+		x.t.Fatalf("the command was not killed: %v\n%s", err, out)
+	}
+}
+
+// relayUntil connects a client to a server, and calls found instead of passing on the given reply.
+func relayUntil(ctx context.Context, client net.Conn, addr, reply string, found func()) {
+	defer client.Close()
+	server, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return
+	}
+	go func() {
+		_, _ = io.Copy(server, client)
+		_ = server.Close()
+	}()
+	buf := make([]byte, 1<<16)
+	for n, err := server.Read(buf); err == nil; n, err = server.Read(buf) {
+		if string(buf[:n]) == reply {
+			found()
+		} else {
+			_, _ = client.Write(buf[:n])
+		}
+	}
+}
