@@ -149,6 +149,7 @@ func testBacklog(t *testing.T, released, current string) {
 	x.do(current, "task enqueue --id deadline --deadline +1h -- sh DIR/program")
 	x.do(current, "task enqueue --id debounced --debounce 1ms -- sh DIR/program")
 	want["exec~debounced"] = 1
+	x.do(current, "upgrade undo")
 	old := startServing(t, released, x.s, "old")
 	x.expect(want)
 	stop(old)
