@@ -24,9 +24,10 @@ const (
 	// firstRecheck is the delay from a collection to the first recheck of the GC target.
 	firstRecheck = gcPeriodSeconds * time.Second
 
-	// smallHeap is the size within which the heap stays during a backlog of tasks, as long as at most
-	// half of it is live, so that the pod fits into a small container. The heap is not bounded at
-	// other times, because the bound costs a fifth more CPU time with many frequent jobs.
+	// smallHeap is the size within which the heap stays during a backlog of tasks, as far as
+	// minGCPercent allows, so that the pod fits into a small container. A larger live heap is not
+	// bounded. Neither is the heap at other times, because the bound costs a fifth more CPU time
+	// with many frequent jobs.
 	smallHeap = 88 << 20
 )
 
@@ -125,8 +126,8 @@ func gcPercentLimit(live uint64) int {
 
 // gcPercentInBacklog returns the highest GC target for a live heap size during a backlog.
 func gcPercentInBacklog(live uint64) int {
-	if live == 0 || live > smallHeap/2 {
+	if live == 0 || live > smallHeap {
 		return maxGCPercent
 	}
-	return int(min(maxGCPercent, 100*(smallHeap-live)/live))
+	return int(max(minGCPercent, min(maxGCPercent, 100*(smallHeap-live)/live)))
 }

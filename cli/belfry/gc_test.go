@@ -43,7 +43,7 @@ func TestGCPercentFor(t *testing.T) {
 
 func TestGCPercentInBacklog(t *testing.T) {
 	t.Parallel()
-	for megabytes, want := range map[uint64]int{0: 400, 8: 400, 32: 175, 44: 100, 200: 400} {
+	for megabytes, want := range map[uint64]int{0: 400, 8: 400, 32: 175, 44: 100, 55: 60, 88: 50, 200: 400} {
 		if got := gcPercentInBacklog(megabytes << 20); got != want {
 			t.Errorf("%d MB live: %d%%, want %d%%", megabytes, got, want)
 		}

@@ -75,7 +75,9 @@ func handOverLanes(t *testing.T, s store, writer, reader, last string) {
 
 	startServing(t, reader, s, "reader")
 	for _, what := range lacks("$", before, must(t, reader, s, "task list -o json").json(t), true) {
-		t.Errorf("belfry task list: %s", what)
+		if addedField := writer == current && strings.HasSuffix(what, ".progress.ticket is gone"); !addedField {
+			t.Errorf("belfry task list: %s", what)
+		}
 	}
 	x.do(reader, discarded+`
 		task enqueue --id debounced --debounce 1ms -- sh DIR/program

@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 )
 
@@ -30,7 +31,11 @@ func (m *dispatchModel) checkFairness(starting *modelTask, p *modelPod) {
 		wait := &t.waits[p.index]
 		wait.jobsInARow = 0
 		wait.jobsSince = time.Time{}
-		if t.lane == starting.lane || t.Queue != starting.Queue || t.Priority < starting.Priority || !m.isOverdue(wait.turnSince, laneGrace) {
+		grace := laneGrace
+		if slices.Contains(t.failedOn, p.name) {
+			grace += retryAvoidance
+		}
+		if t.lane == starting.lane || t.Queue != starting.Queue || t.Priority < starting.Priority || !m.isOverdue(wait.turnSince, grace) {
 			continue
 		}
 		if wait.passedBy == nil {

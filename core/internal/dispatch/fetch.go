@@ -42,7 +42,7 @@ type fetchQueue struct {
 }
 
 func (d *Dispatcher) load(t *Task) {
-	if t.record == nil && !t.loading {
+	if !t.prefetched() {
 		t.loading = true
 		d.fetches.toLoad = append(d.fetches.toLoad, t)
 	}

@@ -22,7 +22,7 @@ type head struct {
 
 // headLimit returns the number of tasks that the head of a lane may hold.
 func (d *Dispatcher) headLimit() int {
-	return max(2*rules.LanePage, min(rules.MaxHeadTasks/(len(d.lanes)+1), 2*storetype.MaxBatch))
+	return max(rules.LanePage, min(rules.MaxHeadTasks/(len(d.lanes)+1), 2*storetype.MaxBatch))
 }
 
 // insert adds a task. If the head then has more than limit tasks, it leaves the last one to a later
@@ -49,6 +49,9 @@ func (h *head) rewind(at clock.Micros) {
 	h.unread = min(h.unread, at)
 	h.missed = min(h.missed, at)
 }
+
+// rewindBefore makes the tasks that could follow t wait for the next read.
+func (h *head) rewindBefore(t *Task) { h.rewind(t.at - clock.Millisecond) }
 
 // knows reports whether the head has an i-th task, and that task needs no read before it starts.
 // While reads fail, a task may pass unread entries unless it is serial, so that one unavailable

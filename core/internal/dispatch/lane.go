@@ -28,9 +28,9 @@ type laneState struct {
 	ordered   bool   // the lane has had an ordered task
 	mixed     bool   // a read has found tasks that are for other pods
 
-	read     *Read // nil unless one is queued or in flight
-	reads    int   // reads that have begun
-	readers  int   // workers that wait for the read
+	read     *Read    // nil unless one is queued or in flight
+	seen     []uint64 // hashes of the places that the latest serial read has found beyond the head
+	readers  int      // workers that wait for the read
 	pace     pace
 	checkAt  time.Duration // when to look up a first task that blocks the lane; 0 if none does
 	offering laneOffers

@@ -47,8 +47,8 @@ func (d *Dispatcher) Observe(o *Observation) {
 	d.update(t.lane)
 }
 
-// ObserveScan takes note of a page of a scan, which does not continue with the rest of the line
-// skipped. It reports whether the page had a new lane.
+// ObserveScan takes note of a page of a scan, and reports whether it had a new lane. skipped is the
+// line whose remaining entries the scan omits.
 func (d *Dispatcher) ObserveScan(page []Observation, skipped lane.Line) bool {
 	lanes := len(d.lanes)
 	for i := range page {
@@ -128,8 +128,6 @@ func (d *Dispatcher) track(l *laneState, o *Observation) {
 	if len(l.tasks)*o.Size >= maxLoadBytes {
 		t.record = nil
 	}
-	l.serial = l.serial || t.serial()
-	l.ordered = l.ordered || t.ordered
 	if t.serial() {
 		for _, later := range slices.Concat(l.turns, l.aside) {
 			if later.gates() && comparePlaces(t, later) < 0 {
@@ -154,7 +152,7 @@ func (d *Dispatcher) distrust(t *Task) {
 	l := t.lane
 	d.setStage(t, Gone)
 	if !t.Guest() {
-		l.rewind(t.at - clock.Millisecond)
+		l.rewindBefore(t)
 	}
 	d.update(l)
 }

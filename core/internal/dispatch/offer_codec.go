@@ -22,6 +22,7 @@ type Offer struct {
 }
 
 const (
+	offerMark      = "offer/" // no stored key starts with it
 	offerFields    = 8
 	offerSeparator = "\t" // no name or ID contains it
 	offerBase      = 36
@@ -34,7 +35,7 @@ func (o *Offer) Encode() string {
 	if o.Urgent {
 		mark = urgentMark
 	}
-	return keyspace.OfferPrefix + strings.Join([]string{
+	return offerMark + strings.Join([]string{
 		o.From, o.To, mark, job, o.Label.Encode(job),
 		strconv.FormatUint(o.Version, offerBase), strconv.FormatInt(int64(o.At), offerBase), strconv.FormatUint(o.Rev, offerBase),
 	}, offerSeparator)
@@ -43,7 +44,7 @@ func (o *Offer) Encode() string {
 // DecodeOffer decodes the result of Encode. It returns false for any other key, and ignores the
 // further fields of a later version.
 func DecodeOffer(key string) (Offer, bool) {
-	text, isOffer := strings.CutPrefix(key, keyspace.OfferPrefix)
+	text, isOffer := strings.CutPrefix(key, offerMark)
 	if !isOffer {
 		return Offer{}, false
 	}

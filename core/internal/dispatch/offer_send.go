@@ -200,7 +200,10 @@ func (d *Dispatcher) nextOffer(l *laneState) (next *Task, open bool) {
 		if t.readyAt() > d.now.Store || t.serial() && i > 0 {
 			break
 		}
-		consider(t)
+		aboutToStart := t.prefetched() && !t.serial() && d.canStart(l, i+1) && !d.isUrgent(t)
+		if !aboutToStart {
+			consider(t)
+		}
 		if t.serial() {
 			break
 		}

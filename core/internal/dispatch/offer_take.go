@@ -19,8 +19,9 @@ const (
 type offerState struct {
 	shared bool          // the task has been offered, by this pod or to it
 	guest  bool          // another pod owns the task
-	takeAt time.Duration // when this pod may take the guest
 	urgent bool          // see Offer.Urgent
+	takeAt time.Duration // when this pod may take the guest
+	order  time.Duration // sorts the guests of a lane
 
 	leftUntil time.Duration // until when the owner prefers the later tasks of the lane
 	taker     string        // see Offer.To
@@ -63,21 +64,27 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 		d.setStage(l.aside[0], Gone)
 	}
 	t := newTask(l, o)
-	t.offer = offerState{shared: true, guest: true, urgent: offer.Urgent, takeAt: d.now.Mono + d.takeDelay(offer, share)}
+	delay := d.takeDelay(offer, share)
+	t.offer = offerState{shared: true, guest: true, urgent: offer.Urgent, takeAt: d.now.Mono + delay, order: d.now.Mono + delay}
+	if delay > 0 { // among many offers, a pod must not reach another pod's tasks at the same time as that pod
+		t.offer.order += d.host.RoundTrip() * time.Duration(score(offer.Key, share.Self)%uint64(len(l.guests)/2+1)) //nolint:gosec // small
+	}
 	d.move(t, Waiting)
 }
 
-// takeDelay returns how long the pod leaves an offer to the pods that rank before it. Twice as many
-// pods may try after each time that a claim takes, so few compete and none waits long.
+func score(key, session string) uint64 {
+	return keyspace.Mix(keyspace.Hash(key) ^ keyspace.Hash(session))
+}
+
+// takeDelay returns how long the pod leaves an offer to the pods that rank before it. The number of
+// pods that may try doubles with each claim latency, so few compete and none waits long.
 func (d *Dispatcher) takeDelay(offer *Offer, share *Share) time.Duration {
 	if offer.To == share.Self {
 		return 0
 	}
-	task := keyspace.Hash(offer.Key)
-	score := func(session string) uint64 { return keyspace.Mix(task ^ keyspace.Hash(session)) }
-	own, rank := score(share.Self), uint(0)
+	own, rank := score(offer.Key, share.Self), uint(0)
 	for _, other := range share.Takers {
-		if other == offer.To || other != offer.From && score(other) < own {
+		if other == offer.To || other != offer.From && score(offer.Key, other) < own {
 			rank++
 		}
 	}

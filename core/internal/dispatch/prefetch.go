@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	busyLaneRead = 500 * time.Millisecond // a lane that is read again this soon gets larger pages
-	busyLaneTurn = 2 * time.Second        // a lane that gets workers this often is prefetched
+	busyLaneRead = 500 * time.Millisecond  // a lane that is read again this soon gets larger pages
+	busyLaneTurn = 1400 * time.Millisecond // a lane that gets workers this often is prefetched, and keeps its slots
 
 	// A lane loads as many records in advance as it has used in about this time.
 	minLoadWindow        = 10 * time.Millisecond
@@ -22,7 +22,9 @@ type pace struct {
 	readAt    time.Duration // when the latest read began
 	taskBytes int           // estimated size of a definition; 0 if none has been read
 
+	loadedTurns     int           // turns until the next prefetch of records
 	turnAt          time.Duration // 0 if the lane has had no turn
+	busy            bool          // the latest two turns were less than busyLaneTurn apart
 	windowEnd       time.Duration
 	turns, previous int // in the current and the previous window
 }
@@ -49,9 +51,9 @@ func (p *pace) noteTurn(now, window time.Duration) int {
 		p.windowEnd = now + window
 	}
 	p.turns++
-	busy := p.turnAt != 0 && now-p.turnAt < busyLaneTurn
+	p.busy = p.turnAt != 0 && now-p.turnAt < busyLaneTurn
 	p.turnAt = now
-	if !busy {
+	if !p.busy {
 		return 0
 	}
 	return max(p.turns, p.previous)
@@ -60,26 +62,32 @@ func (p *pace) noteTurn(now, window time.Duration) int {
 // prefetch reads the entries and the records for the next turns of a busy lane, so that a worker
 // waits only for the claim.
 func (d *Dispatcher) prefetch(l *laneState) {
-	turns := l.pace.noteTurn(d.now.Mono, max(minLoadWindow, loadWindowRoundTrips*d.host.RoundTrip()))
+	window := max(minLoadWindow, loadWindowRoundTrips*d.host.RoundTrip())
+	turns := l.pace.noteTurn(d.now.Mono, window)
 	if turns == 0 {
 		return
 	}
 	next := d.nextOwn(l)
 	d.readAhead(l, next+2*turns)
 
+	if l.pace.loadedTurns--; l.pace.loadedTurns > 0 { // loads are cheaper in batches
+		return
+	}
 	fitting := maxLoadBytes / len(d.lanes) / cmp.Or(l.pace.taskBytes, unknownTaskBytes)
-	n := min(turns, 2*d.config.Workers, fitting)
-	if middle := next + n/2; middle < len(l.tasks) && (l.tasks[middle].loading || l.tasks[middle].record != nil) {
-		return // loads are cheaper in batches
+	n := min(2*turns-1, 2*d.config.Workers, fitting)
+	upcoming := make([]*Task, 0, n)
+	for i := 0; len(upcoming) < n && d.canStart(l, i); i++ {
+		if t := l.tasks[i]; i == next || t.offer.leftUntil <= d.now.Mono+window {
+			upcoming = append(upcoming, t)
+		}
 	}
-	for i := next; n > 0 && d.canStart(l, i); i++ {
-		d.load(l.tasks[i])
-		n--
+	for _, t := range append(upcoming, l.guests[:min(n-len(upcoming), len(l.guests))]...) {
+		d.load(t)
 	}
-	for _, guest := range l.guests[:min(n, len(l.guests))] {
-		d.load(guest)
-	}
+	l.pace.loadedTurns = len(upcoming) / 2
 }
+
+func (t *Task) prefetched() bool { return t.loading || t.record != nil }
 
 // readAhead starts a read unless the head has more than n usable tasks, or ends in the future.
 func (d *Dispatcher) readAhead(l *laneState, n int) {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxGroupReads = 16          // queries of groups' lanes in flight
-	readPatience  = time.Second // how long workers wait for a read, so that no lower priority passes
+	maxGroupReads = 8           // queries of groups' lanes in flight
+	readTimeout   = time.Second // how long workers wait for a read, so that no lower priority passes
 
 	// The delay after a failed read doubles from 60 ms to about half a second.
 	firstReadRetry   = 60 * clock.Millisecond
@@ -34,12 +34,12 @@ type Read struct {
 	Serial  bool // the read starts at the beginning of the lane, and confirms the order (R51)
 	Ordered bool // the lane has had ordered tasks
 
-	lane      *laneState
-	requested time.Duration
-	began     clock.Micros
-	queries   []storetype.DueQuery // the rest of the line; nil until the read begins
-	cursor    lane.Cursor
-	found     []Observation
+	lane    *laneState
+	since   time.Duration // when the read was requested, and later when it began
+	began   clock.Micros
+	queries []storetype.DueQuery // the rest of the line; nil until the read begins
+	cursor  lane.Cursor
+	found   []Observation
 }
 
 // Query returns the query for the next page.
@@ -49,13 +49,14 @@ func (r *Read) Query() storetype.DueQuery { return r.queries[0] }
 type readQueue struct {
 	waiting  []*Read // highest priority first
 	inFlight int
-	workers  int // the sum of laneState.readers
+	movedAt  time.Duration // when one of them last got a page
+	workers  int           // the sum of laneState.readers
 }
 
 // requestRead starts a read of a lane, unless it has one or must wait after a failure.
 func (d *Dispatcher) requestRead(l *laneState) {
 	if l.read == nil && l.retryAt <= d.now.Store {
-		l.read = &Read{Queue: l.id.Queue, lane: l, requested: d.now.Mono}
+		l.read = &Read{Queue: l.id.Queue, lane: l, since: d.now.Mono}
 		d.queueRead(l.read)
 	}
 }
@@ -87,21 +88,26 @@ func (d *Dispatcher) sendRead(read *Read) {
 	if read.queries == nil {
 		d.beginRead(read)
 	}
-	d.reads.inFlight++
+	if read.lane.id.Group != "" {
+		d.reads.inFlight++
+	}
 	d.host.Read(read)
 }
 
 func (d *Dispatcher) beginRead(read *Read) {
 	l := read.lane
-	l.reads++
 	l.missed = never
 	read.began = d.now.Store
+	read.since = d.now.Mono
 	read.Serial = l.serial
 	read.Ordered = l.ordered
 
 	limit := l.pace.nextPage(d.now.Mono, l.readers, d.headLimit()/2)
-	if read.Serial { // the page also has the tasks that the pod knows
-		limit += len(l.tasks) + len(l.turns) + len(l.aside) + l.stages.claimed()
+	if read.Serial { // the page has the tasks to confirm, and those for the next read
+		limit += max(limit, len(l.tasks)) + len(l.turns) + len(l.aside) + l.stages.claimed()
+		for _, t := range l.tasks {
+			t.known = true
+		}
 	} else {
 		read.cursor = l.cursor
 	}
@@ -115,8 +121,13 @@ func (d *Dispatcher) beginRead(read *Read) {
 // HandlePage processes the result of [Host.Read]. The page has one observation for each record, each
 // with its Position and At.
 func (d *Dispatcher) HandlePage(read *Read, page []Observation, err error) {
-	d.reads.inFlight--
 	l := read.lane
+	if l.id.Group != "" {
+		d.reads.inFlight--
+		if err == nil {
+			d.reads.movedAt = d.now.Mono
+		}
+	}
 	if l.read != read {
 		return
 	}
@@ -160,7 +171,7 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	read.cursor = lane.Cursor{At: last.At, Key: last.Key}
 	query.From = last.Position.Time()
 	query.AfterKey = last.Key
-	query.Limit = min(max(2*query.Limit, rules.ScanPage/4), storetype.MaxBatch)
+	query.Limit = min(4*query.Limit, 2*rules.ScanPage)
 }
 
 // hasEnough reports whether a read has found the next task.
@@ -205,17 +216,23 @@ func (d *Dispatcher) extendHead(read *Read) {
 // covered the times before end.
 func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
 	l := read.lane
+	seen := l.seen
+	l.seen = nil
 	found, tied := make(map[place]bool, len(read.found)), 0
 	for i := range read.found {
-		found[placeOf(&read.found[i])] = true
-		if read.found[i].At == end {
+		o := &read.found[i]
+		found[placeOf(o)] = true
+		if o.At == end {
 			tied++
+		}
+		if d.tasks[o.Key] == nil && len(l.seen) < d.headLimit() {
+			l.seen = append(l.seen, placeOf(o).hash())
 		}
 	}
 	for _, t := range slices.Clone(l.tasks) {
 		covered := t.at < end || t.at == end && tied >= maxTiedTasks
 		switch {
-		case t.knownAt == l.reads || !covered: // the read proves nothing
+		case !covered || !t.known && !slices.Contains(seen, t.hash()): // the read proves nothing
 		case !found[t.place]:
 			d.distrust(t)
 		case min(t.at, t.ready) <= read.began: // until it is due, a new task can go before it
@@ -262,20 +279,29 @@ func (d *Dispatcher) releaseReaders(l *laneState) {
 
 // readIsPrompt reports whether a worker should wait for a read of the lane.
 func (d *Dispatcher) readIsPrompt(l *laneState) bool {
-	if l.read == nil || l.read.queries == nil {
+	if l.read == nil || l.failures > 0 {
 		return l.failures == 0
 	}
-	return l.failures == 0 && d.now.Mono-l.read.requested < d.patience()
+	if l.read.queries == nil {
+		return !d.readsHang()
+	}
+	return d.now.Mono-l.read.since < d.workerTimeout()
 }
 
-func (d *Dispatcher) patience() time.Duration { return max(readPatience, 10*d.host.RoundTrip()) }
+// readsHang reports whether a read has waited in vain for the others, as beside an unresponsive shard.
+func (d *Dispatcher) readsHang() bool {
+	q := &d.reads
+	return len(q.waiting) > 0 && d.now.Mono-max(q.waiting[0].since, q.movedAt) >= d.workerTimeout()
+}
+
+func (d *Dispatcher) workerTimeout() time.Duration { return max(readTimeout, 10*d.host.RoundTrip()) }
 
 // superviseRead repeats a failed read and frees the workers of a slow one. It returns when it must be
 // called again.
 func (d *Dispatcher) superviseRead(l *laneState) clock.Micros {
 	switch {
 	case l.readers > 0 && d.readIsPrompt(l):
-		return d.now.Store + clock.FromDuration(readPatience)/4
+		return d.now.Store + clock.FromDuration(readTimeout)/4
 	case l.read != nil:
 		d.releaseReaders(l)
 	case l.retryAt > d.now.Store:

@@ -107,12 +107,17 @@ func (d *Dispatcher) list(t *Task) {
 	switch l := t.lane; {
 	case t.stage == Gone:
 		delete(d.tasks, t.key)
+		if t.Guest() && t.serial() && l.owned() { // the task may still precede those of the head
+			l.rewindBefore(t)
+		}
 	case t.stage == Waiting && t.Guest():
 		i, _ := slices.BinarySearchFunc(l.guests, t, func(a, b *Task) int {
-			return cmp.Or(cmp.Compare(a.offer.takeAt, b.offer.takeAt), comparePlaces(a, b))
+			return cmp.Or(cmp.Compare(a.offer.order, b.offer.order), comparePlaces(a, b))
 		})
 		l.guests = slices.Insert(l.guests, i, t)
 	case t.stage == Waiting:
+		l.serial = l.serial || t.serial()
+		l.ordered = l.ordered || t.ordered
 		if dropped := l.insert(t, d.headLimit()); dropped != nil {
 			d.setStage(dropped, Gone)
 		}

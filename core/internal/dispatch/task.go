@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
@@ -20,22 +21,22 @@ type Task struct {
 	lane    *laneState
 	handler string
 	width   int // see lane.Label.Width
-	ordered bool
 	version uint64
 	ready   clock.Micros // see step.State.ReadyAt
-	running bool         // the record shows a claim
-	foreign bool         // the pod cannot run the task, but later tasks must not pass it
+	ordered bool
+	running bool // the record shows a claim
+	foreign bool // the pod cannot run the task, but later tasks must not pass it
 
-	knownAt   int  // the number of reads of the lane that had begun when the pod learned of the task
+	known     bool // the pod had seen the task before the latest read of its lane began
 	confirmed bool // the pod knows every task that must precede this one (R51)
 
 	stage     Stage
+	loading   bool          // a load is queued or in flight
+	postponed uint8         // turns that have changed nothing, up to maxPostponements
+	notBefore clock.Micros  // the end of the delay after such a turn
 	since     time.Duration // when the stage began
 	firstTurn time.Duration // when this version first got a worker
 	record    any           // see Observation.Record
-	loading   bool          // a load is queued or in flight
-	backoff   clock.Micros  // the latest delay after a turn that has changed nothing
-	notBefore clock.Micros  // the end of that delay
 	newer     *Observation  // the latest observation since the claim was sent
 
 	offer offerState
@@ -55,6 +56,10 @@ func placeOf(o *Observation) place {
 	return place{at: o.At, rev: o.Rev, key: o.Key}
 }
 
+func (p place) hash() uint64 {
+	return keyspace.Hash(p.key) ^ keyspace.Mix(keyspace.Mix(p.rev)^uint64(p.at)) //nolint:gosec // only a hash
+}
+
 func comparePlaces(a, b *Task) int {
 	if a.at != b.at {
 		return cmp.Compare(a.at, b.at)
@@ -63,7 +68,7 @@ func comparePlaces(a, b *Task) int {
 }
 
 func newTask(l *laneState, o *Observation) *Task {
-	t := &Task{place: placeOf(o), lane: l, handler: o.Handler, width: o.Width, ordered: o.Ordered, knownAt: l.reads}
+	t := &Task{place: placeOf(o), lane: l, handler: o.Handler, width: o.Width, ordered: o.Ordered}
 	t.refresh(o)
 	return t
 }
@@ -123,10 +128,10 @@ func (t *Task) Guest() bool { return t.offer.guest }
 // Shared reports whether other pods may be about to take the task.
 func (t *Task) Shared() bool { return t.offer.shared }
 
-// HasSuccessor reports whether another task of the lane is due and could use the task's group slot.
+// HasSuccessor reports whether another task of the lane will soon be able to use the task's group slot.
 func (t *Task) HasSuccessor(now clock.Micros) bool {
 	l := t.lane
-	return t.SuccessorHasWorker() || l.ownReadyAt() <= now || len(l.guests) > 0
+	return t.SuccessorHasWorker() || l.pace.busy && (l.ownReadyAt() <= now || len(l.guests) > 0)
 }
 
 // SuccessorHasWorker reports whether a worker is reserved for a task of the lane that has yet to

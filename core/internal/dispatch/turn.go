@@ -162,6 +162,12 @@ func (d *Dispatcher) SetAside(t *Task, taker string) {
 	d.update(l)
 }
 
+// The delay of a postponed task doubles from 8 ms to a second.
+const (
+	firstPostponement = 8 * clock.Millisecond
+	maxPostponements  = 7
+)
+
 // postpone ends a turn that has changed nothing, and delays the task's next one. The owner of a guest
 // offers it again.
 func (d *Dispatcher) postpone(t *Task) {
@@ -169,8 +175,8 @@ func (d *Dispatcher) postpone(t *Task) {
 		d.setStage(t, Gone)
 		return
 	}
-	t.backoff = max(10*clock.Millisecond, min(2*t.backoff, clock.Second))
-	t.notBefore = d.now.Store + t.backoff
+	t.notBefore = d.now.Store + firstPostponement<<t.postponed
+	t.postponed = min(t.postponed+1, maxPostponements)
 	d.setStage(t, Waiting)
 }
 

@@ -16,7 +16,6 @@ const (
 	TokenPrefix    = "token/"      // an access token, by name
 	AuditPrefix    = "audit/"      // an entry of the audit log (R35)
 	SessionPrefix  = "session/"    // a session that a core.RecordLocker stores
-	OfferPrefix    = "offer/"      // never stored; the key of a change notification that carries an offer (R52)
 	EscrowPrefix   = "escrow/"     // a copy of a record that leaves a full store, by original key
 )
 

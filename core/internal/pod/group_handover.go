@@ -20,9 +20,10 @@ const (
 	// Even after a stale read, the pod stops before a migration moves the first task.
 	maxRecordAge = storeio.MoveSettle - time.Second
 
-	// slotLease is how long a slot may pass between a pod's tasks although another pod waits with an
-	// earlier task of the same priority. Moving a slot leaves it idle for several round trips.
-	slotLease = time.Second
+	// Moving a slot leaves it idle for several round trips. After a short task, a pod therefore yields a
+	// slot to another pod's earlier task of the same priority only once in each interval.
+	shortTask     = 100 * time.Millisecond
+	yieldInterval = 2 * time.Second
 
 	// renameDelay is how long the record may name the previous holders of the pod's slots.
 	renameDelay = 500 * time.Millisecond
@@ -56,6 +57,7 @@ func (slot *groupSlot) makeSpare(previous *dispatch.Task, now time.Duration) {
 	slot.run = nil
 	slot.request.Job = ""
 	slot.previous = previous
+	slot.usedFor = now - slot.since
 	slot.since = now
 }
 
@@ -75,8 +77,12 @@ func (pod *Pod) useSpare(group *heldGroup, slot *groupSlot, now clock.Reading) b
 	}
 
 	first := slices.MinFunc(slices.Collect(maps.Values(group.requests)), compareRequests)
-	leased := first.job.turn != nil && now.Mono-slot.acquiredAt < slotLease && lane.SameSlotPriority(first.Since, rival)
-	if first.job.lost || !first.SameLimits(&slot.request) || contested && rival < first.Since && !leased {
+	if first.job.lost || !first.SameLimits(&slot.request) {
+		return false
+	}
+	mayPass := first.job.turn != nil && slot.usedFor < shortTask && now.Mono < group.nextYield && lane.SameSlotPriority(first.Since, rival)
+	if contested && rival < first.Since && !mayPass {
+		group.nextYield = now.Mono + yieldInterval
 		return false
 	}
 	pod.reserveSlot(group, slot, first, now)

@@ -258,7 +258,7 @@ func (write *groupWrite) nextPoll(now clock.Reading) time.Duration {
 
 // grantSlot adds a slot that the store has granted. The request may have ended during the write.
 func (pod *Pod) grantSlot(group *heldGroup, request *pendingSlotRequest, now clock.Reading) {
-	slot := &groupSlot{session: pod.session.id, acquiredAt: now.Mono, request: request.Request}
+	slot := &groupSlot{session: pod.session.id, request: request.Request, since: now.Mono}
 	switch {
 	case group.requests[request.job] == request:
 		group.slots = append(group.slots, slot)

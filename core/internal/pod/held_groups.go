@@ -80,6 +80,7 @@ type heldGroup struct {
 	requests  map[*heldJob]*pendingSlotRequest
 	record    semaphore.State  // as of the latest successful write
 	moving    bool             // see groupWrite.moving
+	nextYield time.Duration    // see yieldInterval
 	syncedAt  time.Duration    // when that write was sent
 	stored    semaphore.Member // this pod's entry in the group's record
 	unused    int              // see semaphore.Member.Unused
@@ -93,9 +94,9 @@ type heldGroup struct {
 
 // A groupSlot is a concurrency group slot that this pod holds for one run.
 type groupSlot struct {
-	session    string         // under which the store has granted the slot
-	acquiredAt time.Duration  // when it has done so
-	previous   *dispatch.Task // the task that has left the slot as a spare
+	session  string         // under which the store has granted the slot
+	previous *dispatch.Task // the task that has left the slot as a spare
+	usedFor  time.Duration  // by that task
 
 	job     *heldJob          // nil for a spare slot
 	request semaphore.Request // the request that was granted

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -76,14 +77,16 @@ func (h laneHost) Send(offers []dispatch.Offer) {
 	pod := h.pod
 	ops := make([]storetype.Op, 0, len(offers))
 	for i := range offers {
-		if key := offers[i].Encode(); len(key) <= storetype.MaxKey && len(ops) < storetype.MaxBatch {
+		if key := offers[i].Encode(); len(key) <= storetype.MaxKey {
 			ops = append(ops, storetype.Op{Old: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, pod.stripes)}, Delete: true, Announce: true})
 		}
 	}
 	pod.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
 		defer cancel()
-		_, _ = pod.store.Apply(ctx, ops) // offers are repeated, and other calls report an unreachable store
+		for batch := range slices.Chunk(ops, storetype.MaxBatch) {
+			_, _ = pod.store.Apply(ctx, batch) // offers are repeated, and other calls report an unreachable store
+		}
 	})
 }
 

@@ -44,7 +44,7 @@ func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
 		return share
 	}
 
-	share := &dispatch.Share{Self: o.self, Runs: o.pod.offers(queue, handler), Owns: make([]bool, o.pod.stripes)}
+	share := &dispatch.Share{Self: o.self, Runs: o.pod.supports(queue, handler), Owns: make([]bool, o.pod.stripes)}
 	o.shares = lazymap.Set(o.shares, class, share)
 	for peer := range o.view.Takers(queue, handler) {
 		if peer.ID == o.self {

@@ -229,11 +229,11 @@ func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
 // canRun reports whether this pod has the handler, features, queue and labels that a job requires,
 // and whether the job is not on hold.
 func (pod *Pod) canRun(spec *jobdef.Spec) bool {
-	return pod.offers(spec.QueueName(), spec.QualifiedHandler()) && !pod.holdsBack(spec) && spec.MatchesPod(pod.opts.Labels)
+	return pod.supports(spec.QueueName(), spec.QualifiedHandler()) && !pod.holdsBack(spec) && spec.MatchesPod(pod.opts.Labels)
 }
 
-// offers reports whether the pod serves the queue and has the handler.
-func (pod *Pod) offers(queue, handler string) bool {
+// supports reports whether the pod serves the queue and has the handler.
+func (pod *Pod) supports(queue, handler string) bool {
 	return pod.hasHandler(handler) && slices.Contains(pod.opts.Queues, queue)
 }
 

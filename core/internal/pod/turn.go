@@ -45,6 +45,8 @@ func (pod *Pod) holdTask(t *dispatch.Task, now clock.Reading) *heldJob {
 	case held != nil && held.turn == t:
 		held.spec = loaded.spec // see refuseTurn
 		return held
+	case held != nil && len(held.runs) > 0: // a handler has outlived its claim, and must not block the lane
+		pod.setAside(t, withoutPayload(loaded.spec), &step.Run{})
 	case held != nil:
 		pod.lanes.Settle(t, new(loaded.observation(now.Store)))
 	default:

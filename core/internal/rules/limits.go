@@ -14,8 +14,8 @@ const (
 
 // These sizes bound a pod's reads and memory for lanes.
 const (
-	defaultLanePage  = 8       // smallest page that is read from one lane
-	defaultLanes     = 20_000  // lanes that a pod caches
-	defaultHeadTasks = 100_000 // cached tasks in all lanes together
-	defaultScanPage  = 500     // largest page of a scan
+	defaultLanePage  = 8      // smallest page that is read from one lane
+	defaultLanes     = 20_000 // lanes that a pod caches for each queue
+	defaultHeadTasks = 50_000 // cached tasks in all lanes together
+	defaultScanPage  = 500    // largest page of a scan
 )
