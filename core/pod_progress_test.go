@@ -152,3 +152,38 @@ func TestSlotsLeaveAPodThatAlwaysHasANextTask(t *testing.T) {
 		})
 	}
 }
+
+func TestGroupSharesAllPodsWithAnUngroupedBacklog(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		grouped := c.enqueueSeries(400, core.Task{Group: "g", GroupLimit: 50})
+		c.enqueueSeries(400, core.Task{})
+		c.startDistantPods(3, 4, 2*time.Millisecond, tasksTake(200*time.Millisecond))
+		time.Sleep(6 * time.Second)
+		if n, all := c.countStarts(grouped...), len(c.ran("")); n < all*35/100 || n > all*65/100 {
+			t.Errorf("the group has had %d of %d starts, want about half", n, all)
+		}
+	})
+}
+
+// Each task fails once, so the only free pod soon counts as failing. Either pod can own the group.
+func TestSerialGroupOfAFullPodRecoversFromFailures(t *testing.T) {
+	for range 6 {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+			c.enqueueSlow(1, time.Hour, core.Task{})
+			time.Sleep(time.Second)
+			c.start(core.Options{}, func(_ context.Context, run core.Run) error {
+				if run.Attempt == 1 {
+					return errBrokenPod
+				}
+				return nil
+			})
+			time.Sleep(2 * time.Second)
+			ids := c.enqueueSeries(15, core.Task{Group: "g", Retry: core.Retry{Delay: 500 * time.Millisecond}})
+			time.Sleep(40 * time.Second)
+			if n := c.countStarts(ids...); n != 2*len(ids) {
+				t.Errorf("%d of %d attempts have started", n, 2*len(ids))
+			}
+		})
+	}
+}

@@ -50,7 +50,7 @@ type Contender[T any] struct {
 // A Standing orders the lanes of one priority.
 type Standing int
 
-// A lane with the standing Spare gets only the workers that no Regular lane can use.
+// A lane with the standing Spare yields to Regular lanes, but a group only to other groups.
 const (
 	Regular Standing = iota
 	Spare
@@ -166,7 +166,9 @@ func (q *queue[T]) first() *Contender[T] {
 	case len(q.groups) == 0:
 		return q.plain[0]
 	}
-	if order := compareNeeds(q.groups[0], q.plain[0]); order < 0 || order == 0 && q.groupsNext[q.plain[0].priority] {
+	group := *q.groups[0]
+	group.standing = Regular // the other lane has turns on every pod, so an offered group must have them too
+	if order := compareNeeds(&group, q.plain[0]); order < 0 || order == 0 && q.groupsNext[q.plain[0].priority] {
 		return q.groups[0]
 	}
 	return q.plain[0]

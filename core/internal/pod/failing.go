@@ -28,6 +28,11 @@ func (c taskClass) worksOn(peer *fleet.Peer) bool { return !peer.Status.Fails(c.
 
 func (pod *Pod) hasHealthyPeer(class taskClass) bool { return pod.hasPeer(class, class.worksOn) }
 
+// hasActivePeer reports whether a healthy pod has recently started tasks of the class's queue.
+func (pod *Pod) hasActivePeer(class taskClass) bool {
+	return pod.hasPeer(class, func(peer *fleet.Peer) bool { return class.worksOn(peer) && peer.Status.Flows[class.queue].Started > 0 })
+}
+
 // leavesRetry reports whether the pod is failing, and a retry should keep waiting for a healthy pod.
 // If a trial is due, the retry gets it instead of waiting.
 func (pod *Pod) leavesRetry(spec *jobdef.Spec, failedOn []string, waited time.Duration, now clock.Reading) bool {
@@ -38,8 +43,7 @@ func (pod *Pod) leavesRetry(spec *jobdef.Spec, failedOn []string, waited time.Du
 	}
 
 	streak := pod.failures.byHandler[class.handler]
-	active := func(peer *fleet.Peer) bool { return class.worksOn(peer) && peer.Status.Flows[class.queue].Started > 0 }
-	if pod.hasPeer(class, active) {
+	if pod.hasActivePeer(class) {
 		streak.peerActive = lazymap.Set(streak.peerActive, class.queue, now.Mono)
 	}
 	limit := busyPeerWait
@@ -64,6 +68,10 @@ func (pod *Pod) keepsToShare(job *heldJob, now clock.Reading) bool {
 	spec, class := job.spec, classOf(job.spec)
 	retry := len(job.state.Runs) > 0 && job.state.Runs[0].Attempt > 1
 	if retry || spec.MissesDeadline(now.Store+clock.FromDuration(handoverWait)) {
+		return false
+	}
+	blocksRetries := spec.GroupWidth() == 1 && spec.Retry.Max > 0 && (now.Store-job.state.ReadyAt()).Duration() >= busyPeerWait
+	if blocksRetries && !pod.hasActivePeer(class) { // the retries behind it could show that the pod works
 		return false
 	}
 	fails := pod.failures.predictsFailure(class.handler, spec.Group, spec.ID) && pod.hasHealthyPeer(class)

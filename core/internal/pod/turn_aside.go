@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -48,12 +49,23 @@ func (pod *Pod) admitTurn(job *heldJob, now clock.Reading) bool {
 	if runs := job.state.Runs; len(runs) > 0 && runs[0].Claim == "" { // a claimed run must first be recovered; see declinesTakeover
 		run = runs[0]
 	}
-	decision := pod.admit(job.spec, &run, now.Mono-t.FirstTurn(), now)
+	decision := pod.admit(job.spec, &run, pod.timeLeftToOthers(t, job.spec, &run, now), now)
 	if decision == admitted || decision == prefersOther && pod.lanes.Count(dispatch.Aside) >= maxAsideByChoice {
 		return !pod.isolate(job, &run, now)
 	}
 	pod.setAside(t, withoutPayload(job.spec), &run)
 	return false
+}
+
+// timeLeftToOthers returns how long the other pods have had the chance to take an attempt. For an
+// offer while all of them are busy, that includes the wait before the offer, because the tasks of a
+// serial lane are offered one at a time and would each wait anew.
+func (pod *Pod) timeLeftToOthers(t *dispatch.Task, spec *jobdef.Spec, run *step.Run, now clock.Reading) time.Duration {
+	available := func(peer *fleet.Peer) bool { return !peer.Status.Backlog }
+	if t.Guest() && run.Attempt > 1 && !pod.hasPeer(classOf(spec), available) {
+		return (now.Store - run.Due).Duration()
+	}
+	return now.Mono - t.FirstTurn()
 }
 
 func (pod *Pod) setAside(t *dispatch.Task, spec *jobdef.Spec, run *step.Run) {
@@ -80,7 +92,7 @@ func (pod *Pod) checkAside(now clock.Reading) {
 		case now.Mono-a.since >= maxAsideTime:
 			pod.lanes.Cancel(a.Task)
 		case a.spec == nil, a.run.Suspect() && suspectReturned:
-		case pod.admit(a.spec, &a.run, now.Mono-a.FirstTurn(), now) == admitted:
+		case pod.admit(a.spec, &a.run, pod.timeLeftToOthers(a.Task, a.spec, &a.run, now), now) == admitted:
 			suspectReturned = suspectReturned || a.run.Suspect()
 			pod.lanes.Cancel(a.Task)
 		}
