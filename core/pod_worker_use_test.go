@@ -110,7 +110,7 @@ func TestBacklogKeepsTheWorkersBusy(t *testing.T) {
 			worked.Store(0)
 			time.Sleep(measured)
 			percent := 100 * float64(worked.Load()) / float64(measured) / float64(test.usable)
-			if t.Logf("%s: %.1f%%", name, percent); percent < float64(test.percent) {
+			if percent < float64(test.percent) {
 				t.Errorf("%s: handlers have used %.1f%% of %d workers, want %d%%", name, percent, test.usable, test.percent)
 			}
 			c.checkOnce()
@@ -143,7 +143,6 @@ func TestTasksWaitLittleLongerThanInOneSharedQueue(t *testing.T) {
 			delays = append(delays, run.at.Sub(modelStart[run.Job]))
 		}
 		slices.Sort(delays)
-		t.Log(delays[len(delays)/2], delays[len(delays)*9/10], delays[len(delays)-8:])
 		if p98 := delays[len(delays)*98/100]; len(delays) != tasks || p98 > 30*roundTrip {
 			t.Errorf("%d of %d tasks have started, and 2%% of them more than %v later than in the model", len(delays), tasks, p98)
 		}

@@ -21,7 +21,10 @@ const watchSetup = 200 * time.Millisecond
 // subscribed, because no notification arrives for a pod that joined just before. Pods with
 // different views of the membership can leave a stripe unassigned until the next heartbeat.
 func (r *dueReader) watch(ctx context.Context) {
-	ctx = watchgap.WithCallback(ctx, r.pod.shared.scan.noteGap)
+	ctx = watchgap.WithCallback(ctx, func() {
+		r.pod.shared.scan.noteGap()
+		clock.Signal(r.pod.controlChanged) // a hold may have begun or ended
+	})
 	for ctx.Err() == nil {
 		reread := time.AfterFunc(watchSetup, func() {
 			r.pod.fleet.sessions.Refresh()
