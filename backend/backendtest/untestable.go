@@ -15,6 +15,12 @@ func Untestable() map[string]string {
 		optional = "permits a behavior without requiring it"
 	)
 	return map[string]string{
+		"[Task.Ordered] relies on one more property: once a read has shown a commit, later reads reflect all commits that were acknowledged before that one was sent": "requires a lagging replica, which the dispatch simulation has",
+
+		"A store has it if it reads from a primary, or from a replica that applies commits in order":    design,
+		"Pods pass waiting tasks to each other by announcing the deletion of records that do not exist": caller,
+		"If a store does not report those, an idle pod needs a few seconds to help a full one":          optional,
+
 		"Store is the only interface that a backend must implement":                                                                         prose,
 		"A store knows nothing about jobs, schedules or retries; the engine makes all decisions and saves them with compare-and-set writes": prose,
 		"The backend contract consists of the rules below and the comments on the methods and their types":                                  prose,
