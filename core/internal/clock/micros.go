@@ -2,6 +2,7 @@ package clock
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -21,6 +22,9 @@ const (
 // MaxInstant is the latest time that a record may hold: the end of the year 9999, which is the
 // limit of RFC 3339. With this bound, adding a few stored times cannot overflow.
 const MaxInstant = Micros(253402300799999999)
+
+// Never is later than any due time. It must not be stored or added to.
+const Never Micros = math.MaxInt64
 
 // TimeLayout is the format of times in messages.
 const TimeLayout = time.RFC3339Nano

@@ -26,7 +26,7 @@ type Dispatcher struct {
 	tasks     map[string]*Task // by record key
 	laneCount map[string]int   // by queue
 	departed  departures
-	lastTurn  map[level]time.Duration
+	lastTurn  map[tier]time.Duration
 	chooser   *lane.Chooser[*laneState]
 	sleeping  clock.Alarms[*laneState]
 	stages    stageCounts
@@ -56,9 +56,9 @@ func New(config Config, host Host) *Dispatcher {
 		lanes:     map[lane.ID]*laneState{},
 		tasks:     map[string]*Task{},
 		laneCount: map[string]int{},
-		lastTurn:  map[level]time.Duration{},
+		lastTurn:  map[tier]time.Duration{},
 		chooser:   lane.NewChooser[*laneState](config.Workers, config.Queues),
-		overflow:  overflow{readyAt: never},
+		overflow:  overflow{readyAt: clock.Never},
 	}
 }
 
@@ -106,7 +106,7 @@ func (d *Dispatcher) Assign(free, above int) {
 			return
 		}
 		d.activity.LastTurn = d.now.Mono
-		d.lastTurn[l.level()] = d.now.Mono
+		d.lastTurn[l.tier()] = d.now.Mono
 		l.offering.waitingSince = d.now.Mono
 		if !d.beginTurn(l) {
 			d.awaitRead(l)

@@ -70,7 +70,7 @@ func (h *head) knows(i int) bool {
 // needsRead reports whether a read could make the i-th task available now.
 func (h *head) needsRead(i int, now clock.Micros) bool {
 	if i >= len(h.tasks) || h.tasks[i].at > h.unread {
-		return h.unread != never
+		return h.unread != clock.Never
 	}
 	return !h.knows(i) && h.tasks[i].readyAt() <= now
 }
@@ -80,10 +80,10 @@ func (h *head) ownReadyAt() clock.Micros {
 	switch {
 	case len(h.tasks) > 0 && (h.knows(0) || h.tasks[0].at <= h.unread):
 		return h.tasks[0].readyAt()
-	case h.unread != never:
+	case h.unread != clock.Never:
 		return 0 // only a read can tell
 	}
-	return never
+	return clock.Never
 }
 
 // without removes a task from a list. It is fast at both ends.

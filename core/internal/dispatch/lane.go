@@ -60,7 +60,7 @@ func (d *Dispatcher) openLane(o *Observation) *laneState {
 	id := o.Lane()
 	l := d.lanes[id]
 	if l == nil && d.makeRoom(&id, o.Ready) {
-		l = &laneState{id: id, head: head{unread: never}}
+		l = &laneState{id: id, head: head{unread: clock.Never}}
 		l.contender = d.chooser.Add(&id, l)
 		d.lanes[id] = l
 		d.laneCount[id.Queue]++
@@ -77,7 +77,7 @@ func (d *Dispatcher) disown(l *laneState) {
 	}
 	d.releaseReaders(l)
 	l.read = nil
-	l.head = head{unread: never}
+	l.head = head{unread: clock.Never}
 	l.stripes = nil
 	l.mixed = false
 }
@@ -111,7 +111,7 @@ const maxSleep = 2 * clock.Second
 // follow every change of the lane.
 func (d *Dispatcher) update(l *laneState) {
 	if !l.owned() {
-		l.unread = never
+		l.unread = clock.Never
 	}
 	if d.closeIfEmpty(l) {
 		return
@@ -121,23 +121,23 @@ func (d *Dispatcher) update(l *laneState) {
 	if !l.contender.Waiting() {
 		l.offering.waitingSince = d.now.Mono
 	}
-	regular, spare := d.wantsWorkerAt(l)
+	regular, yielding := d.wantsWorkerAt(l)
 	switch now := d.now.Store; {
 	case regular <= now:
 		l.contender.Enter(lane.Regular)
-	case spare <= now:
-		l.contender.Enter(lane.Spare)
+	case yielding <= now:
+		l.contender.Enter(lane.Yielding)
 		wake = min(wake, regular)
 	default:
 		l.contender.Leave()
-		wake = min(wake, regular, spare)
+		wake = min(wake, regular, yielding)
 	}
 	if ready := l.ownReadyAt(); ready > d.now.Store {
 		wake = min(wake, ready)
 	}
 	d.queueForOffers(l)
 
-	if wake == never {
+	if wake == clock.Never {
 		d.sleeping.Cancel(l)
 	} else {
 		d.sleeping.Set(l, d.now.Mono+max(1, min(wake-d.now.Store, maxSleep)).Duration())
@@ -151,32 +151,32 @@ func (d *Dispatcher) storeTime(mono time.Duration) clock.Micros {
 
 // wantsWorkerAt returns from when a lane can use another worker with each standing. A time is never
 // if it depends on an event.
-func (d *Dispatcher) wantsWorkerAt(l *laneState) (regular, spare clock.Micros) {
+func (d *Dispatcher) wantsWorkerAt(l *laneState) (regular, yielding clock.Micros) {
 	switch {
 	case l.stages[Granted] > 0:
 		return 0, 0
 	case !l.hasRoom():
-		return never, never
+		return clock.Never, clock.Never
 	}
 
-	regular, spare = l.ownReadyAt(), never
-	if known := l.knows(0); known && l.tasks[0].foreign || !known && !d.readIsPrompt(l) {
-		regular = never
+	regular, yielding = l.ownReadyAt(), clock.Never
+	if known := l.knows(0); known && l.tasks[0].foreign || !known && !d.mayAwaitRead(l) {
+		regular = clock.Never
 	}
 	if guest := l.nextGuest(); guest != nil {
-		spare = d.storeTime(guest.offer.takeAt)
+		yielding = d.storeTime(guest.offer.takeAt)
 		if guest.offer.urgent {
-			regular = min(regular, spare)
+			regular = min(regular, yielding)
 		}
 	}
-	return regular, spare
+	return regular, yielding
 }
 
 // closeIfEmpty forgets a lane that has no tasks. The pod keeps its own lanes without a group, because
 // they are few and a new one needs a read.
 func (d *Dispatcher) closeIfEmpty(l *laneState) bool {
 	tasks := len(l.tasks) + len(l.guests) + len(l.turns) + len(l.aside) + l.stages.claimed()
-	if tasks > 0 || l.unread != never || l.read != nil || l.id.Group == "" && l.owned() {
+	if tasks > 0 || l.unread != clock.Never || l.read != nil || l.id.Group == "" && l.owned() {
 		return false
 	}
 	l.contender.Leave()
@@ -199,7 +199,7 @@ func (d *Dispatcher) pollInterval() time.Duration {
 func (d *Dispatcher) watchFirstTask(l *laneState) clock.Micros {
 	if !l.serial || !l.isBlocked(d.now.Store) {
 		l.checkAt = 0
-		return never
+		return clock.Never
 	}
 	if l.checkAt <= d.now.Mono {
 		if l.checkAt != 0 {
@@ -215,6 +215,6 @@ func (l *laneState) isBlocked(now clock.Micros) bool {
 		return false
 	}
 	first := l.tasks[0]
-	othersWait := len(l.tasks) > 1 || l.unread != never
+	othersWait := len(l.tasks) > 1 || l.unread != clock.Never
 	return first.running || first.foreign || othersWait && first.ready > now
 }

@@ -23,22 +23,22 @@ const (
 
 	offerGrace = 300 * time.Millisecond // how long the owner leaves an offered task to the others
 
-	// Offers are urgent if the pod has had no worker for their level or their lane for this long.
-	stalledLevel = 300 * time.Millisecond
-	starvedLane  = 2 * time.Second
+	// Offers are urgent if the pod has had no worker for their tier or their lane for this long.
+	stalledTier = 300 * time.Millisecond
+	starvedLane = 2 * time.Second
 )
 
-// A level holds the properties of the lanes that take turns with each other.
-type level struct {
+// A tier holds the properties of the lanes that take turns with each other.
+type tier struct {
 	queue    string
 	priority int
 }
 
-func (l *laneState) level() level { return level{l.id.Queue, l.id.Priority} }
+func (l *laneState) tier() tier { return tier{l.id.Queue, l.id.Priority} }
 
 // An offerClass holds the properties of a lane that decide whether other pods take its offers.
 type offerClass struct {
-	level
+	tier
 
 	handler string
 }
@@ -60,7 +60,7 @@ type laneOffers struct {
 	waitingSince time.Duration // for a worker of this pod
 }
 
-func (l *laneState) offerClass() offerClass { return offerClass{l.level(), l.handler} }
+func (l *laneState) offerClass() offerClass { return offerClass{l.tier(), l.handler} }
 
 func (queues offerQueues) wait(now time.Duration) time.Duration {
 	wait := time.Duration(math.MaxInt64)
@@ -79,7 +79,8 @@ func (l *laneState) repeatOffers() {
 	}
 }
 
-// noteTaken is called when a task has changed without this pod's doing.
+// noteTaken raises the budget for offers after another process has changed a task. If the task was on
+// offer, another pod has probably claimed it.
 func (d *Dispatcher) noteTaken(t *Task) {
 	if t.offer.interval == 0 {
 		return
@@ -143,7 +144,7 @@ func (d *Dispatcher) spendBudget(q *offerQueue, offers []Offer) []Offer {
 	for reading := 0; reading < min(len(q.lanes), q.budget); {
 		l := q.lanes[reading]
 		t, open := d.nextOffer(l)
-		if t == nil && l.read != nil && d.readIsPrompt(l) {
+		if t == nil && l.read != nil && d.mayAwaitRead(l) {
 			reading++
 			continue
 		}
@@ -215,7 +216,7 @@ func (d *Dispatcher) nextOffer(l *laneState) (next *Task, open bool) {
 // offers, because they would trade all of their tasks.
 func (d *Dispatcher) isUrgent(t *Task) bool {
 	l := t.lane
-	if t.stage == Aside || t.foreign || d.now.Mono-d.lastTurn[l.level()] >= stalledLevel {
+	if t.stage == Aside || t.foreign || d.now.Mono-d.lastTurn[l.tier()] >= stalledTier {
 		return true
 	}
 	isNext := t.stage == Granted || t == l.tasks[0]

@@ -67,13 +67,9 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 	delay := d.takeDelay(offer, share)
 	t.offer = offerState{shared: true, guest: true, urgent: offer.Urgent, takeAt: d.now.Mono + delay, order: d.now.Mono + delay}
 	if delay > 0 { // among many offers, a pod must not reach another pod's tasks at the same time as that pod
-		t.offer.order += d.host.RoundTrip() * time.Duration(score(offer.Key, share.Self)%uint64(len(l.guests)/2+1)) //nolint:gosec // small
+		t.offer.order += d.host.RoundTrip() * time.Duration(keyspace.Score(offer.Key, share.Self)%uint64(len(l.guests)/2+1)) //nolint:gosec // small
 	}
 	d.move(t, Waiting)
-}
-
-func score(key, session string) uint64 {
-	return keyspace.Mix(keyspace.Hash(key) ^ keyspace.Hash(session))
 }
 
 // takeDelay returns how long the pod leaves an offer to the pods that rank before it. The number of
@@ -82,9 +78,9 @@ func (d *Dispatcher) takeDelay(offer *Offer, share *Share) time.Duration {
 	if offer.To == share.Self {
 		return 0
 	}
-	own, rank := score(offer.Key, share.Self), uint(0)
+	own, rank := keyspace.Score(offer.Key, share.Self), uint(0)
 	for _, other := range share.Takers {
-		if other == offer.To || other != offer.From && score(offer.Key, other) < own {
+		if other == offer.To || other != offer.From && keyspace.Score(offer.Key, other) < own {
 			rank++
 		}
 	}

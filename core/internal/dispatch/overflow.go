@@ -83,7 +83,7 @@ func (d *Dispatcher) compareUrgency(a, b *laneState) int {
 // neededAt estimates when a lane can next use a worker.
 func (d *Dispatcher) neededAt(l *laneState) clock.Micros {
 	at := min(d.wantsWorkerAt(l))
-	if at == never || l.checkAt != 0 {
+	if at == clock.Never || l.checkAt != 0 {
 		at = min(at, d.now.Store+clock.FromDuration(d.pollInterval()))
 	}
 	return max(at, d.now.Store)
@@ -92,7 +92,7 @@ func (d *Dispatcher) neededAt(l *laneState) clock.Micros {
 // nextSearch returns the time until the lanes for which there was no room should get their turn.
 func (d *Dispatcher) nextSearch() time.Duration {
 	o, interval := &d.overflow, minSearchInterval
-	if o.readyAt == never {
+	if o.readyAt == clock.Never {
 		return math.MaxInt64
 	}
 	if len(d.lanes) >= rules.MaxLanes/2 && d.chooser.Waiting() {
@@ -103,7 +103,7 @@ func (d *Dispatcher) nextSearch() time.Duration {
 
 func (d *Dispatcher) findForgotten() {
 	if d.nextSearch() <= 0 {
-		d.overflow = overflow{readyAt: never, searchedAt: d.now.Mono, first: d.overflow.next}
+		d.overflow = overflow{readyAt: clock.Never, searchedAt: d.now.Mono, first: d.overflow.next}
 		d.host.Scan()
 	}
 }

@@ -8,13 +8,16 @@ import (
 )
 
 const (
-	busyLaneRead = 500 * time.Millisecond  // a lane that is read again this soon gets larger pages
-	busyLaneTurn = 1400 * time.Millisecond // a lane that gets workers this often is prefetched, and keeps its slots
+	busyLaneRead = 500 * time.Millisecond // a lane that is read again this soon gets larger pages
 
 	// A lane loads as many records in advance as it has used in about this time.
 	minLoadWindow        = 10 * time.Millisecond
 	loadWindowRoundTrips = 4
 )
+
+// BusyInterval is the longest time between the turns of a busy lane. A busy lane is prefetched, and
+// the host should keep a group slot for its next task for this long.
+const BusyInterval = 1400 * time.Millisecond
 
 // A pace measures how fast a lane is used.
 type pace struct {
@@ -24,7 +27,7 @@ type pace struct {
 
 	loadedTurns     int           // turns until the next prefetch of records
 	turnAt          time.Duration // 0 if the lane has had no turn
-	busy            bool          // the latest two turns were less than busyLaneTurn apart
+	busy            bool          // the latest two turns were less than BusyInterval apart
 	windowEnd       time.Duration
 	turns, previous int // in the current and the previous window
 }
@@ -51,7 +54,7 @@ func (p *pace) noteTurn(now, window time.Duration) int {
 		p.windowEnd = now + window
 	}
 	p.turns++
-	p.busy = p.turnAt != 0 && now-p.turnAt < busyLaneTurn
+	p.busy = p.turnAt != 0 && now-p.turnAt < BusyInterval
 	p.turnAt = now
 	if !p.busy {
 		return 0
@@ -70,7 +73,9 @@ func (d *Dispatcher) prefetch(l *laneState) {
 	next := d.nextOwn(l)
 	d.readAhead(l, next+2*turns)
 
-	if l.pace.loadedTurns--; l.pace.loadedTurns > 0 { // loads are cheaper in batches
+	// Loads are cheaper in batches, so the next one waits until half of the previous batch is used.
+	l.pace.loadedTurns--
+	if l.pace.loadedTurns > 0 {
 		return
 	}
 	fitting := maxLoadBytes / len(d.lanes) / cmp.Or(l.pace.taskBytes, unknownTaskBytes)

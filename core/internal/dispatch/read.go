@@ -12,16 +12,11 @@ import (
 )
 
 const (
-	maxGroupReads = 8           // queries of groups' lanes in flight
-	readTimeout   = time.Second // how long workers wait for a read, so that no lower priority passes
+	maxGroupReads = 8 // queries of groups' lanes in flight
 
 	// The delay after a failed read doubles from 60 ms to about half a second.
 	firstReadRetry   = 60 * clock.Millisecond
 	maxReadDoublings = 3
-
-	// maxTiedTasks is the number of serial tasks with one due time that still run in the order in
-	// which they were enqueued. The index orders them by key, so a read must find all of them.
-	maxTiedTasks = 2000
 )
 
 // ErrIncomplete is the host's response to a serial read while tasks may still be on their way into
@@ -96,7 +91,7 @@ func (d *Dispatcher) sendRead(read *Read) {
 
 func (d *Dispatcher) beginRead(read *Read) {
 	l := read.lane
-	l.missed = never
+	l.missed = clock.Never
 	read.began = d.now.Store
 	read.since = d.now.Mono
 	read.Serial = l.serial
@@ -142,7 +137,7 @@ func (d *Dispatcher) HandlePage(read *Read, page []Observation, err error) {
 	case len(read.queries) == 0 || d.hasEnough(read):
 		d.extendHead(read)
 		d.endRead(l)
-	case d.readIsPrompt(l):
+	case d.mayAwaitRead(l):
 		d.sendRead(read)
 	default: // a long read must not delay the others
 		d.queueRead(read)
@@ -191,7 +186,7 @@ func (d *Dispatcher) extendHead(read *Read) {
 	l := read.lane
 	end := read.cursor.At
 	if len(read.queries) == 0 {
-		end = never
+		end = clock.Never
 	}
 	l.cursor = read.cursor
 	l.unread = end
@@ -210,104 +205,4 @@ func (d *Dispatcher) extendHead(read *Read) {
 	if read.Serial {
 		d.confirm(read, end)
 	}
-}
-
-// confirm marks the tasks whose predecessors a serial read must have found (R51). The read has
-// covered the times before end.
-func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
-	l := read.lane
-	seen := l.seen
-	l.seen = nil
-	found, tied := make(map[place]bool, len(read.found)), 0
-	for i := range read.found {
-		o := &read.found[i]
-		found[placeOf(o)] = true
-		if o.At == end {
-			tied++
-		}
-		if d.tasks[o.Key] == nil && len(l.seen) < d.headLimit() {
-			l.seen = append(l.seen, placeOf(o).hash())
-		}
-	}
-	for _, t := range slices.Clone(l.tasks) {
-		covered := t.at < end || t.at == end && tied >= maxTiedTasks
-		switch {
-		case !covered || !t.known && !slices.Contains(seen, t.hash()): // the read proves nothing
-		case !found[t.place]:
-			d.distrust(t)
-		case min(t.at, t.ready) <= read.began: // until it is due, a new task can go before it
-			t.confirmed = true
-		}
-	}
-}
-
-// awaitRead lets a worker that the chooser has given to a lane wait for the lane's next task.
-func (d *Dispatcher) awaitRead(l *laneState) {
-	if !l.needsRead(0, d.now.Store) { // the store's clock has stepped back
-		d.chooser.Release(l.contender)
-		return
-	}
-	l.readers++
-	d.reads.workers++
-	d.requestRead(l)
-}
-
-// endRead passes the workers that have waited for a read to the lane's tasks.
-func (d *Dispatcher) endRead(l *laneState) {
-	l.read = nil
-	workers := l.readers
-	l.readers = 0
-	d.reads.workers -= workers
-	for range workers {
-		switch {
-		case d.beginTurn(l):
-		case l.hasRoom() && d.readIsPrompt(l):
-			d.awaitRead(l)
-		default:
-			d.chooser.Release(l.contender)
-		}
-	}
-	d.update(l)
-}
-
-func (d *Dispatcher) releaseReaders(l *laneState) {
-	d.reads.workers -= l.readers
-	for ; l.readers > 0; l.readers-- {
-		d.chooser.Release(l.contender)
-	}
-}
-
-// readIsPrompt reports whether a worker should wait for a read of the lane.
-func (d *Dispatcher) readIsPrompt(l *laneState) bool {
-	if l.read == nil || l.failures > 0 {
-		return l.failures == 0
-	}
-	if l.read.queries == nil {
-		return !d.readsHang()
-	}
-	return d.now.Mono-l.read.since < d.workerTimeout()
-}
-
-// readsHang reports whether a read has waited in vain for the others, as beside an unresponsive shard.
-func (d *Dispatcher) readsHang() bool {
-	q := &d.reads
-	return len(q.waiting) > 0 && d.now.Mono-max(q.waiting[0].since, q.movedAt) >= d.workerTimeout()
-}
-
-func (d *Dispatcher) workerTimeout() time.Duration { return max(readTimeout, 10*d.host.RoundTrip()) }
-
-// superviseRead repeats a failed read and frees the workers of a slow one. It returns when it must be
-// called again.
-func (d *Dispatcher) superviseRead(l *laneState) clock.Micros {
-	switch {
-	case l.readers > 0 && d.readIsPrompt(l):
-		return d.now.Store + clock.FromDuration(readTimeout)/4
-	case l.read != nil:
-		d.releaseReaders(l)
-	case l.retryAt > d.now.Store:
-		return l.retryAt
-	case l.failures > 0:
-		d.requestRead(l)
-	}
-	return never
 }

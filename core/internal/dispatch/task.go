@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"cmp"
-	"math"
 	"strings"
 	"time"
 
@@ -10,9 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
-
-// never is later than any due time.
-const never clock.Micros = math.MaxInt64
 
 // A Task is a record at one place in a lane. A record that moves becomes another Task.
 type Task struct {

@@ -46,13 +46,13 @@ func (v *View) TakerOf(h *Handover) string {
 	for i, session := range h.FailedOn {
 		latestFailure[session] = i + 1
 	}
-	spread := keyspace.Hash(cmp.Or(h.Group, h.Key))
+	key := cmp.Or(h.Group, h.Key)
 	return slices.MinFunc(takers, func(a, b *Peer) int {
 		return cmp.Or(
 			falseFirst(a.Status.Fails(h.Handler), b.Status.Fails(h.Handler)),
 			cmp.Compare(latestFailure[a.ID], latestFailure[b.ID]),
 			falseFirst(a.Status.Full, b.Status.Full),
-			cmp.Compare(keyspace.Mix(spread^keyspace.Hash(a.ID)), keyspace.Mix(spread^keyspace.Hash(b.ID))),
+			cmp.Compare(keyspace.Score(key, a.ID), keyspace.Score(key, b.ID)),
 		)
 	}).ID
 }

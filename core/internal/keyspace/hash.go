@@ -30,3 +30,7 @@ func Mix(x uint64) uint64 {
 	x *= 0xc4ceb9fe1a85ec53
 	return x ^ x>>33
 }
+
+// Score ranks a session for a key. Each key ranks the sessions in its own random order, on which all
+// pods agree (rendezvous hashing).
+func Score(key, session string) uint64 { return Mix(Hash(key) ^ Hash(session)) }

@@ -50,10 +50,10 @@ type Contender[T any] struct {
 // A Standing orders the lanes of one priority.
 type Standing int
 
-// A lane with the standing Spare yields to Regular lanes, but a group only to other groups.
+// The standings.
 const (
-	Regular Standing = iota
-	Spare
+	Regular  Standing = iota
+	Yielding          // the lane has only tasks of other pods that are not urgent, so Regular lanes go first
 )
 
 // AnyPriority is below the priority of every lane.
@@ -166,16 +166,15 @@ func (q *queue[T]) first() *Contender[T] {
 	case len(q.groups) == 0:
 		return q.plain[0]
 	}
-	group := *q.groups[0]
-	group.standing = Regular // the other lane has turns on every pod, so an offered group must have them too
-	if order := compareNeeds(&group, q.plain[0]); order < 0 || order == 0 && q.groupsNext[q.plain[0].priority] {
-		return q.groups[0]
-	}
-	return q.plain[0]
-}
 
-func compareNeeds[T any](a, b *Contender[T]) int {
-	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), a.running-b.running)
+	// The group's standing does not count. A lane without a group has turns on every pod, so an
+	// offered group must have them too.
+	group, plain := q.groups[0], q.plain[0]
+	order := cmp.Or(plain.priority-group.priority, int(Regular-plain.standing), group.running-plain.running)
+	if order < 0 || order == 0 && q.groupsNext[plain.priority] {
+		return group
+	}
+	return plain
 }
 
 // Release takes back a worker that Next gave to a lane.
@@ -208,7 +207,7 @@ func (h *readyLanes[T]) Len() int { return len(*h) }
 
 func (h *readyLanes[T]) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
-	return cmp.Or(compareNeeds(a, b), cmp.Compare(a.lastTurn, b.lastTurn)) < 0
+	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), a.running-b.running, cmp.Compare(a.lastTurn, b.lastTurn)) < 0
 }
 
 func (h *readyLanes[T]) Swap(i, j int) {

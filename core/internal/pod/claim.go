@@ -1,17 +1,12 @@
 package pod
 
 import (
-	"math"
-
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
 // noLead is the claim lead time for an entry that is already due.
 const noLead clock.Micros = 0
-
-// never is later than any due time.
-const never clock.Micros = math.MaxInt64
 
 // addClaims adds the queued entries that are ready to be claimed to b.
 func (pod *Pod) addClaims(b *batch, now clock.Reading) {
@@ -71,7 +66,7 @@ func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
 	if now.Store < pod.server.noClaimsBefore {
 		return pod.server.noClaimsBefore
 	}
-	next, lent := never, pod.workersLentToTasks(now)
+	next, lent := clock.Never, pod.workersLentToTasks(now)
 	if len(pod.jobs.chores.heap) > 0 && pod.mayClaim(now) {
 		next = pod.jobs.chores.heap[0].when
 	}

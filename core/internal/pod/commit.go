@@ -2,7 +2,6 @@ package pod
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -83,7 +82,7 @@ const maxWriteDeferral = 50 * clock.Millisecond
 func (pod *Pod) writeTime() clock.Micros {
 	switch {
 	case len(pod.jobs.timed.heap) == 0:
-		return math.MaxInt64
+		return clock.Never
 	case pod.runs.cpuBound:
 		return pod.jobs.timed.heap[0].when + maxWriteDeferral
 	}

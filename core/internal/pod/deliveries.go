@@ -35,7 +35,7 @@ func (pod *Pod) deliveryBudget(r *receiver, now clock.Reading) int {
 
 // nextDeliveryTime returns when a delivery can next be claimed, unless a handler returns earlier.
 func (pod *Pod) nextDeliveryTime(now clock.Reading) clock.Micros {
-	next := never
+	next := clock.Never
 	for _, r := range pod.claims.receivers {
 		if len(r.waiting.heap) > 0 && pod.deliveryBudget(r, now) > 0 {
 			next = min(next, r.waiting.heap[0].when)

@@ -16,7 +16,7 @@ import (
 
 const (
 	// maxRecordAge is how long a pod passes slots on without having read the group's record, in case
-	// it misses the notification of another pod's request. It also limits the life of a spare slot.
+	// it misses the notification of another pod's request.
 	// Even after a stale read, the pod stops before a migration moves the first task.
 	maxRecordAge = storeio.MoveSettle - time.Second
 
@@ -73,7 +73,7 @@ func (pod *Pod) useSpare(group *heldGroup, slot *groupSlot, now clock.Reading) b
 		if contested {
 			return slot.previous.SuccessorHasWorker()
 		}
-		return now.Mono-slot.since < maxRecordAge && slot.previous.HasSuccessor(now.Store)
+		return now.Mono-slot.since < dispatch.BusyInterval && slot.previous.HasSuccessor(now.Store)
 	}
 
 	first := slices.MinFunc(slices.Collect(maps.Values(group.requests)), compareRequests)

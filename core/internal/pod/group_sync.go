@@ -89,13 +89,13 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	if !slices.ContainsFunc(group.slots, (*groupSlot).inTransition) && len(write.requests) == len(group.requests) {
 		delete(groups.active, group)
 	}
-	switch {
+	switch stored := group.record.Member(groups.pod); {
 	case len(group.slots)+len(group.requests) == 0 && !group.uncertain:
 		delete(groups.byName, group.name)
 		groups.sleeping.Cancel(group)
-	case group.stored.Pending > 0:
+	case stored.Pending > 0:
 		groups.sleeping.Set(group, now.Mono+startPoll)
-	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, group.stored.Jobs):
+	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, stored.Jobs):
 		groups.sleeping.Set(group, now.Mono+spareCheckInterval)
 	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
 		groups.sleeping.Set(group, group.next)
@@ -107,15 +107,16 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 // record.
 func (g *heldGroup) needsSync(write *groupWrite, now time.Duration) bool {
 	member, requests := &write.member, write.requests
+	stored := g.record.Member(member.Pod)
 	pollDue := now >= g.next
 	if g.uncertain {
 		return pollDue // a failed write is not repeated at once
 	}
 
-	renamed := now-g.syncedAt >= renameDelay && !slices.Equal(member.Jobs, g.stored.Jobs)
-	slotsChanged := renamed || len(member.Jobs) != len(g.stored.Jobs) || member.Pending != g.stored.Pending
-	sessionChanged := len(member.Jobs)+len(g.stored.Waits) > 0 && member.Session != g.stored.Session
-	stoppedWaiting := len(requests) == 0 && len(g.stored.Waits) > 0
+	renamed := now-g.syncedAt >= renameDelay && !slices.Equal(member.Jobs, stored.Jobs)
+	slotsChanged := renamed || len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending
+	sessionChanged := len(member.Jobs)+len(stored.Waits) > 0 && member.Session != stored.Session
+	stoppedWaiting := len(requests) == 0 && len(stored.Waits) > 0
 	if slotsChanged || sessionChanged || stoppedWaiting {
 		return true
 	}
@@ -224,7 +225,6 @@ func (pod *Pod) handleGroupWrite(write *groupWrite, now clock.Reading) {
 		group.record = write.stored
 		group.moving = write.moving
 		group.syncedAt = write.sentAt
-		group.stored = write.stored.Member(pod.groups.pod)
 		group.next = write.nextPoll(now)
 		group.stale = group.stale || len(write.granted) > 0 && len(write.requests) < len(write.answers)
 	}

@@ -78,18 +78,17 @@ type heldGroup struct {
 	name      string
 	slots     []*groupSlot
 	requests  map[*heldJob]*pendingSlotRequest
-	record    semaphore.State  // as of the latest successful write
-	moving    bool             // see groupWrite.moving
-	nextYield time.Duration    // see yieldInterval
-	syncedAt  time.Duration    // when that write was sent
-	stored    semaphore.Member // this pod's entry in the group's record
-	unused    int              // see semaphore.Member.Unused
-	busy      bool             // a write is in flight
-	failed    bool             // the latest write has failed
-	stale     bool             // the record has changed, or a request was withdrawn
-	uncertain bool             // stored may be wrong, after a lost response or a failover
-	next      time.Duration    // monotonic time of the next poll
-	grantedAt time.Duration    // when a job, as opposed to a turn, last got a slot
+	record    semaphore.State // as of the latest successful write
+	syncedAt  time.Duration   // when the latest successful write was sent
+	moving    bool            // see groupWrite.moving
+	nextYield time.Duration   // see yieldInterval
+	unused    int             // see semaphore.Member.Unused
+	busy      bool            // a write is in flight
+	failed    bool            // the latest write has failed
+	stale     bool            // the record has changed, or a request was withdrawn
+	uncertain bool            // record may be wrong, after a lost response or a failover
+	next      time.Duration   // monotonic time of the next poll
+	grantedAt time.Duration   // when a job, as opposed to a turn, last got a slot
 }
 
 // A groupSlot is a concurrency group slot that this pod holds for one run.

@@ -150,7 +150,7 @@ func (job *heldJob) observation(now clock.Micros) dispatch.Observation {
 	return o
 }
 
-// loadedObservation is like observation, but hands a job that the pod does not hold to the dispatcher.
+// loadedObservation is like observation, but hands a job that the pod does not hold to the task dispatcher.
 func (job *heldJob) loadedObservation(now clock.Micros) dispatch.Observation {
 	const overhead = 1 << 10 // the rough size of a decoded record without its payload
 	o := job.observation(now)

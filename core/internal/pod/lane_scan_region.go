@@ -82,7 +82,7 @@ func (s *regionScan) continueAfter(page []dispatch.Observation, now clock.Micros
 	return line
 }
 
-// postScanned passes a page to the dispatcher. The records that are in the wrong line or past their
+// postScanned passes a page to the task dispatcher. The records that are in the wrong line or past their
 // deadline also go to the event loop, which moves or ends them.
 func (r *dueReader) postScanned(ctx context.Context, recs []storetype.Record, page []dispatch.Observation, skipped lane.Line) {
 	var strays []storetype.Record

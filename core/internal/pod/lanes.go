@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// heldLanes connects the event loop to the dispatcher of tasks.
+// heldLanes connects the event loop to the task dispatcher.
 type heldLanes struct {
 	*dispatch.Dispatcher
 
@@ -43,7 +43,7 @@ func newHeldLanes(pod *Pod) heldLanes {
 // firstScanWait is the longest time for which tasks wait for the first scan of the lanes.
 const firstScanWait = 500 * time.Millisecond
 
-// checkLaneScope tells the dispatcher from which queues the pod takes tasks. It starts over with all
+// checkLaneScope tells the task dispatcher from which queues the pod takes tasks. It starts over with all
 // lanes if their scope has changed.
 func (pod *Pod) checkLaneScope(now clock.Reading) {
 	lanes := &pod.lanes
@@ -77,7 +77,7 @@ func (pod *Pod) serveLanes(now clock.Reading) {
 	}
 }
 
-// noteLaneChange passes a change notification to the dispatcher.
+// noteLaneChange passes a change notification to the task dispatcher.
 func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 	if offer, ok := dispatch.DecodeOffer(change.Key); ok {
 		pod.lanes.silent.noteOffer(offer.From, now.Store)
@@ -92,7 +92,7 @@ func (pod *Pod) noteLaneChange(change *storetype.Change, now clock.Reading) {
 	}
 }
 
-// noteScanned passes a page of the scan to the dispatcher, and reports tasks that no pod can run.
+// noteScanned passes a page of the scan to the task dispatcher, and reports tasks that no pod can run.
 func (pod *Pod) noteScanned(page []dispatch.Observation, skipped lane.Line, now clock.Reading) {
 	if pod.lanes.ObserveScan(page, skipped) {
 		pod.shared.scan.discovered.Store(true)

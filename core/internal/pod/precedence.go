@@ -34,10 +34,9 @@ func (p *claimPlanner) inBurst(now time.Duration) bool {
 // workersForTasks returns the number of free workers that tasks may reserve, and the priority that
 // those tasks must exceed.
 func (pod *Pod) workersForTasks(now clock.Reading) (free, above int) {
-	keptForJobs := len(pod.groups.asking) + len(pod.claims.overlapping) + pod.claims.writing.countDue(now.Store)
-	job := pod.claims.firstDue(now.Store)
-	switch {
+	switch job := pod.claims.firstDue(now.Store); {
 	case job == nil:
+		keptForJobs := len(pod.groups.asking) + len(pod.claims.overlapping) + pod.claims.writing.countDue(now.Store)
 		return pod.freeWorkers(now) - keptForJobs, lane.AnyPriority
 	case pod.claims.inBurst(now.Mono):
 		share := max(1, pod.opts.Concurrency/2) - pod.lanes.Workers() + pod.lanes.Reserved()
@@ -90,7 +89,7 @@ func (pod *Pod) beginWrite(job *heldJob, env *step.Env) {
 	if !runsHere || job.spec.WaitsInLane() || effects.Queue != "" {
 		return
 	}
-	due := cmp.Or(effects.Due, never)
+	due := cmp.Or(effects.Due, clock.Never)
 	for i := range effects.Start {
 		if run := &effects.Start[i]; claimedEarly(run, job.spec, env.Now) { // freeWorkers counts its worker as free
 			due = min(due, run.DueAt(job.spec))
@@ -116,7 +115,7 @@ func queuedRunDue(state *step.State, now clock.Micros) clock.Micros {
 	if state.ReadyBackfill() >= 0 {
 		return now
 	}
-	due := never
+	due := clock.Never
 	for i := range state.Runs {
 		if run := &state.Runs[i]; run.Claim == "" {
 			due = min(due, max(run.Due, now))

@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A task that the dispatcher has loaded becomes a held job, and is claimed like any other.
+// A task that the task dispatcher has loaded becomes a held job, and is claimed like any other.
 
 // jobOf returns the held job of a task that has not started, or nil.
 func (pod *Pod) jobOf(t *dispatch.Task) *heldJob {

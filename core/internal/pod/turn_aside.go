@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A task that the pod does not admit is set aside, and the dispatcher offers it to the others (R46).
+// A task that the pod does not admit is set aside, and the task dispatcher offers it to the others (R46).
 
 const (
 	// Beyond maxAsideByChoice tasks, the pod runs a task for which it only prefers another pod.
