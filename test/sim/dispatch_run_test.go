@@ -26,18 +26,32 @@ func TestDispatch(t *testing.T) {
 	}
 	for i := range *seeds {
 		seed := *from + uint64(i)
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			config := drawDispatchConfig(t, seed)
-			if config.on["small-lanes"] {
-				defer core.SimSmallLanes()()
-			}
-			if config.on["small-hash"] {
-				defer core.SimSmallHash()()
-			}
-			cryptotest.SetGlobalRandom(t, seed)
-			bubble.Test(t, func(t *testing.T) { newDispatchSim(t, config).run() })
-		})
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { checkDispatch(t, seed) })
 	}
+}
+
+// TestDispatchCases runs the seeds that reach rare situations.
+func TestDispatchCases(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"an idle pod needs many offers of one lane beside many small lanes": 95,
+		"a full pod has a slot, and an idle pod waits with a later task":    254,
+		"the notification of the end of a hold is lost":                     331,
+	} {
+		t.Run(name, func(t *testing.T) { checkDispatch(t, seed) })
+	}
+}
+
+func checkDispatch(t *testing.T, seed uint64) {
+	t.Helper()
+	config := drawDispatchConfig(t, seed)
+	if config.on["small-lanes"] {
+		defer core.SimSmallLanes()()
+	}
+	if config.on["small-hash"] {
+		defer core.SimSmallHash()()
+	}
+	cryptotest.SetGlobalRandom(t, seed)
+	bubble.Test(t, func(t *testing.T) { newDispatchSim(t, config).run() })
 }
 
 // A dispatchSim drives the clients and pods of one seed, and keeps the model up to date.

@@ -23,7 +23,7 @@ func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
 		if o.At == end {
 			tied++
 		}
-		if d.tasks[o.Key] == nil && len(l.seen) < d.headLimit() {
+		if d.tasks[o.Key] == nil && len(l.seen) < d.headLimit(l) {
 			l.seen = append(l.seen, placeOf(o).hash())
 		}
 	}

@@ -25,6 +25,7 @@ type Dispatcher struct {
 	lanes     map[lane.ID]*laneState
 	tasks     map[string]*Task // by record key
 	laneCount map[string]int   // by queue
+	longHeads longHeads
 	departed  departures
 	lastTurn  map[tier]time.Duration
 	chooser   *lane.Chooser[*laneState]

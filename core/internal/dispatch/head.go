@@ -20,9 +20,32 @@ type head struct {
 	retryAt  clock.Micros // when to read again after a failure
 }
 
+// longHeads counts the heads that hold more than the smallest page, and so share a budget of tasks.
+// Lanes without a group have their own budget, so that thousands of groups cannot slow them down.
+type longHeads struct{ plain, groups int }
+
+func (c *longHeads) of(l *laneState) *int {
+	if l.id.Group == "" {
+		return &c.plain
+	}
+	return &c.groups
+}
+
+// recount must follow every change of a lane's head.
+func (c *longHeads) recount(l *laneState) {
+	switch long := len(l.tasks) > rules.LanePage; {
+	case long && !l.long:
+		*c.of(l)++
+		l.long = true
+	case !long && l.long:
+		*c.of(l)--
+		l.long = false
+	}
+}
+
 // headLimit returns the number of tasks that the head of a lane may hold.
-func (d *Dispatcher) headLimit() int {
-	return max(rules.LanePage, min(rules.MaxHeadTasks/(len(d.lanes)+1), 2*storetype.MaxBatch))
+func (d *Dispatcher) headLimit(l *laneState) int {
+	return max(rules.LanePage, min(rules.MaxHeadTasks/(*d.longHeads.of(l)+1), 2*storetype.MaxBatch))
 }
 
 // insert adds a task. If the head then has more than limit tasks, it leaves the last one to a later

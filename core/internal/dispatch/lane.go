@@ -26,6 +26,7 @@ type laneState struct {
 	width     int    // of the latest task
 	serial    bool   // the lane has had a serial task
 	ordered   bool   // the lane has had an ordered task
+	long      bool   // see longHeads
 	mixed     bool   // a read has found tasks that are for other pods
 
 	read     *Read    // nil unless one is queued or in flight
@@ -113,6 +114,7 @@ func (d *Dispatcher) update(l *laneState) {
 	if !l.owned() {
 		l.unread = clock.Never
 	}
+	d.longHeads.recount(l)
 	if d.closeIfEmpty(l) {
 		return
 	}

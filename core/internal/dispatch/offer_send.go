@@ -22,10 +22,6 @@ const (
 	maxOfferRepeat   = 4 * time.Second
 
 	offerGrace = 300 * time.Millisecond // how long the owner leaves an offered task to the others
-
-	// Offers are urgent if the pod has had no worker for their tier or their lane for this long.
-	stalledTier = 300 * time.Millisecond
-	starvedLane = 2 * time.Second
 )
 
 // A tier holds the properties of the lanes that take turns with each other.
@@ -92,22 +88,9 @@ func (d *Dispatcher) noteTaken(t *Task) {
 	}
 }
 
-// headNeedsHelp reports whether other pods could start the first tasks of the head. A full group
-// needs offers only while other pods hold its slots and pass them from task to task.
-func (d *Dispatcher) headNeedsHelp(l *laneState) bool {
-	if l.gates > 0 || l.ownReadyAt() > d.now.Store {
-		return false
-	}
-	if l.id.Group != "" && l.stages[Running] >= max(l.width, 1) {
-		return false
-	}
-	helped := l.offering.takenAt != 0 && d.now.Mono-l.offering.takenAt < offerGrace
-	return l.contender.Waiting() || l.stages[Refused] > 0 && helped || l.knows(0) && l.tasks[0].foreign
-}
-
 // queueForOffers has the next Flush look for offers in a lane, if it may have any.
 func (d *Dispatcher) queueForOffers(l *laneState) {
-	if l.offering.queued || !l.owned() || len(l.aside)+l.stages[Granted] == 0 && !d.headNeedsHelp(l) {
+	if l.offering.queued || !d.mayOffer(l) {
 		return
 	}
 	class := l.offerClass()
@@ -143,7 +126,8 @@ func (d *Dispatcher) sendOffers() {
 func (d *Dispatcher) spendBudget(q *offerQueue, offers []Offer) []Offer {
 	for reading := 0; reading < min(len(q.lanes), q.budget); {
 		l := q.lanes[reading]
-		t, open := d.nextOffer(l)
+		found := d.searchOffer(l)
+		t := found.next
 		if t == nil && l.read != nil && d.mayAwaitRead(l) {
 			reading++
 			continue
@@ -157,74 +141,11 @@ func (d *Dispatcher) spendBudget(q *offerQueue, offers []Offer) []Offer {
 			continue
 		}
 		l.offering.queued = false
-		if open {
+		if found.open {
 			d.repeats.Set(l, d.now.Mono+firstOfferRepeat)
 		}
 	}
 	return offers
-}
-
-// nextOffer returns the next task of a lane to offer, or nil. It also reports whether the lane has
-// offers that must be repeated later.
-func (d *Dispatcher) nextOffer(l *laneState) (next *Task, open bool) {
-	if !l.mixed && len(d.host.Share(l.id.Queue, l.handler).Takers) == 0 {
-		return nil, false
-	}
-	consider := func(t *Task) {
-		open = true
-		due := t.offer.repeatAt <= d.now.Mono || !t.offer.urgent && d.isUrgent(t)
-		if due && (next == nil || t.offer.interval < next.offer.interval) && d.hasTakers(t) {
-			next = t
-		}
-	}
-	for i, own := 0, 0; i < len(l.aside) && own < maxLaneOffers; i++ {
-		if t := l.aside[i]; !t.Guest() {
-			consider(t)
-			own++
-		}
-	}
-	for _, t := range l.turns {
-		if t.stage == Granted && !t.Guest() {
-			consider(t)
-		}
-	}
-	if !d.headNeedsHelp(l) {
-		return next, open
-	}
-
-	for i := 0; i < maxLaneOffers && (next == nil || next.offer.interval > 0); i++ {
-		if !l.knows(i) {
-			d.readAhead(l, i)
-			break
-		}
-		t := l.tasks[i]
-		if t.readyAt() > d.now.Store || t.serial() && i > 0 {
-			break
-		}
-		aboutToStart := t.prefetched() && !t.serial() && d.canStart(l, i+1) && !d.isUrgent(t)
-		if !aboutToStart {
-			consider(t)
-		}
-		if t.serial() {
-			break
-		}
-	}
-	return next, open
-}
-
-// isUrgent returns the value of [Offer.Urgent]. Pods that are merely busy must not send urgent
-// offers, because they would trade all of their tasks.
-func (d *Dispatcher) isUrgent(t *Task) bool {
-	l := t.lane
-	if t.stage == Aside || t.foreign || d.now.Mono-d.lastTurn[l.tier()] >= stalledTier {
-		return true
-	}
-	isNext := t.stage == Granted || t == l.tasks[0]
-	return isNext && d.now.Mono-max(l.offering.waitingSince, l.offering.takenAt) >= starvedLane
-}
-
-func (d *Dispatcher) hasTakers(t *Task) bool {
-	return len(d.host.Share(t.lane.id.Queue, t.handler).Takers) > 0
 }
 
 // offer records that a task is being offered, and returns the message.

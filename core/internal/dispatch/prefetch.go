@@ -96,7 +96,7 @@ func (t *Task) prefetched() bool { return t.loading || t.record != nil }
 
 // readAhead starts a read unless the head has more than n usable tasks, or ends in the future.
 func (d *Dispatcher) readAhead(l *laneState, n int) {
-	n = min(n, d.headLimit()/2-1)
+	n = min(n, d.headLimit(l)/2-1)
 	last := min(n, len(l.tasks)) - 1
 	if (last < 0 || l.tasks[last].readyAt() <= d.now.Store) && l.needsRead(n, d.now.Store) {
 		d.requestRead(l)

@@ -97,7 +97,7 @@ func (d *Dispatcher) beginRead(read *Read) {
 	read.Serial = l.serial
 	read.Ordered = l.ordered
 
-	limit := l.pace.nextPage(d.now.Mono, l.readers, d.headLimit()/2)
+	limit := l.pace.nextPage(d.now.Mono, l.readers, d.headLimit(l)/2)
 	if read.Serial { // the page has the tasks to confirm, and those for the next read
 		limit += max(limit, len(l.tasks)) + len(l.turns) + len(l.aside) + l.stages.claimed()
 		for _, t := range l.tasks {

@@ -178,7 +178,10 @@ func (s *script) wait(d time.Duration) {
 
 // settle runs the event loop until no store call is in flight.
 func (s *script) settle() {
-	for {
+	for round := 0; ; round++ {
+		if round == 1000 {
+			panic("the store calls never end: " + strings.Join(s.log[:min(len(s.log), 10)], "; "))
+		}
 		s.dispatcher.Assign(s.workers-len(s.running), lane.AnyPriority)
 		if task := s.dispatcher.NextLoaded(); task != nil {
 			s.claim(task)

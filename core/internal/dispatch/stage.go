@@ -118,7 +118,7 @@ func (d *Dispatcher) list(t *Task) {
 	case t.stage == Waiting:
 		l.serial = l.serial || t.serial()
 		l.ordered = l.ordered || t.ordered
-		if dropped := l.insert(t, d.headLimit()); dropped != nil {
+		if dropped := l.insert(t, d.headLimit(l)); dropped != nil {
 			d.setStage(dropped, Gone)
 		}
 	case t.stage == Aside:

@@ -58,8 +58,11 @@ func (h *heldGroups) useReservedSlot(job *heldJob, want *semaphore.Request) bool
 		return false
 	}
 	slot := job.group.reservedSlot(job)
+	if !slot.request.SameLimits(want) {
+		return false
+	}
 	h.forgetMissedSlot(slot)
-	return slot.request.SameLimits(want)
+	return true
 }
 
 // slotRequest returns the request for the run that the job would claim if it had a slot.

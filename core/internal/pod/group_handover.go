@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -88,4 +89,28 @@ func (pod *Pod) useSpare(group *heldGroup, slot *groupSlot, now clock.Reading) b
 	pod.reserveSlot(group, slot, first, now)
 	clock.Signal(pod.inbox.wake) // the event loop may have assigned its workers already
 	return true
+}
+
+// yieldsSlot reports whether a slot waits for a worker for an offered task, although another pod wants
+// the slot for that task or an earlier one. A later task counts too if its pod is idle and able to run
+// the offered one, because that pod requests no further slot in the lane while it waits.
+func (pod *Pod) yieldsSlot(group *heldGroup, slot *groupSlot) bool {
+	if slot.spare() || slot.run != nil {
+		return false
+	}
+	if t := slot.job.turn; t == nil || !t.Shared() || t.Stage() != dispatch.Granted {
+		return false
+	}
+
+	class := classOf(slot.job.spec)
+	for rival := range group.record.Waiters(pod.groups.pod) {
+		since := rival.Waits[0]
+		helps := func(peer *fleet.Peer) bool {
+			return peer.ID == rival.Session && !peer.Status.Backlog && class.worksOn(peer)
+		}
+		if since <= slot.request.Since || lane.SameSlotPriority(since, slot.request.Since) && pod.hasPeer(class, helps) {
+			return true
+		}
+	}
+	return false
 }

@@ -151,16 +151,6 @@ func (held *heldRun) keepsSlotForSuccessor() bool {
 	return held.turn != nil && (held.spec.Ordered || held.turn.Stage() == dispatch.Running)
 }
 
-// yieldsSlot reports whether a slot waits for a worker, although another pod has taken the offer of
-// the slot's task and waits for the slot.
-func (pod *Pod) yieldsSlot(group *heldGroup, slot *groupSlot) bool {
-	if slot.spare() || slot.run != nil || slot.job.turn == nil {
-		return false
-	}
-	rival, contested := group.record.FirstWaiter(pod.groups.pod)
-	return contested && rival <= slot.request.Since && slot.job.turn.Shared() && slot.job.turn.Stage() == dispatch.Granted
-}
-
 // desiredGroupEntry returns a write with the slots that the pod holds in a group and its slot
 // requests, oldest first.
 func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrite {

@@ -3,6 +3,7 @@ package semaphore
 import (
 	"encoding/json"
 	"fmt"
+	"iter"
 	"reflect"
 	"slices"
 	"time"
@@ -194,10 +195,21 @@ func (group *State) waitersBefore(t clock.Micros, pod string) (n, limit int) {
 	return n, limit
 }
 
+// Waiters yields the entries of the pods that wait for a slot, other than the given pod.
+func (group *State) Waiters(except string) iter.Seq[*Member] {
+	return func(yield func(*Member) bool) {
+		for i := range group.Pods {
+			if m := &group.Pods[i]; m.Pod != except && len(m.Waits) > 0 && !yield(m) {
+				return
+			}
+		}
+	}
+}
+
 // FirstWaiter returns the due time of the first run for which a pod other than the given one waits.
 func (group *State) FirstWaiter(except string) (since clock.Micros, ok bool) {
-	for i := range group.Pods {
-		if m := &group.Pods[i]; m.Pod != except && len(m.Waits) > 0 && (!ok || m.Waits[0] < since) {
+	for m := range group.Waiters(except) {
+		if !ok || m.Waits[0] < since {
 			since, ok = m.Waits[0], true
 		}
 	}

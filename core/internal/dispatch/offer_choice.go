@@ -1,0 +1,111 @@
+package dispatch
+
+import "time"
+
+// Offers are urgent if the pod has had no worker for their tier or their lane for this long.
+const (
+	stalledTier = 300 * time.Millisecond
+	starvedLane = 2 * time.Second
+)
+
+// mayOffer reports whether a lane may have tasks for other pods.
+func (d *Dispatcher) mayOffer(l *laneState) bool {
+	if !l.owned() || len(l.aside)+l.stages[Granted] == 0 && !d.headNeedsHelp(l) {
+		return false
+	}
+	return l.mixed || len(d.host.Share(l.id.Queue, l.handler).Takers) > 0
+}
+
+// headNeedsHelp reports whether other pods could start the first tasks of the head. A full group
+// needs offers only while other pods hold its slots and pass them from task to task.
+func (d *Dispatcher) headNeedsHelp(l *laneState) bool {
+	if l.gates > 0 || l.ownReadyAt() > d.now.Store {
+		return false
+	}
+	if l.id.Group != "" && l.stages[Running] >= max(l.width, 1) {
+		return false
+	}
+	helped := l.offering.takenAt != 0 && d.now.Mono-l.offering.takenAt < offerGrace
+	return l.contender.Waiting() || l.stages[Refused] > 0 && helped || l.knows(0) && l.tasks[0].foreign
+}
+
+// An offerSearch finds the task of a lane that needs an offer most.
+type offerSearch struct {
+	next *Task // nil if no task needs an offer now
+	open bool  // the lane has tasks that may need an offer later
+}
+
+// done reports whether the search has found a task that has not been offered yet.
+func (s *offerSearch) done() bool { return s.next != nil && s.next.offer.interval == 0 }
+
+func (d *Dispatcher) consider(s *offerSearch, t *Task) {
+	s.open = true
+	due := t.offer.repeatAt <= d.now.Mono || !t.offer.urgent && d.isUrgent(t)
+	if due && (s.next == nil || t.offer.interval < s.next.offer.interval) && d.hasTakers(t) {
+		s.next = t
+	}
+}
+
+// searchOffer considers the pod's own tasks that are set aside, that have a slot but no worker, or
+// that wait in the head.
+func (d *Dispatcher) searchOffer(l *laneState) (s offerSearch) {
+	if !d.mayOffer(l) {
+		return s
+	}
+	for i, own := 0, 0; i < len(l.aside) && own < maxLaneOffers; i++ {
+		if t := l.aside[i]; !t.Guest() {
+			d.consider(&s, t)
+			own++
+		}
+	}
+	for _, t := range l.turns {
+		if t.stage == Granted && !t.Guest() {
+			d.consider(&s, t)
+		}
+	}
+	if d.headNeedsHelp(l) {
+		d.searchHead(&s, l)
+	}
+	return s
+}
+
+// searchHead considers the ready tasks of the head, but a serial task only if it is the first. It
+// starts a read if the head has too few tasks.
+func (d *Dispatcher) searchHead(s *offerSearch, l *laneState) {
+	for i := 0; i < maxLaneOffers && !s.done(); i++ {
+		if !l.knows(i) {
+			if i == 0 || !l.serial { // a serial read can end after the first task, and would repeat for ever
+				d.readAhead(l, i)
+			}
+			return
+		}
+		switch t := l.tasks[i]; {
+		case t.readyAt() > d.now.Store:
+			return
+		case t.serial():
+			if i == 0 {
+				d.consider(s, t)
+			}
+			return
+		case t.prefetched() && d.canStart(l, i+1) && !d.isUrgent(t): // the pod expects to start it soon
+			s.open = true
+		default:
+			d.consider(s, t)
+		}
+	}
+}
+
+// isUrgent returns the value of [Offer.Urgent]. Pods that are merely busy must not send urgent
+// offers, because they would trade all of their tasks.
+func (d *Dispatcher) isUrgent(t *Task) bool {
+	l := t.lane
+	if t.stage == Aside || t.foreign || d.now.Mono-d.lastTurn[l.tier()] >= stalledTier {
+		return true
+	}
+	isNext := t.stage == Granted || t == l.tasks[0]
+	return isNext && d.now.Mono-max(l.offering.waitingSince, l.offering.takenAt) >= starvedLane
+}
+
+func (d *Dispatcher) hasTakers(t *Task) bool {
+	return len(d.host.Share(t.lane.id.Queue, t.handler).Takers) > 0
+}
