@@ -28,6 +28,7 @@ type dispatchModel struct {
 	disturbedUntil time.Time // the loose bound applies to waits that begin before this time
 	crowdedUntil   time.Time // the same for crowdedBound
 	lastStart      time.Time
+	lastJobStart   time.Time
 	longestIdle    time.Duration
 }
 

@@ -106,6 +106,7 @@ func (d *dispatchSim) runTask(ctx context.Context, p *modelPod, run *core.Run) e
 func (d *dispatchSim) runJob(ctx context.Context, p *modelPod) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.lastJobStart = time.Now()
 	p.all.running++
 	defer p.all.release(d.turnover())
 	d.checkConcurrency(p)

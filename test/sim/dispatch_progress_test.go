@@ -106,7 +106,7 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 		wait.turnSince = now
 		wait.passedBy = nil
 	}
-	if p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now) {
+	if p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now) || m.keepsWorkersForJobs(p, now) {
 		wait.idleSince = now
 		return
 	}
@@ -123,6 +123,12 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 
 func (p *modelPod) belowTaskLimits(queue string, now time.Time) bool {
 	return p.tasks.used(now) < p.workers-p.reserved && p.byQueue[queue].used(now) < p.queueLimit(queue)
+}
+
+// keepsWorkersForJobs reports whether a burst of jobs is in progress, and tasks have their half of the
+// pod's workers. The other workers can look free, because the pod can lose each claim to another pod.
+func (m *dispatchModel) keepsWorkersForJobs(p *modelPod, now time.Time) bool {
+	return now.Sub(m.lastJobStart) < m.turnover() && p.tasks.used(now) >= max(1, p.workers/2)
 }
 
 // laneIsOpen reports whether the holds and the group's limits certainly allow another start.

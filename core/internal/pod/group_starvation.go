@@ -74,25 +74,47 @@ func (h *heldGroups) forgetMissedSlot(slot *groupSlot) {
 	}
 }
 
-// keepOrFreeWorker decides about the worker that was set aside for a refused request.
-func (pod *Pod) keepOrFreeWorker(request *pendingSlotRequest, now clock.Reading) {
-	groups := &pod.groups
-	limit := max(1, (pod.opts.Concurrency-pod.opts.ReservedWorkers)/keptWorkersDivisor)
-	if wait := groups.keepTimeout(request.job); wait > 0 && len(groups.keeping) < limit {
-		groups.keeping[request.job] = now.Mono + wait
-		return
+// yieldRoundTrips is how long a pod takes to get a slot that another pod releases on request: a
+// notification and a write in each direction, and a conflict.
+const yieldRoundTrips = 8
+
+// workerTimeout returns how long a refused request may keep its worker. An offered task is usually
+// refused because another pod has an unused slot for it. If the task gave up its worker before that pod
+// yields, busy pods could pass the slot around without ever starting the task.
+func (pod *Pod) workerTimeout(job *heldJob) time.Duration {
+	timeout := pod.groups.keepTimeout(job)
+	if job.turn != nil && job.turn.Shared() {
+		return max(timeout, yieldRoundTrips*pod.roundTrip())
 	}
-	pod.freeAskingWorker(request.job)
+	return timeout
 }
 
-// expireKeptWorkers frees the workers that have waited too long for a slot, or whose lane has started
-// another task. It needs no alarm, because the event loop wakes regularly while tasks wait for workers.
+// keepOrFreeWorker decides about the worker that was set aside for a refused request.
+func (pod *Pod) keepOrFreeWorker(job *heldJob, now clock.Reading) {
+	limit := max(1, (pod.opts.Concurrency-pod.opts.ReservedWorkers)/keptWorkersDivisor)
+	if pod.workerTimeout(job) > 0 && len(pod.groups.keeping) < limit {
+		pod.groups.keeping[job] = now.Mono
+		return
+	}
+	pod.freeAskingWorker(job)
+}
+
+// expireKeptWorkers frees the workers that have waited too long for a slot.
 func (pod *Pod) expireKeptWorkers(now clock.Reading) {
-	for job, until := range pod.groups.keeping {
-		if now.Mono >= until || pod.groups.keepTimeout(job) == 0 {
+	for job, since := range pod.groups.keeping {
+		if now.Mono-since >= pod.workerTimeout(job) {
 			pod.freeAskingWorker(job)
 		}
 	}
+}
+
+// keptWorkersWait returns how long the event loop may sleep before it must call expireKeptWorkers.
+func (pod *Pod) keptWorkersWait(now clock.Reading) time.Duration {
+	wait := maxLoopSleep
+	for job, since := range pod.groups.keeping {
+		wait = min(wait, since+pod.workerTimeout(job)-now.Mono)
+	}
+	return wait
 }
 
 func (pod *Pod) freeAskingWorker(job *heldJob) {

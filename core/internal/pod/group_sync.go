@@ -286,5 +286,5 @@ func (pod *Pod) refuseSlot(request *pendingSlotRequest, now clock.Reading) {
 	if job.turn == nil && !job.awaitsStore() {
 		pod.jobs.timed.push(job, now.Store)
 	}
-	pod.keepOrFreeWorker(request, now)
+	pod.keepOrFreeWorker(job, now)
 }

@@ -23,7 +23,7 @@ type heldGroups struct {
 	writes   map[int]int       // number of batches in flight; see batchOf
 
 	missed  map[slotWaiter]missedSlot
-	keeping map[*heldJob]time.Duration // until when a refused request keeps its worker
+	keeping map[*heldJob]time.Duration // since when a refused request has kept its worker
 }
 
 func newHeldGroups() heldGroups {

@@ -236,7 +236,7 @@ func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	if pod.runs.busy-pod.runs.workerless > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
-	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.lanes.wait(now.Mono))
+	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.keptWorkersWait(now), pod.lanes.wait(now.Mono))
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
 	}
