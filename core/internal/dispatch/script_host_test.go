@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -23,6 +24,8 @@ type scriptHost struct {
 	records    map[string]dispatch.Observation
 	missed     string // the key that the next page lacks
 	down       bool   // reads of lanes fail
+	hanging    bool   // the responses to reads of groups go to heldBack
+	heldBack   []func()
 	responses  []func()
 	log        []string
 }
@@ -72,7 +75,13 @@ func (h *scriptHost) Read(read *dispatch.Read) {
 		h.logf("read %v", keys)
 		h.missed = ""
 	}
-	h.responses = append(h.responses, func() { h.dispatcher.HandlePage(read, page, nil) })
+	respond := func() { h.dispatcher.HandlePage(read, page, nil) }
+	if h.hanging && lane.LineAt(start.Position) >= lane.FirstGroupLine {
+		h.logf("read hangs")
+		h.heldBack = append(h.heldBack, respond)
+		return
+	}
+	h.responses = append(h.responses, respond)
 }
 
 func (h *scriptHost) Fetch(fetch *dispatch.Fetch) {

@@ -27,6 +27,9 @@ type script struct {
 	running  map[string]*dispatch.Task
 	declined string // the key of a task that the pod does not admit
 	earlier  map[string]dispatch.Observation
+
+	delayed  string         // the key of a task whose next claim gets no response
+	claiming *dispatch.Task // that task, once its claim is in flight
 }
 
 // TestScripts runs the scripts in testdata, which specify the dispatcher. Each command prints what
@@ -41,7 +44,10 @@ type script struct {
 //	scan TASK [stale]                   find the task's record, or its previous version, in a scan
 //	miss TASK                           omit a task from the next page, as if it were committed during the read
 //	decline TASK                        never admit a task
+//	delay TASK                          leave the next claim of a task in flight
+//	reject TASK                         fail that claim, and leave the record unchanged
 //	shard down|up                       fail the reads of lanes, or stop doing so
+//	groups hang|respond                 hold back the responses to the reads of groups, or deliver them
 //	own all                             become the owner of all lanes
 //	wait ms=                            let time pass
 func TestScripts(t *testing.T) {
@@ -94,6 +100,15 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 		s.missed = key
 	case "decline":
 		s.declined = key
+	case "delay":
+		s.delayed = key
+	case "reject":
+		s.dispatcher.Settle(s.claiming, new(s.records[key]))
+		s.claiming = nil
+	case "groups":
+		s.hanging = d.HasArg("hang")
+		s.responses = append(s.responses, s.heldBack...)
+		s.heldBack = nil
 	case "shard":
 		s.down = d.HasArg("down")
 	case "own":
@@ -182,7 +197,8 @@ func (s *script) settle() {
 		if round == 1000 {
 			panic("the store calls never end: " + strings.Join(s.log[:min(len(s.log), 10)], "; "))
 		}
-		s.dispatcher.Assign(s.workers-len(s.running), lane.AnyPriority)
+		free := s.workers - len(s.running) - s.dispatcher.Count(dispatch.Claiming)
+		s.dispatcher.Assign(free, lane.AnyPriority)
 		if task := s.dispatcher.NextLoaded(); task != nil {
 			s.claim(task)
 			continue
@@ -200,6 +216,13 @@ func (s *script) settle() {
 func (s *script) claim(task *dispatch.Task) {
 	if task.Key() == s.declined {
 		s.dispatcher.SetAside(task, "")
+		return
+	}
+	if task.Key() == s.delayed {
+		s.delayed = ""
+		s.claiming = task
+		s.dispatcher.Claim(task)
+		s.logf("claim %s", task.Key())
 		return
 	}
 	entry := s.records[task.Key()].LaneEntry
