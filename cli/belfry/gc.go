@@ -31,11 +31,15 @@ const (
 	smallHeap = 88 << 20
 )
 
-// startGCTuner starts adapting the GC target to the allocation rate, unless GOGC is set.
-func startGCTuner() {
-	if os.Getenv("GOGC") == "" {
-		afterEachCollection(newGCTuner().collected)
+// startGCTuner starts adapting the GC target to the allocation rate, and returns the tuner. If
+// GOGC is set, it does nothing and returns nil.
+func startGCTuner() *gcTuner {
+	if os.Getenv("GOGC") != "" {
+		return nil
 	}
+	tuner := newGCTuner()
+	afterEachCollection(tuner.collected)
+	return tuner
 }
 
 // afterEachCollection calls f after every garbage collection, until the process exits.

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"os"
+	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -133,4 +135,32 @@ func TestAfterEachCollectionRepeats(t *testing.T) {
 		runtime.GC()
 		return calls.Load() >= 3
 	})
+}
+
+// A tuner cannot be stopped and would disturb the other tests, so this test runs in a child process.
+func TestCollectionsReachTheTuner(t *testing.T) {
+	if os.Getenv("BELFRY_TEST_GC_TUNER") == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), "BELFRY_TEST_GC_TUNER=1", "GOGC=")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+
+	tuner := startGCTuner()
+	tuner.recheck() // doubles the delay, which only a collection resets
+	waitfor.Condition(t, "a collection has restarted the rechecks", func() bool {
+		runtime.GC()
+		tuner.mu.Lock()
+		defer tuner.mu.Unlock()
+		return tuner.wait == firstRecheck
+	})
+}
+
+func TestGOGCDisablesTheTuner(t *testing.T) {
+	t.Setenv("GOGC", "100")
+	if startGCTuner() != nil {
+		t.Error("the tuner has started although GOGC is set")
+	}
 }
