@@ -231,6 +231,35 @@ func TestEngineUsesGroupIndexInNewStore(t *testing.T) {
 	}
 }
 
+// This package cannot import the engine's constants, so the test enqueues a task on each side of the
+// boundary. The names hash to the last line of the lanes without a group and to the first line of groups.
+func TestGroupIndexStartsAtTheEnginesFirstGroup(t *testing.T) {
+	t.Parallel()
+	const lineWidth = 1 << 32 // the scores of one line; see core/internal/lane/DESIGN.md
+	store := memory.New()
+	defer store.Close()
+	s, err := core.New(store, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		task core.Task
+		from int64
+	}{
+		{core.Task{Handler: "h107188", Priority: -100}, firstGroupScore - lineWidth},
+		{core.Task{Handler: "h", Group: "g12629", Priority: 100}, firstGroupScore},
+	} {
+		enqueued, err := s.Enqueue(t.Context(), test.task)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := get(t, store, "job/"+enqueued.Job)
+		if score := r.Due.UnixMicro(); r.Queue != groupQueue || score < test.from || score >= test.from+lineWidth {
+			t.Errorf("%s has the score %d in %s, want the line from %d in %s", r.Key, score, r.Queue, test.from, groupQueue)
+		}
+	}
+}
+
 func TestSampleCoversTheRange(t *testing.T) {
 	t.Parallel()
 	s := open(t, proctest.StartRedis(t).URL(""))
