@@ -33,9 +33,12 @@ func (g grouping) groupOf(n int) string {
 
 // assign sets the group options of task n.
 func (g grouping) assign(task *core.Task, n int) {
-	if task.Group = g.groupOf(n); task.Group != "" {
-		task.GroupLimit, task.Ordered = g.limit, g.ordered
+	task.Group = g.groupOf(n)
+	if task.Group == "" {
+		return
 	}
+	task.GroupLimit = g.limit
+	task.Ordered = g.ordered
 }
 
 // usable returns how many of the workers can be busy at once within the groups' limits.
