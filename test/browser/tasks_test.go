@@ -71,6 +71,23 @@ func TestBusyQueuesComeFirst(t *testing.T) {
 	v.checkScriptErrors()
 }
 
+// TestRetryNow starts the next attempt of a task an hour before its retry is due.
+func TestRetryNow(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	task, err := v.s.Enqueue(t.Context(), core.Task{Handler: "flaky", ID: "1", Retry: core.Retry{Max: 1, Delay: time.Hour}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.do("the waiting retry", desktop(), navigate(v.base+"#/tasks?state=retrying"), see("no luck yet"), see("Retry now"))
+	v.do("retry now", click(`[data-do=retry][aria-label="Retry now flaky~1"]`), see("flaky~1 will run again"), see("No retrying tasks"))
+	v.do("the second attempt", navigate(v.base+"#/jobs/flaky,1"), see("luck at last"))
+	if job, err := v.s.Job(t.Context(), task.Job); err != nil || job.Counts.Fires != 1 {
+		t.Errorf("the retry must continue the first run: %+v, %v", job.Counts, err)
+	}
+	v.checkScriptErrors()
+}
+
 // TestTasksPage goes from the overview to a failed task, retries it and finds it again. It then
 // opens and edits a job. The IDs contain every allowed punctuation mark.
 func TestTasksPage(t *testing.T) {
