@@ -9,37 +9,39 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/partition"
 )
 
-// A task is recorded as lost during a partition and is then retried, while its first handler continues.
-// Jitter keeps the first run out of the lane, so that the dispatcher sees the retry as a new task.
-func TestHandlerThatOutlivesItsClaimDoesNotBlockTheLane(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *cluster) {
-		slow := c.enqueueSeries(1, core.Task{AtMostOnce: true})[0]
-		setJitter := func(jitter time.Duration) {
-			job := c.job(slow).Job
-			job.Jitter = jitter
-			c.put(job)
+// retryOutlivedTask has a task recorded as lost during a partition, and retries it while its first
+// handler continues for 18 more seconds. If keepOther is false, only that handler's pod remains.
+func (c *cluster) retryOutlivedTask(task core.Task, keepOther bool) (id string) { //nolint:revive // the flag describes the cluster
+	c.t.Helper()
+	task.AtMostOnce = true
+	id = c.enqueueSeries(1, task)[0]
+	store := &partition.Store{Store: c.store.Connect()}
+	c.startWith(store, core.Options{}, func(_ context.Context, run core.Run) error {
+		if run.Job == id && len(c.ran(id)) == 1 {
+			advanceTime(time.Minute)
 		}
-		setJitter(time.Second)
-		store := &partition.Store{Store: c.store.Connect()}
-		c.startWith(store, core.Options{}, func(_ context.Context, run core.Run) error {
-			if run.Job == slow && len(c.ran(slow)) == 1 {
-				advanceTime(time.Minute)
-			}
-			return nil
-		})
-		time.Sleep(2 * time.Second)
+		return nil
+	})
+	time.Sleep(2 * time.Second)
 
-		store.Down.Store(true)
-		other := c.start(core.Options{}, nil)
-		time.Sleep(30 * time.Second)
+	store.Down.Store(true)
+	other := c.start(core.Options{}, nil)
+	time.Sleep(30 * time.Second)
+	if !keepOther {
 		other.stop()
 		c.must(other.wait())
-		store.Down.Store(false)
-		time.Sleep(10 * time.Second)
+	}
+	store.Down.Store(false)
+	time.Sleep(10 * time.Second)
 
-		setJitter(0)
-		_, err := c.client().RetryTask(t.Context(), slow)
-		c.must(err)
+	_, err := c.client().RetryTask(c.t.Context(), id)
+	c.must(err)
+	return id
+}
+
+func TestHandlerThatOutlivesItsClaimDoesNotBlockTheLane(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		slow := c.retryOutlivedTask(core.Task{}, false)
 		time.Sleep(time.Second)
 		for i := range 50 {
 			later := c.enqueueSeries(1, core.Task{})
@@ -58,4 +60,20 @@ func TestHandlerThatOutlivesItsClaimDoesNotBlockTheLane(t *testing.T) {
 			t.Errorf("the slow task has started %d times after its first handler has returned, want 2", n)
 		}
 	})
+}
+
+// Either pod can own the task, so each case runs several times.
+func TestRetryOfATaskWhoseHandlerOutlivesItsClaimRunsOnAnotherPod(t *testing.T) {
+	for _, task := range []core.Task{{}, {Group: "g", GroupLimit: 3}} {
+		for range 4 {
+			withCluster(t, func(t *testing.T, c *cluster) {
+				slow := c.retryOutlivedTask(task, true)
+				time.Sleep(time.Second)
+				if n := len(c.ran(slow)); n != 2 {
+					t.Errorf("group %q: the task has started %d times, want 2", task.Group, n)
+				}
+				time.Sleep(20 * time.Second)
+			})
+		}
+	}
 }

@@ -155,6 +155,7 @@ func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
 			if !held.lost {
 				held.lost = true
 				job.lost = true // leave the entry to the pod that holds it
+				pod.settleRun(held, now)
 			}
 			kept = append(kept, held)
 			continue

@@ -119,6 +119,11 @@ func (pod *Pod) freeWorker(held *heldRun) {
 func (pod *Pod) dropRun(held *heldRun, now clock.Reading) {
 	delete(pod.runs.byClaim, held.run.Claim)
 	pod.groups.wake(held.spec.Group)
+	pod.settleRun(held, now)
+}
+
+// settleRun ends the turn of a task whose claim is gone, so that its next attempt can have a turn.
+func (pod *Pod) settleRun(held *heldRun, now clock.Reading) {
 	if held.turn != nil {
 		pod.settleTurn(held.turn, held.job, now)
 	}
