@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -186,4 +187,40 @@ func TestSerialGroupOfAFullPodRecoversFromFailures(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Only the full pod has the handler of the backlog. Either pod can own the other tasks of a group.
+func TestBacklogForAFullPodDoesNotHideTheRestOfItsGroup(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const groups, backlog = 8, 300
+		full, err := core.New(c.store.Connect(), &core.Options{Concurrency: 1, Drain: -1, OnEvent: c.note})
+		c.must(err)
+		full.Handle("work", takesAsNamed)
+		full.Handle("export", tasksTake(time.Hour))
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stop()
+		running.Go(func() { _ = full.Run(ctx) })
+		exports := make([]core.Task, groups*backlog)
+		for i := range exports {
+			exports[i] = core.Task{Handler: "export", Group: strconv.Itoa(i % groups), GroupLimit: 5}
+		}
+		_, err = c.client().EnqueueAll(t.Context(), exports)
+		c.must(err)
+		time.Sleep(time.Second)
+
+		expectStarts := func(rounds int, within time.Duration) {
+			time.Sleep(within)
+			if n := len(c.ran("")); n != rounds*groups {
+				t.Errorf("%d of %d tasks have started on the idle pod", n, rounds*groups)
+			}
+		}
+		inGroup := func(i int) core.Task { return core.Task{Group: strconv.Itoa(i), GroupLimit: 5} }
+		c.enqueueEach(groups, inGroup)
+		c.start(core.Options{}, nil)
+		expectStarts(1, 3*time.Second)
+		c.enqueueEach(groups, inGroup)
+		expectStarts(2, 100*time.Millisecond)
+	})
 }

@@ -22,7 +22,7 @@ type Dispatcher struct {
 	now    clock.Reading
 	queues []string // the queues from which the pod takes tasks at present
 
-	lanes     map[lane.ID]*laneState
+	lanes     map[laneKey]*laneState
 	tasks     map[string]*Task // by record key
 	laneCount map[string]int   // by queue
 	longHeads longHeads
@@ -54,7 +54,7 @@ func New(config Config, host Host) *Dispatcher {
 	return &Dispatcher{
 		config:    config,
 		host:      host,
-		lanes:     map[lane.ID]*laneState{},
+		lanes:     map[laneKey]*laneState{},
 		tasks:     map[string]*Task{},
 		laneCount: map[string]int{},
 		lastTurn:  map[tier]time.Duration{},
@@ -87,8 +87,11 @@ func (d *Dispatcher) SetQueues(queues []string) {
 // Reassign adapts the lanes after the pod's shares or the set of pods have changed.
 func (d *Dispatcher) Reassign() {
 	for _, l := range d.lanes {
-		stripes := d.stripesOf(&l.id, l.handler)
-		if l.owned() && (l.mixed || !slices.Equal(stripes, l.stripes)) {
+		switch stripes := d.stripesOf(&l.id, l.handler); {
+		case !l.owned():
+		case d.audienceChanged(l): // the scan finds the tasks again
+			d.disown(l)
+		case l.mixed || !slices.Equal(stripes, l.stripes):
 			d.disown(l)
 			l.own(l.handler, stripes)
 			l.rewind(0)
@@ -96,6 +99,11 @@ func (d *Dispatcher) Reassign() {
 		l.repeatOffers()
 		d.update(l)
 	}
+}
+
+func (d *Dispatcher) audienceChanged(l *laneState) bool {
+	divided := l.id.Group != "" && !l.id.Jobs && !l.serial
+	return divided && d.host.Share(l.id.Queue, l.handler).Audience != l.audience
 }
 
 // Assign gives free workers to the lanes with a priority above the given one. The number includes
@@ -148,14 +156,14 @@ func (d *Dispatcher) Count(stage Stage) int { return d.stages[stage] }
 // Activity returns the times of recent events.
 func (d *Dispatcher) Activity() Activity { return d.activity }
 
-// Tracks reports whether the pod knows of tasks in a group's lane.
-func (d *Dispatcher) Tracks(id lane.ID) bool { return d.lanes[id] != nil }
+// Tracks reports whether the pod knows of parked jobs in a lane.
+func (d *Dispatcher) Tracks(id lane.ID) bool { return d.lanes[laneKey{id: id}] != nil }
 
 // OrderedLanes returns the lanes in which the pod has seen ordered tasks.
 func (d *Dispatcher) OrderedLanes() (ids []lane.ID) {
-	for id, l := range d.lanes {
+	for _, l := range d.lanes {
 		if l.ordered {
-			ids = append(ids, id)
+			ids = append(ids, l.id)
 		}
 	}
 	return ids

@@ -41,6 +41,10 @@ type Share struct {
 	Owns    []bool // by stripe
 	Stripes []int  // the stripes that the pod owns
 
+	// Audience is equal for the handlers that the same pods have, and 0 if all pods of the queue do. It
+	// must not change when a pod joins or leaves whose handlers are those of another pod.
+	Audience uint64
+
 	RunsElsewhere bool     // another pod can run the tasks
 	Takers        []string // the other sessions that take offers of the tasks
 	FreeWorkers   int      // of the takers, according to their heartbeats

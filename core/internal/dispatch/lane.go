@@ -8,9 +8,25 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
+// A laneKey identifies a laneState. The pod divides a group's lane by [Share.Audience], so that tasks
+// which only full pods can run do not hide the others. Serial tasks stay together to keep their order.
+type laneKey struct {
+	id       lane.ID
+	audience uint64
+}
+
+func (d *Dispatcher) laneKeyOf(label *lane.Label) laneKey {
+	key := laneKey{id: label.Lane()}
+	if label.Width > 1 && !label.Job {
+		key.audience = d.host.Share(label.Queue, label.Handler).Audience
+	}
+	return key
+}
+
 // A laneState holds the pod's tasks of one lane. Each task is in one of its lists, except for a
 // claimed task.
 type laneState struct {
+	laneKey
 	head
 
 	guests []*Task // waiting tasks that other pods have offered, in the order in which to take them
@@ -19,7 +35,6 @@ type laneState struct {
 	stages stageCounts
 	gates  int // tasks outside the head that the later ones must wait for; see Task.gates
 
-	id        lane.ID
 	contender *lane.Contender[*laneState]
 	stripes   []int  // the stripes that the pod reads; nil if it has only guests
 	handler   string // the handler for which the pod owns the lane
@@ -27,7 +42,7 @@ type laneState struct {
 	serial    bool   // the lane has had a serial task
 	ordered   bool   // the lane has had an ordered task
 	long      bool   // see longHeads
-	mixed     bool   // a read has found tasks that are for other pods
+	mixed     bool   // the lane has had several handlers, which can be for different pods
 
 	read     *Read    // nil unless one is queued or in flight
 	seen     []uint64 // hashes of the places that the latest serial read has found beyond the head
@@ -58,13 +73,13 @@ func (d *Dispatcher) stripesOf(id *lane.ID, handler string) []int {
 
 // openLane returns the state of the lane of an entry, or nil if the pod has no room for it.
 func (d *Dispatcher) openLane(o *Observation) *laneState {
-	id := o.Lane()
-	l := d.lanes[id]
-	if l == nil && d.makeRoom(&id, o.Ready) {
-		l = &laneState{id: id, head: head{unread: clock.Never}}
-		l.contender = d.chooser.Add(&id, l)
-		d.lanes[id] = l
-		d.laneCount[id.Queue]++
+	key := d.laneKeyOf(&o.Label)
+	l := d.lanes[key]
+	if l == nil && d.makeRoom(&key.id, o.Ready) {
+		l = &laneState{laneKey: key, head: head{unread: clock.Never}}
+		l.contender = d.chooser.Add(&l.id, l)
+		d.lanes[key] = l
+		d.laneCount[o.Queue]++
 	}
 	return l
 }
@@ -183,8 +198,8 @@ func (d *Dispatcher) closeIfEmpty(l *laneState) bool {
 	}
 	l.contender.Leave()
 	d.sleeping.Cancel(l)
-	if d.lanes[l.id] == l {
-		delete(d.lanes, l.id)
+	if d.lanes[l.laneKey] == l {
+		delete(d.lanes, l.laneKey)
 		d.laneCount[l.id.Queue]--
 	}
 	return true

@@ -87,18 +87,18 @@ func (d *Dispatcher) add(o *Observation) {
 
 // ownLane returns the state of an entry's lane, or nil if the pod does not own that lane.
 func (d *Dispatcher) ownLane(o *Observation) *laneState {
-	id := o.Lane()
-	if l := d.lanes[id]; l != nil && l.owned() {
+	key := d.laneKeyOf(&o.Label)
+	if l := d.lanes[key]; l != nil && l.owned() {
 		return l
 	}
-	stripes := d.stripesOf(&id, o.Handler)
+	stripes := d.stripesOf(&key.id, o.Handler)
 	if stripes == nil {
 		return nil
 	}
 	l := d.openLane(o)
 	if l != nil {
 		l.own(o.Handler, stripes)
-		if id.Group == "" { // the scan shows only the stripes of the first entries
+		if o.Group == "" { // the scan shows only the stripes of the first entries
 			l.rewind(0)
 		}
 	}

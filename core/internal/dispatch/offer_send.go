@@ -56,7 +56,14 @@ type laneOffers struct {
 	waitingSince time.Duration // for a worker of this pod
 }
 
-func (l *laneState) offerClass() offerClass { return offerClass{l.tier(), l.handler} }
+// offerClass returns the class of the lane's first task, because the handlers of a serial lane can be
+// on different pods.
+func (l *laneState) offerClass() offerClass {
+	if l.serial && len(l.tasks) > 0 {
+		return offerClass{l.tier(), l.tasks[0].handler}
+	}
+	return offerClass{l.tier(), l.handler}
+}
 
 func (queues offerQueues) wait(now time.Duration) time.Duration {
 	wait := time.Duration(math.MaxInt64)

@@ -158,7 +158,7 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 		return
 	}
 	for i := range page {
-		if o := &page[i]; o.InLane && o.Lane() == read.lane.id && d.belongs(read.lane, o) {
+		if o := &page[i]; o.InLane && d.laneKeyOf(&o.Label) == read.lane.laneKey && d.belongs(read.lane, o) {
 			read.found = append(read.found, *o)
 		}
 	}

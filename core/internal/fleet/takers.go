@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
@@ -22,6 +23,23 @@ func (v *View) Takers(queue, handler string) iter.Seq[*Peer] {
 			}
 		}
 	}
+}
+
+// Audience identifies the kinds of pods that serve a queue but lack a handler. It is 0 if there are
+// none, and does not depend on the number of pods of each kind.
+func (v *View) Audience(queue, handler string) (hash uint64) {
+	var kinds []uint64
+	for _, peer := range v.Eligible {
+		info := &peer.Status
+		if !slices.Contains(info.Queues, queue) || info.ListsHandler(handler) {
+			continue
+		}
+		if kind := keyspace.Hash(strings.Join(slices.Concat(info.Handlers, info.Features), " ")); !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+			hash ^= kind
+		}
+	}
+	return hash
 }
 
 // A Handover is an attempt that one pod leaves to another.

@@ -46,6 +46,7 @@ func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
 
 	share := &dispatch.Share{Self: o.self, Runs: o.pod.supports(queue, handler), Owns: make([]bool, o.pod.stripes)}
 	o.shares = lazymap.Set(o.shares, class, share)
+	share.Audience = o.view.Audience(queue, handler)
 	for peer := range o.view.Takers(queue, handler) {
 		if peer.ID == o.self {
 			continue
