@@ -4,6 +4,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ const (
 	retryAvoidance = 3 * time.Second
 	failingStreak  = 3
 	suspectCrashes = 2
+	keptSlotTime   = 3 * time.Second // a second, and the longer wait after a missed slot
 )
 
 // A taskWait describes the uninterrupted period for which one pod has been allowed to start a task.
@@ -115,7 +117,11 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 		idle -= retryAvoidance
 	}
 	m.longestIdle = max(m.longestIdle, idle)
-	if idle > m.progressBound(wait.idleSince) && !m.reported["progress"] {
+	bound := m.progressBound(wait.idleSince)
+	if idle > bound && m.mayKeepSlots(t.lane, p, now) {
+		bound += keptSlotTime
+	}
+	if idle > bound && !m.reported["progress"] {
 		m.violate("progress", t, "(%s) has waited for %v beside a free worker of %s; %s",
 			m.describe(t), idle.Round(time.Millisecond), p.name, m.describeLoad())
 	}
@@ -133,13 +139,40 @@ func (m *dispatchModel) keepsWorkersForJobs(p *modelPod, now time.Time) bool {
 
 // laneIsOpen reports whether the holds and the group's limits certainly allow another start.
 func (m *dispatchModel) laneIsOpen(l *modelLane, now time.Time) bool {
-	if _, held := m.holds[l.template.Queue]; held {
-		return false
+	_, held := m.holds[l.template.Queue]
+	return !held && m.freeSlots(l, now) > 0
+}
+
+// freeSlots returns how many tasks the limits of a lane certainly allow to start.
+func (m *dispatchModel) freeSlots(l *modelLane, now time.Time) int {
+	if l.template.Group == "" {
+		return math.MaxInt
 	}
-	if rate := l.template.GroupRate; rate.Starts > 0 && l.startedWithin(rate.Starts, rate.Per+m.turnover()) {
-		return false
+	free, rate := l.template.GroupLimit-l.slots.used(now), l.template.GroupRate
+	if rate.Starts == 0 {
+		return free
 	}
-	return l.template.Group == "" || l.slots.used(now) < l.template.GroupLimit
+
+	window := now.Add(-rate.Per - m.turnover())
+	first, _ := slices.BinarySearchFunc(l.starts, window, time.Time.Compare)
+	starts := len(l.starts) - first
+	for _, t := range l.open {
+		if t.Deadline.After(window) && t.Deadline.Before(now) { // it may have expired between its claim and its start
+			starts++
+		}
+	}
+	return min(free, rate.Starts-starts)
+}
+
+// mayKeepSlots reports whether other pods may keep all free slots of a lane for tasks that p cannot run.
+func (m *dispatchModel) mayKeepSlots(l *modelLane, p *modelPod, now time.Time) bool {
+	others := 0
+	for _, t := range l.open {
+		if !t.running && t.place.earliest.Before(now) && !slices.Contains(p.handlers, t.Handler) {
+			others++
+		}
+	}
+	return others >= m.freeSlots(l, now)
 }
 
 // isReady reports whether p must be willing to run t, apart from limits and order.
@@ -158,15 +191,14 @@ func (m *dispatchModel) isReady(t *modelTask, p *modelPod, now time.Time) bool {
 }
 
 // mayBeBlocked reports whether the next task of a group with a limit of 1 may be one that p need
-// not run. With small heads, such tasks can also hide the others of a wider group.
+// not run, or that p first leaves to the other pods.
 func (m *dispatchModel) mayBeBlocked(t *modelTask, p *modelPod, now time.Time) bool {
-	narrow := t.GroupLimit == 1 || t.Group != "" && m.on["small-lanes"] && m.on["handlers"]
-	return narrow && slices.ContainsFunc(t.lane.open, func(other *modelTask) bool {
+	return t.GroupLimit == 1 && slices.ContainsFunc(t.lane.open, func(other *modelTask) bool {
+		leftToOthers := other != t && slices.Contains(other.failedOn, p.name)
 		if t.Ordered {
-			leftToOthers := other != t && slices.Contains(other.failedOn, p.name)
 			return other.precedes(t) || !t.precedes(other) && (leftToOthers || !m.isReady(other, p, now))
 		}
-		return other.Debounce == 0 && other.place.earliest.Before(now) && !m.isReady(other, p, now)
+		return other.Debounce == 0 && other.place.earliest.Before(now) && (leftToOthers || !m.isReady(other, p, now))
 	})
 }
 

@@ -78,7 +78,8 @@
 //     plus the lag of stale reads. A worker or slot counts as free 8 round trips after its handler
 //     has returned. The bound grows by 5 s after a fault or with reported losses of notifications,
 //     and by 15 s with silent losses. Nothing needs to start for two TTLs after a crash. Retries,
-//     failing pods and suspects have the exceptions in docs/guides/policies.md.
+//     failing pods, suspects and kept slots have the exceptions in docs/guides/policies.md. A worker
+//     that a burst of jobs needs is not free.
 //   - Fairness: a pod does not keep starting the tasks of one group while another group of the queue,
 //     with at least that priority, gets no turn. A burst of jobs leaves workers to more urgent tasks.
 //   - Limits: group limits, rates, concurrency, queue limits, reserved workers and holds are obeyed.
