@@ -79,6 +79,10 @@ func suspendEpochChecks(s *Store) {
 	s.epochCheck.lastCheck = time.Now().Add(time.Hour)
 	s.mu.Unlock()
 	s.calls.Wait()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.epochCheck.pending = nil // a slow check can end after the test has seen the error of an earlier one
 }
 
 // clusterContents returns the sorted contents of all nodes under the store's prefix.
