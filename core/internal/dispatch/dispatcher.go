@@ -141,7 +141,8 @@ func (d *Dispatcher) Flush() {
 
 // Wait returns how long the host may sleep before it calls Advance, Assign and Flush again.
 func (d *Dispatcher) Wait() time.Duration {
-	return min(d.sleeping.Wait(d.now.Mono), d.repeats.Wait(d.now.Mono), d.offers.wait(d.now.Mono), d.nextSearch())
+	now := d.now.Mono
+	return min(d.sleeping.Wait(now), d.repeats.Wait(now), d.offers.wait(now), d.fetches.wait(now), d.nextSearch())
 }
 
 // Reserved returns the number of free workers that wait for a read or for a claim to be prepared.

@@ -2,6 +2,8 @@ package dispatch
 
 import (
 	"cmp"
+	"math"
+	"time"
 
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -37,14 +39,31 @@ func (f *Fetch) add(key string, t *Task) {
 
 type fetchQueue struct {
 	toLoad         []*Task
+	loadAt         time.Duration // when the first of them must be sent
 	toLookUp       []string
 	loads, lookups int // in flight
 }
 
-func (d *Dispatcher) load(t *Task) {
-	if !t.prefetched() {
+// wait returns the time until a load can be sent.
+func (q *fetchQueue) wait(now time.Duration) time.Duration {
+	if len(q.toLoad) == 0 || q.loads >= maxLoads {
+		return math.MaxInt64
+	}
+	return q.loadAt - now
+}
+
+// load reads the record of a task. The read may wait for the given time to share a call with others.
+func (d *Dispatcher) load(t *Task, within time.Duration) {
+	if t.record != nil {
+		return
+	}
+	q := &d.fetches
+	if at := d.now.Mono + within; at < q.loadAt || len(q.toLoad) == 0 {
+		q.loadAt = at
+	}
+	if !t.loading {
 		t.loading = true
-		d.fetches.toLoad = append(d.fetches.toLoad, t)
+		q.toLoad = append(q.toLoad, t)
 	}
 }
 
@@ -58,7 +77,7 @@ func (d *Dispatcher) lookUp(key string) {
 
 func (d *Dispatcher) startFetches() {
 	q := &d.fetches
-	for len(q.toLoad) > 0 && q.loads < maxLoads {
+	for q.wait(d.now.Mono) <= 0 {
 		load := &Fetch{Query: storetype.GetQuery{Spec: true}}
 		for size := 0; len(q.toLoad) > 0 && len(load.tasks) < maxLoadTasks && size < maxLoadBytes; {
 			t := q.toLoad[0]
@@ -125,7 +144,7 @@ func (d *Dispatcher) endLoad(t *Task, err error) {
 		t.offer.takeAt = d.now.Mono + (t.ready - d.now.Store).Duration()
 		d.move(t, Waiting)
 	case t.record == nil: // the record has changed during the load
-		d.load(t)
+		d.load(t, 0)
 	default:
 		d.move(t, Loaded)
 	}

@@ -66,6 +66,10 @@ func (p *pace) noteTurn(now, window time.Duration) int {
 // waits only for the claim.
 func (d *Dispatcher) prefetch(l *laneState) {
 	window := max(minLoadWindow, loadWindowRoundTrips*d.host.RoundTrip())
+	var slack time.Duration
+	if interval := d.now.Mono - l.pace.turnAt; interval > 2*window { // many such lanes would each need a call
+		slack = window
+	}
 	turns := l.pace.noteTurn(d.now.Mono, window)
 	if turns == 0 {
 		return
@@ -87,7 +91,7 @@ func (d *Dispatcher) prefetch(l *laneState) {
 		}
 	}
 	for _, t := range append(upcoming, l.guests[:min(n-len(upcoming), len(l.guests))]...) {
-		d.load(t)
+		d.load(t, slack)
 	}
 	l.pace.loadedTurns = len(upcoming) / 2
 }

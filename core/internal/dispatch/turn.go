@@ -21,7 +21,7 @@ func (d *Dispatcher) beginTurn(l *laneState) bool {
 		d.setStage(t, Loaded)
 	} else {
 		d.setStage(t, Loading)
-		d.load(t)
+		d.load(t, 0)
 	}
 	d.prefetch(l)
 	return true

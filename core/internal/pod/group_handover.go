@@ -26,8 +26,8 @@ const (
 	shortTask     = 100 * time.Millisecond
 	yieldInterval = 2 * time.Second
 
-	// renameDelay is how long the record may name the previous holders of the pod's slots.
-	renameDelay = 500 * time.Millisecond
+	// The records get the names of the slots' new holders once in each interval, in shared writes.
+	renameInterval = 500 * time.Millisecond
 
 	spareCheckInterval = 100 * time.Millisecond
 )

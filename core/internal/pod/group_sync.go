@@ -96,7 +96,7 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	case stored.Pending > 0:
 		groups.sleeping.Set(group, now.Mono+startPoll)
 	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, stored.Jobs):
-		groups.sleeping.Set(group, now.Mono+spareCheckInterval)
+		groups.sleeping.Set(group, (now.Mono + spareCheckInterval).Truncate(spareCheckInterval))
 	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
 		groups.sleeping.Set(group, group.next)
 	}
@@ -113,7 +113,7 @@ func (g *heldGroup) needsSync(write *groupWrite, now time.Duration) bool {
 		return pollDue // a failed write is not repeated at once
 	}
 
-	renamed := now-g.syncedAt >= renameDelay && !slices.Equal(member.Jobs, stored.Jobs)
+	renamed := g.syncedAt < now.Truncate(renameInterval) && !slices.Equal(member.Jobs, stored.Jobs)
 	slotsChanged := renamed || len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending
 	sessionChanged := len(member.Jobs)+len(stored.Waits) > 0 && member.Session != stored.Session
 	stoppedWaiting := len(requests) == 0 && len(stored.Waits) > 0
