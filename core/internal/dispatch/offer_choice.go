@@ -46,8 +46,8 @@ func (d *Dispatcher) consider(s *offerSearch, t *Task) {
 	}
 }
 
-// searchOffer considers the pod's own tasks that are set aside, that have a slot but no worker, or
-// that wait in the head.
+// searchOffer considers the pod's own tasks that are set aside or wait in the head. If a slot waits for
+// a worker, it also considers all turns without one, because the others may decline the slot's task.
 func (d *Dispatcher) searchOffer(l *laneState) (s offerSearch) {
 	if !d.mayOffer(l) {
 		return s
@@ -59,7 +59,7 @@ func (d *Dispatcher) searchOffer(l *laneState) (s offerSearch) {
 		}
 	}
 	for _, t := range l.turns {
-		if t.stage == Granted && !t.Guest() {
+		if l.stages[Granted] > 0 && !t.stage.HasWorker() && !t.Guest() {
 			d.consider(&s, t)
 		}
 	}
@@ -102,7 +102,7 @@ func (d *Dispatcher) isUrgent(t *Task) bool {
 	if t.stage == Aside || t.foreign || d.now.Mono-d.lastTurn[l.tier()] >= stalledTier {
 		return true
 	}
-	isNext := t.stage == Granted || t == l.tasks[0]
+	isNext := t.stage != Waiting || t == l.tasks[0]
 	return isNext && d.now.Mono-max(l.offering.waitingSince, l.offering.takenAt) >= starvedLane
 }
 
