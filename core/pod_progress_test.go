@@ -224,3 +224,21 @@ func TestBacklogForAFullPodDoesNotHideTheRestOfItsGroup(t *testing.T) {
 		expectStarts(2, 100*time.Millisecond)
 	})
 }
+
+// One pod can run all tasks that start in one window of the rate, but not those of several windows.
+func TestRateLimitedGroupUsesTheWorkersOfAllPods(t *testing.T) {
+	const pods, workers = 4, 4
+	for _, starts := range []int{1, 2, workers, workers + 1} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			for range pods {
+				c.start(core.Options{Concurrency: workers, Drain: -1}, takesAsNamed)
+			}
+			time.Sleep(2 * time.Second)
+			ids := c.enqueueSlow(pods*workers, time.Hour, core.Task{Group: "g", GroupRate: core.Rate{Starts: starts, Per: time.Second}})
+			time.Sleep(time.Duration(len(ids)/starts+1) * time.Second)
+			if n := c.countStarts(ids...); n != len(ids) {
+				t.Errorf("%d starts a second: %d of %d tasks have started", starts, n, len(ids))
+			}
+		})
+	}
+}

@@ -139,6 +139,9 @@ func (c *dispatchClient) enqueueSome(lane *modelLane, most int) {
 	batch := make([]*modelTask, c.batchSize(1+r.IntN(most)))
 	for i := range batch {
 		t := c.newTask(lane, between(r, 0, oneOf(r, 20*time.Millisecond, 200*time.Millisecond, 800*time.Millisecond)))
+		if c.on["long"] && t.GroupLimit > 1 && len(c.tasks)%4 == 0 {
+			t.duration *= 20
+		}
 		switch {
 		case i > 0 && !batch[i-1].At.IsZero() && r.IntN(2) == 0:
 			t.At = batch[i-1].At

@@ -39,6 +39,7 @@ type laneState struct {
 	stripes   []int  // the stripes that the pod reads; nil if it has only guests
 	handler   string // the handler for which the pod owns the lane
 	width     int    // of the latest task
+	limit     int    // of the task that has started last; see Dispatcher.Start
 	serial    bool   // the lane has had a serial task
 	ordered   bool   // the lane has had an ordered task
 	long      bool   // see longHeads

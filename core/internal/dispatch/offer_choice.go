@@ -22,7 +22,7 @@ func (d *Dispatcher) headNeedsHelp(l *laneState) bool {
 	if l.gates > 0 || l.ownReadyAt() > d.now.Store {
 		return false
 	}
-	if l.id.Group != "" && l.stages[Running] >= max(l.width, 1) {
+	if l.id.Group != "" && l.stages[Running] >= max(l.limit, 1) {
 		return false
 	}
 	helped := l.offering.takenAt != 0 && d.now.Mono-l.offering.takenAt < offerGrace

@@ -232,7 +232,7 @@ func (s *script) claim(task *dispatch.Task) {
 	}
 	s.write(entry)
 	s.dispatcher.Claim(task)
-	s.dispatcher.Start(task)
+	s.dispatcher.Start(task, entry.Width)
 	s.running[task.Key()] = task
 	s.logf("start %s", task.Key())
 }

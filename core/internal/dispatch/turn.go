@@ -122,8 +122,12 @@ func (d *Dispatcher) Refuse(t *Task) {
 // Claim records that the host is about to write the claim of a task.
 func (d *Dispatcher) Claim(t *Task) { d.move(t, Claiming) }
 
-// Start records that the store has committed the claim of a task.
-func (d *Dispatcher) Start(t *Task) { d.move(t, Running) }
+// Start records that the store has committed the claim of a task. limit is the number of tasks that
+// its group may run at once, which exceeds the label's width if a rate limits the starts.
+func (d *Dispatcher) Start(t *Task, limit int) {
+	t.lane.limit = limit
+	d.move(t, Running)
+}
 
 // FreeWorker takes back the worker of a task that has started. A stuck handler keeps its worker
 // beyond [Dispatcher.Settle].

@@ -67,7 +67,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		job.turn = nil
 		held.turn = t
 		held.priority -= 2*jobdef.MaxPriority + 1 // below every job
-		pod.lanes.Start(t)
+		pod.lanes.Start(t, job.spec.ConcurrencyLimit())
 	}
 	if job.spec.IsTask() {
 		due := held.due
