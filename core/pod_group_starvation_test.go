@@ -105,6 +105,23 @@ func TestTaskInASlowGroupRunsWithoutIdlingItsPod(t *testing.T) {
 	})
 }
 
+func TestNoWorkerIsKeptForAGroupWhoseTasksTakeLongerThanThePods(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		backlog := c.startBusyPod(20 * time.Second)
+		time.Sleep(2 * time.Second)
+		rival := core.Task{Queue: "other", Group: "g"}
+		c.enqueueSlow(1, 50*time.Second, rival)
+		time.Sleep(time.Second)
+		waiting := c.enqueueSeries(1, core.Task{Group: "g"})
+		time.Sleep(time.Second)
+		c.enqueueSlow(10, 50*time.Second, rival)
+		time.Sleep(3 * time.Minute)
+		if n, own := c.countStarts(waiting...), c.countStarts(backlog...); n != 1 || own != 10 {
+			t.Errorf("the group's task ran %d times beside %d other tasks, want once beside 10", n, own)
+		}
+	})
+}
+
 func TestRateLimitedBacklogKeepsNoWorker(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.start(core.Options{Concurrency: 4, Drain: -1}, takesAsNamed)
@@ -168,7 +185,7 @@ func TestAQuarterOfTheWorkersWaitForSlots(t *testing.T) {
 		for i := range 3 {
 			time.Sleep(time.Second)
 			rival := core.Task{Queue: "other", Group: strconv.Itoa(i)}
-			c.enqueueSlow(1, 13*time.Second, rival)
+			c.enqueueSlow(1, 11*time.Second, rival) // the wait for the slot is shorter than that for a worker
 			time.Sleep(time.Millisecond)
 			c.enqueueSlow(1, time.Hour, rival)
 			c.enqueueSeries(1, core.Task{Group: rival.Group, Priority: 9})

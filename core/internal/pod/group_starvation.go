@@ -10,7 +10,8 @@ import (
 
 // A run in a group needs a slot and a worker at the same time. It normally gives up either while it
 // waits for the other, so it would starve on a busy pod in a busy group. A run that has missed a slot
-// for lack of a worker therefore keeps whichever it gets first for a limited time (R40).
+// for lack of a worker therefore keeps one of the two for a limited time, and waits for the one that
+// becomes free more often (R40).
 
 // keptWorkersDivisor limits the workers that wait for slots to this fraction of all, but at least one.
 const keptWorkersDivisor = 4
@@ -33,9 +34,18 @@ func waiterOf(job *heldJob) slotWaiter {
 type missedSlot struct {
 	grantedAt time.Duration
 	slotWait  time.Duration // how long the request was pending
-	timeout   time.Duration // how long the waiter may keep a slot or a worker while it lacks the other
-	retrying  bool          // the waiter has had a worker since, and has requested a slot again
+	timeout   time.Duration // how long the waiter may keep a resource while it lacks the other
+	keeps     resource      // noResource until the waiter has had a worker, and has requested a slot again
 }
+
+// A resource is one of the two things that a run in a group needs.
+type resource uint8
+
+const (
+	noResource resource = iota
+	slotResource
+	workerResource
+)
 
 // noteMissedSlot is called when an unused slot expires.
 func (h *heldGroups) noteMissedSlot(slot *groupSlot) {
@@ -50,17 +60,20 @@ func (h *heldGroups) noteMissedSlot(slot *groupSlot) {
 // timeout to cover the shorter of the two waits, which is enough and leaves the least time idle.
 func (h *heldGroups) extendTimeout(job *heldJob, now time.Duration) {
 	waiter := waiterOf(job)
-	if miss, ok := h.missed[waiter]; ok && !miss.retrying {
+	if miss, ok := h.missed[waiter]; ok && miss.keeps == noResource {
 		workerWait := now - miss.grantedAt
 		miss.timeout += 2 * min(miss.slotWait, workerWait)
-		miss.retrying = true
+		miss.keeps = slotResource
+		if miss.slotWait < workerWait {
+			miss.keeps = workerResource
+		}
 		h.missed[waiter] = miss
 	}
 }
 
-// keepTimeout returns how long a run may keep a worker or a slot because of a miss, or 0.
-func (h *heldGroups) keepTimeout(job *heldJob) time.Duration {
-	if miss := h.missed[waiterOf(job)]; miss.retrying {
+// keepTimeout returns how long a run may keep a resource because of a miss, or 0.
+func (h *heldGroups) keepTimeout(job *heldJob, kept resource) time.Duration {
+	if miss := h.missed[waiterOf(job)]; miss.keeps == kept {
 		return miss.timeout
 	}
 	return 0
@@ -82,7 +95,7 @@ const yieldRoundTrips = 8
 // refused because another pod has an unused slot for it. If the task gave up its worker before that pod
 // yields, busy pods could pass the slot around without ever starting the task.
 func (pod *Pod) workerTimeout(job *heldJob) time.Duration {
-	timeout := pod.groups.keepTimeout(job)
+	timeout := pod.groups.keepTimeout(job, workerResource)
 	if job.turn != nil && job.turn.Shared() {
 		return max(timeout, yieldRoundTrips*pod.roundTrip())
 	}

@@ -271,7 +271,7 @@ func (pod *Pod) reserveSlot(group *heldGroup, slot *groupSlot, request *pendingS
 	slot.since = now.Mono
 	slot.waited = now.Mono - request.askedAt
 	slot.refused = request.refused
-	slot.timeout = max(slotReservation, pod.groups.keepTimeout(job))
+	slot.timeout = max(slotReservation, pod.groups.keepTimeout(job, slotResource))
 	if job.turn != nil {
 		pod.lanes.Grant(job.turn)
 	} else {

@@ -17,10 +17,10 @@ func TestMissedSlotIsForgottenOnlyWhenASlotIsUsed(t *testing.T) {
 	groups.noteMissedSlot(slot)
 	groups.extendTimeout(job, 0)
 
-	if groups.useReservedSlot(job, &semaphore.Request{Limit: 1}) || groups.keepTimeout(job) == 0 {
+	if groups.useReservedSlot(job, &semaphore.Request{Limit: 1}) || groups.keepTimeout(job, slotResource) == 0 {
 		t.Error("a slot with another limit counts as used")
 	}
-	if !groups.useReservedSlot(job, &semaphore.Request{Limit: 2}) || groups.keepTimeout(job) != 0 {
+	if !groups.useReservedSlot(job, &semaphore.Request{Limit: 2}) || groups.keepTimeout(job, slotResource) != 0 {
 		t.Error("a slot with the same limit does not count as used")
 	}
 }
