@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
@@ -32,6 +33,7 @@ func waiterOf(job *heldJob) slotWaiter {
 
 // A missedSlot describes the latest slot whose reservation expired before its waiter got a worker.
 type missedSlot struct {
+	task      *dispatch.Task // nil for a job
 	grantedAt time.Duration
 	slotWait  time.Duration // how long the request was pending
 	timeout   time.Duration // how long the waiter may keep a resource while it lacks the other
@@ -52,28 +54,38 @@ func (h *heldGroups) noteMissedSlot(slot *groupSlot) {
 	if len(h.missed) >= rules.MaxLanes { // the entries of work that has run elsewhere accumulate
 		clear(h.missed)
 	}
-	waiter := waiterOf(slot.job)
-	h.missed[waiter] = missedSlot{grantedAt: slot.since, slotWait: slot.waited, timeout: max(slotReservation, h.missed[waiter].timeout)}
+	previous, _ := h.missOf(slot.job)
+	timeout := max(slotReservation, previous.timeout)
+	h.missed[waiterOf(slot.job)] = missedSlot{task: slot.job.turn, grantedAt: slot.since, slotWait: slot.waited, timeout: timeout}
+}
+
+// missOf returns the latest miss of a job or its lane. A task that has since left the lane, usually to
+// run on another pod, has not starved.
+func (h *heldGroups) missOf(job *heldJob) (missedSlot, bool) {
+	miss, ok := h.missed[waiterOf(job)]
+	if miss.task != nil && miss.task.Stage() == dispatch.Gone {
+		return missedSlot{}, false
+	}
+	return miss, ok
 }
 
 // extendTimeout is called when a run has a worker and requests a slot. After a miss, it extends the
 // timeout to cover the shorter of the two waits, which is enough and leaves the least time idle.
 func (h *heldGroups) extendTimeout(job *heldJob, now time.Duration) {
-	waiter := waiterOf(job)
-	if miss, ok := h.missed[waiter]; ok && miss.keeps == noResource {
+	if miss, ok := h.missOf(job); ok && miss.keeps == noResource {
 		workerWait := now - miss.grantedAt
 		miss.timeout += 2 * min(miss.slotWait, workerWait)
 		miss.keeps = slotResource
 		if miss.slotWait < workerWait {
 			miss.keeps = workerResource
 		}
-		h.missed[waiter] = miss
+		h.missed[waiterOf(job)] = miss
 	}
 }
 
 // keepTimeout returns how long a run may keep a resource because of a miss, or 0.
 func (h *heldGroups) keepTimeout(job *heldJob, kept resource) time.Duration {
-	if miss := h.missed[waiterOf(job)]; miss.keeps == kept {
+	if miss, _ := h.missOf(job); miss.keeps == kept {
 		return miss.timeout
 	}
 	return 0
