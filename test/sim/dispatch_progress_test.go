@@ -18,6 +18,8 @@ const (
 	lostAfter       = 90 * time.Second
 	expiryTime      = 5 * time.Second // how long a task may block its group after its deadline
 
+	offerRepeat = 4 * time.Second // a pod gets the offers that it declined while it was failing again within this time
+
 	shrunkLanes = 16 // the lanes that a pod tracks with the feature small-lanes
 
 	// These exceptions are described in docs/guides/policies.md.
@@ -182,7 +184,7 @@ func (m *dispatchModel) isReady(t *modelTask, p *modelPod, now time.Time) bool {
 		return false
 	case !p.serving, !slices.Contains(p.queues, t.Queue), !slices.Contains(p.handlers, t.Handler):
 		return false
-	case p.streak[t.Handler] >= failingStreak, now.Before(p.recovered[t.Handler].Add(recoveryTime)):
+	case p.streak[t.Handler] >= failingStreak, now.Before(p.recovered[t.Handler].Add(offerRepeat)):
 		return false
 	case t.interrupted && m.crashes >= suspectCrashes: // the other crash may have followed a claim
 		return false
