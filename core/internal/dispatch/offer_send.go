@@ -21,6 +21,10 @@ const (
 	firstOfferRepeat = 500 * time.Millisecond
 	maxOfferRepeat   = 4 * time.Second
 
+	// After steadyOffers were taken in a period, further offers wait a few round trips to share calls.
+	steadyOffers    = 8
+	batchRoundTrips = 2
+
 	offerGrace = 300 * time.Millisecond // how long the owner leaves an offered task to the others
 )
 
@@ -45,6 +49,7 @@ type offerQueue struct {
 	budget  int
 	taken   int // in this period
 	renewAt time.Duration
+	batchAt time.Duration // when to send the next batch of a steady stream
 }
 
 type offerQueues map[offerClass]*offerQueue
@@ -68,7 +73,11 @@ func (l *laneState) offerClass() offerClass {
 func (queues offerQueues) wait(now time.Duration) time.Duration {
 	wait := time.Duration(math.MaxInt64)
 	for _, q := range queues {
-		if len(q.lanes) > 0 {
+		switch {
+		case len(q.lanes) == 0:
+		case q.batchAt > now:
+			wait = min(wait, q.batchAt-now)
+		default:
 			wait = min(wait, q.renewAt-now)
 		}
 	}
@@ -111,6 +120,9 @@ func (d *Dispatcher) queueForOffers(l *laneState) {
 func (d *Dispatcher) sendOffers() {
 	var offers []Offer
 	for class, q := range d.offers {
+		if q.batchAt > d.now.Mono {
+			continue
+		}
 		if q.renewAt <= d.now.Mono {
 			if len(q.lanes) == 0 {
 				delete(d.offers, class)
@@ -121,7 +133,11 @@ func (d *Dispatcher) sendOffers() {
 			q.taken = 0
 			q.renewAt = d.now.Mono + max(minOfferPeriod, time.Duration(len(share.Takers))*offerPeriodPerPod)
 		}
+		earlier := len(offers)
 		offers = d.spendBudget(q, offers)
+		if len(offers) > earlier && q.taken >= steadyOffers {
+			q.batchAt = d.now.Mono + batchRoundTrips*d.host.RoundTrip()
+		}
 	}
 	if len(offers) > 0 {
 		d.activity.LastOffer = d.now.Mono

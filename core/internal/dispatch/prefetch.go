@@ -90,7 +90,8 @@ func (d *Dispatcher) prefetch(l *laneState) {
 			upcoming = append(upcoming, t)
 		}
 	}
-	for _, t := range append(upcoming, l.guests[:min(n-len(upcoming), len(l.guests))]...) {
+	upcoming = append(upcoming, l.guests[:min(n-len(upcoming), len(l.guests))]...)
+	for _, t := range upcoming {
 		d.load(t, slack)
 	}
 	l.pace.loadedTurns = len(upcoming) / 2

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
@@ -87,8 +88,22 @@ func (pod *Pod) useSpare(group *heldGroup, slot *groupSlot, now clock.Reading) b
 		return false
 	}
 	pod.reserveSlot(group, slot, first, now)
+	group.passedAt = now.Mono
 	clock.Signal(pod.inbox.wake) // the event loop may have assigned its workers already
 	return true
+}
+
+// defersRequests reports whether requests should wait for a slot of this pod, instead of being written.
+// The group was full a moment ago, and its slots change hands faster than the pods can write the record.
+func (g *heldGroup) defersRequests(member *semaphore.Member, now time.Duration) bool {
+	tick := now.Truncate(spareCheckInterval)
+	return g.syncedAt >= tick && now-g.passedAt < shortTask && len(member.Jobs) > 0 && g.record.SlotsInUse() >= member.Limit
+}
+
+// releaseYieldedSlots must follow the assignment of workers and precede passSlots, so that a task which
+// has just received a slot has its chance of a worker first.
+func (pod *Pod) releaseYieldedSlots(group *heldGroup) {
+	group.releaseSlots(func(slot *groupSlot) bool { return pod.yieldsSlot(group, slot) })
 }
 
 // yieldsSlot reports whether a slot waits for a worker for an offered task, although another pod wants

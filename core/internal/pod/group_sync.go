@@ -27,6 +27,7 @@ func (pod *Pod) syncGroups(now clock.Reading) {
 	groups := &pod.groups
 	groups.sleeping.Ring(now.Mono, func(group *heldGroup) { groups.active[group] = true })
 	for group := range groups.active {
+		pod.releaseYieldedSlots(group)
 		pod.passSlots(group, now)
 	}
 	canWrite := pod.session.id != "" && pod.server.known && !pod.server.blocked
@@ -64,7 +65,7 @@ func (pod *Pod) batchOf(group *heldGroup) int {
 func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	groups := &pod.groups
 	group.releaseSlots(func(slot *groupSlot) bool {
-		release := !slot.spare() && !pod.slotInUse(slot, now) || pod.yieldsSlot(group, slot)
+		release := !slot.spare() && !pod.slotInUse(slot, now)
 		if release && slot.run == nil && !slot.job.lost && now.Mono-slot.since >= slot.timeout {
 			groups.noteMissedSlot(slot)
 		}
@@ -95,7 +96,7 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 		groups.sleeping.Cancel(group)
 	case stored.Pending > 0:
 		groups.sleeping.Set(group, now.Mono+startPoll)
-	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, stored.Jobs):
+	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, stored.Jobs) || group.defersRequests(&write.member, now.Mono):
 		groups.sleeping.Set(group, (now.Mono + spareCheckInterval).Truncate(spareCheckInterval))
 	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
 		groups.sleeping.Set(group, group.next)
@@ -116,12 +117,13 @@ func (g *heldGroup) needsSync(write *groupWrite, now time.Duration) bool {
 	renamed := g.syncedAt < now.Truncate(renameInterval) && !slices.Equal(member.Jobs, stored.Jobs)
 	slotsChanged := renamed || len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending
 	sessionChanged := len(member.Jobs)+len(stored.Waits) > 0 && member.Session != stored.Session
-	stoppedWaiting := len(requests) == 0 && len(stored.Waits) > 0
-	if slotsChanged || sessionChanged || stoppedWaiting {
+	switch {
+	case slotsChanged || sessionChanged:
 		return true
-	}
-	if len(requests) == 0 {
-		return g.stale && len(member.Jobs) > 0 // another pod may be waiting for one of the slots
+	case g.defersRequests(member, now):
+		return false
+	case len(requests) == 0: // another pod may be waiting for one of the slots
+		return len(stored.Waits) > 0 || g.stale && len(member.Jobs) > 0
 	}
 	return g.stale || pollDue || slices.ContainsFunc(write.answers, func(request *pendingSlotRequest) bool { return !request.sent })
 }

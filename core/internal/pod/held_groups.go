@@ -81,6 +81,7 @@ type heldGroup struct {
 	record    semaphore.State // as of the latest successful write
 	syncedAt  time.Duration   // when the latest successful write was sent
 	moving    bool            // see groupWrite.moving
+	passedAt  time.Duration   // when a spare slot last went to a request
 	nextYield time.Duration   // see yieldInterval
 	unused    int             // see semaphore.Member.Unused
 	busy      bool            // a write is in flight
