@@ -148,3 +148,19 @@ func TestTasksWaitLittleLongerThanInOneSharedQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklogWithDistinctDueTimesStartsAtOnce(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const workers = 200
+		for range workers {
+			c.enqueueSlow(1, time.Second, core.Task{})
+			time.Sleep(time.Millisecond)
+		}
+		c.start(core.Options{Concurrency: workers}, takesAsNamed)
+		time.Sleep(5 * time.Second)
+		runs := c.ran("")
+		if spread := runs[len(runs)-1].at.Sub(runs[0].at); len(runs) != workers || spread > 20*time.Millisecond {
+			t.Errorf("%d of %d tasks have started within %v", len(runs), workers, spread)
+		}
+	})
+}

@@ -183,28 +183,31 @@ func (d *dispatcher) runInline(group []*heldRun, stop <-chan struct{}, leads *bo
 	}
 }
 
-// pop removes and returns the earliest group if it is due. Otherwise it returns that group's due
-// time in milliseconds and its size.
-func (d *dispatcher) pop(now clock.Micros) (group []*heldRun, next clock.Micros, size int) {
+// pop removes the groups that are due, and returns them as one. The tasks of a backlog have different
+// due times, and would otherwise each block the leader for a millisecond. If no group is due, pop
+// returns the next one's due time in milliseconds and its size.
+func (d *dispatcher) pop(now clock.Micros) (due []*heldRun, next clock.Micros, size int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.times) == 0 {
-		return nil, 0, 0
+	for len(d.times) > 0 && d.times[0]*clock.Millisecond <= now {
+		if group := d.groups[d.times[0]]; due == nil {
+			due = group
+		} else {
+			due = append(due, group...)
+		}
+		delete(d.groups, d.times[0])
+		d.removeFirstTime()
 	}
-	millisecond := d.times[0]
-	if millisecond*clock.Millisecond > now {
-		return nil, millisecond, len(d.groups[millisecond])
+	if due == nil && len(d.times) > 0 {
+		return nil, d.times[0], len(d.groups[d.times[0]])
 	}
 
-	d.removeFirstTime()
-	group = d.groups[millisecond]
-	delete(d.groups, millisecond)
-	for _, held := range group {
+	for _, held := range due {
 		if held.early {
 			d.early.Add(-1)
 		}
 	}
-	return group, 0, 0
+	return due, 0, 0
 }
 
 // pushTime adds a key to the heap of times. The caller must hold d.mu.
