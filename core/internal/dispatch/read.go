@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	maxGroupReads = 8 // queries of groups' lanes in flight
+	maxGroupReads = 16 // queries of groups' lanes in flight
 
 	// The delay after a failed read doubles from 60 ms to about half a second.
 	firstReadRetry   = 60 * clock.Millisecond
