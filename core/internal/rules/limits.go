@@ -16,6 +16,6 @@ const (
 const (
 	defaultLanePage  = 8      // smallest page that is read from one lane
 	defaultLanes     = 20_000 // lanes that a pod caches for each queue
-	defaultHeadTasks = 50_000 // cached tasks in all lanes of groups together, and again in the other lanes
+	defaultHeadTasks = 20_000 // cached tasks in all lanes of groups together, and again in the other lanes
 	defaultScanPage  = 500    // largest page of a scan
 )
