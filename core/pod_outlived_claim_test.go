@@ -22,17 +22,17 @@ func (c *cluster) retryOutlivedTask(task core.Task, keepOther bool) (id string) 
 		}
 		return nil
 	})
-	time.Sleep(2 * time.Second)
+	advanceTime(2 * time.Second)
 
 	store.Down.Store(true)
 	other := c.start(core.Options{}, nil)
-	time.Sleep(30 * time.Second)
+	advanceTime(30 * time.Second)
 	if !keepOther {
 		other.stop()
 		c.must(other.wait())
 	}
 	store.Down.Store(false)
-	time.Sleep(10 * time.Second)
+	advanceTime(10 * time.Second)
 
 	_, err := c.client().RetryTask(c.t.Context(), id)
 	c.must(err)

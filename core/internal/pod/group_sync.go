@@ -90,13 +90,15 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	if !slices.ContainsFunc(group.slots, (*groupSlot).inTransition) && len(write.requests) == len(group.requests) {
 		delete(groups.active, group)
 	}
-	switch stored := group.record.Member(groups.pod); {
+	stored := group.record.Member(groups.pod)
+	writeDeferred := !slices.Equal(write.member.Jobs, stored.Jobs) || group.defersRequests(&write.member, now.Mono)
+	switch {
 	case len(group.slots)+len(group.requests) == 0 && !group.uncertain:
 		delete(groups.byName, group.name)
 		groups.sleeping.Cancel(group)
 	case stored.Pending > 0:
 		groups.sleeping.Set(group, now.Mono+startPoll)
-	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || !slices.Equal(write.member.Jobs, stored.Jobs) || group.defersRequests(&write.member, now.Mono):
+	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || writeDeferred:
 		groups.sleeping.Set(group, (now.Mono + spareCheckInterval).Truncate(spareCheckInterval))
 	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
 		groups.sleeping.Set(group, group.next)
