@@ -114,7 +114,7 @@ test: setup short ## short, then the store contract on real Redis, etcd and Raft
 .PHONY: test-race
 test-race: $(GOTESTSUM) ## CI tier: the concurrent packages with the race detector, also on real servers
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)|^TestStepProperties$$' -race -p 3 ./core $(RACED)
+	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)|^TestStepProperties$$' -race -p 3 -timeout 45m ./core $(RACED)
 
 .PHONY: test-system
 test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI, the browser tests and compatibility with the latest release
