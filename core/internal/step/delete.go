@@ -74,7 +74,7 @@ func (s *stepper) removalTime() clock.Micros {
 	switch {
 	case !s.state.Idle():
 		return 0
-	case s.state.Mode == ModeDeleted, s.state.RemoveAt != 0 && s.state.SpecRev == markerRev:
+	case s.state.Mode == ModeDeleted, s.state.isMarker():
 		return s.state.RemoveAt
 	case s.spec.Expires && s.spec.Resolved.Fixed() != 0:
 		last := s.lastActivity()

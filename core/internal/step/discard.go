@@ -9,6 +9,9 @@ import (
 // markerRev is the revision of a marker's definition. Any later revision is a timestamp.
 const markerRev = 1
 
+// isMarker reports whether the record is what remains of a discarded task.
+func (state *State) isMarker() bool { return state.SpecRev == markerRev && state.RemoveAt != 0 }
+
 // discardSucceeded replaces a task that has succeeded with a marker, if the task asks for that. The
 // marker keeps what a repeated Enqueue needs until the task's retention ends: the start time, the
 // queue for the access check, and the ID of the request that created the task.

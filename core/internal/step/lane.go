@@ -38,7 +38,7 @@ func (s *stepper) placeTask() {
 // expiryLine returns the line of a finished task. Pods of version 0.3.0 read only the head of a
 // line, and take only the records whose handler they have.
 func (s *stepper) expiryLine() lane.Line {
-	if s.spec.NeedsLanePod() || s.spec.Rev == markerRev || s.state.Mode == ModeDeleted {
+	if s.spec.NeedsLanePod() || s.state.isMarker() || s.state.Mode == ModeDeleted {
 		return lane.MarkerLine
 	}
 	return lane.ExpiryLine

@@ -93,8 +93,8 @@ func (s *stepper) catchUp() bool {
 	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.cursorMisplaced() {
 		s.resetCursor(s.state.Cursor)
 	}
-	isMarker := s.state.SpecRev == markerRev && s.state.Idle() // it has nothing to roll back, and must stay small
-	if s.env.Epoch != "" && s.state.Epoch != s.env.Epoch && !isMarker {
+	// A marker has nothing to roll back, and must stay small.
+	if s.env.Epoch != "" && s.state.Epoch != s.env.Epoch && !s.state.isMarker() {
 		if s.state.Epoch != "" && !s.skipRolledBack() {
 			return false
 		}
