@@ -18,7 +18,7 @@ const (
 	lostAfter       = 90 * time.Second
 	expiryTime      = 5 * time.Second // how long a task may block its group after its deadline
 
-	offerRepeat = 4 * time.Second // a pod gets the offers that it declined while it was failing again within this time
+	offerRepeat = 4 * time.Second // the longest interval at which an owner repeats an offer that a failing pod has declined
 
 	shrunkLanes = 16 // the lanes that a pod tracks with the feature small-lanes
 

@@ -39,11 +39,7 @@ func (slot *groupSlot) spare() bool { return slot.job == nil }
 // passSlots gives the slots of the tasks that have ended to the first requests, and releases those
 // that may not wait for one.
 func (pod *Pod) passSlots(group *heldGroup, now clock.Reading) {
-	for _, slot := range group.slots {
-		if held := slot.run; held != nil && held.turn != nil && slot.request.Rate.IsZero() && !pod.slotInUse(slot, now) {
-			slot.makeSpare(held.turn, now.Mono)
-		}
-	}
+	pod.reclaimSlots(group, now)
 	if !slices.ContainsFunc(group.slots, (*groupSlot).spare) {
 		return
 	}
@@ -52,6 +48,22 @@ func (pod *Pod) passSlots(group *heldGroup, now clock.Reading) {
 			group.releaseSlots(func(other *groupSlot) bool { return other == slot })
 		}
 	}
+}
+
+// reclaimSlots releases the slots that are no longer in use, except for those that become spares.
+func (pod *Pod) reclaimSlots(group *heldGroup, now clock.Reading) {
+	group.releaseSlots(func(slot *groupSlot) bool {
+		switch held := slot.run; {
+		case slot.spare() || pod.slotInUse(slot, now):
+			return false
+		case held != nil && held.turn != nil && slot.request.Rate.IsZero():
+			slot.makeSpare(held.turn, now.Mono)
+			return false
+		case held == nil && !slot.job.lost:
+			pod.groups.noteMissedSlot(slot)
+		}
+		return true
+	})
 }
 
 func (slot *groupSlot) makeSpare(previous *dispatch.Task, now time.Duration) {
@@ -103,7 +115,9 @@ func (g *heldGroup) defersRequests(member *semaphore.Member, now time.Duration) 
 // releaseYieldedSlots must follow the assignment of workers and precede passSlots, so that a task which
 // has just received a slot has its chance of a worker first.
 func (pod *Pod) releaseYieldedSlots(group *heldGroup) {
-	group.releaseSlots(func(slot *groupSlot) bool { return pod.yieldsSlot(group, slot) })
+	if pod.lanes.Count(dispatch.Granted) > 0 {
+		group.releaseSlots(func(slot *groupSlot) bool { return pod.yieldsSlot(group, slot) })
+	}
 }
 
 // yieldsSlot reports whether a slot waits for a worker for an offered task, although another pod wants

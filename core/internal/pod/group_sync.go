@@ -64,13 +64,6 @@ func (pod *Pod) batchOf(group *heldGroup) int {
 // forgets it.
 func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	groups := &pod.groups
-	group.releaseSlots(func(slot *groupSlot) bool {
-		release := !slot.spare() && !pod.slotInUse(slot, now)
-		if release && slot.run == nil && !slot.job.lost && now.Mono-slot.since >= slot.timeout {
-			groups.noteMissedSlot(slot)
-		}
-		return release
-	})
 	for job := range group.requests {
 		if job.lost || job.spec.Group != group.name {
 			groups.withdraw(job)
@@ -78,7 +71,8 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	}
 
 	write := pod.desiredGroupEntry(group, now)
-	if group.needsSync(&write, now.Mono) {
+	need := group.syncNeed(&write, now.Mono)
+	if need == syncNow {
 		for _, request := range write.answers {
 			request.sent = true
 		}
@@ -90,15 +84,13 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	if !slices.ContainsFunc(group.slots, (*groupSlot).inTransition) && len(write.requests) == len(group.requests) {
 		delete(groups.active, group)
 	}
-	stored := group.record.Member(groups.pod)
-	writeDeferred := !slices.Equal(write.member.Jobs, stored.Jobs) || group.defersRequests(&write.member, now.Mono)
 	switch {
 	case len(group.slots)+len(group.requests) == 0 && !group.uncertain:
 		delete(groups.byName, group.name)
 		groups.sleeping.Cancel(group)
-	case stored.Pending > 0:
+	case write.member.Pending > 0:
 		groups.sleeping.Set(group, now.Mono+startPoll)
-	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || writeDeferred:
+	case slices.ContainsFunc(group.slots, (*groupSlot).spare) || need == syncSoon:
 		groups.sleeping.Set(group, (now.Mono + spareCheckInterval).Truncate(spareCheckInterval))
 	case group.next > now.Mono && (len(group.requests) > 0 || group.uncertain):
 		groups.sleeping.Set(group, group.next)
@@ -106,28 +98,47 @@ func (pod *Pod) checkGroup(group *heldGroup, now clock.Reading) *groupWrite {
 	return nil
 }
 
-// needsSync reports whether the pod should now write its entry and its requests to the group's
-// record.
-func (g *heldGroup) needsSync(write *groupWrite, now time.Duration) bool {
-	member, requests := &write.member, write.requests
-	stored := g.record.Member(member.Pod)
-	pollDue := now >= g.next
+// A syncNeed says when the pod should write its entry and its requests to a group's record.
+type syncNeed uint8
+
+const (
+	syncOnEvent syncNeed = iota // after a change, or with the next poll
+	syncSoon                    // the write is deferred to save store calls
+	syncNow
+)
+
+func (g *heldGroup) syncNeed(write *groupWrite, now time.Duration) syncNeed {
 	if g.uncertain {
-		return pollDue // a failed write is not repeated at once
+		if now < g.next { // a failed write is not repeated at once
+			return syncOnEvent
+		}
+		return syncNow
 	}
 
-	renamed := g.syncedAt < now.Truncate(renameInterval) && !slices.Equal(member.Jobs, stored.Jobs)
-	slotsChanged := renamed || len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending
+	member := &write.member
+	stored := g.record.Member(member.Pod)
+	renamed := !slices.Equal(member.Jobs, stored.Jobs)
+	slotsChanged := len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending
 	sessionChanged := len(member.Jobs)+len(stored.Waits) > 0 && member.Session != stored.Session
 	switch {
-	case slotsChanged || sessionChanged:
-		return true
+	case slotsChanged, sessionChanged, renamed && g.syncedAt < now.Truncate(renameInterval):
+		return syncNow
 	case g.defersRequests(member, now):
-		return false
-	case len(requests) == 0: // another pod may be waiting for one of the slots
-		return len(stored.Waits) > 0 || g.stale && len(member.Jobs) > 0
+		return syncSoon
+	case g.requestsNeedSync(write, &stored, now):
+		return syncNow
+	case renamed:
+		return syncSoon
 	}
-	return g.stale || pollDue || slices.ContainsFunc(write.answers, func(request *pendingSlotRequest) bool { return !request.sent })
+	return syncOnEvent
+}
+
+// requestsNeedSync reports whether a slot request of any pod may be new, withdrawn or grantable.
+func (g *heldGroup) requestsNeedSync(write *groupWrite, stored *semaphore.Member, now time.Duration) bool {
+	if len(write.requests) == 0 { // another pod may be waiting for one of the slots
+		return len(stored.Waits) > 0 || g.stale && len(write.member.Jobs) > 0
+	}
+	return g.stale || now >= g.next || slices.ContainsFunc(write.answers, func(request *pendingSlotRequest) bool { return !request.sent })
 }
 
 // startPoll is how often a pod checks whether the handlers that hold rate-limited slots have
