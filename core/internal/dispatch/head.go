@@ -31,15 +31,10 @@ func (c *longHeads) of(l *laneState) *int {
 	return &c.groups
 }
 
-// recount must follow every change of a lane's head.
-func (c *longHeads) recount(l *laneState) {
-	switch long := len(l.tasks) > rules.LanePage; {
-	case long && !l.long:
-		*c.of(l)++
-		l.long = true
-	case !long && l.long:
-		*c.of(l)--
-		l.long = false
+// count adds n if the head of a lane becomes long with one more task.
+func (c *longHeads) count(l *laneState, n int) {
+	if len(l.tasks) == rules.LanePage {
+		*c.of(l) += n
 	}
 }
 
@@ -76,14 +71,13 @@ func (h *head) rewind(at clock.Micros) {
 // rewindBefore makes the tasks that could follow t wait for the next read.
 func (h *head) rewindBefore(t *Task) { h.rewind(t.at - clock.Millisecond) }
 
-// knows reports whether the head has an i-th task, and that task needs no read before it starts.
-// While reads fail, a task may pass unread entries unless it is serial, so that one unavailable
-// shard does not stop the announced tasks of the others.
-func (h *head) knows(i int) bool {
-	if i >= len(h.tasks) {
-		return false
-	}
-	t := h.tasks[i]
+// knows reports whether the head has an i-th task, and that task is usable.
+func (h *head) knows(i int) bool { return i < len(h.tasks) && h.usable(h.tasks[i]) }
+
+// usable reports whether a task of the head needs no read before it starts. While reads fail, a task
+// may pass unread entries unless it is serial, so that one unavailable shard does not stop the
+// announced tasks of the others.
+func (h *head) usable(t *Task) bool {
 	if t.serial() {
 		return t.confirmed && t.at <= h.unread
 	}

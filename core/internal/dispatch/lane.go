@@ -42,7 +42,6 @@ type laneState struct {
 	limit     int    // of the task that has started last; see Dispatcher.Start
 	serial    bool   // the lane has had a serial task
 	ordered   bool   // the lane has had an ordered task
-	long      bool   // see longHeads
 	mixed     bool   // the lane has had several handlers, which can be for different pods
 
 	read     *Read    // nil unless one is queued or in flight
@@ -130,7 +129,6 @@ func (d *Dispatcher) update(l *laneState) {
 	if !l.owned() {
 		l.unread = clock.Never
 	}
-	d.longHeads.recount(l)
 	if d.closeIfEmpty(l) {
 		return
 	}

@@ -74,9 +74,7 @@ func (d *Dispatcher) searchOffer(l *laneState) (s offerSearch) {
 func (d *Dispatcher) searchHead(s *offerSearch, l *laneState) {
 	for i := 0; i < maxLaneOffers && !s.done(); i++ {
 		if !l.knows(i) {
-			if i == 0 || !l.serial { // a serial read can end after the first task, and would repeat for ever
-				d.readAhead(l, i)
-			}
+			d.readAhead(l, i)
 			return
 		}
 		switch t := l.tasks[i]; {

@@ -169,14 +169,14 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	query.Limit = min(4*query.Limit, 2*rules.ScanPage)
 }
 
-// hasEnough reports whether a read has found the next task.
+// hasEnough reports whether a read has found a task that the pod could not use before.
 func (d *Dispatcher) hasEnough(read *Read) bool {
 	if !read.Serial {
 		return len(read.found) > 0
 	}
 	i := slices.IndexFunc(read.found, func(o Observation) bool {
 		t := d.tasks[o.Key]
-		return !d.departed.outdate(&o) && (t == nil || t.stage == Waiting)
+		return !d.departed.outdate(&o) && (t == nil || t.stage == Waiting && !read.lane.usable(t))
 	})
 	return i >= 0 && (read.found[i].At < read.cursor.At || len(read.found)-i >= maxTiedTasks)
 }

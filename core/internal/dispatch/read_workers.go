@@ -6,8 +6,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// readTimeout is how long workers wait for a read, so that no lower priority passes.
-const readTimeout = time.Second
+// minReadTimeout is the readTimeout on a fast store.
+const minReadTimeout = time.Second
 
 // awaitRead lets a worker that the chooser has given to a lane wait for the lane's next task.
 func (d *Dispatcher) awaitRead(l *laneState) {
@@ -53,23 +53,24 @@ func (d *Dispatcher) mayAwaitRead(l *laneState) bool {
 	if l.read.queries == nil {
 		return !d.readsHang()
 	}
-	return d.now.Mono-l.read.since < d.workerTimeout()
+	return d.now.Mono-l.read.since < d.readTimeout()
 }
 
 // readsHang reports whether a read has waited in vain for the others, as beside an unresponsive shard.
 func (d *Dispatcher) readsHang() bool {
 	q := &d.reads
-	return len(q.waiting) > 0 && d.now.Mono-max(q.waiting[0].since, q.movedAt) >= d.workerTimeout()
+	return len(q.waiting) > 0 && d.now.Mono-max(q.waiting[0].since, q.movedAt) >= d.readTimeout()
 }
 
-func (d *Dispatcher) workerTimeout() time.Duration { return max(readTimeout, 10*d.host.RoundTrip()) }
+// readTimeout returns how long workers wait for a read, so that no lower priority passes.
+func (d *Dispatcher) readTimeout() time.Duration { return max(minReadTimeout, 10*d.host.RoundTrip()) }
 
 // superviseRead repeats a failed read and frees the workers of a slow one. It returns when it must be
 // called again.
 func (d *Dispatcher) superviseRead(l *laneState) clock.Micros {
 	switch {
 	case l.readers > 0 && d.mayAwaitRead(l):
-		return d.now.Store + clock.FromDuration(readTimeout)/4
+		return d.now.Store + clock.FromDuration(minReadTimeout)/4
 	case l.read != nil:
 		d.releaseReaders(l)
 	case l.retryAt > d.now.Store:

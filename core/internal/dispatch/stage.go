@@ -96,6 +96,7 @@ func (d *Dispatcher) unlist(t *Task) {
 		l.guests = without(l.guests, t)
 	case t.stage == Waiting:
 		l.tasks = without(l.tasks, t)
+		d.longHeads.count(l, -1)
 	case t.stage == Aside:
 		l.aside = without(l.aside, t)
 	case t.stage.unclaimedTurn():
@@ -118,6 +119,7 @@ func (d *Dispatcher) list(t *Task) {
 	case t.stage == Waiting:
 		l.serial = l.serial || t.serial()
 		l.ordered = l.ordered || t.ordered
+		d.longHeads.count(l, 1)
 		if dropped := l.insert(t, d.headLimit(l)); dropped != nil {
 			d.setStage(dropped, Gone)
 		}
