@@ -208,13 +208,17 @@ func (s *Store) fetchPage(ctx context.Context, r *readPipeline, q core.GetQuery)
 		if err != nil {
 			return nil, err
 		}
-		page = slices.Grow(page, len(recs))
-		for i := range recs {
-			size += len(recs[i].Key) + len(recs[i].State) + len(recs[i].Spec)
-			if size > table.PageBytes && len(page) > 0 {
-				return page, nil
+		first := len(page)
+		if first == 0 { // most pages need only one request, and so no copy
+			page = recs
+		} else {
+			page = append(page, recs...)
+		}
+		for i := first; i < len(page); i++ {
+			size += len(page[i].Key) + len(page[i].State) + len(page[i].Spec)
+			if size > table.PageBytes && i > 0 {
+				return slices.Delete(page, i, len(page)), nil
 			}
-			page = append(page, recs[i])
 		}
 		step = max(1, min(4*step, (table.PageBytes-size)*len(page)/max(size, 1)))
 	}

@@ -16,14 +16,15 @@ func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
 	l := read.lane
 	seen := l.seen
 	l.seen = nil
-	found, tied := make(map[place]bool, len(read.found)), 0
-	for i := range read.found {
-		o := &read.found[i]
-		found[placeOf(o)] = true
+	found, tied := make(map[*Task]bool, len(l.tasks)), 0
+	for _, o := range read.found {
 		if o.At == end {
 			tied++
 		}
-		if d.tasks[o.Key] == nil && len(l.seen) < d.headLimit(l) {
+		switch t := d.tasks[o.Key]; {
+		case t != nil && t.place == placeOf(o):
+			found[t] = true
+		case t == nil && len(l.seen) < d.headLimit(l):
 			l.seen = append(l.seen, placeOf(o).hash())
 		}
 	}
@@ -31,7 +32,7 @@ func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
 		covered := t.at < end || t.at == end && tied >= maxTiedTasks
 		switch {
 		case !covered || !t.known && !slices.Contains(seen, t.hash()): // the read proves nothing
-		case !found[t.place]:
+		case !found[t]:
 			d.distrust(t)
 		case min(t.at, t.ready) <= read.began: // until it is due, a new task can go before it
 			t.confirmed = true

@@ -33,6 +33,8 @@ type Dispatcher struct {
 	stages    stageCounts
 	loaded    []*Task // oldest first; includes tasks that have left that stage
 
+	lastTraits *traits // of the newest task, for reuse
+
 	reads    readQueue
 	fetches  fetchQueue
 	offers   offerQueues

@@ -12,7 +12,7 @@ type Host interface {
 	// Share describes the pod's part in the tasks with a queue and a qualified handler.
 	Share(queue, handler string) *Share
 
-	// Read starts the read's current query. The host passes the result to [Dispatcher.HandlePage].
+	// Read starts to read the next page. The host passes the result to [Dispatcher.HandlePage].
 	Read(read *Read)
 
 	// Fetch starts to read records. The host passes the result to [Dispatcher.HandleFetch].

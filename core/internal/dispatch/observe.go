@@ -121,19 +121,24 @@ func (d *Dispatcher) belongs(l *laneState, o *Observation) bool {
 	return share.OwnsLine(l.id.Line())
 }
 
-// track adds a task to the head of its lane.
+// track adds a task to the head of its lane, or leaves it to a later read if the head is full.
 func (d *Dispatcher) track(l *laneState, o *Observation) {
-	t := newTask(l, o)
-	t.foreign = o.Handler != l.handler && !d.host.Share(o.Queue, o.Handler).Runs
-	if len(l.tasks)*o.Size >= maxLoadBytes {
-		t.record = nil
-	}
-	if t.serial() {
+	place := placeOf(o)
+	if o.Width == 1 {
 		for _, later := range slices.Concat(l.turns, l.aside) {
-			if later.gates() && comparePlaces(t, later) < 0 {
+			if later.gates() && place.compare(later.place) < 0 {
 				d.setStage(later, Waiting)
 			}
 		}
+	}
+	if n := len(l.tasks); n >= d.headLimit(l) && place.compare(l.tasks[n-1].place) > 0 {
+		l.rewind(o.At)
+		return
+	}
+
+	t := d.newTask(l, o)
+	if len(l.tasks)*o.Size >= maxLoadBytes {
+		t.record = nil
 	}
 	d.setStage(t, Waiting)
 }

@@ -40,8 +40,9 @@ func (s *offerSearch) done() bool { return s.next != nil && s.next.offer.interva
 
 func (d *Dispatcher) consider(s *offerSearch, t *Task) {
 	s.open = true
-	due := t.offer.repeatAt <= d.now.Mono || !t.offer.urgent && d.isUrgent(t)
-	if due && (s.next == nil || t.offer.interval < s.next.offer.interval) && d.hasTakers(t) {
+	offer := t.offering()
+	due := offer.repeatAt <= d.now.Mono || !offer.urgent && d.isUrgent(t)
+	if due && (s.next == nil || offer.interval < s.next.offer.interval) && d.hasTakers(t) {
 		s.next = t
 	}
 }

@@ -87,14 +87,14 @@ func (queues offerQueues) wait(now time.Duration) time.Duration {
 // repeatOffers allows the open offers of a lane to be sent again at once, because a new pod has missed them.
 func (l *laneState) repeatOffers() {
 	for _, t := range slices.Concat(l.tasks, l.turns, l.aside) {
-		t.offer.repeat()
+		t.repeatOffer()
 	}
 }
 
 // noteTaken raises the budget for offers after another process has changed a task. If the task was on
 // offer, another pod has probably claimed it.
 func (d *Dispatcher) noteTaken(t *Task) {
-	if t.offer.interval == 0 {
+	if t.offer == nil || t.offer.interval == 0 {
 		return
 	}
 	t.lane.offering.takenAt = d.now.Mono
@@ -173,12 +173,12 @@ func (d *Dispatcher) spendBudget(q *offerQueue, offers []Offer) []Offer {
 
 // offer records that a task is being offered, and returns the message.
 func (d *Dispatcher) offer(t *Task) Offer {
-	state, id := &t.offer, &t.lane.id
+	state, id := t.offering(), &t.lane.id
 	if state.interval > 0 {
 		d.lookUp(t.key)
 	}
-	if !state.shared {
-		state.shared = true
+	if !t.shared {
+		t.shared = true
 		state.leftUntil = d.now.Mono + offerGrace
 	}
 	state.interval = max(firstOfferRepeat, min(2*state.interval, maxOfferRepeat))

@@ -17,8 +17,6 @@ const (
 
 // An offerState describes the offers of one task.
 type offerState struct {
-	shared bool          // the task has been offered, by this pod or to it
-	guest  bool          // another pod owns the task
 	urgent bool          // see Offer.Urgent
 	takeAt time.Duration // when this pod may take the guest
 	order  time.Duration // sorts the guests of a lane
@@ -29,11 +27,24 @@ type offerState struct {
 	repeatAt  time.Duration
 }
 
-// repeat allows the next offer at once.
-func (o *offerState) repeat() {
-	o.interval = 0
-	o.repeatAt = 0
+// offering returns the state of the task's offers, which most tasks never need.
+func (t *Task) offering() *offerState {
+	if t.offer == nil {
+		t.offer = &offerState{}
+	}
+	return t.offer
 }
+
+// repeatOffer allows the next offer at once.
+func (t *Task) repeatOffer() {
+	if t.offer != nil {
+		t.offer.interval = 0
+		t.offer.repeatAt = 0
+	}
+}
+
+// leftToOthers reports whether the owner still prefers the later tasks of the lane at the given time.
+func (t *Task) leftToOthers(at time.Duration) bool { return t.offer != nil && t.offer.leftUntil > at }
 
 // HandleOffer processes an offer of any pod.
 func (d *Dispatcher) HandleOffer(offer *Offer) {
@@ -45,10 +56,10 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 		return
 	}
 	if t := d.tasks[offer.Key]; t != nil {
-		t.offer.shared = true
+		t.shared = true
 		outdated := t.Guest() && t.stage < Claiming && t.version < offer.Version
 		if !outdated {
-			t.offer.urgent = offer.Urgent
+			t.offering().urgent = offer.Urgent
 			d.update(t.lane)
 			return
 		}
@@ -63,9 +74,11 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 	if o.Ordered && len(l.aside) > 0 && l.aside[0].Guest() { // the owner has moved on
 		d.setStage(l.aside[0], Gone)
 	}
-	t := newTask(l, o)
+	t := d.newTask(l, o)
+	t.shared = true
+	t.guest = true
 	delay := d.takeDelay(offer, share)
-	t.offer = offerState{shared: true, guest: true, urgent: offer.Urgent, takeAt: d.now.Mono + delay, order: d.now.Mono + delay}
+	t.offer = &offerState{urgent: offer.Urgent, takeAt: d.now.Mono + delay, order: d.now.Mono + delay}
 	if delay > 0 { // among many offers, a pod must not reach another pod's tasks at the same time as that pod
 		t.offer.order += d.host.RoundTrip() * time.Duration(keyspace.Score(offer.Key, share.Self)%uint64(len(l.guests)/2+1)) //nolint:gosec // small
 	}
@@ -106,6 +119,6 @@ func (d *Dispatcher) adopt(t *Task, o *Observation) {
 		return
 	}
 	d.unlist(t)
-	t.offer.guest = false
+	t.guest = false
 	d.list(t)
 }

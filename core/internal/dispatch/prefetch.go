@@ -86,7 +86,7 @@ func (d *Dispatcher) prefetch(l *laneState) {
 	n := min(2*turns-1, 2*d.config.Workers, fitting)
 	upcoming := make([]*Task, 0, n)
 	for i := 0; len(upcoming) < n && d.canStart(l, i); i++ {
-		if t := l.tasks[i]; i == next || t.offer.leftUntil <= d.now.Mono+window {
+		if t := l.tasks[i]; i == next || !t.leftToOthers(d.now.Mono+window) {
 			upcoming = append(upcoming, t)
 		}
 	}

@@ -34,11 +34,12 @@ type Read struct {
 	began   clock.Micros
 	queries []storetype.DueQuery // the rest of the line; nil until the read begins
 	cursor  lane.Cursor
-	found   []Observation
+	found   []*Observation
 }
 
-// Query returns the query for the next page.
-func (r *Read) Query() storetype.DueQuery { return r.queries[0] }
+// Queries returns the queries for the rest of the line. The next page is the first result that is
+// not empty.
+func (r *Read) Queries() []storetype.DueQuery { return r.queries }
 
 // readQueue holds the reads of groups, which wait for each other because there can be thousands.
 type readQueue struct {
@@ -154,12 +155,15 @@ func (d *Dispatcher) noteFailure(l *laneState, err error) {
 
 func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	if len(page) == 0 {
-		read.queries = read.queries[1:]
+		read.queries = nil
 		return
+	}
+	for len(read.queries) > 1 && !inRange(&read.queries[0], page[0].Position) {
+		read.queries = read.queries[1:]
 	}
 	for i := range page {
 		if o := &page[i]; o.InLane && d.laneKeyOf(&o.Label) == read.lane.laneKey && d.belongs(read.lane, o) {
-			read.found = append(read.found, *o)
+			read.found = append(read.found, o)
 		}
 	}
 	last, query := &page[len(page)-1], &read.queries[0]
@@ -169,14 +173,18 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	query.Limit = min(4*query.Limit, 2*rules.ScanPage)
 }
 
+func inRange(query *storetype.DueQuery, position clock.Micros) bool {
+	return clock.FromTime(query.From) <= position && position < clock.FromTime(query.To)
+}
+
 // hasEnough reports whether a read has found a task that the pod could not use before.
 func (d *Dispatcher) hasEnough(read *Read) bool {
 	if !read.Serial {
 		return len(read.found) > 0
 	}
-	i := slices.IndexFunc(read.found, func(o Observation) bool {
+	i := slices.IndexFunc(read.found, func(o *Observation) bool {
 		t := d.tasks[o.Key]
-		return !d.departed.outdate(&o) && (t == nil || t.stage == Waiting && !read.lane.usable(t))
+		return !d.departed.outdate(o) && (t == nil || t.stage == Waiting && !read.lane.usable(t))
 	})
 	return i >= 0 && (read.found[i].At < read.cursor.At || len(read.found)-i >= maxTiedTasks)
 }
@@ -194,8 +202,7 @@ func (d *Dispatcher) extendHead(read *Read) {
 	l.retryAt = 0
 	l.rewind(l.missed)
 
-	for i := range read.found {
-		o := &read.found[i]
+	for _, o := range read.found {
 		if d.tasks[o.Key] != nil {
 			d.Observe(o)
 		} else if !d.departed.outdate(o) {

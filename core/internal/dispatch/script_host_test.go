@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 const keyPrefix = "job/work~"
@@ -56,32 +57,42 @@ func (h *scriptHost) Read(read *dispatch.Read) {
 		h.responses = append(h.responses, func() { h.dispatcher.HandlePage(read, nil, errors.New("the shard is down")) })
 		return
 	}
-	query := read.Query()
-	inIndexOrder := func(a, b dispatch.Observation) int {
-		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Key, b.Key))
-	}
-	start := dispatch.Observation{LaneEntry: step.LaneEntry{Position: clock.FromTime(query.From), Key: query.AfterKey}}
-
 	var page []dispatch.Observation
-	var keys []string
-	for _, o := range slices.SortedFunc(maps.Values(h.records), inIndexOrder) {
-		inRange := o.InLane && inIndexOrder(o, start) > 0 && o.Position < clock.FromTime(query.To)
-		if inRange && o.Key != h.missed && len(page) < query.Limit {
-			page = append(page, o)
-			keys = append(keys, o.Key)
+	for _, query := range read.Queries() {
+		if page = h.due(query); len(page) > 0 {
+			break
 		}
+	}
+	respond := func() { h.dispatcher.HandlePage(read, page, nil) }
+	if h.hanging && lane.LineAt(clock.FromTime(read.Queries()[0].From)) >= lane.FirstGroupLine {
+		h.logf("read hangs")
+		h.heldBack = append(h.heldBack, respond)
+		return
+	}
+
+	var keys []string
+	for i := range page {
+		keys = append(keys, page[i].Key)
 	}
 	if len(page) > 0 {
 		h.logf("read %v", keys)
 		h.missed = ""
 	}
-	respond := func() { h.dispatcher.HandlePage(read, page, nil) }
-	if h.hanging && lane.LineAt(start.Position) >= lane.FirstGroupLine {
-		h.logf("read hangs")
-		h.heldBack = append(h.heldBack, respond)
-		return
-	}
 	h.responses = append(h.responses, respond)
+}
+
+func (h *scriptHost) due(query storetype.DueQuery) (page []dispatch.Observation) {
+	inIndexOrder := func(a, b dispatch.Observation) int {
+		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Key, b.Key))
+	}
+	start := dispatch.Observation{LaneEntry: step.LaneEntry{Position: clock.FromTime(query.From), Key: query.AfterKey}}
+	for _, o := range slices.SortedFunc(maps.Values(h.records), inIndexOrder) {
+		inRange := o.InLane && inIndexOrder(o, start) > 0 && o.Position < clock.FromTime(query.To)
+		if inRange && o.Key != h.missed && len(page) < query.Limit {
+			page = append(page, o)
+		}
+	}
+	return page
 }
 
 func (h *scriptHost) Fetch(fetch *dispatch.Fetch) {

@@ -10,21 +10,21 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
-// A Task is a record at one place in a lane. A record that moves becomes another Task.
+// A Task is a record at one place in a lane. A record that moves becomes another Task. Tasks are the
+// largest part of a pod's heap in a backlog, so the fields fit into 128 bytes.
 type Task struct {
 	place
+	*traits
 
 	lane    *laneState
-	handler string
-	width   int // see lane.Label.Width
 	version uint64
 	ready   clock.Micros // see step.State.ReadyAt
-	ordered bool
-	running bool // the record shows a claim
-	foreign bool // the pod cannot run the task, but later tasks must not pass it
+	running bool         // the record shows a claim
 
 	known     bool // the pod had seen the task before the latest read of its lane began
 	confirmed bool // the pod knows every task that must precede this one (R51)
+	shared    bool // the task has been offered, by this pod or to it
+	guest     bool // another pod owns the task
 
 	stage     Stage
 	loading   bool          // a load is queued or in flight
@@ -35,7 +35,15 @@ type Task struct {
 	record    any           // see Observation.Record
 	newer     *Observation  // the latest observation since the claim was sent
 
-	offer offerState
+	offer *offerState // nil until Task.offering is called; never nil for a guest
+}
+
+// traits holds the properties that the tasks of a lane usually share. It is immutable.
+type traits struct {
+	handler string
+	width   int // see lane.Label.Width
+	ordered bool
+	foreign bool // the pod cannot run the task, but later tasks must not pass it
 }
 
 // A place orders the tasks of a lane.
@@ -56,15 +64,22 @@ func (p place) hash() uint64 {
 	return keyspace.Hash(p.key) ^ keyspace.Mix(keyspace.Mix(p.rev)^uint64(p.at)) //nolint:gosec // only a hash
 }
 
-func comparePlaces(a, b *Task) int {
-	if a.at != b.at {
-		return cmp.Compare(a.at, b.at)
+func (p place) compare(other place) int {
+	if p.at != other.at {
+		return cmp.Compare(p.at, other.at)
 	}
-	return cmp.Or(cmp.Compare(a.rev, b.rev), strings.Compare(a.key, b.key))
+	return cmp.Or(cmp.Compare(p.rev, other.rev), strings.Compare(p.key, other.key))
 }
 
-func newTask(l *laneState, o *Observation) *Task {
-	t := &Task{place: placeOf(o), lane: l, handler: o.Handler, width: o.Width, ordered: o.Ordered}
+func comparePlaces(a, b *Task) int { return a.compare(b.place) }
+
+func (d *Dispatcher) newTask(l *laneState, o *Observation) *Task {
+	own := traits{handler: o.Handler, width: o.Width, ordered: o.Ordered}
+	own.foreign = o.Handler != l.handler && !d.host.Share(o.Queue, o.Handler).Runs
+	if d.lastTraits == nil || *d.lastTraits != own {
+		d.lastTraits = new(own)
+	}
+	t := &Task{place: placeOf(o), traits: d.lastTraits, lane: l}
 	t.refresh(o)
 	return t
 }
@@ -82,7 +97,7 @@ func (t *Task) refresh(o *Observation) {
 		t.record = nil
 		t.firstTurn = 0
 		t.notBefore = 0
-		t.offer.repeat()
+		t.repeatOffer()
 	}
 	t.ready = o.Ready
 	t.running = o.Running
@@ -119,10 +134,10 @@ func (t *Task) Record() any { return t.record }
 func (t *Task) Unload() { t.record = nil }
 
 // Guest reports whether another pod owns the task and has offered it.
-func (t *Task) Guest() bool { return t.offer.guest }
+func (t *Task) Guest() bool { return t.guest }
 
 // Shared reports whether other pods may be about to take the task.
-func (t *Task) Shared() bool { return t.offer.shared }
+func (t *Task) Shared() bool { return t.shared }
 
 // HasSuccessor reports whether another task of the lane will soon be able to use the task's group slot.
 func (t *Task) HasSuccessor(now clock.Micros) bool {

@@ -54,7 +54,7 @@ const maxLag = clock.Second
 // precedes reports whether a guest goes before the pod's own next task in the lane. A pod that has
 // just offered that task has no backlog behind it.
 func precedes(guest, own *Task, now time.Duration) bool {
-	if guest.offer.urgent || own.offer.leftUntil > now {
+	if guest.offer.urgent || own.leftToOthers(now) {
 		return guest.at < own.at
 	}
 	return guest.at < own.at-maxLag
@@ -69,7 +69,7 @@ func (d *Dispatcher) canStart(l *laneState, i int) bool {
 // offered, if it has others.
 func (d *Dispatcher) nextOwn(l *laneState) int {
 	for i := 0; d.canStart(l, i) && !l.tasks[i].serial(); i++ {
-		if l.tasks[i].offer.leftUntil <= d.now.Mono {
+		if !l.tasks[i].leftToOthers(d.now.Mono) {
 			return i
 		}
 	}
@@ -159,8 +159,8 @@ func (d *Dispatcher) SetAside(t *Task, taker string) {
 	if d.stages[Aside] >= maxAside || l.id.Group != "" && len(l.aside) >= maxAsideInGroup {
 		d.postpone(t)
 	} else {
-		t.offer.taker = taker
-		t.offer.repeat()
+		t.offering().taker = taker
+		t.repeatOffer()
 		d.setStage(t, Aside)
 	}
 	d.update(l)

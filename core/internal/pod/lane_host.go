@@ -39,19 +39,29 @@ func (h laneHost) Release(t *dispatch.Task) {
 }
 
 func (h laneHost) Read(read *dispatch.Read) {
-	pod, query := h.pod, read.Query()
+	pod, queries := h.pod, read.Queries()
 	arriving := read.Ordered && pod.lanes.scope.receiving
 	pod.readInBackground(func(ctx context.Context, r *dueReader) func(clock.Reading) {
 		if arriving || read.Serial && !pod.awaitFiled(ctx, read.Queue) {
 			return func(clock.Reading) { pod.lanes.HandlePage(read, nil, dispatch.ErrIncomplete) }
 		}
-		recs, err := r.due(ctx, query)
+		recs, err := r.firstPage(ctx, queries)
 		if err != nil {
 			r.reportError(err)
 		}
 		page := r.observe(recs)
 		return func(clock.Reading) { pod.lanes.HandlePage(read, page, err) }
 	})
+}
+
+// firstPage returns the first result of the queries that is not empty.
+func (r *dueReader) firstPage(ctx context.Context, queries []storetype.DueQuery) ([]storetype.Record, error) {
+	for _, query := range queries {
+		if recs, err := r.due(ctx, query); err != nil || len(recs) > 0 {
+			return recs, err
+		}
+	}
+	return nil, nil
 }
 
 func (h laneHost) Fetch(fetch *dispatch.Fetch) {
