@@ -151,3 +151,29 @@ func TestLargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
 		})
 	}
 }
+
+func TestJobStartsSoonIfMostPodsLackItsHandler(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		for range 6 {
+			other := c.client()
+			other.Handle("mail", takesAsNamed)
+			c.wg.Go(func() { _ = other.Run(ctx) })
+		}
+		c.start(core.Options{}, nil)
+		time.Sleep(2 * time.Second)
+		c.put(core.Job{ID: "report", Handler: "work", Schedule: core.Every(5 * time.Second)})
+		time.Sleep(time.Minute)
+
+		runs := c.ran("report")
+		if len(runs) != 12 {
+			t.Errorf("%d of 12 fire times ran", len(runs))
+		}
+		for _, run := range runs {
+			if late := run.at.Sub(run.Fire); late > 500*time.Millisecond {
+				t.Errorf("%s started %v late", run, late)
+			}
+		}
+	})
+}

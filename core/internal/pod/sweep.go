@@ -278,6 +278,7 @@ func (s *sweeper) read(ctx context.Context, query *storetype.DueQuery) bool {
 	session := r.pod.fleet.sessions.Session().ID
 	grace := clock.Micros(r.pod.shared.grace.Load())
 	mine := make([]storetype.Record, 0, len(recs))
+	var others []storetype.Record
 	size := 0
 	for i := range recs {
 		size += len(recs[i].State)
@@ -288,10 +289,13 @@ func (s *sweeper) read(ctx context.Context, query *storetype.DueQuery) bool {
 		}
 		if r.assigner.MayTake(&recs[i], session, now, grace) || hasAssignedRunIn(&recs[i], session) {
 			mine = append(mine, recs[i])
+		} else if now-due >= grace {
+			others = append(others, recs[i])
 		}
 	}
 
 	s.foundWork = r.post(ctx, mine) || s.foundWork
+	s.foundWork = s.takeMisassigned(ctx, others, session, now) || s.foundWork
 
 	lastPage := len(recs) < pageSize && size < sweepBytes
 	// Stop at entries that are less than a grace period overdue. They are probably being claimed,
