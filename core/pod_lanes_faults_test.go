@@ -176,6 +176,24 @@ func TestGroupHiddenInASharedLineIsFound(t *testing.T) {
 	})
 }
 
+func TestBusyPodFindsAGroupHiddenInASharedLine(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		for i := range 60 {
+			c.enqueueSeries(40, core.Task{Queue: "other", Group: strconv.Itoa(i)})
+		}
+		c.enqueueSlow(100, 200*time.Millisecond, core.Task{})
+		c.enqueueSeries(5000, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		time.Sleep(time.Second)
+		hidden := c.enqueueSeries(1, core.Task{Group: fast})
+		c.startWith(&laneFaultStore{Store: c.store.Connect(), perEntry: 20 * time.Microsecond}, core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+		time.Sleep(6 * time.Second)
+		if c.countStarts(hidden...) != 1 {
+			t.Error("the hidden group has had no turn")
+		}
+	})
+}
+
 // The notification is lost when the scan of every entry has passed the line, but has not ended.
 func TestGapDuringADeepScanRepeatsIt(t *testing.T) {
 	slow, fast := groupsInOneLine()

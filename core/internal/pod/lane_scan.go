@@ -23,6 +23,12 @@ type scanSignals struct {
 
 	gap        atomic.Bool // change notifications were lost
 	discovered atomic.Bool // the scan has found a lane that the pod did not know
+
+	deep deepScanSignals
+}
+
+func newScanSignals() scanSignals {
+	return scanSignals{wake: make(chan struct{}, 1), deep: deepScanSignals{wake: make(chan struct{}, 1)}}
 }
 
 // noteGap asks for a fast pass, like hurry. Gaps can be frequent under load, so the scan leaves
@@ -60,7 +66,6 @@ type laneScanner struct {
 	reader      *dueReader
 	plain       regionScan
 	groups      regionScan
-	deep        deepScan
 	hurried     bool
 	rest        time.Duration // interval while the lanes are empty; 0 if they are not
 	hurriedAt   time.Duration // when the latest fast pass began
@@ -96,16 +101,20 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 		took := r.pod.clock.Now().Mono - began
 		switch {
 		case err != nil:
-			r.reportError(err)
-			r.pod.inbox.call(func(clock.Reading) { r.pod.lanes.NoteFailedScan() })
+			r.reportScanError(err)
 			timer.Reset(assign.SweepInterval)
-		case s.hurried || signals.hurried.Load() || s.rest == 0 && s.deep.hurries(r.pod):
+		case s.hurried || signals.hurried.Load():
 			timer.Reset(0)
 		default:
 			timer.Reset(max(assign.SweepInterval, s.rest, min(scanRestRatio*took, maxScanRest)))
 		}
 		clock.Sleep(ctx, min(max(took, time.Millisecond), time.Second)) // leave the store time for claims
 	}
+}
+
+func (r *dueReader) reportScanError(err error) {
+	r.reportError(err)
+	r.pod.inbox.call(func(clock.Reading) { r.pod.lanes.NoteFailedScan() })
 }
 
 // round advances each scan by a few pages.
@@ -129,8 +138,8 @@ func (s *laneScanner) round(ctx context.Context) error {
 	if err := errors.Join(s.plain.advance(ctx, s.reader, plainPages), s.groups.advance(ctx, s.reader, pages)); err != nil {
 		return err
 	}
-	now := pod.clock.Now().Mono
-	if s.hurried {
+	now, fastPass := pod.clock.Now().Mono, s.hurried
+	if fastPass {
 		s.nextGapPass = now + gapRestRatio*(now-s.hurriedAt)
 		s.hurried = s.groups.inPass()
 		if !signals.hurried.Load() {
@@ -146,7 +155,12 @@ func (s *laneScanner) round(ctx context.Context) error {
 		return nil
 	}
 	s.groups.pace(now, 0, min(now-s.neededAt, maxScanRest))
-	return s.deep.advance(ctx, s.reader, slices.Concat(s.plain.longLines, s.groups.longLines))
+	signals.deep.lines.Store(new(slices.Concat(s.plain.longLines, s.groups.longLines)))
+	if fastPass {
+		signals.deep.requested.Store(true)
+	}
+	clock.Signal(signals.deep.wake)
+	return nil
 }
 
 // readSignals starts a fast pass if one was requested. It also stops delaying the scan of the groups
@@ -162,7 +176,6 @@ func (s *laneScanner) readSignals(now time.Duration) {
 		s.rest = 0
 		s.plain.query.Limit = 0
 		s.groups.query.Limit = 0
-		s.deep.requested = true
 	}
 
 	if signals.discovered.Swap(false) || s.hurried {

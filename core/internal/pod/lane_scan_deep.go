@@ -3,9 +3,11 @@ package pod
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
@@ -19,48 +21,50 @@ const (
 
 // A deepScan reads the long lines whole. It finds the tasks that wait behind another lane or behind
 // tasks that no pod can run, and those whose deadline has passed. Its passes are slow and rare, unless
-// the pod may have missed such a task and has idle workers.
+// the pod may have missed such a task.
 type deepScan struct {
 	scanPace
 
-	pending   []storetype.DueQuery // the next page of each line in this pass
-	requested bool                 // the pod may have missed a task since the latest pass began
-	urgent    bool                 // the current pass follows a request
-	readTime  time.Duration        // of the current pass
-	nextPass  time.Duration        // the earliest time for a requested pass
+	pending  []storetype.DueQuery // the next page of each line in this pass
+	urgent   bool                 // the current pass follows a request
+	nextPass time.Duration        // the earliest time for a requested pass
 }
 
-// hurries reports whether the scan should continue without a pause.
-func (s *deepScan) hurries(pod *Pod) bool {
-	status := pod.self.published.Load()
-	backlogged := status != nil && status.backlog
-	if len(s.pending) == 0 {
-		return !backlogged && s.requested && pod.clock.Now().Mono >= s.nextPass
-	}
-	return !backlogged && (s.urgent || s.requested)
+// deepScanSignals lets the scan of the heads steer the deepScan.
+type deepScanSignals struct {
+	wake      chan struct{}
+	lines     atomic.Pointer[[]lane.Line] // the long lines; set before the first signal or request
+	requested atomic.Bool                 // the pod may have missed a task since the latest pass began
 }
 
-// advance reads the pages of one round. A pass in progress does not satisfy a request, because it
-// may be past the missed task.
-func (s *deepScan) advance(ctx context.Context, r *dueReader, lines []lane.Line) error {
-	began := r.pod.clock.Now().Mono
-	if len(s.pending) == 0 && (began >= s.restsUntil || s.requested && began >= s.nextPass) {
-		s.begin(r.pod, lines)
-	}
-	for page := 0; len(s.pending) > 0 && page < fastScanPages; page++ {
-		if err := s.readPage(ctx, r); err != nil {
-			return err
+// scanLongLines passes the entries that it finds to the event loop until ctx ends. A pass in progress
+// does not satisfy a request, because it may be past the missed task.
+func (r *dueReader) scanLongLines(ctx context.Context) {
+	s, signals := &deepScan{}, &r.pod.shared.scan
+	for ctx.Err() == nil {
+		if len(s.pending) > 0 && signals.active.Load() {
+			clock.Sleep(ctx, s.readPage(ctx, r))
+			continue
 		}
-		if !s.hurries(r.pod) || r.pod.clock.Now().Mono-began >= assign.SweepInterval {
-			break
+		if signals.deep.requested.Load() && signals.active.Load() {
+			clock.Sleep(ctx, s.nextPass-r.pod.clock.Now().Mono)
+			s.begin(r.pod)
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-signals.deep.wake:
+			if r.pod.clock.Now().Mono >= s.restsUntil {
+				s.begin(r.pod)
+			}
 		}
 	}
-	return nil
 }
 
-func (s *deepScan) begin(pod *Pod, lines []lane.Line) {
-	*s = deepScan{urgent: s.requested}
-	for _, line := range lines {
+func (s *deepScan) begin(pod *Pod) {
+	signals := &pod.shared.scan.deep
+	*s = deepScan{urgent: signals.requested.Swap(false), nextPass: pod.clock.Now().Mono}
+	for _, line := range *signals.lines.Load() {
 		if pod.searchesLine(line) {
 			query := lane.Query(line.Start(), (line + 1).Start())
 			query.Stripes = pod.allStripes
@@ -70,12 +74,14 @@ func (s *deepScan) begin(pod *Pod, lines []lane.Line) {
 	}
 }
 
-// readPage continues with the next line. The lines take turns, so that a long one delays no others.
-func (s *deepScan) readPage(ctx context.Context, r *dueReader) error {
+// readPage continues with the next line, and returns the pause before the next page. The lines take
+// turns, so that a long one delays no others.
+func (s *deepScan) readPage(ctx context.Context, r *dueReader) time.Duration {
 	began, query := r.pod.clock.Now().Mono, s.pending[0]
 	recs, err := r.due(ctx, query)
 	if err != nil {
-		return err
+		r.reportScanError(err)
+		return assign.SweepInterval
 	}
 	s.pending = s.pending[1:]
 	if len(recs) > 0 {
@@ -87,12 +93,24 @@ func (s *deepScan) readPage(ctx context.Context, r *dueReader) error {
 
 	now := r.pod.clock.Now().Mono
 	s.unpaced += len(recs)
-	s.readTime += now - began
+	s.nextPass += scanRestRatio * (now - began)
 	if len(s.pending) == 0 {
-		s.nextPass = now + scanRestRatio*s.readTime
 		s.pace(now, minDeepScanRest, maxDeepScanRest)
+		return 0
 	}
-	return nil
+	return s.pauseAfter(r.pod, now-began)
+}
+
+// pauseAfter returns the pause after a page that has taken the given time.
+func (s *deepScan) pauseAfter(pod *Pod, took time.Duration) time.Duration {
+	rest := min(scanRestRatio*took, time.Second)
+	switch status := pod.self.published.Load(); {
+	case !s.urgent && !pod.shared.scan.deep.requested.Load():
+		return max(rest, assign.SweepInterval)
+	case status != nil && status.backlog: // a missed task would get only its share of the workers
+		return max(rest, time.Millisecond)
+	}
+	return min(took, rest)
 }
 
 // searchesLine reports whether a line can hold tasks that this pod owns. Every line has such a pod.

@@ -30,7 +30,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 			deliveries: newDeliveryLocks(),
 		},
 		inbox:          inbox{wake: make(chan struct{}, 1)},
-		shared:         sharedState{queues: newQueueStates(opts.Queues), scan: scanSignals{wake: make(chan struct{}, 1)}},
+		shared:         sharedState{queues: newQueueStates(opts.Queues), scan: newScanSignals()},
 		controlChanged: make(chan struct{}, 1),
 		fleet:          fleetState{unserved: map[string]clock.Micros{}, assigner: assign.NewAssigner(stripes)},
 		jobs:           jobTable{byKey: map[string]*heldJob{}},
@@ -137,6 +137,7 @@ func (pod *Pod) startReaders(ctx context.Context) {
 	pod.readers.Go(func() { pod.newReader().sweep(ctx) })
 	pod.readers.Go(func() { pod.newReader().watch(ctx) })
 	pod.readers.Go(func() { pod.newReader().scanLanes(ctx) })
+	pod.readers.Go(func() { pod.newReader().scanLongLines(ctx) })
 	pod.readers.Go(func() { pod.newReader().findMonitoringJobs(ctx) })
 	for i := range pod.shared.queues {
 		pod.readers.Go(func() { pod.newReader().prefetch(ctx, &pod.shared.queues[i]) })
