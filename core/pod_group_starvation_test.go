@@ -216,3 +216,94 @@ func TestPodWithoutWorkersDelaysAGroupOnlyOnce(t *testing.T) {
 		}
 	})
 }
+
+// startAfterMissedRateSlot returns a task whose rate window has opened while the only worker was busy.
+func (c *cluster) startAfterMissedRateSlot(task core.Task) (missed string) {
+	c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+	missed = c.enqueueSeries(2, task)[1]
+	time.Sleep(time.Second)
+	c.enqueueSlow(1, 3*task.GroupRate.Per, core.Task{})
+	time.Sleep(2 * task.GroupRate.Per)
+	return missed
+}
+
+func TestLonePodKeepsNoWorkerForARateWindow(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		task := core.Task{Group: "g", GroupRate: core.Rate{Starts: 1, Per: 20 * time.Second}}
+		missed := c.startAfterMissedRateSlot(task)
+		task.Priority = 1
+		urgent := c.enqueueSeries(3, task)
+		time.Sleep(25 * time.Second)
+
+		other := c.enqueueSeries(1, core.Task{})
+		time.Sleep(time.Second)
+		if c.countStarts(other...) != 1 {
+			t.Error("a task without a group waits beside an idle worker")
+		}
+		time.Sleep(40 * time.Second)
+		if high, low := c.countStarts(urgent...), c.countStarts(missed); high != 3 || low != 0 {
+			t.Errorf("three rate windows went to %d urgent tasks and %d others, want only urgent tasks", high, low)
+		}
+	})
+}
+
+func TestHigherPriorityTakesAKeptWorker(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		backlog := c.startBusyPod(20 * time.Second)
+		time.Sleep(2 * time.Second)
+		rival := core.Task{Queue: "other", Group: "g"}
+		c.enqueueSlow(1, 25*time.Second, rival)
+		time.Sleep(time.Second)
+		c.enqueueSlow(1, time.Hour, rival)
+		c.enqueueSeries(1, core.Task{Group: "g", Priority: 1})
+		time.Sleep(40 * time.Second)
+		if n := c.countStarts(backlog...); n != 2 {
+			t.Fatalf("%d tasks without a group started, want 2 before the worker is kept", n)
+		}
+
+		urgent := c.enqueueSeries(1, core.Task{Priority: 2})
+		time.Sleep(time.Second)
+		if c.countStarts(urgent...) != 1 {
+			t.Error("the urgent task waits beside the kept worker")
+		}
+	})
+}
+
+func TestHigherPriorityTakesAKeptSlot(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startBusyPod(20 * time.Second)
+		time.Sleep(2 * time.Second)
+		rival := core.Task{Queue: "other", Group: "g"}
+		c.enqueueSlow(1, 45*time.Second, rival)
+		time.Sleep(time.Second)
+		waiting := c.enqueueSeries(1, core.Task{Group: "g"})
+		time.Sleep(time.Second)
+		rivals := c.enqueueSlow(2, 35*time.Second, rival)
+		time.Sleep(84 * time.Second)
+		if own, other := c.countStarts(waiting...), c.countStarts(rivals...); own != 0 || other != 1 {
+			t.Fatalf("%d and %d tasks of the group started, want 0 and 1 while the slot is kept", own, other)
+		}
+
+		rival.Priority = 1
+		urgent := c.enqueueSeries(1, rival)
+		time.Sleep(time.Second)
+		if c.countStarts(urgent...) != 1 {
+			t.Error("the urgent task waits beside the kept slot")
+		}
+	})
+}
+
+func TestFullPodReleasesAJobThatWaitsForASlot(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.start(core.Options{Concurrency: 1, Queues: []string{core.DefaultQueue, "other"}, Drain: -1}, takesAsNamed)
+		c.enqueueSlow(1, 12*time.Second, core.Task{Queue: "other", Group: "g"})
+		c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(10 * time.Second), Group: "g"})
+		c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+		time.Sleep(11500 * time.Millisecond)
+		c.enqueueSlow(1, time.Hour, core.Task{})
+		time.Sleep(3200 * time.Millisecond)
+		if n := c.countStarts("tick"); n != 1 {
+			t.Errorf("the job has run %d times beside a free worker and a free slot, want once", n)
+		}
+	})
+}

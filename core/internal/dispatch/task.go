@@ -139,6 +139,9 @@ func (t *Task) Guest() bool { return t.guest }
 // Shared reports whether other pods may be about to take the task.
 func (t *Task) Shared() bool { return t.shared }
 
+// Outranked reports whether a task of the same queue with a higher priority waits for a worker.
+func (t *Task) Outranked() bool { return t.lane.contender.Outranked() }
+
 // HasSuccessor reports whether another task of the lane will soon be able to use the task's group slot.
 func (t *Task) HasSuccessor(now clock.Micros) bool {
 	l := t.lane

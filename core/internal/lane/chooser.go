@@ -106,6 +106,9 @@ func (l *Contender[T]) Leave() {
 // Waiting reports whether the lane waits for a worker.
 func (l *Contender[T]) Waiting() bool { return l.index >= 0 }
 
+// Outranked reports whether a lane of the same queue with a higher priority waits for a worker.
+func (l *Contender[T]) Outranked() bool { return l.queue.waitsAbove(l.priority) }
+
 // Next gives one of the free workers to a lane with a priority above the given one. The lane keeps
 // the worker until Release. Next returns false if no lane may have one.
 func (c *Chooser[T]) Next(free, above int) (lane T, ok bool) {

@@ -36,6 +36,11 @@ const (
 // spare reports whether the slot waits for the next run of its group.
 func (slot *groupSlot) spare() bool { return slot.job == nil }
 
+// awaitsTaskWorker reports whether the slot is reserved for a task that has no worker.
+func (slot *groupSlot) awaitsTaskWorker() bool {
+	return !slot.spare() && slot.run == nil && slot.job.turn != nil && slot.job.turn.Stage() == dispatch.Granted
+}
+
 // passSlots gives the slots of the tasks that have ended to the first requests, and releases those
 // that may not wait for one.
 func (pod *Pod) passSlots(group *heldGroup, now clock.Reading) {
@@ -120,17 +125,31 @@ func (pod *Pod) releaseYieldedSlots(group *heldGroup) {
 	}
 }
 
-// yieldsSlot reports whether a slot waits for a worker for an offered task, although another pod wants
-// the slot for that task or an earlier one. A later task counts too if its pod is idle and able to run
-// the offered one, because that pod requests no further slot in the lane while it waits.
+// yieldsSlot reports whether a slot waits for a task's worker, although another run should have it.
 func (pod *Pod) yieldsSlot(group *heldGroup, slot *groupSlot) bool {
-	if slot.spare() || slot.run != nil {
+	if !slot.awaitsTaskWorker() {
 		return false
 	}
-	if t := slot.job.turn; t == nil || !t.Shared() || t.Stage() != dispatch.Granted {
-		return false
-	}
+	return pod.higherPriorityWaits(group, slot) || slot.job.turn.Shared() && pod.helperWaits(group, slot)
+}
 
+// higherPriorityWaits reports whether a job or a task with a higher priority than the slot's task has
+// requested a slot on any pod.
+func (pod *Pod) higherPriorityWaits(group *heldGroup, slot *groupSlot) bool {
+	first := slot.request.Since
+	if rival, ok := group.record.FirstWaiter(pod.groups.pod); ok {
+		first = min(first, rival)
+	}
+	for _, request := range group.requests {
+		first = min(first, request.Since)
+	}
+	return !lane.SameSlotPriority(first, slot.request.Since)
+}
+
+// helperWaits reports whether another pod wants a slot for the slot's offered task or an earlier one.
+// A later task counts too if its pod is idle and able to run the offered one, because that pod requests
+// no further slot in the lane while it waits.
+func (pod *Pod) helperWaits(group *heldGroup, slot *groupSlot) bool {
 	class := classOf(slot.job.spec)
 	for rival := range group.record.Waiters(pod.groups.pod) {
 		since := rival.Waits[0]

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -107,11 +108,23 @@ const yieldRoundTrips = 8
 // refused because another pod has an unused slot for it. If the task gave up its worker before that pod
 // yields, busy pods could pass the slot around without ever starting the task.
 func (pod *Pod) workerTimeout(job *heldJob) time.Duration {
-	timeout := pod.groups.keepTimeout(job, workerResource)
+	var timeout time.Duration
+	if pod.competesWithOtherPods(job) {
+		timeout = pod.groups.keepTimeout(job, workerResource)
+	}
 	if job.turn != nil && job.turn.Shared() {
 		return max(timeout, yieldRoundTrips*pod.roundTrip())
 	}
 	return timeout
+}
+
+// competesWithOtherPods reports whether only the runs of other pods stand between a refused run and its
+// start. Otherwise a kept worker would block a run of this pod that must go first.
+func (pod *Pod) competesWithOtherPods(job *heldJob) bool {
+	if job.turn != nil && job.turn.Outranked() || slices.ContainsFunc(job.group.slots, (*groupSlot).awaitsTaskWorker) {
+		return false
+	}
+	return job.group.record.HasOtherPods(pod.groups.pod)
 }
 
 // keepOrFreeWorker decides about the worker that was set aside for a refused request.

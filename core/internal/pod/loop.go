@@ -36,10 +36,10 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkLaneScope(now)
 		pod.checkSuspects(now)
 		pod.checkAside(now)
-		pod.expireKeptWorkers(now)
 		pod.checkBurst(now)
 		pod.serveLanes(now)
 		pod.commitReady(now)
+		pod.expireKeptWorkers(now)
 		pod.serveLanes(now) // again, for the workers that no claim has taken
 		pod.lanes.Flush()
 		pod.publishBacklog(now)
@@ -225,6 +225,7 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	pod.fleet.assigner.SetPods(view.Pods)
 	pod.shared.view.Store(view)
 	pod.reassignLanes(now)
+	pod.releaseWaitingJobs(now)
 }
 
 // sleepTime returns how long the event loop may sleep.

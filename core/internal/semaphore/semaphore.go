@@ -206,6 +206,11 @@ func (group *State) Waiters(except string) iter.Seq[*Member] {
 	}
 }
 
+// HasOtherPods reports whether a pod other than the given one holds a slot or waits for one.
+func (group *State) HasOtherPods(except string) bool {
+	return slices.ContainsFunc(group.Pods, func(m Member) bool { return m.Pod != except })
+}
+
 // FirstWaiter returns the due time of the first run for which a pod other than the given one waits.
 func (group *State) FirstWaiter(except string) (since clock.Micros, ok bool) {
 	for m := range group.Waiters(except) {
