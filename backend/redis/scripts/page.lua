@@ -1,5 +1,6 @@
 -- Reads the entries that follow (score, key) in each due index. Members with the same score are
--- sorted by their bytes, so the start position is found by binary search.
+-- sorted by their bytes, so the start position is found by binary search. The caller merges the
+-- results only up to the end of the first full one, so later indexes are read only up to that score.
 --
 -- KEYS  due indexes
 -- ARGV  1 score, 2 key, 3 upper bound in ZCOUNT syntax, 4 limit, 5 optionally another limit for the first index
@@ -35,7 +36,9 @@ end
 
 local out, n = {}, 0
 for i = 1, #KEYS do
-  local part = page(KEYS[i], tonumber(i == 1 and ARGV[5] or ARGV[4]))
+  local limit = tonumber(i == 1 and ARGV[5] or ARGV[4])
+  local part = page(KEYS[i], limit)
+  if #part == 2 * limit then upper = part[#part] end
   if #part > 0 then
     out[n + 1], out[n + 2] = i, part
     n = n + 2

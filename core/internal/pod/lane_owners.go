@@ -20,6 +20,10 @@ type laneOwners struct {
 	silent []string // the sessions whose shares the pod helps with; see silentPods
 	shares map[taskClass]*dispatch.Share
 	roles  []string // see rolesIn
+
+	// The dispatcher requests the same share several times for each task.
+	lastClass taskClass
+	lastShare *dispatch.Share
 }
 
 // A taskClass holds the properties of a task that decide which pods can run it.
@@ -34,18 +38,26 @@ func (o *laneOwners) setView(view *fleet.View, self string) {
 		o.view = view
 		o.self = self
 		o.shares = nil
+		o.lastShare = nil
 	}
 }
 
 // shareOf returns the pod's part of the tasks with the given queue and handler.
 func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
 	class := taskClass{queue, handler}
-	if share := o.shares[class]; share != nil {
-		return share
+	if o.lastShare != nil && class == o.lastClass {
+		return o.lastShare
 	}
+	if o.shares[class] == nil {
+		o.shares = lazymap.Set(o.shares, class, o.computeShare(queue, handler))
+	}
+	o.lastClass = class
+	o.lastShare = o.shares[class]
+	return o.lastShare
+}
 
+func (o *laneOwners) computeShare(queue, handler string) *dispatch.Share {
 	share := &dispatch.Share{Self: o.self, Runs: o.pod.supports(queue, handler), Owns: make([]bool, o.pod.stripes)}
-	o.shares = lazymap.Set(o.shares, class, share)
 	share.Audience = o.view.Audience(queue, handler)
 	for peer := range o.view.Takers(queue, handler) {
 		if peer.ID == o.self {
