@@ -67,7 +67,7 @@ func (pod *Pod) callHandler(held *heldRun) *Failure {
 	if held.spec.EveryPod != "" && pod.waitsForStuckHandlers(held.spec) { // such a run is claimed without this pod's admission
 		return &Failure{Text: "the handler was not called, because earlier calls ignore their cancellation; restart this pod"}
 	}
-	pprof.SetGoroutineLabels(pprof.WithLabels(pod.values, pprof.Labels(claimLabel, held.run.Claim)))
+	pprof.SetGoroutineLabels(held.ctx)
 	defer pprof.SetGoroutineLabels(pod.values)
 
 	timeout := held.spec.Timeout

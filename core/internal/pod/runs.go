@@ -50,7 +50,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	held.priority = job.spec.Priority
 	period := job.spec.Period()
 	held.awaited = period != 0 && period < clock.Second
-	held.ctx, held.cancel = context.WithCancelCause(pod.values)
+	held.ctx, held.cancel = context.WithCancelCause(withClaimLabel(pod.values, run.Claim))
 
 	job.runs = append(job.runs, held)
 	pod.runs.byClaim[run.Claim] = held

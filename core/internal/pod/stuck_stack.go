@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"context"
 	"fmt"
 	"runtime/pprof"
 	"strings"
@@ -11,6 +12,10 @@ import (
 
 // claimLabel is the profiler label that identifies the goroutines of a handler call.
 const claimLabel = "belfry_claim"
+
+func withClaimLabel(ctx context.Context, claim string) context.Context {
+	return pprof.WithLabels(ctx, pprof.Labels(claimLabel, claim))
+}
 
 const maxStackBytes = 4 << 10
 
