@@ -7,7 +7,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 )
 
+// The server derives its request timeout from the election timeout, and the default is too short for
+// 70 MiB on a busy machine.
 func TestRelease_LargeBatch(t *testing.T) {
 	t.Parallel()
-	storetest.LargeBatch(t, open(t, etcdtest.Start(t, etcdtest.Options{NoFsync: true}).URL("")))
+	storetest.LargeBatch(t, open(t, etcdtest.Start(t, etcdtest.Options{NoFsync: true, Steady: true}).URL("")))
 }

@@ -25,6 +25,8 @@ func serverFaults() []fault {
 		return fault{
 			name: name, description: description, realBinary: true, duration: 2 * time.Second, pods: fourPods(),
 			inject: func(s *testEnv) {
+				// With everysec, Redis acknowledges writes from memory while a slow fsync is in progress.
+				s.mustRun("CONFIG SET appendfsync always")
 				end(s.server)
 				<-time.After(time.Second)
 				s.server.Start()
