@@ -217,20 +217,14 @@ func TestPodWithoutWorkersDelaysAGroupOnlyOnce(t *testing.T) {
 	})
 }
 
-// startAfterMissedRateSlot returns a task whose rate window has opened while the only worker was busy.
-func (c *cluster) startAfterMissedRateSlot(task core.Task) (missed string) {
-	c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
-	missed = c.enqueueSeries(2, task)[1]
-	time.Sleep(time.Second)
-	c.enqueueSlow(1, 3*task.GroupRate.Per, core.Task{})
-	time.Sleep(2 * task.GroupRate.Per)
-	return missed
-}
-
 func TestLonePodKeepsNoWorkerForARateWindow(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		task := core.Task{Group: "g", GroupRate: core.Rate{Starts: 1, Per: 20 * time.Second}}
-		missed := c.startAfterMissedRateSlot(task)
+		c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
+		missed := c.enqueueSeries(2, task)[1]
+		time.Sleep(time.Second)
+		c.enqueueSlow(1, time.Minute, core.Task{})
+		time.Sleep(40 * time.Second) // the rate window opens while the only worker is busy
 		task.Priority = 1
 		urgent := c.enqueueSeries(3, task)
 		time.Sleep(25 * time.Second)
