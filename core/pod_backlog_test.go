@@ -153,26 +153,39 @@ func TestLargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
 }
 
 func TestJobStartsSoonIfMostPodsLackItsHandler(t *testing.T) {
+	t.Run("few handlers", func(t *testing.T) { testJobWithRareHandler(t, 1) })
+	t.Run("more handlers than fit in a heartbeat", func(t *testing.T) { testJobWithRareHandler(t, 500) })
+}
+
+func testJobWithRareHandler(t *testing.T, commonHandlers int) {
+	t.Helper()
 	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		for range 6 {
-			other := c.client()
-			other.Handle("mail", takesAsNamed)
-			c.wg.Go(func() { _ = other.Run(ctx) })
+		lateness := make(chan time.Duration, 100)
+		for i := range 7 {
+			pod := c.client()
+			for n := range commonHandlers {
+				pod.Handle(fmt.Sprintf("mail-%050d", n), takesAsNamed)
+			}
+			if i == 0 {
+				pod.Handle("work", func(_ context.Context, run core.Run) error {
+					lateness <- time.Since(run.Fire)
+					return nil
+				})
+			}
+			c.wg.Go(func() { _ = pod.Run(ctx) })
 		}
-		c.start(core.Options{}, nil)
 		time.Sleep(2 * time.Second)
 		c.put(core.Job{ID: "report", Handler: "work", Schedule: core.Every(5 * time.Second)})
 		time.Sleep(time.Minute)
 
-		runs := c.ran("report")
-		if len(runs) != 12 {
-			t.Errorf("%d of 12 fire times ran", len(runs))
+		if len(lateness) != 12 {
+			t.Errorf("%d of 12 fire times ran", len(lateness))
 		}
-		for _, run := range runs {
-			if late := run.at.Sub(run.Fire); late > 500*time.Millisecond {
-				t.Errorf("%s started %v late", run, late)
+		for range len(lateness) {
+			if late := <-lateness; late > 500*time.Millisecond {
+				t.Errorf("a run started %v late", late)
 			}
 		}
 	})

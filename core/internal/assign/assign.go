@@ -217,5 +217,10 @@ func (a *Assigner) MayTake(rec *storetype.Record, session string, now, grace clo
 			return true
 		}
 	}
+	return a.OwnsBacklog(rec, session, now)
+}
+
+// OwnsBacklog reports whether the pod ranks first for an entry's stripe in the current bucket.
+func (a *Assigner) OwnsBacklog(rec *storetype.Record, session string, now clock.Micros) bool {
 	return a.Get(Key{Queue: rec.Queue, Bucket: BucketOf(now), IgnoreSticky: true}).RankOf(rec.Stripe, session) == 0
 }

@@ -138,6 +138,15 @@ func (p *Info) ListsHandler(name string) bool {
 	return slices.Contains(p.Handlers, handler) && p.HasFeatures(needs)
 }
 
+// covers reports whether the pod is known to have all handlers and features of another pod.
+func (p *Info) covers(other *Info) bool {
+	if other.Truncated || !p.HasFeatures(other.Features) {
+		return false
+	}
+	lacks := func(handler string) bool { return !p.ListsHandler(handler) }
+	return slices.Equal(p.Handlers, other.Handlers) || !slices.ContainsFunc(other.Handlers, lacks)
+}
+
 // HasFeatures reports whether the pod has all of the features.
 func (p *Info) HasFeatures(needs []string) bool {
 	return len(jobdef.MissingFeatures(needs, p.Features)) == 0

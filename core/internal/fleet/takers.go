@@ -43,22 +43,18 @@ func (v *View) Audience(queue, handler string) (hash uint64) {
 	return hash
 }
 
-// Substitutes returns the pods of a queue that have all handlers and features of a session, which is
-// one of them.
+// Substitutes returns the pods of a queue that are known to have all handlers and features of a
+// session. The result includes that session, and is empty if the session is not eligible.
 func (v *View) Substitutes(queue, session string) []assign.Assignee {
 	self := slices.IndexFunc(v.Eligible, func(peer *Peer) bool { return peer.ID == session })
 	if self < 0 {
 		return nil
 	}
-	own, lesser := &v.Eligible[self].Status, map[string]bool{}
-	for _, peer := range v.Eligible {
-		lesser[peer.ID] = !containsAll(peer.Status.Handlers, own.Handlers) || !containsAll(peer.Status.Features, own.Features)
+	lesser := map[string]bool{}
+	for i, peer := range v.Eligible {
+		lesser[peer.ID] = i != self && !peer.Status.covers(&v.Eligible[self].Status)
 	}
 	return slices.DeleteFunc(slices.Clone(v.Pods[queue]), func(pod assign.Assignee) bool { return lesser[pod.Session] })
-}
-
-func containsAll(list, names []string) bool {
-	return slices.Equal(list, names) || !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(list, name) })
 }
 
 // A Handover is an attempt that one pod leaves to another.

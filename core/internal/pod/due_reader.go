@@ -90,6 +90,11 @@ func (r *dueReader) decode(ctx context.Context, recs []storetype.Record) []*held
 // pod. To bound the pod's memory, it reads large definitions in small chunks, and waits while the
 // loop has two chunks of chores left.
 func (r *dueReader) post(ctx context.Context, recs []storetype.Record) (foundWork bool) {
+	return r.postWhere(ctx, recs, func(*heldJob) bool { return true })
+}
+
+// postWhere is like post but passes on only the jobs for which wanted returns true.
+func (r *dueReader) postWhere(ctx context.Context, recs []storetype.Record, wanted func(*heldJob) bool) (foundWork bool) {
 	shared := &r.pod.shared
 	for len(recs) > 0 && ctx.Err() == nil {
 		r.chunk = cmp.Or(r.chunk, firstDecodeChunk)
@@ -97,13 +102,15 @@ func (r *dueReader) post(ctx context.Context, recs []storetype.Record) (foundWor
 		jobs := r.decode(ctx, recs[:n])
 		recs = recs[n:]
 
-		largest, hasChores := 1, false
+		largest := 1
 		for _, job := range jobs {
 			largest = max(largest, job.spec.Payload.Len())
-			hasChores = hasChores || job.isChore()
-			foundWork = foundWork || hasChores || r.pod.canRun(job.spec)
 		}
 		r.chunk = min(max(1, maxDecodeBytes/largest), prefetchPageSize)
+
+		jobs = slices.DeleteFunc(jobs, func(job *heldJob) bool { return !wanted(job) })
+		hasChores := slices.ContainsFunc(jobs, (*heldJob).isChore)
+		foundWork = foundWork || hasChores || slices.ContainsFunc(jobs, func(job *heldJob) bool { return r.pod.canRun(job.spec) })
 		r.pod.inbox.read(jobs)
 		for hasChores && shared.chores.Load() > int64(2*r.chunk) && !shared.notClaiming.Load() && ctx.Err() == nil {
 			clock.Sleep(ctx, throttlePoll)

@@ -50,6 +50,8 @@ type sweeper struct {
 	queue  *queueState
 	epoch  *string // the store epoch to which the other fields apply
 
+	substitutes substituteRanking
+
 	page        storetype.DueQuery // query for the next page; nil Stripes starts a new scan
 	recent      storetype.DueQuery // query for the next page of recent entries; see readRecent
 	oldPages    int                // consecutive pages of a backlog that had work for this pod

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -15,28 +16,47 @@ import (
 // For an overdue job whose handler some pods lack, a pod therefore also ranks itself among only those
 // pods that can run everything that it can (R13).
 
-// takeMisassigned posts such jobs to the event loop, and reports whether it has found any. recs are
-// overdue entries that are assigned to other pods.
-func (s *sweeper) takeMisassigned(ctx context.Context, recs []storetype.Record, session string, now clock.Micros) (found bool) {
+// A substituteRanking is that second ranking, for one queue and one view.
+type substituteRanking struct {
+	view     *fleet.View
+	queue    string
+	assigner assign.Assigner
+	needed   bool            // some pods of the queue are not substitutes
+	lacked   map[string]bool // caches somePodLacks
+}
+
+func newSubstituteRanking(view *fleet.View, queue, session string, stripes int) substituteRanking {
+	pods := view.Substitutes(queue, session)
+	assigner := assign.NewAssigner(stripes)
+	assigner.SetPods(map[string][]assign.Assignee{queue: pods})
+	return substituteRanking{view: view, queue: queue, assigner: assigner, needed: len(pods) < len(view.Pods[queue]), lacked: map[string]bool{}}
+}
+
+func (r *substituteRanking) somePodLacks(handler string) bool {
+	if _, known := r.lacked[handler]; !known {
+		r.lacked[handler] = r.view.Audience(r.queue, handler) != 0
+	}
+	return r.lacked[handler]
+}
+
+// takeMisassigned posts the jobs that the second ranking gives to this pod, and reports whether it has
+// found any. recs are overdue entries that are assigned to other pods.
+func (s *sweeper) takeMisassigned(ctx context.Context, recs []storetype.Record, session string, now clock.Micros) bool {
 	if len(recs) == 0 {
 		return false
 	}
-	r, queue := s.reader, s.queue.name
-	pods := r.view.Substitutes(queue, session)
-	if len(pods) == len(r.view.Pods[queue]) {
+	r, ranking := s.reader, &s.substitutes
+	if ranking.view != r.view {
+		*ranking = newSubstituteRanking(r.view, s.queue.name, session, r.pod.stripes)
+	}
+	if !ranking.needed {
 		return false
 	}
 
-	assignment := assign.New(assign.Key{Queue: queue, Bucket: assign.BucketOf(now), IgnoreSticky: true}, r.pod.stripes, pods)
 	recs = slices.DeleteFunc(recs, func(rec storetype.Record) bool {
-		return assignment.RankOf(rec.Stripe, session) != 0 || strings.Contains(rec.Key, keyspace.TaskMark) // any pod can file a task
+		return !ranking.assigner.OwnsBacklog(&rec, session, now) || strings.Contains(rec.Key, keyspace.TaskMark) // any pod can file a task
 	})
-	for chunk := range slices.Chunk(recs, firstDecodeChunk) {
-		jobs := slices.DeleteFunc(r.decode(ctx, chunk), func(job *heldJob) bool {
-			return job.isChore() || !r.pod.canRun(job.spec) || r.view.Audience(queue, job.spec.QualifiedHandler()) == 0
-		})
-		r.pod.inbox.read(jobs)
-		found = found || len(jobs) > 0
-	}
-	return found
+	return r.postWhere(ctx, recs, func(job *heldJob) bool {
+		return !job.isChore() && r.pod.canRun(job.spec) && ranking.somePodLacks(job.spec.QualifiedHandler())
+	})
 }
