@@ -141,7 +141,7 @@ func (d *Dispatcher) endLoad(t *Task, err error) {
 		d.noteFailure(t.lane, err)
 		d.distrust(t)
 	case t.ready > d.now.Store:
-		t.offering().takeAt = d.now.Mono + (t.ready - d.now.Store).Duration()
+		t.ensureOffer().takeAt = d.now.Mono + (t.ready - d.now.Store).Duration()
 		d.move(t, Waiting)
 	case t.record == nil: // the record has changed during the load
 		d.load(t, 0)

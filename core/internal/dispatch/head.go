@@ -31,7 +31,8 @@ func (c *longHeads) of(l *laneState) *int {
 	return &c.groups
 }
 
-// count adds n if the head of a lane becomes long with one more task.
+// count must be called with n = 1 before a task joins the head of a lane, and with n = -1 after one
+// has left it.
 func (c *longHeads) count(l *laneState, n int) {
 	if len(l.tasks) == rules.LanePage {
 		*c.of(l) += n

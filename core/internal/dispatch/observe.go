@@ -115,7 +115,7 @@ func (d *Dispatcher) belongs(l *laneState, o *Observation) bool {
 		return share.Owns[o.Stripe%len(share.Owns)]
 	}
 	l.mixed = true
-	if o.Width == 1 {
+	if o.Serial() {
 		return o.Ordered || share.Runs || share.RunsElsewhere
 	}
 	return share.OwnsLine(l.id.Line())
@@ -124,7 +124,7 @@ func (d *Dispatcher) belongs(l *laneState, o *Observation) bool {
 // track adds a task to the head of its lane, or leaves it to a later read if the head is full.
 func (d *Dispatcher) track(l *laneState, o *Observation) {
 	place := placeOf(o)
-	if o.Width == 1 {
+	if o.Serial() {
 		for _, later := range slices.Concat(l.turns, l.aside) {
 			if later.gates() && place.compare(later.place) < 0 {
 				d.setStage(later, Waiting)

@@ -40,7 +40,7 @@ func (s *offerSearch) done() bool { return s.next != nil && s.next.offer.interva
 
 func (d *Dispatcher) consider(s *offerSearch, t *Task) {
 	s.open = true
-	offer := t.offering()
+	offer := t.ensureOffer()
 	due := offer.repeatAt <= d.now.Mono || !offer.urgent && d.isUrgent(t)
 	if due && (s.next == nil || offer.interval < s.next.offer.interval) && d.hasTakers(t) {
 		s.next = t

@@ -173,7 +173,7 @@ func (d *Dispatcher) spendBudget(q *offerQueue, offers []Offer) []Offer {
 
 // offer records that a task is being offered, and returns the message.
 func (d *Dispatcher) offer(t *Task) Offer {
-	state, id := t.offering(), &t.lane.id
+	state, id := t.ensureOffer(), &t.lane.id
 	if state.interval > 0 {
 		d.lookUp(t.key)
 	}

@@ -27,8 +27,9 @@ type offerState struct {
 	repeatAt  time.Duration
 }
 
-// offering returns the state of the task's offers, which most tasks never need.
-func (t *Task) offering() *offerState {
+// ensureOffer returns the state of the task's offers. It is allocated on first use, because most tasks
+// never need it.
+func (t *Task) ensureOffer() *offerState {
 	if t.offer == nil {
 		t.offer = &offerState{}
 	}
@@ -59,7 +60,7 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 		t.shared = true
 		outdated := t.Guest() && t.stage < Claiming && t.version < offer.Version
 		if !outdated {
-			t.offering().urgent = offer.Urgent
+			t.ensureOffer().urgent = offer.Urgent
 			d.update(t.lane)
 			return
 		}

@@ -115,7 +115,7 @@ func (d *Dispatcher) beginRead(read *Read) {
 }
 
 // HandlePage processes the result of [Host.Read]. The page has one observation for each record, each
-// with its Position and At.
+// with its Position and At. The dispatcher takes ownership of the page.
 func (d *Dispatcher) HandlePage(read *Read, page []Observation, err error) {
 	l := read.lane
 	if l.id.Group != "" {
@@ -161,16 +161,21 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	for len(read.queries) > 1 && !inRange(&read.queries[0], page[0].Position) {
 		read.queries = read.queries[1:]
 	}
-	for i := range page {
-		if o := &page[i]; o.InLane && d.laneKeyOf(&o.Label) == read.lane.laneKey && d.belongs(read.lane, o) {
-			read.found = append(read.found, o)
-		}
-	}
 	last, query := &page[len(page)-1], &read.queries[0]
 	read.cursor = lane.Cursor{At: last.At, Key: last.Key}
 	query.From = last.Position.Time()
 	query.AfterKey = last.Key
 	query.Limit = min(4*query.Limit, 2*rules.ScanPage)
+
+	own := slices.DeleteFunc(page, func(o Observation) bool {
+		return !o.InLane || d.laneKeyOf(&o.Label) != read.lane.laneKey || !d.belongs(read.lane, &o)
+	})
+	if len(own) < len(page) { // a long read of a shared line must not keep the other lanes' entries in memory
+		own = slices.Clone(own)
+	}
+	for i := range own {
+		read.found = append(read.found, &own[i])
+	}
 }
 
 func inRange(query *storetype.DueQuery, position clock.Micros) bool {

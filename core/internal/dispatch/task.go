@@ -35,7 +35,7 @@ type Task struct {
 	record    any           // see Observation.Record
 	newer     *Observation  // the latest observation since the claim was sent
 
-	offer *offerState // nil until Task.offering is called; never nil for a guest
+	offer *offerState // nil until Task.ensureOffer is called; never nil for a guest
 }
 
 // traits holds the properties that the tasks of a lane usually share. It is immutable.

@@ -159,7 +159,7 @@ func (d *Dispatcher) SetAside(t *Task, taker string) {
 	if d.stages[Aside] >= maxAside || l.id.Group != "" && len(l.aside) >= maxAsideInGroup {
 		d.postpone(t)
 	} else {
-		t.offering().taker = taker
+		t.ensureOffer().taker = taker
 		t.repeatOffer()
 		d.setStage(t, Aside)
 	}

@@ -31,6 +31,9 @@ type Label struct {
 	Deadline clock.Micros // 0 if there is none
 }
 
+// Serial reports whether the group's limits let only one run start at a time.
+func (l *Label) Serial() bool { return l.Width == 1 }
+
 // LabelOf returns the label of a job or task.
 func LabelOf(spec *jobdef.Spec) Label {
 	return Label{
