@@ -1,6 +1,6 @@
 -- Reads the entries that follow (score, key) in each due index. Members with the same score are
--- sorted by their bytes, so the start position is found by binary search. The caller merges the
--- results only up to the end of the first full one, so later indexes are read only up to that score.
+-- sorted by their bytes, so the start position is found by binary search. Once an index has filled its
+-- limit, the caller discards all entries behind its last one, so that score bounds the remaining reads.
 --
 -- KEYS  due indexes
 -- ARGV  1 score, 2 key, 3 upper bound in ZCOUNT syntax, 4 limit, 5 optionally another limit for the first index

@@ -1,10 +1,7 @@
 package pod
 
 import (
-	"slices"
-
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
@@ -103,25 +100,6 @@ func (pod *Pod) slotBudget(group *heldGroup, now clock.Reading) int {
 		return max(budget, 1)
 	}
 	return budget
-}
-
-// releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
-// occupy this pod. The next step of each job makes its entry due again, so that a sweep finds it.
-func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
-	if !pod.mayClaim(now) || pod.slotBudget(nil, now) > 0 {
-		return
-	}
-	queued := func(run step.Run) bool { return run.Claim == "" && run.Due <= now.Store }
-	for _, job := range pod.jobs.byKey {
-		if job.group == nil || job.turn != nil || job.awaitsStore() || !slices.ContainsFunc(job.state.Runs, queued) {
-			continue
-		}
-		class := classOf(job.spec)
-		if pod.hasPeer(class, func(peer *fleet.Peer) bool { return peer.Status.Free > 0 && class.worksOn(peer) }) {
-			pod.groups.withdraw(job)
-			pod.jobs.timed.push(job, now.Store)
-		}
-	}
 }
 
 // shouldPark reports whether a job that needs a slot must go to its lane instead of requesting the

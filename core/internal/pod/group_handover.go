@@ -7,7 +7,6 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -35,11 +34,6 @@ const (
 
 // spare reports whether the slot waits for the next run of its group.
 func (slot *groupSlot) spare() bool { return slot.job == nil }
-
-// awaitsTaskWorker reports whether the slot is reserved for a task that has no worker.
-func (slot *groupSlot) awaitsTaskWorker() bool {
-	return !slot.spare() && slot.run == nil && slot.job.turn != nil && slot.job.turn.Stage() == dispatch.Granted
-}
 
 // passSlots gives the slots of the tasks that have ended to the first requests, and releases those
 // that may not wait for one.
@@ -115,50 +109,4 @@ func (pod *Pod) useSpare(group *heldGroup, slot *groupSlot, now clock.Reading) b
 func (g *heldGroup) defersRequests(member *semaphore.Member, now time.Duration) bool {
 	tick := now.Truncate(spareCheckInterval)
 	return g.syncedAt >= tick && now-g.passedAt < shortTask && len(member.Jobs) > 0 && g.record.SlotsInUse() >= member.Limit
-}
-
-// releaseYieldedSlots must follow the assignment of workers and precede passSlots, so that a task which
-// has just received a slot has its chance of a worker first.
-func (pod *Pod) releaseYieldedSlots(group *heldGroup) {
-	if pod.lanes.Count(dispatch.Granted) > 0 {
-		group.releaseSlots(func(slot *groupSlot) bool { return pod.yieldsSlot(group, slot) })
-	}
-}
-
-// yieldsSlot reports whether a slot waits for a task's worker, although another run should have it.
-func (pod *Pod) yieldsSlot(group *heldGroup, slot *groupSlot) bool {
-	if !slot.awaitsTaskWorker() {
-		return false
-	}
-	return pod.higherPriorityWaits(group, slot) || slot.job.turn.Shared() && pod.helperWaits(group, slot)
-}
-
-// higherPriorityWaits reports whether a job or a task with a higher priority than the slot's task has
-// requested a slot on any pod.
-func (pod *Pod) higherPriorityWaits(group *heldGroup, slot *groupSlot) bool {
-	first := slot.request.Since
-	if rival, ok := group.record.FirstWaiter(pod.groups.pod); ok {
-		first = min(first, rival)
-	}
-	for _, request := range group.requests {
-		first = min(first, request.Since)
-	}
-	return !lane.SameSlotPriority(first, slot.request.Since)
-}
-
-// helperWaits reports whether another pod wants a slot for the slot's offered task or an earlier one.
-// A later task counts too if its pod is idle and able to run the offered one, because that pod requests
-// no further slot in the lane while it waits.
-func (pod *Pod) helperWaits(group *heldGroup, slot *groupSlot) bool {
-	class := classOf(slot.job.spec)
-	for rival := range group.record.Waiters(pod.groups.pod) {
-		since := rival.Waits[0]
-		helps := func(peer *fleet.Peer) bool {
-			return peer.ID == rival.Session && !peer.Status.Backlog && class.worksOn(peer)
-		}
-		if since <= slot.request.Since || lane.SameSlotPriority(since, slot.request.Since) && pod.hasPeer(class, helps) {
-			return true
-		}
-	}
-	return false
 }

@@ -6,8 +6,10 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // A run in a group needs a slot and a worker at the same time. It normally gives up either while it
@@ -108,9 +110,9 @@ const yieldRoundTrips = 8
 // refused because another pod has an unused slot for it. If the task gave up its worker before that pod
 // yields, busy pods could pass the slot around without ever starting the task.
 func (pod *Pod) workerTimeout(job *heldJob) time.Duration {
-	var timeout time.Duration
-	if pod.competesWithOtherPods(job) {
-		timeout = pod.groups.keepTimeout(job, workerResource)
+	timeout := pod.groups.keepTimeout(job, workerResource)
+	if timeout > 0 && !pod.competesWithOtherPods(job) {
+		timeout = 0
 	}
 	if job.turn != nil && job.turn.Shared() {
 		return max(timeout, yieldRoundTrips*pod.roundTrip())
@@ -159,5 +161,24 @@ func (pod *Pod) freeAskingWorker(job *heldJob) {
 	pod.groups.stopAsking(job)
 	if job.turn != nil {
 		pod.refuseTurn(job)
+	}
+}
+
+// releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
+// occupy this pod. The next step of each job makes its entry due again, so that a sweep finds it.
+func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
+	if !pod.mayClaim(now) || pod.slotBudget(nil, now) > 0 {
+		return
+	}
+	queued := func(run step.Run) bool { return run.Claim == "" && run.Due <= now.Store }
+	for _, job := range pod.jobs.byKey {
+		if job.group == nil || job.turn != nil || job.awaitsStore() || !slices.ContainsFunc(job.state.Runs, queued) {
+			continue
+		}
+		class := classOf(job.spec)
+		if pod.hasPeer(class, func(peer *fleet.Peer) bool { return peer.Status.Free > 0 && class.worksOn(peer) }) {
+			pod.groups.withdraw(job)
+			pod.jobs.timed.push(job, now.Store)
+		}
 	}
 }
