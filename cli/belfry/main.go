@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"os"
+	"runtime"
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/backend/redis"
@@ -16,6 +17,7 @@ func main() {
 			os.Exit(code)
 		}
 	}
+	runtime.MemProfileRate = 0 // linking runtime/pprof turns the sampling on, but belfry writes no heap profile
 	limitHeap()
 	startGCTuner()
 	redis.Quiet()

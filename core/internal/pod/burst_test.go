@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -30,7 +31,8 @@ func BenchmarkBurst(b *testing.B) {
 	}
 	opts := &Options{Name: "a", Queues: []string{jobdef.DefaultQueue}, Concurrency: 1000, SessionTTL: time.Minute}
 	p := New(opts, storeio.NewClient(sessionStore{}, clock.New(nil), false), 1, map[string]Handler{"work": work}, silentHost{})
-	p.values = b.Context()
+	p.values = handlerParent(b.Context())
+	p.shared.maintenance.Store(&records.Maintenance{}) // a pod starts nothing until it knows the holds
 	p.sessionWG.Go(func() { p.fleet.sessions.Run(b.Context()) })
 	b.Cleanup(p.sessionWG.Wait)
 	for p.session.id == "" {

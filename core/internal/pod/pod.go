@@ -76,7 +76,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 	base, cancelBase := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelBase()
 	pod.base = base
-	pod.values = context.WithoutCancel(base)
+	pod.values = handlerParent(base)
 	sessionCtx, stopSessions := context.WithCancel(base)
 	readCtx, stopReaders := context.WithCancel(base)
 

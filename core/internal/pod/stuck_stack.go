@@ -13,6 +13,12 @@ import (
 // claimLabel is the profiler label that identifies the goroutines of a handler call.
 const claimLabel = "belfry_claim"
 
+// handlerParent returns the parent of the handlers' contexts. It repeats the labels of base, so that
+// withClaimLabel does not search all of its ancestors for each run.
+func handlerParent(base context.Context) context.Context {
+	return pprof.WithLabels(context.WithoutCancel(base), pprof.Labels())
+}
+
 func withClaimLabel(ctx context.Context, claim string) context.Context {
 	return pprof.WithLabels(ctx, pprof.Labels(claimLabel, claim))
 }
