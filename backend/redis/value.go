@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unique"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -65,7 +66,7 @@ func parseRecord(key, v string) (core.Record, error) {
 	if r.Version == 0 || n < 0 || n >= len(rest) || rest[n] != ' ' {
 		return core.Record{}, fmt.Errorf("record %q: %w", key, errCorrupt)
 	}
-	r.Queue = rest[:n]
+	r.Queue = unique.Make(rest[:n]).Value() // a substring would keep the whole reply in memory
 	if rest = rest[n+1:]; rest != "" {
 		r.State = []byte(rest)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unique"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
@@ -102,6 +103,10 @@ func (v *specJSON) spec(size int) (*Spec, error) {
 	if job.Handler == "" && job.Enqueued() {
 		job.Handler, _, _ = strings.Cut(job.ID, keyspace.TaskMark)
 	}
+	// A pod looks up these names several times for each run, and a shared copy stays in the CPU's cache.
+	job.Handler = unique.Make(job.Handler).Value()
+	job.Queue = unique.Make(job.Queue).Value()
+
 	excluded, err := schedule.ParseExcludedDates(v.ExcludedDates)
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the excluded dates of job %s: %w", job.ID, err)

@@ -39,7 +39,7 @@ func (j *Job) NeedsWorker() bool {
 // IsDelivery reports whether the job is a one-off job that passes a notification to a handler. An
 // edit can give it a group or target pods, and pods then treat it like any other job.
 func (j *Job) IsDelivery() bool {
-	return strings.HasPrefix(j.ID, notifierID+":") && j.Schedule.Fixed() != 0 && j.Group == "" && j.EveryPod == "" && !j.IsTask()
+	return j.Schedule.Fixed() != 0 && strings.HasPrefix(j.ID, notifierID+":") && j.Group == "" && j.EveryPod == "" && !j.IsTask()
 }
 
 // A Receiver identifies the destination of a delivery. Name is empty if version 0.4.0 or earlier

@@ -40,7 +40,7 @@ func (j *Job) Enqueued() bool {
 // WaitsInLane reports whether the job is a task that pods claim only from its lane (R28). An edit
 // can give a task fields that a lane does not support, and pods then treat it like any other job.
 func (j *Job) WaitsInLane() bool {
-	return j.Enqueued() && j.Schedule.Fixed() != 0 && j.Jitter == 0 && j.EveryPod == ""
+	return j.Schedule.Fixed() != 0 && j.Enqueued() && j.Jitter == 0 && j.EveryPod == ""
 }
 
 // AtLeastOnceTask reports whether the job is a task that should run again rather than be skipped

@@ -14,17 +14,19 @@ import (
 
 // A Spec is one revision of a job's definition. It is immutable.
 type Spec struct {
-	Job
-
-	Rev       uint64            // increases with every change; see nextRev in package step
-	Source    string            // name of the job file that defined the job; "" if none
-	RemovedAt clock.Micros      // when the job was removed from that file; 0 if it was not
-	Resolved  schedule.Schedule // the schedule with cron H fields resolved
-	size      int               // size of the stored form in bytes
+	// A pod reads these fields in every step, so they share cache lines with the job's ID and handler.
+	Resolved schedule.Schedule // the schedule with cron H fields resolved
+	Rev      uint64            // increases with every change; see nextRev in package step
 
 	// Needs lists the features that a pod or client must have, as the writer of the definition has
 	// stored them. It lacks any feature that the writer did not know.
 	Needs []string
+
+	Job
+
+	Source    string       // name of the job file that defined the job; "" if none
+	RemovedAt clock.Micros // when the job was removed from that file; 0 if it was not
+	size      int          // size of the stored form in bytes
 
 	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
 

@@ -24,7 +24,7 @@ func (pod *Pod) execute(held *heldRun) {
 		pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrSessionLost, now) })
 		return
 	}
-	onHold := pod.holdsBack(held.spec) && held.spec.EveryPod == "" // no other pod could take an every-pod run
+	onHold := pod.holdsBackClass(held.class) && held.spec.EveryPod == "" // no other pod could take an every-pod run
 	if onHold || held.spec.MissesDeadline(now.Store) {
 		pod.inbox.call(func(now clock.Reading) { pod.stop(held, context.Canceled, now) })
 		return

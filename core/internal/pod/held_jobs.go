@@ -17,7 +17,6 @@ import (
 // it has runs of the job.
 type heldJob struct {
 	rec        storetype.Record // last known record, without Spec and State
-	state      step.State
 	spec       *jobdef.Spec
 	due        clock.Micros
 	events     []step.Event // events that have not been stored yet
@@ -37,6 +36,8 @@ type heldJob struct {
 	queue     *jobQueue    // the queue that contains the job, or nil
 	when      clock.Micros // the job's sort key in queue
 	heapIndex int          // the job's position in queue
+
+	state step.State // last because of its size, so that the other fields need few cache lines
 }
 
 // A heldRun is a run that this pod holds.
@@ -102,7 +103,7 @@ func (held *heldRun) needsRenewal() bool { return !held.lost && !held.finished()
 
 // outlivesClaim reports whether the handler is running and may continue without its claim.
 func (held *heldRun) outlivesClaim() bool {
-	return held.survivesDisconnect() && held.begun() && !held.finished()
+	return !held.finished() && held.begun() && held.survivesDisconnect()
 }
 
 // A change is a job's state transition that has not been committed yet. It is resent until the

@@ -67,7 +67,7 @@ func (pod *Pod) onlyMonitors(queue string) bool {
 
 // holdsBack reports whether a hold or a cordon stops this pod from starting the job.
 func (pod *Pod) holdsBack(spec *jobdef.Spec) bool {
-	return pod.holdsBackClass(holdClassOf(spec))
+	return pod.onHold(spec.QueueName()) && pod.holdsBackClass(holdClassOf(spec))
 }
 
 func (pod *Pod) holdsBackClass(class holdClass) bool {
