@@ -46,6 +46,8 @@ func rules() []rule {
 		expiry    = "internal/expiry"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
+		health    = "internal/health"
+		why       = "internal/why"
 		membudget = "internal/membudget"
 		operation = "internal/operation"
 		termtext  = "internal/termtext"
@@ -97,13 +99,13 @@ func rules() []rule {
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: operation, own: []string{"core"}},
-		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, operation}},
+		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, operation, termtext, "jobfile"},
+			dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, health, why, operation, termtext, "jobfile"},
 			external: []string{"github.com/prometheus/client_golang", otel}, tests: []string{"transfer"},
 		},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, health, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
@@ -117,6 +119,8 @@ func rules() []rule {
 			dir: "internal/daysoff", own: []string{"core", textfile, timetext},
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
+		{dir: why, own: []string{"core", explain, health, termtext, timetext}},
+		{dir: health, own: []string{"core", explain, timetext}},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},

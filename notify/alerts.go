@@ -9,18 +9,19 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // These are the kinds of [Notice]. The first five are job states that the dashboard also shows.
 const (
-	Failing    = explain.StateFailing    // the latest run failed and has no retries left
-	Unserved   = explain.StateUnserved   // no pod can run the job
-	Overdue    = explain.StateOverdue    // the job is due, but unclaimed or blocked by downstream jobs
-	Unreadable = explain.StateUnreadable // this pod cannot read the job's definition
-	Blocked    = explain.StateBlocked    // a join waits for an upstream job that needs attention
-	Silent     = "silent"                // the job has not succeeded within the duration in its success-within label
-	Recovered  = "recovered"             // the job's earlier problems are resolved
+	Failing    = health.StateFailing    // the latest run failed and has no retries left
+	Unserved   = health.StateUnserved   // no pod can run the job
+	Overdue    = health.StateOverdue    // the job is due, but unclaimed or blocked by downstream jobs
+	Unreadable = health.StateUnreadable // this pod cannot read the job's definition
+	Blocked    = health.StateBlocked    // a join waits for an upstream job that needs attention
+	Silent     = "silent"               // the job has not succeeded within the duration in its success-within label
+	Recovered  = "recovered"            // the job's earlier problems are resolved
 )
 
 const (
@@ -70,7 +71,7 @@ type success struct {
 
 // evaluate updates the state from a snapshot and returns the new notices.
 func (m *state) evaluate(x *snapshot) []Notice {
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Required: x.required, Starters: x.starters}
+	judge := health.Judge{Now: x.now, Pods: x.pods, Required: x.required, Starters: x.starters}
 	m.trackHolds(x)
 	before, successes := m.takeRead(x)
 	var notices []Notice
@@ -207,7 +208,7 @@ func recordedStart(j *core.JobStatus) time.Time {
 
 // conditionsOf derives a job's conditions from its health, so that notifications agree with the
 // dashboard. A job can be both stalled and failing, although the dashboard shows only one state.
-func conditionsOf(j *core.JobStatus, judge *explain.Judge) (found []condition) {
+func conditionsOf(j *core.JobStatus, judge *health.Judge) (found []condition) {
 	if h, stalled := judge.Stall(j); stalled {
 		found = append(found, condition{kind: h.State, problem: h.Problem, remedy: h.Remedy, since: h.Since, mild: judge.OnlyLate(j, &h)})
 	}

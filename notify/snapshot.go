@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // These limits bound what one check reads in addition to the survey, if the store has more than
@@ -23,8 +24,8 @@ type snapshot struct {
 	pods []core.Pod
 	jobs []core.JobStatus
 
-	required explain.RequiredJobs
-	starters explain.JoinStarters
+	required health.RequiredJobs
+	starters health.JoinStarters
 
 	holds     []core.Hold
 	pastHolds []core.HoldPeriod
@@ -73,10 +74,10 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 			return nil, err
 		}
 	}
-	if x.required, err = explain.ReadRequiredJobs(ctx, n.s, x.jobs, includeJobs); err != nil {
+	if x.required, err = health.ReadRequiredJobs(ctx, n.s, x.jobs, includeJobs); err != nil {
 		return nil, err
 	}
-	x.starters = explain.FindJoinStarters(v, x.required)
+	x.starters = health.FindJoinStarters(v, x.required)
 	return x, n.addHiddenTasks(ctx, m, x)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 const (
@@ -76,7 +77,7 @@ func className(j *core.Job) string {
 
 // findUnserved adds a summary for each large class of jobs that no pod can run.
 func (p *subset) findUnserved(v *core.Survey, open map[string]*summaryAlert) {
-	for _, class := range explain.UnservedClasses(v, v.Now) {
+	for _, class := range health.UnservedClasses(v, v.Now) {
 		name, count := className(&class.Job), class.Count
 		for i := range v.Jobs {
 			if j := &v.Jobs[i]; !j.Next.IsZero() && className(&j.Job) == name {
@@ -93,7 +94,7 @@ func (p *subset) findUnserved(v *core.Survey, open map[string]*summaryAlert) {
 // findTruncated adds a summary if more jobs are failing or overdue than the survey holds.
 func (p *subset) findTruncated(v *core.Survey) {
 	failing, overdue := 0, 0
-	judge := explain.Judge{Now: v.Now, Pods: v.Pods}
+	judge := health.Judge{Now: v.Now, Pods: v.Pods}
 	for i := range v.Jobs {
 		j := &v.Jobs[i]
 		switch h := judge.Health(j); h.State {

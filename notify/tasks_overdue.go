@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
@@ -27,7 +28,7 @@ func (n *Notifier) addHiddenTasks(ctx context.Context, m *state, x *snapshot) er
 	for i := range x.tasks {
 		delete(missing, overdueName(&x.tasks[i].Oldest))
 	}
-	judge := explain.Judge{Now: x.now, Pods: x.pods}
+	judge := health.Judge{Now: x.now, Pods: x.pods}
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
 		a := missing[name]
 		if a.Example == "" {
@@ -48,13 +49,13 @@ func (n *Notifier) addHiddenTasks(ctx context.Context, m *state, x *snapshot) er
 }
 
 // isMild reports whether tasks, the oldest of which has the given health, are only briefly late.
-func isMild(oldest *explain.Health, now time.Time) bool {
-	return oldest.State == Overdue && now.Sub(oldest.Since) < explain.LongWait
+func isMild(oldest *health.Health, now time.Time) bool {
+	return oldest.State == Overdue && now.Sub(oldest.Since) < health.LongWait
 }
 
 // overdueTasks returns one summary for each group of due tasks that no pod has claimed.
 func (x *snapshot) overdueTasks() []summary {
-	judge := explain.Judge{Now: x.now, Pods: x.pods}
+	judge := health.Judge{Now: x.now, Pods: x.pods}
 	var found []summary
 	for i := range x.tasks {
 		j, count := &x.tasks[i].Oldest, x.tasks[i].Count

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 const (
@@ -42,8 +43,8 @@ const namedJobs = 5
 
 func alertOrder() []string {
 	return []string{
-		alertMigration, explain.StateUnreadable, explain.StateUnserved, explain.StateOverdue, explain.StateFailing, explain.StateBlocked,
-		alertTasks, explain.StateSkipping, alertPod, "store",
+		alertMigration, health.StateUnreadable, health.StateUnserved, health.StateOverdue, health.StateFailing, health.StateBlocked,
+		alertTasks, health.StateSkipping, alertPod, "store",
 	}
 }
 
@@ -56,7 +57,7 @@ func (x *snapshot) alerts() []alert {
 		list = append(list, alert{Severity: severity(f.Severe), Kind: "store", Title: "Store: " + f.Problem, Remedy: f.Remedy})
 	}
 	if x.migration != nil {
-		f := explain.Migration(x.migration, x.now)
+		f := health.Migration(x.migration, x.now)
 		title, detail, _ := strings.Cut(f.Problem, "; ")
 		list = append(list, alert{Severity: severity(f.Severe), Kind: alertMigration, Title: "Migration: " + title, Detail: detail, Remedy: f.Remedy, Since: x.migration.Started})
 	}
@@ -88,9 +89,9 @@ func (x *snapshot) jobAlerts() []alert {
 		}
 		key := l.State + " " + digits.ReplaceAllString(l.Problem, "#")
 		switch l.State {
-		case explain.StateSkipping:
+		case health.StateSkipping:
 			key = x.jobs[i].ID
-		case explain.StateBlocked: // the numbers are parts of job IDs
+		case health.StateBlocked: // the numbers are parts of job IDs
 			key = l.State + " " + l.Problem + " " + l.Remedy
 		}
 		at, ok := index[key]
@@ -119,7 +120,7 @@ func (x *snapshot) addToAlert(g *alert, i int) {
 	if !l.Since.IsZero() && l.Since.Before(g.Since) {
 		g.Since = l.Since
 	}
-	if (l.State == explain.StateFailing || l.State == explain.StateUnserved) && !j.Next.IsZero() && (g.Next.IsZero() || j.Next.Before(g.Next)) {
+	if (l.State == health.StateFailing || l.State == health.StateUnserved) && !j.Next.IsZero() && (g.Next.IsZero() || j.Next.Before(g.Next)) {
 		g.Next = j.Next
 	}
 	g.AtLeast = g.AtLeast || l.AtLeast
@@ -134,14 +135,14 @@ func (x *snapshot) addToAlert(g *alert, i int) {
 func (x *snapshot) urgent(i int) bool {
 	j, l := &x.jobs[i], &x.health[i]
 	switch l.State {
-	case explain.StateOverdue:
+	case health.StateOverdue:
 		return true
-	case explain.StateUnserved:
+	case health.StateUnserved:
 		next := explain.EarliestNext(j, x.now)
 		return !next.IsZero() && next.Sub(x.now) < incidentWindow
-	case explain.StateBlocked: // a join without any success may still be under construction
+	case health.StateBlocked: // a join without any success may still be under construction
 		return len(j.Join.Succeeded) > 0
-	case explain.StateFailing:
+	case health.StateFailing:
 		last := explain.LastFailure(j)
 		return last != nil && x.now.Sub(last.Ended) < incidentWindow && (l.Times >= 3 || !x.canWait(j))
 	}
@@ -205,15 +206,15 @@ func (g *alert) title() string {
 		return who + " " + one
 	}
 	switch g.Kind {
-	case explain.StateUnserved:
+	case health.StateUnserved:
 		return "No pod can run " + who
-	case explain.StateUnreadable:
+	case health.StateUnreadable:
 		return pick("cannot be read by this pod", "cannot be read by this pod")
-	case explain.StateOverdue:
+	case health.StateOverdue:
 		return pick("is overdue", "are overdue")
-	case explain.StateBlocked:
+	case health.StateBlocked:
 		return pick("is blocked by an upstream job", "are blocked by an upstream job")
-	case explain.StateSkipping:
+	case health.StateSkipping:
 		return pick("cannot keep up with its schedule", "cannot keep up with their schedules")
 	}
 	if len(g.Jobs) == 0 {

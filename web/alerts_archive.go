@@ -3,13 +3,13 @@ package web
 import (
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // archiveAlerts returns one alert for each kind of problem that pods have with their archives.
 func (x *snapshot) archiveAlerts() []alert {
 	var list []alert
-	for _, p := range explain.ArchiveProblems(x.pods, x.now) {
+	for _, p := range health.ArchiveProblems(x.pods, x.now) {
 		if len(p.Pods) == 0 {
 			continue
 		}

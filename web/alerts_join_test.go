@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 func TestBlockedJoinsHaveSeparateAlerts(t *testing.T) {
@@ -15,7 +15,7 @@ func TestBlockedJoinsHaveSeparateAlerts(t *testing.T) {
 		return core.JobStatus{Job: core.Job{ID: id}, Join: &core.JoinStatus{Missing: []string{missing}, Succeeded: succeeded}}
 	}
 	x := &snapshot{jobs: []core.JobStatus{join("r1", "e1"), join("r2", "e2", core.UpstreamSuccess{}), join("r3", "unknown")}}
-	judge := explain.Judge{Required: explain.RequiredJobs{"e1": nil, "e2": nil}}
+	judge := health.Judge{Required: health.RequiredJobs{"e1": nil, "e2": nil}}
 	for i := range x.jobs {
 		x.health = append(x.health, judge.Health(&x.jobs[i]))
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // podAlerts returns one alert for each kind of pod problem, regardless of how many pods have it.
@@ -15,7 +15,7 @@ func (x *snapshot) podAlerts() []alert {
 	var silent, full, off []*core.Pod
 	for i := range x.pods {
 		p := &x.pods[i]
-		switch state := explain.PodState(p, x.now); {
+		switch state := health.PodState(p, x.now); {
 		case strings.HasPrefix(state, podSilent):
 			silent = append(silent, p)
 		case state == "full":

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 func (x *snapshot) failedTasksAlert() alert {
-	n, counted := explain.FailedTasks(x.failedTasks, maxFailedCount, x.queues)
+	n, counted := health.FailedTasks(x.failedTasks, maxFailedCount, x.queues)
 	a := alert{Severity: notice, Kind: alertTasks, Title: fmt.Sprintf("%d tasks have failed", n), Remedy: "retry or delete the failed tasks"}
 	switch {
 	case n == 1:
@@ -30,17 +30,17 @@ func (x *snapshot) overdueTaskCount() (n int) {
 // stalledTaskAlerts returns one alert for each reason why due tasks have not been claimed.
 func (x *snapshot) stalledTaskAlerts() []alert {
 	var list []alert
-	var totals []explain.StalledTasks // parallel to list
-	judge := explain.Judge{Now: x.now, Pods: x.pods}
+	var totals []health.StalledTasks // parallel to list
+	judge := health.Judge{Now: x.now, Pods: x.pods}
 	stalled := judge.StalledTasks(x.overdueTasks, x.queues)
 	for i := range stalled {
 		s := &stalled[i]
-		if s.State == explain.StateOverdue {
+		if s.State == health.StateOverdue {
 			s.Problem, s.Remedy = "a suitable pod is running, but no pod has claimed these tasks", "start more pods, or raise their concurrency"
 		}
 		k := slices.IndexFunc(list, func(a alert) bool { return a.Detail == s.Problem })
 		if k < 0 {
-			k, totals = len(list), append(totals, explain.StalledTasks{Health: s.Health, Counted: true})
+			k, totals = len(list), append(totals, health.StalledTasks{Health: s.Health, Counted: true})
 			list = append(list, alert{Severity: severe, Kind: alertTasks, Detail: s.Problem, Remedy: s.Remedy, Since: s.Since})
 		}
 		a, total := &list[k], &totals[k]
@@ -53,7 +53,7 @@ func (x *snapshot) stalledTaskAlerts() []alert {
 	return list
 }
 
-func stalledTitle(s *explain.StalledTasks) string {
+func stalledTitle(s *health.StalledTasks) string {
 	tasks := fmt.Sprintf("%d tasks are ", s.Count)
 	if s.Count == 1 {
 		tasks = "1 task is "
@@ -61,7 +61,7 @@ func stalledTitle(s *explain.StalledTasks) string {
 	switch {
 	case !s.Counted:
 		return "At least " + tasks + s.State
-	case s.State == explain.StateOverdue: // the count includes the tasks that have only just become due
+	case s.State == health.StateOverdue: // the count includes the tasks that have only just become due
 		return tasks + "waiting for a worker"
 	}
 	return tasks + s.State

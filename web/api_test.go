@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -316,8 +316,8 @@ func TestUnreadableJob(t *testing.T) {
 	t.Parallel()
 	j := core.JobStatus{Job: core.Job{ID: "a", Schedule: core.Cron("0 9 * * *", "Mars/Base")}, Problem: "no such zone"}
 	x := &snapshot{now: time.Now(), jobs: []core.JobStatus{j}}
-	x.health = []explain.Health{x.judge(&j)}
-	if o := x.summary(); len(o.Needs) != 1 || o.Needs[0].Kind != explain.StateUnreadable || o.Needs[0].Detail != "no such zone" {
+	x.health = []health.Health{x.judge(&j)}
+	if o := x.summary(); len(o.Needs) != 1 || o.Needs[0].Kind != health.StateUnreadable || o.Needs[0].Detail != "no such zone" {
 		t.Errorf("needs: %+v", o.Needs)
 	}
 	if r := rowOf(&j, &x.health[0]); r.Words == "" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A censusResponse marks a response as incomplete, and gives the age of its counts. Only a cluster
@@ -62,7 +63,7 @@ func (x *snapshot) unserved(c *core.JobCount) string {
 	if c.Handler == "" || c.Waiting+c.Failing == 0 {
 		return ""
 	}
-	return explain.UnservedJob(x.pods, &core.Job{Queue: c.Queue, Handler: c.Handler, EveryPod: c.EveryPod}, x.now)
+	return health.UnservedJob(x.pods, &core.Job{Queue: c.Queue, Handler: c.Handler, EveryPod: c.EveryPod}, x.now).String()
 }
 
 // states returns the number of jobs in each state that has any.
@@ -72,15 +73,15 @@ func (x *snapshot) states() map[string]int {
 		n[x.health[i].State]++
 	}
 	for _, c := range x.others() {
-		n[explain.StatePaused] += c.Paused
-		n[explain.StateFinished] += c.Finished
-		n[explain.StateWaiting] += c.Manual
+		n[health.StatePaused] += c.Paused
+		n[health.StateFinished] += c.Finished
+		n[health.StateWaiting] += c.Manual
 		if x.unserved(&c) != "" {
-			n[explain.StateUnserved] += c.Waiting + c.Failing
+			n[health.StateUnserved] += c.Waiting + c.Failing
 			continue
 		}
-		n[explain.StateFailing] += c.Failing
-		n[explain.StateWaiting] += c.Waiting
+		n[health.StateFailing] += c.Failing
+		n[health.StateWaiting] += c.Waiting
 	}
 	maps.DeleteFunc(n, func(_ string, count int) bool { return count == 0 })
 	return n
@@ -91,13 +92,13 @@ func (x *snapshot) holdsAll(state string) bool {
 	if x.census.Counted.IsZero() {
 		return false // the first count has not reached every job yet
 	}
-	sorts := []string{explain.StateRunning, sortUnusual}
+	sorts := []string{health.StateRunning, sortUnusual}
 	switch state {
-	case explain.StateUnserved:
+	case health.StateUnserved:
 		return !slices.ContainsFunc(x.others(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.unserved(&c) != "" })
-	case explain.StateFailing, explain.StatePaused, explain.StateOverdue:
+	case health.StateFailing, health.StatePaused, health.StateOverdue:
 		sorts = []string{state}
-	case explain.StateUnreadable, explain.StateSkipping:
+	case health.StateUnreadable, health.StateSkipping:
 		sorts = []string{sortUnusual}
 	}
 	return !slices.ContainsFunc(sorts, func(s string) bool { return slices.Contains(x.census.Truncated, s) })
@@ -114,9 +115,9 @@ func (x *snapshot) addCountedJobs(list []alert) []alert {
 	}
 	for _, c := range x.others() {
 		if problem, remedy, _ := strings.Cut(x.unserved(&c), "; "); problem != "" {
-			add(alert{Severity: severe, Kind: explain.StateUnserved, Detail: problem, Remedy: remedy, Count: c.Waiting + c.Failing})
+			add(alert{Severity: severe, Kind: health.StateUnserved, Detail: problem, Remedy: remedy, Count: c.Waiting + c.Failing})
 		} else {
-			add(alert{Severity: severe, Kind: explain.StateFailing, Detail: "Too many jobs are failing to group all of them by error.", Count: c.Failing})
+			add(alert{Severity: severe, Kind: health.StateFailing, Detail: "Too many jobs are failing to group all of them by error.", Count: c.Failing})
 		}
 	}
 	return list

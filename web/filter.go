@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A filter is a parsed job search, such as "backup is:failing queue:media handler:http
@@ -23,10 +23,10 @@ func parseFilter(text string) (*filter, error) {
 		key, value, _ := strings.Cut(word, ":")
 		switch key {
 		case "is":
-			if !slices.Contains(explain.JobStates(), value) {
+			if !slices.Contains(health.JobStates(), value) {
 				return nil, &core.FieldError{
 					Field: "q", Problem: `the filter "is:` + value + `" does not name a job state`,
-					Remedy: "use one of " + strings.Join(explain.JobStates(), ", "),
+					Remedy: "use one of " + strings.Join(health.JobStates(), ", "),
 				}
 			}
 			f.states = append(f.states, value)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A jobResponse is the full status of a job.
@@ -19,7 +20,7 @@ type jobResponse struct {
 	Words      string             `json:"words"`
 	Caution    string             `json:"caution,omitempty"` // warning about an ambiguous schedule
 	Zone       string             `json:"zone"`
-	Health     explain.Health     `json:"health"`
+	Health     health.Health      `json:"health"`
 	Pending    []core.RunStatus   `json:"pending"`
 	Recent     []core.Outcome     `json:"recent"`
 	Fills      []core.Fill        `json:"fills"`

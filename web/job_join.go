@@ -4,14 +4,14 @@ import (
 	"maps"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // addRequiredJobs reads the jobs that the join j requires, and sets the health and the unlinked jobs
 // in a. The snapshot is not enough, because it omits jobs in a large cluster, and holds only the
 // required jobs that were missing when it was read.
 func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot) error {
-	required := explain.RequiredJobs{}
+	required := health.RequiredJobs{}
 	if x.starters != nil { // a cycle can include jobs that j does not require
 		maps.Copy(required, x.required)
 	}
@@ -26,7 +26,7 @@ func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot
 			a.Absent = append(a.Absent, id)
 		}
 	}
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: required, Starters: x.starters}
+	judge := health.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: required, Starters: x.starters}
 	a.Health = judge.Health(j)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A jobList is a page of jobs.
@@ -27,7 +28,7 @@ type jobRow struct {
 	Handler  string            `json:"handler"`
 	Queue    string            `json:"queue"`
 	Labels   map[string]string `json:"labels"`
-	Health   explain.Health    `json:"health"`
+	Health   health.Health     `json:"health"`
 	Recent   []outcomeSummary  `json:"recent"`
 	Pending  int               `json:"pending"`
 	Next     time.Time         `json:"next,omitzero"`
@@ -94,7 +95,7 @@ func (x *snapshot) page(f *filter, limit int, after string) *jobList {
 	return list
 }
 
-func rowOf(j *core.JobStatus, l *explain.Health) jobRow {
+func rowOf(j *core.JobStatus, l *health.Health) jobRow {
 	r := jobRow{
 		ID: j.ID, Schedule: j.Schedule.String(), Words: wordsOf(j),
 		Handler: cmp.Or(j.Handler, j.ID), Queue: cmp.Or(j.Queue, core.DefaultQueue),

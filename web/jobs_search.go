@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // maxSearched limits how many jobs one request for a page of jobs reads from the store.
@@ -33,7 +33,7 @@ type search struct {
 
 // searchJobs serves one page of jobs in a large cluster.
 func (q *request) searchJobs(x *snapshot, f *filter, limit int, after string) (*jobList, error) {
-	notable := len(f.states) > 0 && !slices.Contains(f.states, explain.StateWaiting) && !slices.Contains(f.states, explain.StateFinished)
+	notable := len(f.states) > 0 && !slices.Contains(f.states, health.StateWaiting) && !slices.Contains(f.states, health.StateFinished)
 	if notable {
 		var err error
 		if x, err = q.api.snapshots.of(q.Context()).get(q.Context()); err != nil {

@@ -3,6 +3,7 @@ package web
 import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A maintenanceResponse lists the holds and cordons that are in effect.
@@ -19,7 +20,7 @@ func (q *request) maintenance() (any, error) {
 	if err == nil && len(m.Holds)+len(m.Cordons) > 0 {
 		pods, err = q.api.s.Pods(q.Context())
 	}
-	return &maintenanceResponse{m, explain.HoldEffect, explain.MaintenanceWarnings(&m, pods)}, err
+	return &maintenanceResponse{m, explain.HoldEffect, health.MaintenanceWarnings(&m, pods)}, err
 }
 
 func (q *request) hold() (any, error) {

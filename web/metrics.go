@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // Metrics is a [prometheus.Collector] for a pod and its cluster. The collector needs the pod's
@@ -255,7 +255,7 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 			slots += p.Slots
 		}
 	}
-	for _, state := range explain.JobStates() {
+	for _, state := range health.JobStates() {
 		sendGauge(c, m.jobs, float64(jobs[state]), state)
 	}
 	for _, state := range podStates() {
@@ -267,7 +267,7 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	sendGauge(c, m.failedTasks, float64(x.failedTasks))
 	sendGauge(c, m.overdueTasks, float64(x.overdueTaskCount()))
 	sendGauge(c, m.censusAge, x.censusAge())
-	for _, p := range explain.ArchiveProblems(x.pods, x.now) {
+	for _, p := range health.ArchiveProblems(x.pods, x.now) {
 		sendGauge(c, m.archiveFailing, float64(len(p.Pods)), p.Kind)
 	}
 	if m.JobLabel {
@@ -304,7 +304,7 @@ func (x *snapshot) censusAge() float64 {
 
 // collectJobs reports the per-job series. They come from the store, so they survive pod restarts.
 func (m *Metrics) collectJobs(x *snapshot, c chan<- prometheus.Metric) {
-	var judge explain.Judge
+	var judge health.Judge
 	for i := range x.jobs {
 		j := &x.jobs[i]
 		failing := 0.0

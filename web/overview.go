@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // An overviewResponse holds the data for the dashboard's Now page.
@@ -151,7 +152,7 @@ func (x *snapshot) recovered() []recovered {
 	list := []recovered{}
 	for id, all := range x.byJob {
 		i, ok := x.find(id)
-		if !ok || x.health[i].State == explain.StateFailing {
+		if !ok || x.health[i].State == health.StateFailing {
 			continue
 		}
 		if last := explain.LastFailure(&x.jobs[i]); last != nil && x.jobs[i].LastSuccess.Before(last.Ended) && !explain.LastSuccess(&x.jobs[i]).After(last.Fire) {

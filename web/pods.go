@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 const podSilent = "silent"
@@ -43,7 +43,7 @@ func podResponses(x *snapshot) []podResponse {
 	list := make([]podResponse, 0, len(x.pods))
 	for i := range x.pods {
 		p := &x.pods[i]
-		state, _, _ := strings.Cut(explain.PodState(p, x.now), " for")
+		state, _, _ := strings.Cut(health.PodState(p, x.now), " for")
 		a := podResponse{
 			Name: p.Name, Session: p.Session, Version: p.Version, Started: p.Started, Stuck: p.Stuck,
 			Queues: orEmpty(p.Queues), Handlers: orEmpty(p.Handlers), Labels: p.Labels, Running: p.Running, Slots: p.Slots, State: strings.ReplaceAll(state, " ", "-"),

@@ -1,15 +1,13 @@
 package web
 
-import (
-	"github.com/belfry-io/belfry/internal/explain"
-)
+import "github.com/belfry-io/belfry/internal/health"
 
 // A queueList holds the queues that the user may view, sorted by name.
 type queueList struct {
-	Queues []explain.QueueReport `json:"queues"`
+	Queues []health.QueueReport `json:"queues"`
 }
 
 func (q *request) queues() (any, error) {
 	queues, err := q.api.snapshots.all.queues.get(q.Context(), q.user.access)
-	return &queueList{Queues: explain.QueueReports(queues)}, err
+	return &queueList{Queues: health.QueueReports(queues)}, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // A runList is a page of outcomes.
@@ -64,9 +65,9 @@ func (q *request) output() (any, error) {
 }
 
 // An explanation adds the outcome's output and error, as a terminal would show them, to an
-// [explain.Explanation].
+// [why.Explanation].
 type explanation struct {
-	explain.Explanation
+	why.Explanation
 
 	OutputSpans []termtext.Span `json:"output_spans,omitzero"`
 	ErrorSpans  []termtext.Span `json:"error_spans,omitzero"`
@@ -74,7 +75,7 @@ type explanation struct {
 
 // why serves the same explanation of a fire time as "belfry why".
 func (q *request) why() (any, error) {
-	facts, err := explain.Gather(q.Context(), q.api.s, q.trigger())
+	facts, err := why.Gather(q.Context(), q.api.s, q.trigger())
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A snapshot is an immutable view of the cluster at one moment.
@@ -16,15 +17,15 @@ type snapshot struct {
 	now       time.Time
 	jobs      []core.JobStatus // sorted by ID; without tasks; only the notable jobs if census is set
 	census    *core.Census     // nil if jobs holds all jobs
-	health    []explain.Health // parallel to jobs
+	health    []health.Health  // parallel to jobs
 	pods      []core.Pod
 	incidents []core.Outcome // from the last 24 hours, newest first
 	logEnd    time.Time      // end time of the newest incident, which may belong to a task
 	logGap    time.Time      // incidents up to this time may have left the log before they were read
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
-	required  explain.RequiredJobs     // upstream jobs that the joins in jobs wait for
-	starters  explain.JoinStarters     // nil unless some joins form a cycle
+	required  health.RequiredJobs      // upstream jobs that the joins in jobs wait for
+	starters  health.JoinStarters      // nil unless some joins form a cycle
 	findings  []core.Finding
 	migration *core.Migration
 	calendars []core.Calendar          // read only if a job uses a calendar
@@ -169,13 +170,13 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 	if err := f.readIncidents(ctx, x, old); err != nil {
 		return nil, err
 	}
-	if x.required, err = explain.ReadRequiredJobs(ctx, f.s, x.jobs, maxRequiredReads); err != nil {
+	if x.required, err = health.ReadRequiredJobs(ctx, f.s, x.jobs, maxRequiredReads); err != nil {
 		return nil, err
 	}
-	x.starters = explain.FindJoinStarters(v, x.required)
+	x.starters = health.FindJoinStarters(v, x.required)
 	x.upstream = upstreamJobs(x.jobs)
 	x.findings, x.migration = f.checkStore(ctx), v.Migration
-	x.health = make([]explain.Health, len(x.jobs))
+	x.health = make([]health.Health, len(x.jobs))
 	for i := range x.jobs {
 		x.health[i] = x.judge(&x.jobs[i])
 	}
@@ -301,8 +302,8 @@ func (f *snapshotCache) checkStore(ctx context.Context) []core.Finding {
 }
 
 // judge returns the health of a job.
-func (x *snapshot) judge(j *core.JobStatus) explain.Health {
-	judge := explain.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: x.required, Starters: x.starters}
+func (x *snapshot) judge(j *core.JobStatus) health.Health {
+	judge := health.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: x.required, Starters: x.starters}
 	return judge.Health(j)
 }
 
@@ -316,7 +317,7 @@ func (x *snapshot) textOf(o *core.Outcome) string {
 	return ""
 }
 
-func (x *snapshot) pod(session string) *core.Pod { return explain.PodOf(x.pods, session) }
+func (x *snapshot) pod(session string) *core.Pod { return health.PodOf(x.pods, session) }
 
 // find returns the index of a job in the snapshot, and whether the snapshot holds the job.
 func (x *snapshot) find(id string) (int, bool) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 const (
@@ -29,7 +29,7 @@ func (f *snapshotCache) quick(ctx context.Context) (*snapshot, error) {
 		return f.get(ctx)
 	}
 	x := &snapshot{now: v.Now, read: time.Now(), pods: v.Pods, census: v.Census}
-	missing := append(v.Census.Truncated, explain.StateOverdue, explain.StateRunning, sortUnusual) //nolint:gocritic // assigned below
+	missing := append(v.Census.Truncated, health.StateOverdue, health.StateRunning, sortUnusual) //nolint:gocritic // assigned below
 	if last := f.latest(); last != nil && time.Since(last.read) < borrowFor {
 		x.upstream, x.byJob = last.upstream, last.byJob
 	} else {

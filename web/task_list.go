@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
@@ -37,10 +38,10 @@ type taskRow struct {
 const maxPayloadPreview = 512
 
 func (l *taskList) add(x *snapshot, j *core.JobStatus) {
-	health := (&explain.Judge{Now: x.clock(), Pods: x.pods}).Health(j)
+	state := (&health.Judge{Now: x.clock(), Pods: x.pods}).Health(j)
 	payload := j.Payload.Bytes()
 	row := taskRow{
-		jobRow: rowOf(j, &health), State: explain.TaskState(j), Group: j.Group, Start: j.Next, Deadline: j.Deadline,
+		jobRow: rowOf(j, &state), State: explain.TaskState(j), Group: j.Group, Start: j.Next, Deadline: j.Deadline,
 		PayloadPreview: strings.ToValidUTF8(string(payload[:min(len(payload), maxPayloadPreview)]), "\uFFFD"), PayloadBytes: len(payload),
 	}
 	if len(j.Recent) > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 const (
@@ -116,12 +117,12 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 // lane builds the lane of the i-th job from its past and live runs. It returns false if there is
 // nothing to show.
 func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (lane, bool) {
-	j, health := &x.jobs[i], &x.health[i]
+	j, state := &x.jobs[i], &x.health[i]
 	if len(j.Recent)+len(j.Pending)+len(excluded) == 0 && !p.has(j.Next) {
 		return lane{}, false
 	}
 	every := x.interval(i)
-	l := lane{Job: j.ID, State: health.State, Paused: j.Paused, Steady: every > 0 && every < steadyInterval, at: i, first: j.Next}
+	l := lane{Job: j.ID, State: state.State, Paused: j.Paused, Steady: every > 0 && every < steadyInterval, at: i, first: j.Next}
 	seen := map[int64]bool{}
 	past := slices.Concat(pointers(j.Recent), x.byJob[j.ID])
 	if j.EveryPod != "" { // if the runs of one fire time differ between pods, draw a failed one
@@ -137,7 +138,7 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 		r := &j.Pending[k]
 		runs := r.State == core.RunStarted || r.State == core.RunClaimed
 		if runs && p.has(x.now) && (!l.Steady || x.now.Sub(r.Claimed) > 5*time.Minute) {
-			l.Signs = append(l.Signs, marker{Fire: r.Fire, Start: r.Claimed, End: x.now.Truncate(time.Minute), Kind: explain.StateRunning})
+			l.Signs = append(l.Signs, marker{Fire: r.Fire, Start: r.Claimed, End: x.now.Truncate(time.Minute), Kind: health.StateRunning})
 		}
 	}
 	l.addExcluded(excluded)

@@ -43,8 +43,8 @@ func (a *Attempt) Result() string {
 	return a.Kind.String()
 }
 
-// snoozed reports whether the attempt before the run's current one ended with [core.Snooze].
-func snoozed(r *core.RunStatus) bool {
+// IsSnoozed reports whether the attempt before the run's current one ended with [core.Snooze].
+func IsSnoozed(r *core.RunStatus) bool {
 	return len(r.Attempts) > 0 && r.Attempts[len(r.Attempts)-1].Snoozed
 }
 
@@ -58,7 +58,7 @@ func (a *Attempt) String() string {
 	if a.Pod != "" {
 		text += " on " + a.Pod
 	}
-	return strings.Join(append(append([]string{text}, nonEmpty(a.Why)...), nonEmpty(Brief(a.Error))...), ": ")
+	return strings.Join(append(append([]string{text}, NonEmpty(a.Why)...), NonEmpty(Brief(a.Error))...), ": ")
 }
 
 // Next describes when the following attempt starts or started.
@@ -96,9 +96,15 @@ func (a *Attempt) Details(most int, format termtext.Format) []string {
 	return lines
 }
 
-func nonEmpty(text string) []string {
+// NonEmpty returns a list that holds text, or nil if text is empty.
+func NonEmpty(text string) []string {
 	if text == "" {
 		return nil
 	}
 	return []string{text}
+}
+
+// IsWaiting reports whether a run is queued or is waiting for another attempt.
+func IsWaiting(r *core.RunStatus) bool {
+	return r.State == core.RunQueued || r.State == core.RunWaiting
 }

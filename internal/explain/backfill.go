@@ -1,104 +1,24 @@
 package explain
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
 
-// findBackfill looks for a backfill run that covers the requested fire time. A backfill run has its
-// own fire time, but users ask about the original one. If the original fire time has no run or
-// outcome, the backfill run is explained instead.
-func (f *Facts) findBackfill() {
-	if f.fire.IsZero() || f.manual() {
-		return
-	}
-	run, outcome := f.backfillRun()
-	switch {
-	case run == nil && outcome == nil:
-	case f.run == nil && f.outcome == nil:
-		f.run, f.outcome = run, outcome
-		if run != nil {
-			f.fire = run.Fire
-		} else {
-			f.fire = outcome.Fire
-		}
-	case run != nil:
-		f.backfill = fmt.Sprintf("%s, %s", Instant(run.Fire), run.State)
-	default:
-		f.backfill = fmt.Sprintf("%s, %s", Instant(outcome.Fire), outcome.Kind)
-	}
-}
-
-// backfillRun returns the latest backfill run for the fire time, either as a live run or as an
-// outcome.
-func (f *Facts) backfillRun() (*core.RunStatus, *core.Outcome) {
-	for i := range f.job.Pending {
-		if r := &f.job.Pending[i]; backfilledTime(r.Cause, r.Nominal).Equal(f.fire) {
-			return r, nil
-		}
-	}
-	for i := range f.job.Recent {
-		if o := &f.job.Recent[i]; backfilledTime(o.Cause, o.Nominal).Equal(f.fire) {
-			return nil, o
-		}
-	}
-	return nil, nil
-}
-
-// backfilledTime returns the original fire time of a backfill run. It returns the zero time for any
+// BackfilledTime returns the original fire time of a backfill run. It returns the zero time for any
 // other run.
-func backfilledTime(cause core.Cause, nominal time.Time) time.Time {
+func BackfilledTime(cause core.Cause, nominal time.Time) time.Time {
 	if cause != core.CauseBackfill {
 		return time.Time{}
 	}
 	return nominal
 }
 
-// origin describes what created a run that did not come from the job's schedule.
-func (f *Facts) origin() string {
-	var cause core.Cause
-	var nominal time.Time
-	if f.run != nil {
-		cause, nominal = f.run.Cause, f.run.Nominal
-	} else {
-		cause, nominal = f.outcome.Cause, f.outcome.Nominal
-	}
-	switch cause {
-	case core.CauseBackfill:
-		return "not scheduled: created by a backfill for " + Instant(nominal)
-	case core.CauseManual:
-		if after := f.upstreamRun(); after != "" {
-			return "not scheduled: triggered " + after
-		}
-		return "not scheduled: requested manually at " + Instant(nominal)
-	case core.CauseSchedule, core.CauseMisfire:
-	}
-	return "not scheduled: requested manually (run now or backfill)" // a compact outcome does not record the cause
-}
-
-// upstreamRun returns "after JOB@TIME" for the upstream run that triggered this run. It returns ""
-// if the run was requested manually.
-func (f *Facts) upstreamRun() string {
-	switch {
-	case f.run != nil && f.run.After.Job != "":
-		return "after " + f.run.After.String()
-	case f.outcome != nil && strings.HasPrefix(f.outcome.Reason, "after "):
-		after, _, _ := strings.Cut(f.outcome.Reason, "Z: ")
-		if after != f.outcome.Reason {
-			after += "Z" // the rest of the reason explains why the run did not start
-		}
-		return after
-	}
-	return ""
-}
-
 // Backfilled returns a table cell with the original fire time of a backfill run. It returns "" for
 // any other run.
 func Backfilled(cause core.Cause, nominal time.Time) string {
-	t := backfilledTime(cause, nominal)
+	t := BackfilledTime(cause, nominal)
 	if t.IsZero() {
 		return ""
 	}

@@ -12,9 +12,6 @@ import (
 // maxLiveRuns is the engine's limit of live runs per job.
 const maxLiveRuns = 64
 
-// BacklogRemedy is the advice shown for a job that is blocked by a backlog in its downstream jobs.
-const BacklogRemedy = "wait for the downstream jobs to catch up, or check them with belfry why"
-
 // Backlog lists the downstream jobs that have not accepted their runs yet.
 func Backlog(b *core.DownstreamBacklog) string {
 	var list []string
@@ -24,12 +21,13 @@ func Backlog(b *core.DownstreamBacklog) string {
 	return strings.Join(list, ", ")
 }
 
-func blocked(j *core.JobStatus) bool { return j.Downstream != nil && j.Downstream.Blocking }
+// BlockedByDownstream reports whether the job starts no runs until its downstream jobs catch up.
+func BlockedByDownstream(j *core.JobStatus) bool { return j.Downstream != nil && j.Downstream.Blocking }
 
 // Backpressure describes the limit that prevents a job from starting new triggers. The result
 // completes a sentence that begins "the job waits". It is "" if the job has not reached a limit.
 func Backpressure(j *core.JobStatus) string {
-	if blocked(j) {
+	if BlockedByDownstream(j) {
 		return "for downstream jobs to accept their runs: " + Backlog(j.Downstream)
 	}
 	live := 0
@@ -38,7 +36,7 @@ func Backpressure(j *core.JobStatus) string {
 		if r.Job != j.ID { // a run with a custom payload is stored as a separate job
 			continue
 		}
-		if assigned(r) && blockingRun(j, r) == nil {
+		if IsAssigned(r) && BlockingRun(j, r) == nil {
 			return "for runs on other pods to end; the job is at its limit of concurrent pods"
 		}
 		live++
@@ -49,18 +47,18 @@ func Backpressure(j *core.JobStatus) string {
 	return ""
 }
 
-// assigned reports whether r is an every_pod run that is queued for a specific pod.
-func assigned(r *core.RunStatus) bool { return r.State == core.RunQueued && r.Session != "" }
+// IsAssigned reports whether r is an every_pod run that is queued for a specific pod.
+func IsAssigned(r *core.RunStatus) bool { return r.State == core.RunQueued && r.Session != "" }
 
-// blockingRun returns the live run that run must wait for under the job's overlap policy, or nil.
+// BlockingRun returns the live run that run must wait for under the job's overlap policy, or nil.
 // Pass a nil run for a fire time that has not been claimed.
-func blockingRun(j *core.JobStatus, run *core.RunStatus) *core.RunStatus {
+func BlockingRun(j *core.JobStatus, run *core.RunStatus) *core.RunStatus {
 	if j.Overlap == core.OverlapAllow || j.EveryPod != "" && run == nil { // every_pod jobs apply the overlap policy per pod
 		return nil
 	}
 	for i := range j.Pending {
 		r := &j.Pending[i]
-		if r == run || run != nil && assigned(run) && sessionOf(r) != run.Session {
+		if r == run || run != nil && IsAssigned(run) && sessionOf(r) != run.Session {
 			continue
 		}
 		if r.State == core.RunStarted || r.State == core.RunClaimed || r.State == core.RunWaiting && r.Attempt > 1 {
@@ -76,12 +74,4 @@ func sessionOf(r *core.RunStatus) string {
 		return r.Attempts[n-1].Session
 	}
 	return r.Session
-}
-
-// backpressure is [Backpressure] for the fire time being explained.
-func (f *Facts) backpressure() string {
-	if !blocked(&f.job) && (f.blocking() != nil || f.run != nil && !assigned(f.run)) {
-		return "" // a queued run already counts as live
-	}
-	return Backpressure(&f.job)
 }

@@ -1,26 +1,12 @@
 package explain
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
-
-// findDayOff finds the calendar, if any, that excludes the fire time from the job's schedule.
-func (f *Facts) findDayOff(ctx context.Context, s *core.Scheduler) error {
-	if f.fire.IsZero() || f.scheduled || f.manual() || len(f.job.DaysOff) == 0 {
-		return nil
-	}
-	calendars, err := s.Calendars(ctx)
-	if err != nil {
-		return err
-	}
-	f.dayOff = DayOff(calendars, &f.job.Job, f.fire)
-	return nil
-}
 
 // DayOff describes the calendar entry that excludes the given time from the job's schedule, for
 // example "Fri 2026-12-25 is an excluded date: Christmas, in calendar de". It returns "" if the

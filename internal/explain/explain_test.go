@@ -56,10 +56,10 @@ func TestPreviousFire(t *testing.T) {
 			time.Date(2026, 3, 2, 0, 0, 0, 1000, time.UTC), time.Date(2026, 3, 30, 7, 0, 0, 0, time.UTC),
 		} {
 			var want time.Time
-			for f := nextFire(&job, job.NotBefore.Add(-time.Millisecond)); !f.IsZero() && f.Before(at); f = nextFire(&job, f) {
+			for f := NextFire(&job, job.NotBefore.Add(-time.Millisecond)); !f.IsZero() && f.Before(at); f = NextFire(&job, f) {
 				want = f
 			}
-			if got := previousFire(&job, at); !got.Equal(want) {
+			if got := PreviousFire(&job, at); !got.Equal(want) {
 				t.Errorf("%s before %v: got %v, want %v", schedule, at, got, want)
 			}
 		}

@@ -44,30 +44,6 @@ func TestUnionHasNoLateOneOff(t *testing.T) {
 	}
 }
 
-func TestHealthAfterCompletion(t *testing.T) {
-	t.Parallel()
-	now := time.Now()
-	poll := core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
-	pods := []core.Pod{{Queues: []string{core.DefaultQueue}, Handlers: []string{"poll"}, Beat: now}}
-	for _, c := range []struct {
-		job   core.JobStatus
-		pods  []core.Pod
-		state string
-		next  time.Duration
-	}{
-		{core.JobStatus{Job: poll, Next: now.Add(time.Second)}, pods, StateWaiting, time.Second},
-		{core.JobStatus{Job: poll, Next: now.Add(-time.Hour)}, pods, StateOverdue, -time.Hour},
-		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunStarted}}}, pods, StateRunning, time.Minute},
-		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunWaiting}}}, nil, StateUnserved, time.Minute},
-	} {
-		judge := Judge{Now: now, Pods: c.pods}
-		h := judge.Health(&c.job)
-		if next := EarliestNext(&c.job, now).Sub(now); h.State != c.state || h.Period != time.Minute || next != c.next {
-			t.Errorf("got %+v and the next fire time in %v, want %s and %v", h, next, c.state, c.next)
-		}
-	}
-}
-
 func TestUndoneSkipAfterCompletion(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

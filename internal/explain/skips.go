@@ -60,12 +60,12 @@ func trimAfter(j *core.Job, o *core.Outcome, t time.Time) bool {
 // schedule, it returns the rest of the skipped period, from j.Next on if that time is known. j must
 // therefore be the status after the skip was undone.
 func RestoredFireTimes(j *core.JobStatus, skip core.Skip, now time.Time) (first, last time.Time) {
-	if start := Later(Later(now, j.Next), skip.From); afterCompletion(&j.Job) && !start.After(skip.Through) {
+	if start := Later(Later(now, j.Next), skip.From); AfterCompletion(&j.Job) && !start.After(skip.Through) {
 		return start, skip.Through
 	}
-	first = nextFire(&j.Job, Later(now, skip.From.Add(-time.Microsecond)))
+	first = NextFire(&j.Job, Later(now, skip.From.Add(-time.Microsecond)))
 	if first.IsZero() || first.After(skip.Through) {
 		return time.Time{}, time.Time{}
 	}
-	return first, previousFire(&j.Job, skip.Through.Add(time.Microsecond))
+	return first, PreviousFire(&j.Job, skip.Through.Add(time.Microsecond))
 }

@@ -47,19 +47,3 @@ func InARow(streak core.FailureStreak) string {
 	}
 	return text
 }
-
-// explainStreak adds the job's consecutive failures, if there are several.
-func (f *Facts) explainStreak(e *Explanation) {
-	streak := Streak(&f.job)
-	if streak.Times < 2 || f.job.PodFailure != nil { // explainJob names the pod of an every-pod job
-		return
-	}
-	text := "the job has failed " + InARow(streak)
-	if !streak.Since.IsZero() {
-		text += ", since " + Instant(streak.Since)
-		if streak.AtLeast {
-			text += " or earlier"
-		}
-	}
-	e.add("failing", "%s", text)
-}

@@ -1,10 +1,6 @@
 package explain
 
-import (
-	"strings"
-
-	"github.com/belfry-io/belfry/core"
-)
+import "github.com/belfry-io/belfry/core"
 
 // TaskState returns one word for the state of a task: "scheduled", "paused", "queued", "running",
 // "snoozed", "retrying", the name of its outcome, or "finished" if the outcome is unknown.
@@ -13,7 +9,7 @@ func TaskState(j *core.JobStatus) string {
 		switch r := &j.Pending[0]; {
 		case !IsWaiting(r):
 			return "running"
-		case snoozed(r):
+		case IsSnoozed(r):
 			return "snoozed"
 		case r.Attempt > 1:
 			return "retrying"
@@ -64,29 +60,4 @@ func TaskSummary(j *core.JobStatus) string {
 		return text + "; belfry removes the task when its retention ends"
 	}
 	return text + "; to cancel it: belfry task cancel " + id
-}
-
-// StalledTask returns the health of a task that is due and that no pod has claimed. The state is
-// [StateUnreadable], [StateUnserved] or [StateOverdue].
-func (x *Judge) StalledTask(j *core.JobStatus) Health {
-	if j.Problem != "" {
-		return x.Health(j)
-	}
-	l := Health{
-		State: StateOverdue, Problem: "a suitable pod is running, but no pod has claimed the tasks",
-		Remedy: "check whether the pods have free workers (belfry pods); add pods or raise --concurrency, and check --queue-limits and --reserved-workers",
-	}
-	if j.Ordered {
-		l.Remedy += "; pods of version 0.3.0 must be upgraded to run ordered tasks"
-	}
-	if len(j.Pending) > 0 {
-		l.Since = j.Pending[0].At
-	} else if !j.Next.IsZero() {
-		l.Since = j.Due(j.Next)
-	}
-	if missing := UnservedJob(x.Pods, &j.Job, x.Now); missing != "" {
-		l.State = StateUnserved
-		l.Problem, l.Remedy, _ = strings.Cut(missing, "; ")
-	}
-	return l
 }

@@ -1,8 +1,6 @@
 package explain
 
-import (
-	"github.com/belfry-io/belfry/core"
-)
+import "github.com/belfry-io/belfry/core"
 
 // TaskJobPrefix returns the prefix that the job IDs of all tasks of a filter share. It is empty if
 // the filter has no handler, because a job ID starts with the handler.

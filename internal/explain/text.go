@@ -35,8 +35,8 @@ func FormatOutput(text string, n int, format termtext.Format) (lines []string, c
 	return lines, cut
 }
 
-// listWords joins items as in "a, b and c".
-func listWords(items []string) string {
+// ListWords joins items as in "a, b and c".
+func ListWords(items []string) string {
 	last := len(items) - 1
 	if last < 1 {
 		return strings.Join(items, "")

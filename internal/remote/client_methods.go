@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // Edit is like [core.Scheduler.Edit].
@@ -171,8 +172,8 @@ func (c *Client) ReadLog(ctx context.Context, t core.Trigger) (*explain.RunLog, 
 }
 
 // Explain calls the server's method of the same name.
-func (c *Client) Explain(ctx context.Context, t core.Trigger) (*explain.Explanation, error) {
-	return get[*explain.Explanation](ctx, c, "Explain", t)
+func (c *Client) Explain(ctx context.Context, t core.Trigger) (*why.Explanation, error) {
+	return get[*why.Explanation](ctx, c, "Explain", t)
 }
 
 // Enqueue calls the server's method of the same name.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // Local adds to a Scheduler the other operations that commands need.
@@ -31,9 +33,9 @@ func (l *Local) ReadLog(ctx context.Context, t core.Trigger) (*explain.RunLog, e
 	return explain.ReadLog(ctx, l.Scheduler, t)
 }
 
-// Explain reports why a trigger ran or did not run. See [explain.Gather].
-func (l *Local) Explain(ctx context.Context, t core.Trigger) (*explain.Explanation, error) {
-	facts, err := explain.Gather(ctx, l.Scheduler, t)
+// Explain reports why a trigger ran or did not run. See [why.Gather].
+func (l *Local) Explain(ctx context.Context, t core.Trigger) (*why.Explanation, error) {
+	facts, err := why.Gather(ctx, l.Scheduler, t)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func (l *Local) CheckStore(ctx context.Context) (found []core.Finding, err error
 		}
 	}
 	upgrade, err := l.Upgrade(ctx)
-	return append(found, explain.Upgrade(upgrade)...), err
+	return append(found, health.Upgrade(upgrade)...), err
 }
 
 // Definition returns the job that Edit would pass to its function. A client edits a job by calling

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/daysoff"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 func listCommand(env *cmdutil.Env) *cli.Command {
@@ -77,7 +77,7 @@ func listUsers(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.C
 		}
 		return users, nil, nil
 	}
-	note := explain.CensusAge(v.Census, v.Now)
+	note := health.CensusAge(v.Census, v.Now)
 	if len(v.Census.Calendars) >= maxCensusCalendars {
 		note += fmt.Sprintf("; only %d calendars are counted, and the others show 0 jobs", maxCensusCalendars)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // Client is the set of operations that commands use to manage jobs. A method that has the name of a
@@ -85,8 +86,8 @@ type RunReader interface {
 	// ReadLog returns the output of a live or finished run. See [explain.ReadLog].
 	ReadLog(ctx context.Context, t core.Trigger) (*explain.RunLog, error)
 
-	// Explain reports why a trigger ran or did not run. See [explain.Gather].
-	Explain(ctx context.Context, t core.Trigger) (*explain.Explanation, error)
+	// Explain reports why a trigger ran or did not run. See [why.Gather].
+	Explain(ctx context.Context, t core.Trigger) (*why.Explanation, error)
 }
 
 // TaskManager enqueues, changes and reads tasks.

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/remote"
 	"github.com/belfry-io/belfry/tracing"
 )
@@ -105,7 +106,7 @@ func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s clien
 // warnOfMigration prints a warning if a command may have seen only some of the jobs.
 func (env *Env) warnOfMigration(ctx context.Context, s client.Client) {
 	if m, err := s.Migration(ctx); err == nil && m != nil {
-		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(explain.Migration(m, m.Updated).Problem))
+		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(health.Migration(m, m.Updated).Problem))
 	}
 }
 

@@ -5,11 +5,12 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // checkArchive reports what the pods' heartbeats say about their archives.
 func (d *diagnosis) checkArchive(pods []core.Pod) {
-	for _, p := range explain.ArchiveProblems(pods, d.Time) {
+	for _, p := range health.ArchiveProblems(pods, d.Time) {
 		if len(p.Pods) == 0 {
 			continue
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // An incomplete describes a diagnosis that is based on a part of the jobs.
@@ -25,7 +25,7 @@ func (d *diagnosis) useCensus(survey *core.Survey) {
 		d.calendarUses[name] = max(d.calendarUses[name], n)
 	}
 	const remedy = "run belfry doctor --all to check every job"
-	text := fmt.Sprintf("only %d of about %d jobs were checked; %s", d.Incomplete.Checked, c.Jobs, explain.CensusAge(c, survey.Now))
+	text := fmt.Sprintf("only %d of about %d jobs were checked; %s", d.Incomplete.Checked, c.Jobs, health.CensusAge(c, survey.Now))
 	if len(c.Truncated) > 0 {
 		text += "; there are too many jobs of these sorts to check all: " + strings.Join(c.Truncated, ", ")
 	}
@@ -37,7 +37,7 @@ func (d *diagnosis) useCensus(survey *core.Survey) {
 	if failing > 0 {
 		d.add(notice, "jobs", "the latest run failed for about "+output.Plural(failing, "unchecked job"), remedy)
 	}
-	for _, class := range explain.UnservedClasses(survey, d.Time) {
+	for _, class := range health.UnservedClasses(survey, d.Time) {
 		if class.Count > 0 && !d.podsBlocked {
 			d.add(severe, "jobs", fmt.Sprintf("%s, so about %s with the handler %s cannot run", class.Problem, output.Plural(class.Count, "unchecked job"), class.Job.Handler), class.Remedy)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // maxClockSpread is the largest difference between two pods' clocks that is not reported. It
@@ -19,7 +20,7 @@ const maxClockSpread = 500 * time.Millisecond
 // checkClocks compares the clocks of the live pods with each other.
 func (d *diagnosis) checkClocks(pods []core.Pod) {
 	live := slices.DeleteFunc(slices.Clone(pods), func(p core.Pod) bool {
-		return strings.HasPrefix(explain.PodState(&p, d.Time), "silent") || p.Skew.Abs() > maxSkew // checkPods reports these pods
+		return strings.HasPrefix(health.PodState(&p, d.Time), "silent") || p.Skew.Abs() > maxSkew // checkPods reports these pods
 	})
 	if len(live) < 2 {
 		return
@@ -40,7 +41,7 @@ const maxClaimLead = 10 * time.Second
 // own clocks, so the remaining checks use this machine's clock too.
 func (d *diagnosis) checkBackendClock(pods []core.Pod) {
 	here := d.Time.Add(d.skew)
-	hasRecentHeartbeat := func(p core.Pod) bool { return here.Sub(p.Beat).Abs() <= explain.Silence }
+	hasRecentHeartbeat := func(p core.Pod) bool { return here.Sub(p.Beat).Abs() <= health.Silence }
 	if d.skew >= -maxSkew || !slices.ContainsFunc(pods, hasRecentHeartbeat) {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // New returns the "doctor" command.
@@ -207,7 +207,7 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 	}
 	if m := survey.Migration; m != nil {
 		d.migrating = true
-		if d.addFinding(explain.Migration(m, survey.Now)); !m.Finished.IsZero() {
+		if d.addFinding(health.Migration(m, survey.Now)); !m.Finished.IsZero() {
 			d.Pods = len(survey.Pods)
 			return nil
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // overdueAfter is how late a job may be before it is reported. Jobs normally catch up within
@@ -111,7 +112,7 @@ func (t *jobProblems) check(d *diagnosis, job *core.JobStatus, pods []core.Pod) 
 		t.unserved[problem].Add(job.ID, job.ID)
 		return
 	}
-	if by := overdue(job, d.Time); by > overdueAfter && limit == "" && explain.Held(pods, &job.Job, d.Time) == "" {
+	if by := overdue(job, d.Time); by > overdueAfter && limit == "" && health.Held(pods, &job.Job, d.Time).String() == "" {
 		t.late[job.ID] = by
 	}
 }
@@ -145,7 +146,7 @@ func (t *jobProblems) report(d *diagnosis) {
 }
 
 func (d *diagnosis) missing(job *core.JobStatus, pods []core.Pod) string {
-	return explain.UnservedJob(pods, &job.Job, d.Time)
+	return health.UnservedJob(pods, &job.Job, d.Time).String()
 }
 
 // overdue returns how long a job's next fire time has been waiting for a pod. It returns 0 if the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // checkJoins reports the joins whose wait for an upstream job needs attention. The survey saves
 // reads, and shows whether a job outside a cycle of joins can start it.
-func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins []core.JobStatus, survey *core.Survey) error {
+func (d *diagnosis) checkJoins(ctx context.Context, s health.JobReader, joins []core.JobStatus, survey *core.Survey) error {
 	if len(joins) == 0 || d.migrating { // an upstream job may be in the other backend
 		return nil
 	}
@@ -27,12 +27,12 @@ func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins [
 		limit = math.MaxInt
 		s = progressReader{JobReader: s, progressed: d.progressed}
 	}
-	required, err := explain.ReadRequiredJobs(ctx, s, slices.Concat(survey.Jobs, joins), limit)
+	required, err := health.ReadRequiredJobs(ctx, s, slices.Concat(survey.Jobs, joins), limit)
 	if err != nil {
 		return err
 	}
 
-	judge := explain.Judge{Now: d.Time, Required: required, Starters: explain.FindJoinStarters(survey, required)}
+	judge := health.Judge{Now: d.Time, Required: required, Starters: health.FindJoinStarters(survey, required)}
 	var further output.NameList
 	reported := 0
 	for i := range joins {
@@ -55,7 +55,7 @@ func (d *diagnosis) checkJoins(ctx context.Context, s explain.JobReader, joins [
 
 // A progressReader reports each read, so that --wait limits single reads.
 type progressReader struct {
-	explain.JobReader
+	health.JobReader
 
 	progressed func()
 }

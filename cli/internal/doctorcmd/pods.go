@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // checkPods checks the clock and the state of each pod.
@@ -26,7 +27,7 @@ func (d *diagnosis) checkPods(pods []core.Pod) {
 			d.add(notice, name, "stuck handlers ignore their cancellation and hold "+output.Plural(p.Stuck, "worker")+", so their jobs may be waiting",
 				"search the pod's log for event=stuck, which has the job and the stack trace, and then restart the pod")
 		}
-		switch state := explain.PodState(p, d.Time); state {
+		switch state := health.PodState(p, d.Time); state {
 		case "serving":
 		case "draining":
 			d.add(notice, name, "it is draining: it hands its jobs over to the other pods, and exits when its runs have ended", "")
@@ -59,7 +60,7 @@ func (d *diagnosis) checkMaintenance(m *core.Maintenance, pods []core.Pod) {
 		}
 		d.add(notice, "maintenance", explain.HoldText(&m.Holds[i]), "to end the hold, run "+remedy)
 	}
-	for _, warning := range explain.MaintenanceWarnings(m, pods) {
+	for _, warning := range health.MaintenanceWarnings(m, pods) {
 		problem, remedy, _ := strings.Cut(warning, "; ")
 		d.add(severe, "maintenance", problem, remedy)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // TestDoctorReportsPodStatesAndOverdueJobs checks the findings for full, silent and draining pods,
@@ -37,7 +37,7 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 			t.Errorf("%q is not in\n%s", want, text.String())
 		}
 	}
-	if problem := explain.Unserved([]core.Pod{gone}, "default", "work", now); !strings.Contains(problem, "no pod is alive") {
+	if problem := health.UnservedJob([]core.Pod{gone}, &late.Job, now).Cause; !strings.Contains(problem, "no pod is alive") {
 		t.Errorf("a silent pod counts as serving: %q", problem)
 	}
 }

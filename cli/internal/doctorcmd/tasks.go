@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // maxFailedTasks is the number of failed tasks at which the check stops counting.
@@ -29,7 +30,7 @@ func (d *diagnosis) checkFailedTasks(ctx context.Context, s client.Client, queue
 	if d.FailedTasks, err = s.CountFailedTasks(ctx, maxFailedTasks); err != nil || d.FailedTasks == 0 {
 		return err
 	}
-	n, counted := explain.FailedTasks(d.FailedTasks, maxFailedTasks, queues)
+	n, counted := health.FailedTasks(d.FailedTasks, maxFailedTasks, queues)
 	problem := output.Plural(n, "task") + " failed and will not be retried automatically"
 	if !counted {
 		problem = "at least " + problem
@@ -43,7 +44,7 @@ func (d *diagnosis) checkStalledTasks(survey *core.Survey, queues []core.QueueSt
 	if d.podsBlocked {
 		return
 	}
-	judge := explain.Judge{Now: d.Time, Pods: survey.Pods}
+	judge := health.Judge{Now: d.Time, Pods: survey.Pods}
 	stalled := judge.StalledTasks(survey.OverdueTasks, queues)
 	for i := range stalled {
 		s := &stalled[i]

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 const (
@@ -192,7 +193,7 @@ func (f *runFollower) printRun(ctx context.Context, status *core.JobStatus) erro
 		if err != nil {
 			return err
 		}
-		if reason := explain.Waiting(status, f.run, pods, now); reason != f.reason {
+		if reason := why.Waiting(status, f.run, pods, now); reason != f.reason {
 			f.reason = reason
 			fmt.Fprintln(f.w, "waits:", output.Cell(reason))
 		}

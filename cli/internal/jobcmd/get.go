@@ -26,8 +26,10 @@ import (
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 func getCommand(env *cmdutil.Env) *cli.Command {
@@ -81,7 +83,7 @@ func readJobDetails(ctx context.Context, s client.Client, job *core.JobStatus, f
 	if a.pods, err = s.Pods(ctx); err != nil {
 		return nil, err
 	}
-	a.unserved = explain.UnservedJob(a.pods, &job.Job, a.now)
+	a.unserved = health.UnservedJob(a.pods, &job.Job, a.now).String()
 	if job.Join != nil {
 		a.joinFindings = joblinks.NewChecker(s).CheckJoinsOf(ctx, nil, &job.Job)
 	}
@@ -151,7 +153,7 @@ func jobTable(w io.Writer, s *core.JobStatus, a *jobDetails) {
 		r := &s.Pending[i]
 		holder := cmp.Or(r.Pod, "no pod yet")
 		if s.Group != "" && r.Session == "" && !r.At.After(a.now) {
-			holder += ", waits " + explain.Waiting(s, r, a.pods, a.now)
+			holder += ", waits " + why.Waiting(s, r, a.pods, a.now)
 		}
 		output.Row(w, "pending", r.State, explain.UTC(r.Fire), "attempt "+strconv.Itoa(r.Attempt), holder, jobtext.LiveRemark(r))
 		outputRows(w, a.live[i])

@@ -12,9 +12,9 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // TestWhyBackfilled checks that a backfill run can be looked up by its nominal fire time. Users
@@ -49,7 +49,7 @@ func TestWhyBackfilled(t *testing.T) {
 			{"bad", "failed", "for 1999-12-31T23:00:00Z"},
 			{"quiet", "succeeded", "for 1999-12-31T23:00:00Z"},
 		} {
-			facts, err := explain.Gather(t.Context(), s, core.Trigger{Job: c.job, Fire: begin.Add(-time.Hour)})
+			facts, err := why.Gather(t.Context(), s, core.Trigger{Job: c.job, Fire: begin.Add(-time.Hour)})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
 
@@ -169,10 +170,10 @@ func unservedNow(ctx context.Context, s client.Client, job *core.Job) string {
 		return ""
 	}
 	pods, err := s.Pods(ctx)
-	if err != nil || !slices.ContainsFunc(pods, func(p core.Pod) bool { return now.Sub(p.Beat) <= explain.Silence }) {
+	if err != nil || !slices.ContainsFunc(pods, func(p core.Pod) bool { return now.Sub(p.Beat) <= health.Silence }) {
 		return ""
 	}
-	return explain.UnservedJob(pods, job, now)
+	return health.UnservedJob(pods, job, now).String()
 }
 
 // printDefinition reads the job back after a change and prints the result.

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
@@ -159,7 +160,7 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		core.Maintenance
 
 		Warnings []string `json:"warnings"`
-	}{m, explain.MaintenanceWarnings(&m, pods)}
+	}{m, health.MaintenanceWarnings(&m, pods)}
 	for _, h := range m.Holds {
 		if h.Queue != "" && !slices.ContainsFunc(pods, func(p core.Pod) bool { return slices.Contains(p.Queues, h.Queue) }) {
 			status.Warnings = append(status.Warnings, "no pod serves the queue "+h.Queue+"; check the name with belfry pods")

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // New returns the "pods" command.
@@ -67,7 +68,7 @@ stays listed until another pod starts.
 						pod := &pods[i]
 						cells := []any{
 							pod.Name, pod.Session, explain.UTC(pod.Started), pod.Version, fmt.Sprintf("%d/%d", pod.Running, pod.Slots),
-							strings.Join(pod.Queues, ","), strings.Join(pod.Handlers, ","), pod.Skew.Round(time.Millisecond), explain.PodState(pod, now),
+							strings.Join(pod.Queues, ","), strings.Join(pod.Handlers, ","), pod.Skew.Round(time.Millisecond), health.PodState(pod, now),
 						}
 						if labelled {
 							cells = append(cells, labelText(pod.Labels))

@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // New returns the "queues" command.
@@ -51,12 +51,12 @@ func run(env *cmdutil.Env, c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		reports := explain.QueueReports(queues)
+		reports := health.QueueReports(queues)
 		return env.Print(c, reports, func(w io.Writer) { writeTable(w, reports, now) })
 	})
 }
 
-func writeTable(w io.Writer, queues []explain.QueueReport, now time.Time) {
+func writeTable(w io.Writer, queues []health.QueueReport, now time.Time) {
 	output.Row(w, "QUEUE", "READY", "WAITING", "RUNNING", "SCHEDULED", "RETRYING", "FAILED", "OLDEST", "IN/S", "OUT/S", "DRAIN", "PODS")
 	for i := range queues {
 		writeRow(w, &queues[i], now)
@@ -70,7 +70,7 @@ func writeTable(w io.Writer, queues []explain.QueueReport, now time.Time) {
 	}
 }
 
-func writeRow(w io.Writer, q *explain.QueueReport, now time.Time) {
+func writeRow(w io.Writer, q *health.QueueReport, now time.Time) {
 	cells := []any{q.Name}
 	for _, n := range []int{q.Ready, q.Waiting, q.Running, q.Scheduled, q.Retrying, q.Failed} {
 		count := strconv.Itoa(n)
@@ -90,7 +90,7 @@ func writeRow(w io.Writer, q *explain.QueueReport, now time.Time) {
 }
 
 // notes returns the lines below the table that concern a queue.
-func notes(q *explain.QueueReport) (lines []string) {
+func notes(q *health.QueueReport) (lines []string) {
 	for _, p := range q.Problems {
 		lines = append(lines,
 			fmt.Sprintf("problem: %s, so %s cannot start", output.Cell(p.Problem), output.Plural(p.Tasks, "due task")),

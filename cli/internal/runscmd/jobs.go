@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // maxIncidentJobs is the number of incidents whose jobs a filtered query looks up in a large store.
@@ -84,7 +84,7 @@ func (g *collector) readSurvey(ctx context.Context, s client.Client) error {
 		if q.jobs.Prefix != "" {
 			read = fmt.Sprintf("the first %d jobs with the prefix and %s", core.MaxSurvey, read)
 		}
-		g.found.incomplete = fmt.Sprintf("only %s (%s)", read, explain.CensusAge(c, v.Now))
+		g.found.incomplete = fmt.Sprintf("only %s (%s)", read, health.CensusAge(c, v.Now))
 	}
 	return nil
 }

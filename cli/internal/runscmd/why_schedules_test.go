@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // A whyScene is a pod in virtual time, which starts at 2000-01-01T00:00:00Z. The job "bad" fails,
@@ -50,7 +51,7 @@ func (x *whyScene) put(jobs ...core.Job) {
 func (x *whyScene) want(ask, verdict string, texts ...string) {
 	x.t.Helper()
 	ctx := core.WithAccess(x.t.Context(), x.access)
-	facts, err := explain.Gather(ctx, x.s, explain.ResolveRun(ctx, x.s, ask))
+	facts, err := why.Gather(ctx, x.s, explain.ResolveRun(ctx, x.s, ask))
 	if err != nil {
 		x.t.Fatal(err)
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // TestWhy checks the explanation for each kind of verdict. Virtual time starts at
@@ -80,7 +82,7 @@ func TestWhy(t *testing.T) {
 			{"finished", "once@" + at(10*time.Minute), "finished", "reached its max_runs limit of 1"},
 			{"never fired", "queue", "not yet", "not yet: due in 55m50s"},
 		} {
-			facts, err := explain.Gather(t.Context(), s, explain.ResolveRun(t.Context(), s, c.ask))
+			facts, err := why.Gather(t.Context(), s, explain.ResolveRun(t.Context(), s, c.ask))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -197,7 +199,7 @@ func TestWhySnoozed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			e, health := whyOf(t, s, task.Job, time.Time{}), (&explain.Judge{Now: time.Now(), Pods: pods}).Health(&job)
+			e, health := whyOf(t, s, task.Job, time.Time{}), (&health.Judge{Now: time.Now(), Pods: pods}).Health(&job)
 			text := chainText(e) + health.Problem
 			for i := range job.Pending {
 				text += jobtext.LiveRemark(&job.Pending[i])
@@ -249,16 +251,16 @@ func TestWhyRateLimited(t *testing.T) {
 	})
 }
 
-func whyOf(t *testing.T, s *core.Scheduler, job string, fire time.Time) *explain.Explanation {
+func whyOf(t *testing.T, s *core.Scheduler, job string, fire time.Time) *why.Explanation {
 	t.Helper()
-	facts, err := explain.Gather(t.Context(), s, core.Trigger{Job: job, Fire: fire})
+	facts, err := why.Gather(t.Context(), s, core.Trigger{Job: job, Fire: fire})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return facts.Explain()
 }
 
-func chainText(e *explain.Explanation) string {
+func chainText(e *why.Explanation) string {
 	var text strings.Builder
 	for _, l := range e.Chain {
 		text.WriteString(l.About + ": " + l.Text + "\n")

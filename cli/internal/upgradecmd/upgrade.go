@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // New returns the "upgrade" command.
@@ -61,7 +61,7 @@ func action(env *cmdutil.Env, change func(client.Client, context.Context) error)
 			return env.Print(c, u, func(w io.Writer) {
 				output.Row(w, "level", u.Level)
 				output.Row(w, "latest", u.Latest)
-				for _, f := range explain.Upgrade(u) {
+				for _, f := range health.Upgrade(u) {
 					fmt.Fprintf(w, "\n%s\n  do: %s\n", output.Cell(f.Problem), f.Remedy)
 				}
 			})

@@ -1,4 +1,4 @@
-package explain
+package health
 
 import (
 	"slices"
@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// A missingJob is a required job that has no success in the newest round of a join.
-type missingJob struct {
-	id     string
-	state  string // why the success is missing; never contains the job's errors or output
+// A MissingJob is a required job that has no success in the newest round of a join.
+type MissingJob struct {
+	ID     string
+	State  string // why the success is missing; never contains the job's errors or output
 	remedy string // empty unless the job blocks the join
 
 	next     time.Time // the next fire time, if any
@@ -21,52 +22,52 @@ type missingJob struct {
 }
 
 // missingJob explains why the join has no success of the job with the given ID.
-func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
+func (x *Judge) missingJob(join *core.JobStatus, id string) MissingJob {
 	upstream, known := x.Required[id]
 	broken := x.Required.BrokenLink(join.ID, id)
 	switch {
 	case !known:
-		return missingJob{id: id, state: "outside your scope, or in another store", unknown: true}
+		return MissingJob{ID: id, State: "outside your scope, or in another store", unknown: true}
 	case upstream == nil:
-		return missingJob{id: id, state: broken.State, remedy: broken.Remedy}
+		return MissingJob{ID: id, State: broken.State, remedy: broken.Remedy}
 	case upstream.Problem != "":
-		return missingJob{id: id, state: "unreadable on this machine", unknown: true}
+		return MissingJob{ID: id, State: "unreadable on this machine", unknown: true}
 	}
 
-	m := missingJob{id: id, next: upstream.Next, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
+	m := MissingJob{ID: id, next: upstream.Next, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
 	_, failing := x.Failure(upstream)
 	cycle := x.deadlock(join, id)
 	switch {
 	case !failing && upstream.Downstream != nil && upstream.Downstream.Runs[join.ID] > 0:
-		m.state = "succeeded, but the success is still in its outbox"
+		m.State = "succeeded, but the success is still in its outbox"
 		m.active = true
 	case broken != nil:
-		m.state = broken.State
+		m.State = broken.State
 		m.remedy = broken.Remedy
 	case upstream.Paused != nil && !m.active:
-		m.state = "paused"
+		m.State = "paused"
 		if until := upstream.Paused.Until; !until.IsZero() {
-			m.state += " until " + UTC(until)
+			m.State += " until " + explain.UTC(until)
 		}
-		m.remedy = "run belfry job resume " + ShellQuote(id)
+		m.remedy = "run belfry job resume " + explain.ShellQuote(id)
 	case upstream.Finished && !m.active:
-		m.state = "finished, with no fire times left"
+		m.State = "finished, with no fire times left"
 		m.remedy = "give " + id + " a new schedule, run it manually, or remove it from requires"
 		m.finished = true
 	case cycle != nil:
-		m.state = "in a cycle of joins: it requires " + strings.Join(cycle[1:], ", which requires ")
+		m.State = "in a cycle of joins: it requires " + strings.Join(cycle[1:], ", which requires ")
 		m.remedy = "remove " + id + " from requires, or link a job outside the cycle to " + join.ID + " with --on-success"
 	case failing:
-		m.state = "failing, " + x.nextChance(upstream)
+		m.State = "failing, " + x.nextChance(upstream)
 		if len(join.Join.Succeeded) > 0 {
-			m.remedy = "see the error with belfry why " + ShellQuote(id)
+			m.remedy = "see the error with belfry why " + explain.ShellQuote(id)
 		}
 	case m.active:
-		m.state = x.nextChance(upstream)
+		m.State = x.nextChance(upstream)
 	case upstream.Counts.Fires == 0:
-		m.state = "not run yet, " + x.nextChance(upstream)
+		m.State = "not run yet, " + x.nextChance(upstream)
 	default:
-		m.state = "no new success, " + x.nextChance(upstream)
+		m.State = "no new success, " + x.nextChance(upstream)
 	}
 	return m
 }
@@ -75,12 +76,12 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) missingJob {
 func (x *Judge) nextChance(upstream *core.JobStatus) string {
 	retry := nextRetry(upstream)
 	switch {
-	case slices.ContainsFunc(upstream.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) }):
+	case slices.ContainsFunc(upstream.Pending, func(r core.RunStatus) bool { return !explain.IsWaiting(&r) }):
 		return "running"
 	case retry.After(x.Now):
-		return "the last attempt failed, retry at " + UTC(retry)
+		return "the last attempt failed, retry at " + explain.UTC(retry)
 	case !retry.IsZero():
-		return "the last attempt failed, retry due since " + UTC(retry)
+		return "the last attempt failed, retry due since " + explain.UTC(retry)
 	case len(upstream.Pending)+len(upstream.Fills) > 0:
 		return "a run is waiting to start"
 	case upstream.Join != nil:
@@ -88,9 +89,9 @@ func (x *Judge) nextChance(upstream *core.JobStatus) string {
 	case upstream.Next.IsZero():
 		return "starts only manually or after another job"
 	case x.Now.Sub(upstream.Due(upstream.Next)) > overdueAfter:
-		return "overdue since " + UTC(upstream.Next)
+		return "overdue since " + explain.UTC(upstream.Next)
 	}
-	return "next fire time " + UTC(upstream.Next)
+	return "next fire time " + explain.UTC(upstream.Next)
 }
 
 // nextRetry returns the time of the job's earliest waiting retry, or the zero time if there is none.
@@ -98,7 +99,7 @@ func nextRetry(j *core.JobStatus) time.Time {
 	var earliest time.Time
 	for i := range j.Pending {
 		r := &j.Pending[i]
-		if IsWaiting(r) && r.Attempt > 1 && !snoozed(r) && (earliest.IsZero() || r.At.Before(earliest)) {
+		if explain.IsWaiting(r) && r.Attempt > 1 && !explain.IsSnoozed(r) && (earliest.IsZero() || r.At.Before(earliest)) {
 			earliest = r.At
 		}
 	}

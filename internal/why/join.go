@@ -1,4 +1,4 @@
-package explain
+package why
 
 import (
 	"cmp"
@@ -7,33 +7,19 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // readJoin reads the upstream jobs that the job is waiting for, if any.
-func (f *Facts) readJoin(ctx context.Context, s *core.Scheduler) error {
-	jobs := []core.JobStatus{f.job}
-	required, err := ReadRequiredJobs(ctx, s, jobs, len(f.job.Requires))
-	if err != nil {
-		return err
-	}
-	if err := required.readNestedJoins(ctx, s, missingUpstreamIDs(jobs)); err != nil {
-		return err
-	}
-	judge := Judge{Now: f.now, Required: required}
-	if required.hasCycle() { // only a cycle is worth the cost of a survey
-		survey, err := s.Survey(ctx, core.SurveyQuery{})
-		if err != nil {
-			return err
-		}
-		judge.Starters = FindJoinStarters(survey, required)
-	}
-	f.join = judge.Join(&f.job)
-	return nil
+func (f *Facts) readJoin(ctx context.Context, s *core.Scheduler) (err error) {
+	f.join, err = health.ReadJoin(ctx, s, &f.job, f.now)
+	return err
 }
 
 // waitMattersMost reports whether a join's wait is more relevant than its latest run.
 func (f *Facts) waitMattersMost() bool {
-	if f.join == nil || len(f.job.Pending) > 0 || Streak(&f.job).Times > 0 {
+	if f.join == nil || len(f.job.Pending) > 0 || explain.Streak(&f.job).Times > 0 {
 		return false
 	}
 	return f.join.Blocked || len(f.job.Join.Succeeded) > 0
@@ -74,13 +60,13 @@ func (f *Facts) explainJoin(e *Explanation) {
 	if f.job.Join == nil || f.job.Deleted {
 		return
 	}
-	e.add("requires", "the job runs %s; each run needs new successes", JoinWords(&f.job.Job))
+	e.add("requires", "the job runs %s; each run needs new successes", explain.JoinWords(&f.job.Job))
 	for _, success := range f.job.Join.Succeeded {
 		if success.Received.IsZero() {
-			e.add("received", "%s succeeded for %s", success.Job, UTC(success.Nominal))
+			e.add("received", "%s succeeded for %s", success.Job, explain.UTC(success.Nominal))
 			continue
 		}
-		e.add("received", "%s succeeded; received at %s", upstreamRunText(success.Trigger, success.Nominal), UTC(success.Received))
+		e.add("received", "%s succeeded; received at %s", upstreamRunText(success.Trigger, success.Nominal), explain.UTC(success.Received))
 	}
 	if f.join == nil {
 		e.add("waits", "all required jobs have succeeded, and the run is queued when the job's queue has room")
@@ -88,18 +74,18 @@ func (f *Facts) explainJoin(e *Explanation) {
 	}
 
 	dropped := droppedSuccesses(&f.job)
-	for _, m := range f.join.missing {
-		text := m.id + ": " + m.state
-		if fate, ok := dropped[m.id]; ok {
+	for _, m := range f.join.Missing {
+		text := m.ID + ": " + m.State
+		if fate, ok := dropped[m.ID]; ok {
 			text += "; " + fate
 		}
 		e.add("missing", "%s", text)
 	}
-	switch end := f.join.windowEnd; {
-	case f.join.windowMissed:
-		e.add("window", "ended at %s; a run for a later time cannot be paired with %s", UTC(end), f.job.Join.Succeeded[0].Trigger)
+	switch end := f.join.WindowEnd; {
+	case f.join.WindowMissed:
+		e.add("window", "ended at %s; a run for a later time cannot be paired with %s", explain.UTC(end), f.job.Join.Succeeded[0].Trigger)
 	case !end.IsZero():
-		e.add("window", "%s can be paired with runs for times up to %s", f.job.Join.Succeeded[0].Trigger, UTC(end))
+		e.add("window", "%s can be paired with runs for times up to %s", f.job.Join.Succeeded[0].Trigger, explain.UTC(end))
 	}
 	if f.join.Blocked {
 		e.add("fix", "%s", f.join.Remedy)
@@ -118,7 +104,7 @@ const (
 func splitSkipReason(o *core.Outcome) (upstream core.Trigger, cause string) {
 	rest, downstream := strings.CutPrefix(o.Reason, "after ")
 	run, cause, skipped := strings.Cut(rest, "Z: ")
-	upstream, valid := ParseTrigger(run + "Z")
+	upstream, valid := explain.ParseTrigger(run + "Z")
 	if !downstream || !skipped || !valid {
 		return core.Trigger{}, ""
 	}
@@ -131,7 +117,7 @@ func upstreamRunText(run core.Trigger, nominal time.Time) string {
 	if nominal.IsZero() || run.Fire.Sub(nominal).Abs() < time.Second {
 		return run.String()
 	}
-	return run.String() + " (for " + UTC(nominal) + ")"
+	return run.String() + " (for " + explain.UTC(nominal) + ")"
 }
 
 // droppedSuccesses describes, for each job, the latest success that the join has dropped since it
@@ -144,7 +130,7 @@ func droppedSuccesses(j *core.JobStatus) map[string]string {
 			break
 		}
 		upstream, cause := splitSkipReason(o)
-		success := "its success for " + UTC(cmp.Or(o.Nominal, upstream.Fire))
+		success := "its success for " + explain.UTC(cmp.Or(o.Nominal, upstream.Fire))
 		switch _, known := dropped[upstream.Job]; {
 		case known:
 		case strings.HasPrefix(cause, reasonWindow):
@@ -164,10 +150,10 @@ func (f *Facts) explainJoinSkip(e *Explanation) bool {
 	switch {
 	case strings.HasPrefix(cause, reasonWindow):
 		e.add("skipped", "the success of %s was dropped at %s, because there was %s (requires_within)",
-			run, UTC(f.outcome.Ended), strings.Replace(cause, "this run", "it", 1))
+			run, explain.UTC(f.outcome.Ended), strings.Replace(cause, "this run", "it", 1))
 	case strings.HasPrefix(cause, reasonOverflow):
 		e.add("skipped", "the success of %s was dropped at %s, because the join was %s, which is its limit",
-			run, UTC(f.outcome.Ended), cause)
+			run, explain.UTC(f.outcome.Ended), cause)
 	case strings.HasPrefix(cause, reasonNotSuccess):
 		e.add("skipped", "%s did not count: %s", run, cause)
 	default:

@@ -1,4 +1,4 @@
-package explain
+package why
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // Facts holds everything that is known about one fire time. [Gather] reads the facts from the
@@ -29,7 +31,7 @@ type Facts struct {
 	orderIsLater bool      // whether orderTime is later than the due time
 	pods         []core.Pod
 	group        core.GroupStatus // the job's concurrency group; Name is empty if there is none
-	join         *JoinWait        // nil unless the job waits for upstream jobs
+	join         *health.JoinWait // nil unless the job waits for upstream jobs
 }
 
 // Gather reads the facts about a fire time. If asked has no fire time, Gather picks the job's most
@@ -124,10 +126,10 @@ func chooseFire(job *core.JobStatus, now time.Time) time.Time {
 	}
 	var latest time.Time
 	for i := range job.Pending {
-		latest = Later(latest, job.Pending[i].Fire)
+		latest = explain.Later(latest, job.Pending[i].Fire)
 	}
 	for i := range job.Recent {
-		latest = Later(Later(latest, job.Recent[i].Fire), job.Recent[i].Through)
+		latest = explain.Later(explain.Later(latest, job.Recent[i].Fire), job.Recent[i].Through)
 	}
 	switch {
 	case latest.IsZero():
@@ -162,22 +164,17 @@ func (f *Facts) find() {
 // findIncident looks up the fire time in the incident log, which records unsuccessful outcomes and
 // can reach further back than the job's history.
 func (f *Facts) findIncident(ctx context.Context, s *core.Scheduler) error {
-	for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Since: EarliestEnd(f.fire), Brief: true}) {
+	for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Since: explain.EarliestEnd(f.fire), Brief: true}) {
 		if err != nil {
 			return err
 		}
-		if o.Job == f.job.ID && Reconcile(&f.job, &o) && covers(&o, f.fire) {
+		if o.Job == f.job.ID && explain.Reconcile(&f.job, &o) && covers(&o, f.fire) {
 			f.outcome = &o
 			return nil
 		}
 	}
 	return nil
 }
-
-// EarliestEnd returns the earliest time at which a run with the given fire time can have ended, as
-// a lower bound for searches. A manual run can end before its fire time, because that time is
-// rounded up and comes from a different clock.
-func EarliestEnd(fire time.Time) time.Time { return fire.Add(-5 * time.Second) }
 
 func sameFire(is, asked time.Time) bool {
 	return is.Equal(asked) || is.Nanosecond()%int(time.Millisecond) != 0 && is.Truncate(time.Millisecond).Equal(asked)
@@ -188,11 +185,7 @@ func covers(o *core.Outcome, fire time.Time) bool {
 	return sameFire(o.Fire, fire) || o.Count > 1 && !fire.Before(o.Fire) && !fire.After(o.Through)
 }
 
-func (f *Facts) manual() bool { return isManual(&f.job.Job, f.fire) }
-
-func isManual(job *core.Job, fire time.Time) bool {
-	return Together(job, fire).Nanosecond()%int(time.Millisecond) != 0
-}
+func (f *Facts) manual() bool { return explain.IsManual(&f.job.Job, f.fire) }
 
 // locateInSchedule computes the due time and the neighboring fire times, and whether the schedule
 // matches the fire time.
@@ -200,14 +193,14 @@ func (f *Facts) locateInSchedule() {
 	if f.fire.IsZero() {
 		return
 	}
-	fire := Together(&f.job.Job, f.fire)
+	fire := explain.Together(&f.job.Job, f.fire)
 	switch {
-	case afterCompletion(&f.job.Job):
+	case explain.AfterCompletion(&f.job.Job):
 		f.locateInHistory()
 	case f.job.Join == nil:
-		f.before = previousFire(&f.job.Job, fire)
-		f.after = nextFire(&f.job.Job, fire)
-		f.scheduled = nextFire(&f.job.Job, fire.Add(-time.Millisecond)).Equal(fire)
+		f.before = explain.PreviousFire(&f.job.Job, fire)
+		f.after = explain.NextFire(&f.job.Job, fire)
+		f.scheduled = explain.NextFire(&f.job.Job, fire.Add(-time.Millisecond)).Equal(fire)
 	}
 	switch {
 	case f.manual():
@@ -215,44 +208,4 @@ func (f *Facts) locateInSchedule() {
 	case f.scheduled, f.run != nil, f.outcome != nil:
 		f.due = f.job.Due(fire)
 	}
-}
-
-// nextFire returns the first fire time after t within the job's bounds, or the zero time if there
-// is none.
-func nextFire(job *core.Job, t time.Time) time.Time {
-	if t.Before(job.NotBefore) {
-		t = job.NotBefore.Add(-time.Millisecond)
-	}
-	next := job.Schedule.For(job.ID).Next(t)
-	if !job.NotAfter.IsZero() && next.After(job.NotAfter) {
-		return time.Time{}
-	}
-	return next
-}
-
-// previousFire returns the last fire time before t within the job's bounds, or the zero time if
-// there is none. Schedules can only iterate forward, so it uses a binary search for the latest
-// instant whose next fire time is before t.
-func previousFire(job *core.Job, t time.Time) time.Time {
-	earlier := func(x time.Time) bool {
-		next := nextFire(job, x)
-		return !next.IsZero() && next.Before(t)
-	}
-	low, step := t, time.Second
-	for !earlier(low) {
-		if low = t.Add(-step); low.Year() < 1970 {
-			return time.Time{}
-		}
-		step *= 2
-	}
-	high := t
-	for high.Sub(low) > time.Millisecond {
-		middle := low.Add(high.Sub(low) / 2)
-		if earlier(middle) {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
-	return nextFire(job, low)
 }

@@ -1,4 +1,4 @@
-package explain
+package why
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
@@ -14,7 +15,7 @@ import (
 func (f *Facts) explainOutcome(e *Explanation) {
 	o := f.outcome
 	if o.Count > 1 {
-		e.add("range", "this outcome covers %d fire times, from %s to %s", o.Count, Instant(o.Fire), Instant(o.Through))
+		e.add("range", "this outcome covers %d fire times, from %s to %s", o.Count, explain.Instant(o.Fire), explain.Instant(o.Through))
 	}
 	switch o.Kind {
 	case core.SkippedMisfire:
@@ -31,11 +32,11 @@ func (f *Facts) explainOutcome(e *Explanation) {
 		if a.Retry.After(o.Ended) { // the run ended before this retry was due
 			a.Retry = time.Time{}
 		}
-		e.attempt(AttemptOf(&a))
+		e.attempt(explain.AttemptOf(&a))
 	}
 	f.explainStart(e)
 	e.add("outcome", "%s", f.outcomeText())
-	e.output(Tail(o.Output, o.Wrote), CutNote(o.Output, o.Wrote))
+	e.output(explain.Tail(o.Output, o.Wrote), explain.CutNote(o.Output, o.Wrote))
 	if o.Kind == core.Lost {
 		e.add("recover", "the pod died during the run; the job's recover policy is %s", f.job.Recover)
 	}
@@ -66,15 +67,15 @@ func (f *Facts) explainStart(e *Explanation) {
 	if !o.Started.IsZero() {
 		// A compact history truncates times to milliseconds. Truncate the due time too, so that a
 		// run that started slightly late is not reported as early.
-		e.add("started", "%s, %s", UTC(o.Started), relativeToDue(o.Started, f.due.Truncate(time.Millisecond)))
+		e.add("started", "%s, %s", explain.UTC(o.Started), relativeToDue(o.Started, f.due.Truncate(time.Millisecond)))
 	}
 }
 
 func (f *Facts) outcomeText() string {
 	o := f.outcome
-	text := fmt.Sprintf("%s at %s", o.Kind, UTC(o.Ended))
+	text := fmt.Sprintf("%s at %s", o.Kind, explain.UTC(o.Ended))
 	if !o.Started.IsZero() {
-		text += fmt.Sprintf(", after %v", Round(o.Ended.Sub(o.Started)))
+		text += fmt.Sprintf(", after %v", explain.Round(o.Ended.Sub(o.Started)))
 	}
 	return strings.Join(slices.DeleteFunc([]string{text, o.Reason, termtext.Plain(o.Error)}, func(part string) bool { return part == "" }), ": ")
 }
@@ -85,19 +86,19 @@ func (f *Facts) explainMisfire(e *Explanation) {
 	late, after := o.Ended.Sub(f.due), f.job.MisfireAfter(o.Fire)
 	switch {
 	case f.manual() && f.upstreamRun() != "":
-		e.add("skipped", "the job was paused when its upstream job triggered it, at %s (%s)", UTC(o.Ended), o.Reason)
+		e.add("skipped", "the job was paused when its upstream job triggered it, at %s (%s)", explain.UTC(o.Ended), o.Reason)
 	case o.Reason == "" && late <= after:
-		e.add("misfire", "found at %s, %v after it was due, together with earlier unclaimed fire times; the misfire policy (%s) ran only the latest one", UTC(o.Ended), Round(late), m.Mode)
+		e.add("misfire", "found at %s, %v after it was due, together with earlier unclaimed fire times; the misfire policy (%s) ran only the latest one", explain.UTC(o.Ended), explain.Round(late), m.Mode)
 	case o.Reason == "":
-		e.add("misfire", "found at %s, %v after it was due; a delay over %v is a misfire, and the misfire policy (%s) skipped it", UTC(o.Ended), Round(late), after, m.Mode)
+		e.add("misfire", "found at %s, %v after it was due; a delay over %v is a misfire, and the misfire policy (%s) skipped it", explain.UTC(o.Ended), explain.Round(late), after, m.Mode)
 	case o.Reason == "too old to run":
-		e.add("misfire", "found at %s, %v after it was due, which is too old to run under the misfire policy (%s)", UTC(o.Ended), Round(late), m.Mode)
+		e.add("misfire", "found at %s, %v after it was due, which is too old to run under the misfire policy (%s)", explain.UTC(o.Ended), explain.Round(late), m.Mode)
 	case o.OnRequest() && late >= 0:
-		e.add("skipped", "at %s, while the run was waiting: %s", UTC(o.Ended), o.Reason)
+		e.add("skipped", "at %s, while the run was waiting: %s", explain.UTC(o.Ended), o.Reason)
 	case o.OnRequest():
-		e.add("skipped", "at %s, before the fire time: %s", UTC(o.Ended), o.Reason)
+		e.add("skipped", "at %s, before the fire time: %s", explain.UTC(o.Ended), o.Reason)
 	default:
-		e.add("skipped", "the fire time was still unclaimed when the job was %s, at %s", o.Reason, UTC(o.Ended))
+		e.add("skipped", "the fire time was still unclaimed when the job was %s, at %s", o.Reason, explain.UTC(o.Ended))
 	}
 }
 
@@ -106,7 +107,7 @@ func (f *Facts) explainOverlap(e *Explanation) {
 	o := f.outcome
 	if _, cycle, ok := strings.Cut(o.Reason, ": the jobs form a cycle"); ok {
 		e.add("cycle", "the jobs form a cycle%s; check their on_success, on_failure and on_end", cycle)
-		e.add("decided", "%s", UTC(o.Ended))
+		e.add("decided", "%s", explain.UTC(o.Ended))
 		return
 	}
 	text := "an earlier run of the job had not finished"
@@ -117,7 +118,7 @@ func (f *Facts) explainOverlap(e *Explanation) {
 		text += " (" + o.Reason + ")"
 	}
 	e.add("overlap", "%s; the job's overlap policy is %s", text, f.job.Overlap)
-	e.add("decided", "%s", UTC(o.Ended))
+	e.add("decided", "%s", explain.UTC(o.Ended))
 }
 
 // overlappingRun describes the run that was in progress when the fire time was due. It returns ""
@@ -126,12 +127,12 @@ func (f *Facts) overlappingRun() string {
 	for i := range f.job.Recent {
 		r := &f.job.Recent[i]
 		if r != f.outcome && !r.Started.IsZero() && !r.Started.After(f.due) && !r.Ended.Before(f.due) {
-			return fmt.Sprintf("%s (%s, from %s to %s)", Instant(r.Fire), r.Kind, UTC(r.Started), UTC(r.Ended))
+			return fmt.Sprintf("%s (%s, from %s to %s)", explain.Instant(r.Fire), r.Kind, explain.UTC(r.Started), explain.UTC(r.Ended))
 		}
 	}
 	for i := range f.job.Pending {
-		if r := &f.job.Pending[i]; r.Session != "" && !assigned(r) && !r.Claimed.After(f.due) {
-			return fmt.Sprintf("%s (%s)", Instant(r.Fire), describeRun(r))
+		if r := &f.job.Pending[i]; r.Session != "" && !explain.IsAssigned(r) && !r.Claimed.After(f.due) {
+			return fmt.Sprintf("%s (%s)", explain.Instant(r.Fire), describeRun(r))
 		}
 	}
 	return ""
@@ -153,7 +154,7 @@ func (f *Facts) explainAbsence(e *Explanation) {
 		e.add("history", "the job keeps no history; it has had %d fire times in total", f.job.Counts.Fires)
 	default:
 		oldest := f.job.Recent[kept-1]
-		e.add("history", "the history goes back to %s and holds %d outcomes (set by keep); earlier fire times are only counted", Instant(oldest.Fire), kept)
+		e.add("history", "the history goes back to %s and holds %d outcomes (set by keep); earlier fire times are only counted", explain.Instant(oldest.Fire), kept)
 	}
 }
 

@@ -1,8 +1,9 @@
-package explain
+package health
 
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -70,4 +71,26 @@ func (r RequiredJobs) Read(ctx context.Context, s JobReader, id string) error {
 		r[id] = &job
 	}
 	return nil
+}
+
+// ReadJoin reads the upstream jobs that one job is waiting for, and describes its wait.
+func ReadJoin(ctx context.Context, s *core.Scheduler, job *core.JobStatus, now time.Time) (*JoinWait, error) {
+	jobs := []core.JobStatus{*job}
+	required, err := ReadRequiredJobs(ctx, s, jobs, len(job.Requires))
+	if err != nil {
+		return nil, err
+	}
+	if err := required.readNestedJoins(ctx, s, missingUpstreamIDs(jobs)); err != nil {
+		return nil, err
+	}
+
+	judge := Judge{Now: now, Required: required}
+	if required.hasCycle() { // only a cycle is worth the cost of a survey
+		survey, err := s.Survey(ctx, core.SurveyQuery{})
+		if err != nil {
+			return nil, err
+		}
+		judge.Starters = FindJoinStarters(survey, required)
+	}
+	return judge.Join(job), nil
 }

@@ -1,4 +1,4 @@
-package explain
+package health
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ func UnservedClasses(v *core.Survey, now time.Time) []UnservedClass {
 	for i := range v.Census.Others {
 		c := &v.Census.Others[i]
 		class := UnservedClass{Job: core.Job{Queue: c.Queue, Handler: c.Handler, EveryPod: c.EveryPod}, Count: c.Waiting + c.Failing}
-		if missing := UnservedJob(v.Pods, &class.Job, now); c.Handler != "" && missing != "" {
+		if missing := UnservedJob(v.Pods, &class.Job, now).String(); c.Handler != "" && missing != "" {
 			class.Problem, class.Remedy, _ = strings.Cut(missing, "; ")
 			all = append(all, class)
 		}

@@ -1,4 +1,4 @@
-package explain
+package health
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 func TestHealthNamesTheCause(t *testing.T) {
@@ -50,6 +51,30 @@ func TestShortDelayDoesNotHideAFailure(t *testing.T) {
 		_, failing := judge.Failure(&job)
 		if h := judge.Health(&job); h.State != c.want || !stalled || !failing {
 			t.Errorf("%+v: the state is %s, stalled is %v and failing is %v", c, h.State, stalled, failing)
+		}
+	}
+}
+
+func TestHealthAfterCompletion(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	poll := core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
+	pods := []core.Pod{{Queues: []string{core.DefaultQueue}, Handlers: []string{"poll"}, Beat: now}}
+	for _, c := range []struct {
+		job   core.JobStatus
+		pods  []core.Pod
+		state string
+		next  time.Duration
+	}{
+		{core.JobStatus{Job: poll, Next: now.Add(time.Second)}, pods, StateWaiting, time.Second},
+		{core.JobStatus{Job: poll, Next: now.Add(-time.Hour)}, pods, StateOverdue, -time.Hour},
+		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunStarted}}}, pods, StateRunning, time.Minute},
+		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunWaiting}}}, nil, StateUnserved, time.Minute},
+	} {
+		judge := Judge{Now: now, Pods: c.pods}
+		h := judge.Health(&c.job)
+		if next := explain.EarliestNext(&c.job, now).Sub(now); h.State != c.state || h.Period != time.Minute || next != c.next {
+			t.Errorf("got %+v and the next fire time in %v, want %s and %v", h, next, c.state, c.next)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package explain
+package health
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // These are the health states of a job, from most to least severe.
@@ -56,10 +57,6 @@ const overdueAfter = 5 * time.Second
 // failures. Shorter waits are normal while long tasks occupy the workers.
 const LongWait = time.Minute
 
-// Bad reports whether k is a failure: failed, timed out or lost. Cancellations and skips are not
-// failures.
-func Bad(k core.OutcomeKind) bool { return k == core.Failed || k == core.TimedOut || k == core.Lost }
-
 // A Judge evaluates the health of jobs against the current time and the list of pods.
 type Judge struct {
 	Now  time.Time
@@ -77,7 +74,7 @@ type Judge struct {
 
 // Health returns the health of j.
 func (x *Judge) Health(j *core.JobStatus) Health {
-	l := Health{State: StateWaiting, Usually: Usually(j.Recent)}
+	l := Health{State: StateWaiting, Usually: explain.Usually(j.Recent)}
 	if j.Problem != "" {
 		l.State, l.Problem, l.Remedy = StateUnreadable, j.Problem, "fix the problem on this machine, or replace or delete the job"
 		return l
@@ -97,11 +94,11 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 		return failure
 	}
 	x.activity(j, &l)
-	if blocked(j) && l.State != StateStuck {
-		l.Problem, l.Remedy, l.Since = "the job is waiting "+Backpressure(j), BacklogRemedy, j.Downstream.Since
+	if explain.BlockedByDownstream(j) && l.State != StateStuck {
+		l.Problem, l.Remedy, l.Since = "the job is waiting "+explain.Backpressure(j), BacklogRemedy, j.Downstream.Since
 	}
 	x.applyJoin(j, &l)
-	if held := Held(x.Pods, &j.Job, x.Now); held != "" && x.waitsToStart(j) {
+	if held := Held(x.Pods, &j.Job, x.Now).String(); held != "" && x.waitsToStart(j) {
 		l.State = StateHeld
 		l.Problem, l.Remedy, _ = strings.Cut(held, "; ")
 	}
@@ -134,7 +131,7 @@ func (x *Judge) OnlyLate(j *core.JobStatus, l *Health) bool {
 
 // waitsToStart reports whether the job has due work and no run in progress.
 func (x *Judge) waitsToStart(j *core.JobStatus) bool {
-	if slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return !IsWaiting(&r) }) {
+	if slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return !explain.IsWaiting(&r) }) {
 		return false
 	}
 	return len(j.Pending) > 0 || !j.Next.IsZero() && x.Now.After(j.Due(j.Next))
@@ -145,7 +142,7 @@ func (x *Judge) waitsToStart(j *core.JobStatus) bool {
 func (x *Judge) stalled(j *core.JobStatus, l *Health) bool {
 	missing := ""
 	if !j.Next.IsZero() || len(j.Pending) > 0 {
-		missing = UnservedJob(x.Pods, &j.Job, x.Now)
+		missing = UnservedJob(x.Pods, &j.Job, x.Now).String()
 	}
 	overdue := !j.Next.IsZero() && x.Now.Sub(j.Due(j.Next)) > overdueAfter
 	switch {
@@ -154,13 +151,13 @@ func (x *Judge) stalled(j *core.JobStatus, l *Health) bool {
 		l.Problem, l.Remedy, _ = strings.Cut(missing, "; ")
 	case j.Paused != nil:
 		l.State, l.Problem, l.Since = StatePaused, j.Paused.Reason, j.Paused.Since
-	case Held(x.Pods, &j.Job, x.Now) != "":
+	case Held(x.Pods, &j.Job, x.Now).Exists():
 		return false
 	case overdue && j.AwaitsMigration:
 		l.State, l.Since = StateOverdue, j.Due(j.Next)
-		l.Problem, l.Remedy, _ = strings.Cut("the job is waiting "+awaitsMigration, "; ")
-	case overdue && blocked(j):
-		l.State, l.Problem, l.Remedy, l.Since = StateOverdue, "the job is waiting "+Backpressure(j), BacklogRemedy, j.Due(j.Next)
+		l.Problem, l.Remedy, _ = strings.Cut("the job is waiting "+explain.MigrationWait, "; ")
+	case overdue && explain.BlockedByDownstream(j):
+		l.State, l.Problem, l.Remedy, l.Since = StateOverdue, "the job is waiting "+explain.Backpressure(j), BacklogRemedy, j.Due(j.Next)
 	case overdue && len(j.Pending) == 0:
 		l.State, l.Problem, l.Since = StateOverdue, "a suitable pod is running, but no pod has claimed the trigger", j.Due(j.Next)
 	default:
@@ -172,7 +169,7 @@ func (x *Judge) stalled(j *core.JobStatus, l *Health) bool {
 // failed reports whether the job has failed since its last success. If so, it stores the number of
 // failures and the latest cause in l.
 func (x *Judge) failed(j *core.JobStatus, l *Health) bool {
-	streak := Streak(j)
+	streak := explain.Streak(j)
 	if streak.Times == 0 && j.PodFailure == nil {
 		return false
 	}
@@ -187,13 +184,13 @@ func (x *Judge) failed(j *core.JobStatus, l *Health) bool {
 // latestCause describes the latest failure of a failing job.
 func (x *Judge) latestCause(j *core.JobStatus) string {
 	if j.PodFailure != nil {
-		o := LastFailure(j)
-		return OnPod(o, cmp.Or(x.textOf(o), CauseOf(o)))
+		o := explain.LastFailure(j)
+		return explain.OnPod(o, cmp.Or(x.textOf(o), explain.CauseOf(o)))
 	}
 	for i := range j.Recent {
 		o := &j.Recent[i]
-		if Bad(o.Kind) {
-			return cmp.Or(CauseOf(o), x.textOf(o), "the run "+outcomePhrase(o.Kind))
+		if explain.Bad(o.Kind) {
+			return cmp.Or(explain.CauseOf(o), x.textOf(o), "the run "+explain.OutcomePhrase(o.Kind))
 		}
 	}
 	return "the latest failed run is no longer in the job's history"
@@ -204,28 +201,6 @@ func (x *Judge) textOf(o *core.Outcome) string {
 		return ""
 	}
 	return x.Text(o)
-}
-
-func outcomePhrase(k core.OutcomeKind) string {
-	switch k {
-	case core.TimedOut:
-		return "timed out"
-	case core.Lost:
-		return "was lost when its pod died"
-	case core.Succeeded, core.Failed, core.Cancelled, core.SkippedMisfire, core.SkippedOverlap:
-	}
-	return k.String()
-}
-
-// CauseOf returns an outcome's error followed by the last line of its output. The line is omitted
-// if the error already contains it.
-func CauseOf(o *core.Outcome) string {
-	text := cmp.Or(o.Error, o.Reason)
-	last, _ := OutputLines(Tail(o.Output, o.Wrote), 1)
-	if len(last) == 0 || text == "" || strings.Contains(Printable(text), strings.TrimSpace(last[0])) {
-		return Brief(text)
-	}
-	return Brief(text) + ": " + Brief(last[0])
 }
 
 // activity sets the state of a job that is neither stalled nor failing: stuck, retrying, skipping,
@@ -242,12 +217,12 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 	skipped, all := 0, 0
 	for i := range j.Recent {
 		all += j.Recent[i].Count
-		if j.Recent[i].Kind == core.SkippedOverlap && !isManual(&j.Job, j.Recent[i].Fire) { // ignore skips that break a dependency cycle
+		if j.Recent[i].Kind == core.SkippedOverlap && !explain.IsManual(&j.Job, j.Recent[i].Fire) { // ignore skips that break a dependency cycle
 			skipped += j.Recent[i].Count
 		}
 	}
 	switch {
-	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Attempt > 1 && !snoozed(&r) }):
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Attempt > 1 && !explain.IsSnoozed(&r) }):
 		l.State, l.Problem = StateRetrying, "the last attempt failed"
 	case skipped > 0 && len(j.Recent) > 1:
 		l.State, l.Remedy = StateSkipping, "schedule the job less often, or allow its runs to overlap"
@@ -262,47 +237,8 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 // countsAsRunning reports whether an active run makes its job's state "running". A job's queued run
 // does, but a task that waits for its group has not started any work.
 func countsAsRunning(j *core.JobStatus, r *core.RunStatus) bool {
-	return !IsWaiting(r) || !snoozed(r) && !j.IsTask()
+	return !explain.IsWaiting(r) || !explain.IsSnoozed(r) && !j.IsTask()
 }
 
-// Usually returns the median duration of the successful runs in recent, in milliseconds. It returns
-// 0 if there are none.
-func Usually(recent []core.Outcome) int64 {
-	var all []int64
-	for i := range recent {
-		if o := &recent[i]; o.Kind == core.Succeeded && !o.Started.IsZero() {
-			all = append(all, o.Ended.Sub(o.Started).Milliseconds())
-		}
-	}
-	if len(all) == 0 {
-		return 0
-	}
-	slices.Sort(all)
-	return all[len(all)/2]
-}
-
-// LastFailure returns the job's latest known failure, or nil.
-func LastFailure(j *core.JobStatus) *core.Outcome {
-	p := j.PodFailure
-	for i := range j.Recent {
-		if o := &j.Recent[i]; o.Job == j.ID && Bad(o.Kind) && (p == nil || o.Fire.Equal(p.Latest.Fire) && o.Error != "") {
-			return o
-		}
-	}
-	if p != nil {
-		return &p.Latest
-	}
-	return nil
-}
-
-// LastSuccess returns when the job last succeeded, or zero if that is unknown. While an every_pod
-// job fails on some pod, its successes on other pods do not count.
-func LastSuccess(j *core.JobStatus) time.Time {
-	var latest time.Time
-	for i := range j.Recent {
-		if o := &j.Recent[i]; o.Kind == core.Succeeded && (j.PodFailure == nil || o.Fire.Before(j.PodFailure.Since)) {
-			latest = Later(latest, o.Ended)
-		}
-	}
-	return latest
-}
+// BacklogRemedy is the advice shown for a job that is blocked by a backlog in its downstream jobs.
+const BacklogRemedy = "wait for the downstream jobs to catch up, or check them with belfry why"

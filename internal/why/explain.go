@@ -1,4 +1,4 @@
-package explain
+package why
 
 import (
 	"cmp"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // An Explanation is the result of "belfry why".
@@ -67,7 +69,7 @@ func (e *Explanation) add(about, text string, args ...any) {
 }
 
 // attempt adds an earlier attempt, with its output and the time of its retry.
-func (e *Explanation) attempt(a Attempt) {
+func (e *Explanation) attempt(a explain.Attempt) {
 	e.add(fmt.Sprintf("attempt %d", a.Number), "%s", a.String())
 	e.output(a.Tail(), a.CutNote())
 	switch {
@@ -83,7 +85,7 @@ func (e *Explanation) output(text, cut string) {
 	if cut != "" {
 		e.add("cut", "the store has only the %s; belfry job logs --full reads the archive", cut)
 	}
-	if lines, _ := OutputLines(text, AllLines); len(lines) > 0 {
+	if lines, _ := explain.OutputLines(text, explain.AllLines); len(lines) > 0 {
 		e.add("output", "%s", strings.Join(lines, "\n"))
 	}
 }
@@ -113,7 +115,7 @@ func (f *Facts) Explain() *Explanation {
 		f.explainRun(e)
 	case f.dayOff != "":
 		e.Verdict = verdictDayOff
-	case !f.scheduled && afterCompletion(&f.job.Job):
+	case !f.scheduled && explain.AfterCompletion(&f.job.Job):
 		f.explainBetweenFires(e)
 	case !f.scheduled || f.manual():
 		e.Verdict = verdictNone
@@ -143,16 +145,16 @@ func (f *Facts) explainJob(e *Explanation) {
 	f.explainInterval(e)
 	f.explainJoin(e)
 	if f.job.IsTask() && !f.job.Deleted {
-		e.add("task", "%s", TaskSummary(&f.job))
+		e.add("task", "%s", explain.TaskSummary(&f.job))
 	}
 	if f.job.Deleted {
 		e.add("deleted", "the job was deleted; its live runs continue until they end or are cancelled")
 	}
-	if blocked(&f.job) {
-		e.add("downstream", "the job starts no scheduled, manual or backfill runs until these jobs catch up: %s", Backlog(f.job.Downstream))
+	if explain.BlockedByDownstream(&f.job) {
+		e.add("downstream", "the job starts no scheduled, manual or backfill runs until these jobs catch up: %s", explain.Backlog(f.job.Downstream))
 	}
 	if p := f.job.PodFailure; p != nil && !p.Latest.Fire.Equal(f.fire) {
-		e.add("failing", "%s (%s)", OnPod(&p.Latest, CauseOf(&p.Latest)), Instant(p.Latest.Fire))
+		e.add("failing", "%s (%s)", explain.OnPod(&p.Latest, explain.CauseOf(&p.Latest)), explain.Instant(p.Latest.Fire))
 	}
 }
 
@@ -165,7 +167,7 @@ func (f *Facts) explainIdle(e *Explanation) {
 		e.Verdict = f.joinVerdict()
 	case f.job.Schedule == core.Manual():
 		e.Verdict = verdictNone
-		e.add("job", "the job has no schedule; start it with belfry job run %s", ShellQuote(f.job.ID))
+		e.add("job", "the job has no schedule; start it with belfry job run %s", explain.ShellQuote(f.job.ID))
 	case f.job.MaxRuns > 0 && f.job.Finished:
 		e.Verdict = verdictFinished
 		e.add("job", "the job has reached its max_runs limit of %d", f.job.MaxRuns)
@@ -178,23 +180,23 @@ func (f *Facts) explainIdle(e *Explanation) {
 func (f *Facts) explainPause(e *Explanation) {
 	p := f.job.Paused
 	e.Verdict = verdictPaused
-	text := "paused since " + UTC(p.Since)
+	text := "paused since " + explain.UTC(p.Since)
 	if p.Reason != "" {
 		text += ": " + p.Reason
 	}
 	e.add("job", "%s; a paused job does not fire", text)
 	switch {
 	case p.Until.IsZero() && f.job.Join != nil:
-		e.add("then", "run belfry job resume %s; until then, a complete set of successes is recorded as skipped", ShellQuote(f.job.ID))
-	case p.Until.IsZero() && afterCompletion(&f.job.Job):
-		e.add("then", "run belfry job resume %s; the job then runs at once if its interval has passed", ShellQuote(f.job.ID))
+		e.add("then", "run belfry job resume %s; until then, a complete set of successes is recorded as skipped", explain.ShellQuote(f.job.ID))
+	case p.Until.IsZero() && explain.AfterCompletion(&f.job.Job):
+		e.add("then", "run belfry job resume %s; the job then runs at once if its interval has passed", explain.ShellQuote(f.job.ID))
 	case p.Until.IsZero():
-		e.add("then", "run belfry job resume %s to continue from the next fire time", ShellQuote(f.job.ID))
+		e.add("then", "run belfry job resume %s to continue from the next fire time", explain.ShellQuote(f.job.ID))
 	case !f.fire.IsZero() && !f.fire.Before(p.Until):
 		e.Verdict = verdictNotYet
-		e.add("then", "the pause ends automatically at %s, before this fire time", UTC(p.Until))
+		e.add("then", "the pause ends automatically at %s, before this fire time", explain.UTC(p.Until))
 	default:
-		e.add("then", "the pause ends automatically at %s", UTC(p.Until))
+		e.add("then", "the pause ends automatically at %s", explain.UTC(p.Until))
 	}
 }
 
@@ -205,7 +207,7 @@ func (f *Facts) explainSchedule(e *Explanation) {
 	case f.scheduled && f.job.IsTask():
 		e.add("schedule", "this is the task's start time")
 	case f.scheduled:
-		e.add("schedule", "%s", matchText(&f.job.Job, Together(&f.job.Job, f.fire)))
+		e.add("schedule", "%s", matchText(&f.job.Job, explain.Together(&f.job.Job, f.fire)))
 	case f.dayOff != "" && (f.run != nil || f.outcome != nil):
 		e.add("schedule", "%s; the date was excluded after this fire time was processed", f.dayOff)
 	case f.run != nil || f.outcome != nil:
@@ -219,13 +221,13 @@ func (f *Facts) explainSchedule(e *Explanation) {
 			}
 		}
 		why := cmp.Or(f.dayOff, mismatchText(&f.job.Job))
-		if len(e.Nearest) > 0 || !afterCompletion(&f.job.Job) {
+		if len(e.Nearest) > 0 || !explain.AfterCompletion(&f.job.Job) {
 			why += "; " + nearestText(e.Nearest)
 		}
 		e.add("schedule", "%s", why)
 	}
 	if late := f.due.Sub(f.fire); !f.due.IsZero() && late > 0 {
-		e.add("due", "%s, delayed %v by the job's jitter", UTC(f.due), Round(late))
+		e.add("due", "%s, delayed %v by the job's jitter", explain.UTC(f.due), explain.Round(late))
 	}
 }
 
@@ -234,9 +236,9 @@ func nearestText(times []time.Time) string {
 	case 0:
 		return "the schedule has no earlier or later fire time"
 	case 1:
-		return "the nearest fire time is " + Instant(times[0])
+		return "the nearest fire time is " + explain.Instant(times[0])
 	}
-	return "the nearest fire times are " + Instant(times[0]) + " and " + Instant(times[1])
+	return "the nearest fire times are " + explain.Instant(times[0]) + " and " + explain.Instant(times[1])
 }
 
 // explainPods adds the pods that may claim the fire time, in claim order.
@@ -251,7 +253,7 @@ func (f *Facts) explainPods(e *Explanation) {
 		}
 		text := strings.Join(names, ", ")
 		if f.orderIsLater {
-			text += "; this is the claim order at " + UTC(f.orderTime) + ", not at the due time"
+			text += "; this is the claim order at " + explain.UTC(f.orderTime) + ", not at the due time"
 		}
 		e.add("pods", "%s", text)
 	default:
@@ -260,9 +262,9 @@ func (f *Facts) explainPods(e *Explanation) {
 	if f.run != nil && f.run.State >= core.RunClaimed || f.outcome != nil {
 		return
 	}
-	if problem := UnservedJob(f.pods, &f.job.Job, f.now); problem != "" {
+	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now).String(); problem != "" {
 		e.add("nobody", "%s", problem)
-	} else if held := Held(f.pods, &f.job.Job, f.now); held != "" {
+	} else if held := health.Held(f.pods, &f.job.Job, f.now).String(); held != "" {
 		e.add("maintenance", "%s", held)
 	}
 }
@@ -284,22 +286,22 @@ func (f *Facts) explainUndecided(e *Explanation) {
 	switch late := f.now.Sub(f.due); {
 	case late < 0:
 		e.Verdict = verdictNotYet
-		e.add("not yet", "due in %v", Round(-late))
+		e.add("not yet", "due in %v", explain.Round(-late))
 	case f.job.AwaitsMigration:
 		e.Verdict = verdictHeld
-		e.add("waits", "%s", awaitsMigration)
+		e.add("waits", "%s", explain.MigrationWait)
 	case f.backpressure() != "":
 		e.Verdict = verdictWaits
 		e.add("waits", "%s; the misfire policy then applies to this fire time", f.backpressure())
 	case blocking != nil:
 		e.Verdict = verdictWaits
-		e.add("waits", "for the run of %s (%s) to end; the overlap policy (%s) then applies to this fire time", Instant(blocking.Fire), describeRun(blocking), f.job.Overlap)
-	case Held(f.pods, &f.job.Job, f.now) != "":
+		e.add("waits", "for the run of %s (%s) to end; the overlap policy (%s) then applies to this fire time", explain.Instant(blocking.Fire), describeRun(blocking), f.job.Overlap)
+	case health.Held(f.pods, &f.job.Job, f.now).Exists():
 		e.Verdict = verdictHeld
 		e.add("waits", "for the end of the hold; the misfire policy then applies to this fire time")
 	default:
 		e.Verdict = verdictOverdue
-		e.add("overdue", "no pod has claimed this fire time for %v", Round(late))
+		e.add("overdue", "no pod has claimed this fire time for %v", explain.Round(late))
 		f.explainFull(e)
 	}
 }
@@ -315,7 +317,7 @@ func (f *Facts) fullPods() string {
 	var full []string
 	for i := range f.pods {
 		p := &f.pods[i]
-		if !p.CanRun(&f.job.Job) || f.now.Sub(p.Beat) > Silence {
+		if !p.CanRun(&f.job.Job) || f.now.Sub(p.Beat) > health.Silence {
 			continue
 		}
 		if p.Running < p.Slots && !p.Draining {
@@ -336,20 +338,20 @@ func Waiting(job *core.JobStatus, run *core.RunStatus, pods []core.Pod, now time
 }
 
 func (f *Facts) waitReason() string {
-	if problem := UnservedJob(f.pods, &f.job.Job, f.now); problem != "" {
+	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now).String(); problem != "" {
 		return problem
 	}
-	if held := Held(f.pods, &f.job.Job, f.now); held != "" {
+	if held := health.Held(f.pods, &f.job.Job, f.now).String(); held != "" {
 		return "for the end of a hold: " + held
 	}
 	if f.job.AwaitsMigration {
-		return awaitsMigration
+		return explain.MigrationWait
 	}
 	if limit := f.backpressure(); limit != "" {
 		return limit
 	}
 	if r := f.blocking(); r != nil {
-		return fmt.Sprintf("for the run of %s (%s) to end", Instant(r.Fire), describeRun(r))
+		return fmt.Sprintf("for the run of %s (%s) to end", explain.Instant(r.Fire), describeRun(r))
 	}
 	if full := f.fullPods(); full != "" {
 		return "for a worker; " + full
@@ -364,10 +366,10 @@ func (f *Facts) waitReason() string {
 }
 
 // blocking returns the live run that the job's other runs must wait for, or nil.
-func (f *Facts) blocking() *core.RunStatus { return blockingRun(&f.job, f.run) }
+func (f *Facts) blocking() *core.RunStatus { return explain.BlockingRun(&f.job, f.run) }
 
 func describeRun(r *core.RunStatus) string {
-	if IsWaiting(r) && snoozed(r) {
+	if explain.IsWaiting(r) && explain.IsSnoozed(r) {
 		return "snoozed"
 	}
 	if r.Session == "" {
@@ -385,8 +387,24 @@ func (f *Facts) inBackfill(fill core.Fill) bool {
 func (f *Facts) backfillWaitReason() string {
 	for _, fill := range f.job.Fills {
 		if f.inBackfill(fill) && fill.FullJoin != "" {
-			return BackfillWait(fill)
+			return explain.BackfillWait(fill)
 		}
 	}
 	return f.waitReason()
+}
+
+// explainStreak adds the job's consecutive failures, if there are several.
+func (f *Facts) explainStreak(e *Explanation) {
+	streak := explain.Streak(&f.job)
+	if streak.Times < 2 || f.job.PodFailure != nil { // explainJob names the pod of an every-pod job
+		return
+	}
+	text := "the job has failed " + explain.InARow(streak)
+	if !streak.Since.IsZero() {
+		text += ", since " + explain.Instant(streak.Since)
+		if streak.AtLeast {
+			text += " or earlier"
+		}
+	}
+	e.add("failing", "%s", text)
 }

@@ -1,4 +1,4 @@
-package explain
+package why
 
 import (
 	"cmp"
@@ -8,25 +8,22 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
-
-// IsWaiting reports whether a run is queued or is waiting for another attempt.
-func IsWaiting(r *core.RunStatus) bool {
-	return r.State == core.RunQueued || r.State == core.RunWaiting
-}
 
 // explainRun explains a run that has not ended.
 func (f *Facts) explainRun(e *Explanation) {
 	r := f.run
 	for i := range r.Attempts {
-		e.attempt(AttemptOf(&r.Attempts[i]))
+		e.attempt(explain.AttemptOf(&r.Attempts[i]))
 	}
 	switch r.State {
 	case core.RunClaimed, core.RunStarted:
-		e.add("claim", "by %s%s, at %s (%s)%s, attempt %d%s", cmp.Or(r.Pod, "a pod that has left"), f.id(", session %s", r.Session), UTC(r.Claimed),
+		e.add("claim", "by %s%s, at %s (%s)%s, attempt %d%s", cmp.Or(r.Pod, "a pod that has left"), f.id(", session %s", r.Session), explain.UTC(r.Claimed),
 			relativeToDue(r.Claimed, f.due), f.id(", token %d", r.Token), r.Attempt, f.claimOrderNote(r.Session))
 		if r.State == core.RunStarted {
-			e.add("runs", "for %v", Round(f.now.Sub(Later(r.Claimed, f.due))))
+			e.add("runs", "for %v", explain.Round(f.now.Sub(explain.Later(r.Claimed, f.due))))
 		}
 	case core.RunQueued, core.RunWaiting:
 		f.explainWait(e)
@@ -38,31 +35,31 @@ func (f *Facts) explainRun(e *Explanation) {
 
 func (f *Facts) explainWait(e *Explanation) {
 	r := f.run
-	if r.Attempt > 1 && !snoozed(r) {
+	if r.Attempt > 1 && !explain.IsSnoozed(r) {
 		e.add("retry", "attempt %d follows an attempt that did not succeed", r.Attempt)
 	}
 	blocking := f.blocking()
 	switch {
 	case r.At.After(f.now):
-		e.add("waits", "until %s (%v from now)", UTC(r.At), Round(r.At.Sub(f.now)))
+		e.add("waits", "until %s (%v from now)", explain.UTC(r.At), explain.Round(r.At.Sub(f.now)))
 	case f.job.AwaitsMigration:
-		e.add("waits", "since %s %s", UTC(r.At), awaitsMigration)
-	case Held(f.pods, &f.job.Job, f.now) != "":
-		e.add("waits", "since %s for the end of the hold", UTC(r.At))
+		e.add("waits", "since %s %s", explain.UTC(r.At), explain.MigrationWait)
+	case health.Held(f.pods, &f.job.Job, f.now).Exists():
+		e.add("waits", "since %s for the end of the hold", explain.UTC(r.At))
 	case f.backpressure() != "":
 		e.add("waits", "%s", f.backpressure())
 	case blocking != nil:
-		e.add("waits", "for the run of %s (%s) to end; this run is number %d in the queue", Instant(blocking.Fire), describeRun(blocking), f.queuePosition())
+		e.add("waits", "for the run of %s (%s) to end; this run is number %d in the queue", explain.Instant(blocking.Fire), describeRun(blocking), f.queuePosition())
 	case f.rateLimited():
 		e.add("waits", "since %s for the rate limit of group %s (%s); starts in the current window: %d; waiting runs: at least %d",
-			UTC(r.At), f.group.Name, f.job.GroupRate, f.group.Starts, max(f.group.Waiting, 1))
+			explain.UTC(r.At), f.group.Name, f.job.GroupRate, f.group.Starts, max(f.group.Waiting, 1))
 	case len(f.group.Places) > 0:
-		e.add("waits", "since %s for a slot in concurrency group %s; %s", UTC(r.At), f.group.Name, f.slotHolders())
+		e.add("waits", "since %s for a slot in concurrency group %s; %s", explain.UTC(r.At), f.group.Name, f.slotHolders())
 	case f.job.Ordered:
-		e.add("waits", "since %s for the outcomes of any earlier ordered tasks in group %s, and then for a pod", UTC(r.At), f.job.Group)
+		e.add("waits", "since %s for the outcomes of any earlier ordered tasks in group %s, and then for a pod", explain.UTC(r.At), f.job.Group)
 		f.explainFull(e)
 	default:
-		e.add("waits", "since %s for a pod to claim it", UTC(r.At))
+		e.add("waits", "since %s for a pod to claim it", explain.UTC(r.At))
 		f.explainFull(e)
 	}
 }
@@ -101,7 +98,7 @@ func (f *Facts) queuePosition() int {
 	n := 0
 	for i := range f.job.Pending {
 		r := &f.job.Pending[i]
-		if IsWaiting(r) {
+		if explain.IsWaiting(r) {
 			n++
 		}
 		if r == f.run {
@@ -129,9 +126,17 @@ func (f *Facts) claimOrderNote(session string) string {
 func relativeToDue(t, due time.Time) string {
 	switch d := t.Sub(due); {
 	case d < 0:
-		return Round(-d).String() + " before it was due"
+		return explain.Round(-d).String() + " before it was due"
 	case d > 0:
-		return Round(d).String() + " after it was due"
+		return explain.Round(d).String() + " after it was due"
 	}
 	return "on time"
+}
+
+// backpressure is [Backpressure] for the fire time being explained.
+func (f *Facts) backpressure() string {
+	if !explain.BlockedByDownstream(&f.job) && (f.blocking() != nil || f.run != nil && !explain.IsAssigned(f.run)) {
+		return "" // a queued run already counts as live
+	}
+	return explain.Backpressure(&f.job)
 }

@@ -1,11 +1,12 @@
-package explain
+package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A QueueReport is a queue's status with the conclusions that the API and "belfry queues" show.
@@ -37,31 +38,32 @@ type QueueProblem struct {
 	Remedy  string `json:"remedy"`
 }
 
-// queueProblems returns the reasons why no pod can start some due tasks of the queue. A hold or a
-// backlog is not a problem.
+// queueProblems returns the reasons why no pod can start some due tasks of the queue.
 func queueProblems(q *core.QueueStatus) []QueueProblem {
 	problems := []QueueProblem{}
 	if due := q.Ready + q.Waiting; q.Pods == 0 && due > 0 {
-		return append(problems, QueueProblem{
-			Tasks: due, Problem: "no live pod serves the queue " + q.Name, Remedy: "start a pod with --queues " + ShellQuote(q.Name),
-		})
+		missing := missingQueue(q.Name)
+		return append(problems, QueueProblem{Tasks: due, Problem: missing.Cause, Remedy: missing.Remedy})
 	}
 	for _, u := range q.Unserved {
-		problems = append(problems, missingHandler(q.Name, u))
+		missing := missingTaskHandler(q.Name, u.Handler)
+		if u.Feature != "" {
+			missing = missingFeature(q.Name, u.Handler, u.Feature)
+		}
+		problems = append(problems, QueueProblem{Handler: u.Handler, Tasks: u.Tasks, Problem: missing.Cause, Remedy: missing.Remedy})
 	}
 	return problems
 }
 
-func missingHandler(queue string, u core.UnservedTasks) QueueProblem {
-	if u.Feature != "" {
-		return QueueProblem{Handler: u.Handler, Tasks: u.Tasks, Problem: missingFeature(queue, u.Handler, u.Feature), Remedy: upgradeRemedy}
-	}
-	return QueueProblem{
-		Handler: u.Handler, Tasks: u.Tasks,
-		Problem: "no live pod on the queue " + queue + " has the handler " + u.Handler,
-		Remedy: fmt.Sprintf("start a pod that has this handler (after a rename, register the old name too), "+
-			"or cancel the tasks with belfry task cancel --queue %s --handler %s", ShellQuote(queue), ShellQuote(u.Handler)),
-	}
+func missingTaskHandler(queue, handler string) Obstacle {
+	missing := missingHandler(queue, handler)
+	missing.Remedy += " (after a rename, register the old name too), or cancel the tasks with belfry task cancel " + taskFlags(queue, handler)
+	return missing
+}
+
+// taskFlags returns the flags that select the tasks of one handler in one queue.
+func taskFlags(queue, handler string) string {
+	return "--queue " + explain.ShellQuote(queue) + " --handler " + explain.ShellQuote(handler)
 }
 
 // StalledTasks are due tasks of one queue that cannot start for the same reason.
@@ -145,4 +147,29 @@ func FailedTasks(count, limit int, queues []core.QueueStatus) (n int, counted bo
 		counted = counted && !queues[i].AtLeast
 	}
 	return max(n, count), counted && n >= count
+}
+
+// StalledTask returns the health of a task that is due and that no pod has claimed. The state is
+// [StateUnreadable], [StateUnserved] or [StateOverdue].
+func (x *Judge) StalledTask(j *core.JobStatus) Health {
+	if j.Problem != "" {
+		return x.Health(j)
+	}
+	l := Health{
+		State: StateOverdue, Problem: "a suitable pod is running, but no pod has claimed the tasks",
+		Remedy: "check whether the pods have free workers (belfry pods); add pods or raise --concurrency, and check --queue-limits and --reserved-workers",
+	}
+	if j.Ordered {
+		l.Remedy += "; pods of version 0.3.0 must be upgraded to run ordered tasks"
+	}
+	if len(j.Pending) > 0 {
+		l.Since = j.Pending[0].At
+	} else if !j.Next.IsZero() {
+		l.Since = j.Due(j.Next)
+	}
+	if missing := UnservedJob(x.Pods, &j.Job, x.Now).String(); missing != "" {
+		l.State = StateUnserved
+		l.Problem, l.Remedy, _ = strings.Cut(missing, "; ")
+	}
+	return l
 }

@@ -1,10 +1,11 @@
-package explain
+package health
 
 import (
 	"fmt"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // The kinds of an [ArchiveProblem]. They are the values of a metric's label.
@@ -58,7 +59,7 @@ func ArchiveProblems(pods []core.Pod, now time.Time) []ArchiveProblem {
 			expiry.add(pod, status.ExpiryError)
 		}
 		if now.Sub(status.LastDrop) < droppedFor {
-			dropped.add(pod, fmt.Sprintf("pod %s dropped data at %s, because %s did not accept it in time", pod.Name, UTC(status.LastDrop), status.Location))
+			dropped.add(pod, fmt.Sprintf("pod %s dropped data at %s, because %s did not accept it in time", pod.Name, explain.UTC(status.LastDrop), status.Location))
 		}
 	}
 	return []ArchiveProblem{upload, expiry, dropped}

@@ -1,10 +1,11 @@
-package explain
+package health
 
 import (
 	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A BrokenLink explains why the successes of a required job cannot reach a join.
@@ -31,7 +32,7 @@ func (r RequiredJobs) BrokenLink(join, id string) *BrokenLink {
 	case !known:
 		return nil
 	case r.Absent(id):
-		remedy := "create " + id + " with --on-success " + ShellQuote(join) + ", or remove it from requires"
+		remedy := "create " + id + " with --on-success " + explain.ShellQuote(join) + ", or remove it from requires"
 		return &BrokenLink{State: "does not exist", Remedy: remedy}
 	case upstream.Problem == "" && !Delivers(&upstream.Job, join):
 		return &BrokenLink{State: "has no on_success link to " + join, Remedy: linkRemedy(upstream, join)}
@@ -45,9 +46,9 @@ func linkRemedy(upstream *core.JobStatus, id string) string {
 	if source := upstream.Source; source != nil && source.Left.IsZero() {
 		return "add " + id + " to on_success of " + upstream.ID + " in " + source.Name
 	}
-	words := []string{"run belfry job update", ShellQuote(upstream.ID)}
+	words := []string{"run belfry job update", explain.ShellQuote(upstream.ID)}
 	for _, link := range slices.Concat(upstream.OnSuccess, []string{id}) {
-		words = append(words, "--on-success", ShellQuote(link))
+		words = append(words, "--on-success", explain.ShellQuote(link))
 	}
 	return strings.Join(words, " ")
 }

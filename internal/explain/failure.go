@@ -1,0 +1,79 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Bad reports whether k is a failure: failed, timed out or lost. Cancellations and skips are not
+// failures.
+func Bad(k core.OutcomeKind) bool { return k == core.Failed || k == core.TimedOut || k == core.Lost }
+
+// OutcomePhrase completes a sentence that begins with "the run".
+func OutcomePhrase(k core.OutcomeKind) string {
+	switch k {
+	case core.TimedOut:
+		return "timed out"
+	case core.Lost:
+		return "was lost when its pod died"
+	case core.Succeeded, core.Failed, core.Cancelled, core.SkippedMisfire, core.SkippedOverlap:
+	}
+	return k.String()
+}
+
+// CauseOf returns an outcome's error followed by the last line of its output. The line is omitted
+// if the error already contains it.
+func CauseOf(o *core.Outcome) string {
+	text := cmp.Or(o.Error, o.Reason)
+	last, _ := OutputLines(Tail(o.Output, o.Wrote), 1)
+	if len(last) == 0 || text == "" || strings.Contains(Printable(text), strings.TrimSpace(last[0])) {
+		return Brief(text)
+	}
+	return Brief(text) + ": " + Brief(last[0])
+}
+
+// Usually returns the median duration of the successful runs in recent, in milliseconds. It returns
+// 0 if there are none.
+func Usually(recent []core.Outcome) int64 {
+	var all []int64
+	for i := range recent {
+		if o := &recent[i]; o.Kind == core.Succeeded && !o.Started.IsZero() {
+			all = append(all, o.Ended.Sub(o.Started).Milliseconds())
+		}
+	}
+	if len(all) == 0 {
+		return 0
+	}
+	slices.Sort(all)
+	return all[len(all)/2]
+}
+
+// LastFailure returns the job's latest known failure, or nil.
+func LastFailure(j *core.JobStatus) *core.Outcome {
+	p := j.PodFailure
+	for i := range j.Recent {
+		if o := &j.Recent[i]; o.Job == j.ID && Bad(o.Kind) && (p == nil || o.Fire.Equal(p.Latest.Fire) && o.Error != "") {
+			return o
+		}
+	}
+	if p != nil {
+		return &p.Latest
+	}
+	return nil
+}
+
+// LastSuccess returns when the job last succeeded, or zero if that is unknown. While an every_pod
+// job fails on some pod, its successes on other pods do not count.
+func LastSuccess(j *core.JobStatus) time.Time {
+	var latest time.Time
+	for i := range j.Recent {
+		if o := &j.Recent[i]; o.Kind == core.Succeeded && (j.PodFailure == nil || o.Fire.Before(j.PodFailure.Since)) {
+			latest = Later(latest, o.Ended)
+		}
+	}
+	return latest
+}

@@ -1,0 +1,2 @@
+// Package health decides what is wrong with a cluster, and how severe it is.
+package health

@@ -1,0 +1,145 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// Silence is how long a pod may go without a heartbeat before it is reported as silent. Pods send a
+// heartbeat every second, so the value allows for a slow store. It affects only reporting, never
+// scheduling.
+const Silence = 5 * time.Second
+
+// PodState returns a pod's state for display: "serving", "full", "draining", "cordoned", "clock off" or
+// "silent for DURATION".
+func PodState(pod *core.Pod, now time.Time) string {
+	switch quiet := now.Sub(pod.Beat); {
+	case quiet > Silence:
+		return "silent for " + quiet.Round(time.Second).String()
+	case pod.Draining:
+		return "draining"
+	case pod.Cordoned:
+		return "cordoned"
+	case pod.ClockOff:
+		return "clock off"
+	case pod.Running >= pod.Slots:
+		return "full"
+	}
+	return "serving"
+}
+
+// PodOf returns the pod with the given session, or nil.
+func PodOf(pods []core.Pod, session string) *core.Pod {
+	for i := range pods {
+		if session != "" && pods[i].Session == session {
+			return &pods[i]
+		}
+	}
+	return nil
+}
+
+// An Obstacle is a reason why work cannot start. The zero value means that there is none.
+type Obstacle struct{ Cause, Remedy string }
+
+// Exists reports whether o is not the zero value.
+func (o Obstacle) Exists() bool { return o.Cause != "" }
+
+// String joins the cause and the remedy. It returns "" for the zero value.
+func (o Obstacle) String() string {
+	if !o.Exists() {
+		return ""
+	}
+	return o.Cause + "; " + o.Remedy
+}
+
+// UnservedJob explains why no live pod has the job's queue, handler, features and labels.
+func UnservedJob(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
+	missing := cmp.Or(unserved(pods, queueOf(job), handlerOf(job), now), unsupported(pods, job, now))
+	canRun := func(p core.Pod) bool { return isLive(&p, now) && p.CanRun(job) }
+	if missing.Exists() || job.EveryPod == "" || slices.ContainsFunc(pods, canRun) {
+		return missing
+	}
+	return Obstacle{
+		Cause:  "no live pod that serves the job has the labels " + job.EveryPod,
+		Remedy: "start a pod with --label " + strings.NewReplacer(" ", "", ",", " --label ").Replace(job.EveryPod),
+	}
+}
+
+func queueOf(job *core.Job) string { return cmp.Or(job.Queue, core.DefaultQueue) }
+
+func handlerOf(job *core.Job) string { return cmp.Or(job.Handler, job.ID) }
+
+func isLive(p *core.Pod, now time.Time) bool { return now.Sub(p.Beat) <= Silence }
+
+// unsupported names a missing feature if all pods that would take the job are too old for it.
+func unsupported(pods []core.Pod, job *core.Job, now time.Time) (found Obstacle) {
+	queue, handler := queueOf(job), handlerOf(job)
+	for i := range pods {
+		p := &pods[i]
+		if !isLive(p, now) || !takes(p, queue, handler) {
+			continue
+		}
+		missing := p.MissingFeatures(job)
+		if len(missing) == 0 {
+			return Obstacle{}
+		}
+		found = missingFeature(queue, handler, missing[0])
+	}
+	return found
+}
+
+func missingFeature(queue, handler, feature string) Obstacle {
+	return Obstacle{
+		Cause:  "the pods that serve the handler " + handler + " on the queue " + queue + " lack the feature " + feature,
+		Remedy: "upgrade belfry on one of those pods",
+	}
+}
+
+func missingQueue(queue string) Obstacle {
+	return Obstacle{Cause: "no live pod serves the queue " + queue, Remedy: "start a pod with --queues " + explain.ShellQuote(queue)}
+}
+
+func missingHandler(queue, handler string) Obstacle {
+	return Obstacle{Cause: "no live pod on the queue " + queue + " has the handler " + handler, Remedy: "start a pod that has this handler"}
+}
+
+// takes reports whether a pod serves the queue and the handler, and is not stopped by a cordon alone.
+func takes(p *core.Pod, queue, handler string) bool {
+	return p.Serves(queue, handler) && (!p.Cordoned || slices.Contains(p.Held, queue))
+}
+
+// unserved explains why no live pod takes work with the given queue and handler.
+func unserved(pods []core.Pod, queue, handler string, now time.Time) Obstacle {
+	find := func(matches func(*core.Pod) bool) *core.Pod {
+		for i := range pods {
+			if isLive(&pods[i], now) && matches(&pods[i]) {
+				return &pods[i]
+			}
+		}
+		return nil
+	}
+	if find(func(p *core.Pod) bool { return takes(p, queue, handler) }) != nil {
+		return Obstacle{}
+	}
+
+	const startPod = "start a pod with belfry pod"
+	switch cordoned := find(func(p *core.Pod) bool { return p.Serves(queue, handler) }); {
+	case len(pods) == 0:
+		return Obstacle{Cause: "no pod is running", Remedy: startPod}
+	case find(func(*core.Pod) bool { return true }) == nil:
+		return Obstacle{Cause: "no pod is alive: all registered pods have stopped sending heartbeats", Remedy: startPod}
+	case cordoned != nil:
+		return Obstacle{
+			Cause:  "every pod on the queue " + queue + " that has the handler " + handler + " is cordoned",
+			Remedy: "start another pod, or run belfry maintenance uncordon " + explain.ShellQuote(cordoned.Name),
+		}
+	case find(func(p *core.Pod) bool { return slices.Contains(p.Queues, queue) }) == nil:
+		return missingQueue(queue)
+	}
+	return missingHandler(queue, handler)
+}
