@@ -287,18 +287,15 @@ func TestHigherPriorityTakesAKeptSlot(t *testing.T) {
 	})
 }
 
-// The slot and a worker become free at 11 s, and the hold on the job would last until 15 s. At worst, the
-// handover takes three heartbeats and a sweep (3.3 s): one pod publishes its free worker, the other reads
-// that and releases the job, and the first reads that the other is full.
 func TestFullPodReleasesAJobThatWaitsForASlot(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.start(core.Options{Concurrency: 1, Queues: []string{core.DefaultQueue, "other"}, Drain: -1}, takesAsNamed)
-		c.enqueueSlow(1, 11*time.Second, core.Task{Queue: "other", Group: "g"})
+		c.enqueueSlow(1, 12*time.Second, core.Task{Queue: "other", Group: "g"})
 		c.put(core.Job{ID: "tick", Handler: "work", Schedule: core.Every(10 * time.Second), Group: "g"})
 		c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
-		time.Sleep(10500 * time.Millisecond)
+		time.Sleep(11500 * time.Millisecond)
 		c.enqueueSlow(1, time.Hour, core.Task{})
-		time.Sleep(3900 * time.Millisecond)
+		time.Sleep(3200 * time.Millisecond)
 		if n := c.countStarts("tick"); n != 1 {
 			t.Errorf("the job has run %d times beside a free worker and a free slot, want once", n)
 		}

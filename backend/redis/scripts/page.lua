@@ -1,6 +1,6 @@
 -- Reads the entries that follow (score, key) in each due index. Members with the same score are
--- sorted by their bytes, so the start position is found by binary search. Once an index has filled its
--- limit, the caller discards all entries behind its last one, so that score bounds the remaining reads.
+-- sorted by their bytes, so the start position is found by binary search. If an index returns a full
+-- page, the remaining reads stop at that page's last score, because the caller would discard later entries.
 --
 -- KEYS  due indexes
 -- ARGV  1 score, 2 key, 3 upper bound in ZCOUNT syntax, 4 limit, 5 optionally another limit for the first index

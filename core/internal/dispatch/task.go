@@ -107,7 +107,7 @@ func (t *Task) refresh(o *Observation) {
 }
 
 // serial reports whether the task's group starts one task at a time, and so keeps their order.
-func (t *Task) serial() bool { return t.width == 1 }
+func (t *Task) serial() bool { return (&lane.Label{Width: t.width}).Serial() }
 
 // readyAt returns when the task can have a turn.
 func (t *Task) readyAt() clock.Micros { return max(t.ready, t.notBefore) }

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -22,6 +24,7 @@ type Info struct {
 	Features          []string            `json:"ft,omitempty"` // see jobdef.SupportedFeatures
 	Labels            map[string]string   `json:"l,omitempty"`
 	Truncated         bool                `json:"cut,omitempty"` // whether Handlers was shortened to fit storetype.MaxInfo
+	HandlersHash      uint64              `json:"hh,omitempty"`  // of the whole list; set only if Truncated
 	Slots             int                 `json:"n"`
 	Running           int                 `json:"run,omitempty"`
 	Free              int                 `json:"free,omitempty"`
@@ -94,6 +97,7 @@ func encodeInfo(info *Info) ([]byte, error) {
 	}
 	for len(data) > storetype.MaxInfo && len(short.Handlers) > 0 {
 		short.Truncated = true
+		short.HandlersHash = keyspace.Hash(strings.Join(info.Handlers, " "))
 		over := len(data) - storetype.MaxInfo
 		for over > 0 && len(short.Handlers) > 0 {
 			last := len(short.Handlers) - 1
@@ -140,8 +144,11 @@ func (p *Info) ListsHandler(name string) bool {
 
 // covers reports whether the pod is known to have all handlers and features of another pod.
 func (p *Info) covers(other *Info) bool {
-	if other.Truncated || !p.HasFeatures(other.Features) {
+	if !p.HasFeatures(other.Features) {
 		return false
+	}
+	if other.Truncated {
+		return other.HandlersHash != 0 && other.HandlersHash == p.HandlersHash
 	}
 	lacks := func(handler string) bool { return !p.ListsHandler(handler) }
 	return slices.Equal(p.Handlers, other.Handlers) || !slices.ContainsFunc(other.Handlers, lacks)

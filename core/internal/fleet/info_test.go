@@ -60,3 +60,26 @@ func TestPodInfoLimit(t *testing.T) {
 		t.Errorf("too many queues: got %v, want ErrInvalid", err)
 	}
 }
+
+func TestEqualPodsCoverEachOtherDespiteTruncation(t *testing.T) {
+	t.Parallel()
+	published := func(handlers int) *Info {
+		var info Info
+		for i := range handlers {
+			info.Handlers = append(info.Handlers, fmt.Sprint("handler-", i))
+		}
+		data, err := encodeInfo(&info)
+		if err == nil {
+			info, err = DecodeInfo(data)
+		}
+		if err != nil || !info.Truncated {
+			t.Fatal(info.Truncated, err)
+		}
+		return &info
+	}
+	for handlers, want := range map[int]bool{2000: true, 2001: false} {
+		if got := published(2000).covers(published(handlers)); got != want {
+			t.Errorf("2000 handlers cover %d: got %v", handlers, got)
+		}
+	}
+}

@@ -14,7 +14,8 @@ import (
 
 // A Spec is one revision of a job's definition. It is immutable.
 type Spec struct {
-	// A pod reads these fields in every step, so they share cache lines with the job's ID and handler.
+	// These fields precede Job because a pod reads them in every step, as it does the job's ID and
+	// handler. Keeping them together saves cache misses.
 	Resolved schedule.Schedule // the schedule with cron H fields resolved
 	Rev      uint64            // increases with every change; see nextRev in package step
 

@@ -224,6 +224,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	}
 	pending.handoff = effects.Queue == "" && pod.shouldHandOff(job, effects.Due, now)
 	pod.handOffRetry(job, pending, now)
+	job.handOffWaitingJob(pending, now.Store)
 	if effects.Queue == "" && !pending.handoff {
 		waitsForSlot := env.GroupWait != 0
 		if waitsForSlot || pod.keepsAfterChange(pending, now.Store) {

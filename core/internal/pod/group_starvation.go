@@ -6,7 +6,6 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -165,7 +164,7 @@ func (pod *Pod) freeAskingWorker(job *heldJob) {
 }
 
 // releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
-// occupy this pod. The next step of each job makes its entry due again, so that a sweep finds it.
+// occupy this pod. The next step of each job makes its entry due again, and names its taker.
 func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
 	if !pod.mayClaim(now) || pod.slotBudget(nil, now) > 0 {
 		return
@@ -176,9 +175,13 @@ func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
 			continue
 		}
 		class := classOf(job.spec)
-		if pod.hasPeer(class, func(peer *fleet.Peer) bool { return peer.Status.Free > 0 && class.worksOn(peer) }) {
-			pod.groups.withdraw(job)
-			pod.jobs.timed.push(job, now.Store)
+		for peer := range pod.fleet.view.Takers(class.queue, class.handler) {
+			if peer.ID != pod.session.id && peer.Status.Free > 0 && class.worksOn(peer) {
+				job.taker = peer.ID
+				pod.groups.withdraw(job)
+				pod.jobs.timed.push(job, now.Store)
+				break
+			}
 		}
 	}
 }

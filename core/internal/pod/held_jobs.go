@@ -31,7 +31,8 @@ type heldJob struct {
 	refusals   uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
 	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
 
-	definitionReads uint8 // see awaitDefinition
+	definitionReads uint8  // see awaitDefinition
+	taker           string // the session to which the next change hands the job; see releaseWaitingJobs
 
 	queue     *jobQueue    // the queue that contains the job, or nil
 	when      clock.Micros // the job's sort key in queue

@@ -65,7 +65,8 @@ func (pod *Pod) onlyMonitors(queue string) bool {
 	return maintenance.OnHold(queue, now) && !maintenance.OnStrictHold(queue, now) && slices.Contains(pod.opts.Queues, queue)
 }
 
-// holdsBack reports whether a hold or a cordon stops this pod from starting the job.
+// holdsBack reports whether a hold or a cordon stops this pod from starting the job. It checks the queue
+// first, because the class needs fields of the definition that are rarely in the CPU cache.
 func (pod *Pod) holdsBack(spec *jobdef.Spec) bool {
 	return pod.onHold(spec.QueueName()) && pod.holdsBackClass(holdClassOf(spec))
 }

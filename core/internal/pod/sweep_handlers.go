@@ -16,27 +16,19 @@ import (
 // For an overdue job whose handler some pods lack, a pod therefore also ranks itself among only those
 // pods that can run everything that it can (R13).
 
-// A substituteRanking is that second ranking, for one queue and one view.
+// A substituteRanking is that second ranking, for one queue, view and session.
 type substituteRanking struct {
 	view     *fleet.View
-	queue    string
+	session  string
 	assigner assign.Assigner
-	needed   bool            // some pods of the queue are not substitutes
-	lacked   map[string]bool // caches somePodLacks
+	needed   bool // some pods of the queue are not substitutes
 }
 
 func newSubstituteRanking(view *fleet.View, queue, session string, stripes int) substituteRanking {
 	pods := view.Substitutes(queue, session)
 	assigner := assign.NewAssigner(stripes)
 	assigner.SetPods(map[string][]assign.Assignee{queue: pods})
-	return substituteRanking{view: view, queue: queue, assigner: assigner, needed: len(pods) < len(view.Pods[queue]), lacked: map[string]bool{}}
-}
-
-func (r *substituteRanking) somePodLacks(handler string) bool {
-	if _, known := r.lacked[handler]; !known {
-		r.lacked[handler] = r.view.Audience(r.queue, handler) != 0
-	}
-	return r.lacked[handler]
+	return substituteRanking{view: view, session: session, assigner: assigner, needed: len(pods) < len(view.Pods[queue])}
 }
 
 // takeMisassigned posts the jobs that the second ranking gives to this pod, and reports whether it has
@@ -46,7 +38,7 @@ func (s *sweeper) takeMisassigned(ctx context.Context, recs []storetype.Record, 
 		return false
 	}
 	r, ranking := s.reader, &s.substitutes
-	if ranking.view != r.view {
+	if ranking.view != r.view || ranking.session != session {
 		*ranking = newSubstituteRanking(r.view, s.queue.name, session, r.pod.stripes)
 	}
 	if !ranking.needed {
@@ -57,6 +49,6 @@ func (s *sweeper) takeMisassigned(ctx context.Context, recs []storetype.Record, 
 		return !ranking.assigner.OwnsBacklog(&rec, session, now) || strings.Contains(rec.Key, keyspace.TaskMark) // any pod can file a task
 	})
 	return r.postWhere(ctx, recs, func(job *heldJob) bool {
-		return !job.isChore() && r.pod.canRun(job.spec) && ranking.somePodLacks(job.spec.QualifiedHandler())
+		return !job.isChore() && r.pod.canRun(job.spec) && r.pod.sharedShareOf(s.queue.name, job.spec.QualifiedHandler()).Audience != 0
 	})
 }

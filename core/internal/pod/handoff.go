@@ -22,10 +22,26 @@ func (pod *Pod) handOffRetry(job *heldJob, pending *change, now clock.Reading) {
 	}
 	assigned := pod.fleet.assigner.ForBucket(class.queue, assign.BucketOf(run.Due)).RankOf(job.rec.Stripe, pod.session.id) == 0
 	if assigned || pod.keepsEntry(run.Due, now.Store) {
-		pending.handoff = true
-		pending.state.Holder = pod.takerOf(job.spec, run)
-		effects.Due += (step.BroadcastMark - effects.Due%clock.Millisecond + clock.Millisecond) % clock.Millisecond
+		pending.handOffTo(pod.takerOf(job.spec, run))
 	}
+}
+
+// handOffWaitingJob passes a job to the pod that releaseWaitingJobs has chosen, unless this pod has
+// found a worker for it since.
+func (job *heldJob) handOffWaitingJob(pending *change, now clock.Micros) {
+	taker := job.taker
+	job.taker = ""
+	staysDue := pending.effects.Queue == "" && pending.effects.Due != 0 && pending.effects.Due <= now
+	if taker != "" && staysDue && pending.claims == 0 {
+		pending.handOffTo(taker)
+	}
+}
+
+// handOffTo names the job's next holder, and marks the change as a broadcast so that this holder reads it.
+func (c *change) handOffTo(session string) {
+	c.handoff = true
+	c.state.Holder = session
+	c.effects.Due += (step.BroadcastMark - c.effects.Due%clock.Millisecond + clock.Millisecond) % clock.Millisecond
 }
 
 // namesHolder reports whether a record's state names the session as its holder.
