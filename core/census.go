@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A census is the decoded census record (R32). Its result changes rarely and is stored as the
@@ -172,6 +173,16 @@ func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 	return slices.ContainsFunc(state.Runs, waitsOrRetries) || slices.ContainsFunc(state.Recent, overlapped)
 }
 
+// maySucceedLate reports whether the job's success-within label is invalid, or its time has passed.
+func maySucceedLate(spec *jobdef.Spec, state *step.State, now clock.Micros) bool {
+	start := state.SuccessTimer(spec)
+	if start == 0 {
+		return false
+	}
+	limit, _ := timetext.Duration(spec.Labels[LabelSuccessWithin])
+	return (now - start).Duration() > limit
+}
+
 // classify adds a job to the lists to which it belongs, and removes it from the others. spec is nil
 // if the job does not exist. classify reports whether it changed the result.
 func (c *census) classify(id string, spec *jobdef.Spec, state *step.State) (changed bool) {
@@ -180,7 +191,7 @@ func (c *census) classify(id string, spec *jobdef.Spec, state *step.State) (chan
 		live := state.Mode != step.ModeDeleted
 		member[listFailing] = state.Mode == step.ModeEnabled && isFailing(spec, state)
 		member[listPaused] = state.Mode == step.ModePaused
-		member[listUnusual] = isUnusual(spec, state)
+		member[listUnusual] = isUnusual(spec, state) || maySucceedLate(spec, state, max(c.Saved, c.Pass.Began))
 		member[listUpstream] = live && spec.HasDownstream()
 	}
 

@@ -61,6 +61,10 @@ type Options struct {
 
 	// QueueLimits is the maximum number of workers that the tasks of a queue can use on this pod.
 	QueueLimits map[string]int
+
+	// QueueMaxWaits is how long a task of each queue may wait for a worker before belfry reports a
+	// problem. A wait is at least five seconds. It does not affect scheduling.
+	QueueMaxWaits map[string]time.Duration
 }
 
 // withDefaults fills in the defaults and validates the result.
@@ -103,6 +107,8 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.checkPerQueue(&c, "queue_weights", o.QueueWeights, 1000)
 	o.checkPerQueue(&c, "queue_limits", o.QueueLimits, 100_000)
+	o.checkMaxWaits(&c)
+	o.QueueMaxWaits = maps.Clone(o.QueueMaxWaits)
 	o.QueueWeights = maps.Clone(o.QueueWeights)
 	o.QueueLimits = maps.Clone(o.QueueLimits)
 	return o, errors.Join(c...)
@@ -111,9 +117,23 @@ func (o Options) withDefaults() (Options, error) {
 // checkPerQueue validates a setting that has a number for some of the pod's queues.
 func (o Options) checkPerQueue(c *validate.Errors, field string, values map[string]int, most int) {
 	for _, queue := range slices.Sorted(maps.Keys(values)) {
-		if !slices.Contains(o.Queues, queue) {
-			c.Field(field, fmt.Sprintf("the pod does not serve the queue %q", queue), "add it to the pod's queues, or remove the setting")
-		}
+		o.checkServed(c, field, queue)
 		c.Within(field+"."+queue, values[queue], 1, most)
+	}
+}
+
+func (o Options) checkMaxWaits(c *validate.Errors) {
+	const field = "queue_max_waits"
+	for _, queue := range slices.Sorted(maps.Keys(o.QueueMaxWaits)) {
+		o.checkServed(c, field, queue)
+		if wait := o.QueueMaxWaits[queue]; wait < OverdueAfter {
+			c.Field(field+"."+queue, fmt.Sprintf("%v is too short", wait), fmt.Sprintf("use at least %v", OverdueAfter))
+		}
+	}
+}
+
+func (o Options) checkServed(c *validate.Errors, field, queue string) {
+	if !slices.Contains(o.Queues, queue) {
+		c.Field(field, fmt.Sprintf("the pod does not serve the queue %q", queue), "add it to the pod's queues, or remove the setting")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
@@ -22,6 +23,7 @@ type podHost struct {
 	notifier   *notifier
 	census     censusInbox
 	auditAdded chan struct{}
+	trends     atomic.Pointer[queueTrends]
 }
 
 func newPodHost(s *Scheduler, stripes int) *podHost {
@@ -61,7 +63,7 @@ func (h *podHost) run(ctx context.Context) error {
 
 // Duties returns the background work of the features in this package.
 func (h *podHost) Duties() []duty.Duty {
-	return []duty.Duty{h.censusDuty(), h.auditDuty(), h.spaceDuty(), h.sessionlessExpiryDuty()}
+	return []duty.Duty{h.censusDuty(), h.auditDuty(), h.spaceDuty(), h.trendDuty(), h.sessionlessExpiryDuty()}
 }
 
 func (h *podHost) Emit(event pod.Event) { h.notifier.emit(publicEvent(&event)) }
@@ -79,6 +81,8 @@ func (h *podHost) Describe(info *fleet.Info) {
 	info.Archive = h.scheduler.describeArchive()
 	info.ArchiveFormat = archiveFormat
 	info.Problems = h.scheduler.describeProblems()
+	info.MaxWaits = h.scheduler.opts.QueueMaxWaits
+	info.Trends = h.describeTrends()
 	info.Sets = h.scheduler.sets.hashes()
 }
 

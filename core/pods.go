@@ -176,6 +176,10 @@ func (p *Pod) MissingFeatures(job *Job) []string {
 // Pods returns the pods that have an open session, sorted by name.
 func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 	peers, err := fleet.ListPeers(ctx, s.store)
+	return publicPods(peers), err
+}
+
+func publicPods(peers []*fleet.Peer) []Pod {
 	var pods []Pod
 	for _, peer := range peers {
 		info := &peer.Status
@@ -207,5 +211,5 @@ func (s *Scheduler) Pods(ctx context.Context) ([]Pod, error) {
 			HandlersTruncated: info.Truncated,
 		})
 	}
-	return pods, err
+	return pods
 }

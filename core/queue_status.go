@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -33,7 +34,7 @@ type QueueStatus struct {
 
 	// Runnable counts the tasks that could start now if workers were free. These are the ready
 	// tasks, and the waiting ones for which their group has a slot. It is an estimate if more than
-	// about 1,000 groups have tasks.
+	// about 1,000 groups have tasks, and 0 while the queue is held.
 	Runnable    int       `json:"runnable"`
 	OldestReady time.Time `json:"oldest_ready,omitzero"` // when the oldest runnable task became due
 
@@ -46,12 +47,26 @@ type QueueStatus struct {
 	Held     bool            `json:"held,omitempty"`
 	Unserved []UnservedTasks `json:"unserved,omitempty"` // sorted by handler
 
+	ReadyByHandler []ReadyTasks  `json:"-"` // empty while the queue is held
+	MaxWait        time.Duration `json:"-"` // the lowest [Options.QueueMaxWaits] of the queue's pods, or 0
+
+	// Trend holds up to four counts of the ready and waiting tasks, taken five minutes apart, oldest
+	// first. One pod takes them while there is a backlog, so they start again if that pod changes.
+	Trend []int `json:"-"`
+
 	// Margin is 0 if the counts are exact. Otherwise, a sample has divided many thousands of tasks
 	// between queues or states, and each count is within Margin of the truth, at 99% confidence.
 	Margin int `json:"margin,omitempty"`
 
 	// AtLeast is true if the counts are lower bounds, because the store is not a [DueCounter].
 	AtLeast bool `json:"at_least,omitempty"`
+}
+
+// ReadyTasks counts the ready tasks of one handler in a queue.
+type ReadyTasks struct {
+	Tasks  int
+	Oldest string    // job ID; empty if the caller may not see that task
+	Since  time.Time // when the oldest task became due
 }
 
 // UnservedTasks counts the ready and waiting tasks of a handler that no pod of their queue can run.
@@ -110,6 +125,9 @@ func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
 			status := queueStatusOf(name, counts[name])
 			status.addPods(pods, counts[name], now)
 			status.Held = maintenance.OnHold(name, now)
+			if !status.Held {
+				status.addRunnable(counts[name], accessOf(ctx))
+			}
 			list = append(list, status)
 		}
 	}
@@ -129,17 +147,29 @@ func wholeTasks(estimate float64) int { return int(math.Round(estimate)) }
 
 func queueStatusOf(name string, c *taskindex.Counts) QueueStatus {
 	return QueueStatus{
-		Name:        name,
-		Ready:       wholeTasks(c.ByState[taskindex.Ready]),
-		Waiting:     wholeTasks(c.ByState[taskindex.Waiting]),
-		Running:     wholeTasks(c.ByState[taskindex.Running]),
-		Scheduled:   wholeTasks(c.ByState[taskindex.Scheduled]),
-		Retrying:    wholeTasks(c.ByState[taskindex.Retrying]),
-		Failed:      wholeTasks(c.ByState[taskindex.Failed]),
-		Runnable:    wholeTasks(c.Runnable),
-		OldestReady: c.Oldest.Time(),
-		Margin:      c.Margin(),
-		AtLeast:     c.AtLeast,
+		Name:      name,
+		Ready:     wholeTasks(c.ByState[taskindex.Ready]),
+		Waiting:   wholeTasks(c.ByState[taskindex.Waiting]),
+		Running:   wholeTasks(c.ByState[taskindex.Running]),
+		Scheduled: wholeTasks(c.ByState[taskindex.Scheduled]),
+		Retrying:  wholeTasks(c.ByState[taskindex.Retrying]),
+		Failed:    wholeTasks(c.ByState[taskindex.Failed]),
+		Margin:    c.Margin(),
+		AtLeast:   c.AtLeast,
+	}
+}
+
+// addRunnable adds the figures of the tasks that need only a worker.
+func (q *QueueStatus) addRunnable(c *taskindex.Counts, access Access) {
+	q.Runnable = wholeTasks(c.Runnable)
+	q.OldestReady = c.Oldest.Time()
+	for _, handler := range slices.Sorted(maps.Keys(c.Ready)) {
+		counted := c.Ready[handler]
+		ready := ReadyTasks{Tasks: wholeTasks(counted.Tasks), Since: counted.Oldest.ReadyAt.Time()}
+		if oldest := counted.Oldest.Job(); access.allowsJob(RoleViewer, oldest) {
+			ready.Oldest = oldest.ID
+		}
+		q.ReadyByHandler = append(q.ReadyByHandler, ready)
 	}
 }
 
@@ -152,6 +182,9 @@ func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.
 	var flow fleet.Flow
 	for _, pod := range pods {
 		q.Stuck += pod.Status.Stuck.Tasks[q.Name]
+		if wait := pod.Status.MaxWaits[q.Name]; wait > 0 {
+			q.MaxWait = min(cmp.Or(q.MaxWait, wait), wait)
+		}
 		if from, _ := fleet.FlowWindow(now); pod.Status.HeartbeatTime() >= from {
 			flow.Due += pod.Status.Flows[q.Name].Due
 			flow.Started += pod.Status.Flows[q.Name].Started
@@ -161,6 +194,11 @@ func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.
 	q.Out = float64(flow.Started) / fleet.FlowSeconds
 
 	q.Unserved = unservedTasks(pods, c.Due)
+	for _, pod := range all {
+		if trend := pod.Status.Trends[q.Name]; len(trend) > len(q.Trend) {
+			q.Trend = trend
+		}
+	}
 }
 
 // unservedTasks returns the due tasks that none of the pods can run. The keys of due are qualified

@@ -8,6 +8,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
+// LabelSuccessWithin is the label whose value is a duration, such as 25h, within which a job must
+// succeed. Otherwise belfry reports a problem.
+const LabelSuccessWithin = jobdef.LabelSuccessWithin
+
 // JobStatus is a job's definition together with its runtime state.
 type JobStatus struct {
 	Job
@@ -70,6 +74,11 @@ type JobStatus struct {
 	// LastSuccess is not recorded for a job that both keeps no history and fires more often than
 	// once a minute.
 	LastSuccess time.Time `json:"last_success,omitzero"`
+
+	// SuccessTimer is the time from which [LabelSuccessWithin] counts: the latest of the job's last
+	// success, its creation, the end of its last pause and [Job.NotBefore]. It is zero for a job that
+	// is paused or lacks the label.
+	SuccessTimer time.Time `json:"-"`
 
 	// Progress records which fire times have already run or been skipped. An exported job includes
 	// this field, so that the job does not run at those fire times after it is imported.

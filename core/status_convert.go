@@ -63,6 +63,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
+	status.SuccessTimer = state.SuccessTimer(spec).Time()
 	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
 	status.Fills = backfillsOf(spec, state)
 	status.Downstream = backlogOf(spec, state)

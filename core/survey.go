@@ -10,15 +10,22 @@ import (
 // MaxSurvey is the largest number of jobs for which a [Survey] holds every job.
 const MaxSurvey = 10_000
 
+// OverdueAfter is how long due work may stay unclaimed before it is overdue. It allows for a slow store
+// and for recovery from a recent fault.
+const OverdueAfter = 5 * time.Second
+
 // A SurveyQuery adds jobs to a [Survey].
 type SurveyQuery struct {
 	Include []string // IDs of jobs to include in any case, if they exist
 	Deleted bool     // also include deleted jobs that still have live runs
 
-	// CensusOnly limits the survey to Now, Pods and Census, so that it reads no job. Census.Others
+	// CensusOnly leaves Jobs and OverdueTasks empty, so that it reads no job. Census.Others
 	// then counts all jobs. Census is nil if the store has no current census. In that case the
 	// store is either small or has not been surveyed yet.
 	CensusOnly bool
+
+	// TasksOnly leaves Jobs and Census empty, but not OverdueTasks.
+	TasksOnly bool
 }
 
 // A Survey is an overview of a cluster whose cost does not depend on the number of jobs.
@@ -40,6 +47,8 @@ type Survey struct {
 	// OverdueTasks describes the tasks that have been due for more than five seconds and that no
 	// pod has claimed. Tasks that wait for a group's limit are not overdue.
 	OverdueTasks []OverdueTasks
+
+	Activity []Activity `json:",omitempty"` // pods of version 0.4.0 or earlier report none
 
 	Census *Census
 

@@ -7,8 +7,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -18,9 +20,9 @@ import (
 )
 
 const (
-	surveyEntries  = 1000             // due-index entries that a survey reads before the present, and after it
-	surveyUpcoming = 200              // jobs that a survey includes only because they are due next
-	surveyOverdue  = 5 * clock.Second // how long an entry must be due before it is overdue
+	surveyEntries  = 1000 // due-index entries that a survey reads before the present, and after it
+	surveyUpcoming = 200  // jobs that a survey includes only because they are due next
+	surveyOverdue  = clock.Micros(OverdueAfter / time.Microsecond)
 )
 
 // Survey returns an overview of the cluster for a dashboard, an alert or a health check. It reads a
@@ -56,9 +58,13 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 		return err
 	}
 	v.now = clock.FromTime(v.Now)
-	v.Pods, err = v.scheduler.Pods(ctx)
+	peers, err := fleet.ListPeers(ctx, v.scheduler.store)
 	if err != nil {
 		return err
+	}
+	v.Pods = publicPods(peers)
+	for _, peer := range peers {
+		v.addActivity(peer)
 	}
 	v.names, err = v.scheduler.podNames(ctx)
 	if err != nil {
@@ -101,6 +107,11 @@ func (v *surveyor) readJobs(ctx context.Context) error {
 
 	v.queued, err = v.scheduler.registeredQueues(ctx)
 	if err != nil {
+		return err
+	}
+	if v.query.TasksOnly {
+		v.census = cmp.Or(v.census, &census{})
+		_, _, err := v.readOverdue(ctx)
 		return err
 	}
 	if !current {

@@ -50,8 +50,12 @@ func (v *clusterStatus) endpointFindings() []core.Finding {
 			continue
 		}
 		if e.status == nil {
-			found.Add("endpoints", fmt.Sprintf("%s is unreachable: %v", e.addr, e.err),
-				"repair that member, or replace it with another member in the URL")
+			found = append(found, core.Finding{
+				Setting: "endpoints",
+				Topic:   core.TopicMembers,
+				Problem: fmt.Sprintf("%s is unreachable: %v", e.addr, e.err),
+				Remedy:  "repair that member, or replace it with another member in the URL",
+			})
 			continue
 		}
 		reached[e.status.GetHeader().GetMemberId()] = true
@@ -133,6 +137,7 @@ func (v *clusterStatus) quotaFindings() []core.Finding {
 		size, used, quota := e.status.GetDbSize(), e.status.GetDbSizeInUse(), quotaOf(e.status)
 		f := core.Finding{
 			Setting: "quota-backend-bytes",
+			Topic:   core.TopicSpace,
 			Problem: fmt.Sprintf("the database at %s uses %d MiB of its %d MiB quota, and etcd will reject all writes if the database exceeds the quota", e.addr, size>>20, quota>>20),
 			Remedy:  "raise etcd's \"--quota-backend-bytes\" setting (see docs/operations/etcd.md)",
 		}

@@ -45,7 +45,11 @@ func (s *Store) checkCertificates(ctx context.Context, st *Status) []core.Findin
 type findings []core.Finding
 
 func (f *findings) add(severe bool, setting, remedy, format string, args ...any) {
-	*f = append(*f, core.Finding{Severe: severe, Setting: setting, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
+	f.addAbout("", severe, setting, remedy, format, args...)
+}
+
+func (f *findings) addAbout(topic core.FindingTopic, severe bool, setting, remedy, format string, args ...any) {
+	*f = append(*f, core.Finding{Topic: topic, Severe: severe, Setting: setting, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
 func memberLabel(m *Member) string { return fmt.Sprintf("member %s at %s", m.ID, m.Addr) }
@@ -58,15 +62,15 @@ func checkCluster(st *Status) []core.Finding {
 		m := &st.Members[i]
 		if m.Voter {
 			voters++
-			if m.Silent == 0 && m.Stalled == 0 {
+			if m.acceptsEntries() {
 				reachable++
 			}
 		}
 		if m.Silent > 0 {
-			found.add(false, memberLabel(m), "restart its pod, or remove the member: belfry raft remove "+m.ID, "the member has been unreachable for %v", m.Silent.Round(time.Second))
+			found.addAbout(core.TopicMembers, false, memberLabel(m), "restart its pod, or remove the member: belfry raft remove "+m.ID, "the member has been unreachable for %v", m.Silent.Round(time.Second))
 		}
 		if m.Stalled > 0 {
-			found.add(false, memberLabel(m), "unless it is installing a large snapshot, check its log, its disk and its network",
+			found.addAbout(core.TopicMembers, false, memberLabel(m), "unless it is installing a large snapshot, check its log, its disk and its network",
 				"the member is reachable, but has accepted no log entries for %v", m.Stalled.Round(time.Second))
 		}
 		if m.Skew.Abs() > maxSkew {
@@ -76,13 +80,13 @@ func checkCluster(st *Status) []core.Finding {
 	needed := voters/2 + 1
 	switch spare := reachable - needed; {
 	case st.Leader == "":
-		found.add(true, "leader", fmt.Sprintf("start more voters: %d of %d must be running and able to reach each other", needed, voters), "the cluster has no leader, so no job can be claimed")
+		found.addAbout(core.TopicMembers, true, "leader", fmt.Sprintf("start more voters: %d of %d must be running and able to reach each other", needed, voters), "the cluster has no leader, so no job can be claimed")
 	case voters == 1:
 		found.add(false, "voters", "start pods with a data directory on two more machines", "the cluster has only one voter: no job starts while it is down, and the jobs are lost if its disk fails")
 	case spare < 0:
-		found.add(true, "voters", "restart the unreachable or stalled voters", "only %d of %d voters accept log entries, so no job can be claimed", reachable, voters)
+		found.addAbout(core.TopicMembers, true, "voters", "restart the unreachable or stalled voters", "only %d of %d voters accept log entries, so no job can be claimed", reachable, voters)
 	case spare == 0:
-		found.add(true, "voters", "restart the unreachable voters, or start more pods with a data directory", "%d of %d voters are reachable: one more failure stops the cluster", reachable, voters)
+		found.addAbout(core.TopicMembers, true, "voters", "restart the unreachable voters, or start more pods with a data directory", "%d of %d voters are reachable: one more failure stops the cluster", reachable, voters)
 	case voters%2 == 0:
 		found.add(false, "voters", "start another pod with a data directory; the leader restores an odd number of voters when all are reachable, so check its log if this persists",
 			"%d voters tolerate no more failures than %d would", voters, voters-1)
@@ -99,11 +103,11 @@ func checkMemory(st *Status) []core.Finding {
 		switch quota := mebibytes(m.MemoryQuota); {
 		case !memorySpace(st.MemoryUsed, m.MemoryQuota).Low:
 		case !m.Voter:
-			found.add(false, memberLabel(m), remedyFull, "the data takes %s, and this non-voter may run out of memory, because its quota of %s is not enforced", used, quota)
+			found.addAbout(core.TopicSpace, false, memberLabel(m), remedyFull, "the data takes %s, and this non-voter may run out of memory, because its quota of %s is not enforced", used, quota)
 		case st.MemoryUsed < m.MemoryQuota:
-			found.add(false, memberLabel(m), remedyFull, "the data takes %s of the memory quota of %s, at which new jobs and tasks are refused", used, quota)
+			found.addAbout(core.TopicSpace, false, memberLabel(m), remedyFull, "the data takes %s of the memory quota of %s, at which new jobs and tasks are refused", used, quota)
 		default:
-			found.add(true, memberLabel(m), remedyFull, "the store is full: the data takes %s of the memory quota of %s, so new jobs and tasks are refused", used, quota)
+			found.addAbout(core.TopicSpace, true, memberLabel(m), remedyFull, "the store is full: the data takes %s of the memory quota of %s, so new jobs and tasks are refused", used, quota)
 		}
 	}
 	return found
@@ -165,9 +169,9 @@ func checkMember(m *Member, own *Status) []core.Finding {
 	switch {
 	case own.DiskSize == 0: // disk size is unknown
 	case diskTooFull(own):
-		found.add(true, memberLabel(m), freeSpace, "the disk has %s free, which is too little for the log and the next snapshot (%s)", mebibytes(own.DiskFree), mebibytes(2*own.LogLimit))
+		found.addAbout(core.TopicSpace, true, memberLabel(m), freeSpace, "the disk has %s free, which is too little for the log and the next snapshot (%s)", mebibytes(own.DiskFree), mebibytes(2*own.LogLimit))
 	case diskLow(own):
-		found.add(false, memberLabel(m), freeSpace, "the disk has %s free of %s", mebibytes(own.DiskFree), mebibytes(own.DiskSize))
+		found.addAbout(core.TopicSpace, false, memberLabel(m), freeSpace, "the disk has %s free of %s", mebibytes(own.DiskFree), mebibytes(own.DiskSize))
 	}
 	return found
 }

@@ -46,7 +46,7 @@ func (f *serverInfo) number(name string) float64 {
 // memoryFindings reports memory use that is close to maxmemory or to the machine's total memory.
 func memoryFindings(f serverInfo) []core.Finding {
 	used, limit, machine := f.number("used_memory"), f.number("maxmemory"), f.number("total_system_memory")
-	found := core.Finding{Setting: "maxmemory"}
+	found := core.Finding{Setting: "maxmemory", Topic: core.TopicSpace}
 	switch {
 	case limit > 0 && used >= nearLimit*limit:
 		found.Severe = used >= atLimit*limit

@@ -43,6 +43,7 @@ func podFlags() []cli.Flag {
 		&cli.StringFlag{Name: "queues", Value: core.DefaultQueue, Usage: "comma-separated `LIST` of queues whose jobs this pod runs"},
 		&cli.StringFlag{Name: "queue-weights", Usage: "`LIST` such as mail=3,reports=1 that divides the workers between the queues with waiting tasks; a weight is 1 (the default) to 1000"},
 		&cli.StringFlag{Name: "queue-limits", Usage: "`LIST` such as reports=4 of the most workers that a queue's tasks can use on this pod"},
+		&cli.StringFlag{Name: "queue-max-waits", Usage: "`LIST` such as mail=5m of how long a queue's tasks may wait for a worker before that is a severe problem"},
 		&cli.IntFlag{Name: "reserved-workers", Usage: "`NUMBER` of workers that tasks cannot use, so that long tasks do not delay recurring jobs"},
 		&cli.StringSliceFlag{Name: "label", Usage: "add the label `KEY=VALUE` to this pod, so that jobs created with \"--every-pod\" can select the pod by label; may be repeated [$" + envLabels + "]"},
 		&cli.StringFlag{Name: "handlers", Usage: "comma-separated `LIST` of handlers to enable (exec, http, log, record); by default, all are enabled, but \"record\" requires --evidence"},

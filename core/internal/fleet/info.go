@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -59,6 +60,11 @@ type Info struct {
 	Isolating         bool                `json:"alone,omitempty"` // the pod starts no tasks because of a last attempt (R49)
 	TakesOffers       bool                `json:"takes,omitempty"` // the pod sends and takes offers (R52)
 	NeededHelp        clock.Micros        `json:"help,omitempty"`  // when a pod with waiting tasks last sent an offer or failed to read them
+
+	// The following fields are only for health checks.
+	Activity []Activity               `json:"act,omitempty"`
+	MaxWaits map[string]time.Duration `json:"wait,omitempty"`  // core.Options.QueueMaxWaits
+	Trends   map[string][]int         `json:"trend,omitempty"` // core.QueueStatus.Trend, by queue
 }
 
 // Archive is the stored form of core.ArchiveStatus.
@@ -76,7 +82,7 @@ type Archive struct {
 func (p *Info) HeartbeatTime() clock.Micros { return p.Clock - p.Skew }
 
 // encodeInfo returns the stored form of info. If the result would exceed storetype.MaxInfo, it
-// drops the hints to other pods, and then drops handlers from the end of the list and sets Truncated.
+// drops the statistics and hints, and then drops handlers from the end of the list and sets Truncated.
 // Queues are never dropped, so it returns an errs.ErrInvalid if the result is still too long.
 func encodeInfo(info *Info) ([]byte, error) {
 	data := format.MarshalPlain(info)
@@ -85,7 +91,12 @@ func encodeInfo(info *Info) ([]byte, error) {
 	}
 
 	short := *info
+	for len(data) > storetype.MaxInfo && len(short.Activity) > 0 {
+		short.Activity = short.Activity[:len(short.Activity)/2]
+		data = format.MarshalPlain(&short)
+	}
 	for _, drop := range []func(){
+		func() { short.Trends = nil },
 		func() { short.Flows = nil },
 		func() { short.Failing = nil },
 		func() { short.Stuck = Stuck{Handlers: short.Stuck.Handlers} },

@@ -82,6 +82,9 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.Isolating = status.isolating
 		info.NeededHelp = status.neededHelp
 	}
+	if list := pod.self.activity.published.Load(); list != nil {
+		info.Activity = *list
+	}
 	pod.addMaintenance(&info)
 	pod.host.Describe(&info)
 	return info
@@ -129,6 +132,7 @@ func (pod *Pod) publishStatus() {
 type selfReport struct {
 	published atomic.Pointer[podStatus]
 	flows     fleet.FlowMeter
+	activity  activityLog
 	full      bool // all worker slots are in use
 	backlog   bool // see fleet.Info.Backlog
 	clockOff  bool // the pod's clock is unreliable; see clock.Clock.Unreliable

@@ -226,6 +226,7 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	pod.shared.view.Store(view)
 	pod.reassignLanes(now)
 	pod.releaseWaitingJobs(now)
+	pod.publishActivity(now.Store)
 }
 
 // sleepTime returns how long the event loop may sleep.

@@ -34,6 +34,7 @@ func (pod *Pod) reportEnded(job *heldJob, effects *step.Effects, now clock.Readi
 		if outcome.Kind == step.Succeeded && !pod.host.Wants(EventEnded) {
 			continue
 		}
+		pod.self.activity.noteOutcome(job.spec, outcome)
 		event := Event{
 			Kind:    EventEnded,
 			Time:    now.Store.Time(),

@@ -75,6 +75,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 			due = run.PastAttempts[n-1].Next
 		}
 		pod.self.flows.Add(job.spec.QueueName(), due, now.Store)
+		pod.self.activity.noteTaskStart(job.spec, due, now.Store)
 	}
 	held.bindSlot()
 	if pod.host.Wants(EventClaimed) {
@@ -222,6 +223,7 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 	}
 	if event.Type == step.EventFinished {
 		pod.failures.observe(held.spec, event.Kind, now.Mono)
+		pod.self.activity.noteResult(held, &event)
 	}
 	job := held.job
 	job.events = append(job.events, event)

@@ -17,7 +17,7 @@ func (s *stepper) auditAction(event *Event) string {
 	case EventPause:
 		return "paused"
 	case EventResume:
-		return "resumed"
+		return actionResumed
 	case EventSkip:
 		return "skipped"
 	case EventUnskip:
@@ -38,6 +38,8 @@ func (s *stepper) auditAction(event *Event) string {
 	}
 	return ""
 }
+
+const actionResumed = "resumed"
 
 // audit appends an audit entry for event, unless the request names no actor. It drops the oldest
 // entry if the list is full.

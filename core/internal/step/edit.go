@@ -120,6 +120,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	s.adoptInterval(next)
 	s.redefineJoin(next)
 	s.redefine(next)
+	s.startSuccessTimer()
 
 	needsCursor := scheduleEnds || datesMoveCursor || s.state.Cursor == 0
 	if s.state.Mode == ModeEnabled && needsCursor {
@@ -229,6 +230,7 @@ func (s *stepper) resumeAt(t clock.Micros) {
 	s.state.PauseReason = ""
 	s.state.Since = 0
 	s.state.Until = 0
+	s.restartSuccessTimer(t)
 	if at := s.spec.Resolved.Fixed(); at != 0 {
 		t = min(t, at-1)
 	}

@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -96,4 +97,36 @@ func (state *State) LastSuccessFire(spec *jobdef.Spec) clock.Micros {
 		}
 	}
 	return state.SuccessFire
+}
+
+// startSuccessTimer fixes the start of the timer of a job that has never succeeded, so that further
+// edits do not move it.
+func (s *stepper) startSuccessTimer() {
+	if s.state.Since == 0 && s.state.Counts.Succeeded == 0 {
+		s.restartSuccessTimer(s.env.Now)
+	}
+}
+
+// restartSuccessTimer records that a job with a success-within label could not have run before t.
+func (s *stepper) restartSuccessTimer(t clock.Micros) {
+	if s.spec.WatchesSuccess() {
+		s.state.Since = t
+	}
+}
+
+// SuccessTimer returns the value of core.JobStatus.SuccessTimer.
+func (state *State) SuccessTimer(spec *jobdef.Spec) clock.Micros {
+	if state.Mode != ModeEnabled || !spec.WatchesSuccess() {
+		return 0
+	}
+	start := max(state.LastSuccess(), state.LastSuccessFire(spec), state.Since)
+
+	// Versions up to 0.4.0 set Since only for a pause.
+	for _, entry := range state.Audit {
+		if entry.Action == actionResumed {
+			start = max(start, entry.At)
+		}
+	}
+	start = cmp.Or(start, clock.Micros(spec.Rev)) //nolint:gosec // revision numbers are timestamps
+	return max(start, clock.FromTime(spec.NotBefore))
 }

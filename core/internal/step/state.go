@@ -31,7 +31,7 @@ type State struct {
 
 	Mode        Mode         `json:"m,omitempty"`
 	PauseReason string       `json:"why,omitempty"`   // reason given for the pause
-	Since       clock.Micros `json:"since,omitempty"` // start of the pause
+	Since       clock.Micros `json:"since,omitempty"` // start of the pause, or else see restartSuccessTimer
 	Until       clock.Micros `json:"until,omitempty"` // end of the pause; 0 means until resumed
 	RemoveAt    clock.Micros `json:"g,omitempty"`     // when the tombstone of a deleted job or the marker of a task is removed
 

@@ -16,14 +16,21 @@ import (
 // several tasks.
 type Counts struct {
 	ByState  [Finished + 1]float64
-	Due      map[string]float64 // tasks that are ready or waiting, by handler
-	Recent   float64            // those of them that became due in fleet.FlowWindow
-	Runnable float64            // those of them that need only a worker
-	Oldest   clock.Micros       // when the oldest runnable task became due; 0 if there is none
-	AtLeast  bool               // some entries were neither read nor counted
+	Due      map[string]float64    // tasks that are ready or waiting, by handler
+	Recent   float64               // those of them that became due in fleet.FlowWindow
+	Runnable float64               // those of them that need only a worker
+	Oldest   clock.Micros          // when the oldest runnable task became due; 0 if there is none
+	Ready    map[string]ReadyTasks // by handler
+	AtLeast  bool                  // some entries were neither read nor counted
 
 	variance [Finished + 1]float64
 	unseen   float64 // tasks that the samples may have missed altogether
+}
+
+// ReadyTasks counts the ready tasks of one handler.
+type ReadyTasks struct {
+	Tasks  float64
+	Oldest Task
 }
 
 // confidence is the number of standard deviations within which 99% of the estimates lie.
@@ -43,6 +50,15 @@ func (c *Counts) noteRunnable(tasks float64, since clock.Micros) {
 	if c.Oldest == 0 || since < c.Oldest {
 		c.Oldest = since
 	}
+}
+
+func (c *Counts) noteReady(task *Task, tasks float64) {
+	ready := c.Ready[task.Handler]
+	ready.Tasks += tasks
+	if ready.Oldest.Key == "" || task.ReadyAt < ready.Oldest.ReadyAt {
+		ready.Oldest = *task
+	}
+	c.Ready = lazymap.Set(c.Ready, task.Handler, ready)
 }
 
 // A counter is the state of one count.
@@ -112,5 +128,6 @@ func (c *counter) add(task *Task, tasks float64) {
 	}
 	if task.State == Ready {
 		counts.noteRunnable(tasks, task.ReadyAt)
+		counts.noteReady(task, tasks)
 	}
 }

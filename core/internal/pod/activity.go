@@ -1,0 +1,150 @@
+package pod
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+const (
+	activityMemory  = 120 * clock.Minute // longer than the default delay between two retries
+	lateStart       = 5 * clock.Second
+	lateStartMemory = 15 * clock.Minute
+	maxActivities   = 32 // in one heartbeat
+	maxFailedTasks  = 4
+)
+
+// An activityLog collects the facts about recent attempts that health checks need, and that the store
+// does not show. Scheduling never reads it.
+type activityLog struct {
+	byClass   map[fleet.ActivityClass]*activity
+	published atomic.Pointer[[]fleet.Activity]
+}
+
+type activity struct {
+	fleet.Activity
+
+	startedLate clock.Micros // when a task last started after a wait
+	crashed     clock.Micros // when Crasher was lost
+	freshGroup  string       // of the latest fresh failure
+}
+
+func (l *activityLog) of(spec *jobdef.Spec) *activity {
+	class := fleet.ActivityClass{Queue: spec.QueueName(), Handler: spec.HandlerName(), Tasks: spec.IsTask()}
+	a := l.byClass[class]
+	if a == nil {
+		a = &activity{Activity: fleet.Activity{ActivityClass: class}}
+		l.byClass = lazymap.Set(l.byClass, class, a)
+	}
+	return a
+}
+
+func (l *activityLog) noteTaskStart(spec *jobdef.Spec, due, now clock.Micros) {
+	a := l.of(spec)
+	a.Started = now
+	if now-due >= lateStart {
+		a.startedLate = now
+	}
+}
+
+// noteResult records the end of an attempt.
+func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
+	if !needsAdmission(held.spec) {
+		return
+	}
+	a := l.of(held.spec)
+	if event.Kind == step.Failed || event.Kind == step.TimedOut {
+		a.noteFailure(held, event)
+	}
+	if event.Kind != step.Succeeded {
+		return
+	}
+
+	a.Succeeded = event.At
+	a.Longest = max(a.Longest, event.At-event.Started)
+	a.WorkingSince = cmp.Or(a.WorkingSince, event.Started)
+	a.Streak = fleet.Streak{}
+	a.freshGroup = ""
+}
+
+func (a *activity) noteFailure(held *heldRun, event *step.Event) {
+	spec, streak := held.spec, &a.Streak
+	streak.Count++
+	streak.First = cmp.Or(streak.First, event.At)
+	streak.Last = event.At
+	if streak.Count >= failingAfter {
+		a.WorkingSince = 0
+	}
+
+	failedBefore := held.run.Attempt > 1 || held.job.state.FailureStreak(spec).Count > 0
+	if sameGroup := spec.Group != "" && spec.Group == a.freshGroup; !failedBefore && !sameGroup {
+		streak.Fresh++
+		streak.LastFresh = cmp.Or(event.Started, event.At)
+		a.freshGroup = spec.Group
+	}
+
+	if a.Tasks {
+		others := slices.DeleteFunc(slices.Clone(streak.Tasks), func(t fleet.FailedTask) bool { return t.ID == spec.ID })
+		slices.SortFunc(others, func(x, y fleet.FailedTask) int { return cmp.Compare(y.Since, x.Since) })
+		latest := fleet.FailedTask{ID: spec.ID, Since: failingSince(held, event.At)}
+		streak.Tasks = slices.Insert(others[:min(len(others), maxFailedTasks-1)], 0, latest)
+	}
+}
+
+// failingSince returns the end of a run's first attempt, or its due time if the record has dropped
+// that attempt.
+func failingSince(held *heldRun, now clock.Micros) clock.Micros {
+	switch past := held.run.PastAttempts; {
+	case held.run.Attempt == 1:
+		return now
+	case len(past) > 0 && past[0].Attempt == 1:
+		return past[0].End
+	}
+	return held.run.Fire
+}
+
+// noteOutcome remembers a task that was lost because its pods kept dying (R49).
+func (l *activityLog) noteOutcome(spec *jobdef.Spec, outcome *step.EndedRun) {
+	if outcome.Kind == step.Lost && outcome.Run.LastChance() && spec.IsTask() {
+		a := l.of(spec)
+		a.Crasher = spec.ID
+		a.crashed = outcome.End
+	}
+}
+
+// publishActivity selects the classes for the next heartbeats. A pod publishes a class only while
+// tasks wait or some pod has failures, so the heartbeats of a healthy cluster stay small.
+func (pod *Pod) publishActivity(now clock.Micros) {
+	var failing map[fleet.ActivityClass]bool
+	for _, peer := range pod.fleet.view.All {
+		for i := range peer.Status.Activity {
+			if a := &peer.Status.Activity[i]; a.Streak.Count > 0 {
+				failing = lazymap.Set(failing, a.ActivityClass, true)
+			}
+		}
+	}
+
+	var list []fleet.Activity
+	for class, a := range pod.self.activity.byClass {
+		if now-a.Streak.Last > activityMemory {
+			a.Streak = fleet.Streak{}
+		}
+		if now-a.crashed > activityMemory {
+			a.Crasher = ""
+		}
+		tasksWait := class.Tasks && (pod.self.backlog || now-a.startedLate < max(lateStartMemory, 2*a.Longest))
+		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" {
+			list = append(list, a.Activity)
+		}
+	}
+	slices.SortFunc(list, func(a, b fleet.Activity) int {
+		return cmp.Compare(max(b.Started, b.Succeeded, b.Streak.Last), max(a.Started, a.Succeeded, a.Streak.Last))
+	})
+	pod.self.activity.published.Store(new(list[:min(len(list), maxActivities)]))
+}
