@@ -120,7 +120,7 @@ func rules() []rule {
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
 		{dir: why, own: []string{"core", explain, health, termtext, timetext}},
-		{dir: health, own: []string{"core", explain, timetext}},
+		{dir: health, own: []string{"core", expiry, explain, timetext}},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},

@@ -70,6 +70,9 @@ type Survey struct {
 type OverdueTasks struct {
 	Oldest JobStatus
 	Count  int // a lower bound, because a survey reads only about 1,000 entries
+
+	// Since is when Oldest became due. That task may have run while the survey was being read.
+	Since time.Time `json:",omitzero"`
 }
 
 // A Census holds the counts of a cluster with more than [MaxSurvey] jobs. One pod counts the jobs

@@ -48,18 +48,18 @@ func (v *surveyor) addOverdueTasks(ctx context.Context, tasks []step.LaneEntry) 
 	slices.SortStableFunc(tasks, func(a, b step.LaneEntry) int { return cmp.Compare(a.Ready, b.Ready) })
 	type taskClass struct{ queue, family string }
 	var oldest []string
-	var counts []int
-	position := map[taskClass]int{} // index into oldest and counts
+	var found []OverdueTasks
+	position := map[taskClass]int{} // index into oldest and found
 	for i := range tasks {
 		class := taskClass{queue: tasks[i].Queue, family: lane.HandlerOf(tasks[i].Key)}
 		k, known := position[class]
 		if !known {
 			k = len(oldest)
 			oldest = append(oldest, tasks[i].Key)
-			counts = append(counts, 0)
+			found = append(found, OverdueTasks{Since: tasks[i].Ready.Time()})
 			position[class] = k
 		}
-		counts[k]++
+		found[k].Count++
 	}
 	if len(oldest) == 0 {
 		return nil
@@ -67,8 +67,9 @@ func (v *surveyor) addOverdueTasks(ctx context.Context, tasks []step.LaneEntry) 
 	recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: oldest[:min(len(oldest), MaxBatch)], Spec: true})
 	for i := range recs {
 		state, spec := step.DecodeRecord(&recs[i])
-		if spec != nil && !state.Idle() && v.access.allowsJob(RoleViewer, &spec.Job) {
-			v.OverdueTasks = append(v.OverdueTasks, OverdueTasks{Oldest: v.statusOf(recs[i].Version, spec, &state), Count: counts[i]})
+		if spec != nil && (!state.Idle() || found[i].Count > 1) && v.access.allowsJob(RoleViewer, &spec.Job) {
+			found[i].Oldest = v.statusOf(recs[i].Version, spec, &state)
+			v.OverdueTasks = append(v.OverdueTasks, found[i])
 		}
 	}
 	return err

@@ -2,7 +2,6 @@ package notify
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -10,36 +9,13 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
-	"github.com/belfry-io/belfry/internal/timetext"
-)
-
-// These are the kinds of [Notice]. The first five are job states that the dashboard also shows.
-const (
-	Failing    = health.StateFailing    // the latest run failed and has no retries left
-	Unserved   = health.StateUnserved   // no pod can run the job
-	Overdue    = health.StateOverdue    // the job is due, but unclaimed or blocked by downstream jobs
-	Unreadable = health.StateUnreadable // this pod cannot read the job's definition
-	Blocked    = health.StateBlocked    // a join waits for an upstream job that needs attention
-	Silent     = "silent"               // the job has not succeeded within the duration in its success-within label
-	Recovered  = "recovered"            // the job's earlier problems are resolved
 )
 
 const (
-	gracePeriod      = time.Minute    // delay before reporting an unserved, overdue or unreadable job, to allow for pod restarts
 	reminderInterval = 12 * time.Hour // minimum time between reminders for a job that keeps failing
 	flapWindow       = time.Hour      // within this time after a recovery, only three consecutive failures are reported
 	staleFailureAge  = 24 * time.Hour // the very first check does not report failures older than this
 )
-
-// A condition is one problem that a job currently has.
-type condition struct {
-	kind, problem, remedy string
-	since                 time.Time
-	times                 int
-	atLeast               bool      // times is a lower bound
-	last                  time.Time // time of the latest failure
-	mild                  bool      // the job is late, but keeps running
-}
 
 // An alertState tracks a job that has a problem or has recently recovered.
 type alertState struct {
@@ -56,62 +32,59 @@ type alertState struct {
 // open reports whether the job has a problem, as far as the state knows. c may be nil.
 func (c *alertState) open() bool { return c != nil && len(c.Seen)+len(c.Reported) > 0 }
 
+// reported reports whether a notice of the given kind is unresolved.
+func (c *alertState) reported(kind string) bool {
+	return !c.Reported[kind].IsZero() || !c.Reported[kind+consequenceMark].IsZero()
+}
+
 // needed reports whether the state must keep c.
 func (c *alertState) needed(now time.Time) bool {
 	return c.open() || now.Sub(c.RecoveredAt) < flapWindow
 }
 
-// A success records the last success of a job that has the [LabelWithin] label.
-type success struct {
-	At    time.Time `json:"t"` // time of the last success, or when the job was first seen if it has had none
-	Count uint64    `json:"n"`
-
-	Limit time.Duration `json:"l,omitempty"` // value of the label; set only in a large store
-}
-
 // evaluate updates the state from a snapshot and returns the new notices.
 func (m *state) evaluate(x *snapshot) []Notice {
-	judge := health.Judge{Now: x.now, Pods: x.pods, Required: x.required, Starters: x.starters}
 	m.trackHolds(x)
 	before, successes := m.takeRead(x)
 	var notices []Notice
-	for i := range x.jobs {
-		j := &x.jobs[i]
+	for i := range x.Jobs {
+		j := &x.Jobs[i]
 		c := cmp.Or(before[j.ID], &alertState{})
 		delete(before, j.ID)
 		if j.Labels[LabelNotify] == off {
-			notices = append(notices, c.abandon(j.ID, "notifications for the job were turned off", x.now)...)
+			notices = append(notices, c.abandon(j.ID, "notifications for the job were turned off", x.Now)...)
 			continue
 		}
-		found := slices.Concat(x.duringHold(&j.Job, c, conditionsOf(j, &judge)), x.checkJoin(j, c, &judge), m.checkSuccessWithin(j, c, successes, x))
+		m.trackTimer(j, successes, x)
+		found := x.conditionsOf(j)
 		alerts := len(m.Alerts) + len(before)
 		if x.subset != nil && !c.open() && len(found) > 0 {
 			if found = x.subset.admit(j, found, alerts, &m.Scan); len(found) == 0 {
-				if c.needed(x.now) {
+				if c.needed(x.Now) {
 					m.Alerts[j.ID] = c
 				}
 				continue
 			}
 		}
-		if j.Paused != nil {
+		if j.Paused != nil || len(found) == 0 && x.postponesRecovery(j, c) {
 			c.Seen = nil
 		} else {
-			notices = append(notices, c.evaluate(j, found, m.LastCheck, x.now)...)
+			notices = append(notices, c.evaluate(j, found, m.LastCheck, x.Now)...)
 		}
-		if c.open() || c.needed(x.now) && (x.subset == nil || alerts < maxTracked) {
+		if c.open() || c.needed(x.Now) && (x.subset == nil || alerts < maxTracked) {
 			m.Alerts[j.ID] = c
 		}
 	}
-	if x.partial {
+	if x.Migrating {
 		maps.Copy(m.Alerts, before)
 		maps.Copy(successes, m.Successes)
 		maps.Copy(m.Successes, successes)
 		clear(before)
 	}
 	for _, id := range slices.Sorted(maps.Keys(before)) {
-		notices = append(notices, before[id].abandon(id, "the job was deleted", x.now)...)
+		notices = append(notices, before[id].abandon(id, "the job was deleted", x.Now)...)
 	}
-	m.LastCheck = x.now
+	m.LastCheck = x.Now
 	return notices
 }
 
@@ -127,7 +100,7 @@ func (m *state) takeRead(x *snapshot) (map[string]*alertState, map[string]succes
 		if x.subset.read[id] {
 			continue
 		}
-		if delete(alerts, id); c.needed(x.now) {
+		if delete(alerts, id); c.needed(x.Now) {
 			m.Alerts[id] = c
 		}
 	}
@@ -152,76 +125,6 @@ func (c *alertState) abandon(job, reason string, now time.Time) []Notice {
 	}}
 }
 
-// checkSuccessWithin returns a [Silent] condition if the job has not succeeded within the duration
-// in its [LabelWithin] label. The time under a hold does not count, unless the condition was already
-// reported.
-func (m *state) checkSuccessWithin(j *core.JobStatus, c *alertState, before map[string]success, x *snapshot) []condition {
-	limit, err := within(j.Labels)
-	if err != nil { // report an invalid label, or the job would go unmonitored without anyone noticing
-		return []condition{{kind: Silent, problem: err.Error()}}
-	}
-	if limit == 0 || j.Finished {
-		return nil
-	}
-	s, known := before[j.ID]
-	delete(before, j.ID)
-	if x.subset == nil {
-		s = s.next(j, known, explain.LastSuccess(j), x.now)
-		m.Successes[j.ID] = s
-	} else {
-		latest := recordedStart(j)
-		s = s.next(j, known, latest, x.now)
-		s.Limit = limit
-		// A timer that the job's record can restore only speeds up detection, so it gets less room.
-		switch timers, restorable := len(m.Successes)+len(before), s.At.Equal(latest); {
-		case timers < maxTracked/2, !restorable && (known || timers < maxTracked):
-			m.Successes[j.ID] = s
-		case !restorable && j.Paused == nil:
-			x.subset.refuse(j.ID, &m.Scan)
-		}
-	}
-	elapsed := x.now.Sub(s.At)
-	_, reported := c.Reported[Silent]
-	if !reported {
-		elapsed -= m.timeOnHold(&j.Job, s.At, x.now)
-	}
-	if elapsed <= limit {
-		return nil
-	}
-	return []condition{{
-		kind: Silent, since: s.At,
-		problem: fmt.Sprintf("no successful run since %s; expected one within %s", explain.UTC(s.At.Truncate(time.Second)), timetext.Short(limit)),
-	}}
-}
-
-// recordedStart returns when the job's success-within timer last started according to the job's own
-// record, or zero if the record does not show that.
-func recordedStart(j *core.JobStatus) time.Time {
-	start := explain.Later(explain.LastSuccess(j), j.LastSuccess)
-	for i := range j.Acts {
-		if a := &j.Acts[i]; a.Did == "resumed" {
-			start = explain.Later(start, a.Time)
-		}
-	}
-	return start
-}
-
-// conditionsOf derives a job's conditions from its health, so that notifications agree with the
-// dashboard. A job can be both stalled and failing, although the dashboard shows only one state.
-func conditionsOf(j *core.JobStatus, judge *health.Judge) (found []condition) {
-	if h, stalled := judge.Stall(j); stalled {
-		found = append(found, condition{kind: h.State, problem: h.Problem, remedy: h.Remedy, since: h.Since, mild: judge.OnlyLate(j, &h)})
-	}
-	if h, failing := judge.Failure(j); failing {
-		t := condition{kind: Failing, problem: h.Problem, since: h.Since, times: h.Times, atLeast: h.AtLeast}
-		if o := explain.LastFailure(j); o != nil {
-			t.last = o.Ended
-		}
-		found = append(found, t)
-	}
-	return found
-}
-
 // evaluate returns the notices to send for a job that currently has the conditions in found. The
 // argument lastCheck is the time of the previous check.
 func (c *alertState) evaluate(j *core.JobStatus, found []condition, lastCheck, now time.Time) []Notice {
@@ -229,7 +132,7 @@ func (c *alertState) evaluate(j *core.JobStatus, found []condition, lastCheck, n
 		return c.close(j, lastCheck, now)
 	}
 	// A mild delay does not hold back a recovery, unless it continues a reported delay.
-	if _, reported := c.Reported[Overdue]; len(found) == 1 && found[0].mild && !reported {
+	if len(found) == 1 && found[0].mild && !c.reported(Overdue) {
 		seen := cmp.Or(c.Seen[Overdue], now)
 		notices := c.close(j, lastCheck, now)
 		c.Seen = map[string]time.Time{Overdue: seen}
@@ -240,17 +143,17 @@ func (c *alertState) evaluate(j *core.JobStatus, found []condition, lastCheck, n
 	seen := map[string]time.Time{}
 	for i := range found {
 		t := &found[i]
-		seen[t.kind] = cmp.Or(c.Seen[t.kind], now)
-		if t.since.IsZero() {
-			t.since = seen[t.kind]
+		seen[t.key()] = cmp.Or(c.Seen[t.key()], now)
+		if t.Since.IsZero() {
+			t.Since = seen[t.key()]
 		}
-		if !c.due(t, seen[t.kind], now) {
+		if !c.due(t, seen[t.key()], now) {
 			continue
 		}
 		if c.Reported == nil {
 			c.Reported, c.Receivers = map[string]time.Time{}, []string{}
 		}
-		c.Reported[t.kind] = now
+		c.Reported[t.key()] = now
 		if t.kind == Failing {
 			c.LastFailure = t.last
 			if lastCheck.IsZero() && now.Sub(t.last) > staleFailureAge {
@@ -265,78 +168,42 @@ func (c *alertState) evaluate(j *core.JobStatus, found []condition, lastCheck, n
 
 // due reports whether a notice for the condition should be sent now.
 func (c *alertState) due(t *condition, seen, now time.Time) bool {
-	reported, was := c.Reported[t.kind]
-	switch t.kind {
-	case Failing:
-		if was {
-			return t.last.After(c.LastFailure) && now.Sub(reported) >= reminderInterval
-		}
-		return c.RecoveredAt.IsZero() || now.Sub(c.RecoveredAt) >= flapWindow || t.times >= 3
-	case Silent:
-		return !was
-	case Blocked:
-		return !was && now.Sub(seen) >= joinGracePeriod
-	}
-	return !was && !t.mild && now.Sub(seen) >= gracePeriod
-}
-
-// close returns a recovery notice for a healthy job if a problem was reported earlier. It also does
-// so for a job that failed and recovered between two checks.
-func (c *alertState) close(j *core.JobStatus, lastCheck, now time.Time) []Notice {
-	t := condition{kind: Recovered, since: now}
-	reported := len(c.Reported) > 0
-	c.Seen, c.Reported = nil, nil
-	for i := range j.Recent {
-		o := &j.Recent[i]
-		if !reported && c.RecoveredAt.IsZero() && !lastCheck.IsZero() && explain.Bad(o.Kind) && o.Ended.After(lastCheck) {
-			reported, t.problem = true, "the run of "+explain.Instant(o.Fire)+" had failed"
-		}
-	}
-	if !reported {
-		return nil
-	}
-	c.RecoveredAt = now
-	notice := noticeOf(j, &t, now)
-	notice.receivers, c.Receivers = c.Receivers, nil
-	return []Notice{notice}
-}
-
-// next returns the job's last success as of the current check. The argument latest is the last
-// success that the job's record shows. The timer restarts while the job is paused.
-func (s success) next(j *core.JobStatus, known bool, latest, now time.Time) success {
+	reported, was := c.Reported[t.key()]
 	switch {
-	case j.Paused != nil:
-		s.At = now
-	case latest.After(s.At):
-		s.At = latest
-	case !known || j.PodFailure == nil && j.Counts.Succeeded != s.Count: // the history is too short to contain the time of the success
-		s.At = now
+	case t.kind != Failing:
+		return !was && !t.mild && now.Sub(seen) >= delayOf(&t.Problem)
+	case was:
+		return t.last.After(c.LastFailure) && now.Sub(reported) >= reminderInterval
 	}
-	if j.NotBefore.After(s.At) {
-		s.At = j.NotBefore
+	return c.RecoveredAt.IsZero() || now.Sub(c.RecoveredAt) >= flapWindow || t.Times >= 3
+}
+
+// close returns a recovery notice for a healthy job if a problem was reported earlier. For a job that
+// has failed and recovered between two checks, it returns both notices.
+func (c *alertState) close(j *core.JobStatus, lastCheck, now time.Time) []Notice {
+	reported, receivers := len(c.Reported) > 0, c.Receivers
+	c.Seen, c.Reported, c.Receivers = nil, nil, nil
+
+	var notices []Notice
+	if !reported {
+		o := explain.LastFailure(j)
+		if o == nil || !c.RecoveredAt.IsZero() || lastCheck.IsZero() || !o.Ended.After(lastCheck) {
+			return nil
+		}
+		failure := health.Problem{Kind: health.JobFailing, Severity: health.Notice, Since: o.Fire, Cause: "the run " + explain.OutcomePhrase(o.Kind)}
+		notices, receivers = append(notices, noticeOf(j, &condition{Problem: failure, kind: Failing}, now)), nil
 	}
-	s.Count = j.Counts.Succeeded
-	return s
+
+	c.RecoveredAt = now
+	recovery := noticeOf(j, &condition{kind: Recovered}, now)
+	recovery.receivers = receivers
+	return append(notices, recovery)
 }
 
 // These job labels control notifications for the job.
 const (
-	LabelNotify = "notify"         // the value "off" disables notifications
-	LabelWithin = "success-within" // a duration such as 25h; notify if the job has not succeeded for that long
+	LabelNotify = "notify"                // the value "off" disables notifications
+	LabelWithin = core.LabelSuccessWithin // a duration such as 25h; notify if the job has not succeeded for that long
 
 	off = "off"
 )
-
-// within returns the duration in the [LabelWithin] label, or 0 if the label is not set.
-func within(labels map[string]string) (time.Duration, error) {
-	text, there := labels[LabelWithin]
-	if !there {
-		return 0, nil
-	}
-	d, ok := timetext.Duration(text)
-	if !ok || d < time.Minute {
-		problem := fmt.Sprintf("%q is not a duration of at least one minute", text)
-		return 0, &core.FieldError{Field: "labels." + LabelWithin, Problem: problem, Remedy: "use a duration such as 25h or 90m"}
-	}
-	return d, nil
-}

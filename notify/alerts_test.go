@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A scene advances one job through simulated time, one check after another, and records the
@@ -32,7 +33,12 @@ func newScene(t *testing.T, labels map[string]string) *scene {
 	return x
 }
 
+func snapshotOf(v *core.Survey) *snapshot { return &snapshot{Cluster: health.NewCluster(v)} }
+
 func (x *scene) check() {
+	if x.job.Paused != nil || x.job.SuccessTimer.IsZero() {
+		x.job.SuccessTimer = x.now
+	}
 	for i := range x.pods {
 		x.pods[i].Beat = x.now
 	}
@@ -40,7 +46,7 @@ func (x *scene) check() {
 	if x.job.Paused == nil {
 		x.job.Next = x.now.Add(time.Hour)
 	}
-	for _, n := range x.m.evaluate(&snapshot{now: x.now, pods: x.pods, jobs: []core.JobStatus{x.job}}) {
+	for _, n := range x.m.evaluate(snapshotOf(&core.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}})) {
 		x.reported = append(x.reported, n.Kind)
 	}
 }
@@ -56,8 +62,8 @@ func (x *scene) wait(d time.Duration) {
 func (x *scene) ran(kind core.OutcomeKind) {
 	o := core.Outcome{Trigger: core.Trigger{Job: "backup", Fire: x.now}, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}
 	x.job.Recent = append([]core.Outcome{o}, x.job.Recent...)
-	if kind == core.Succeeded {
-		x.job.Counts.Succeeded++
+	if kind == core.Succeeded && x.job.PodFailure == nil {
+		x.job.SuccessTimer = o.Ended
 	}
 	x.wait(time.Minute)
 }
@@ -125,7 +131,7 @@ func TestFailureBetweenChecksIsReported(t *testing.T) {
 		x.job.Recent = append([]core.Outcome{{Trigger: core.Trigger{Job: "backup", Fire: x.now}, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}}, x.job.Recent...)
 	}
 	x.wait(time.Hour)
-	x.want(Recovered)
+	x.want(Failing, Recovered)
 }
 
 func TestSilenceWhilePaused(t *testing.T) {
@@ -162,15 +168,15 @@ func TestNotSucceededFor25Hours(t *testing.T) {
 
 func TestEveryFailingJobIsTracked(t *testing.T) {
 	t.Parallel()
-	x := snapshot{now: time.Now()}
+	x := snapshotOf(&core.Survey{Now: time.Now()})
 	for i := range 12_000 {
 		id := strconv.Itoa(i)
-		o := core.Outcome{Trigger: core.Trigger{Job: id, Fire: x.now}, Kind: core.Failed, Ended: x.now}
-		x.jobs = append(x.jobs, core.JobStatus{Job: core.Job{ID: id, Schedule: core.Every(time.Hour)}, Recent: []core.Outcome{o}})
+		o := core.Outcome{Trigger: core.Trigger{Job: id, Fire: x.Now}, Kind: core.Failed, Ended: x.Now}
+		x.Jobs = append(x.Jobs, core.JobStatus{Job: core.Job{ID: id, Schedule: core.Every(time.Hour)}, Recent: []core.Outcome{o}})
 	}
 	var m state
-	for _, want := range []int{len(x.jobs), 0} {
-		if got := len(m.evaluate(&x)); got != want {
+	for _, want := range []int{len(x.Jobs), 0} {
+		if got := len(m.evaluate(x)); got != want {
 			t.Errorf("got %d notices, want %d", got, want)
 		}
 	}

@@ -114,7 +114,7 @@ func TestJobBehindAVeryLongTaskIsFailingAndOverdue(t *testing.T) {
 	})
 }
 
-func TestTasksAreOverdueOnlyAfterALongWait(t *testing.T) {
+func TestBacklogIsReportedOnlyWhileItGrows(t *testing.T) {
 	t.Parallel()
 	withBusyPod(t, 10*time.Second, func(p *busyPod) {
 		p.enqueue(3, nil)
@@ -122,47 +122,14 @@ func TestTasksAreOverdueOnlyAfterALongWait(t *testing.T) {
 			p.enqueue(1, nil)
 			p.expectWithin(10 * time.Second)
 		}
-		p.enqueue(8, nil)
-		p.expectWithin(90*time.Second, "slow~* (queue default) overdue")
-		p.expectWithin(time.Minute, "slow~* (queue default) recovered")
-	})
-}
+		p.enqueue(200, nil)
+		p.expectWithin(40 * time.Minute)
 
-func TestMildDelayNeitherHastensNorProlongsAnUnservedAlert(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, Receiver{URL: "http://all"})
-		m, err := r.n.load(t.Context())
-		if err != nil {
-			t.Fatal(err)
+		for range 25 {
+			p.enqueue(8, nil)
+			<-time.After(time.Minute)
 		}
-		for i, phase := range []struct {
-			kind   string
-			checks int
-			want   []string
-		}{
-			{Overdue, 8, nil},
-			{Unserved, 4, nil},
-			{Unserved, 1, []string{Unserved}},
-			{Overdue, 8, []string{Recovered}},
-			{Unserved, 5, []string{Unserved}},
-		} {
-			found := summary{Notice: Notice{Job: "mail~*", Kind: phase.kind}, delay: gracePeriod, mild: phase.kind == Overdue}
-			for range phase.checks {
-				time.Sleep(checkInterval)
-				r.n.reportSummaries(m, []summary{found}, &snapshot{now: time.Now()})
-			}
-			if err := errors.Join(r.n.save(t.Context(), m), r.n.deliver(t.Context(), m)); err != nil {
-				t.Fatal(err)
-			}
-			var got []string
-			for k := range r.got["all"] {
-				got = append(got, r.got["all"][k].Kind)
-			}
-			clear(r.got)
-			if !slices.Equal(got, phase.want) {
-				t.Errorf("phase %d: the notices were %q, want %q", i, got, phase.want)
-			}
-		}
+		p.expectWithin(0, "slow~* (queue default) overdue")
+		p.expectWithin(10*time.Minute, "slow~* (queue default) recovered")
 	})
 }

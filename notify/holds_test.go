@@ -159,15 +159,19 @@ func TestHoldPeriodsAreBounded(t *testing.T) {
 	for i := range maxHoldPeriods + 1 {
 		now = now.Add(time.Hour)
 		period := core.HoldPeriod{From: now.Add(-time.Minute), To: now, Strict: i == maxHoldPeriods}
-		m.trackHolds(&snapshot{now: now, pastHolds: []core.HoldPeriod{period}})
+		m.trackHolds(snapshotOf(&core.Survey{Now: now, PastHolds: []core.HoldPeriod{period}}))
 	}
 	for id, want := range map[string]time.Duration{"job": maxHoldPeriods * time.Minute, core.HeartbeatJob: time.Minute} {
-		got := m.timeOnHold(&core.Job{ID: id}, begin, now)
-		if got != want {
-			t.Errorf("%s was on hold for %v, want %v", id, got, want)
+		x := snapshotOf(&core.Survey{Now: now})
+		m.trackHolds(x)
+		for late, problems := range map[time.Duration]int{0: 0, time.Second: 1} {
+			labels := map[string]string{LabelWithin: (now.Sub(begin) - want - late).String()}
+			if got := x.conditionsOf(&core.JobStatus{Job: core.Job{ID: id, Labels: labels}, SuccessTimer: begin}); len(got) != problems {
+				t.Errorf("%s is %v late after %v on hold, and has the problems %+v", id, late, want, got)
+			}
 		}
 	}
-	m.trackHolds(&snapshot{now: now.Add(holdMemory + time.Second)})
+	m.trackHolds(snapshotOf(&core.Survey{Now: now.Add(holdMemory + time.Second)}))
 	if len(m.Holds) > 0 {
 		t.Errorf("%d periods have not expired", len(m.Holds))
 	}

@@ -46,9 +46,10 @@ func TestRepeatedlyMissedWindowDoesNotFlap(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := joinRig(t, time.Minute)
 		r.putUpstream("a", core.Cron("1-59/8 * * * *", "UTC"), "report")
-		r.putUpstream("b", core.Cron("17 * * * *", "UTC"), "report")
-		r.wantChecks(int(16*time.Minute/checkInterval), "report blocked")
-		r.wantChecks(int(2*time.Minute/checkInterval), "report recovered")
+		r.putUpstream("b", core.Cron("21 * * * *", "UTC"), "report")
+		r.wantChecks(int(26*time.Minute/checkInterval), "report blocked")
+		r.putUpstream("b", core.Cron("49 * * * *", "UTC"), "report")
+		r.wantChecks(int(30*time.Minute/checkInterval), "report recovered")
 	})
 }
 
@@ -57,21 +58,21 @@ func TestBlockedJoinDuringMaintenance(t *testing.T) {
 	now := time.Now()
 	jobs := []core.JobStatus{{Job: core.Job{ID: "report"}, Join: &core.JoinStatus{Missing: []string{"gone"}}}}
 	for name, c := range map[string]struct {
-		snapshot
+		core.Survey
 
 		notices int
 	}{
-		"normal":    {snapshot{}, 1},
-		"hold":      {snapshot{holds: []core.Hold{{Since: now}}}, 0},
-		"migration": {snapshot{partial: true}, 0},
+		"normal":    {core.Survey{}, 1},
+		"hold":      {core.Survey{Maintenance: &core.Maintenance{Holds: []core.Hold{{Since: now}}}}, 0},
+		"migration": {core.Survey{Migration: &core.Migration{}}, 0},
 	} {
-		x := &c.snapshot
-		x.jobs = jobs
-		x.required = map[string]*core.JobStatus{"gone": nil}
-		x.now = now
+		x := snapshotOf(&c.Survey)
+		x.Jobs = jobs
+		x.Required = map[string]*core.JobStatus{"gone": nil}
+		x.Now = now
 		var m state
 		m.evaluate(x)
-		x.now = now.Add(joinGracePeriod)
+		x.Now = now.Add(joinGracePeriod)
 		notices := m.evaluate(x)
 		if len(notices) != c.notices || len(notices) > 0 && notices[0].line() != "report is blocked: waiting for gone (does not exist)" {
 			t.Errorf("%s: got %+v", name, notices)

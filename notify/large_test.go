@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/readcount"
 )
@@ -123,10 +124,10 @@ func TestRelease_MoreFailuresThanASurveyHolds(t *testing.T) {
 func TestFullStateIsReported(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	x := &snapshot{now: now, subset: &subset{read: map[string]bool{}, found: map[string]summary{}, untracked: map[string]bool{}}}
+	x := &snapshot{Cluster: health.NewCluster(&core.Survey{Now: now}), subset: &subset{read: map[string]bool{}, found: map[string]summary{}, untracked: map[string]bool{}}}
 	for i := range maxTracked + 1 {
 		id := userID(i)
-		x.jobs = append(x.jobs, core.JobStatus{
+		x.Jobs = append(x.Jobs, core.JobStatus{
 			Job:    core.Job{ID: id, Labels: map[string]string{LabelWithin: "1h"}},
 			Recent: []core.Outcome{{Trigger: core.Trigger{Job: id}, Kind: core.Failed, Ended: now}},
 		})
@@ -138,7 +139,7 @@ func TestFullStateIsReported(t *testing.T) {
 	}
 
 	// A job whose record shows its last success needs no timer.
-	x.jobs = []core.JobStatus{{Job: core.Job{ID: "late", Labels: map[string]string{LabelWithin: "1h"}}, LastSuccess: now.Add(-2 * time.Hour)}}
+	x.Jobs = []core.JobStatus{{Job: core.Job{ID: "late", Labels: map[string]string{LabelWithin: "1h"}}, SuccessTimer: now.Add(-2 * time.Hour)}}
 	delete(m.Alerts, userID(0))
 	if got := m.evaluate(x); len(got) != 1 || got[0].Kind != Silent || len(m.Successes) != maxTracked {
 		t.Errorf("got %+v and %d timers", got, len(m.Successes))

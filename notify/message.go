@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -13,7 +14,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/cliptext"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
@@ -26,10 +29,11 @@ type Message struct {
 	More    int      `json:"more,omitempty"` // number of notices that were omitted because the receiver's queue was full
 }
 
-// A Notice reports a problem with one job, or the job's recovery.
+// A Notice reports a problem with one job, or the job's recovery. For a problem of tasks, a pod or the
+// store, Job is a name such as "mail~* (queue default)".
 type Notice struct {
 	Job     string            `json:"job"`
-	Kind    string            `json:"kind"` // failing, unserved, overdue, unreadable, blocked, silent or recovered
+	Kind    string            `json:"kind"` // failing, unserved, overdue, unreadable, blocked, stuck, silent, degraded or recovered
 	Problem string            `json:"problem,omitempty"`
 	Remedy  string            `json:"remedy,omitempty"`
 	Since   time.Time         `json:"since"`
@@ -51,8 +55,18 @@ type Notice struct {
 	// reminder, not of the original notice.
 	Detected time.Time `json:"detected,omitzero"`
 
+	// ProblemKind and Severity are the values that "belfry doctor" shows, such as "job-hung" and
+	// "severe". They are empty in a recovery.
+	ProblemKind string `json:"problem_kind,omitempty"`
+	Severity    string `json:"severity,omitempty"`
+
+	// Output holds the last lines that a failed attempt wrote, if there are several. Only the first ten
+	// failed jobs of a check have it.
+	Output string `json:"output,omitempty"`
+
 	about     subject
-	receivers []string // receivers that get the notice even if their filters do not select the job
+	causedBy  string   // see [health.Problem.CausedBy]
+	receivers []string // if not nil, exactly these receivers get the notice, whatever their filters
 	broadcast bool     // all receivers get the notice, unless they exclude its queue
 }
 
@@ -61,16 +75,48 @@ const (
 	maxLines   = 20  // maximum number of jobs listed in the text when the message also carries the notices as data
 )
 
+// These limits keep the output from flooding a chat.
+const (
+	maxOutputs     = 10
+	maxOutputLines = 10
+	maxOutputBytes = 700
+)
+
 func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
-	since := t.since
-	if since.IsZero() {
-		since = now
-	}
+	n := noticeOfProblem(&t.Problem)
+	n.Job, n.Kind, n.Problem = j.ID, t.kind, explain.Brief(t.Cause)
+	n.Since, n.Detected = cmp.Or(t.Since, now).UTC(), now.UTC()
+	n.Times, n.AtLeast = t.Times, t.AtLeast
+	n.routeBy(&j.Job)
+	return n
+}
+
+func noticeOfProblem(p *health.Problem) Notice {
 	return Notice{
-		Job: j.ID, Kind: t.kind, Problem: explain.Brief(t.problem), Remedy: t.remedy,
-		Since: since.UTC(), Detected: now.UTC(), Times: t.times, AtLeast: t.atLeast, Labels: tracelabel.Without(j.Labels),
-		about: subjectOf(&j.Job),
+		Job: p.Subject, Kind: noticeKind(p.Kind), ProblemKind: string(p.Kind), Severity: string(p.Severity),
+		Problem: explain.Printable(p.Cause), Remedy: p.Remedy, Since: p.Since, causedBy: p.CausedBy,
 	}
+}
+
+// routeBy makes the receivers' filters apply to the given job or task.
+func (n *Notice) routeBy(j *core.Job) { n.Labels, n.about = tracelabel.Without(j.Labels), subjectOf(j) }
+
+// endOfOutput returns the value of [Notice.Output]. The cause already has the last line. o may be nil.
+func endOfOutput(o *core.Outcome) string {
+	if o == nil {
+		return ""
+	}
+	lines, _ := explain.OutputLines(explain.Tail(o.Output, o.Wrote), maxOutputLines)
+	if len(lines) < 2 {
+		return ""
+	}
+	for i := range lines {
+		lines[i] = cliptext.To(lines[i], maxOutputBytes/3)
+	}
+	for len(strings.Join(lines, "\n")) > maxOutputBytes {
+		lines = lines[1:]
+	}
+	return strings.Join(lines, "\n")
 }
 
 // wordings returns the singular and plural phrase for each kind of notice, in the order in which
@@ -83,13 +129,15 @@ func wordings() []wording {
 		{Overdue, "is overdue", "are overdue"},
 		{Blocked, "is blocked", "are blocked"},
 		{Unreadable, "cannot be read", "cannot be read"},
+		{Stuck, "is stuck", "are stuck"},
+		{Degraded, "needs attention", "need attention"},
 		{Recovered, "recovered", "recovered"},
 	}
 }
 
 type wording struct{ kind, one, many string }
 
-// line formats the notice as one line of a message's text.
+// line formats the notice as one line of a message's text, followed by the indented output.
 func (n *Notice) line() string {
 	text := n.Job
 	if i := slices.IndexFunc(wordings(), func(w wording) bool { return w.kind == n.Kind }); i >= 0 {
@@ -104,6 +152,9 @@ func (n *Notice) line() string {
 	if n.Link != "" {
 		text += " " + n.Link
 	}
+	if n.Output != "" {
+		text += strings.ReplaceAll("\n"+n.Output, "\n", "\n    ")
+	}
 	return text
 }
 
@@ -117,12 +168,16 @@ func titleOf(notices []Notice, more int) string {
 				of = append(of, notices[i].Job)
 			}
 		}
+		noun := "jobs"
+		if w.kind == Degraded {
+			noun = "problems"
+		}
 		switch len(of) {
 		case 0:
 		case 1:
 			parts = append(parts, of[0]+" "+w.one)
 		default:
-			parts = append(parts, fmt.Sprintf("%d jobs %s", len(of), w.many))
+			parts = append(parts, fmt.Sprintf("%d %s %s", len(of), noun, w.many))
 		}
 	}
 	if more > 0 {

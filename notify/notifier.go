@@ -97,18 +97,18 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.updateIncidentNames(x.pods)
-	if x.partial = migration != nil; !x.partial {
+	m.updateIncidentNames(x.Pods)
+	x.Migrating = x.Migrating || migration != nil
+	x.tasks = x.TaskProblems()
+	if !x.Migrating {
 		failed, err := n.readTasks(ctx, m, x)
 		if err != nil {
 			return nil, err
 		}
-		n.reportTasks(ctx, m, failed, x.now)
+		n.reportTasks(ctx, m, failed, x.Now)
 	}
 	notices := n.addDetails(ctx, m.evaluate(x))
-	if !x.partial {
-		n.reportSummaries(m, slices.Concat(x.overdueTasks(), x.subset.summaries(&m.Scan)), x)
-	}
+	n.reportSummaries(ctx, m, slices.Concat(n.clusterSummaries(x), x.taskSummaries(), x.subset.summaries(&m.Scan)), x)
 	n.enqueue(m, notices)
 	// Store the notices before sending them, so that they are not lost if this pod dies.
 	if err := n.save(ctx, m); err != nil {
@@ -121,13 +121,19 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 // job listings omit.
 func (n *Notifier) addDetails(ctx context.Context, notices []Notice) []Notice {
 	deadline := time.Now().Add(phaseTime)
+	outputs := 0
 	for i := range notices {
 		notice := &notices[i]
 		notice.Link = n.link("jobs/" + url.PathEscape(strings.NewReplacer("/", "~", taskMark, ",").Replace(notice.Job)))
 		if notice.Kind != Failing || time.Now().After(deadline) {
 			continue
 		}
-		notice.Problem = cmp.Or(n.causeOf(ctx, notice.Job), notice.Problem)
+		cause, output := n.causeOf(ctx, notice.Job)
+		notice.Problem = cmp.Or(cause, notice.Problem)
+		if output != "" && outputs < maxOutputs {
+			notice.Output = output
+			outputs++
+		}
 	}
 	return notices
 }
@@ -140,19 +146,19 @@ func (n *Notifier) link(page string) string {
 	return strings.TrimSuffix(n.config.Dashboard, "/") + "/#/" + page
 }
 
-// causeOf reads the cause of a job's latest failure. It returns "" if the cause cannot be read, so
-// that the notice is still sent.
-func (n *Notifier) causeOf(ctx context.Context, id string) string {
+// causeOf reads the cause of a job's latest failure, and the end of its output. They are empty if they
+// cannot be read, so that the notice is still sent.
+func (n *Notifier) causeOf(ctx context.Context, id string) (cause, output string) {
 	j, err := n.s.Job(ctx, id)
 	if err != nil {
-		return ""
+		return "", ""
 	}
 	o := explain.LastFailure(&j)
 	switch {
 	case o == nil || explain.CauseOf(o) == "":
-		return ""
+		return "", ""
 	case j.EveryPod != "":
-		return explain.OnPod(o, explain.CauseOf(o))
+		return explain.OnPod(o, explain.CauseOf(o)), endOfOutput(o)
 	}
-	return explain.CauseOf(o)
+	return explain.CauseOf(o), endOfOutput(o)
 }

@@ -53,14 +53,16 @@ func (n *Notifier) destinations() []*Receiver {
 	return all
 }
 
-// enqueue adds notices to the queues of the receivers that select them.
+// enqueue adds notices to the queues of the receivers that select them. A receiver gets no notice
+// about a consequence of a problem that it knows.
 func (n *Notifier) enqueue(m *state, notices []Notice) {
+	slices.SortStableFunc(notices, func(a, b Notice) int { return cmp.Compare(a.causedBy, b.causedBy) }) // causes first
 	for i := range n.config.Receivers {
 		r := &n.config.Receivers[i]
 		var selected []Notice
 		for k := range notices {
 			notice := &notices[k]
-			if r.selects(notice) {
+			if r.selects(notice) && !m.knowsCause(r.Name, notice) {
 				selected = append(selected, *notice)
 				m.subscribe(r.Name, notice)
 			}
@@ -69,11 +71,30 @@ func (n *Notifier) enqueue(m *state, notices []Notice) {
 	}
 }
 
+// knowsCause reports whether the receiver has an unresolved notice that explains this one.
+func (m *state) knowsCause(receiver string, notice *Notice) bool {
+	if notice.causedBy == "" {
+		return false
+	}
+	knows := func(job string) bool {
+		return m.Alerts[job] != nil && slices.Contains(m.Alerts[job].Receivers, receiver)
+	}
+	tasks := m.Tasks[receiver][notice.causedBy]
+	return knows(notice.causedBy) || knows(notice.Job) || tasks.Open && !tasks.Latest.Before(notice.Since)
+}
+
 // subscribe records that the receiver was sent this notice, so that it also gets the recovery
 // notice later.
 func (m *state) subscribe(receiver string, notice *Notice) {
-	if c := m.Alerts[notice.Job]; c != nil && notice.Kind != Recovered && !slices.Contains(c.Receivers, receiver) {
-		c.Receivers = append(c.Receivers, receiver)
+	add := func(receivers *[]string) {
+		if notice.Kind != Recovered && !slices.Contains(*receivers, receiver) {
+			*receivers = append(*receivers, receiver)
+		}
+	}
+	if c := m.Alerts[notice.Job]; c != nil && len(c.Reported) > 0 {
+		add(&c.Receivers)
+	} else if a := m.Summaries[notice.Job]; a != nil {
+		add(&a.Receivers)
 	}
 }
 
@@ -157,7 +178,7 @@ func (p *pending) next(r *Receiver, limit int) *Message {
 	}
 	if p.Bare {
 		bare := notices[0]
-		bare.Problem, bare.Remedy = "details refused by this receiver; see belfry why", ""
+		bare.Problem, bare.Remedy, bare.Output = "details refused by this receiver; see belfry why", "", ""
 		return r.message([]Notice{bare}, 0)
 	}
 	count := r.capacity(notices[:min(len(notices), cmp.Or(p.Batch, limit), limit)], p.More)

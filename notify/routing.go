@@ -21,8 +21,8 @@ func subjectOf(j *core.Job) subject {
 // selects reports whether the receiver gets the notice.
 func (r *Receiver) selects(notice *Notice) bool {
 	switch {
-	case slices.Contains(notice.receivers, r.Name):
-		return true
+	case notice.receivers != nil:
+		return slices.Contains(notice.receivers, r.Name)
 	case notice.broadcast:
 		return notice.about.queue == "" || len(r.Queues) == 0 || slices.Contains(r.Queues, notice.about.queue)
 	}
@@ -32,7 +32,7 @@ func (r *Receiver) selects(notice *Notice) bool {
 // matches reports whether a job passes all filters of the receiver. It asks a [core.Grant], so that
 // a team's receiver and its token cover the same jobs.
 func (r *Receiver) matches(job subject, labels map[string]string) bool {
-	if job.id == "" && len(r.Prefixes)+len(r.Queues) > 0 {
+	if job.id == "" && len(r.Prefixes) > 0 || job.queue == "" && len(r.Queues) > 0 {
 		return false
 	}
 	scope := core.Access{{Role: core.RoleViewer, Prefixes: r.Prefixes, Queues: r.Queues}}

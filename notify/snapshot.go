@@ -20,21 +20,13 @@ const (
 
 // A snapshot holds the jobs and pods that one check has read.
 type snapshot struct {
-	now  time.Time
-	pods []core.Pod
-	jobs []core.JobStatus
+	*health.Cluster
 
-	required health.RequiredJobs
-	starters health.JoinStarters
-
-	holds     []core.Hold
-	pastHolds []core.HoldPeriod
-
-	tasks  []core.OverdueTasks
+	tasks  []health.Problem
 	failed []string // IDs of the jobs and tasks that failed since about the last check, newest first
 	subset *subset  // nil if jobs holds every job
 
-	partial bool // a migration or restore is unfinished, so a missing job or task may still arrive
+	storeChecked bool // this check has read the store's report
 }
 
 // A scanState holds the positions of the reads that span several checks. Earlier versions of belfry
@@ -62,23 +54,24 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 	if err != nil {
 		return nil, err
 	}
-	x := &snapshot{now: v.Now, pods: v.Pods, jobs: v.Jobs, tasks: v.OverdueTasks, failed: failed, pastHolds: v.PastHolds}
-	if v.Maintenance != nil {
-		x.holds = v.Maintenance.Holds
-	}
+	x := &snapshot{Cluster: health.NewCluster(v), failed: failed}
 	if v.Census == nil {
 		m.Scan = scanState{}
 	} else {
-		x.subset = newSubset(v, include, m.Summaries)
+		x.subset = newSubset(x.Cluster, include, m.Summaries)
 		if err := n.scan(ctx, &m.Scan, x); err != nil {
 			return nil, err
 		}
 	}
-	if x.required, err = health.ReadRequiredJobs(ctx, n.s, x.jobs, includeJobs); err != nil {
+	if err := x.ReadJoins(ctx, n.s, includeJobs); err != nil {
 		return nil, err
 	}
-	x.starters = health.FindJoinStarters(v, x.required)
-	return x, n.addHiddenTasks(ctx, m, x)
+	if x.Now.Sub(m.StoreChecked).Abs() > health.StoreCheckInterval-checkInterval/2 {
+		m.StoreChecked = x.Now
+		x.Store, err = health.ReadStore(ctx, n.s, health.CheckOf(n.store))
+		x.storeChecked = err == nil // the other problems are reported anyway
+	}
+	return x, x.ReadTasks(ctx, n.s)
 }
 
 // recentFailures returns the IDs of the jobs and tasks that have failed since the last check, newest
@@ -141,6 +134,7 @@ func rotate(ids []string, cursor *string) []string {
 
 // scan adds the next jobs of the rolling scan to the snapshot.
 func (n *Notifier) scan(ctx context.Context, at *scanState, x *snapshot) error {
+	x.Jobs = slices.Clone(x.Jobs) // the rules may hold pointers into the survey
 	if at.Job == "" {
 		at.Untracked, at.UntrackedBefore = 0, at.Untracked
 	}
@@ -149,12 +143,12 @@ func (n *Notifier) scan(ctx context.Context, at *scanState, x *snapshot) error {
 			return err
 		}
 		if at.Job, x.subset.scanned[j.ID] = j.ID, true; !x.subset.read[j.ID] {
-			x.jobs, x.subset.read[j.ID] = append(x.jobs, j), true
+			x.Jobs, x.subset.read[j.ID] = append(x.Jobs, j), true
 		}
 	}
 	if len(x.subset.scanned) < scanJobs {
 		at.Job = ""
 	}
-	slices.SortFunc(x.jobs, func(a, b core.JobStatus) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(x.Jobs, func(a, b core.JobStatus) int { return cmp.Compare(a.ID, b.ID) })
 	return nil
 }

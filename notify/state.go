@@ -39,7 +39,8 @@ type state struct {
 	Pending   map[string]*pending      `json:"pending,omitempty"`   // by receiver
 	Chunks    []string                 `json:"chunks,omitempty"`    // keys of the chunks; set only in formatChunked
 
-	Deliveries map[string]openDeliveries `json:"deliveries,omitempty"` // by receiver
+	StoreChecked time.Time                 `json:"store_checked,omitzero"`
+	Deliveries   map[string]openDeliveries `json:"deliveries,omitempty"` // by receiver
 
 	mu        sync.Mutex  // guards Pending, Deliveries and the fields below during delivery
 	record    core.Record // key and version

@@ -27,7 +27,7 @@ func TestNoticeMarksALowerBound(t *testing.T) {
 	x.ran(core.Failed)
 	x.job.Recent = []core.Outcome{x.job.Recent[0], x.job.Recent[0]}
 	x.job.Counts.Failed = 14
-	notices := new(state).evaluate(&snapshot{now: x.now, pods: x.pods, jobs: []core.JobStatus{x.job}})
+	notices := new(state).evaluate(snapshotOf(&core.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}}))
 	if len(notices) != 1 || notices[0].line() != "backup failed at least 2 times in a row: the run failed" {
 		t.Errorf("got %+v", notices)
 	}

@@ -30,7 +30,7 @@ type subset struct {
 	untracked map[string]bool    // jobs for which the state had no room
 }
 
-func newSubset(v *core.Survey, include []string, open map[string]*summaryAlert) *subset {
+func newSubset(v *health.Cluster, include []string, open map[string]*summaryAlert) *subset {
 	p := &subset{read: map[string]bool{}, scanned: map[string]bool{}, found: map[string]summary{}, untracked: map[string]bool{}}
 	for _, id := range include {
 		p.read[id] = true
@@ -44,8 +44,10 @@ func newSubset(v *core.Survey, include []string, open map[string]*summaryAlert) 
 }
 
 // add records a summary. Every receiver gets it, because the labels of its jobs are unknown.
-func (p *subset) add(name, kind, problem, remedy string) {
-	s := summary{delay: gracePeriod, Notice: Notice{Job: name, Kind: kind, Problem: problem, Remedy: remedy, Link: "jobs", broadcast: true}}
+func (p *subset) add(name string, kind health.Kind, cause, remedy string) {
+	problem := health.Problem{Kind: kind, Subject: name, Severity: health.Severe, Cause: cause, Remedy: remedy}
+	s := summary{Notice: noticeOfProblem(&problem), delay: gracePeriod}
+	s.Link, s.broadcast = "jobs", true
 	if name == failingName {
 		s.delay = 0
 	}
@@ -76,50 +78,49 @@ func className(j *core.Job) string {
 }
 
 // findUnserved adds a summary for each large class of jobs that no pod can run.
-func (p *subset) findUnserved(v *core.Survey, open map[string]*summaryAlert) {
-	for _, class := range health.UnservedClasses(v, v.Now) {
-		name, count := className(&class.Job), class.Count
+func (p *subset) findUnserved(v *health.Cluster, open map[string]*summaryAlert) {
+	for _, class := range v.Survey.Census.Others {
+		problem := v.UnservedClass(&class)
+		if problem == nil {
+			continue
+		}
+		name, count := className(&core.Job{Queue: class.Queue, Handler: class.Handler, EveryPod: class.EveryPod}), problem.Count
 		for i := range v.Jobs {
 			if j := &v.Jobs[i]; !j.Next.IsZero() && className(&j.Job) == name {
 				count++
 			}
 		}
 		if count > maxSingleUnserved || count > 0 && open[name] != nil {
-			p.add(name, Unserved, fmt.Sprintf("about %d jobs cannot run: %s", count, class.Problem), class.Remedy)
-			p.limitToQueue(name, cmp.Or(class.Job.Queue, core.DefaultQueue))
+			p.add(name, health.JobUnserved, fmt.Sprintf("about %d jobs cannot run: %s", count, problem.Cause), problem.Remedy)
+			p.limitToQueue(name, cmp.Or(class.Queue, core.DefaultQueue))
 		}
 	}
 }
 
 // findTruncated adds a summary if more jobs are failing or overdue than the survey holds.
-func (p *subset) findTruncated(v *core.Survey) {
+func (p *subset) findTruncated(v *health.Cluster) {
 	failing, overdue := 0, 0
-	judge := health.Judge{Now: v.Now, Pods: v.Pods}
+	isLate := func(p health.Problem) bool {
+		return p.IsSevere() && (noticeKind(p.Kind) == Overdue || p.Kind == health.JobUnserved)
+	}
 	for i := range v.Jobs {
-		j := &v.Jobs[i]
-		switch h := judge.Health(j); h.State {
-		case Failing:
+		switch j := &v.Jobs[i]; {
+		case !j.Next.IsZero() && j.Due(j.Next).Before(v.Now) && slices.ContainsFunc(v.JobProblems(j), isLate):
+			overdue++
+		case health.IsFailing(j):
 			failing++
-		case Overdue, Unserved:
-			if !j.Next.IsZero() && j.Due(j.Next).Before(v.Now) && !judge.OnlyLate(j, &h) {
-				overdue++
-			}
 		}
 	}
-	for i := range v.Census.Others {
-		failing += v.Census.Others[i].Failing
-	}
-	for i := range v.OverdueTasks {
-		if h := judge.StalledTask(&v.OverdueTasks[i].Oldest); !isMild(&h, v.Now) {
-			overdue += v.OverdueTasks[i].Count
-		}
+	census := v.Survey.Census
+	for i := range census.Others {
+		failing += census.Others[i].Failing
 	}
 	const late = ", so notices about single jobs may be late or missing"
-	if slices.Contains(v.Census.Truncated, "failing") {
-		p.add(failingName, Failing, fmt.Sprintf("at least %d jobs are failing; a check cannot read all of them"+late, failing), "list the failures with belfry runs --failed")
+	if slices.Contains(census.Truncated, "failing") {
+		p.add(failingName, health.JobFailing, fmt.Sprintf("at least %d jobs are failing; a check cannot read all of them"+late, failing), "list the failures with belfry runs --failed")
 	}
-	if slices.Contains(v.Census.Truncated, "overdue") && overdue > 0 {
-		p.add(backlogName, Overdue, fmt.Sprintf("at least %d jobs and tasks are overdue; a check cannot read all of them"+late, overdue), "find the cause with belfry doctor")
+	if slices.Contains(census.Truncated, "overdue") && overdue > 0 {
+		p.add(backlogName, health.JobOverdue, fmt.Sprintf("at least %d jobs are overdue; a check cannot read all of them"+late, overdue), "find the cause with belfry doctor")
 	}
 }
 
@@ -154,7 +155,7 @@ func (p *subset) summaries(at *scanState) []summary {
 		return nil
 	}
 	if count := max(len(p.untracked), at.Untracked, at.UntrackedBefore); count > 0 {
-		p.add(untrackedName, Failing, fmt.Sprintf("at least %d jobs have a problem or need a success-within timer, but the notifier has no room to track them", count),
+		p.add(untrackedName, health.JobFailing, fmt.Sprintf("at least %d jobs have a problem, but the notifier has no room to track them", count),
 			"resolve the open alerts, and list the other problems with belfry doctor --all")
 	}
 	return slices.SortedFunc(maps.Values(p.found), func(a, b summary) int { return cmp.Compare(a.Job, b.Job) })

@@ -2,80 +2,125 @@ package notify
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
-// A summary is one problem that many jobs or tasks share.
+// A summary is a problem that is not about a single job.
 type summary struct {
 	Notice // Job holds the name of the summary
 
-	delay   time.Duration // how long the problem must last before it is reported
-	mild    bool          // the delay is too short to report, but too long to end an overdue alert
-	example string        // ID of the oldest task, if the summary is about tasks
+	delay time.Duration // how long the problem must last before it is reported
 }
 
-// A summaryAlert tracks a summary. Earlier versions of belfry ignore these alerts.
+// A summaryAlert tracks a summary.
 type summaryAlert struct {
 	Seen      time.Time         `json:"s"`
-	Kinds     []string          `json:"k,omitempty"` // kinds that were reported
+	Kinds     []string          `json:"k,omitempty"` // kinds of notices that were reported
 	Receivers []string          `json:"r,omitempty"` // receivers to notify of the recovery
 	Labels    map[string]string `json:"l,omitempty"`
 	Link      string            `json:"u,omitempty"`
-	Example   string            `json:"e,omitempty"`
+	Example   string            `json:"e,omitempty"` // ID of a task
 	Queue     string            `json:"q,omitempty"` // empty if the summary is not about one queue
-	Mild      bool              `json:"m,omitempty"` // the last check found only a mild delay
+
+	// Version 0.4.0 drops these fields.
+	Problem health.Kind `json:"p,omitempty"`
+	Minor   bool        `json:"minor,omitempty"` // no reported notice was severe
+	Tasks   int         `json:"n,omitempty"`     // as reported
 }
 
-// endedBy reports whether s shows that the problems of a reported alert are over.
-func (a *summaryAlert) endedBy(s *summary) bool {
-	return s.mild && len(a.Kinds) > 0 && !slices.Contains(a.Kinds, Overdue)
-}
-
-// reportSummaries queues a notice for each summary that is new or has ended.
-func (n *Notifier) reportSummaries(m *state, found []summary, x *snapshot) {
-	now := x.now
+// reportSummaries queues a notice for each summary that is new, has become severe or has ended.
+func (n *Notifier) reportSummaries(ctx context.Context, m *state, found []summary, x *snapshot) {
+	now := x.Now.UTC()
 	before := m.Summaries
 	m.Summaries = map[string]*summaryAlert{}
 	var notices []Notice
 	for i := range found {
 		s := &found[i]
+		if m.Summaries[s.Job] != nil || x.freezes(s.Kind, s.about.queue) {
+			continue
+		}
 		a := cmp.Or(before[s.Job], &summaryAlert{Seen: now})
-		if m.Summaries[s.Job] != nil || a.endedBy(s) || x.freezes(s.Kind, s.about.queue) {
-			continue
-		}
 		delete(before, s.Job)
-		if a.Mild && s.Kind != Overdue { // a mild delay does not count towards the grace period of another problem
-			a.Seen = now
+		m.Summaries[s.Job] = a
+		s.Link = n.link(s.Link)
+		if a.update(s, now) {
+			s.Since, s.Detected = cmp.Or(s.Since, a.Seen).UTC(), now
+			notices = append(notices, s.Notice)
 		}
-		m.Summaries[s.Job], a.Example, a.Mild = a, s.example, s.mild
-		a.Queue = s.about.queue
-		if slices.Contains(a.Kinds, s.Kind) || s.mild || now.Sub(a.Seen) < s.delay {
-			continue
-		}
-		s.Since, s.Detected, s.Link = cmp.Or(s.Since, a.Seen).UTC(), now.UTC(), n.link(s.Link)
-		a.Kinds, a.Labels, a.Link = append(a.Kinds, s.Kind), s.Labels, s.Link
-		for k := range n.config.Receivers {
-			if r := &n.config.Receivers[k]; r.selects(&s.Notice) && !slices.Contains(a.Receivers, r.Name) {
-				a.Receivers = append(a.Receivers, r.Name)
-			}
-		}
-		notices = append(notices, s.Notice)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		a := before[name]
-		if slices.ContainsFunc(a.Kinds, func(kind string) bool { return x.freezes(kind, a.Queue) }) {
+		switch a := before[name]; {
+		case n.mayContinue(ctx, name, a, x):
 			m.Summaries[name] = a
-			continue
-		}
-		if len(a.Kinds) > 0 {
-			notice := Notice{Job: name, Kind: Recovered, Since: now.UTC(), Detected: now.UTC(), Labels: a.Labels, Link: a.Link, receivers: a.Receivers}
-			if a.Example == "" {
+		case len(a.Receivers) > 0:
+			notice := Notice{Job: name, Kind: Recovered, Since: now, Detected: now, Labels: a.Labels, Link: a.Link, receivers: a.Receivers}
+			if strings.HasPrefix(name, "* (") {
 				notice.Problem = "any jobs that still have the problem are reported one by one"
 			}
 			notices = append(notices, notice)
 		}
 	}
 	n.enqueue(m, notices)
+}
+
+// update records the current form of a summary, and reports whether a notice is due.
+func (a *summaryAlert) update(s *summary, now time.Time) bool {
+	a.Problem, a.Example, a.Queue = health.Kind(s.ProblemKind), s.about.id, s.about.queue
+	known, minor := slices.Contains(a.Kinds, s.Kind), s.Severity == string(health.Notice)
+	if known && (minor || !a.Minor) || now.Sub(a.Seen) < s.delay {
+		return false
+	}
+	if !known {
+		a.Kinds = append(a.Kinds, s.Kind)
+	}
+	a.Minor, a.Tasks, a.Labels, a.Link = minor, s.Tasks, s.Labels, s.Link
+	return true
+}
+
+// freezes reports whether a migration or a hold keeps a summary with the given kind of notice and queue
+// from being opened or resolved. Work is then expected to be missing or to wait.
+func (x *snapshot) freezes(kind, queue string) bool {
+	held := slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Covers(queue) })
+	return x.Migrating && kind != Degraded || held && (kind == Overdue || kind == Unserved)
+}
+
+// mayContinue reports whether it is too early to resolve an alert whose problem this check has not found.
+// In particular, pods forget their attempts and the trend of a backlog when they restart.
+func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert, x *snapshot) bool {
+	switch {
+	case slices.Contains(health.StoreKinds(), a.Problem):
+		return !x.storeChecked
+	case len(a.Kinds) == 0:
+		return false
+	case slices.ContainsFunc(a.Kinds, func(kind string) bool { return x.freezes(kind, a.Queue) }):
+		return true
+	case a.Problem == health.TasksGrowing:
+		return slices.ContainsFunc(x.Backlogs(), func(b health.Backlog) bool { return health.TasksName(b.Oldest) == name && b.Count >= a.Tasks })
+	case a.Problem == health.TasksFailing:
+		return slices.ContainsFunc(x.tasks, func(p health.Problem) bool { return p.Subject == name }) || n.stillFailing(ctx, a.Example, x)
+	}
+	return false
+}
+
+// stillFailing reports whether a task is being retried and no pod reports a later success of its like.
+func (n *Notifier) stillFailing(ctx context.Context, id string, x *snapshot) bool {
+	task, err := n.s.Job(ctx, id)
+	if err != nil || len(task.Pending) == 0 {
+		return err != nil && !errors.Is(err, core.ErrNotFound)
+	}
+	failure := explain.LastFailedAttempt(&task)
+	succeededSince := func(a core.Activity) bool {
+		return a.Tasks && a.Handler == task.Handler && a.Queue == subjectOf(&task.Job).queue && a.Succeeded.After(failure.Ended)
+	}
+	return failure != nil && !slices.ContainsFunc(x.Survey.Activity, succeededSince)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 )
 
 // taskInterval is the minimum time between two failure notices about one group of tasks.
@@ -108,7 +109,9 @@ func (c *taskCheck) evaluate(ctx context.Context, pattern string, a *taskAlert, 
 	case fresh > 0:
 		*a = taskAlert{Latest: g.Ended, Count: g.Total, Reported: c.now, Open: true}
 		notice.Kind, notice.Tasks, notice.Since = Failing, fresh, g.Ended.UTC()
-		notice.Problem, notice.Remedy = c.describe(ctx, g, fresh), "retry or delete each failed task"
+		notice.ProblemKind, notice.Severity = string(health.TasksFailed), string(health.FailedTasksSeverity)
+		notice.Problem, notice.Output = c.describe(ctx, g, fresh)
+		notice.Remedy = health.FailedTasksRemedy(g.ID)
 	case a.Open && g.Total == 0:
 		a.Open, notice.Problem = false, "no failed tasks are left"
 	case a.Open && c.corrected(ctx, pattern, g):
@@ -119,9 +122,9 @@ func (c *taskCheck) evaluate(ctx context.Context, pattern string, a *taskAlert, 
 	return []Notice{notice}
 }
 
-// describe returns the number of failed tasks and an example.
-func (c *taskCheck) describe(ctx context.Context, g *taskGroup, fresh int) string {
-	text := "task " + g.ID
+// describe returns the number of failed tasks and an example, with its output.
+func (c *taskCheck) describe(ctx context.Context, g *taskGroup, fresh int) (text, output string) {
+	text = "task " + g.ID
 	if g.Total > 1 {
 		text = fmt.Sprintf("%d failed tasks (%d new); the latest is %s", g.Total, fresh, g.ID)
 	}
@@ -129,15 +132,16 @@ func (c *taskCheck) describe(ctx context.Context, g *taskGroup, fresh int) strin
 		text = "at least " + text
 	}
 	if time.Now().After(c.deadline) {
-		return text
+		return text, ""
 	}
-	return strings.TrimSuffix(text+": "+c.n.causeOf(ctx, g.ID), ": ")
+	cause, output := c.n.causeOf(ctx, g.ID)
+	return strings.TrimSuffix(text+": "+cause, ": "), output
 }
 
 // corrected reports whether the group holds runs with a custom payload, and another such run of the
 // same job has succeeded since the latest failure.
 func (c *taskCheck) corrected(ctx context.Context, pattern string, g *taskGroup) bool {
-	of, ok := strings.CutSuffix(pattern, core.TaskID(runOfInfix, "*"))
+	of, ok := strings.CutSuffix(pattern, core.TaskID(health.RunOfInfix, "*"))
 	if !ok || time.Now().After(c.deadline) {
 		return false
 	}

@@ -11,12 +11,12 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 const (
-	taskMark   = "~"     // appears in the job ID of every task; see [core.TaskID]
-	runOfInfix = ":run:" // appears in the job ID of every run with a custom payload
+	taskMark = "~" // appears in the job ID of every task; see [core.TaskID]
 
 	lateIncident = time.Minute // how long after its end time an incident may be written
 
@@ -42,15 +42,6 @@ type taskGroup struct {
 // taskGroups holds groups by receiver and by the pattern of their IDs.
 type taskGroups map[string]map[string]*taskGroup
 
-// patternOf returns the name of a task's group. It checks the label against the ID, because any
-// team can set the label.
-func patternOf(j *core.JobStatus) string {
-	if of := j.Labels[core.LabelRunOf]; of != "" && strings.HasPrefix(j.ID, of+runOfInfix) {
-		return core.TaskID(of+runOfInfix, "*")
-	}
-	return core.TaskID(j.Handler, "*")
-}
-
 // A taskPass is one read of all failed tasks. It spans several checks if there are many.
 type taskPass struct {
 	Began  time.Time  `json:"began"`
@@ -72,7 +63,7 @@ func (n *Notifier) readTasks(ctx context.Context, m *state, x *snapshot) (*taskP
 			unlisted[id] = true
 		}
 	}
-	pass := cmp.Or(m.TaskPass, &taskPass{Began: x.now, Groups: taskGroups{}})
+	pass := cmp.Or(m.TaskPass, &taskPass{Began: x.Now, Groups: taskGroups{}})
 	for range failedTaskPages {
 		tasks, next, err := n.s.FailedTaskPage(ctx, core.FailedTaskQuery{After: pass.After, Limit: core.MaxBatch, Brief: true})
 		if err != nil {
@@ -80,7 +71,7 @@ func (n *Notifier) readTasks(ctx context.Context, m *state, x *snapshot) (*taskP
 		}
 		for i := range tasks {
 			delete(unlisted, tasks[i].ID)
-			pass.Groups.add(&tasks[i], n.config.Receivers, m)
+			pass.Groups.add(&tasks[i], n.config.Receivers, m, x)
 		}
 		if pass.After = next; next == "" {
 			break
@@ -114,7 +105,7 @@ func (n *Notifier) readNewFailures(ctx context.Context, m *state, x *snapshot, p
 		case err != nil:
 			return err
 		case j.IsTask() && explain.TaskFailed(&j):
-			pass.news.add(&j, n.config.Receivers, m)
+			pass.news.add(&j, n.config.Receivers, m, x)
 		}
 	}
 	return nil
@@ -136,8 +127,8 @@ func (n *Notifier) addSingleTasks(ctx context.Context, m *state, x *snapshot, un
 		case errors.Is(err, core.ErrNotFound):
 		case err != nil:
 			return err
-		case j.IsTask() && (m.Alerts[id] != nil || unlistedFailure(&j, x.now)), !j.IsTask() && x.subset != nil:
-			x.jobs = append(x.jobs, j)
+		case j.IsTask() && (m.Alerts[id] != nil || unlistedFailure(&j, x.Now)), !j.IsTask() && x.subset != nil:
+			x.Jobs = append(x.Jobs, j)
 		}
 		if x.subset != nil {
 			x.subset.read[id] = true
@@ -147,7 +138,7 @@ func (n *Notifier) addSingleTasks(ctx context.Context, m *state, x *snapshot, un
 }
 
 func mayBeTask(id string) bool {
-	return strings.Contains(id, taskMark) || strings.Contains(id, runOfInfix)
+	return strings.Contains(id, taskMark) || strings.Contains(id, health.RunOfInfix)
 }
 
 // unlistedFailure reports whether a task that was missing from the list of failed tasks has failed.
@@ -158,15 +149,15 @@ func unlistedFailure(j *core.JobStatus, now time.Time) bool {
 }
 
 // add counts a failed task for each receiver that selects it.
-func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state) {
-	if m.Alerts[j.ID] != nil || j.Labels[LabelNotify] == off {
+func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state, x *snapshot) {
+	if m.Alerts[j.ID] != nil || x.hasSummary(j.ID) || j.Labels[LabelNotify] == off {
 		return
 	}
 	var ended time.Time
 	if o := explain.TaskOutcome(j); o != nil {
 		ended = o.Ended
 	}
-	pattern := patternOf(j)
+	pattern := health.TaskPattern(j)
 	for i := range receivers {
 		name := receivers[i].Name
 		if !receivers[i].matches(subjectOf(&j.Job), j.Labels) {

@@ -13,7 +13,7 @@ import (
 
 func TestFailedChainStepNeedsAttention(t *testing.T) {
 	t.Parallel()
-	for period, want := range map[time.Duration]string{24 * time.Hour: severe, 5 * time.Minute: notice} {
+	for period, want := range map[time.Duration]string{24 * time.Hour: "severe", 5 * time.Minute: "notice"} {
 		bubble.Test(t, func(t *testing.T) {
 			b := newFixture(t, Options{})
 			b.put(core.Job{ID: "load", Handler: "bad", Schedule: core.Manual()},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -41,11 +42,11 @@ func TestOverdueTasksRaiseAnAlert(t *testing.T) {
 func TestOverdueTasksWithASuitablePod(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	x := &snapshot{
-		now: now, pods: []core.Pod{{Beat: now, Slots: 1, Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}},
-		overdueTasks: []core.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute)}, Count: 1}},
+	x := &core.Survey{
+		Now: now, Pods: []core.Pod{{Beat: now, Slots: 1, Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}},
+		OverdueTasks: []core.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute - time.Second)}, Count: 1}},
 	}
-	if got := x.alerts(); len(got) != 1 || got[0].Title != "At least 1 task is overdue" || got[0].Severity != severe {
+	if got := alertsOf(health.NewCluster(x).Problems()); len(got) != 1 || got[0].Title != "At least 1 task is stalled" || got[0].Severity != health.Severe {
 		t.Errorf("alerts: %+v", got)
 	}
 }

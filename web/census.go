@@ -3,7 +3,6 @@ package web
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -57,13 +56,10 @@ func (x *snapshot) others() []core.JobCount {
 	return x.census.Others
 }
 
-// unserved explains why no pod can run the counted jobs, as "problem; remedy". It returns "" if a
-// pod can run them, if none of them will fire, or if their handlers are unknown.
-func (x *snapshot) unserved(c *core.JobCount) string {
-	if c.Handler == "" || c.Waiting+c.Failing == 0 {
-		return ""
-	}
-	return health.UnservedJob(x.pods, &core.Job{Queue: c.Queue, Handler: c.Handler, EveryPod: c.EveryPod}, x.now).String()
+// unserved reports whether some of the counted jobs will fire although no pod can run them.
+func (x *snapshot) unserved(c *core.JobCount) bool {
+	p := x.cluster.UnservedClass(c)
+	return p != nil && p.Count > 0
 }
 
 // states returns the number of jobs in each state that has any.
@@ -76,7 +72,7 @@ func (x *snapshot) states() map[string]int {
 		n[health.StatePaused] += c.Paused
 		n[health.StateFinished] += c.Finished
 		n[health.StateWaiting] += c.Manual
-		if x.unserved(&c) != "" {
+		if x.unserved(&c) {
 			n[health.StateUnserved] += c.Waiting + c.Failing
 			continue
 		}
@@ -95,32 +91,13 @@ func (x *snapshot) holdsAll(state string) bool {
 	sorts := []string{health.StateRunning, sortUnusual}
 	switch state {
 	case health.StateUnserved:
-		return !slices.ContainsFunc(x.others(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.unserved(&c) != "" })
+		return !slices.ContainsFunc(x.others(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.unserved(&c) })
 	case health.StateFailing, health.StatePaused, health.StateOverdue:
 		sorts = []string{state}
 	case health.StateUnreadable, health.StateSkipping:
 		sorts = []string{sortUnusual}
 	}
 	return !slices.ContainsFunc(sorts, func(s string) bool { return slices.Contains(x.census.Truncated, s) })
-}
-
-// addCountedJobs adds the unserved and failing jobs that the snapshot does not hold to the alerts.
-func (x *snapshot) addCountedJobs(list []alert) []alert {
-	add := func(a alert) {
-		if i := slices.IndexFunc(list, func(b alert) bool { return b.Kind == a.Kind && b.Detail == a.Detail }); i >= 0 {
-			list[i].Count += a.Count
-		} else if a.Count > 0 {
-			list = append(list, a)
-		}
-	}
-	for _, c := range x.others() {
-		if problem, remedy, _ := strings.Cut(x.unserved(&c), "; "); problem != "" {
-			add(alert{Severity: severe, Kind: health.StateUnserved, Detail: problem, Remedy: remedy, Count: c.Waiting + c.Failing})
-		} else {
-			add(alert{Severity: severe, Kind: health.StateFailing, Detail: "Too many jobs are failing to group all of them by error.", Count: c.Failing})
-		}
-	}
-	return list
 }
 
 // unlistedFailures counts the jobs that failed in the period and that the snapshot of a large

@@ -39,7 +39,7 @@ type Options struct {
 
 	// Check is an optional function that reports problems with the store's settings. If the store
 	// implements [core.Checker], you can use the store's Check method. If the function is nil, the
-	// settings are not checked.
+	// settings are not checked, but the store's space and members are.
 	Check func(context.Context) ([]core.Finding, error)
 
 	// CheckJob is an optional function that validates jobs submitted through the API. Use it to

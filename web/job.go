@@ -87,7 +87,7 @@ func (q *request) job() (any, error) {
 		return nil, err
 	}
 	a := &jobResponse{
-		ID: j.ID, Words: wordsOf(&j), Caution: j.Schedule.Caution(), Zone: zoneOf(j.Schedule), Health: x.judge(&j),
+		ID: j.ID, Words: wordsOf(&j), Caution: j.Schedule.Caution(), Zone: zoneOf(j.Schedule), Health: x.cluster.Health(&j),
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
 		Ahead: aheadOf(&j, x.now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
@@ -110,7 +110,7 @@ func (q *request) job() (any, error) {
 		a.Group = &group
 	}
 	if len(a.Ahead) > 0 {
-		calendars := x.calendars
+		calendars := x.cluster.Calendars
 		if x.census != nil && len(j.DaysOff) > 0 { // the snapshot may hold no job with a calendar
 			if calendars, err = q.api.s.Calendars(q.Context()); err != nil {
 				return nil, err

@@ -12,8 +12,8 @@ import (
 // required jobs that were missing when it was read.
 func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot) error {
 	required := health.RequiredJobs{}
-	if x.starters != nil { // a cycle can include jobs that j does not require
-		maps.Copy(required, x.required)
+	if x.cluster.Starters != nil { // a cycle can include jobs that j does not require
+		maps.Copy(required, x.cluster.Required)
 	}
 	for _, id := range j.Requires {
 		if err := required.Read(q.Context(), q.api.s, id); err != nil {
@@ -26,7 +26,8 @@ func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot
 			a.Absent = append(a.Absent, id)
 		}
 	}
-	judge := health.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: required, Starters: x.starters}
+	judge := x.cluster.Judge
+	judge.Required = required
 	a.Health = judge.Health(j)
 	return nil
 }

@@ -118,7 +118,7 @@ func (s *search) scan(q *request, phase string, from core.JobQuery) error {
 		if _, listed := s.x.find(j.ID); listed && phase == phaseOthers {
 			continue
 		}
-		l := s.x.judge(&j)
+		l := s.x.cluster.Health(&j)
 		if s.list.States[l.State]++; s.filter.hasState(l.State) {
 			s.list.Total, s.list.Jobs = s.list.Total+1, append(s.list.Jobs, rowOf(&j, &l))
 		}

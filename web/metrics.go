@@ -59,9 +59,10 @@ type Metrics struct {
 
 	storeUsed, storeLimit, storeLow *prometheus.Desc
 
-	archiveFailing *prometheus.Desc
+	archiveFailing, problems *prometheus.Desc
 
 	queues queueGauges
+	raft   raftGauges
 }
 
 // maxHandlers limits the cardinality of the handler label. Further handlers share the value
@@ -116,7 +117,10 @@ func NewMetrics() *Metrics {
 
 		archiveFailing: desc("archive_failing_pods", "Number of pods that have a problem with their archive. Aggregate across pods with max.", "problem"),
 
+		problems: desc("problems", "Number of problems in the cluster, as belfry doctor reports them. Aggregate across pods with max.", "kind", "severity"),
+
 		queues: newQueueGauges(),
+		raft:   newRaftGauges(),
 	}
 }
 
@@ -124,7 +128,7 @@ func NewMetrics() *Metrics {
 // values of the cluster-wide gauges. You do not need to call Of if you pass the collector to
 // [Handler].
 func (m *Metrics) Of(s *core.Scheduler) *Metrics {
-	m.snapshots.CompareAndSwap(nil, newSnapshotCache(newQueueCache(s), nil))
+	m.snapshots.CompareAndSwap(nil, newSnapshotCache(newQueueCache(s), health.CheckOf(s.Store())))
 	return m
 }
 
@@ -183,11 +187,12 @@ func (m *Metrics) Describe(c chan<- *prometheus.Desc) {
 	}
 	for _, d := range []*prometheus.Desc{
 		m.jobs, m.pods, m.running, m.stuck, m.slots, m.up, m.success, m.failing, m.failures, m.failedTasks, m.overdueTasks, m.censusAge,
-		m.storeUsed, m.storeLimit, m.storeLow, m.archiveFailing,
+		m.storeUsed, m.storeLimit, m.storeLow, m.archiveFailing, m.problems,
 	} {
 		c <- d
 	}
 	m.queues.describe(c)
+	m.raft.describe(c)
 }
 
 // scrapeTimeout limits how long a scrape waits for the store. It is below Prometheus's default
@@ -223,17 +228,22 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 	m.declare(own)
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout) //nolint:forbidigo // Collect has no context parameter
 	defer cancel()
+	var members sync.WaitGroup // without a quorum, the snapshot takes the whole timeout
+	defer members.Wait()
+	members.Go(func() { m.raft.collect(ctx, f.s.Store(), c) })
+
 	x, err := f.get(ctx)
 	if err != nil {
-		up := 0.0
-		if ctx.Err() != nil && responds(ctx, f.s) { // the survey was only slow
-			up = 1
+		onlySlow := ctx.Err() != nil && responds(ctx, f.s)
+		sendGauge(c, m.up, oneIf(onlySlow))
+		if !onlySlow {
+			m.collectProblems([]health.Problem{health.Outage(err)}, c)
 		}
-		sendGauge(c, m.up, up)
 		return
 	}
 	sendGauge(c, m.up, 1)
 	m.collectCluster(x, c)
+	m.collectProblems(x.problems, c)
 	if queues, err := f.queues.all(ctx); err == nil { // the snapshot's reading is older in a cluster with many jobs
 		m.queues.collect(c, queues, x.clock())
 	}
@@ -264,7 +274,7 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	sendGauge(c, m.running, float64(running))
 	sendGauge(c, m.stuck, float64(stuck))
 	sendGauge(c, m.slots, float64(slots))
-	sendGauge(c, m.failedTasks, float64(x.failedTasks))
+	sendGauge(c, m.failedTasks, float64(x.cluster.FailedTasks))
 	sendGauge(c, m.overdueTasks, float64(x.overdueTaskCount()))
 	sendGauge(c, m.censusAge, x.censusAge())
 	for _, p := range health.ArchiveProblems(x.pods, x.now) {
@@ -272,6 +282,19 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	}
 	if m.JobLabel {
 		m.collectJobs(x, c)
+	}
+}
+
+func (m *Metrics) collectProblems(problems []health.Problem, c chan<- prometheus.Metric) {
+	counts := map[health.Severity]map[health.Kind]int{health.Severe: {}, health.Notice: {}}
+	for i := range problems {
+		p := &problems[i]
+		counts[p.Severity][p.Kind] += p.Weight()
+	}
+	for severity, byKind := range counts {
+		for _, kind := range health.Kinds() {
+			sendGauge(c, m.problems, float64(byKind[kind]), string(kind), string(severity))
+		}
 	}
 }
 
@@ -304,14 +327,9 @@ func (x *snapshot) censusAge() float64 {
 
 // collectJobs reports the per-job series. They come from the store, so they survive pod restarts.
 func (m *Metrics) collectJobs(x *snapshot, c chan<- prometheus.Metric) {
-	var judge health.Judge
 	for i := range x.jobs {
 		j := &x.jobs[i]
-		failing := 0.0
-		if _, ok := judge.Failure(j); ok {
-			failing = 1
-		}
-		sendGauge(c, m.failing, failing, j.ID)
+		sendGauge(c, m.failing, oneIf(health.IsFailing(j)), j.ID)
 		// Lost runs are not included. Their count can decrease, which Prometheus would treat as a
 		// counter reset.
 		c <- prometheus.MustNewConstMetric(m.failures, prometheus.CounterValue, float64(j.Counts.Failed+j.Counts.TimedOut), j.ID)

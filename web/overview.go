@@ -23,7 +23,7 @@ type overviewResponse struct {
 	Next           []upcoming     `json:"next"`
 	Recovered      []recovered    `json:"recovered"`
 	RecoveredCount int            `json:"recovered_count"`
-	FailedTasks    int            `json:"failed_tasks"`            // at most maxFailedCount
+	FailedTasks    int            `json:"failed_tasks"`            // at most health.MaxFailedTasks
 	OverdueTasks   int            `json:"overdue_tasks,omitempty"` // a lower bound
 	Tasks          int            `json:"tasks,omitempty"`         // unfinished tasks
 
@@ -45,6 +45,8 @@ type liveRun struct {
 	core.RunStatus
 
 	Usually int64 `json:"usually_ms,omitempty"`
+	Stuck   bool  `json:"stuck,omitempty"` // its pod is silent, or it blocks its job
+	Long    bool  `json:"long,omitempty"`  // it takes much longer than usual
 }
 
 // An upcoming is a future fire time with the number of jobs that are due then.
@@ -78,15 +80,15 @@ func (q *request) overview() (any, error) {
 }
 
 func (x *snapshot) summary() *overviewResponse {
-	o := &overviewResponse{Needs: x.alerts(), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
-	o.FailedTasks = x.failedTasks
+	o := &overviewResponse{Needs: alertsOf(x.problems), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
+	o.FailedTasks = x.cluster.FailedTasks
 	o.OverdueTasks = x.overdueTaskCount()
 	o.Tasks = x.unfinishedTasks()
 	o.Day = x.timeline(dayStart(x.now), shownLane)
 	for i := range x.jobs {
 		for k := range x.jobs[i].Pending {
 			if r := &x.jobs[i].Pending[k]; r.State == core.RunStarted || r.State == core.RunClaimed {
-				o.Running = append(o.Running, liveRun{*r, x.health[i].Usually})
+				o.Running = append(o.Running, x.liveRun(i, r))
 			} else {
 				o.WaitingCount++
 			}
@@ -100,6 +102,29 @@ func (x *snapshot) summary() *overviewResponse {
 	all := x.recovered()
 	o.RecoveredCount, o.Recovered = len(all), all[:min(len(all), shownUpcoming)]
 	return o
+}
+
+// liveRun describes a run of the i-th job.
+func (x *snapshot) liveRun(i int, r *core.RunStatus) liveRun {
+	hung := x.cluster.RunProblem(&x.jobs[i], r)
+	return liveRun{RunStatus: *r, Usually: x.health[i].Usually, Long: hung != nil, Stuck: hung != nil && hung.IsSevere() || x.cluster.IsOrphaned(r)}
+}
+
+// overdueTaskCount returns a lower bound of the number of overdue tasks.
+func (x *snapshot) overdueTaskCount() (n int) {
+	for i := range x.cluster.Survey.OverdueTasks {
+		n += x.cluster.Survey.OverdueTasks[i].Count
+	}
+	return n
+}
+
+// unfinishedTasks returns the number of tasks that wait or run in the snapshot's queues.
+func (x *snapshot) unfinishedTasks() (n int) {
+	for i := range x.cluster.Queues {
+		q := &x.cluster.Queues[i]
+		n += q.Ready + q.Waiting + q.Running + q.Scheduled + q.Retrying
+	}
+	return n
 }
 
 func (x *snapshot) routing(o *overviewResponse) map[string]jobRouting {

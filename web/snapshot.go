@@ -24,16 +24,10 @@ type snapshot struct {
 	logGap    time.Time      // incidents up to this time may have left the log before they were read
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
-	required  health.RequiredJobs      // upstream jobs that the joins in jobs wait for
-	starters  health.JoinStarters      // nil unless some joins form a cycle
-	findings  []core.Finding
-	migration *core.Migration
-	calendars []core.Calendar          // read only if a job uses a calendar
 	overview  func() *overviewResponse // computed once
 
-	failedTasks  int // at most maxFailedCount
-	overdueTasks []core.OverdueTasks
-	queues       []core.QueueStatus
+	cluster  *health.Cluster // has now, jobs, census and pods too, and the other facts about health
+	problems []health.Problem
 
 	number    int       // sequence number
 	read      time.Time // local time at which now was read
@@ -46,20 +40,21 @@ const (
 	reuseFactor    = 10                     // a snapshot is also reused for this multiple of the time it took to read
 	incidentWindow = 24 * time.Hour         // how far back incidents are read
 	lateWrite      = 10 * time.Second       // how much later than a newer incident an older one may be written
-	checkEvery     = time.Minute            // the store's settings rarely change
-	checkTimeout   = 3 * time.Second
-	maxFailedCount = 10_000 // the snapshot stops counting failed tasks at this number
 )
 
-// maxRequiredReads limits how many required jobs a snapshot reads in addition to its survey.
-const maxRequiredReads = 100
+// newSnapshot returns a snapshot with the facts of a survey that began at the given local time.
+func newSnapshot(v *core.Survey, read time.Time) *snapshot {
+	x := &snapshot{now: v.Now, read: read, pods: v.Pods, jobs: v.Jobs, census: v.Census, cluster: health.NewCluster(v), byJob: map[string][]*core.Outcome{}}
+	x.cluster.Text = x.textOf
+	return x
+}
 
 // A snapshotCache reads snapshots on demand and shares them between requests.
 type snapshotCache struct {
 	s        *core.Scheduler
 	queues   *queueCache // shared between all scopes
 	access   core.Access // selects the queues of a snapshot
-	check    func(context.Context) ([]core.Finding, error)
+	check    health.Check
 	readLock chan struct{} // held by the goroutine that reads a new snapshot
 
 	mu      sync.Mutex
@@ -70,11 +65,10 @@ type snapshotCache struct {
 	changes chan struct{} // closed on the next change
 	changed []string      // IDs of the last jobs that this handler has changed
 
-	findings []core.Finding // guarded by readLock
-	checked  time.Time
+	store storeCheck // guarded by readLock
 }
 
-func newSnapshotCache(queues *queueCache, check func(context.Context) ([]core.Finding, error)) *snapshotCache {
+func newSnapshotCache(queues *queueCache, check health.Check) *snapshotCache {
 	return &snapshotCache{
 		s: queues.s, queues: queues, access: everything(false), check: check,
 		readLock: make(chan struct{}, 1), changes: make(chan struct{}),
@@ -142,43 +136,32 @@ func (f *snapshotCache) get(ctx context.Context) (*snapshot, error) {
 }
 
 func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, error) {
-	x := &snapshot{byJob: map[string][]*core.Outcome{}}
-	if old != nil {
-		x.number = old.number + 1
-	}
 	include, err := f.included(ctx, old)
 	if err != nil {
 		return nil, err
 	}
-	x.read = time.Now()
+	began := time.Now()
 	v, err := f.s.Survey(ctx, core.SurveyQuery{Include: include})
 	if err != nil {
 		return nil, err
 	}
-	x.now, x.pods, x.jobs, x.overdueTasks, x.census = v.Now, v.Pods, v.Jobs, v.OverdueTasks, v.Census
-	if slices.ContainsFunc(x.jobs, func(j core.JobStatus) bool { return len(j.DaysOff) > 0 }) {
-		if x.calendars, err = f.s.Calendars(ctx); err != nil {
-			return nil, err
-		}
+	x := newSnapshot(v, began)
+	if old != nil {
+		x.number = old.number + 1
 	}
-	if x.failedTasks, err = f.s.CountFailedTasks(ctx, maxFailedCount); err != nil {
-		return nil, err
-	}
-	if x.queues, err = f.queues.get(ctx, f.access); err != nil {
+	if err := x.cluster.Read(ctx, healthSource{Scheduler: f.s, cache: f}); err != nil {
 		return nil, err
 	}
 	if err := f.readIncidents(ctx, x, old); err != nil {
 		return nil, err
 	}
-	if x.required, err = health.ReadRequiredJobs(ctx, f.s, x.jobs, maxRequiredReads); err != nil {
-		return nil, err
-	}
-	x.starters = health.FindJoinStarters(v, x.required)
+	f.checkStore(ctx, x.cluster)
+
 	x.upstream = upstreamJobs(x.jobs)
-	x.findings, x.migration = f.checkStore(ctx), v.Migration
+	x.problems = x.cluster.Problems()
 	x.health = make([]health.Health, len(x.jobs))
 	for i := range x.jobs {
-		x.health[i] = x.judge(&x.jobs[i])
+		x.health[i] = x.cluster.Health(&x.jobs[i])
 	}
 	x.overview = sync.OnceValue(x.summary)
 	return x, nil
@@ -284,27 +267,6 @@ func (f *snapshotCache) incidents(ctx context.Context, since time.Time) ([]core.
 		err = read(core.OutcomeQuery{Since: since, Until: list[len(list)-1].Ended.Add(time.Microsecond), Brief: true})
 	}
 	return list, err
-}
-
-// checkStore runs [Options.Check] at most once a minute. If the check fails, it returns the
-// previous findings, so that the dashboard still loads.
-func (f *snapshotCache) checkStore(ctx context.Context) []core.Finding {
-	if f.check == nil || !f.checked.IsZero() && time.Since(f.checked) < checkEvery {
-		return f.findings
-	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	f.checked = time.Now()
-	if found, err := f.check(ctx); err == nil {
-		f.findings = found
-	}
-	return f.findings
-}
-
-// judge returns the health of a job.
-func (x *snapshot) judge(j *core.JobStatus) health.Health {
-	judge := health.Judge{Now: x.now, Pods: x.pods, Text: x.textOf, Required: x.required, Starters: x.starters}
-	return judge.Health(j)
 }
 
 // textOf looks up an outcome's error message in the incidents, because job listings omit it.

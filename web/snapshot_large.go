@@ -28,7 +28,7 @@ func (f *snapshotCache) quick(ctx context.Context) (*snapshot, error) {
 	if v.Census == nil {
 		return f.get(ctx)
 	}
-	x := &snapshot{now: v.Now, read: time.Now(), pods: v.Pods, census: v.Census}
+	x := newSnapshot(v, time.Now())
 	missing := append(v.Census.Truncated, health.StateOverdue, health.StateRunning, sortUnusual) //nolint:gocritic // assigned below
 	if last := f.latest(); last != nil && time.Since(last.read) < borrowFor {
 		x.upstream, x.byJob = last.upstream, last.byJob

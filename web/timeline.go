@@ -83,7 +83,7 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 	d.Census, d.Hidden = x.censusNote(), x.unlistedFailures(p)
 	d.Wrong = d.Hidden
 	var all []lane
-	off := excludedBetween(x.calendars, p.from, p.to)
+	off := excludedBetween(x.cluster.Calendars, p.from, p.to)
 	for i := range x.jobs {
 		excluded := off.of(&x.jobs[i].Job, p)
 		d.addExcluded(excluded)

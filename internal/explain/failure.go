@@ -77,3 +77,17 @@ func LastSuccess(j *core.JobStatus) time.Time {
 	}
 	return latest
 }
+
+// LastFailedAttempt returns the latest attempt of a task if that attempt has failed, even if a retry
+// follows. Otherwise it returns nil.
+func LastFailedAttempt(task *core.JobStatus) *core.Outcome {
+	if TaskFailed(task) {
+		return TaskOutcome(task)
+	}
+	if len(task.Pending) == 0 || len(task.Pending[0].Attempts) == 0 || IsSnoozed(&task.Pending[0]) {
+		return nil
+	}
+	attempts := task.Pending[0].Attempts
+	a := &attempts[len(attempts)-1]
+	return &core.Outcome{Kind: a.Kind, Session: a.Session, Ended: a.Ended, Error: cmp.Or(a.Error, a.Kind.String()), Output: a.Output}
+}

@@ -69,3 +69,20 @@ func (p *ArchiveProblem) add(pod *core.Pod, detail string) {
 	p.Pods = append(p.Pods, pod)
 	p.Detail = detail
 }
+
+func (c *Cluster) archiveProblems() (found []Problem) {
+	for _, p := range ArchiveProblems(c.Pods, c.Now) {
+		if len(p.Pods) == 0 {
+			continue
+		}
+		who := "pod " + p.Pods[0].Name
+		if len(p.Pods) > 1 {
+			who += fmt.Sprintf(" and %d more", len(p.Pods)-1)
+		}
+		found = append(found, Problem{
+			Kind: Archive, Subject: string(Archive), Severity: severeIf(p.Severe), Since: p.Since,
+			Cause: fmt.Sprintf("it %s (%s): %s", p.Title, who, p.Detail), Remedy: p.Remedy,
+		})
+	}
+	return found
+}

@@ -1,32 +1,41 @@
 package health
 
 import (
-	"strings"
+	"cmp"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
 
-// An UnservedClass describes jobs that need the same kind of pod, of which none is running.
-type UnservedClass struct {
-	Job             core.Job // only Queue, Handler and EveryPod are set
-	Count           int      // scheduled jobs of the class that the survey does not hold; may be 0
-	Problem, Remedy string
+// UnservedClass returns the problem of counted jobs whose handler no pod has, or nil. Its Count can be 0
+// if the survey holds all such jobs.
+func (x *Judge) UnservedClass(class *core.JobCount) *Problem {
+	if class.Handler == "" {
+		return nil
+	}
+	p := x.unservedProblem(&core.Job{Queue: class.Queue, Handler: class.Handler, EveryPod: class.EveryPod})
+	if p != nil {
+		p.Count = class.Waiting + class.Failing
+	}
+	return p
 }
 
-// UnservedClasses returns the classes in the census of v that no pod can run. v.Census must not be
-// nil.
-func UnservedClasses(v *core.Survey, now time.Time) []UnservedClass {
-	var all []UnservedClass
-	for i := range v.Census.Others {
-		c := &v.Census.Others[i]
-		class := UnservedClass{Job: core.Job{Queue: c.Queue, Handler: c.Handler, EveryPod: c.EveryPod}, Count: c.Waiting + c.Failing}
-		if missing := UnservedJob(v.Pods, &class.Job, now).String(); c.Handler != "" && missing != "" {
-			class.Problem, class.Remedy, _ = strings.Cut(missing, "; ")
-			all = append(all, class)
+// CountedJobProblems returns the problems of the jobs that the survey of a large cluster has only counted.
+func (c *Cluster) CountedJobProblems() (found []Problem) {
+	if c.Survey.Census == nil {
+		return nil
+	}
+	for i := range c.Survey.Census.Others {
+		class := &c.Survey.Census.Others[i]
+		p := cmp.Or(c.UnservedClass(class), &Problem{
+			Kind: JobFailing, Severity: Severe, Count: class.Failing,
+			Cause: "too many jobs are failing to read all of them", Remedy: "list the failures with belfry runs --failed --all",
+		})
+		if p.Count > 0 {
+			found = append(found, *p)
 		}
 	}
-	return all
+	return found
 }
 
 // CensusAge describes how current the counts of a census are.

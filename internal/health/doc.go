@@ -1,2 +1,9 @@
 // Package health decides what is wrong with a cluster, and how severe it is.
+//
+// A [Cluster] holds the facts, and [Cluster.Problems] turns them into a list without further reads.
+// The doctor and why commands, the dashboard, the metrics and the notifier only select, delay and
+// format these problems. The rules keep no state, so all of them reach the same result.
+//
+// A new [Kind] needs an entry in kind.go, a row in the table of docs/operations/monitoring.md, and a
+// row in TestEveryProblem in package cli.
 package health

@@ -1,10 +1,7 @@
 package health
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -49,84 +46,60 @@ type Health struct {
 	Period time.Duration `json:"-"` // interval between the next two fire times, or after completion; 0 if there is none
 }
 
-// overdueAfter is how long a trigger may stay unclaimed before its job counts as overdue. It allows
-// for a slow store and for recovery from a recent fault.
-const overdueAfter = 5 * time.Second
-
-// LongWait is how long a trigger must stay unclaimed before that matters more than the job's
-// failures. Shorter waits are normal while long tasks occupy the workers.
-const LongWait = time.Minute
-
-// A Judge evaluates the health of jobs against the current time and the list of pods.
-type Judge struct {
-	Now  time.Time
-	Pods []core.Pod
-
-	// Text looks up the error message of an outcome, because job listings omit it. Text may be nil.
-	Text func(*core.Outcome) string
-
-	// Required holds the upstream jobs that joins wait for. If it is nil, their states are unknown.
-	Required RequiredJobs
-
-	// Starters holds the jobs that can start a join directly. If it is nil, no cycle of joins is reported.
-	Starters JoinStarters
-}
-
-// Health returns the health of j.
+// Health returns the state that job lists show for j. It is that of the job's most urgent problem, or
+// else of its activity.
 func (x *Judge) Health(j *core.JobStatus) Health {
 	l := Health{State: StateWaiting, Usually: explain.Usually(j.Recent)}
 	if j.Problem != "" {
-		l.State, l.Problem, l.Remedy = StateUnreadable, j.Problem, "fix the problem on this machine, or replace or delete the job"
-		return l
+		return l.showing(StateUnreadable, unreadable(j))
 	}
-	if s := j.Schedule.For(j.ID); s.Err() == nil {
-		l.Period = s.CompletionInterval()
-		if first := s.Next(x.Now); !first.IsZero() {
-			l.Period = max(0, s.Next(first).Sub(first))
-		}
+	l.Period = x.period(j)
+
+	delay, failure := x.delay(j), x.failure(j)
+	switch hung := x.hungRun(j); {
+	case delay != nil && delay.Kind == JobUnserved:
+		return l.showing(StateUnserved, delay)
+	case j.Paused != nil:
+		return l.showing(StatePaused, &Problem{Cause: j.Paused.Reason, Since: j.Paused.Since})
+	case j.AwaitsMigration && x.isOverdue(j):
+		return l.showing(StateOverdue, &Problem{Cause: "the job is waiting " + explain.MigrationWait, Since: j.Due(j.Next)})
+	case delay != nil && (delay.IsSevere() || delay.Kind == JobOverdue && failure == nil):
+		return l.showing(StateOverdue, delay)
+	case failure != nil:
+		return l.showing(StateFailing, failure)
+	case hung != nil && hung.IsSevere():
+		return l.showing(StateStuck, hung)
 	}
-	failure := l
-	failing := x.failed(j, &failure)
-	if x.stalled(j, &l) && (!failing || !x.OnlyLate(j, &l)) {
-		return l
-	}
-	if failing {
-		return failure
-	}
+
 	x.activity(j, &l)
-	if explain.BlockedByDownstream(j) && l.State != StateStuck {
-		l.Problem, l.Remedy, l.Since = "the job is waiting "+explain.Backpressure(j), BacklogRemedy, j.Downstream.Since
+	if delay != nil && l.State != StateStuck {
+		l = l.showing(l.State, delay)
 	}
 	x.applyJoin(j, &l)
-	if held := Held(x.Pods, &j.Job, x.Now).String(); held != "" && x.waitsToStart(j) {
-		l.State = StateHeld
-		l.Problem, l.Remedy, _ = strings.Cut(held, "; ")
+	if held := Held(x.Pods, &j.Job, x.Now); held.Exists() && x.waitsToStart(j) {
+		l.State, l.Problem, l.Remedy = StateHeld, held.Cause, held.Remedy
 	}
 	return l
 }
 
-// Stall returns the health that j has because it is unreadable, unserved or overdue, even if it is
-// also failing. It returns false if j is none of these.
-func (x *Judge) Stall(j *core.JobStatus) (l Health, stalled bool) {
-	if j.Problem != "" {
-		return x.Health(j), true
+// showing returns a copy of l with a state, and with the details of the problem behind that state.
+func (l *Health) showing(state string, p *Problem) Health {
+	return Health{
+		State: state, Problem: p.Cause, Remedy: p.Remedy, Since: p.Since, Times: p.Times, AtLeast: p.AtLeast,
+		Usually: l.Usually, Period: l.Period,
 	}
-	stalled = x.stalled(j, &l) && l.State != StatePaused
-	return l, stalled
 }
 
-// Failure returns the health that j has because of its failures, even if it is also unserved or
-// overdue. It returns false if j is not failing, or is paused or unreadable.
-func (x *Judge) Failure(j *core.JobStatus) (l Health, failing bool) {
-	failing = j.Problem == "" && j.Paused == nil && x.failed(j, &l)
-	return l, failing
-}
-
-// OnlyLate reports whether a job with the given health is overdue but keeps running: it has waited
-// for less than [LongWait], and its history, if it has one, shows a run that ended within that time.
-func (x *Judge) OnlyLate(j *core.JobStatus, l *Health) bool {
-	ranLately := func(o core.Outcome) bool { return !o.Started.IsZero() && x.Now.Sub(o.Ended) < LongWait }
-	return l.State == StateOverdue && x.Now.Sub(l.Since) < LongWait && (len(j.Recent) == 0 || slices.ContainsFunc(j.Recent, ranLately))
+// period returns the value of [Health.Period].
+func (x *Judge) period(j *core.JobStatus) time.Duration {
+	s := j.Schedule.For(j.ID)
+	if s.Err() != nil {
+		return 0
+	}
+	if first := s.Next(x.Now); !first.IsZero() {
+		return max(0, s.Next(first).Sub(first))
+	}
+	return s.CompletionInterval()
 }
 
 // waitsToStart reports whether the job has due work and no run in progress.
@@ -137,96 +110,23 @@ func (x *Judge) waitsToStart(j *core.JobStatus) bool {
 	return len(j.Pending) > 0 || !j.Next.IsZero() && x.Now.After(j.Due(j.Next))
 }
 
-// stalled reports whether the job is unserved, paused or overdue. If so, it stores the state and
-// the cause in l.
-func (x *Judge) stalled(j *core.JobStatus, l *Health) bool {
-	missing := ""
-	if !j.Next.IsZero() || len(j.Pending) > 0 {
-		missing = UnservedJob(x.Pods, &j.Job, x.Now).String()
-	}
-	overdue := !j.Next.IsZero() && x.Now.Sub(j.Due(j.Next)) > overdueAfter
-	switch {
-	case missing != "":
-		l.State = StateUnserved
-		l.Problem, l.Remedy, _ = strings.Cut(missing, "; ")
-	case j.Paused != nil:
-		l.State, l.Problem, l.Since = StatePaused, j.Paused.Reason, j.Paused.Since
-	case Held(x.Pods, &j.Job, x.Now).Exists():
-		return false
-	case overdue && j.AwaitsMigration:
-		l.State, l.Since = StateOverdue, j.Due(j.Next)
-		l.Problem, l.Remedy, _ = strings.Cut("the job is waiting "+explain.MigrationWait, "; ")
-	case overdue && explain.BlockedByDownstream(j):
-		l.State, l.Problem, l.Remedy, l.Since = StateOverdue, "the job is waiting "+explain.Backpressure(j), BacklogRemedy, j.Due(j.Next)
-	case overdue && len(j.Pending) == 0:
-		l.State, l.Problem, l.Since = StateOverdue, "a suitable pod is running, but no pod has claimed the trigger", j.Due(j.Next)
-	default:
-		return false
-	}
-	return true
-}
-
-// failed reports whether the job has failed since its last success. If so, it stores the number of
-// failures and the latest cause in l.
-func (x *Judge) failed(j *core.JobStatus, l *Health) bool {
-	streak := explain.Streak(j)
-	if streak.Times == 0 && j.PodFailure == nil {
-		return false
-	}
-	l.State = StateFailing
-	l.Times = streak.Times
-	l.Since = streak.Since
-	l.AtLeast = streak.AtLeast
-	l.Problem = x.latestCause(j)
-	return true
-}
-
-// latestCause describes the latest failure of a failing job.
-func (x *Judge) latestCause(j *core.JobStatus) string {
-	if j.PodFailure != nil {
-		o := explain.LastFailure(j)
-		return explain.OnPod(o, cmp.Or(x.textOf(o), explain.CauseOf(o)))
-	}
-	for i := range j.Recent {
-		o := &j.Recent[i]
-		if explain.Bad(o.Kind) {
-			return cmp.Or(explain.CauseOf(o), x.textOf(o), "the run "+explain.OutcomePhrase(o.Kind))
-		}
-	}
-	return "the latest failed run is no longer in the job's history"
-}
-
-func (x *Judge) textOf(o *core.Outcome) string {
-	if x.Text == nil {
-		return ""
-	}
-	return x.Text(o)
-}
-
 // activity sets the state of a job that is neither stalled nor failing: stuck, retrying, skipping,
 // running or finished.
 func (x *Judge) activity(j *core.JobStatus, l *Health) {
 	for i := range j.Pending {
 		r := &j.Pending[i]
-		if p := PodOf(x.Pods, r.Session); p != nil && x.Now.Sub(p.Beat) > Silence {
-			l.State, l.Since, l.Problem = StateStuck, r.Claimed, "the job is running on "+p.Name+", which has stopped sending heartbeats"
+		if x.IsOrphaned(r) {
+			l.State, l.Since, l.Problem = StateStuck, r.Claimed, "the job is running on "+r.Pod+", which has stopped sending heartbeats"
 			l.Remedy = "wait for that pod's session to expire; the job's recover policy then applies"
 			return
 		}
 	}
-	skipped, all := 0, 0
-	for i := range j.Recent {
-		all += j.Recent[i].Count
-		if j.Recent[i].Kind == core.SkippedOverlap && !explain.IsManual(&j.Job, j.Recent[i].Fire) { // ignore skips that break a dependency cycle
-			skipped += j.Recent[i].Count
-		}
-	}
+	skips := skipping(j)
 	switch {
 	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Attempt > 1 && !explain.IsSnoozed(&r) }):
 		l.State, l.Problem = StateRetrying, "the last attempt failed"
-	case skipped > 0 && len(j.Recent) > 1:
-		l.State, l.Remedy = StateSkipping, "schedule the job less often, or allow its runs to overlap"
-		l.Problem = fmt.Sprintf("%d of the last %d fire times were skipped because the previous run had not finished", skipped, all)
+	case skips != nil:
+		*l = l.showing(StateSkipping, skips)
 	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return countsAsRunning(j, &r) }):
 		l.State = StateRunning
 	case j.Finished && len(j.Pending) == 0:
@@ -239,6 +139,3 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 func countsAsRunning(j *core.JobStatus, r *core.RunStatus) bool {
 	return !explain.IsWaiting(r) || !explain.IsSnoozed(r) && !j.IsTask()
 }
-
-// BacklogRemedy is the advice shown for a job that is blocked by a backlog in its downstream jobs.
-const BacklogRemedy = "wait for the downstream jobs to catch up, or check them with belfry why"

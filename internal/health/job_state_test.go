@@ -47,8 +47,7 @@ func TestShortDelayDoesNotHideAFailure(t *testing.T) {
 			Next:   now.Add(-c.late),
 			Recent: []core.Outcome{{Kind: core.Failed, Started: now.Add(-c.lastRun), Ended: now.Add(-c.lastRun)}},
 		}
-		_, stalled := judge.Stall(&job)
-		_, failing := judge.Failure(&job)
+		stalled, failing := judge.delay(&job) != nil, IsFailing(&job)
 		if h := judge.Health(&job); h.State != c.want || !stalled || !failing {
 			t.Errorf("%+v: the state is %s, stalled is %v and failing is %v", c, h.State, stalled, failing)
 		}

@@ -1,14 +1,12 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // A JoinWait describes a job's wait for the upstream jobs that it requires.
@@ -21,9 +19,10 @@ type JoinWait struct {
 	// not report a recovery yet.
 	Unsettled bool
 
-	Missing      []MissingJob
-	WindowEnd    time.Time // of the newest round; zero if there is no time window or no success
-	WindowMissed bool      // the window has ended, and a missing job is not running
+	Missing   []MissingJob
+	WindowEnd time.Time // of the newest round; zero if there is no time window or no success
+
+	causedBy string // the failing job that blocks the join, if any
 }
 
 // Join describes the wait of j. It returns nil if j waits for no upstream job.
@@ -39,27 +38,14 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	}
 	if len(j.Join.Succeeded) > 0 && j.RequiresWithin > 0 {
 		w.WindowEnd = j.Join.Succeeded[0].Nominal.Add(j.RequiresWithin)
-		w.WindowMissed = x.Now.After(w.WindowEnd) && slices.ContainsFunc(w.Missing, func(m MissingJob) bool { return !m.active })
-		w.Unsettled = w.Unsettled || w.mayMissWindow(j)
 	}
 	if w.isLastRound(j) {
 		for i := range w.Missing {
 			w.Missing[i].remedy = ""
 		}
 	}
-	w.summarize(j)
+	w.summarize(x.windowObstacle(j))
 	return w
-}
-
-// mayMissWindow reports whether a missing job is not due within the time window, unless the join ran
-// just before that window. Each new success opens a new window, which alone is not a recovery.
-func (w *JoinWait) mayMissWindow(j *core.JobStatus) bool {
-	since := j.Join.Succeeded[0].Nominal.Add(-j.RequiresWithin)
-	ranLately := func(o core.Outcome) bool { return !o.Started.IsZero() && o.Ended.After(since) }
-	if len(j.Pending) > 0 || slices.ContainsFunc(j.Recent, ranLately) {
-		return false
-	}
-	return slices.ContainsFunc(w.Missing, func(m MissingJob) bool { return m.next.IsZero() || m.next.After(w.WindowEnd) })
 }
 
 // isLastRound reports whether the job has been triggered, and all of its upstream jobs have finished
@@ -70,7 +56,7 @@ func (w *JoinWait) isLastRound(j *core.JobStatus) bool {
 }
 
 // summarize sets Blocked, Problem and Remedy.
-func (w *JoinWait) summarize(j *core.JobStatus) {
+func (w *JoinWait) summarize(window Obstacle) {
 	var blocking, others, remedies []string
 	for _, m := range w.Missing {
 		text := m.ID
@@ -83,24 +69,17 @@ func (w *JoinWait) summarize(j *core.JobStatus) {
 		}
 		blocking = append(blocking, text)
 		remedies = append(remedies, m.remedy)
+		if m.failing {
+			w.causedBy = m.ID
+		}
 	}
 
 	w.Problem = "waiting for " + explain.ListWords(slices.Concat(blocking, others))
 	w.Remedy = strings.Join(remedies, "; ")
-	if w.WindowMissed {
-		w.Problem = "the " + timetext.Short(j.RequiresWithin) + " time window ended at " + explain.UTC(w.WindowEnd) + " while " + w.Problem
-		w.Remedy = cmp.Or(w.Remedy, windowRemedy(j))
+	if w.Remedy == "" && window.Exists() {
+		w.Problem, w.Remedy = window.Cause, window.Remedy
 	}
 	w.Blocked = w.Remedy != ""
-}
-
-func windowRemedy(j *core.JobStatus) string {
-	first := j.Join.Succeeded[0]
-	abridged := first.Received.IsZero() && first.Fire.Equal(first.Nominal)
-	if abridged || first.Fire.Sub(first.Nominal) > time.Minute { // a manual run would count for the present
-		return "backfill " + explain.ListWords(j.Join.Missing) + " for the same times as " + first.Job + " with belfry job backfill"
-	}
-	return "run all required jobs again, or start the job without them with belfry job run " + explain.ShellQuote(j.ID)
 }
 
 // applyJoin adds the wait of a join to the health of a job that is neither stalled nor failing.
@@ -116,4 +95,13 @@ func (x *Judge) applyJoin(j *core.JobStatus, l *Health) {
 	case l.State == StateWaiting && l.Problem == "":
 		l.Problem = w.Problem
 	}
+}
+
+// blockedJoin returns nil during a hold or a migration, when upstream jobs are expected to be late or absent.
+func (x *Judge) blockedJoin(j *core.JobStatus) *Problem {
+	w := x.Join(j)
+	if w == nil || !w.Blocked || x.Migrating || x.OnHold(&j.Job) {
+		return nil
+	}
+	return &Problem{Kind: JobBlocked, Severity: Severe, Cause: w.Problem, Remedy: w.Remedy, CausedBy: w.causedBy}
 }

@@ -3,7 +3,6 @@ package health
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -21,7 +20,7 @@ type RequiredJobs map[string]*core.JobStatus
 // ReadRequiredJobs returns the upstream jobs that the joins among jobs wait for. It reads up to
 // limit of those that are not in jobs, because a list can omit a job that exists.
 func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, limit int) (RequiredJobs, error) {
-	ids := missingUpstreamIDs(jobs)
+	ids := relevantUpstreamIDs(jobs)
 	unread := map[string]bool{}
 	for _, id := range ids {
 		unread[id] = true
@@ -47,12 +46,17 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 	return required, nil
 }
 
-// missingUpstreamIDs returns the IDs that the joins among jobs wait for, with duplicates.
-func missingUpstreamIDs(jobs []core.JobStatus) []string {
+// relevantUpstreamIDs returns the IDs that the joins among jobs wait for, with duplicates. The
+// rules about a time window need all required jobs.
+func relevantUpstreamIDs(jobs []core.JobStatus) []string {
 	var ids []string
 	for i := range jobs {
-		if join := jobs[i].Join; join != nil {
-			ids = append(ids, join.Missing...)
+		switch j := &jobs[i]; {
+		case j.Join == nil:
+		case j.RequiresWithin > 0:
+			ids = append(ids, j.Requires...)
+		default:
+			ids = append(ids, j.Join.Missing...)
 		}
 	}
 	return ids
@@ -71,26 +75,4 @@ func (r RequiredJobs) Read(ctx context.Context, s JobReader, id string) error {
 		r[id] = &job
 	}
 	return nil
-}
-
-// ReadJoin reads the upstream jobs that one job is waiting for, and describes its wait.
-func ReadJoin(ctx context.Context, s *core.Scheduler, job *core.JobStatus, now time.Time) (*JoinWait, error) {
-	jobs := []core.JobStatus{*job}
-	required, err := ReadRequiredJobs(ctx, s, jobs, len(job.Requires))
-	if err != nil {
-		return nil, err
-	}
-	if err := required.readNestedJoins(ctx, s, missingUpstreamIDs(jobs)); err != nil {
-		return nil, err
-	}
-
-	judge := Judge{Now: now, Required: required}
-	if required.hasCycle() { // only a cycle is worth the cost of a survey
-		survey, err := s.Survey(ctx, core.SurveyQuery{})
-		if err != nil {
-			return nil, err
-		}
-		judge.Starters = FindJoinStarters(survey, required)
-	}
-	return judge.Join(job), nil
 }

@@ -91,11 +91,7 @@ func TestJoinHealth(t *testing.T) {
 			b.OnSuccess = nil
 		}, "not run yet", ""},
 		{"window open", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Hour }, "not run yet", ""},
-		{"window missed", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Minute }, "the 1m time window ended at 2026-03-01T02:01:00Z while waiting for b", "belfry job run report"},
-		{"backfilled", func(join, _ *core.JobStatus) {
-			join.RequiresWithin = time.Minute
-			join.Join.Succeeded[0].Fire = joinNow()
-		}, "while waiting for b", "backfill b for the same times as a"},
+		{"not due in the window", func(join, _ *core.JobStatus) { join.RequiresWithin = time.Minute }, "not run yet", ""},
 		{"window ended during a run", func(join, b *core.JobStatus) {
 			join.RequiresWithin = time.Minute
 			b.Pending = running
@@ -113,30 +109,6 @@ func TestJoinHealth(t *testing.T) {
 		matches := h.State == want && strings.Contains(h.Problem, c.problem) && strings.Contains(h.Remedy, c.remedy)
 		if !matches || strings.Contains(h.Problem, "secret") {
 			t.Errorf("%s: got %+v, want %s with %q and %q", c.name, h, want, c.problem, c.remedy)
-		}
-	}
-}
-
-func TestNewWindowIsNotAlwaysARecovery(t *testing.T) {
-	t.Parallel()
-	ranAt := func(t time.Time) []core.Outcome { return []core.Outcome{{Kind: core.Succeeded, Started: t, Ended: t}} }
-	for name, c := range map[string]struct {
-		next      time.Time
-		recent    []core.Outcome
-		unsettled bool
-	}{
-		"due in the window":    {joinNow().Add(time.Hour), nil, false},
-		"due after the window": {joinNow().Add(2 * time.Hour), nil, true},
-		"not scheduled":        {time.Time{}, ranAt(joinNow().Add(-24 * time.Hour)), true},
-		"the join has run":     {time.Time{}, ranAt(joinNow().Add(-2 * time.Hour)), false},
-	} {
-		join := partWayJoin()
-		join.RequiresWithin = 2 * time.Hour
-		join.Recent = c.recent
-		b := &core.JobStatus{Job: core.Job{ID: "b", OnSuccess: []string{"report"}}, Next: c.next}
-		judge := Judge{Now: joinNow(), Required: RequiredJobs{"b": b}}
-		if w := judge.Join(join); w.Blocked || w.Unsettled != c.unsettled {
-			t.Errorf("%s: got %+v", name, w)
 		}
 	}
 }
@@ -171,5 +143,37 @@ func TestOnlyAReadProvesThatAJobDoesNotExist(t *testing.T) {
 	reader.errs["unlisted"] = context.DeadlineExceeded
 	if _, err := ReadRequiredJobs(t.Context(), reader, jobs, 3); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestWindowBlocksOnlyAfterALostRun(t *testing.T) {
+	t.Parallel()
+	night := joinNow().Add(-time.Hour)
+	ended := func(kind core.OutcomeKind, after time.Duration) core.Outcome {
+		return core.Outcome{Trigger: core.Trigger{Fire: night.Add(after)}, Kind: kind, Started: night.Add(after), Ended: night.Add(after + time.Second)}
+	}
+	const backfill = "belfry job backfill b --from 2026-03-01T02:00:00Z --to 2026-03-01T02:00:00.001Z --yes"
+	for name, c := range map[string]struct {
+		cron    string
+		b, join []core.Outcome
+		remedy  string
+	}{
+		"weekly, and not due":    {cron: "0 2 * * 3"},
+		"the other job reran":    {cron: "0 2 * * *", b: []core.Outcome{ended(core.Succeeded, 0)}},
+		"failed":                 {cron: "0 2 * * *", b: []core.Outcome{ended(core.Failed, 0)}, remedy: backfill},
+		"misfired":               {cron: "0 2 * * *", b: []core.Outcome{ended(core.SkippedMisfire, 0)}, remedy: backfill},
+		"rerun after the window": {cron: "0 2 * * *", b: []core.Outcome{ended(core.Succeeded, 30*time.Minute), ended(core.Failed, 0)}, remedy: backfill},
+		"the join has run since": {cron: "0 2 * * *", b: []core.Outcome{ended(core.SkippedMisfire, 0)}, join: []core.Outcome{ended(core.Succeeded, time.Minute)}},
+		"never in the window":    {cron: "0 14 * * *", remedy: "raise requires_within of report"},
+	} {
+		join := partWayJoin()
+		join.RequiresWithin, join.Recent = 10*time.Minute, c.join
+		judge := Judge{Now: joinNow(), Required: RequiredJobs{
+			"a": {Job: core.Job{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}},
+			"b": {Job: core.Job{ID: "b", Schedule: core.Cron(c.cron, "UTC"), OnSuccess: []string{"report"}}, Recent: c.b},
+		}}
+		if w := judge.Join(join); w.Blocked != (c.remedy != "") || !strings.HasSuffix(w.Remedy, c.remedy) {
+			t.Errorf("%s: got %+v", name, w)
+		}
 	}
 }

@@ -15,8 +15,8 @@ type MissingJob struct {
 	State  string // why the success is missing; never contains the job's errors or output
 	remedy string // empty unless the job blocks the join
 
-	next     time.Time // the next fire time, if any
-	active   bool      // a run or a delivery is in progress
+	active   bool // a run or a delivery is in progress
+	failing  bool
 	finished bool
 	unknown  bool
 }
@@ -34,8 +34,8 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) MissingJob {
 		return MissingJob{ID: id, State: "unreadable on this machine", unknown: true}
 	}
 
-	m := MissingJob{ID: id, next: upstream.Next, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
-	_, failing := x.Failure(upstream)
+	m := MissingJob{ID: id, active: len(upstream.Pending) > 0 || len(upstream.Fills) > 0 && upstream.Paused == nil}
+	failing := IsFailing(upstream)
 	cycle := x.deadlock(join, id)
 	switch {
 	case !failing && upstream.Downstream != nil && upstream.Downstream.Runs[join.ID] > 0:
@@ -60,7 +60,8 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) MissingJob {
 	case failing:
 		m.State = "failing, " + x.nextChance(upstream)
 		if len(join.Join.Succeeded) > 0 {
-			m.remedy = "see the error with belfry why " + explain.ShellQuote(id)
+			m.remedy = fixError(id) + x.repairCommand(join, upstream)
+			m.failing = true
 		}
 	case m.active:
 		m.State = x.nextChance(upstream)
@@ -88,7 +89,7 @@ func (x *Judge) nextChance(upstream *core.JobStatus) string {
 		return "waits for its own upstream jobs"
 	case upstream.Next.IsZero():
 		return "starts only manually or after another job"
-	case x.Now.Sub(upstream.Due(upstream.Next)) > overdueAfter:
+	case x.Now.Sub(upstream.Due(upstream.Next)) > core.OverdueAfter:
 		return "overdue since " + explain.UTC(upstream.Next)
 	}
 	return "next fire time " + explain.UTC(upstream.Next)

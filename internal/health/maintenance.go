@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // Held explains that the job's queue is on hold, if every live pod that can run the job obeys a hold.
@@ -28,22 +29,77 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 	return Obstacle{Cause: "a maintenance hold covers the queue " + queue, Remedy: "see belfry maintenance status"}
 }
 
-// MaintenanceWarnings names the pods that are too old to obey a hold or a cordon, or to keep
-// monitoring during a hold.
-func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
-	warnings := []string{}
+// OnHold reports whether a hold stops the job. Unlike [Held], it does not need a live pod.
+func (x *Judge) OnHold(job *core.Job) bool {
+	return slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Stops(job) })
+}
+
+// timeSince returns the time that has passed since from, without the time in which holds stopped the job.
+func (x *Judge) timeSince(from time.Time, job *core.Job) time.Duration {
+	periods := slices.Clone(x.PastHolds)
+	for i := range x.Holds {
+		h := &x.Holds[i]
+		periods = append(periods, core.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now})
+	}
+	slices.SortFunc(periods, func(a, b core.HoldPeriod) int { return a.From.Compare(b.From) })
+
+	total := x.Now.Sub(from)
+	for _, period := range periods {
+		start := explain.Later(period.From, from)
+		length := min(period.To.Sub(start), x.Now.Sub(start))
+		hold := core.Hold{Queue: period.Queue, Strict: period.Strict}
+		if length > 0 && hold.Stops(job) {
+			total -= length
+			from = start.Add(length)
+		}
+	}
+	return total
+}
+
+// maintenanceProblems reports the holds, and the pods that do not obey them.
+func (c *Cluster) maintenanceProblems() (found []Problem) {
+	m := c.Survey.Maintenance
+	if m == nil {
+		return nil
+	}
+	for i := range m.Holds {
+		h := &m.Holds[i]
+		remedy := "end the hold with belfry maintenance resume"
+		if h.Queue != "" {
+			remedy += " --queue " + explain.ShellQuote(h.Queue)
+		}
+		found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: h.Since, Cause: explain.HoldText(h), Remedy: remedy})
+	}
+	return append(found, outdatedPods(m, c.Pods)...)
+}
+
+// outdatedPods reports the pods that are too old to obey a hold or a cordon, or to keep monitoring
+// during a hold.
+func outdatedPods(m *core.Maintenance, pods []core.Pod) (found []Problem) {
 	for i := range pods {
 		p := &pods[i]
+		version := cmp.Or(p.Version, "unknown")
 		held := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return slices.ContainsFunc(p.Queues, h.Covers) })
 		if p.Outdated && (held || slices.ContainsFunc(m.Cordons, func(c core.Cordon) bool { return c.Pod == p.Name })) {
-			warnings = append(warnings, fmt.Sprintf("pod %s (version %s, queues %s) is too old to obey maintenance and still starts runs; stop or upgrade it",
-				p.Name, cmp.Or(p.Version, "unknown"), strings.Join(p.Queues, ",")))
+			cause := fmt.Sprintf("pod %s (version %s, queues %s) is too old to obey maintenance and still starts runs", p.Name, version, strings.Join(p.Queues, ","))
+			found = append(found, podProblem(PodOutdated, Severe, p, cause, "stop or upgrade it"))
 		}
+
 		lenient := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return !h.Strict && slices.ContainsFunc(p.Queues, h.Covers) })
 		if lenient && !p.Outdated && !p.Monitors {
-			warnings = append(warnings, fmt.Sprintf("pod %s (version %s) is too old to run notifications and the heartbeat job during a hold; upgrade it",
-				p.Name, cmp.Or(p.Version, "unknown")))
+			cause := fmt.Sprintf("pod %s (version %s) is too old to run notifications and the heartbeat job during a hold", p.Name, version)
+			found = append(found, podProblem(PodOutdated, Severe, p, cause, "upgrade it"))
 		}
+	}
+	return found
+}
+
+// MaintenanceWarnings describes each problem of the kind [PodOutdated] in one sentence.
+func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
+	outdated := outdatedPods(m, pods)
+	warnings := make([]string, len(outdated))
+	for i := range outdated {
+		warnings[i] = outdated[i].Cause + "; " + outdated[i].Remedy
 	}
 	return warnings
 }

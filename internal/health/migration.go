@@ -13,41 +13,43 @@ import (
 // interrupted.
 const migrationStalled = 15 * time.Second
 
-// Migration describes a store's migration status as a finding. The finding is severe unless a command
+const movedRemedy = "use that backend, and stop the pods of this one"
+
+// Migration describes a store's migration status as a problem. The problem is severe unless a command
 // is working on the migration and can finish it.
-func Migration(m *core.Migration, now time.Time) core.Finding {
-	f := core.Finding{Setting: "migration"}
+func Migration(m *core.Migration, now time.Time) Problem {
+	p := Problem{Kind: Migrating, Subject: string(Migrating), Severity: Notice, Since: m.Started}
 	peer := cmp.Or(m.Peer, "another backend")
 	command := "belfry migrate"
 	switch m.Role {
 	case core.MigrationStandby:
-		f.Severe = true
-		f.Problem = "the backend is on standby, so its jobs do not run"
-		f.Remedy = "run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon"
-		return f
+		p.Severity = Severe
+		p.Cause = "the backend is on standby, so its jobs do not run"
+		p.Remedy = "run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon"
+		return p
 	case core.MigrationSource:
 		if !m.Finished.IsZero() {
-			f.Severe = true
-			f.Problem = "the jobs have moved to " + peer
-			f.Remedy = "use that backend, and stop the pods of this one"
-			return f
+			p.Severity = Severe
+			p.Cause = "the jobs have moved to " + peer
+			p.Remedy = movedRemedy
+			return p
 		}
-		f.Problem = "the jobs are moving to " + peer
+		p.Cause = "the jobs are moving to " + peer
 	case core.MigrationRestore:
-		f.Problem = "the jobs are being restored from " + peer
+		p.Cause = "the jobs are being restored from " + peer
 		command = "belfry restore"
 	default:
-		f.Problem = "the jobs are arriving from " + peer
+		p.Cause = "the jobs are arriving from " + peer
 	}
-	f.Problem += "; " + explain.MigrationProgress(m)
-	f.Remedy = "if " + command + " is not running, run it again with the arguments that it had last; until then, some jobs may not run"
+	p.Cause += "; " + explain.MigrationProgress(m)
+	p.Remedy = "if " + command + " is not running, run it again with the arguments that it had last; until then, some jobs may not run"
 	if silent := now.Sub(m.Updated); silent > migrationStalled {
-		f.Severe = true
-		f.Problem += fmt.Sprintf("; the command has reported no progress for %v", silent.Round(time.Second))
+		p.Severity = Severe
+		p.Cause += fmt.Sprintf("; the command has reported no progress for %v", silent.Round(time.Second))
 	} else if m.Silent {
-		f.Severe = true
-		f.Problem += "; " + explain.SilentSource
-		f.Remedy = explain.SilentSourceRemedy
+		p.Severity = Severe
+		p.Cause += "; " + explain.SilentSource
+		p.Remedy = explain.SilentSourceRemedy
 	}
-	return f
+	return p
 }

@@ -10,39 +10,6 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// Silence is how long a pod may go without a heartbeat before it is reported as silent. Pods send a
-// heartbeat every second, so the value allows for a slow store. It affects only reporting, never
-// scheduling.
-const Silence = 5 * time.Second
-
-// PodState returns a pod's state for display: "serving", "full", "draining", "cordoned", "clock off" or
-// "silent for DURATION".
-func PodState(pod *core.Pod, now time.Time) string {
-	switch quiet := now.Sub(pod.Beat); {
-	case quiet > Silence:
-		return "silent for " + quiet.Round(time.Second).String()
-	case pod.Draining:
-		return "draining"
-	case pod.Cordoned:
-		return "cordoned"
-	case pod.ClockOff:
-		return "clock off"
-	case pod.Running >= pod.Slots:
-		return "full"
-	}
-	return "serving"
-}
-
-// PodOf returns the pod with the given session, or nil.
-func PodOf(pods []core.Pod, session string) *core.Pod {
-	for i := range pods {
-		if session != "" && pods[i].Session == session {
-			return &pods[i]
-		}
-	}
-	return nil
-}
-
 // An Obstacle is a reason why work cannot start. The zero value means that there is none.
 type Obstacle struct{ Cause, Remedy string }
 
@@ -73,8 +40,6 @@ func UnservedJob(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 func queueOf(job *core.Job) string { return cmp.Or(job.Queue, core.DefaultQueue) }
 
 func handlerOf(job *core.Job) string { return cmp.Or(job.Handler, job.ID) }
-
-func isLive(p *core.Pod, now time.Time) bool { return now.Sub(p.Beat) <= Silence }
 
 // unsupported names a missing feature if all pods that would take the job are too old for it.
 func unsupported(pods []core.Pod, job *core.Job, now time.Time) (found Obstacle) {

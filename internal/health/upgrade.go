@@ -8,7 +8,7 @@ import (
 
 // Upgrade describes what is left to do about the store's level, in at most one finding.
 func Upgrade(u core.Upgrade) []core.Finding {
-	f := core.Finding{Setting: "upgrade"}
+	f := core.Finding{Setting: string(Upgrading)}
 	older := strings.Join(u.OlderPods, ", ")
 	switch {
 	case older != "" && (u.Level >= u.Latest || u.Incomplete):
@@ -23,7 +23,7 @@ func Upgrade(u core.Upgrade) []core.Finding {
 		f.Remedy = "run belfry upgrade finish, or belfry upgrade undo before a downgrade"
 	case u.Level < u.Latest:
 		f.Problem = "no older pod is running, so the upgrade can be finished"
-		f.Remedy = "belfry upgrade finish"
+		f.Remedy = "run belfry upgrade finish"
 	default:
 		return nil
 	}

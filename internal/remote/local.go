@@ -56,22 +56,13 @@ func (l *Local) Ping(ctx context.Context) (Pong, error) {
 
 // StoreRollback returns the result of [core.RollbackReporter], if the store implements it.
 func (l *Local) StoreRollback(ctx context.Context) (string, error) {
-	if r, ok := l.Backend.(core.RollbackReporter); ok {
-		return r.Rollback(ctx)
-	}
-	return "", nil
+	return health.ReadRollback(ctx, l.Backend)
 }
 
 // CheckStore returns the result of [core.Checker], if the store implements it, and any finding about
 // the store's level.
-func (l *Local) CheckStore(ctx context.Context) (found []core.Finding, err error) {
-	if c, ok := l.Backend.(core.Checker); ok {
-		if found, err = c.Check(ctx); err != nil {
-			return nil, err
-		}
-	}
-	upgrade, err := l.Upgrade(ctx)
-	return append(found, health.Upgrade(upgrade)...), err
+func (l *Local) CheckStore(ctx context.Context) ([]core.Finding, error) {
+	return health.ReadFindings(ctx, l.Scheduler, health.CheckOf(l.Backend))
 }
 
 // Definition returns the job that Edit would pass to its function. A client edits a job by calling

@@ -95,6 +95,7 @@ func (f *Facts) Explain() *Explanation {
 	e := &Explanation{
 		Job: f.job.ID, Fire: f.fire, Now: f.now, Due: f.due, Order: f.order, Run: f.run, Outcome: f.outcome, Chain: []Link{},
 	}
+	defer f.explainProblems(e)
 	defer f.explainJob(e)
 	if f.fire.IsZero() {
 		f.explainIdle(e)

@@ -32,6 +32,8 @@ type Facts struct {
 	pods         []core.Pod
 	group        core.GroupStatus // the job's concurrency group; Name is empty if there is none
 	join         *health.JoinWait // nil unless the job waits for upstream jobs
+
+	problems []health.Problem
 }
 
 // Gather reads the facts about a fire time. If asked has no fire time, Gather picks the job's most
@@ -46,7 +48,7 @@ func Gather(ctx context.Context, s *core.Scheduler, asked core.Trigger) (*Facts,
 		return nil, err
 	}
 	f := &Facts{now: now, job: job, fire: asked.Fire}
-	if err := f.readJoin(ctx, s); err != nil {
+	if err := f.readHealth(ctx, s); err != nil {
 		return nil, err
 	}
 	if f.fire.IsZero() && !f.waitMattersMost() {

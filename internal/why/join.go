@@ -2,20 +2,12 @@ package why
 
 import (
 	"cmp"
-	"context"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 )
-
-// readJoin reads the upstream jobs that the job is waiting for, if any.
-func (f *Facts) readJoin(ctx context.Context, s *core.Scheduler) (err error) {
-	f.join, err = health.ReadJoin(ctx, s, &f.job, f.now)
-	return err
-}
 
 // waitMattersMost reports whether a join's wait is more relevant than its latest run.
 func (f *Facts) waitMattersMost() bool {
@@ -82,13 +74,10 @@ func (f *Facts) explainJoin(e *Explanation) {
 		e.add("missing", "%s", text)
 	}
 	switch end := f.join.WindowEnd; {
-	case f.join.WindowMissed:
+	case !end.IsZero() && f.now.After(end):
 		e.add("window", "ended at %s; a run for a later time cannot be paired with %s", explain.UTC(end), f.job.Join.Succeeded[0].Trigger)
 	case !end.IsZero():
 		e.add("window", "%s can be paired with runs for times up to %s", f.job.Join.Succeeded[0].Trigger, explain.UTC(end))
-	}
-	if f.join.Blocked {
-		e.add("fix", "%s", f.join.Remedy)
 	}
 }
 

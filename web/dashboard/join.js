@@ -12,7 +12,7 @@ const inStatus = (d, id) => d.health.state === 'blocked' && d.join.missing?.incl
 
 // repeats reports whether a line of the explanation is about a broken link that the page shows above.
 export function repeats(d, line) {
-	if (line.about === 'fix') return d.health.state === 'blocked';
+	if (line.about === 'fix' || line.text.startsWith('job-blocked: ')) return d.health.state === 'blocked';
 	return line.about === 'missing' && d.unlinked?.some(id => line.text.startsWith(id + ': '));
 }
 

@@ -207,7 +207,7 @@ const states = {
 	ahead: ['ok', ring, 'upcoming'], off: ['ok', 'M4 8h8', 'excluded date'], waiting: ['ok', 'M8 8v.1', 'waiting'], paused: ['ok', 'M5.5 3v10M10.5 3v10', 'paused'], finished: ['ok', tick, 'finished'],
 	retrying: ['late', again, 'retrying'], late: ['late', clockFace, 'late'], skipping: ['late', skip, 'cannot keep up'], stuck: ['bad', clockFace, 'stuck'], overdue: ['bad', clockFace, 'overdue'], unserved: ['bad', warn, 'no pod can run it'],
 };
-Object.assign(states, { running: states.started, held: ['late', states.paused[1], 'on hold'], snoozed: ['ok', clockFace, 'snoozed'], tasks: states.failed, failing: ['bad', cross, 'failing'], unreadable: ['bad', warn, 'unreadable'], blocked: ['bad', warn, 'blocked'], pod: states.unserved, store: states.unserved });
+Object.assign(states, { running: states.started, held: ['late', states.paused[1], 'on hold'], snoozed: ['ok', clockFace, 'snoozed'], tasks: states.failed, failing: ['bad', cross, 'failing'], unreadable: ['bad', warn, 'unreadable'], blocked: ['bad', warn, 'blocked'], pod: states.unserved, store: states.unserved, silent: states.overdue, miscounted: states.unserved });
 const state = kind => states[kind] || states.waiting;
 export const tone = kind => state(kind)[0];
 export const word = kind => state(kind)[2];

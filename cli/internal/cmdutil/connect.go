@@ -106,7 +106,7 @@ func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s clien
 // warnOfMigration prints a warning if a command may have seen only some of the jobs.
 func (env *Env) warnOfMigration(ctx context.Context, s client.Client) {
 	if m, err := s.Migration(ctx); err == nil && m != nil {
-		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(health.Migration(m, m.Updated).Problem))
+		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(health.Migration(m, m.Updated).Cause))
 	}
 }
 

@@ -1,3 +1,2 @@
-// Package doctorcmd implements "belfry doctor". The checks are grouped into files by subject: backend,
-// pods, clocks, jobs, runs and calendars.
+// Package doctorcmd implements "belfry doctor", which prints the problems that package health finds.
 package doctorcmd

@@ -1,17 +1,18 @@
 package doctorcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/backend"
+	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -23,17 +24,10 @@ func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "doctor",
 		Usage: "diagnose problems with the backend, pods and jobs, and suggest fixes",
-		Description: `Checks the following, without changing any job:
-
-- The backend: latency, clock, settings, and whether it was rolled back or emptied.
-- An unfinished upgrade, migration or restore, and holds for maintenance.
-- Pods that send no heartbeats, have no free workers, are shutting down or have a wrong clock.
-- An archive that accepts no writes, or does not keep its limits.
-- Jobs that no pod can run, and jobs that are overdue, stuck or failing.
-- Jobs that are blocked by an upstream job that they require.
-- Tasks that have failed, and due tasks that no pod can run or that are overdue.
-- Calendars that have no future dates.
-- Tokens and TLS certificates that expire soon.
+		Description: `Lists the problems of the backend, the pods, the jobs and the tasks, each with its severity and a
+remedy. The dashboard, the metrics and notifications report the same problems, which
+docs/operations/monitoring.md describes. The command also measures this machine's connection to the
+backend. It changes nothing.
 
 With more than 10,000 jobs, the command checks only the jobs that are likely to have a problem, and
 takes the counts from a background census. The output then says how old the counts are. Use --all
@@ -52,22 +46,6 @@ is unreachable.
 	}
 }
 
-// Severities of a finding.
-const (
-	severe = "severe" // jobs are not running, or claims or archived data can be lost
-	notice = "notice" // informational
-)
-
-// A finding is one problem or notice that "belfry doctor" reports.
-type finding struct {
-	Severity string `json:"severity"`
-	About    string `json:"about"`
-	Problem  string `json:"problem"`
-	Remedy   string `json:"remedy,omitempty"`
-
-	Jobs []string `json:"jobs,omitempty"` // IDs of all affected jobs; Problem lists only the first few
-}
-
 // A diagnosis is the output of "belfry doctor".
 type diagnosis struct {
 	Backend   string    `json:"backend"` // URL with secrets redacted
@@ -80,41 +58,18 @@ type diagnosis struct {
 	Jobs      int       `json:"jobs"`
 	Findings  []finding `json:"findings"`
 
-	FailedTasks int `json:"failed_tasks,omitempty"` // at most maxFailedTasks
+	FailedTasks int `json:"failed_tasks,omitempty"` // at most health.MaxFailedTasks
 
 	Incomplete *incomplete `json:"incomplete,omitempty"` // nil if every job was checked
 
 	all        bool   // --all
 	progressed func() // called for each job that --all reads
 
-	podsBlocked bool // the store rejects all claims and heartbeats, so starting a pod would not help
-	migrating   bool // some jobs may be in another backend
-	empty       bool // the store has neither jobs nor tasks
-
-	tripTime     time.Duration
-	skew         time.Duration
-	calendarUses map[string]int // number of jobs that use each calendar
-}
-
-func (d *diagnosis) add(severity, about, problem, remedy string) {
-	d.Findings = append(d.Findings, finding{Severity: severity, About: about, Problem: problem, Remedy: remedy})
-}
-
-func (d *diagnosis) addFinding(f core.Finding) {
-	severity := notice
-	if f.Severe {
-		severity = severe
-	}
-	d.add(severity, f.Setting, f.Problem, f.Remedy)
-}
-
-// addJobs adds a finding about a list of jobs.
-func (d *diagnosis) addJobs(severity string, jobs *output.NameList, problem, remedy string) {
-	d.Findings = append(d.Findings, finding{severity, "jobs", problem, remedy, jobs.IDs})
+	probe health.Probe
 }
 
 func (d *diagnosis) hasSevere() bool {
-	return slices.ContainsFunc(d.Findings, func(f finding) bool { return f.Severity == severe })
+	return slices.ContainsFunc(d.Findings, func(f finding) bool { return f.Severity == health.Severe })
 }
 
 func runDoctor(env *cmdutil.Env, c *cli.Context) error {
@@ -136,13 +91,15 @@ func runDoctor(env *cmdutil.Env, c *cli.Context) error {
 		ctx, d.progressed, end = cmdutil.IdleTimeout(c.Context, c.Duration(cmdutil.FlagWait))
 	}
 	switch err := end(runChecks(ctx, env, url, d)); {
-	case errors.Is(err, core.ErrRefused): // report the rejection as a finding; no further checks are possible
-		d.add(severe, "backend", err.Error(), "")
+	case errors.Is(err, core.ErrRefused), errors.Is(err, core.ErrEpoch): // no further checks are possible
+		p := health.Outage(err)
+		p.Cause = err.Error()
+		d.report([]health.Problem{p})
 	case err != nil:
 		return err
 	}
 	slices.SortStableFunc(d.Findings, func(a, b finding) int {
-		return strings.Compare(b.Severity, a.Severity) // "severe" before "notice"
+		return cmp.Compare(b.Severity, a.Severity) // "severe" before "notice"
 	})
 	if err := env.Print(c, d, d.table); err != nil {
 		return err
@@ -184,47 +141,44 @@ func runChecks(ctx context.Context, env *cmdutil.Env, url string, d *diagnosis) 
 	if err := d.measure(ctx, s); err != nil {
 		return err
 	}
-	if err := d.checkRollback(ctx, s); err != nil {
-		return err
-	}
-	found, err := s.CheckStore(ctx)
+	cluster, err := d.survey(ctx, s)
 	if err != nil {
 		return err
 	}
-	for _, f := range found {
-		d.addFinding(f)
-		d.podsBlocked = d.podsBlocked || f.Severe && f.Setting == "alarm" // etcd is full or corrupt
+	connection := cluster.ApplyProbe(d.probe)
+	d.Time, d.Pods = cluster.Now, len(cluster.Pods)
+
+	check := d.checkSurvey
+	if d.all && cluster.Survey.Census != nil {
+		check = d.checkEveryJob
+	}
+	problems, err := check(ctx, s, cluster)
+	d.FailedTasks = cluster.FailedTasks
+	d.report(append(problems, connection...))
+	return err
+}
+
+// survey reads the store's report, a survey and the credentials.
+func (d *diagnosis) survey(ctx context.Context, s client.Client) (_ *health.Cluster, err error) {
+	var store health.StoreReport
+	if store.Rollback, err = s.StoreRollback(ctx); err != nil {
+		return nil, err
+	}
+	if store.Findings, err = s.CheckStore(ctx); err != nil {
+		return nil, err
 	}
 	if err := d.useClusterTime(ctx, s); err != nil {
-		return err
-	}
-	if err := d.checkCredentials(ctx, s); err != nil {
-		return err
+		return nil, err
 	}
 	survey, err := s.Survey(ctx, core.SurveyQuery{})
 	if err != nil {
-		return err
+		d.report(store.Problems()) // they may explain a refusal
+		return nil, err
 	}
-	if m := survey.Migration; m != nil {
-		d.migrating = true
-		if d.addFinding(health.Migration(m, survey.Now)); !m.Finished.IsZero() {
-			d.Pods = len(survey.Pods)
-			return nil
-		}
-	}
-	pods := survey.Pods
-	d.checkBackendClock(pods)
-	d.checkLatencyAndSkew()
-	d.checkPods(pods)
-	d.checkProblems(pods)
-	d.checkMaintenance(survey.Maintenance, pods)
-	d.checkClocks(pods)
-	d.checkArchive(pods)
-	if err := d.checkJobs(ctx, s, survey); err != nil {
-		return err
-	}
-	if err := d.checkTasks(ctx, s, survey); err != nil {
-		return err
-	}
-	return d.checkCalendars(ctx, s)
+
+	cluster := health.NewCluster(survey)
+	cluster.Now = d.Time // the time to which the probe's skew refers
+	cluster.ReadAt = survey.Now
+	cluster.Store = store
+	return cluster, readCredentials(ctx, s, cluster)
 }

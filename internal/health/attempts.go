@@ -1,0 +1,161 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// Thresholds for attempts that keep failing, although they may have retries left.
+const (
+	failingFor      = 30 * time.Second // shorter outages are left to the retries
+	failingAttempts = 3
+	failingTasks    = 3                // fewer tasks may just have bad payloads
+	blockingFor     = 15 * time.Minute // after which even one ordered task is severe, because it blocks its group
+	failedLately    = 15 * time.Minute // how long a task without retries left remains evidence
+	podFailures     = 5                // fresh failures in a row that single out a pod
+)
+
+// activityByClass returns the activity of the live pods, in one list for each queue and handler.
+func (c *Cluster) activityByClass() (classes [][]*core.Activity) {
+	type class struct {
+		queue, handler string
+		tasks          bool
+	}
+	index := map[class]int{}
+	for i := range c.Survey.Activity {
+		a := &c.Survey.Activity[i]
+		if pod := PodOf(c.Pods, a.Session); pod == nil || !isLive(pod, c.Now) {
+			continue
+		}
+		key := class{a.Queue, a.Handler, a.Tasks}
+		if _, known := index[key]; !known {
+			index[key] = len(classes)
+			classes = append(classes, nil)
+		}
+		classes[index[key]] = append(classes[index[key]], a)
+	}
+	return classes
+}
+
+// An outage is a period in which every attempt of the tasks with one queue and handler has failed.
+type outage struct {
+	since    time.Time
+	tasks    []string // examples, starting with the latest failure
+	newTasks int      // examples whose first failure came after the last success
+}
+
+// maxExamples limits the tasks that are read for one outage.
+const maxExamples = 4
+
+func (c *Cluster) outages() (found []outage) {
+	for _, pods := range c.activityByClass() {
+		if o := outageOf(pods); len(o.tasks) > 0 {
+			o.tasks = o.tasks[:min(len(o.tasks), maxExamples)]
+			found = append(found, o)
+		}
+	}
+	return found
+}
+
+// outageOf combines the pods' activity in one class. The result has no tasks if there is no outage.
+func outageOf(pods []*core.Activity) (o outage) {
+	lastSuccess := slices.MaxFunc(pods, func(a, b *core.Activity) int { return a.Succeeded.Compare(b.Succeeded) }).Succeeded
+	slices.SortStableFunc(pods, func(a, b *core.Activity) int { return b.Failed.Last.Compare(a.Failed.Last) })
+
+	attempts := 0
+	for _, a := range pods {
+		if !a.Failed.Last.After(lastSuccess) {
+			break
+		}
+		attempts += a.Failed.Count
+		o.since = earlier(o.since, explain.Later(a.Failed.First, lastSuccess))
+		for _, task := range a.Failed.Tasks {
+			if slices.Contains(o.tasks, task.ID) {
+				continue
+			}
+			o.tasks = append(o.tasks, task.ID)
+			if task.Since.After(lastSuccess) {
+				o.newTasks++
+			}
+		}
+	}
+	if attempts < failingAttempts || pods[0].Failed.Last.Sub(o.since) < failingFor {
+		return outage{}
+	}
+	return o
+}
+
+func (c *Cluster) failingExamples() (ids []string) {
+	for _, o := range c.outages() {
+		ids = append(ids, o.tasks...)
+	}
+	return ids
+}
+
+// failingTasks reports the outages whose tasks have not been cancelled or deleted since.
+func (c *Cluster) failingTasks() (found []Problem) {
+	for _, o := range c.outages() {
+		i := slices.IndexFunc(o.tasks, func(id string) bool { return c.latestFailure(c.tasks[id]) != nil })
+		if i < 0 {
+			continue
+		}
+		task := c.tasks[o.tasks[i]]
+		blocksGroup := task.Ordered && len(task.Pending) > 0 && c.Now.Sub(o.since) >= blockingFor
+		found = append(found, Problem{
+			Kind: TasksFailing, Subject: TasksName(task), Since: o.since, Task: task, CausedBy: TaskPattern(task),
+			Severity: severeIf(o.newTasks >= failingTasks || blocksGroup),
+			Cause: fmt.Sprintf("every recent attempt of the handler %s in the queue %s has failed: %s",
+				task.Handler, queueOf(&task.Job), explain.CauseOf(c.latestFailure(task))),
+			Remedy: fixError(task.ID) + "belfry task retry " + explain.ShellQuote(task.ID),
+		})
+	}
+	return found
+}
+
+// latestFailure returns the latest attempt of a task that is being retried or has just failed for good.
+// Otherwise it returns nil. task may be nil.
+func (c *Cluster) latestFailure(task *core.JobStatus) *core.Outcome {
+	if task == nil {
+		return nil
+	}
+	o := explain.LastFailedAttempt(task)
+	if o == nil || len(task.Pending) == 0 && c.Now.Sub(o.Ended) > failedLately {
+		return nil
+	}
+	return o
+}
+
+// failingPods reports each pod on which new work keeps failing while another pod completes such work.
+func (c *Cluster) failingPods() (found []Problem) {
+	for _, pods := range c.activityByClass() {
+		for _, a := range pods {
+			pod, failed := PodOf(c.Pods, a.Session), &a.Failed
+			reported := slices.ContainsFunc(found, func(p Problem) bool { return p.Pod == pod })
+			if failed.Fresh < podFailures || c.Now.Sub(failed.First) < failingFor || pod.Cordoned || pod.Draining || reported {
+				continue
+			}
+			working := slices.IndexFunc(pods, func(other *core.Activity) bool { return workedDuring(other, failed) })
+			if working < 0 {
+				continue
+			}
+
+			cause := fmt.Sprintf("its last %d attempts of the handler %s in the queue %s failed, whereas pod %s completes them",
+				failed.Count, a.Handler, a.Queue, PodOf(c.Pods, pods[working].Session).Name)
+			p := podProblem(PodFailing, Severe, pod, cause,
+				"find the cause in the pod's log and restart it; until then, run belfry maintenance cordon "+explain.ShellQuote(pod.Name))
+			p.Since = failed.First
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+// workedDuring reports whether a pod completed attempts during another pod's failures, and not only
+// before or after an outage that both had. The second allows for a burst that reaches one pod first.
+func workedDuring(a *core.Activity, failed *core.FailedAttempts) bool {
+	return !a.WorkingSince.IsZero() && a.WorkingSince.Before(failed.LastFresh.Add(time.Second)) && !a.Succeeded.Before(failed.First)
+}

@@ -1,0 +1,192 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/timetext"
+)
+
+const (
+	busyStall       = 5 * time.Minute // the least time for which busy workers may start nothing
+	busyStallFactor = 3               // or this multiple of their longest attempt
+	growthCounts    = 4               // rising counts of [core.QueueStatus.Trend] that show steady growth
+)
+
+// A Backlog is a set of overdue tasks with the same [TasksName]. It is not a problem by itself.
+type Backlog struct {
+	Oldest  *core.JobStatus
+	Since   time.Time // zero if unknown
+	Count   int
+	AtLeast bool
+}
+
+// dueTime returns when a task's next attempt is due, or the zero time if it is not waiting for one.
+func dueTime(task *core.JobStatus) time.Time {
+	switch {
+	case len(task.Pending) > 0 && explain.IsWaiting(&task.Pending[0]):
+		return task.Pending[0].At
+	case len(task.Pending) > 0, task.Next.IsZero():
+		return time.Time{}
+	}
+	return task.Due(task.Next)
+}
+
+// oldestReadyTasks returns the ID of the oldest overdue task of each handler that the queues have counted.
+func (c *Cluster) oldestReadyTasks() (ids []string) {
+	for i := range c.Queues {
+		for _, ready := range c.Queues[i].ReadyByHandler {
+			if ready.Oldest != "" && c.Now.Sub(ready.Since) > core.OverdueAfter {
+				ids = append(ids, ready.Oldest)
+			}
+		}
+	}
+	return ids
+}
+
+// Backlogs returns the overdue tasks. The survey's sample includes the tasks of groups, whereas the
+// queues have full counts and show every handler, however large the backlogs of the others are.
+func (c *Cluster) Backlogs() []Backlog {
+	byName := map[string]Backlog{}
+	for i := range c.Survey.OverdueTasks {
+		sample := &c.Survey.OverdueTasks[i]
+		since := cmp.Or(sample.Since, dueTime(&sample.Oldest)) // an older server omits Since
+		byName[TasksName(&sample.Oldest)] = Backlog{Oldest: &sample.Oldest, Since: since, Count: sample.Count, AtLeast: true}
+	}
+
+	for i := range c.Queues {
+		q := &c.Queues[i]
+		count := func(example *core.JobStatus, since time.Time, tasks int) {
+			if b := byName[TasksName(example)]; tasks >= b.Count {
+				byName[TasksName(example)] = Backlog{Oldest: cmp.Or(b.Oldest, example), Since: earlier(b.Since, since), Count: tasks, AtLeast: q.AtLeast}
+			}
+		}
+		for _, ready := range q.ReadyByHandler {
+			if oldest := c.tasks[ready.Oldest]; oldest != nil {
+				count(oldest, ready.Since, ready.Tasks)
+			}
+		}
+		for _, u := range q.Unserved { // these may be deep in the lanes of groups, so there is no example
+			if !q.Held && (q.OldestReady.IsZero() || c.Now.Sub(q.OldestReady) > core.OverdueAfter) {
+				count(&core.JobStatus{Job: core.Job{Queue: q.Name, Handler: u.Handler}}, time.Time{}, u.Tasks)
+			}
+		}
+	}
+
+	var list []Backlog
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		list = append(list, byName[name])
+	}
+	return list
+}
+
+// backlogProblem returns nil for a backlog that is being worked off.
+func (c *Cluster) backlogProblem(b *Backlog) *Problem {
+	task := b.Oldest
+	p := &Problem{Subject: TasksName(task), Severity: Severe, Since: b.Since, Task: task, Count: b.Count, AtLeast: b.AtLeast}
+	queue, missing := c.queue(queueOf(&task.Job)), UnservedJob(c.Pods, &task.Job, c.Now)
+	if missing == missingHandler(queue.Name, task.Handler) {
+		missing = missingTaskHandler(queue.Name, task.Handler)
+	}
+
+	switch {
+	case task.Problem != "":
+		p.Kind, p.Cause = TasksUnreadable, task.Problem
+		p.Remedy = "upgrade the machines that report it, or run belfry task delete " + explain.ShellQuote(task.ID)
+	case c.Now.Sub(p.Since) <= core.OverdueAfter, task.AwaitsMigration:
+		return nil
+	case missing.Exists():
+		p.Kind, p.Cause, p.Remedy = TasksUnserved, missing.Cause, missing.Remedy
+	case p.Since.IsZero():
+		return nil
+	default:
+		return c.judgeWait(p, queue)
+	}
+	return p
+}
+
+func (c *Cluster) queue(name string) *core.QueueStatus {
+	if i := slices.IndexFunc(c.Queues, func(q core.QueueStatus) bool { return q.Name == name }); i >= 0 {
+		return &c.Queues[i]
+	}
+	return &core.QueueStatus{Name: name}
+}
+
+// judgeWait completes the problem of tasks that wait although pods can run them, or returns nil.
+func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
+	job := &p.Task.Job
+	waited := c.timeSince(p.Since, job)
+	lastStart, stallLimit := c.progress(job, q)
+	p.Remedy = "start more pods for the queue " + q.Name + ", or raise their --concurrency or --queue-limits"
+
+	switch idle := c.timeSince(explain.Later(lastStart, p.Since), job); {
+	case idle > stallLimit:
+		p.Kind = TasksStalled
+		p.Cause = fmt.Sprintf("the pods with the handler %s have started no task of the queue %s for %v", job.Handler, q.Name, explain.Round(idle))
+		p.Remedy = "cancel any runs that hang, " + p.Remedy + "; if workers are free, check the pods' logs and versions"
+	case q.MaxWait > 0 && waited > q.MaxWait:
+		p.Kind = TasksLate
+		p.Cause = fmt.Sprintf("tasks of the queue %s have waited for %v, but its limit is %s", q.Name, explain.Round(waited), timetext.Short(q.MaxWait))
+	case waited > LongWait && keepsGrowing(q):
+		p.Kind = TasksGrowing
+		p.Cause = fmt.Sprintf("tasks arrive faster than they start, so the queue %s has grown from %d to %d due tasks", q.Name, q.Trend[0], q.Ready+q.Waiting)
+	default:
+		return nil
+	}
+	return p
+}
+
+// progress returns when the pods that can run a task last started any task of its queue, and for how
+// long they may start none. Long attempts look like hung ones, so busy pods get more time.
+func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.Time, limit time.Duration) {
+	able := map[string]bool{}
+	busy, reported := false, false
+	for i := range c.Pods {
+		if p := &c.Pods[i]; isLive(p, c.Now) && p.CanRun(task) {
+			able[p.Session] = true
+			busy = busy || p.Running > 0
+			if c.Now.Sub(p.Started) <= Silence { // its heartbeat may not show its first tasks yet
+				lastStart = c.Now
+			}
+		}
+	}
+
+	limit = max(busyStall, q.MaxWait)
+	for i := range c.Survey.Activity {
+		a := &c.Survey.Activity[i]
+		reported = reported || a.Tasks && a.Queue == q.Name
+		if !a.Tasks || !able[a.Session] {
+			continue
+		}
+		limit = max(limit, busyStallFactor*a.Longest)
+		if a.Queue == q.Name {
+			lastStart = explain.Later(lastStart, a.Started)
+		}
+	}
+	if !reported && q.Out > 0 { // pods up to version 0.4.0 report only a rate
+		lastStart = c.Now
+	}
+	if !busy {
+		limit = LongWait
+	}
+	return lastStart, limit
+}
+
+// keepsGrowing reports whether each count of the queue's backlog was larger than the one before, and
+// the latest growth has not been worked off.
+func keepsGrowing(q *core.QueueStatus) bool {
+	if len(q.Trend) < growthCounts {
+		return false
+	}
+	for i, count := range q.Trend[1:] {
+		if count <= q.Trend[i]+q.Margin {
+			return false
+		}
+	}
+	return q.Ready+q.Waiting > q.Trend[len(q.Trend)-2]
+}

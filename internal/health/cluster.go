@@ -1,0 +1,75 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// A Cluster holds the facts from which problems are derived. The Read methods add those that a survey
+// lacks. A fact that was not read causes no problem.
+type Cluster struct {
+	Judge
+
+	Survey *core.Survey
+
+	Queues      []core.QueueStatus
+	FailedTasks int // at most [MaxFailedTasks]
+	Calendars   []core.Calendar
+	Tokens      []core.Token
+	OwnToken    core.Token // the times of the caller's token, if the caller may not list Tokens
+	Store       StoreReport
+
+	tasks RequiredJobs // the tasks that the queues and the pods' activity name
+}
+
+// NewCluster returns a cluster with the facts of a survey.
+func NewCluster(survey *core.Survey) *Cluster {
+	judge := Judge{Now: survey.Now, Pods: survey.Pods, Jobs: survey.Jobs, PastHolds: survey.PastHolds, Migrating: survey.Migration != nil}
+	if survey.Maintenance != nil {
+		judge.Holds = survey.Maintenance.Holds
+	}
+	return &Cluster{Judge: judge, Survey: survey, tasks: RequiredJobs{}}
+}
+
+// Problems returns all problems.
+func (c *Cluster) Problems() []Problem {
+	var all []Problem
+	for i := range c.Jobs {
+		all = append(all, c.JobProblems(&c.Jobs[i])...)
+	}
+	return c.WithoutSymptoms(slices.Concat(all, c.CountedJobProblems(), c.TaskProblems(), c.ClusterProblems()))
+}
+
+// ClusterProblems returns the problems that are about neither jobs nor tasks.
+func (c *Cluster) ClusterProblems() []Problem {
+	all := slices.Concat(c.Store.Problems(), c.tokenProblems())
+	if m := c.Survey.Migration; m != nil {
+		all = append(all, Migration(m, c.Now))
+		if !m.Finished.IsZero() {
+			return all
+		}
+	}
+	return slices.Concat(all, c.podProblems(), c.maintenanceProblems(), c.archiveProblems(), c.calendarProblems())
+}
+
+// WithoutSymptoms removes the problems that follow from a store that rejects the pods' heartbeats.
+// Their remedies, such as starting a pod, would not help.
+func (c *Cluster) WithoutSymptoms(problems []Problem) []Problem {
+	if !c.Store.BlocksPods() {
+		return problems
+	}
+	symptoms := []Kind{JobUnserved, JobOverdue, TasksUnserved, TasksStalled, TasksLate, PodSilent}
+	return slices.DeleteFunc(problems, func(p Problem) bool { return slices.Contains(symptoms, p.Kind) })
+}
+
+// ProblemsOf returns the problems that concern one job or task.
+func (c *Cluster) ProblemsOf(j *core.JobStatus) []Problem {
+	if !j.IsTask() {
+		return c.JobProblems(j)
+	}
+	return slices.DeleteFunc(c.TaskProblems(), func(p Problem) bool {
+		shared := p.Subject == TasksName(j) && (!j.Finished || len(j.Pending) > 0)
+		return !shared && p.Subject != j.ID
+	})
+}

@@ -1,0 +1,123 @@
+package health
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// A Group combines the problems of jobs or pods that have the same kind, severity and cause, for
+// display. The embedded Problem is the first of them, with the earliest times and the total Count.
+type Group struct {
+	Problem
+
+	Subjects []string
+}
+
+// maxGroups limits the groups of jobs of one kind and severity. The remaining jobs share one more.
+const maxGroups = 10
+
+// numbers matches numbers and durations, which are ignored when causes are compared.
+var numbers = regexp.MustCompile(`(\d[\d.]*(ms|µs|h|m|s)?)+`)
+
+type groupKey struct {
+	kind     Kind
+	severity Severity
+	cause    string
+}
+
+func keyOf(p *Problem) groupKey {
+	key := groupKey{kind: p.Kind, severity: p.Severity, cause: p.Cause}
+	switch area := p.Kind.Area(); {
+	case area == AreaCluster, area == AreaTasks:
+		key.cause += p.Subject
+	case slices.Contains([]Kind{JobFailing, JobSkipping, PodSilent, PodFull, PodStuck}, p.Kind):
+		key.cause = numbers.ReplaceAllString(p.Cause, "#")
+	}
+	return key
+}
+
+// Groups combines problems and sorts them by urgency. Among failing jobs, those whose next run is
+// furthest away come first, because a frequent job may soon recover whereas a nightly job cannot.
+func Groups(problems []Problem) []Group {
+	var groups []Group
+	index, groupsOfKind := map[groupKey]int{}, map[groupKey]int{}
+	for i := range problems {
+		p := problems[i]
+		key, kind := keyOf(&p), groupKey{kind: p.Kind, severity: p.Severity}
+		if _, known := index[key]; !known && p.Kind.Area() == AreaJobs && groupsOfKind[kind] >= maxGroups {
+			key = kind
+			p.Cause, p.Remedy = "the causes differ", "see each cause with belfry why JOB"
+		}
+		if _, known := index[key]; !known {
+			index[key] = len(groups)
+			groupsOfKind[kind]++
+			groups = append(groups, Group{Problem: p})
+			groups[index[key]].Count, groups[index[key]].Jobs = 0, nil
+		}
+		groups[index[key]].add(&p)
+	}
+
+	slices.SortStableFunc(groups, func(a, b Group) int {
+		return cmp.Or(
+			cmp.Compare(b.Severity, a.Severity),
+			cmp.Compare(a.Kind.rank(), b.Kind.rank()),
+			b.Next.Truncate(time.Hour).Compare(a.Next.Truncate(time.Hour)),
+			cmp.Compare(b.Count, a.Count),
+		)
+	})
+	return groups
+}
+
+func (g *Group) add(p *Problem) {
+	if g.Count > 0 {
+		g.Times = 0
+	}
+	const likewise = "; do the same for the others"
+	if p.Remedy != g.Remedy && !strings.HasSuffix(g.Remedy, likewise) {
+		g.Remedy += likewise
+	}
+	if p.Subject != "" {
+		g.Subjects = append(g.Subjects, p.Subject)
+	}
+	g.Count += max(p.Count, 1)
+	g.Jobs = append(g.Jobs, p.Jobs...)
+	g.AtLeast = g.AtLeast || p.AtLeast
+	g.Since = earlier(g.Since, p.Since)
+	g.Next = earlier(g.Next, p.Next)
+}
+
+// Title returns a headline such as "backup is overdue" or "3 pods are full".
+func (g *Group) Title() string {
+	info := &kinds[g.Kind.rank()]
+	title := info.title
+	if g.Count > 1 {
+		title = cmp.Or(info.plural, title)
+	}
+	if g.Times > 1 {
+		title += " " + explain.InARow(core.FailureStreak{Times: g.Times, AtLeast: g.AtLeast})
+	}
+	if g.AtLeast && info.area == AreaTasks && strings.HasPrefix(title, "%s") {
+		title = "At least " + title
+	}
+	return strings.Replace(title, "%s", g.who(), 1)
+}
+
+func (g *Group) who() string {
+	switch area := g.Kind.Area(); {
+	case area == AreaTasks:
+		return plural(g.Count, "task")
+	case area == AreaPods && g.Count == 1:
+		return "Pod " + g.Subject
+	case area == AreaPods:
+		return plural(g.Count, "pod")
+	case g.Count == 1 && g.Subject != "":
+		return g.Subject
+	}
+	return plural(g.Count, "job")
+}

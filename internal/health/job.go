@@ -1,0 +1,217 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/timetext"
+)
+
+// LongWait is how long due work must wait for a worker before that can be severe. Shorter waits are
+// normal while long tasks occupy the workers.
+const LongWait = time.Minute
+
+// A Judge holds the facts that the rules about a single job need. Only Now and Pods are required.
+type Judge struct {
+	Now  time.Time
+	Pods []core.Pod
+	Jobs []core.JobStatus // the known jobs, whose links show when a downstream job runs next
+
+	ReadAt time.Time // when the job in question was read, if that was long after Now
+
+	Holds     []core.Hold
+	PastHolds []core.HoldPeriod
+	Migrating bool // some jobs may be in another store
+
+	// Text looks up the error message of an outcome, because job listings omit it. Text may be nil.
+	Text func(*core.Outcome) string
+
+	// Required holds the upstream jobs that joins wait for. If it is nil, their states are unknown.
+	Required RequiredJobs
+
+	// Starters holds the jobs that can start a join directly. If it is nil, no cycle of joins is reported.
+	Starters JoinStarters
+
+	upstream map[string][]*core.JobStatus // see upstreamOf
+}
+
+// JobProblems returns the problems of one job. Unlike [Judge.Health], it is not safe for concurrent use.
+func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
+	var found []Problem
+	add := func(problems ...*Problem) {
+		for _, p := range problems {
+			if p != nil {
+				p.Subject = j.ID
+				found = append(found, *p)
+			}
+		}
+	}
+	if j.Problem != "" {
+		add(unreadable(j))
+		return found
+	}
+
+	add(x.delay(j), x.hungRun(j))
+	if j.Paused == nil && !j.Deleted {
+		add(x.ratedFailure(j), x.blockedJoin(j), x.aheadOfClock(j))
+		add(x.silence(j, found), skipping(j), removed(j))
+	}
+	add(miscounted(j))
+	return found
+}
+
+func unreadable(j *core.JobStatus) *Problem {
+	return &Problem{
+		Kind: JobUnreadable, Severity: Severe, Cause: j.Problem,
+		Remedy: "fix the cause on the machines that report it, replace the definition, or run belfry job delete " + explain.ShellQuote(j.ID),
+	}
+}
+
+// hasWork reports whether the job has a fire time, a run or a backfill ahead of it.
+func hasWork(j *core.JobStatus) bool { return !j.Next.IsZero() || len(j.Pending)+len(j.Fills) > 0 }
+
+func (x *Judge) isOverdue(j *core.JobStatus) bool {
+	return !j.Next.IsZero() && x.Now.Sub(j.Due(j.Next)) > core.OverdueAfter && !Held(x.Pods, &j.Job, x.Now).Exists()
+}
+
+// delay returns the problem that keeps the job from starting its runs, or nil.
+func (x *Judge) delay(j *core.JobStatus) *Problem {
+	if hasWork(j) {
+		if p := x.unservedProblem(&j.Job); p != nil {
+			p.Next = j.Next
+			return p
+		}
+	}
+	if j.Paused != nil || j.AwaitsMigration {
+		return nil
+	}
+	if limit := explain.Backpressure(j); limit != "" {
+		return x.backpressure(j, limit)
+	}
+	if waitsForOwnRun := len(j.Pending) > 0 && j.Overlap != core.OverlapAllow; waitsForOwnRun || !x.isOverdue(j) {
+		return nil
+	}
+	return &Problem{
+		Kind: JobOverdue, Severity: severeIf(!x.onlyLate(j)), Since: j.Due(j.Next),
+		Cause:  "a suitable pod is running, but no pod has claimed the trigger",
+		Remedy: "start another pod, or raise --concurrency or --reserved-workers; if workers are free, check the pods' logs",
+	}
+}
+
+// unservedProblem returns nil if a pod can run the job. During a hold, the pods may be down on purpose.
+func (x *Judge) unservedProblem(job *core.Job) *Problem {
+	missing := UnservedJob(x.Pods, job, x.Now)
+	if !missing.Exists() {
+		return nil
+	}
+	return &Problem{Kind: JobUnserved, Severity: severeIf(!x.OnHold(job)), Cause: missing.Cause, Remedy: missing.Remedy}
+}
+
+func (x *Judge) backpressure(j *core.JobStatus, limit string) *Problem {
+	p := &Problem{
+		Kind: JobBackpressure, Severity: severeIf(x.isOverdue(j)), Cause: "the job is waiting " + limit,
+		Remedy: "wait for the job's runs to end, or cancel them with belfry job cancel " + explain.ShellQuote(j.ID) + " --all",
+	}
+	if explain.BlockedByDownstream(j) {
+		p.Since = j.Downstream.Since
+		p.Remedy = "wait for the downstream jobs to catch up, or check them with belfry why JOB"
+		for id := range j.Downstream.Runs {
+			p.CausedBy = max(p.CausedBy, id)
+		}
+	}
+	return p
+}
+
+// onlyLate reports whether an overdue job has waited for less than [LongWait], not counting holds. A job
+// that fires more often can skip its fire times, so its history must also show a run in that time.
+func (x *Judge) onlyLate(j *core.JobStatus) bool {
+	recent := func(t time.Time) bool { return x.timeSince(t, &j.Job) < LongWait }
+	if !recent(j.Due(j.Next)) {
+		return false
+	}
+	if period := x.period(j); period == 0 || period >= LongWait || len(j.Recent) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(j.Recent, func(o core.Outcome) bool { return !o.Started.IsZero() && recent(o.Ended) })
+}
+
+// silence checks the job's success-within label. The argument others holds the job's problems that
+// would explain a missing success.
+func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
+	id := explain.ShellQuote(j.ID)
+	limit, err := SuccessWithin(j.Labels)
+	if err != nil { // otherwise the job would go unmonitored without anyone noticing
+		remedy := "correct the label, for example with belfry job update " + id + " --label " + core.LabelSuccessWithin + "=25h"
+		return &Problem{Kind: JobSilent, Severity: Severe, Cause: err.Error(), Remedy: remedy}
+	}
+	if limit == 0 || j.Finished || j.SuccessTimer.IsZero() || x.timeSince(j.SuccessTimer, &j.Job) <= limit {
+		return nil
+	}
+
+	since := explain.UTC(j.SuccessTimer.Truncate(time.Second))
+	p := &Problem{
+		Kind: JobSilent, Severity: Severe, Since: j.SuccessTimer,
+		Cause:  fmt.Sprintf("no successful run since %s; expected one within %s", since, timetext.Short(limit)),
+		Remedy: "check the job's schedule and its other problems, and then run belfry job run " + id,
+	}
+	if len(others) > 0 {
+		p.CausedBy = cmp.Or(others[0].CausedBy, j.ID)
+	}
+	return p
+}
+
+// SuccessWithin returns the duration in the label [core.LabelSuccessWithin], or 0 if it is not set.
+func SuccessWithin(labels map[string]string) (time.Duration, error) {
+	text, there := labels[core.LabelSuccessWithin]
+	if !there {
+		return 0, nil
+	}
+	d, ok := timetext.Duration(text)
+	if !ok || d < time.Minute {
+		problem := fmt.Sprintf("%q is not a duration of at least one minute", text)
+		return 0, &core.FieldError{Field: "labels." + core.LabelSuccessWithin, Problem: problem, Remedy: "use a duration such as 25h or 90m"}
+	}
+	return d, nil
+}
+
+func skipping(j *core.JobStatus) *Problem {
+	skipped, all := 0, 0
+	for i := range j.Recent {
+		all += j.Recent[i].Count
+		if j.Recent[i].Kind == core.SkippedOverlap && !explain.IsManual(&j.Job, j.Recent[i].Fire) { // ignore skips that break a dependency cycle
+			skipped += j.Recent[i].Count
+		}
+	}
+	if skipped == 0 || len(j.Recent) == 1 {
+		return nil
+	}
+	return &Problem{
+		Kind: JobSkipping, Severity: Notice,
+		Cause:  fmt.Sprintf("%d of the last %d fire times were skipped because the previous run had not finished", skipped, all),
+		Remedy: "schedule the job less often, or allow its runs to overlap",
+	}
+}
+
+func removed(j *core.JobStatus) *Problem {
+	if j.Source == nil || j.Source.Left.IsZero() || !hasWork(j) {
+		return nil
+	}
+	return &Problem{
+		Kind: JobRemoved, Severity: Notice, Since: j.Source.Left, Cause: "still scheduled after removal from the job file",
+		Remedy: "import the file with --prune, or run belfry job delete " + explain.ShellQuote(j.ID),
+	}
+}
+
+func miscounted(j *core.JobStatus) *Problem {
+	if j.Counts.Balanced() {
+		return nil
+	}
+	return &Problem{
+		Kind: JobMiscounted, Severity: Severe, Cause: "the outcome counts do not add up to the number of fire times",
+		Remedy: "report this bug with the job's status; to reset the counts, add the job again after belfry job delete " + explain.ShellQuote(j.ID),
+	}
+}

@@ -1,0 +1,81 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// Thresholds for runs that do not end. A job's recent outcomes define its usual duration.
+const (
+	longRun       = time.Minute // shorter runs are never reported
+	longFactor    = 5           // multiple of the longest recent run that counts as unusually long
+	manyFireTimes = 10          // a run is severe once it has blocked this many fire times
+	veryLongRun   = time.Hour   // or any fire time, after this long
+)
+
+// hungRun returns the problem of the job's first run that takes unusually long, or nil.
+func (x *Judge) hungRun(j *core.JobStatus) *Problem {
+	for i := range j.Pending {
+		if p := x.RunProblem(j, &j.Pending[i]); p != nil {
+			return p
+		}
+	}
+	return nil
+}
+
+// RunProblem returns a problem if a run of j takes unusually long, and otherwise nil.
+func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
+	took := x.Now.Sub(r.Claimed)
+	if r.State != core.RunStarted || took < longRun {
+		return nil
+	}
+	usual := longest(j)
+	missed, unit := missedDuring(j, took)
+	blocks := missed >= manyFireTimes || missed > 0 && took >= veryLongRun
+	if took < longFactor*usual || usual == 0 && !blocks {
+		return nil
+	}
+
+	cause := fmt.Sprintf("running for %v on %s", explain.Round(took), cmp.Or(r.Pod, "a pod that has left"))
+	if usual > 0 {
+		cause += fmt.Sprintf(" (recent runs took at most %v)", explain.Round(usual))
+	}
+	if blocks {
+		cause += ", while " + plural(missed, unit) + " passed"
+	}
+	return &Problem{
+		Kind: JobHung, Severity: severeIf(blocks), Since: r.Claimed, Cause: cause,
+		Remedy: "give the job a timeout, and end this run with belfry job cancel " + explain.ShellQuote(j.ID) + " --run " + explain.Instant(r.Fire),
+	}
+}
+
+// IsOrphaned reports whether the pod that holds a run has stopped sending heartbeats.
+func (x *Judge) IsOrphaned(r *core.RunStatus) bool {
+	p := PodOf(x.Pods, r.Session)
+	return p != nil && !isLive(p, x.Now)
+}
+
+// missedDuring counts the fire times that have passed during a run of the given duration. An "after
+// completion" schedule has none then, so it counts the intervals instead. Its runs may well be longer
+// than its interval, so the count is 0 unless the job has a usual duration or the run is very long.
+func missedDuring(job *core.JobStatus, took time.Duration) (count int, unit string) {
+	interval := job.Schedule.CompletionInterval()
+	if interval == 0 || longest(job) == 0 && took < veryLongRun {
+		return job.Behind, "fire time"
+	}
+	return int(took / interval), "interval"
+}
+
+// longest returns the longest duration among a job's recent runs that ended by themselves.
+func longest(job *core.JobStatus) (most time.Duration) {
+	for i := range job.Recent {
+		if o := &job.Recent[i]; !o.Started.IsZero() && (o.Kind == core.Succeeded || o.Kind == core.Failed) {
+			most = max(most, o.Ended.Sub(o.Started))
+		}
+	}
+	return most
+}

@@ -1,0 +1,95 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// Silence is how long a pod may go without a heartbeat before it is reported as silent. Pods send a
+// heartbeat every second, so the value allows for a slow store. It affects only reporting, never
+// scheduling.
+const Silence = 5 * time.Second
+
+func isLive(p *core.Pod, now time.Time) bool { return now.Sub(p.Beat) <= Silence }
+
+// PodState returns a pod's state for display: "serving", "full", "draining", "cordoned", "clock off" or
+// "silent for DURATION".
+func PodState(pod *core.Pod, now time.Time) string {
+	switch quiet := now.Sub(pod.Beat); {
+	case quiet > Silence:
+		return "silent for " + quiet.Round(time.Second).String()
+	case pod.Draining:
+		return "draining"
+	case pod.Cordoned:
+		return "cordoned"
+	case pod.ClockOff:
+		return "clock off"
+	case pod.Running >= pod.Slots:
+		return "full"
+	}
+	return "serving"
+}
+
+// PodOf returns the pod with the given session, or nil.
+func PodOf(pods []core.Pod, session string) *core.Pod {
+	for i := range pods {
+		if session != "" && pods[i].Session == session {
+			return &pods[i]
+		}
+	}
+	return nil
+}
+
+func podProblem(kind Kind, severity Severity, pod *core.Pod, cause, remedy string) Problem {
+	return Problem{Kind: kind, Severity: severity, Subject: pod.Name, Pod: pod, Cause: cause, Remedy: remedy}
+}
+
+func (c *Cluster) podProblems() (found []Problem) {
+	for i := range c.Pods {
+		p := &c.Pods[i]
+		add := func(kind Kind, severity Severity, cause, remedy string) {
+			found = append(found, podProblem(kind, severity, p, cause, remedy))
+		}
+		switch {
+		case !isLive(p, c.Now):
+			found = append(found, c.silentPod(p))
+			continue
+		case p.Draining:
+			add(PodDraining, Notice, "it is draining: it hands its jobs over to the other pods", "wait for its runs to end, after which it exits")
+		case p.Cordoned:
+			add(PodCordoned, Notice, "it is cordoned, so it starts no runs", "run belfry maintenance uncordon "+explain.ShellQuote(p.Name))
+		case p.Running >= p.Slots:
+			add(PodFull, Notice, fmt.Sprintf("all %d workers are busy", p.Slots), "start another pod, or increase --concurrency")
+		}
+
+		if p.Stuck > 0 {
+			add(PodStuck, Severe, "stuck handlers ignore their cancellation and hold "+plural(p.Stuck, "worker")+", so their jobs may be waiting",
+				"search the pod's log for event=stuck, which has the job and the stack trace, and then restart the pod")
+		}
+		for _, text := range p.Problems {
+			add(PodConfig, Severe, text, "correct the cause, which the pod's log names")
+		}
+	}
+	return slices.Concat(found, c.clockProblems(), c.failingPods())
+}
+
+// silentPod is severe if the pod had runs, because those are stuck until its session expires.
+func (c *Cluster) silentPod(pod *core.Pod) Problem {
+	p := podProblem(PodSilent, Notice, pod, "it has been "+PodState(pod, c.Now)+": it has crashed, is stalled, or cannot reach the backend",
+		"check the pod's log; when its session expires, the other pods remove it and recover its runs")
+	p.Since = pod.Beat
+	for i := range c.Jobs {
+		if slices.ContainsFunc(c.Jobs[i].Pending, func(r core.RunStatus) bool { return r.Session == pod.Session }) {
+			p.Jobs = append(p.Jobs, c.Jobs[i].ID)
+		}
+	}
+	if pod.Running > 0 || len(p.Jobs) > 0 {
+		p.Severity = Severe
+		p.Cause += ", so its runs are stuck"
+	}
+	return p
+}

@@ -1,0 +1,120 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// StoreCheckInterval is how often a long-running caller should use [ReadStore], which makes several
+// requests to each server.
+const StoreCheckInterval = time.Minute
+
+// storeCheckTimeout exceeds the time for which a backend waits for a server that does not respond.
+const storeCheckTimeout = 5 * time.Second
+
+// A StoreReport is what the store reports about itself.
+type StoreReport struct {
+	Findings []core.Finding
+	Rollback string // see [core.RollbackReporter]
+}
+
+// A Check has the signature of [core.Checker.Check].
+type Check func(context.Context) ([]core.Finding, error)
+
+// CheckOf returns the store's own check, or one without findings.
+func CheckOf(store core.Store) Check {
+	if checker, ok := store.(core.Checker); ok {
+		return checker.Check
+	}
+	return func(context.Context) ([]core.Finding, error) { return nil, nil }
+}
+
+// ReadFindings returns the result of check, and any finding about the store's level.
+func ReadFindings(ctx context.Context, s *core.Scheduler, check Check) ([]core.Finding, error) {
+	found, err := check(ctx)
+	if err != nil {
+		return nil, err
+	}
+	upgrade, err := s.Upgrade(ctx)
+	return append(found, Upgrade(upgrade)...), err
+}
+
+// ReadRollback returns the result of [core.RollbackReporter], if the store implements it.
+func ReadRollback(ctx context.Context, store core.Store) (string, error) {
+	if reporter, ok := store.(core.RollbackReporter); ok {
+		return reporter.Rollback(ctx)
+	}
+	return "", nil
+}
+
+// ReadStore reads a whole report within a time limit.
+func ReadStore(ctx context.Context, s *core.Scheduler, check Check) (r StoreReport, err error) {
+	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
+	defer cancel()
+	if r.Rollback, err = ReadRollback(ctx, s.Store()); err == nil {
+		r.Findings, err = ReadFindings(ctx, s, check)
+	}
+	return r, err
+}
+
+// StoreKinds returns the kinds that [StoreReport.Problems] can return.
+func StoreKinds() []Kind {
+	return []Kind{StoreRollback, StoreSpace, StoreMembers, StoreSetting, Upgrading}
+}
+
+// Problems returns the problems in the report.
+func (r *StoreReport) Problems() (found []Problem) {
+	if r.Rollback != "" {
+		p := Outage(core.ErrEpoch)
+		p.Cause += ": " + r.Rollback
+		found = append(found, p)
+	}
+	for _, f := range r.Findings {
+		p := Problem{Kind: StoreSetting, Subject: f.Setting, Severity: severeIf(f.Severe), Cause: f.Problem, Remedy: f.Remedy}
+		switch {
+		case f.Topic == core.TopicSpace:
+			p.Kind = StoreSpace
+		case f.Topic == core.TopicMembers:
+			p.Kind = StoreMembers
+		case f.Setting == string(Upgrading):
+			p.Kind = Upgrading
+		}
+		found = append(found, p)
+	}
+	return found
+}
+
+// BlocksPods reports whether the store rejects all claims and heartbeats.
+func (r *StoreReport) BlocksPods() bool {
+	etcdAlarm := func(f core.Finding) bool { return f.Severe && f.Setting == "alarm" }
+	return r.Rollback != "" || slices.ContainsFunc(r.Findings, etcdAlarm)
+}
+
+// Outage returns the problem behind an error of the store. It quotes nothing from err, so a client
+// without credentials may see it.
+func Outage(err error) Problem {
+	p := Problem{Kind: StoreDown, Subject: "backend", Severity: Severe}
+	switch {
+	case errors.Is(err, core.ErrEpoch):
+		p.Kind, p.Subject = StoreRollback, "rollback"
+		p.Cause = "the store was rolled back or emptied, and the pods that noticed have stopped claiming"
+		p.Remedy = "restore newer data if you have any; to resume all pods with the current data, run belfry adopt"
+	case errors.Is(err, core.ErrMigrated):
+		p.Kind, p.Subject = Migrating, string(Migrating)
+		p.Cause, p.Remedy = "the jobs have moved to another backend", movedRemedy
+	case errors.Is(err, core.ErrFull):
+		p.Kind = StoreSpace
+		p.Cause, p.Remedy = "the store is full", "free space in the store, or raise its quota"
+	case errors.Is(err, core.ErrFormat):
+		p.Cause, p.Remedy = "the store has data in a format that this version cannot read", "upgrade belfry"
+	case errors.Is(err, core.ErrRefused):
+		p.Cause, p.Remedy = "the store refuses requests", "check the credentials, and the store's permissions and settings"
+	default:
+		p.Cause, p.Remedy = "the store is not responding", "check the network, and that the store's servers are running and have a quorum"
+	}
+	return p
+}

@@ -1,0 +1,106 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// RunOfInfix appears in the job ID of every run with a custom payload.
+const RunOfInfix = ":run:"
+
+// TaskPattern returns a pattern of the IDs of a task and its like, such as "mail~*". The runs with a
+// custom payload have one for each job. It checks their label against the ID, because any team can set
+// the label.
+func TaskPattern(j *core.JobStatus) string {
+	if of := j.Labels[core.LabelRunOf]; of != "" && strings.HasPrefix(j.ID, of+RunOfInfix) {
+		return core.TaskID(of+RunOfInfix, "*")
+	}
+	return core.TaskID(j.Handler, "*")
+}
+
+// TasksName returns the subject of a problem that a task shares with its like in the same queue.
+func TasksName(j *core.JobStatus) string {
+	return fmt.Sprintf("%s (queue %s)", TaskPattern(j), queueOf(&j.Job))
+}
+
+// TaskProblems returns the problems of tasks, at most one for each subject.
+func (c *Cluster) TaskProblems() []Problem {
+	found := c.failingTasks()
+	for _, b := range c.Backlogs() {
+		p := c.backlogProblem(&b)
+		if p == nil {
+			continue
+		}
+		switch i := slices.IndexFunc(found, func(other Problem) bool { return other.Subject == p.Subject }); {
+		case i < 0:
+			found = append(found, *p)
+		case !found[i].IsSevere(), p.Kind == TasksUnserved: // otherwise the failures explain the backlog
+			found[i] = *p
+		}
+	}
+	return slices.Concat(found, c.crashingTasks(), c.failedTasks())
+}
+
+// crashers returns the IDs of the tasks that pods have recorded as lost after repeated crashes.
+func (c *Cluster) crashers() (ids []string) {
+	for i := range c.Survey.Activity {
+		if id := c.Survey.Activity[i].Crasher; id != "" && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func (c *Cluster) crashingTasks() (found []Problem) {
+	for _, id := range c.crashers() {
+		if task := c.tasks[id]; task != nil && explain.TaskFailed(task) {
+			found = append(found, Problem{
+				Kind: TaskCrashes, Subject: id, Severity: Severe, Since: explain.TaskOutcome(task).Ended, Task: task,
+				Cause:  "every pod that ran " + id + " died, so it is no longer attempted",
+				Remedy: "correct its handler or payload before any retry, or remove it with belfry task delete " + explain.ShellQuote(id),
+			})
+		}
+	}
+	return found
+}
+
+// failedTasks reports the tasks without retries left. The queues complete a count that has stopped early.
+func (c *Cluster) failedTasks() []Problem {
+	if c.FailedTasks == 0 {
+		return nil
+	}
+	p := Problem{
+		Kind: TasksFailed, Subject: "tasks", Severity: FailedTasksSeverity, Count: c.FailedTasks,
+		Cause: "failed tasks are not retried automatically", Remedy: FailedTasksRemedy(""),
+	}
+	if c.FailedTasks == MaxFailedTasks {
+		counted := 0
+		for i := range c.Queues {
+			counted += c.Queues[i].Failed
+			p.AtLeast = p.AtLeast || c.Queues[i].AtLeast
+		}
+		p.AtLeast = p.AtLeast || counted < p.Count
+		p.Count = max(p.Count, counted)
+	}
+	return []Problem{p}
+}
+
+// FailedTasksSeverity is the severity of [TasksFailed], which the notifier counts for each receiver.
+const FailedTasksSeverity = Notice
+
+// FailedTasksRemedy returns the remedy for the failed tasks with the handler of the given task, or for
+// all failed tasks if the ID is empty.
+func FailedTasksRemedy(example string) string {
+	if strings.Contains(example, RunOfInfix) {
+		return fixError(example) + "belfry task retry " + explain.ShellQuote(example)
+	}
+	flags := "--failed"
+	if handler, _, isTask := strings.Cut(example, "~"); isTask {
+		flags += " --handler " + explain.ShellQuote(handler)
+	}
+	return "correct the errors that belfry task list " + flags + " shows, and then run belfry task retry " + flags
+}

@@ -1,0 +1,28 @@
+package why
+
+import (
+	"context"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
+)
+
+// readHealth reads the job's problems, and the upstream jobs that it is waiting for.
+func (f *Facts) readHealth(ctx context.Context, s *core.Scheduler) error {
+	cluster, err := health.ReadAround(ctx, s, &f.job)
+	if err != nil {
+		return err
+	}
+	f.join = cluster.Join(&f.job)
+	f.problems = cluster.ProblemsOf(&f.job)
+	return nil
+}
+
+// explainProblems adds each problem with its remedy.
+func (f *Facts) explainProblems(e *Explanation) {
+	for i := range f.problems {
+		p := &f.problems[i]
+		e.add(string(p.Severity), "%s: %s", p.Kind, p.Cause)
+		e.add("fix", "%s", p.Remedy)
+	}
+}
