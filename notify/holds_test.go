@@ -64,7 +64,7 @@ func TestHoldResolvesNoAlert(t *testing.T) {
 		r.must(r.s.Put(t.Context(), core.Job{ID: "job", Handler: "missing", Schedule: core.Every(time.Second), Labels: map[string]string{LabelWithin: "1m"}}))
 		_, err := r.s.Enqueue(t.Context(), core.Task{Handler: "missing"})
 		r.must(err)
-		r.wantChecks(8, "job silent", "job unserved", "missing~* (queue default) unserved")
+		r.wantChecks(8, "job unserved", "missing~* (queue default) unserved")
 		r.must(r.s.Hold(t.Context(), core.Hold{Reason: "upgrade"}))
 		r.wantChecks(8)
 		r.must(r.s.EndHold(t.Context(), ""))

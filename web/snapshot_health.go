@@ -53,7 +53,7 @@ func (f *snapshotCache) readTokens(ctx context.Context) {
 	if !f.access.AllowsAll(core.RoleViewer) {
 		return
 	}
-	tokens, err := f.s.Tokens(core.WithAccess(ctx, core.Access{{Role: core.RoleAdmin}}))
+	tokens, err := f.s.Tokens(core.WithAccess(ctx, everything(true)))
 	if err != nil {
 		return
 	}

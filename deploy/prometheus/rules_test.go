@@ -137,7 +137,7 @@ func TestRelease_PrometheusScrapesAPod(t *testing.T) {
 	t.Parallel()
 	target := proctest.QuietAddr(t)
 	s := startPrometheus(t, target)
-	bin, store := proctest.BuildBelfry(t), "--backend=redis://"+proctest.StartRedis(t).Addr
+	bin, store := proctest.BuildBelfry(t), "--backend=redis://"+proctest.StartRedis(t, "--appendonly", "yes").Addr
 	args := []string{store, "--http", target, "--http-job-metrics", "--http-read-token-file", filepath.Join(s.dir, "token")}
 	pod := proctest.StartPod(t, bin, "first", args...)
 
@@ -152,7 +152,7 @@ func TestRelease_PrometheusScrapesAPod(t *testing.T) {
 	s.await(`absent(ALERTS)`)
 	run(t, bin, "job", "run", store, "backup")
 	s.await(`increase(` + failed + `[10m]) >= 1`)
-	s.await(`ALERTS{alertname="BelfryJobsFailing"}`)
+	s.await(`ALERTS{alertname="BelfryNotice",kind="job-failing"}`)
 	s.checkQueries()
 
 	pod.Kill()

@@ -67,7 +67,7 @@ func TestHealthAfterCompletion(t *testing.T) {
 	}{
 		{core.JobStatus{Job: poll, Next: now.Add(time.Second)}, pods, StateWaiting, time.Second},
 		{core.JobStatus{Job: poll, Next: now.Add(-time.Hour)}, pods, StateOverdue, -time.Hour},
-		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunStarted}}}, pods, StateRunning, time.Minute},
+		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{Run: core.Run{Claimed: now}, State: core.RunStarted}}}, pods, StateRunning, time.Minute},
 		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunWaiting}}}, nil, StateUnserved, time.Minute},
 	} {
 		judge := Judge{Now: now, Pods: c.pods}

@@ -38,7 +38,7 @@ func TestWhyJoinDroppedABackfilledSuccess(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		x.want("report", "blocked", "(for 1999-12-31T23:30:00Z) succeeded")
 		time.Sleep(time.Minute)
-		x.want("report", "waits for upstream jobs", "its success for 1999-12-31T23:30:00Z was too old")
+		x.want("report", "blocked", "do not fire within 1m of each other", "its success for 1999-12-31T23:30:00Z was too old")
 		x.want("report@1999-12-31T23:30:00Z", "skipped-misfire", "(for 1999-12-31T23:30:00Z) was dropped")
 	})
 }

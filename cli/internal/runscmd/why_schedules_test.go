@@ -87,7 +87,7 @@ func TestWhyJoin(t *testing.T) {
 		x.want("report@2000-01-01T00:00:30Z", "no fire time", "no fire times of its own", "!9999", "!different schedule")
 
 		time.Sleep(5 * time.Minute)
-		x.want("report", "blocked", "window: ended at 2000-01-01T00:06:00Z", "belfry job run report")
+		x.want("report", "waits for upstream jobs", "window: ended at 2000-01-01T00:06:00Z", "!fix:")
 
 		time.Sleep(2 * time.Minute)
 		x.want("report", "waits for upstream jobs", "its success for 2000-01-01T00:01:00Z was too old for the time window")
