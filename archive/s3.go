@@ -11,11 +11,11 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"net/http"
 	"net/url"
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -25,6 +25,8 @@ import (
 
 const s3Scheme = "s3://"
 
+var errNotImplemented = errors.New("the server does not support the request")
+
 // A bucket is an objectStore on an S3 server.
 type bucket struct {
 	client  *minio.Client
@@ -33,7 +35,7 @@ type bucket struct {
 	prefix  string // empty, or ends with a slash
 	timeout time.Duration
 
-	versioned atomic.Bool // a response has shown that the bucket keeps the versions of deleted objects
+	versioning versioning
 }
 
 // An s3Location is a parsed S3 URL.
@@ -109,6 +111,8 @@ func (b *bucket) wrap(err error) error {
 		return nil
 	case minio.ToErrorResponse(err).Code == "NoSuchKey":
 		return fmt.Errorf("cannot access the archive %s: %w", b.url, fs.ErrNotExist)
+	case minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented:
+		return fmt.Errorf("cannot access the archive %s: %w: %s", b.url, errNotImplemented, err.Error())
 	}
 	return fmt.Errorf("cannot access the archive %s: %s", b.url, err.Error())
 }
@@ -124,7 +128,7 @@ func (b *bucket) put(ctx context.Context, key string, data []byte) error {
 	info, err := minio.Core{Client: b.client}.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
 		base64.StdEncoding.EncodeToString(sum[:]), "", minio.PutObjectOptions{ContentType: "application/zstd", DisableContentSha256: true})
 	if info.VersionID != "" && info.VersionID != "null" {
-		b.versioned.Store(true)
+		b.versioning.sawVersionID.Store(true)
 	}
 	return b.wrap(err)
 }

@@ -36,7 +36,7 @@ func (b *bucket) delete(ctx context.Context, objects []minio.ObjectInfo) (kept m
 	for result := range results {
 		switch {
 		case result.DeleteMarker:
-			b.versioned.Store(true)
+			b.versioning.sawDeleteMarker.Store(true)
 		case result.Err == nil, minio.ToErrorResponse(result.Err).Code == "NoSuchKey":
 		case isLocked(result.Err):
 			kept[result.ObjectName] = true
@@ -59,15 +59,19 @@ func isLocked(err error) bool {
 
 // purge deletes the versions that a versioned bucket has kept of deleted objects.
 func (b *bucket) purge(ctx context.Context, folder string, owned func(key string) bool) error {
-	if !b.versioned.Load() {
+	if !b.versioning.likely() {
 		return nil
 	}
 	err := b.purgeVersions(ctx, folder, owned)
-	if err != nil && !errors.Is(err, errLocked) {
-		return fmt.Errorf("the bucket is versioned, and its deleted objects cannot be freed, "+
-			"which needs s3:ListBucketVersions and s3:DeleteObjectVersion: %w", err)
+	switch {
+	case err == nil, errors.Is(err, errLocked):
+		return err
+	case b.keepsNoVersions(ctx, err):
+		b.versioning.disproved.Store(true)
+		return nil
 	}
-	return err
+	return fmt.Errorf("the bucket is versioned, and its deleted objects cannot be freed, "+
+		"which needs s3:ListBucketVersions and s3:DeleteObjectVersion: %w", err)
 }
 
 func (b *bucket) purgeVersions(ctx context.Context, folder string, owned func(key string) bool) error {
