@@ -51,6 +51,10 @@ type LoadOptions struct {
 	// OldTime is the current time on the clock of the dumped store, as far as it is known. New
 	// fencing tokens will exceed those that the dumped store has issued until then.
 	OldTime time.Time
+
+	// Taken is when the dump began. If it is set, Load accepts a store with jobs from sets that were
+	// first declared there after that time; see [Scheduler.Sync].
+	Taken time.Time
 }
 
 // Loaded is the result of [Scheduler.Load].
@@ -59,19 +63,54 @@ type Loaded struct {
 	Kept int `json:"kept"` // those that the store already had; see [LoadOptions.Merge]
 
 	// Omitted describes the holds, cordons and tokens of the dump that the store lacks after a
-	// merge, one per line.
+	// merge, one per line. Without a merge, it describes the tokens and calendars whose names the
+	// store already used.
 	Omitted string `json:"omitted,omitempty"`
+
+	Gaps *LoadGaps `json:"gaps,omitempty"` // nil if there are none
+}
+
+// LoadGaps lists the work that [Scheduler.Load] has not brought back. Both lists are sorted by job ID.
+type LoadGaps struct {
+	// Skipped holds the fire times that will not run. See [LoadOptions.RunMissed].
+	Skipped []SkippedRange `json:"skipped,omitempty"`
+
+	// Restarted holds the declared jobs that had already fired in the store. They get the dumped
+	// pause, but not the dumped history, counts, checkpoint or waiting runs.
+	Restarted []string `json:"restarted,omitempty"`
+}
+
+// A SkippedRange is a series of consecutive fire times of one job or task.
+type SkippedRange struct {
+	Job   string    `json:"job"`
+	First time.Time `json:"first"`
+	Last  time.Time `json:"last"`
+	Count int       `json:"count"`
 }
 
 // Load writes the items of a [Scheduler.Dump] to the store. Jobs can run as soon as they are
 // written, so the caller must verify the items first. Package transfer does that for a backup file.
 //
-// Load returns [ErrExists] if the store already has jobs, unless o.Merge is set. A run that was in
-// progress during the dump is handled as if its pod had died. Locks and group slots are free.
+// Load returns [ErrExists] if the store already has jobs, unless o.Merge is set. The notifier's
+// jobs, the jobs of a standby and those that [LoadOptions.Taken] describes do not count.
+//
+// A run that was in progress during the dump is handled as if its pod had died. Locks and group
+// slots are free.
 func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
 	converted := func(yield func(migrate.Item, error) bool) {
 		items(func(it Item, err error) bool { return yield(migrate.Item(it), err) })
 	}
 	loaded, err := migrate.Restore(ctx, migrationHost{s}, converted, migrate.LoadOptions(o))
-	return Loaded(loaded), err
+	return Loaded{Jobs: loaded.Jobs, Kept: loaded.Kept, Omitted: loaded.Omitted, Gaps: gapsOf(&loaded)}, err
+}
+
+func gapsOf(loaded *migrate.Loaded) *LoadGaps {
+	if len(loaded.Skipped)+len(loaded.Restarted) == 0 {
+		return nil
+	}
+	gaps := &LoadGaps{Restarted: loaded.Restarted}
+	for _, skipped := range loaded.Skipped {
+		gaps.Skipped = append(gaps.Skipped, SkippedRange(skipped))
+	}
+	return gaps
 }

@@ -108,6 +108,8 @@ type Restored struct {
 	Kept int `json:"kept"` // jobs that the store already had
 
 	Omitted string `json:"omitted,omitempty"` // see [core.Loaded.Omitted]
+
+	Gaps *core.LoadGaps `json:"gaps,omitempty"` // nil if there are none
 }
 
 // Restore writes a backup to the store. It reads r twice from its current position, because it
@@ -147,9 +149,9 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 	}
 	loaded, err := s.Load(ctx, items, core.LoadOptions{
 		Name: "backup " + info.ID, Total: info.Jobs, Merge: o.Merge, RunMissed: o.RunMissed,
-		OldTime: time.Now().Add(time.Duration(head.Skew) * time.Microsecond),
+		OldTime: time.Now().Add(time.Duration(head.Skew) * time.Microsecond), Taken: info.Time,
 	})
-	return Restored{Info: info, Kept: loaded.Kept, Omitted: loaded.Omitted}, err
+	return Restored{Info: info, Kept: loaded.Kept, Omitted: loaded.Omitted, Gaps: loaded.Gaps}, err
 }
 
 // Migrate moves everything from one store to another while the pods of both keep running. See

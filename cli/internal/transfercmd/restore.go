@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -31,9 +30,9 @@ func NewRestore(env *cmdutil.Env) *cli.Command {
 input, which is copied to a temporary file. If the command is interrupted, run it again.
 
 Stop the pods of the backend that the backup came from, or the jobs will run in both. Pods of the new
-backend may already be running; start them with --standby if they store jobs at startup.
+backend may already be running; start them with --standby, so that their jobs wait for the restore.
 
-Fire times between the backup and the restore may have run already, so they are recorded as skipped.
+Fire times between the backup and the restore may have run already, so they are skipped and listed.
 That includes at-most-once tasks. With --missed misfire, each job's misfire policy decides instead.
 Other tasks, retries and downstream runs that were waiting during the backup run again in either case.
 
@@ -95,16 +94,7 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	warnOfHolds(env, c, store)
-	return env.Print(c, &result, func(w io.Writer) {
-		added := result.Info
-		added.Jobs -= result.Kept
-		if fmt.Fprintf(w, "restored %s\n", describe(&added)); result.Kept > 0 {
-			fmt.Fprintf(w, "kept %s that the backend already had\n", output.Plural(result.Kept, "job"))
-		}
-		for what := range strings.Lines(result.Omitted) {
-			fmt.Fprintf(w, "left out the %s; create it again if you still need it\n", output.Cell(strings.TrimSpace(what)))
-		}
-	})
+	return env.Print(c, &result, func(w io.Writer) { printRestored(w, &result) })
 }
 
 func describe(info *transfer.Info) string {

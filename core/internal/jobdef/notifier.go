@@ -17,6 +17,9 @@ const (
 	labelReceiver = "notify-receiver"
 )
 
+// OfNotifier reports whether id belongs to the notifier's job or to one of its deliveries.
+func OfNotifier(id string) bool { return id == notifierID || strings.HasPrefix(id, notifierID+":") }
+
 // IsMonitoring reports whether the job continues during a hold that is not strict. A job with a group
 // or target pods does not, because its start depends on work that the hold stops.
 func (j *Job) IsMonitoring() bool {

@@ -24,6 +24,7 @@ type endpoint struct {
 	host  Host
 	store storeio.Store
 	clock *clock.Clock
+	gaps  *gapLog // nil except in a restore
 }
 
 // endpointOf returns an endpoint that accepts any epoch.

@@ -47,13 +47,24 @@ type LoadOptions struct {
 	Merge     bool
 	RunMissed bool
 	OldTime   time.Time
+	Taken     time.Time
 }
 
 // Loaded is the result of [Restore].
 type Loaded struct {
-	Jobs    int
-	Kept    int
-	Omitted string
+	Jobs      int
+	Kept      int
+	Omitted   string
+	Skipped   []SkippedRange
+	Restarted []string
+}
+
+// A SkippedRange is a series of fire times of one job that a restore has skipped.
+type SkippedRange struct {
+	Job   string
+	First time.Time
+	Last  time.Time
+	Count int
 }
 
 // Space describes how full a store is.

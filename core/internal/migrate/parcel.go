@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -44,6 +45,23 @@ func (p *parcel) isJob() bool { return strings.HasPrefix(p.rec.Key, keyspace.Job
 // deleted reports whether the record is a tombstone that has no work left.
 func (p *parcel) deleted() bool {
 	return p.readable && p.state.Mode == step.ModeDeleted && p.state.Idle()
+}
+
+// unused reports whether the record is a job whose state holds nothing but a cursor or a pause.
+func (p *parcel) unused() bool {
+	s := &p.state
+	pending := len(s.Backfills)+len(s.Rollouts)+len(s.Join) > 0 || s.Skips != nil
+	return p.readable && s.Mode != step.ModeDeleted && s.Counts.Fires == 0 && !pending
+}
+
+// ofNotifier reports whether the record is the notifier's job or one of its deliveries.
+func (p *parcel) ofNotifier() bool {
+	return p.isJob() && jobdef.OfNotifier(strings.TrimPrefix(p.rec.Key, keyspace.JobPrefix))
+}
+
+// definedAt returns when the job's definition was last changed.
+func (p *parcel) definedAt() clock.Micros {
+	return clock.Micros(min(p.state.SpecRev, uint64(clock.MaxInstant)))
 }
 
 // maxHistory returns the number of history entries that the record can have in use.

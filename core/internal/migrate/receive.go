@@ -33,6 +33,14 @@ type receiver struct {
 	// prepare adapts a job to the target before it is written. It may be called more than once.
 	prepare func(*arrival) error
 
+	// collide handles a parcel whose key the target uses independently. The default is meet.
+	collide func(p, here *parcel) (*storetype.Op, error)
+
+	// redelivered, if set, is called for a parcel whose job has arrived before.
+	redelivered func(p, here *parcel)
+
+	replacesUnused bool // a job of the target that has not fired counts as waiting
+
 	kept atomic.Int64 // jobs that the target has independently
 
 	mu         sync.Mutex
@@ -41,7 +49,9 @@ type receiver struct {
 
 func newReceiver(ctx context.Context, target *endpoint, move *meta.Move, prepare func(*arrival) error) (*receiver, error) {
 	incidents, err := newPendingIncidents(ctx, target)
-	return &receiver{endpoint: target, move: move, incidents: incidents, prepare: prepare, collisions: map[string]bool{}}, err
+	r := &receiver{endpoint: target, move: move, incidents: incidents, prepare: prepare, collisions: map[string]bool{}}
+	r.collide = r.meet
+	return r, err
 }
 
 // An arrival is a job as it will be written to the target.
@@ -51,6 +61,7 @@ type arrival struct {
 	from    *parcel
 	state   step.State
 	history []storetype.Entry
+	skipped []SkippedRange
 }
 
 // receive writes the parcels whose records the target does not have yet.
@@ -72,10 +83,13 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 		case superseding:
 			return nil, errSuperseded
 		case unrelated:
-			return r.meet(p, newParcel(current))
+			return r.collide(p, newParcel(current))
 		case vacant, waiting:
 			return r.arrive(p, current)
 		case delivered: // a repeated delivery has no effect
+			if r.redelivered != nil {
+				r.redelivered(p, newParcel(current))
+			}
 		}
 		return storeio.NoWrite()
 	})
@@ -150,8 +164,15 @@ func (r *receiver) occupant(current *storetype.Record) occupant {
 		return delivered
 	case p.deleted():
 		return vacant
+	case r.awaits(p):
+		return waiting
 	}
 	return unrelated
+}
+
+// awaits reports whether a job of the target takes the state of an arriving job with its ID.
+func (r *receiver) awaits(here *parcel) bool {
+	return here.state.Transit.Waits() || r.replacesUnused && here.unused() && !here.ofNotifier()
 }
 
 // A historyFilter returns the entries to write to rec in place of the given part of a history. It
@@ -221,7 +242,7 @@ func (r *receiver) arrive(p *parcel, current *storetype.Record) (*storetype.Op, 
 
 	if here := newParcel(current); here.readable && here.seal == nil {
 		a.state.Token = max(a.state.Token, here.state.Token)
-		if here.state.Transit.Waits() {
+		if r.awaits(here) {
 			if err := r.merge(a, here); err != nil {
 				return nil, err
 			}
@@ -235,6 +256,7 @@ func (r *receiver) arrive(p *parcel, current *storetype.Record) (*storetype.Op, 
 		a.Due = now.Time()
 	}
 
+	r.gaps.setSkipped(a)
 	a.State = step.EncodeState(&a.state)
 	soon := !a.Due.IsZero() && clock.FromTime(a.Due) < r.now()+clock.FromDuration(step.MaxSessionTTL)+clock.Minute
 	announce := step.InLane(&a.Record) || soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)
@@ -287,11 +309,15 @@ func (r *receiver) redefine(a *arrival, other *parcel) error {
 // advance applies state transitions to an arriving job until the events are done. owners is the
 // liveness of the sessions that hold its claims.
 func (r *receiver) advance(a *arrival, owners step.Liveness, events ...step.Event) error {
+	return r.advanceAt(r.now(), a, owners, events...)
+}
+
+// advanceAt is like advance, at the given time.
+func (r *receiver) advanceAt(now clock.Micros, a *arrival, owners step.Liveness, events ...step.Event) error {
 	spec, err := jobdef.DecodeSpec(a.Spec)
 	if err != nil {
 		return fmt.Errorf("%s: %w", a.Key, err)
 	}
-	now := r.now()
 	env := step.Env{
 		Now:       now,
 		Since:     now,
@@ -325,6 +351,7 @@ func (r *receiver) advance(a *arrival, owners step.Liveness, events ...step.Even
 		}
 	}
 
+	a.skipped = append(a.skipped, skippedAmong(&spec.Job, ended)...)
 	a.history = append(a.history, step.HistoryOf(spec, ended, step.NoPod)...)
 	a.history = a.history[max(0, len(a.history)-storetype.MaxEntries):]
 	return nil

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -26,7 +25,13 @@ func Restore(ctx context.Context, host Host, items iter.Seq2[Item, error], optio
 	if err := r.run(ctx, host, items); err != nil {
 		return Loaded{}, err
 	}
-	return Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.kept.Load()), Omitted: strings.Join(r.omitted, "\n")}, nil
+	return Loaded{
+		Jobs:      int(r.jobs.Load()),
+		Kept:      int(r.keptJobs()),
+		Omitted:   strings.Join(r.omitted, "\n"),
+		Skipped:   r.gaps.skippedRanges(),
+		Restarted: r.gaps.restartedJobs(),
+	}, nil
 }
 
 // A restorer carries out one call of [Restore]. It treats the dump as the source of a move (R33).
@@ -45,6 +50,7 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	if err != nil {
 		return err
 	}
+	e.gaps = newGapLog()
 	move, err := r.begin(ctx, e)
 	if err != nil {
 		return err
@@ -53,6 +59,11 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	r.receiver, err = newReceiver(ctx, e, move, r.prepare)
 	if err != nil {
 		return err
+	}
+	r.redelivered = r.recallSkipped
+	if !r.options.Merge {
+		r.collide = r.meetStartup
+		r.replacesUnused = true
 	}
 
 	if err := inParallel(ctx, transferWorkers, r.jobBatches(ctx, items), r.write); err != nil {
@@ -66,13 +77,21 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 		return err
 	}
 	clock.Sleep(ctx, storeio.MoveSettle) // see migrator.close
+
+	// After the finish, a pod could release a waiting job first, and its skips would go unreported.
+	if err := e.releaseAll(ctx, move.ID); err != nil {
+		return err
+	}
 	return e.finish(ctx, move.ID, r.calendars)
 }
+
+// keptJobs returns the number of dumped jobs that have kept their state in the store.
+func (r *restorer) keptJobs() int64 { return r.kept.Load() + int64(len(r.gaps.restartedJobs())) }
 
 // conclude adds the restore to the audit log. After a merge, it also lets the sets remove the jobs
 // that have come back but are no longer declared.
 func (r *restorer) conclude(ctx context.Context) error {
-	kept := r.kept.Load()
+	kept := r.keptJobs()
 	detail := fmt.Sprintf("from %s; jobs added: %d", r.options.Name, r.jobs.Load()-kept)
 	if !r.options.Merge {
 		return r.host.Audit(ctx, "restored", detail)
@@ -86,77 +105,6 @@ func (r *restorer) conclude(ctx context.Context) error {
 		}
 	}
 	return r.host.Audit(ctx, "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
-}
-
-// begin checks the store and records the restore in it.
-func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
-	old, err := e.readMove(ctx)
-	switch {
-	case err != nil:
-		return nil, err
-	case r.resumes(old):
-		return old, nil
-	case old.Active() && old.KeepsCopies():
-		return nil, fmt.Errorf("%w: it is %s; finish that, or run belfry migrate --abandon", errs.ErrMigrating, old.Describe())
-	case old.Active() && old.Role != meta.RoleStandby && !r.options.Merge:
-		return nil, fmt.Errorf("%w: it is %s; finish that, or use --merge to add the missing jobs from this backup instead", errs.ErrMigrating, old.Describe())
-	case old.Gone() && !r.options.Merge:
-		return nil, fmt.Errorf("%w, and this backend holds their sealed copies; empty it first, or use --merge to replace the copies", old.MigratedError())
-	}
-
-	own, err := e.firstOwnJob(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if own != "" && !r.options.Merge {
-		return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs", own, errs.ErrExists)
-	}
-
-	move := &meta.Move{
-		ID:       max(e.now(), old.IDOrZero()+1),
-		Role:     meta.RoleRestore,
-		Peer:     r.options.Name,
-		Merge:    r.options.Merge,
-		Total:    r.options.Total,
-		Updated:  e.now(),
-		OldSeals: old.HasSeals(),
-	}
-	if own == "" {
-		move.Into = e.Epoch
-	}
-	if !old.Outgoing() {
-		move.Origin = old.OriginOrZero()
-	}
-	if err := e.startMove(ctx, old.IDOrZero(), move); err != nil {
-		return nil, err
-	}
-	clock.Sleep(ctx, storeio.MoveSettle) // pods must know that a missing downstream job may still arrive
-	return move, ctx.Err()
-}
-
-// resumes reports whether move is an interrupted restore of the same backup.
-func (r *restorer) resumes(move *meta.Move) bool {
-	sameBackup := move != nil && move.Role == meta.RoleRestore && move.Peer == r.options.Name
-	return sameBackup && !move.Tidied
-}
-
-// firstOwnJob returns the ID of a job for which isOwnJob is true, or "" if there is none.
-func (e *endpoint) firstOwnJob(ctx context.Context) (string, error) {
-	for page, err := range e.pages(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix}) {
-		if err != nil {
-			return "", err
-		}
-		if i := slices.IndexFunc(page, func(rec storetype.Record) bool { return isOwnJob(&rec) }); i >= 0 {
-			return strings.TrimPrefix(page[i].Key, keyspace.JobPrefix), nil
-		}
-	}
-	return "", nil
-}
-
-// isOwnJob reports whether a record is a job that exists in its store regardless of any move.
-func isOwnJob(rec *storetype.Record) bool {
-	p := newParcel(rec)
-	return p.seal == nil && !p.deleted() && !p.state.Transit.Waits()
 }
 
 // jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so
