@@ -37,6 +37,7 @@ type crontabParser struct {
 	zone     string            // CRON_TZ
 	delay    time.Duration
 	silent   bool // MAILTO is empty for all commands
+	direct   bool // a command runs without a shell
 	result   Result
 }
 
@@ -180,7 +181,7 @@ func cutOptions(e *Entry, command string) string {
 	return command
 }
 
-// command sets a payload that runs the command line in the crontab's shell.
+// command sets a payload that runs the command line, in the crontab's shell if it needs one.
 func (t *crontabParser) command(e *Entry, whole string) {
 	line, input := cutInput(whole)
 	if strings.Count(line, "%") < strings.Count(whole, "%") {
@@ -201,6 +202,10 @@ func (t *crontabParser) command(e *Entry, whole string) {
 	switch shell := t.env["SHELL"]; shell {
 	case "", "/bin/sh":
 		delete(p.Env, "SHELL")
+		if argv := plainCommand(line); argv != nil {
+			p.Argv, p.Shell = argv, false
+			t.direct = true
+		}
 	default:
 		p.Argv, p.Shell = []string{shell, "-c", line}, false
 	}
@@ -246,6 +251,9 @@ func (t *crontabParser) remarks() {
 	add(t.opts.placementRemark())
 	if t.env["HOME"] == "" {
 		add("cron ran commands in the user's home directory, but belfry runs them in the pod's working directory; set dir in the payload to change that")
+	}
+	if t.direct {
+		add("commands that need no shell run directly, so a script that they name must begin with a line such as #!/bin/sh")
 	}
 	if !t.silent {
 		add("belfry does not mail a job's output; use belfry runs to see it")

@@ -60,7 +60,7 @@ func (e *Entry) setCommand(p handlers.ExecPayload) {
 }
 
 // finalize assigns the queue and a unique ID to each job. It marks jobs that fail validation as not
-// converted.
+// converted, and adds the remarks that need the IDs.
 func (r *Result) finalize(opts Options) {
 	taken := make(map[string]int) // the highest suffix tried for each id
 	for i := range r.Entries {
@@ -80,6 +80,7 @@ func (r *Result) finalize(opts Options) {
 		}
 		taken[e.Job.ID] = 1
 	}
+	r.remarkOnExecAllow()
 }
 
 // Count returns the number of entries that were converted to jobs and the number that were not.

@@ -1,6 +1,7 @@
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
 # if a timer elapsed during a run, systemd could start the service afterwards, but belfry skips that fire time unless you set overlap: queue
 # systemd ran services without WorkingDirectory in / or the user's home directory, but belfry runs them in the pod's working directory unless the payload sets dir
+# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: apt-daily, fstrim, fstrim-2; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
 jobs:
 
   # apt-daily.timer: OnCalendar=*-*-* 6,18:00

@@ -1,6 +1,7 @@
 # Kubernetes ran each command in its own image, but belfry runs it on the machine or in the container of a belfry pod; install the command's dependencies there
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
 # manifests of these kinds are not imported: Service
+# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: db-backup; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
 jobs:
 
   # CronJob hello: * * * * *, image busybox:1.28

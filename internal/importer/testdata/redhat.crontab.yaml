@@ -3,6 +3,7 @@
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
 # cron ran commands in the user's home directory, but belfry runs them in the pod's working directory; set dir in the payload to change that
 # belfry does not mail a job's output; use belfry runs to see it
+# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: cron.hourly, sa1, run; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
 jobs:
 
   # line 7: 01 * * * * root run-parts /etc/cron.hourly

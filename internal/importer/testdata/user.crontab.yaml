@@ -3,6 +3,7 @@
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
 # cron ran commands in the user's home directory, but belfry runs them in the pod's working directory; set dir in the payload to change that
 # as in cron, TZ affects only the commands' environment and not the fire times; use CRON_TZ to set the schedule's time zone
+# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: daily.job, mail, unlucky, echo, artisan, pg_dumpall, find; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
 jobs:
 
   # line 4: 5 0 * * * $HOME/bin/daily.job >> $HOME/tmp/out 2>&1
