@@ -99,7 +99,8 @@ const (
 // A MigrationPlan is the result of the checks before a migration.
 type MigrationPlan struct {
 	Action     string   `json:"action"`
-	Jobs       int      `json:"jobs"` // jobs and tasks that have to move
+	Jobs       int      `json:"jobs"`            // jobs and tasks that have to move
+	Bytes      int64    `json:"bytes,omitempty"` // estimated space that they need in the target; 0 if it reports no limit
 	SourcePods int      `json:"source_pods"`
 	TargetPods int      `json:"target_pods"`
 	Problems   []string `json:"problems,omitempty"` // each prevents the migration, and ends with its remedy

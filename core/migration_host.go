@@ -23,7 +23,7 @@ func (h migrationHost) Connect(ctx context.Context) (epoch string, err error) {
 
 func (h migrationHost) Space(ctx context.Context) (migrate.Space, error) {
 	space, err := h.scheduler.Space(ctx)
-	return migrate.Space(space), err
+	return migrate.Space{Used: space.Used, Limit: space.Limit, Low: space.Low, Cost: migrate.SpaceCost(space.Cost)}, err
 }
 
 func (h migrationHost) Audit(ctx context.Context, did, detail string) error {

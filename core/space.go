@@ -20,6 +20,19 @@ type Space struct {
 	// Low is true if the store is full or so close to full that an operator should act. Each
 	// backend has its own threshold, at which its [Checker] also reports a finding.
 	Low bool
+
+	// Cost lets a migration estimate how much Used will grow. If it is zero, typical values apply.
+	Cost SpaceCost
+}
+
+// SpaceCost describes the most space that a store needs in addition to the data that it is given.
+type SpaceCost struct {
+	Record    int // bytes for each record, including its index entries
+	Entry     int // bytes for each history entry or incident
+	KeyCopies int // how many times a record's key is stored
+
+	SlackPercent int // space that the allocator or page layout wastes, relative to the data
+	MaxSlack     int // limit of that waste in bytes for one record or entry; 0 means none
 }
 
 // Space reports how full the store is. It returns the zero Space if the store is not a

@@ -17,7 +17,11 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 		return core.Space{}, fmt.Errorf("space: %w", err)
 	}
 	each, _ := s.memberStatuses(ctx, st.Members) // Check reports unreachable members
-	return tighter(spaceOf(each), memorySpace(st.MemoryUsed, st.MemoryQuota)), nil
+	memory := memorySpace(st.MemoryUsed, st.MemoryQuota)
+	memory.Cost = core.SpaceCost{Record: 150, Entry: 80, KeyCopies: 1, SlackPercent: 13}
+	disk := spaceOf(each)
+	disk.Cost = core.SpaceCost{Record: 600, Entry: 320, KeyCopies: 4, SlackPercent: 300} // the log and the snapshots hold copies
+	return tighter(disk, memory), nil
 }
 
 // tighter returns the space that is low, or else the one with fewer free bytes.

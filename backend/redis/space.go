@@ -19,7 +19,10 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	if err != nil {
 		return core.Space{}, fmt.Errorf("space: %w", err)
 	}
-	return spaceOf(all), nil
+	space := spaceOf(all)
+	// A key is in two hashes and two sorted sets, and jemalloc's size classes are up to 25% apart.
+	space.Cost = core.SpaceCost{Record: 560, Entry: 150, KeyCopies: 4, SlackPercent: 28}
+	return space, nil
 }
 
 func spaceOf(servers []serverInfo) core.Space {

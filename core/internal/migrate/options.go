@@ -20,6 +20,7 @@ type Options struct {
 type Plan struct {
 	Action     string
 	Jobs       int
+	Bytes      int64
 	SourcePods int
 	TargetPods int
 	Problems   []string
@@ -72,4 +73,5 @@ type Space struct {
 	Used  int64
 	Limit int64
 	Low   bool
+	Cost  SpaceCost
 }

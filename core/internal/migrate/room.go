@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,13 +12,9 @@ import (
 )
 
 const (
-	// recordOverhead is the number of bytes that every store needs for a record beyond its
-	// contents.
-	recordOverhead = 64
-
-	// roomMargin is the multiple of the estimated size below which free space gets a warning.
-	// Stores need more than the estimate for their indexes, their allocators and old revisions.
-	roomMargin = 3
+	// roomMargin is the multiple of the estimated size below which free space gets a warning,
+	// because running jobs add history and old revisions.
+	roomMargin = 2
 
 	historySamples = 8 // histories that are read to estimate the size of all histories in a page
 )
@@ -28,8 +25,8 @@ type room struct {
 	needed int64
 }
 
-// measureRoom reads the target's free space, and measures the source's shared records. checkJobs
-// adds the jobs. A target that cannot report its space only causes a warning.
+// measureRoom reads the target's free space, and measures the source's shared records and
+// incidents. checkJobs adds the jobs. A target that cannot report its space only causes a warning.
 func (m *migrator) measureRoom(ctx context.Context) (err error) {
 	once, cancel := context.WithTimeout(ctx, storeio.CallTimeout)
 	defer cancel()
@@ -40,6 +37,7 @@ func (m *migrator) measureRoom(ctx context.Context) (err error) {
 	if m.room.space.Limit == 0 {
 		return nil
 	}
+	m.room.space.Cost = cmp.Or(m.room.space.Cost, typicalCost())
 	for page, err := range m.from.sharedPages(ctx) {
 		if err != nil {
 			return err
@@ -50,10 +48,25 @@ func (m *migrator) measureRoom(ctx context.Context) (err error) {
 		}
 		m.room.needed += size
 	}
+	return m.measureIncidents(ctx)
+}
+
+// measureIncidents adds the incidents that the target lacks.
+func (m *migrator) measureIncidents(ctx context.Context) error {
+	missing, err := newPendingIncidents(ctx, m.to)
+	if err != nil {
+		return err
+	}
+	if err := missing.read(ctx, m.from, 0); err != nil {
+		return err
+	}
+	for _, entries := range missing.byKey {
+		m.room.needed += m.room.space.Cost.ofEntries(entries)
+	}
 	return nil
 }
 
-// sizeInTarget returns a low estimate of the bytes that records of the source will add to the
+// sizeInTarget returns an estimate of the bytes that records of the source will add to the
 // target. It returns 0 if the target has no limit.
 func (m *migrator) sizeInTarget(ctx context.Context, recs []storetype.Record) (size int64, err error) {
 	if m.room.space.Limit == 0 {
@@ -73,17 +86,17 @@ func (m *migrator) sizeInTarget(ctx context.Context, recs []storetype.Record) (s
 		if there[i].Version != 0 {
 			continue
 		}
-		size += int64(recordOverhead + storeio.OpSize(&storetype.Op{Old: recs[i], New: recs[i]}))
+		size += m.room.space.Cost.ofRecord(&recs[i])
 		if p := newParcel(&recs[i]); p.isJob() && p.maxHistory() > 0 {
 			withHistory = append(withHistory, p)
 		}
 	}
-	histories, err := m.from.historySize(ctx, withHistory)
+	histories, err := m.from.historySize(ctx, withHistory, m.room.space.Cost)
 	return size + histories, err
 }
 
 // historySize estimates the bytes in the histories of the parcels from evenly spaced samples.
-func (e *endpoint) historySize(ctx context.Context, parcels []*parcel) (int64, error) {
+func (e *endpoint) historySize(ctx context.Context, parcels []*parcel, cost SpaceCost) (int64, error) {
 	samples := min(len(parcels), historySamples)
 	if samples == 0 {
 		return 0, nil
@@ -94,7 +107,7 @@ func (e *endpoint) historySize(ctx context.Context, parcels []*parcel) (int64, e
 		if err := e.readHistory(ctx, p); err != nil {
 			return 0, err
 		}
-		size += int64(storeio.OpSize(&storetype.Op{History: p.history}))
+		size += cost.ofEntries(p.history)
 	}
 	return size * int64(len(parcels)) / int64(samples), nil
 }
@@ -106,8 +119,9 @@ func (m *migrator) checkRoom() {
 	if space.Limit == 0 || m.plan.Action == ActionNothing {
 		return
 	}
+	m.plan.Bytes = needed
 	free := max(0, space.Limit-space.Used)
-	sizes := fmt.Sprintf("it has %s free, and the jobs need at least %s", mebibytes(free), mebibytes(needed))
+	sizes := fmt.Sprintf("it has %s free, and the jobs need about %s", mebibytes(free), mebibytes(needed))
 	switch {
 	case free <= needed:
 		m.plan.problemf("the target has too little space: %s; increase its capacity, or delete jobs and tasks that you do not need", sizes)
