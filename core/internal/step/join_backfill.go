@@ -81,6 +81,7 @@ func (d *Delivery) describes(join *jobdef.Spec) bool {
 // pairBackfilled queues the backfilled rounds that no pending run can change, and gives up the
 // rounds that the backfill of a missing job has passed.
 func (s *stepper) pairBackfilled(pending supplies) {
+	s.preferScheduled(pending)
 	pending, awaited := s.state.Join.withoutDeadlocks(s.spec, pending)
 	heldFrom, _ := s.state.Join.firstHeldRound(s.spec, awaited)
 	if heldFrom != s.state.JoinHeldFrom {
@@ -96,6 +97,29 @@ func (s *stepper) pairBackfilled(pending supplies) {
 		})
 	})
 	s.queueBackfilledRounds()
+}
+
+// preferScheduled removes the successes of manual runs that shortly precede a complete round of fire
+// times. The round would otherwise use them, and leave a scheduled success to start a second run.
+func (s *stepper) preferScheduled(pending supplies) {
+	manual := func(u UpstreamSuccess) bool {
+		return !u.Backfill && pending[u.Job] != nil && !pending[u.Job].mayFireAt(u.Nominal)
+	}
+	join := s.state.Join
+	if !slices.ContainsFunc(join, manual) {
+		return
+	}
+
+	scheduled := slices.DeleteFunc(slices.Clone(join), manual)
+	var replaced Join
+	for _, round := range scheduled.backfilledRounds(s.spec) {
+		reach := join.between(round[0].Nominal-joinWindow(s.spec), round.newest().Nominal)
+		replaced = append(replaced, reach.where(manual)...)
+	}
+	if len(replaced) > 0 {
+		s.state.Join = join.where(func(u UpstreamSuccess) bool { return !slices.Contains(replaced, u) })
+		s.effects.Changed = true
+	}
 }
 
 // giveUp skips the reserved successes that satisfy selected, and frees their space.

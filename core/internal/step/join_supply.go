@@ -169,6 +169,12 @@ func (p *supply) firesIn(times timeRange, except func(clock.Micros) bool) bool {
 	return times.contains(fire)
 }
 
+// mayFireAt reports whether t is a fire time, or the fire times are unknown.
+func (p *supply) mayFireAt(t clock.Micros) bool {
+	fire, _ := p.nextFire(t)
+	return fire == t
+}
+
 // backfillStart returns the start of a backfill in progress that includes nominal, or 0.
 func (p *supply) backfillStart(nominal clock.Micros) clock.Micros {
 	for _, backfill := range p.backfills {
