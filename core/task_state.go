@@ -1,12 +1,17 @@
 package core
 
 import (
+	"cmp"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
 )
 
@@ -41,6 +46,35 @@ func (s *TaskState) UnmarshalText(b []byte) error {
 	v, err := format.EnumValue("state", taskStateNames, b)
 	*s = TaskState(v)
 	return err
+}
+
+// TaskState returns the state by which a [TaskFilter] selects the task at the time now, which should
+// come from [Scheduler.Now]. It returns 0 if the job is not a task or has been deleted.
+func (s *JobStatus) TaskState(now time.Time) TaskState {
+	if !s.IsTask() {
+		return 0
+	}
+	facts := taskindex.Facts{
+		Deleted: s.Deleted,
+		Paused:  s.Paused != nil,
+		Group:   s.Group,
+		HasRun:  len(s.Pending) > 0,
+		Claimed: slices.ContainsFunc(s.Pending, func(r RunStatus) bool { return r.State >= RunClaimed }),
+	}
+	switch {
+	case facts.HasRun:
+		facts.ReadyAt = clock.FromTime(s.Pending[0].At)
+	case facts.Paused:
+		facts.ReadyAt = cmp.Or(clock.FromTime(s.Paused.Until), clock.MaxInstant)
+	case !s.Next.IsZero():
+		facts.ReadyAt = clock.FromTime(s.Next)
+	case s.Downstream != nil: // a failure counts once it has been delivered
+	case len(s.Recent) > 0:
+		facts.Failed = step.OutcomeKind(s.Recent[0].Kind).FailsTask()
+	default:
+		facts.Failed = s.PodFailure != nil
+	}
+	return TaskState(facts.State(clock.FromTime(now)))
 }
 
 // A TaskFilter selects tasks. Empty fields match all tasks.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -20,7 +21,9 @@ type taskList struct {
 type taskRow struct {
 	jobRow
 
-	State    string    `json:"state,omitempty"` // as in "belfry task list"
+	TaskState core.TaskState `json:"task_state,omitempty"`
+
+	State    string    `json:"state,omitempty"` // see releasedTaskState
 	Group    string    `json:"group,omitempty"`
 	Start    time.Time `json:"start,omitzero"` // when the current attempt is due, or when it was claimed
 	Deadline time.Time `json:"deadline,omitzero"`
@@ -41,7 +44,8 @@ func (l *taskList) add(x *snapshot, j *core.JobStatus) {
 	state := (&health.Judge{Now: x.clock(), Pods: x.pods}).Health(j)
 	payload := j.Payload.Bytes()
 	row := taskRow{
-		jobRow: rowOf(j, &state), State: explain.TaskState(j), Group: j.Group, Start: j.Next, Deadline: j.Deadline,
+		jobRow: rowOf(j, &state), TaskState: j.TaskState(x.clock()), State: releasedTaskState(j),
+		Group: j.Group, Start: j.Next, Deadline: j.Deadline,
 		PayloadPreview: strings.ToValidUTF8(string(payload[:min(len(payload), maxPayloadPreview)]), "\uFFFD"), PayloadBytes: len(payload),
 	}
 	if len(j.Recent) > 0 {
@@ -56,6 +60,16 @@ func (l *taskList) add(x *snapshot, j *core.JobStatus) {
 	}
 	row.ErrorSpans = termtext.Spans(row.Error)
 	l.Tasks = append(l.Tasks, row)
+}
+
+// releasedTaskState returns the value of the field "state", which is older than [core.TaskState].
+// It does not depend on whether the task is due.
+func releasedTaskState(j *core.JobStatus) string {
+	state := j.TaskState(time.Time{}) // no task is due at this time
+	if state == core.TaskRetrying && j.Pending[0].Attempt <= 1 {
+		return "queued"
+	}
+	return cmp.Or(explain.TaskDetail(j), state.String())
 }
 
 // describeRun sets the fields of a task that is running or waits for an attempt.
@@ -83,7 +97,7 @@ func (q *request) tasks() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if query.State == 0 {
+	if explain.NeedsTaskScan(&query.TaskFilter) {
 		return q.tasksByID(x, &query)
 	}
 	tasks, next, err := q.api.s.TaskPage(q.Context(), query)
@@ -99,14 +113,14 @@ func (q *request) taskFilter() (core.TaskFilter, error) {
 	if state == "" {
 		return f, nil
 	}
-	err := f.State.UnmarshalText([]byte(state))
+	err := f.State.UnmarshalText([]byte(explain.ListedTaskState(state)))
 	return f, err
 }
 
 // maxScanned limits how many jobs one request reads in search of tasks.
 const maxScanned = 10_000
 
-// tasksByID returns a page of the tasks in any state, sorted by job ID.
+// tasksByID returns a page of the matching tasks, sorted by job ID.
 func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, error) {
 	prefix := q.query.Get("prefix")
 	if query.Handler != "" {
@@ -117,7 +131,7 @@ func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, erro
 		if err != nil {
 			return nil, err
 		}
-		matches := query.Matches(&j.Job)
+		matches := explain.TaskMatches(&query.TaskFilter, &j, x.clock())
 		if scanned == maxScanned || matches && len(list.Tasks) == query.Limit {
 			list.After = last
 			break

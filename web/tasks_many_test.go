@@ -71,6 +71,30 @@ func TestBatchIsCheckedInBothProtocols(t *testing.T) {
 	})
 }
 
+func TestTaskListKeepsItsReleasedStates(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		b.enqueue(1, core.Task{Handler: "work"})
+		b.enqueue(1, core.Task{Handler: "work", Queue: "idle"})
+		b.enqueue(1, core.Task{Handler: "work", Queue: "idle", Group: "g"})
+		b.enqueue(1, core.Task{Handler: "bad", Retry: core.Retry{Delay: time.Hour}})
+		b.enqueue(1, core.Task{Handler: "late", ID: "a", Deadline: time.Now().Add(time.Second)})
+		b.want(200, `"kind":"timed-out"`, "GET", "tasks/late,a/outcome", "")
+		time.Sleep(time.Minute)
+		for state, released := range map[string]string{
+			"ready": "scheduled", "waiting": "queued", "retrying": "retrying", "failed": "timed-out", "finished": "succeeded",
+		} {
+			fields := `"task_state":"` + state + `","state":"` + released + `"`
+			b.want(200, fields, "GET", "tasks", "")
+			b.want(200, fields, "GET", "tasks?state="+state, "")
+			if state != "ready" {
+				b.want(200, fields, "GET", "tasks?state="+released, "")
+			}
+		}
+	})
+}
+
 func TestTasksByState(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -103,7 +127,7 @@ func TestTasksByState(t *testing.T) {
 			t.Errorf("a task that has never started: %s", body)
 		}
 		b.want(422, `"field":"state"`, "GET", "tasks?state=pending", "")
-		b.want(422, `"field":"state"`, "GET", "tasks?state=finished", "")
+		b.want(200, `"tasks":[]`, "GET", "tasks?state=finished", "")
 		b.want(422, `"field":"prefix"`, "GET", "tasks?state=ready&prefix=work", "")
 	})
 }

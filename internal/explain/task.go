@@ -1,32 +1,32 @@
 package explain
 
-import "github.com/belfry-io/belfry/core"
+import (
+	"time"
 
-// TaskState returns one word for the state of a task: "scheduled", "paused", "queued", "running",
-// "snoozed", "retrying", the name of its outcome, or "finished" if the outcome is unknown.
-func TaskState(j *core.JobStatus) string {
-	if len(j.Pending) > 0 {
-		switch r := &j.Pending[0]; {
-		case !IsWaiting(r):
-			return "running"
-		case IsSnoozed(r):
-			return "snoozed"
-		case r.Attempt > 1:
-			return "retrying"
-		}
-		return "queued"
-	}
+	"github.com/belfry-io/belfry/core"
+)
+
+// TaskDetail returns what a task's state does not show: "snoozed", or the name of its outcome. It
+// returns "" if neither applies.
+func TaskDetail(j *core.JobStatus) string {
 	switch o := TaskOutcome(j); {
-	case j.Paused != nil:
-		return "paused"
-	case !j.Finished:
-		return "scheduled"
+	case len(j.Pending) > 0 && IsWaiting(&j.Pending[0]) && IsSnoozed(&j.Pending[0]):
+		return "snoozed"
 	case o != nil:
 		return o.Kind.String()
-	case j.Counts.Succeeded > 0 && j.Counts.Succeeded == j.Counts.Fires: // the outcome was discarded
+	case j.Finished && j.Counts.Succeeded > 0 && j.Counts.Succeeded == j.Counts.Fires: // the outcome was discarded
 		return core.Succeeded.String()
 	}
-	return "finished"
+	return ""
+}
+
+// TaskStateText returns a task's state with its detail, for example "failed (timed-out)".
+func TaskStateText(j *core.JobStatus, now time.Time) string {
+	state := j.TaskState(now).String()
+	if detail := TaskDetail(j); detail != "" && detail != state {
+		return state + " (" + detail + ")"
+	}
+	return state
 }
 
 // TaskOutcome returns the last outcome of a finished task. It returns nil if the task has not
@@ -48,8 +48,8 @@ func TaskFailed(j *core.JobStatus) bool {
 }
 
 // TaskSummary describes a task's origin and state, and the commands that apply in that state.
-func TaskSummary(j *core.JobStatus) string {
-	text, id := TaskState(j), ShellQuote(j.ID)
+func TaskSummary(j *core.JobStatus, now time.Time) string {
+	text, id := TaskStateText(j, now), ShellQuote(j.ID)
 	if of := j.Labels[core.LabelRunOf]; of != "" {
 		text += "; a run of job " + of + " with its own payload"
 	}

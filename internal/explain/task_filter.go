@@ -1,6 +1,38 @@
 package explain
 
-import "github.com/belfry-io/belfry/core"
+import (
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// ListedTaskState translates a word that earlier versions showed as a task's state to the name of a
+// [core.TaskState], and returns any other word unchanged. The state includes more tasks than the word
+// did, so a bulk change must not use it.
+func ListedTaskState(word string) string {
+	switch word {
+	case "queued":
+		return core.TaskWaiting.String()
+	case "snoozed":
+		return core.TaskRetrying.String()
+	case "timed-out", "lost", "skipped-misfire":
+		return core.TaskFailed.String()
+	case "succeeded", "cancelled", "skipped-overlap":
+		return core.TaskFinished.String()
+	}
+	return word
+}
+
+// NeedsTaskScan reports whether a list must read the tasks by ID, because [core.Scheduler.TaskPage]
+// does not support the filter's state.
+func NeedsTaskScan(f *core.TaskFilter) bool {
+	return f.State == 0 || f.State == core.TaskPaused || f.State == core.TaskFinished
+}
+
+// TaskMatches reports whether a job is a task that matches all fields of a filter.
+func TaskMatches(f *core.TaskFilter, j *core.JobStatus, now time.Time) bool {
+	return f.Matches(&j.Job) && (f.State == 0 || f.State == j.TaskState(now))
+}
 
 // TaskJobPrefix returns the prefix that the job IDs of all tasks of a filter share. It is empty if
 // the filter has no handler, because a job ID starts with the handler.

@@ -24,6 +24,8 @@ type Explanation struct {
 	Run     *core.RunStatus `json:"run,omitempty"`
 	Outcome *core.Outcome   `json:"outcome,omitempty"`
 	Chain   []Link          `json:"chain"`
+
+	TaskState core.TaskState `json:"task_state,omitempty"` // 0 unless the job is a task
 }
 
 // id formats a session ID or token for use in a sentence. It returns "" if f.Plain is set.
@@ -62,6 +64,15 @@ func (e *Explanation) Title() string {
 		return e.Job
 	}
 	return core.Trigger{Job: e.Job, Fire: e.Fire}.String()
+}
+
+// Heading returns the title and the verdict. For the live run of a task it has the task's state
+// instead, because the states of runs use some of the same words with other meanings.
+func (e *Explanation) Heading() string {
+	if e.Run != nil && e.TaskState != 0 {
+		return e.Title() + ": " + e.TaskState.String()
+	}
+	return e.Title() + ": " + e.Verdict
 }
 
 func (e *Explanation) add(about, text string, args ...any) {
@@ -146,7 +157,8 @@ func (f *Facts) explainJob(e *Explanation) {
 	f.explainInterval(e)
 	f.explainJoin(e)
 	if f.job.IsTask() && !f.job.Deleted {
-		e.add("task", "%s", explain.TaskSummary(&f.job))
+		e.TaskState = f.job.TaskState(f.now)
+		e.add("task", "%s", explain.TaskSummary(&f.job, f.now))
 	}
 	if f.job.Deleted {
 		e.add("deleted", "the job was deleted; its live runs continue until they end or are cancelled")

@@ -106,7 +106,7 @@ func TestTasksPage(t *testing.T) {
 	v.do("the overview", desktop(), navigate(v.base), see("2 tasks have failed"), click(`.needs a[href="#/tasks"]`), see("no luck yet"), see("flaky~"+odd))
 	v.shot("tasks")
 	v.do("retry", click(`[data-do=retry][data-id^=flaky]`), see("will run again"), wait(`document.querySelectorAll("[data-do=retry]").length === 1`))
-	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("done"), click(".needs .title a"), see("luck at last"))
+	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("finished (succeeded)"), click(".needs .title a"), see("luck at last"))
 	v.do("a snoozed task", navigate(v.base+"#/jobs/later,1"), see("snoozed"), see("Rate limit 5/1h: 1 start in the current window"))
 	v.shot("task")
 	v.put(hourly(odd, "work"))

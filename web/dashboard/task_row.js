@@ -1,14 +1,17 @@
 // One task in a list, with its payload, attempts and error.
-import { h, link, mark, word, at, rel, button, plural, size, cap, now } from './lib.js';
+import { h, link, mark, at, rel, button, plural, size, cap, now } from './lib.js';
 import { styled } from './output.js';
 
 // kinds maps the task states that lib.js lacks to the states whose icons they use.
 const kinds = { ready: 'queued', waiting: 'queued', scheduled: 'ahead' };
 const failures = ['failed', 'timed-out', 'lost', 'skipped-misfire'];
+// details are the values of the field "state" that add something to "task_state".
+const details = [...failures, 'snoozed', 'succeeded', 'cancelled'];
 
 // row renders a task. The argument listed is the state of the whole list, if it has one.
 export function row(t, listed) {
-	const state = listed === 'ready' || listed === 'waiting' ? listed : t.state;
+	const state = t.task_state || listed || t.state; // older pods send no task_state
+	const detail = t.state !== state && details.includes(t.state) && t.state;
 	const stalled = ['unserved', 'unreadable', 'stuck'].includes(t.health.state);
 	// The problem of a failed task also has the last line of its output.
 	const error = t.health.state === 'failing' && t.health.problem || t.error && styled(t.error_spans, t.error);
@@ -16,9 +19,9 @@ export function row(t, listed) {
 	const delayed = ['retrying', 'snoozed'].includes(state) && Date.parse(t.start) > now();
 	const retry = delayed ? 'Retry now' : failures.includes(state) && 'Retry';
 	return h('li', { 'data-k': t.id },
-		mark(stalled ? t.health.state : kinds[state] || state, true),
+		mark(stalled ? t.health.state : kinds[state] || detail || state, true),
 		h('div',
-			h('h3.title', h('a', { href: link(t.id) }, t.id), h('span', kinds[state] ? state : word(state), when(t, state))),
+			h('h3.title', h('a', { href: link(t.id) }, t.id), h('span', detail ? `${state} (${detail})` : state, when(t, state))),
 			stalled && h('p.bad', cap(t.health.problem)),
 			error && h('p.error', error),
 			t.payload_bytes && payload(t),

@@ -193,7 +193,7 @@ func conditionRows(w io.Writer, s *core.JobStatus) {
 func definitionRows(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	output.Row(w, "id", s.ID)
 	if s.IsTask() {
-		output.Row(w, "task", explain.TaskSummary(s))
+		output.Row(w, "task", explain.TaskSummary(s, a.now))
 	}
 	if s.Problem != "" {
 		output.Row(w, "problem", "this machine cannot interpret the job's definition: "+s.Problem)

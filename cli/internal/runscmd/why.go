@@ -52,7 +52,7 @@ func runWhy(env *cmdutil.Env, c *cli.Context) error {
 			return cmdutil.WithNotFoundHint(err)
 		}
 		return env.Print(c, e, func(w io.Writer) {
-			output.Row(w, e.Title()+": "+e.Verdict)
+			output.Row(w, e.Heading())
 			for _, l := range e.Chain {
 				output.TextRows(w, "  "+l.About, l.Text)
 			}

@@ -174,7 +174,8 @@ func TestWhyClaimedByLatePod(t *testing.T) {
 	}
 }
 
-// TestWhySnoozed checks that a snooze is never described as a failure, a retry or a cancellation.
+// TestWhySnoozed checks that a snooze is never described as a failure, a retry or a cancellation,
+// apart from the name of the task's state.
 func TestWhySnoozed(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -189,7 +190,10 @@ func TestWhySnoozed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []struct{ verdict, health, task string }{{"waiting", "waiting", "snoozed"}, {"succeeded", "finished", "succeeded"}} {
+		for _, want := range []struct{ verdict, health, task string }{
+			{"waiting", "waiting", "retrying (snoozed)"},
+			{"succeeded", "finished", "finished (succeeded)"},
+		} {
 			time.Sleep(40 * time.Minute)
 			job, err := s.Job(t.Context(), task.Job)
 			if err != nil {
@@ -207,8 +211,9 @@ func TestWhySnoozed(t *testing.T) {
 			if e.Verdict != want.verdict || health.State != want.health {
 				t.Errorf("the verdict is %q and the health is %q, want %+v", e.Verdict, health.State, want)
 			}
+			before, after, hasState := strings.Cut(text, "task: "+want.task+";")
 			if !regexp.MustCompile(`attempt 1: snoozed after 0s on p\nsnooze: the handler postponed the run; attempt 2 (starts in|was due at)`).MatchString(text) ||
-				!strings.Contains(text, "task: "+want.task+";") || regexp.MustCompile(`fail|retr|cancelled|did not succeed`).MatchString(text) {
+				!hasState || regexp.MustCompile(`fail|retr|cancelled|did not succeed`).MatchString(before+after) {
 				t.Errorf("wrong explanation of a %s task:\n%s", want.task, text)
 			}
 		}

@@ -139,7 +139,7 @@ unfinished task is cancelled.
 
   belfry task delete 'email~welcome-42'
   belfry task delete --state failed --handler email --yes`,
-		Flags: bulkFlags("ready, waiting, running, scheduled, retrying, failed, paused or finished"),
+		Flags: bulkFlags(allStates),
 		Action: func(c *cli.Context) error {
 			if isBulk(c) {
 				return bulkChange{core.DeleteTasks, "deleted"}.run(env, c)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // filterNames returns the names of [filterFlags].
@@ -12,6 +13,9 @@ func filterNames() []string { return []string{"queue", "handler", "id-prefix", "
 
 // anyFilter names the same flags in help and messages.
 const anyFilter = "--queue, --handler, --id-prefix, --group or --state"
+
+// allStates lists the names of [core.TaskState] for help.
+const allStates = "ready, waiting, running, scheduled, retrying, failed, paused or finished"
 
 // filterFlags returns the flags that select tasks. The argument states lists the values of --state.
 func filterFlags(states string) []cli.Flag {
@@ -22,6 +26,16 @@ func filterFlags(states string) []cli.Flag {
 		&cli.StringFlag{Name: "group", Usage: "select only tasks in the concurrency group `NAME`"},
 		&cli.StringFlag{Name: "state", Usage: "select only tasks in the `STATE`: " + states},
 	}
+}
+
+// listFilterOf is like filterOf, but also accepts the states that earlier versions listed.
+func listFilterOf(c *cli.Context) (core.TaskFilter, error) {
+	if state := explain.ListedTaskState(c.String("state")); state != c.String("state") {
+		if err := c.Set("state", state); err != nil {
+			return core.TaskFilter{}, cmdutil.Usagef("--state: %v", err)
+		}
+	}
+	return filterOf(c)
 }
 
 // filterOf returns the tasks that the flags select. It refuses the empty value of an unset shell

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -27,15 +29,15 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 		Description: `Tasks are sorted by ID. Among the generated IDs of one handler, the newest comes first. The list
 includes the runs that "belfry job run --payload" started, unless you use --handler.
 
---state lists the tasks that belfry queues counts in that state, and is fast even with many other
-tasks. --failed is short for --state failed, and shows the errors.
+--state accepts each state that the list shows. Except for paused and finished, it is fast even with
+many other tasks. --failed is short for --state failed, and shows the errors.
 
   belfry task list
   belfry task list --handler email --limit 200
   belfry task list --state retrying --queue mail
   belfry task list --id-prefix tenant-7/
   belfry task list --failed --output json`,
-		Flags: cmdutil.JoinFlags(filterFlags("ready, waiting, running, scheduled, retrying or failed"), []cli.Flag{
+		Flags: cmdutil.JoinFlags(filterFlags(allStates), []cli.Flag{
 			&cli.BoolFlag{Name: "failed", Usage: "show only tasks whose last attempt failed, timed out or was lost"},
 			&cli.IntFlag{Name: "limit", Value: defaultLimit, Usage: "maximum `NUMBER` of tasks to show; 0 means no limit"},
 		}, cmdutil.GlobalFlags()),
@@ -48,19 +50,24 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	if limit < 0 {
 		return cmdutil.Usagef("--limit: %d is negative; use 0 for no limit", limit)
 	}
-	filter, err := filterOf(c)
+	filter, err := listFilterOf(c)
 	if err != nil {
 		return err
 	}
 	tasks, more := []core.JobStatus{}, false
+	var now time.Time
 	err = env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		for task, err := range selected(ctx, s, filter) {
-			if more = limit > 0 && len(tasks) == limit; more || err != nil {
+			if err != nil {
 				return err
+			}
+			if more = limit > 0 && len(tasks) == limit; more {
+				break
 			}
 			tasks = append(tasks, task)
 		}
-		return nil
+		now, err = s.Now(ctx)
+		return err
 	})
 	if err != nil {
 		return cmdutil.WithFlagNames(c, err)
@@ -71,7 +78,7 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	return env.Print(c, tasks, func(w io.Writer) {
 		output.Row(w, "ID", "STATE", "START", "QUEUE", "REMARK")
 		for i := range tasks {
-			taskRow(w, &tasks[i], filter.State)
+			taskRow(w, &tasks[i], now)
 		}
 	})
 }
@@ -79,17 +86,22 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 // selected returns the tasks that match a filter.
 func selected(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[core.JobStatus, error] {
 	var all iter.Seq2[core.JobStatus, error]
-	switch f.State { //nolint:exhaustive // the other states are read by page
-	case 0:
+	switch {
+	case explain.NeedsTaskScan(&f):
 		all = s.Jobs(ctx, core.JobQuery{Prefix: explain.TaskJobPrefix(&f)})
-	case core.TaskFailed: // older servers have this method too
+	case f.State == core.TaskFailed: // older servers have this method too
 		all = s.FailedTasks(ctx)
 	default:
 		return inState(ctx, s, f)
 	}
 	return func(yield func(core.JobStatus, error) bool) {
+		now, err := s.Now(ctx)
+		if err != nil {
+			yield(core.JobStatus{}, err)
+			return
+		}
 		for job, err := range all {
-			if (err != nil || f.Matches(&job.Job)) && !yield(job, err) {
+			if (err != nil || explain.TaskMatches(&f, &job, now)) && !yield(job, err) {
 				return
 			}
 		}
@@ -118,7 +130,7 @@ func inState(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[
 	}
 }
 
-func taskRow(w io.Writer, task *core.JobStatus, listed core.TaskState) {
+func taskRow(w io.Writer, task *core.JobStatus, now time.Time) {
 	start, remark := task.Next, ""
 	if len(task.Pending) > 0 {
 		start, remark = task.Pending[0].Fire, jobtext.LiveRemark(&task.Pending[0])
@@ -129,9 +141,9 @@ func taskRow(w io.Writer, task *core.JobStatus, listed core.TaskState) {
 	if !start.IsZero() {
 		when = explain.UTC(start)
 	}
-	state := explain.TaskState(task)
-	if listed == core.TaskReady || listed == core.TaskWaiting { // the task's record does not tell these from "scheduled"
-		state = listed.String()
+	state := task.TaskState(now).String()
+	if outcome := explain.TaskDetail(task); len(task.Pending) == 0 && outcome != "" && outcome != state {
+		remark = strings.TrimSuffix(outcome+": "+remark, ": ")
 	}
 	output.Row(w, task.ID, state, when, cmp.Or(task.Queue, core.DefaultQueue), remark)
 }

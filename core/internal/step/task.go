@@ -22,9 +22,11 @@ func (state *State) EndedInFailure() bool {
 	if len(state.Recent) == 0 {
 		return state.Failure != nil
 	}
-	k := state.Recent[len(state.Recent)-1].Kind
-	return k.IsFailure() || k == SkippedMisfire
+	return state.Recent[len(state.Recent)-1].Kind.FailsTask()
 }
+
+// FailsTask reports whether a task that ends with this outcome counts as failed.
+func (k OutcomeKind) FailsTask() bool { return k.IsFailure() || k == SkippedMisfire }
 
 // checkTaskRequest rejects a request that would make an enqueued task run twice or never.
 func (s *stepper) checkTaskRequest(event *Event) error {

@@ -89,7 +89,8 @@ func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next C
 
 func (s *Search) selects(task *Task, indexQueue string) bool {
 	unreadableFailure := task.State == 0 && indexQueue == keyspace.FailedQueue
-	return unreadableFailure || task.State == s.State && s.Matches(task)
+	mayHaveGroup := s.State == Waiting && task.State == Ready // only a lane shows the group
+	return unreadableFailure || (task.State == s.State || mayHaveGroup) && s.Matches(task)
 }
 
 // rangesOf returns the ranges of the index that can hold the tasks of a search.
@@ -100,7 +101,8 @@ func (x *Index) rangesOf(search *Search) []storetype.DueQuery {
 	case Failed:
 		return []storetype.DueQuery{between(keyspace.FailedQueue, 0, clock.MaxInstant)}
 	case Waiting:
-		return []storetype.DueQuery{lane.Query(lane.FirstGroupLine.Start(), lane.EndOfLines.Start())}
+		lanes.From = lane.FirstGroupLine.Start().Time()
+		end = x.now + 1
 	case Ready:
 		lanes.To = lane.FirstGroupLine.Start().Time()
 		end = x.now + 1

@@ -1,7 +1,6 @@
 package taskindex
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -11,24 +10,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
-
-// A State is the state of a task. It has the values of core.TaskState, which documents them.
-type State uint8
-
-// Task states.
-const (
-	Ready State = iota + 1
-	Waiting
-	Running
-	Scheduled
-	Retrying
-	Failed
-	Paused
-	Finished
-)
-
-// Due reports whether a task in this state waits only for a worker or for its group.
-func (s State) Due() bool { return s == Ready || s == Waiting }
 
 // A Task describes a task without its definition.
 type Task struct {
@@ -62,35 +43,6 @@ func Describe(rec *storetype.Record, now clock.Micros) Task {
 	}
 	task.State = StateOf(&state, task.Group, now)
 	return task
-}
-
-// StateOf returns the state of a task in the given group, or 0 if the task is deleted.
-func StateOf(state *step.State, group string, now clock.Micros) State {
-	claimed := func(r step.Run) bool { return r.Claim != "" }
-	switch {
-	case state.Mode == step.ModeDeleted:
-		return 0
-	case state.EndedInFailure():
-		return Failed
-	case slices.ContainsFunc(state.Runs, claimed):
-		return Running
-	case state.ReadyAt() == 0:
-		return Finished
-	case state.ReadyAt() <= now:
-		return dueState(group)
-	case len(state.Runs) > 0:
-		return Retrying
-	case state.Mode == step.ModePaused:
-		return Paused
-	}
-	return Scheduled
-}
-
-func dueState(group string) State {
-	if group == "" {
-		return Ready
-	}
-	return Waiting
 }
 
 // Job returns the fields of the task's definition that decide who may see it.
