@@ -53,10 +53,13 @@ func TaskSummary(j *core.JobStatus, now time.Time) string {
 	if of := j.Labels[core.LabelRunOf]; of != "" {
 		text += "; a run of job " + of + " with its own payload"
 	}
-	switch {
-	case TaskFailed(j):
+	expired := !j.Deadline.IsZero() && !now.Before(j.Deadline)
+	switch state := j.TaskState(now); {
+	case state == core.TaskFailed && expired:
+		return text + "; its deadline has passed; to enqueue it again with a later one, first free its ID: belfry task delete " + id
+	case state == core.TaskFailed:
 		return text + "; to run it again: belfry task retry " + id
-	case j.Finished && len(j.Pending) == 0:
+	case state == core.TaskFinished:
 		return text + "; belfry removes the task when its retention ends"
 	}
 	return text + "; to cancel it: belfry task cancel " + id

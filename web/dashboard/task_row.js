@@ -17,7 +17,8 @@ export function row(t, listed) {
 	const error = t.health.state === 'failing' && t.health.problem || t.error && styled(t.error_spans, t.error);
 	const facts = [`queue ${t.queue}`, t.group && `group ${t.group}`, t.attempts && plural(t.attempts, 'attempt'), t.deadline && `deadline ${at(t.deadline)}`];
 	const delayed = ['retrying', 'snoozed'].includes(state) && Date.parse(t.start) > now();
-	const retry = delayed ? 'Retry now' : failures.includes(state) && 'Retry';
+	const expired = Date.parse(t.deadline) <= now();
+	const retry = !expired && (delayed ? 'Retry now' : failures.includes(state) && 'Retry');
 	return h('li', { 'data-k': t.id },
 		mark(stalled ? t.health.state : kinds[state] || detail || state, true),
 		h('div',
