@@ -46,7 +46,7 @@
 //   - Manage tasks: [Scheduler.EnqueueAll], [Scheduler.WaitTask], [Scheduler.RescheduleTask],
 //     [Scheduler.CancelTask], [Scheduler.RetryTask], [Scheduler.ChangeTasks].
 //   - Inspect tasks: [Scheduler.Queues], [Scheduler.TaskPage], [Scheduler.FailedTasks],
-//     [Scheduler.FailedTaskPage], [Scheduler.CountFailedTasks].
+//     [Scheduler.FailedTaskPage], [Scheduler.CountFailedTasks], [Scheduler.TaskInFront].
 //   - Exclude dates: [Scheduler.PutCalendar], [Scheduler.Calendars], [Scheduler.DeleteCalendar],
 //     [Scheduler.Resolve].
 //   - Read jobs and runs: [Scheduler.Jobs], [Scheduler.Inspect], [Scheduler.Outcomes],

@@ -34,6 +34,7 @@ type Facts struct {
 	join         *health.JoinWait // nil unless the job waits for upstream jobs
 
 	problems []health.Problem
+	inFront  string // description of the ordered task that holds up this task, if any
 }
 
 // Gather reads the facts about a fire time. If asked has no fire time, Gather picks the job's most
@@ -73,6 +74,9 @@ func Gather(ctx context.Context, s *core.Scheduler, asked core.Trigger) (*Facts,
 		if f.group, err = s.Group(ctx, job.Group); err != nil {
 			return nil, err
 		}
+	}
+	if err := f.readTaskInFront(ctx, s); err != nil {
+		return nil, err
 	}
 	if f.due.IsZero() || job.EveryPod != "" { // every_pod jobs have no claim order: the first pod creates the runs for all
 		return f, nil

@@ -50,14 +50,13 @@ func (f *Facts) explainWait(e *Explanation) {
 		e.add("waits", "%s", f.backpressure())
 	case blocking != nil:
 		e.add("waits", "for the run of %s (%s) to end; this run is number %d in the queue", explain.Instant(blocking.Fire), describeRun(blocking), f.queuePosition())
+	case f.inFront != "":
+		e.add("waits", "since %s for the earlier ordered tasks in group %s; the first is %s", explain.UTC(r.At), f.job.Group, f.inFront)
 	case f.rateLimited():
 		e.add("waits", "since %s for the rate limit of group %s (%s); starts in the current window: %d; waiting runs: at least %d",
 			explain.UTC(r.At), f.group.Name, f.job.GroupRate, f.group.Starts, max(f.group.Waiting, 1))
 	case len(f.group.Places) > 0:
 		e.add("waits", "since %s for a slot in concurrency group %s; %s", explain.UTC(r.At), f.group.Name, f.slotHolders())
-	case f.job.Ordered:
-		e.add("waits", "since %s for the outcomes of any earlier ordered tasks in group %s, and then for a pod", explain.UTC(r.At), f.job.Group)
-		f.explainFull(e)
 	default:
 		e.add("waits", "since %s for a pod to claim it", explain.UTC(r.At))
 		f.explainFull(e)

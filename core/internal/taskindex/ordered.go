@@ -8,26 +8,58 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
 )
+
+// maxHeadEntries is how many entries of a line are searched for its first task. The index sorts the
+// entries of one millisecond by key, and pods keep the order of this many.
+const maxHeadEntries = 2000
 
 // OrderedTasks returns the ordered tasks of a lane in the order in which they would start.
 func (x *Index) OrderedTasks(ctx context.Context, id lane.ID) ([]Task, error) {
+	return x.readOrdered(ctx, id, id.Line().Queries(lane.Cursor{}, x.now), math.MaxInt)
+}
+
+// InFrontOf returns the key of the first ordered task in the lane of the task with the given key. It
+// returns "" unless the given task waits behind that one.
+func (x *Index) InFrontOf(ctx context.Context, key string) (string, error) {
+	rec, err := x.client.FailFast().Get(ctx, storetype.GetQuery{Keys: []string{key}})
+	if err != nil || !step.InLane(&rec[0]) {
+		return "", err
+	}
+	task := Describe(&rec[0], x.now)
+	if !task.Serial() || task.State == Running {
+		return "", nil
+	}
+
+	id := task.Lane()
+	tasks, err := x.readOrdered(ctx, id, id.Line().Between(0, task.place+clock.Millisecond, x.now), maxHeadEntries)
+	if err != nil || len(tasks) == 0 || comparePlaces(&tasks[0], &task) >= 0 {
+		return "", err
+	}
+	return tasks[0].Key, nil
+}
+
+// readOrdered returns a lane's ordered tasks among the first limit entries of the queries, sorted.
+func (x *Index) readOrdered(ctx context.Context, id lane.ID, queries []storetype.DueQuery, limit int) ([]Task, error) {
 	var tasks []Task
-	places := map[string]clock.Micros{}
-	for _, query := range id.Line().Queries(lane.Cursor{}, x.now) {
-		recs, err := x.read(ctx, query, math.MaxInt)
+	for _, query := range queries {
+		recs, err := x.read(ctx, query, limit)
 		if err != nil {
 			return nil, err
 		}
+		limit -= len(recs)
 		for i := range recs {
 			if task := Describe(&recs[i], x.now); task.Ordered && task.Lane() == id {
 				tasks = append(tasks, task)
-				places[task.Key] = lane.TimeAt(clock.FromTime(recs[i].Due), x.now)
 			}
 		}
 	}
-	slices.SortStableFunc(tasks, func(a, b Task) int {
-		return cmp.Or(cmp.Compare(places[a.Key], places[b.Key]), cmp.Compare(a.Rev, b.Rev))
-	})
+	slices.SortFunc(tasks, func(a, b Task) int { return comparePlaces(&a, &b) })
 	return tasks, nil
+}
+
+func comparePlaces(a, b *Task) int {
+	return cmp.Or(cmp.Compare(a.place, b.place), cmp.Compare(a.Rev, b.Rev), cmp.Compare(a.Key, b.Key))
 }

@@ -19,6 +19,8 @@ type Task struct {
 	State   State
 	ReadyAt clock.Micros
 	Rev     uint64 // orders the tasks that are due in one millisecond
+
+	place clock.Micros // the time for which its position stands; 0 outside a lane
 }
 
 // Describe returns the task in a record. The State is 0 if the record holds no task or a deleted one,
@@ -34,7 +36,10 @@ func Describe(rec *storetype.Record, now clock.Micros) Task {
 
 	task := Task{Key: rec.Key, ReadyAt: state.ReadyAt(), Rev: state.Rank()}
 	switch {
-	case step.InLane(rec), rec.Queue == keyspace.FailedQueue && state.Lane != "":
+	case step.InLane(rec):
+		task.Label = lane.DecodeLabel(rec.Key, state.Lane)
+		task.place = lane.TimeAt(clock.FromTime(rec.Due), now)
+	case rec.Queue == keyspace.FailedQueue && state.Lane != "":
 		task.Label = lane.DecodeLabel(rec.Key, state.Lane)
 	case strings.HasPrefix(rec.Queue, keyspace.TaskMark): // an internal queue
 		task.Handler = lane.HandlerOf(rec.Key)
