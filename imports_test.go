@@ -105,7 +105,7 @@ func rules() []rule {
 			external: []string{"github.com/prometheus/client_golang", otel}, tests: []string{"transfer"},
 		},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, health, textfile, timetext, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, health, textfile, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},

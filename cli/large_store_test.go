@@ -169,7 +169,7 @@ func TestIncompleteAnswersSaySo(t *testing.T) {
 		want("runs --prefix user-", true, "user-009000")
 		want("runs --prefix user-009", false, "user-009000")
 		want("runs --all", false, "user-009000")
-		want("doctor", true, "of about 10001 jobs were checked; the counts are up to", "about 1 unchecked job with the handler absent cannot run")
+		want("doctor", true, "of about 10001 jobs were checked; the counts are up to", "the handler absent, so 1 job cannot run (an estimate that includes unchecked jobs)")
 		want("doctor --output json", true, `"incomplete": {`, `"counted": "`)
 		want("doctor --all", false, "1 job cannot run: user-010000")
 		want("calendar list --output json", true, `"jobs": 10001`, `"census": {`)

@@ -216,6 +216,7 @@ func taskProblemCases() []problemCase {
 				x.start(core.Options{Name: "a", QueueMaxWaits: map[string]time.Duration{"q": time.Minute}})
 				x.inject(siteFaults{work: take(10 * time.Second)})
 				x.enqueue(200, core.Task{})
+				x.wait(time.Second)
 				x.enqueue(1, core.Task{ID: "1"})
 			},
 			fix: addLargePod,

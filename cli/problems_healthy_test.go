@@ -52,7 +52,7 @@ func (c *successCounts) work(ctx context.Context, run core.Run) error {
 	if err := take(duration)(ctx, run); err != nil {
 		return err
 	}
-	if run.Attempt == 1 && crc32.ChecksumIEEE([]byte(run.Trigger.String()))%10 == 0 {
+	if run.Attempt == 1 && crc32.ChecksumIEEE([]byte(run.String()))%10 == 0 {
 		return errors.New("connection reset")
 	}
 

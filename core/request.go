@@ -23,6 +23,7 @@ type request struct {
 	makeEvent func(*jobdef.Spec) (step.Event, error) // if set, builds the event from the current definition on every attempt
 	makes     step.EventType                         // EventPut if makeEvent changes the definition, which needs a higher role
 	creates   bool                                   // makeEvent may create the job
+	deletes   bool                                   // makeEvent only deletes the job, so it accepts an unreadable definition
 	inBulk    bool                                   // the outcomes are not stored, because so many would displace all other incidents
 	calendars *calendarCache                         // calendars of the jobs that the request puts
 	assumed   []Calendar                             // calendars that a dry run would have created
@@ -120,7 +121,7 @@ func (req *request) read(rec *Record) error {
 // read the stored definition.
 func (req *request) replaces() bool {
 	needsDefinition := func(event step.Event) bool { return event.Type != step.EventDelete && event.Type != step.EventPut }
-	return req.makeEvent == nil && !slices.ContainsFunc(req.events, needsDefinition)
+	return req.deletes || req.makeEvent == nil && !slices.ContainsFunc(req.events, needsDefinition)
 }
 
 // repeatsUnsupported reports whether the request only puts the stored definition of a job that needs

@@ -71,7 +71,7 @@ type OverdueTasks struct {
 	Oldest JobStatus
 	Count  int // a lower bound, because a survey reads only about 1,000 entries
 
-	// Since is when Oldest became due. That task may have run while the survey was being read.
+	// Since is when Oldest began to wait for a worker. That task may have run while the survey was being read.
 	Since time.Time `json:",omitzero"`
 }
 

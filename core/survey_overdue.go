@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -138,6 +139,7 @@ func (v *surveyor) withoutLimited(ctx context.Context, entries []step.LaneEntry)
 	keys := make([]string, len(entries))
 	for i := range entries {
 		keys[i] = keyspace.GroupPrefix + entries[i].Group
+		entries[i].Ready = max(entries[i].Ready, busySince(pods, &entries[i])) // until then, the task waited for its group
 	}
 	slices.Sort(keys)
 	recs, err := v.scheduler.client.FailFast().Get(ctx, GetQuery{Keys: slices.Compact(keys)})
@@ -150,4 +152,15 @@ func (v *surveyor) withoutLimited(ctx context.Context, entries []step.LaneEntry)
 		limited[recs[i].Key] = slices.ContainsFunc(group.Pods, func(m semaphore.Member) bool { return len(m.Waits) > 0 && live(m) })
 	}
 	return slices.DeleteFunc(entries, func(entry step.LaneEntry) bool { return limited[keyspace.GroupPrefix+entry.Group] }), err
+}
+
+// busySince returns the earliest time since which a pod that can run a task has lacked workers, or 0 if
+// that is unknown.
+func busySince(pods []*fleet.Peer, task *step.LaneEntry) (since clock.Micros) {
+	for _, p := range pods {
+		if info := &p.Status; info.BusySince != 0 && slices.Contains(info.Queues, task.Queue) && info.HasHandler(task.Handler) {
+			since = min(cmp.Or(since, info.BusySince), info.BusySince)
+		}
+	}
+	return since
 }

@@ -53,12 +53,14 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 //
 // CancelTask returns [ErrNotFound] if the task does not exist or has finished.
 func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
-	return s.request(ctx, newTaskRequest("cancel", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
+	req := newTaskRequest("cancel", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
 		if state.Idle() {
 			return step.Event{}, errTaskFinished
 		}
 		return step.Event{Type: step.EventDelete, Task: true}, nil
-	}))
+	})
+	req.deletes = true
+	return s.request(ctx, req)
 }
 
 // RetryTask runs a failed task again, with a new trigger and all of its retries. The id argument is

@@ -108,3 +108,41 @@ func TestInvalidFilters(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryGoesOnlyToTheReceiversOfTheFailure(t *testing.T) {
+	t.Parallel()
+	n := &Notifier{config: Config{Receivers: []Receiver{
+		{Name: "old", Labels: map[string]string{"team": "old"}},
+		{Name: "new", Labels: map[string]string{"team": "new"}},
+	}}}
+	var m state
+	now := time.Now()
+	check := func(team string, kind core.OutcomeKind) {
+		job := core.JobStatus{
+			Job:    core.Job{ID: "j", Labels: map[string]string{"team": team}},
+			Recent: []core.Outcome{{Trigger: core.Trigger{Job: "j"}, Kind: kind, Ended: now}},
+		}
+		n.enqueue(&m, m.evaluate(snapshotOf(&core.Survey{Now: now, Jobs: []core.JobStatus{job}})))
+	}
+	check("old", core.Failed)
+	check("new", core.Succeeded)
+	if old, other := m.queue("old").Notices, m.queue("new").Notices; len(old) != 2 || len(other) != 0 {
+		t.Errorf("the former team got %+v, and the new team %+v", old, other)
+	}
+}
+
+func TestDeadVoterIsOneNoticeForTheOperators(t *testing.T) {
+	t.Parallel()
+	x := snapshotOf(&core.Survey{})
+	x.Store.Findings = []core.Finding{
+		{Topic: core.TopicMembers, Setting: "member b", Problem: "unreachable"},
+		{Topic: core.TopicMembers, Setting: "voters", Problem: "2 of 3", Severe: true},
+	}
+	team := Receiver{Prefixes: []string{"billing/"}}
+	for teamIsTold, receivers := range map[bool][]Receiver{true: {team}, false: {team, {Name: "ops"}}} {
+		found := (&Notifier{config: Config{Receivers: receivers}}).clusterSummaries(x)
+		if len(found) != 1 || found[0].Problem != "voters: 2 of 3; member b: unreachable" || team.selects(&found[0].Notice) != teamIsTold {
+			t.Errorf("with %d receivers: %+v", len(receivers), found)
+		}
+	}
+}

@@ -48,6 +48,9 @@ func alertOf(g *health.Group) alert {
 	case health.AreaJobs:
 		a.Jobs, a.Count = firstNames(g.Subjects), g.Count
 		a.Times, a.AtLeast = g.Times, g.AtLeast
+		if g.Kind == health.JobFailing && len(g.Subjects) > 1 && !g.Mixed {
+			a.Title += " with the same error"
+		}
 	case health.AreaTasks:
 		if g.Task != nil && g.Task.ID != "" {
 			a.Jobs = []string{g.Task.ID}

@@ -152,7 +152,7 @@ func TestRelease_PrometheusScrapesAPod(t *testing.T) {
 	s.await(`absent(ALERTS)`)
 	run(t, bin, "job", "run", store, "backup")
 	s.await(`increase(` + failed + `[10m]) >= 1`)
-	s.await(`ALERTS{alertname="BelfryNotice",kind="job-failing"}`)
+	s.await(`ALERTS{alertname="BelfryJobsFailing"}`)
 	s.checkQueries()
 
 	pod.Kill()

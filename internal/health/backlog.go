@@ -171,6 +171,9 @@ func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.
 	if !reported && q.Out > 0 { // pods up to version 0.4.0 report only a rate
 		lastStart = c.Now
 	}
+	if c.timeSince(c.Now.Add(-Silence), task) < Silence { // a hold has only just ended
+		lastStart = c.Now
+	}
 	if !busy {
 		limit = LongWait
 	}

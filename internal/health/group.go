@@ -16,7 +16,8 @@ import (
 type Group struct {
 	Problem
 
-	Subjects []string
+	Subjects []string // omits the jobs that were only counted
+	Mixed    bool     // the causes differ
 }
 
 // maxGroups limits the groups of jobs of one kind and severity. The remaining jobs share one more.
@@ -57,7 +58,7 @@ func Groups(problems []Problem) []Group {
 		if _, known := index[key]; !known {
 			index[key] = len(groups)
 			groupsOfKind[kind]++
-			groups = append(groups, Group{Problem: p})
+			groups = append(groups, Group{Problem: p, Mixed: key == kind})
 			groups[index[key]].Count, groups[index[key]].Jobs = 0, nil
 		}
 		groups[index[key]].add(&p)

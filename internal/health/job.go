@@ -212,6 +212,6 @@ func miscounted(j *core.JobStatus) *Problem {
 	}
 	return &Problem{
 		Kind: JobMiscounted, Severity: Severe, Cause: "the outcome counts do not add up to the number of fire times",
-		Remedy: "report this bug with the job's status; to reset the counts, add the job again after belfry job delete " + explain.ShellQuote(j.ID),
+		Remedy: "report this bug with the job's status; the job cannot run, so export it, and add it again after belfry job delete " + explain.ShellQuote(j.ID),
 	}
 }

@@ -61,7 +61,13 @@ func (x *Judge) repairCommand(join, upstream *core.JobStatus) string {
 // missedFire returns the latest fire time of a required job whose failure or skip has cost the join a
 // run since it last ran. It returns the zero time if there is none.
 func (x *Judge) missedFire(join, upstream *core.JobStatus) time.Time {
-	lastRun := cmp.Or(join.LastSuccess, join.Defined)
+	lastRun := join.LastSuccess
+	if join.Counts.Fires == 0 { // the join may be newer than the failure
+		lastRun = join.Defined
+		for _, success := range join.Join.Succeeded {
+			lastRun = earlier(lastRun, success.Nominal.Add(-join.RequiresWithin))
+		}
+	}
 	for i := range join.Recent {
 		lastRun = explain.Later(lastRun, join.Recent[i].Started)
 	}

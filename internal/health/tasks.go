@@ -98,9 +98,9 @@ func FailedTasksRemedy(example string) string {
 	if strings.Contains(example, RunOfInfix) {
 		return fixError(example) + "belfry task retry " + explain.ShellQuote(example)
 	}
-	flags := "--failed"
+	flags := "--state failed"
 	if handler, _, isTask := strings.Cut(example, "~"); isTask {
 		flags += " --handler " + explain.ShellQuote(handler)
 	}
-	return "correct the errors that belfry task list " + flags + " shows, and then run belfry task retry " + flags
+	return "correct the errors that belfry task list " + flags + " shows, delete any expired tasks, and run belfry task retry " + flags
 }

@@ -65,6 +65,9 @@ func describeJobs(g *health.Group) string {
 	if len(g.Subjects) > 0 {
 		text += ": " + output.FirstOf(g.Subjects[:min(len(g.Subjects), output.MaxNamed)], g.Count)
 	}
+	if len(g.Subjects) < g.Count {
+		text += " (an estimate that includes unchecked jobs)"
+	}
 	return text
 }
 

@@ -62,9 +62,10 @@ type Info struct {
 	NeededHelp        clock.Micros        `json:"help,omitempty"`  // when a pod with waiting tasks last sent an offer or failed to read them
 
 	// The following fields are only for health checks.
-	Activity []Activity               `json:"act,omitempty"`
-	MaxWaits map[string]time.Duration `json:"wait,omitempty"`  // core.Options.QueueMaxWaits
-	Trends   map[string][]int         `json:"trend,omitempty"` // core.QueueStatus.Trend, by queue
+	BusySince clock.Micros             `json:"busy,omitempty"` // since when Full or Backlog has been true
+	Activity  []Activity               `json:"act,omitempty"`
+	MaxWaits  map[string]time.Duration `json:"wait,omitempty"`  // core.Options.QueueMaxWaits
+	Trends    map[string][]int         `json:"trend,omitempty"` // core.QueueStatus.Trend, by queue
 }
 
 // Archive is the stored form of core.ArchiveStatus.

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -74,6 +75,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.Free -= status.busy
 		info.Full = status.full
 		info.Backlog = status.backlog
+		info.BusySince = status.busySince
 		info.ClockOff = status.clockOff
 		info.Draining = status.claimsUntil != 0
 		info.ClaimsUntil = status.claimsUntil
@@ -109,6 +111,10 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 	if pod.self.full != full || pod.self.backlog != backlog {
 		pod.self.full = full
 		pod.self.backlog = backlog
+		pod.self.busySince = cmp.Or(pod.self.busySince, now.Store)
+		if !full && !backlog {
+			pod.self.busySince = 0
+		}
 		pod.publishStatus()
 		pod.fleet.sessions.RequestHeartbeat()
 	}
@@ -118,6 +124,7 @@ func (pod *Pod) publishStatus() {
 	pod.self.published.Store(&podStatus{
 		busy:        pod.runs.busy - pod.runs.workerless,
 		backlog:     pod.self.backlog,
+		busySince:   pod.self.busySince,
 		full:        pod.self.full,
 		claimsUntil: pod.drainState.at,
 		clockOff:    pod.self.clockOff,
@@ -133,6 +140,7 @@ type selfReport struct {
 	published atomic.Pointer[podStatus]
 	flows     fleet.FlowMeter
 	activity  activityLog
+	busySince clock.Micros
 	full      bool // all worker slots are in use
 	backlog   bool // see fleet.Info.Backlog
 	clockOff  bool // the pod's clock is unreliable; see clock.Clock.Unreliable
@@ -143,6 +151,7 @@ type podStatus struct {
 	busy           int
 	full, clockOff bool
 	backlog        bool
+	busySince      clock.Micros
 	claimsUntil    clock.Micros // 0 if the pod is not draining
 	finishing      []string     // see core.Pod.Finishing
 	failing        []string

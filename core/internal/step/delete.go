@@ -40,6 +40,7 @@ func (s *stepper) remove() bool {
 	s.state.Since = 0
 	s.state.Until = 0
 	s.cancelQueued("deleted")
+	s.state.Counts.Fires = s.state.Counts.Outcomes() + uint64(len(s.state.Runs)) // corrupt counts must not prevent a deletion
 	if len(s.effects.Ended) > 0 {
 		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+tombstoneRetention) // keep the record, which stores the new outcomes
 	}
