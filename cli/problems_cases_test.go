@@ -23,6 +23,17 @@ func occupyWorkers(x *site) {
 	x.repair()
 }
 
+// crashUntilTaskIsLost crashes the pod "a" whenever it runs the task "work~1".
+func crashUntilTaskIsLost(x *site) {
+	x.inject(siteFaults{work: take(24 * time.Hour)})
+	x.enqueue(1, core.Task{ID: "1"})
+	for range 4 {
+		x.wait(time.Minute)
+		x.crash("a")
+		restartPod(x)
+	}
+}
+
 // failOneExtract adds the join "j", and lets one of its two nightly jobs fail.
 func failOneExtract(x *site) {
 	x.must(x.client.Put(x.t.Context(),
@@ -235,15 +246,7 @@ func taskProblemCases() []problemCase {
 		},
 		{
 			kind: health.TaskCrashes, severity: health.Severe, notifies: true, why: "work~1", advice: "belfry task delete",
-			create: func(x *site) {
-				x.inject(siteFaults{work: take(24 * time.Hour)})
-				x.enqueue(1, core.Task{ID: "1"})
-				for range 4 {
-					x.wait(time.Minute)
-					x.crash("a")
-					restartPod(x)
-				}
-			},
+			create: crashUntilTaskIsLost,
 		},
 		{
 			kind: health.TasksFailed, severity: health.Notice, notifies: true, advice: "belfry task retry",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/notify"
 )
 
@@ -49,6 +50,11 @@ func TestFailedExtractSendsOneNoticeAndItsRemedyRunsTheReport(t *testing.T) {
 			return nil
 		}})
 		remedy := x.whyProblems("j")[0].Remedy
+		for _, p := range x.doctorProblems() {
+			if p.Remedy != remedy {
+				t.Errorf("%s has a second remedy: %s", p.Kind, p.Remedy)
+			}
+		}
 		x.run(remedy[strings.LastIndex(remedy, "belfry "):])
 		x.wait(time.Minute)
 		x.wantNotices("stock failing", "stock recovered")
@@ -104,6 +110,78 @@ func TestEveryHandlerIsJudgedBesideOtherBacklogs(t *testing.T) {
 		x.wait(2 * time.Minute)
 		if sent, shown := len(x.sent()), len(x.doctorProblems()); sent != handlers || shown != handlers {
 			t.Errorf("%d notices and %d findings for %d handlers", sent, shown, handlers)
+		}
+	})
+}
+
+func TestFailedTaskDoesNotHideAnOutage(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startNotifyingSite(x)
+		x.inject(siteFaults{work: failAlways})
+		x.enqueue(10, core.Task{})
+		x.wait(25 * time.Second)
+		x.enqueue(1, core.Task{Queue: core.DefaultQueue, Retry: core.Retry{Max: -1}})
+		x.wait(3 * time.Minute)
+		x.wantNotices("work~* failing", "work~* (queue q) failing")
+	})
+}
+
+func TestScopeHidesTasksButKeepsTheSeverity(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startNotifyingSite(x)
+		x.inject(siteFaults{work: failAlways})
+		for _, id := range []string{"shop/1", "billing/1", "billing/2"} {
+			x.wait(time.Second)
+			x.enqueue(1, core.Task{ID: id})
+		}
+		x.wait(2 * time.Minute)
+
+		ctx := core.WithAccess(x.t.Context(), core.Access{{Role: core.RoleViewer, Prefixes: []string{"shop/"}}})
+		task, err := x.client.Job(ctx, "work~shop/1")
+		x.must(err)
+		cluster, err := health.ReadAround(ctx, x.client, &task)
+		x.must(err)
+		if found := cluster.ProblemsOf(&task); len(found) != 1 || !found[0].IsSevere() || strings.Contains(fmt.Sprint(cluster.Survey, found), "billing") {
+			t.Errorf("got %+v from %+v", found, cluster.Survey.Activity)
+		}
+	})
+}
+
+func TestRetriedPoisonTaskHasNotRecovered(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		x.start(core.Options{Name: "monitor", Queues: []string{core.DefaultQueue}})
+		x.must(x.client.Put(x.t.Context(), notify.Job()))
+		restartPod(x)
+		crashUntilTaskIsLost(x)
+		x.wait(2 * time.Minute)
+		if shown := x.doctorProblems(); len(shown) != 1 {
+			t.Errorf("want no advice to retry all failed tasks, got %+v", shown)
+		}
+		x.run("task retry work~1")
+		x.wait(2 * time.Minute)
+		x.wantNotices("work~1 failing")
+	})
+}
+
+func TestLargeClusterShowsAMissedSuccessAtOnce(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		restartPod(x)
+		jobs := make([]core.Job, core.MaxSurvey+1)
+		for i := range jobs {
+			jobs[i] = core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Queue: "q", Schedule: core.Manual()}
+		}
+		jobs[len(jobs)/2].Labels = map[string]string{core.LabelSuccessWithin: "2m"}
+		x.must(x.client.Put(x.t.Context(), jobs...))
+		if shown := x.dashboardProblems(); len(shown) > 0 {
+			t.Errorf("at the start: %+v", shown)
+		}
+		x.wait(2*time.Minute + time.Second)
+		if shown := x.dashboardProblems(); len(shown) != 1 || shown[0].Kind != health.JobSilent {
+			t.Errorf("after the limit: %+v", shown)
 		}
 	})
 }

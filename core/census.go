@@ -173,14 +173,20 @@ func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 	return slices.ContainsFunc(state.Runs, waitsOrRetries) || slices.ContainsFunc(state.Recent, overlapped)
 }
 
-// maySucceedLate reports whether the job's success-within label is invalid, or its time has passed.
-func maySucceedLate(spec *jobdef.Spec, state *step.State, now clock.Micros) bool {
+// watchesTimer reports whether surveys should read a job because of its success-within label. A pass can
+// take long, so they also read the jobs whose time has not passed, as far as half the list holds them.
+func (c *census) watchesTimer(spec *jobdef.Spec, state *step.State) bool {
 	start := state.SuccessTimer(spec)
 	if start == 0 {
 		return false
 	}
-	limit, _ := timetext.Duration(spec.Labels[LabelSuccessWithin])
-	return (now - start).Duration() > limit
+	ids := c.Lists[listUnusual].IDs
+	others := len(ids)
+	if _, listed := slices.BinarySearch(ids, spec.ID); listed {
+		others--
+	}
+	limit, _ := timetext.Duration(spec.Labels[LabelSuccessWithin]) // an invalid label is a problem too
+	return others < maxListed/2 || (max(c.Saved, c.Pass.Began)-start).Duration() > limit
 }
 
 // classify adds a job to the lists to which it belongs, and removes it from the others. spec is nil
@@ -191,7 +197,7 @@ func (c *census) classify(id string, spec *jobdef.Spec, state *step.State) (chan
 		live := state.Mode != step.ModeDeleted
 		member[listFailing] = state.Mode == step.ModeEnabled && isFailing(spec, state)
 		member[listPaused] = state.Mode == step.ModePaused
-		member[listUnusual] = isUnusual(spec, state) || maySucceedLate(spec, state, max(c.Saved, c.Pass.Began))
+		member[listUnusual] = isUnusual(spec, state) || c.watchesTimer(spec, state)
 		member[listUpstream] = live && spec.HasDownstream()
 	}
 

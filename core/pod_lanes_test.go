@@ -464,6 +464,8 @@ func TestInvalidSharesAndOrdersAreRefused(t *testing.T) {
 		{QueueWeights: map[string]int{"default": 1001}},
 		{QueueLimits: map[string]int{"default": 0}},
 		{QueueLimits: map[string]int{"other": 1}},
+		{QueueMaxWaits: map[string]time.Duration{"default": core.OverdueAfter - 1}},
+		{QueueMaxWaits: map[string]time.Duration{"other": time.Minute}},
 	} {
 		if _, err := core.New(c.store, &opts); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("%+v: got %v", opts, err)

@@ -41,11 +41,11 @@ type FailedAttempts struct {
 
 // A FailingTask is an example in [FailedAttempts].
 type FailingTask struct {
-	ID    string
+	ID    string // empty if the caller may not see the task
 	Since time.Time
 }
 
-// addActivity adds the activity that a pod has published, without the tasks of other scopes.
+// addActivity adds the activity that a pod has published, without the task IDs of other scopes.
 func (v *surveyor) addActivity(peer *fleet.Peer) {
 	for i := range peer.Status.Activity {
 		stored := &peer.Status.Activity[i]
@@ -71,9 +71,10 @@ func (v *surveyor) addActivity(peer *fleet.Peer) {
 			},
 		}
 		for _, task := range stored.Streak.Tasks {
-			if visible(task.ID) {
-				a.Failed.Tasks = append(a.Failed.Tasks, FailingTask{ID: task.ID, Since: task.Since.Time()})
+			if !visible(task.ID) {
+				task.ID = ""
 			}
+			a.Failed.Tasks = append(a.Failed.Tasks, FailingTask{ID: task.ID, Since: task.Since.Time()})
 		}
 		if visible(stored.Crasher) {
 			a.Crasher = stored.Crasher

@@ -79,8 +79,7 @@ func (m *state) knowsCause(receiver string, notice *Notice) bool {
 	knows := func(job string) bool {
 		return m.Alerts[job] != nil && slices.Contains(m.Alerts[job].Receivers, receiver)
 	}
-	tasks := m.Tasks[receiver][notice.causedBy]
-	return knows(notice.causedBy) || knows(notice.Job) || tasks.Open && !tasks.Latest.Before(notice.Since)
+	return knows(notice.causedBy) || knows(notice.Job)
 }
 
 // subscribe records that the receiver was sent this notice, so that it also gets the recovery

@@ -71,7 +71,8 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		x.Store, err = health.ReadStore(ctx, n.s, health.CheckOf(n.store))
 		x.storeChecked = err == nil // the other problems are reported anyway
 	}
-	return x, x.ReadTasks(ctx, n.s)
+	err = x.ReadTasks(ctx, n.s)
+	return x, err
 }
 
 // recentFailures returns the IDs of the jobs and tasks that have failed since the last check, newest

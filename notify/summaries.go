@@ -106,6 +106,9 @@ func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert
 		return true
 	case a.Problem == health.TasksGrowing:
 		return slices.ContainsFunc(x.Backlogs(), func(b health.Backlog) bool { return health.TasksName(b.Oldest) == name && b.Count >= a.Tasks })
+	case a.Problem == health.TaskCrashes: // until the task is deleted or succeeds
+		task, err := n.s.Job(ctx, a.Example)
+		return !errors.Is(err, core.ErrNotFound) && (err != nil || len(task.Pending) > 0 || explain.TaskFailed(&task))
 	case a.Problem == health.TasksFailing:
 		return slices.ContainsFunc(x.tasks, func(p health.Problem) bool { return p.Subject == name }) || n.stillFailing(ctx, a.Example, x)
 	}

@@ -150,12 +150,15 @@ func unlistedFailure(j *core.JobStatus, now time.Time) bool {
 
 // add counts a failed task for each receiver that selects it.
 func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state, x *snapshot) {
-	if m.Alerts[j.ID] != nil || x.hasSummary(j.ID) || j.Labels[LabelNotify] == off {
+	if m.Alerts[j.ID] != nil || m.Summaries[j.ID] != nil || x.hasSummary(j.ID) || j.Labels[LabelNotify] == off {
 		return
 	}
 	var ended time.Time
 	if o := explain.TaskOutcome(j); o != nil {
 		ended = o.Ended
+		if o.Kind == core.Lost && x.Now.Sub(ended) < health.Silence {
+			return // a pod may be about to report that the task crashes its pods
+		}
 	}
 	pattern := health.TaskPattern(j)
 	for i := range receivers {

@@ -29,9 +29,12 @@ type alert struct {
 // namedJobs is the maximum number of jobs or pods that an alert lists.
 const namedJobs = 5
 
+// maxJobAlerts limits the alerts about jobs that have one kind and severity.
+const maxJobAlerts = 200
+
 // alertsOf groups problems by cause, and sorts them by urgency.
 func alertsOf(problems []health.Problem) []alert {
-	groups := health.Groups(problems)
+	groups := health.Groups(problems, maxJobAlerts)
 	list := make([]alert, len(groups))
 	for i := range groups {
 		list[i] = alertOf(&groups[i])

@@ -119,6 +119,7 @@ func (v *clusterStatus) alarmFindings() []core.Finding {
 		case pb.AlarmType_NONE:
 		case pb.AlarmType_NOSPACE:
 			found.Severe("alarm", name+" has no space left, so no job can start and only deletions are accepted", remedyFull)
+			found[len(found)-1].Topic = core.TopicSpace
 		case pb.AlarmType_CORRUPT:
 			found.Severe("alarm", name+" has corrupt data, so all writes are rejected", remedyCorrupt)
 		}

@@ -67,7 +67,7 @@ func checkCluster(st *Status) []core.Finding {
 			}
 		}
 		if m.Silent > 0 {
-			found.addAbout(core.TopicMembers, false, memberLabel(m), "restart its pod, or remove the member: belfry raft remove "+m.ID, "the member has been unreachable for %v", m.Silent.Round(time.Second))
+			found.addAbout(core.TopicMembers, false, memberLabel(m), "restart its pod; if its data is lost, start a replacement first, and then run belfry raft remove "+m.ID, "the member has been unreachable for %v", m.Silent.Round(time.Second))
 		}
 		if m.Stalled > 0 {
 			found.addAbout(core.TopicMembers, false, memberLabel(m), "unless it is installing a large snapshot, check its log, its disk and its network",

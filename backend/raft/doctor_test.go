@@ -111,6 +111,16 @@ func TestCheck(t *testing.T) {
 		settings()
 		c.kill(2)
 		settings("member", "voters!")
+
+		found, err := client.Check(t.Context())
+		if err != nil || found[0].Topic != core.TopicMembers || found[1].Topic != core.TopicMembers {
+			t.Errorf("the findings lack their topic: %+v, %v", found, err)
+		}
+		members, err := client.RaftMembers(t.Context())
+		healthy := slices.DeleteFunc(slices.Clone(members), func(m core.RaftMember) bool { return !m.Healthy || !m.Voter })
+		if err != nil || len(members) != 3 || len(healthy) != 2 || healthy[0].Leader == healthy[1].Leader {
+			t.Errorf("the members are %+v, %v", members, err)
+		}
 	})
 }
 

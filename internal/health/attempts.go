@@ -14,7 +14,7 @@ const (
 	failingFor      = 30 * time.Second // shorter outages are left to the retries
 	failingAttempts = 3
 	failingTasks    = 3                // fewer tasks may just have bad payloads
-	blockingFor     = 15 * time.Minute // after which even one ordered task is severe, because it blocks its group
+	longOutage      = 15 * time.Minute // after which it is enough that the tasks are several, or block an ordered group
 	failedLately    = 15 * time.Minute // how long a task without retries left remains evidence
 	podFailures     = 5                // fresh failures in a row that single out a pod
 )
@@ -44,76 +44,97 @@ func (c *Cluster) activityByClass() (classes [][]*core.Activity) {
 // An outage is a period in which every attempt of the tasks with one queue and handler has failed.
 type outage struct {
 	since    time.Time
-	tasks    []string // examples, starting with the latest failure
-	newTasks int      // examples whose first failure came after the last success
+	tasks    []core.FailingTask // starting with the latest failure
+	newTasks int                // those whose first failure came after the last success
 }
 
 // maxExamples limits the tasks that are read for one outage.
 const maxExamples = 4
 
-func (c *Cluster) outages() (found []outage) {
-	for _, pods := range c.activityByClass() {
-		if o := outageOf(pods); len(o.tasks) > 0 {
-			o.tasks = o.tasks[:min(len(o.tasks), maxExamples)]
-			found = append(found, o)
+// examples returns the IDs of some tasks that the caller may see.
+func (o *outage) examples() (ids []string) {
+	for _, task := range o.tasks {
+		if task.ID != "" && len(ids) < maxExamples {
+			ids = append(ids, task.ID)
 		}
 	}
-	return found
+	return ids
+}
+
+// add adds a task, unless another pod has named it already.
+func (o *outage) add(task core.FailingTask, lastSuccess time.Time) {
+	same := func(other core.FailingTask) bool {
+		return other.ID == task.ID && (task.ID != "" || other.Since.Equal(task.Since))
+	}
+	if slices.ContainsFunc(o.tasks, same) {
+		return
+	}
+	o.tasks = append(o.tasks, task)
+	if task.Since.After(lastSuccess) {
+		o.newTasks++
+		o.since = earlier(o.since, task.Since) // the pods may have restarted since
+	}
 }
 
 // outageOf combines the pods' activity in one class. The result has no tasks if there is no outage.
-func outageOf(pods []*core.Activity) (o outage) {
+func (c *Cluster) outageOf(pods []*core.Activity) *outage {
 	lastSuccess := slices.MaxFunc(pods, func(a, b *core.Activity) int { return a.Succeeded.Compare(b.Succeeded) }).Succeeded
 	slices.SortStableFunc(pods, func(a, b *core.Activity) int { return b.Failed.Last.Compare(a.Failed.Last) })
 
-	attempts := 0
+	o, attempts := &outage{}, 0
+	settled := false // the other pods have had time to publish their successes
 	for _, a := range pods {
 		if !a.Failed.Last.After(lastSuccess) {
 			break
 		}
 		attempts += a.Failed.Count
+		settled = settled || c.Now.Sub(a.Failed.First) > Silence
 		o.since = earlier(o.since, explain.Later(a.Failed.First, lastSuccess))
 		for _, task := range a.Failed.Tasks {
-			if slices.Contains(o.tasks, task.ID) {
-				continue
-			}
-			o.tasks = append(o.tasks, task.ID)
-			if task.Since.After(lastSuccess) {
-				o.newTasks++
-			}
+			o.add(task, lastSuccess)
 		}
 	}
-	if attempts < failingAttempts || pods[0].Failed.Last.Sub(o.since) < failingFor {
-		return outage{}
+	if attempts < failingAttempts || !settled || pods[0].Failed.Last.Sub(o.since) < failingFor {
+		return &outage{}
 	}
 	return o
 }
 
 func (c *Cluster) failingExamples() (ids []string) {
-	for _, o := range c.outages() {
-		ids = append(ids, o.tasks...)
+	for _, pods := range c.activityByClass() {
+		ids = append(ids, c.outageOf(pods).examples()...)
 	}
 	return ids
 }
 
 // failingTasks reports the outages whose tasks have not been cancelled or deleted since.
 func (c *Cluster) failingTasks() (found []Problem) {
-	for _, o := range c.outages() {
-		i := slices.IndexFunc(o.tasks, func(id string) bool { return c.latestFailure(c.tasks[id]) != nil })
+	for _, pods := range c.activityByClass() {
+		o := c.outageOf(pods)
+		examples := o.examples()
+		i := slices.IndexFunc(examples, func(id string) bool { return c.latestFailure(c.tasks[id]) != nil })
 		if i < 0 {
 			continue
 		}
-		task := c.tasks[o.tasks[i]]
-		blocksGroup := task.Ordered && len(task.Pending) > 0 && c.Now.Sub(o.since) >= blockingFor
-		found = append(found, Problem{
-			Kind: TasksFailing, Subject: TasksName(task), Since: o.since, Task: task, CausedBy: TaskPattern(task),
-			Severity: severeIf(o.newTasks >= failingTasks || blocksGroup),
-			Cause: fmt.Sprintf("every recent attempt of the handler %s in the queue %s has failed: %s",
-				task.Handler, queueOf(&task.Job), explain.CauseOf(c.latestFailure(task))),
-			Remedy: fixError(task.ID) + "belfry task retry " + explain.ShellQuote(task.ID),
-		})
+
+		task := c.tasks[examples[i]]
+		lasting := len(task.Pending) > 0 && c.Now.Sub(o.since) >= longOutage && (task.Ordered || len(o.tasks) >= failingTasks)
+		p := Problem{Kind: TasksFailing, Subject: TasksName(task), Since: o.since, Severity: severeIf(o.newTasks >= failingTasks || lasting)}
+		c.setFailingExample(&p, task)
+		found = append(found, p)
 	}
 	return found
+}
+
+// setFailingExample describes a problem of the kind [TasksFailing] by a task that has a latestFailure.
+func (c *Cluster) setFailingExample(p *Problem, task *core.JobStatus) {
+	p.Task = task
+	p.Cause = fmt.Sprintf("every recent attempt of the handler %s in the queue %s has failed: %s",
+		task.Handler, queueOf(&task.Job), explain.CauseOf(c.latestFailure(task)))
+	p.Remedy = fixError(task.ID) + "belfry task retry " + explain.ShellQuote(task.ID)
+	if expired := !task.Deadline.IsZero() && c.Now.After(task.Deadline); expired {
+		p.Remedy = fixError(task.ID) + "a new task, because that one has expired"
+	}
 }
 
 // latestFailure returns the latest attempt of a task that is being retried or has just failed for good.
@@ -146,7 +167,7 @@ func (c *Cluster) failingPods() (found []Problem) {
 			cause := fmt.Sprintf("its last %d attempts of the handler %s in the queue %s failed, whereas pod %s completes them",
 				failed.Count, a.Handler, a.Queue, PodOf(c.Pods, pods[working].Session).Name)
 			p := podProblem(PodFailing, Severe, pod, cause,
-				"find the cause in the pod's log and restart it; until then, run belfry maintenance cordon "+explain.ShellQuote(pod.Name))
+				"correct the cause that the pod's log shows; until then, run belfry maintenance cordon "+explain.ShellQuote(pod.Name)+" --reason failing")
 			p.Since = failed.First
 			found = append(found, p)
 		}

@@ -128,7 +128,7 @@ func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
 	case idle > stallLimit:
 		p.Kind = TasksStalled
 		p.Cause = fmt.Sprintf("the pods with the handler %s have started no task of the queue %s for %v", job.Handler, q.Name, explain.Round(idle))
-		p.Remedy = "cancel any runs that hang, " + p.Remedy + "; if workers are free, check the pods' logs and versions"
+		p.Remedy += "; if belfry task list --state running shows tasks that hang, restart their pods; if workers are free, check the pods' logs"
 	case q.MaxWait > 0 && waited > q.MaxWait:
 		p.Kind = TasksLate
 		p.Cause = fmt.Sprintf("tasks of the queue %s have waited for %v, but its limit is %s", q.Name, explain.Round(waited), timetext.Short(q.MaxWait))

@@ -51,7 +51,7 @@ func TestStalledTasksTakeTheirCountsFromTheQueues(t *testing.T) {
 
 func TestFailedTasksBeyondTheLimit(t *testing.T) {
 	t.Parallel()
-	c := Cluster{FailedTasks: MaxFailedTasks}
+	c := Cluster{Survey: &core.Survey{}, FailedTasks: MaxFailedTasks}
 	if p := c.failedTasks()[0]; p.Count != MaxFailedTasks || !p.AtLeast {
 		t.Errorf("without queues: %+v", p)
 	}

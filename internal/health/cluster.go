@@ -68,8 +68,14 @@ func (c *Cluster) ProblemsOf(j *core.JobStatus) []Problem {
 	if !j.IsTask() {
 		return c.JobProblems(j)
 	}
-	return slices.DeleteFunc(c.TaskProblems(), func(p Problem) bool {
+	found := slices.DeleteFunc(c.TaskProblems(), func(p Problem) bool {
 		shared := p.Subject == TasksName(j) && (!j.Finished || len(j.Pending) > 0)
 		return !shared && p.Subject != j.ID
 	})
+	for i := range found {
+		if found[i].Kind == TasksFailing && c.latestFailure(j) != nil {
+			c.setFailingExample(&found[i], j)
+		}
+	}
+	return found
 }

@@ -13,7 +13,7 @@ import (
 // tokenProblems reports the tokens that expire soon.
 func (c *Cluster) tokenProblems() (found []Problem) {
 	check := func(t *core.Token, description string) {
-		if !t.Revoked.IsZero() || c.Now.After(t.Expires) || !expiry.Soon(t.Created, t.Expires, c.Now) {
+		if t.Expires.IsZero() || !t.Revoked.IsZero() || c.Now.After(t.Expires) || !expiry.Soon(t.Created, t.Expires, c.Now) {
 			return
 		}
 		if t.Name != "" {

@@ -20,9 +20,6 @@ type Group struct {
 	Mixed    bool     // the causes differ
 }
 
-// maxGroups limits the groups of jobs of one kind and severity. The remaining jobs share one more.
-const maxGroups = 10
-
 // numbers matches numbers and durations, which are ignored when causes are compared.
 var numbers = regexp.MustCompile(`(\d[\d.]*(ms|µs|h|m|s)?)+`)
 
@@ -45,7 +42,9 @@ func keyOf(p *Problem) groupKey {
 
 // Groups combines problems and sorts them by urgency. Among failing jobs, those whose next run is
 // furthest away come first, because a frequent job may soon recover whereas a nightly job cannot.
-func Groups(problems []Problem) []Group {
+//
+// maxGroups limits the groups of jobs of one kind and severity. The remaining jobs share one more.
+func Groups(problems []Problem, maxGroups int) []Group {
 	var groups []Group
 	index, groupsOfKind := map[groupKey]int{}, map[groupKey]int{}
 	for i := range problems {

@@ -156,10 +156,11 @@ func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
 	p := &Problem{
 		Kind: JobSilent, Severity: Severe, Since: j.SuccessTimer,
 		Cause:  fmt.Sprintf("no successful run since %s; expected one within %s", since, timetext.Short(limit)),
-		Remedy: "check the job's schedule and its other problems, and then run belfry job run " + id,
+		Remedy: "check the job's schedule, and run belfry job run " + id,
 	}
 	if len(others) > 0 {
 		p.CausedBy = cmp.Or(others[0].CausedBy, j.ID)
+		p.Remedy = others[0].Remedy
 	}
 	return p
 }

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -38,8 +39,31 @@ func (x *Judge) ratedFailure(j *core.JobStatus) *Problem {
 	last := explain.LastFailure(j)
 	recent := last == nil || x.Now.Sub(last.Ended) < recentFailure
 	p.Severity = severeIf(recent && (p.Times >= severeStreak || !x.canWait(j)))
-	p.Remedy = fixError(j.ID) + "belfry job run " + explain.ShellQuote(j.ID)
+	p.Remedy = fixError(j.ID) + rerunCommand(j)
 	return p
+}
+
+// rerunCommand returns the command that repeats the latest run of a failing job. A manual run counts for
+// the present, so only a backfill is sure to fall into the time window of a join downstream.
+func rerunCommand(j *core.JobStatus) string {
+	run := "belfry job run " + explain.ShellQuote(j.ID)
+	if len(j.OnSuccess)+len(j.OnEnd) == 0 {
+		return run
+	}
+	for i := 0; i < len(j.Recent) && j.Recent[i].Kind != core.Succeeded; i++ {
+		if backfill := backfillCommand(j, explain.Together(&j.Job, j.Recent[i].Fire)); backfill != "" && explain.Bad(j.Recent[i].Kind) {
+			return backfill
+		}
+	}
+	return run
+}
+
+// backfillCommand returns the command that runs one fire time, or "" if that time is not on the schedule.
+func backfillCommand(j *core.JobStatus, fire time.Time) string {
+	if _, oneOff := explain.OneOff(j.Schedule); oneOff || !explain.FiresAt(j.Schedule.For(j.ID), fire) {
+		return ""
+	}
+	return fmt.Sprintf("belfry job backfill %s --from %s --to %s --yes", explain.ShellQuote(j.ID), explain.Instant(fire), explain.Instant(fire.Add(time.Millisecond)))
 }
 
 // fixError returns the start of a remedy that ends with a command.

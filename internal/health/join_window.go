@@ -31,7 +31,7 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 		if fire := x.missedFire(join, upstream); !fire.IsZero() && !busy && x.Now.Sub(fire) > join.RequiresWithin {
 			return Obstacle{
 				Cause:  fmt.Sprintf("%s did not succeed for %s, and the %s time window has ended", id, explain.UTC(fire), window),
-				Remedy: "run " + x.repairCommand(join, upstream),
+				Remedy: "run " + cmp.Or(backfillCommand(upstream, fire), "belfry job run "+explain.ShellQuote(join.ID)),
 			}
 		}
 	}
@@ -42,20 +42,6 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 		}
 	}
 	return Obstacle{}
-}
-
-// repairCommand returns the command that makes up for an unsuccessful run of a required job. A manual run
-// counts for the present, so only a backfill is sure to fall into the time window.
-func (x *Judge) repairCommand(join, upstream *core.JobStatus) string {
-	id := explain.ShellQuote(upstream.ID)
-	switch fire := x.missedFire(join, upstream); {
-	case fire.IsZero():
-	case explain.FiresAt(upstream.Schedule.For(upstream.ID), fire):
-		return fmt.Sprintf("belfry job backfill %s --from %s --to %s --yes", id, explain.Instant(fire), explain.Instant(fire.Add(time.Millisecond)))
-	case !IsFailing(upstream):
-		return "belfry job run " + explain.ShellQuote(join.ID)
-	}
-	return "belfry job run " + id
 }
 
 // missedFire returns the latest fire time of a required job whose failure or skip has cost the join a
@@ -76,7 +62,7 @@ func (x *Judge) missedFire(join, upstream *core.JobStatus) time.Time {
 		o := &upstream.Recent[i]
 		fire := explain.Together(&upstream.Job, explain.Later(o.Fire, o.Through))
 		skippedInAdvance := o.Kind == core.SkippedMisfire && fire.After(o.Ended)
-		if join.RequiresWithin > 0 && o.Kind != core.Succeeded && !skippedInAdvance && o.Ended.After(lastRun) && x.lacksSuccessOf(join, upstream.ID, fire) {
+		if o.Kind != core.Succeeded && !skippedInAdvance && o.Ended.After(lastRun) && x.lacksSuccessOf(join, upstream.ID, fire) {
 			return fire
 		}
 	}

@@ -46,7 +46,7 @@ const (
 	Upgrading       Kind = "upgrade"
 	Hold            Kind = "hold"
 	CalendarEnded   Kind = "calendar-ended"
-	TokenExpiring   Kind = "token-expiring"
+	TokenExpiring   Kind = "token-expiring" //nolint:gosec // not a credential
 	Connection      Kind = "connection"
 )
 

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -61,7 +62,8 @@ func (c *Cluster) podProblems() (found []Problem) {
 		case p.Draining:
 			add(PodDraining, Notice, "it is draining: it hands its jobs over to the other pods", "wait for its runs to end, after which it exits")
 		case p.Cordoned:
-			add(PodCordoned, Notice, "it is cordoned, so it starts no runs", "run belfry maintenance uncordon "+explain.ShellQuote(p.Name))
+			add(PodCordoned, Notice, "it is cordoned"+c.cordonReason(p)+", so it starts no runs",
+				"once the pod is fit to work again, run belfry maintenance uncordon "+explain.ShellQuote(p.Name))
 		case p.Running >= p.Slots:
 			add(PodFull, Notice, fmt.Sprintf("all %d workers are busy", p.Slots), "start another pod, or increase --concurrency")
 		}
@@ -75,6 +77,15 @@ func (c *Cluster) podProblems() (found []Problem) {
 		}
 	}
 	return slices.Concat(found, c.clockProblems(), c.failingPods())
+}
+
+func (c *Cluster) cordonReason(pod *core.Pod) string {
+	for _, cordon := range cmp.Or(c.Survey.Maintenance, &core.Maintenance{}).Cordons {
+		if cordon.Pod == pod.Name && cordon.Reason != "" {
+			return " (" + cordon.Reason + ")"
+		}
+	}
+	return ""
 }
 
 // silentPod is severe if the pod had runs, because those are stuck until its session expires.

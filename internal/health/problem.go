@@ -32,7 +32,7 @@ type Problem struct {
 	Cause    string
 	Remedy   string // if one belfry command solves the problem, the text ends with it
 
-	// CausedBy names the job, or the [TaskPattern], whose own problem explains this one.
+	// CausedBy names the job whose own problem explains this one.
 	CausedBy string
 
 	Count   int       // affected tasks or counted jobs; 0 if the problem is about one subject

@@ -70,7 +70,7 @@ func (c *Cluster) crashingTasks() (found []Problem) {
 
 // failedTasks reports the tasks without retries left. The queues complete a count that has stopped early.
 func (c *Cluster) failedTasks() []Problem {
-	if c.FailedTasks == 0 {
+	if c.FailedTasks <= len(c.crashingTasks()) { // those are problems of their own
 		return nil
 	}
 	p := Problem{
@@ -102,5 +102,5 @@ func FailedTasksRemedy(example string) string {
 	if handler, _, isTask := strings.Cut(example, "~"); isTask {
 		flags += " --handler " + explain.ShellQuote(handler)
 	}
-	return "correct the errors that belfry task list " + flags + " shows, delete any expired tasks, and run belfry task retry " + flags
+	return "correct the errors that belfry task list " + flags + " shows, delete any tasks that have expired or crash their pods, and run belfry task retry " + flags
 }

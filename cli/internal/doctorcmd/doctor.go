@@ -180,5 +180,6 @@ func (d *diagnosis) survey(ctx context.Context, s client.Client) (_ *health.Clus
 	cluster.Now = d.Time // the time to which the probe's skew refers
 	cluster.ReadAt = survey.Now
 	cluster.Store = store
+	cluster.Text = errorReader(ctx, s)
 	return cluster, readCredentials(ctx, s, cluster)
 }

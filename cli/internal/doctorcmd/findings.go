@@ -26,10 +26,13 @@ func (d *diagnosis) remark(about, text, remedy string) {
 	d.Findings = append(d.Findings, finding{Severity: health.Notice, About: about, Problem: text, Remedy: remedy})
 }
 
+// maxJobFindings limits the findings about jobs that have one kind and severity.
+const maxJobFindings = 10
+
 // report adds a finding for each problem, except that jobs with the same problem share one.
 func (d *diagnosis) report(problems []health.Problem) {
 	aboutPod := func(p health.Problem) bool { return p.Pod != nil }
-	groups := health.Groups(slices.DeleteFunc(slices.Clone(problems), aboutPod))
+	groups := health.Groups(slices.DeleteFunc(slices.Clone(problems), aboutPod), maxJobFindings)
 	for i := range problems {
 		if aboutPod(problems[i]) {
 			groups = append(groups, health.Group{Problem: problems[i]})

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -85,6 +86,25 @@ func (d *diagnosis) checkEveryJob(ctx context.Context, s client.Client, cluster 
 		problems = append(problems, cluster.JobProblems(&joins[i])...)
 	}
 	return cluster.WithoutSymptoms(slices.Concat(problems, cluster.TaskProblems(), cluster.ClusterProblems())), err
+}
+
+// maxErrorReads limits the failing jobs whose errors a diagnosis shows.
+const maxErrorReads = 10
+
+// errorReader returns a function for [health.Judge.Text]. The remedy names "belfry why" for the errors
+// that it does not read.
+func errorReader(ctx context.Context, s health.JobReader) func(*core.Outcome) string {
+	reads := 0
+	return func(o *core.Outcome) string {
+		if reads++; reads > maxErrorReads {
+			return ""
+		}
+		job, err := s.Job(ctx, o.Job)
+		if last := explain.LastFailure(&job); err == nil && last != nil {
+			return explain.CauseOf(last)
+		}
+		return ""
+	}
 }
 
 // A progressReader reports each read, so that --wait limits single reads.

@@ -55,7 +55,7 @@ func runBatch(env *cmdutil.Env, c *cli.Context, flags *core.Task) error {
 			return err
 		}
 		if stored := report.count - report.failed; err != nil && stored > 0 {
-			err = fmt.Errorf("%w\nthe file was partly enqueued (%d of %d tasks); enqueue only the remaining tasks again", err, stored, count)
+			err = fmt.Errorf("%w\nthe file was partly enqueued (%d of %d tasks); enqueue only the remaining tasks again, including those that failed", err, stored, count)
 		}
 		return errors.Join(err, report.print(env.Stdout))
 	})
