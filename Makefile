@@ -132,9 +132,16 @@ test-topologies: $(GOTESTSUM) ## release tier: other server versions and topolog
 	@./setup.sh --race
 	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -race -p 2 $(RELEASE_RACED)
 
+# This test needs minutes of CPU time, so .ci/release runs it with the simulations.
+WEEK_TEST := ^TestRelease_HealthyWeek
+
+.PHONY: test-week
+test-week: ## release tier: a simulated week of normal operation raises no alert
+	go test -vet=off -timeout 60m ./cli -run '$(WEEK_TEST)' | $(FAIL_WITHOUT_TESTS)
+
 .PHONY: test-long
 test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of the root module
-	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call release-packages,.)")
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call release-packages,.)")
 
 .PHONY: test-faults
 test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and older releases, on real processes

@@ -22,7 +22,10 @@ func TestRelease_HealthyWeekRaisesNoAlert(t *testing.T) {
 		runs := startHealthySite(x)
 		for range 7 {
 			x.busyHours()
+			x.pods["b"].stop() // as an autoscaler would
+			x.pods["c"].stop()
 			x.watch(time.Until(time.Now().Truncate(24*time.Hour).Add(24*time.Hour)), 5*time.Minute)
+			x.deploy()
 		}
 		runs.want(x.t, map[string]int{"daily-report": 7, "weekly-report": 1, "task": 7 * tasksPerDay})
 	})

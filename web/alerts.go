@@ -51,9 +51,7 @@ func alertOf(g *health.Group) alert {
 	case health.AreaJobs:
 		a.Jobs, a.Count = firstNames(g.Subjects), g.Count
 		a.Times, a.AtLeast = g.Times, g.AtLeast
-		if g.Kind == health.JobFailing && len(g.Subjects) > 1 && !g.Mixed {
-			a.Title += " with the same error"
-		}
+		a.Title = jobsTitle(g)
 	case health.AreaTasks:
 		if g.Task != nil && g.Task.ID != "" {
 			a.Jobs = []string{g.Task.ID}
@@ -67,6 +65,17 @@ func alertOf(g *health.Group) alert {
 		}
 	}
 	return a
+}
+
+// jobsTitle tells the groups of failing jobs apart.
+func jobsTitle(g *health.Group) string {
+	switch {
+	case g.Kind != health.JobFailing, g.Count == 1:
+		return g.Title()
+	case g.Mixed, len(g.Subjects) == 0:
+		return fmt.Sprintf("%d jobs also failed", g.Count)
+	}
+	return g.Title() + " with the same error"
 }
 
 func firstNames(names []string) []string { return names[:min(len(names), namedJobs)] }

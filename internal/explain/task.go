@@ -47,15 +47,19 @@ func TaskFailed(j *core.JobStatus) bool {
 	return o != nil && (Bad(o.Kind) || o.Kind == core.SkippedMisfire)
 }
 
+// TaskExpired reports whether a task's deadline has passed, so that it cannot be retried.
+func TaskExpired(j *core.JobStatus, now time.Time) bool {
+	return !j.Deadline.IsZero() && !now.Before(j.Deadline)
+}
+
 // TaskSummary describes a task's origin and state, and the commands that apply in that state.
 func TaskSummary(j *core.JobStatus, now time.Time) string {
 	text, id := TaskStateText(j, now), ShellQuote(j.ID)
 	if of := j.Labels[core.LabelRunOf]; of != "" {
 		text += "; a run of job " + of + " with its own payload"
 	}
-	expired := !j.Deadline.IsZero() && !now.Before(j.Deadline)
 	switch state := j.TaskState(now); {
-	case state == core.TaskFailed && expired:
+	case state == core.TaskFailed && TaskExpired(j, now):
 		return text + "; its deadline has passed; to enqueue it again with a later one, first free its ID: belfry task delete " + id
 	case state == core.TaskFailed:
 		return text + "; to run it again: belfry task retry " + id

@@ -132,7 +132,7 @@ func (c *Cluster) setFailingExample(p *Problem, task *core.JobStatus) {
 	p.Cause = fmt.Sprintf("every recent attempt of the handler %s in the queue %s has failed: %s",
 		task.Handler, queueOf(&task.Job), explain.CauseOf(c.latestFailure(task)))
 	p.Remedy = fixError(task.ID) + "belfry task retry " + explain.ShellQuote(task.ID)
-	if expired := !task.Deadline.IsZero() && c.Now.After(task.Deadline); expired {
+	if explain.TaskExpired(task, c.Now) {
 		p.Remedy = fixError(task.ID) + "a new task, because that one has expired"
 	}
 }
