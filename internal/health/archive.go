@@ -79,6 +79,9 @@ func (c *Cluster) archiveProblems() (found []Problem) {
 		if len(p.Pods) > 1 {
 			who += fmt.Sprintf(" and %d more", len(p.Pods)-1)
 		}
+		if !p.Since.IsZero() {
+			who += ", since " + explain.UTC(p.Since)
+		}
 		found = append(found, Problem{
 			Kind: Archive, Subject: string(Archive), Severity: severeIf(p.Severe), Since: p.Since,
 			Cause: fmt.Sprintf("it %s (%s): %s", p.Title, who, p.Detail), Remedy: p.Remedy,

@@ -58,7 +58,7 @@ func TestFailingArchiveIsReported(t *testing.T) {
 	c.await("severe: archive: it accepts no writes (pod worker, since ", "doctor")
 	c.await("no uploads today", "doctor")
 	awaitPage("/metrics", `belfry_archive_failing_pods{problem="upload"} 1`)
-	awaitPage("/api/v1/overview", "it accepts no writes (pod worker)")
+	awaitPage("/api/v1/overview", "it accepts no writes (pod worker, since ")
 	c.await("[]", "archive", "list", "--output", "json")
 
 	s3.intercept.Store(nil)
