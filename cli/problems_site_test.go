@@ -47,7 +47,9 @@ type site struct {
 type siteFaults struct {
 	work     core.Handler // nil if the handler succeeds at once
 	findings []core.Finding
+	rollback string
 	down     bool
+	badKey   string        // reads of this record fail
 	latency  time.Duration // of an empty write
 	oldPod   string        // its heartbeats look like those of version 0.2.0
 }
@@ -69,6 +71,18 @@ type siteStore struct {
 
 func (s *siteStore) Check(context.Context) ([]core.Finding, error) {
 	return slices.Clone(s.site.current().findings), nil
+}
+
+func (s *siteStore) Rollback(ctx context.Context) (string, error) {
+	problem, err := s.Store.Rollback(ctx)
+	return cmp.Or(problem, s.site.current().rollback), err
+}
+
+func (s *siteStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if slices.Contains(q.Keys, s.site.current().badKey) {
+		return nil, core.ErrRefused
+	}
+	return s.Store.Get(ctx, q)
 }
 
 func (s *siteStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {

@@ -50,8 +50,8 @@ type QueueStatus struct {
 	ReadyByHandler []ReadyTasks  `json:"-"` // empty while the queue is held
 	MaxWait        time.Duration `json:"-"` // the lowest [Options.QueueMaxWaits] of the queue's pods, or 0
 
-	// Trend holds up to four counts of the ready and waiting tasks, taken five minutes apart, oldest
-	// first. One pod takes them while there is a backlog, so they start again if that pod changes.
+	// Trend holds four counts of the ready and waiting tasks, taken five minutes apart, oldest first. It
+	// is empty until one pod has taken all four during the same backlog.
 	Trend []int `json:"-"`
 
 	// Margin is 0 if the counts are exact. Otherwise, a sample has divided many thousands of tasks
@@ -194,10 +194,8 @@ func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.
 	q.Out = float64(flow.Started) / fleet.FlowSeconds
 
 	q.Unserved = unservedTasks(pods, c.Due)
-	for _, pod := range all {
-		if trend := pod.Status.Trends[q.Name]; len(trend) > len(q.Trend) {
-			q.Trend = trend
-		}
+	if trend := publishedTrend(all, q.Name); len(trend) == trendLength {
+		q.Trend = trend
 	}
 }
 

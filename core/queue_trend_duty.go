@@ -29,7 +29,8 @@ func (h *podHost) trendDuty() duty.Duty {
 }
 
 func (h *podHost) countBacklogs(ctx context.Context) time.Duration {
-	if !slices.ContainsFunc(h.pod.DutyStatus().View.All, func(peer *fleet.Peer) bool { return peer.Status.Backlog }) {
+	peers := h.pod.DutyStatus().View.All
+	if !slices.ContainsFunc(peers, func(peer *fleet.Peer) bool { return peer.Status.Backlog }) {
 		return duty.AfterInterval
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
@@ -43,11 +44,22 @@ func (h *podHost) countBacklogs(ctx context.Context) time.Duration {
 	for i := range queues {
 		q := &queues[i]
 		if due := q.Ready + q.Waiting; due > 0 && !q.Held {
-			next.byQueue[q.Name] = slices.Concat(q.Trend[max(0, len(q.Trend)-trendLength+1):], []int{due})
+			trend := publishedTrend(peers, q.Name)
+			next.byQueue[q.Name] = slices.Concat(trend[max(0, len(trend)-trendLength+1):], []int{due})
 		}
 	}
 	h.trends.Store(next)
 	return duty.AfterInterval
+}
+
+// publishedTrend returns the longest series of counts that a pod has for the queue.
+func publishedTrend(peers []*fleet.Peer, queue string) (longest []int) {
+	for _, peer := range peers {
+		if trend := peer.Status.Trends[queue]; len(trend) > len(longest) {
+			longest = trend
+		}
+	}
+	return longest
 }
 
 // describeTrends returns the trends for a heartbeat. They end when the pod misses a count.

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
@@ -10,9 +11,9 @@ import (
 // MaxSurvey is the largest number of jobs for which a [Survey] holds every job.
 const MaxSurvey = 10_000
 
-// OverdueAfter is how long due work may stay unclaimed before it is overdue. It allows for a slow store
-// and for recovery from a recent fault.
-const OverdueAfter = 5 * time.Second
+// OverdueAfter is how long due work may stay unclaimed before it is overdue. Its five seconds allow for
+// a slow store and for recovery from a recent fault.
+const OverdueAfter = fleet.OverdueAfter
 
 // A SurveyQuery adds jobs to a [Survey].
 type SurveyQuery struct {

@@ -17,7 +17,7 @@ type Activity struct {
 	Tasks   bool // the attempts belong to tasks
 
 	Started      time.Time     // latest start of a task
-	Longest      time.Duration // of the successful attempts
+	Longest      time.Duration // of the last 100 to 200 successful attempts; 0 unless an attempt is running
 	Succeeded    time.Time     // end of the latest successful attempt
 	WorkingSince time.Time     // start of the first success since three failures in a row; zero if there is none
 	Failed       FailedAttempts

@@ -71,7 +71,7 @@ func (n *Notifier) Run(ctx context.Context, _ core.Run) error {
 	if err != nil {
 		return err
 	}
-	return n.deliver(ctx, m)
+	return errors.Join(m.checkErr, n.deliver(ctx, m))
 }
 
 // errTakenOver skips a check without failing the run.
@@ -99,7 +99,9 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 	}
 	m.updateIncidentNames(x.Pods)
 	x.Migrating = x.Migrating || migration != nil
-	x.tasks = x.TaskProblems()
+	if x.tasksErr != nil {
+		m.checkErr = fmt.Errorf("cannot check the tasks: %w", x.tasksErr)
+	}
 	if !x.Migrating {
 		failed, err := n.readTasks(ctx, m, x)
 		if err != nil {

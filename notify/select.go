@@ -106,10 +106,10 @@ func (x *snapshot) conditionsOf(j *core.JobStatus) (found []condition) {
 }
 
 // postponesRecovery reports whether it is too early to tell that a reported problem of the job has
-// ended. A hold or a migration hides delays, and the upstream job of a join can fail again.
+// ended. A hold, a migration or a blocked store hides delays, and the upstream job of a join can fail again.
 func (x *snapshot) postponesRecovery(j *core.JobStatus, c *alertState) bool {
 	if c.reported(Overdue) || c.reported(Unserved) {
-		return x.OnHold(&j.Job) || j.AwaitsMigration
+		return x.OnHold(&j.Job) || j.AwaitsMigration || x.Store.BlocksPods()
 	}
 	if !c.reported(Blocked) {
 		return false

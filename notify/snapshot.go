@@ -26,7 +26,8 @@ type snapshot struct {
 	failed []string // IDs of the jobs and tasks that failed since about the last check, newest first
 	subset *subset  // nil if jobs holds every job
 
-	storeChecked bool // this check has read the store's report
+	storeChecked bool  // this check has read the store's report
+	tasksErr     error // if it is set, the problems of tasks are unknown
 }
 
 // A scanState holds the positions of the reads that span several checks. Earlier versions of belfry
@@ -66,13 +67,25 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 	if err := x.ReadJoins(ctx, n.s, includeJobs); err != nil {
 		return nil, err
 	}
-	if x.Now.Sub(m.StoreChecked).Abs() > health.StoreCheckInterval-checkInterval/2 {
-		m.StoreChecked = x.Now
-		x.Store, err = health.ReadStore(ctx, n.s, health.CheckOf(n.store))
-		x.storeChecked = err == nil // the other problems are reported anyway
+	n.checkStore(ctx, m, x)
+	if x.tasksErr = x.ReadTasks(ctx, n.s); x.tasksErr == nil {
+		x.tasks = x.TaskProblems()
 	}
-	err = x.ReadTasks(ctx, n.s)
-	return x, err
+	return x, nil
+}
+
+// checkStore adds the store's report if it is due. A report that explains other problems stays due, so
+// that no check mistakes them for separate ones.
+func (n *Notifier) checkStore(ctx context.Context, m *state, x *snapshot) {
+	if x.Now.Sub(m.StoreChecked).Abs() <= health.StoreCheckInterval-checkInterval/2 {
+		return
+	}
+	report, err := health.ReadStore(ctx, n.s, health.CheckOf(n.store))
+	x.Store = report
+	x.storeChecked = err == nil // the other problems are reported anyway
+	if !report.BlocksPods() {
+		m.StoreChecked = x.Now
+	}
 }
 
 // recentFailures returns the IDs of the jobs and tasks that have failed since the last check, newest

@@ -42,6 +42,8 @@ type state struct {
 	StoreChecked time.Time                 `json:"store_checked,omitzero"`
 	Deliveries   map[string]openDeliveries `json:"deliveries,omitempty"` // by receiver
 
+	checkErr error // of a part of the check; fails the run once the other notices are sent
+
 	mu        sync.Mutex  // guards Pending, Deliveries and the fields below during delivery
 	record    core.Record // key and version
 	delivered progress

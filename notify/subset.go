@@ -43,10 +43,10 @@ func newSubset(v *health.Cluster, include []string, open map[string]*summaryAler
 	return p
 }
 
-// add records a summary. Every receiver gets it, because the labels of its jobs are unknown.
-func (p *subset) add(name string, kind health.Kind, cause, remedy string) {
-	problem := health.Problem{Kind: kind, Subject: name, Severity: health.Severe, Cause: cause, Remedy: remedy}
-	s := summary{Notice: noticeOfProblem(&problem), delay: gracePeriod}
+// add records a summary of a problem. Every receiver gets it, because the labels of its jobs are unknown.
+func (p *subset) add(name string, problem *health.Problem, text string) {
+	s := summary{Notice: noticeOfProblem(problem), delay: gracePeriod}
+	s.Job, s.Problem = name, explain.Printable(text)
 	s.Link, s.broadcast = "jobs", true
 	if name == failingName {
 		s.delay = 0
@@ -91,7 +91,7 @@ func (p *subset) findUnserved(v *health.Cluster, open map[string]*summaryAlert) 
 			}
 		}
 		if count > maxSingleUnserved || count > 0 && open[name] != nil {
-			p.add(name, health.JobUnserved, fmt.Sprintf("about %d jobs cannot run: %s", count, problem.Cause), problem.Remedy)
+			p.add(name, problem, fmt.Sprintf("about %d jobs cannot run: %s", count, problem.Cause))
 			p.limitToQueue(name, cmp.Or(class.Queue, core.DefaultQueue))
 		}
 	}
@@ -117,10 +117,10 @@ func (p *subset) findTruncated(v *health.Cluster) {
 	}
 	const late = ", so notices about single jobs may be late or missing"
 	if slices.Contains(census.Truncated, "failing") {
-		p.add(failingName, health.JobFailing, fmt.Sprintf("at least %d jobs are failing; a check cannot read all of them"+late, failing), "list the failures with belfry runs --failed")
+		p.add(failingName, health.UnreadFailures(failing), fmt.Sprintf("at least %d jobs are failing; a check cannot read all of them"+late, failing))
 	}
 	if slices.Contains(census.Truncated, "overdue") && overdue > 0 {
-		p.add(backlogName, health.JobOverdue, fmt.Sprintf("at least %d jobs are overdue; a check cannot read all of them"+late, overdue), "find the cause with belfry doctor")
+		p.add(backlogName, health.UnreadDelays(overdue), fmt.Sprintf("at least %d jobs are overdue; a check cannot read all of them"+late, overdue))
 	}
 }
 
@@ -155,8 +155,9 @@ func (p *subset) summaries(at *scanState) []summary {
 		return nil
 	}
 	if count := max(len(p.untracked), at.Untracked, at.UntrackedBefore); count > 0 {
-		p.add(untrackedName, health.JobFailing, fmt.Sprintf("at least %d jobs have a problem, but the notifier has no room to track them", count),
-			"resolve the open alerts, and list the other problems with belfry doctor --all")
+		problem := health.UnreadFailures(count)
+		problem.Remedy = "resolve the open alerts, and list the other problems with belfry doctor --all"
+		p.add(untrackedName, problem, fmt.Sprintf("at least %d jobs have a problem, but the notifier has no room to track them", count))
 	}
 	return slices.SortedFunc(maps.Values(p.found), func(a, b summary) int { return cmp.Compare(a.Job, b.Job) })
 }

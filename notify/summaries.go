@@ -87,11 +87,11 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	return true
 }
 
-// freezes reports whether a migration or a hold keeps a summary with the given kind of notice and queue
-// from being opened or resolved. Work is then expected to be missing or to wait.
+// freezes reports whether a migration, a hold or a blocked store keeps a summary with the given kind of
+// notice and queue from being opened or resolved. Work is then expected to be missing or to wait.
 func (x *snapshot) freezes(kind, queue string) bool {
-	held := slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Covers(queue) })
-	return x.Migrating && kind != Degraded || held && (kind == Overdue || kind == Unserved)
+	stopped := x.Store.BlocksPods() || slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Covers(queue) })
+	return x.Migrating && kind != Degraded || stopped && (kind == Overdue || kind == Unserved)
 }
 
 // mayContinue reports whether it is too early to resolve an alert whose problem this check has not found.
@@ -100,6 +100,8 @@ func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert
 	switch {
 	case slices.Contains(health.StoreKinds(), a.Problem):
 		return !x.storeChecked
+	case x.tasksErr != nil && mayBeTask(name):
+		return true
 	case len(a.Kinds) == 0:
 		return false
 	case slices.ContainsFunc(a.Kinds, func(kind string) bool { return x.freezes(kind, a.Queue) }):
@@ -115,7 +117,7 @@ func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert
 	return false
 }
 
-// stillFailing reports whether a task is being retried and no pod reports a later success of its like.
+// stillFailing reports whether a task is being retried and no pod reports a later success of its handler.
 func (n *Notifier) stillFailing(ctx context.Context, id string, x *snapshot) bool {
 	task, err := n.s.Job(ctx, id)
 	if err != nil || len(task.Pending) == 0 {

@@ -75,7 +75,8 @@ type explanation struct {
 
 // why serves the same explanation of a fire time as "belfry why".
 func (q *request) why() (any, error) {
-	facts, err := why.Gather(q.Context(), q.api.s, q.trigger())
+	source := healthSource{Scheduler: q.api.s, cache: q.api.snapshots.of(q.Context())}
+	facts, err := why.Gather(q.Context(), source, q.trigger())
 	if err != nil {
 		return nil, err
 	}

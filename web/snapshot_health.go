@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-io/belfry/internal/health"
 )
 
-// A healthSource is a [health.Source] that shares one reading of the queues between all snapshots.
+// A healthSource is a [health.Source] that shares one reading of the queues between all requests.
 type healthSource struct {
 	*core.Scheduler
 

@@ -15,7 +15,6 @@ import (
 const (
 	busyStall       = 5 * time.Minute // the least time for which busy workers may start nothing
 	busyStallFactor = 3               // or this multiple of their longest attempt
-	growthCounts    = 4               // rising counts of [core.QueueStatus.Trend] that show steady growth
 )
 
 // A Backlog is a set of overdue tasks with the same [TasksName]. It is not a problem by itself.
@@ -24,6 +23,8 @@ type Backlog struct {
 	Since   time.Time // zero if unknown
 	Count   int
 	AtLeast bool
+
+	missing Obstacle // set if the pods lack a feature that Oldest does not show
 }
 
 // dueTime returns when a task's next attempt is due, or the zero time if it is not waiting for one.
@@ -60,22 +61,7 @@ func (c *Cluster) Backlogs() []Backlog {
 	}
 
 	for i := range c.Queues {
-		q := &c.Queues[i]
-		count := func(example *core.JobStatus, since time.Time, tasks int) {
-			if b := byName[TasksName(example)]; tasks >= b.Count {
-				byName[TasksName(example)] = Backlog{Oldest: cmp.Or(b.Oldest, example), Since: earlier(b.Since, since), Count: tasks, AtLeast: q.AtLeast}
-			}
-		}
-		for _, ready := range q.ReadyByHandler {
-			if oldest := c.tasks[ready.Oldest]; oldest != nil {
-				count(oldest, ready.Since, ready.Tasks)
-			}
-		}
-		for _, u := range q.Unserved { // these may be deep in the lanes of groups, so there is no example
-			if !q.Held && (q.OldestReady.IsZero() || c.Now.Sub(q.OldestReady) > core.OverdueAfter) {
-				count(&core.JobStatus{Job: core.Job{Queue: q.Name, Handler: u.Handler}}, time.Time{}, u.Tasks)
-			}
-		}
+		c.addCountedBacklogs(byName, &c.Queues[i])
 	}
 
 	var list []Backlog
@@ -85,11 +71,39 @@ func (c *Cluster) Backlogs() []Backlog {
 	return list
 }
 
+// addCountedBacklogs completes the sampled backlogs from the counts of a queue.
+func (c *Cluster) addCountedBacklogs(byName map[string]Backlog, q *core.QueueStatus) {
+	count := func(example *core.JobStatus, since time.Time, tasks int) {
+		if b := byName[TasksName(example)]; tasks >= b.Count {
+			byName[TasksName(example)] = Backlog{Oldest: cmp.Or(b.Oldest, example), Since: earlier(b.Since, since), Count: tasks, AtLeast: q.AtLeast}
+		}
+	}
+	for _, ready := range q.ReadyByHandler {
+		if oldest := c.tasks[ready.Oldest]; oldest != nil {
+			count(oldest, ready.Since, ready.Tasks)
+		}
+	}
+	if c.Now.Sub(q.OldestReady) <= core.OverdueAfter {
+		return
+	}
+
+	for _, u := range unservedIn(q) {
+		placeholder := &core.JobStatus{Job: core.Job{Queue: q.Name, Handler: u.Handler}} // the tasks may be deep in the lanes of groups
+		name := TasksName(placeholder)
+		if example := cmp.Or(byName[name].Oldest, placeholder); u.Feature == "" || UnservedJob(c.Pods, &example.Job, c.Now).Exists() {
+			count(placeholder, time.Time{}, u.Tasks)
+			continue
+		}
+		byName[name] = Backlog{Oldest: placeholder, Count: u.Tasks, AtLeast: q.AtLeast, missing: missingFeature(q.Name, u.Handler, u.Feature)}
+	}
+}
+
 // backlogProblem returns nil for a backlog that is being worked off.
 func (c *Cluster) backlogProblem(b *Backlog) *Problem {
 	task := b.Oldest
 	p := &Problem{Subject: TasksName(task), Severity: Severe, Since: b.Since, Task: task, Count: b.Count, AtLeast: b.AtLeast}
-	queue, missing := c.queue(queueOf(&task.Job)), UnservedJob(c.Pods, &task.Job, c.Now)
+	queue := c.queue(queueOf(&task.Job))
+	missing := cmp.Or(b.missing, UnservedJob(c.Pods, &task.Job, c.Now))
 	if missing == missingHandler(queue.Name, task.Handler) {
 		missing = missingTaskHandler(queue.Name, task.Handler)
 	}
@@ -183,7 +197,7 @@ func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.
 // keepsGrowing reports whether each count of the queue's backlog was larger than the one before, and
 // the latest growth has not been worked off.
 func keepsGrowing(q *core.QueueStatus) bool {
-	if len(q.Trend) < growthCounts {
+	if len(q.Trend) < 2 {
 		return false
 	}
 	for i, count := range q.Trend[1:] {

@@ -52,11 +52,29 @@ func TestStalledTasksTakeTheirCountsFromTheQueues(t *testing.T) {
 func TestFailedTasksBeyondTheLimit(t *testing.T) {
 	t.Parallel()
 	c := Cluster{Survey: &core.Survey{}, FailedTasks: MaxFailedTasks}
-	if p := c.failedTasks()[0]; p.Count != MaxFailedTasks || !p.AtLeast {
+	if p := c.failedTasks(); p.Count != MaxFailedTasks || !p.AtLeast {
 		t.Errorf("without queues: %+v", p)
 	}
 	c.Queues = []core.QueueStatus{{Failed: 8000}, {Failed: 12_000}}
-	if p := c.failedTasks()[0]; p.Count != 20_000 || p.AtLeast {
+	if p := c.failedTasks(); p.Count != 20_000 || p.AtLeast {
 		t.Errorf("with queues: %+v", p)
+	}
+}
+
+func TestTasksThatNeedAFeatureAreUnservedBesideADrainingBacklog(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	pods := []core.Pod{{Beat: now, Queues: []string{"mail"}, Handlers: []string{"send"}}}
+	served := core.OverdueTasks{
+		Oldest: core.JobStatus{Job: core.Job{ID: "send~1", Handler: "send", Queue: "mail"}},
+		Count:  300, Since: now.Add(-10 * time.Second),
+	}
+	for _, sample := range [][]core.OverdueTasks{nil, {served}} {
+		c := NewCluster(&core.Survey{Now: now, Pods: pods, OverdueTasks: sample})
+		c.Queues = []core.QueueStatus{{Name: "mail", Pods: 1, Unserved: []core.UnservedTasks{{Handler: "send", Feature: "ordered", Tasks: 7}}}}
+		want := QueueReports(c.Queues)[0].Problems[0]
+		if got := c.TaskProblems(); len(got) != 1 || got[0].Kind != TasksUnserved || got[0].Count != want.Tasks || got[0].Cause != want.Problem {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
 	}
 }

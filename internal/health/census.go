@@ -27,15 +27,28 @@ func (c *Cluster) CountedJobProblems() (found []Problem) {
 	}
 	for i := range c.Survey.Census.Others {
 		class := &c.Survey.Census.Others[i]
-		p := cmp.Or(c.UnservedClass(class), &Problem{
-			Kind: JobFailing, Severity: Severe, Count: class.Failing,
-			Cause: "too many jobs are failing to read all of them", Remedy: "list the failures with belfry runs --failed --all",
-		})
+		p := cmp.Or(c.UnservedClass(class), UnreadFailures(class.Failing))
 		if p.Count > 0 {
 			found = append(found, *p)
 		}
 	}
-	return found
+	return c.withoutSymptoms(found)
+}
+
+// UnreadFailures returns the problem of failing jobs that are too many to judge one by one.
+func UnreadFailures(count int) *Problem {
+	return &Problem{
+		Kind: JobFailing, Severity: Severe, Count: count,
+		Cause: "too many jobs are failing to read all of them", Remedy: "list the failures with belfry runs --failed --all",
+	}
+}
+
+// UnreadDelays is like [UnreadFailures] for jobs that are severely overdue.
+func UnreadDelays(count int) *Problem {
+	return &Problem{
+		Kind: JobOverdue, Severity: Severe, Count: count,
+		Cause: "too many jobs are overdue to read all of them", Remedy: "find the cause with belfry doctor",
+	}
 }
 
 // CensusAge describes how current the counts of a census are.

@@ -18,7 +18,6 @@ type Cluster struct {
 	Calendars   []core.Calendar
 	Tokens      []core.Token
 	OwnToken    core.Token // the times of the caller's token, if the caller may not list Tokens
-	Store       StoreReport
 
 	tasks RequiredJobs // the tasks that the queues and the pods' activity name
 }
@@ -38,7 +37,7 @@ func (c *Cluster) Problems() []Problem {
 	for i := range c.Jobs {
 		all = append(all, c.JobProblems(&c.Jobs[i])...)
 	}
-	return c.WithoutSymptoms(slices.Concat(all, c.CountedJobProblems(), c.TaskProblems(), c.ClusterProblems()))
+	return slices.Concat(all, c.CountedJobProblems(), c.TaskProblems(), c.ClusterProblems())
 }
 
 // ClusterProblems returns the problems that are about neither jobs nor tasks.
@@ -50,24 +49,18 @@ func (c *Cluster) ClusterProblems() []Problem {
 			return all
 		}
 	}
-	return slices.Concat(all, c.podProblems(), c.maintenanceProblems(), c.archiveProblems(), c.calendarProblems())
-}
-
-// WithoutSymptoms removes the problems that follow from a store that rejects the pods' heartbeats.
-// Their remedies, such as starting a pod, would not help.
-func (c *Cluster) WithoutSymptoms(problems []Problem) []Problem {
-	if !c.Store.BlocksPods() {
-		return problems
-	}
-	symptoms := []Kind{JobUnserved, JobOverdue, TasksUnserved, TasksStalled, TasksLate, PodSilent}
-	return slices.DeleteFunc(problems, func(p Problem) bool { return slices.Contains(symptoms, p.Kind) })
+	return slices.Concat(all, c.withoutSymptoms(c.podProblems()), c.maintenanceProblems(), c.archiveProblems(), c.calendarProblems())
 }
 
 // ProblemsOf returns the problems that concern one job or task.
 func (c *Cluster) ProblemsOf(j *core.JobStatus) []Problem {
-	if !j.IsTask() {
-		return c.JobProblems(j)
+	if j.IsTask() {
+		return append(c.Store.blockers(), c.problemsOfTask(j)...)
 	}
+	return append(c.Store.blockers(), c.JobProblems(j)...)
+}
+
+func (c *Cluster) problemsOfTask(j *core.JobStatus) []Problem {
 	found := slices.DeleteFunc(c.TaskProblems(), func(p Problem) bool {
 		shared := p.Subject == TasksName(j) && (!j.Finished || len(j.Pending) > 0)
 		return !shared && p.Subject != j.ID

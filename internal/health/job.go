@@ -23,6 +23,7 @@ type Judge struct {
 
 	ReadAt time.Time // when the job in question was read, if that was long after Now
 
+	Store     StoreReport
 	Holds     []core.Hold
 	PastHolds []core.HoldPeriod
 	Migrating bool // some jobs may be in another store
@@ -61,7 +62,7 @@ func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
 		add(x.silence(j, found), skipping(j), removed(j))
 	}
 	add(miscounted(j))
-	return found
+	return x.withoutSymptoms(found)
 }
 
 func unreadable(j *core.JobStatus) *Problem {

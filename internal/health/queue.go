@@ -37,11 +37,11 @@ type QueueProblem struct {
 // queueProblems returns the reasons why no pod can start some due tasks of the queue.
 func queueProblems(q *core.QueueStatus) []QueueProblem {
 	problems := []QueueProblem{}
-	if due := q.Ready + q.Waiting; q.Pods == 0 && due > 0 {
+	if due := q.Ready + q.Waiting; q.Pods == 0 && due > 0 && !q.Held {
 		missing := missingQueue(q.Name)
 		return append(problems, QueueProblem{Tasks: due, Problem: missing.Cause, Remedy: missing.Remedy})
 	}
-	for _, u := range q.Unserved {
+	for _, u := range unservedIn(q) {
 		missing := missingTaskHandler(q.Name, u.Handler)
 		if u.Feature != "" {
 			missing = missingFeature(q.Name, u.Handler, u.Feature)
@@ -49,6 +49,28 @@ func queueProblems(q *core.QueueStatus) []QueueProblem {
 		problems = append(problems, QueueProblem{Handler: u.Handler, Tasks: u.Tasks, Problem: missing.Cause, Remedy: missing.Remedy})
 	}
 	return problems
+}
+
+// unservedIn returns no tasks during a hold, in which the pods may be down on purpose.
+func unservedIn(q *core.QueueStatus) []core.UnservedTasks {
+	if q.Held {
+		return nil
+	}
+	return q.Unserved
+}
+
+// Obstacles describes the queue's part in the problems of the kinds [TasksUnserved] and [PodStuck].
+func (q *QueueReport) Obstacles() (found []Obstacle) {
+	for _, p := range q.Problems {
+		found = append(found, Obstacle{Cause: p.Problem + ", so " + plural(p.Tasks, "due task") + " cannot start", Remedy: p.Remedy})
+	}
+	if q.Stuck > 0 {
+		found = append(found, Obstacle{
+			Cause:  "tasks of the queue " + q.Name + " ignore their cancellation and still hold " + plural(q.Stuck, "worker"),
+			Remedy: "run belfry doctor, which names the pods",
+		})
+	}
+	return found
 }
 
 func missingTaskHandler(queue, handler string) Obstacle {

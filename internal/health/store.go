@@ -22,6 +22,12 @@ type StoreReport struct {
 	Rollback string // see [core.RollbackReporter]
 }
 
+// A StoreSource has the methods of [core.Scheduler] that a [StoreReport] needs.
+type StoreSource interface {
+	Store() core.Store
+	Upgrade(ctx context.Context) (core.Upgrade, error)
+}
+
 // A Check has the signature of [core.Checker.Check].
 type Check func(context.Context) ([]core.Finding, error)
 
@@ -34,7 +40,7 @@ func CheckOf(store core.Store) Check {
 }
 
 // ReadFindings returns the result of check, and any finding about the store's level.
-func ReadFindings(ctx context.Context, s *core.Scheduler, check Check) ([]core.Finding, error) {
+func ReadFindings(ctx context.Context, s StoreSource, check Check) ([]core.Finding, error) {
 	found, err := check(ctx)
 	if err != nil {
 		return nil, err
@@ -52,7 +58,7 @@ func ReadRollback(ctx context.Context, store core.Store) (string, error) {
 }
 
 // ReadStore reads a whole report within a time limit.
-func ReadStore(ctx context.Context, s *core.Scheduler, check Check) (r StoreReport, err error) {
+func ReadStore(ctx context.Context, s StoreSource, check Check) (r StoreReport, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
 	if r.Rollback, err = ReadRollback(ctx, s.Store()); err == nil {
@@ -89,9 +95,24 @@ func (r *StoreReport) Problems() (found []Problem) {
 }
 
 // BlocksPods reports whether the store rejects all claims and heartbeats.
-func (r *StoreReport) BlocksPods() bool {
-	etcdAlarm := func(f core.Finding) bool { return f.Severe && f.Setting == "alarm" }
-	return r.Rollback != "" || slices.ContainsFunc(r.Findings, etcdAlarm)
+func (r *StoreReport) BlocksPods() bool { return len(r.blockers()) > 0 }
+
+// blockers returns the problems behind [StoreReport.BlocksPods].
+func (r *StoreReport) blockers() []Problem {
+	return slices.DeleteFunc(r.Problems(), func(p Problem) bool {
+		etcdAlarm := p.IsSevere() && p.Subject == "alarm"
+		return p.Kind != StoreRollback && !etcdAlarm
+	})
+}
+
+// withoutSymptoms removes the problems that follow from a store that blocks the pods. Their remedies,
+// such as starting a pod, would not help.
+func (x *Judge) withoutSymptoms(problems []Problem) []Problem {
+	if len(problems) == 0 || !x.Store.BlocksPods() {
+		return problems
+	}
+	symptoms := []Kind{JobUnserved, JobOverdue, TasksUnserved, TasksStalled, TasksLate, PodSilent}
+	return slices.DeleteFunc(problems, func(p Problem) bool { return slices.Contains(symptoms, p.Kind) })
 }
 
 // Outage returns the problem behind an error of the store. It quotes nothing from err, so a client

@@ -12,7 +12,7 @@ import (
 // RunOfInfix appears in the job ID of every run with a custom payload.
 const RunOfInfix = ":run:"
 
-// TaskPattern returns a pattern of the IDs of a task and its like, such as "mail~*". The runs with a
+// TaskPattern returns the pattern of the IDs with a task's handler, such as "mail~*". The runs with a
 // custom payload have one for each job. It checks their label against the ID, because any team can set
 // the label.
 func TaskPattern(j *core.JobStatus) string {
@@ -22,7 +22,7 @@ func TaskPattern(j *core.JobStatus) string {
 	return core.TaskID(j.Handler, "*")
 }
 
-// TasksName returns the subject of a problem that a task shares with its like in the same queue.
+// TasksName returns the subject of a problem that the tasks with one [TaskPattern] and queue share.
 func TasksName(j *core.JobStatus) string {
 	return fmt.Sprintf("%s (queue %s)", TaskPattern(j), queueOf(&j.Job))
 }
@@ -42,7 +42,13 @@ func (c *Cluster) TaskProblems() []Problem {
 			found[i] = *p
 		}
 	}
-	return slices.Concat(found, c.crashingTasks(), c.failedTasks())
+
+	crashing := c.crashingTasks()
+	found = append(c.withoutSymptoms(found), crashing...)
+	if c.FailedTasks > len(crashing) {
+		found = append(found, c.failedTasks())
+	}
+	return found
 }
 
 // crashers returns the IDs of the tasks that pods have recorded as lost after repeated crashes.
@@ -69,10 +75,7 @@ func (c *Cluster) crashingTasks() (found []Problem) {
 }
 
 // failedTasks reports the tasks without retries left. The queues complete a count that has stopped early.
-func (c *Cluster) failedTasks() []Problem {
-	if c.FailedTasks <= len(c.crashingTasks()) { // those are problems of their own
-		return nil
-	}
+func (c *Cluster) failedTasks() Problem {
 	p := Problem{
 		Kind: TasksFailed, Subject: "tasks", Severity: FailedTasksSeverity, Count: c.FailedTasks,
 		Cause: "failed tasks are not retried automatically", Remedy: FailedTasksRemedy(""),
@@ -86,7 +89,7 @@ func (c *Cluster) failedTasks() []Problem {
 		p.AtLeast = p.AtLeast || counted < p.Count
 		p.Count = max(p.Count, counted)
 	}
-	return []Problem{p}
+	return p
 }
 
 // FailedTasksSeverity is the severity of [TasksFailed], which the notifier counts for each receiver.

@@ -33,9 +33,14 @@ func (l *Local) ReadLog(ctx context.Context, t core.Trigger) (*explain.RunLog, e
 	return explain.ReadLog(ctx, l.Scheduler, t)
 }
 
+// A whySource lets an explanation use the store's optional interfaces.
+type whySource struct{ *Local }
+
+func (s whySource) Store() core.Store { return s.Backend }
+
 // Explain reports why a trigger ran or did not run. See [why.Gather].
 func (l *Local) Explain(ctx context.Context, t core.Trigger) (*why.Explanation, error) {
-	facts, err := why.Gather(ctx, l.Scheduler, t)
+	facts, err := why.Gather(ctx, whySource{l}, t)
 	if err != nil {
 		return nil, err
 	}

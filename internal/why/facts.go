@@ -2,6 +2,7 @@ package why
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -37,9 +38,22 @@ type Facts struct {
 	inFront  string // description of the ordered task that holds up this task, if any
 }
 
+// A Source has the methods of [core.Scheduler] that [Gather] calls.
+type Source interface {
+	health.Source
+	health.StoreSource
+
+	Now(ctx context.Context) (time.Time, error)
+	Inspect(ctx context.Context, id string) (core.JobStatus, error)
+	Outcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
+	Order(ctx context.Context, job core.Job, due time.Time) ([]core.Turn, error)
+	Group(ctx context.Context, name string) (core.GroupStatus, error)
+	TaskInFront(ctx context.Context, id string) (string, error)
+}
+
 // Gather reads the facts about a fire time. If asked has no fire time, Gather picks the job's most
 // relevant one.
-func Gather(ctx context.Context, s *core.Scheduler, asked core.Trigger) (*Facts, error) {
+func Gather(ctx context.Context, s Source, asked core.Trigger) (*Facts, error) {
 	now, err := s.Now(ctx)
 	if err != nil {
 		return nil, err
@@ -67,9 +81,6 @@ func Gather(ctx context.Context, s *core.Scheduler, asked core.Trigger) (*Facts,
 	if err := f.findDayOff(ctx, s); err != nil {
 		return nil, err
 	}
-	if f.pods, err = s.Pods(ctx); err != nil {
-		return nil, err
-	}
 	if job.Group != "" {
 		if f.group, err = s.Group(ctx, job.Group); err != nil {
 			return nil, err
@@ -95,7 +106,7 @@ const longOverdue = time.Second
 //
 // The later order also applies if no pod existed at the due time. Three grace periods are shorter
 // than longOverdue, so a pod that started in between may have claimed the trigger.
-func (f *Facts) readOrder(ctx context.Context, s *core.Scheduler) error {
+func (f *Facts) readOrder(ctx context.Context, s Source) error {
 	var err error
 	f.orderTime = f.due
 	if f.order, err = s.Order(ctx, f.job.Job, f.due); err != nil {
@@ -169,7 +180,7 @@ func (f *Facts) find() {
 
 // findIncident looks up the fire time in the incident log, which records unsuccessful outcomes and
 // can reach further back than the job's history.
-func (f *Facts) findIncident(ctx context.Context, s *core.Scheduler) error {
+func (f *Facts) findIncident(ctx context.Context, s Source) error {
 	for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Since: explain.EarliestEnd(f.fire), Brief: true}) {
 		if err != nil {
 			return err

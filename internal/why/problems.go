@@ -3,16 +3,20 @@ package why
 import (
 	"context"
 
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
-// readHealth reads the job's problems, and the upstream jobs that it is waiting for.
-func (f *Facts) readHealth(ctx context.Context, s *core.Scheduler) error {
+// readHealth reads the pods, the job's problems, and the upstream jobs that it is waiting for.
+func (f *Facts) readHealth(ctx context.Context, s Source) error {
 	cluster, err := health.ReadAround(ctx, s, &f.job)
 	if err != nil {
 		return err
 	}
+	if health.UnservedJob(cluster.Pods, &f.job.Job, cluster.Now).Exists() {
+		// The store may have stopped the pods. The explanation is useful even if this check fails.
+		cluster.Store, _ = health.ReadStore(ctx, s, health.CheckOf(s.Store()))
+	}
+	f.pods = cluster.Pods
 	f.join = cluster.Join(&f.job)
 	f.problems = cluster.ProblemsOf(&f.job)
 	return nil

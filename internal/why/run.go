@@ -132,7 +132,7 @@ func relativeToDue(t, due time.Time) string {
 	return "on time"
 }
 
-// backpressure is [Backpressure] for the fire time being explained.
+// backpressure is [explain.Backpressure] for the fire time being explained.
 func (f *Facts) backpressure() string {
 	if !explain.BlockedByDownstream(&f.job) && (f.blocking() != nil || f.run != nil && !explain.IsAssigned(f.run)) {
 		return "" // a queued run already counts as live

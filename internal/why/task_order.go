@@ -9,7 +9,7 @@ import (
 )
 
 // readTaskInFront finds the ordered task that holds up a waiting task.
-func (f *Facts) readTaskInFront(ctx context.Context, s *core.Scheduler) error {
+func (f *Facts) readTaskInFront(ctx context.Context, s Source) error {
 	if f.job.TaskState(f.now) != core.TaskWaiting {
 		return nil
 	}

@@ -85,7 +85,7 @@ func (d *diagnosis) checkEveryJob(ctx context.Context, s client.Client, cluster 
 	for i := range joins {
 		problems = append(problems, cluster.JobProblems(&joins[i])...)
 	}
-	return cluster.WithoutSymptoms(slices.Concat(problems, cluster.TaskProblems(), cluster.ClusterProblems())), err
+	return slices.Concat(problems, cluster.TaskProblems(), cluster.ClusterProblems()), err
 }
 
 // maxErrorReads limits the failing jobs whose errors a diagnosis shows.

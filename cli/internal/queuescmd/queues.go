@@ -91,17 +91,10 @@ func writeRow(w io.Writer, q *health.QueueReport, now time.Time) {
 
 // notes returns the lines below the table that concern a queue.
 func notes(q *health.QueueReport) (lines []string) {
-	for _, p := range q.Problems {
-		lines = append(lines,
-			fmt.Sprintf("problem: %s, so %s cannot start", output.Cell(p.Problem), output.Plural(p.Tasks, "due task")),
-			"  do: "+output.Cell(p.Remedy))
+	for _, o := range q.Obstacles() {
+		lines = append(lines, "problem: "+output.Cell(o.Cause), "  do: "+output.Cell(o.Remedy))
 	}
 	name := output.Cell(q.Name)
-	if q.Stuck > 0 {
-		lines = append(lines,
-			fmt.Sprintf("problem: tasks of the queue %s ignore their cancellation and still hold %s", name, output.Plural(q.Stuck, "worker")),
-			"  do: run belfry doctor, which names the pods")
-	}
 	if q.Held {
 		lines = append(lines, "note: a maintenance hold covers the queue "+name+"; see belfry maintenance status")
 	}

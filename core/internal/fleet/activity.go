@@ -1,6 +1,13 @@
 package fleet
 
-import "github.com/belfry-io/belfry/core/internal/clock"
+import (
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+)
+
+// OverdueAfter is core.OverdueAfter.
+const OverdueAfter = 5 * time.Second
 
 // An Activity is the stored form of core.Activity, which documents the fields.
 type Activity struct {

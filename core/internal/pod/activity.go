@@ -14,10 +14,10 @@ import (
 
 const (
 	activityMemory  = 120 * clock.Minute // longer than the default delay between two retries
-	lateStart       = 5 * clock.Second
 	lateStartMemory = 15 * clock.Minute
 	maxActivities   = 32 // in one heartbeat
 	maxFailedTasks  = 4
+	durationWindow  = 100 // successes; counting them instead of time remembers the long tasks of a nightly batch
 )
 
 // An activityLog collects the facts about recent attempts that health checks need, and that the store
@@ -33,10 +33,31 @@ type activity struct {
 	startedLate clock.Micros // when a task last started after a wait
 	crashed     clock.Micros // when Crasher was lost
 	freshGroup  string       // of the latest fresh failure
+	durations   recentDurations
+}
+
+// recentDurations tracks the longest attempt in the current and in the previous durationWindow.
+type recentDurations struct {
+	current, previous clock.Micros
+	count             int // in the current window
+}
+
+func (d *recentDurations) add(duration clock.Micros) {
+	if d.count == durationWindow {
+		*d = recentDurations{previous: d.current}
+	}
+	d.count++
+	d.current = max(d.current, duration)
+}
+
+func (d *recentDurations) longest() clock.Micros { return max(d.current, d.previous) }
+
+func activityClassOf(spec *jobdef.Spec) fleet.ActivityClass {
+	return fleet.ActivityClass{Queue: spec.QueueName(), Handler: spec.HandlerName(), Tasks: spec.IsTask()}
 }
 
 func (l *activityLog) of(spec *jobdef.Spec) *activity {
-	class := fleet.ActivityClass{Queue: spec.QueueName(), Handler: spec.HandlerName(), Tasks: spec.IsTask()}
+	class := activityClassOf(spec)
 	a := l.byClass[class]
 	if a == nil {
 		a = &activity{Activity: fleet.Activity{ActivityClass: class}}
@@ -48,7 +69,7 @@ func (l *activityLog) of(spec *jobdef.Spec) *activity {
 func (l *activityLog) noteTaskStart(spec *jobdef.Spec, due, now clock.Micros) {
 	a := l.of(spec)
 	a.Started = now
-	if now-due >= lateStart {
+	if (now - due).Duration() >= fleet.OverdueAfter {
 		a.startedLate = now
 	}
 }
@@ -67,7 +88,7 @@ func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
 	}
 
 	a.Succeeded = event.At
-	a.Longest = max(a.Longest, event.At-event.Started)
+	a.durations.add(event.At - event.Started)
 	a.WorkingSince = cmp.Or(a.WorkingSince, event.Started)
 	a.Streak = fleet.Streak{}
 	a.freshGroup = ""
@@ -131,12 +152,17 @@ func (pod *Pod) publishActivity(now clock.Micros) {
 	}
 
 	var list []fleet.Activity
+	running := pod.runningClasses()
 	for class, a := range pod.self.activity.byClass {
 		if now-a.Streak.Last > activityMemory {
 			a.Streak = fleet.Streak{}
 		}
 		if now-a.crashed > activityMemory {
 			a.Crasher = ""
+		}
+		a.Longest = 0
+		if running[class] {
+			a.Longest = a.durations.longest()
 		}
 		tasksWait := class.Tasks && (pod.self.backlog || now-a.startedLate < max(lateStartMemory, 2*a.Longest))
 		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" {
@@ -147,4 +173,12 @@ func (pod *Pod) publishActivity(now clock.Micros) {
 		return cmp.Compare(max(b.Started, b.Succeeded, b.Streak.Last), max(a.Started, a.Succeeded, a.Streak.Last))
 	})
 	pod.self.activity.published.Store(new(list[:min(len(list), maxActivities)]))
+}
+
+// runningClasses returns the classes of the runs that this pod holds.
+func (pod *Pod) runningClasses() (running map[fleet.ActivityClass]bool) {
+	for _, held := range pod.runs.byClaim {
+		running = lazymap.Set(running, activityClassOf(held.spec), true)
+	}
+	return running
 }
