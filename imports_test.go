@@ -49,6 +49,7 @@ func rules() []rule {
 		health    = "internal/health"
 		why       = "internal/why"
 		membudget = "internal/membudget"
+		notifykey = "internal/notifykey"
 		operation = "internal/operation"
 		termtext  = "internal/termtext"
 		textfile  = "internal/textfile"
@@ -59,13 +60,14 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "internal/cron", "internal/fastjson", "internal/holdscope", timetext, watchgap},
+			dir: "core", own: []string{backlog, "internal/cron", "internal/fastjson", "internal/holdscope", notifykey, timetext, watchgap},
 			tests: []string{"github.com/cockroachdb/datadriven"},
 		},
 		{dir: backlog},
 		{dir: "internal/cron", own: []string{timetext}},
 		{dir: "internal/fastjson"},
 		{dir: "internal/holdscope"},
+		{dir: notifykey},
 		{dir: timetext},
 		{dir: watchgap},
 
@@ -105,7 +107,7 @@ func rules() []rule {
 			external: []string{"github.com/prometheus/client_golang", otel}, tests: []string{"transfer"},
 		},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, health, textfile, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, textfile, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},

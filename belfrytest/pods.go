@@ -28,7 +28,9 @@ func (c *Cluster) newPod(store core.Store, i int, queues []string) *core.Schedul
 	if len(opts.Queues) == 0 && len(queues) > 0 {
 		opts.Queues = queues
 		if !slices.Contains(queues, core.DefaultQueue) { // without Queues, the settings can only name the default queue
-			opts.QueueWeights, opts.QueueLimits, opts.QueueMaxWaits = nil, nil, nil
+			opts.QueueWeights = nil
+			opts.QueueLimits = nil
+			opts.QueueMaxWaits = nil
 		}
 	}
 	if opts.Logger == nil {

@@ -182,7 +182,9 @@ func (c *alertState) due(t *condition, seen, now time.Time) bool {
 // has failed and recovered between two checks, it returns both notices.
 func (c *alertState) close(j *core.JobStatus, lastCheck, now time.Time) []Notice {
 	reported, receivers := len(c.Reported) > 0, c.Receivers
-	c.Seen, c.Reported, c.Receivers = nil, nil, nil
+	c.Seen = nil
+	c.Reported = nil
+	c.Receivers = nil
 
 	var notices []Notice
 	if !reported {

@@ -53,7 +53,9 @@ func (f format) text(notices []Notice, more int) string {
 	if f.escape != nil {
 		for i := range m.Notices {
 			n := &m.Notices[i]
-			n.Job, n.Problem, n.Output = f.escape(n.Job), f.escape(n.Problem), f.escape(n.Output)
+			n.Job = f.escape(n.Job)
+			n.Problem = f.escape(n.Problem)
+			n.Output = f.escape(n.Output)
 		}
 	}
 	m.Title = titleOf(m.Notices, more)

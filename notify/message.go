@@ -84,7 +84,9 @@ const (
 
 func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 	n := noticeOfProblem(&t.Problem)
-	n.Job, n.Kind, n.Problem = j.ID, t.kind, explain.Brief(t.Cause)
+	n.Job = j.ID
+	n.Kind = t.kind
+	n.Problem = explain.Brief(t.Cause)
 	n.Since, n.Detected = cmp.Or(t.Since, now).UTC(), now.UTC()
 	n.Times, n.AtLeast = t.Times, t.AtLeast
 	n.routeBy(&j.Job)

@@ -147,7 +147,9 @@ func (m *state) dequeue(receiver string, count int) {
 	if end == len(p.Notices) {
 		p.More = 0
 	}
-	p.Notices, p.Refused, p.Batch = p.Notices[end-len(refused):], len(refused), 0
+	p.Notices = p.Notices[end-len(refused):]
+	p.Refused = len(refused)
+	p.Batch = 0
 	p.Bare = false
 	copy(p.Notices, refused)
 	if len(p.Notices) == 0 {
@@ -177,7 +179,9 @@ func (p *pending) next(r *Receiver, limit int) *Message {
 	}
 	if p.Bare {
 		bare := notices[0]
-		bare.Problem, bare.Remedy, bare.Output = "details refused by this receiver; see belfry why", "", ""
+		bare.Problem = "details refused by this receiver; see belfry why"
+		bare.Remedy = ""
+		bare.Output = ""
 		return r.message([]Notice{bare}, 0)
 	}
 	count := r.capacity(notices[:min(len(notices), cmp.Or(p.Batch, limit), limit)], p.More)

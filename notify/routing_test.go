@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/tracelabel"
 )
@@ -87,8 +88,8 @@ func TestRoutingByPrefixAndQueue(t *testing.T) {
 func TestSummaryOfOneQueueSkipsOtherQueues(t *testing.T) {
 	t.Parallel()
 	p := &subset{found: map[string]summary{}}
-	p.add("all", Failing, "", "")
-	p.add("one", Unserved, "", "")
+	p.add("all", health.UnreadFailures(1), "")
+	p.add("one", health.UnreadFailures(1), "")
 	p.limitToQueue("one", "shop")
 	all, one := p.found["all"].Notice, p.found["one"].Notice
 	for queue, want := range map[string]bool{"shop": true, "billing": false} {

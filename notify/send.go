@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/cliptext"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/notifykey"
 )
 
 const (
@@ -30,10 +31,7 @@ const (
 
 const (
 	handlerTimeout = 10 * time.Minute // the default of [Receiver.Timeout]
-
-	// labelReceiver names the receiver on a handler's job. Pods limit these jobs for each receiver.
-	labelReceiver = "notify-receiver"
-	maxLabel      = 200 // bytes in the value of a label
+	maxLabel       = 200              // bytes in the value of a label
 )
 
 // errRefused marks a failure that may be specific to one message. Other messages to the same
@@ -146,7 +144,7 @@ func (n *Notifier) submitToHandler(ctx context.Context, r *Receiver, m *Message,
 	job := core.Job{
 		ID: r.deliveryID(m), Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
 		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Timeout: cmp.Or(r.Timeout, handlerTimeout),
-		Labels: map[string]string{LabelNotify: off, labelReceiver: cliptext.To(r.Name, maxLabel)},
+		Labels: map[string]string{LabelNotify: off, notifykey.ReceiverLabel: cliptext.To(r.Name, maxLabel)},
 	}
 	err = n.s.Create(ctx, job)
 	if errors.Is(err, core.ErrInvalid) {

@@ -12,11 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/notifykey"
 )
-
-// key is the key of the record that holds the notification state. The record is never due, so only
-// the pod that runs the notifier reads it.
-const key = "notify"
 
 // These are the formats of the state record. A pod never overwrites a record in a newer format.
 const (
@@ -56,11 +53,11 @@ type progress map[string]int
 
 // load reads the state from the store.
 func (n *Notifier) load(ctx context.Context) (*state, error) {
-	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{key}, Spec: true})
+	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{notifykey.StateKey}, Spec: true})
 	if err != nil {
 		return nil, fmt.Errorf("read notification state: %w", err)
 	}
-	m := &state{Format: formatInline, record: core.Record{Key: key, Version: recs[0].Version}}
+	m := &state{Format: formatInline, record: core.Record{Key: notifykey.StateKey, Version: recs[0].Version}}
 	if m.record.Version == 0 {
 		return m, nil
 	}
@@ -94,7 +91,7 @@ func (n *Notifier) save(ctx context.Context, m *state) error {
 		}
 	}
 	if err == nil {
-		err = n.write(ctx, m, core.Record{Key: key, Spec: data})
+		err = n.write(ctx, m, core.Record{Key: notifykey.StateKey, Spec: data})
 	}
 	if err != nil {
 		return err
@@ -124,7 +121,7 @@ func (n *Notifier) saveProgress(ctx context.Context, m *state, receiver string, 
 	if err != nil {
 		return err
 	}
-	return n.write(ctx, m, core.Record{Key: key, State: data})
+	return n.write(ctx, m, core.Record{Key: notifykey.StateKey, State: data})
 }
 
 // write replaces the state record using compare-and-set.

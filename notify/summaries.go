@@ -75,7 +75,9 @@ func (n *Notifier) reportSummaries(ctx context.Context, m *state, found []summar
 
 // update records the current form of a summary, and reports whether a notice is due.
 func (a *summaryAlert) update(s *summary, now time.Time) bool {
-	a.Problem, a.Example, a.Queue = health.Kind(s.ProblemKind), s.about.id, s.about.queue
+	a.Problem = health.Kind(s.ProblemKind)
+	a.Example = s.about.id
+	a.Queue = s.about.queue
 	known, minor := slices.Contains(a.Kinds, s.Kind), s.Severity == string(health.Notice)
 	if known && (minor || !a.Minor) || now.Sub(a.Seen) < s.delay {
 		return false
@@ -83,7 +85,10 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	if !known {
 		a.Kinds = append(a.Kinds, s.Kind)
 	}
-	a.Minor, a.Tasks, a.Labels, a.Link = minor, s.Tasks, s.Labels, s.Link
+	a.Minor = minor
+	a.Tasks = s.Tasks
+	a.Labels = s.Labels
+	a.Link = s.Link
 	return true
 }
 

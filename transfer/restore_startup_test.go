@@ -53,7 +53,9 @@ func wantSkipped(t *testing.T, gaps *core.LoadGaps, want ...string) {
 
 func TestRestoreOverTheNotifier(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		ctx, old, s := t.Context(), newSite(t, core.Options{}), newSite(t, core.Options{})
+		ctx := t.Context()
+		old := newSite(t, core.Options{})
+		s := newSite(t, core.Options{})
 		old.storeNotifier("old")
 		edited := notifierJob()
 		edited.Timeout = time.Hour
@@ -136,7 +138,9 @@ func TestRestoreRefusesDeclaredJobsOfAStoreInUse(t *testing.T) {
 
 func TestRestoreIntoAStandbyWithTasks(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		ctx, old, s := t.Context(), newSite(t, core.Options{}), newSite(t, core.Options{Standby: true}).start()
+		ctx := t.Context()
+		old := newSite(t, core.Options{})
+		s := newSite(t, core.Options{Standby: true}).start()
 		secret := old.createToken("team")
 		for _, task := range []core.Task{{At: time.Now().Add(time.Hour)}, {ID: "payment", AtMostOnce: true}} {
 			task.Handler = "work"

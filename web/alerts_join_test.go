@@ -14,7 +14,7 @@ func TestBlockedJoinsHaveSeparateAlerts(t *testing.T) {
 		return core.JobStatus{Job: core.Job{ID: id}, Join: &core.JoinStatus{Missing: []string{missing}, Succeeded: succeeded}}
 	}
 	x := health.NewCluster(&core.Survey{Jobs: []core.JobStatus{join("r1", "e1"), join("r2", "e2", core.UpstreamSuccess{}), join("r3", "unknown")}})
-	x.Required = health.RequiredJobs{"e1": nil, "e2": nil}
+	x.Required = health.KnownJobs{"e1": nil, "e2": nil}
 	var got []string
 	for _, a := range alertsOf(x.Problems()) {
 		got = append(got, string(a.Severity)+": "+a.Title+": "+a.Detail)

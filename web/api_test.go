@@ -316,8 +316,8 @@ func TestUnreadableJob(t *testing.T) {
 	t.Parallel()
 	j := core.JobStatus{Job: core.Job{ID: "a", Schedule: core.Cron("0 9 * * *", "Mars/Base")}, Problem: "no such zone"}
 	x := newSnapshot(&core.Survey{Now: time.Now(), Jobs: []core.JobStatus{j}}, time.Now())
-	x.problems = x.cluster.Problems()
-	x.health = []health.Health{x.cluster.Health(&j)}
+	x.problems = x.Problems()
+	x.health = []health.Health{x.Health(&j)}
 	if o := x.summary(); len(o.Needs) != 1 || o.Needs[0].Kind != health.StateUnreadable || o.Needs[0].Detail != "no such zone" {
 		t.Errorf("needs: %+v", o.Needs)
 	}

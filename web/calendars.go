@@ -36,7 +36,7 @@ const shownDays = 5
 
 func rowOfCalendar(c *core.Calendar, x *snapshot) calendarRow {
 	r := calendarRow{Name: c.Name, Next: []core.DayOff{}}
-	today := core.DayOf(x.now.UTC().Date())
+	today := core.DayOf(x.Now.UTC().Date())
 	for _, o := range c.Days {
 		if r.Until = max(r.Until, o.Through()); o.Through() < today {
 			continue
@@ -45,13 +45,13 @@ func rowOfCalendar(c *core.Calendar, x *snapshot) calendarRow {
 			r.Next = append(r.Next, o)
 		}
 	}
-	for i := range x.jobs {
-		if slices.Contains(x.jobs[i].DaysOff, c.Name) {
+	for i := range x.Jobs {
+		if slices.Contains(x.Jobs[i].DaysOff, c.Name) {
 			r.Jobs++
 		}
 	}
-	if x.census != nil {
-		r.Jobs = max(r.Jobs, x.census.Calendars[c.Name])
+	if x.Survey.Census != nil {
+		r.Jobs = max(r.Jobs, x.Survey.Census.Calendars[c.Name])
 	}
 	return r
 }
@@ -66,7 +66,7 @@ func (q *request) calendars() (any, error) {
 		return nil, err
 	}
 	list := &calendarList{Calendars: []calendarRow{}, Census: x.censusNote()}
-	if x.census != nil && len(x.census.Calendars) >= maxCensusNames {
+	if x.Survey.Census != nil && len(x.Survey.Census.Calendars) >= maxCensusNames {
 		list.Census.Truncated = append(list.Census.Truncated, "calendars")
 	}
 	for i := range all {
@@ -159,7 +159,7 @@ func (q *request) putCalendar() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := q.readDays(data, x.now)
+	file, err := q.readDays(data, x.Now)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ const maxCensusNames = 50
 
 // censusNote returns nil if the snapshot holds all jobs.
 func (x *snapshot) censusNote() *censusResponse {
-	c := x.census
+	c := x.Survey.Census
 	if c == nil {
 		return nil
 	}
@@ -42,23 +42,23 @@ func (x *snapshot) censusNote() *censusResponse {
 
 // jobCount returns the number of jobs in the cluster.
 func (x *snapshot) jobCount() int {
-	if x.census != nil {
-		return x.census.Jobs
+	if x.Survey.Census != nil {
+		return x.Survey.Census.Jobs
 	}
-	return len(x.jobs)
+	return len(x.Jobs)
 }
 
 // others counts the jobs that the snapshot does not hold.
 func (x *snapshot) others() []core.JobCount {
-	if x.census == nil {
+	if x.Survey.Census == nil {
 		return nil
 	}
-	return x.census.Others
+	return x.Survey.Census.Others
 }
 
 // unserved reports whether some of the counted jobs will fire although no pod can run them.
 func (x *snapshot) unserved(c *core.JobCount) bool {
-	p := x.cluster.UnservedClass(c)
+	p := x.UnservedClass(c)
 	return p != nil && p.Count > 0
 }
 
@@ -85,7 +85,7 @@ func (x *snapshot) states() map[string]int {
 
 // holdsAll reports whether the snapshot of a large cluster holds every job in a notable state.
 func (x *snapshot) holdsAll(state string) bool {
-	if x.census.Counted.IsZero() {
+	if x.Survey.Census.Counted.IsZero() {
 		return false // the first count has not reached every job yet
 	}
 	sorts := []string{health.StateRunning, sortUnusual}
@@ -97,13 +97,13 @@ func (x *snapshot) holdsAll(state string) bool {
 	case health.StateUnreadable, health.StateSkipping:
 		sorts = []string{sortUnusual}
 	}
-	return !slices.ContainsFunc(sorts, func(s string) bool { return slices.Contains(x.census.Truncated, s) })
+	return !slices.ContainsFunc(sorts, func(s string) bool { return slices.Contains(x.Survey.Census.Truncated, s) })
 }
 
 // unlistedFailures counts the jobs that failed in the period and that the snapshot of a large
 // cluster does not hold.
 func (x *snapshot) unlistedFailures(p period) (n int) {
-	if x.census == nil {
+	if x.Survey.Census == nil {
 		return 0
 	}
 	for id, all := range x.byJob {

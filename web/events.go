@@ -33,8 +33,8 @@ func (a *api) sendEvents(w http.ResponseWriter, r *http.Request, s *stream, seen
 	if err != nil {
 		return seen, s.send("problem", problemOf(err))
 	}
-	if now.census != nil && (seen == nil || seen.census == nil) {
-		if err := s.send("partial", map[string]any{"now": now.now, "census": now.censusNote()}); err != nil {
+	if now.Survey.Census != nil && (seen == nil || seen.Survey.Census == nil) {
+		if err := s.send("partial", map[string]any{"now": now.Now, "census": now.censusNote()}); err != nil {
 			return seen, err
 		}
 	}
@@ -46,7 +46,7 @@ func (a *api) sendEvents(w http.ResponseWriter, r *http.Request, s *stream, seen
 		}
 	}
 	if time.Since(s.lastSent) >= heartbeat {
-		err = s.send("now", map[string]time.Time{"now": now.now})
+		err = s.send("now", map[string]time.Time{"now": now.Now})
 	}
 	return now, err
 }
@@ -58,32 +58,32 @@ func (a *api) sendEvents(w http.ResponseWriter, r *http.Request, s *stream, seen
 // events of the jobs in the later snapshot are known.
 func eventsBetween(old, now *snapshot) []eventResponse {
 	var list []eventResponse
-	for i := range now.jobs {
-		j := &now.jobs[i]
+	for i := range now.Jobs {
+		j := &now.Jobs[i]
 		at, known := old.find(j.ID)
 		switch {
-		case !known && old.census != nil:
-			list = append(list, eventsOf(statusAt(j, old.now), j, now)...)
-		case !known || old.jobs[at].Counts.Fires > j.Counts.Fires: // lower counts mean that the job was deleted and added again
-			list = append(list, eventResponse{Kind: "added", Time: old.now, Job: j.ID}) // use the earlier time, because the job may have run since
+		case !known && old.Survey.Census != nil:
+			list = append(list, eventsOf(statusAt(j, old.Now), j, now)...)
+		case !known || old.Jobs[at].Counts.Fires > j.Counts.Fires: // lower counts mean that the job was deleted and added again
+			list = append(list, eventResponse{Kind: "added", Time: old.Now, Job: j.ID}) // use the earlier time, because the job may have run since
 			list = append(list, eventsOf(&core.JobStatus{}, j, now)...)
-		case old.jobs[at].Version != j.Version:
-			list = append(list, eventsOf(&old.jobs[at], j, now)...)
+		case old.Jobs[at].Version != j.Version:
+			list = append(list, eventsOf(&old.Jobs[at], j, now)...)
 		}
 	}
-	for i := range old.jobs {
-		if _, ok := now.find(old.jobs[i].ID); !ok && now.census == nil {
-			list = append(list, eventResponse{Kind: "deleted", Time: now.now, Job: old.jobs[i].ID})
+	for i := range old.Jobs {
+		if _, ok := now.find(old.Jobs[i].ID); !ok && now.Survey.Census == nil {
+			list = append(list, eventResponse{Kind: "deleted", Time: now.Now, Job: old.Jobs[i].ID})
 		}
 	}
-	for i := range now.pods {
-		if p := &now.pods[i]; old.pod(p.Session) == nil {
+	for i := range now.Pods {
+		if p := &now.Pods[i]; old.pod(p.Session) == nil {
 			list = append(list, eventResponse{Kind: "pod-started", Time: p.Started, Pod: p.Name})
 		}
 	}
-	for i := range old.pods {
-		if p := &old.pods[i]; now.pod(p.Session) == nil {
-			list = append(list, eventResponse{Kind: "pod-ended", Time: now.now, Pod: p.Name})
+	for i := range old.Pods {
+		if p := &old.Pods[i]; now.pod(p.Session) == nil {
+			list = append(list, eventResponse{Kind: "pod-ended", Time: now.Now, Pod: p.Name})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b eventResponse) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Job, b.Job)) })
@@ -112,7 +112,7 @@ func eventsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 		if now.Paused != nil {
 			kind = "paused"
 		}
-		list = append(list, eventResponse{Kind: kind, Time: x.now, Job: now.ID})
+		list = append(list, eventResponse{Kind: kind, Time: x.Now, Job: now.ID})
 	}
 	list = append(list, endsOf(old, now, x)...)
 	for i := range now.Pending {
@@ -130,7 +130,7 @@ func eventsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 			if n := len(r.Attempts); n > 0 && r.Attempts[n-1].Snoozed {
 				kind = "snoozed"
 			}
-			list = append(list, eventResponse{Kind: kind, Time: x.now, Job: r.Job, Fire: r.Fire, Attempt: r.Attempt})
+			list = append(list, eventResponse{Kind: kind, Time: x.Now, Job: r.Job, Fire: r.Fire, Attempt: r.Attempt})
 		case core.RunQueued, core.RunClaimed:
 		}
 	}
@@ -157,7 +157,7 @@ func endsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 	for kind := core.Succeeded; kind <= core.SkippedOverlap; kind++ {
 		if n := countOf(&now.Counts, kind); n > countOf(&old.Counts, kind)+reported[kind] {
 			n -= countOf(&old.Counts, kind) + reported[kind]
-			list = append(list, eventResponse{Kind: endOf(kind), Time: x.now, Job: now.ID, Outcome: &kind, Count: int(n)}) //nolint:gosec // a small difference between two counters
+			list = append(list, eventResponse{Kind: endOf(kind), Time: x.Now, Job: now.ID, Outcome: &kind, Count: int(n)}) //nolint:gosec // a small difference between two counters
 		}
 	}
 	return list

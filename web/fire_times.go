@@ -27,7 +27,7 @@ func knownFireTimes(j *core.JobStatus, t time.Time) iter.Seq[time.Time] {
 // interval returns how often the i-th job fires, or 0 if it does not repeat. A union has the
 // interval of its most frequent part, because the distance between two parts is arbitrary.
 func (x *snapshot) interval(i int) time.Duration {
-	j := &x.jobs[i]
+	j := &x.Jobs[i]
 	if afterCompletion(j.Schedule) {
 		return j.Schedule.CompletionInterval()
 	}
@@ -38,7 +38,7 @@ func (x *snapshot) interval(i int) time.Duration {
 	var shortest time.Duration
 	for _, part := range parts {
 		part = part.For(j.ID)
-		first := part.Next(x.now)
+		first := part.Next(x.Now)
 		if first.IsZero() {
 			continue
 		}

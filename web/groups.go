@@ -32,17 +32,17 @@ func (q *request) groups() (any, error) {
 		return nil, err
 	}
 	counts := map[string]core.GroupCount{}
-	for i := range x.jobs {
-		if j := &x.jobs[i]; j.Group != "" {
+	for i := range x.Jobs {
+		if j := &x.Jobs[i]; j.Group != "" {
 			c := counts[j.Group]
 			c.Add(&j.Job)
 			counts[j.Group] = c
 		}
 	}
 	list := &groupList{Groups: []groupRow{}, Census: x.censusNote()}
-	if x.census != nil {
-		maps.Copy(counts, x.census.Groups)
-		if len(x.census.Groups) >= maxCensusNames {
+	if x.Survey.Census != nil {
+		maps.Copy(counts, x.Survey.Census.Groups)
+		if len(x.Survey.Census.Groups) >= maxCensusNames {
 			list.Census.Truncated = append(list.Census.Truncated, "groups")
 		}
 	}

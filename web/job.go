@@ -87,9 +87,9 @@ func (q *request) job() (any, error) {
 		return nil, err
 	}
 	a := &jobResponse{
-		ID: j.ID, Words: wordsOf(&j), Caution: j.Schedule.Caution(), Zone: zoneOf(j.Schedule), Health: x.cluster.Health(&j),
+		ID: j.ID, Words: wordsOf(&j), Caution: j.Schedule.Caution(), Zone: zoneOf(j.Schedule), Health: x.Health(&j),
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
-		Ahead: aheadOf(&j, x.now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
+		Ahead: aheadOf(&j, x.Now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
 		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j),
 	}
@@ -110,13 +110,13 @@ func (q *request) job() (any, error) {
 		a.Group = &group
 	}
 	if len(a.Ahead) > 0 {
-		calendars := x.cluster.Calendars
-		if x.census != nil && len(j.DaysOff) > 0 { // the snapshot may hold no job with a calendar
+		calendars := x.Calendars
+		if x.Survey.Census != nil && len(j.DaysOff) > 0 { // the snapshot may hold no job with a calendar
 			if calendars, err = q.api.s.Calendars(q.Context()); err != nil {
 				return nil, err
 			}
 		}
-		a.Off = excludedAmong(&j.Job, calendars, x.now, a.Ahead)
+		a.Off = excludedAmong(&j.Job, calendars, x.Now, a.Ahead)
 	}
 	a.Definition = &j.Job
 	a.ETag, err = etag(&j.Job)

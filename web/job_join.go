@@ -11,9 +11,9 @@ import (
 // in a. The snapshot is not enough, because it omits jobs in a large cluster, and holds only the
 // required jobs that were missing when it was read.
 func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot) error {
-	required := health.RequiredJobs{}
-	if x.cluster.Starters != nil { // a cycle can include jobs that j does not require
-		maps.Copy(required, x.cluster.Required)
+	required := health.KnownJobs{}
+	if x.Starters != nil { // a cycle can include jobs that j does not require
+		maps.Copy(required, x.Required)
 	}
 	for _, id := range j.Requires {
 		if err := required.Read(q.Context(), q.api.s, id); err != nil {
@@ -26,7 +26,7 @@ func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot
 			a.Absent = append(a.Absent, id)
 		}
 	}
-	judge := x.cluster.Judge
+	judge := x.Judge
 	judge.Required = required
 	a.Health = judge.Health(j)
 	return nil

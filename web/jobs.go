@@ -62,7 +62,7 @@ func (q *request) jobs() (any, error) {
 		return nil, err
 	}
 	after := q.query.Get("after")
-	if x.census != nil {
+	if x.Survey.Census != nil {
 		return q.searchJobs(x, f, limit, after)
 	}
 	if strings.HasPrefix(after, phaseMark) {
@@ -74,8 +74,8 @@ func (q *request) jobs() (any, error) {
 // page returns one page of the snapshot's jobs.
 func (x *snapshot) page(f *filter, limit int, after string) *jobList {
 	list := &jobList{Jobs: []jobRow{}, States: map[string]int{}}
-	for i := range x.jobs {
-		j, l := &x.jobs[i], &x.health[i]
+	for i := range x.Jobs {
+		j, l := &x.Jobs[i], &x.health[i]
 		if !f.matches(j) {
 			continue
 		}

@@ -42,7 +42,7 @@ func (q *request) searchJobs(x *snapshot, f *filter, limit int, after string) (*
 	}
 	if notable && !strings.HasPrefix(after, phaseMark) {
 		list := x.withCensus(x.page(f, limit, after), f)
-		if x.census == nil || list.After != "" || !slices.ContainsFunc(f.states, func(s string) bool { return !x.holdsAll(s) }) {
+		if x.Survey.Census == nil || list.After != "" || !slices.ContainsFunc(f.states, func(s string) bool { return !x.holdsAll(s) }) {
 			return list, nil
 		}
 		if after = phaseOthers; len(list.Jobs) > 0 {
@@ -118,7 +118,7 @@ func (s *search) scan(q *request, phase string, from core.JobQuery) error {
 		if _, listed := s.x.find(j.ID); listed && phase == phaseOthers {
 			continue
 		}
-		l := s.x.cluster.Health(&j)
+		l := s.x.Health(&j)
 		if s.list.States[l.State]++; s.filter.hasState(l.State) {
 			s.list.Total, s.list.Jobs = s.list.Total+1, append(s.list.Jobs, rowOf(&j, &l))
 		}

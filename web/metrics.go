@@ -249,8 +249,8 @@ func (m *Metrics) collectStore(f *snapshotCache, c chan<- prometheus.Metric) {
 	}
 	m.collectSpace(ctx, f.s, c)
 	if len(own) > 0 { // a pod also records lost and skipped runs of its peers' handlers
-		for i := range x.pods {
-			m.declare(x.pods[i].Handlers)
+		for i := range x.Pods {
+			m.declare(x.Pods[i].Handlers)
 		}
 	}
 }
@@ -274,10 +274,10 @@ func (m *Metrics) collectCluster(x *snapshot, c chan<- prometheus.Metric) {
 	sendGauge(c, m.running, float64(running))
 	sendGauge(c, m.stuck, float64(stuck))
 	sendGauge(c, m.slots, float64(slots))
-	sendGauge(c, m.failedTasks, float64(x.cluster.FailedTasks))
+	sendGauge(c, m.failedTasks, float64(x.FailedTasks))
 	sendGauge(c, m.overdueTasks, float64(x.overdueTaskCount()))
 	sendGauge(c, m.censusAge, x.censusAge())
-	for _, p := range health.ArchiveProblems(x.pods, x.now) {
+	for _, p := range health.ArchiveProblems(x.Pods, x.Now) {
 		sendGauge(c, m.archiveFailing, float64(len(p.Pods)), p.Kind)
 	}
 	if m.JobLabel {
@@ -317,18 +317,18 @@ func (m *Metrics) collectSpace(ctx context.Context, s *core.Scheduler, c chan<- 
 // censusAge returns the age of the job counts in seconds.
 func (x *snapshot) censusAge() float64 {
 	switch {
-	case x.census == nil:
+	case x.Survey.Census == nil:
 		return 0
-	case x.census.Counted.IsZero():
+	case x.Survey.Census.Counted.IsZero():
 		return math.Inf(1)
 	}
-	return x.now.Sub(x.census.Counted).Seconds()
+	return x.Now.Sub(x.Survey.Census.Counted).Seconds()
 }
 
 // collectJobs reports the per-job series. They come from the store, so they survive pod restarts.
 func (m *Metrics) collectJobs(x *snapshot, c chan<- prometheus.Metric) {
-	for i := range x.jobs {
-		j := &x.jobs[i]
+	for i := range x.Jobs {
+		j := &x.Jobs[i]
 		sendGauge(c, m.failing, oneIf(health.IsFailing(j)), j.ID)
 		// Lost runs are not included. Their count can decrease, which Prometheus would treat as a
 		// counter reset.

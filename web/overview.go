@@ -81,13 +81,13 @@ func (q *request) overview() (any, error) {
 
 func (x *snapshot) summary() *overviewResponse {
 	o := &overviewResponse{Needs: alertsOf(x.problems), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
-	o.FailedTasks = x.cluster.FailedTasks
+	o.FailedTasks = x.FailedTasks
 	o.OverdueTasks = x.overdueTaskCount()
 	o.Tasks = x.unfinishedTasks()
-	o.Day = x.timeline(dayStart(x.now), shownLane)
-	for i := range x.jobs {
-		for k := range x.jobs[i].Pending {
-			if r := &x.jobs[i].Pending[k]; r.State == core.RunStarted || r.State == core.RunClaimed {
+	o.Day = x.timeline(dayStart(x.Now), shownLane)
+	for i := range x.Jobs {
+		for k := range x.Jobs[i].Pending {
+			if r := &x.Jobs[i].Pending[k]; r.State == core.RunStarted || r.State == core.RunClaimed {
 				o.Running = append(o.Running, x.liveRun(i, r))
 			} else {
 				o.WaitingCount++
@@ -106,22 +106,22 @@ func (x *snapshot) summary() *overviewResponse {
 
 // liveRun describes a run of the i-th job.
 func (x *snapshot) liveRun(i int, r *core.RunStatus) liveRun {
-	hung := x.cluster.RunProblem(&x.jobs[i], r)
-	return liveRun{RunStatus: *r, Usually: x.health[i].Usually, Long: hung != nil, Stuck: hung != nil && hung.IsSevere() || x.cluster.IsOrphaned(r)}
+	hung := x.RunProblem(&x.Jobs[i], r)
+	return liveRun{RunStatus: *r, Usually: x.health[i].Usually, Long: hung != nil, Stuck: hung != nil && hung.IsSevere() || x.IsOrphaned(r)}
 }
 
 // overdueTaskCount returns a lower bound of the number of overdue tasks.
 func (x *snapshot) overdueTaskCount() (n int) {
-	for i := range x.cluster.Survey.OverdueTasks {
-		n += x.cluster.Survey.OverdueTasks[i].Count
+	for i := range x.Survey.OverdueTasks {
+		n += x.Survey.OverdueTasks[i].Count
 	}
 	return n
 }
 
 // unfinishedTasks returns the number of tasks that wait or run in the snapshot's queues.
 func (x *snapshot) unfinishedTasks() (n int) {
-	for i := range x.cluster.Queues {
-		q := &x.cluster.Queues[i]
+	for i := range x.Queues {
+		q := &x.Queues[i]
 		n += q.Ready + q.Waiting + q.Running + q.Scheduled + q.Retrying
 	}
 	return n
@@ -132,7 +132,7 @@ func (x *snapshot) routing(o *overviewResponse) map[string]jobRouting {
 	add := func(id string) {
 		i, found := x.find(id)
 		if found {
-			j := &x.jobs[i]
+			j := &x.Jobs[i]
 			all[id] = jobRouting{Queue: cmp.Or(j.Queue, core.DefaultQueue), Handler: cmp.Or(j.Handler, id)}
 		}
 	}
@@ -151,8 +151,8 @@ func (x *snapshot) routing(o *overviewResponse) map[string]jobRouting {
 // minute, which would fill the list.
 func (x *snapshot) upcoming() []upcoming {
 	list := []upcoming{}
-	for i := range x.jobs {
-		j := &x.jobs[i]
+	for i := range x.Jobs {
+		j := &x.Jobs[i]
 		if every := x.interval(i); !j.Next.IsZero() && (every == 0 || every > time.Minute) {
 			list = append(list, upcoming{j.ID, j.Next, 1})
 		}
@@ -180,7 +180,7 @@ func (x *snapshot) recovered() []recovered {
 		if !ok || x.health[i].State == health.StateFailing {
 			continue
 		}
-		if last := explain.LastFailure(&x.jobs[i]); last != nil && x.jobs[i].LastSuccess.Before(last.Ended) && !explain.LastSuccess(&x.jobs[i]).After(last.Fire) {
+		if last := explain.LastFailure(&x.Jobs[i]); last != nil && x.Jobs[i].LastSuccess.Before(last.Ended) && !explain.LastSuccess(&x.Jobs[i]).After(last.Fire) {
 			continue // another state, such as paused, hides the failure
 		}
 		r := recovered{Job: id}
@@ -193,9 +193,9 @@ func (x *snapshot) recovered() []recovered {
 			}
 		}
 		if r.Count > 0 {
-			counts := &x.jobs[i].Counts
+			counts := &x.Jobs[i].Counts
 			hasOthers := counts.Failed+counts.TimedOut+counts.Lost > uint64(r.Count)
-			r.AtLeast = hasOthers && x.logGap.After(x.now.Add(-incidentWindow))
+			r.AtLeast = hasOthers && x.logGap.After(x.Now.Add(-incidentWindow))
 			list = append(list, r)
 		}
 	}

@@ -40,10 +40,10 @@ type podList struct {
 }
 
 func podResponses(x *snapshot) []podResponse {
-	list := make([]podResponse, 0, len(x.pods))
-	for i := range x.pods {
-		p := &x.pods[i]
-		state, _, _ := strings.Cut(health.PodState(p, x.now), " for")
+	list := make([]podResponse, 0, len(x.Pods))
+	for i := range x.Pods {
+		p := &x.Pods[i]
+		state, _, _ := strings.Cut(health.PodState(p, x.Now), " for")
 		a := podResponse{
 			Name: p.Name, Session: p.Session, Version: p.Version, Started: p.Started, Stuck: p.Stuck,
 			Queues: orEmpty(p.Queues), Handlers: orEmpty(p.Handlers), Labels: p.Labels, Running: p.Running, Slots: p.Slots, State: strings.ReplaceAll(state, " ", "-"),

@@ -55,7 +55,7 @@ func (a *api) read(q *request, to *route) readResult {
 	if q.seen, err = get(); err != nil {
 		return readResult{err: err}
 	}
-	if to.quick && q.seen.census != nil {
+	if to.quick && q.seen.Survey.Census != nil {
 		return q.readBy(to)
 	}
 	return q.seen.responses.get(q.URL.RequestURI(), func() readResult { return q.readBy(to) })
@@ -92,4 +92,4 @@ func (q *request) quickSnapshot() (*snapshot, error) {
 }
 
 // clock estimates the store's current time without querying the store.
-func (x *snapshot) clock() time.Time { return x.now.Add(time.Since(x.read)) }
+func (x *snapshot) clock() time.Time { return x.Now.Add(time.Since(x.read)) }

@@ -14,23 +14,19 @@ import (
 
 // A snapshot is an immutable view of the cluster at one moment.
 type snapshot struct {
-	now       time.Time
-	jobs      []core.JobStatus // sorted by ID; without tasks; only the notable jobs if census is set
-	census    *core.Census     // nil if jobs holds all jobs
-	health    []health.Health  // parallel to jobs
-	pods      []core.Pod
-	incidents []core.Outcome // from the last 24 hours, newest first
-	logEnd    time.Time      // end time of the newest incident, which may belong to a task
-	logGap    time.Time      // incidents up to this time may have left the log before they were read
+	*health.Cluster
+
+	problems  []health.Problem
+	health    []health.Health // parallel to Jobs
+	incidents []core.Outcome  // from the last 24 hours, newest first
+	logEnd    time.Time       // end time of the newest incident, which may belong to a task
+	logGap    time.Time       // incidents up to this time may have left the log before they were read
 	byJob     map[string][]*core.Outcome
 	upstream  map[string][]upstreamJob // by downstream job
 	overview  func() *overviewResponse // computed once
 
-	cluster  *health.Cluster // has now, jobs, census and pods too, and the other facts about health
-	problems []health.Problem
-
 	number    int       // sequence number
-	read      time.Time // local time at which now was read
+	read      time.Time // local time at which Now was read
 	responses onceCache[string, readResult]
 	events    onceCache[int, []eventResponse] // keyed by the sequence number of the earlier snapshot
 }
@@ -44,8 +40,8 @@ const (
 
 // newSnapshot returns a snapshot with the facts of a survey that began at the given local time.
 func newSnapshot(v *core.Survey, read time.Time) *snapshot {
-	x := &snapshot{now: v.Now, read: read, pods: v.Pods, jobs: v.Jobs, census: v.Census, cluster: health.NewCluster(v), byJob: map[string][]*core.Outcome{}}
-	x.cluster.Text = x.textOf
+	x := &snapshot{Cluster: health.NewCluster(v), read: read, byJob: map[string][]*core.Outcome{}}
+	x.Text = x.textOf
 	return x
 }
 
@@ -149,19 +145,19 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 	if old != nil {
 		x.number = old.number + 1
 	}
-	if err := x.cluster.Read(ctx, healthSource{Scheduler: f.s, cache: f}); err != nil {
+	if err := x.Read(ctx, healthSource{Scheduler: f.s, cache: f}); err != nil {
 		return nil, err
 	}
 	if err := f.readIncidents(ctx, x, old); err != nil {
 		return nil, err
 	}
-	f.checkStore(ctx, x.cluster)
+	f.checkStore(ctx, x.Cluster)
 
-	x.upstream = upstreamJobs(x.jobs)
-	x.problems = x.cluster.Problems()
-	x.health = make([]health.Health, len(x.jobs))
-	for i := range x.jobs {
-		x.health[i] = x.cluster.Health(&x.jobs[i])
+	x.upstream = upstreamJobs(x.Jobs)
+	x.problems = x.Problems()
+	x.health = make([]health.Health, len(x.Jobs))
+	for i := range x.Jobs {
+		x.health[i] = x.Health(&x.Jobs[i])
 	}
 	x.overview = sync.OnceValue(x.summary)
 	return x, nil
@@ -170,7 +166,7 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 // readIncidents reads the incidents that are new since the previous snapshot and combines them with
 // the ones already known.
 func (f *snapshotCache) readIncidents(ctx context.Context, x, old *snapshot) error {
-	since, kept := x.now.Add(-incidentWindow), []core.Outcome(nil)
+	since, kept := x.Now.Add(-incidentWindow), []core.Outcome(nil)
 	for o, err := range f.s.Outcomes(ctx, core.OutcomeQuery{Since: since, Limit: 1, Brief: true}) {
 		if err != nil {
 			return err
@@ -201,7 +197,7 @@ func (f *snapshotCache) readIncidents(ctx context.Context, x, old *snapshot) err
 	all := slices.Concat(x.incidents, kept)
 	x.incidents = all[:0]
 	for i := range all {
-		if k, ok := x.find(all[i].Job); !ok || explain.Reconcile(&x.jobs[k], &all[i]) {
+		if k, ok := x.find(all[i].Job); !ok || explain.Reconcile(&x.Jobs[k], &all[i]) {
 			x.incidents = append(x.incidents, all[i])
 		}
 	}
@@ -279,9 +275,9 @@ func (x *snapshot) textOf(o *core.Outcome) string {
 	return ""
 }
 
-func (x *snapshot) pod(session string) *core.Pod { return health.PodOf(x.pods, session) }
+func (x *snapshot) pod(session string) *core.Pod { return health.PodOf(x.Pods, session) }
 
 // find returns the index of a job in the snapshot, and whether the snapshot holds the job.
 func (x *snapshot) find(id string) (int, bool) {
-	return slices.BinarySearchFunc(x.jobs, id, func(j core.JobStatus, id string) int { return strings.Compare(j.ID, id) })
+	return slices.BinarySearchFunc(x.Jobs, id, func(j core.JobStatus, id string) int { return strings.Compare(j.ID, id) })
 }

@@ -36,7 +36,7 @@ func (f *snapshotCache) quick(ctx context.Context) (*snapshot, error) {
 		missing = append(missing, sortUpstream)
 	}
 	slices.Sort(missing)
-	x.census.Truncated = slices.Compact(missing)
+	x.Survey.Census.Truncated = slices.Compact(missing)
 	return x, nil
 }
 
@@ -52,7 +52,7 @@ func (f *snapshotCache) latest() *snapshot {
 // it can report the end of the run or the pause. A user's own change must be visible before the
 // census has noticed it.
 func (f *snapshotCache) included(ctx context.Context, old *snapshot) ([]string, error) {
-	if old != nil && old.census == nil {
+	if old != nil && old.Survey.Census == nil {
 		return nil, nil
 	}
 	f.mu.Lock()
@@ -70,8 +70,8 @@ func (f *snapshotCache) included(ctx context.Context, old *snapshot) ([]string, 
 	for i := range min(len(old.incidents), detailedIncidents) { // the incidents of tasks may have displaced these
 		ids = append(ids, old.incidents[i].Job)
 	}
-	for i := range old.jobs {
-		if j := &old.jobs[i]; len(j.Pending) > 0 || j.Paused != nil {
+	for i := range old.Jobs {
+		if j := &old.Jobs[i]; len(j.Pending) > 0 || j.Paused != nil {
 			ids = append(ids, j.ID)
 		}
 	}

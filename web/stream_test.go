@@ -121,7 +121,7 @@ func TestEventsMissNoEnd(t *testing.T) {
 				named++
 			}
 		}
-		ended := now.jobs[0].Counts.Succeeded - was.jobs[0].Counts.Succeeded
+		ended := now.Jobs[0].Counts.Succeeded - was.Jobs[0].Counts.Succeeded
 		if reported[core.Succeeded] != int(ended) || ended < 59 || named != 3 {
 			t.Errorf("%d ended, %v were reported, %d of them individually", ended, reported, named)
 		}

@@ -41,7 +41,7 @@ type taskRow struct {
 const maxPayloadPreview = 512
 
 func (l *taskList) add(x *snapshot, j *core.JobStatus) {
-	state := (&health.Judge{Now: x.clock(), Pods: x.pods}).Health(j)
+	state := (&health.Judge{Now: x.clock(), Pods: x.Pods}).Health(j)
 	payload := j.Payload.Bytes()
 	row := taskRow{
 		jobRow: rowOf(j, &state), TaskState: j.TaskState(x.clock()), State: releasedTaskState(j),

@@ -242,7 +242,7 @@ func TestSnoozeIsNotARetryEvent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := eventsOf(&core.JobStatus{}, &x.jobs[0], x); len(got) != 1 || got[0].Kind != "snoozed" || len(alertsOf(x.problems)) > 0 {
+		if got := eventsOf(&core.JobStatus{}, &x.Jobs[0], x); len(got) != 1 || got[0].Kind != "snoozed" || len(alertsOf(x.problems)) > 0 {
 			t.Errorf("events %+v, alerts %+v", got, alertsOf(x.problems))
 		}
 	})

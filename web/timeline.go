@@ -83,9 +83,9 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 	d.Census, d.Hidden = x.censusNote(), x.unlistedFailures(p)
 	d.Wrong = d.Hidden
 	var all []lane
-	off := excludedBetween(x.cluster.Calendars, p.from, p.to)
-	for i := range x.jobs {
-		excluded := off.of(&x.jobs[i].Job, p)
+	off := excludedBetween(x.Calendars, p.from, p.to)
+	for i := range x.Jobs {
+		excluded := off.of(&x.Jobs[i].Job, p)
 		d.addExcluded(excluded)
 		if l, ok := x.lane(i, p, d.Gaps, excluded); ok {
 			if l.rank >= rankLate {
@@ -117,7 +117,7 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 // lane builds the lane of the i-th job from its past and live runs. It returns false if there is
 // nothing to show.
 func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (lane, bool) {
-	j, state := &x.jobs[i], &x.health[i]
+	j, state := &x.Jobs[i], &x.health[i]
 	if len(j.Recent)+len(j.Pending)+len(excluded) == 0 && !p.has(j.Next) {
 		return lane{}, false
 	}
@@ -137,8 +137,8 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 	for k := range j.Pending {
 		r := &j.Pending[k]
 		runs := r.State == core.RunStarted || r.State == core.RunClaimed
-		if runs && p.has(x.now) && (!l.Steady || x.now.Sub(r.Claimed) > 5*time.Minute) {
-			l.Signs = append(l.Signs, marker{Fire: r.Fire, Start: r.Claimed, End: x.now.Truncate(time.Minute), Kind: health.StateRunning})
+		if runs && p.has(x.Now) && (!l.Steady || x.Now.Sub(r.Claimed) > 5*time.Minute) {
+			l.Signs = append(l.Signs, marker{Fire: r.Fire, Start: r.Claimed, End: x.Now.Truncate(time.Minute), Kind: health.StateRunning})
 		}
 	}
 	l.addExcluded(excluded)
@@ -213,11 +213,11 @@ func (l *lane) add(j *core.JobStatus, o *core.Outcome, gaps []gap) {
 // addUpcoming adds markers for the job's future fire times.
 func (x *snapshot) addUpcoming(l *lane, p period) {
 	l.Signs = orEmpty(l.Signs)
-	j := &x.jobs[l.at]
+	j := &x.Jobs[l.at]
 	if l.Steady || j.Problem != "" || j.Paused != nil && j.Paused.Until.IsZero() {
 		return
 	}
-	after := x.now
+	after := x.Now
 	if j.Paused != nil {
 		after = j.Paused.Until
 	} else if j.Next.After(after) {

@@ -51,8 +51,8 @@ const maxSteps = 300_000
 func (x *snapshot) bins(p period) []int {
 	all := make([]int, daySpan/binSpan)
 	known, steps := map[core.Schedule][]int{}, 0
-	for i := range x.jobs {
-		j := &x.jobs[i]
+	for i := range x.Jobs {
+		j := &x.Jobs[i]
 		if every := x.interval(i); j.Problem != "" || every > 0 && every < 5*time.Minute {
 			continue
 		}
@@ -107,7 +107,7 @@ func (q *request) day() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.timeline(orTime(from, dayStart(x.now)), limit), nil
+	return x.timeline(orTime(from, dayStart(x.Now)), limit), nil
 }
 
 // A binResponse lists the jobs that are due in one ten-minute bin.
@@ -145,8 +145,8 @@ func (q *request) bin() (any, error) {
 	}
 	p := period{from.UTC(), from.UTC().Add(binSpan)}
 	list := []binFire{}
-	for i := range x.jobs {
-		if f := x.binFire(&x.jobs[i], p); f.Count > 0 {
+	for i := range x.Jobs {
+		if f := x.binFire(&x.Jobs[i], p); f.Count > 0 {
 			list = append(list, f)
 		}
 	}

@@ -115,7 +115,9 @@ func (c *Cluster) backlogProblem(b *Backlog) *Problem {
 	case c.Now.Sub(p.Since) <= core.OverdueAfter, task.AwaitsMigration:
 		return nil
 	case missing.Exists():
-		p.Kind, p.Cause, p.Remedy = TasksUnserved, missing.Cause, missing.Remedy
+		p.Kind = TasksUnserved
+		p.Cause = missing.Cause
+		p.Remedy = missing.Remedy
 	case p.Since.IsZero():
 		return nil
 	default:

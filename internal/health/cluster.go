@@ -19,7 +19,7 @@ type Cluster struct {
 	Tokens      []core.Token
 	OwnToken    core.Token // the times of the caller's token, if the caller may not list Tokens
 
-	tasks RequiredJobs // the tasks that the queues and the pods' activity name
+	tasks KnownJobs // the tasks that the queues and the pods' activity name
 }
 
 // NewCluster returns a cluster with the facts of a survey.
@@ -28,7 +28,7 @@ func NewCluster(survey *core.Survey) *Cluster {
 	if survey.Maintenance != nil {
 		judge.Holds = survey.Maintenance.Holds
 	}
-	return &Cluster{Judge: judge, Survey: survey, tasks: RequiredJobs{}}
+	return &Cluster{Judge: judge, Survey: survey, tasks: KnownJobs{}}
 }
 
 // Problems returns all problems.

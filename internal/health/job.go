@@ -32,7 +32,7 @@ type Judge struct {
 	Text func(*core.Outcome) string
 
 	// Required holds the upstream jobs that joins wait for. If it is nil, their states are unknown.
-	Required RequiredJobs
+	Required KnownJobs
 
 	// Starters holds the jobs that can start a join directly. If it is nil, no cycle of joins is reported.
 	Starters JoinStarters

@@ -77,7 +77,9 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 	}
 	x.applyJoin(j, &l)
 	if held := Held(x.Pods, &j.Job, x.Now); held.Exists() && x.waitsToStart(j) {
-		l.State, l.Problem, l.Remedy = StateHeld, held.Cause, held.Remedy
+		l.State = StateHeld
+		l.Problem = held.Cause
+		l.Remedy = held.Remedy
 	}
 	return l
 }
@@ -116,7 +118,9 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 	for i := range j.Pending {
 		r := &j.Pending[i]
 		if x.IsOrphaned(r) {
-			l.State, l.Since, l.Problem = StateStuck, r.Claimed, "the job is running on "+r.Pod+", which has stopped sending heartbeats"
+			l.State = StateStuck
+			l.Since = r.Claimed
+			l.Problem = "the job is running on " + r.Pod + ", which has stopped sending heartbeats"
 			l.Remedy = "wait for that pod's session to expire; the job's recover policy then applies"
 			return
 		}

@@ -16,7 +16,7 @@ type JoinStarters map[string][]string
 
 // FindJoinStarters finds the starters of the joins in required. It returns nil if these joins form
 // no cycle, or if the survey may lack some link.
-func FindJoinStarters(survey *core.Survey, required RequiredJobs) JoinStarters {
+func FindJoinStarters(survey *core.Survey, required KnownJobs) JoinStarters {
 	if survey.Census != nil || survey.Migration != nil || survey.Scoped || !required.hasCycle() {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (x *Judge) deadlock(join *core.JobStatus, id string) []string {
 
 // cycle returns the shortest list of idle joins that starts with id and ends with join, and in which
 // each job waits for the next one. It returns nil if it finds none.
-func (r RequiredJobs) cycle(join *core.JobStatus, id string) []string {
+func (r KnownJobs) cycle(join *core.JobStatus, id string) []string {
 	if !isIdleJoin(join) || !isIdleJoin(r[id]) {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (r RequiredJobs) cycle(join *core.JobStatus, id string) []string {
 	return nil
 }
 
-func (r RequiredJobs) hasCycle() bool {
+func (r KnownJobs) hasCycle() bool {
 	for _, j := range r {
 		if isIdleJoin(j) && slices.ContainsFunc(j.Join.Missing, func(id string) bool { return r.cycle(j, id) != nil }) {
 			return true
@@ -90,7 +90,7 @@ func isIdleJoin(j *core.JobStatus) bool {
 
 // readNestedJoins adds the jobs that the idle joins among ids wait for, directly or through other
 // idle joins.
-func (r RequiredJobs) readNestedJoins(ctx context.Context, s JobReader, ids []string) error {
+func (r KnownJobs) readNestedJoins(ctx context.Context, s JobReader, ids []string) error {
 	queue := slices.Clone(ids)
 	for i := 0; i < len(queue); i++ {
 		j := r[queue[i]]

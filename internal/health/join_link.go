@@ -20,14 +20,14 @@ func Delivers(upstream *core.Job, id string) bool {
 }
 
 // Absent reports whether the job with the given ID is known not to exist.
-func (r RequiredJobs) Absent(id string) bool {
+func (r KnownJobs) Absent(id string) bool {
 	job, known := r[id]
 	return known && (job == nil || job.Deleted)
 }
 
 // BrokenLink checks that the required job id exists and delivers its successes to the job join. It
 // returns nil if so, and also if the job's definition is unknown or unreadable.
-func (r RequiredJobs) BrokenLink(join, id string) *BrokenLink {
+func (r KnownJobs) BrokenLink(join, id string) *BrokenLink {
 	switch upstream, known := r[id]; {
 	case !known:
 		return nil

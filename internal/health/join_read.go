@@ -12,21 +12,20 @@ type JobReader interface {
 	Job(ctx context.Context, id string) (core.JobStatus, error)
 }
 
-// RequiredJobs holds the upstream jobs that some joins wait for, by ID. The value is nil for a job
-// that does not exist. A job whose state is unknown has no entry, for example because it is outside
-// the reader's scope.
-type RequiredJobs map[string]*core.JobStatus
+// KnownJobs holds jobs or tasks by ID. The value is nil for one that does not exist. A job whose state
+// is unknown has no entry, for example because it is outside the reader's scope.
+type KnownJobs map[string]*core.JobStatus
 
 // ReadRequiredJobs returns the upstream jobs that the joins among jobs wait for. It reads up to
 // limit of those that are not in jobs, because a list can omit a job that exists.
-func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, limit int) (RequiredJobs, error) {
+func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, limit int) (KnownJobs, error) {
 	ids := relevantUpstreamIDs(jobs)
 	unread := map[string]bool{}
 	for _, id := range ids {
 		unread[id] = true
 	}
 
-	required := RequiredJobs{}
+	required := KnownJobs{}
 	for i := range jobs {
 		if j := &jobs[i]; unread[j.ID] && !j.Deleted {
 			required[j.ID] = j
@@ -63,7 +62,7 @@ func relevantUpstreamIDs(jobs []core.JobStatus) []string {
 }
 
 // Read adds the job with the given ID to r, unless its state is unknown.
-func (r RequiredJobs) Read(ctx context.Context, s JobReader, id string) error {
+func (r KnownJobs) Read(ctx context.Context, s JobReader, id string) error {
 	job, err := s.Job(ctx, id)
 	switch {
 	case errors.Is(err, core.ErrForbidden), errors.Is(err, core.ErrMigrated): // the state is unknown

@@ -100,7 +100,7 @@ func TestJoinHealth(t *testing.T) {
 		join := partWayJoin()
 		b := &core.JobStatus{Job: core.Job{ID: "b", OnSuccess: []string{"report"}}, Next: joinNow().Add(time.Hour)}
 		c.change(join, b)
-		judge := Judge{Now: joinNow(), Required: RequiredJobs{"b": b}}
+		judge := Judge{Now: joinNow(), Required: KnownJobs{"b": b}}
 		h := judge.Health(join)
 		want := StateBlocked
 		if c.remedy == "" {
@@ -168,7 +168,7 @@ func TestWindowBlocksOnlyAfterALostRun(t *testing.T) {
 	} {
 		join := partWayJoin()
 		join.RequiresWithin, join.Recent = 10*time.Minute, c.join
-		judge := Judge{Now: joinNow(), Required: RequiredJobs{
+		judge := Judge{Now: joinNow(), Required: KnownJobs{
 			"a": {Job: core.Job{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}},
 			"b": {Job: core.Job{ID: "b", Schedule: core.Cron(c.cron, "UTC"), OnSuccess: []string{"report"}}, Recent: c.b},
 		}}

@@ -16,7 +16,9 @@ func TestRunProblems(t *testing.T) {
 	ended := func(kind core.OutcomeKind, took time.Duration) core.Outcome {
 		return core.Outcome{Kind: kind, Started: now.Add(-took), Ended: now}
 	}
-	ok, bad, skipped := ended(core.Succeeded, 10*time.Second), ended(core.Failed, time.Second), core.Outcome{Kind: core.SkippedOverlap, Ended: now}
+	ok := ended(core.Succeeded, 10*time.Second)
+	bad := ended(core.Failed, time.Second)
+	skipped := core.Outcome{Kind: core.SkippedOverlap, Ended: now}
 	for _, c := range []struct {
 		name    string
 		running time.Duration // duration of the current run; 0 if there is none

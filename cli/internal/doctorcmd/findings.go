@@ -47,7 +47,9 @@ func (d *diagnosis) findingOf(g *health.Group) finding {
 	f := finding{Severity: g.Severity, Kind: g.Kind, About: g.Subject, Problem: g.Cause, Remedy: g.Remedy, Since: g.Since}
 	switch area := g.Kind.Area(); {
 	case area == health.AreaJobs:
-		f.About, f.Problem, f.Jobs = "jobs", describeJobs(g), g.Subjects
+		f.About = "jobs"
+		f.Problem = describeJobs(g)
+		f.Jobs = g.Subjects
 	case area == health.AreaTasks:
 		f.About, f.Problem = "tasks", describeTasks(g, d.Time)
 	case g.Kind == health.PodOutdated:

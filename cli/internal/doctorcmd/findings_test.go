@@ -42,7 +42,7 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 func TestDoctorReportsBlockedJoins(t *testing.T) {
 	t.Parallel()
 	cluster := health.NewCluster(&core.Survey{})
-	cluster.Required = health.RequiredJobs{}
+	cluster.Required = health.KnownJobs{}
 	for i := range 12 {
 		missing := fmt.Sprint("gone", i)
 		cluster.Required[missing] = nil

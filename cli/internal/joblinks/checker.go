@@ -29,14 +29,14 @@ func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
 // their required jobs in memory.
 type Checker struct {
 	store   client.JobReader
-	joins   map[string]bool     // IDs of the jobs to check
-	jobs    health.RequiredJobs // definitions that are known; nil if the job does not exist
-	skipped map[string]bool     // jobs that could not be read
+	joins   map[string]bool  // IDs of the jobs to check
+	jobs    health.KnownJobs // definitions that are known; nil if the job does not exist
+	skipped map[string]bool  // jobs that could not be read
 }
 
 // NewChecker returns a Checker that reads from store the jobs that it was not told about.
 func NewChecker(store client.JobReader) *Checker {
-	return &Checker{store: store, joins: map[string]bool{}, jobs: health.RequiredJobs{}, skipped: map[string]bool{}}
+	return &Checker{store: store, joins: map[string]bool{}, jobs: health.KnownJobs{}, skipped: map[string]bool{}}
 }
 
 // Add selects job for the check if it is a join. It also selects the downstream jobs that job has

@@ -1,6 +1,10 @@
 package jobdef
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/belfry-io/belfry/internal/notifykey"
+)
 
 const (
 	// MonitoringPrefix begins the ID of every job for which [Job.IsMonitoring] is true. Only an
@@ -12,9 +16,6 @@ const (
 
 	// HeartbeatID is the ID of the job with which a user pings a dead man's switch.
 	HeartbeatID = MonitoringPrefix + "heartbeat"
-
-	// labelReceiver is the label in which the notifier names the receiver of a delivery.
-	labelReceiver = "notify-receiver"
 )
 
 // OfNotifier reports whether id belongs to the notifier's job or to one of its deliveries.
@@ -51,5 +52,5 @@ type Receiver struct{ Handler, Name string }
 
 // Receiver returns the destination of a job for which [Job.IsDelivery] is true.
 func (j *Job) Receiver() Receiver {
-	return Receiver{Handler: j.HandlerName(), Name: j.Labels[labelReceiver]}
+	return Receiver{Handler: j.HandlerName(), Name: j.Labels[notifykey.ReceiverLabel]}
 }

@@ -11,10 +11,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/notifykey"
 )
-
-// notifierState is the key under which package notify stores open alerts and unsent notices.
-const notifierState = "notify"
 
 // meetStartup handles a parcel of a full restore whose key is taken by the record here, which was
 // written between the start of the new pods and the restore.
@@ -25,7 +23,7 @@ func (r *restorer) meetStartup(p, here *parcel) (*storetype.Op, error) {
 	case sameSpec && bytes.Equal(p.rec.State, here.rec.State): // an interrupted restore has written it
 	case p.readable && here.readable && p.state.Mode != step.ModeDeleted && here.state.Mode != step.ModeDeleted:
 		return r.meetStartedJob(p, here)
-	case key == notifierState && r.move.Moved == 0: // once jobs have arrived, the record here stems from the dump
+	case key == notifykey.StateKey && r.move.Moved == 0: // once jobs have arrived, the record here stems from the dump
 		return &storetype.Op{New: p.rec}, nil
 	case strings.HasPrefix(key, keyspace.SyncPrefix):
 		return markEarly(&here.rec)
