@@ -129,9 +129,9 @@ func TestRestoreRefusesDeclaredJobsOfAStoreInUse(t *testing.T) {
 		restored.declare(job("a", core.Manual(), "newer"))
 		_, err := restored.restore(file, transfer.RestoreOptions{})
 		must(t, err)
-		for _, s := range []*site{original, restored} {
+		for s, want := range map[*site]string{original: "a merge leaves out the backup's tokens", restored: "already been restored"} {
 			_, err = s.restore(file, transfer.RestoreOptions{})
-			wantError(t, err, core.ErrExists, "a merge leaves out the backup's tokens")
+			wantError(t, err, core.ErrExists, want)
 		}
 	})
 }
@@ -180,5 +180,19 @@ func TestRepeatedRestoreListsSkippedFireTimes(t *testing.T) {
 			must(t, err)
 			wantSkipped(t, r.Gaps, "hourly 3 01:00-03:00", "once 1 00:02-00:02")
 		}
+	})
+}
+
+func TestMergeListsNoFireTimesOfAKeptJob(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newSite(t, core.Options{}).start()
+		time.Sleep(time.Minute)
+		s.put(job("kept", core.Every(10*time.Minute), ""), job("lost", core.Every(10*time.Minute), ""))
+		file := s.backup()
+		must(t, s.Delete(t.Context(), "lost"))
+		time.Sleep(20 * time.Minute)
+		r, err := s.restore(file, transfer.RestoreOptions{Merge: true})
+		must(t, err)
+		wantSkipped(t, r.Gaps, "lost 2 00:10-00:20")
 	})
 }

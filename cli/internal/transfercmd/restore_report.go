@@ -53,5 +53,5 @@ func printRestarted(w io.Writer, ids []string) {
 	for _, id := range ids {
 		fmt.Fprintf(w, "%s has already fired in this backend, so it lacks the backup's history, checkpoint and waiting runs\n", output.Cell(id))
 	}
-	fmt.Fprintln(w, "if you need those, stop the pods, and restore into an empty backend whose pods have --standby")
+	fmt.Fprintln(w, "pods with --standby would have avoided that, but a second restore would run the restored tasks again")
 }

@@ -79,6 +79,7 @@ func (r *receiver) receive(ctx context.Context, parcels []*parcel) error {
 	}
 	return r.updateRecords(ctx, recs, func(i int, current *storetype.Record) (*storetype.Op, error) {
 		p := parcels[i]
+		r.gaps.setSkipped(p.rec.Key, nil) // the first try assumes that the key is vacant
 		switch r.occupant(current) {
 		case superseding:
 			return nil, errSuperseded
@@ -256,7 +257,7 @@ func (r *receiver) arrive(p *parcel, current *storetype.Record) (*storetype.Op, 
 		a.Due = now.Time()
 	}
 
-	r.gaps.setSkipped(a)
+	r.gaps.setSkipped(a.Key, a.skipped)
 	a.State = step.EncodeState(&a.state)
 	soon := !a.Due.IsZero() && clock.FromTime(a.Due) < r.now()+clock.FromDuration(step.MaxSessionTTL)+clock.Minute
 	announce := step.InLane(&a.Record) || soon && !strings.HasPrefix(a.Queue, keyspace.TaskMark)

@@ -26,7 +26,7 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case r.resumes(old):
+	case r.sameBackup(old) && !old.Tidied: // the restore was interrupted
 		return old, nil
 	case old.Active() && old.KeepsCopies():
 		return nil, fmt.Errorf("%w: it is %s; finish that, or run belfry migrate --abandon", errs.ErrMigrating, old.Describe())
@@ -42,9 +42,14 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	if own != "" && !r.options.Merge {
+	switch {
+	case own == "", r.options.Merge:
+	case r.sameBackup(old):
+		return nil, fmt.Errorf("the job %q %w in the backend, because this backup has already been restored there", own, errs.ErrExists)
+	default:
 		return nil, fmt.Errorf("the job %q %w in the backend; restore into an empty backend, or use --merge to add only the missing jobs (%s); "+
-			"to keep a backend empty until the restore, start its pods with --standby", own, errs.ErrExists, mergeCaveat)
+			"to keep everything, stop the pods, back up this backend, restore the first backup into an empty backend "+
+			"whose pods have --standby, and merge the second", own, errs.ErrExists, mergeCaveat)
 	}
 
 	move := &meta.Move{
@@ -69,10 +74,9 @@ func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	return move, ctx.Err()
 }
 
-// resumes reports whether move is an interrupted restore of the same backup.
-func (r *restorer) resumes(move *meta.Move) bool {
-	sameBackup := move != nil && move.Role == meta.RoleRestore && move.Peer == r.options.Name
-	return sameBackup && !move.Tidied
+// sameBackup reports whether move is a restore of the same backup.
+func (r *restorer) sameBackup(move *meta.Move) bool {
+	return move != nil && move.Role == meta.RoleRestore && move.Peer == r.options.Name
 }
 
 // firstEstablishedJob returns the ID of a job which shows that the store is in use, or "" if there

@@ -25,17 +25,17 @@ func newGapLog() *gapLog {
 }
 
 // setSkipped notes the fire times that a job has skipped. It does nothing if l is nil.
-func (l *gapLog) setSkipped(a *arrival) {
+func (l *gapLog) setSkipped(key string, ranges []SkippedRange) {
 	if l == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(a.skipped) == 0 {
-		delete(l.skipped, a.Key)
+	if len(ranges) == 0 {
+		delete(l.skipped, key)
 		return
 	}
-	l.skipped[a.Key] = a.skipped
+	l.skipped[key] = ranges
 }
 
 func (l *gapLog) addRestarted(key string) {
@@ -102,6 +102,6 @@ func (r *restorer) recallSkipped(p, here *parcel) {
 func (r *restorer) noteSkippedUntil(p *parcel, until clock.Micros) {
 	a := &arrival{Record: p.rec, state: p.state}
 	if p.readable && r.advanceAt(until, a, step.Dead, step.Event{Type: step.EventSkipPassed, Until: until}) == nil {
-		r.gaps.setSkipped(a)
+		r.gaps.setSkipped(a.Key, a.skipped)
 	}
 }

@@ -42,7 +42,7 @@ func (e *endpoint) release(ctx context.Context, keys []string, move *meta.Move) 
 
 		a := &arrival{Record: p.rec, state: p.state}
 		r.stopWaiting(a, 0)
-		e.gaps.setSkipped(a)
+		e.gaps.setSkipped(a.Key, a.skipped)
 		t := a.state.Transit.OrZero()
 		t.Arrived = move.ID
 		t.Local = true
