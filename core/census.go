@@ -169,7 +169,9 @@ func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 		return true
 	}
 	waitsOrRetries := func(r step.Run) bool { return r.Claim == "" || r.Attempt > 1 }
-	overlapped := func(o step.RecentOutcome) bool { return o.Kind == step.SkippedOverlap }
+	overlapped := func(o step.RecentOutcome) bool {
+		return o.Kind == step.SkippedOverlap || o.Kind == step.Cancelled && spec.Overlap == jobdef.OverlapReplace
+	}
 	return slices.ContainsFunc(state.Runs, waitsOrRetries) || slices.ContainsFunc(state.Recent, overlapped)
 }
 

@@ -37,6 +37,16 @@ func (c *alertState) reported(kind string) bool {
 	return !c.Reported[kind].IsZero() || !c.Reported[kind+consequenceMark].IsZero()
 }
 
+// succeededSinceReports reports whether there are unresolved notices, and the job has worked since all of them.
+func (c *alertState) succeededSinceReports(j *core.JobStatus) bool {
+	for _, reported := range c.Reported {
+		if !j.LastSuccess.After(reported) {
+			return false
+		}
+	}
+	return len(c.Reported) > 0 && explain.Streak(j).Times == 0
+}
+
 // needed reports whether the state must keep c.
 func (c *alertState) needed(now time.Time) bool {
 	return c.open() || now.Sub(c.RecoveredAt) < flapWindow
@@ -66,7 +76,10 @@ func (m *state) evaluate(x *snapshot) []Notice {
 				continue
 			}
 		}
-		if j.Paused != nil || len(found) == 0 && x.postponesRecovery(j, c) {
+		if j.Paused != nil {
+			found = nil
+		}
+		if len(found) == 0 && x.postponesRecovery(j, c) {
 			c.Seen = nil
 		} else {
 			notices = append(notices, c.evaluate(j, found, m.LastCheck, x.Now)...)

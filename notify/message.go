@@ -65,9 +65,10 @@ type Notice struct {
 	Output string `json:"output,omitempty"`
 
 	about     subject
-	causedBy  string   // see [health.Problem.CausedBy]
-	receivers []string // if not nil, exactly these receivers get the notice, whatever their filters
-	broadcast bool     // all receivers get the notice, unless they exclude its queue
+	attempt   *core.Outcome // see [health.Problem.Attempt]
+	causedBy  string        // see [health.Problem.CausedBy]
+	receivers []string      // if not nil, exactly these receivers get the notice, whatever their filters
+	broadcast bool          // all receivers get the notice, unless they exclude its queue
 }
 
 const (
@@ -96,7 +97,7 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 func noticeOfProblem(p *health.Problem) Notice {
 	return Notice{
 		Job: p.Subject, Kind: noticeKind(p.Kind), ProblemKind: string(p.Kind), Severity: string(p.Severity),
-		Problem: explain.Printable(p.Cause), Remedy: p.Remedy, Since: p.Since, causedBy: p.CausedBy,
+		Problem: explain.Printable(p.Cause), Remedy: p.Remedy, Since: p.Since, causedBy: p.CausedBy, attempt: p.Attempt,
 	}
 }
 

@@ -130,7 +130,10 @@ func (n *Notifier) addDetails(ctx context.Context, notices []Notice) []Notice {
 		if notice.Kind != Failing || time.Now().After(deadline) {
 			continue
 		}
-		cause, output := n.causeOf(ctx, notice.Job)
+		cause, output := "", endOfOutput(notice.attempt)
+		if notice.attempt == nil {
+			cause, output = n.causeOf(ctx, notice.Job)
+		}
 		notice.Problem = cmp.Or(cause, notice.Problem)
 		if output != "" && outputs < maxOutputs {
 			notice.Output = output
@@ -155,7 +158,7 @@ func (n *Notifier) causeOf(ctx context.Context, id string) (cause, output string
 	if err != nil {
 		return "", ""
 	}
-	o := explain.LastFailure(&j)
+	o := cmp.Or(explain.LastFailure(&j), explain.LastFailedAttempt(&j)) // a task can also fail by being skipped
 	switch {
 	case o == nil || explain.CauseOf(o) == "":
 		return "", ""

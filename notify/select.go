@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 
 // These are the kinds of [Notice]. [Notice.ProblemKind] is more specific.
 const (
-	Failing    = health.StateFailing    // the latest run failed and has no retries left, or all attempts of some tasks fail
+	Failing    = health.StateFailing    // the latest run has failed, or the attempts of a run or of some tasks keep failing
 	Unserved   = health.StateUnserved   // no pod can run the job
 	Overdue    = health.StateOverdue    // the job is due, but unclaimed or blocked by downstream jobs
 	Unreadable = health.StateUnreadable // this pod cannot read the job's definition
@@ -95,7 +96,7 @@ func (x *snapshot) conditionsOf(j *core.JobStatus) (found []condition) {
 	for i := range problems {
 		p := &problems[i]
 		t := condition{Problem: *p, kind: noticeKind(p.Kind), mild: !isSelected(p)}
-		if o := explain.LastFailure(j); o != nil {
+		if o := cmp.Or(p.Attempt, explain.LastFailure(j)); o != nil {
 			t.last = o.Ended
 		}
 		if !t.mild || p.Kind == health.JobOverdue {
@@ -106,8 +107,12 @@ func (x *snapshot) conditionsOf(j *core.JobStatus) (found []condition) {
 }
 
 // postponesRecovery reports whether it is too early to tell that a reported problem of the job has
-// ended. A hold, a migration or a blocked store hides delays, and the upstream job of a join can fail again.
+// ended. A pause, a hold, a migration or a blocked store hides problems, and
+// the upstream job of a join can fail again.
 func (x *snapshot) postponesRecovery(j *core.JobStatus, c *alertState) bool {
+	if j.Paused != nil {
+		return !c.succeededSinceReports(j)
+	}
 	if c.reported(Overdue) || c.reported(Unserved) {
 		return x.OnHold(&j.Job) || j.AwaitsMigration || x.Store.BlocksPods()
 	}

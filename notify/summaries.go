@@ -79,7 +79,8 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	a.Example = s.about.id
 	a.Queue = s.about.queue
 	known, minor := slices.Contains(a.Kinds, s.Kind), s.Severity == string(health.Notice)
-	if known && (minor || !a.Minor) || now.Sub(a.Seen) < s.delay {
+	early := now.Sub(a.Seen) < s.delay-time.Second // jitter must not make the notice wait for another reading
+	if known && (minor || !a.Minor) || early {
 		return false
 	}
 	if !known {

@@ -84,10 +84,17 @@ func LastFailedAttempt(task *core.JobStatus) *core.Outcome {
 	if TaskFailed(task) {
 		return TaskOutcome(task)
 	}
-	if len(task.Pending) == 0 || len(task.Pending[0].Attempts) == 0 || IsSnoozed(&task.Pending[0]) {
+	if len(task.Pending) == 0 {
 		return nil
 	}
-	attempts := task.Pending[0].Attempts
-	a := &attempts[len(attempts)-1]
+	return RetriedAttempt(&task.Pending[0])
+}
+
+// RetriedAttempt returns the failed attempt that precedes a live run's current one, or nil.
+func RetriedAttempt(r *core.RunStatus) *core.Outcome {
+	if len(r.Attempts) == 0 || IsSnoozed(r) {
+		return nil
+	}
+	a := &r.Attempts[len(r.Attempts)-1]
 	return &core.Outcome{Kind: a.Kind, Session: a.Session, Ended: a.Ended, Error: cmp.Or(a.Error, a.Kind.String()), Output: a.Output}
 }

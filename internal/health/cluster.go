@@ -63,6 +63,9 @@ func (c *Cluster) ProblemsOf(j *core.JobStatus) []Problem {
 func (c *Cluster) problemsOfTask(j *core.JobStatus) []Problem {
 	found := slices.DeleteFunc(c.TaskProblems(), func(p Problem) bool {
 		shared := p.Subject == TasksName(j) && (!j.Finished || len(j.Pending) > 0)
+		if p.Kind == TasksFailing && p.Task.Group != j.Group && c.latestFailure(j) == nil { // the remedy is for another group
+			return true
+		}
 		return !shared && p.Subject != j.ID
 	})
 	for i := range found {

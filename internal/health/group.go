@@ -78,7 +78,10 @@ func (g *Group) add(p *Problem) {
 	if g.Count > 0 {
 		g.Times = 0
 	}
-	const likewise = "; do the same for the others"
+	likewise := "; do the same for the others"
+	if p.Kind.Area() == AreaJobs {
+		likewise = "; for each other job, belfry why JOB shows its remedy"
+	}
 	if p.Remedy != g.Remedy && !strings.HasSuffix(g.Remedy, likewise) {
 		g.Remedy += likewise
 	}

@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -32,6 +31,9 @@ func (x *Judge) failure(j *core.JobStatus) *Problem {
 
 // ratedFailure completes [Judge.failure]. A failure is severe if it is recent and unlikely to end soon.
 func (x *Judge) ratedFailure(j *core.JobStatus) *Problem {
+	if p := x.lastingRetries(j); p != nil {
+		return p
+	}
 	p := x.failure(j)
 	if p == nil {
 		return nil
@@ -39,36 +41,46 @@ func (x *Judge) ratedFailure(j *core.JobStatus) *Problem {
 	last := explain.LastFailure(j)
 	recent := last == nil || x.Now.Sub(last.Ended) < recentFailure
 	p.Severity = severeIf(recent && (p.Times >= severeStreak || !x.canWait(j)))
-	p.Remedy = fixError(j.ID) + rerunCommand(j)
+	p.Remedy = fixError(j.ID) + rerunAdvice(j)
 	return p
 }
 
-// rerunCommand returns the command that repeats the latest run of a failing job. A manual run counts for
-// the present, so only a backfill is sure to fall into the time window of a join downstream.
-func rerunCommand(j *core.JobStatus) string {
-	run := "belfry job run " + explain.ShellQuote(j.ID)
-	if len(j.OnSuccess)+len(j.OnEnd) == 0 {
-		return run
-	}
-	for i := 0; i < len(j.Recent) && j.Recent[i].Kind != core.Succeeded; i++ {
-		if backfill := backfillCommand(j, explain.Together(&j.Job, j.Recent[i].Fire)); backfill != "" && explain.Bad(j.Recent[i].Kind) {
-			return backfill
+// lastingRetries returns the problem of a run whose retries fail for long, or nil.
+func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
+	for i := range j.Pending {
+		r := &j.Pending[i]
+		count, since := failedAttempts(r)
+		if count < failingAttempts || j.LastSuccess.After(since) {
+			continue
+		}
+		failingTime := x.timeSince(since, &j.Job)
+		if missed, _ := missedDuring(j, failingTime); failingTime < longRun || failingTime < veryLongRun && missed < manyFireTimes {
+			continue
+		}
+		last := explain.RetriedAttempt(r)
+		return &Problem{
+			Kind: JobFailing, Severity: Severe, Since: since, Times: count, AtLeast: since.Equal(r.Fire), Attempt: last,
+			Cause:  "a run is still being retried: " + explain.CauseOf(last),
+			Remedy: fixError(j.ID) + "wait for the next attempt, or give up the run with " + cancelCommand(j, r),
 		}
 	}
-	return run
+	return nil
 }
 
-// backfillCommand returns the command that runs one fire time, or "" if that time is not on the schedule.
-func backfillCommand(j *core.JobStatus, fire time.Time) string {
-	if _, oneOff := explain.OneOff(j.Schedule); oneOff || !explain.FiresAt(j.Schedule.For(j.ID), fire) {
-		return ""
+// failedAttempts counts the latest consecutive failures of a live run. They are assumed to reach back to
+// its fire time if the run has dropped its first attempts.
+func failedAttempts(r *core.RunStatus) (count int, since time.Time) {
+	for i := len(r.Attempts) - 1; i >= 0; i-- {
+		if r.Attempts[i].Snoozed {
+			return count, since
+		}
+		count++
+		since = r.Attempts[i].Ended
 	}
-	return fmt.Sprintf("belfry job backfill %s --from %s --to %s --yes", explain.ShellQuote(j.ID), explain.Instant(fire), explain.Instant(fire.Add(time.Millisecond)))
-}
-
-// fixError returns the start of a remedy that ends with a command.
-func fixError(id string) string {
-	return "correct the error that belfry why " + explain.ShellQuote(id) + " shows, and then run "
+	if count < r.Attempt-1 {
+		since = r.Fire
+	}
+	return count, since
 }
 
 // severityNeedsLinks reports whether [Judge.ratedFailure] depends on [Judge.Jobs].

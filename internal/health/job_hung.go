@@ -17,14 +17,46 @@ const (
 	veryLongRun   = time.Hour   // or any fire time, after this long
 )
 
-// hungRun returns the problem of the job's first run that takes unusually long, or nil.
+// hungRun returns the problem of a job whose runs do not end, or nil.
 func (x *Judge) hungRun(j *core.JobStatus) *Problem {
 	for i := range j.Pending {
 		if p := x.RunProblem(j, &j.Pending[i]); p != nil {
 			return p
 		}
 	}
-	return nil
+	return x.replacedRuns(j)
+}
+
+// replacedRuns returns a problem if each recent run has lasted until the next fire time replaced it. That
+// is only a notice for a job that has never succeeded, because it may be meant to run all the time.
+func (x *Judge) replacedRuns(j *core.JobStatus) *Problem {
+	if j.Overlap != core.OverlapReplace || j.Next.IsZero() || x.Now.Sub(j.LastSuccess) < longRun {
+		return nil
+	}
+	replaced, since := 0, time.Time{}
+	for i := range j.Recent {
+		o := &j.Recent[i]
+		if o.Started.IsZero() {
+			continue
+		}
+		if o.Kind != core.Cancelled {
+			break
+		}
+		replaced++
+		since = o.Started
+	}
+	if replaced < severeStreak {
+		return nil
+	}
+	return &Problem{
+		Kind: JobHung, Severity: severeIf(j.Counts.Succeeded > 0), Since: since,
+		Cause:  "the latest runs were all replaced or cancelled before they ended",
+		Remedy: "find out where they hang with belfry job logs " + explain.ShellQuote(j.ID) + ", or schedule the job less often",
+	}
+}
+
+func cancelCommand(j *core.JobStatus, r *core.RunStatus) string {
+	return "belfry job cancel " + explain.ShellQuote(j.ID) + " --run " + explain.Instant(r.Fire)
 }
 
 // RunProblem returns a problem if a run of j takes unusually long, and otherwise nil.
@@ -49,7 +81,7 @@ func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
 	}
 	return &Problem{
 		Kind: JobHung, Severity: severeIf(blocks), Since: r.Claimed, Cause: cause,
-		Remedy: "give the job a timeout, and end this run with belfry job cancel " + explain.ShellQuote(j.ID) + " --run " + explain.Instant(r.Fire),
+		Remedy: "give the job a timeout, and end this run with " + cancelCommand(j, r),
 	}
 }
 

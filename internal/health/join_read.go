@@ -3,8 +3,10 @@ package health
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A JobReader reads a job's status, as [core.Scheduler.Job] does.
@@ -17,7 +19,7 @@ type JobReader interface {
 type KnownJobs map[string]*core.JobStatus
 
 // ReadRequiredJobs returns the upstream jobs that the joins among jobs wait for. It reads up to
-// limit of those that are not in jobs, because a list can omit a job that exists.
+// limit of them, because a list can omit a job that exists, or the details of its history.
 func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, limit int) (KnownJobs, error) {
 	ids := relevantUpstreamIDs(jobs)
 	unread := map[string]bool{}
@@ -32,6 +34,9 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 			delete(unread, j.ID)
 		}
 	}
+	for _, id := range required.rerunSinceJoin(jobs) {
+		unread[id] = true
+	}
 	for _, id := range ids {
 		if !unread[id] || limit == 0 {
 			continue
@@ -43,6 +48,27 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 		}
 	}
 	return required, nil
+}
+
+// rerunSinceJoin returns the jobs that have had an unscheduled success since the latest success of a join
+// with a time window. A list omits the time for which such a run was, and so whether it was a repair.
+func (r KnownJobs) rerunSinceJoin(jobs []core.JobStatus) (ids []string) {
+	for i := range jobs {
+		join := &jobs[i]
+		for _, id := range join.Requires {
+			upstream := r[id]
+			if join.RequiresWithin == 0 || upstream == nil || upstream.Next.IsZero() {
+				continue
+			}
+			rerun := func(o core.Outcome) bool {
+				return o.Kind == core.Succeeded && o.Ended.After(join.LastSuccess) && explain.IsManual(&upstream.Job, o.Fire)
+			}
+			if slices.ContainsFunc(upstream.Recent, rerun) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
 }
 
 // relevantUpstreamIDs returns the IDs that the joins among jobs wait for, with duplicates. The

@@ -27,12 +27,17 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 	window := timetext.Short(join.RequiresWithin)
 	for _, id := range join.Requires {
 		upstream := x.Required[id]
-		busy := len(upstream.Pending)+len(upstream.Fills) > 0 || upstream.Downstream != nil
-		if fire := x.missedFire(join, upstream); !fire.IsZero() && !busy && x.Now.Sub(fire) > join.RequiresWithin {
-			return Obstacle{
-				Cause:  fmt.Sprintf("%s did not succeed for %s, and the %s time window has ended", id, explain.UTC(fire), window),
-				Remedy: "run " + cmp.Or(backfillCommand(upstream, fire), "belfry job run "+explain.ShellQuote(join.ID)),
-			}
+		missed := x.missedOutcomes(join, upstream)
+		if len(missed) == 0 {
+			continue
+		}
+		remedy := manualRunAdvice(join)
+		if times := latestRange(upstream, missed); !times.last.IsZero() {
+			remedy = backfillAdvice(upstream, times)
+		}
+		return Obstacle{
+			Cause:  fmt.Sprintf("%s did not succeed for %s, and the %s time window has ended", id, explain.UTC(lastFireOf(upstream, &missed[0])), window),
+			Remedy: remedy,
 		}
 	}
 	if len(join.Join.Succeeded) > 0 && x.schedulesNeverMeet(join) {
@@ -44,9 +49,12 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 	return Obstacle{}
 }
 
-// missedFire returns the latest fire time of a required job whose failure or skip has cost the join a
-// run since it last ran. It returns the zero time if there is none.
-func (x *Judge) missedFire(join, upstream *core.JobStatus) time.Time {
+// missedOutcomes returns the failures and skips of a required job that have cost the join a run since
+// it last ran, newest first. It returns none while that job has work in progress.
+func (x *Judge) missedOutcomes(join, upstream *core.JobStatus) (missed []core.Outcome) {
+	if len(upstream.Pending)+len(upstream.Fills) > 0 || upstream.Downstream != nil {
+		return nil
+	}
 	lastRun := join.LastSuccess
 	if join.Counts.Fires == 0 { // the join may be newer than the failure
 		lastRun = join.Defined
@@ -60,20 +68,25 @@ func (x *Judge) missedFire(join, upstream *core.JobStatus) time.Time {
 
 	for i := range upstream.Recent {
 		o := &upstream.Recent[i]
-		fire := explain.Together(&upstream.Job, explain.Later(o.Fire, o.Through))
+		fire := lastFireOf(upstream, o)
 		skippedInAdvance := o.Kind == core.SkippedMisfire && fire.After(o.Ended)
-		if o.Kind != core.Succeeded && !skippedInAdvance && o.Ended.After(lastRun) && x.lacksSuccessOf(join, upstream.ID, fire) {
-			return fire
+		if o.Kind == core.Succeeded || skippedInAdvance || !o.Ended.After(lastRun) || x.Now.Sub(fire) <= join.RequiresWithin {
+			continue
+		}
+		// If no job has succeeded for that time, they were skipped together or report their own failures,
+		// until a rerun for another time ends those reports.
+		rerunSince := explain.Bad(o.Kind) && !IsFailing(upstream)
+		succeeded, allTriggered := x.successesAround(join, fire)
+		if allTriggered && !slices.Contains(succeeded, upstream.ID) && (len(succeeded) > 0 || rerunSince) {
+			missed = append(missed, *o)
 		}
 	}
-	return time.Time{}
+	return missed
 }
 
-// lacksSuccessOf reports whether all required jobs were triggered around a time, and the job id has no
-// success for that time although another job has one.
-func (x *Judge) lacksSuccessOf(join *core.JobStatus, id string, at time.Time) bool {
+// successesAround returns the required jobs that have a success for a time, if all were triggered around it.
+func (x *Judge) successesAround(join *core.JobStatus, at time.Time) (succeeded []string, allTriggered bool) {
 	near := func(t time.Time) bool { return t.Sub(at).Abs() <= join.RequiresWithin }
-	var succeeded []string
 	for _, required := range join.Requires {
 		var history []core.Outcome
 		if job := x.Required[required]; job != nil {
@@ -84,10 +97,10 @@ func (x *Judge) lacksSuccessOf(join *core.JobStatus, id string, at time.Time) bo
 			slices.ContainsFunc(history, func(o core.Outcome) bool { return o.Kind == core.Succeeded && near(cmp.Or(o.Nominal, o.Fire)) }):
 			succeeded = append(succeeded, required)
 		case !slices.ContainsFunc(history, func(o core.Outcome) bool { return near(o.Fire) || near(o.Through) }):
-			return false
+			return nil, false
 		}
 	}
-	return len(succeeded) > 0 && !slices.Contains(succeeded, id)
+	return succeeded, true
 }
 
 // schedulesNeverMeet reports whether all required jobs have fixed fire times, and the search finds no

@@ -40,9 +40,10 @@ type Problem struct {
 	AtLeast bool      // Count or Times is a lower bound
 	Next    time.Time // next fire time of a failing or unserved job
 
-	Task *core.JobStatus // an example, in AreaTasks; may be nil
-	Pod  *core.Pod       // set in AreaPods
-	Jobs []string        // jobs whose runs a silent pod holds
+	Task    *core.JobStatus // an example, in AreaTasks; may be nil
+	Attempt *core.Outcome   // the latest one, if a job is failing although it has retries left
+	Pod     *core.Pod       // set in AreaPods
+	Jobs    []string        // jobs whose runs a silent pod holds
 }
 
 // IsSevere reports whether the severity is [Severe].

@@ -99,7 +99,7 @@ const FailedTasksSeverity = Notice
 // all failed tasks if the ID is empty.
 func FailedTasksRemedy(example string) string {
 	if strings.Contains(example, RunOfInfix) {
-		return fixError(example) + "belfry task retry " + explain.ShellQuote(example)
+		return fixError(example) + "run belfry task retry " + explain.ShellQuote(example)
 	}
 	flags := "--state failed"
 	if handler, _, isTask := strings.Cut(example, "~"); isTask {

@@ -1,0 +1,84 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// fixError returns the start of a remedy that continues with a verb.
+func fixError(id string) string {
+	return "correct the error that belfry why " + explain.ShellQuote(id) + " shows, and then "
+}
+
+// rerunAdvice says how to make up for the failures of a job. A manual run counts for the present, so
+// only a backfill is sure to fall into the time window of a join downstream.
+func rerunAdvice(j *core.JobStatus) string {
+	if len(j.OnSuccess)+len(j.OnEnd) == 0 {
+		return manualRunAdvice(j)
+	}
+	var failed []core.Outcome
+	for i := 0; i < len(j.Recent) && j.Recent[i].Kind != core.Succeeded; i++ {
+		if explain.Bad(j.Recent[i].Kind) {
+			failed = append(failed, j.Recent[i])
+		}
+	}
+	if times := latestRange(j, failed); !times.last.IsZero() {
+		return backfillAdvice(j, times)
+	}
+	return manualRunAdvice(j)
+}
+
+func manualRunAdvice(j *core.JobStatus) string {
+	run := "run belfry job run " + explain.ShellQuote(j.ID)
+	switch {
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual }):
+		return "wait for the run that is already in progress"
+	case j.Schedule == core.Manual():
+		return "backfill any scheduled jobs upstream if you need the original time; for the present time, " + run
+	}
+	return run
+}
+
+// A fireRange holds consecutive fire times of a schedule, including both ends.
+type fireRange struct{ first, last time.Time }
+
+// latestRange returns the latest consecutive fire times among outcomes that are sorted newest first, or
+// the zero value. It ignores the outcomes that a backfill cannot repeat.
+func latestRange(j *core.JobStatus, outcomes []core.Outcome) (found fireRange) {
+	if _, oneOff := explain.OneOff(j.Schedule); oneOff {
+		return found
+	}
+	for i := range outcomes {
+		fire := lastFireOf(j, &outcomes[i])
+		switch {
+		case !explain.FiresAt(j.Schedule.For(j.ID), fire):
+		case found.last.IsZero():
+			found = fireRange{first: fire, last: fire}
+		case explain.NextFire(&j.Job, fire).Equal(found.first):
+			found.first = fire
+		}
+	}
+	return found
+}
+
+func lastFireOf(j *core.JobStatus, o *core.Outcome) time.Time {
+	return explain.Together(&j.Job, explain.Later(o.Fire, o.Through))
+}
+
+// backfillAdvice names no command while a backfill of those times is in progress, because a second
+// one would run them, and the jobs downstream, again.
+func backfillAdvice(j *core.JobStatus, times fireRange) string {
+	queued := func(f core.Fill) bool { return !f.Next.After(times.last) && f.To.After(times.first) }
+	live := func(r core.RunStatus) bool {
+		return r.Cause == core.CauseBackfill && !r.Nominal.Before(times.first) && !r.Nominal.After(times.last)
+	}
+	if slices.ContainsFunc(j.Fills, queued) || slices.ContainsFunc(j.Pending, live) {
+		return "wait for the backfill that is already in progress"
+	}
+	return fmt.Sprintf("run belfry job backfill %s --from %s --to %s --yes",
+		explain.ShellQuote(j.ID), explain.Instant(times.first), explain.Instant(times.last.Add(time.Millisecond)))
+}
