@@ -196,3 +196,27 @@ func TestMergeListsNoFireTimesOfAKeptJob(t *testing.T) {
 		wantSkipped(t, r.Gaps, "lost 2 00:10-00:20")
 	})
 }
+
+func TestRepeatedRestoreListsSkipsThatHaveLeftTheHistory(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		old := newSite(t, core.Options{})
+		time.Sleep(time.Second)
+		forgetful := job("a", core.Every(time.Minute), "")
+		forgetful.Keep = -1
+		old.put(forgetful)
+		file := old.backup()
+		time.Sleep(5 * time.Minute)
+
+		s := newSite(t, core.Options{})
+		for try := 0; ; try++ {
+			r, err := transfer.Restore(t.Context(), &dyingStore{Store: s.store, writes: try / 3}, bytes.NewReader(file), transfer.RestoreOptions{})
+			if err != nil {
+				time.Sleep(time.Minute)
+				continue
+			}
+			skipped := s.job("a").Counts.SkippedMisfire
+			wantSkipped(t, r.Gaps, fmt.Sprintf("a %d 00:01-00:%02d", skipped, skipped))
+			return
+		}
+	})
+}

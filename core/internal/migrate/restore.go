@@ -284,7 +284,10 @@ func (r *restorer) prepare(a *arrival) error {
 	timedPause := a.state.Mode == step.ModePaused && a.state.Until != 0
 	skipPassed := !r.options.RunMissed && (a.state.WaitedBy(r.now()) || timedPause)
 	if skipPassed {
-		events = []step.Event{{Type: step.EventSkipPassed, Until: r.now(), Reason: "restored from a backup"}}
+		transit := a.state.Transit.OrZero()
+		transit.SkippedUntil = r.now()
+		a.state.Transit = &transit
+		events = []step.Event{{Type: step.EventSkipPassed, Until: transit.SkippedUntil, Reason: "restored from a backup"}}
 	}
 	if events == nil && !slices.ContainsFunc(a.state.Runs, func(r step.Run) bool { return r.Claim != "" }) {
 		return nil

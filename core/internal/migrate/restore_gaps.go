@@ -81,21 +81,11 @@ func skippedAmong(job *jobdef.Job, ended []step.EndedRun) []SkippedRange {
 }
 
 // recallSkipped notes the fire times that an interrupted restore has skipped when it wrote the job
-// here. If their outcome has left the job's history, it notes those before the restore began.
+// here. If an older pod has dropped that time, it notes those before the restore began.
 func (r *restorer) recallSkipped(p, here *parcel) {
-	if r.options.RunMissed {
-		return
+	if until := here.state.Transit.OrZero().SkippedUntil; until != 0 || !r.options.RunMissed {
+		r.noteSkippedUntil(p, max(until, r.move.ID))
 	}
-	arrived := r.move.ID
-	for _, o := range here.state.Recent {
-		if o.Kind == step.SkippedMisfire && o.End >= r.move.ID {
-			if o.Fire <= max(p.state.Cursor, r.move.ID) {
-				arrived = o.End
-			}
-			break
-		}
-	}
-	r.noteSkippedUntil(p, arrived)
 }
 
 // noteSkippedUntil notes the undecided fire times of a dumped job up to the given time.

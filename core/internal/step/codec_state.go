@@ -130,6 +130,7 @@ func appendTransit(b []byte, t *Transit) []byte {
 		b = append(b, `,"wait":true`...)
 	}
 	b = fastjson.AppendInt(b, `,"hold":`, int64(t.Hold))
+	b = fastjson.AppendInt(b, `,"skip":`, int64(t.SkippedUntil))
 	b = fastjson.AppendInt(b, `,"from":`, int64(t.From))
 	return append(fastjson.AppendInt(b, `,"to":`, int64(t.To)), '}')
 }
