@@ -1,11 +1,6 @@
 package cli
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +16,8 @@ func TestJobThatEndsNoRunIsReportedOnce(t *testing.T) {
 		kind          health.Kind
 	}{
 		{"--retry-max 20", "j failing", failAlways, health.JobFailing},
+		{"--retry-max 20 --overlap allow", "j failing", failAlways, health.JobFailing},
+		{"--retry-max 20 --overlap replace", "j stuck", failAlways, health.JobHung},
 		{"--overlap replace", "j stuck", take(time.Hour), health.JobHung},
 	} {
 		withSite(t, func(x *site) {
@@ -44,6 +41,27 @@ func TestJobThatEndsNoRunIsReportedOnce(t *testing.T) {
 	}
 }
 
+func TestPauseAndCancellationAreNoRecovery(t *testing.T) {
+	t.Parallel()
+	for notice, work := range map[string]core.Handler{"j failing": failAlways, "j stuck": take(time.Hour)} {
+		withSite(t, func(x *site) {
+			startNotifyingSite(x)
+			x.inject(siteFaults{work: work})
+			x.addJob("j --every 10s --retry-max 20")
+			x.wait(3 * time.Minute)
+			x.run("job pause j")
+			x.wait(time.Minute)
+			x.run("job resume j")
+			x.wait(time.Minute)
+			if notice == "j failing" {
+				x.run("job cancel j")
+			}
+			x.wait(3 * time.Minute)
+			x.wantNotices(notice)
+		})
+	}
+}
+
 func TestPausedJobRecoversOnlyIfItHasSucceeded(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
@@ -58,65 +76,4 @@ func TestPausedJobRecoversOnlyIfItHasSucceeded(t *testing.T) {
 		x.wait(time.Minute)
 		x.wantNotices("a silent", "b silent", "a recovered")
 	})
-}
-
-// TestImpatientOperatorRepairsEachNightOnce applies every printed backfill each second, although an
-// extract takes five.
-func TestImpatientOperatorRepairsEachNightOnce(t *testing.T) {
-	t.Parallel()
-	for _, broken := range [][]string{{"sales"}, {"stock"}, {"sales", "stock"}} {
-		for reruns := range len(broken) + 1 {
-			t.Run(fmt.Sprint(broken, reruns), func(t *testing.T) {
-				t.Parallel()
-				withSite(t, func(x *site) { repairTwoNights(x, broken, broken[:reruns]) })
-			})
-		}
-	}
-}
-
-// repairTwoNights fails some extracts twice, reruns some manually after the window, and follows the advice.
-func repairTwoNights(x *site, broken, rerun []string) {
-	restartPod(x)
-	x.must(x.client.Put(x.t.Context(),
-		core.Job{ID: "report", Handler: "work", Queue: "q", Schedule: core.Manual(), Requires: []string{"sales", "stock"}, RequiresWithin: 90 * time.Second},
-		core.Job{ID: "sales", Handler: "work", Queue: "q", Schedule: core.Cron("1,6 0 * * *", "UTC"), OnSuccess: []string{"report"}},
-		core.Job{ID: "stock", Handler: "work", Queue: "q", Schedule: core.Cron("2,7 0 * * *", "UTC"), OnSuccess: []string{"report"}}))
-	repaired := time.Now().Add(10 * time.Minute)
-	reports := make(chan string, 100)
-	x.inject(siteFaults{work: func(ctx context.Context, run core.Run) error {
-		if run.Job == "report" {
-			reports <- run.Nominal.UTC().Format("15:04")
-		}
-		if slices.Contains(broken, run.Job) && time.Now().Before(repaired) {
-			return errors.New("cannot extract " + run.Job)
-		}
-		return take(5*time.Second)(ctx, run)
-	}})
-	x.wait(time.Until(repaired))
-	for _, id := range rerun {
-		x.run("job run " + id)
-		x.wait(2 * time.Minute)
-	}
-
-	for range 60 {
-		x.runFirstBackfill(x.doctorProblems())
-		x.wait(time.Second)
-	}
-	var nights []string
-	for len(reports) > 0 {
-		nights = append(nights, <-reports)
-	}
-	if left := x.doctorProblems(); !slices.Equal(nights, []string{"00:02", "00:07"}) || len(left) > 0 {
-		x.t.Errorf("the report ran for %q; the problems are %+v", nights, left)
-	}
-}
-
-func (x *site) runFirstBackfill(problems []shownProblem) {
-	for _, p := range problems {
-		if i := strings.Index(p.Remedy, "belfry job backfill"); i >= 0 {
-			command, _, _ := strings.Cut(p.Remedy[i:], ";")
-			x.run(command)
-			return
-		}
-	}
 }

@@ -113,6 +113,9 @@ func (x *snapshot) postponesRecovery(j *core.JobStatus, c *alertState) bool {
 	if j.Paused != nil {
 		return !c.succeededSinceReports(j)
 	}
+	if c.runsStillFail(j) {
+		return true
+	}
 	if c.reported(Overdue) || c.reported(Unserved) {
 		return x.OnHold(&j.Job) || j.AwaitsMigration || x.Store.BlocksPods()
 	}
@@ -121,4 +124,16 @@ func (x *snapshot) postponesRecovery(j *core.JobStatus, c *alertState) bool {
 	}
 	wait := x.Join(j)
 	return wait != nil && (wait.Unsettled || x.Migrating || x.OnHold(&j.Job))
+}
+
+// runsStillFail reports whether a reported run still hangs or is retried, or was given up without a later
+// success. A pause or a cancellation restarts the count of the fire times that such a run blocks.
+func (c *alertState) runsStillFail(j *core.JobStatus) bool {
+	hangs := func(r core.RunStatus) bool { return r.State == core.RunStarted && r.Claimed.Before(c.Reported[Stuck]) }
+	retried := func(r core.RunStatus) bool { return explain.RetriedAttempt(&r) != nil }
+	givenUp := func(o core.Outcome) bool { return o.Kind == core.Cancelled && o.Ended.After(c.LastFailure) }
+	if c.reported(Failing) && !explain.Later(j.LastSuccess, explain.LastSuccess(j)).After(c.LastFailure) {
+		return slices.ContainsFunc(j.Pending, retried) || slices.ContainsFunc(j.Recent, givenUp)
+	}
+	return slices.ContainsFunc(j.Pending, hangs)
 }

@@ -41,7 +41,7 @@ func (x *Judge) ratedFailure(j *core.JobStatus) *Problem {
 	last := explain.LastFailure(j)
 	recent := last == nil || x.Now.Sub(last.Ended) < recentFailure
 	p.Severity = severeIf(recent && (p.Times >= severeStreak || !x.canWait(j)))
-	p.Remedy = fixError(j.ID) + rerunAdvice(j)
+	p.Remedy = fixError(j.ID) + rerunAdvice(x.withDetails(j))
 	return p
 }
 
@@ -54,7 +54,9 @@ func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
 			continue
 		}
 		failingTime := x.timeSince(since, &j.Job)
-		if missed, _ := missedDuring(j, failingTime); failingTime < longRun || failingTime < veryLongRun && missed < manyFireTimes {
+		missed, _ := missedDuring(j, failingTime)
+		missed += len(j.Pending) - 1 // runs that may overlap pile up instead
+		if failingTime < longRun || failingTime < veryLongRun && missed < manyFireTimes {
 			continue
 		}
 		last := explain.RetriedAttempt(r)
@@ -70,7 +72,7 @@ func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
 // failedAttempts counts the latest consecutive failures of a live run. They are assumed to reach back to
 // its fire time if the run has dropped its first attempts.
 func failedAttempts(r *core.RunStatus) (count int, since time.Time) {
-	for i := len(r.Attempts) - 1; i >= 0; i-- {
+	for i := range slices.Backward(r.Attempts) {
 		if r.Attempts[i].Snoozed {
 			return count, since
 		}

@@ -36,22 +36,22 @@ func (x *Judge) replacedRuns(j *core.JobStatus) *Problem {
 	replaced, since := 0, time.Time{}
 	for i := range j.Recent {
 		o := &j.Recent[i]
-		if o.Started.IsZero() {
+		if o.Kind == core.SkippedOverlap || o.Kind == core.SkippedMisfire {
 			continue
 		}
 		if o.Kind != core.Cancelled {
 			break
 		}
 		replaced++
-		since = o.Started
+		since = o.Fire
 	}
 	if replaced < severeStreak {
 		return nil
 	}
 	return &Problem{
 		Kind: JobHung, Severity: severeIf(j.Counts.Succeeded > 0), Since: since,
-		Cause:  "the latest runs were all replaced or cancelled before they ended",
-		Remedy: "find out where they hang with belfry job logs " + explain.ShellQuote(j.ID) + ", or schedule the job less often",
+		Cause:  "the latest runs were all replaced or cancelled before they succeeded",
+		Remedy: "find out where they hang or fail with belfry job logs " + explain.ShellQuote(j.ID) + ", or schedule the job less often",
 	}
 }
 

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -46,27 +47,31 @@ func manualRunAdvice(j *core.JobStatus) string {
 // A fireRange holds consecutive fire times of a schedule, including both ends.
 type fireRange struct{ first, last time.Time }
 
-// latestRange returns the latest consecutive fire times among outcomes that are sorted newest first, or
-// the zero value. It ignores the outcomes that a backfill cannot repeat.
+// latestRange returns the latest consecutive fire times among outcomes, or the zero value. It ignores the
+// outcomes that a backfill cannot repeat.
 func latestRange(j *core.JobStatus, outcomes []core.Outcome) (found fireRange) {
 	if _, oneOff := explain.OneOff(j.Schedule); oneOff {
 		return found
 	}
+	var fires []time.Time
 	for i := range outcomes {
-		fire := lastFireOf(j, &outcomes[i])
-		switch {
-		case !explain.FiresAt(j.Schedule.For(j.ID), fire):
-		case found.last.IsZero():
-			found = fireRange{first: fire, last: fire}
-		case explain.NextFire(&j.Job, fire).Equal(found.first):
+		if fire := timeOf(j, &outcomes[i]); explain.FiresAt(j.Schedule.For(j.ID), fire) {
+			fires = append(fires, fire)
+		}
+	}
+	slices.SortFunc(fires, time.Time.Compare)
+	for _, fire := range slices.CompactFunc(fires, time.Time.Equal) {
+		if found.last.IsZero() || !explain.NextFire(&j.Job, found.last).Equal(fire) {
 			found.first = fire
 		}
+		found.last = fire
 	}
 	return found
 }
 
-func lastFireOf(j *core.JobStatus, o *core.Outcome) time.Time {
-	return explain.Together(&j.Job, explain.Later(o.Fire, o.Through))
+// timeOf returns the latest time for which an outcome stands.
+func timeOf(j *core.JobStatus, o *core.Outcome) time.Time {
+	return cmp.Or(explain.BackfilledTime(o.Cause, o.Nominal), explain.Together(&j.Job, explain.Later(o.Fire, o.Through)))
 }
 
 // backfillAdvice names no command while a backfill of those times is in progress, because a second

@@ -34,41 +34,57 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 			delete(unread, j.ID)
 		}
 	}
-	for _, id := range required.rerunSinceJoin(jobs) {
-		unread[id] = true
-	}
-	for _, id := range ids {
-		if !unread[id] || limit == 0 {
-			continue
+
+	read := map[string]bool{}
+	readOnce := func(ids []string) (err error) {
+		for _, id := range ids {
+			if err == nil && !read[id] && len(read) < limit {
+				read[id] = true
+				err = required.Read(ctx, s, id)
+			}
 		}
-		delete(unread, id)
-		limit--
-		if err := required.Read(ctx, s, id); err != nil {
-			return nil, err
+		return err
+	}
+	err := readOnce(slices.DeleteFunc(ids, func(id string) bool { return !unread[id] }))
+	for i := 0; i < len(jobs) && err == nil; i++ {
+		if join := &jobs[i]; required.underRepair(join) {
+			err = readOnce(slices.Concat(join.Requires, []string{join.ID}))
 		}
 	}
-	return required, nil
+	return required, err
 }
 
-// rerunSinceJoin returns the jobs that have had an unscheduled success since the latest success of a join
-// with a time window. A list omits the time for which such a run was, and so whether it was a repair.
-func (r KnownJobs) rerunSinceJoin(jobs []core.JobStatus) (ids []string) {
-	for i := range jobs {
-		join := &jobs[i]
-		for _, id := range join.Requires {
-			upstream := r[id]
-			if join.RequiresWithin == 0 || upstream == nil || upstream.Next.IsZero() {
-				continue
-			}
-			rerun := func(o core.Outcome) bool {
-				return o.Kind == core.Succeeded && o.Ended.After(join.LastSuccess) && explain.IsManual(&upstream.Job, o.Fire)
-			}
-			if slices.ContainsFunc(upstream.Recent, rerun) {
-				ids = append(ids, id)
-			}
+// underRepair reports whether the upstream jobs of a join with a time window have had both unsuccessful
+// and unscheduled runs, and are not yet back on schedule. A list omits the times for which those runs were.
+func (r KnownJobs) underRepair(join *core.JobStatus) bool {
+	if join.RequiresWithin == 0 {
+		return false
+	}
+	var unsuccessful, unscheduled, ongoing bool
+	for _, id := range join.Requires {
+		upstream := r[id]
+		if upstream == nil || upstream.Schedule == core.Manual() {
+			continue
+		}
+		for i := range upstream.Recent {
+			failed := upstream.Recent[i].Kind != core.Succeeded
+			manual := explain.IsManual(&upstream.Job, upstream.Recent[i].Fire)
+			unsuccessful = unsuccessful || failed
+			unscheduled = unscheduled || manual
+			ongoing = ongoing || i == 0 && (failed || manual)
 		}
 	}
-	return ids
+	return unsuccessful && unscheduled && ongoing
+}
+
+// withDetails returns j with the history that [ReadRequiredJobs] has read, if any.
+func (x *Judge) withDetails(j *core.JobStatus) *core.JobStatus {
+	detailed := *j
+	if read := x.Required[j.ID]; read != nil {
+		detailed.Recent = read.Recent
+		detailed.Pending = read.Pending
+	}
+	return &detailed
 }
 
 // relevantUpstreamIDs returns the IDs that the joins among jobs wait for, with duplicates. The

@@ -36,7 +36,7 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 			remedy = backfillAdvice(upstream, times)
 		}
 		return Obstacle{
-			Cause:  fmt.Sprintf("%s did not succeed for %s, and the %s time window has ended", id, explain.UTC(lastFireOf(upstream, &missed[0])), window),
+			Cause:  fmt.Sprintf("%s did not succeed for %s, and the %s time window has ended", id, explain.UTC(timeOf(upstream, &missed[0])), window),
 			Remedy: remedy,
 		}
 	}
@@ -50,25 +50,15 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 }
 
 // missedOutcomes returns the failures and skips of a required job that have cost the join a run since
-// it last ran, newest first. It returns none while that job has work in progress.
+// its lastRegularRun, newest first. It returns none while that job has work in progress.
 func (x *Judge) missedOutcomes(join, upstream *core.JobStatus) (missed []core.Outcome) {
 	if len(upstream.Pending)+len(upstream.Fills) > 0 || upstream.Downstream != nil {
 		return nil
 	}
-	lastRun := join.LastSuccess
-	if join.Counts.Fires == 0 { // the join may be newer than the failure
-		lastRun = join.Defined
-		for _, success := range join.Join.Succeeded {
-			lastRun = earlier(lastRun, success.Nominal.Add(-join.RequiresWithin))
-		}
-	}
-	for i := range join.Recent {
-		lastRun = explain.Later(lastRun, join.Recent[i].Started)
-	}
-
+	lastRun := x.lastRegularRun(x.withDetails(join))
 	for i := range upstream.Recent {
 		o := &upstream.Recent[i]
-		fire := lastFireOf(upstream, o)
+		fire := timeOf(upstream, o)
 		skippedInAdvance := o.Kind == core.SkippedMisfire && fire.After(o.Ended)
 		if o.Kind == core.Succeeded || skippedInAdvance || !o.Ended.After(lastRun) || x.Now.Sub(fire) <= join.RequiresWithin {
 			continue
@@ -84,6 +74,36 @@ func (x *Judge) missedOutcomes(join, upstream *core.JobStatus) (missed []core.Ou
 	return missed
 }
 
+// lastRegularRun returns when a join last ran for another reason than a backfill. The repair of one round
+// says nothing about the others.
+func (x *Judge) lastRegularRun(join *core.JobStatus) time.Time {
+	last := join.LastSuccess
+	for i := range join.Recent {
+		switch o := &join.Recent[i]; {
+		case o.Started.IsZero():
+		case x.wasBackfilled(join, o.Nominal):
+			last = time.Time{}
+		default:
+			return o.Started
+		}
+	}
+	if join.Counts.Fires == 0 { // the join may be newer than the failure
+		last = join.Defined
+		for _, success := range join.Join.Succeeded {
+			last = earlier(last, success.Nominal.Add(-join.RequiresWithin))
+		}
+	}
+	return last
+}
+
+// wasBackfilled reports whether a required job has a backfilled run in the round of the given time.
+func (x *Judge) wasBackfilled(join *core.JobStatus, round time.Time) bool {
+	inRound := func(o core.Outcome) bool {
+		return o.Cause == core.CauseBackfill && round.Sub(o.Nominal).Abs() <= join.RequiresWithin
+	}
+	return slices.ContainsFunc(join.Requires, func(id string) bool { return slices.ContainsFunc(x.Required[id].Recent, inRound) })
+}
+
 // successesAround returns the required jobs that have a success for a time, if all were triggered around it.
 func (x *Judge) successesAround(join *core.JobStatus, at time.Time) (succeeded []string, allTriggered bool) {
 	near := func(t time.Time) bool { return t.Sub(at).Abs() <= join.RequiresWithin }
@@ -96,7 +116,7 @@ func (x *Judge) successesAround(join *core.JobStatus, at time.Time) (succeeded [
 		case slices.ContainsFunc(join.Join.Succeeded, func(s core.UpstreamSuccess) bool { return s.Job == required && near(s.Nominal) }),
 			slices.ContainsFunc(history, func(o core.Outcome) bool { return o.Kind == core.Succeeded && near(cmp.Or(o.Nominal, o.Fire)) }):
 			succeeded = append(succeeded, required)
-		case !slices.ContainsFunc(history, func(o core.Outcome) bool { return near(o.Fire) || near(o.Through) }):
+		case !slices.ContainsFunc(history, func(o core.Outcome) bool { return near(cmp.Or(o.Nominal, o.Fire)) || near(o.Through) }):
 			return nil, false
 		}
 	}

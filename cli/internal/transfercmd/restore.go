@@ -94,7 +94,12 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	warnOfHolds(env, c, store)
-	return env.Print(c, &result, func(w io.Writer) { printRestored(w, &result) })
+	return env.Print(c, &result, func(w io.Writer) {
+		printRestored(w, &result)
+		if c.Bool("merge") && result.Kept > 0 {
+			fmt.Fprintln(w, "the kept jobs were not checked for missed fire times; see belfry runs JOB")
+		}
+	})
 }
 
 func describe(info *transfer.Info) string {
