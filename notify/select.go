@@ -107,8 +107,8 @@ func (x *snapshot) conditionsOf(j *core.JobStatus) (found []condition) {
 }
 
 // postponesRecovery reports whether it is too early to tell that a reported problem of the job has
-// ended. A pause, a hold, a migration or a blocked store hides problems, and
-// the upstream job of a join can fail again.
+// ended. A pause, a hold, a migration or a blocked store hides problems, and the upstream job of a join
+// can fail again.
 func (x *snapshot) postponesRecovery(j *core.JobStatus, c *alertState) bool {
 	if j.Paused != nil {
 		return !c.succeededSinceReports(j)

@@ -45,7 +45,7 @@ func (x *Judge) ratedFailure(j *core.JobStatus) *Problem {
 	return p
 }
 
-// lastingRetries returns the problem of a run whose retries fail for long, or nil.
+// lastingRetries returns the problem of a run whose attempts have been failing for too long, or nil.
 func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
 	for i := range j.Pending {
 		r := &j.Pending[i]
