@@ -11,5 +11,6 @@ import (
 // 70 MiB on a busy machine.
 func TestRelease_LargeBatch(t *testing.T) {
 	t.Parallel()
-	storetest.LargeBatch(t, open(t, etcdtest.Start(t, etcdtest.Options{NoFsync: true, Steady: true}).URL("")))
+	server := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: []string{"--election-timeout", "20000"}})
+	storetest.LargeBatch(t, open(t, server.URL("")))
 }
