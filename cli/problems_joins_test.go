@@ -17,7 +17,7 @@ import (
 const repairSeeds = 30
 
 // TestAdviceRepairsEachNightOnce fails extracts and their backfills at random. An impatient operator
-// reruns some extracts too late, and then applies every printed backfill, more often than one takes.
+// reruns some extracts too late, and then runs each printed backfill without waiting for the last one.
 func TestAdviceRepairsEachNightOnce(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(repairSeeds) {
@@ -79,7 +79,8 @@ func repairNights(x *site, random *rand.Rand) {
 		x.wait(2 * time.Second)
 	}
 	x.pods["a"].stop()
-	if slices.Sort(p.reports); !slices.Equal(p.reports, []int{1, 2, 3, 4}) {
+	slices.Sort(p.reports)
+	if !slices.Equal(p.reports, []int{1, 2, 3, 4}) {
 		x.t.Errorf("the report ran for the nights %v", p.reports)
 	}
 	if left := x.whyProblems("report"); len(left) > 0 {

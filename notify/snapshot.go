@@ -68,7 +68,8 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		return nil, err
 	}
 	n.checkStore(ctx, m, x)
-	if x.tasksErr = x.ReadTasks(ctx, n.s); x.tasksErr == nil {
+	x.tasksErr = x.ReadTasks(ctx, n.s)
+	if x.tasksErr == nil {
 		x.tasks = x.TaskProblems()
 	}
 	return x, nil

@@ -39,7 +39,7 @@ type state struct {
 	StoreChecked time.Time                 `json:"store_checked,omitzero"`
 	Deliveries   map[string]openDeliveries `json:"deliveries,omitempty"` // by receiver
 
-	checkErr error // of a part of the check; fails the run once the other notices are sent
+	checkErr error // set if part of the check failed; the run returns it after sending the notices
 
 	mu        sync.Mutex  // guards Pending, Deliveries and the fields below during delivery
 	record    core.Record // key and version

@@ -90,7 +90,8 @@ func (c *Cluster) addCountedBacklogs(byName map[string]Backlog, q *core.QueueSta
 	for _, u := range unservedIn(q) {
 		placeholder := &core.JobStatus{Job: core.Job{Queue: q.Name, Handler: u.Handler}} // the tasks may be deep in the lanes of groups
 		name := TasksName(placeholder)
-		if example := cmp.Or(byName[name].Oldest, placeholder); u.Feature == "" || UnservedJob(c.Pods, &example.Job, c.Now).Exists() {
+		example := cmp.Or(byName[name].Oldest, placeholder)
+		if u.Feature == "" || UnservedJob(c.Pods, &example.Job, c.Now).Exists() {
 			count(placeholder, time.Time{}, u.Tasks)
 			continue
 		}

@@ -36,22 +36,35 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 	}
 
 	read := map[string]bool{}
-	readOnce := func(ids []string) (err error) {
+	readOnce := func(ids []string) error {
 		for _, id := range ids {
-			if err == nil && !read[id] && len(read) < limit {
-				read[id] = true
-				err = required.Read(ctx, s, id)
+			if read[id] || len(read) >= limit {
+				continue
+			}
+			read[id] = true
+			if err := required.Read(ctx, s, id); err != nil {
+				return err
 			}
 		}
-		return err
+		return nil
 	}
-	err := readOnce(slices.DeleteFunc(ids, func(id string) bool { return !unread[id] }))
-	for i := 0; i < len(jobs) && err == nil; i++ {
-		if join := &jobs[i]; required.underRepair(join) {
-			err = readOnce(slices.Concat(join.Requires, []string{join.ID}))
+	unlisted := slices.DeleteFunc(ids, func(id string) bool { return !unread[id] })
+	if err := readOnce(unlisted); err != nil {
+		return required, err
+	}
+	err := readOnce(required.needingDetails(jobs))
+	return required, err
+}
+
+// needingDetails returns the IDs of the joins that are under repair, each after its upstream jobs.
+func (r KnownJobs) needingDetails(jobs []core.JobStatus) (ids []string) {
+	for i := range jobs {
+		if join := &jobs[i]; r.underRepair(join) {
+			ids = append(ids, join.Requires...)
+			ids = append(ids, join.ID)
 		}
 	}
-	return required, err
+	return ids
 }
 
 // underRepair reports whether the upstream jobs of a join with a time window have had both unsuccessful

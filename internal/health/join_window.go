@@ -25,9 +25,10 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 	}
 
 	window := timetext.Short(join.RequiresWithin)
+	lastRun := x.lastRegularRun(x.withDetails(join))
 	for _, id := range join.Requires {
 		upstream := x.Required[id]
-		missed := x.missedOutcomes(join, upstream)
+		missed := x.missedOutcomes(join, upstream, lastRun)
 		if len(missed) == 0 {
 			continue
 		}
@@ -50,12 +51,11 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 }
 
 // missedOutcomes returns the failures and skips of a required job that have cost the join a run since
-// its lastRegularRun, newest first. It returns none while that job has work in progress.
-func (x *Judge) missedOutcomes(join, upstream *core.JobStatus) (missed []core.Outcome) {
+// lastRun, newest first. It returns none while that job has work in progress.
+func (x *Judge) missedOutcomes(join, upstream *core.JobStatus, lastRun time.Time) (missed []core.Outcome) {
 	if len(upstream.Pending)+len(upstream.Fills) > 0 || upstream.Downstream != nil {
 		return nil
 	}
-	lastRun := x.lastRegularRun(x.withDetails(join))
 	for i := range upstream.Recent {
 		o := &upstream.Recent[i]
 		fire := timeOf(upstream, o)
@@ -63,8 +63,8 @@ func (x *Judge) missedOutcomes(join, upstream *core.JobStatus) (missed []core.Ou
 		if o.Kind == core.Succeeded || skippedInAdvance || !o.Ended.After(lastRun) || x.Now.Sub(fire) <= join.RequiresWithin {
 			continue
 		}
-		// If no job has succeeded for that time, they were skipped together or report their own failures,
-		// until a rerun for another time ends those reports.
+		// A round without any success is reported only after a rerun has cleared the job's own failure.
+		// Before that, the job reports it. Jobs that were skipped together have lost nothing.
 		rerunSince := explain.Bad(o.Kind) && !IsFailing(upstream)
 		succeeded, allTriggered := x.successesAround(join, fire)
 		if allTriggered && !slices.Contains(succeeded, upstream.ID) && (len(succeeded) > 0 || rerunSince) {
