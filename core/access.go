@@ -205,3 +205,14 @@ func requireAdmin(ctx context.Context) error {
 	}
 	return nil
 }
+
+// requireQueueAdmin returns an error unless ctx may administer all jobs and tasks of a queue.
+func requireQueueAdmin(ctx context.Context, queue string) error {
+	owns := func(g *Grant) bool {
+		return g.unlimited() || slices.Contains(g.Queues, queue) && len(g.Prefixes)+len(g.Handlers) == 0
+	}
+	if !accessOf(ctx).some(RoleAdmin, owns) {
+		return forbidden(ctx, RoleAdmin, "the whole queue %q", queue)
+	}
+	return nil
+}

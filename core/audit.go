@@ -25,6 +25,8 @@ const (
 	AuditToken       = "token"
 	AuditMaintenance = "maintenance"
 	AuditPod         = "pod"
+	AuditGroup       = "group"   // an [Override] of a group
+	AuditQueue       = "queue"   // an [Override] of a queue
 	AuditTasks       = "tasks"   // a change of many tasks; the name is their queue, if the filter names one
 	AuditBackend     = "backend" // a restore, a finished or abandoned migration, a change of the level, or a forgotten archive
 )
@@ -35,7 +37,7 @@ type AuditEntry struct {
 	Time   time.Time `json:"time"`
 	By     string    `json:"by"`
 	Kind   string    `json:"kind"`
-	Name   string    `json:"name"`             // job ID, or name of the calendar, token, queue or pod
+	Name   string    `json:"name"`             // job ID, or name of the calendar, token, group, queue or pod
 	Did    string    `json:"did"`              // for a job, one of the values of [Act.Did]
 	Detail string    `json:"detail,omitempty"` // for example, the reason for a pause
 
@@ -176,6 +178,8 @@ func (e *AuditEntry) Visible(ctx context.Context) bool {
 	switch {
 	case e.Kind == AuditToken:
 		return a.AllowsAll(RoleAdmin)
+	case e.Kind == AuditGroup:
+		return a.allowsName(RoleViewer, e.Name)
 	case e.Kind == AuditTasks:
 		return a.AllowsQueue(RoleViewer, e.Name)
 	case e.Kind != AuditJob || a.AllowsAll(RoleViewer):

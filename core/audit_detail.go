@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -46,6 +47,15 @@ func (h *Hold) auditDetail() string {
 		terms = append(terms, "until "+auditTimeText(clock.FromTime(h.Until)))
 	}
 	return withTerms(h.Reason, strings.Join(terms, ", "))
+}
+
+// auditDetail returns the override's reason, followed by its settings and their end.
+func (o *Override) auditDetail(settings []records.Override) string {
+	terms := describeSettings(settings)
+	if !o.Until.IsZero() {
+		terms += ", until " + auditTimeText(clock.FromTime(o.Until))
+	}
+	return withTerms(o.Reason, terms)
 }
 
 // eventDetail returns the reason of a request, followed by the period that it covers.

@@ -18,10 +18,14 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-// Maintenance lists the holds and cordons that are in effect.
+// Maintenance lists the holds, cordons and overrides that are in effect.
 type Maintenance struct {
 	Holds   []Hold   `json:"holds"`
 	Cordons []Cordon `json:"cordons"`
+
+	// Overrides has one entry for each setting, sorted by group and queue. It omits the groups outside
+	// the reader's [Access].
+	Overrides []Override `json:"overrides,omitempty"`
 
 	// Incomplete is set by [Scheduler.Maintenance] while the store waits for a migration to bring the
 	// holds and cordons of the old store, which are not listed.
@@ -86,8 +90,8 @@ type Cordon struct {
 // record.
 const maxMaintenance = 60
 
-// Maintenance returns the holds and cordons that are in effect. [Pod.Held] and [Pod.Cordoned] show
-// which pods obey them.
+// Maintenance returns the holds, cordons and overrides that are in effect. [Pod.Held] and
+// [Pod.Cordoned] show which pods obey them.
 func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	now, err := s.Now(ctx)
 	var stored records.Maintenance
@@ -103,6 +107,7 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 	return Maintenance{
 		Holds:      append([]Hold{}, m.Holds...),
 		Cordons:    append([]Cordon{}, m.Cordons...),
+		Overrides:  visibleOverrides(stored.Overrides, accessOf(ctx)),
 		Incomplete: move.AwaitsShared(),
 	}, nil
 }
@@ -123,12 +128,8 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 
 	return s.changeMaintenance(ctx, AuditMaintenance, h.Queue, "held", h.auditDetail(), func(m *records.Maintenance, now clock.Micros) error {
 		h := records.Hold(h)
-		if h.Ended(now) {
-			return &FieldError{
-				Field:   "until",
-				Problem: h.Until.Format(time.RFC3339) + " is in the past",
-				Remedy:  "use a future time, or omit it",
-			}
+		if err := checkEndsInFuture(h.Until, now); err != nil {
+			return err
 		}
 		for _, old := range m.Holds {
 			oldEndsLater := old.Until.IsZero() || old.Until.After(h.Until)
@@ -140,6 +141,14 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 		m.PutHold(h, now)
 		return errors.Join(c...)
 	})
+}
+
+// checkEndsInFuture checks an optional end time.
+func checkEndsInFuture(until time.Time, now clock.Micros) error {
+	if until.IsZero() || clock.FromTime(until) > now {
+		return nil
+	}
+	return &FieldError{Field: "until", Problem: until.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"}
 }
 
 // EndHold ends the hold on a queue, or the hold on the whole fleet if queue is empty. It returns
@@ -191,14 +200,12 @@ func removeOne[T any](list *[]T, what string, match func(T) bool) error {
 // changeMaintenance authorizes, stores and audits a change. name is a queue or a pod, depending on
 // kind.
 func (s *Scheduler) changeMaintenance(ctx context.Context, kind, name, did, detail string, change func(*records.Maintenance, clock.Micros) error) error {
-	ownsQueue := kind == AuditMaintenance && accessOf(ctx).some(RoleAdmin, func(g *Grant) bool {
-		return slices.Contains(g.Queues, name) && len(g.Prefixes)+len(g.Handlers) == 0
-	})
-	if err := requireAdmin(ctx); err != nil && !ownsQueue {
-		if kind == AuditMaintenance && name != "" {
-			return forbidden(ctx, RoleAdmin, "the whole queue %q", name)
-		}
-		return err
+	denied := requireAdmin(ctx)
+	if kind == AuditMaintenance && name != "" {
+		denied = requireQueueAdmin(ctx, name)
+	}
+	if denied != nil {
+		return denied
 	}
 
 	now, err := s.Now(ctx)

@@ -142,6 +142,8 @@ type Pod struct {
 	Monitors     bool     `json:"monitors,omitzero"`
 	HeldStrictly []string `json:"held_strictly,omitempty"` // the queues in Held whose hold is strict
 
+	ObeysOverrides bool `json:"obeys_overrides,omitzero"` // false for version 0.4.0 or earlier; see [Override]
+
 	Features []string `json:"features,omitempty"` // the features of definitions that the pod supports, beyond those of version 0.4.0
 
 	Problems []string `json:"problems,omitempty"` // see [Scheduler.ReportProblems]
@@ -201,6 +203,7 @@ func publicPods(peers []*fleet.Peer) []Pod {
 			ClockOff:          info.ClockOff,
 			Held:              info.Held,
 			HeldStrictly:      info.HeldStrictly,
+			ObeysOverrides:    info.Overrides != nil,
 			Monitors:          info.Monitors,
 			Finishing:         info.Finishing,
 			Cordoned:          info.Cordoned,

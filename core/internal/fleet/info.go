@@ -47,6 +47,7 @@ type Info struct {
 	Monitors          bool                `json:"mon,omitempty"` // see core.Pod.Monitors
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
+	Overrides         *uint64             `json:"ov,omitempty"` // version of the overrides that the pod obeys (R54); nil if it ignores them
 	ArchivesAudit     bool                `json:"aa,omitempty"` // see core.Scheduler.ArchiveAudit
 	Problems          []string            `json:"pr,omitempty"` // see core.Scheduler.ReportProblems
 	Archive           *Archive            `json:"arch,omitempty"`

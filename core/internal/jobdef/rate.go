@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/timetext"
 )
@@ -80,10 +81,15 @@ func (c *jobValidator) rate(job *Job) {
 	if job.Group == "" {
 		c.Field("group_rate", "a rate is set, but the job has no group", "set group as well")
 	}
+	r.Validate(&c.Errors, "group_rate")
+}
+
+// Validate adds an error for each part of the rate that is out of range.
+func (r Rate) Validate(c *validate.Errors, field string) {
 	if r.Starts < 1 || r.Starts > maxRateStarts {
-		c.Field("group_rate", fmt.Sprintf("%d starts is out of range", r.Starts), fmt.Sprintf("use 1 to %d", maxRateStarts))
+		c.Field(field, fmt.Sprintf("%d starts is out of range", r.Starts), fmt.Sprintf("use 1 to %d", maxRateStarts))
 	}
 	if r.Per < minRatePer || r.Per > maxRatePer || r.Per%time.Millisecond != 0 {
-		c.Field("group_rate", fmt.Sprintf("the duration %v is out of range", r.Per), "use whole milliseconds from 100ms to 31 days")
+		c.Field(field, fmt.Sprintf("the duration %v is out of range", r.Per), "use whole milliseconds from 100ms to 31 days")
 	}
 }

@@ -4,6 +4,7 @@ package keyspace
 const (
 	MetaKey        = "belfry"      // the settings that all pods agree on, and the latest move
 	MaintenanceKey = "maintenance" // the holds and cordons (R36)
+	OverridesKey   = "overrides"   // the settings of operators for groups and queues (R54)
 	CensusKey      = "census"      // a summary; exists only above core.MaxSurvey jobs (R32)
 	TicketKey      = "ticket"      // the clock that orders the ordered tasks (R50)
 	JobPrefix      = "job/"        // a job or a task, by job ID
@@ -27,3 +28,7 @@ const (
 	// AfterTaskMark is the character that follows TaskMark. No ID contains it.
 	AfterTaskMark = "\x7f"
 )
+
+// QueueRateGroup returns the name of the group whose record enforces the rate of a queue (R55). No job
+// can have that name as its group.
+func QueueRateGroup(queue string) string { return "~" + queue }

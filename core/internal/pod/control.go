@@ -67,12 +67,13 @@ func (pod *Pod) isCordoned(session string) bool {
 	return pod.fleet.view != nil && slices.ContainsFunc(pod.fleet.view.All, cordoned)
 }
 
-// addMaintenance adds the holds and the cordon that the pod obeys to its heartbeat.
+// addMaintenance adds the holds, the cordon and the overrides that the pod obeys to its heartbeat.
 func (pod *Pod) addMaintenance(info *fleet.Info) {
 	maintenance, now := pod.shared.maintenance.Load(), pod.clock.StoreTime()
 	info.Held = slices.DeleteFunc(slices.Clone(pod.opts.Queues), func(queue string) bool { return !maintenance.OnHold(queue, now) })
 	info.HeldStrictly = slices.DeleteFunc(slices.Clone(info.Held), func(queue string) bool { return !maintenance.OnStrictHold(queue, now) })
 	info.Cordoned = maintenance.Cordoned(pod.opts.Name)
+	info.Overrides = new(pod.shared.obeyedOverrides.Load())
 	info.Full = info.Full || info.Cordoned // pods of every version bypass a full pod
 }
 

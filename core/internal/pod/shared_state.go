@@ -34,6 +34,8 @@ type sharedState struct {
 	unreadable  unreadableJobs
 	queues      []queueState // parallel to Options.Queues
 
+	obeyedOverrides atomic.Uint64 // see fleet.Info.Overrides
+
 	server atomic.Pointer[string]
 	epoch  atomic.Pointer[string]
 	scope  atomic.Pointer[sessionScope]

@@ -27,6 +27,10 @@ type Maintenance struct {
 	// Past lists the holds that ended last, because the notifier may not have run during them.
 	// Version 0.3.0 drops the list.
 	Past []HoldPeriod `json:"past,omitempty"`
+
+	// The overrides have their own record, which [ReadMaintenance] reads too.
+	Overrides        Overrides `json:"-"`
+	OverridesVersion uint64    `json:"-"`
 }
 
 // maxPastHolds is the maximum length of [Maintenance.Past].
@@ -127,8 +131,9 @@ func (m *Maintenance) Remember(h *Hold, end time.Time) {
 	m.Past = m.Past[max(0, len(m.Past)-maxPastHolds):]
 }
 
-// DropEnded moves the holds that have ended to m.Past.
+// DropEnded moves the holds that have ended to m.Past, and removes the expired overrides.
 func (m *Maintenance) DropEnded(now clock.Micros) {
+	m.Overrides.DropEnded(now)
 	for i := range m.Holds {
 		h := &m.Holds[i]
 		if h.Ended(now) {
@@ -152,12 +157,17 @@ func (m *Maintenance) Scope(now clock.Micros) holdscope.Scope {
 	return scope
 }
 
-// ReadMaintenance reads the holds and cordons together with the store's move.
+// ReadMaintenance reads the holds, cordons and overrides together with the store's move.
 func ReadMaintenance(ctx context.Context, client *storeio.Client) (Maintenance, *meta.Move, error) {
-	recs, move, err := client.FailFast().GetWithMove(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+	recs, move, err := client.FailFast().GetWithMove(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey, keyspace.OverridesKey}})
 	if err != nil {
 		return Maintenance{}, nil, err
 	}
 	m, err := DecodeShared[Maintenance](&recs[0], move)
+	if err != nil {
+		return m, move, err
+	}
+	m.OverridesVersion = recs[1].Version
+	m.Overrides, err = DecodeShared[Overrides](&recs[1], move)
 	return m, move, err
 }

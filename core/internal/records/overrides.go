@@ -1,0 +1,143 @@
+package records
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/storetype"
+)
+
+// An Override is one setting of an operator (R54). It has either a Group or a Queue, and exactly one of
+// Limit, Rate and Hold.
+type Override struct {
+	Group string `json:"group,omitempty"`
+	Queue string `json:"queue,omitempty"`
+
+	Limit int         `json:"limit,omitempty"`
+	Rate  jobdef.Rate `json:"rate,omitzero"`
+	Hold  bool        `json:"hold,omitempty"`
+
+	Until  time.Time `json:"until,omitzero"`
+	Reason string    `json:"reason,omitempty"`
+	Since  time.Time `json:"since,omitzero"`
+	By     string    `json:"by,omitempty"`
+}
+
+// Ended reports whether the override has an end time and has reached it.
+func (o *Override) Ended(now clock.Micros) bool {
+	return !o.Until.IsZero() && clock.FromTime(o.Until) <= now
+}
+
+// Setting describes what is overridden, as in "limit 5".
+func (o *Override) Setting() string {
+	switch {
+	case o.Hold:
+		return "hold"
+	case o.Limit > 0:
+		return fmt.Sprint("limit ", o.Limit)
+	}
+	return "rate " + o.Rate.String()
+}
+
+// String describes the setting and its subject, as in "limit 5 of the group acme".
+func (o *Override) String() string {
+	if o.Group == "" {
+		return o.Setting() + " of the queue " + o.Queue
+	}
+	return o.Setting() + " of the group " + o.Group
+}
+
+// kind is equal for the overrides that replace each other.
+func (o *Override) kind() string {
+	kind, _, _ := strings.Cut(o.Setting(), " ")
+	return kind
+}
+
+func compareSubjects(a, b Override) int {
+	return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Queue, b.Queue))
+}
+
+// Overrides is the value of the record keyspace.OverridesKey. It is sorted by group and queue. The record
+// is separate from that of the holds, which version 0.4.0 rewrites without its unknown fields.
+type Overrides []Override
+
+// Put adds an override, or replaces the same setting of its subject. An unchanged value keeps its Since,
+// so that repeating a rate does not start a new window.
+func (list *Overrides) Put(o Override) {
+	i, found := slices.BinarySearchFunc(*list, o, func(a, b Override) int {
+		return cmp.Or(compareSubjects(a, b), strings.Compare(a.kind(), b.kind()))
+	})
+	if !found {
+		*list = slices.Insert(*list, i, o)
+		return
+	}
+	old := &(*list)[i]
+	if old.Setting() == o.Setting() {
+		o.Since = old.Since
+	}
+	*old = o
+}
+
+// DropEnded removes the overrides that have expired.
+func (list *Overrides) DropEnded(now clock.Micros) {
+	*list = slices.DeleteFunc(*list, func(o Override) bool { return o.Ended(now) })
+}
+
+// maxOverridesSize leaves room for a migration's seal.
+const maxOverridesSize = storetype.MaxState - 1<<10
+
+// CheckSize returns an error if the list does not fit into its record.
+func (list Overrides) CheckSize() error {
+	if len(EncodeShared(list)) <= maxOverridesSize {
+		return nil
+	}
+	return &storetype.FieldError{
+		Field:   "overrides",
+		Problem: fmt.Sprintf("%d overrides with their reasons exceed %d bytes", len(list), maxOverridesSize),
+		Remedy:  "clear some of them, and put lasting limits into the tasks",
+	}
+}
+
+// NextEnd returns when the next override expires, or never.
+func (list Overrides) NextEnd(now clock.Micros) clock.Micros {
+	next := clock.Never
+	for i := range list {
+		if end := clock.FromTime(list[i].Until); end > now {
+			next = min(next, end)
+		}
+	}
+	return next
+}
+
+// OfGroup returns the settings that are in effect for a group.
+func (list Overrides) OfGroup(name string, now clock.Micros) semaphore.Override {
+	return list.of(Override{Group: name}, now)
+}
+
+// OfQueue returns the settings that are in effect for a queue.
+func (list Overrides) OfQueue(name string, now clock.Micros) semaphore.Override {
+	return list.of(Override{Queue: name}, now)
+}
+
+func (list Overrides) of(subject Override, now clock.Micros) (all semaphore.Override) {
+	first, _ := slices.BinarySearchFunc(list, subject, compareSubjects)
+	for i := first; i < len(list) && compareSubjects(list[i], subject) == 0; i++ {
+		switch o := &list[i]; {
+		case o.Ended(now):
+		case o.Hold:
+			all.Hold = true
+		case o.Limit > 0:
+			all.Limit = o.Limit
+		case !o.Rate.IsZero():
+			all.Rate = o.Rate
+			all.RateSince = clock.FromTime(o.Since)
+		}
+	}
+	return all
+}

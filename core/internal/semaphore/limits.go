@@ -1,0 +1,41 @@
+package semaphore
+
+import (
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+)
+
+// An Override holds what operators have set for a group or a queue (R54). A zero field overrides nothing.
+type Override struct {
+	Limit     int
+	Rate      jobdef.Rate
+	RateSince clock.Micros // Rate counts the starts from this time on
+	Hold      bool
+}
+
+// Limits are the conditions under which a run gets a slot.
+type Limits struct {
+	Limit int
+	Rate  jobdef.Rate
+	Hold  bool
+
+	// These fields are set only if Rate is an override.
+	RateSince clock.Micros
+	OwnWindow time.Duration // of the job's own rate, which goes on counting
+}
+
+// LimitsOf returns the limits that are in effect for a job of the group. Ordered tasks keep their limit of 1.
+func (o Override) LimitsOf(job *jobdef.Job) Limits {
+	limits := Limits{Limit: job.ConcurrencyLimit(), Rate: job.GroupRate, Hold: o.Hold}
+	if o.Limit > 0 && !job.Ordered {
+		limits.Limit = o.Limit
+	}
+	if !o.Rate.IsZero() {
+		limits.Rate = o.Rate
+		limits.RateSince = o.RateSince
+		limits.OwnWindow = job.GroupRate.Per
+	}
+	return limits
+}

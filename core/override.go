@@ -1,0 +1,235 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
+
+// An Override controls all tasks and jobs of a group, or all tasks of a queue, without editing them. It
+// names either a Group or a Queue. Limit, Rate and Hold are separate settings, each with its own end.
+type Override struct {
+	Group string `json:"group,omitempty"`
+	Queue string `json:"queue,omitempty"`
+
+	// Limit replaces the GroupLimit of the group's tasks and jobs. [Task.Ordered] tasks still run one at a time.
+	Limit int `json:"limit,omitempty"`
+
+	// Rate replaces the GroupRate of the group's tasks and jobs. For a queue, it limits the starts of tasks
+	// on all pods together, in addition to the limits of their groups. Those starts are spread evenly
+	// over time, and the groups take turns.
+	Rate Rate `json:"rate,omitzero"`
+
+	// Hold stops all new attempts in the group, including retries. To hold a queue, use [Scheduler.Hold].
+	Hold bool `json:"hold,omitempty"`
+
+	Until  time.Time `json:"until,omitzero"` // zero means until [Scheduler.ClearOverride] is called
+	Reason string    `json:"reason,omitempty"`
+
+	// The Scheduler sets these fields.
+	Since time.Time `json:"since,omitzero"`
+	By    string    `json:"by,omitempty"`
+}
+
+// An OverrideFilter selects settings of one Group or one Queue. If Limit, Rate and Hold are all false,
+// it selects all of them.
+type OverrideFilter struct {
+	Group string `json:"group,omitempty"`
+	Queue string `json:"queue,omitempty"`
+
+	Limit bool `json:"limit,omitempty"`
+	Rate  bool `json:"rate,omitempty"`
+	Hold  bool `json:"hold,omitempty"`
+}
+
+// SetOverride stores the settings of o that are not zero, and leaves the other settings of its group or
+// queue as they are. Pods obey them within two seconds, but do not interrupt running attempts.
+// [Scheduler.Maintenance] lists the settings that are in effect.
+//
+// It returns the names of the pods that ignore the override, because they run version 0.4.0 or earlier.
+// A group needs [RoleOperator], and a queue needs the same access as a [Hold].
+func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []string, err error) {
+	subject := overrideSubject{group: o.Group, queue: o.Queue}
+	fail := func(err error) ([]string, error) { return nil, fmt.Errorf("set an override: %w", err) }
+	if err := cmp.Or(subject.check(ctx), o.validate()); err != nil {
+		return fail(err)
+	}
+	pods, err := s.Pods(ctx)
+	if err != nil {
+		return fail(err)
+	}
+
+	err = s.changeOverrides(ctx, subject, "overridden", func(list *records.Overrides, now clock.Micros) (string, error) {
+		if err := checkEndsInFuture(o.Until, now); err != nil {
+			return "", err
+		}
+		settings := o.settings(now, ActorOf(ctx))
+		for _, setting := range settings {
+			list.Put(setting)
+		}
+		return o.auditDetail(settings), list.CheckSize()
+	})
+	if err != nil {
+		return fail(err)
+	}
+	for i := range pods {
+		if pods[i].Ignores(&o) {
+			ignoredBy = append(ignoredBy, pods[i].Name)
+		}
+	}
+	return ignoredBy, nil
+}
+
+// ClearOverride removes the selected settings, so that the tasks' own values apply again. It returns
+// [ErrNotFound] if none of them is in effect, or [ErrMigrating] if a migration may still bring one.
+func (s *Scheduler) ClearOverride(ctx context.Context, filter OverrideFilter) error {
+	subject := overrideSubject{group: filter.Group, queue: filter.Queue}
+	err := subject.check(ctx)
+	if err == nil {
+		err = s.changeOverrides(ctx, subject, "cleared", filter.removeFrom)
+	}
+	if err != nil {
+		return fmt.Errorf("clear an override: %w", err)
+	}
+	return nil
+}
+
+// Ignores reports whether the pod may start runs in spite of an override, because of its version.
+func (p *Pod) Ignores(o *Override) bool {
+	return !p.ObeysOverrides && (o.Queue == "" || slices.Contains(p.Queues, o.Queue))
+}
+
+func (o *Override) validate() error {
+	var c validate.Errors
+	switch {
+	case o.Queue != "" && o.Limit != 0:
+		c.Field("limit", "a queue can have only a rate", "limit its groups, or use the pods' --queue-limits")
+	case o.Queue != "" && o.Hold:
+		c.Field("hold", "a queue can have only a rate", "use belfry maintenance hold --queue")
+	case o.Limit == 0 && o.Rate.IsZero() && !o.Hold:
+		c.Field("rate", "the override has no setting", "set a rate, or a group's limit or hold")
+	case o.Limit != 0:
+		c.Within("limit", o.Limit, 1, jobdef.MaxGroupSlots)
+	}
+	if !o.Rate.IsZero() {
+		jobdef.Rate(o.Rate).Validate(&c, "rate")
+	}
+	c.Add(validate.StorableTime("until", o.Until))
+	if len(o.Reason) > validate.MaxReason {
+		c.Field("reason", fmt.Sprintf("the text has %d bytes", len(o.Reason)), fmt.Sprintf("use at most %d", validate.MaxReason))
+	}
+	return errors.Join(c...)
+}
+
+// settings returns one stored override for each setting of o.
+func (o *Override) settings(now clock.Micros, by string) (list []records.Override) {
+	for _, setting := range []records.Override{{Limit: o.Limit}, {Rate: jobdef.Rate(o.Rate)}, {Hold: o.Hold}} {
+		if setting == (records.Override{}) {
+			continue
+		}
+		setting.Group = o.Group
+		setting.Queue = o.Queue
+		setting.Until = o.Until
+		setting.Reason = o.Reason
+		setting.Since = now.Time()
+		setting.By = by
+		list = append(list, setting)
+	}
+	return list
+}
+
+func (f *OverrideFilter) selects(o records.Override) bool {
+	all := !f.Limit && !f.Rate && !f.Hold
+	named := f.Limit && o.Limit > 0 || f.Rate && !o.Rate.IsZero() || f.Hold && o.Hold
+	return o.Group == f.Group && o.Queue == f.Queue && (all || named)
+}
+
+func (f *OverrideFilter) removeFrom(list *records.Overrides, _ clock.Micros) (detail string, err error) {
+	removed := slices.DeleteFunc(slices.Clone(*list), func(o records.Override) bool { return !f.selects(o) })
+	if len(removed) == 0 {
+		return "", fmt.Errorf("override %w; belfry maintenance status lists those in effect", records.ErrNoEntry)
+	}
+	*list = slices.DeleteFunc(*list, f.selects)
+	return describeSettings(removed), nil
+}
+
+func describeSettings(list []records.Override) string {
+	return strings.Join(convertAll(list, func(o records.Override) string { return o.Setting() }), ", ")
+}
+
+// An overrideSubject is a group or a queue.
+type overrideSubject struct{ group, queue string }
+
+// check validates the subject, and checks that the caller may change its overrides.
+func (t overrideSubject) check(ctx context.Context) error {
+	var c validate.Errors
+	switch {
+	case (t.group == "") == (t.queue == ""):
+		c.Field("group", "an override applies to either a group or a queue", "name exactly one of them")
+	case t.queue != "":
+		c.Name("queue", t.queue, validate.MaxName)
+		return cmp.Or(errors.Join(c...), requireQueueAdmin(ctx, t.queue))
+	case !accessOf(ctx).allowsName(RoleOperator, t.group):
+		return forbidden(ctx, RoleOperator, "the group %q", t.group)
+	default:
+		c.IDOf("group", t.group, validate.MaxName, validate.IDPunctuation)
+	}
+	return errors.Join(c...)
+}
+
+// An overridesChange changes the overrides that are in effect, and returns the detail for the audit log.
+type overridesChange func(list *records.Overrides, now clock.Micros) (detail string, err error)
+
+// changeOverrides stores and audits a change.
+func (s *Scheduler) changeOverrides(ctx context.Context, subject overrideSubject, did string, change overridesChange) error {
+	now, err := s.Now(ctx)
+	if err != nil {
+		return err
+	}
+	var detail string
+	err = records.UpdateShared(ctx, s.client, keyspace.OverridesKey, func(list *records.Overrides) (err error) {
+		list.DropEnded(clock.FromTime(now))
+		detail, err = change(list, clock.FromTime(now))
+		return err
+	})
+	if !storeio.Written(err) {
+		return err
+	}
+	if subject.group == "" {
+		return errors.Join(err, s.auditOther(ctx, AuditQueue, subject.queue, did, detail))
+	}
+	return errors.Join(err, s.auditOther(ctx, AuditGroup, subject.group, did, detail))
+}
+
+// visibleOverrides converts the overrides that the access may read. A group's name can identify a tenant,
+// whereas a queue's rate concerns everyone, like a hold.
+func visibleOverrides(list records.Overrides, access Access) (visible []Override) {
+	for i := range list {
+		o := &list[i]
+		if o.Group == "" || access.allowsName(RoleViewer, o.Group) {
+			visible = append(visible, Override{
+				Group:  o.Group,
+				Queue:  o.Queue,
+				Limit:  o.Limit,
+				Rate:   Rate(o.Rate),
+				Hold:   o.Hold,
+				Until:  o.Until,
+				Reason: o.Reason,
+				Since:  o.Since,
+				By:     o.By,
+			})
+		}
+	}
+	return visible
+}
