@@ -75,9 +75,7 @@ func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []st
 			return "", err
 		}
 		settings := o.settings(now, ActorOf(ctx))
-		for _, setting := range settings {
-			list.Put(setting)
-		}
+		list.Put(settings...)
 		return o.auditDetail(settings), list.CheckSize()
 	})
 	if err != nil {

@@ -41,6 +41,7 @@ func recordFixtures() map[string]recordFixture {
 		"The location of the archive":                         {keys: []string{"archive/"}, create: opaque("archive/1")},
 		"Records of a later version":                          {create: opaque("future/1")},
 		"Holds and cordons":                                   {keys: []string{"maintenance"}, create: createMaintenance},
+		"Overrides of groups and queues":                      {keys: []string{"overrides"}, create: createOverrides},
 		"Named tokens":                                        {keys: []string{"token/"}, create: createToken},
 		"Pod sessions":                                        {keys: []string{"session/"}, create: createSession},
 		"The live output of runs":                             {keys: []string{"output/"}, create: opaque("output/1")},
@@ -230,6 +231,19 @@ func createMaintenance(origin *site) func(*site) bool {
 		m, err := s.Maintenance(ctx)
 		must(s.t, err)
 		return len(m.Holds) == 1 && len(m.Cordons) == 1
+	}
+}
+
+func createOverrides(origin *site) func(*site) bool {
+	ctx := origin.t.Context()
+	for _, o := range []core.Override{{Group: "tenant", Limit: 2, Hold: true}, {Queue: "mail", Rate: core.Rate{Starts: 5, Per: time.Second}}} {
+		_, err := origin.SetOverride(ctx, o)
+		must(origin.t, err)
+	}
+	return func(s *site) bool {
+		m, err := s.Maintenance(ctx)
+		must(s.t, err)
+		return len(m.Overrides) == 3
 	}
 }
 

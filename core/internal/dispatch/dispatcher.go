@@ -20,7 +20,8 @@ type Dispatcher struct {
 	config Config
 	host   Host
 	now    clock.Reading
-	queues []string // the queues from which the pod takes tasks at present
+	queues []string       // the queues from which the pod takes tasks at present
+	limits map[string]int // see SetLimits
 
 	lanes     map[laneKey]*laneState
 	tasks     map[string]*Task // by record key
@@ -134,7 +135,7 @@ func (d *Dispatcher) Flush() {
 	d.findForgotten()
 
 	switch {
-	case !d.chooser.Waiting():
+	case !d.chooser.LacksWorkers():
 		d.activity.WaitingSince = 0
 	case d.activity.WaitingSince == 0:
 		d.activity.WaitingSince = d.now.Mono

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -40,6 +41,7 @@ type laneState struct {
 	handler   string // the handler for which the pod owns the lane
 	width     int    // of the latest task
 	limit     int    // of the task that has started last; see Dispatcher.Start
+	override  int    // replaces width and limit unless it is 0; see Dispatcher.SetLimits
 	serial    bool   // the lane has had a serial task
 	ordered   bool   // the lane has had an ordered task
 	mixed     bool   // the lane has had several handlers, which can be for different pods
@@ -76,7 +78,7 @@ func (d *Dispatcher) openLane(o *Observation) *laneState {
 	key := d.laneKeyOf(&o.Label)
 	l := d.lanes[key]
 	if l == nil && d.makeRoom(&key.id, o.Ready) {
-		l = &laneState{laneKey: key, head: head{unread: clock.Never}}
+		l = &laneState{laneKey: key, head: head{unread: clock.Never}, override: d.limits[o.Group]}
 		l.contender = d.chooser.Add(&l.id, l)
 		d.lanes[key] = l
 		d.laneCount[o.Queue]++
@@ -117,7 +119,7 @@ func (l *laneState) hasRoom() bool {
 		return false
 	}
 	unstarted := l.readers + len(l.turns) + l.stages[Claiming]
-	return unstarted == 0 || unstarted+l.stages[Running] < l.width
+	return unstarted == 0 || unstarted+l.stages[Running] < cmp.Or(l.override, l.width)
 }
 
 // maxSleep limits the sleep of a lane, because the store's clock can jump.

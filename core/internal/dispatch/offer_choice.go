@@ -1,6 +1,9 @@
 package dispatch
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Offers are urgent if the pod has had no worker for their tier or their lane for this long.
 const (
@@ -22,12 +25,15 @@ func (d *Dispatcher) headNeedsHelp(l *laneState) bool {
 	if l.gates > 0 || l.ownReadyAt() > d.now.Store {
 		return false
 	}
-	if l.id.Group != "" && l.stages[Running] >= max(l.limit, 1) {
+	if l.id.Group != "" && l.stages[Running] >= cmp.Or(l.override, l.limit, 1) {
 		return false
 	}
 	helped := l.offering.takenAt != 0 && d.now.Mono-l.offering.takenAt < offerGrace
-	return l.contender.Waiting() || l.stages[Refused] > 0 && helped || l.knows(0) && l.tasks[0].foreign
+	return l.contender.Waiting() || l.stages[Refused] > 0 && helped || l.awaitsOtherPod()
 }
+
+// awaitsOtherPod reports whether this pod cannot run the first task.
+func (l *laneState) awaitsOtherPod() bool { return l.knows(0) && l.tasks[0].foreign }
 
 // An offerSearch finds the task of a lane that needs an offer most.
 type offerSearch struct {
@@ -58,6 +64,10 @@ func (d *Dispatcher) searchOffer(l *laneState) (s offerSearch) {
 			d.consider(&s, t)
 			own++
 		}
+	}
+	if l.contender.Throttled() && !l.awaitsOtherPod() { // the other pods share the queue's rate
+		s.open = true
+		return s
 	}
 	for _, t := range l.turns {
 		if l.stages[Granted] > 0 && !t.stage.HasWorker() && !t.Guest() {

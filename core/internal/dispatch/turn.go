@@ -126,13 +126,14 @@ func (d *Dispatcher) Claim(t *Task) { d.move(t, Claiming) }
 // its group may run at once, which exceeds the label's width if a rate limits the starts.
 func (d *Dispatcher) Start(t *Task, limit int) {
 	t.lane.limit = limit
+	d.chooser.Start(t.lane.contender)
 	d.move(t, Running)
 }
 
 // FreeWorker takes back the worker of a task that has started. A stuck handler keeps its worker
 // beyond [Dispatcher.Settle].
 func (d *Dispatcher) FreeWorker(t *Task) {
-	d.chooser.Release(t.lane.contender)
+	d.chooser.Finish(t.lane.contender)
 	if t.stage == Running {
 		d.move(t, Finished)
 	}

@@ -53,7 +53,7 @@ func (v *View) Liveness(session string) step.Liveness {
 }
 
 // Suspected reports whether the heartbeats of an open session are overdue.
-func (v *View) Suspected(session string) bool { return v.suspected[session] }
+func (v *View) Suspected(session string) bool { return v != nil && v.suspected[session] }
 
 // NameOf returns the name of the pod that owns a session, or "" if it is unknown.
 func (v *View) NameOf(session string) string {

@@ -33,6 +33,8 @@ type queue[T any] struct {
 	groupsNext    map[int]bool // by priority: the latest turn went to a lane without a group
 	running       int
 	pass          float64 // turns divided by weight
+	permits       Permits
+	sharesStarts  bool // see Chooser.ShareStarts
 }
 
 // A Contender is a lane's state in a Chooser.
@@ -75,7 +77,7 @@ func NewChooser[T any](limit int, shares []Share) *Chooser[T] {
 func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
 	q := &c.jobs
 	if !id.Jobs {
-		q = c.queues[slices.IndexFunc(c.queues, func(q *queue[T]) bool { return q.Queue == id.Queue })]
+		q = c.queueNamed(id.Queue)
 	}
 	c.turns++
 	contender := &Contender[T]{lane: lane, queue: q, ready: &q.groups, priority: id.Priority, lastTurn: c.turns, index: -1}
@@ -83,6 +85,10 @@ func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
 		contender.ready = &q.plain
 	}
 	return contender
+}
+
+func (c *Chooser[T]) queueNamed(name string) *queue[T] {
+	return c.queues[slices.IndexFunc(c.queues, func(q *queue[T]) bool { return q.Queue == name })]
 }
 
 // Enter records that a lane can use a worker.
@@ -110,7 +116,7 @@ func (l *Contender[T]) Waiting() bool { return l.index >= 0 }
 func (l *Contender[T]) Outranked() bool { return l.queue.waitsAbove(l.priority) }
 
 // Next gives one of the free workers to a lane with a priority above the given one. The lane keeps
-// the worker until Release. Next returns false if no lane may have one.
+// the worker until Release, or until Start and Finish. Next returns false if no lane may have one.
 func (c *Chooser[T]) Next(free, above int) (lane T, ok bool) {
 	q := &c.jobs
 	if !q.waitsAbove(above) {
@@ -124,12 +130,17 @@ func (c *Chooser[T]) Next(free, above int) (lane T, ok bool) {
 	q.groupsNext = lazymap.Set(q.groupsNext, chosen.priority, chosen.ready == &q.plain)
 	c.turns++
 	chosen.lastTurn = c.turns
+	q.permits.Turns++
+	q.permits.reserved++
 	c.count(chosen, 1)
 	return chosen.lane, true
 }
 
 // nextQueue returns the queue whose turn it is, or nil if none may have a worker.
 func (c *Chooser[T]) nextQueue(free, above int) (next *queue[T]) {
+	for _, q := range c.queues {
+		q.permits.throttled = q.permits.exhausted() && free > 0 && q.running < q.Limit
+	}
 	if free <= 0 {
 		return nil
 	}
@@ -154,7 +165,9 @@ func (c *Chooser[T]) nextQueue(free, above int) (next *queue[T]) {
 	return next
 }
 
-func (q *queue[T]) competes(above int) bool { return q.waitsAbove(above) && q.running < q.Limit }
+func (q *queue[T]) competes(above int) bool {
+	return q.waitsAbove(above) && q.running < q.Limit && !q.permits.exhausted()
+}
 
 func (q *queue[T]) waitsAbove(priority int) bool {
 	return len(q.plain)+len(q.groups) > 0 && q.first().priority > priority
@@ -173,15 +186,24 @@ func (q *queue[T]) first() *Contender[T] {
 	// The group's standing does not count. A lane without a group has turns on every pod, so an
 	// offered group must have them too.
 	group, plain := q.groups[0], q.plain[0]
-	order := cmp.Or(plain.priority-group.priority, int(Regular-plain.standing), group.running-plain.running)
+	order := cmp.Or(plain.priority-group.priority, int(Regular-plain.standing), group.load()-plain.load())
 	if order < 0 || order == 0 && q.groupsNext[plain.priority] {
 		return group
 	}
 	return plain
 }
 
-// Release takes back a worker that Next gave to a lane.
-func (c *Chooser[T]) Release(lane *Contender[T]) { c.count(lane, -1) }
+// Release takes back a worker that has started no task.
+func (c *Chooser[T]) Release(lane *Contender[T]) {
+	lane.queue.permits.reserved--
+	c.count(lane, -1)
+}
+
+// Start records that a worker which Next gave to a lane runs a task.
+func (*Chooser[T]) Start(lane *Contender[T]) { lane.queue.permits.reserved-- }
+
+// Finish takes back a worker after Start.
+func (c *Chooser[T]) Finish(lane *Contender[T]) { c.count(lane, -1) }
 
 func (c *Chooser[T]) count(lane *Contender[T], workers int) {
 	lane.running += workers
@@ -194,7 +216,13 @@ func (c *Chooser[T]) count(lane *Contender[T], workers int) {
 	}
 }
 
-// Waiting reports whether any lane waits for a worker.
+// LacksWorkers reports whether a lane waits that is not [Contender.Throttled].
+func (c *Chooser[T]) LacksWorkers() bool {
+	lacks := func(q *queue[T]) bool { return q.waitsAbove(AnyPriority) && !q.permits.throttled }
+	return lacks(&c.jobs) || slices.ContainsFunc(c.queues, lacks)
+}
+
+// Waiting reports whether any lane waits for a turn.
 func (c *Chooser[T]) Waiting() bool {
 	waits := func(q *queue[T]) bool { return q.waitsAbove(AnyPriority) }
 	return waits(&c.jobs) || slices.ContainsFunc(c.queues, waits)
@@ -210,7 +238,7 @@ func (h *readyLanes[T]) Len() int { return len(*h) }
 
 func (h *readyLanes[T]) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
-	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), a.running-b.running, cmp.Compare(a.lastTurn, b.lastTurn)) < 0
+	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), a.load()-b.load(), cmp.Compare(a.lastTurn, b.lastTurn)) < 0
 }
 
 func (h *readyLanes[T]) Swap(i, j int) {

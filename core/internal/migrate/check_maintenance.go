@@ -6,10 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // checkMaintenance warns of the holds and cordons that will be in effect after the migration.
@@ -28,16 +26,14 @@ func (m *migrator) checkMaintenance(ctx context.Context) error {
 // stores.
 func (m *migrator) warnOfMaintenance(ctx context.Context, stores ...*endpoint) error {
 	var held []string
+	var overrides records.Overrides
 	for _, e := range stores {
-		recs, move, err := e.GetWithMove(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+		current, err := e.readMaintenance(ctx)
 		if err != nil {
 			return fmt.Errorf("read the holds: %w", err)
 		}
-		current, err := records.DecodeShared[records.Maintenance](&recs[0], move)
-		if err != nil {
-			return err
-		}
 		current.DropEnded(e.now())
+		overrides.Put(current.Overrides...)
 		for i := range current.Holds {
 			held = append(held, holdWarning(&current.Holds[i]))
 		}
@@ -46,6 +42,11 @@ func (m *migrator) warnOfMaintenance(ctx context.Context, stores ...*endpoint) e
 				"after the migration, run belfry maintenance uncordon %[1]s there", c.Pod))
 		}
 	}
+	warnings, err := m.checkOverrides(ctx, overrides)
+	if err != nil {
+		return err
+	}
+	held = append(held, warnings...)
 
 	others := slices.DeleteFunc(m.plan.Warnings, func(text string) bool { return slices.Contains(m.held, text) })
 	slices.Sort(held)

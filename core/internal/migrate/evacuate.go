@@ -78,8 +78,8 @@ func (e *endpoint) probe(ctx context.Context) error {
 	})
 }
 
-// evacuateShared moves the records that are not jobs, locks or groups. It only copies the holds and
-// cordons, because they must govern the source's jobs until the last one has left.
+// evacuateShared moves the records that are not jobs, locks or groups. It only copies the holds,
+// cordons and overrides, because they must govern the source's jobs until the last one has left.
 func (m *migrator) evacuateShared(ctx context.Context) error {
 	if m.move.Shared != 0 {
 		return nil
@@ -91,7 +91,7 @@ func (m *migrator) evacuateShared(ctx context.Context) error {
 		var others []storetype.Record
 		for i := range page {
 			switch key := page[i].Key; {
-			case key == keyspace.MaintenanceKey:
+			case isControl(key):
 				err = m.copyMaintenance(ctx, newParcel(&page[i]))
 			case !isLockOrGroup(key):
 				others = append(others, page[i])
@@ -242,11 +242,11 @@ func (m *migrator) saveGroup(ctx context.Context, rec *storetype.Record) (inUse 
 	}
 	return "", m.to.updateKeys(ctx, []string{rec.Key}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
 		group, err := m.decodeGroup(rec)
-		if err != nil || len(source.Starts.Entries) == 0 {
+		if err != nil || len(source.Starts.Entries)+len(source.Override.Entries) == 0 {
 			return nil, err
 		}
 		group.Format = format.Version
-		group.Starts = mergeStarts(group.Starts, source.Starts)
+		group.Merge(&source.StartLogs)
 		return storeio.Rewrite(rec, format.MarshalPlain(&group)), nil
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -93,7 +92,7 @@ func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Recor
 		p := newParcel(&recs[i])
 		switch {
 		case !m.owes(p): // this move has nothing to take back
-		case p.rec.Key == keyspace.MaintenanceKey && target.Starting(): // the target's own record may lack the source's holds
+		case isControl(p.rec.Key) && target.Starting(): // the target's own record may lack the source's holds
 			missing = append(missing, p)
 		default:
 			sealed = append(sealed, p)

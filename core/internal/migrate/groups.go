@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -102,7 +101,7 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 		group.Format = format.Version
 		group.Closed = 0
 		group.Opened = m.move.ID
-		group.Starts = mergeStarts(group.Starts, closed.Starts)
+		group.Merge(&closed.StartLogs)
 	case drained, noneReleased:
 		return storeio.NoWrite()
 	case group.Other == nil:
@@ -114,7 +113,7 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 		starting = group.Other.Pending
 	}
 
-	group.Starts = group.Starts.Advance(now, starting-held.Pending, starting, nil)
+	group.StartLogs = group.Advance(now, semaphore.StartCount{At: now, N: starting - held.Pending}, starting, nil)
 	group.Other = nil
 	op := &storetype.Op{Announce: true}
 	if held.Slots > 0 {
@@ -124,16 +123,4 @@ func (m *migrator) openGroup(rec *storetype.Record, closed *semaphore.State) (*s
 	}
 	op.New.State = format.MarshalPlain(&group)
 	return op, nil
-}
-
-// mergeStarts combines the start logs that a group has in two stores. An entry that is in both logs
-// came along with an earlier move and counts once.
-func mergeStarts(a, b semaphore.StartLog) semaphore.StartLog {
-	all := slices.Concat(a.Entries, b.Entries)
-	slices.SortFunc(all, func(x, y semaphore.StartCount) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.N, y.N)) })
-	all = slices.Compact(all)
-	for len(all) > semaphore.MaxStartCounts {
-		all = semaphore.MergeClosest(all)
-	}
-	return semaphore.StartLog{Window: max(a.Window, b.Window), Entries: all}
 }

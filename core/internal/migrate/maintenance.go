@@ -14,32 +14,60 @@ import (
 	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
-// moveMaintenance puts the source's holds and cordons into effect in the target. If an earlier move
-// has delivered them, the target's record is the current one, and the source's copy may list ended
-// holds.
+// isControl reports whether a record must be in effect wherever a job is.
+func isControl(key string) bool {
+	return key == keyspace.MaintenanceKey || key == keyspace.OverridesKey
+}
+
+// moveMaintenance puts the source's holds, cordons and overrides into effect in the target.
 func (m *migrator) moveMaintenance(ctx context.Context) error {
-	recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+	rec, err := m.currentControl(ctx, keyspace.MaintenanceKey)
 	if err != nil {
 		return err
+	}
+	arrived, err := decodeUnsealed[records.Maintenance](rec)
+	if err != nil {
+		return err
+	}
+	if err := m.to.receiveMaintenance(ctx, arrived); err != nil {
+		return err
+	}
+
+	rec, err = m.currentControl(ctx, keyspace.OverridesKey)
+	if err != nil {
+		return err
+	}
+	return m.to.receiveOverrides(ctx, rec)
+}
+
+// currentControl returns the source's record, which may not exist. If an earlier move has delivered it,
+// the target's record is the current one, and the source's copy may list ended entries.
+func (m *migrator) currentControl(ctx context.Context, key string) (*storetype.Record, error) {
+	recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: []string{key}})
+	if err != nil {
+		return nil, err
 	}
 	if seal, _ := meta.Unseal(&recs[0]); seal != nil && seal.Move != m.move.ID {
-		recs, err = m.to.Get(ctx, storetype.GetQuery{Keys: []string{keyspace.MaintenanceKey}})
+		recs, err = m.to.Get(ctx, storetype.GetQuery{Keys: []string{key}})
 		if err != nil || meta.IsSealed(recs[0].State) {
-			return err
+			return &storetype.Record{}, err
 		}
 	}
-	arrived, err := decodeMaintenance(&recs[0])
-	if err != nil {
-		return err
-	}
-	return m.to.receiveMaintenance(ctx, arrived)
+	return &recs[0], nil
+}
+
+func (e *endpoint) readMaintenance(ctx context.Context) (records.Maintenance, error) {
+	return storeio.Read(ctx, e.Conn, func(ctx context.Context, client *storeio.Client) (records.Maintenance, error) {
+		m, _, err := records.ReadMaintenance(ctx, client)
+		return m, err
+	}, e.Client)
 }
 
 // restoreMaintenance puts the holds and cordons of a backup into effect. The holds become strict,
 // because the original cluster may still be running, and its copy must neither resolve its incidents
 // nor ping its dead man's switch.
 func (e *endpoint) restoreMaintenance(ctx context.Context, rec *storetype.Record) error {
-	arrived, err := decodeMaintenance(rec)
+	arrived, err := decodeUnsealed[records.Maintenance](rec)
 	if err != nil {
 		return err
 	}
@@ -49,9 +77,26 @@ func (e *endpoint) restoreMaintenance(ctx context.Context, rec *storetype.Record
 	return e.receiveMaintenance(ctx, arrived)
 }
 
-func decodeMaintenance(rec *storetype.Record) (records.Maintenance, error) {
+func decodeUnsealed[T any](rec *storetype.Record) (T, error) {
 	_, original := meta.Unseal(rec)
-	return records.DecodeShared[records.Maintenance](&original, nil)
+	return records.DecodeShared[T](&original, nil)
+}
+
+// updateControl changes the value of a record. A sealed record counts as empty.
+func updateControl[T any](ctx context.Context, e *endpoint, key string, change func(*T) error) error {
+	return e.updateKeys(ctx, []string{key}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
+		if meta.IsSealed(current.State) {
+			current = &storetype.Record{}
+		}
+		value, err := records.DecodeShared[T](current, nil)
+		if err != nil {
+			return nil, err
+		}
+		if err := change(&value); err != nil {
+			return nil, err
+		}
+		return &storetype.Op{New: storetype.Record{State: records.EncodeShared(value)}, Announce: true}, nil
+	})
 }
 
 // receiveMaintenance adds the arrived holds and cordons to those of the store, and waits until the
@@ -62,15 +107,7 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maint
 		return nil
 	}
 
-	err := e.updateKeys(ctx, []string{keyspace.MaintenanceKey}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
-		var m records.Maintenance
-		if !meta.IsSealed(current.State) {
-			var err error
-			m, err = records.DecodeShared[records.Maintenance](current, nil)
-			if err != nil {
-				return nil, err
-			}
-		}
+	err := updateControl(ctx, e, keyspace.MaintenanceKey, func(m *records.Maintenance) error {
 		m.DropEnded(e.now())
 		for _, h := range arrived.Holds {
 			m.Holds = append(slices.DeleteFunc(m.Holds, func(own records.Hold) bool { return own.Queue == h.Queue }), h)
@@ -78,32 +115,30 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maint
 		for _, c := range arrived.Cordons {
 			m.Cordons = append(slices.DeleteFunc(m.Cordons, func(own records.Cordon) bool { return own.Pod == c.Pod }), c)
 		}
-		return &storetype.Op{New: storetype.Record{State: records.EncodeShared(m)}, Announce: true}, nil
+		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return e.awaitObeyed(ctx, &arrived)
+	return e.awaitObeyed(ctx, func(p *fleet.Peer) bool {
+		scope := arrived.Scope(e.now())
+		_, confirmed := scope.Check(holdscope.Pod{
+			Name:     p.Pod,
+			Queues:   p.Status.Queues,
+			Held:     p.Status.Held,
+			Cordoned: p.Status.Cordoned,
+		})
+		return p.Status.Migrates && !confirmed // an older pod never confirms
+	})
 }
 
-// awaitObeyed waits until the live pods have confirmed the holds and cordons. It gives up after two
-// polls, because a pod that has not confirmed by then is not reading the store, and so claims
-// nothing either.
-func (e *endpoint) awaitObeyed(ctx context.Context, arrived *records.Maintenance) (err error) {
+// awaitObeyed waits until the live pods have confirmed a change. It gives up after two polls, because a
+// pod that has not confirmed by then is not reading the store, and so claims nothing either.
+func (e *endpoint) awaitObeyed(ctx context.Context, unconfirmed func(*fleet.Peer) bool) (err error) {
 	end := e.now() + 2*clock.FromDuration(records.MaintenancePoll)
 	for err == nil && e.now() < end {
 		var pods []*fleet.Peer
 		pods, err = storeio.Read(ctx, e.Conn, fleet.ListPeers, e.store)
-		scope := arrived.Scope(e.now())
-		unconfirmed := func(p *fleet.Peer) bool {
-			_, confirmed := scope.Check(holdscope.Pod{
-				Name:     p.Pod,
-				Queues:   p.Status.Queues,
-				Held:     p.Status.Held,
-				Cordoned: p.Status.Cordoned,
-			})
-			return p.Status.Migrates && !confirmed // an older pod never confirms
-		}
 		if !slices.ContainsFunc(pods, unconfirmed) {
 			break
 		}

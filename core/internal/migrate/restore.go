@@ -164,14 +164,18 @@ func startsNewBatch(next *parcel, batch []*parcel, size int) bool {
 	return full || next.isJob() != batch[0].isJob()
 }
 
-// receiveControl handles the records of holds, cordons and tokens, and reports whether rec needs no
-// further write. A merge leaves those records out.
+// receiveControl handles the records of holds, cordons, overrides and tokens, and reports whether rec
+// needs no further write. A merge leaves those records out.
 func (r *restorer) receiveControl(ctx context.Context, rec *storetype.Record) (handled bool, err error) {
 	switch {
 	case rec.Key == keyspace.MaintenanceKey && r.options.Merge:
 		return true, r.omitMaintenance(ctx, rec)
 	case rec.Key == keyspace.MaintenanceKey:
 		return true, r.restoreMaintenance(ctx, rec)
+	case rec.Key == keyspace.OverridesKey && r.options.Merge:
+		return true, r.omitOverrides(ctx, rec)
+	case rec.Key == keyspace.OverridesKey:
+		return true, r.receiveOverrides(ctx, rec)
 	case strings.HasPrefix(rec.Key, keyspace.TokenPrefix) && r.options.Merge:
 		return true, r.omitToken(ctx, rec)
 	}
@@ -180,10 +184,7 @@ func (r *restorer) receiveControl(ctx context.Context, rec *storetype.Record) (h
 
 // omitMaintenance notes the holds and cordons in rec that are not in effect in the store.
 func (r *restorer) omitMaintenance(ctx context.Context, rec *storetype.Record) error {
-	own, err := storeio.Read(ctx, r.Conn, func(ctx context.Context, client *storeio.Client) (records.Maintenance, error) {
-		m, _, err := records.ReadMaintenance(ctx, client)
-		return m, err
-	}, r.Client)
+	own, err := r.readMaintenance(ctx)
 	dumped, _ := records.DecodeShared[records.Maintenance](rec, nil) // an unreadable record is left out too
 	dumped.DropEnded(r.now())
 	for _, h := range dumped.Holds {
@@ -237,7 +238,7 @@ func (r *restorer) parcelOf(item *Item) *parcel {
 			p.rec = storetype.Record{
 				Key:    key,
 				Stripe: p.rec.Stripe,
-				State:  format.MarshalPlain(&semaphore.State{Format: format.Version, Starts: group.Starts}),
+				State:  format.MarshalPlain(&semaphore.State{Format: format.Version, StartLogs: group.StartLogs}),
 			}
 		}
 	}

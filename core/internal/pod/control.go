@@ -42,7 +42,8 @@ func (pod *Pod) readControl(ctx context.Context) error {
 	pod.logMove(ctx, pod.shared.move.Swap(move), move)
 	old := pod.shared.maintenance.Swap(&maintenance)
 	if old != nil && !reflect.DeepEqual(*old, maintenance) {
-		pod.inbox.call(func(clock.Reading) {
+		pod.inbox.call(func(now clock.Reading) {
+			pod.checkOverrides(now)
 			pod.publishStatus()
 			pod.fleet.sessions.RequestHeartbeat() // confirms the change
 		})

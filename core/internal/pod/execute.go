@@ -25,7 +25,7 @@ func (pod *Pod) execute(held *heldRun) {
 		return
 	}
 	onHold := pod.holdsBackClass(held.class) && held.spec.EveryPod == "" // no other pod could take an every-pod run
-	if onHold || held.spec.MissesDeadline(now.Store) {
+	if onHold || pod.groupOnHold(held.spec, now.Store) || held.spec.MissesDeadline(now.Store) {
 		pod.inbox.call(func(now clock.Reading) { pod.stop(held, context.Canceled, now) })
 		return
 	}

@@ -84,7 +84,7 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (sema
 		label := lane.LabelOf(job.spec)
 		since = label.SlotOrder(job.state.TaskDue(job.spec))
 	}
-	return semaphore.Request{Job: job.spec.ID, Limit: job.spec.ConcurrencyLimit(), Since: since, Rate: job.spec.GroupRate}, true
+	return semaphore.Request{Job: job.spec.ID, Limits: pod.overrides.limitsOf(job.spec), Since: since}, true
 }
 
 // slotBudget returns how many slots of a group the pod may request for jobs. A pod whose workers

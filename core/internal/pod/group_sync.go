@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -30,8 +29,7 @@ func (pod *Pod) syncGroups(now clock.Reading) {
 		pod.releaseYieldedSlots(group)
 		pod.passSlots(group, now)
 	}
-	canWrite := pod.session.id != "" && pod.server.known && !pod.server.blocked
-	if len(groups.active) == 0 || !canWrite || groups.writes[commonBatch] >= maxGroupWrites {
+	if len(groups.active) == 0 || !pod.mayWriteGroups() || groups.writes[commonBatch] >= maxGroupWrites {
 		return
 	}
 
@@ -49,6 +47,10 @@ func (pod *Pod) syncGroups(now clock.Reading) {
 	for batch, writes := range batches {
 		pod.sendGroupWrites(batch, writes)
 	}
+}
+
+func (pod *Pod) mayWriteGroups() bool {
+	return pod.session.id != "" && pod.server.known && !pod.server.blocked
 }
 
 // batchOf selects the batch for a group's next write. After a failure, that is a batch for the
@@ -118,7 +120,7 @@ func (g *heldGroup) syncNeed(write *groupWrite, now time.Duration) syncNeed {
 	member := &write.member
 	stored := g.record.Member(member.Pod)
 	renamed := !slices.Equal(member.Jobs, stored.Jobs)
-	slotsChanged := len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending
+	slotsChanged := len(member.Jobs) != len(stored.Jobs) || member.Pending != stored.Pending || member.Limit != stored.Limit
 	sessionChanged := len(member.Jobs)+len(stored.Waits) > 0 && member.Session != stored.Session
 	switch {
 	case slotsChanged, sessionChanged, renamed && g.syncedAt < now.Truncate(renameInterval):
@@ -172,7 +174,7 @@ func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrit
 	member := semaphore.Member{Pod: pod.groups.pod, Session: pod.session.id, Unused: group.unused}
 	for _, slot := range group.slots {
 		member.Jobs = append(member.Jobs, slot.request.Job)
-		member.Limit = semaphore.LowerLimit(slot.request.Limit, member.Limit)
+		member.Limit = semaphore.LowerLimit(pod.overrides.limitOf(slot), member.Limit)
 		if slot.request.Rate.IsZero() {
 			continue
 		}
@@ -182,7 +184,7 @@ func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrit
 	}
 	slices.Sort(member.Jobs)
 
-	write := groupWrite{group: group, member: member, force: group.uncertain, sentAt: now.Mono}
+	write := groupWrite{name: group.name, group: group, member: member, force: group.uncertain, sentAt: now.Mono}
 	if len(group.requests) == 0 {
 		return write
 	}
@@ -203,9 +205,7 @@ func (pod *Pod) desiredGroupEntry(group *heldGroup, now clock.Reading) groupWrit
 func (pod *Pod) sendGroupWrites(batch int, writes []*groupWrite) {
 	pod.groups.writes[batch]++
 	pod.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
-		defer cancel()
-		pod.writeGroups(ctx, writes)
+		pod.writeGroups(writes...)
 		pod.inbox.call(func(now clock.Reading) {
 			pod.groups.writes[batch]--
 			for _, write := range writes {
@@ -253,8 +253,11 @@ func (write *groupWrite) nextPoll(now clock.Reading) time.Duration {
 	if len(write.granted) == len(write.requests) {
 		return poll
 	}
-	rate := write.requests[len(write.granted)].Rate // requests are granted in order
-	at := write.stored.Starts.RetryAt(rate, now.Store)
+	limits := &write.requests[len(write.granted)].Limits // requests are granted in order
+	if limits.Hold {                                     // the end of the hold renews the requests
+		return now.Mono + maxRateSleep
+	}
+	at := write.stored.LogOf(limits).RetryAt(limits.Rate, now.Store)
 	if at == 0 {
 		return poll
 	}

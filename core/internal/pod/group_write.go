@@ -15,26 +15,31 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// A groupWrite replaces the pod's entry in the record of one group.
+// A groupWrite replaces the pod's entry in the record of one group, or in that of a queue's rate.
 type groupWrite struct {
-	group    *heldGroup
-	member   semaphore.Member
-	requests []semaphore.Request
-	answers  []*pendingSlotRequest // all pending requests, including those that are not sent
-	sentAt   time.Duration
-	force    bool // write even if the record seems to be up to date
+	name      string
+	group     *heldGroup // nil for a queue
+	queueRate semaphore.Override
+	member    semaphore.Member
+	requests  []semaphore.Request
+	answers   []*pendingSlotRequest // all pending requests, including those that are not sent
+	sentAt    time.Duration
+	force     bool // write even if the record seems to be up to date
 
 	stored  semaphore.State
 	moving  bool     // the store takes part in a migration
 	granted []string // the jobs that received a slot
+	permits int      // granted in a queue
 	err     error
 }
 
 // writeGroups performs a batch of writes, and stores the result in each.
-func (pod *Pod) writeGroups(ctx context.Context, writes []*groupWrite) {
+func (pod *Pod) writeGroups(writes ...*groupWrite) {
+	ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL/2)
+	defer cancel()
 	keys := make([]string, len(writes))
 	for i, write := range writes {
-		keys[i] = keyspace.GroupPrefix + write.group.name
+		keys[i] = keyspace.GroupPrefix + write.name
 	}
 	err := pod.client.Update(ctx, storeio.Update{
 		Keys:   keys,
@@ -58,20 +63,16 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 	}
 	old.EndMove(move)
 	write.moving = !move.HasAllJobs()
-	grantable := write.requests
-	if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
-		grantable = nil
-	}
 	now := pod.clock.Now()
 	if !pod.clock.Synced() { // delayed heartbeats can pull the estimate behind a correct wall clock
 		write.member.ClockLag = max(0, min(now.Skew(), clock.Second))
 	}
-	write.stored, write.granted = old.Grant(write.member, grantable, now.Store, pod.liveness)
+	pod.grant(write, &old, old.Closed != 0 || old.Awaited(move), now.Store)
 	next := &write.stored
 
 	awaitsSource := old.Awaited(move) && move.Incoming()
-	requestsHandover := awaitsSource && len(write.requests) > 0 && rec.Due.IsZero()
-	unchanged := len(write.granted) == 0 && next.Starts.Window <= old.Starts.Window && old.SameMembers(next)
+	requestsHandover := awaitsSource && len(write.requests)+write.member.Demand.Permits > 0 && rec.Due.IsZero()
+	unchanged := len(write.granted)+write.permits == 0 && !next.Widens(&old.StartLogs) && old.SameMembers(next)
 	if !write.force && unchanged && !requestsHandover {
 		return nil
 	}
@@ -83,6 +84,21 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 		op.New.Due = pod.clock.StoreTime().Time()
 	}
 	return op
+}
+
+// grant computes the result of a write. If away is true, the other store of a migration grants the slots.
+func (pod *Pod) grant(write *groupWrite, old *semaphore.State, away bool, now clock.Micros) {
+	member, requests := write.member, write.requests
+	if away {
+		member.Demand = semaphore.Demand{}
+		requests = nil
+	}
+	if write.group != nil {
+		write.stored, write.granted = old.Grant(member, requests, now, pod.liveness)
+		return
+	}
+	request := semaphore.PermitRequest{Member: member, Override: write.queueRate, Alive: pod.liveness, Suspected: pod.shared.view.Load().Suspected}
+	write.stored, write.permits = old.GrantPermits(&request, now)
 }
 
 // liveness returns the liveness of a session. Any goroutine may call it.

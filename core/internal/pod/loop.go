@@ -27,6 +27,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		now := pod.clock.Now()
 		pod.handleClockRewind(now)
 		pod.lanes.Advance(now)
+		pod.checkOverrides(now)
 		pod.readInbox(now)
 		pod.checkServer(now)
 		pod.refreshStale(&stale)
@@ -44,6 +45,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.lanes.Flush()
 		pod.publishBacklog(now)
 		pod.syncGroups(now)
+		pod.syncQueueRates(now)
 
 		wait := pod.sleepTime(now)
 		window := pod.claims.completionBatchWindow().Duration()
@@ -231,7 +233,7 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 
 // sleepTime returns how long the event loop may sleep.
 func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
-	next := now.Store + clock.FromDuration(maxLoopSleep)
+	next := min(now.Store+clock.FromDuration(maxLoopSleep), pod.overrides.nextEnd)
 	if pod.mayCommit() {
 		next = min(next, pod.writeTime(), pod.nextClaimTime(now))
 	}
@@ -239,6 +241,7 @@ func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
 	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.keptWorkersWait(now), pod.lanes.wait(now.Mono))
+	wait = min(wait, pod.queueRatesWait(now.Mono))
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
 	}

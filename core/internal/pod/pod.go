@@ -40,10 +40,12 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		stopDispatcher: make(chan struct{}),
 		fatal:          make(chan error, 1),
 		groups:         newHeldGroups(),
+		overrides:      heldOverrides{nextEnd: clock.Never},
 	}
 	pod.runs.stuck.Store(&fleet.Stuck{})
 	pod.allStripes = pod.newReader().stripes(0, stripes)
 	pod.lanes = newHeldLanes(pod)
+	pod.queueRates = newQueueRates(pod)
 	pod.clients.owners.pod = pod
 
 	pod.env = step.Env{

@@ -112,6 +112,9 @@ func (pod *Pod) refreshStale(stale *staleJobs) {
 // forever.
 func (pod *Pod) resyncGroups() {
 	pod.groups.markUncertain()
+	for _, rate := range pod.queueRates {
+		rate.uncertain = rate.uncertain || rate.session != "" // the pod has written that record
+	}
 	self := pod.groups.pod
 	pod.tasks.Go(func() {
 		list := untilAnswered(pod.store.List, pod.opts.SessionTTL/2, pod.fleet.sessions.Interval())

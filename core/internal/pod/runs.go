@@ -84,6 +84,10 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	if run.Suspect() {
 		pod.reportSuspect(held, now)
 	}
+	if !pod.usePermit(held) {
+		pod.stop(held, context.Canceled, now)
+		return
+	}
 	pod.dispatch(held, now.Store)
 }
 

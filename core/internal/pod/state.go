@@ -36,6 +36,8 @@ type Pod struct {
 	claims     claimPlanner // entries waiting to be claimed
 	runs       heldRuns     // claimed runs
 	groups     heldGroups
+	overrides  heldOverrides
+	queueRates []*queueRate
 	lanes      heldLanes
 	failures   failureStreaks
 	suspects   suspectRuns

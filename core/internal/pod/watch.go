@@ -37,7 +37,7 @@ func (r *dueReader) watch(ctx context.Context) {
 			}
 			r.pod.host.Changed(c.Key)
 			switch {
-			case c.Key == keyspace.MetaKey, c.Key == keyspace.MaintenanceKey:
+			case c.Key == keyspace.MetaKey, c.Key == keyspace.MaintenanceKey, c.Key == keyspace.OverridesKey:
 				clock.Signal(r.pod.controlChanged)
 				return
 			case strings.HasPrefix(c.Key, keyspace.AuditPrefix):

@@ -67,9 +67,15 @@ func compareSubjects(a, b Override) int {
 // is separate from that of the holds, which version 0.4.0 rewrites without its unknown fields.
 type Overrides []Override
 
-// Put adds an override, or replaces the same setting of its subject. An unchanged value keeps its Since,
+// Put adds overrides. Each replaces the same setting of its subject. An unchanged value keeps its Since,
 // so that repeating a rate does not start a new window.
-func (list *Overrides) Put(o Override) {
+func (list *Overrides) Put(overrides ...Override) {
+	for _, o := range overrides {
+		list.put(o)
+	}
+}
+
+func (list *Overrides) put(o Override) {
 	i, found := slices.BinarySearchFunc(*list, o, func(a, b Override) int {
 		return cmp.Or(compareSubjects(a, b), strings.Compare(a.kind(), b.kind()))
 	})

@@ -1,12 +1,59 @@
 package semaphore
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
+
+// StartLogs holds a group's recent starts. An override has its own log, so that it neither erases nor
+// stretches the window of the jobs' own rates.
+type StartLogs struct {
+	Starts   StartLog `json:"starts,omitzero"`
+	Override StartLog `json:"override,omitzero"`
+}
+
+// LogOf returns the log against which a rate is checked.
+func (logs *StartLogs) LogOf(limits *Limits) StartLog {
+	if limits.RateSince != 0 {
+		return logs.Override
+	}
+	return logs.Starts
+}
+
+// Advance returns the logs at now, with the new starts, and with the windows that the requests need.
+// pending is the number of slots whose starts are still to be logged.
+func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int, requests []Request) StartLogs {
+	next := StartLogs{Starts: logs.Starts.advance(now, started, pending), Override: logs.Override.advance(now, started, pending)}
+	for i := range requests {
+		request := &requests[i]
+		if request.RateSince == 0 {
+			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.Rate.Per))
+			next.Override = StartLog{}
+			continue
+		}
+		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
+		next.Override.Window = clock.FromDuration(request.Rate.Per)
+		if request.RateSince <= now { // otherwise, the time is from a clock that was ahead
+			next.Override.Entries = slices.DeleteFunc(next.Override.Entries, func(e StartCount) bool { return e.At < request.RateSince })
+		}
+	}
+	return next
+}
+
+// Merge adds the logs that the group has in another store.
+func (logs *StartLogs) Merge(other *StartLogs) {
+	logs.Starts = logs.Starts.merge(other.Starts)
+	logs.Override = logs.Override.merge(other.Override)
+}
+
+// Widens reports whether a window is longer than in the old logs, which must then be replaced.
+func (logs *StartLogs) Widens(old *StartLogs) bool {
+	return logs.Starts.Window > old.Starts.Window || logs.Override.Window > old.Override.Window
+}
 
 // A StartLog is the sliding-window log of a group's rate limit. A logged time is never earlier than
 // the real start, so the limit holds for the real start times (R23).
@@ -21,15 +68,15 @@ type StartCount struct {
 	N  int          `json:"n"`
 }
 
-// MaxStartCounts is the maximum length of a StartLog. A longer log is shortened by merging entries.
-const MaxStartCounts = 64
+// maxStartCounts is the maximum length of a StartLog. A longer log is shortened by merging entries.
+const maxStartCounts = 64
 
 // IsZero reports whether the log is omitted from the group's record.
 func (l StartLog) IsZero() bool { return l.Window == 0 }
 
-// Advance returns the log at now, with started new starts. It drops the starts that have left the
-// window. pending is the number of slots whose starts are still to be logged.
-func (l StartLog) Advance(now clock.Micros, started, pending int, requests []Request) StartLog {
+// advance returns the log at now, with the new starts. It drops the starts that have left the window.
+// pending is the number of slots whose starts are still to be logged.
+func (l StartLog) advance(now clock.Micros, started StartCount, pending int) StartLog {
 	next := StartLog{Window: l.Window}
 	for _, e := range l.Entries {
 		if e.At+l.Window > now {
@@ -37,27 +84,36 @@ func (l StartLog) Advance(now clock.Micros, started, pending int, requests []Req
 		}
 	}
 
-	if started > 0 && !rules.BreakRate {
+	if started.N > 0 && !rules.BreakRate {
 		if n := len(next.Entries); n > 0 {
-			now = max(now, next.Entries[n-1].At) // another pod's clock may be ahead
+			started.At = max(started.At, next.Entries[n-1].At) // another pod's clock may be ahead
 		}
-		next.Entries = append(next.Entries, StartCount{At: now, N: started})
+		next.Entries = append(next.Entries, started)
 	}
-	if len(next.Entries) > MaxStartCounts {
-		next.Entries = MergeClosest(next.Entries)
+	if len(next.Entries) > maxStartCounts {
+		next.Entries = mergeClosest(next.Entries)
 	}
 
 	if len(next.Entries)+pending == 0 {
 		next.Window = 0
 	}
-	for i := range requests {
-		next.Window = max(next.Window, clock.FromDuration(requests[i].Rate.Per))
-	}
 	return next
 }
 
-// MergeClosest adds one entry to the next one. It picks the entry whose starts are delayed least.
-func MergeClosest(entries []StartCount) []StartCount {
+// merge combines the logs that a group has in two stores. An entry that is in both logs came along with
+// an earlier move and counts once.
+func (l StartLog) merge(other StartLog) StartLog {
+	all := slices.Concat(l.Entries, other.Entries)
+	slices.SortFunc(all, func(x, y StartCount) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.N, y.N)) })
+	all = slices.Compact(all)
+	for len(all) > maxStartCounts {
+		all = mergeClosest(all)
+	}
+	return StartLog{Window: max(l.Window, other.Window), Entries: all}
+}
+
+// mergeClosest adds one entry to the next one. It picks the entry whose starts are delayed least.
+func mergeClosest(entries []StartCount) []StartCount {
 	cost := func(i int) float64 { return float64(entries[i+1].At-entries[i].At) * float64(entries[i].N) }
 	best := 0
 	for i := range len(entries) - 1 {

@@ -32,7 +32,8 @@ const (
 type State struct {
 	Format int      `json:"f"`
 	Pods   []Member `json:"pods,omitempty"`
-	Starts StartLog `json:"starts,omitzero"` // recent starts of jobs that have a rate limit
+	StartLogs
+	Pace Pace `json:"pace,omitzero"` // only in the record of a queue's rate
 
 	// The remaining fields belong to a migration (R33). Closed and Opened are move IDs.
 	Closed clock.Micros `json:"closed,omitempty"` // the group has moved away, and grants no slots here
@@ -76,6 +77,7 @@ type Member struct {
 	WaitLimit int            `json:"l,omitempty"` // lowest group limit among the waiting runs
 	Pending   int            `json:"p,omitempty"` // slots of rate-limited jobs whose start is not in Starts yet
 	Unused    int            `json:"u,omitempty"` // running total of those slots that the pod released without a claim
+	Demand    Demand         `json:"d,omitzero"`  // only in the record of a queue's rate
 
 	// ClockLag is how far the pod's estimate of the time may be behind. Grant logs its starts that much later.
 	ClockLag clock.Micros `json:"-"`
@@ -83,15 +85,51 @@ type Member struct {
 
 // A Request asks for a slot in a concurrency group for one run.
 type Request struct {
+	Limits
+
 	Job   string
-	Limit int
 	Since clock.Micros // when the run was due
-	Rate  jobdef.Rate
 }
 
-// SameLimits reports whether two requests have the same concurrency limit and rate limit.
-func (r *Request) SameLimits(other *Request) bool {
-	return r.Limit == other.Limit && r.Rate == other.Rate
+// SameLimits reports whether a slot that satisfies one request satisfies the other too.
+func (r *Request) SameLimits(other *Request) bool { return r.Limits == other.Limits }
+
+// A usage counts the slots of a group.
+type usage struct {
+	taken    int
+	limit    int // the lowest among them
+	pending  int // see Member.Pending
+	returned int // pending slots that the writing pod has released unused since its previous write
+}
+
+// settle returns the state without the entries of the writing pod and of dead pods. It logs their
+// pending starts that have happened or may have.
+func (group *State) settle(me *Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (State, usage) {
+	next := State{Format: format.Version, Closed: group.Closed, Opened: group.Opened, Other: group.Other}
+	used := usage{taken: len(me.Jobs), limit: LowerLimit(jobdef.MaxGroupSlots, me.Limit), pending: me.Pending}
+	started := 0
+	if o := group.Other; o != nil && !rules.BreakGroupMove {
+		used.taken += o.Slots
+		used.limit = LowerLimit(used.limit, o.Limit)
+		used.pending += o.Pending
+	}
+	for _, m := range group.Pods {
+		switch {
+		case m.Pod == me.Pod:
+			used.returned = max(0, me.Unused-m.Unused)
+			started += max(0, m.Pending-me.Pending-used.returned)
+		case alive(m.Session) == step.Dead:
+			started += m.Pending
+		default:
+			next.Pods = append(next.Pods, m)
+			used.taken += len(m.Jobs)
+			used.limit = LowerLimit(used.limit, m.Limit)
+			used.pending += m.Pending
+		}
+	}
+	next.StartLogs = group.Advance(now, StartCount{At: now + me.ClockLag, N: started}, used.pending, requests)
+	me.ClockLag = 0
+	return next, used
 }
 
 // Grant hands out free slots to a pod's requests, oldest first. me holds the slots that the pod
@@ -106,37 +144,7 @@ func (r *Request) SameLimits(other *Request) bool {
 // moment it is granted. It is logged as a start only when its pod reports that the handler has
 // started or never will, so a delay between the grant and the start cannot break the limit.
 func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {
-	next = State{Format: format.Version, Closed: group.Closed, Opened: group.Opened, Other: group.Other}
-
-	// Count the slots in use, and log the pending starts that have happened or whose pod is dead.
-	taken := len(me.Jobs)
-	most := LowerLimit(jobdef.MaxGroupSlots, me.Limit)
-	pending := me.Pending
-	started := 0
-	if o := group.Other; o != nil && !rules.BreakGroupMove {
-		taken += o.Slots
-		most = LowerLimit(most, o.Limit)
-		pending += o.Pending
-	}
-	for _, m := range group.Pods {
-		switch {
-		case m.Pod == me.Pod:
-			unused := max(0, me.Unused-m.Unused) // a slot that was released without a claim started nothing
-			started += max(0, m.Pending-me.Pending-unused)
-		case alive(m.Session) == step.Dead:
-			started += m.Pending
-		default:
-			next.Pods = append(next.Pods, m)
-			taken += len(m.Jobs)
-			most = LowerLimit(most, m.Limit)
-			pending += m.Pending
-		}
-	}
-	next.Starts = group.Starts.Advance(now, started, pending, requests)
-	if last := len(next.Starts.Entries) - 1; started > 0 && last >= 0 {
-		next.Starts.Entries[last].At = max(next.Starts.Entries[last].At, now+me.ClockLag)
-	}
-	me.ClockLag = 0
+	next, used := group.settle(&me, requests, now, alive)
 
 	// Grant the requests in order. Once one request waits, all later requests wait behind it.
 	me.Jobs = slices.Clone(me.Jobs)
@@ -144,18 +152,18 @@ func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive
 	me.WaitLimit = 0
 	for _, request := range requests {
 		before, limit := next.waitersBefore(request.Since, me.Pod)
-		slotFree := taken+before < min(request.Limit, limit, most)
-		if len(me.Waits) == 0 && slotFree && next.Starts.admits(request.Rate, now, pending+before) {
+		slotFree := !request.Hold && used.taken+before < min(request.Limit, limit, used.limit)
+		if len(me.Waits) == 0 && slotFree && next.LogOf(&request.Limits).admits(request.Rate, now, used.pending+before) {
 			if !request.Rate.IsZero() {
 				me.Pending++
-				pending++
+				used.pending++
 			}
 			me.Limit = LowerLimit(request.Limit, me.Limit)
-			most = min(request.Limit, most)
+			used.limit = min(request.Limit, used.limit)
 			me.Jobs = append(me.Jobs, request.Job)
 			granted = append(granted, request.Job)
 			slices.Sort(me.Jobs)
-			taken++
+			used.taken++
 			continue
 		}
 		// List fewer waiters in a large cluster, to bound the record size.
@@ -233,11 +241,13 @@ func (group *State) AllowsHandover(limit int) bool {
 // ConcernsOthers reports whether a pod's change of the old state may let another pod's request
 // succeed, or needs a slot that another pod would otherwise pass to its own next task.
 func (group *State) ConcernsOthers(old *State, pod string) bool {
-	before, after := old.Member(pod).Waits, group.Member(pod).Waits
-	if _, othersWait := group.FirstWaiter(pod); othersWait && (group.SlotsInUse() < old.SlotsInUse() || !slices.Equal(before, after)) {
+	before, after := old.Member(pod), group.Member(pod)
+	raised := before.Limit > 0 && after.Limit > before.Limit || after.WaitLimit > before.WaitLimit
+	makesRoom := raised || group.SlotsInUse() < old.SlotsInUse() || !slices.Equal(before.Waits, after.Waits)
+	if _, othersWait := group.FirstWaiter(pod); othersWait && makesRoom {
 		return true
 	}
-	newFirstRequest := len(after) > 0 && (len(before) == 0 || after[0] < before[0])
+	newFirstRequest := len(after.Waits) > 0 && (len(before.Waits) == 0 || after.Waits[0] < before.Waits[0])
 	return newFirstRequest && len(group.Pods) > 1
 }
 
@@ -269,7 +279,7 @@ func (group *State) SameMembers(other *State) bool {
 // Idle reports whether the group would grant the same slots without its record.
 func (group *State) Idle(now clock.Micros, alive func(session string) step.Liveness) bool {
 	next, _ := group.Grant(Member{}, nil, now, alive)
-	return len(next.Pods) == 0 && next.Starts.IsZero()
+	return len(next.Pods) == 0 && next.Starts.IsZero() && next.Override.IsZero()
 }
 
 // Decode decodes a group's record. It returns the zero State if the record does not exist.
