@@ -34,6 +34,9 @@ var dispatchFeatures = map[string]int{
 	"skew": 50, "no-clock": 35, "latency": 25, "slow-writes": 35, "stalls": 20, "stale": 25, "silent-loss": 15, "reported-loss": 15,
 }
 
+// overrideFeatures are drawn separately, so that the seeds of TestDispatchCases do not depend on them.
+var overrideFeatures = map[string]int{"group-overrides": 35, "group-holds": 30, "queue-rates": 35}
+
 const (
 	dispatchTTL    = 5 * time.Second
 	longestStall   = 2 * time.Second // short enough that no session expires
@@ -66,18 +69,22 @@ func drawDispatchConfig(t *testing.T, seed uint64) *dispatchConfig {
 	t.Helper()
 	with, without := strings.Split(*withFeatures, ","), strings.Split(*withoutFeatures, ",")
 	for _, name := range slices.Concat(with, without) {
-		if name != "" && name != "all" && dispatchFeatures[name] == 0 {
+		if name != "" && name != "all" && dispatchFeatures[name]+overrideFeatures[name] == 0 {
 			t.Fatalf("unknown feature %q; see dispatchFeatures", name)
 		}
 	}
 	r := rand.New(rand.NewPCG(seed, 3))
 	c := &dispatchConfig{seed: seed, on: map[string]bool{}}
-	for _, name := range slices.Sorted(maps.Keys(dispatchFeatures)) {
-		drawn := r.IntN(100) < dispatchFeatures[name]
-		if drawn && !slices.Contains(without, name) && *withoutFeatures != "all" || slices.Contains(with, name) {
-			c.on[name] = true
+	draw := func(r *rand.Rand, features map[string]int) {
+		for _, name := range slices.Sorted(maps.Keys(features)) {
+			drawn := r.IntN(100) < features[name]
+			if drawn && !slices.Contains(without, name) && *withoutFeatures != "all" || slices.Contains(with, name) {
+				c.on[name] = true
+			}
 		}
 	}
+	draw(r, dispatchFeatures)
+	draw(rand.New(rand.NewPCG(seed, 5)), overrideFeatures)
 
 	// The number of draws does not depend on the features, so a flag changes nothing else.
 	c.oneWay = between(r, time.Millisecond, 2*time.Millisecond)

@@ -59,7 +59,7 @@ func (m *dispatchModel) checkFairness(starting *modelTask, p *modelPod) {
 func (m *dispatchModel) checkJobFairness(p *modelPod) {
 	for _, t := range m.open {
 		wait := &t.waits[p.index]
-		if t.Priority <= burstPriority || !m.isOverdue(wait.since, jobGrace) || p.tasks.running > 0 {
+		if t.Priority <= burstPriority || !m.isOverdue(wait.since, jobGrace) || p.tasks.running > 0 || m.mayHaveRate(t.Queue) {
 			continue
 		}
 		if wait.jobsSince.IsZero() {

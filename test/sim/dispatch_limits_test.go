@@ -5,6 +5,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -39,12 +40,15 @@ func (m *dispatchModel) checkLimits(t *modelTask, p *modelPod) {
 	if p.byQueue[t.Queue].running > p.queueLimit(t.Queue) {
 		m.violate("limits", t, "exceeded the queue limit of %s", p.name)
 	}
-	if t.Group != "" && t.lane.slots.running > t.GroupLimit {
-		m.violate("limits", t, "exceeded the group limit of %d", t.GroupLimit)
+	group := m.limitsOf(t.lane)
+	if limit := slices.Max(group.limits); t.Group != "" && t.lane.slots.running > limit {
+		m.violate("limits", t, "exceeded the group limit of %d", limit)
 	}
-	if rate := t.GroupRate; rate.Starts > 0 && t.lane.startedWithin(rate.Starts+1, rate.Per-m.inFlight()) {
+	if rate := t.GroupRate; rate.Starts > 0 && !group.overridden && t.lane.starts.within(rate.Per-m.inFlight()) > rate.Starts {
 		m.violate("limits", t, "exceeded the rate of %v", rate)
 	}
+	m.checkOverrides(t, t.Group, t.lane.starts)
+	m.checkOverrides(t, t.Queue, m.queueStarts[t.Queue])
 }
 
 func (m *dispatchModel) checkConcurrency(p *modelPod) {
@@ -55,7 +59,11 @@ func (m *dispatchModel) checkConcurrency(p *modelPod) {
 
 func (p *modelPod) queueLimit(queue string) int { return cmp.Or(p.queueLimits[queue], p.workers) }
 
-// startedWithin reports whether at least n attempts have started in the window that ends now.
-func (l *modelLane) startedWithin(n int, window time.Duration) bool {
-	return len(l.starts) >= n && time.Since(l.starts[len(l.starts)-n]) < window
+// startTimes is sorted.
+type startTimes []time.Time
+
+// within counts the starts in the window that ends now.
+func (s startTimes) within(window time.Duration) int {
+	first, _ := slices.BinarySearchFunc(s, time.Now().Add(-window), time.Time.Compare)
+	return len(s) - first
 }

@@ -22,6 +22,9 @@ type dispatchModel struct {
 	live  []*modelPod          // the latest process of each pod
 	holds map[string]time.Time // when Hold returned, by queue; zero while a call is in flight
 
+	overrides   []*modelOverride
+	queueStarts map[string]startTimes
+
 	crashes        int
 	stalledUntil   time.Time
 	blockedUntil   time.Time // no progress is required before this time
@@ -38,7 +41,7 @@ type modelLane struct {
 	template core.Task
 	open     []*modelTask
 	slots    occupancy
-	starts   []time.Time
+	starts   startTimes
 	previous *modelTask // the task that started last
 }
 
@@ -141,6 +144,7 @@ func (m *dispatchModel) begin(t *modelTask, p *modelPod) {
 	t.started = m.lastStart
 	t.retryAt = time.Time{}
 	t.lane.starts = append(t.lane.starts, t.started)
+	m.queueStarts[t.Queue] = append(m.queueStarts[t.Queue], t.started)
 	t.lane.previous = t
 	for _, o := range t.resources(p) {
 		o.running++

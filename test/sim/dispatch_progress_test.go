@@ -110,7 +110,7 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 		wait.turnSince = now
 		wait.passedBy = nil
 	}
-	if p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now) || m.keepsWorkersForJobs(p, now) {
+	if p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now) || m.keepsWorkersForJobs(p, now) || m.mayLackPermit(t.Queue) {
 		wait.idleSince = now
 		return
 	}
@@ -120,7 +120,7 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 	}
 	m.longestIdle = max(m.longestIdle, idle)
 	bound := m.progressBound(wait.idleSince)
-	if idle > bound && m.mayKeepSlots(t.lane, p, now) {
+	if idle > bound && (m.mayKeepSlots(t.lane, p, now) || m.mayKeepPermits(t.Queue)) {
 		bound += keptSlotTime
 	}
 	if idle > bound && !m.reported["progress"] {
@@ -150,20 +150,22 @@ func (m *dispatchModel) freeSlots(l *modelLane, now time.Time) int {
 	if l.template.Group == "" {
 		return math.MaxInt
 	}
-	free, rate := l.template.GroupLimit-l.slots.used(now), l.template.GroupRate
-	if rate.Starts == 0 {
-		return free
+	group := m.limitsOf(l)
+	if group.mayBeHeld {
+		return 0
 	}
-
-	window := now.Add(-rate.Per - m.turnover())
-	first, _ := slices.BinarySearchFunc(l.starts, window, time.Time.Compare)
-	starts := len(l.starts) - first
-	for _, t := range l.open {
-		if t.Deadline.After(window) && t.Deadline.Before(now) { // it may have expired between its claim and its start
-			starts++
+	free := slices.Min(group.limits) - l.slots.used(now)
+	for _, rate := range group.rates {
+		window := rate.Per + m.turnover()
+		starts := l.starts.within(window)
+		for _, t := range l.open {
+			if t.Deadline.After(now.Add(-window)) && t.Deadline.Before(now) { // it may have expired between its claim and its start
+				starts++
+			}
 		}
+		free = min(free, rate.Starts-starts)
 	}
-	return min(free, rate.Starts-starts)
+	return free
 }
 
 // mayKeepSlots reports whether other pods may keep all free slots of a lane for tasks that p cannot run.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -26,7 +27,7 @@ func TestDispatch(t *testing.T) {
 	}
 	for i := range *seeds {
 		seed := *from + uint64(i)
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { checkDispatch(t, seed) })
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { checkDispatch(t, drawDispatchConfig(t, seed)) })
 	}
 }
 
@@ -37,20 +38,23 @@ func TestDispatchCases(t *testing.T) {
 		"a full pod has a slot, and an idle pod waits with a later task":    254,
 		"the notification of the end of a hold is lost":                     331,
 	} {
-		t.Run(name, func(t *testing.T) { checkDispatch(t, seed) })
+		t.Run(name, func(t *testing.T) {
+			config := drawDispatchConfig(t, seed)
+			maps.DeleteFunc(config.on, func(feature string, _ bool) bool { return overrideFeatures[feature] > 0 })
+			checkDispatch(t, config)
+		})
 	}
 }
 
-func checkDispatch(t *testing.T, seed uint64) {
+func checkDispatch(t *testing.T, config *dispatchConfig) {
 	t.Helper()
-	config := drawDispatchConfig(t, seed)
 	if config.on["small-lanes"] {
 		defer core.SimSmallLanes()()
 	}
 	if config.on["small-hash"] {
 		defer core.SimSmallHash()()
 	}
-	cryptotest.SetGlobalRandom(t, seed)
+	cryptotest.SetGlobalRandom(t, config.seed)
 	bubble.Test(t, func(t *testing.T) { newDispatchSim(t, config).run() })
 }
 
@@ -75,7 +79,7 @@ func newDispatchSim(t *testing.T, config *dispatchConfig) *dispatchSim {
 	d := &dispatchSim{w: w, dispatchModel: dispatchModel{
 		dispatchConfig: config, dispatchHistory: dispatchHistory{t: t, start: w.start, reported: map[string]bool{}},
 		tasks: map[string]*modelTask{}, lanes: map[string]*modelLane{}, holds: map[string]time.Time{},
-		live: make([]*modelPod, len(config.pods)),
+		live: make([]*modelPod, len(config.pods)), queueStarts: map[string]startTimes{},
 	}}
 	d.operator = d.newClient("operator", 0).scheduler
 	d.clients = []*dispatchClient{d.newClient("exact", 0), d.newClient("ahead", clientSkew), d.newClient("behind", -clientSkew)}
@@ -102,6 +106,9 @@ func (d *dispatchSim) run() {
 		d.operate(*dur/2, time.Second)
 	} else {
 		d.operate(*dur, 0)
+	}
+	for _, o := range d.overrides {
+		d.clearOverride(o)
 	}
 	for len(d.open) > 0 && time.Since(laterOf(d.lastStart, d.disturbedUntil)) < lostAfter && !d.reported["repeat"] {
 		d.sleep(time.Second)
@@ -131,6 +138,8 @@ func (d *dispatchSim) operate(period, podDelay time.Duration) {
 	holds, faults := d.w.fork(), d.w.fork()
 	d.spawn(&actors, func() { d.repeat(holds, end, time.Second, d.holdOperations(holds)) })
 	d.spawn(&actors, func() { d.repeat(faults, end, 6*time.Second, d.faultOperations(faults)) })
+	overrides := rand.New(rand.NewPCG(d.seed, uint64(len(d.tasks))))
+	d.spawn(&actors, func() { d.repeat(overrides, end, time.Second/2, d.overrideOperations(overrides)) })
 	d.unlocked(actors.Wait)
 }
 

@@ -83,6 +83,8 @@
 //   - Fairness: a pod does not keep starting the tasks of one group while another group of the queue,
 //     with at least that priority, gets no turn. A burst of jobs leaves workers to more urgent tasks.
 //   - Limits: group limits, rates, concurrency, queue limits, reserved workers and holds are obeyed.
+//     So are the overrides that an operator sets, replaces, clears or lets expire: the limits, rates
+//     and holds of groups, and the rates of queues. The other properties apply under them too.
 //   - No task is lost, and none is repeated without a crash.
 //
 // Each seed enables a random subset of dispatchFeatures, which lists the kinds of tasks, operations
