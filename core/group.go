@@ -23,6 +23,8 @@ type GroupStatus struct {
 	// Starts is the number of attempts that count towards the group's rate limit at present. See
 	// [Job.GroupRate].
 	Starts int `json:"starts,omitempty"`
+
+	Overrides []Override `json:"overrides,omitempty"` // see [Maintenance.Overrides]
 }
 
 // A GroupPlace describes one occupied slot of a concurrency group and the run that holds the slot.
@@ -56,7 +58,22 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		return fail(err)
 	}
 
+	maintenance, err := s.Maintenance(ctx)
+	if err != nil {
+		return fail(err)
+	}
+
 	status := GroupStatus{Name: name, Places: []GroupPlace{}}
+	log := group.Starts
+	for _, o := range maintenance.Overrides {
+		if o.Group != name || o.Queue != "" {
+			continue
+		}
+		status.Overrides = append(status.Overrides, o)
+		if !o.Rate.IsZero() {
+			log = group.Override
+		}
+	}
 	visible := s.newVisibility(ctx)
 	for _, m := range group.Pods {
 		if liveness(m.Session) == step.Dead {
@@ -75,7 +92,7 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		status.Starts += m.Pending
 	}
 
-	starts, _ := group.Starts.Within(jobdef.Rate{Per: group.Starts.Window.Duration()}, s.clock.StoreTime())
+	starts, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, s.clock.StoreTime())
 	parked, err := s.countWaiting(ctx, name, &group)
 	if err != nil {
 		return fail(err)

@@ -34,7 +34,7 @@ type QueueStatus struct {
 
 	// Runnable counts the tasks that could start now if workers were free. These are the ready
 	// tasks, and the waiting ones for which their group has a slot. It is an estimate if more than
-	// about 1,000 groups have tasks, and 0 while the queue is held.
+	// about 1,000 groups have tasks, and 0 while the queue is held or throttled.
 	Runnable    int       `json:"runnable"`
 	OldestReady time.Time `json:"oldest_ready,omitzero"` // when the oldest runnable task became due
 
@@ -46,6 +46,9 @@ type QueueStatus struct {
 	Pods     int             `json:"pods"` // pods that serve the queue
 	Held     bool            `json:"held,omitempty"`
 	Unserved []UnservedTasks `json:"unserved,omitempty"` // sorted by handler
+
+	Rate      Rate `json:"rate,omitzero"`       // see [Override.Rate]
+	Throttled bool `json:"throttled,omitempty"` // tasks wait for that rate, so more pods would not help
 
 	ReadyByHandler []ReadyTasks  `json:"-"` // empty while the queue is held
 	MaxWait        time.Duration `json:"-"` // the lowest [Options.QueueMaxWaits] of the queue's pods, or 0
@@ -114,7 +117,7 @@ func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
 	if err != nil {
 		return fail(err)
 	}
-	counts, err := index.Count(ctx, names, pods)
+	counts, err := index.Count(ctx, names, pods, maintenance.Overrides)
 	if err != nil {
 		return fail(err)
 	}
@@ -125,6 +128,7 @@ func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
 			status := queueStatusOf(name, counts[name])
 			status.addPods(pods, counts[name], now)
 			status.Held = maintenance.OnHold(name, now)
+			status.Rate = Rate(maintenance.Overrides.OfQueue(name, now).Rate)
 			if !status.Held {
 				status.addRunnable(counts[name], accessOf(ctx))
 			}
@@ -162,6 +166,7 @@ func queueStatusOf(name string, c *taskindex.Counts) QueueStatus {
 // addRunnable adds the figures of the tasks that need only a worker.
 func (q *QueueStatus) addRunnable(c *taskindex.Counts, access Access) {
 	q.Runnable = wholeTasks(c.Runnable)
+	q.Throttled = c.Throttled
 	q.OldestReady = c.Oldest.Time()
 	for _, handler := range slices.Sorted(maps.Keys(c.Ready)) {
 		counted := c.Ready[handler]

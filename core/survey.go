@@ -61,6 +61,8 @@ type Survey struct {
 
 	Maintenance *Maintenance // nil if there is no hold and no cordon
 
+	Overrides []Override `json:",omitempty"` // see [Maintenance.Overrides]
+
 	// PastHolds lists up to 16 holds that have ended, including strict holds that were replaced by
 	// one that is not strict.
 	PastHolds []HoldPeriod `json:",omitempty"`

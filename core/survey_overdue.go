@@ -106,7 +106,7 @@ func (v *surveyor) sampleLanes(ctx context.Context, first, end lane.Line) (entri
 			read++
 			last = entry.Position
 			id := entry.Lane()
-			meantToWait := blocked[id] || v.stopped.OnHold(entry.Queue, v.now)
+			meantToWait := blocked[id] || v.stopped.OnHold(entry.Queue, v.now) || v.stopped.Overrides.OfGroup(entry.Group, v.now).Hold
 			if entry.Ready < v.now-surveyOverdue && !entry.Job && !entry.Stray && !meantToWait {
 				entries = append(entries, entry)
 			}

@@ -74,8 +74,9 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	maintenance, move, err := records.ReadMaintenance(ctx, v.scheduler.client)
 	maintenance.DropEnded(v.now)
 	v.PastHolds = convertAll(maintenance.Past, func(p records.HoldPeriod) HoldPeriod { return HoldPeriod(p) })
+	v.Overrides = visibleOverrides(maintenance.Overrides, v.access)
+	v.stopped = maintenance
 	if len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
-		v.stopped = maintenance
 		v.Maintenance = new(publicMaintenance(maintenance))
 	}
 	v.Migration = migrationOf(move)

@@ -140,9 +140,12 @@ func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
 	waited := c.timeSince(p.Since, job)
 	lastStart, stallLimit := c.progress(job, q)
 	p.Remedy = "start more pods for the queue " + q.Name + ", or raise their --concurrency or --queue-limits"
+	if q.Throttled {
+		p.Remedy = fmt.Sprintf("raise the queue's rate of %v with belfry queues set %s --rate", q.Rate, explain.ShellQuote(q.Name))
+	}
 
 	switch idle := c.timeSince(explain.Later(lastStart, p.Since), job); {
-	case idle > stallLimit:
+	case idle > stallLimit+c.QueueRate(q.Name).Per:
 		p.Kind = TasksStalled
 		p.Cause = fmt.Sprintf("the pods with the handler %s have started no task of the queue %s for %v", job.Handler, q.Name, explain.Round(idle))
 		p.Remedy += "; if belfry task list --state running shows tasks that hang, restart their pods; if workers are free, check the pods' logs"

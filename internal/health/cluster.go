@@ -25,6 +25,7 @@ type Cluster struct {
 // NewCluster returns a cluster with the facts of a survey.
 func NewCluster(survey *core.Survey) *Cluster {
 	judge := Judge{Now: survey.Now, Pods: survey.Pods, Jobs: survey.Jobs, PastHolds: survey.PastHolds, Migrating: survey.Migration != nil}
+	judge.Overrides = survey.Overrides
 	if survey.Maintenance != nil {
 		judge.Holds = survey.Maintenance.Holds
 	}
@@ -49,7 +50,7 @@ func (c *Cluster) ClusterProblems() []Problem {
 			return all
 		}
 	}
-	return slices.Concat(all, c.withoutSymptoms(c.podProblems()), c.maintenanceProblems(), c.archiveProblems(), c.calendarProblems())
+	return slices.Concat(all, c.withoutSymptoms(c.podProblems()), c.maintenanceProblems(), c.overrideProblems(), c.archiveProblems(), c.calendarProblems())
 }
 
 // ProblemsOf returns the problems that concern one job or task.

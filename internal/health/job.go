@@ -26,6 +26,7 @@ type Judge struct {
 	Store     StoreReport
 	Holds     []core.Hold
 	PastHolds []core.HoldPeriod
+	Overrides []core.Override
 	Migrating bool // some jobs may be in another store
 
 	// Text looks up the error message of an outcome, because job listings omit it. Text may be nil.

@@ -31,7 +31,7 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 
 // OnHold reports whether a hold stops the job. Unlike [Held], it does not need a live pod.
 func (x *Judge) OnHold(job *core.Job) bool {
-	return slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Stops(job) })
+	return x.groupHold(job) != nil || slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Stops(job) })
 }
 
 // timeSince returns the time that has passed since from, without the time in which holds stopped the job.
@@ -40,6 +40,9 @@ func (x *Judge) timeSince(from time.Time, job *core.Job) time.Duration {
 	for i := range x.Holds {
 		h := &x.Holds[i]
 		periods = append(periods, core.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now})
+	}
+	if hold := x.groupHold(job); hold != nil {
+		periods = append(periods, core.HoldPeriod{From: hold.Since, To: x.Now})
 	}
 	slices.SortFunc(periods, func(a, b core.HoldPeriod) int { return a.From.Compare(b.From) })
 

@@ -277,7 +277,7 @@ func (f *Facts) explainPods(e *Explanation) {
 	}
 	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now).String(); problem != "" {
 		e.add("nobody", "%s", problem)
-	} else if held := health.Held(f.pods, &f.job.Job, f.now).String(); held != "" {
+	} else if held := f.hold().String(); held != "" {
 		e.add("maintenance", "%s", held)
 	}
 }
@@ -309,9 +309,12 @@ func (f *Facts) explainUndecided(e *Explanation) {
 	case blocking != nil:
 		e.Verdict = verdictWaits
 		e.add("waits", "for the run of %s (%s) to end; the overlap policy (%s) then applies to this fire time", explain.Instant(blocking.Fire), describeRun(blocking), f.job.Overlap)
-	case health.Held(f.pods, &f.job.Job, f.now).Exists():
+	case f.hold().Exists():
 		e.Verdict = verdictHeld
 		e.add("waits", "for the end of the hold; the misfire policy then applies to this fire time")
+	case f.waitsForQueueRate():
+		e.Verdict = verdictWaits
+		f.explainQueueRate(e)
 	default:
 		e.Verdict = verdictOverdue
 		e.add("overdue", "no pod has claimed this fire time for %v", explain.Round(late))
@@ -354,7 +357,7 @@ func (f *Facts) waitReason() string {
 	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now).String(); problem != "" {
 		return problem
 	}
-	if held := health.Held(f.pods, &f.job.Job, f.now).String(); held != "" {
+	if held := f.hold().String(); held != "" {
 		return "for the end of a hold: " + held
 	}
 	if f.job.AwaitsMigration {

@@ -34,8 +34,10 @@ type Facts struct {
 	group        core.GroupStatus // the job's concurrency group; Name is empty if there is none
 	join         *health.JoinWait // nil unless the job waits for upstream jobs
 
-	problems []health.Problem
-	inFront  string // description of the ordered task that holds up this task, if any
+	problems  []health.Problem
+	groupHeld health.Obstacle
+	queueRate core.Rate // zero unless the job is a task
+	inFront   string    // description of the ordered task that holds up this task, if any
 }
 
 // A Source has the methods of [core.Scheduler] that [Gather] calls.

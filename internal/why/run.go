@@ -9,7 +9,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 )
 
 // explainRun explains a run that has not ended.
@@ -44,7 +43,7 @@ func (f *Facts) explainWait(e *Explanation) {
 		e.add("waits", "until %s (%v from now)", explain.UTC(r.At), explain.Round(r.At.Sub(f.now)))
 	case f.job.AwaitsMigration:
 		e.add("waits", "since %s %s", explain.UTC(r.At), explain.MigrationWait)
-	case health.Held(f.pods, &f.job.Job, f.now).Exists():
+	case f.hold().Exists():
 		e.add("waits", "since %s for the end of the hold", explain.UTC(r.At))
 	case f.backpressure() != "":
 		e.add("waits", "%s", f.backpressure())
@@ -54,7 +53,9 @@ func (f *Facts) explainWait(e *Explanation) {
 		e.add("waits", "since %s for the earlier ordered tasks in group %s; the first is %s", explain.UTC(r.At), f.job.Group, f.inFront)
 	case f.rateLimited():
 		e.add("waits", "since %s for the rate limit of group %s (%s); starts in the current window: %d; waiting runs: at least %d",
-			explain.UTC(r.At), f.group.Name, f.job.GroupRate, f.group.Starts, max(f.group.Waiting, 1))
+			explain.UTC(r.At), f.group.Name, f.groupRate(), f.group.Starts, max(f.group.Waiting, 1))
+	case f.waitsForQueueRate():
+		f.explainQueueRate(e)
 	case len(f.group.Places) > 0:
 		e.add("waits", "since %s for a slot in concurrency group %s; %s", explain.UTC(r.At), f.group.Name, f.slotHolders())
 	default:
@@ -63,17 +64,10 @@ func (f *Facts) explainWait(e *Explanation) {
 	}
 }
 
-// groupLimit returns the job's group_limit, or the engine's default.
-func (f *Facts) groupLimit() int {
-	var count core.GroupCount
-	count.Add(&f.job.Job)
-	return count.Limit
-}
-
 // rateLimited reports whether the group's rate limit delays the run, and not its concurrency limit.
 // While runs wait, the count of starts can briefly be below the limit.
 func (f *Facts) rateLimited() bool {
-	rate := f.job.GroupRate
+	rate := f.groupRate()
 	return !rate.IsZero() && (f.group.Starts >= rate.Starts || f.group.Waiting > 0 && len(f.group.Places) < f.groupLimit())
 }
 

@@ -9,19 +9,21 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // Counts holds the figures of one queue. They are fractions because an entry of a sample stands for
 // several tasks.
 type Counts struct {
-	ByState  [Finished + 1]float64
-	Due      map[string]float64    // tasks that are ready or waiting, by handler
-	Recent   float64               // those of them that became due in fleet.FlowWindow
-	Runnable float64               // those of them that need only a worker
-	Oldest   clock.Micros          // when the oldest runnable task became due; 0 if there is none
-	Ready    map[string]ReadyTasks // by handler
-	AtLeast  bool                  // some entries were neither read nor counted
+	ByState   [Finished + 1]float64
+	Due       map[string]float64    // tasks that are ready or waiting, by handler
+	Recent    float64               // those of them that became due in fleet.FlowWindow
+	Runnable  float64               // those of them that need only a worker
+	Oldest    clock.Micros          // when the oldest runnable task became due; 0 if there is none
+	Ready     map[string]ReadyTasks // by handler
+	AtLeast   bool                  // some entries were neither read nor counted
+	Throttled bool                  // the queue's rate holds tasks back
 
 	variance [Finished + 1]float64
 	unseen   float64 // tasks that the samples may have missed altogether
@@ -65,16 +67,17 @@ func (c *Counts) noteReady(task *Task, tasks float64) {
 type counter struct {
 	*Index
 
-	pods     []*fleet.Peer
-	queues   map[string]*Counts
-	mixed    []mixedRange // the ranges that are too large to be read whole
-	groups   map[lane.ID]*groupLane
-	unwalked []unwalkedGroups
+	pods      []*fleet.Peer
+	overrides records.Overrides
+	queues    map[string]*Counts
+	mixed     []mixedRange // the ranges that are too large to be read whole
+	groups    map[lane.ID]*groupLane
+	unwalked  []unwalkedGroups
 }
 
 // Count counts the tasks of the given queues, and of any other queue that it finds.
-func (x *Index) Count(ctx context.Context, queues []string, pods []*fleet.Peer) (map[string]*Counts, error) {
-	c := &counter{Index: x, pods: pods, queues: map[string]*Counts{}, groups: map[lane.ID]*groupLane{}}
+func (x *Index) Count(ctx context.Context, queues []string, pods []*fleet.Peer, overrides records.Overrides) (map[string]*Counts, error) {
+	c := &counter{Index: x, pods: pods, overrides: overrides, queues: map[string]*Counts{}, groups: map[lane.ID]*groupLane{}}
 	claimsEnd := x.now + clock.Second // running tasks are few, so their range is kept short
 	for _, pod := range pods {
 		claimsEnd = max(claimsEnd, x.now+2*clock.FromDuration(min(pod.TTL, step.MaxSessionTTL)))
@@ -100,7 +103,10 @@ func (x *Index) Count(ctx context.Context, queues []string, pods []*fleet.Peer) 
 	if err := c.addSamples(ctx); err != nil {
 		return nil, err
 	}
-	return c.queues, c.addRunnableInGroups(ctx)
+	if err := c.addRunnableInGroups(ctx); err != nil {
+		return nil, err
+	}
+	return c.queues, c.applyQueueRates(ctx)
 }
 
 func (c *counter) of(queue string) *Counts {

@@ -65,7 +65,7 @@ func (c *counter) addRunnableInGroups(ctx context.Context) error {
 
 	offered := map[string]float64{} // slots that other lanes of the group have got
 	for i, l := range lanes {
-		runnable := min(l.due, float64(c.freeSlots(&recs[i], l.head.Width))-offered[l.head.Group])
+		runnable := min(l.due, float64(c.freeSlots(&recs[i], c.widthOf(&l.head)))-offered[l.head.Group])
 		if runnable > 0 {
 			offered[l.head.Group] += runnable
 			c.of(l.head.Queue).noteRunnable(runnable*c.lanesFor(l), min(l.head.ReadyAt, c.now))
@@ -77,12 +77,28 @@ func (c *counter) addRunnableInGroups(ctx context.Context) error {
 	return nil
 }
 
+// widthOf returns how many runs of a task's group may start at once, with the group's overrides.
+func (c *counter) widthOf(task *Task) int {
+	override, width := c.overrides.OfGroup(task.Group, c.now), task.Width
+	if override.Hold {
+		return 0
+	}
+	if !task.Ordered {
+		width = cmp.Or(override.Limit, width)
+	}
+	return semaphore.LowerLimit(width, override.Rate.Starts)
+}
+
+func (c *counter) isLive(session string) bool {
+	return slices.ContainsFunc(c.pods, func(p *fleet.Peer) bool { return p.ID == session })
+}
+
 // freeSlots returns how many more runs a group lets start. A request in its record means that the
 // group has refused a run, whether because of its concurrency limit or its rate limit.
 func (c *counter) freeSlots(rec *storetype.Record, width int) int {
 	group, _ := semaphore.Decode(rec) // an unreadable group has no members
 	for _, member := range group.Pods {
-		if !slices.ContainsFunc(c.pods, func(p *fleet.Peer) bool { return p.ID == member.Session }) {
+		if !c.isLive(member.Session) {
 			continue
 		}
 		if len(member.Waits) > 0 {

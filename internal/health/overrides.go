@@ -1,0 +1,67 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// groupHold returns the hold on the job's group, or nil.
+func (x *Judge) groupHold(job *core.Job) *core.Override {
+	for i := range x.Overrides {
+		if o := &x.Overrides[i]; o.Hold && o.Group == job.Group {
+			return o
+		}
+	}
+	return nil
+}
+
+// QueueRate returns the rate of a queue, which is zero if it has none.
+func (x *Judge) QueueRate(queue string) core.Rate {
+	for i := range x.Overrides {
+		if o := &x.Overrides[i]; o.Queue == queue {
+			return o.Rate
+		}
+	}
+	return core.Rate{}
+}
+
+// GroupHeld explains that the job's group is on hold, if it is.
+func (x *Judge) GroupHeld(job *core.Job) Obstacle {
+	if hold := x.groupHold(job); hold != nil {
+		return explainGroupHold(hold)
+	}
+	return Obstacle{}
+}
+
+func explainGroupHold(hold *core.Override) Obstacle {
+	cause := "the group " + hold.Group + " is on hold"
+	if !hold.Until.IsZero() {
+		cause += " until " + explain.UTC(hold.Until)
+	}
+	if hold.Reason != "" {
+		cause += fmt.Sprintf(" (%q)", hold.Reason)
+	}
+	return Obstacle{Cause: cause, Remedy: "release it with belfry groups clear " + explain.ShellQuote(hold.Group) + " --hold"}
+}
+
+// overrideProblems reports the groups on hold, and the pods that ignore an override.
+func (c *Cluster) overrideProblems() (found []Problem) {
+	for i := range c.Overrides {
+		if o := &c.Overrides[i]; o.Hold {
+			held := explainGroupHold(o)
+			found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: o.Since, Cause: held.Cause, Remedy: held.Remedy})
+		}
+	}
+	for i := range c.Pods {
+		p := &c.Pods[i]
+		if slices.ContainsFunc(c.Overrides, func(o core.Override) bool { return p.Ignores(&o) }) {
+			cause := fmt.Sprintf("pod %s (version %s) is too old to obey the overrides of groups and queues", p.Name, cmp.Or(p.Version, "unknown"))
+			found = append(found, podProblem(PodOutdated, Severe, p, cause, "stop or upgrade it"))
+		}
+	}
+	return found
+}
