@@ -156,14 +156,7 @@ func (m *dispatchModel) freeSlots(l *modelLane, now time.Time) int {
 	}
 	free := slices.Min(group.limits) - l.slots.used(now)
 	for _, rate := range group.rates {
-		window := rate.Per + m.turnover()
-		starts := l.starts.within(window)
-		for _, t := range l.open {
-			if t.Deadline.After(now.Add(-window)) && t.Deadline.Before(now) { // it may have expired between its claim and its start
-				starts++
-			}
-		}
-		free = min(free, rate.Starts-starts)
+		free = min(free, rate.Starts-l.starts.within(rate.Per+m.turnover()))
 	}
 	return free
 }

@@ -131,12 +131,15 @@ func compareRequests(a, b *pendingSlotRequest) int {
 func (g *heldGroup) releaseSlots(selected func(*groupSlot) bool) {
 	g.slots = slices.DeleteFunc(g.slots, func(slot *groupSlot) bool {
 		release := selected(slot)
-		if release && slot.run == nil && !slot.request.Rate.IsZero() {
+		if release && !slot.request.Rate.IsZero() && (slot.run == nil || slot.run.neverBegins()) {
 			g.unused++
 		}
 		return release
 	})
 }
+
+// neverBegins reports whether the run has ended without a call of its handler, so that it counts towards no rate.
+func (held *heldRun) neverBegins() bool { return held.finished() && !held.begun() }
 
 // reservedSlot returns the slot reserved for the job's next run, or nil if there is none.
 func (g *heldGroup) reservedSlot(job *heldJob) *groupSlot {

@@ -107,7 +107,7 @@ func (pod *Pod) reviewPermits(r *queueRate, now clock.Reading) {
 	if waiting && r.permits.Spare() > 0 {
 		pod.lanes.ShareStarts(r.queue, false)
 	}
-	r.starting = slices.DeleteFunc(r.starting, func(held *heldRun) bool { return held.begun() || held.finished() })
+	r.checkStarts()
 	changing := r.resizeStock(waiting, now.Mono)
 	if changing || len(r.starting) > 0 {
 		r.reviewAt = now.Mono + pod.reviewInterval(r)
@@ -123,6 +123,17 @@ func (pod *Pod) reviewPermits(r *queueRate, now clock.Reading) {
 		member.Demand.Lanes = cmp.Or(pod.lanes.WaitingLanes(r.queue, r.priority), 1)
 		pod.sendPermitWrite(r, &member)
 	}
+}
+
+// checkStarts drops the runs that have used their permits, or never will.
+func (r *queueRate) checkStarts() {
+	r.starting = slices.DeleteFunc(r.starting, func(held *heldRun) bool {
+		if held.neverBegins() {
+			r.unused++
+			return true
+		}
+		return held.begun()
+	})
 }
 
 // reviewInterval returns the pause between two writes. A start counts against the rate from its grant

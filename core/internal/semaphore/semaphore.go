@@ -76,7 +76,7 @@ type Member struct {
 	Waits     []clock.Micros `json:"w,omitempty"` // due times of the runs that wait for a slot, oldest first
 	WaitLimit int            `json:"l,omitempty"` // lowest group limit among the waiting runs
 	Pending   int            `json:"p,omitempty"` // slots of rate-limited jobs whose start is not in Starts yet
-	Unused    int            `json:"u,omitempty"` // running total of those slots that the pod released without a claim
+	Unused    int            `json:"u,omitempty"` // running total of those slots that the pod released without a start
 	Demand    Demand         `json:"d,omitzero"`  // only in the record of a queue's rate
 
 	// ClockLag is how far the pod's estimate of the time may be behind. Grant logs its starts that much later.

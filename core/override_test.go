@@ -1,0 +1,178 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// override sets an override, and gives the pods a few round trips to read it.
+func (c *cluster) override(o core.Override) {
+	c.t.Helper()
+	ignoredBy, err := c.client().SetOverride(c.t.Context(), o)
+	if err != nil || len(ignoredBy) > 0 {
+		c.t.Fatalf("SetOverride: %v, %v", ignoredBy, err)
+	}
+	time.Sleep(100 * time.Millisecond)
+}
+
+func TestHigherLimitDoesNotWaitForRunningTasks(t *testing.T) {
+	for _, own := range []int{1, 4} {
+		withDistantPods(t, 3, 4, func(t *testing.T, c *cluster) {
+			c.enqueueBacklog(30, time.Minute, core.Task{Group: "acme", GroupLimit: own})
+			c.enqueueBacklog(5, time.Minute, core.Task{Group: "ordered", Ordered: true})
+			time.Sleep(5 * time.Second)
+			c.override(core.Override{Group: "acme", Limit: 10, Until: time.Now().Add(30 * time.Second)})
+			c.override(core.Override{Group: "ordered", Limit: 10})
+			time.Sleep(1800 * time.Millisecond)
+			if n := len(c.ran("")); n != 10+1 {
+				t.Errorf("%d tasks have started under the higher limit", n)
+			}
+			if starts := c.startsDuring(90 * time.Second); starts["acme"] != own || starts["ordered"] != 1 {
+				t.Errorf("starts after its end: %v", starts)
+			}
+		})
+	}
+}
+
+func TestEndOfHoldKeepsLowerLimit(t *testing.T) {
+	withDistantPods(t, 3, 4, func(t *testing.T, c *cluster) {
+		c.enqueueBacklog(500, time.Second, core.Task{Group: "acme", GroupLimit: 12})
+		time.Sleep(3 * time.Second)
+		c.override(core.Override{Group: "acme", Limit: 2})
+		c.override(core.Override{Group: "acme", Hold: true})
+		c.enqueueBacklog(24, time.Second, core.Task{Group: "rival", GroupLimit: 12})
+		if starts := c.startsDuring(5 * time.Second); starts["acme"] != 0 || starts["rival"] != 24 {
+			t.Errorf("starts during the hold: %v", starts)
+		}
+		c.must(c.client().ClearOverride(t.Context(), core.OverrideFilter{Group: "acme", Hold: true}))
+		if starts := c.startsDuring(5 * time.Second); starts["acme"] != 10 {
+			t.Errorf("starts after the hold: %v", starts)
+		}
+	})
+}
+
+func TestGroupHoldStopsRetriesAndJobs(t *testing.T) {
+	failOnce := func(_ context.Context, run core.Run) error {
+		if run.Attempt == 1 && run.Job != "job" {
+			return core.RetryAfter(errors.New("busy"), 5*time.Second)
+		}
+		return nil
+	}
+	withPods(t, 2, failOnce, func(t *testing.T, c *cluster) {
+		c.enqueueMany(3, core.Task{Group: "acme"})
+		c.put(core.Job{ID: "job", Handler: "work", Group: "acme", Schedule: core.At(time.Now().Add(5 * time.Second))})
+		time.Sleep(time.Second)
+		c.override(core.Override{Group: "acme", Hold: true, Until: time.Now().Add(5 * time.Minute)})
+		if n := c.startsDuring(299 * time.Second)[""]; n != 0 {
+			t.Errorf("%d attempts started during the hold", n)
+		}
+		if n := c.startsDuring(3 * time.Second)[""]; n != 4 {
+			t.Errorf("%d attempts started after the hold, want 4", n)
+		}
+	})
+}
+
+func TestOwnRateAppliesAgainAfterOverride(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		c.enqueueBacklog(100, 0, core.Task{Group: "daily", GroupRate: core.Rate{Starts: 5, Per: 24 * time.Hour}})
+		c.enqueueBacklog(1200, 0, core.Task{Group: "fast", GroupRate: core.Rate{Starts: 50, Per: time.Second}})
+		time.Sleep(500 * time.Millisecond)
+		until := time.Now().Add(5 * time.Second)
+		c.override(core.Override{Group: "daily", Rate: core.Rate{Starts: 2, Per: time.Second}, Until: until})
+		c.override(core.Override{Group: "fast", Rate: core.Rate{Starts: 1, Per: time.Hour}, Until: until})
+		if starts := c.startsDuring(time.Until(until)); starts["daily"] != 8 || starts["fast"] != 0 {
+			t.Errorf("starts under the overrides: %v", starts)
+		}
+		if starts := c.startsDuring(20 * time.Second); starts["daily"] != 0 || starts["fast"] < 900 {
+			t.Errorf("starts under the tasks' own rates: %v", starts)
+		}
+	})
+}
+
+func TestInvalidOverrides(t *testing.T) {
+	s, rate := newCluster(t).client(), core.Rate{Starts: 1, Per: time.Second}
+	for _, o := range []core.Override{
+		{Rate: rate},
+		{Group: "g"},
+		{Group: "g", Queue: "q", Rate: rate},
+		{Group: "~q", Hold: true},
+		{Group: "g", Limit: -1},
+		{Group: "g", Limit: 201},
+		{Group: "g", Rate: core.Rate{Per: time.Second}},
+		{Group: "g", Hold: true, Until: time.Now().Add(-time.Minute)},
+		{Group: "g", Hold: true, Reason: strings.Repeat("x", 501)},
+		{Queue: "q", Limit: 1},
+		{Queue: "q", Hold: true},
+		{Queue: "a b", Rate: rate},
+	} {
+		if _, err := s.SetOverride(t.Context(), o); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("%+v: %v", o, err)
+		}
+	}
+	if err := s.ClearOverride(t.Context(), core.OverrideFilter{Group: "g"}); !errors.Is(err, core.ErrNotFound) {
+		t.Errorf("ClearOverride: %v", err)
+	}
+}
+
+func TestFullListOfOverridesRefusesMore(t *testing.T) {
+	c := newCluster(t)
+	s, stored := c.client(), 0
+	for ; stored < 200; stored++ {
+		_, err := s.SetOverride(t.Context(), core.Override{Group: fmt.Sprint(stored), Hold: true, Reason: strings.Repeat("x", 500)})
+		if errors.Is(err, core.ErrInvalid) && strings.Contains(err.Error(), "clear some") {
+			break
+		}
+		c.must(err)
+	}
+	c.must(s.ClearOverride(t.Context(), core.OverrideFilter{Group: "0"}))
+	m, err := s.Maintenance(t.Context())
+	if err != nil || stored < 100 || stored == 200 || len(m.Overrides) != stored-1 {
+		t.Errorf("%d overrides were accepted, and %d are listed: %v", stored, len(m.Overrides), err)
+	}
+}
+
+func TestOverridesObeyScopes(t *testing.T) {
+	c := newCluster(t)
+	s, rate := c.client(), core.Rate{Starts: 1, Per: time.Second}
+	team := core.Grant{Role: core.RoleOperator, Prefixes: []string{"team/"}}
+	as := func(g core.Grant) context.Context { return core.WithAccess(core.WithActor(t.Context(), "token"), core.Access{g}) }
+	for _, test := range []struct {
+		grant    core.Grant
+		override core.Override
+		want     error
+	}{
+		{team, core.Override{Group: "team/a", Hold: true}, nil},
+		{team, core.Override{Group: "other", Hold: true}, core.ErrForbidden},
+		{core.Grant{Role: core.RoleViewer}, core.Override{Group: "other", Hold: true}, core.ErrForbidden},
+		{core.Grant{Role: core.RoleOperator}, core.Override{Group: "other", Limit: 1}, nil},
+		{core.Grant{Role: core.RoleEditor}, core.Override{Queue: "q", Rate: rate}, core.ErrForbidden},
+		{core.Grant{Role: core.RoleAdmin, Queues: []string{"q"}}, core.Override{Queue: "q", Rate: rate}, nil},
+	} {
+		if _, err := s.SetOverride(as(test.grant), test.override); !errors.Is(err, test.want) {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
+	if err := s.ClearOverride(as(team), core.OverrideFilter{Group: "other"}); !errors.Is(err, core.ErrForbidden) {
+		t.Errorf("ClearOverride: %v", err)
+	}
+
+	m, err := s.Maintenance(as(team))
+	c.must(err)
+	if len(m.Overrides) != 2 || m.Overrides[0].Queue != "q" || m.Overrides[1].Group != "team/a" {
+		t.Errorf("visible overrides: %+v", m.Overrides)
+	}
+	var log []string
+	for entry, err := range s.Audit(as(team), core.AuditQuery{}) {
+		c.must(err)
+		log = append(log, strings.Join([]string{entry.Kind, entry.Name, entry.Did, entry.Detail}, " "))
+	}
+	if got := strings.Join(log, "; "); got != "queue q overridden rate 1/1s; group team/a overridden hold" {
+		t.Errorf("visible audit entries: %s", got)
+	}
+}
