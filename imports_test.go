@@ -60,13 +60,14 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "internal/cron", "internal/fastjson", "internal/holdscope", notifykey, timetext, watchgap},
+			dir: "core", own: []string{backlog, "internal/cron", "internal/fastjson", "internal/holdscope", "internal/lanewait", notifykey, timetext, watchgap},
 			tests: []string{"github.com/cockroachdb/datadriven"},
 		},
 		{dir: backlog},
 		{dir: "internal/cron", own: []string{timetext}},
 		{dir: "internal/fastjson"},
 		{dir: "internal/holdscope"},
+		{dir: "internal/lanewait"},
 		{dir: notifykey},
 		{dir: timetext},
 		{dir: watchgap},
@@ -149,7 +150,7 @@ func rules() []rule {
 		{dir: "deploy", tests: []string{yaml}},
 
 		// Test support.
-		{dir: "belfrytest", own: []string{"core", "backend/memory"}, harness: true},
+		{dir: "belfrytest", own: []string{"core", "backend/memory", "internal/lanewait"}, harness: true},
 		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", own: []string{"internal/localport"}, external: []string{goRedis}, harness: true},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/lanewait"
 )
 
 const (
@@ -39,10 +40,7 @@ func (c *Cluster) AdvanceTo(end time.Time) {
 // work is due.
 func (c *Cluster) step(left time.Duration) {
 	c.t.Helper()
-	idle, err := c.store.idle(c.t.Context())
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	idle := c.idle()
 	switch running := len(c.cancels) > 0; {
 	case !running && idle > startAhead:
 		sleep(min(idle-startAhead, left), c.store.written)
@@ -54,6 +52,27 @@ func (c *Cluster) step(left time.Duration) {
 		sleep(min(left, pollInterval), c.store.newQueue)
 		c.check()
 	}
+}
+
+// idle returns the time until any record needs a pod.
+func (c *Cluster) idle() time.Duration {
+	c.t.Helper()
+	least := startAhead
+	if len(c.cancels) > 0 {
+		least = maxIdle
+	}
+	jobs, err := c.store.idle(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if jobs <= least {
+		return jobs
+	}
+	tasks, err := lanewait.Idle(c.t.Context(), c.Scheduler, least)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return min(jobs, tasks)
 }
 
 // sleep waits for d, or until wake is signalled.

@@ -19,7 +19,7 @@ import (
 type watchedStore struct {
 	*memory.Store
 
-	written  chan struct{} // signalled when a record gets a due time
+	written  chan struct{} // signalled when a record gets a due time, or a change is announced
 	newQueue chan struct{} // signalled when a queue is used for the first time
 
 	onCancel func(job string) // called after a write that may have cancelled a run
@@ -48,6 +48,8 @@ func (s *watchedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 		}
 		if !op.New.Due.IsZero() {
 			s.addQueue(op.New.Queue)
+		}
+		if !op.New.Due.IsZero() || op.Announce {
 			signal(s.written)
 		}
 	}
@@ -86,16 +88,11 @@ func (s *watchedStore) allQueues() []string {
 	return slices.Clone(s.queues)
 }
 
-// waitingQueue is the engine's queue for tasks. Its entries hold positions instead of due times. A
-// position below firstLane is the second in which a finished task expires, and any other entry needs
-// a pod soon.
-const (
-	waitingQueue = "~waiting"
-	firstLane    = 1 << 32
-)
+// waitingQueue is the engine's queue for tasks. Its entries hold positions instead of due times.
+const waitingQueue = "~waiting"
 
-// idle returns the time until any record needs a pod. The due index lists every kind of work, such
-// as fire times, retries, active runs and the removal of expired jobs.
+// idle returns the time until any record outside waitingQueue needs a pod. The due index lists every
+// kind of work, such as fire times, retries, active runs and the removal of expired jobs.
 func (s *watchedStore) idle(ctx context.Context) (time.Duration, error) {
 	idle := time.Duration(math.MaxInt64)
 	q := core.DueQuery{From: time.Unix(0, 0), To: time.Now().Add(idle), Limit: 1}
@@ -107,16 +104,7 @@ func (s *watchedStore) idle(ctx context.Context) (time.Duration, error) {
 		if err != nil {
 			return 0, err
 		}
-		switch {
-		case len(first) == 0:
-		case q.Queue == waitingQueue:
-			lanes := q
-			lanes.From = time.UnixMicro(firstLane)
-			if waiting, err := s.Due(ctx, lanes); err != nil || len(waiting) > 0 {
-				return 0, err
-			}
-			idle = min(idle, time.Until(time.Unix(first[0].Due.UnixMicro(), 0)))
-		default:
+		if len(first) > 0 && q.Queue != waitingQueue {
 			idle = min(idle, time.Until(first[0].Due))
 		}
 	}

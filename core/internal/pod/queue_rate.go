@@ -232,7 +232,7 @@ func (pod *Pod) handlePermitWrite(r *queueRate, write *groupWrite, now clock.Rea
 		if r.record.HasOtherPods(r.member) { // they may give permits back
 			longest = semaphore.Poll
 		}
-		r.pollAt = now.Mono + min((r.record.NextPermitAt(r.override.Rate, now.Store)-now.Store).Duration(), longest)
+		r.pollAt = now.Mono + min((r.record.NextPermitAt(r.override, now.Store)-now.Store).Duration(), longest)
 	}
 }
 

@@ -143,6 +143,17 @@ func (m *Maintenance) DropEnded(now clock.Micros) {
 	m.Holds = slices.DeleteFunc(m.Holds, func(h Hold) bool { return h.Ended(now) })
 }
 
+// NextEnd returns when the next hold or override expires, or never.
+func (m *Maintenance) NextEnd(now clock.Micros) clock.Micros {
+	next := m.Overrides.NextEnd(now)
+	for i := range m.Holds {
+		if end := clock.FromTime(m.Holds[i].Until); end > now {
+			next = min(next, end)
+		}
+	}
+	return next
+}
+
 // Scope returns the queues and the pods that are stopped at the given time.
 func (m *Maintenance) Scope(now clock.Micros) holdscope.Scope {
 	var scope holdscope.Scope

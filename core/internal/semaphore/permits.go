@@ -69,8 +69,7 @@ type PermitRequest struct {
 // that are due to other pods stay in the bucket until those pods write.
 func (group *State) GrantPermits(request *PermitRequest, now clock.Micros) (next State, granted int) {
 	me, rate := request.Member, request.Override.Rate
-	limits := Limits{Rate: rate, RateSince: request.Override.RateSince}
-	next, used := group.settle(&me, []Request{{Limits: limits}}, now, request.Alive)
+	next, used := group.settle(&me, []Request{{Limits: request.Override.rateLimits()}}, now, request.Alive)
 	if !rate.IsZero() {
 		next.Pace = group.Pace.advance(rate, now, used.returned)
 	}
@@ -129,14 +128,13 @@ func compareTurns(a, b *Member) int {
 }
 
 // NextPermitAt returns when a pod should repeat a request that was not granted in full.
-func (group *State) NextPermitAt(rate jobdef.Rate, now clock.Micros) clock.Micros {
-	missing := max(0, 1-group.Pace.Tokens)
-	at := group.Pace.At + clock.Micros(math.Ceil(missing/tokensPerSecond(rate)*float64(clock.Second)))
-	if started, expiry := group.Override.Within(rate, now); started >= rate.Starts {
-		return max(at, expiry)
-	}
-	return at
+func (group *State) NextPermitAt(queue Override, now clock.Micros) clock.Micros {
+	seconds := max(0, 1-group.Pace.Tokens) / tokensPerSecond(queue.Rate)
+	nextToken := group.Pace.At + clock.Micros(math.Ceil(seconds*float64(clock.Second)))
+	return max(nextToken, group.FullUntil(queue.rateLimits(), now))
 }
+
+func (o Override) rateLimits() Limits { return Limits{Rate: o.Rate, RateSince: o.RateSince} }
 
 // WaitsForPermits reports whether a pod that the function selects has tasks that the rate holds back.
 func (group *State) WaitsForPermits(selected func(session string) bool) bool {

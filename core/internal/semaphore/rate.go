@@ -44,6 +44,16 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 	return next
 }
 
+// FullUntil returns until when the logged starts use up a rate, or 0 if they do not.
+func (logs *StartLogs) FullUntil(limits Limits, now clock.Micros) clock.Micros {
+	current := logs.Advance(now, StartCount{}, 0, []Request{{Limits: limits}})
+	started, expiry := current.LogOf(&limits).Within(limits.Rate, now)
+	if limits.Rate.IsZero() || started < limits.Rate.Starts {
+		return 0
+	}
+	return expiry
+}
+
 // Merge adds the logs that the group has in another store.
 func (logs *StartLogs) Merge(other *StartLogs) {
 	logs.Starts = logs.Starts.merge(other.Starts)
