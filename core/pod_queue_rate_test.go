@@ -204,3 +204,23 @@ func TestQueueRateSurvivesBusyAndDeadPods(t *testing.T) {
 		})
 	}
 }
+
+func TestQueueRateHoldsWithLostResponses(t *testing.T) {
+	withDistantPods(t, 1, 8, func(t *testing.T, c *cluster) {
+		lossy := &distantStore{Store: c.store.Connect()}
+		c.startWith(lossy, core.Options{Name: "lossy"}, nil)
+		rate := c.setQueueRate(20, time.Second)
+		c.enqueueBacklog(600, 0, core.Task{})
+		for _, outage := range []int{50, 300, 2000, 30, 9000, 700} {
+			time.Sleep(1300 * time.Millisecond)
+			lossy.lose.Store(true)
+			time.Sleep(time.Duration(outage) * time.Millisecond)
+			lossy.lose.Store(false)
+		}
+		time.Sleep(40 * time.Second)
+		if n := len(c.ran("")); n != 600 {
+			t.Errorf("%d tasks ran", n)
+		}
+		c.checkRate(rate)
+	})
+}

@@ -1,0 +1,31 @@
+package health_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
+)
+
+func TestOverridesAreReported(t *testing.T) {
+	now, rate := time.Now(), core.Rate{Starts: 1, Per: time.Second}
+	pods := []core.Pod{
+		{Name: "old", Queues: []string{"mail"}, Slots: 1, Beat: now},
+		{Name: "new", Queues: []string{"web"}, Slots: 1, Beat: now, ObeysOverrides: true},
+	}
+	for override, want := range map[core.Override][]health.Kind{
+		{Group: "acme", Hold: true}: {health.Hold, health.PodOutdated},
+		{Queue: "mail", Rate: rate}: {health.PodOutdated},
+		{Queue: "web", Rate: rate}:  nil,
+	} {
+		var got []health.Kind
+		for _, p := range health.NewCluster(&core.Survey{Now: now, Pods: pods, Overrides: []core.Override{override}}).Problems() {
+			got = append(got, p.Kind)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%+v: got %v, want %v", override, got, want)
+		}
+	}
+}
