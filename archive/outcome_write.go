@@ -146,8 +146,8 @@ func (a *Archive) putGap(ctx context.Context, id string, gap outcomeGap) error {
 	return a.putRecords(ctx, gapsFolder, []record{{Entry: Entry{id, gap.To, data}}})
 }
 
-// copyIncidents archives the outcomes that clients record, such as a requested skip. No pod
-// receives an event for them, but they appear in the incident log without a session.
+// copyIncidents archives the outcomes that clients record, such as a requested skip. A client
+// need not have an archive, but those outcomes appear in the incident log without a session.
 func (w *Writer) copyIncidents(ctx context.Context, s *core.Scheduler) {
 	const overlap = 5 * time.Second // covers slow writes and stale reads
 	var since time.Time

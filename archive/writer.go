@@ -106,13 +106,16 @@ func hostname() string {
 // Attach sets o.OpenOutput and wraps o.OnEvent. Call it after you have set the other options.
 func (w *Writer) Attach(o *core.Options) {
 	w.pod = cmp.Or(o.Name, hostname())
-	next, log := o.OnEvent, cmp.Or(o.Logger, slog.Default())
+	next := o.OnEvent
 	if next == nil {
-		next = func(ev core.Event) { ev.Log(log) }
+		next = func(core.Event) {}
+		o.LogEvents = true
 	}
 	o.OpenOutput = w.openLog
 	o.OnEvent = func(ev core.Event) {
-		if ev.Kind == core.EventEnded || ev.Kind == core.EventSkipped {
+		hasOutcome := ev.Kind == core.EventEnded || ev.Kind == core.EventSkipped
+		leftToCopyIncidents := ev.ByRequest && ev.Outcome.Session == ""
+		if hasOutcome && !leftToCopyIncidents {
 			w.addOutcome(&ev.Outcome)
 		}
 		next(ev)

@@ -61,11 +61,12 @@ func RunWithOptions(t *testing.T, opts *core.Options, register func(*core.Schedu
 	}
 	bubble.Test(t, func(t *testing.T) {
 		store := newWatchedStore()
-		client, err := core.New(store, &core.Options{Name: "test", OnEvent: func(core.Event) {}, OnEnqueue: opts.OnEnqueue})
+		c := &Cluster{t: t, store: store, opts: *opts, register: register, cancelled: map[core.Trigger]bool{}}
+		client, err := core.New(store, &core.Options{Name: "test", OnEvent: c.listen, OnEnqueue: opts.OnEnqueue})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := &Cluster{Scheduler: client, t: t, store: store, opts: *opts, register: register, cancelled: map[core.Trigger]bool{}}
+		c.Scheduler = client
 		store.onCancel = c.recordCancellations
 		defer c.stopPods() // synctest waits for all goroutines in the bubble to exit
 		c.deploy()

@@ -37,8 +37,8 @@ func (c *Cluster) outcomesOf(selected func(id string) bool) []core.Outcome {
 	return outcomes
 }
 
-// recordCancellations reads the cancelled runs of a job from the store. A client cancels a waiting
-// run without a pod, so no event reports that outcome.
+// recordCancellations reads the cancelled runs of a job from the store. A test can cancel a waiting
+// run through a Scheduler of its own, whose events the cluster does not receive.
 func (c *Cluster) recordCancellations(job string) {
 	for o, err := range c.Scheduler.Outcomes(context.Background(), core.OutcomeQuery{Job: job, Kinds: []core.OutcomeKind{core.Cancelled}}) {
 		switch {
@@ -64,11 +64,22 @@ func (c *Cluster) record(o *core.Outcome) {
 	c.outcomes = append(c.outcomes, *o)
 }
 
+// listen receives the events of the pods and of the test's client.
+func (c *Cluster) listen(e core.Event) {
+	c.onEvent(e)
+	if c.opts.OnEvent != nil {
+		c.opts.OnEvent(e)
+	}
+}
+
 // onEvent records outcomes, and the error for any job that no pod can run.
 func (c *Cluster) onEvent(e core.Event) {
 	switch e.Kind { //nolint:exhaustive // other events are not needed here
 	case core.EventEnded, core.EventSkipped:
-		c.record(&e.Outcome)
+		withoutRun := e.ByRequest && e.Attempt == 0 // a call has removed or skipped the fire time
+		if !withoutRun {
+			c.record(&e.Outcome)
+		}
 	case core.EventUnserved:
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -36,12 +36,7 @@ func (c *Cluster) newPod(store core.Store, i int, queues []string) *core.Schedul
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.NewTextHandler(c.t.Output(), nil))
 	}
-	opts.OnEvent = func(e core.Event) {
-		c.onEvent(e)
-		if c.opts.OnEvent != nil {
-			c.opts.OnEvent(e)
-		}
-	}
+	opts.OnEvent = c.listen
 	s, err := core.New(store, &opts)
 	if err != nil {
 		c.t.Fatal(err)

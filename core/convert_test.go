@@ -105,7 +105,9 @@ func TestConversionsKeepEveryField(t *testing.T) {
 		want, got := flatten("", reflect.ValueOf(c.from)), flatten("", reflect.ValueOf(c.to))
 		// The notifier adds the pod's name to an event, and creates the events that have a count.
 		// Whether a list of holds is complete depends on the migration, and is not stored with it.
-		got = slices.DeleteFunc(got, func(line string) bool { return line == ".Pod=" || line == ".Count=0" || line == ".Incomplete=false" })
+		// A request marks its own events.
+		added := []string{".Pod=", ".Count=0", ".Incomplete=false", ".ByRequest=false"}
+		got = slices.DeleteFunc(got, func(line string) bool { return slices.Contains(added, line) })
 		if len(want) < 6 || !slices.Equal(got, want) {
 			t.Errorf("%T to %T:\n got %q\nwant %q", c.from, c.to, got, want)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 )
 
-// An Event describes something that a pod did or observed. Fields that do not apply to the event's
-// Kind are zero.
+// An Event describes something that a [Scheduler] did or observed. Fields that do not apply to the
+// event's Kind are zero.
 type Event struct {
 	Kind    EventKind
 	Time    time.Time // time of the event according to the backend's clock
@@ -27,7 +27,11 @@ type Event struct {
 	Took    time.Duration // for EventEnded: the duration of the run
 	Retry   time.Time     // for EventRetry: when the next attempt is due
 	Tried   Attempt       // for EventRetry: the unsuccessful attempt
-	Err     error         // for EventRetry: the attempt's error; see EventKind for other kinds
+
+	// Err is set for EventRetry, and for EventEnded unless the run has succeeded. It is the error that
+	// the handler returned, so [errors.Is] and [errors.As] work. If no handler returned an error, it is
+	// [ErrTimeout], [ErrCancelled] or a description of the outcome. See [EventKind] for the other kinds.
+	Err error
 
 	// Waited is the part of the start delay (the Late field) that was caused by the job's own
 	// policies. For example, a run may wait for a retry backoff, for a slot in a concurrency group,
@@ -37,6 +41,10 @@ type Event struct {
 	// Count is the number of failures that an EventRepeated stands for. The other fields of that event
 	// describe the latest of them.
 	Count int
+
+	// ByRequest is true if the outcome or retry was recorded by a call such as [Scheduler.CancelTask]
+	// or [Scheduler.WaitTask], or by the delivery of an upstream job's trigger.
+	ByRequest bool
 
 	summarized bool // an EventRepeated will stand for this event
 }
@@ -74,9 +82,15 @@ var eventNames = []string{
 // String returns the kind's name.
 func (k EventKind) String() string { return format.EnumString("event", eventNames, uint8(k)) }
 
+// intended reports whether the event is only the expected result of a call, such as a cancellation.
+// One call can cause thousands of those.
+func (e *Event) intended() bool {
+	return e.ByRequest && (e.Kind == EventSkipped || e.Outcome.Kind == Cancelled)
+}
+
 // level returns the level at which the event is logged.
 func (e *Event) level() slog.Level {
-	if e.summarized {
+	if e.summarized || e.intended() {
 		return slog.LevelDebug
 	}
 	switch e.Kind {
@@ -205,6 +219,19 @@ func (e *Event) output() string {
 	return format.LastBytes(strings.TrimSpace(text), most)
 }
 
+// errorText returns the error for the log. It prefers the stored text, whose length is limited.
+func (e *Event) errorText() string {
+	switch {
+	case e.Outcome.Kind != 0:
+		return e.Outcome.Error
+	case e.Tried.Error != "":
+		return e.Tried.Error
+	case e.Err != nil:
+		return e.Err.Error()
+	}
+	return ""
+}
+
 func (e *Event) attrs() []slog.Attr {
 	a := []slog.Attr{slog.String("event", e.Kind.String()), slog.String("pod", e.Pod)}
 	if e.Kind == EventRepeated {
@@ -234,9 +261,6 @@ func (e *Event) attrs() []slog.Attr {
 		if e.Outcome.Reason != "" {
 			a = append(a, slog.String("reason", e.Outcome.Reason))
 		}
-		if e.Outcome.Error != "" {
-			a = append(a, slog.String("error", e.Outcome.Error))
-		}
 	}
 	if out := e.output(); out != "" {
 		a = append(a, slog.String("output", out))
@@ -250,14 +274,14 @@ func (e *Event) attrs() []slog.Attr {
 	if !e.Retry.IsZero() {
 		a = append(a, slog.Time("retry", e.Retry))
 	}
-	if e.Err != nil {
-		a = append(a, slog.String("error", e.Err.Error()))
+	if text := e.errorText(); text != "" {
+		a = append(a, slog.String("error", text))
 	}
 	return a
 }
 
 // Log writes the event to the given logger. By default, a pod logs every event in this way. If you
-// set [Options.OnEvent], call Log from your callback to keep the default logging.
+// set [Options.OnEvent], also set [Options.LogEvents] to keep the default logging.
 //
 // If a job or the tasks of a handler fail more than ten times in a minute, Log writes the further
 // failures at debug level only. The pod reports them once a minute in an [EventRepeated].

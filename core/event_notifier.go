@@ -11,14 +11,15 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// A notifier delivers events to the listener one at a time and in order. Emitting an event never
-// blocks.
+// A notifier delivers events to the listener one at a time and in order. While the pod runs, loop
+// delivers them. At other times, the calls that cause them do.
 type notifier struct {
 	pod    string
 	log    *slog.Logger // nil if Options.OnEvent is set, which receives all events regardless of log level
 	panics *slog.Logger // logs panics in the listener
 	listen func(Event)
 	wake   chan struct{}
+	turn   chan struct{} // full while a goroutine is responsible for the delivery
 
 	repeats repeats // used only by loop
 
@@ -27,10 +28,17 @@ type notifier struct {
 }
 
 func newNotifier(o *Options) *notifier {
-	n := &notifier{pod: o.Name, panics: cmp.Or(o.Logger, slog.Default()), listen: o.OnEvent, wake: make(chan struct{}, 1)}
-	if n.listen == nil {
-		n.log = o.Logger
-		n.listen = func(event Event) { event.Log(n.log) }
+	log := cmp.Or(o.Logger, slog.Default())
+	n := &notifier{pod: o.Name, panics: log, listen: o.OnEvent, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
+	switch {
+	case o.OnEvent == nil:
+		n.log = log
+		n.listen = func(event Event) { event.Log(log) }
+	case o.LogEvents:
+		n.listen = func(event Event) {
+			event.Log(log)
+			o.OnEvent(event)
+		}
 	}
 	return n
 }
@@ -46,6 +54,7 @@ func (n *notifier) wants(kind EventKind) bool {
 	return n.log.Enabled(context.Background(), event.level()) //nolint:forbidigo // an event outlives the call that caused it
 }
 
+// emit queues an event. It never blocks.
 func (n *notifier) emit(event Event) {
 	event.Pod = n.pod
 	n.mu.Lock()
@@ -54,9 +63,43 @@ func (n *notifier) emit(event Event) {
 	clock.Signal(n.wake)
 }
 
+// flush delivers the queued events, unless another goroutine will. It does not wait for that
+// goroutine, so a listener may call the Scheduler.
+func (n *notifier) flush() {
+	for n.hasQueued() {
+		select {
+		case n.turn <- struct{}{}:
+			n.deliver(n.takeQueued())
+			<-n.turn
+		default:
+			return
+		}
+	}
+}
+
+func (n *notifier) hasQueued() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.queue) > 0
+}
+
+func (n *notifier) takeQueued() []Event {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	events := n.queue
+	n.queue = nil
+	return events
+}
+
 // loop delivers events until stop is closed, and then delivers the remaining ones and the last
 // summaries.
 func (n *notifier) loop(stop <-chan struct{}) {
+	n.turn <- struct{}{}
+	defer func() {
+		<-n.turn
+		n.flush()
+	}()
+
 	var intervalEnd <-chan time.Time // nil while nothing fails, so that an idle pod stays idle
 	for {
 		select {
@@ -84,10 +127,7 @@ func (n *notifier) drain() {
 
 // deliverQueued delivers the events that are queued now, and reports whether there were any.
 func (n *notifier) deliverQueued() bool {
-	n.mu.Lock()
-	q := n.queue
-	n.queue = nil
-	n.mu.Unlock()
+	q := n.takeQueued()
 	for i := range q {
 		n.repeats.observe(&q[i])
 	}

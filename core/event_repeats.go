@@ -42,7 +42,7 @@ type repeats struct {
 // observe counts an event if it is a failure, and marks it if a summary will stand for it.
 func (r *repeats) observe(event *Event) {
 	retried := event.Kind == EventRetry && !event.Tried.Snoozed
-	failed := event.Kind == EventEnded && event.Outcome.Kind != Succeeded
+	failed := event.Kind == EventEnded && event.Outcome.Kind != Succeeded && !event.intended()
 	if !retried && !failed {
 		return
 	}

@@ -175,7 +175,7 @@ func ExampleEvent() {
 	s, err := core.New(store, &core.Options{
 		Drain: -1, // exit quickly; production code should keep the default
 		OnEvent: func(e core.Event) {
-			// Setting OnEvent replaces the default logging. Call e.Log to keep it.
+			// Setting OnEvent replaces the default logging. Set LogEvents to keep it.
 			if e.Kind == core.EventStarted {
 				fmt.Println(e.Kind, e.Trigger.Job)
 			}

@@ -17,7 +17,8 @@ func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
 	return func(ctx context.Context, claimed pod.ClaimedRun) (failed *pod.Failure) {
 		defer func() {
 			if p := recover(); p != nil {
-				failed = failureOf(panicError(p, debug.Stack()))
+				err := panicError(p, debug.Stack())
+				failed = &pod.Failure{Err: err, Text: err.Error()}
 			}
 		}()
 		if open := s.opts.OpenOutput; open != nil {
@@ -64,7 +65,7 @@ func failureOf(err error) *pod.Failure {
 	if isNil(err) {
 		return nil
 	}
-	f := &pod.Failure{Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
+	f := &pod.Failure{Err: err, Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
 	if v, ok := errors.AsType[*retryHintError](err); ok {
 		f.Permanent = v.permanent
 		f.Snooze = v.snooze
@@ -81,6 +82,9 @@ func panicError(value any, stack []byte) (err error) {
 			err = fmt.Errorf("panic with an unprintable value of type %T; stack trace:\n%s", value, trimPanicFrames(stack))
 		}
 	}()
+	if cause, ok := value.(error); ok && !isNil(cause) {
+		return fmt.Errorf("panic: %w\n%s", cause, trimPanicFrames(stack))
+	}
 	return fmt.Errorf("panic: %v\n%s", value, trimPanicFrames(stack))
 }
 

@@ -70,7 +70,7 @@ func (s *Scheduler) reportExpiredOneOff(req *request) {
 		Count:   1,
 		Reason:  "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
 	}
-	s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Pod: s.opts.Name, Trigger: trigger, Outcome: outcome})
+	s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Trigger: trigger, Outcome: outcome})
 }
 
 // putPage is the maximum number of jobs written in one batch.

@@ -47,7 +47,8 @@ type Options struct {
 
 	Middleware []Middleware
 	Logger     *slog.Logger     // default: slog.Default()
-	OnEvent    func(Event)      // receives events in order on one goroutine and must return quickly; default: log each event
+	OnEvent    func(Event)      // receives events one at a time, in order, and must return quickly; default: log each event
+	LogEvents  bool             // log the events even if OnEvent is set
 	Adopt      bool             // start a new epoch automatically if the store was emptied or rolled back; default: stop claiming until "belfry adopt"
 	Now        func() time.Time // the pod's wall clock, for testing clock skew; default: time.Now
 

@@ -30,7 +30,7 @@ func newPodHost(s *Scheduler, stripes int) *podHost {
 	h := &podHost{
 		scheduler:  s,
 		stripes:    stripes,
-		notifier:   newNotifier(&s.opts),
+		notifier:   s.notifier,
 		census:     censusInbox{wake: make(chan struct{}, 1)},
 		auditAdded: make(chan struct{}, 1),
 	}

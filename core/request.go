@@ -45,6 +45,7 @@ type request struct {
 	storeFull     bool // the store had no room for the deleted job's tombstone
 
 	unconfirmed *unconfirmed
+	unreported  *unreportedWrite // the change that was sent last, unless that change was rejected
 }
 
 // unconfirmed describes the record on which a request may or may not have been applied.
@@ -77,6 +78,12 @@ func (req *request) unverifiable() bool {
 	}
 	req.unconfirmed = nil
 	return len(req.state.RequestIDs) >= step.MaxRequestIDs && !slices.Contains(u.requestIDs, req.state.RequestIDs[0])
+}
+
+// forgetRejected discards the audit entry and the events of a change that the store has rejected.
+func (req *request) forgetRejected() {
+	req.audit = nil
+	req.unreported = nil
 }
 
 func newRequest(verb, id string, event step.Event) *request {
@@ -201,6 +208,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	}
 	op.Announce = !req.quiet(env.Now)
 	req.audit = req.auditEntry(&env)
+	req.unreported = req.unreportedWrite(&op, env.Now)
 	if req.effects.Spec != nil && !op.Delete {
 		b, err := jobdef.EncodeSpec(req.effects.Spec)
 		if err != nil {

@@ -48,11 +48,15 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 	}
 	a, err := s.store.Apply(ctx, ops)
 	for i, req := range sent {
-		req.done = err == nil && a.Results[i].Err == nil && len(req.effects.Remaining) == 0
+		committed := err == nil && a.Results[i].Err == nil
+		if committed {
+			s.reportCommitted(req)
+		}
+		req.done = committed && len(req.effects.Remaining) == 0
 		uncertain := err != nil || errors.Is(a.Results[i].Err, ErrUncertain)
 		req.responseLost = !req.done && uncertain
 		if !req.done && !req.responseLost {
-			req.audit = nil
+			req.forgetRejected()
 		}
 	}
 	if slices.ContainsFunc(sent, (*request).mayHaveCreated) {

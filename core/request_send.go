@@ -71,7 +71,11 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	}
 	req.calendars = s.newCalendars(ctx)
 
-	if slices.Contains(req.state.RequestIDs, req.requestID) || req.appliedBeforeSeal() {
+	applied := slices.Contains(req.state.RequestIDs, req.requestID) || req.appliedBeforeSeal()
+	if applied || req.unreported.produced(&rec) {
+		s.reportCommitted(req)
+	}
+	if applied {
 		req.done = true
 		return nil
 	}
@@ -199,6 +203,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 		return req.wrap(err)
 	case r.Err == nil:
 		req.done = len(req.effects.Remaining) == 0
+		s.reportCommitted(req)
 		if local {
 			own.Receive(op, r.Version, &req.next, &req.effects)
 		}
@@ -208,7 +213,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
 		resent := errors.Is(r.Err, storeio.ErrResent)
 		if !resent && !req.responseLost {
-			req.audit = nil
+			req.forgetRejected()
 		}
 		if resent && op.Old.Version == 0 { // an earlier transmission may have created the job
 			if err := s.client.ConfirmCreation(ctx); err != nil {

@@ -28,6 +28,7 @@ type Scheduler struct {
 	opts          Options
 	clock         *clock.Clock
 	client        *storeio.Client
+	notifier      *notifier
 	templates     *jobdef.Cache // definitions that RunWith has read
 	podClocks     fleet.ClockPoller
 	sets          jobSets
@@ -70,6 +71,7 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 		opts:      o,
 		clock:     clock,
 		client:    storeio.NewClient(store, clock, o.Standby),
+		notifier:  newNotifier(&o),
 		templates: jobdef.NewCache(),
 		handlers:  map[string]Handler{},
 	}, nil
@@ -177,13 +179,13 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 		case errors.Is(err, ErrClosed), errors.Is(err, ErrFormat):
 			return 0, err
 		}
-		s.notify(Event{Kind: EventStore, Pod: s.opts.Name, Err: err})
+		s.notify(Event{Kind: EventStore, Err: err})
 	}
 	return 0, nil
 }
 
-// notify delivers an event synchronously. It is used when the pod's notifier goroutine may not be
-// running.
+// notify delivers an event, whether or not the pod is running.
 func (s *Scheduler) notify(event Event) {
-	newNotifier(&s.opts).deliver([]Event{event})
+	s.notifier.emit(event)
+	s.notifier.flush()
 }

@@ -16,6 +16,7 @@ func EventRecorder(w *evidence.Writer, log *slog.Logger) func(core.Event) {
 		ev.Log(log)
 		var err error
 		switch {
+		case ev.ByRequest: // the log describes only the work of the pod's sessions
 		case ev.Kind == core.EventSession && ev.Err == nil && session != ev.Session:
 			session = ev.Session
 			err = w.Announce(ev.Pod, session)

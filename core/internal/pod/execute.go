@@ -104,6 +104,7 @@ func (held *heldRun) completion(failed *Failure, at clock.Micros) completion {
 	}
 
 	c.Kind = step.Failed
+	c.Err = failed.Err
 	c.Text = failed.Text
 	c.Permanent = failed.Permanent
 	c.After = failed.After

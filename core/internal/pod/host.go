@@ -13,15 +13,20 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A Host connects a pod to the program that runs it. Any of the pod's goroutines may call its
-// methods.
-type Host interface {
+// A Listener receives events.
+type Listener interface {
 	// Emit delivers an event. It must not block.
 	Emit(event Event)
 
 	// Wants reports whether events of a kind have a listener, so that the pod need not build
 	// frequent events that would be discarded.
 	Wants(kind EventKind) bool
+}
+
+// A Host connects a pod to the program that runs it. Any of the pod's goroutines may call its
+// methods.
+type Host interface {
+	Listener
 
 	// Request changes a job through the same code path as a client. The reply is valid even if
 	// there is an error.
@@ -70,6 +75,7 @@ type ClaimedRun struct {
 
 // A Failure holds what the pod needs from a handler's error.
 type Failure struct {
+	Err         error // only passed on, because its methods are user code
 	Text        string
 	Permanent   bool
 	Interrupted bool

@@ -14,6 +14,13 @@ import (
 // report emits the events for a committed state transition. It also starts any outbox delivery or
 // rollout polling that the transition requires.
 func (pod *Pod) report(job *heldJob, effects *step.Effects, now clock.Reading) {
+	for i := range effects.Ended {
+		pod.self.activity.noteOutcome(job.spec, &effects.Ended[i])
+	}
+	// The events come first, because the new definition of a discarded task has no handler.
+	transition := Transition{Spec: job.spec, Effects: effects, At: now.Store, PodOf: pod.podOf}
+	transition.Report(pod.host)
+
 	if effects.Spec != nil {
 		job.spec = effects.Spec
 	}
@@ -22,55 +29,6 @@ func (pod *Pod) report(job *heldJob, effects *step.Effects, now clock.Reading) {
 	}
 	if effects.Outbox != nil {
 		pod.deliverOutbox(job, effects.Outbox)
-	}
-	pod.reportEnded(job, effects, now)
-	pod.reportRetries(job, effects, now)
-}
-
-// reportEnded emits an event for each trigger that a state transition ended or skipped.
-func (pod *Pod) reportEnded(job *heldJob, effects *step.Effects, now clock.Reading) {
-	for i := range effects.Ended {
-		outcome := &effects.Ended[i]
-		if outcome.Kind == step.Succeeded && !pod.host.Wants(EventEnded) {
-			continue
-		}
-		pod.self.activity.noteOutcome(job.spec, outcome)
-		event := Event{
-			Kind:    EventEnded,
-			Time:    now.Store.Time(),
-			Outcome: *step.OutcomeOf(job.spec, outcome, pod.podOf),
-			Handler: job.spec.HandlerName(),
-			Attempt: outcome.Run.Attempt,
-			Token:   outcome.Run.Token,
-		}
-		event.Trigger = event.Outcome.Trigger
-		switch {
-		case outcome.Kind == step.SkippedMisfire || outcome.Kind == step.SkippedOverlap:
-			event.Kind = EventSkipped
-		case outcome.Start != 0:
-			event.Took = (outcome.End - outcome.Start).Duration()
-		}
-		pod.host.Emit(event)
-	}
-}
-
-// reportRetries emits an event for each retry that a state transition scheduled.
-func (pod *Pod) reportRetries(job *heldJob, effects *step.Effects, now clock.Reading) {
-	for i := range effects.Retries {
-		run := &effects.Retries[i]
-		event := Event{
-			Kind:    EventRetry,
-			Time:    now.Store.Time(),
-			Trigger: step.Trigger{Job: job.spec.ID, Fire: run.Fire.Time()},
-			Handler: job.spec.HandlerName(),
-			Attempt: run.Attempt,
-			Retry:   run.Due.Time(),
-		}
-		if n := len(run.PastAttempts); n > 0 {
-			event.Tried = run.PastAttempts[n-1].Describe(pod.podOf)
-			event.Err = event.Tried.Err()
-		}
-		pod.host.Emit(event)
 	}
 }
 

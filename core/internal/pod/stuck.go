@@ -51,7 +51,8 @@ func (pod *Pod) checkCancelledHandlers(now clock.Reading) {
 	runs.stuck.Store(&stuck)
 
 	for _, held := range newlyStuck {
-		c := held.completion(&Failure{Text: context.Cause(held.ctx).Error()}, now.Store)
+		cause := context.Cause(held.ctx)
+		c := held.completion(&Failure{Err: cause, Text: cause.Error()}, now.Store)
 		c.Started = held.started
 		pod.queueCompletion(held, c.event(), now)
 	}

@@ -52,6 +52,5 @@ func (s *stepper) debounce(event *Event) bool {
 
 // awaitsFirstAttempt reports whether a task has a run that has never started.
 func (state *State) awaitsFirstAttempt(spec *jobdef.Spec) bool {
-	pausedBeforeFire := state.Mode == ModePaused && spec.OneOff() > state.Last
-	return state.Cursor != 0 || pausedBeforeFire || slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Fresh() })
+	return state.AwaitsRun(spec) || slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Fresh() })
 }

@@ -86,6 +86,7 @@ type RunResult struct {
 	Started   clock.Micros
 	At        clock.Micros // when the handler returned
 	Text      string       // the handler's error message
+	Err       error        // the handler's error, which a step only passes on to its effects
 	Output    string
 	Wrote     int64 // total bytes of output written
 }
@@ -141,7 +142,7 @@ type Effects struct {
 	Queue         string       // internal queue of the due index that must list the record; "" for the job's own queue
 	Start         []Run        // runs that this pod starts after the commit
 	Ended         []EndedRun   // new outcomes, in order
-	Retries       []Run        // runs that this step scheduled for another attempt
+	Retries       []RetriedRun // runs that this step scheduled for another attempt
 	Refused       []Event      // completions rejected because their claim is gone
 	Spec          *jobdef.Spec // new definition to write; nil if unchanged
 	Fire          clock.Micros // fire time of the manual trigger that the step created
@@ -161,6 +162,13 @@ type Effects struct {
 	Announce      bool         // other pods must be notified of the change
 }
 
+// A RetriedRun is a run that a step has scheduled for another attempt.
+type RetriedRun struct {
+	Run
+
+	Err error // RunResult.Err of the attempt that ended
+}
+
 // An EndedRun is an outcome that a step has produced and that is not yet in the history.
 type EndedRun struct {
 	Run     Run // for a skipped range, Run.Fire is the first fire time
@@ -172,6 +180,7 @@ type EndedRun struct {
 	End     clock.Micros
 	Reason  string
 	Error   string
+	Err     error // RunResult.Err; not stored
 	Output  string
 	Wrote   int64
 	Seq     uint64 // sequence number among the job's outcomes

@@ -49,6 +49,7 @@ func (s *stepper) finish(event *Event) {
 		End:    event.At,
 		Reason: reason,
 		Error:  event.Text,
+		Err:    event.Err,
 		Output: event.Output,
 		Wrote:  event.Wrote,
 	})
@@ -128,7 +129,7 @@ func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, re
 		next.PastAttempts[j].shorten(olderAttemptBytes)
 	}
 	*r = next
-	s.effects.Retries = append(s.effects.Retries, next)
+	s.effects.Retries = append(s.effects.Retries, RetriedRun{Run: next, Err: result.Err})
 	s.effects.Changed = true
 	trimPastAttempts(s.state.Runs, s.spec.EveryPod != "")
 }
@@ -202,6 +203,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 		Start:   event.Started,
 		End:     event.At,
 		Error:   event.Text,
+		Err:     event.Err,
 		Output:  event.Output,
 		Wrote:   event.Wrote,
 		Seq:     s.state.Seq - back,

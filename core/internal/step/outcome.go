@@ -1,7 +1,6 @@
 package step
 
 import (
-	"errors"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -98,12 +97,4 @@ func (t *PastAttempt) Describe(pod func(session string) string) Attempt {
 		Output:  t.Output,
 		Retry:   t.Next.Time(),
 	}
-}
-
-// Err returns the error that led to the retry.
-func (a *Attempt) Err() error {
-	if a.Error == "" {
-		return errors.New(a.Kind.String())
-	}
-	return errors.New(a.Error)
 }

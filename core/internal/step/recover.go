@@ -96,7 +96,7 @@ func (s *stepper) returnRun(claim string) {
 func (s *stepper) recover(i int, why string, known *RunResult) {
 	r := &s.state.Runs[i]
 	ranUntil := max(known.At, r.At)
-	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Output: known.Output, Wrote: known.Wrote}
+	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Err: known.Err, Output: known.Output, Wrote: known.Wrote}
 	withinTakeoverLimit := !r.LastChance() || known.Uncounted
 	switch {
 	case r.Cancel != "":

@@ -21,7 +21,7 @@ func (sc *script) decisions(before *State, ef *Effects, now clock.Micros) {
 		fmt.Fprintf(&sc.out, "end %d runs: %s\n", n, ef.Ended[0].Kind)
 	}
 	for i := range ef.Retries {
-		r := &ef.Retries[i]
+		r := &ef.Retries[i].Run
 		if sc.st.waiting(r.Fire) {
 			fmt.Fprintf(&sc.out, "retry %s attempt=%d from %s%s\n", clockText(r.Fire), r.Attempt, clockText(r.Due), takeoversText(r))
 		}

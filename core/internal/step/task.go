@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -23,6 +24,12 @@ func (state *State) EndedInFailure() bool {
 		return state.Failure != nil
 	}
 	return state.Recent[len(state.Recent)-1].Kind.FailsTask()
+}
+
+// AwaitsRun reports whether a task has yet to get the run for its start time.
+func (state *State) AwaitsRun(spec *jobdef.Spec) bool {
+	pausedBeforeFire := state.Mode == ModePaused && spec.OneOff() > state.Last
+	return state.Cursor != 0 || pausedBeforeFire
 }
 
 // FailsTask reports whether a task that ends with this outcome counts as failed.

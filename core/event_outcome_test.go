@@ -1,0 +1,171 @@
+package core_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestEventsCarryTheHandlersError(t *testing.T) {
+	t.Parallel()
+	cause := &fs.PathError{Op: "open", Path: "report", Err: fs.ErrNotExist}
+	for name, handler := range map[string]core.Handler{
+		"wrapped":     func(context.Context, core.Run) error { return fmt.Errorf("send: %w", cause) },
+		"delayed":     func(context.Context, core.Run) error { return core.RetryAfter(cause, time.Second) },
+		"interrupted": func(context.Context, core.Run) error { return errors.Join(cause, core.ErrInterrupted) },
+		"panic":       func(context.Context, core.Run) error { panic(cause) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withPods(t, 2, handler, func(t *testing.T, c *cluster) {
+				c.enqueue(core.Task{Retry: core.Retry{Max: 1, Delay: time.Second}})
+				time.Sleep(30 * time.Second)
+				for _, kind := range []core.EventKind{core.EventRetry, core.EventEnded} {
+					if !c.saw(kind, func(e core.Event) bool { return errors.Is(e.Err, cause) }) {
+						t.Errorf("no %s event has the handler's error", kind)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestEventOfADiscardedTaskNamesItsHandler(t *testing.T) {
+	t.Parallel()
+	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+		c.enqueue(core.Task{Discard: true})
+		time.Sleep(time.Second)
+		if !c.saw(core.EventEnded, func(e core.Event) bool { return e.Handler == "work" && e.Err == nil }) {
+			t.Error("no event reports the success with its handler")
+		}
+	})
+}
+
+// A replyDropper commits the next write of a job but loses the response, if drop is set.
+type replyDropper struct {
+	core.Store
+
+	drop atomic.Bool
+}
+
+func (s *replyDropper) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	applied, err := s.Store.Apply(ctx, ops)
+	if len(ops) > 0 && strings.HasPrefix(ops[0].Old.Key, "job/") && s.drop.Swap(false) {
+		for i := range applied.Results {
+			applied.Results[i] = core.Result{Err: core.ErrUncertain}
+		}
+	}
+	return applied, err
+}
+
+func TestCallsReportEachOutcomeOnce(t *testing.T) {
+	t.Parallel()
+	type call func(s *core.Scheduler, ctx context.Context, id string) error
+	wait := func(s *core.Scheduler, ctx context.Context, id string) error {
+		_, err := s.WaitTask(ctx, id)
+		return err
+	}
+	bulk := func(s *core.Scheduler, ctx context.Context, _ string) error {
+		change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Handler: "work"}, DryRun: true}
+		_, dryErr := s.ChangeTasks(ctx, change)
+		change.DryRun = false
+		_, err := s.ChangeTasks(ctx, change)
+		return errors.Join(dryErr, err)
+	}
+	for name, test := range map[string]struct {
+		call call
+		kind core.OutcomeKind
+		err  error
+	}{
+		"WaitTask":    {wait, core.TimedOut, core.ErrTimeout},
+		"CancelTask":  {(*core.Scheduler).CancelTask, core.Cancelled, core.ErrCancelled},
+		"Delete":      {(*core.Scheduler).Delete, core.Cancelled, core.ErrCancelled},
+		"ChangeTasks": {bulk, core.Cancelled, core.ErrCancelled},
+	} {
+		for _, lostReply := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/lost reply=", lostReply), func(t *testing.T) {
+				t.Parallel()
+				withCluster(t, func(t *testing.T, c *cluster) {
+					store := &replyDropper{Store: c.store}
+					s, err := core.New(store, &core.Options{OnEvent: c.note})
+					c.must(err)
+					due := c.enqueue(core.Task{Deadline: time.Now().Add(time.Minute)})
+					scheduled := c.enqueue(core.Task{At: time.Now().Add(time.Minute), Deadline: time.Now().Add(2 * time.Minute)})
+					time.Sleep(time.Second)
+					for _, id := range []string{due.Job, scheduled.Job} {
+						store.drop.Store(lostReply)
+						c.must(test.call(s, t.Context(), id))
+						matches := func(e core.Event) bool {
+							return e.Trigger.Job == id && e.Handler == "work" && e.Outcome.Kind == test.kind && errors.Is(e.Err, test.err)
+						}
+						if !c.saw(core.EventEnded, matches) {
+							t.Errorf("no event reports the end of %s", id)
+						}
+					}
+					if len(c.events) != 2 {
+						t.Errorf("got the events %+v, want one for each task", c.events)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestListenerCanCallItsScheduler(t *testing.T) {
+	t.Parallel()
+	for _, running := range []bool{false, true} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			ids := c.enqueueSeries(20, core.Task{At: time.Now().Add(time.Hour)})
+			var s *core.Scheduler
+			ended := 0 // unguarded, because events arrive one at a time
+			s, err := core.New(c.store, &core.Options{OnEvent: func(e core.Event) {
+				if e.Kind != core.EventEnded {
+					return
+				}
+				ended++
+				if ended == 1 {
+					c.must(s.CancelTask(t.Context(), ids[0]))
+				}
+			}})
+			c.must(err)
+			ctx, stop := context.WithTimeout(t.Context(), time.Second)
+			defer stop()
+			if running {
+				c.wg.Go(func() { c.must(s.Run(ctx)) })
+			}
+			for _, id := range ids[1:] {
+				c.wg.Go(func() { c.must(s.CancelTask(t.Context(), id)) })
+			}
+			c.wg.Wait()
+			if ended != len(ids) {
+				t.Errorf("running=%v: got %d events, want %d", running, ended, len(ids))
+			}
+		})
+	}
+}
+
+func TestLogEventsKeepsTheLog(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		var log bytes.Buffer
+		opts := core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), LogEvents: true}
+		p := c.start(opts, func(context.Context, core.Run) error { return errors.New("refused") })
+		c.enqueue(core.Task{AtMostOnce: true})
+		time.Sleep(5 * time.Second)
+		c.must(p.CancelTask(t.Context(), c.enqueue(core.Task{At: time.Now().Add(time.Hour)}).Job))
+		c.stopAll()
+		onlyTheFailure := strings.Count(log.String(), "event=ended") == 1 && strings.Count(log.String(), "error=refused") == 1
+		if n := c.count(core.EventEnded); n != 2 || !onlyTheFailure {
+			t.Errorf("got %d events and the log:\n%s", n, &log)
+		}
+	})
+}
