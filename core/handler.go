@@ -23,6 +23,8 @@ import (
 // The ctx argument carries the values of the context passed to [Scheduler.Run], but does not
 // inherit that context's cancellation. The scheduler cancels ctx when the handler must stop.
 // [context.Cause] gives the reason: [ErrTimeout], [ErrCancelled], [ErrSessionLost] or [ErrDrained].
+// The deadline of ctx is the end of the attempt's timeout or the [Task.Deadline], whichever is earlier.
+// Even then, ctx.Err returns [context.Canceled], so use the cause to recognize a timeout.
 //
 // A handler that ignores the cancellation keeps running and keeps its worker. After five seconds,
 // the scheduler ends the attempt without the handler's result and emits [EventStuck]. A job with two

@@ -75,11 +75,16 @@ func (pod *Pod) callHandler(held *heldRun) *Failure {
 		left := (deadline - held.started).Duration()
 		timeout = min(cmp.Or(timeout, left), left)
 	}
+	ctx := held.ctx
 	if timeout > 0 {
+		deadline := time.Now().Add(timeout) //nolint:forbidigo // sockets compare a deadline with the local clock
+		limited := &deadlineContext{Context: ctx, cancel: held.cancel, deadline: deadline}
+		defer limited.cancelIfExpired()
+		ctx = limited
 		t := time.AfterFunc(timeout, func() { pod.inbox.call(func(now clock.Reading) { pod.stop(held, errs.ErrTimeout, now) }) })
 		defer t.Stop()
 	}
-	return held.handler(held.ctx, ClaimedRun{
+	return held.handler(ctx, ClaimedRun{
 		Spec:        held.spec,
 		Run:         &held.run,
 		Session:     held.session,
