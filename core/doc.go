@@ -117,8 +117,7 @@
 // holds the totals.
 //
 // A single claim does not make a handler's side effects happen exactly once. A handler that writes
-// to another system should use [Trigger.String] as an idempotency key, or pass [Run.Token] to that
-// system as a fencing token.
+// to another system should pass it [Run.IdempotencyKey], or [Run.Token] as a fencing token.
 //
 // # Limitations
 //

@@ -42,7 +42,8 @@ func Permanent(err error) error {
 	return &retryHintError{err: err, permanent: true}
 }
 
-// RetryAfter wraps err so that the next retry is delayed by at least d. The retry counts towards
+// RetryAfter wraps err so that the next retry is delayed by at least d. [Retry.Jitter] lengthens d by
+// up to its fraction, so that throttled runs do not return together. The retry counts towards
 // [Retry.Max]. RetryAfter returns nil if err is nil.
 func RetryAfter(err error, d time.Duration) error {
 	if isNil(err) {

@@ -5,11 +5,12 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // A Trigger identifies one fire time of a job. Each trigger is claimed only once. [Trigger.String]
-// returns the same value for every attempt of a run, which makes it a good idempotency key.
+// returns the same value for every attempt of a run. See also [Run.IdempotencyKey].
 type Trigger struct {
 	Job  string    `json:"job"`
 	Fire time.Time `json:"fire"` // in UTC; a whole millisecond for scheduled triggers, and never for manual triggers
@@ -28,6 +29,12 @@ type Run struct {
 	Token   uint64    `json:"token"`            // fencing token; increases with every claim of this job, so other systems can reject older tokens
 	Cause   Cause     `json:"cause"`
 	After   Trigger   `json:"after,omitzero"` // the upstream run that triggered this run (see [Job.OnSuccess])
+
+	// LastAttempt tells a handler that an error will not be retried, because no retry is left or the
+	// next one would miss the task's deadline. A snooze or an interruption can still cause another
+	// attempt. The value is computed when the attempt is claimed, so a run can also end after an
+	// attempt for which it was false, for example one that lasts until the deadline.
+	LastAttempt bool `json:"-"`
 
 	// LastSuccess is the latest fire time whose run succeeded, however many runs have failed since.
 	// A handler can use it to process everything that has happened since its last success. It is
@@ -55,9 +62,24 @@ type Run struct {
 	Session string    `json:"session"`
 	Claimed time.Time `json:"claimed"` // by the backend's clock
 
+	keyFire   clock.Micros // 0 means Fire
 	log       *slog.Logger
 	out       io.Writer
 	scheduler *Scheduler // nil if a test has constructed the Run
+}
+
+// IdempotencyKey returns a key with which another system can recognize repeated work. For a job, it is
+// the [Trigger.String] of the run. A task keeps the key of its first attempt, even after
+// [Scheduler.RetryTask] or [Scheduler.RescheduleTask]. The key changes if the task's ID is enqueued
+// again and is not a duplicate, as with [Task.Debounce].
+//
+// Call it only on the Run that a handler receives. For any other Run, it returns the trigger.
+func (r Run) IdempotencyKey() string {
+	trigger := r.Trigger
+	if r.keyFire != 0 {
+		trigger.Fire = r.keyFire.Time()
+	}
+	return trigger.String()
 }
 
 // Logger returns a logger that adds the attributes "job", "fire", "attempt" and "token" to each

@@ -65,7 +65,7 @@ func run(ctx context.Context, address string) error {
 	return s.Run(ctx)
 }
 
-// sendInvoice calls the billing endpoint. It sends the trigger as an idempotency key, along with
+// sendInvoice calls the billing endpoint. It sends the run's idempotency key, along with
 // the run's fencing token.
 func sendInvoice(ctx context.Context, run core.Run, args InvoiceArgs) error {
 	target := args.Endpoint + "?customer=" + url.QueryEscape(args.Customer)
@@ -73,7 +73,7 @@ func sendInvoice(ctx context.Context, run core.Run, args InvoiceArgs) error {
 	if err != nil {
 		return core.Permanent(err)
 	}
-	req.Header.Set("Idempotency-Key", run.String())
+	req.Header.Set("Idempotency-Key", run.IdempotencyKey())
 	req.Header.Set("Fencing-Token", strconv.FormatUint(run.Token, 10))
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {

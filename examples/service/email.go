@@ -23,10 +23,10 @@ func mailTask(id string, at time.Time) core.Task {
 	}
 }
 
-// send handles emails and reminders. A task runs at least once, so send passes the trigger to the
-// provider as an idempotency key.
+// send handles emails and reminders. A task runs at least once, so send passes an idempotency key to
+// the provider.
 func (svc *service) send(ctx context.Context, run core.Run, m Message) error {
-	err := svc.mailer.Send(ctx, run.String(), m)
+	err := svc.mailer.Send(ctx, run.IdempotencyKey(), m)
 	switch {
 	case errors.Is(err, errBusy):
 		return core.Snooze(time.Minute) // uses no retry

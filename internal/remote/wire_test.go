@@ -131,7 +131,7 @@ func TestMethodsLoseNoField(t *testing.T) {
 			for f := range typ.Fields() {
 				if f.IsExported() {
 					visit(f.Type)
-				} else if name := typ.Name() + "." + f.Name; !slices.Contains([]string{"Run.log", "Run.out", "Run.scheduler"}, name) { // only a pod uses these
+				} else if name := typ.Name() + "." + f.Name; !slices.Contains([]string{"Run.keyFire", "Run.log", "Run.out", "Run.scheduler"}, name) { // only a pod uses these
 					t.Errorf("%s is lost", name)
 				}
 			}

@@ -29,6 +29,7 @@ type specJSON struct {
 	Expires        bool         `json:"passes,omitempty"` // set only for one-off jobs; see Spec.Expires
 	ExcludedDates  []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
 	DebouncedSince clock.Micros `json:"first,omitempty"`
+	KeyFire        clock.Micros `json:"key_fire,omitempty"`
 	JobJSON
 	Newer  *newerJSON  `json:"newer,omitempty"`  // set if version 0.1.0 must not run the job
 	Timing *timingJSON `json:"timing,omitempty"` // set if versions 0.2.0 and 0.3.0 must not read the job
@@ -47,6 +48,7 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 		Expires:        spec.Expires && spec.Schedule.Fixed() != 0,
 		ExcludedDates:  spec.Schedule.Exclusions().Texts(),
 		DebouncedSince: spec.DebouncedSince,
+		KeyFire:        spec.KeyFire,
 		JobJSON:        spec.ToJSON(),
 	}
 	if spec.KeptFor() > OneOffRetention {
@@ -118,6 +120,7 @@ func (v *specJSON) spec(size int) (*Spec, error) {
 	s.Source = v.Source
 	s.RemovedAt = v.RemovedAt
 	s.DebouncedSince = v.DebouncedSince
+	s.KeyFire = v.KeyFire
 	ownRetention := job.Retention != 0 && s.OneOff() != 0 // EncodeSpec clears Expires for a long retention
 	s.Expires = v.Expires || ownRetention
 	if err := s.Resolved.Err(); err != nil {

@@ -2,7 +2,6 @@ package jobdef
 
 import (
 	"iter"
-	"math"
 	"slices"
 	"time"
 
@@ -32,6 +31,7 @@ type Spec struct {
 	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
 
 	DebouncedSince clock.Micros // time of the earliest request that a debounced task stands for; otherwise 0
+	KeyFire        clock.Micros // fire time in a task's idempotency key; 0 means its start time
 
 	Problem error // why this process cannot read the record; nil if it can
 	Newer   bool  // the state has a newer format and must not be modified
@@ -192,26 +192,6 @@ func (s *Spec) CountFires(first, to clock.Micros) int {
 	plain.Jitter = 0 // ranges apply to fire times before jitter
 	_, n := plain.CountDue(first, to-1, MaxBackfillFires+1)
 	return n
-}
-
-// Backoff returns the delay before the n-th retry of a trigger. The jitter is derived from a hash,
-// so it differs between triggers but is the same on every pod.
-func (s *Spec) Backoff(fire clock.Micros, n int) clock.Micros {
-	delay := s.Retry.Delay
-	limit := s.Retry.Cap
-	jitter := s.Retry.Jitter
-	if delay == 0 {
-		delay = 10 * time.Second
-	}
-	if limit == 0 {
-		limit = max(time.Hour, delay)
-	}
-	if jitter == 0 {
-		jitter = 0.1
-	}
-	d := min(float64(delay)*math.Pow(2, float64(n-1)), float64(limit))
-	u := float64(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire)+uint64(n))>>11) / (1 << 53) //nolint:gosec // the value is positive
-	return clock.FromDuration(time.Duration(d * (1 + jitter*(2*u-1))))
 }
 
 // FireTimes returns an iterator over the job's scheduled fire times after t, in order.

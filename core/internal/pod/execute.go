@@ -88,6 +88,7 @@ func (pod *Pod) callHandler(held *heldRun) *Failure {
 		Spec:        held.spec,
 		Run:         &held.run,
 		Session:     held.session,
+		LastAttempt: held.lastAttempt,
 		LastSuccess: held.lastSuccess,
 		Checkpoint:  held.checkpoint,
 		Output:      &held.output,

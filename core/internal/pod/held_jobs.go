@@ -56,6 +56,7 @@ type heldRun struct {
 	lost            bool           // recorded as lost; the claim is not renewed, but the outcome can still count
 	brief           bool           // expected to finish at once, so it can share a goroutine with other runs
 	durationUnknown bool           // the job has no recent run to estimate the duration from
+	lastAttempt     bool           // see core.Run.LastAttempt
 	lastSuccess     clock.Micros   // see core.Run.LastSuccess
 	checkpoint      *step.Checkpoint
 	output          tailBuffer

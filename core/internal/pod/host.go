@@ -68,6 +68,7 @@ type ClaimedRun struct {
 	Spec        *jobdef.Spec
 	Run         *step.Run
 	Session     string
+	LastAttempt bool
 	LastSuccess clock.Micros
 	Checkpoint  *step.Checkpoint
 	Output      io.Writer

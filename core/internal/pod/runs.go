@@ -42,6 +42,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	}
 	held.ready = readyAt(job, &run)
 	held.lastSuccess = job.state.LastSuccessFire(job.spec)
+	held.lastAttempt = job.state.FailureIsFinal(job.spec, &run, now.Store)
 	held.checkpoint = job.state.Checkpoint
 	held.brief = job.lastRunBrief()
 	held.durationUnknown = len(job.state.Recent) == 0

@@ -47,6 +47,7 @@ func (s *stepper) debounce(event *Event) bool {
 	next := jobdef.NewSpec(job, s.nextRev())
 	next.Expires = true
 	next.DebouncedSince = since
+	next.KeyFire = s.debouncedKeyFire(next)
 	return s.define(next, event)
 }
 

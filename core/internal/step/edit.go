@@ -57,6 +57,7 @@ func (s *stepper) put(event *Event) bool {
 	next := jobdef.NewSpec(j, s.nextRev())
 	next.Source = event.Source.Name
 	next.Expires = true
+	next.KeyFire = s.inheritedKeyFire(next)
 	return s.define(next, event)
 }
 
@@ -246,6 +247,7 @@ func (s *stepper) updateSource(source *PutSource) {
 	}
 	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
 	next.Source = source.Name
+	next.KeyFire = s.spec.KeyFire
 	next.Expires = s.spec.Expires
 	s.redefine(next)
 }
@@ -258,6 +260,7 @@ func (s *stepper) markRemovedFromSource(file string) {
 	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
 	next.Source = file
 	next.RemovedAt = s.env.Now
+	next.KeyFire = s.spec.KeyFire
 	next.Expires = s.spec.Expires
 	s.redefine(next)
 }

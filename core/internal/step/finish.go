@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/rules"
 )
 
@@ -32,7 +33,7 @@ func (s *stepper) finish(event *Event) {
 	}
 
 	s.effects.Changed = true
-	if due, again := s.nextAttempt(r, kind, event); again {
+	if due, again := s.state.nextAttempt(s.spec, r, kind, &event.RunResult); again {
 		if !s.spec.MissesDeadline(due) {
 			attempt := PastAttempt{Kind: event.Kind, Start: event.Started, End: event.At, Error: event.Text, Output: event.Output}
 			s.scheduleRetry(i, attempt, due, &event.RunResult)
@@ -61,20 +62,26 @@ const maxAttempt = 1 << 30
 
 // nextAttempt reports whether a snooze or the retry policy gives a run another attempt, and when
 // that attempt is due. kind is the outcome that the run would otherwise have.
-func (s *stepper) nextAttempt(r *Run, kind OutcomeKind, event *Event) (due clock.Micros, again bool) {
-	after := clock.FromDuration(event.After)
-	if s.lastAttempt(r) != "" {
+func (state *State) nextAttempt(spec *jobdef.Spec, r *Run, kind OutcomeKind, result *RunResult) (due clock.Micros, again bool) {
+	after := clock.FromDuration(result.After)
+	if state.lastAttempt(r) != "" {
 		return 0, false
 	}
-	if event.Uncounted && r.Cancel == "" && r.Attempt < maxAttempt/2 {
-		return event.At + after, true
+	if result.Uncounted && r.Cancel == "" && r.Attempt < maxAttempt/2 {
+		return result.At + after, true
 	}
 	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
 	retryable := kind == Failed || kind == TimedOut
-	if !retryable || event.Permanent || n > s.spec.Retry.Max {
+	if !retryable || result.Permanent || n > spec.Retry.Max {
 		return 0, false
 	}
-	return event.At + max(s.spec.Backoff(r.Fire, n), after), true
+	return spec.RetryAt(r.Fire, n, result.At, after), true
+}
+
+// FailureIsFinal reports whether a run would end if its current attempt failed now.
+func (state *State) FailureIsFinal(spec *jobdef.Spec, r *Run, now clock.Micros) bool {
+	due, again := state.nextAttempt(spec, r, Failed, &RunResult{At: now})
+	return !again || spec.MissesDeadline(due)
 }
 
 // FailedOn returns the sessions on which the run's attempts have failed, oldest first. It returns nil

@@ -71,11 +71,11 @@ func (s *stepper) retire(reason string, selected func(*Run) bool) {
 
 // lastAttempt returns the reason why run must not be attempted again. It returns "" if the job's
 // retry and recovery policies apply as usual.
-func (s *stepper) lastAttempt(run *Run) string {
+func (state *State) lastAttempt(run *Run) string {
 	switch {
 	case run.Retired != nil:
 		return run.Retired.reason
-	case s.state.Mode == ModeDeleted:
+	case state.Mode == ModeDeleted:
 		return "deleted"
 	}
 	return ""

@@ -72,7 +72,7 @@ func (s *stepper) returnRun(claim string) {
 		return
 	}
 	r := &s.state.Runs[i]
-	r.Cancel = cmp.Or(r.Cancel, s.lastAttempt(r))
+	r.Cancel = cmp.Or(r.Cancel, s.state.lastAttempt(r))
 	if r.Cancel != "" {
 		s.recover(i, "", &RunResult{})
 		return
@@ -105,7 +105,7 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 		ranUntil = s.env.Now
 	case s.spec.MissesDeadline(s.env.Now):
 		o.Reason = why + ", and " + reasonNoTimeLeft
-	case s.spec.Recover == jobdef.RecoverRerun && s.lastAttempt(r) == "" && withinTakeoverLimit:
+	case s.spec.Recover == jobdef.RecoverRerun && s.state.lastAttempt(r) == "" && withinTakeoverLimit:
 		s.noHandlerRan(ranUntil, s.env.Now)
 		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
 		return
