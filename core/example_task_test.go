@@ -55,6 +55,34 @@ func ExampleKind_Enqueue() {
 	// Output: reminded ann
 }
 
+func ExampleKind_With() {
+	ctx := context.Background()
+	s, stop := startPod(func(s *core.Scheduler) {
+		Remind.Handle(s, func(_ context.Context, run core.Run, note Note) error {
+			_, err := fmt.Fprintln(run.Output(), note.User, "timeout:", run.Timeout, "last attempt:", run.LastAttempt)
+			return err
+		})
+	})
+	defer stop()
+
+	nudge := Remind.With(core.Task{Timeout: time.Minute, Retry: core.Retry{Max: core.NoTaskRetries}})
+	notes := []Note{{User: "ann"}, {User: "bob"}}
+	results, err := nudge.EnqueueAll(ctx, s, notes, func(i int) core.Task { return core.Task{ID: notes[i].User} })
+	if err != nil {
+		log.Panic(err)
+	}
+	for _, task := range results {
+		outcome, err := s.WaitTask(ctx, task.Job)
+		if err != nil {
+			log.Panic(err)
+		}
+		fmt.Print(task.Job, ": ", outcome.Output)
+	}
+	// Output:
+	// remind~ann: ann timeout: 1m0s last attempt: true
+	// remind~bob: bob timeout: 1m0s last attempt: true
+}
+
 func ExampleScheduler_RescheduleTask() {
 	ctx := context.Background()
 	store := memory.New()
@@ -131,7 +159,7 @@ func ExampleSnooze() {
 	defer stop()
 
 	// The task has no retries, but it can still snooze.
-	if _, err := s.Enqueue(ctx, core.Task{Handler: "poll", Retry: core.Retry{Max: -1}}); err != nil {
+	if _, err := s.Enqueue(ctx, core.Task{Handler: "poll", Retry: core.Retry{Max: core.NoTaskRetries}}); err != nil {
 		log.Panic(err)
 	}
 	fmt.Println("attempts:", <-attempts)

@@ -84,7 +84,7 @@ const (
 // each retry, up to a maximum of Cap. Jitter is the fraction by which each wait may vary. For
 // example, a Jitter of 0.1 makes a wait up to 10% shorter or longer.
 type Retry struct {
-	Max    int           `json:"max,omitempty"`    // maximum number of retries after the first attempt, at most 1,000; 0 means none, except in a [Task]
+	Max    int           `json:"max,omitempty"`    // maximum number of retries after the first attempt, at most 1,000; 0 means none in a [Job], but [DefaultTaskRetries] in a [Task]
 	Delay  time.Duration `json:"delay,omitempty"`  // delay before the first retry; 0 means 10 s
 	Cap    time.Duration `json:"cap,omitempty"`    // maximum delay; 0 means 1 h, or Delay if that is longer
 	Jitter float64       `json:"jitter,omitempty"` // fraction by which a delay may vary, 0 to 1; 0 means 0.1

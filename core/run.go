@@ -42,7 +42,7 @@ type Run struct {
 	LastSuccess time.Time `json:"last_success,omitzero"`
 
 	// Checkpoint is the value that a handler of this job last passed to [Run.SaveCheckpoint], as of
-	// the time when this attempt was claimed.
+	// the time when this attempt was claimed. In a [RunStatus], it equals [JobStatus.Checkpoint].
 	Checkpoint Payload `json:"-"`
 
 	Handler string            `json:"handler"`

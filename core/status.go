@@ -27,7 +27,7 @@ type JobStatus struct {
 	Version  uint64      `json:"version"`           // version of the job's record in the store
 	Next     time.Time   `json:"next,omitzero"`     // next fire time; zero if there is none, and during a run of an [AfterCompletion] schedule
 	Paused   *Paused     `json:"paused,omitempty"`  // nil if the job is not paused
-	Finished bool        `json:"finished,omitzero"` // no fire times are left, but the last run may be in Pending; see [Scheduler.WaitTask]
+	Finished bool        `json:"finished,omitzero"` // the same as [JobStatus.ScheduleEnded]; for the end of the work, use [JobStatus.Done]
 	Pending  []RunStatus `json:"pending,omitempty"` // active runs: running, queued or waiting for a retry
 	Fills    []Fill      `json:"fills,omitempty"`   // backfills in progress, oldest first
 	Recent   []Outcome   `json:"recent,omitempty"`  // latest outcomes, newest first, limited by Job.Keep
@@ -84,6 +84,10 @@ type JobStatus struct {
 	// this field, so that the job does not run at those fire times after it is imported.
 	Progress Progress `json:"progress,omitzero"`
 
+	// Checkpoint is the value that a handler last passed to [Run.SaveCheckpoint]. It shows the progress
+	// of a running attempt, and stays after the run has ended.
+	Checkpoint Payload `json:"checkpoint,omitzero"`
+
 	// Deleted is true if the job has been deleted. Deleted jobs are returned only by
 	// [Scheduler.Inspect] and by queries that set [JobQuery.Deleted].
 	Deleted bool `json:"deleted,omitzero"`
@@ -91,6 +95,17 @@ type JobStatus struct {
 	// Defined is the time at which the job's current definition took effect. Any run that started
 	// before this time used an older definition.
 	Defined time.Time `json:"-"`
+}
+
+// ScheduleEnded reports whether the job has no fire times left. That is already the case while a task
+// runs or waits for a retry.
+func (s *JobStatus) ScheduleEnded() bool { return s.Finished }
+
+// Done reports whether the job has nothing left to run. A task is done once it has succeeded, failed
+// for good or been cancelled.
+func (s *JobStatus) Done() bool {
+	noFireTimes := s.ScheduleEnded() || s.Deleted
+	return noFireTimes && len(s.Pending) == 0 && len(s.Fills) == 0
 }
 
 // statusJSON holds the fields that a JobStatus adds to its Job. Without it, the JSON methods of
@@ -117,6 +132,7 @@ type statusJSON struct {
 	AwaitsMigration bool           `json:"awaits_migration,omitzero"`
 	FailureStreak   *FailureStreak `json:"failure_streak,omitempty"`
 	Join            *JoinStatus    `json:"join,omitempty"`
+	Checkpoint      Payload        `json:"checkpoint,omitzero"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
@@ -126,7 +142,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 		statusJSON
 	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
-		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak, s.Join,
+		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak, s.Join, s.Checkpoint,
 	}})
 }
 
@@ -157,6 +173,7 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		AwaitsMigration: v.AwaitsMigration,
 		FailureStreak:   v.FailureStreak,
 		Join:            v.Join,
+		Checkpoint:      v.Checkpoint,
 	}
 	return s.Job.UnmarshalJSON(b)
 }

@@ -59,6 +59,10 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		}
 	}
 
+	status.Checkpoint = Payload{state.Checkpoint.Payload()}
+	for i := range status.Pending {
+		status.Pending[i].Checkpoint = status.Checkpoint
+	}
 	status.FailureStreak = failureStreakOf(spec, state)
 	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))

@@ -33,8 +33,8 @@ type Task struct {
 	Payload Payload   `json:"payload,omitzero"`
 	At      time.Time `json:"at,omitzero"` // earliest start; a zero or past time means now
 
-	// Retry is the retry policy. Unlike in a Job, a Max of 0 means 20 retries, which last about 12
-	// hours with the default delays. A Max of -1 means no retries.
+	// Retry is the retry policy. Unlike in a Job, a Max of 0 means [DefaultTaskRetries]. To disable
+	// retries, use [NoTaskRetries].
 	Retry Retry `json:"retry,omitzero"`
 
 	// AtMostOnce disables retries and the repetition of an interrupted attempt.
@@ -79,9 +79,14 @@ type Task struct {
 	Deadline time.Time `json:"deadline,omitzero"`
 }
 
+// Values for [Retry.Max] in a [Task]. A [Job] has no retries unless its Max is positive.
+const (
+	NoTaskRetries      = -1 // the first failure is final
+	DefaultTaskRetries = 20 // selected by a Max of 0; they last about 12 hours with the default delays
+)
+
 // Defaults of a Task.
 const (
-	taskRetries        = 20
 	taskRetention      = time.Hour
 	markerRetention    = time.Minute // covers the resends of an Enqueue
 	namedTaskRetention = 24 * time.Hour
@@ -125,7 +130,7 @@ func (t *Task) definition() *jobdef.Job {
 	case t.Retry.Max < 0:
 		j.Retry.Max = 0
 	case t.Retry.Max == 0:
-		j.Retry.Max = taskRetries
+		j.Retry.Max = DefaultTaskRetries
 	}
 	return j
 }
@@ -153,7 +158,7 @@ func (t *Task) validDefinition(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef
 	switch {
 	case t.AtMostOnce && t.Retry.Max > 0:
 		c.Field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
-	case !t.AtMostOnce && t.Retry.Max < -1:
+	case !t.AtMostOnce && t.Retry.Max < NoTaskRetries:
 		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, 0 for the default, or 1 to 1000")
 	}
 	t.checkDebounce(&c)

@@ -93,11 +93,3 @@ func (c *enqueueClock) next(now clock.Micros) clock.Micros {
 	c.last = max(c.last+1, now)
 	return c.last
 }
-
-// Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and
-// Payload fields of task. See [Scheduler.Enqueue].
-func (k Kind[P]) Enqueue(ctx context.Context, s *Scheduler, args P, task Task) (Enqueued, error) {
-	task.Handler = string(k)
-	task.Payload = JSON(args)
-	return s.Enqueue(ctx, task)
-}

@@ -131,7 +131,7 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 		return task, cmdutil.Usagef("--id: the ID is empty; give an ID, or omit the flag")
 	}
 	if c.IsSet("retry-max") && task.Retry.Max == 0 {
-		task.Retry.Max = -1 // in a Task, 0 selects the default
+		task.Retry.Max = core.NoTaskRetries // in a Task, 0 selects the default
 	}
 	if err := setWork(env, c, &task); err != nil {
 		return task, err

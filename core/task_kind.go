@@ -1,0 +1,94 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"maps"
+)
+
+// Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and
+// Payload fields of task. See [Scheduler.Enqueue].
+func (k Kind[P]) Enqueue(ctx context.Context, s *Scheduler, args P, task Task) (Enqueued, error) {
+	return k.With(Task{}).Enqueue(ctx, s, args, task)
+}
+
+// EnqueueAll stores a task for each element of args. If options is not nil, it returns the other
+// fields of the task for args[i], such as its ID. See [Scheduler.EnqueueAll].
+func (k Kind[P]) EnqueueAll(ctx context.Context, s *Scheduler, args []P, options func(i int) Task) ([]EnqueueResult, error) {
+	return k.With(Task{}).EnqueueAll(ctx, s, args, options)
+}
+
+// With returns the Kind together with default options for its tasks:
+//
+//	var Newsletter = Email.With(core.Task{Queue: "bulk", Timeout: time.Minute})
+func (k Kind[P]) With(defaults Task) Preset[P] { return Preset[P]{Kind: k, Defaults: defaults} }
+
+// A Preset is a [Kind] with default options for the tasks that are enqueued through it. The defaults
+// do not apply to [Kind.Job].
+type Preset[P any] struct {
+	Kind[P]
+
+	// Defaults supplies each field that is zero in a task. Labels and the fields of Retry are merged
+	// individually. A task with AtMostOnce ignores the default Retry.
+	Defaults Task
+}
+
+// Task returns task with the handler, the payload and the defaults filled in.
+func (p Preset[P]) Task(args P, task Task) Task {
+	task.Handler = string(p.Kind)
+	task.Payload = JSON(args)
+	task.fillFrom(&p.Defaults)
+	return task
+}
+
+// Enqueue is like [Kind.Enqueue], with the defaults.
+func (p Preset[P]) Enqueue(ctx context.Context, s *Scheduler, args P, task Task) (Enqueued, error) {
+	return s.Enqueue(ctx, p.Task(args, task))
+}
+
+// EnqueueAll is like [Kind.EnqueueAll], with the defaults.
+func (p Preset[P]) EnqueueAll(ctx context.Context, s *Scheduler, args []P, options func(i int) Task) ([]EnqueueResult, error) {
+	tasks := make([]Task, len(args))
+	for i := range args {
+		var task Task
+		if options != nil {
+			task = options(i)
+		}
+		tasks[i] = p.Task(args[i], task)
+	}
+	return s.EnqueueAll(ctx, tasks)
+}
+
+// fillFrom gives each unset option of the task its default.
+func (t *Task) fillFrom(defaults *Task) {
+	if !t.AtMostOnce {
+		t.Retry.Max = cmp.Or(t.Retry.Max, defaults.Retry.Max)
+		t.Retry.Delay = cmp.Or(t.Retry.Delay, defaults.Retry.Delay)
+		t.Retry.Cap = cmp.Or(t.Retry.Cap, defaults.Retry.Cap)
+		t.Retry.Jitter = cmp.Or(t.Retry.Jitter, defaults.Retry.Jitter)
+	}
+	t.ID = cmp.Or(t.ID, defaults.ID)
+	t.AtMostOnce = cmp.Or(t.AtMostOnce, defaults.AtMostOnce)
+	t.Retention = cmp.Or(t.Retention, defaults.Retention)
+	t.Timeout = cmp.Or(t.Timeout, defaults.Timeout)
+	t.Priority = cmp.Or(t.Priority, defaults.Priority)
+	t.Queue = cmp.Or(t.Queue, defaults.Queue)
+	t.Group = cmp.Or(t.Group, defaults.Group)
+	t.GroupLimit = cmp.Or(t.GroupLimit, defaults.GroupLimit)
+	t.GroupRate = cmp.Or(t.GroupRate, defaults.GroupRate)
+	t.Ordered = cmp.Or(t.Ordered, defaults.Ordered)
+	t.Discard = cmp.Or(t.Discard, defaults.Discard)
+	t.Debounce = cmp.Or(t.Debounce, defaults.Debounce)
+	t.MaxDelay = cmp.Or(t.MaxDelay, defaults.MaxDelay)
+	if t.At.IsZero() {
+		t.At = defaults.At
+	}
+	if t.Deadline.IsZero() {
+		t.Deadline = defaults.Deadline
+	}
+	if len(defaults.Labels) > 0 {
+		labels := maps.Clone(defaults.Labels)
+		maps.Copy(labels, t.Labels)
+		t.Labels = labels
+	}
+}

@@ -1,0 +1,49 @@
+package core_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestProducerSeesATasksProgressAndEnd(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		export := func(ctx context.Context, run core.Run) error {
+			err := run.SaveCheckpoint(ctx, core.JSON(run.Attempt))
+			time.Sleep(10 * time.Second)
+			return errors.Join(err, errors.New("failed"))
+		}
+		c.start(core.Options{}, export)
+		time.Sleep(2 * time.Second)
+		id := c.enqueue(core.Task{At: time.Now().Add(5 * time.Second), Retry: core.Retry{Max: 1}}).Job
+		type view struct {
+			state               core.TaskState
+			checkpoint          string
+			scheduleEnded, done bool
+		}
+		for _, want := range []view{
+			{core.TaskScheduled, "", false, false},
+			{core.TaskRunning, "1", true, false},
+			{core.TaskRetrying, "1", true, false},
+			{core.TaskRunning, "2", true, false},
+			{core.TaskFailed, "2", true, true},
+		} {
+			status := c.job(id)
+			if len(status.Pending) > 0 && string(status.Pending[0].Checkpoint.Bytes()) != want.checkpoint {
+				t.Errorf("the %s run has the checkpoint %q", want.state, status.Pending[0].Checkpoint.Bytes())
+			}
+			text, err := json.Marshal(status)
+			c.must(errors.Join(err, json.Unmarshal(text, &status)))
+			got := view{status.TaskState(time.Now()), string(status.Checkpoint.Bytes()), status.ScheduleEnded(), status.Done()}
+			if got != want {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
