@@ -16,9 +16,11 @@ import (
 type request struct {
 	Message
 
-	ID   string    `json:"-"`
-	At   time.Time `json:"at"`
-	Zone string    `json:"zone"`
+	ID     string    `json:"-"`
+	At     time.Time `json:"at"`
+	Zone   string    `json:"zone"`
+	Owner  string    `json:"owner"`
+	Emails []Message `json:"emails"`
 }
 
 // routes returns the service's HTTP API. A real service would authenticate its clients.
@@ -41,6 +43,12 @@ func (svc *service) routes() http.Handler {
 	}))
 	mux.Handle("DELETE /digests/{id}", route(func(ctx context.Context, r request) (any, error) {
 		return struct{}{}, s.Delete(ctx, digestID(r.ID))
+	}))
+	mux.Handle("POST /campaigns/{id}", route(func(ctx context.Context, r request) (any, error) {
+		return svc.startCampaign(ctx, r.ID, r.Owner, r.Emails)
+	}))
+	mux.Handle("GET /campaigns/{id}", route(func(ctx context.Context, r request) (any, error) {
+		return svc.campaignStatus(ctx, r.ID)
 	}))
 	if svc.accounts != nil {
 		mux.Handle("PUT /users/{id}", route(func(ctx context.Context, r request) (any, error) {

@@ -11,9 +11,10 @@ import (
 
 // Each Kind binds a handler name to its payload type.
 const (
-	Email    core.Kind[Message]    = "email"
-	Reminder core.Kind[Message]    = "reminder"
-	Digest   core.Kind[DigestArgs] = "digest"
+	Email    core.Kind[Message]      = "email"
+	Reminder core.Kind[Message]      = "reminder"
+	Digest   core.Kind[DigestArgs]   = "digest"
+	Campaign core.Kind[CampaignArgs] = "campaign"
 )
 
 // A service holds the dependencies of the handlers and the HTTP routes.
@@ -31,6 +32,7 @@ func (svc *service) register(ctx context.Context) error {
 	Email.Handle(s, svc.send)
 	Reminder.Handle(s, svc.send)
 	Digest.Handle(s, svc.digest)
+	Campaign.Handle(s, svc.watchCampaign)
 	s.Handle("purge-events", svc.purgeEvents)
 	s.Handle("check-failed-tasks", svc.checkFailedTasks)
 

@@ -70,8 +70,8 @@ func (w *world) run(t *testing.T, test func(*testing.T, *belfrytest.Cluster)) {
 	}, test)
 }
 
-// call sends a request to the service's HTTP API and checks the status code.
-func call(t *testing.T, c *belfrytest.Cluster, method, path, body string, want int) {
+// call sends a request to the service's HTTP API, checks the status code and returns the body.
+func call(t *testing.T, c *belfrytest.Cluster, method, path, body string, want int) string {
 	t.Helper()
 	got := httptest.NewRecorder()
 	svc := &service{scheduler: c.Scheduler}
@@ -79,6 +79,7 @@ func call(t *testing.T, c *belfrytest.Cluster, method, path, body string, want i
 	if got.Code != want {
 		t.Fatalf("%s %s: status %d, want %d: %s", method, path, got.Code, want, got.Body)
 	}
+	return strings.TrimSpace(got.Body.String())
 }
 
 func TestRemindersCanBeRescheduledAndCancelled(t *testing.T) {
@@ -185,6 +186,38 @@ func TestDigestsContainEachEventOnce(t *testing.T) {
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {
 			t.Errorf("the digests contain %d events, want each of %d once: %v", len(got), len(want), got)
+		}
+	})
+}
+
+func TestCampaignReportsItsProgressAndEnd(t *testing.T) {
+	w := &world{mailError: func(m Message) error {
+		switch {
+		case m.To == "nobody":
+			return errRejected
+		case m.To == "slow" && time.Now().UTC().Minute() < 2:
+			return errBusy
+		}
+		return nil
+	}}
+	w.run(t, func(t *testing.T, c *belfrytest.Cluster) {
+		expect := func(status string, sent int) {
+			t.Helper()
+			got := call(t, c, "GET", "/campaigns/spring", "", http.StatusOK)
+			if got != status || len(w.deliveries()) != sent {
+				t.Fatalf("got %s after sending %v, want %s after %d emails", got, w.deliveries(), status, sent)
+			}
+		}
+		for range 2 { // the client repeats its request
+			call(t, c, "POST", "/campaigns/spring", `{"owner":"eve","emails":[{"to":"slow"},{"to":"ann"},{"to":"nobody"}]}`, http.StatusOK)
+		}
+		c.Advance(time.Minute)
+		expect(`{"done":false,"progress":{"total":3,"pending":1,"failed":1}}`, 1)
+
+		c.Advance(4 * time.Minute)
+		expect(`{"done":true,"progress":{"total":3,"pending":0,"failed":1}}`, 3)
+		if got := w.deliveries()[2].text; got != "Campaign spring has ended: 1 of 3 emails failed" {
+			t.Errorf("the report is %q", got)
 		}
 	})
 }
