@@ -47,3 +47,22 @@ func TestProducerSeesATasksProgressAndEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitTaskInAHandlerBlocksAFullPod(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		parent := c.enqueue(core.Task{Priority: 1, Timeout: time.Minute, AtMostOnce: true}).Job
+		child := c.enqueue(core.Task{At: time.Now().Add(10 * time.Second)}).Job
+		c.start(core.Options{Concurrency: 1}, func(ctx context.Context, run core.Run) error {
+			if run.Job == child {
+				return nil
+			}
+			_, err := c.client().WaitTask(ctx, child)
+			return err
+		})
+		time.Sleep(50 * time.Second)
+		c.expectStarts(parent)
+		time.Sleep(20 * time.Second)
+		c.expectStarts(parent, child)
+	})
+}

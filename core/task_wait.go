@@ -28,6 +28,9 @@ const (
 // WaitTask adds about an eighth to the time waited, and at most a second. Concurrent calls share
 // their reads. It returns [ErrNotFound] if the task does not exist, and the error of ctx if ctx ends
 // first. It keeps waiting if the store becomes unreachable.
+//
+// A handler that calls WaitTask keeps its worker, which the awaited task may need. Use
+// [JobStatus.Done] and [Snooze] there instead.
 func (s *Scheduler) WaitTask(ctx context.Context, id string) (Outcome, error) {
 	fail := func(err error) (Outcome, error) { return Outcome{}, fmt.Errorf("wait for task %q: %w", id, err) }
 	w := taskWait{scheduler: s, id: id}
