@@ -95,6 +95,16 @@ func TestOwnRateAppliesAgainAfterOverride(t *testing.T) {
 	})
 }
 
+func TestHigherGroupRateIsReached(t *testing.T) {
+	withDistantPods(t, 2, 32, func(t *testing.T, c *cluster) {
+		c.override(core.Override{Group: "acme", Rate: core.Rate{Starts: 300, Per: time.Second}})
+		c.enqueueBacklog(1000, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 2, Per: time.Second}})
+		if n := c.startsDuring(3 * time.Second)["acme"]; n < 800 {
+			t.Errorf("%d tasks started in 3 s", n)
+		}
+	})
+}
+
 func TestInvalidOverrides(t *testing.T) {
 	s, rate := newCluster(t).client(), core.Rate{Starts: 1, Per: time.Second}
 	for _, o := range []core.Override{
@@ -141,7 +151,9 @@ func TestOverridesObeyScopes(t *testing.T) {
 	c := newCluster(t)
 	s, rate := c.client(), core.Rate{Starts: 1, Per: time.Second}
 	team := core.Grant{Role: core.RoleOperator, Prefixes: []string{"team/"}}
-	as := func(g core.Grant) context.Context { return core.WithAccess(core.WithActor(t.Context(), "token"), core.Access{g}) }
+	as := func(g core.Grant) context.Context {
+		return core.WithAccess(core.WithActor(t.Context(), "token"), core.Access{g})
+	}
 	for _, test := range []struct {
 		grant    core.Grant
 		override core.Override

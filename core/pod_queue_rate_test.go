@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -222,5 +223,52 @@ func TestQueueRateHoldsWithLostResponses(t *testing.T) {
 			t.Errorf("%d tasks ran", n)
 		}
 		c.checkRate(rate)
+	})
+}
+
+func TestThrottledQueueKeepsWorkersFromSlowTasks(t *testing.T) {
+	withDistantPods(t, 3, 8, func(t *testing.T, c *cluster) {
+		c.setQueueRate(20, time.Second)
+		c.enqueueBacklog(500, 20*time.Millisecond, core.Task{Queue: core.DefaultQueue})
+		time.Sleep(time.Second)
+		c.enqueueBacklog(100, 9*time.Second, core.Task{Queue: "other"})
+		if starts := c.startsDuring(20 * time.Second); starts[core.DefaultQueue] < 320 || starts["other"] < 36 {
+			t.Errorf("starts: %v", starts)
+		}
+	})
+}
+
+func TestFullGroupsDoNotUseUpQueueRate(t *testing.T) {
+	withDistantPods(t, 1, 16, func(t *testing.T, c *cluster) {
+		for i := range 300 {
+			c.enqueueBacklog(2, 0, core.Task{Group: fmt.Sprint(i), GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
+		}
+		time.Sleep(5 * time.Second)
+		c.stopAll()
+		c.setQueueRate(1, time.Second)
+		c.startWith(&networkStore{Store: c.store.Connect(), oneWay: 10 * time.Millisecond}, core.Options{Concurrency: 32}, nil)
+		time.Sleep(time.Second)
+		c.enqueueBacklog(1, 0, core.Task{Group: "new"})
+		if starts := c.startsDuring(5 * time.Second); starts["new"] != 1 {
+			t.Errorf("starts: %v", starts)
+		}
+	})
+}
+
+// The nearby pods could win every compare-and-set, and every pod has tasks without a group.
+func TestDistantPodAndPlainTasksGetOneShare(t *testing.T) {
+	withDistantPods(t, 3, 16, func(t *testing.T, c *cluster) {
+		c.startWith(&networkStore{Store: c.store.Connect(), oneWay: 25 * time.Millisecond}, core.Options{Name: "distant"}, nil)
+		time.Sleep(2 * time.Second)
+		c.setQueueRate(60, time.Second)
+		c.enqueueBacklog(300, 0, core.Task{})
+		for i := range 15 {
+			c.enqueueBacklog(110, 0, core.Task{Group: fmt.Sprint(i), GroupLimit: 10})
+		}
+		time.Sleep(2 * time.Second)
+		starts := c.startsDuring(20 * time.Second)
+		if counts := slices.Sorted(maps.Values(starts)); len(counts) != 16 || counts[0] < 40 || counts[15] > 130 {
+			t.Errorf("starts: %v", starts)
+		}
 	})
 }

@@ -57,6 +57,9 @@ func (m *dispatchModel) checkFairness(starting *modelTask, p *modelPod) {
 // checkJobFairness checks at the start of a job that a burst of jobs shares the pod's workers with
 // tasks of a higher priority.
 func (m *dispatchModel) checkJobFairness(p *modelPod) {
+	if !p.serving { // a draining pod starts its last jobs, but no tasks
+		return
+	}
 	for _, t := range m.open {
 		wait := &t.waits[p.index]
 		if t.Priority <= burstPriority || !m.isOverdue(wait.since, jobGrace) || p.tasks.running > 0 || m.mayHaveRate(t.Queue) {

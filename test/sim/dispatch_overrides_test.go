@@ -211,3 +211,14 @@ func (m *dispatchModel) mayKeepPermits(queue string) bool {
 	}
 	return false
 }
+
+// mayKeepWorkersForRate reports whether a queue has its half of the workers that jobs leave, and the other
+// queue has a rate.
+func (m *dispatchModel) mayKeepWorkersForRate(p *modelPod, queue string, now time.Time) bool {
+	other := secondQueue
+	if queue == secondQueue {
+		other = core.DefaultQueue
+	}
+	workers := p.workers - max(p.reserved, p.all.used(now)-p.tasks.used(now))
+	return m.mayHaveRate(other) && 2*p.byQueue[queue].used(now) >= workers
+}

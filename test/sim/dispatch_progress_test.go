@@ -110,7 +110,8 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 		wait.turnSince = now
 		wait.passedBy = nil
 	}
-	if p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now) || m.keepsWorkersForJobs(p, now) || m.mayLackPermit(t.Queue) {
+	full := p.all.used(now) >= p.workers || !p.belowTaskLimits(t.Queue, now)
+	if full || m.keepsWorkersForJobs(p, now) || m.mayLackPermit(t.Queue) || m.mayKeepWorkersForRate(p, t.Queue, now) {
 		wait.idleSince = now
 		return
 	}

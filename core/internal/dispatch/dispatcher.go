@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
 
 // Config holds the settings of a pod that affect its tasks.
@@ -17,11 +18,11 @@ type Config struct {
 
 // A Dispatcher holds what one pod knows about the waiting tasks. It is not safe for concurrent use.
 type Dispatcher struct {
-	config Config
-	host   Host
-	now    clock.Reading
-	queues []string       // the queues from which the pod takes tasks at present
-	limits map[string]int // see SetLimits
+	config    Config
+	host      Host
+	now       clock.Reading
+	queues    []string                      // the queues from which the pod takes tasks at present
+	overrides map[string]semaphore.Override // by group
 
 	lanes     map[laneKey]*laneState
 	tasks     map[string]*Task // by record key

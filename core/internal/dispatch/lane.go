@@ -1,12 +1,12 @@
 package dispatch
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
 
 // A laneKey identifies a laneState. The pod divides a group's lane by [Share.Audience], so that tasks
@@ -37,11 +37,11 @@ type laneState struct {
 	gates  int // tasks outside the head that the later ones must wait for; see Task.gates
 
 	contender *lane.Contender[*laneState]
+	override  semaphore.Override
 	stripes   []int  // the stripes that the pod reads; nil if it has only guests
 	handler   string // the handler for which the pod owns the lane
 	width     int    // of the latest task
 	limit     int    // of the task that has started last; see Dispatcher.Start
-	override  int    // replaces width and limit unless it is 0; see Dispatcher.SetLimits
 	serial    bool   // the lane has had a serial task
 	ordered   bool   // the lane has had an ordered task
 	mixed     bool   // the lane has had several handlers, which can be for different pods
@@ -78,7 +78,7 @@ func (d *Dispatcher) openLane(o *Observation) *laneState {
 	key := d.laneKeyOf(&o.Label)
 	l := d.lanes[key]
 	if l == nil && d.makeRoom(&key.id, o.Ready) {
-		l = &laneState{laneKey: key, head: head{unread: clock.Never}, override: d.limits[o.Group]}
+		l = &laneState{laneKey: key, head: head{unread: clock.Never}, override: d.overrides[o.Group]}
 		l.contender = d.chooser.Add(&l.id, l)
 		d.lanes[key] = l
 		d.laneCount[o.Queue]++
@@ -119,7 +119,7 @@ func (l *laneState) hasRoom() bool {
 		return false
 	}
 	unstarted := l.readers + len(l.turns) + l.stages[Claiming]
-	return unstarted == 0 || unstarted+l.stages[Running] < cmp.Or(l.override, l.width)
+	return unstarted == 0 || unstarted+l.stages[Running] < l.currentWidth()
 }
 
 // maxSleep limits the sleep of a lane, because the store's clock can jump.
@@ -135,6 +135,7 @@ func (d *Dispatcher) update(l *laneState) {
 		return
 	}
 
+	l.contender.Fraction = d.fractionOf(l)
 	wake := min(d.superviseRead(l), d.watchFirstTask(l))
 	if !l.contender.Waiting() {
 		l.offering.waitingSince = d.now.Mono

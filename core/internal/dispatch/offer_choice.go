@@ -25,7 +25,7 @@ func (d *Dispatcher) headNeedsHelp(l *laneState) bool {
 	if l.gates > 0 || l.ownReadyAt() > d.now.Store {
 		return false
 	}
-	if l.id.Group != "" && l.stages[Running] >= cmp.Or(l.override, l.limit, 1) {
+	if l.id.Group != "" && l.stages[Running] >= cmp.Or(l.override.Limit, l.limit, 1) {
 		return false
 	}
 	helped := l.offering.takenAt != 0 && d.now.Mono-l.offering.takenAt < offerGrace
@@ -65,7 +65,7 @@ func (d *Dispatcher) searchOffer(l *laneState) (s offerSearch) {
 			own++
 		}
 	}
-	if l.contender.Throttled() && !l.awaitsOtherPod() { // the other pods share the queue's rate
+	if l.contender.Permits().Throttled() && !l.awaitsOtherPod() { // the other pods share the queue's rate
 		s.open = true
 		return s
 	}

@@ -1,18 +1,34 @@
 package dispatch
 
-import "github.com/belfry-io/belfry/core/internal/lane"
+import (
+	"cmp"
 
-// SetLimits sets the concurrency limits that operators have given to groups (R54). Like the limit in a
-// task's label, each is only a hint for how many turns to begin.
-func (d *Dispatcher) SetLimits(byGroup map[string]int) {
-	d.limits = byGroup
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+)
+
+// SetOverrides passes on what operators have set for groups (R54). Like the limit in a task's label, an
+// override is only a hint for how many turns to begin.
+func (d *Dispatcher) SetOverrides(byGroup map[string]semaphore.Override) {
+	d.overrides = byGroup
 	for _, l := range d.lanes {
-		if limit := byGroup[l.id.Group]; limit != l.override {
-			l.override = limit
+		if override := byGroup[l.id.Group]; override != l.override {
+			l.override = override
 			d.update(l)
 		}
 	}
 }
+
+// currentWidth returns the width of the lane's tasks under the group's overrides.
+func (l *laneState) currentWidth() int {
+	if l.override.Rate.IsZero() {
+		return cmp.Or(l.override.Limit, l.width)
+	}
+	return min(cmp.Or(l.override.Limit, l.limit, l.width), l.override.Rate.Starts)
+}
+
+// HasPermit reports whether the rate of the task's queue allows its claim.
+func (t *Task) HasPermit() bool { return t.lane.contender.Permits().AllowsClaim() }
 
 // Permits returns the permits of a queue, which the host keeps up to date (R55).
 func (d *Dispatcher) Permits(queue string) *lane.Permits { return d.chooser.Permits(queue) }
@@ -25,17 +41,21 @@ func (d *Dispatcher) TopPriority(queue string) (priority int, waiting bool) {
 // ShareStarts calls [lane.Chooser.ShareStarts].
 func (d *Dispatcher) ShareStarts(queue string, on bool) { d.chooser.ShareStarts(queue, on) }
 
-// WaitingLanes counts the lanes of a queue and a priority that wait for a turn. The pods divide a lane
-// without a group, so each counts its fraction.
-func (d *Dispatcher) WaitingLanes(queue string, priority int) (lanes float64) {
-	for _, l := range d.lanes {
-		switch {
-		case !l.contender.Waiting() || l.id.Jobs || l.tier() != (tier{queue, priority}):
-		case l.id.Group == "":
-			lanes += float64(max(len(l.stripes), 1)) / float64(len(d.config.Stripes))
-		default:
-			lanes++
-		}
+// WaitingLanes calls [lane.Chooser.WaitingLanes].
+func (d *Dispatcher) WaitingLanes(queue string, priority int) float64 {
+	return d.chooser.WaitingLanes(queue, priority)
+}
+
+// fractionOf returns [lane.Contender.Fraction]. The pods divide a lane without a group, and all pods
+// receive the same offers.
+func (d *Dispatcher) fractionOf(l *laneState) float64 {
+	switch {
+	case l.id.Group == "":
+		return float64(max(len(l.stripes), 1)) / float64(len(d.config.Stripes))
+	case l.owned():
+		return 1
+	case len(l.guests) > 0:
+		return 1 / float64(1+len(d.host.Share(l.id.Queue, l.guests[0].handler).Takers))
 	}
-	return lanes
+	return l.contender.Fraction
 }

@@ -83,6 +83,9 @@ func (d *Dispatcher) setStage(t *Task, next Stage) {
 func (d *Dispatcher) count(t *Task, n int) {
 	d.stages[t.stage] += n
 	t.lane.stages[t.stage] += n
+	if t.stage == Claiming {
+		t.lane.contender.Permits().Claims += n
+	}
 	if t.gates() {
 		t.lane.gates += n
 	}

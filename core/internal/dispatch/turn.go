@@ -112,6 +112,7 @@ const maxRefused = 1000
 
 // Refuse frees the worker of a task that must wait for its group.
 func (d *Dispatcher) Refuse(t *Task) {
+	t.lane.contender.Permits().NoteRefusal()
 	if d.stages[Refused] >= maxRefused && t.lane.stages[Refused] > 0 {
 		d.Cancel(t)
 		return

@@ -34,11 +34,14 @@ type queue[T any] struct {
 	running       int
 	pass          float64 // turns divided by weight
 	permits       Permits
-	sharesStarts  bool // see Chooser.ShareStarts
+	sharesStarts  bool    // see Chooser.ShareStarts
+	round         float64 // of the latest turn, if sharesStarts
 }
 
 // A Contender is a lane's state in a Chooser.
 type Contender[T any] struct {
+	Fraction float64 // this pod's part of the lane's share of a rate
+
 	lane     T
 	queue    *queue[T]
 	ready    *readyLanes[T] // the heap for this kind of lane in queue
@@ -46,7 +49,8 @@ type Contender[T any] struct {
 	standing Standing
 	running  int
 	lastTurn int64
-	index    int // position in ready; -1 if the lane is not ready
+	round    float64 // of the next turn, if the queue shares its starts
+	index    int     // position in ready; -1 if the lane is not ready
 }
 
 // A Standing orders the lanes of one priority.
@@ -80,7 +84,7 @@ func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
 		q = c.queueNamed(id.Queue)
 	}
 	c.turns++
-	contender := &Contender[T]{lane: lane, queue: q, ready: &q.groups, priority: id.Priority, lastTurn: c.turns, index: -1}
+	contender := &Contender[T]{Fraction: 1, lane: lane, queue: q, ready: &q.groups, priority: id.Priority, lastTurn: c.turns, round: q.round + 1, index: -1}
 	if id.Group == "" {
 		contender.ready = &q.plain
 	}
@@ -130,17 +134,14 @@ func (c *Chooser[T]) Next(free, above int) (lane T, ok bool) {
 	q.groupsNext = lazymap.Set(q.groupsNext, chosen.priority, chosen.ready == &q.plain)
 	c.turns++
 	chosen.lastTurn = c.turns
-	q.permits.Turns++
-	q.permits.reserved++
+	chosen.reservePermit()
 	c.count(chosen, 1)
 	return chosen.lane, true
 }
 
 // nextQueue returns the queue whose turn it is, or nil if none may have a worker.
 func (c *Chooser[T]) nextQueue(free, above int) (next *queue[T]) {
-	for _, q := range c.queues {
-		q.permits.throttled = q.permits.exhausted() && free > 0 && q.running < q.Limit
-	}
+	free -= c.checkThrottled(free)
 	if free <= 0 {
 		return nil
 	}
@@ -186,7 +187,7 @@ func (q *queue[T]) first() *Contender[T] {
 	// The group's standing does not count. A lane without a group has turns on every pod, so an
 	// offered group must have them too.
 	group, plain := q.groups[0], q.plain[0]
-	order := cmp.Or(plain.priority-group.priority, int(Regular-plain.standing), group.load()-plain.load())
+	order := cmp.Or(plain.priority-group.priority, int(Regular-plain.standing), cmp.Compare(group.load(), plain.load()))
 	if order < 0 || order == 0 && q.groupsNext[plain.priority] {
 		return group
 	}
@@ -195,12 +196,15 @@ func (q *queue[T]) first() *Contender[T] {
 
 // Release takes back a worker that has started no task.
 func (c *Chooser[T]) Release(lane *Contender[T]) {
-	lane.queue.permits.reserved--
+	lane.releasePermit()
 	c.count(lane, -1)
 }
 
 // Start records that a worker which Next gave to a lane runs a task.
-func (*Chooser[T]) Start(lane *Contender[T]) { lane.queue.permits.reserved-- }
+func (*Chooser[T]) Start(lane *Contender[T]) {
+	lane.queue.permits.reserved--
+	lane.queue.permits.refusals = 0
+}
 
 // Finish takes back a worker after Start.
 func (c *Chooser[T]) Finish(lane *Contender[T]) { c.count(lane, -1) }
@@ -216,7 +220,7 @@ func (c *Chooser[T]) count(lane *Contender[T], workers int) {
 	}
 }
 
-// LacksWorkers reports whether a lane waits that is not [Contender.Throttled].
+// LacksWorkers reports whether a lane waits whose queue is not [Permits.Throttled].
 func (c *Chooser[T]) LacksWorkers() bool {
 	lacks := func(q *queue[T]) bool { return q.waitsAbove(AnyPriority) && !q.permits.throttled }
 	return lacks(&c.jobs) || slices.ContainsFunc(c.queues, lacks)
@@ -238,7 +242,7 @@ func (h *readyLanes[T]) Len() int { return len(*h) }
 
 func (h *readyLanes[T]) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
-	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), a.load()-b.load(), cmp.Compare(a.lastTurn, b.lastTurn)) < 0
+	return cmp.Or(b.priority-a.priority, int(a.standing-b.standing), cmp.Compare(a.load(), b.load()), cmp.Compare(a.lastTurn, b.lastTurn)) < 0
 }
 
 func (h *readyLanes[T]) Swap(i, j int) {

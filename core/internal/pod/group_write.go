@@ -17,19 +17,22 @@ import (
 
 // A groupWrite replaces the pod's entry in the record of one group, or in that of a queue's rate.
 type groupWrite struct {
-	name      string
-	group     *heldGroup // nil for a queue
+	name     string
+	group    *heldGroup // nil for a queue
+	member   semaphore.Member
+	requests []semaphore.Request
+	answers  []*pendingSlotRequest // all pending requests, including those that are not sent
+	sentAt   time.Duration
+	force    bool // write even if the record seems to be up to date
+
 	queueRate semaphore.Override
-	member    semaphore.Member
-	requests  []semaphore.Request
-	answers   []*pendingSlotRequest // all pending requests, including those that are not sent
-	sentAt    time.Duration
-	force     bool // write even if the record seems to be up to date
+	pause     time.Duration // see semaphore.PermitRequest
 
 	stored  semaphore.State
 	moving  bool     // the store takes part in a migration
 	granted []string // the jobs that received a slot
 	permits int      // granted in a queue
+	written bool     // false if a read was enough
 	err     error
 }
 
@@ -77,6 +80,7 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 		return nil
 	}
 
+	write.written = true
 	op := storeio.Rewrite(rec, format.MarshalPlain(next))
 	op.Announce = next.ConcernsOthers(&old, write.member.Pod)
 	if requestsHandover {
@@ -97,7 +101,13 @@ func (pod *Pod) grant(write *groupWrite, old *semaphore.State, away bool, now cl
 		write.stored, write.granted = old.Grant(member, requests, now, pod.liveness)
 		return
 	}
-	request := semaphore.PermitRequest{Member: member, Override: write.queueRate, Alive: pod.liveness, Suspected: pod.shared.view.Load().Suspected}
+	request := semaphore.PermitRequest{
+		Member:    member,
+		Override:  write.queueRate,
+		Pause:     write.pause,
+		Alive:     pod.liveness,
+		Suspected: pod.shared.view.Load().Suspected,
+	}
 	write.stored, write.permits = old.GrantPermits(&request, now)
 }
 

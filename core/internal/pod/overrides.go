@@ -36,16 +36,14 @@ func (pod *Pod) checkOverrides(now clock.Reading) {
 
 	list := source.Overrides
 	groups := map[string]semaphore.Override{}
-	limits := map[string]int{}
 	for i := range list {
 		if name := list[i].Group; name != "" {
 			groups[name] = list.OfGroup(name, now.Store)
-			limits[name] = groups[name].Limit
 		}
 	}
 	pod.overrides = heldOverrides{source: source, nextEnd: list.NextEnd(now.Store), groups: groups}
 
-	pod.lanes.SetLimits(limits)
+	pod.lanes.SetOverrides(groups)
 	for name, group := range pod.groups.byName {
 		if groups[name] != old.groups[name] {
 			pod.renewRequests(group)

@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -14,16 +13,19 @@ import (
 
 // A queueRate keeps a small stock of permits for the lanes of one queue (R55).
 type queueRate struct {
-	queue    string
-	member   string // identifies this pod in the record, across sessions
-	override semaphore.Override
-	permits  *lane.Permits
-	session  string     // under which the store has granted the permits
-	starting []*heldRun // the runs with a permit whose handlers may not have begun
-	unused   int        // see semaphore.Member.Unused
+	queue     string
+	member    string // identifies this pod in the record, across sessions
+	override  semaphore.Override
+	permits   *lane.Permits
+	session   string       // under which the store has granted the permits
+	starting  []*heldRun   // the runs with a permit whose handlers may not have begun
+	unused    int          // see semaphore.Member.Unused
+	startedBy clock.Micros // see semaphore.Member.StartedBy
 
 	stock     int           // the number of spare permits to aim for
 	priority  int           // of the lanes that have waited last
+	lanes     float64       // their number
+	keepUntil time.Duration // see keepWorkers
 	turns     int           // lane.Permits.Turns at the latest review
 	idleSince time.Duration // since when a spare permit has found no worker
 	restUntil time.Duration // see yieldsPermit
@@ -108,19 +110,19 @@ func (pod *Pod) reviewPermits(r *queueRate, now clock.Reading) {
 		pod.lanes.ShareStarts(r.queue, false)
 	}
 	r.checkStarts()
-	changing := r.resizeStock(waiting, now.Mono)
+	r.keepWorkers(now.Mono)
+	changing := pod.resizeStock(r, waiting, now.Mono)
 	if changing || len(r.starting) > 0 {
-		r.reviewAt = now.Mono + pod.reviewInterval(r)
+		r.reviewAt = now.Mono + pod.writeGap(r)
 	}
 
-	member := semaphore.Member{Pod: r.member, Session: pod.session.id, Pending: r.permits.Held + len(r.starting), Unused: r.unused}
+	member := semaphore.Member{Pod: r.member, Session: pod.session.id, Pending: r.permits.Held + len(r.starting), Unused: r.unused, StartedBy: r.startedBy}
 	if missing := r.stock - r.permits.Spare(); missing > 0 {
 		member.Demand = semaphore.Demand{Permits: missing, Priority: r.priority}
 	} else {
 		r.refused = false
 	}
 	if r.needsWrite(&member, now.Mono) {
-		member.Demand.Lanes = cmp.Or(pod.lanes.WaitingLanes(r.queue, r.priority), 1)
 		pod.sendPermitWrite(r, &member)
 	}
 }
@@ -132,22 +134,37 @@ func (r *queueRate) checkStarts() {
 			r.unused++
 			return true
 		}
-		return held.begun()
+		if !held.begun() {
+			return false
+		}
+		r.startedBy = max(r.startedBy, held.started+clock.FromDuration(startPoll)) // the handler is called just after that time
+		return true
 	})
 }
 
-// reviewInterval returns the pause between two writes. A start counts against the rate from its grant
-// until one window after its report, so a short window needs frequent writes. They compete with those of
-// the other pods.
-func (pod *Pod) reviewInterval(r *queueRate) time.Duration {
-	const longest = 100 * time.Millisecond
-	rivals := time.Duration(max(len(r.record.Pods)-1, 0))
-	return max(startPoll, min(r.override.Rate.Per/25, longest), min(rivals*pod.roundTrip(), 3*longest))
+// keepPeriod is the time over which a queue's need for workers is measured.
+const keepPeriod = time.Second
+
+// keepWorkers lets the queue keep the workers that it has used lately, unless its permits are rare.
+func (r *queueRate) keepWorkers(now time.Duration) {
+	if now < r.keepUntil {
+		return
+	}
+	r.keepUntil = now + keepPeriod
+	r.permits.Keep = max(1, r.permits.TakePeak())
+	if r.isSlow() {
+		r.permits.Keep = 0
+	}
+}
+
+// isSlow reports whether the rate allows less than one start in each keepPeriod.
+func (r *queueRate) isSlow() bool {
+	return r.override.Rate.Per > time.Duration(r.override.Rate.Starts)*keepPeriod
 }
 
 // resizeStock adapts the stock to the turns since the previous review, and gives back the surplus. It
 // reports whether the next review may change the stock without a further event.
-func (r *queueRate) resizeStock(waiting bool, now time.Duration) (changing bool) {
+func (pod *Pod) resizeStock(r *queueRate, waiting bool, now time.Duration) (changing bool) {
 	old, turns := r.stock, r.permits.Turns-r.turns
 	r.turns = r.permits.Turns
 	if turns > 0 {
@@ -156,12 +173,13 @@ func (r *queueRate) resizeStock(waiting bool, now time.Duration) (changing bool)
 	switch {
 	case !r.permits.Required:
 	case !waiting:
-		r.stock = max(old/2, turns)
+		r.stock = max(old/2, turns-1) // a single task is no reason for a stock
 	case r.permits.Spare() == 0:
 		r.stock = max(old, 2*turns, 1)
 	case r.yieldsPermit(now):
 		r.stock = 0
-		r.restUntil = now + permitRest + rand.N(permitRest) //nolint:gosec // only jitter
+		rest := permitRest * time.Duration(max(len(pod.fleet.view.All), 1))
+		r.restUntil = now + rest + rand.N(rest) //nolint:gosec // only jitter
 	default:
 		r.stock = max(old/2, 2*turns, 1)
 	}
@@ -170,70 +188,16 @@ func (r *queueRate) resizeStock(waiting bool, now time.Duration) (changing bool)
 }
 
 const (
-	permitRest    = 4 * slotReservation
-	permitsPerPod = 10 // a window with this many starts for each pod can spare an idle permit
+	permitRest    = 2 * slotReservation // for each pod, because all of them may be busy
+	permitsPerPod = 10                  // a window with this many starts for each pod can spare an idle permit
 )
 
 // yieldsPermit reports whether the pod must give up the permit that it keeps for its next free worker,
 // because other pods need it. The pod then rests, which means that it asks only if a worker stays free.
 func (r *queueRate) yieldsPermit(now time.Duration) bool {
-	scarce := r.override.Rate.Starts < permitsPerPod*len(r.record.Pods)
+	scarce := r.isSlow() || r.override.Rate.Starts < permitsPerPod*len(r.record.Pods)
 	contested := scarce && r.record.WaitsForPermits(func(session string) bool { return session != r.session })
 	return now-r.idleSince >= slotReservation && (contested || r.record.Closed != 0)
-}
-
-// needsWrite reports whether the pod's entry is outdated, or the record must be polled.
-func (r *queueRate) needsWrite(member *semaphore.Member, now time.Duration) bool {
-	stored := r.record.Member(r.member)
-	switch {
-	case r.uncertain, member.Pending != stored.Pending:
-		return true
-	case member.Demand.Permits == 0:
-		return stored.Demand.Permits > 0 || member.Pending > 0 && now >= r.pollAt
-	}
-	outdated := stored.Demand.Permits > 0 && (stored.Demand.Priority != r.priority || stored.Session != member.Session)
-	return outdated || !r.refused || now >= r.pollAt
-}
-
-func (pod *Pod) sendPermitWrite(r *queueRate, member *semaphore.Member) {
-	write := &groupWrite{name: keyspace.QueueRateGroup(r.queue), queueRate: r.override, member: *member, force: r.uncertain}
-	r.busy = true
-	r.uncertain = false
-	pod.tasks.Go(func() {
-		pod.writeGroups(write)
-		pod.inbox.call(func(now clock.Reading) { pod.handlePermitWrite(r, write, now) })
-	})
-}
-
-func (pod *Pod) handlePermitWrite(r *queueRate, write *groupWrite, now clock.Reading) {
-	r.busy = false
-	if write.err != nil || write.member.Session != pod.session.id {
-		r.uncertain = true
-		r.reviewAt = now.Mono + semaphore.Poll/4
-		return
-	}
-	r.record = write.stored
-	r.session = write.member.Session
-	r.reviewAt = now.Mono + pod.reviewInterval(r)
-	r.pollAt = now.Mono + semaphore.Poll
-	if write.queueRate != r.override {
-		r.unused += write.permits
-		return
-	}
-
-	r.permits.Held += write.permits
-	if write.permits > 0 {
-		r.idleSince = now.Mono
-	}
-	r.refused = write.permits < write.member.Demand.Permits
-	if r.refused {
-		pod.lanes.ShareStarts(r.queue, true)
-		longest := maxRateSleep
-		if r.record.HasOtherPods(r.member) { // they may give permits back
-			longest = semaphore.Poll
-		}
-		r.pollAt = now.Mono + min((r.record.NextPermitAt(r.override, now.Store)-now.Store).Duration(), longest)
-	}
 }
 
 // queueRatesWait returns how long the event loop may sleep before it must call syncQueueRates.

@@ -22,6 +22,8 @@ func (pod *Pod) addTasks(b *batch, now clock.Reading) {
 	for t := pod.lanes.NextLoaded(); t != nil && len(b.ops) < maxBatchOps; t = pod.lanes.NextLoaded() {
 		switch job := pod.holdTask(t, now); {
 		case job == nil || !pod.admitTurn(job, now): // the turn has moved on
+		case !t.HasPermit():
+			pod.lanes.Cancel(t)
 		case pod.hasWorkerFor(t, now):
 			pod.lanes.Claim(t)
 			pod.add(b, job, 1, noLead, now)

@@ -33,7 +33,7 @@ type Pace struct {
 	Round  float64      `json:"r,omitempty"` // the latest in which a permit was granted
 }
 
-// paceBurst is the time for which tokens accumulate. It covers the interval between a pod's writes.
+// paceBurst is the time for which tokens accumulate. It covers the interval between two writes.
 const paceBurst = 500 * time.Millisecond
 
 // tokensPerSecond stays slightly below a rate whose starts the log must merge. Merged starts leave the
@@ -60,6 +60,7 @@ func (p Pace) advance(rate jobdef.Rate, now clock.Micros, returned int) Pace {
 type PermitRequest struct {
 	Member   Member // Pending counts the permits that the pod has
 	Override Override
+	Pause    time.Duration // between two writes of the pod
 
 	Alive     func(session string) step.Liveness
 	Suspected func(session string) bool // no permits are kept for such a pod
@@ -99,14 +100,23 @@ func (group *State) GrantPermits(request *PermitRequest, now clock.Micros) (next
 
 // deal divides permits among the waiting pods by weighted fair queueing, and takes those of the writing pod.
 func (group *State) deal(available int, me *Member, request *PermitRequest) (granted int) {
-	waiting := []*Member{me}
+	waiting, lanes := []*Member{me}, me.Demand.Lanes
 	for _, m := range group.Pods {
 		if m.Demand.Permits > 0 && !request.Suspected(m.Session) {
 			waiting = append(waiting, &m)
+			lanes += m.Demand.Lanes
 		}
 	}
-	for _, m := range waiting { // a pod cannot save up more turns than the bucket holds
-		m.Demand.Round = max(m.Demand.Round, group.Pace.Round-maxTokens(request.Override.Rate)/m.Demand.Lanes)
+
+	// The pod may get ahead by its share of one pause, so that few permits wait for pods that are pausing.
+	rate := request.Override.Rate
+	lead := tokensPerSecond(rate) * request.Pause.Seconds() / lanes
+	for _, m := range waiting {
+		mostSaved := lead + maxTokens(rate)/m.Demand.Lanes
+		m.Demand.Round = max(m.Demand.Round, group.Pace.Round-mostSaved)
+		if m != me {
+			m.Demand.Round += lead
+		}
 	}
 
 	for ; available > 0 && me.Demand.Permits > 0; available-- {

@@ -32,7 +32,6 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 		request := &requests[i]
 		if request.RateSince == 0 {
 			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.Rate.Per))
-			next.Override = StartLog{}
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
@@ -78,6 +77,10 @@ type StartCount struct {
 	N  int          `json:"n"`
 }
 
+func compareStarts(a, b StartCount) int {
+	return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.N, b.N))
+}
+
 // maxStartCounts is the maximum length of a StartLog. A longer log is shortened by merging entries.
 const maxStartCounts = 64
 
@@ -95,10 +98,8 @@ func (l StartLog) advance(now clock.Micros, started StartCount, pending int) Sta
 	}
 
 	if started.N > 0 && !rules.BreakRate {
-		if n := len(next.Entries); n > 0 {
-			started.At = max(started.At, next.Entries[n-1].At) // another pod's clock may be ahead
-		}
-		next.Entries = append(next.Entries, started)
+		i, _ := slices.BinarySearchFunc(next.Entries, started, compareStarts)
+		next.Entries = slices.Insert(next.Entries, i, started)
 	}
 	if len(next.Entries) > maxStartCounts {
 		next.Entries = mergeClosest(next.Entries)
@@ -114,7 +115,7 @@ func (l StartLog) advance(now clock.Micros, started StartCount, pending int) Sta
 // an earlier move and counts once.
 func (l StartLog) merge(other StartLog) StartLog {
 	all := slices.Concat(l.Entries, other.Entries)
-	slices.SortFunc(all, func(x, y StartCount) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.N, y.N)) })
+	slices.SortFunc(all, compareStarts)
 	all = slices.Compact(all)
 	for len(all) > maxStartCounts {
 		all = mergeClosest(all)

@@ -1,6 +1,7 @@
 package semaphore
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"iter"
@@ -81,6 +82,9 @@ type Member struct {
 
 	// ClockLag is how far the pod's estimate of the time may be behind. Grant logs its starts that much later.
 	ClockLag clock.Micros `json:"-"`
+
+	// StartedBy is optional. None of the starts that the pod reports is later.
+	StartedBy clock.Micros `json:"-"`
 }
 
 // A Request asks for a slot in a concurrency group for one run.
@@ -107,7 +111,7 @@ type usage struct {
 func (group *State) settle(me *Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (State, usage) {
 	next := State{Format: format.Version, Closed: group.Closed, Opened: group.Opened, Other: group.Other}
 	used := usage{taken: len(me.Jobs), limit: LowerLimit(jobdef.MaxGroupSlots, me.Limit), pending: me.Pending}
-	started := 0
+	started := StartCount{At: min(cmp.Or(me.StartedBy, now), now+clock.Millisecond)} // the clock may have stepped back
 	if o := group.Other; o != nil && !rules.BreakGroupMove {
 		used.taken += o.Slots
 		used.limit = LowerLimit(used.limit, o.Limit)
@@ -117,9 +121,9 @@ func (group *State) settle(me *Member, requests []Request, now clock.Micros, ali
 		switch {
 		case m.Pod == me.Pod:
 			used.returned = max(0, me.Unused-m.Unused)
-			started += max(0, m.Pending-me.Pending-used.returned)
+			started.N += max(0, m.Pending-me.Pending-used.returned)
 		case alive(m.Session) == step.Dead:
-			started += m.Pending
+			started = StartCount{At: now, N: started.N + m.Pending}
 		default:
 			next.Pods = append(next.Pods, m)
 			used.taken += len(m.Jobs)
@@ -127,8 +131,10 @@ func (group *State) settle(me *Member, requests []Request, now clock.Micros, ali
 			used.pending += m.Pending
 		}
 	}
-	next.StartLogs = group.Advance(now, StartCount{At: now + me.ClockLag, N: started}, used.pending, requests)
+	started.At += me.ClockLag
+	next.StartLogs = group.Advance(now, started, used.pending, requests)
 	me.ClockLag = 0
+	me.StartedBy = 0
 	return next, used
 }
 

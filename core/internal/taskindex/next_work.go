@@ -28,6 +28,7 @@ func (x *Index) NextWork(ctx context.Context, soon clock.Micros) (clock.Micros, 
 	next = min(next, maintenance.NextEnd(x.now))
 
 	opensAt := map[lane.ID]clock.Micros{}
+	throttled := map[string]bool{}
 	query := lane.Query(lane.FirstPlainLine.Start(), lane.EndOfLines.Start())
 	query.Limit = nextWorkPage
 	for page, err := range x.client.IndexPages(ctx, query) {
@@ -39,7 +40,7 @@ func (x *Index) NextWork(ctx context.Context, soon clock.Micros) (clock.Micros, 
 			entry := step.LaneEntryOf(&page[i], &state, x.now)
 			id := entry.Lane()
 			if _, known := opensAt[id]; !known {
-				opensAt[id], err = x.laneOpensAt(ctx, &entry, &maintenance)
+				opensAt[id], err = x.laneOpensAt(ctx, &entry, &maintenance, throttled)
 			}
 			next = min(next, max(entry.Ready, opensAt[id]), cmp.Or(entry.Deadline, clock.Never))
 			if err != nil || next < soon || entry.Running || entry.Stray {
@@ -68,7 +69,8 @@ func (x *Index) nextExpiry(ctx context.Context) (clock.Micros, error) {
 }
 
 // laneOpensAt returns until when a hold, a rate or an ordered task blocks the lane that begins with entry.
-func (x *Index) laneOpensAt(ctx context.Context, entry *step.LaneEntry, maintenance *records.Maintenance) (clock.Micros, error) {
+// throttled collects the queues in which a lane waits only for the rate.
+func (x *Index) laneOpensAt(ctx context.Context, entry *step.LaneEntry, maintenance *records.Maintenance, throttled map[string]bool) (clock.Micros, error) {
 	override := maintenance.Overrides.OfGroup(entry.Group, x.now)
 	if override.Hold || maintenance.OnHold(entry.Queue, x.now) {
 		return clock.Never, nil
@@ -92,9 +94,11 @@ func (x *Index) laneOpensAt(ctx context.Context, entry *step.LaneEntry, maintena
 	if spec.Ordered {
 		at = max(at, state.ReadyAt())
 	}
-	if rate := maintenance.Overrides.OfQueue(entry.Queue, x.now); !rate.Rate.IsZero() && !entry.Job {
+	// Only running pods know whose turn it is, so they must not stop while several lanes share a rate.
+	if rate := maintenance.Overrides.OfQueue(entry.Queue, x.now); !rate.Rate.IsZero() && !entry.Job && at <= x.now && !throttled[entry.Queue] {
+		throttled[entry.Queue] = true
 		queue, _ := semaphore.Decode(&recs[2])
-		at = max(at, queue.NextPermitAt(rate, x.now))
+		at = queue.NextPermitAt(rate, x.now)
 	}
 	return at, nil
 }
