@@ -53,6 +53,8 @@ func (m *dispatchModel) progressBound(since time.Time) time.Duration {
 	}
 	if since.Before(m.crowdedUntil) {
 		bound += crowdedBound
+	} else if m.on["group-holds"] { // a pod may have evicted the lane while it was held
+		bound += max(0, crowdedBound-since.Sub(m.crowdedUntil))
 	}
 	return bound
 }
