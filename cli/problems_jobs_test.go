@@ -77,3 +77,20 @@ func TestPausedJobRecoversOnlyIfItHasSucceeded(t *testing.T) {
 		x.wantNotices("a silent", "b silent", "a recovered")
 	})
 }
+
+func TestSuccessTimerRestartsAfterATimedPauseButNotAfterAnEdit(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startNotifyingSite(x)
+		x.addJob("paused --schedule manual --label success-within=5m")
+		x.addJob("edited --schedule manual --label success-within=5m")
+		x.addJob("frequent --every 5s --keep -1 --label success-within=1m")
+		x.run("job pause paused --until +4m")
+		x.wait(4 * time.Minute)
+		x.run("job update edited --timeout 1m")
+		x.wait(4 * time.Minute)
+		x.wantNotices("edited silent")
+		x.wait(2 * time.Minute)
+		x.wantNotices("edited silent", "paused silent")
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,4 +98,36 @@ func (x *site) runFirstBackfill(problems []shownProblem) {
 			return
 		}
 	}
+}
+
+func TestFailedExtractSendsOneNoticeAndItsRemedyRunsTheReport(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startNotifyingSite(x)
+		failOneExtract(x)
+		x.run("job update j --label success-within=5m")
+		x.run("job update stock --label success-within=5m")
+		x.wait(20 * time.Minute)
+		x.wantNotices("stock failing")
+
+		var reports atomic.Int32
+		x.inject(siteFaults{work: func(_ context.Context, run core.Run) error {
+			if run.Job == "j" {
+				reports.Add(1)
+			}
+			return nil
+		}})
+		remedy := x.whyProblems("j")[0].Remedy
+		for _, p := range x.doctorProblems() {
+			if p.Remedy != remedy {
+				t.Errorf("%s has a second remedy: %s", p.Kind, p.Remedy)
+			}
+		}
+		x.run(remedy[strings.LastIndex(remedy, "belfry "):])
+		x.wait(time.Minute)
+		x.wantNotices("stock failing", "stock recovered")
+		if n := reports.Load(); n != 1 {
+			t.Errorf("the report ran %d times", n)
+		}
+	})
 }

@@ -341,3 +341,27 @@ func take(d time.Duration) core.Handler {
 		}
 	}
 }
+
+// startNotifyingSite starts one pod that runs the notifier and the queue "q".
+func startNotifyingSite(x *site) {
+	x.start(core.Options{Name: "a", Queues: []string{core.DefaultQueue, "q"}})
+	x.must(x.client.Put(x.t.Context(), notify.Job()))
+}
+
+// startMonitor starts a pod that runs only the notifier.
+func startMonitor(x *site) {
+	x.start(core.Options{Name: "monitor", Queues: []string{core.DefaultQueue}})
+	x.must(x.client.Put(x.t.Context(), notify.Job()))
+}
+
+func (x *site) wantNotices(want ...string) {
+	x.t.Helper()
+	var got []string
+	sent := x.sent()
+	for i := range sent {
+		got = append(got, sent[i].Job+" "+sent[i].Kind)
+	}
+	if !slices.Equal(got, want) {
+		x.t.Errorf("got the notices %q, want %q", got, want)
+	}
+}
