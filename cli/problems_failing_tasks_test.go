@@ -77,3 +77,23 @@ func TestRetriedPoisonTaskHasNotRecovered(t *testing.T) {
 		x.wantNotices("work~1 failing")
 	})
 }
+
+func TestWhyOmitsTheRemedyOfAnotherGroup(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		restartPod(x)
+		x.inject(siteFaults{work: failAlways})
+		x.enqueue(5, core.Task{Group: "acme"})
+		for _, group := range []string{"acme", "globex"} {
+			x.enqueue(1, core.Task{ID: group, Group: group, At: time.Now().Add(time.Hour)})
+		}
+		x.wait(10 * time.Minute)
+
+		if shown := x.whyProblems("work~acme"); len(shown) != 1 || shown[0].Kind != health.TasksFailing {
+			t.Errorf("for a task of the failing group: %+v", shown)
+		}
+		if shown := x.whyProblems("work~globex"); len(shown) > 0 {
+			t.Errorf("for a task of another group: %+v", shown)
+		}
+	})
+}

@@ -55,3 +55,17 @@ func TestFailedReadOfTasksNeitherMutesJobsNorResolvesAlerts(t *testing.T) {
 		}
 	})
 }
+
+func TestWhyIgnoresTheStoreForAFinishedTask(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		restartPod(x)
+		x.enqueue(1, core.Task{ID: "1"})
+		x.wait(10 * time.Second)
+		x.pods["a"].stop()
+		x.inject(siteFaults{rollback: "the store has lost writes"})
+		if shown := x.whyProblems("work~1"); len(shown) > 0 {
+			t.Errorf("got %+v", shown)
+		}
+	})
+}

@@ -40,11 +40,16 @@ func (c *alertState) reported(kind string) bool {
 // succeededSinceReports reports whether there are unresolved notices, and the job has worked since all of them.
 func (c *alertState) succeededSinceReports(j *core.JobStatus) bool {
 	for _, reported := range c.Reported {
-		if !j.LastSuccess.After(reported) {
+		if !succeededSince(j, reported) {
 			return false
 		}
 	}
 	return len(c.Reported) > 0 && explain.Streak(j).Times == 0
+}
+
+// succeededSince reports whether a run of the job has succeeded after t.
+func succeededSince(j *core.JobStatus, t time.Time) bool {
+	return explain.Later(j.LastSuccess, explain.LastSuccess(j)).After(t)
 }
 
 // needed reports whether the state must keep c.

@@ -132,7 +132,7 @@ func (c *alertState) runsStillFail(j *core.JobStatus) bool {
 	hangs := func(r core.RunStatus) bool { return r.State == core.RunStarted && r.Claimed.Before(c.Reported[Stuck]) }
 	retried := func(r core.RunStatus) bool { return explain.RetriedAttempt(&r) != nil }
 	givenUp := func(o core.Outcome) bool { return o.Kind == core.Cancelled && o.Ended.After(c.LastFailure) }
-	if c.reported(Failing) && !explain.Later(j.LastSuccess, explain.LastSuccess(j)).After(c.LastFailure) {
+	if c.reported(Failing) && !succeededSince(j, c.LastFailure) {
 		return slices.ContainsFunc(j.Pending, retried) || slices.ContainsFunc(j.Recent, givenUp)
 	}
 	return slices.ContainsFunc(j.Pending, hangs)

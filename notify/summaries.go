@@ -130,8 +130,8 @@ func (n *Notifier) stillFailing(ctx context.Context, id string, x *snapshot) boo
 		return err != nil && !errors.Is(err, core.ErrNotFound)
 	}
 	failure := explain.LastFailedAttempt(&task)
-	succeededSince := func(a core.Activity) bool {
+	laterSuccess := func(a core.Activity) bool {
 		return a.Tasks && a.Handler == task.Handler && a.Queue == subjectOf(&task.Job).queue && a.Succeeded.After(failure.Ended)
 	}
-	return failure != nil && !slices.ContainsFunc(x.Survey.Activity, succeededSince)
+	return failure != nil && !slices.ContainsFunc(x.Survey.Activity, laterSuccess)
 }

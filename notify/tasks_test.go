@@ -182,3 +182,28 @@ func TestUnservedTasksAreReported(t *testing.T) {
 		}
 	})
 }
+
+func TestNoticeOfASkippedTaskHasItsCause(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, Receiver{URL: "http://all"})
+		r.check()
+		if _, err := r.s.Enqueue(t.Context(), core.Task{Handler: "charge", ID: "1", AtMostOnce: true}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if _, err := r.store.Adopt(t.Context()); err != nil { // the overdue task may have run in the lost writes
+			t.Fatal(err)
+		}
+		startPod(t, r.store, func() bool { return true }, func(s *core.Scheduler) {
+			s.Handle("charge", func(context.Context, core.Run) error { return nil })
+		})
+		outcome, err := r.s.WaitTask(t.Context(), "charge~1")
+		if err != nil || outcome.Kind != core.SkippedMisfire || outcome.Reason == "" {
+			t.Fatalf("got %+v, %v", outcome, err)
+		}
+		if n := r.check("charge~* failing 1")[0]; n.Problem != "task charge~1: "+outcome.Reason {
+			t.Errorf("the notice has the problem %q, want the cause %q", n.Problem, outcome.Reason)
+		}
+	})
+}

@@ -208,7 +208,8 @@ func TestRepeatedRestoreListsSkipsThatHaveLeftTheHistory(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 
 		s := newSite(t, core.Options{})
-		for try := 0; ; try++ {
+		const maxTries = 50 // the expected skips must end within the first hour
+		for try := range maxTries {
 			r, err := transfer.Restore(t.Context(), &dyingStore{Store: s.store, writes: try / 3}, bytes.NewReader(file), transfer.RestoreOptions{})
 			if err != nil {
 				time.Sleep(time.Minute)
@@ -218,5 +219,6 @@ func TestRepeatedRestoreListsSkipsThatHaveLeftTheHistory(t *testing.T) {
 			wantSkipped(t, r.Gaps, fmt.Sprintf("a %d 00:01-00:%02d", skipped, skipped))
 			return
 		}
+		t.Fatalf("the restore has not finished after %d tries", maxTries)
 	})
 }

@@ -93,7 +93,7 @@ func (c *Cluster) ReadTasks(ctx context.Context, s Source) error {
 // one job or task.
 func ReadAround(ctx context.Context, s Source, job *core.JobStatus) (*Cluster, error) {
 	jobs := []core.JobStatus{*job}
-	required, err := ReadRequiredJobs(ctx, s, jobs, len(job.Requires))
+	required, err := ReadRequiredJobs(ctx, readerWith{JobReader: s, known: job}, jobs, len(job.Requires))
 	if err == nil {
 		err = required.readNestedJoins(ctx, s, relevantUpstreamIDs(jobs))
 	}

@@ -14,6 +14,20 @@ type JobReader interface {
 	Job(ctx context.Context, id string) (core.JobStatus, error)
 }
 
+// A readerWith does not read again a job that its caller has read with all details.
+type readerWith struct {
+	JobReader
+
+	known *core.JobStatus
+}
+
+func (r readerWith) Job(ctx context.Context, id string) (core.JobStatus, error) {
+	if id == r.known.ID {
+		return *r.known, nil
+	}
+	return r.JobReader.Job(ctx, id)
+}
+
 // KnownJobs holds jobs or tasks by ID. The value is nil for one that does not exist. A job whose state
 // is unknown has no entry, for example because it is outside the reader's scope.
 type KnownJobs map[string]*core.JobStatus

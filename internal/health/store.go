@@ -95,14 +95,21 @@ func (r *StoreReport) Problems() (found []Problem) {
 }
 
 // BlocksPods reports whether the store rejects all claims and heartbeats.
-func (r *StoreReport) BlocksPods() bool { return len(r.blockers()) > 0 }
+func (r *StoreReport) BlocksPods() bool {
+	return r.Rollback != "" || slices.ContainsFunc(r.Findings, isEtcdAlarm)
+}
+
+func isEtcdAlarm(f core.Finding) bool { return f.Severe && f.Setting == "alarm" }
 
 // blockers returns the problems behind [StoreReport.BlocksPods].
 func (r *StoreReport) blockers() []Problem {
-	return slices.DeleteFunc(r.Problems(), func(p Problem) bool {
-		etcdAlarm := p.IsSevere() && p.Subject == "alarm"
-		return p.Kind != StoreRollback && !etcdAlarm
-	})
+	blocking := StoreReport{Rollback: r.Rollback}
+	for _, f := range r.Findings {
+		if isEtcdAlarm(f) {
+			blocking.Findings = append(blocking.Findings, f)
+		}
+	}
+	return blocking.Problems()
 }
 
 // withoutSymptoms removes the problems that follow from a store that blocks the pods. Their remedies,
