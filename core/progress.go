@@ -25,8 +25,8 @@ type Progress struct {
 	// interval. It is zero if the job has not run yet, and the current time during a run.
 	IntervalStart time.Time `json:"interval_start,omitzero"`
 
-	// Ticket is the place of an unfinished [Task.Ordered] task in its group. Timed is true if the task
-	// was given a future start time, in which case its place is the later of the two times.
+	// Ticket is the place of an unfinished or failed [Task.Ordered] task in its group. Timed is true if
+	// the task was given a future start time, in which case its place is the later of the two times.
 	Ticket time.Time `json:"ticket,omitzero"`
 	Timed  bool      `json:"timed,omitempty"`
 }

@@ -23,7 +23,7 @@ type TaskAction uint8
 // Task actions.
 const (
 	CancelTasks TaskAction = iota + 1 // [Scheduler.CancelTask] for the unfinished tasks
-	RetryTasks                        // [Scheduler.RetryTask] for the failed tasks whose deadline has not passed
+	RetryTasks                        // [Scheduler.RetryTask] for the failed tasks, or for the state [TaskRetrying]
 	DeleteTasks                       // like CancelTasks, but also for the failed and finished tasks
 )
 
@@ -76,7 +76,8 @@ const (
 //
 // Each task is checked against the filter in the write that changes it. The series of calls leaves
 // alone the tasks that were enqueued after its first call, and does not retry a task that has failed
-// again since then. Unlike for single tasks, it adds an audit entry and no incidents.
+// again since then or whose deadline has passed. Retried tasks with [Task.Ordered] keep their order
+// among themselves. Unlike for single tasks, the series adds an audit entry and no incidents.
 func (s *Scheduler) ChangeTasks(ctx context.Context, change TaskChange) (TaskChanges, error) {
 	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx), resume: change.After}
 	if err := b.run(ctx); err != nil {
@@ -124,11 +125,10 @@ func (b *bulkChange) run(ctx context.Context) error {
 		}
 	}
 	b.resume = b.cursorAt(position)
-	if b.Action == RetryTasks || b.State == TaskFailed {
-		return b.changeFailed(ctx, position)
-	}
-	return b.changeByKey(ctx, position)
+	return b.changeNext(ctx, position)
 }
+
+func (b *bulkChange) retriesFailed() bool { return b.Action == RetryTasks && b.State != TaskRetrying }
 
 // check validates the change, and checks that the caller has its role.
 func (b *bulkChange) check() error {
@@ -144,8 +144,8 @@ func (b *bulkChange) check() error {
 		return &FieldError{Field: "state", Problem: "the state is unknown", Remedy: "use one of the declared constants"}
 	case b.TaskFilter == TaskFilter{}:
 		return &FieldError{Field: "queue", Problem: "the filter would match all tasks", Remedy: "name a queue, a handler, an ID prefix, a group or a state"}
-	case b.Action == RetryTasks && b.State != 0 && b.State != TaskFailed:
-		return &FieldError{Field: "state", Problem: "only failed tasks can be retried", Remedy: "use the state failed, or none"}
+	case b.retriesFailed() && b.State != 0 && b.State != TaskFailed:
+		return &FieldError{Field: "state", Problem: "a " + b.State.String() + " task cannot be retried", Remedy: "use the state failed or retrying"}
 	case b.Action == CancelTasks && ended:
 		return &FieldError{Field: "state", Problem: "a " + b.State.String() + " task cannot be cancelled", Remedy: "delete the tasks instead"}
 	case !b.access.Allows(role):
@@ -177,7 +177,7 @@ func (b *bulkChange) selects(state taskindex.State) bool {
 	switch {
 	case state == 0 || b.State != 0 && state != taskindex.State(b.State):
 		return false
-	case b.Action == RetryTasks:
+	case b.retriesFailed():
 		return state == taskindex.Failed
 	case b.Action == CancelTasks:
 		return state != taskindex.Failed && state != taskindex.Finished
@@ -191,34 +191,33 @@ var errNotSelected = errors.New("the task does not match")
 // event returns the event for a task as it is stored now.
 func (b *bulkChange) event(spec *jobdef.Spec, state *step.State) (step.Event, error) {
 	enqueuedLater := state.SpecRev > uint64(b.began) //nolint:gosec // a revision is a positive time
-	retriedAlready := b.Action == RetryTasks && state.Manual/clock.Millisecond >= b.began/clock.Millisecond
 	selected := b.matches(&spec.Job) && b.selects(taskindex.StateOf(state, spec.Group, b.now))
 	switch {
-	case !selected || enqueuedLater || retriedAlready:
+	case !selected || enqueuedLater || b.retriedAlready(state):
 		return step.Event{}, errNotSelected
 	case b.Action == RetryTasks:
-		return step.Event{Type: step.EventRunNow}, nil
+		return retryEvent(state), nil
 	}
 	return step.Event{Type: step.EventDelete, Task: true}, nil
+}
+
+// retriedAlready reports whether the series may have retried a task before.
+func (b *bulkChange) retriedAlready(state *step.State) bool {
+	if b.retriesFailed() {
+		return state.Manual/clock.Millisecond >= b.began/clock.Millisecond
+	}
+	return b.Action == RetryTasks && state.AttemptEndedSince(b.began)
 }
 
 // change applies the action to those of the records that match.
 func (b *bulkChange) change(ctx context.Context, keys []string) error {
 	for batch := range slices.Chunk(keys, changeBatch) {
-		requests := make([]*request, len(batch))
-		for i, key := range batch {
-			requests[i] = newTaskRequest(b.Action.String(), strings.TrimPrefix(key, keyspace.JobPrefix), b.event)
-			requests[i].inBulk = true
-			if b.Action == DeleteTasks {
-				requests[i].makes = step.EventDelete
-			}
-		}
+		requests := b.requestsFor(batch)
 		if err := b.scheduler.requestAll(ctx, requests, b.DryRun); err != nil {
 			return err
 		}
 		for _, req := range requests {
-			leftAlone := errors.Is(req.err, errNotSelected) || isRejection(req.err) || req.spec != nil && req.spec.Problem != nil
-			if req.err != nil && !leftAlone {
+			if req.err != nil && !isLeftAlone(req) {
 				return req.err
 			}
 			if req.err == nil {
@@ -227,6 +226,23 @@ func (b *bulkChange) change(ctx context.Context, keys []string) error {
 		}
 	}
 	return nil
+}
+
+func (b *bulkChange) requestsFor(keys []string) []*request {
+	requests := make([]*request, len(keys))
+	for i, key := range keys {
+		requests[i] = newTaskRequest(b.Action.String(), strings.TrimPrefix(key, keyspace.JobPrefix), b.event)
+		requests[i].inBulk = true
+		if b.Action == DeleteTasks {
+			requests[i].makes = step.EventDelete
+		}
+	}
+	return requests
+}
+
+// isLeftAlone reports whether a request's error only means that the change does not apply to its task.
+func isLeftAlone(req *request) bool {
+	return errors.Is(req.err, errNotSelected) || isRejection(req.err) || req.spec != nil && req.spec.Problem != nil
 }
 
 func (c *TaskChanges) add(id string) {

@@ -55,3 +55,69 @@ func (b *bulkChange) removeOrdered(ctx context.Context, lanes []lane.ID) (comple
 	}
 	return true, nil
 }
+
+// maxRetryRounds is the number of consecutive writes after which a call stops retrying ordered tasks.
+const maxRetryRounds = 250
+
+// retryInOrder retries the failed tasks after the search's cursor in the order that they had in their groups.
+// Retried tasks leave that list, so the next call continues from the same cursor.
+func (b *bulkChange) retryInOrder(ctx context.Context, search *taskindex.Search) error {
+	index, err := taskindex.Open(ctx, b.scheduler.client, b.now)
+	if err != nil {
+		return err
+	}
+	keys, err := index.FailedInOrder(ctx, search.After, search.Matches)
+	if err != nil {
+		return err
+	}
+	writes := 0
+	for batch := range slices.Chunk(keys, changeBatch) {
+		enough := writes >= maxRetryRounds || b.result.Tasks >= maxChangeTasks || b.result.Scanned >= maxChangeScan
+		if enough && b.result.Tasks > 0 {
+			b.result.After = b.resume
+			return nil
+		}
+		rounds, _, err := b.planRetries(ctx, batch)
+		if err != nil {
+			return err
+		}
+		for _, round := range rounds {
+			if err := b.change(ctx, round); err != nil {
+				return err
+			}
+		}
+		writes += len(rounds)
+		b.result.Scanned += len(batch)
+	}
+	return nil
+}
+
+// planRetries divides the selected tasks into rounds with at most one ordered task of each group, because
+// the tasks of one write can become visible in any order. It also reports whether any task is ordered.
+func (b *bulkChange) planRetries(ctx context.Context, keys []string) (rounds [][]string, ordered bool, err error) {
+	planned := map[string]int{} // ordered tasks, by group
+	for batch := range slices.Chunk(keys, changeBatch) {
+		requests := b.requestsFor(batch)
+		if err := b.scheduler.requestAll(ctx, requests, true); err != nil {
+			return nil, false, err
+		}
+		for i, req := range requests {
+			if isLeftAlone(req) {
+				continue
+			}
+			if req.err != nil {
+				return nil, false, req.err
+			}
+			round := 0
+			if req.spec.Ordered {
+				round = planned[req.spec.Group]
+				planned[req.spec.Group]++
+			}
+			if round == len(rounds) {
+				rounds = append(rounds, nil)
+			}
+			rounds[round] = append(rounds[round], batch[i])
+		}
+	}
+	return rounds, len(planned) > 0, nil
+}

@@ -19,14 +19,36 @@ import (
 // maxChangeScan is the number of records after which a call of ChangeTasks returns.
 const maxChangeScan = 20_000
 
-// changeFailed changes the next page of the list of failed tasks.
-func (b *bulkChange) changeFailed(ctx context.Context, after string) error {
-	query := TaskQuery{TaskFilter: b.TaskFilter, After: after, Limit: maxChangeTasks}
-	query.State = TaskFailed
-	keys, next, err := b.scheduler.findTasks(ctx, &query)
+// changeNext changes the tasks that follow a position.
+func (b *bulkChange) changeNext(ctx context.Context, after string) error {
+	// The keys of one handler are adjacent, whereas the index would have to read the backlogs of all groups.
+	quickerByKey := b.Handler != "" && b.Group == ""
+	if b.State == TaskFailed || b.retriesFailed() || b.Action == RetryTasks && !quickerByKey {
+		return b.changeIndexed(ctx, after)
+	}
+	return b.changeByKey(ctx, after)
+}
+
+// changeIndexed changes the next page of the failed or the retrying tasks.
+func (b *bulkChange) changeIndexed(ctx context.Context, after string) error {
+	query := TaskQuery{TaskFilter: b.TaskFilter, Limit: maxChangeTasks}
+	query.State = cmp.Or(b.State, TaskFailed)
+	search := query.search(b.access)
+	search.Exhaustive = b.State == TaskRetrying
+	keys, next, err := b.scheduler.findTasks(ctx, search, after)
 	if err != nil {
 		return err
 	}
+	if b.retriesFailed() && !b.DryRun {
+		_, ordered, err := b.planRetries(ctx, keys)
+		if err != nil {
+			return err
+		}
+		if ordered {
+			return b.retryInOrder(ctx, search)
+		}
+	}
+
 	b.result.Scanned = len(keys)
 	if next != "" {
 		b.result.After = b.cursorAt(next)
@@ -81,12 +103,13 @@ func (b *bulkChange) changeByKey(ctx context.Context, after string) error {
 func (b *bulkChange) changePage(ctx context.Context, page []Record) (last string, complete bool, err error) {
 	var keys []string
 	var ordered []lane.ID
+	removes := b.Action != RetryTasks && !b.DryRun
 	for i := range page {
 		task := taskindex.Describe(&page[i], b.now)
 		if b.mayChange(&task) {
 			keys = append(keys, task.Key)
 			inOrderedLane := task.Ordered && task.State != taskindex.Failed
-			if inOrderedLane && !b.DryRun && !slices.Contains(ordered, task.Lane()) {
+			if inOrderedLane && removes && !slices.Contains(ordered, task.Lane()) {
 				ordered = append(ordered, task.Lane())
 			}
 		}

@@ -33,7 +33,7 @@ type TaskQuery struct {
 // TaskPage reads the due index, so it is quick beside a large backlog. It can miss or repeat a task
 // that changes between two pages. To visit every task, use [Scheduler.Jobs].
 func (s *Scheduler) TaskPage(ctx context.Context, q TaskQuery) (tasks []JobStatus, next string, err error) {
-	keys, next, err := s.findTasks(ctx, &q)
+	keys, next, err := s.findTasks(ctx, q.search(accessOf(ctx)), q.After)
 	if err == nil && len(keys) > 0 {
 		tasks, err = s.readTasks(ctx, keys, &q)
 	}
@@ -43,24 +43,28 @@ func (s *Scheduler) TaskPage(ctx context.Context, q TaskQuery) (tasks []JobStatu
 	return tasks, next, nil
 }
 
+// search returns the query in the terms of the index, without its cursor.
+func (q *TaskQuery) search(access Access) *taskindex.Search {
+	return &taskindex.Search{
+		State:   taskindex.State(q.State),
+		Queues:  []string{q.Queue},
+		Group:   q.Group,
+		Limit:   min(cmp.Or(max(q.Limit, 0), taskPage), MaxBatch),
+		Matches: func(task *taskindex.Task) bool { return q.mayMatch(task, access) },
+		Reveals: func(task *taskindex.Task) bool { return mayLearnKey(task, access) },
+	}
+}
+
 // findTasks returns the keys of a page of tasks, some of which may not match.
-func (s *Scheduler) findTasks(ctx context.Context, q *TaskQuery) (keys []string, next string, err error) {
-	if q.State < TaskReady || q.State > TaskFailed {
+func (s *Scheduler) findTasks(ctx context.Context, search *taskindex.Search, after string) (keys []string, next string, err error) {
+	if search.State < taskindex.Ready || search.State > taskindex.Failed {
 		return nil, "", &FieldError{
 			Field:   "state",
 			Problem: "tasks can be listed only by a state in which they are counted",
 			Remedy:  "use ready, waiting, running, scheduled, retrying or failed",
 		}
 	}
-	access := accessOf(ctx)
-	search := &taskindex.Search{
-		State:   taskindex.State(q.State),
-		Queues:  []string{q.Queue},
-		Limit:   min(cmp.Or(max(q.Limit, 0), taskPage), MaxBatch),
-		Matches: func(task *taskindex.Task) bool { return q.mayMatch(task, access) },
-		Reveals: func(task *taskindex.Task) bool { return mayLearnKey(task, access) },
-	}
-	if search.After, err = decodeTaskCursor(q.After); err != nil {
+	if search.After, err = decodeTaskCursor(after); err != nil {
 		return nil, "", err
 	}
 

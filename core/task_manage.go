@@ -74,15 +74,19 @@ func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
 // a repeated call cannot run the task twice.
 func (s *Scheduler) RetryTask(ctx context.Context, id string) (Trigger, error) {
 	req := newTaskRequest("retry", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
-		if !state.EndedInFailure() {
-			return step.Event{Type: step.EventRetryNow}, nil
-		}
-		return step.Event{Type: step.EventRunNow}, nil
+		return retryEvent(state), nil
 	})
 	if err := s.request(ctx, req); err != nil {
 		return Trigger{}, err
 	}
 	return Trigger{Job: id, Fire: req.fire.Time()}, nil
+}
+
+func retryEvent(state *step.State) step.Event {
+	if state.EndedInFailure() {
+		return step.Event{Type: step.EventRunNow}
+	}
+	return step.Event{Type: step.EventRetryNow}
 }
 
 var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished", ErrNotFound)

@@ -85,6 +85,12 @@ func TestRetryNow(t *testing.T) {
 	if job, err := v.s.Job(t.Context(), task.Job); err != nil || job.Counts.Fires != 1 {
 		t.Errorf("the retry must continue the first run: %+v, %v", job.Counts, err)
 	}
+
+	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "2", Retry: core.Retry{Max: 1, Delay: time.Hour}}); err != nil {
+		t.Fatal(err)
+	}
+	v.do("retry all now", navigate(v.base+"#/tasks?state=retrying"), see("bad~2"), click(`.listed [data-action=retry]`),
+		see("1 task will be retried"), click("dialog .main"), see("1 task retried"), closed, see("No retrying tasks"))
 	v.checkScriptErrors()
 }
 

@@ -3,10 +3,15 @@ import { h, api, plural, cap } from './lib.js';
 import { ask, toast } from './dialog.js';
 
 const actions = {
-	cancel: { done: 'cancelled' },
-	retry: { done: 'retried', effect: 'Each task starts again with all of its retries.' },
-	delete: { done: 'deleted', effect: 'The tasks are deleted with their payloads and errors.' },
+	cancel: { done: 'cancelled', effect: cancelEffect },
+	retry: { done: 'retried', effect: retryEffect },
+	delete: { done: 'deleted', effect: () => 'The tasks are deleted with their payloads. Their errors stay in the incident log.' },
 };
+
+function retryEffect({ state }) {
+	if (state === 'retrying') return 'Each task starts its next attempt now. Ordered tasks keep their places.';
+	return 'Each task starts again with all of its retries.';
+}
 
 // cancelEffect says which tasks a cancellation covers and which it leaves. Without a state, it covers
 // all unfinished tasks.
@@ -34,7 +39,7 @@ async function* pages(change) {
 }
 
 export function changeAll({ action, state, queue, handler }) {
-	const change = { action, state, queue, handler }, { done, effect = cancelEffect(change) } = actions[action];
+	const change = { action, state, queue, handler }, { done, effect } = actions[action];
 	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, queue && `in queue ${queue}`].filter(Boolean).join(' ');
 	const status = h('p', { role: 'status' }, 'Counting…'), examples = h('p.soft'), bar = h('progress', { hidden: true, 'aria-label': 'Progress' });
 	let found = 0, counted = false, started = false, changed = 0;
@@ -69,7 +74,7 @@ export function changeAll({ action, state, queue, handler }) {
 		toast(`${plural(changed, 'task')} ${done}`);
 	}
 
-	ask(title + '?', [h('p', effect), status, examples, bar], `${cap(action)} tasks`, apply, (_, note, form) => {
+	ask(title + '?', [h('p', effect(change)), status, examples, bar], `${cap(action)} tasks`, apply, (_, note, form) => {
 		preview(form.querySelector('.main')).catch(p => { status.textContent = p.text; });
 	}, 'Close');
 }

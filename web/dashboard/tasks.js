@@ -57,7 +57,8 @@ export const page = {
 function heading(d, { state, queue, handler }) {
 	const bulk = (text, action, only) => button(text, 'bulk', { 'data-k': text, 'data-action': action, 'data-state': only, 'data-queue': queue, 'data-handler': handler });
 	const remove = ['failed', 'finished'].includes(state) ? bulk('Delete all', 'delete', state) : bulk(`Cancel all ${state}`, 'cancel', state);
-	const ofList = state === 'failed' ? [bulk('Retry all', 'retry', state), remove] : [remove];
+	const retry = { failed: 'Retry all', retrying: 'Retry all now' }[state];
+	const ofList = retry ? [bulk(retry, 'retry', state), remove] : [remove];
 	const buttons = d.tasks.length > 0 || d.after ? ofList : [];
 	// Other states can have tasks even if this list is empty. The server refuses a change without a filter.
 	if (queue || handler) buttons.push(bulk('Cancel all unfinished', 'cancel'));

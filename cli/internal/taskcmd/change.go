@@ -23,8 +23,8 @@ func retryCommand(env *cmdutil.Env) *cli.Command {
 		Usage:     "run failed tasks again, or start a waiting retry now",
 		ArgsUsage: "[TASK]...",
 		Description: `A failed task starts again with all of its retries. A task that waits for a retry or is snoozed
-starts that attempt now, and keeps its place if it is ordered; name such a task by its ID, because
-filters select only failed tasks. Any other task is refused, so repeating the command cannot run a
+starts that attempt now, and keeps its place if it is ordered. Filters select the failed tasks,
+unless you add --state retrying. Any other task is refused, so repeating the command cannot run a
 task twice.
 
 ` + bulkHelp + `
@@ -32,8 +32,9 @@ task twice.
 
   belfry task retry 'email~welcome-42'
   belfry task retry --failed --handler email
-  belfry task retry --queue mail --yes`,
-		Flags:  bulkFlags("failed", &cli.BoolFlag{Name: "failed", Usage: "retry all failed tasks"}),
+  belfry task retry --queue mail --yes
+  belfry task retry --state retrying --group hooks/acme`,
+		Flags:  bulkFlags("failed or retrying", &cli.BoolFlag{Name: "failed", Usage: "retry all failed tasks"}),
 		Action: env.Action(runRetry),
 	}
 }
@@ -60,21 +61,37 @@ func runRetry(env *cmdutil.Env, c *cli.Context) error {
 }
 
 // failedIDs reads the whole list of failed tasks, so that a task that fails again is not retried twice.
+// Ordered tasks come in the order that they had in their groups.
 func failedIDs(env *cmdutil.Env, c *cli.Context) (ids []string, _ error) {
 	filter, err := filterOf(c)
 	if err != nil {
 		return nil, err
 	}
+	places := map[string][]time.Time{}
 	err = env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		for task, err := range selected(ctx, s, filter) {
 			if err != nil {
 				return err
 			}
 			ids = append(ids, task.ID)
+			places[task.ID] = formerPlace(&task)
 		}
 		return nil
 	})
+	slices.SortStableFunc(ids, func(a, b string) int { return slices.CompareFunc(places[a], places[b], time.Time.Compare) })
 	return ids, err
+}
+
+// formerPlace returns the times by which a failed task was sorted in its group, or nil if it is not ordered.
+func formerPlace(task *core.JobStatus) []time.Time {
+	outcome, ticket := explain.TaskOutcome(task), task.Progress.Ticket
+	switch {
+	case !task.Ordered || outcome == nil:
+		return nil
+	case task.Progress.Timed || ticket.IsZero():
+		return []time.Time{explain.Later(outcome.Fire, ticket), ticket}
+	}
+	return []time.Time{ticket, ticket}
 }
 
 func rescheduleCommand(env *cmdutil.Env) *cli.Command {

@@ -64,6 +64,11 @@ func (state *State) Rank() uint64 {
 	return state.SpecRev
 }
 
+// FormerPlace returns the time that ordered a failed task among the others of its group.
+func (state *State) FormerPlace() clock.Micros {
+	return cmp.Or(state.Place.at(), max(state.Last, state.Manual))
+}
+
 // currentPlace returns the place that the record has or implies, or the zero value if it is no task.
 func (s *stepper) currentPlace() Place {
 	switch {

@@ -66,7 +66,8 @@ func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 	if at == 0 || len(p.Skips) > 0 {
 		return p
 	}
-	if spec.Ordered && !state.Idle() && state.hasPlace(at) && state.Place.Kind != placeEdited {
+	placed := state.EndedInFailure() || !state.Idle() && state.hasPlace(at)
+	if spec.Ordered && placed && state.Place.Kind != placeEdited {
 		p.Ticket, p.Timed = state.Place.Rank.Time(), state.Place.Kind == placeTimed
 	}
 	overdue := state.Cursor == at && at <= now

@@ -87,6 +87,14 @@ func (s *stepper) retryNow() {
 	}
 }
 
+// AttemptEndedSince reports whether an earlier attempt of a live run has ended at or after t.
+func (state *State) AttemptEndedSince(t clock.Micros) bool {
+	return slices.ContainsFunc(state.Runs, func(r Run) bool {
+		n := len(r.PastAttempts)
+		return n > 0 && r.PastAttempts[n-1].End >= t
+	})
+}
+
 // unpauseFinishedTask ends the pause of a task that has nothing left to run. A paused task would
 // neither expire nor be listed as failed.
 func (s *stepper) unpauseFinishedTask() {

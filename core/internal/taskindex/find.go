@@ -27,6 +27,10 @@ type Search struct {
 	Limit   int
 	Matches func(*Task) bool // must accept a task whose Queue is empty, if it can match
 	Reveals func(*Task) bool // whether a cursor may name the task's key
+
+	// Exhaustive, which needs the state Retrying, misses no task that stays in that state. See retrying.go.
+	Exhaustive bool
+	Group      string // if set, an exhaustive search reads only the lanes of this group
 }
 
 // Bounds of one search.
@@ -41,7 +45,9 @@ const (
 func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next Cursor, err error) {
 	ranges := x.rangesOf(search)
 	if search.After.Queue != "" {
-		i := slices.IndexFunc(ranges, func(q storetype.DueQuery) bool { return q.Queue == search.After.Queue })
+		i := slices.IndexFunc(ranges, func(q storetype.DueQuery) bool {
+			return q.Queue == search.After.Queue && (!search.Exhaustive || search.After.At.Time().Before(q.To))
+		})
 		ranges = ranges[max(i, 0):]
 		if i >= 0 && !search.After.At.Time().Before(ranges[0].From) {
 			ranges[0].From = search.After.At.Time()
@@ -79,7 +85,11 @@ func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next C
 			}
 
 			more = len(recs) == size
-			if more && found == len(keys) && q.Queue == keyspace.WaitingQueue {
+			switch {
+			case !more || q.Queue != keyspace.WaitingQueue:
+			case search.Exhaustive:
+				x.skipReadyTasks(&q)
+			case found == len(keys):
 				x.skipInLine(&q, recs, search)
 			}
 		}
@@ -95,6 +105,9 @@ func (s *Search) selects(task *Task, indexQueue string) bool {
 
 // rangesOf returns the ranges of the index that can hold the tasks of a search.
 func (x *Index) rangesOf(search *Search) []storetype.DueQuery {
+	if search.Exhaustive {
+		return rangesOfRetries(search)
+	}
 	lanes := lane.Query(lane.FirstPlainLine.Start(), lane.EndOfLines.Start())
 	end := clock.MaxInstant
 	switch search.State { //nolint:exhaustive // the other states can be anywhere

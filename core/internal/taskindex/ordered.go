@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -60,6 +61,46 @@ func (x *Index) readOrdered(ctx context.Context, id lane.ID, queries []storetype
 	return tasks, nil
 }
 
-func comparePlaces(a, b *Task) int {
-	return cmp.Or(cmp.Compare(a.place, b.place), cmp.Compare(a.Rev, b.Rev), cmp.Compare(a.Key, b.Key))
+func comparePlaces(a, b *Task) int { return placeOf(a).compare(placeOf(b)) }
+
+// FailedInOrder returns the keys of all matching failed tasks after a cursor, in the order that they had
+// in their lanes. The list itself is sorted by expiry, which depends on retentions and on the pods' clocks.
+func (x *Index) FailedInOrder(ctx context.Context, after Cursor, matches func(*Task) bool) ([]string, error) {
+	var places []place
+	q := between(keyspace.FailedQueue, after.At, clock.MaxInstant)
+	q.AfterKey = after.Key
+	for more := true; more; {
+		recs, err := x.read(ctx, q, storetype.MaxBatch)
+		if err != nil {
+			return nil, err
+		}
+		for i := range recs {
+			if task := Describe(&recs[i], x.now); task.State == Failed && matches(&task) {
+				places = append(places, placeOf(&task))
+			}
+			q.From = recs[i].Due
+			q.AfterKey = recs[i].Key
+		}
+		more = len(recs) == storetype.MaxBatch
+	}
+
+	slices.SortFunc(places, place.compare)
+	keys := make([]string, len(places))
+	for i := range places {
+		keys[i] = places[i].key
+	}
+	return keys, nil
+}
+
+// A place holds the fields of a Task that order it.
+type place struct {
+	at  clock.Micros
+	rev uint64
+	key string
+}
+
+func placeOf(task *Task) place { return place{task.place, task.Rev, task.Key} }
+
+func (p place) compare(other place) int {
+	return cmp.Or(cmp.Compare(p.at, other.at), cmp.Compare(p.rev, other.rev), cmp.Compare(p.key, other.key))
 }

@@ -20,7 +20,7 @@ type Task struct {
 	ReadyAt clock.Micros
 	Rev     uint64 // orders the tasks that are due in one millisecond
 
-	place clock.Micros // the time for which its position stands; 0 outside a lane
+	place clock.Micros // the time for which its position stands, or stood before it failed; otherwise 0
 }
 
 // Describe returns the task in a record. The State is 0 if the record holds no task or a deleted one,
@@ -47,6 +47,9 @@ func Describe(rec *storetype.Record, now clock.Micros) Task {
 		task.Label = lane.Label{Queue: rec.Queue, Handler: lane.HandlerOf(rec.Key)}
 	}
 	task.State = StateOf(&state, task.Group, now)
+	if task.State == Failed {
+		task.place = state.FormerPlace()
+	}
 	return task
 }
 
