@@ -44,7 +44,7 @@ func defineFlags() {
 	flag.StringVar(&flags.backend, "backend", "redis", "redis, redis-cluster, raft or etcd")
 	flag.StringVar(&flags.other, "other", "raft", "the backend that the transfer phase restores and migrates to")
 	flag.IntVar(&flags.jobs, "jobs", 0, "number of jobs; 0 skips TestScale")
-	flag.StringVar(&flags.phases, "phases", "load,requests,outage,burst", "comma-separated list of load, requests, stream, outage, burst and transfer")
+	flag.StringVar(&flags.phases, "phases", "load,requests,outage,burst", "comma-separated list of load, requests, stream, outage, burst, transfer and groups")
 	flag.StringVar(&flags.dir, "dir", "../../bin/bench-scale", "directory for the reports")
 	flag.IntVar(&flags.pods, "pods", 2, "number of pods that run a burst")
 	flag.IntVar(&flags.members, "members", 3, "number of Raft members")
@@ -66,7 +66,7 @@ func TestScale(t *testing.T) {
 // TestRelease_SmallFleet keeps the benchmark working. At this size every request must succeed.
 func TestRelease_SmallFleet(t *testing.T) {
 	t.Parallel()
-	for _, phases := range []string{"requests,stream", "outage,burst", "transfer"} {
+	for _, phases := range []string{"requests,stream", "outage,burst", "transfer", "groups"} {
 		t.Run(phases, func(t *testing.T) {
 			t.Parallel()
 			r := measure(t, &config{
@@ -101,7 +101,7 @@ type bench struct {
 func measure(t *testing.T, c *config) *report {
 	t.Helper()
 	proctest.SkipIfShort(t, "starts servers")
-	order := []string{"load", "requests", "stream", "outage", "burst", "transfer"}
+	order := []string{"load", "requests", "stream", "outage", "burst", "transfer", "groups"}
 	selected := strings.Split(c.phases, ",")
 	for _, name := range selected {
 		if !slices.Contains(order, name) {
@@ -118,7 +118,7 @@ func measure(t *testing.T, c *config) *report {
 	b.store = startStore(t, c)
 	b.client = newScheduler(t, b.store.client, nil)
 	run := map[string]func(){
-		"load": b.load, "requests": b.requests, "stream": b.stream, "transfer": b.transfer,
+		"load": b.load, "requests": b.requests, "stream": b.stream, "transfer": b.transfer, "groups": b.groups,
 		"outage": func() { b.burst(true) }, "burst": func() { b.burst(false) },
 	}
 	for _, b.phase = range order {

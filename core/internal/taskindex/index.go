@@ -91,6 +91,18 @@ func (x *Index) read(ctx context.Context, q storetype.DueQuery, limit int) ([]st
 	return all, nil
 }
 
+// readRanges is like read for several ranges, one after another.
+func (x *Index) readRanges(ctx context.Context, queries []storetype.DueQuery, limit int) (all []storetype.Record, err error) {
+	for _, q := range queries {
+		recs, err := x.read(ctx, q, limit-len(all))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, recs...)
+	}
+	return all, nil
+}
+
 // describe returns one Task for each record. A task that an older release has marked as failed does
 // not show its queue. Such a task gets the queue of the first one with its handler, so that the cost
 // does not depend on the size of the payloads.

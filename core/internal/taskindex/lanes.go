@@ -29,7 +29,6 @@ func (c *counter) walk(ctx context.Context, region lane.Region) error {
 			return err
 		}
 
-		lineOf := func(rec *storetype.Record) lane.Line { return lane.LineAt(clock.FromTime(rec.Due)) }
 		line = lineOf(&recs[len(recs)-1])
 		whole := slices.IndexFunc(recs, func(rec storetype.Record) bool { return lineOf(&rec) == line })
 		c.addWholeLines(recs[:whole])
@@ -60,13 +59,9 @@ func (c *counter) addWholeLines(recs []storetype.Record) {
 // addLongLine counts a line by ranges of time. The positions show which tasks are due, so those need
 // no sample if the head of the line shows only one lane and one handler.
 func (c *counter) addLongLine(ctx context.Context, line lane.Line) error {
-	var head []storetype.Record
-	for _, query := range line.Queries(lane.Cursor{}, c.now) {
-		recs, err := c.read(ctx, query, headEntries-len(head))
-		if err != nil {
-			return err
-		}
-		head = append(head, recs...)
+	head, err := c.readRanges(ctx, line.Queries(lane.Cursor{}, c.now), headEntries)
+	if err != nil {
+		return err
 	}
 	tasks, err := c.describe(ctx, head)
 	if err != nil || len(tasks) == 0 {

@@ -1,0 +1,213 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/lane"
+)
+
+// wantGroups lists groups, and compares them with a text such as "acme 3, globex ~900".
+func (c *cluster) wantGroups(ctx context.Context, s *core.Scheduler, q core.GroupQuery, want string) core.GroupList {
+	c.t.Helper()
+	list, err := s.Groups(ctx, q)
+	c.must(err)
+	var got []string
+	for i := range list.Groups {
+		g := &list.Groups[i]
+		format := "%s %d"
+		if g.Estimated || g.AtLeast {
+			format = "%s ~%d"
+		}
+		got = append(got, fmt.Sprintf(format, g.Name, g.Waiting))
+	}
+	if strings.Join(got, ", ") != want {
+		c.t.Fatalf("%+v lists %q, want %q", q, got, want)
+	}
+	return list
+}
+
+func TestGroupsListsBacklogsWithTheirLimits(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ctx, s := t.Context(), c.client()
+		rate := core.Rate{Starts: 50, Per: time.Minute}
+		c.enqueueBatch(700, same(core.Task{Group: "acme", GroupLimit: 2}))
+		c.enqueueBatch(300, same(core.Task{Group: "acme", GroupLimit: 2, At: time.Now().Add(5 * time.Minute)}))
+		c.enqueueBatch(4, same(core.Task{Group: "acme", GroupLimit: 2, Queue: "mail", Priority: 3}))
+		c.enqueueBatch(9, same(core.Task{Group: "globex", GroupRate: rate, Queue: "mail"}))
+		c.start(core.Options{Drain: -1}, actsAsLabelled)
+		for _, o := range []core.Override{{Group: "idle", Hold: true}, {Group: "expired", Hold: true, Until: time.Now().Add(time.Second)}} {
+			_, err := s.SetOverride(ctx, o)
+			c.must(err)
+		}
+		time.Sleep(10 * time.Second)
+
+		list := c.wantGroups(ctx, s, core.GroupQuery{}, "acme 702, globex 9, idle 0")
+		acme := list.Groups[0]
+		if acme.Running != 2 || acme.Limit != 2 || len(acme.Queues) != 2 || time.Since(acme.Oldest) < 10*time.Second || acme.Blocking != nil {
+			t.Errorf("got %+v", acme)
+		}
+		if list.Groups[1].Rate != rate || list.Groups[1].Limit != 0 || !list.Groups[2].Overrides[0].Hold || list.More || list.Sampled {
+			t.Errorf("got %+v", list)
+		}
+		if !c.wantGroups(ctx, s, core.GroupQuery{Limit: 1}, "acme 702, idle 0").More {
+			t.Error("the list claims to be complete")
+		}
+		c.wantGroups(ctx, s, core.GroupQuery{Queue: "mail"}, "globex 9, acme 4, idle 0")
+		c.wantGroups(ctx, s, core.GroupQuery{Prefix: "glo"}, "globex 9")
+		c.wantGroups(ctx, s, core.GroupQuery{Name: "acme"}, "acme 702")
+		c.wantGroups(ctx, s, core.GroupQuery{Name: "unused"}, "unused 0")
+
+		scoped := core.WithAccess(ctx, core.Access{{Role: core.RoleViewer, Prefixes: []string{"acme"}, Queues: []string{"mail"}}})
+		c.wantGroups(scoped, s, core.GroupQuery{}, "acme 4")
+		if _, err := s.Groups(scoped, core.GroupQuery{Name: "globex"}); !errors.Is(err, core.ErrForbidden) {
+			t.Errorf("a group outside the scope: %v", err)
+		}
+	})
+}
+
+func TestGroupsNamesTheBlockingTask(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		ctx, s := t.Context(), c.client()
+		for _, group := range []string{"fails", "hangs", "paused"} {
+			task := core.Task{Group: group, Ordered: true, Labels: map[string]string{"acts": group}, Retry: core.Retry{Delay: time.Hour}}
+			first := task
+			first.ID = "z-" + group // the index sorts it behind the others
+			c.enqueueBatch(1, same(first))
+			c.enqueueBatch(300, same(task))
+		}
+		c.must(s.Pause(ctx, "work~z-paused", "", time.Time{}))
+		c.start(core.Options{Drain: -1}, actsAsLabelled)
+		time.Sleep(10 * time.Second)
+
+		list := c.wantGroups(ctx, s, core.GroupQuery{}, "fails 300, hangs 300, paused 300")
+		for i, state := range []core.TaskState{core.TaskRetrying, core.TaskRunning, core.TaskPaused} {
+			b := list.Groups[i].Blocking
+			if b == nil || b.ID != "work~z-"+list.Groups[i].Name || b.State != state || b.Since.IsZero() {
+				t.Fatalf("got %+v, want a %v task", b, state)
+			}
+		}
+		if b := list.Groups[0].Blocking; b.Error != "failed" || time.Until(b.Next) < time.Minute {
+			t.Errorf("got %+v", b)
+		}
+
+		scoped := core.WithAccess(ctx, core.Access{{Role: core.RoleViewer, Prefixes: []string{"fails"}}})
+		hidden := c.wantGroups(scoped, s, core.GroupQuery{}, "fails 300").Groups[0].Blocking
+		if hidden.ID != "" || hidden.Error != "" {
+			t.Errorf("a task outside the scope: %+v", hidden)
+		}
+	})
+}
+
+func lineOfGroup(name string) lane.Line {
+	return (&lane.ID{Queue: core.DefaultQueue, Group: name}).Line()
+}
+
+func TestGroupsThatShareALineAreCountedApart(t *testing.T) {
+	t.Parallel()
+	var small, large string
+	seen := map[lane.Line]string{}
+	for i := 0; small == ""; i++ {
+		large = fmt.Sprint("g", i)
+		small = seen[lineOfGroup(large)]
+		seen[lineOfGroup(large)] = large
+	}
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.enqueueBatch(256, same(core.Task{Group: small, GroupLimit: 2}))
+		time.Sleep(time.Second)
+		c.enqueueBatch(900, same(core.Task{Group: large, GroupLimit: 2}))
+		time.Sleep(time.Second)
+		c.wantGroups(t.Context(), c.client(), core.GroupQuery{}, large+" ~900, "+small+" ~256")
+	})
+}
+
+// An indexMeter counts the calls to the due index and the entries that they return.
+type indexMeter struct {
+	core.Store
+
+	counter        core.DueCounter // nil hides the fast count
+	calls, entries atomic.Int64
+}
+
+func (m *indexMeter) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	recs, err := m.Store.Due(ctx, q)
+	m.calls.Add(1)
+	m.entries.Add(int64(len(recs)))
+	return recs, err
+}
+
+func (m *indexMeter) CountDue(ctx context.Context, q core.DueQuery) (int, error) {
+	if m.counter == nil {
+		return 0, errors.ErrUnsupported
+	}
+	m.calls.Add(1)
+	return m.counter.CountDue(ctx, q)
+}
+
+// lastGroup returns a name whose line is at the end of the index, where only a sample can find it.
+func lastGroup(prefix string) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprint(prefix, i); lineOfGroup(name) > lane.EndOfLines-10_000 {
+			return name
+		}
+	}
+}
+
+func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		large, tiny := lastGroup("large"), lastGroup("tiny")
+		c.enqueueBatch(24_000, func(i int) core.Task { return core.Task{ID: fmt.Sprint(i), Group: fmt.Sprint("g", i%3000), GroupLimit: 2} })
+		c.enqueueBatch(2000, func(i int) core.Task { return core.Task{ID: fmt.Sprint("l", i), Group: large, GroupLimit: 2} })
+		c.enqueueBatch(1, same(core.Task{ID: "low", Group: large, GroupLimit: 2, Priority: -5}))
+		c.enqueueBatch(1, same(core.Task{ID: "tiny", Group: tiny}))
+		time.Sleep(time.Second)
+
+		for _, counter := range []core.DueCounter{c.store, nil} {
+			meter := &indexMeter{Store: c.store, counter: counter}
+			s, err := core.New(meter, nil)
+			c.must(err)
+			list, err := s.Groups(t.Context(), core.GroupQuery{})
+			c.must(err)
+			first := list.Groups[0]
+			right := first.Waiting == 2001 && !first.Estimated
+			if counter == nil {
+				right = first.Estimated && first.Waiting > 1700 && first.Waiting < 2300
+			}
+			if first.Name != large || !right || !list.Sampled || !list.More {
+				t.Errorf("got %+v", list)
+			}
+			if meter.calls.Load() > 400 || meter.entries.Load() > 16_000 {
+				t.Errorf("%d calls have read %d entries", meter.calls.Load(), meter.entries.Load())
+			}
+			c.wantGroups(t.Context(), s, core.GroupQuery{Prefix: tiny}, tiny+" 1")
+		}
+	})
+}
+
+// With all small tenants in the first stripe, the sample ends early, as it does among millions of tasks.
+func TestRelease_GroupsFindsTheLargeTenantBeyondTheSample(t *testing.T) {
+	t.Parallel()
+	withCluster(t, func(t *testing.T, c *cluster) {
+		id := 0
+		c.enqueueBatch(35_000, func(i int) core.Task {
+			id++
+			for core.StripeOf(fmt.Sprint("job/work~", id), core.DefaultStripes) != 0 {
+				id++
+			}
+			return core.Task{ID: fmt.Sprint(id), Group: fmt.Sprint("g", i%3000), GroupLimit: 2}
+		})
+		large := lastGroup("large")
+		c.enqueueBatch(1000, same(core.Task{Group: large, GroupLimit: 2}))
+		time.Sleep(time.Second)
+		c.wantGroups(t.Context(), c.client(), core.GroupQuery{Limit: 1}, large+" 1000")
+	})
+}
