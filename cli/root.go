@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/democmd"
 	"github.com/belfry-io/belfry/cli/internal/doctorcmd"
+	"github.com/belfry-io/belfry/cli/internal/groupscmd"
 	"github.com/belfry-io/belfry/cli/internal/healthcmd"
 	"github.com/belfry-io/belfry/cli/internal/importcmd"
 	"github.com/belfry-io/belfry/cli/internal/jobcmd"
@@ -49,6 +50,7 @@ func newApp(env *cmdutil.Env) *cli.App {
 			jobcmd.New(env),
 			taskcmd.New(env),
 			queuescmd.New(env),
+			groupscmd.New(env),
 			runscmd.New(env),
 			runscmd.NewWhy(env),
 			podscmd.New(env),

@@ -116,7 +116,7 @@ func TestScriptsOverHTTP(t *testing.T) {
 
 // httpSample returns the store scripts that run over HTTP on every change.
 func httpSample() []string {
-	return []string{"testdata/store_job.txtar", "testdata/store_handlers.txtar", "testdata/store_locks.txtar"}
+	return []string{"testdata/store_job.txtar", "testdata/store_handlers.txtar", "testdata/store_locks.txtar", "testdata/store_overrides.txtar"}
 }
 
 // TestRelease_Scripts runs the long scripts that need no server.

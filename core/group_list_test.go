@@ -165,7 +165,9 @@ func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 	t.Parallel()
 	withCluster(t, func(t *testing.T, c *cluster) {
 		large, tiny := lastGroup("large"), lastGroup("tiny")
-		c.enqueueBatch(24_000, func(i int) core.Task { return core.Task{ID: fmt.Sprint(i), Group: fmt.Sprint("g", i%3000), GroupLimit: 2} })
+		c.enqueueBatch(24_000, func(i int) core.Task {
+			return core.Task{ID: fmt.Sprint(i), Group: fmt.Sprint("g", i%3000), GroupLimit: 2}
+		})
 		c.enqueueBatch(2000, func(i int) core.Task { return core.Task{ID: fmt.Sprint("l", i), Group: large, GroupLimit: 2} })
 		c.enqueueBatch(1, same(core.Task{ID: "low", Group: large, GroupLimit: 2, Priority: -5}))
 		c.enqueueBatch(1, same(core.Task{ID: "tiny", Group: tiny}))

@@ -77,7 +77,11 @@ func example(r *route, team, handler string) (path, body string) {
 	if strings.HasPrefix(r.path, pathTasks) {
 		id = handler + "," + team
 	}
-	path = strings.NewReplacer("{id}", id, "{run}", id+"@"+fire, "{at}", fire, "{name}", team+"~name").Replace(r.path)
+	name := team + "~name"
+	if r.path == pathQueueOverride {
+		name = strings.Replace(team, "ours", core.DefaultQueue, 1)
+	}
+	path = strings.NewReplacer("{id}", id, "{run}", id+"@"+fire, "{at}", fire, "{name}", name).Replace(r.path)
 	body = map[string]string{
 		"PUT " + pathJob:                 `{"schedule": "every 1h", "handler": "` + handler + `"}`,
 		"PATCH " + pathJob:               `{"timeout": "2m"}`,
@@ -88,6 +92,8 @@ func example(r *route, team, handler string) (path, body string) {
 		"PUT " + pathCal:                 `{"days": [{"day": "2001-01-01"}]}`,
 		"POST " + pathTokens:             `{"name": "new", "role": "admin"}`,
 		"PUT " + pathHold:                `{"reason": "test"}`,
+		"PUT " + pathGroupOverride:       `{"hold": true}`,
+		"PUT " + pathQueueOverride:       `{"rate": "5/1s"}`,
 	}[r.method+" "+r.path]
 	return "/api/v1" + path, body
 }
@@ -130,8 +136,9 @@ func checkRoute(t *testing.T, r *route) {
 					t.Errorf("%v, outside the %s scope: %d %s", role, name, w.Code, w.Body)
 				}
 			}
-			// A calendar has no queue or handler, and these scopes never cover the whole cluster.
-			allowed := role >= need && need != core.RoleAdmin && (r.path != pathCal || r.method == http.MethodGet || name == "prefix")
+			// Calendars and groups have no queue or handler, and these scopes never cover the whole cluster.
+			byName := r.path == pathCal || r.path == pathGroupOverride
+			allowed := role >= need && need != core.RoleAdmin && (!byName || r.method == http.MethodGet || name == "prefix")
 			w := b.stream(r.method, inside, insideBody, header)
 			if (w.Code == http.StatusForbidden) == allowed || w.Code >= http.StatusInternalServerError || strings.Contains(w.Body.String(), otherTeam) {
 				t.Errorf("%v, inside the %s scope: %d %s", role, name, w.Code, w.Body)
@@ -189,6 +196,8 @@ func fill(v reflect.Value) bool {
 		*to = core.Calendar{Name: otherTeam, Days: []core.DayOff{{Day: 12000}}}
 	case *core.Hold:
 		to.Reason = "test"
+	case *core.Override:
+		*to = core.Override{Group: otherTeam + "/group", Hold: true}
 	case *core.Token:
 		to.Name, to.Role = "new", core.RoleAdmin
 	default:
@@ -231,7 +240,7 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 		tokens, _ := b.s.Tokens(t.Context())
 		calendars, _ := b.s.Calendars(t.Context())
 		m, _ := b.s.Maintenance(t.Context())
-		if after.Version != before.Version || len(calendars)+len(m.Holds) > 0 || slices.ContainsFunc(tokens, func(t core.Token) bool { return t.Name == "new" }) {
+		if after.Version != before.Version || len(calendars)+len(m.Holds)+len(m.Overrides) > 0 || slices.ContainsFunc(tokens, func(t core.Token) bool { return t.Name == "new" }) {
 			t.Errorf("a call had an effect outside its scope: %+v %v %v %v", after, tokens, calendars, m)
 		}
 	})

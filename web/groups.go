@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A groupList holds the concurrency groups that jobs use, sorted by name.
@@ -25,6 +26,21 @@ type groupRow struct {
 }
 
 func (q *request) group() (any, error) { return q.api.s.Group(q.Context(), q.name()) }
+
+func (q *request) taskGroups() (any, error) {
+	limit, err := q.limit(20, 200)
+	if err != nil {
+		return nil, err
+	}
+	query := core.GroupQuery{Name: q.query.Get("name"), Prefix: q.query.Get("prefix"), Queue: q.query.Get("queue"), Limit: limit}
+	list, err := q.api.s.Groups(q.Context(), query)
+	for i := range list.Groups {
+		if task := list.Groups[i].Blocking; task != nil {
+			task.Error = termtext.Plain(task.Error)
+		}
+	}
+	return list, err
+}
 
 func (q *request) groups() (any, error) {
 	x, err := q.snapshot()

@@ -138,6 +138,7 @@ func readsOfRoutes(t *testing.T, jobs int) map[string][2]int64 {
 		"PUT " + pathJob: `{"handler": "work", "schedule": "every 1h"}`, "POST " + pathTasks: `{"handler": "work"}`, "PUT " + pathCal: `{"days": []}`,
 		"POST " + pathJob + "/backfills": `{"from": "1999-12-31T00:00:00Z", "to": "1999-12-31T01:00:00Z"}`, "PATCH " + pathTask: `{"at": "2001-01-01T00:00:00Z"}`,
 		"POST " + pathTokens: `{"name": "x", "role": "viewer"}`, "PUT " + pathHold: `{"reason": "x"}`,
+		"PUT " + pathGroupOverride: `{"hold": true}`, "PUT " + pathQueueOverride: `{"rate": "5/1s"}`,
 		"POST " + pathTaskBatches: `{"tasks": [{"handler": "work"}]}`, "POST " + pathTaskChanges: `{"action": "cancel", "handler": "none"}`,
 	}
 	for i, r := range routeTable() {

@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/internal/health"
 )
 
-// A maintenanceResponse lists the holds and cordons that are in effect.
+// A maintenanceResponse lists the holds, cordons and overrides that are in effect.
 type maintenanceResponse struct {
 	core.Maintenance
 
@@ -17,7 +17,7 @@ type maintenanceResponse struct {
 func (q *request) maintenance() (any, error) {
 	m, err := q.api.s.Maintenance(q.Context())
 	var pods []core.Pod
-	if err == nil && len(m.Holds)+len(m.Cordons) > 0 {
+	if err == nil && len(m.Holds)+len(m.Cordons)+len(m.Overrides) > 0 {
 		pods, err = q.api.s.Pods(q.Context())
 	}
 	return &maintenanceResponse{m, explain.HoldEffect, health.MaintenanceWarnings(&m, pods)}, err

@@ -90,7 +90,7 @@ func (r *route) parameters() []object {
 			p["schema"] = object{"type": "integer", "minimum": 0, "maximum": 10}
 		case "dry_run", "allow_empty":
 			p["schema"] = object{"type": "boolean"}
-		case "kind", "include", "exclude":
+		case "kind", "include", "exclude", "setting":
 			p["schema"] = object{"type": "array", "items": object{"type": "string"}}
 		case "If-Match", "If-None-Match":
 			p["in"] = "header"

@@ -37,6 +37,9 @@ const (
 	pathTokens = "/tokens"
 	pathHold   = "/maintenance/hold"
 	pathCordon = "/pods/{name}/cordon"
+
+	pathGroupOverride = "/groups/{name}/override"
+	pathQueueOverride = "/queues/{name}/override"
 )
 
 // aboutTasks reports whether the route concerns only tasks.
@@ -84,6 +87,11 @@ func routeTable() []route {
 		{method: get, path: "/pods", operation: operation.ReadCluster, cacheable: true, quick: true, handle: (*request).pods, out: podList{}, summary: "List pods, with the number of pods for each handler and queue"},
 		{method: get, path: "/groups", operation: operation.ReadCluster, cacheable: true, handle: (*request).groups, out: groupList{}, summary: "List concurrency groups and their limits"},
 		{method: get, path: "/groups/{name}", operation: operation.ReadCluster, handle: (*request).group, out: core.GroupStatus{}, summary: "Get a group's occupied slots, waiting runs and starts in the current rate limit window"},
+		{method: get, path: "/task-groups", operation: operation.ReadTasks, handle: (*request).taskGroups, out: core.GroupList{}, query: []string{"name", "prefix", "queue", "limit"}, summary: "List the groups with the most waiting tasks, and those with overrides"},
+		{method: put, path: pathGroupOverride, operation: operation.OverrideGroup, handle: (*request).overrideGroup, in: groupOverrideBody{}, out: overrideResponse{}, summary: "Override a group's limit or rate, or hold the group; omitted settings are kept"},
+		{method: del, path: pathGroupOverride, operation: operation.OverrideGroup, handle: (*request).clearGroupOverride, query: []string{"setting"}, summary: "Clear all overrides of a group, or only its limit, rate or hold"},
+		{method: put, path: pathQueueOverride, operation: operation.OverrideQueue, handle: (*request).overrideQueue, in: queueOverrideBody{}, out: overrideResponse{}, summary: "Set the rate at which a queue's tasks start"},
+		{method: del, path: pathQueueOverride, operation: operation.OverrideQueue, handle: (*request).clearQueueOverride, summary: "Clear a queue's rate"},
 		{method: get, path: "/calendars", operation: operation.ReadCalendars, handle: (*request).calendars, out: calendarList{}, summary: "List calendars and their next excluded dates"},
 		{method: get, path: pathCal, operation: operation.ReadCalendars, handle: (*request).calendar, out: calendarResponse{}, summary: "Get a calendar and its ETag"},
 		{method: put, path: pathCal, operation: operation.EditCalendars, handle: (*request).putCalendar, in: calendarBody{}, out: calendarPut{}, query: []string{"dry_run", "include", "exclude", "zone", "allow_empty", "If-Match", "If-None-Match"}, summary: "Create or replace a calendar from JSON, an iCal file, a CSV file or a list with one date per line"},
@@ -93,7 +101,7 @@ func routeTable() []route {
 		{method: get, path: pathTokens, operation: operation.ManageTokens, handle: (*request).tokens, out: tokenList{}, summary: "List the named tokens, without their secrets"},
 		{method: post, path: pathTokens, operation: operation.ManageTokens, handle: (*request).createToken, in: core.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
 		{method: del, path: pathTokens + "/{name}", operation: operation.ManageTokens, handle: (*request).revokeToken, summary: "Revoke a named token"},
-		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds and cordons, with warnings about pods that ignore them"},
+		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds, cordons and overrides, with warnings about pods that ignore them"},
 		{method: put, path: pathHold, operation: operation.HoldStarts, handle: (*request).hold, in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold new starts in the fleet or in one queue"},
 		{method: del, path: pathHold, operation: operation.HoldStarts, handle: (*request).endHold, query: []string{"queue"}, summary: "End the hold on the fleet or on one queue"},
 		{method: put, path: pathCordon, operation: operation.CordonPod, handle: (*request).cordon, in: cancelBody{}, summary: "Stop a pod from starting runs"},

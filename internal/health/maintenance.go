@@ -99,7 +99,7 @@ func outdatedPods(m *core.Maintenance, pods []core.Pod) (found []Problem) {
 
 // MaintenanceWarnings describes each problem of the kind [PodOutdated] in one sentence.
 func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
-	outdated := outdatedPods(m, pods)
+	outdated := append(outdatedPods(m, pods), podsIgnoring(m.Overrides, pods)...)
 	warnings := make([]string, len(outdated))
 	for i := range outdated {
 		warnings[i] = outdated[i].Cause + "; " + outdated[i].Remedy

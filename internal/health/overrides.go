@@ -56,9 +56,13 @@ func (c *Cluster) overrideProblems() (found []Problem) {
 			found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: o.Since, Cause: held.Cause, Remedy: held.Remedy})
 		}
 	}
-	for i := range c.Pods {
-		p := &c.Pods[i]
-		if slices.ContainsFunc(c.Overrides, func(o core.Override) bool { return p.Ignores(&o) }) {
+	return append(found, podsIgnoring(c.Overrides, c.Pods)...)
+}
+
+func podsIgnoring(overrides []core.Override, pods []core.Pod) (found []Problem) {
+	for i := range pods {
+		p := &pods[i]
+		if slices.ContainsFunc(overrides, func(o core.Override) bool { return p.Ignores(&o) }) {
 			cause := fmt.Sprintf("pod %s (version %s) is too old to obey the overrides of groups and queues", p.Name, cmp.Or(p.Version, "unknown"))
 			found = append(found, podProblem(PodOutdated, Severe, p, cause, "stop or upgrade it"))
 		}

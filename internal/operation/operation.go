@@ -13,7 +13,7 @@ type Operation int
 const (
 	ReadJobs      Operation = iota + 1 // read jobs, their timeline and the fire times of a schedule
 	ReadRuns                           // read outcomes, output and explanations
-	ReadTasks                          // list and count tasks, wait for them, and read the queues
+	ReadTasks                          // list and count tasks, wait for them, and read the backlogs of queues and groups
 	ReadCalendars                      // read calendars
 	ReadUser                           // read the client's own name and permissions
 	ReadCluster                        // read the overview, events, pods, groups, locks, holds and cordons
@@ -28,6 +28,7 @@ const (
 	CancelRun     // cancel a run
 	Backfill      // start or stop backfills
 	ControlTask   // reschedule, retry or cancel tasks; the Scheduler checks the role for a bulk deletion
+	OverrideGroup // set or clear a group's limit, rate or hold
 
 	EditJobs       // create, change or roll back jobs
 	DeleteJobs     // delete jobs
@@ -35,9 +36,10 @@ const (
 	EnqueueTask    // create tasks
 	EditCalendars  // create, replace or delete calendars
 
-	ManageTokens // list, create or revoke tokens
-	HoldStarts   // start or end a hold
-	CordonPod    // cordon or uncordon a pod
+	ManageTokens  // list, create or revoke tokens
+	HoldStarts    // start or end a hold
+	OverrideQueue // set or clear a queue's rate
+	CordonPod     // cordon or uncordon a pod
 
 	ForgetArchive // remove a published archive location
 	UpgradeStore  // finish or undo an upgrade
@@ -79,6 +81,7 @@ var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table th
 	CancelRun:     {role: core.RoleOperator, effect: controlling, name: "cancel_run"},
 	Backfill:      {role: core.RoleOperator, effect: controlling, name: "backfill"},
 	ControlTask:   {role: core.RoleOperator, effect: controlling, name: "control_task"},
+	OverrideGroup: {role: core.RoleOperator, effect: controlling, name: "override_group", reach: byName},
 
 	EditJobs:       {role: core.RoleEditor, effect: editing, name: "edit_jobs"},
 	DeleteJobs:     {role: core.RoleEditor, effect: editing, name: "delete_jobs"},
@@ -86,9 +89,10 @@ var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table th
 	EnqueueTask:    {role: core.RoleEditor, effect: editing, name: "enqueue_task"},
 	EditCalendars:  {role: core.RoleEditor, effect: editing, name: "edit_calendars", reach: byName},
 
-	ManageTokens: {role: core.RoleAdmin, effect: controlling, name: "manage_tokens", reach: wholeCluster},
-	HoldStarts:   {role: core.RoleAdmin, effect: controlling, name: "hold_starts", reach: wholeQueue},
-	CordonPod:    {role: core.RoleAdmin, effect: controlling, name: "cordon_pod", reach: wholeCluster},
+	ManageTokens:  {role: core.RoleAdmin, effect: controlling, name: "manage_tokens", reach: wholeCluster},
+	HoldStarts:    {role: core.RoleAdmin, effect: controlling, name: "hold_starts", reach: wholeQueue},
+	OverrideQueue: {role: core.RoleAdmin, effect: controlling, name: "override_queue", reach: wholeQueue},
+	CordonPod:     {role: core.RoleAdmin, effect: controlling, name: "cordon_pod", reach: wholeCluster},
 
 	ForgetArchive: {role: core.RoleAdmin, effect: controlling, name: "forget_archive", reach: wholeCluster},
 	UpgradeStore:  {role: core.RoleAdmin, effect: controlling, name: "upgrade_store", reach: wholeCluster},

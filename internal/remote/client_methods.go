@@ -211,6 +211,11 @@ func (c *Client) Queues(ctx context.Context) ([]core.QueueStatus, error) {
 	return get[[]core.QueueStatus](ctx, c, "Queues")
 }
 
+// Groups calls the server's method of the same name.
+func (c *Client) Groups(ctx context.Context, q core.GroupQuery) (core.GroupList, error) {
+	return get[core.GroupList](ctx, c, "Groups", q)
+}
+
 // TaskPage calls the server's method of the same name.
 func (c *Client) TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error) {
 	err = c.call(ctx, "TaskPage", []any{&tasks, &next}, q)
@@ -340,6 +345,16 @@ func (c *Client) Hold(ctx context.Context, h core.Hold) error {
 // EndHold calls the server's method of the same name.
 func (c *Client) EndHold(ctx context.Context, queue string) error {
 	return c.call(ctx, "EndHold", nil, queue)
+}
+
+// SetOverride calls the server's method of the same name.
+func (c *Client) SetOverride(ctx context.Context, o core.Override) (ignoredBy []string, err error) {
+	return get[[]string](ctx, c, "SetOverride", o)
+}
+
+// ClearOverride calls the server's method of the same name.
+func (c *Client) ClearOverride(ctx context.Context, filter core.OverrideFilter) error {
+	return c.call(ctx, "ClearOverride", nil, filter)
 }
 
 // Cordon calls the server's method of the same name.

@@ -22,7 +22,7 @@ func methodsByOperation() map[operation.Operation][]string {
 	return map[operation.Operation][]string{
 		operation.ReadJobs:       {"Job", "Inspect", "Jobs", "Resolve", "Definition"},
 		operation.ReadRuns:       {"Outcomes", "EffectiveOutcomes", "Output", "ReadLog", "Explain"},
-		operation.ReadTasks:      {"FailedTasks", "CountFailedTasks", "Queues", "TaskPage", "WaitTask"},
+		operation.ReadTasks:      {"FailedTasks", "CountFailedTasks", "Queues", "Groups", "TaskPage", "WaitTask"},
 		operation.ReadCalendars:  {"Calendars"},
 		operation.ReadCluster:    {"Pods", "Survey", "Locks", "Maintenance"},
 		operation.ReadStore:      {"Now", "Migration", "Ping", "StoreRollback", "CheckStore", "Upgrade"},
@@ -41,6 +41,7 @@ func methodsByOperation() map[operation.Operation][]string {
 		operation.EditCalendars:  {"PutCalendar", "DeleteCalendar"},
 		operation.ManageTokens:   {"CreateToken", "RevokeToken", "Tokens"},
 		operation.HoldStarts:     {"Hold", "EndHold"},
+		operation.OverrideGroup:  {"SetOverride", "ClearOverride"}, // the Scheduler checks the higher role for a queue
 		operation.CordonPod:      {"Cordon", "Uncordon"},
 		operation.ForgetArchive:  {"ForgetArchive"},
 		operation.UpgradeStore:   {"FinishUpgrade", "UndoUpgrade"},

@@ -71,6 +71,9 @@ func checksFor(commit string) map[string]check {
 			"resumed-timing":  testResumedTiming,
 		})
 	}
+	if commit == proctest.FourthRelease {
+		checks["override-commands"] = testOverrideCommands
+	}
 	if commit == proctest.SecondRelease {
 		checks["dropped-join"] = testDroppedJoin
 	}

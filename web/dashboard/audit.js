@@ -2,6 +2,7 @@
 import { h, api, path, link, at, cap, button } from './lib.js';
 import { ask, toast } from './dialog.js';
 import { jobTarget } from './access.js';
+import { tasksLink } from './queues.js';
 
 export const page = {
 	url: (job, q) => 'audit?' + new URLSearchParams({ job, after: q.get('after') || '' }),
@@ -27,10 +28,16 @@ export const page = {
 
 const value = text => text ? h('code', text.length > 300 ? text.slice(0, 300) + '…' : text) : 'unset';
 
+function subject({ kind, name }) {
+	if (kind === 'job') return h('a', { href: link(name) }, name);
+	const text = `${cap(kind)} ${name}`;
+	return ['group', 'queue'].includes(kind) ? h('a', { href: tasksLink({ state: 'waiting', [kind]: name }) }, text) : text;
+}
+
 function row(e) {
 	const verb = e.did === 'deleted' ? 'Restore' : 'Roll back';
 	return h('li', { 'data-k': e.id },
-		h('div', h('h2.title', e.kind === 'job' ? h('a', { href: link(e.name) }, e.name) : `${cap(e.kind)} ${e.name}`, h('span', `${e.did} by ${e.by}, ${at(e.time)}`)),
+		h('div', h('h2.title', subject(e), h('span', `${e.did} by ${e.by}, ${at(e.time)}`)),
 			e.detail && h('p', e.detail), (e.changes || []).map(c => h('p', `${c.field}: `, value(c.old), ' → ', value(c.new)))),
 		e.before && h('div.acts', button(verb, 'rollback', { 'data-id': e.name, 'data-entry': e.id, 'aria-label': `${verb} ${e.name}` })));
 }

@@ -108,13 +108,13 @@ export function follow(url, on) {
 	return source;
 }
 
-// poll reads a resource that is not in a page's event stream every two seconds. It ignores errors,
+// poll reads a resource that is not in a page's event stream again and again. It ignores errors,
 // because the stream reports them. The loop ends when the user leaves, because get then never settles.
-export async function poll(get, url, use) {
+export async function poll(get, url, use, interval = 2000) {
 	for (;;) {
 		const got = !document.hidden && await get(url).catch(() => null);
 		if (got) use(got);
-		await new Promise(done => setTimeout(done, 2000));
+		await new Promise(done => setTimeout(done, interval));
 	}
 }
 

@@ -30,13 +30,13 @@ const fewQueues = 6;
 
 export function overview(queues, view) {
 	if (!queues.length) return h('p.lead', 'Counts need a token whose scope names a queue.');
-	const shown = q => queues.length <= fewQueues || q.name === view.queue || isBusy(q);
+	const shown = q => queues.length <= fewQueues || q.name === view.queue || q.rate || isBusy(q);
 	const idle = queues.filter(q => !shown(q)), due = total(queues, 'ready', 'waiting');
 	return [
 		h('p.lead', `${count(due, queues)} due and ${count(total(queues, 'running'), queues)} running in ${plural(queues.length, 'queue')}`),
 		h('ul.needs', { 'aria-label': 'Problems' }, queues.map(q => q.problems.map(p => problem(q, p)))),
 		h('ul.queues', { 'aria-label': 'Queues' }, queues.filter(shown).sort((a, b) => isBusy(b) - isBusy(a)).map(q => queue(q, view))),
-		idle.length > 0 && h('details.rest', { 'data-k': 'idle' }, h('summary', plural(idle.length, 'idle queue')), h('p.soft', idle.map(q => q.name).join(', '))),
+		idle.length > 0 && h('details.rest', { 'data-k': 'idle' }, h('summary', plural(idle.length, 'idle queue')), h('p.soft', idle.map((q, i) => [i > 0 && ', ', h('a', { href: tasksLink({ queue: q.name }) }, q.name)]))),
 	];
 }
 
@@ -56,9 +56,17 @@ function queue(q, view) {
 		{ href: tasksLink({ state, queue: q.name }), 'aria-current': view.queue === q.name && view.state === state && 'true' },
 		h('b', count(q[state], [q])), h('span', state));
 	return h('li', { 'data-k': q.name },
-		h('div', h('h2.title', q.name, h('span', plural(q.pods, 'pod'))), h('p', outlook(q)), notes(q)),
+		h('div', h('h2.title', q.name, h('span', plural(q.pods, 'pod'))), h('p', outlook(q)), notes(q), rateLimit(q)),
 		h('div.counts', states.map(cell)),
 		chart(q));
+}
+
+function rateLimit(q) {
+	const action = (text, what) => button(text, what, { 'data-k': what, 'data-queue': q.name, 'data-rate': q.rate, 'aria-label': `${text} of queue ${q.name}` });
+	return [
+		q.rate && h('p', h('b.late', `Rate ${q.rate}`)),
+		h('p.acts', action('Set rate', 'setQueueRate'), q.rate && action('Clear rate', 'clearQueueRate')),
+	];
 }
 
 // outlook says when the backlog ends.
@@ -66,6 +74,7 @@ function outlook(q) {
 	if (q.held) return h('span.late', 'On hold');
 	if (q.ready + q.waiting === 0) return 'No backlog';
 	if (q.drain_ms) return `Backlog ends in about ${span(q.drain_ms < 6e4 ? q.drain_ms : Math.round(q.drain_ms / 6e4) * 6e4)}`;
+	if (q.throttled) return 'Waiting for the rate limit';
 	if (q.out === 0) return h('span' + (q.runnable > 0 ? '.late' : ''), q.runnable > 0 ? 'No task is starting' : 'Waiting for groups');
 	if (q.in < q.out) return 'Backlog is shrinking';
 	return q.in > q.out ? h('span.late', 'Backlog is growing') : 'Backlog is steady';

@@ -15,14 +15,14 @@ function retryEffect({ state }) {
 
 // cancelEffect says which tasks a cancellation covers and which it leaves. Without a state, it covers
 // all unfinished tasks.
-function cancelEffect({ state, queue, handler }) {
+function cancelEffect({ state, queue, handler, group }) {
 	if (!state) {
 		return 'This covers ready, waiting, running, scheduled, retrying and paused tasks. They are deleted and do not start again, ' +
 			'and handlers that are running are cancelled. Failed and finished tasks are kept.';
 	}
 	const effect = state === 'running' ? 'Their handlers are cancelled, and the tasks are deleted without a retry.' : 'They are deleted and do not start again.';
 	const others = state === 'running' ? 'Tasks in other states are kept and can still start.' : 'Tasks in other states are kept, and running tasks continue.';
-	const remedy = queue || handler ? 'use “Cancel all unfinished”' : 'select a queue or a handler, and use “Cancel all unfinished”';
+	const remedy = queue || handler || group ? 'use “Cancel all unfinished”' : 'select a queue or a handler, and use “Cancel all unfinished”';
 	return `This covers only ${state} tasks. ${effect} ${others} To cancel those too, ${remedy}.`;
 }
 
@@ -38,9 +38,9 @@ async function* pages(change) {
 	} while (after);
 }
 
-export function changeAll({ action, state, queue, handler }) {
-	const change = { action, state, queue, handler }, { done, effect } = actions[action];
-	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, queue && `in queue ${queue}`].filter(Boolean).join(' ');
+export function changeAll({ action, state, queue, handler, group }) {
+	const change = { action, state, queue, handler, group }, { done, effect } = actions[action];
+	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, group && `in group ${group}`, queue && `in queue ${queue}`].filter(Boolean).join(' ');
 	const status = h('p', { role: 'status' }, 'Counting…'), examples = h('p.soft'), bar = h('progress', { hidden: true, 'aria-label': 'Progress' });
 	let found = 0, counted = false, started = false, changed = 0;
 

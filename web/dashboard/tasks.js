@@ -1,17 +1,35 @@
-// The Tasks page. It shows the queues and the tasks in one state, or the tasks whose ID starts with
-// the search text.
+// The Tasks page. It shows the queues, the busiest groups and the tasks in one state, or the tasks whose
+// ID starts with the search text.
 import { h, api, path, poll, search, button, cap } from './lib.js';
 import { toast } from './dialog.js';
 import { overview, record, total, count, states, tasksLink } from './queues.js';
 import { row } from './task_row.js';
 import { changeAll } from './task_bulk.js';
+import { groupTable } from './groups.js';
+import { throttleGroup, holdGroup, releaseGroup, clearGroup, setQueueRate, clearQueueRate } from './overrides.js';
 
 let queues;
+let groups;
+let groupsURL;
+let reloadGroups;
+
+// watchGroups polls the groups of a view. That costs the store more than the queues do, so it is rarer.
+function watchGroups(view, draw, get) {
+	const url = 'task-groups?' + search({ limit: 10, name: view.group, queue: view.queue });
+	if (url !== groupsURL) groups = null;
+	groupsURL = url;
+	const show = got => {
+		groups = got;
+		draw();
+	};
+	reloadGroups = () => get(url).then(show, () => {}); // after an error, the next poll shows the change
+	poll(get, url, show, 5000);
+}
 
 // viewOf returns the parameters that select the listed tasks.
 function viewOf(query) {
 	if (query.get('prefix')) return { prefix: query.get('prefix') };
-	return { state: query.get('state') || 'failed', queue: query.get('queue'), handler: query.get('handler') };
+	return { state: query.get('state') || 'failed', queue: query.get('queue'), handler: query.get('handler'), group: query.get('group') };
 }
 
 export const page = {
@@ -23,6 +41,7 @@ export const page = {
 		const listed = document.querySelector('.listed');
 		if (query.size > 0 && listed) listed.scrollIntoView({ block: listed.getBoundingClientRect().top > innerHeight / 2 ? 'center' : 'nearest' });
 		if (query.get('prefix')) return;
+		watchGroups(viewOf(query), draw, get);
 		await poll(get, 'queues', got => {
 			queues = got.queues;
 			record(queues);
@@ -35,15 +54,16 @@ export const page = {
 		return [
 			h('h1', 'Tasks'),
 			h('section', { 'data-k': 'queues' }, queues && overview(queues, view)),
+			h('section', { 'data-k': 'groups' }, groups && groupTable(groups, view)),
 			h('section', { 'data-k': 'list' }, heading(d, view), stateTabs(view), searchForm(view), list(d, view)),
 		];
 	},
-	target: ({ id, queue, handler }) => id ? page.data.tasks.find(t => t.id === id) : { queue, handler },
+	target: ({ id, name, queue, handler }) => id ? page.data.tasks.find(t => t.id === id) : { id: name, queue, handler },
 	submit() {
 		const text = document.getElementById('task').value.trim();
-		const [, handler] = text.match(/^handler:(.*)/) || [];
+		const [, filter, name] = text.match(/^(handler|group):(.*)/) || [];
 		const { state, queue } = viewOf(page.query);
-		location.hash = tasksLink(text && !handler ? { prefix: text } : { state, queue, handler: handler?.trim() });
+		location.hash = tasksLink(text && !name ? { prefix: text } : { state, queue, [filter]: name?.trim() });
 	},
 	do: {
 		async retry({ id }) {
@@ -51,34 +71,41 @@ export const page = {
 			toast(`${id} will run again`);
 		},
 		bulk: changeAll,
+		throttleGroup: ({ name }) => throttleGroup(name, reloadGroups),
+		holdGroup: ({ name }) => holdGroup(name, reloadGroups),
+		releaseGroup: ({ name }) => releaseGroup(name, reloadGroups),
+		clearGroup: ({ name }) => clearGroup(name, reloadGroups),
+		setQueueRate,
+		clearQueueRate,
 	},
 };
 
-function heading(d, { state, queue, handler }) {
-	const bulk = (text, action, only) => button(text, 'bulk', { 'data-k': text, 'data-action': action, 'data-state': only, 'data-queue': queue, 'data-handler': handler });
+function heading(d, { state, queue, handler, group }) {
+	const filtered = queue || handler || group;
+	const bulk = (text, action, only) => button(text, 'bulk', { 'data-k': text, 'data-action': action, 'data-state': only, 'data-queue': queue, 'data-handler': handler, 'data-group': group });
 	const remove = ['failed', 'finished'].includes(state) ? bulk('Delete all', 'delete', state) : bulk(`Cancel all ${state}`, 'cancel', state);
 	const retry = { failed: 'Retry all', retrying: 'Retry all now' }[state];
 	const ofList = retry ? [bulk(retry, 'retry', state), remove] : [remove];
 	const buttons = d.tasks.length > 0 || d.after ? ofList : [];
 	// Other states can have tasks even if this list is empty. The server refuses a change without a filter.
-	if (queue || handler) buttons.push(bulk('Cancel all unfinished', 'cancel'));
+	if (filtered) buttons.push(bulk('Cancel all unfinished', 'cancel'));
 	return h('div.head.listed',
-		h('h2', `${cap(state)} tasks`, handler && ` of ${handler}`, queue && ` in queue ${queue}`,
-			(queue || handler) && h('a', { href: tasksLink({ state }) }, 'Clear filter')),
+		h('h2', `${cap(state)} tasks`, handler && ` of ${handler}`, group && ` in group ${group}`, queue && ` in queue ${queue}`,
+			filtered && h('a', { href: tasksLink({ state }) }, 'Clear filter')),
 		buttons.length > 0 && h('p.acts', buttons));
 }
 
-// stateTabs shows counts only without a handler filter, because the queues are not counted by handler.
+// stateTabs shows counts only without a handler or a group, because the queues are not counted by those.
 function stateTabs(view) {
-	const counted = !view.handler && queues?.filter(q => !view.queue || q.name === view.queue);
+	const counted = !view.handler && !view.group && queues?.filter(q => !view.queue || q.name === view.queue);
 	const tab = state => h('a', { href: tasksLink({ ...view, state }), 'data-k': state, 'aria-current': state === view.state && 'true' },
 		state, ' ', counted && h('b', count(total(counted, state), counted)));
 	return h('nav.chips.states', { 'aria-label': 'By state' }, states.map(tab));
 }
 
 const searchForm = view => h('form', { 'data-submit': 'tasks' }, h('input', {
-	id: 'task', type: 'search', spellcheck: 'false', value: view.prefix || (view.handler ? 'handler:' + view.handler : ''),
-	'aria-label': 'Find a task by ID, or filter by handler', placeholder: 'Start of an ID (HANDLER~ID), or handler:NAME',
+	id: 'task', type: 'search', spellcheck: 'false', value: view.prefix || view.handler && `handler:${view.handler}` || view.group && `group:${view.group}` || '',
+	'aria-label': 'Find a task by ID, or filter by handler or group', placeholder: 'Start of an ID (HANDLER~ID), handler:NAME or group:NAME',
 }));
 
 function list(d, view) {

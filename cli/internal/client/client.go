@@ -107,6 +107,7 @@ type TaskManager interface {
 // TaskReader lists and counts tasks, and waits for their outcomes.
 type TaskReader interface {
 	Queues(ctx context.Context) ([]core.QueueStatus, error)
+	Groups(ctx context.Context, q core.GroupQuery) (core.GroupList, error)
 	TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error)
 	WaitTask(ctx context.Context, id string) (core.Outcome, error)
 	FailedTasks(ctx context.Context) iter.Seq2[core.JobStatus, error]
@@ -163,6 +164,8 @@ type MaintenanceController interface {
 	Maintenance(ctx context.Context) (core.Maintenance, error)
 	Hold(ctx context.Context, h core.Hold) error
 	EndHold(ctx context.Context, queue string) error
+	SetOverride(ctx context.Context, o core.Override) (ignoredBy []string, err error)
+	ClearOverride(ctx context.Context, filter core.OverrideFilter) error
 	Cordon(ctx context.Context, pod, reason string) error
 	Uncordon(ctx context.Context, pod string) error
 }

@@ -77,7 +77,7 @@ func locateCommand(commands []*cli.Command, args []string) (found *cli.Command, 
 			arg = "version"
 		}
 		if len(arg) > 1 && arg[0] == '-' {
-			if found != nil && found.Action != nil {
+			if found != nil && found.Action != nil && !namesSubcommand(found, args[i:]) {
 				return found, path, early, args[i:], nil // the command has its own action, so the flag belongs to it
 			}
 			g, used, err := takeFlag(cmdutil.GlobalFlags(), args[i:])
@@ -101,6 +101,18 @@ func locateCommand(commands []*cli.Command, args []string) (found *cli.Command, 
 		}
 	}
 	return found, path, early, nil, nil
+}
+
+// namesSubcommand reports whether args have a subcommand's name after any global flags.
+func namesSubcommand(command *cli.Command, args []string) bool {
+	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
+		_, used, err := takeFlag(cmdutil.GlobalFlags(), args)
+		if err != nil {
+			return false
+		}
+		args = args[used:]
+	}
+	return len(args) > 0 && FindCommand(command.Subcommands, args[0]) != nil
 }
 
 // splitArgs separates a command's flags from its positional arguments. beforeDash is the number of

@@ -113,7 +113,7 @@ func resumeCommand(env *cmdutil.Env) *cli.Command {
 func statusCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:        "status",
-		Usage:       "list the holds and cordons",
+		Usage:       "list the holds, the cordons, and the overrides of groups and queues",
 		Description: "  belfry maintenance status",
 		Flags:       cmdutil.GlobalFlags(),
 		Action: func(c *cli.Context) error {

@@ -177,10 +177,14 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		for _, x := range m.Cordons {
 			fmt.Fprintln(w, output.Cell(strings.TrimSuffix(fmt.Sprintf("pod %s is cordoned (by %s): %s", x.Pod, x.By, x.Reason), ": ")))
 		}
+		groupHeld := slices.ContainsFunc(m.Overrides, func(o core.Override) bool { return o.Hold })
 		if len(m.Holds) > 0 {
 			fmt.Fprintln(w, explain.HoldEffect)
-		} else if len(m.Cordons) == 0 && !m.Incomplete {
+		} else if len(m.Cordons) == 0 && !groupHeld && !m.Incomplete {
 			fmt.Fprintln(w, "nothing is on hold")
+		}
+		for i := range m.Overrides {
+			fmt.Fprintln(w, output.Cell(explain.OverrideText(&m.Overrides[i])))
 		}
 		for _, warning := range status.Warnings {
 			fmt.Fprintln(w, "warning:", output.Cell(warning))

@@ -18,8 +18,9 @@ import (
 // New returns the "queues" command.
 func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
-		Name:  "queues",
-		Usage: "show how many tasks wait in each queue, and how fast they start",
+		Name:      "queues",
+		Usage:     "show how many tasks wait in each queue, and how fast they start",
+		UsageText: "belfry queues [COMMAND] [flags]",
 		Description: `The first columns count the tasks in each state. READY tasks are due and need only a worker, and
 WAITING tasks are due and belong to a group. A count that ends in "+" is a lower bound.
 
@@ -33,8 +34,9 @@ change the exit code; use belfry doctor for a check.
 
   belfry queues
   belfry queues --output json`,
-		Flags:  cmdutil.GlobalFlags(),
-		Action: env.Action(run),
+		Flags:       cmdutil.GlobalFlags(),
+		Action:      env.Action(run),
+		Subcommands: []*cli.Command{setCommand(env), clearCommand(env)},
 	}
 }
 
@@ -97,6 +99,13 @@ func notes(q *health.QueueReport) (lines []string) {
 	name := output.Cell(q.Name)
 	if q.Held {
 		lines = append(lines, "note: a maintenance hold covers the queue "+name+"; see belfry maintenance status")
+	}
+	if !q.Rate.IsZero() {
+		line := fmt.Sprintf("note: the queue %s has the rate %v", name, q.Rate)
+		if q.Throttled {
+			line += ", for which its tasks are waiting"
+		}
+		lines = append(lines, line)
 	}
 	if q.Margin > 0 {
 		lines = append(lines, fmt.Sprintf("note: the counts of the queue %s are estimates, within %s", name, output.Plural(q.Margin, "task")))

@@ -1,0 +1,2 @@
+// Package groupscmd implements "belfry groups".
+package groupscmd

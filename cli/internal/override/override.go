@@ -1,0 +1,99 @@
+package override
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// SetFlags returns the flags for [Set], after the command's own.
+func SetFlags(own ...cli.Flag) []cli.Flag {
+	return ClearFlags(append(own,
+		&cli.StringFlag{Name: "rate", Usage: "maximum `RATE` of starts on all pods together, such as 100/1m"},
+		&cli.StringFlag{Name: "until", Usage: "end the override at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
+		&cli.StringFlag{Name: "reason", Usage: "`TEXT` to show with the override and in the audit log"},
+	)...)
+}
+
+// ClearFlags returns the flags for [Clear], after the command's own.
+func ClearFlags(own ...cli.Flag) []cli.Flag {
+	return cmdutil.JoinFlags(own, cmdutil.GlobalFlags(), []cli.Flag{cmdutil.ActorFlag()})
+}
+
+// Set completes o from [SetFlags], stores it, and prints all overrides of its group or queue.
+func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
+	o.Reason = c.String("reason")
+	o.Until, err = cmdutil.TimeFlag(c, "until")
+	if err != nil {
+		return err
+	}
+	if err := cmdutil.SetText(c, "rate", &o.Rate); err != nil {
+		return err
+	}
+	if c.IsSet("rate") && o.Rate.IsZero() {
+		return cmdutil.Usagef("--rate allows no starts; use a value such as 100/1m, or remove a rate with the command \"clear\"")
+	}
+	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		pods, err := s.Pods(ctx)
+		if err != nil {
+			return err
+		}
+		ignoredBy, err := s.SetOverride(ctx, *o)
+		if err != nil {
+			return cmdutil.WithFlagNames(c, err)
+		}
+		r := result{group: o.Group, queue: o.Queue, Warnings: explain.IgnoredOverride(ignoredBy)}
+		if o.Queue != "" && !slices.ContainsFunc(pods, func(p core.Pod) bool { return slices.Contains(p.Queues, o.Queue) }) {
+			r.Warnings = append(r.Warnings, "no pod serves the queue "+o.Queue+"; check the name with belfry pods")
+		}
+		return r.print(ctx, env, c, s)
+	})
+}
+
+// Clear removes the selected overrides, and prints those that their group or queue still has.
+func Clear(env *cmdutil.Env, c *cli.Context, filter core.OverrideFilter) error {
+	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		if err := s.ClearOverride(ctx, filter); err != nil {
+			return err
+		}
+		r := result{group: filter.Group, queue: filter.Queue, Warnings: []string{}}
+		return r.print(ctx, env, c, s)
+	})
+}
+
+// A result is the state of a group or a queue after a change.
+type result struct {
+	Overrides []core.Override `json:"overrides"`
+	Warnings  []string        `json:"warnings"`
+
+	group, queue string
+}
+
+func (r *result) print(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client) error {
+	m, err := s.Maintenance(ctx)
+	if err != nil {
+		return fmt.Errorf("the change is stored, but its result is unknown: %w", err)
+	}
+	own := slices.DeleteFunc(m.Overrides, func(o core.Override) bool { return o.Group != r.group || o.Queue != r.queue })
+	r.Overrides = append([]core.Override{}, own...)
+	return env.Print(c, r, func(w io.Writer) {
+		for i := range own {
+			fmt.Fprintln(w, output.Cell(explain.OverrideText(&own[i])))
+		}
+		if len(own) == 0 {
+			fmt.Fprintln(w, output.Cell(r.group+r.queue), "has no overrides now")
+		}
+		for _, warning := range r.Warnings {
+			fmt.Fprintln(w, "warning:", output.Cell(warning))
+		}
+	})
+}
