@@ -192,6 +192,13 @@ func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 			}
 			c.wantGroups(t.Context(), s, core.GroupQuery{Prefix: tiny}, tiny+" 1")
 		}
+
+		filter := core.TaskFilter{Group: large, State: core.TaskWaiting}
+		page, _, err := c.client().TaskPage(t.Context(), core.TaskQuery{TaskFilter: filter})
+		c.must(err)
+		if listed := c.countListed(t.Context(), filter); len(page) == 0 || listed != 2001 {
+			t.Errorf("the first page has %d of the group's %d tasks", len(page), listed)
+		}
 	})
 }
 

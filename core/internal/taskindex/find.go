@@ -23,6 +23,7 @@ type Cursor struct {
 type Search struct {
 	State   State    // any but Paused and Finished, which the index does not list apart
 	Queues  []string // the task queues to search, sorted
+	Group   string   // if set, the search reads only the lanes of this group
 	After   Cursor
 	Limit   int
 	Matches func(*Task) bool // must accept a task whose Queue is empty, if it can match
@@ -30,7 +31,6 @@ type Search struct {
 
 	// Exhaustive, which needs the state Retrying, misses no task that stays in that state. See retrying.go.
 	Exhaustive bool
-	Group      string // if set, an exhaustive search reads only the lanes of this group
 }
 
 // Bounds of one search.
@@ -46,7 +46,8 @@ func (x *Index) Find(ctx context.Context, search *Search) (keys []string, next C
 	ranges := x.rangesOf(search)
 	if search.After.Queue != "" {
 		i := slices.IndexFunc(ranges, func(q storetype.DueQuery) bool {
-			return q.Queue == search.After.Queue && (!search.Exhaustive || search.After.At.Time().Before(q.To))
+			severalRanges := search.Group != "" && q.Queue == keyspace.WaitingQueue
+			return q.Queue == search.After.Queue && (!severalRanges || search.After.At.Time().Before(q.To))
 		})
 		ranges = ranges[max(i, 0):]
 		if i >= 0 && !search.After.At.Time().Before(ranges[0].From) {
@@ -124,14 +125,18 @@ func (x *Index) rangesOf(search *Search) []storetype.DueQuery {
 		end = x.now + 2*clock.FromDuration(step.MaxSessionTTL)
 	}
 
+	lines := []storetype.DueQuery{lanes}
+	if search.Group != "" {
+		lines = linesOfGroup(search.Group, search.Queues)
+	}
 	var ranges []storetype.DueQuery
 	for _, queue := range search.Queues {
 		ranges = append(ranges, between(queue, 0, end))
 	}
 	if search.State == Running {
-		return append(ranges, lanes)
+		return append(ranges, lines...)
 	}
-	return slices.Insert(ranges, 0, lanes) // the lanes hold the tasks that are due first
+	return append(lines, ranges...) // the lanes hold the tasks that are due first
 }
 
 // skipInLine moves q past the part of a long line that cannot match. page had no match, and q
