@@ -221,6 +221,8 @@ func taskProblemCases() []problemCase {
 			},
 			fix: addLargePod,
 		},
+		{kind: health.TasksStalled, severity: health.Severe, notifies: true, why: "work~2", advice: "belfry task cancel", create: hangFirstOrderedTask},
+		{kind: health.TasksStalled, severity: health.Severe, notifies: true, why: "work~1", advice: "belfry job resume", create: pauseFirstOrderedTask},
 		{
 			kind: health.TasksLate, severity: health.Severe, notifies: true, why: "work~1", advice: "start more pods",
 			create: func(x *site) {

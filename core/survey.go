@@ -49,6 +49,10 @@ type Survey struct {
 	// pod has claimed. Tasks that wait for a group's limit are not overdue.
 	OverdueTasks []OverdueTasks
 
+	// BlockedGroups describes up to 20 ordered groups whose tasks have waited for a minute behind one
+	// that is paused or has run for as long. Oldest is that task, and Count and Since describe the others.
+	BlockedGroups []OverdueTasks `json:",omitempty"`
+
 	Activity []Activity `json:",omitempty"` // pods of version 0.4.0 or earlier report none
 
 	Census *Census

@@ -23,6 +23,9 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 		return nil, false, err
 	}
 	tasks, err := v.readOverdueLanes(ctx)
+	if err == nil {
+		err = v.readBlockedGroups(ctx)
+	}
 	if err != nil {
 		return nil, false, err
 	}
@@ -104,6 +107,7 @@ func (v *surveyor) sampleLanes(ctx context.Context, first, end lane.Line) (entri
 				return nil, err
 			}
 			read++
+			v.noteOrdered(&entry)
 			last = entry.Position
 			id := entry.Lane()
 			meantToWait := blocked[id] || v.stopped.OnHold(entry.Queue, v.now) || v.stopped.Overrides.OfGroup(entry.Group, v.now).Hold

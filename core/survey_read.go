@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -50,6 +51,7 @@ type surveyor struct {
 	census    *census
 	stopped   records.Maintenance
 	queued    []string // queues that tasks have used
+	ordered   map[lane.ID]orderedLane
 }
 
 func (v *surveyor) run(ctx context.Context) (err error) {

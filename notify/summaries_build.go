@@ -22,7 +22,7 @@ func (x *snapshot) taskSummaries() (found []summary) {
 		s.routeBy(&p.Task.Job)
 		if s.Kind == Failing {
 			s.Output = endOfOutput(explain.LastFailedAttempt(p.Task))
-		} else if p.Task.ID != "" {
+		} else if p.Task.ID != "" && !p.BlocksGroup() {
 			s.Problem = fmt.Sprintf("at least %d due; the oldest is %s: %s", p.Count, p.Task.ID, explain.Brief(p.Cause))
 		}
 		found = append(found, s)

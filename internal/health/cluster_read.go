@@ -66,7 +66,7 @@ func (c *Cluster) readQueues(ctx context.Context, s Source) (err error) {
 
 // ReadTasks adds the facts about tasks that wait or keep failing. It reads nothing if there are none.
 func (c *Cluster) ReadTasks(ctx context.Context, s Source) error {
-	if c.Queues == nil && len(c.Survey.OverdueTasks) > 0 {
+	if c.Queues == nil && len(c.Survey.OverdueTasks)+len(c.Survey.BlockedGroups) > 0 {
 		if err := c.readQueues(ctx, s); err != nil {
 			return err
 		}
@@ -103,7 +103,7 @@ func ReadAround(ctx context.Context, s Source, job *core.JobStatus) (*Cluster, e
 
 	query := core.SurveyQuery{CensusOnly: true}
 	switch {
-	case job.IsTask() && !dueTime(job).IsZero():
+	case job.IsTask() && (job.Ordered || !dueTime(job).IsZero()):
 		query = core.SurveyQuery{TasksOnly: true}
 	case required.hasCycle(), !job.IsTask() && severityNeedsLinks(job):
 		query = core.SurveyQuery{}

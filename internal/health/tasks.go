@@ -42,6 +42,7 @@ func (c *Cluster) TaskProblems() []Problem {
 			found[i] = *p
 		}
 	}
+	found = append(found, c.blockedGroups()...)
 
 	crashing := c.crashingTasks()
 	found = append(c.withoutSymptoms(found), crashing...)

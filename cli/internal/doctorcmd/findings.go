@@ -95,7 +95,7 @@ func describeTasks(g *health.Group, now time.Time) string {
 	default:
 		text += " (" + count("due task") + ")"
 	}
-	if g.Task.ID != "" {
+	if g.Task.ID != "" && !g.BlocksGroup() {
 		text += fmt.Sprintf("; the oldest is %s, due for %v", g.Task.ID, explain.Round(now.Sub(g.Since)))
 	}
 	return text
