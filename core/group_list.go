@@ -29,13 +29,13 @@ type GroupQuery struct {
 	Limit  int    // number of groups; the default is 20, and the maximum is 200
 }
 
-// A GroupList is the result of [Scheduler.Groups].
-type GroupList struct {
+// A GroupRanking is the result of [Scheduler.Groups].
+type GroupRanking struct {
 	Groups []GroupBacklog `json:"groups"`         // the most waiting tasks first
 	More   bool           `json:"more,omitempty"` // the limit has left out some groups
 
 	// Sampled is true if so many groups have tasks that a sample has chosen those to count. Groups
-	// with less than about 0.1% of the tasks can then be missing, but [GroupQuery.Name] finds them.
+	// with a small share of the tasks can then be missing, but [GroupQuery.Name] finds them.
 	Sampled bool `json:"sampled,omitempty"`
 }
 
@@ -45,29 +45,29 @@ type GroupList struct {
 //
 // The cost does not grow with the number of tasks, but a call without q.Name can read tens of
 // thousands of index entries. Call it at most every few seconds.
-func (s *Scheduler) Groups(ctx context.Context, q GroupQuery) (GroupList, error) {
+func (s *Scheduler) Groups(ctx context.Context, q GroupQuery) (GroupRanking, error) {
 	q.Limit = cmp.Or(q.Limit, defaultGroups)
 	list, err := s.listGroups(ctx, &q)
 	if err != nil {
-		return GroupList{}, fmt.Errorf("list the groups: %w", err)
+		return GroupRanking{}, fmt.Errorf("list the groups: %w", err)
 	}
 	return list, nil
 }
 
-func (s *Scheduler) listGroups(ctx context.Context, q *GroupQuery) (GroupList, error) {
+func (s *Scheduler) listGroups(ctx context.Context, q *GroupQuery) (GroupRanking, error) {
 	if err := q.check(ctx); err != nil {
-		return GroupList{}, err
+		return GroupRanking{}, err
 	}
 	maintenance, move, err := records.ReadMaintenance(ctx, s.client)
 	if err == nil && move.Gone() {
 		err = move.MigratedError()
 	}
 	if err != nil {
-		return GroupList{}, err
+		return GroupRanking{}, err
 	}
 	index, now, err := s.openIndex(ctx)
 	if err != nil {
-		return GroupList{}, err
+		return GroupRanking{}, err
 	}
 	maintenance.DropEnded(now)
 	overrides := visibleOverrides(maintenance.Overrides, accessOf(ctx))
@@ -75,14 +75,14 @@ func (s *Scheduler) listGroups(ctx context.Context, q *GroupQuery) (GroupList, e
 	named := q.namedGroups(overrides)
 	search, err := s.groupSearch(ctx, q, named[:min(len(named), q.Limit)])
 	if err != nil {
-		return GroupList{}, err
+		return GroupRanking{}, err
 	}
 	ranking, err := index.BusiestGroups(ctx, search)
 	if err != nil {
-		return GroupList{}, err
+		return GroupRanking{}, err
 	}
 	groups, err := s.describeGroups(ctx, ranking.Groups, overrides)
-	return GroupList{Groups: groups, More: ranking.More || len(named) > q.Limit, Sampled: ranking.Sampled}, err
+	return GroupRanking{Groups: groups, More: ranking.More || len(named) > q.Limit, Sampled: ranking.Sampled}, err
 }
 
 func (q *GroupQuery) check(ctx context.Context) error {

@@ -14,7 +14,7 @@ import (
 )
 
 // wantGroups lists groups, and compares them with a text such as "acme 3, globex ~900".
-func (c *cluster) wantGroups(ctx context.Context, s *core.Scheduler, q core.GroupQuery, want string) core.GroupList {
+func (c *cluster) wantGroups(ctx context.Context, s *core.Scheduler, q core.GroupQuery, want string) core.GroupRanking {
 	c.t.Helper()
 	list, err := s.Groups(ctx, q)
 	c.must(err)

@@ -212,8 +212,8 @@ func (c *Client) Queues(ctx context.Context) ([]core.QueueStatus, error) {
 }
 
 // Groups calls the server's method of the same name.
-func (c *Client) Groups(ctx context.Context, q core.GroupQuery) (core.GroupList, error) {
-	return get[core.GroupList](ctx, c, "Groups", q)
+func (c *Client) Groups(ctx context.Context, q core.GroupQuery) (core.GroupRanking, error) {
+	return get[core.GroupRanking](ctx, c, "Groups", q)
 }
 
 // TaskPage calls the server's method of the same name.

@@ -30,7 +30,7 @@ func (v *visitor) must(_ any, err error) {
 	}
 }
 
-// addTeam adds a failed job, a running job, a failed task, an edit and a calendar with the given prefix.
+// addTeam adds a failed job, a running job, a failed task, an edit, an override and a calendar with the given prefix.
 func (v *visitor) addTeam(prefix, failingHandler string) {
 	v.t.Helper()
 	ctx := core.WithActor(v.t.Context(), "setup")
@@ -41,6 +41,7 @@ func (v *visitor) addTeam(prefix, failingHandler string) {
 	v.must(v.s.RunNow(ctx, job.ID))
 	v.must(v.s.RunNow(ctx, prefix+"busy"))
 	v.must(v.s.Enqueue(ctx, core.Task{ID: prefix + "task", Handler: "bad", AtMostOnce: true}))
+	v.must(v.s.SetOverride(ctx, core.Override{Group: prefix + "group", Limit: 2}))
 	v.must(v.s.PutCalendar(ctx, core.Calendar{Name: prefix + "holidays"}))
 }
 
@@ -63,6 +64,7 @@ func TestEachRoleSeesItsActions(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{RequireToken: true})
 	v.addTeam("billing/", "bad")
+	const tasks = "bulk clearGroup holdGroup retry"
 	pages := []struct {
 		hash, text string
 		actions    [4]string // for a viewer, an operator, an editor and an admin
@@ -70,7 +72,7 @@ func TestEachRoleSeesItsActions(t *testing.T) {
 		{"#/jobs/billing~job", "no luck", [4]string{"", "backfill pause run skip", "backfill delete edit pause run skip", "backfill delete edit pause run skip"}},
 		{"#/", "no luck", [4]string{"", "pause run", "edit pause run", "edit pause run"}},
 		{"#/jobs", "2 jobs", [4]string{"", "choose pause run", "choose edit pause run", "choose edit pause run"}},
-		{"#/tasks", "no luck", [4]string{"", "bulk retry", "bulk retry", "bulk retry"}},
+		{"#/tasks", "Limit 2", [4]string{"", tasks + " throttleGroup", tasks + " throttleGroup", tasks + " setQueueRate throttleGroup"}},
 		{"#/calendars", "holidays", [4]string{"", "", "calendar remove", "calendar remove"}},
 		{"#/audit", "edited by", [4]string{"", "", "rollback", "rollback"}},
 		{"#/admin", "in progress", [4]string{"", "", "", "cordon hold revoke token"}},
@@ -124,6 +126,7 @@ func TestActionsFollowTheScope(t *testing.T) {
 	v.do("another team's run", navigate(v.base+"#/jobs/shop~busy"), see("Output so far"), actionsIn("main", ""))
 	v.do("another team's form", navigate(v.base+"#/edit/shop~job"), see("You may not edit shop/job"))
 	v.do("the tasks", navigate(v.base+"#/tasks"), actionsIn(`[data-k="bad~billing/task"]`, "retry"), actionsIn(`[data-k="bad~shop/task"]`, ""))
+	v.do("the groups", actionsIn(`[data-k="billing/group"]`, "clearGroup holdGroup throttleGroup"), actionsIn(`[data-k="shop/group"]`, ""))
 	v.do("the calendars", navigate(v.base+"#/calendars"), actionsIn(`[data-k="billing/holidays"]`, "calendar remove"), actionsIn(`[data-k="shop/holidays"]`, ""))
 	v.do("the audit log", navigate(v.base+"#/audit"), wait(`[...document.querySelectorAll("[data-do=rollback]")].map(b => b.dataset.id).join() === "billing/job"`))
 

@@ -42,8 +42,9 @@ function render(d) {
 	const names = [...new Set([...pods.map(p => p.name), ...cordoned])];
 	return [
 		h('div.head', h('h1', 'Maintenance'), button('Hold new starts', 'hold')),
-		h('p.lead', d.holds.length ? '' : `Nothing is on hold. A hold stops new starts, but ${monitoring} continue unless it is strict. `, d.effect),
+		h('p.lead', d.holds.length || d.overrides?.some(o => o.hold) ? '' : `Nothing is on hold. A hold stops new starts, but ${monitoring} continue unless it is strict. `, d.effect),
 		h('ul.needs', d.holds.map(holdRow)),
+		d.overrides && h('p', h('a', { href: '#/tasks' }, `${plural(d.overrides.length, 'override')} of groups or queues`)),
 		h('h2', 'Pods'),
 		h('ul.needs', names.map(name => podRow(name, cordoned.includes(name)))),
 	];

@@ -107,7 +107,7 @@ type TaskManager interface {
 // TaskReader lists and counts tasks, and waits for their outcomes.
 type TaskReader interface {
 	Queues(ctx context.Context) ([]core.QueueStatus, error)
-	Groups(ctx context.Context, q core.GroupQuery) (core.GroupList, error)
+	Groups(ctx context.Context, q core.GroupQuery) (core.GroupRanking, error)
 	TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error)
 	WaitTask(ctx context.Context, id string) (core.Outcome, error)
 	FailedTasks(ctx context.Context) iter.Seq2[core.JobStatus, error]
@@ -159,7 +159,7 @@ type TokenManager interface {
 	Tokens(ctx context.Context) ([]core.Token, error)
 }
 
-// MaintenanceController holds queues and cordons pods.
+// MaintenanceController holds queues, overrides limits and cordons pods.
 type MaintenanceController interface {
 	Maintenance(ctx context.Context) (core.Maintenance, error)
 	Hold(ctx context.Context, h core.Hold) error

@@ -74,7 +74,7 @@ func run(env *cmdutil.Env, c *cli.Context) error {
 	})
 }
 
-func writeTable(w io.Writer, list core.GroupList, now time.Time) {
+func writeTable(w io.Writer, list core.GroupRanking, now time.Time) {
 	if len(list.Groups) == 0 {
 		fmt.Fprintln(w, "found no group with waiting tasks or an override")
 	} else {
