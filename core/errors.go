@@ -84,6 +84,10 @@ var (
 	// Other operations still work. A pod that receives this error stores less handler output.
 	ErrFull = errs.ErrFull
 
+	// ErrNoQuorum indicates that a replicated store has waited longer than an election for a majority
+	// of its members. A write may still have been applied if the error also matches [ErrUncertain].
+	ErrNoQuorum = errs.ErrNoQuorum
+
 	// ErrForbidden indicates that the [Access] of the context does not allow the operation.
 	ErrForbidden = errs.ErrForbidden
 

@@ -36,19 +36,12 @@ func (n *node) httpClient() *transport.Client { return n.client }
 // callLeader implements adminClient. The request goes over the network even if this member is the
 // leader.
 func (n *node) callLeader(ctx context.Context, call func(ctx context.Context, addr string) error) error {
-	for {
-		l := n.leadership.Load()
-		err := errNoLeader
-		if l.addr != "" {
-			err = call(ctx, l.addr)
+	return n.untilSent(ctx, func(l *leadership) error {
+		if l.addr == "" {
+			return errNoLeader
 		}
-		if err == nil || !errors.Is(err, transport.ErrNotSent) {
-			return err
-		}
-		if waitErr := n.awaitLeader(ctx, l); waitErr != nil {
-			return fmt.Errorf("%w: %w", waitErr, err)
-		}
-	}
+		return call(ctx, l.addr)
+	})
 }
 
 func (n *node) candidates(first string) []string {

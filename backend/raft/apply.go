@@ -165,22 +165,35 @@ func (s *Store) recordResult(known codec.Position, a *codec.ApplyResult) error {
 const invalidatedIndex = 1<<63 - 1
 
 // apply implements storeBackend. It proposes the batch locally or forwards it to the leader. It
-// retries until the outcome is definite or uncertain, or until ctx ends.
+// retries until the outcome is definite or uncertain, or until ctx or the [quorumWait] ends.
 func (n *node) apply(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
 	return n.write(ctx, codec.KindBatch, pathApply, body)
 }
 
 // write proposes an entry of kind k if this member is the leader. Otherwise it forwards the entry
 // to path on the leader.
-func (n *node) write(ctx context.Context, k codec.Kind, path string, body []byte) (*codec.ApplyResult, error) {
+func (n *node) write(ctx context.Context, k codec.Kind, path string, body []byte) (a *codec.ApplyResult, err error) {
+	err = n.untilSent(ctx, func(l *leadership) (err error) {
+		a, err = n.writeOnce(ctx, l, k, path, body)
+		return err
+	})
+	return a, err
+}
+
+// untilSent repeats attempt with the current leader while it returns ErrNotSent, within the [quorumWait].
+func (n *node) untilSent(ctx context.Context, attempt func(*leadership) error) error {
+	began := time.Now()
 	for {
 		l := n.leadership.Load()
-		a, err := n.writeOnce(ctx, l, k, path, body)
-		if err == nil || !errors.Is(err, transport.ErrNotSent) {
-			return a, err
+		err := attempt(l)
+		if !errors.Is(err, transport.ErrNotSent) {
+			return err
+		}
+		if expired := n.quorumWait.check(&n.settings, began, err); expired != nil {
+			return expired
 		}
 		if waitErr := n.awaitLeader(ctx, l); waitErr != nil {
-			return nil, fmt.Errorf("%w: %w", waitErr, err)
+			return fmt.Errorf("%w: %w", waitErr, err)
 		}
 	}
 }

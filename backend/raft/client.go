@@ -20,8 +20,9 @@ import (
 // A remoteClient accesses the cluster without being a member. It sends writes to the leader and
 // reads to any member.
 type remoteClient struct {
-	settings Settings
-	client   *transport.Client
+	settings   Settings
+	client     *transport.Client
+	quorumWait quorumWait
 
 	mu          sync.Mutex
 	hosts       []string // configured hosts and the members discovered through them
@@ -170,7 +171,7 @@ func (r *remoteClient) adopt(ctx context.Context, body []byte) (*codec.ApplyResu
 }
 
 // write sends a write to the current leader. It retries until the outcome is definite or uncertain,
-// or until ctx ends.
+// or until ctx or the [quorumWait] ends.
 func (r *remoteClient) write(ctx context.Context, path string, body []byte) (*codec.ApplyResult, error) {
 	var a *codec.ApplyResult
 	err := r.callLeader(ctx, func(ctx context.Context, addr string) (err error) {
@@ -185,6 +186,8 @@ func (r *remoteClient) write(ctx context.Context, path string, body []byte) (*co
 // callLeader implements adminClient. It follows redirects, and forgets a leader that does not
 // respond.
 func (r *remoteClient) callLeader(ctx context.Context, call func(ctx context.Context, addr string) error) error {
+	began := time.Now()
+	var discoverErr error
 	for hops := 0; ; hops++ {
 		addr := r.leaderAddr()
 		err := errNoLeader
@@ -205,11 +208,12 @@ func (r *remoteClient) callLeader(ctx context.Context, call func(ctx context.Con
 		}
 		hops = 0
 		r.setLeader(addr, "")
-		if discoverErr := r.discover(ctx); discoverErr != nil {
-			err = errors.Join(err, discoverErr)
+		if expired := r.quorumWait.check(&r.settings, began, errors.Join(err, discoverErr)); expired != nil {
+			return expired
 		}
+		discoverErr = r.discover(ctx)
 		if !sleep(ctx, retryInterval) {
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+			return fmt.Errorf("%w: %w", context.Cause(ctx), errors.Join(err, discoverErr))
 		}
 	}
 }
@@ -224,6 +228,7 @@ var errNoLeader = fmt.Errorf("%w: no member reports a leader", transport.ErrNotS
 // responded last.
 func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, seen uint64, q Q, encode func([]byte, Q) []byte, decode func([]byte) ([]R, error)) ([]R, error) {
 	body := encode(nil, q)
+	began := time.Now()
 	for {
 		var errs []error
 		for _, host := range r.candidates("") {
@@ -239,6 +244,9 @@ func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, see
 				return nil, fmt.Errorf("%w: %w", context.Cause(ctx), err)
 			}
 			errs = append(errs, fmt.Errorf("%s: %w", host, err))
+		}
+		if expired := r.quorumWait.check(&r.settings, began, errors.Join(errs...)); expired != nil {
+			return nil, expired
 		}
 		if !sleep(ctx, retryInterval) {
 			return nil, fmt.Errorf("%w: %w", context.Cause(ctx), errors.Join(errs...))

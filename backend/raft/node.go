@@ -43,6 +43,7 @@ type node struct {
 	peers       peerTracker
 	quota       memoryQuota
 	freshness   freshness
+	quorumWait  quorumWait
 	configLock  chan struct{}         // held during a configuration change or a leadership transfer
 	joinErr     atomic.Pointer[error] // error of the latest join request
 	logLimiter  transport.LogLimiter

@@ -77,7 +77,11 @@ func (n *node) waitReadable(ctx context.Context, seen uint64) error {
 	if !n.running() {
 		return errors.New("this member has not joined a cluster yet")
 	}
-	if err := n.ensureFresh(ctx); err != nil {
+	err := n.ensureFresh(ctx)
+	if errors.Is(err, errStale) && n.leadership.Load().addr == "" {
+		return &noQuorumError{waited: n.settings.Timeout, cause: err}
+	}
+	if err != nil {
 		return err
 	}
 	if breakSeen || n.fsm.AppliedIndex() >= seen {

@@ -21,6 +21,7 @@ var (
 	ErrFormat      = errors.New("the data was written by a newer belfry version")
 	ErrRefused     = errors.New("refused")
 	ErrFull        = errors.New("store full")
+	ErrNoQuorum    = errors.New("no quorum")
 	ErrForbidden   = errors.New("access denied")
 	ErrMigrated    = errors.New("the jobs have moved to another backend")
 	ErrMigrating   = errors.New("the backend is waiting for a migration or restore")

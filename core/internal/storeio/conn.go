@@ -67,7 +67,7 @@ func (c *Conn) callOnce(ctx context.Context, call func(context.Context) error) e
 // givesUp reports whether a call that has been failing for the given time must not be repeated.
 func (c *Conn) givesUp(err error, failing time.Duration) bool {
 	if !c.persistent {
-		return !errors.Is(err, errs.ErrUncertain) || errors.Is(err, errs.ErrClosed)
+		return !errors.Is(err, errs.ErrUncertain) || endsResends(err)
 	}
 	permanent := []error{errs.ErrFull, errs.ErrEpoch, errs.ErrClosed, errs.ErrRefused, errs.ErrInvalid, errs.ErrFormat}
 	return failing > maxOutage || slices.ContainsFunc(permanent, func(p error) bool { return errors.Is(err, p) })

@@ -14,8 +14,8 @@ import (
 )
 
 // Resolve sends op and resends it until the result is definite or ctx is done. It also gives up if
-// the optional function tooLate returns true before a resend. Concurrent calls share batches, so
-// this is the path for requests that change one job.
+// the store has no quorum, or if the optional function tooLate returns true before a resend.
+// Concurrent calls share batches, so this is the path for requests that change one job.
 func (c *Client) Resolve(ctx context.Context, op *storetype.Op, tooLate func() bool) (storetype.Result, error) {
 	var lost error // set if a response was lost, so the operation may still be applied
 	for attempt := range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
@@ -35,11 +35,16 @@ func (c *Client) Resolve(ctx context.Context, op *storetype.Op, tooLate func() b
 			return r, nil
 		case err == nil:
 			lost = r.Err
-		case lost == nil || errors.Is(err, errs.ErrClosed):
+		case lost == nil || endsResends(err):
 			return storetype.Result{}, errors.Join(lost, err)
 		}
 	}
 	return storetype.Result{Err: errors.Join(lost, ctx.Err())}, nil
+}
+
+// endsResends reports whether a caller that waits should stop resending a write whose result is unknown.
+func endsResends(err error) bool {
+	return errors.Is(err, errs.ErrClosed) || errors.Is(err, errs.ErrNoQuorum)
 }
 
 // ErrResent marks the rejection of a change whose earlier transmission may have been applied.
