@@ -15,7 +15,7 @@ import (
 func contract(t *testing.T) []string {
 	t.Helper()
 	var sentences []string
-	for _, file := range []string{"store.go", "store_locker.go", "store_rejoin.go", "storetype/record.go", "storetype/session.go"} {
+	for _, file := range []string{"store.go", "store_incidents.go", "store_locker.go", "store_rejoin.go", "storetype/record.go", "storetype/session.go"} {
 		f, err := parser.ParseFile(token.NewFileSet(), "../../core/"+file, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

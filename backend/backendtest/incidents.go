@@ -26,6 +26,9 @@ func incidentCases() []Case {
 			"If Incident is true, the store also adds the entry to the incident log, a single log for all records",
 			"The newest 10,000 incidents remain readable, even if their records are deleted",
 		}, manyIncidents},
+		{"rewritten incidents", []string{
+			"RewriteIncidents replaces the Data of the incidents that have the Key, Time and Slot of one of the entries, and changes nothing else",
+		}, rewrittenIncidents},
 	}
 }
 
@@ -164,4 +167,51 @@ func manyIncidents(e *env) error {
 	}
 	slices.Reverse(all)
 	return compareEntries(got[:stay], all[:stay])
+}
+
+// rewrittenIncidents rewrites a full batch, in which some entries match no incident. A store need not
+// implement [core.IncidentRewriter].
+func rewrittenIncidents(e *env) error {
+	rewriter, ok := e.store.(core.IncidentRewriter)
+	if !ok {
+		return nil
+	}
+	var ops []core.Op
+	var rewrites, want []core.Entry
+	for i := range 64 {
+		key := fmt.Sprintf("k%02d", i)
+		stored := incidentOf(key, 1, time.Duration(i/8)*time.Second)
+		op := create(record(key))
+		op.History = []core.Entry{stored}
+		ops = append(ops, op)
+
+		rewrite := stored
+		rewrite.Data = []byte("erased " + key)
+		switch i {
+		case 1:
+			rewrite.Slot++
+		case 2:
+			rewrite.Time = rewrite.Time.Add(time.Microsecond)
+		case 3:
+			rewrite.Key = "k"
+		default:
+			stored = rewrite
+		}
+		rewrites = append(rewrites, rewrite)
+		want = append(want, stored)
+	}
+	if _, err := e.mustApplyAll(e.store, ops); err != nil {
+		return err
+	}
+
+	slices.Reverse(want)
+	for range 2 {
+		if err := rewriter.RewriteIncidents(e.ctx, rewrites); err != nil {
+			return err
+		}
+		if err := e.wantLog(e.store, core.LogQuery{}, want); err != nil {
+			return err
+		}
+	}
+	return e.wantLog(e.store, core.LogQuery{Key: "k00"}, ops[0].History)
 }

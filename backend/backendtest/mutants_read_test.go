@@ -390,6 +390,7 @@ func logMutants() []mutant {
 		{"deletion keeps history", "delete", keepsHistory},
 		{"incidents are deleted with their record", "incidents", incidentsDeleted},
 		{"incidents are overwritten with their slot", "incidents", incidentsOverwritten},
+		{"incidents are not rewritten", "rewritten incidents", func(s *memory.Store, _ *shared) core.Store { return ignoredRewrites{s} }},
 		{"only 9,999 incidents are kept", "ten thousand incidents", fewIncidents},
 		{"history oldest first", "history", onLog(func(_ core.LogQuery, entries []core.Entry) []core.Entry {
 			slices.Reverse(entries)
@@ -544,6 +545,10 @@ func incidentsOverwritten(s *memory.Store, sh *shared) core.Store {
 		recordEntries(op, n, false)
 	}, isIncidentQuery)(s, sh)
 }
+
+type ignoredRewrites struct{ *memory.Store }
+
+func (ignoredRewrites) RewriteIncidents(context.Context, []core.Entry) error { return nil }
 
 func fewIncidents(s *memory.Store, _ *shared) core.Store {
 	given := 0

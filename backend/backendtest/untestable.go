@@ -21,6 +21,9 @@ func Untestable() map[string]string {
 		"Pods pass waiting tasks to each other by announcing the deletion of records that do not exist": caller,
 		"If a store does not report those, an idle pod needs a few seconds to help a full one":          optional,
 
+		"An IncidentRewriter is a Store that can change its incident log, which [EraseTasks] needs": prose,
+		"The engine passes at most 64 entries, and may repeat a call":                               caller,
+
 		"Store is the only interface that a backend must implement":                                                                         prose,
 		"A store knows nothing about jobs, schedules or retries; the engine makes all decisions and saves them with compare-and-set writes": prose,
 		"The backend contract consists of the rules below and the comments on the methods and their types":                                  prose,

@@ -69,7 +69,12 @@ func parseDue(rest string) (us int64, key string, ok bool) {
 // incidents sort in the order that Log returns: newest first, then by descending record key. The
 // slot and a serial number distinguish incidents of one record that have the same time.
 func (k keys) incident(key string, e *core.Entry, serial uint64) string {
-	return k.incidentsOf(e.Time, key) + digits(uint64(core.MaxSlots-1-e.Slot), 10, 3) + digits(serial, 16, timeLen) //nolint:gosec // slot is 0 to 199
+	return k.incidentsInSlot(key, e) + digits(serial, 16, timeLen)
+}
+
+// incidentsInSlot returns the key prefix of a record's incidents with the time and the slot of e.
+func (k keys) incidentsInSlot(key string, e *core.Entry) string {
+	return k.incidentsOf(e.Time, key) + digits(uint64(core.MaxSlots-1-e.Slot), 10, 3) //nolint:gosec // slot is 0 to 199
 }
 
 // incidentSerial returns the serial number of the i-th history entry of op. Its top byte is i, and the

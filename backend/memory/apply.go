@@ -38,6 +38,16 @@ func (s *Store) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) 
 	}, nil
 }
 
+// RewriteIncidents implements [core.IncidentRewriter].
+func (s *Store) RewriteIncidents(ctx context.Context, entries []core.Entry) error {
+	if err := s.ready(ctx, "rewrite incidents"); err != nil {
+		return err
+	}
+	s.data.mu.Lock()
+	defer s.data.mu.Unlock()
+	return s.data.table.RewriteIncidents(entries)
+}
+
 // apply applies the operations, except those computed from another server's records. The caller
 // must hold the lock.
 func (d *data) apply(ops []core.Op) ([]core.Result, error) {

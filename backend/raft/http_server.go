@@ -21,14 +21,15 @@ import (
 // Paths of the HTTP API on the member's port. The first group uses the binary encoding of
 // internal/codec, and the second group uses JSON.
 const (
-	pathApply = "/v1/apply"
-	pathAdopt = "/v1/adopt"
-	pathGet   = "/v1/get"
-	pathDue   = "/v1/due"
-	pathCount = "/v1/count"
-	pathList  = "/v1/list"
-	pathLog   = "/v1/log"
-	pathWatch = "/v1/watch"
+	pathApply   = "/v1/apply"
+	pathAdopt   = "/v1/adopt"
+	pathRewrite = "/v1/rewrite"
+	pathGet     = "/v1/get"
+	pathDue     = "/v1/due"
+	pathCount   = "/v1/count"
+	pathList    = "/v1/list"
+	pathLog     = "/v1/log"
+	pathWatch   = "/v1/watch"
 
 	pathPing     = "/v1/ping"
 	pathStatus   = "/v1/status"
@@ -62,6 +63,7 @@ func (n *node) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+pathApply, n.serveChange(codec.KindBatch, codec.CheckCompressedBatch))
 	mux.HandleFunc("POST "+pathAdopt, n.serveChange(codec.KindAdopt, validAdopt))
+	mux.HandleFunc("POST "+pathRewrite, n.serveChange(codec.KindRewrite, validRewrite))
 	mux.HandleFunc("POST "+pathGet, n.serveGet)
 	mux.HandleFunc("POST "+pathDue, serveRead(n, codec.DecodeDueQuery, n.due, codec.AppendRecords))
 	mux.HandleFunc("POST "+pathCount, serveRead(n, codec.DecodeDueQuery, n.count, codec.AppendCount))

@@ -177,7 +177,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	}
 	close(n.started)
 	n.watchLeadership()
-	n.tasks.Go(func() { n.disk.RunCompaction(n.ctx, r) })
+	n.tasks.Go(func() { n.disk.RunCompaction(n.ctx, r, n.fsm.TakeSnapshotRequest) })
 	n.tasks.Go(func() { n.keepJoined(n.ctx) })
 	n.tasks.Go(n.watchLeaderExit)
 	return nil

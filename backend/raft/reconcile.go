@@ -8,6 +8,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 )
 
@@ -25,13 +26,15 @@ type ping struct {
 	NonVoter bool      `json:"nonVoter"`
 	Leads    bool      `json:"leads"`
 
-	MemoryQuota int64 `json:"memoryQuota,omitempty"` // 0 up to version 0.4.0
+	MemoryQuota int64      `json:"memoryQuota,omitempty"` // 0 up to version 0.4.0
+	LastKind    codec.Kind `json:"lastKind,omitempty"`    // the newest kind of log entry that the member can apply; 0 up to version 0.4.0
 }
 
 // ping returns this member's health and replication progress.
 func (n *node) ping() ping {
 	p := ping{ID: string(n.id()), Addr: n.addr, Wall: n.wallNow().UTC(), Leaving: n.leaving.Load(), Stopping: n.stopping.Load(), NonVoter: n.settings.NonVoter}
 	p.MemoryQuota = n.quota.own
+	p.LastKind = codec.LastKind
 	if n.running() {
 		p.Leads = n.isReadyLeader() // read before the indexes: a leader that steps down afterwards commits nothing more
 		_, at := n.fsm.Identity()

@@ -22,8 +22,8 @@ var adoptScript string
 //go:embed scripts/page.lua
 var pageText string
 
-//go:embed scripts/truncate_incidents.lua
-var truncateScript string
+//go:embed scripts/replace_incidents.lua
+var replaceIncidentsScript string
 
 //go:embed scripts/ranges.lua
 var rangesText string

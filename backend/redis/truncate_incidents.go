@@ -48,16 +48,13 @@ func (s *Store) truncatePartition(ctx context.Context, partition int) (found boo
 			continue
 		}
 		found = true
-		if _, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (any, error) { // the script is idempotent, so retries are safe
-			r.of(ctx, tag).Eval(ctx, truncateScript, []string{key}, args...)
-			return nil, r.exec(ctx)
-		}); err != nil {
+		if err := s.replaceIncidents(ctx, map[int][]any{partition: args}); err != nil {
 			return found, err
 		}
 	}
 }
 
-// truncateArgs returns the arguments of truncate_incidents.lua for the incidents in page that are
+// truncateArgs returns the arguments of replace_incidents.lua for the incidents in page that are
 // too long.
 func truncateArgs(page []goredis.Z) []any {
 	var args []any

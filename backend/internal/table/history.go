@@ -2,6 +2,7 @@ package table
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
@@ -86,6 +87,25 @@ func (l *incidents) add(in incident) {
 
 // readable returns the newest MaxIncidents entries.
 func (l incidents) readable() incidents { return l[max(0, len(l)-MaxIncidents):] }
+
+// RewriteIncidents implements [core.IncidentRewriter]. The only possible error is [core.ErrInvalid], in which
+// case nothing was changed.
+func (t *Table) RewriteIncidents(entries []core.Entry) error {
+	if slices.ContainsFunc(entries, func(e core.Entry) bool { return len(e.Data) > core.MaxEntry }) {
+		return fmt.Errorf("%w: an incident has more than %d bytes", core.ErrInvalid, core.MaxEntry)
+	}
+	all := t.incidents.readable()
+	for _, e := range entries {
+		at := Micros(e.Time)
+		first, _ := slices.BinarySearchFunc(all, e.Key, func(in incident, key string) int { return in.compare(at, key) })
+		for i := first; i < len(all) && all[i].compare(at, e.Key) == 0; i++ {
+			if int(all[i].slot) == e.Slot {
+				all[i].data = string(e.Data)
+			}
+		}
+	}
+	return nil
+}
 
 // Log returns the history of record q.Key, newest first. If q.Key is empty, it returns the
 // incidents of all records. The only possible error is [core.ErrInvalid].

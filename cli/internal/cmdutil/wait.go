@@ -158,6 +158,18 @@ func (s watchedStore) CountDue(ctx context.Context, q core.DueQuery) (int, error
 	return watched(ctx, q, counter.CountDue)
 }
 
+// RewriteIncidents implements [core.IncidentRewriter].
+func (s watchedStore) RewriteIncidents(ctx context.Context, entries []core.Entry) error {
+	rewriter, ok := s.Store.(core.IncidentRewriter)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	_, err := watched(ctx, entries, func(ctx context.Context, entries []core.Entry) (struct{}, error) {
+		return struct{}{}, rewriter.RewriteIncidents(ctx, entries)
+	})
+	return err
+}
+
 // Space implements [core.SpaceReporter]. It returns the zero Space if the store cannot report its space.
 func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
 	reporter, ok := s.Store.(core.SpaceReporter)

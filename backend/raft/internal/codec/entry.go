@@ -36,6 +36,9 @@ const (
 	KindBatch     Kind = 2 // applies a batch of operations
 	KindAdopt     Kind = 3 // starts a new epoch that clients of earlier epochs may switch to
 	KindVerify    Kind = 4 // makes every member hash its state; the body is empty
+	KindRewrite   Kind = 5 // replaces the data of incidents; the body is a history page; unknown up to version 0.4.0
+
+	LastKind = KindRewrite
 )
 
 // These constants limit the size and contents of a log entry.
@@ -71,8 +74,8 @@ func DecodeEntry(b []byte) (k Kind, clock int64, body []byte, err error) {
 		return 0, 0, nil, fmt.Errorf("entry has a wrong checksum: %w", ErrCorrupt)
 	}
 	k = Kind(b[1])
-	if k < KindBootstrap || k > KindVerify {
-		return 0, 0, nil, fmt.Errorf("entry has type %d, but this version supports only types 1 to %d: %w", k, KindVerify, core.ErrFormat)
+	if k < KindBootstrap || k > LastKind {
+		return 0, 0, nil, fmt.Errorf("entry has type %d, but this version supports only types 1 to %d: %w", k, LastKind, core.ErrFormat)
 	}
 	dec := Decoder{pack.Read(b[2:end])}
 	clock = dec.Int()

@@ -9,7 +9,7 @@ import (
 
 func TestNewerEntryFormatIsDetected(t *testing.T) {
 	t.Parallel()
-	for _, data := range [][]byte{AppendEntry(nil, KindVerify+1, 1, nil), {EntryFormat + 1, 1, 1, 1, 1, 1, 1}} {
+	for _, data := range [][]byte{AppendEntry(nil, LastKind+1, 1, nil), {EntryFormat + 1, 1, 1, 1, 1, 1, 1}} {
 		if _, _, _, err := DecodeEntry(data); !errors.Is(err, core.ErrFormat) {
 			t.Errorf("%x: %v", data, err)
 		}

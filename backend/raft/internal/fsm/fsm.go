@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -32,7 +33,8 @@ type FSM struct {
 
 	decompressBuf []byte // buffer reused for each batch
 
-	hashing sync.WaitGroup
+	hashing   sync.WaitGroup
+	rewritten atomic.Bool // see TakeSnapshotRequest
 
 	mu    sync.RWMutex
 	table *table.Table
@@ -123,6 +125,8 @@ func (m *FSM) applyEntry(index uint64, data []byte) (*codec.ApplyResult, error) 
 		}
 		m.meta.advance(index, clock)
 		m.meta.verified = m.startVerification(index)
+	case codec.KindRewrite:
+		return m.applyRewrite(index, clock, body)
 	}
 	return &codec.ApplyResult{}, nil
 }
@@ -153,6 +157,21 @@ func (m *FSM) applyOps(index uint64, clock int64, body []byte) (*codec.ApplyResu
 	m.ops = ops
 	return a, nil
 }
+
+// applyRewrite applies a KindRewrite entry.
+func (m *FSM) applyRewrite(index uint64, clock int64, body []byte) (*codec.ApplyResult, error) {
+	entries, err := codec.DecodeHistoryPage(body)
+	if err != nil {
+		return nil, err
+	}
+	m.meta.advance(index, clock)
+	m.rewritten.Store(true)
+	return &codec.ApplyResult{Err: m.table.RewriteIncidents(entries)}, nil
+}
+
+// TakeSnapshotRequest reports whether a KindRewrite entry was applied since the previous call. A snapshot
+// then saves an older version from replaying that entry after a downgrade.
+func (m *FSM) TakeSnapshotRequest() bool { return m.rewritten.Swap(false) }
 
 // AppliedIndex returns the index of the latest applied entry, or 0 if there is none. It includes
 // those of Raft's internal entries that are passed to the FSM.

@@ -266,7 +266,7 @@ func TestHalt(t *testing.T) {
 	for name, data := range map[string][]byte{
 		"empty":           nil,
 		"newer format":    slices.Concat([]byte{codec.EntryFormat + 1}, good[1:]),
-		"newer kind":      codec.AppendEntry(nil, codec.KindVerify+1, 1, nil),
+		"newer kind":      codec.AppendEntry(nil, codec.LastKind+1, 1, nil),
 		"kind zero":       codec.AppendEntry(nil, 0, 1, nil),
 		"corrupt":         corrupt,
 		"cut short":       good[:len(good)-1],

@@ -13,10 +13,10 @@ import (
 // trigger.
 const unreachableThreshold = 1 << 62
 
-// RunCompaction takes a snapshot whenever the log has grown past the size threshold, until ctx
-// ends. It also limits the size of the log that is kept after each snapshot. It overrides
-// SnapshotThreshold and TrailingLogs in the configuration of r.
-func (d *Disk) RunCompaction(ctx context.Context, r *hraft.Raft) {
+// RunCompaction takes a snapshot whenever the log has grown past the size threshold or requested has
+// returned true, until ctx ends. It also limits the size of the log that is kept after each snapshot.
+// It overrides SnapshotThreshold and TrailingLogs in the configuration of r.
+func (d *Disk) RunCompaction(ctx context.Context, r *hraft.Raft, requested func() bool) {
 	set := func() {
 		c := r.ReloadableConfig()
 		c.TrailingLogs, c.SnapshotThreshold = d.logSize.trailingEntries(), unreachableThreshold
@@ -29,6 +29,7 @@ func (d *Disk) RunCompaction(ctx context.Context, r *hraft.Raft) {
 	defer d.logSize.onSnapshot(nil)
 	tick := time.NewTicker(d.logSize.checkInterval)
 	defer tick.Stop()
+	owed := false // a requested snapshot has not been taken yet
 	for {
 		d.space.measure(d.dir)
 		select {
@@ -36,12 +37,14 @@ func (d *Disk) RunCompaction(ctx context.Context, r *hraft.Raft) {
 			return
 		case <-tick.C:
 		}
-		if !d.logSize.snapshotDue() {
+		owed = requested() || owed
+		if !owed && !d.logSize.snapshotDue() {
 			continue
 		}
 		d.logSize.background.Store(true)
 		err := TakeSnapshot(ctx, r)
 		d.logSize.background.Store(false)
+		owed = owed && err != nil
 		if err != nil && ctx.Err() == nil && !errors.Is(err, hraft.ErrRaftShutdown) {
 			d.log.Warn("could not take a snapshot; the Raft log keeps growing", slog.Any("error", err))
 		}

@@ -59,7 +59,7 @@ func compactUnderLoad(t *testing.T, d *Disk) {
 	s := startSingleNode(t, d, "a:1", m)
 	ctx, cancel := context.WithCancel(t.Context())
 	var compactor sync.WaitGroup
-	compactor.Go(func() { d.RunCompaction(ctx, s.Raft) })
+	compactor.Go(func() { d.RunCompaction(ctx, s.Raft, func() bool { return false }) })
 	var peak int64
 	for range 60 { // 64 entries of 4 KiB each time, 15 MiB in total
 		s.apply(t, 64, 4<<10)

@@ -1,4 +1,4 @@
--- Replaces long incidents with truncated copies. Removing the long incident first lets the
+-- Replaces incidents with changed copies. Removing the old incident first lets the
 -- following write succeed even when the server is out of memory.
 --
 -- KEYS  1 incident set
