@@ -34,8 +34,8 @@ type OutcomeQuery struct {
 // iteration stops after the first error.
 //
 // If q.Job is set, Outcomes reads that job's history (see [Job.Keep]). Otherwise it reads the
-// incident log, which holds the latest 10,000 unsuccessful outcomes across all jobs. That log is
-// immutable, so it keeps a skip that was undone and a [Lost] outcome that a late result has replaced.
+// incident log, which holds the latest 10,000 unsuccessful outcomes across all jobs. That log is not
+// corrected, so it keeps a skip that was undone and a [Lost] outcome that a late result has replaced.
 //
 // The incident log truncates error messages and omits handler output. Outcomes restores both from
 // each job's history where possible. To avoid reading the histories, set q.Brief.

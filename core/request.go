@@ -199,12 +199,12 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 		spec = req.effects.Spec
 	}
 	op := step.RecordOp(req.rec, spec, &req.effects, step.NoPod)
+	if req.inBulk && req.next.Mode == step.ModeDeleted {
+		op.History = nil
+	}
 	if !op.Delete {
 		op.New.State = step.EncodeState(&req.next)
 		op.History = req.eraseOutputs(req.spec, op.History)
-	}
-	if req.inBulk && req.next.Mode == step.ModeDeleted {
-		op.History = slices.DeleteFunc(op.History, func(e Entry) bool { return e.Incident })
 	}
 	op.Announce = !req.quiet(env.Now)
 	req.audit = req.auditEntry(&env)

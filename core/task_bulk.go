@@ -25,13 +25,16 @@ const (
 	CancelTasks TaskAction = iota + 1 // [Scheduler.CancelTask] for the unfinished tasks
 	RetryTasks                        // [Scheduler.RetryTask] for the failed tasks, or for the state [TaskRetrying]
 	DeleteTasks                       // like CancelTasks, but also for the failed and finished tasks
+	EraseTasks                        // like DeleteTasks, but also erases the errors in the incident log
 )
 
 //nolint:gochecknoglobals // constant table
-var taskActionNames = []string{"", "cancel", "retry", "delete"}
+var taskActionNames = []string{"", "cancel", "retry", "delete", "erase"}
 
 // String returns the action's name.
 func (a TaskAction) String() string { return format.EnumString("action", taskActionNames, uint8(a)) }
+
+func (a TaskAction) deletes() bool { return a == DeleteTasks || a == EraseTasks }
 
 // MarshalText returns the action's name.
 func (a TaskAction) MarshalText() ([]byte, error) {
@@ -61,6 +64,11 @@ type TaskChanges struct {
 	Scanned  int      `json:"scanned"`            // tasks and jobs that this call has examined
 	Examples []string `json:"examples,omitempty"` // job IDs of up to ten of the changed tasks
 	After    string   `json:"after"`              // cursor for the next call; empty if the change is complete
+
+	// Errors counts the incidents whose error [EraseTasks] has erased, or would erase. Unattributed counts
+	// those that it has kept because neither they nor a task show the queue or group that the filter names.
+	Errors       int `json:"errors,omitempty"`
+	Unattributed int `json:"unattributed,omitempty"`
 }
 
 // Bounds of one call of ChangeTasks.
@@ -78,6 +86,10 @@ const (
 // alone the tasks that were enqueued after its first call, and does not retry a task that has failed
 // again since then or whose deadline has passed. Retried tasks with [Task.Ordered] keep their order
 // among themselves. Unlike for single tasks, the series adds an audit entry and no incidents.
+//
+// [EraseTasks] also erases the errors of the matching tasks that no longer exist, whatever the State of
+// the filter. It needs an [IncidentRewriter] and a finished [Upgrade]. A handler that is still running
+// can leave another error, so repeat the change when it has returned.
 func (s *Scheduler) ChangeTasks(ctx context.Context, change TaskChange) (TaskChanges, error) {
 	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx), resume: change.After}
 	if err := b.run(ctx); err != nil {
@@ -119,12 +131,20 @@ func (b *bulkChange) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if b.Action == EraseTasks {
+		if err := b.checkErasure(ctx); err != nil {
+			return err
+		}
+	}
 	if b.After == "" && !b.DryRun {
 		if err := b.audit(ctx); err != nil {
 			return err
 		}
 	}
 	b.resume = b.cursorAt(position)
+	if b.Action == EraseTasks {
+		return b.eraseNext(ctx, position)
+	}
 	return b.changeNext(ctx, position)
 }
 
@@ -134,12 +154,12 @@ func (b *bulkChange) retriesFailed() bool { return b.Action == RetryTasks && b.S
 func (b *bulkChange) check() error {
 	ended := b.State == TaskFailed || b.State == TaskFinished
 	role := RoleOperator
-	if b.Action == DeleteTasks {
+	if b.Action.deletes() {
 		role = RoleEditor
 	}
 	switch {
-	case b.Action < CancelTasks || b.Action > DeleteTasks:
-		return &FieldError{Field: "action", Problem: "the action is missing or unknown", Remedy: "use cancel, retry or delete"}
+	case b.Action < CancelTasks || b.Action > EraseTasks:
+		return &FieldError{Field: "action", Problem: "the action is missing or unknown", Remedy: "use cancel, retry, delete or erase"}
 	case b.State > TaskFinished:
 		return &FieldError{Field: "state", Problem: "the state is unknown", Remedy: "use one of the declared constants"}
 	case b.TaskFilter == TaskFilter{}:
@@ -155,7 +175,7 @@ func (b *bulkChange) check() error {
 }
 
 func (b *bulkChange) audit(ctx context.Context) error {
-	did := map[TaskAction]string{CancelTasks: "cancelled", RetryTasks: "retried", DeleteTasks: "deleted"}[b.Action]
+	did := map[TaskAction]string{CancelTasks: "cancelled", RetryTasks: "retried", DeleteTasks: "deleted", EraseTasks: "erased"}[b.Action]
 	var filter []string
 	if b.Handler != "" {
 		filter = append(filter, "handler "+b.Handler)
@@ -233,7 +253,7 @@ func (b *bulkChange) requestsFor(keys []string) []*request {
 	for i, key := range keys {
 		requests[i] = newTaskRequest(b.Action.String(), strings.TrimPrefix(key, keyspace.JobPrefix), b.event)
 		requests[i].inBulk = true
-		if b.Action == DeleteTasks {
+		if b.Action.deletes() {
 			requests[i].makes = step.EventDelete
 		}
 	}

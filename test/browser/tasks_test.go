@@ -94,6 +94,17 @@ func TestRetryNow(t *testing.T) {
 	v.checkScriptErrors()
 }
 
+func TestEraseFailedTasks(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "1", AtMostOnce: true}); err != nil {
+		t.Fatal(err)
+	}
+	v.do("erase", desktop(), navigate(v.base+"#/tasks"), see("bad~1"), click(`.listed [data-action=erase]`),
+		see("1 task and 1 error will be erased"), click("dialog .main"), see("1 task and 1 error erased"), closed, see("No failed tasks"))
+	v.checkScriptErrors()
+}
+
 // TestTasksPage goes from the overview to a failed task, retries it and finds it again. It then
 // opens and edits a job. The IDs contain every allowed punctuation mark.
 func TestTasksPage(t *testing.T) {

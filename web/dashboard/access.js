@@ -78,7 +78,7 @@ const operations = {
 // permits reports whether the user may perform an action, given the data attributes of its control.
 // The page's optional method target finds the object that the attributes refer to.
 export function permits(page, action, data) {
-	const operation = action === 'bulk' && data.action === 'delete' ? 'delete_jobs' : operations[action];
+	const operation = action === 'bulk' && ['delete', 'erase'].includes(data.action) ? 'delete_jobs' : operations[action];
 	if (!operation) return true;
 	if (!page.data) return false;
 	if (!user) return !page.data.read_only;

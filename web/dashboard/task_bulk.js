@@ -1,4 +1,4 @@
-// The dialog that cancels, retries or deletes all tasks of a filter, with a preview and progress.
+// The dialog that cancels, retries, deletes or erases all tasks of a filter, with a preview and progress.
 import { h, api, plural, cap } from './lib.js';
 import { ask, toast } from './dialog.js';
 
@@ -6,6 +6,11 @@ const actions = {
 	cancel: { done: 'cancelled', effect: cancelEffect },
 	retry: { done: 'retried', effect: retryEffect },
 	delete: { done: 'deleted', effect: () => 'The tasks are deleted with their payloads. Their errors stay in the incident log.' },
+	erase: {
+		done: 'erased',
+		effect: () => 'The tasks are deleted, and their errors in the incident log are erased, as are those of matching tasks that no longer exist. ' +
+			'Archives and backups do not change.',
+	},
 };
 
 function retryEffect({ state }) {
@@ -38,11 +43,29 @@ async function* pages(change) {
 	} while (after);
 }
 
+// A Tally adds up the responses of a change.
+class Tally {
+	tasks = 0;
+	errors = 0;
+	unattributed = 0;
+
+	add(page) {
+		this.tasks += page.tasks;
+		this.errors += page.errors || 0;
+		this.unattributed += page.unattributed || 0;
+	}
+
+	toString() {
+		return plural(this.tasks, 'task') + (this.errors > 0 ? ` and ${plural(this.errors, 'error')}` : '');
+	}
+}
+
 export function changeAll({ action, state, queue, handler, group }) {
 	const change = { action, state, queue, handler, group }, { done, effect } = actions[action];
 	const title = [cap(action), 'all', state || 'unfinished', 'tasks', handler && `of ${handler}`, group && `in group ${group}`, queue && `in queue ${queue}`].filter(Boolean).join(' ');
 	const status = h('p', { role: 'status' }, 'Counting…'), examples = h('p.soft'), bar = h('progress', { hidden: true, 'aria-label': 'Progress' });
-	let found = 0, counted = false, started = false, changed = 0;
+	const found = new Tally(), changed = new Tally();
+	let counted = false, started = false;
 
 	// preview counts the tasks. The user can confirm before a long count has finished.
 	async function preview(submit) {
@@ -50,12 +73,13 @@ export function changeAll({ action, state, queue, handler, group }) {
 		submit.disabled = true;
 		for await (const page of pages({ ...change, dry_run: true })) {
 			if (started || !status.isConnected) return;
-			found += page.tasks;
+			found.add(page);
 			counted = !page.after;
 			first.push(...(page.examples || []).slice(0, shownExamples - first.length));
-			status.textContent = counted ? `${plural(found, 'task')} will be ${done}.` : `Counting: ${plural(found, 'task')} so far…`;
-			examples.textContent = first.join(', ') + (found > first.length ? ' and others' : '');
-			submit.disabled = found === 0;
+			status.textContent = counted ? `${found} will be ${done}.` : `Counting: ${found} so far…`;
+			if (found.unattributed > 0) status.append(` ${plural(found.unattributed, 'older error')} without a queue will stay; filter only by handler to erase those.`);
+			examples.textContent = first.join(', ') + (found.tasks > first.length ? ' and others' : '');
+			submit.disabled = found.tasks + found.errors === 0;
 		}
 	}
 
@@ -66,12 +90,12 @@ export function changeAll({ action, state, queue, handler, group }) {
 		status.textContent = 'Starting…';
 		status.closest('form').querySelector('.acts [type=button]').textContent = 'Stop';
 		for await (const page of pages(change)) {
-			changed += page.tasks;
-			if (counted) bar.value = changed / found;
-			status.textContent = `${plural(changed, 'task')} ${done}…`;
-			if (page.after && !status.isConnected) return toast(`Stopped after ${plural(changed, 'task')}`);
+			changed.add(page);
+			if (counted && found.tasks > 0) bar.value = changed.tasks / found.tasks;
+			status.textContent = `${changed} ${done}…`;
+			if (page.after && !status.isConnected) return toast(`Stopped after ${changed}`);
 		}
-		toast(`${plural(changed, 'task')} ${done}`);
+		toast(`${changed} ${done}`);
 	}
 
 	ask(title + '?', [h('p', effect(change)), status, examples, bar], `${cap(action)} tasks`, apply, (_, note, form) => {

@@ -87,6 +87,8 @@ function heading(d, { state, queue, handler, group }) {
 	const retry = { failed: 'Retry all', retrying: 'Retry all now' }[state];
 	const ofList = retry ? [bulk(retry, 'retry', state), remove] : [remove];
 	const buttons = d.tasks.length > 0 || d.after ? ofList : [];
+	// Deleted tasks can have left errors even if this list is empty.
+	if (state === 'failed' && (buttons.length > 0 || queue || handler)) buttons.push(bulk('Erase all', 'erase', state));
 	// Other states can have tasks even if this list is empty. The server refuses a change without a filter.
 	if (filtered) buttons.push(bulk('Cancel all unfinished', 'cancel'));
 	return h('div.head.listed',

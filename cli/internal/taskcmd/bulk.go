@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -43,10 +44,23 @@ type bulkReport struct {
 	DryRun bool     `json:"dry_run,omitempty"`
 	Tasks  int      `json:"tasks"` // how many tasks were changed, or would be
 	First  []string `json:"first"` // the first of their IDs
+
+	// See [core.TaskChanges].
+	Errors       int `json:"errors,omitempty"`
+	Unattributed int `json:"unattributed,omitempty"`
 }
 
+func (r *bulkReport) isEmpty() bool { return r.Tasks == 0 && r.Errors == 0 }
+
 func (r *bulkReport) String() string {
-	return output.Plural(r.Tasks, "task") + ": " + output.Cell(output.FirstOf(r.First, r.Tasks))
+	var parts []string
+	if r.Errors > 0 {
+		parts = append(parts, output.Plural(r.Errors, "error")+" in the incident log")
+	}
+	if r.Tasks > 0 {
+		parts = append(parts, output.Plural(r.Tasks, "task")+": "+output.Cell(output.FirstOf(r.First, r.Tasks)))
+	}
+	return strings.Join(parts, " and ")
 }
 
 func (b bulkChange) run(env *cmdutil.Env, c *cli.Context) error {
@@ -66,7 +80,7 @@ func (b bulkChange) run(env *cmdutil.Env, c *cli.Context) error {
 			if err != nil {
 				return fmt.Errorf("%w; no task was %s", cmdutil.WithFlagNames(c, err), b.done)
 			}
-			if c.Bool("dry-run") || preview.Tasks == 0 {
+			if c.Bool("dry-run") || preview.isEmpty() {
 				preview.DryRun = c.Bool("dry-run")
 				return b.print(env, c, preview)
 			}
@@ -80,7 +94,7 @@ func (b bulkChange) run(env *cmdutil.Env, c *cli.Context) error {
 		switch {
 		case err == nil:
 			return b.print(env, c, report)
-		case report.Tasks == 0:
+		case report.isEmpty():
 			return cmdutil.WithFlagNames(c, err)
 		}
 		stopped := fmt.Errorf("the command stopped early, and may have %s more tasks than it reports: %w; run it again to change the remaining tasks", b.done, err)
@@ -95,6 +109,8 @@ func (b bulkChange) apply(ctx context.Context, s client.Client, change core.Task
 	for {
 		page, err := s.ChangeTasks(ctx, change)
 		r.Tasks += page.Tasks
+		r.Errors += page.Errors
+		r.Unattributed += page.Unattributed
 		r.First = append(r.First, page.Examples[:min(len(page.Examples), output.MaxNamed-len(r.First))]...)
 		progress.Add(page.Tasks)
 		if err != nil || page.After == "" {
@@ -107,12 +123,16 @@ func (b bulkChange) apply(ctx context.Context, s client.Client, change core.Task
 func (b bulkChange) print(env *cmdutil.Env, c *cli.Context, r *bulkReport) error {
 	return env.Print(c, r, func(w io.Writer) {
 		switch {
-		case r.Tasks == 0:
+		case r.isEmpty():
 			fmt.Fprintln(w, "no tasks match, so nothing changes")
 		case r.DryRun:
 			fmt.Fprintln(w, "would", b.action, r)
 		default:
 			fmt.Fprintln(w, b.done, r)
+		}
+		if r.Unattributed > 0 {
+			fmt.Fprintf(w, "kept %s that an older version stored without a queue or group; select them with only --handler or --id-prefix\n",
+				output.Plural(r.Unattributed, "error"))
 		}
 	})
 }

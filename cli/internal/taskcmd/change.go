@@ -154,11 +154,20 @@ unfinished task is cancelled.
 
 ` + bulkHelp + `
 
+The errors of deleted tasks stay in the incident log. With a filter, --erase-errors erases them, also
+for tasks that no longer exist. Repeat it if handlers were running. Archives and backups do not change.
+
   belfry task delete 'email~welcome-42'
-  belfry task delete --state failed --handler email --yes`,
-		Flags: bulkFlags(allStates),
+  belfry task delete --state failed --handler email --yes
+  belfry task delete --id-prefix tenant-7/ --erase-errors`,
+		Flags: bulkFlags(allStates, &cli.BoolFlag{Name: "erase-errors", Usage: "also erase the tasks' errors in the incident log"}),
 		Action: func(c *cli.Context) error {
-			if isBulk(c) {
+			switch erase := c.Bool("erase-errors"); {
+			case erase && !isBulk(c):
+				return cmdutil.Usagef("--erase-errors requires %s; select the tasks with one of them", anyFilter)
+			case erase:
+				return bulkChange{core.EraseTasks, "erased"}.run(env, c)
+			case isBulk(c):
 				return bulkChange{core.DeleteTasks, "deleted"}.run(env, c)
 			}
 			return changeNamed(env, c, "deleted", deleteTask)

@@ -38,6 +38,9 @@ func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) 
 		}
 		out := OutcomeOf(spec, o, pod)
 		entry := storetype.Entry{Slot: SlotOf(o.Seq, max(keep, 1)), Time: o.End.Time(), Incident: o.Kind != Succeeded}
+		if entry.Incident && spec.IsTask() {
+			out.Queue, out.Group = spec.QueueName(), spec.Group
+		}
 		if brief, truncated := out.brief(); truncated && entry.Incident {
 			if room > 0 && keep > 0 {
 				room--
@@ -128,4 +131,21 @@ func ShortIncident(data []byte) []byte {
 	}
 	o, _ = o.brief()
 	return EncodeBrief(&o)
+}
+
+// erasedError replaces an error that was erased.
+const erasedError = "(erased)"
+
+// HasHandlerText reports whether o has an error or output that [EncodeErased] would remove.
+func (o *Outcome) HasHandlerText() bool {
+	return o.Error != "" && o.Error != erasedError || o.Output != "" || len(o.Attempts) > 0
+}
+
+// EncodeErased returns the incident of o without the handler's text. It is not marked as truncated, so
+// readers do not complete it from a history.
+func EncodeErased(o *Outcome) []byte {
+	erased, _ := o.brief()
+	erased.Error = erasedError
+	erased.Group = ""
+	return encodeOutcome(&erased)
 }

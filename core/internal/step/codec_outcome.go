@@ -38,6 +38,8 @@ type outcomeJSON struct {
 	Error     string `json:"error,omitempty"`
 	Output    string `json:"output,omitempty"`
 	Wrote     int64  `json:"wrote,omitempty"`
+	Queue     string `json:"queue,omitempty"`
+	Group     string `json:"group,omitempty"`
 	Truncated bool   `json:"cut,omitempty"` // set in the brief form of an outcome; see HistoryOf
 
 	Attempts []attemptJSON `json:"attempts,omitempty"`
@@ -88,6 +90,8 @@ func outcomeToJSON(o *Outcome) outcomeJSON {
 		Error:    format.FirstBytes(o.Error, maxError),
 		Output:   format.LastBytes(o.Output, MaxOutput),
 		Wrote:    o.Wrote,
+		Queue:    o.Queue,
+		Group:    o.Group,
 		Attempts: attemptsToJSON(o.Attempts),
 	}
 }
@@ -123,6 +127,8 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 		Error:   e.Error,
 		Output:  e.Output,
 		Wrote:   e.Wrote,
+		Queue:   e.Queue,
+		Group:   e.Group,
 	}
 	attempts, err := attemptsFromJSON(e.Attempts)
 	kindErr := kind.UnmarshalText([]byte(e.Kind))

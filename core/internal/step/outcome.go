@@ -35,6 +35,10 @@ type Outcome struct {
 	Output   string
 	Wrote    int64
 	Attempts []Attempt
+
+	// An unsuccessful outcome of a task names its queue and group, because its incident outlives the task.
+	// Version 0.4.0 and earlier leave them empty.
+	Queue, Group string
 }
 
 // An Attempt describes one unsuccessful execution of a run.
