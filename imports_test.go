@@ -43,6 +43,9 @@ func rules() []rule {
 		table     = "backend/internal/table"
 		backlog   = "internal/backloghint"
 		cliptext  = "internal/cliptext"
+		collector = "internal/collector"
+		watch     = "internal/clusterwatch"
+		promlib   = "github.com/prometheus/client_golang"
 		expiry    = "internal/expiry"
 		explain   = "internal/explain"
 		fsync     = "internal/fsync"
@@ -104,9 +107,12 @@ func rules() []rule {
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, health, why, operation, termtext, "jobfile"},
-			external: []string{"github.com/prometheus/client_golang", otel}, tests: []string{"transfer"},
+			dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, health, why, operation, termtext, "jobfile", collector, watch},
+			external: []string{promlib, otel}, tests: []string{"transfer", "metrics"},
 		},
+		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
+		{dir: collector, own: []string{"core", health, watch}, external: []string{promlib}},
+		{dir: watch, own: []string{"core", health}},
 		{
 			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, textfile, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
@@ -273,6 +279,25 @@ func TestRedisProgramNeedsNoOtherBackend(t *testing.T) {
 		if under(p, "go.etcd.io", "github.com/hashicorp", "google.golang.org/grpc") {
 			t.Errorf("core, backend/redis or their tests depend on %s", p)
 		}
+	}
+}
+
+// TestMetricsAddFewModules checks what package metrics and its tests add to a program that already uses
+// the Prometheus client.
+func TestMetricsAddFewModules(t *testing.T) {
+	t.Parallel()
+	modules := func(args ...string) []string {
+		args = append([]string{"list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}"}, args...)
+		out, err := exec.CommandContext(t.Context(), "go", args...).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
+	}
+	base := modules("./core", "github.com/prometheus/client_golang/prometheus")
+	added := slices.DeleteFunc(modules("-test", "./metrics"), func(m string) bool { return slices.Contains(base, m) })
+	if want := []string{"github.com/clipperhouse/uax29/v2", "github.com/mattn/go-runewidth"}; !slices.Equal(added, want) {
+		t.Errorf("package metrics adds the modules %q, want %q", added, want)
 	}
 }
 

@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -11,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -149,13 +147,6 @@ func TestMetrics(t *testing.T) {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s is not in\n%s", want, text)
 			}
-		}
-		m := NewMetrics()
-		for i := range 2 * maxHandlers {
-			m.Observe(core.Event{Kind: core.EventRetry, Handler: fmt.Sprint("h", i)})
-		}
-		if len(m.handlers) != maxHandlers {
-			t.Errorf("%d handlers have a label", len(m.handlers))
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/daysoff"
 )
 
@@ -262,7 +263,7 @@ func (q *request) removeCalendar() (any, error) {
 // scanError explains the error of a calendar change that ran out of time while it read all jobs.
 // It returns any other error unchanged.
 func (q *request) scanError(err error, effect, command string) error {
-	if err == nil || !errors.Is(q.Context().Err(), context.DeadlineExceeded) || errors.Is(err, core.ErrUncertain) || !responds(q.Context(), q.api.s) {
+	if err == nil || !errors.Is(q.Context().Err(), context.DeadlineExceeded) || errors.Is(err, core.ErrUncertain) || !clusterwatch.Responds(q.Context(), q.api.s) {
 		return err
 	}
 	return &unfinishedError{

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -48,41 +47,6 @@ func (x *snapshot) jobCount() int {
 	return len(x.Jobs)
 }
 
-// others counts the jobs that the snapshot does not hold.
-func (x *snapshot) others() []core.JobCount {
-	if x.Survey.Census == nil {
-		return nil
-	}
-	return x.Survey.Census.Others
-}
-
-// unserved reports whether some of the counted jobs will fire although no pod can run them.
-func (x *snapshot) unserved(c *core.JobCount) bool {
-	p := x.UnservedClass(c)
-	return p != nil && p.Count > 0
-}
-
-// states returns the number of jobs in each state that has any.
-func (x *snapshot) states() map[string]int {
-	n := map[string]int{}
-	for i := range x.health {
-		n[x.health[i].State]++
-	}
-	for _, c := range x.others() {
-		n[health.StatePaused] += c.Paused
-		n[health.StateFinished] += c.Finished
-		n[health.StateWaiting] += c.Manual
-		if x.unserved(&c) {
-			n[health.StateUnserved] += c.Waiting + c.Failing
-			continue
-		}
-		n[health.StateFailing] += c.Failing
-		n[health.StateWaiting] += c.Waiting
-	}
-	maps.DeleteFunc(n, func(_ string, count int) bool { return count == 0 })
-	return n
-}
-
 // holdsAll reports whether the snapshot of a large cluster holds every job in a notable state.
 func (x *snapshot) holdsAll(state string) bool {
 	if x.Survey.Census.Counted.IsZero() {
@@ -91,7 +55,7 @@ func (x *snapshot) holdsAll(state string) bool {
 	sorts := []string{health.StateRunning, sortUnusual}
 	switch state {
 	case health.StateUnserved:
-		return !slices.ContainsFunc(x.others(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.unserved(&c) })
+		return !slices.ContainsFunc(x.OtherJobs(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.AnyUnserved(&c) })
 	case health.StateFailing, health.StatePaused, health.StateOverdue:
 		sorts = []string{state}
 	case health.StateUnreadable, health.StateSkipping:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
 )
 
 // Options configures a [Handler]. A field with its zero value uses the default.
@@ -97,11 +98,11 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	if a.opts.Logger == nil {
 		a.opts.Logger = slog.Default()
 	}
-	a.snapshots = &scopedSnapshots{all: newSnapshotCache(newQueueCache(s), a.opts.Check)}
+	a.snapshots = &scopedSnapshots{all: newSnapshotCache(clusterwatch.NewReader(s, a.opts.Check))}
 	if a.opts.Metrics == nil {
 		a.opts.Metrics = NewMetrics()
 	}
-	a.opts.Metrics.snapshots.CompareAndSwap(nil, a.snapshots.all)
+	a.opts.Metrics.connect(a.snapshots.all)
 	files, err := fs.Sub(dashboard, "dashboard")
 	if err != nil {
 		panic(err) // unreachable: the directory name is a constant

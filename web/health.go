@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -27,13 +26,4 @@ func (a *api) ready(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	fmt.Fprintln(w, "ready")
-}
-
-// responds reports whether the store answers a small read within a second, even if ctx has ended.
-// It tells a long operation from an outage.
-func responds(ctx context.Context, s *core.Scheduler) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-	defer cancel()
-	_, err := s.Pods(ctx)
-	return err == nil
 }

@@ -68,7 +68,7 @@ func (x *snapshot) withCensus(list *jobList, f *filter) *jobList {
 	if list.Census.LowerBounds = len(f.parts)+len(f.queues)+len(f.handlers)+len(f.labels) > 0; list.Census.LowerBounds {
 		return list
 	}
-	list.States, list.Total = x.states(), 0
+	list.States, list.Total = x.CountStates(x.health), 0
 	for state, n := range list.States {
 		if f.hasState(state) {
 			list.Total += n

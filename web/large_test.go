@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/collector"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -285,7 +286,7 @@ func TestSlowSurveyIsNoOutage(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		c, store := newFixture(t, Options{}).client()
-		store.delay = scrapeTimeout + time.Millisecond
+		store.delay = collector.ScrapeTimeout + time.Millisecond
 		c.wantMetrics("belfry_store_up 1")
 		store.down = true
 		c.wantMetrics("belfry_store_up 0")

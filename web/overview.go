@@ -80,9 +80,9 @@ func (q *request) overview() (any, error) {
 }
 
 func (x *snapshot) summary() *overviewResponse {
-	o := &overviewResponse{Needs: alertsOf(x.problems), Jobs: x.jobCount(), States: x.states(), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
+	o := &overviewResponse{Needs: alertsOf(x.problems), Jobs: x.jobCount(), States: x.CountStates(x.health), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}
 	o.FailedTasks = x.FailedTasks
-	o.OverdueTasks = x.overdueTaskCount()
+	o.OverdueTasks = x.OverdueTaskCount()
 	o.Tasks = x.unfinishedTasks()
 	o.Day = x.timeline(dayStart(x.Now), shownLane)
 	for i := range x.Jobs {
@@ -108,14 +108,6 @@ func (x *snapshot) summary() *overviewResponse {
 func (x *snapshot) liveRun(i int, r *core.RunStatus) liveRun {
 	hung := x.RunProblem(&x.Jobs[i], r)
 	return liveRun{RunStatus: *r, Usually: x.health[i].Usually, Long: hung != nil, Stuck: hung != nil && hung.IsSevere() || x.IsOrphaned(r)}
-}
-
-// overdueTaskCount returns a lower bound of the number of overdue tasks.
-func (x *snapshot) overdueTaskCount() (n int) {
-	for i := range x.Survey.OverdueTasks {
-		n += x.Survey.OverdueTasks[i].Count
-	}
-	return n
 }
 
 // unfinishedTasks returns the number of tasks that wait or run in the snapshot's queues.

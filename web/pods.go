@@ -2,17 +2,10 @@ package web
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/internal/health"
 )
-
-const podSilent = "silent"
-
-func podStates() []string {
-	return []string{"serving", "full", "draining", "cordoned", "clock-off", podSilent}
-}
 
 // A podResponse is the API's representation of a pod.
 type podResponse struct {
@@ -26,7 +19,7 @@ type podResponse struct {
 	Running  int               `json:"running"`
 	Stuck    int               `json:"stuck,omitempty"` // handlers that ignore their cancellation
 	Slots    int               `json:"slots"`
-	State    string            `json:"state"`             // one of podStates
+	State    string            `json:"state"`             // one of health.PodStateNames
 	Heard    time.Time         `json:"heard,omitzero"`    // time of the last heartbeat; set only for a silent pod
 	Skew     int64             `json:"skew_ms,omitempty"` // clock skew in milliseconds; set only above 100 ms
 }
@@ -43,12 +36,11 @@ func podResponses(x *snapshot) []podResponse {
 	list := make([]podResponse, 0, len(x.Pods))
 	for i := range x.Pods {
 		p := &x.Pods[i]
-		state, _, _ := strings.Cut(health.PodState(p, x.Now), " for")
 		a := podResponse{
 			Name: p.Name, Session: p.Session, Version: p.Version, Started: p.Started, Stuck: p.Stuck,
-			Queues: orEmpty(p.Queues), Handlers: orEmpty(p.Handlers), Labels: p.Labels, Running: p.Running, Slots: p.Slots, State: strings.ReplaceAll(state, " ", "-"),
+			Queues: orEmpty(p.Queues), Handlers: orEmpty(p.Handlers), Labels: p.Labels, Running: p.Running, Slots: p.Slots, State: health.PodStateName(p, x.Now),
 		}
-		if a.State == podSilent {
+		if a.State == health.SilentPodState {
 			a.Heard = p.Beat
 		}
 		if p.Skew.Abs() > 100*time.Millisecond {
@@ -67,7 +59,7 @@ func (q *request) pods() (any, error) {
 	list := &podList{Pods: podResponses(x), Handlers: map[string]int{}, Queues: map[string]int{}, Labels: map[string]int{}}
 	for i := range list.Pods {
 		p := &list.Pods[i]
-		if p.State == podSilent {
+		if p.State == health.SilentPodState {
 			continue
 		}
 		for _, h := range slices.Compact(slices.Sorted(slices.Values(p.Handlers))) {

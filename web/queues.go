@@ -8,6 +8,6 @@ type queueList struct {
 }
 
 func (q *request) queues() (any, error) {
-	queues, err := q.api.snapshots.all.queues.get(q.Context(), q.user.access)
+	queues, err := q.api.snapshots.all.reader.Scoped(q.user.access).Queues(q.Context())
 	return &queueList{Queues: health.QueueReports(queues)}, err
 }

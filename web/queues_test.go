@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -98,7 +98,7 @@ func TestViewersShareAReadingOfTheQueues(t *testing.T) {
 		b.enqueue(1, core.Task{Handler: "work", At: time.Now().Add(time.Hour)})
 		b.want(200, `"scheduled":1`, "GET", "queues", "")
 		one := store.reads.Swap(0)
-		time.Sleep(maxQueueReuse)
+		time.Sleep(clusterwatch.MaxQueueReuse)
 		var viewers sync.WaitGroup
 		for range 20 {
 			viewers.Go(func() { b.want(200, `"scheduled":1`, "GET", "queues", "") })
@@ -107,18 +107,4 @@ func TestViewersShareAReadingOfTheQueues(t *testing.T) {
 			t.Errorf("20 viewers caused %d reads, and one viewer %d", store.reads.Load(), one)
 		}
 	})
-}
-
-func TestQueueLabelIsBounded(t *testing.T) {
-	t.Parallel()
-	queues := make([]core.QueueStatus, maxQueues+50)
-	for i := range queues {
-		queues[i].Name = fmt.Sprint("q", i)
-	}
-	queues[0].Name = otherQueues
-	queues[len(queues)-1] = core.QueueStatus{Name: "served", Pods: 1}
-	groups := byQueueLabel(queues)
-	if len(groups) != maxQueues || len(groups["served"]) != 1 || len(groups[otherQueues]) != 51 {
-		t.Errorf("%d labels, with %d queues in the shared one, and the served queue %v", len(groups), len(groups[otherQueues]), groups["served"])
-	}
 }

@@ -75,7 +75,7 @@ type explanation struct {
 
 // why serves the same explanation of a fire time as "belfry why".
 func (q *request) why() (any, error) {
-	source := healthSource{Scheduler: q.api.s, cache: q.api.snapshots.of(q.Context())}
+	source := q.api.snapshots.of(q.Context()).reader
 	facts, err := why.Gather(q.Context(), source, q.trigger())
 	if err != nil {
 		return nil, err

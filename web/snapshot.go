@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -32,10 +33,8 @@ type snapshot struct {
 }
 
 const (
-	minReuse       = 700 * time.Millisecond // minimum time for which a snapshot is reused
-	reuseFactor    = 10                     // a snapshot is also reused for this multiple of the time it took to read
-	incidentWindow = 24 * time.Hour         // how far back incidents are read
-	lateWrite      = 10 * time.Second       // how much later than a newer incident an older one may be written
+	incidentWindow = 24 * time.Hour   // how far back incidents are read
+	lateWrite      = 10 * time.Second // how much later than a newer incident an older one may be written
 )
 
 // newSnapshot returns a snapshot with the facts of a survey that began at the given local time.
@@ -48,9 +47,7 @@ func newSnapshot(v *core.Survey, read time.Time) *snapshot {
 // A snapshotCache reads snapshots on demand and shares them between requests.
 type snapshotCache struct {
 	s        *core.Scheduler
-	queues   *queueCache // shared between all scopes
-	access   core.Access // selects the queues of a snapshot
-	check    health.Check
+	reader   *clusterwatch.Reader
 	readLock chan struct{} // held by the goroutine that reads a new snapshot
 
 	mu      sync.Mutex
@@ -60,13 +57,11 @@ type snapshotCache struct {
 	stale   bool          // whether this handler has changed a job since then
 	changes chan struct{} // closed on the next change
 	changed []string      // IDs of the last jobs that this handler has changed
-
-	store storeCheck // guarded by readLock
 }
 
-func newSnapshotCache(queues *queueCache, check health.Check) *snapshotCache {
+func newSnapshotCache(reader *clusterwatch.Reader) *snapshotCache {
 	return &snapshotCache{
-		s: queues.s, queues: queues, access: everything(false), check: check,
+		s: reader.Scheduler, reader: reader,
 		readLock: make(chan struct{}, 1), changes: make(chan struct{}),
 	}
 }
@@ -94,7 +89,7 @@ func (f *snapshotCache) cached() *snapshot {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	age := time.Since(f.read)
-	if f.last != nil && (!f.stale && age < max(minReuse, reuseFactor*f.took) || f.stale && age < f.took) {
+	if f.last != nil && (!f.stale && age < clusterwatch.ReuseTime(f.took) || f.stale && age < f.took) {
 		return f.last
 	}
 	return nil
@@ -145,20 +140,16 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 	if old != nil {
 		x.number = old.number + 1
 	}
-	if err := x.Read(ctx, healthSource{Scheduler: f.s, cache: f}); err != nil {
+	if err := f.reader.Complete(ctx, x.Cluster); err != nil {
 		return nil, err
 	}
 	if err := f.readIncidents(ctx, x, old); err != nil {
 		return nil, err
 	}
-	f.checkStore(ctx, x.Cluster)
 
 	x.upstream = upstreamJobs(x.Jobs)
 	x.problems = x.Problems()
-	x.health = make([]health.Health, len(x.Jobs))
-	for i := range x.Jobs {
-		x.health[i] = x.Health(&x.Jobs[i])
-	}
+	x.health = x.JobHealths()
 	x.overview = sync.OnceValue(x.summary)
 	return x, nil
 }

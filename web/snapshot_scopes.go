@@ -44,8 +44,7 @@ func (s *scopedSnapshots) of(ctx context.Context) *snapshotCache {
 			delete(s.scoped, other)
 		}
 	}
-	f := newSnapshotCache(s.all.queues, s.all.check)
-	f.access = access
+	f := newSnapshotCache(s.all.reader.Scoped(access))
 	s.scoped[string(key)] = f
 	return f
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
 )
 
 // outcomeWait is how long a request waits for a task's outcome. It is below requestTimeout, and below
@@ -28,7 +29,7 @@ func (q *request) taskOutcome() (any, error) {
 	switch {
 	case err == nil:
 		return &taskOutcomeResponse{Done: true, Outcome: &o}, nil
-	case ctx.Err() != nil && q.Context().Err() == nil && responds(ctx, q.api.s):
+	case ctx.Err() != nil && q.Context().Err() == nil && clusterwatch.Responds(ctx, q.api.s):
 		return &taskOutcomeResponse{}, nil
 	}
 	return nil, q.withPathHint(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -238,7 +239,7 @@ func TestSnoozeIsNotARetryEvent(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		b.read("POST", "/api/v1/jobs/a/runs", "")
 		time.Sleep(10 * time.Second)
-		x, err := newSnapshotCache(newQueueCache(b.s), nil).get(t.Context())
+		x, err := newSnapshotCache(clusterwatch.NewReader(b.s, nil)).get(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -103,4 +104,18 @@ func (c *Cluster) silentPod(pod *core.Pod) Problem {
 		p.Cause += ", so its runs are stuck"
 	}
 	return p
+}
+
+// SilentPodState is the [PodStateName] of a pod whose heartbeats have stopped.
+const SilentPodState = "silent"
+
+// PodStateNames returns the results of [PodStateName].
+func PodStateNames() []string {
+	return []string{"serving", "full", "draining", "cordoned", "clock-off", SilentPodState}
+}
+
+// PodStateName returns [PodState] as one word, for JSON and metrics.
+func PodStateName(p *core.Pod, now time.Time) string {
+	state, _, _ := strings.Cut(PodState(p, now), " for")
+	return strings.ReplaceAll(state, " ", "-")
 }

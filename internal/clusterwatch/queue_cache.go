@@ -1,4 +1,4 @@
-package web
+package clusterwatch
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// maxQueueReuse is the longest time for which a reading of the queues is reused.
-const maxQueueReuse = 2 * time.Second
+// MaxQueueReuse is the longest time for which a reading of the queues is reused.
+const MaxQueueReuse = 2 * time.Second
 
 // A queueCache reads the status of all queues on demand. The viewers and scrapes of all scopes share
 // one reading.
@@ -44,11 +44,11 @@ func (c *queueCache) all(ctx context.Context) ([]core.QueueStatus, error) {
 		return c.queues, nil
 	}
 	begin := time.Now()
-	queues, err := c.s.Queues(core.WithAccess(ctx, everything(false)))
+	queues, err := c.s.Queues(core.WithAccess(ctx, core.Access{{Role: core.RoleViewer}}))
 	if err != nil {
 		return nil, err
 	}
-	reuse := min(max(minReuse, reuseFactor*time.Since(begin)), maxQueueReuse)
+	reuse := min(ReuseTime(time.Since(begin)), MaxQueueReuse)
 	c.queues = queues
 	c.expires = time.Now().Add(reuse)
 	return queues, nil

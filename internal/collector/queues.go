@@ -1,15 +1,11 @@
-package web
+package collector
 
 import (
 	"cmp"
-	"context"
-	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -123,37 +119,7 @@ func byQueueLabel(queues []core.QueueStatus) map[string][]core.QueueStatus {
 	return groups
 }
 
-// serveMetrics passes a scrape to full if the user may view everything. Other users get only the gauges
-// of their queues, because the remaining metrics count the runs of all teams.
-func (a *api) serveMetrics(full http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		u := userOf(r.Context())
-		if u.access.AllowsAll(core.RoleViewer) {
-			full.ServeHTTP(w, r)
-			return
-		}
-		ctx, cancel := context.WithTimeout(r.Context(), scrapeTimeout)
-		defer cancel()
-		queues, now, err := a.scopedQueues(ctx, u.access)
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		registry := prometheus.NewRegistry()
-		registry.MustRegister(prometheus.CollectorFunc(func(c chan<- prometheus.Metric) { a.opts.Metrics.queues.collect(c, queues, now) }))
-		promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
-	}
-}
-
-// scopedQueues returns the queues that a scoped access may view, and the store's time.
-func (a *api) scopedQueues(ctx context.Context, access core.Access) ([]core.QueueStatus, time.Time, error) {
-	if !slices.ContainsFunc(access, func(g core.Grant) bool { return len(g.Queues) > 0 }) {
-		return nil, time.Time{}, fmt.Errorf("%w: the token's scope names no queue; use a token with a queue, or without a scope", core.ErrForbidden)
-	}
-	queues, err := a.snapshots.all.queues.get(ctx, access)
-	if err != nil {
-		return nil, time.Time{}, err
-	}
-	now, err := a.s.Now(ctx)
-	return queues, now, err
+// OnlyQueues returns a collector with nothing but the gauges of the given queues.
+func (m *Collector) OnlyQueues(queues []core.QueueStatus, now time.Time) prometheus.Collector {
+	return prometheus.CollectorFunc(func(c chan<- prometheus.Metric) { m.queues.collect(c, queues, now) })
 }

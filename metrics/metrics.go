@@ -1,0 +1,46 @@
+// Package metrics exports the Prometheus metrics of a pod and its cluster. They are the same as those of
+// package web, but need none of the dependencies of the dashboard and the archive.
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/clusterwatch"
+	"github.com/belfry-io/belfry/internal/collector"
+	"github.com/belfry-io/belfry/internal/health"
+)
+
+// A Collector is a [prometheus.Collector] for a pod and its cluster. All pods report the same values for
+// the cluster-wide gauges, so aggregate those with the PromQL operator "max".
+type Collector struct {
+	// JobLabel adds up to three series for each job, whose names start with "belfry_job_". Do not set it if
+	// there are many thousands of jobs.
+	JobLabel bool
+
+	collector *collector.Collector
+}
+
+// New returns a collector. It needs the pod's events through [Collector.Observe], and its scheduler through
+// [Collector.Of].
+func New() *Collector { return &Collector{collector: collector.New()} }
+
+// Of connects the collector to the scheduler that supplies the cluster-wide gauges, and returns the collector.
+func (m *Collector) Of(s *core.Scheduler) *Collector {
+	cache := &snapshotCache{reader: clusterwatch.NewReader(s, health.CheckOf(s.Store())), readLock: make(chan struct{}, 1)}
+	m.collector.Connect(cache.reader, cache.get)
+	return m
+}
+
+// Observe updates the pod's counters and histograms from an event. Call it from
+// [core.Options.OnEvent]. Observe does not log the event.
+func (m *Collector) Observe(ev core.Event) { m.collector.Observe(ev) }
+
+// Describe implements [prometheus.Collector].
+func (m *Collector) Describe(c chan<- *prometheus.Desc) { m.collector.Describe(c) }
+
+// Collect implements [prometheus.Collector]. It omits the cluster-wide gauges while the store is
+// unreachable.
+func (m *Collector) Collect(c chan<- prometheus.Metric) {
+	m.collector.Collect(c, collector.Options{PerJob: m.JobLabel})
+}
