@@ -30,6 +30,7 @@ func TestPodsRestWhileGroupsWait(t *testing.T) {
 		"queue rate":    {override: core.Override{Queue: core.DefaultQueue, Rate: rate}, hours: []int{0, 12, 24}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			var mu sync.Mutex
 			var hours []int
 			handler := func(context.Context, core.Run) error {

@@ -177,7 +177,9 @@ func (t overrideSubject) check(ctx context.Context) error {
 		c.Field("group", "an override applies to either a group or a queue", "name exactly one of them")
 	case t.queue != "":
 		c.Name("queue", t.queue, validate.MaxName)
-		return cmp.Or(errors.Join(c...), requireQueueAdmin(ctx, t.queue))
+		if len(c) == 0 {
+			return requireQueueAdmin(ctx, t.queue)
+		}
 	case !accessOf(ctx).allowsName(RoleOperator, t.group):
 		return forbidden(ctx, RoleOperator, "the group %q", t.group)
 	default:

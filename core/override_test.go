@@ -18,7 +18,7 @@ func (c *cluster) override(o core.Override) {
 	if err != nil || len(ignoredBy) > 0 {
 		c.t.Fatalf("SetOverride: %v, %v", ignoredBy, err)
 	}
-	time.Sleep(100 * time.Millisecond)
+	<-time.After(100 * time.Millisecond)
 }
 
 func TestHigherLimitDoesNotWaitForRunningTasks(t *testing.T) {

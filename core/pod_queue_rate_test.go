@@ -44,7 +44,7 @@ func (c *cluster) enqueueBacklog(n int, takes time.Duration, task core.Task) {
 // startsDuring waits, and counts the starts of that period by the tasks' Group or Queue.
 func (c *cluster) startsDuring(d time.Duration) map[string]int {
 	from := time.Now()
-	time.Sleep(d)
+	<-time.After(d)
 	starts := map[string]int{}
 	for _, run := range c.ran("") {
 		if !run.at.Before(from) {

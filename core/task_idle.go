@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-io/belfry/internal/lanewait"
 )
 
-func init() { lanewait.Idle = lanesIdleFor }
+func init() { lanewait.Idle = lanesIdleFor } //nolint:gochecknoinits // keeps a hook for tests out of the API
 
 // lanesIdleFor implements lanewait.Idle.
 func lanesIdleFor(ctx context.Context, scheduler any, least time.Duration) (time.Duration, error) {

@@ -34,6 +34,7 @@ type jobResponse struct {
 	Defined    time.Time          `json:"defined,omitzero"` // when the current definition took effect
 
 	Skips      []core.Skip             `json:"skips,omitempty"` // skips that can still be cancelled
+	Checkpoint core.Payload            `json:"checkpoint,omitzero"`
 	Downstream *core.DownstreamBacklog `json:"downstream,omitempty"`
 	PodFailure *core.PodFailure        `json:"pod_failure,omitempty"`
 	Upstream   []upstreamJob           `json:"upstream,omitempty"`
@@ -91,7 +92,7 @@ func (q *request) job() (any, error) {
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
 		Ahead: aheadOf(&j, x.Now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
-		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j),
+		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j), Checkpoint: j.Checkpoint,
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)

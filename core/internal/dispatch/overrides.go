@@ -38,8 +38,10 @@ func (d *Dispatcher) TopPriority(queue string) (priority int, waiting bool) {
 	return d.chooser.TopPriority(queue)
 }
 
-// ShareStarts calls [lane.Chooser.ShareStarts].
-func (d *Dispatcher) ShareStarts(queue string, on bool) { d.chooser.ShareStarts(queue, on) }
+// ShareEqually calls [lane.Chooser.ShareEqually].
+func (d *Dispatcher) ShareEqually(queue string, resource lane.Resource) {
+	d.chooser.ShareEqually(queue, resource)
+}
 
 // WaitingLanes calls [lane.Chooser.WaitingLanes].
 func (d *Dispatcher) WaitingLanes(queue string, priority int) float64 {

@@ -34,8 +34,8 @@ type queue[T any] struct {
 	running       int
 	pass          float64 // turns divided by weight
 	permits       Permits
-	sharesStarts  bool    // see Chooser.ShareStarts
-	round         float64 // of the latest turn, if sharesStarts
+	shared        Resource
+	round         float64 // of the latest turn, if the starts are shared
 }
 
 // A Contender is a lane's state in a Chooser.

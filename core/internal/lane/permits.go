@@ -81,11 +81,19 @@ func (c *Chooser[T]) TopPriority(queue string) (priority int, waiting bool) {
 	return q.first().priority, true
 }
 
-// ShareStarts selects whether the lanes of a queue get equally many starts, instead of equally many
-// workers. While permits are scarcer than workers, the latter would favour the lanes with short tasks.
-func (c *Chooser[T]) ShareStarts(queue string, on bool) {
-	if q := c.queueNamed(queue); q.sharesStarts != on {
-		q.sharesStarts = on
+// A Resource is what the lanes of a queue get in equal parts.
+type Resource uint8
+
+// The resources. While permits are scarcer than workers, equal workers would favour the lanes with short tasks.
+const (
+	Workers Resource = iota
+	Starts
+)
+
+// ShareEqually selects the resource for a queue.
+func (c *Chooser[T]) ShareEqually(queue string, resource Resource) {
+	if q := c.queueNamed(queue); q.shared != resource {
+		q.shared = resource
 		heap.Init(&q.plain)
 		heap.Init(&q.groups)
 	}
@@ -109,7 +117,7 @@ func (l *Contender[T]) Permits() *Permits { return &l.queue.permits }
 
 // load returns what counts against the lane when it competes with another.
 func (l *Contender[T]) load() float64 {
-	if l.queue.sharesStarts {
+	if l.queue.shared == Starts {
 		return l.round
 	}
 	return float64(l.running)
@@ -121,7 +129,7 @@ func (l *Contender[T]) reservePermit() {
 	q.permits.Turns++
 	q.permits.reserved++
 	q.permits.peak = max(q.permits.peak, q.running+1)
-	if q.sharesStarts {
+	if q.shared == Starts {
 		q.round = max(q.round, l.round)
 		l.round = q.round + 1/l.Fraction
 	}
@@ -131,7 +139,7 @@ func (l *Contender[T]) reservePermit() {
 // must then restore the order of the heap.
 func (l *Contender[T]) releasePermit() {
 	l.queue.permits.reserved--
-	if l.queue.sharesStarts {
+	if l.queue.shared == Starts {
 		l.round = max(l.round-1/l.Fraction, l.queue.round)
 	}
 }

@@ -1,8 +1,8 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -56,7 +56,7 @@ func (m *migrator) checkOverrides(ctx context.Context, list records.Overrides) (
 			warnings = append(warnings, fmt.Sprintf("pod %s of the target ignores the overrides of groups and queues; upgrade it", p.Pod))
 		}
 	}
-	return warnings, cmp.Or(err, list.CheckSize())
+	return warnings, errors.Join(err, list.CheckSize())
 }
 
 // omitOverrides notes the overrides in rec that are not in effect in the store.

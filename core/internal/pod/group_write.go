@@ -70,7 +70,7 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 	if !pod.clock.Synced() { // delayed heartbeats can pull the estimate behind a correct wall clock
 		write.member.ClockLag = max(0, min(now.Skew(), clock.Second))
 	}
-	pod.grant(write, &old, old.Closed != 0 || old.Awaited(move), now.Store)
+	pod.grant(write, &old, move, now.Store)
 	next := &write.stored
 
 	awaitsSource := old.Awaited(move) && move.Incoming()
@@ -90,10 +90,10 @@ func (pod *Pod) groupOp(write *groupWrite, rec *storetype.Record, move *meta.Mov
 	return op
 }
 
-// grant computes the result of a write. If away is true, the other store of a migration grants the slots.
-func (pod *Pod) grant(write *groupWrite, old *semaphore.State, away bool, now clock.Micros) {
+// grant computes the result of a write.
+func (pod *Pod) grant(write *groupWrite, old *semaphore.State, move *meta.Move, now clock.Micros) {
 	member, requests := write.member, write.requests
-	if away {
+	if old.Closed != 0 || old.Awaited(move) { // the other store of a migration grants the slots
 		member.Demand = semaphore.Demand{}
 		requests = nil
 	}

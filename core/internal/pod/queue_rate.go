@@ -57,7 +57,7 @@ func (pod *Pod) setQueueRate(r *queueRate, override semaphore.Override) {
 	r.turns = r.permits.Turns
 	r.refused = false
 	r.restUntil = 0
-	pod.lanes.ShareStarts(r.queue, false)
+	pod.lanes.ShareEqually(r.queue, lane.Workers)
 }
 
 func (r *queueRate) giveBack(permits int) {
@@ -107,7 +107,7 @@ func (pod *Pod) reviewPermits(r *queueRate, now clock.Reading) {
 	}
 
 	if waiting && r.permits.Spare() > 0 {
-		pod.lanes.ShareStarts(r.queue, false)
+		pod.lanes.ShareEqually(r.queue, lane.Workers)
 	}
 	r.checkStarts()
 	r.keepWorkers(now.Mono)
@@ -179,7 +179,7 @@ func (pod *Pod) resizeStock(r *queueRate, waiting bool, now time.Duration) (chan
 	case r.yieldsPermit(now):
 		r.stock = 0
 		rest := permitRest * time.Duration(max(len(pod.fleet.view.All), 1))
-		r.restUntil = now + rest + rand.N(rest) //nolint:gosec // only jitter
+		r.restUntil = now + rest + rand.N(rest)
 	default:
 		r.stock = max(old/2, 2*turns, 1)
 	}

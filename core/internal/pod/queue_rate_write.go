@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
 
@@ -62,7 +63,7 @@ func (pod *Pod) handlePermitWrite(r *queueRate, write *groupWrite, now clock.Rea
 	}
 	r.refused = write.permits < write.member.Demand.Permits
 	if r.refused {
-		pod.lanes.ShareStarts(r.queue, true)
+		pod.lanes.ShareEqually(r.queue, lane.Starts)
 		longest := maxRateSleep
 		if r.record.HasOtherPods(r.member) { // they may give permits back
 			longest = semaphore.Poll
@@ -81,7 +82,7 @@ func (pod *Pod) writeGap(r *queueRate) time.Duration {
 // pauseAfter leaves a gap for each pod in the record. Its length is random, so that some gaps are long
 // enough for the compare-and-set of a distant pod.
 func (pod *Pod) pauseAfter(r *queueRate, write *groupWrite) time.Duration {
-	gaps := min(rand.ExpFloat64(), 4) //nolint:gosec // only jitter
+	gaps := min(rand.ExpFloat64(), 4)
 	if write.written {
 		gaps += float64(max(len(r.record.Pods)-1, 0))
 	}

@@ -56,7 +56,7 @@ const nextWorkPage = 32 // the first entry usually decides
 // nextExpiry returns when the first finished task must be removed.
 func (x *Index) nextExpiry(ctx context.Context) (clock.Micros, error) {
 	next := clock.Never
-	for line := lane.ExpiryLine; line < lane.FirstPlainLine; line++ {
+	for _, line := range []lane.Line{lane.ExpiryLine, lane.MarkerLine} {
 		recs, err := x.read(ctx, between(keyspace.WaitingQueue, line.Start(), (line+1).Start()), 1)
 		if err != nil {
 			return 0, err
