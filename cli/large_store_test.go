@@ -89,6 +89,7 @@ func boundedCommands() []string {
 		"task enqueue work --id a --at +1h", "task reschedule work~a --at +2h", "task list --failed", "task list --handler work",
 		"task list --state ready", "queues", "task cancel --handler work --dry-run", "task cancel work~a", "task retry --failed",
 		"task enqueue work --id b", "task wait work~b", "task delete work~b",
+		"groups set acme --hold", "groups", "groups clear acme", "queues set default --rate 5/1s", "queues clear default",
 		"runs", "runs --live", "runs --failed", "runs --queue other", "runs --label a=b --failed", "runs --prefix user-", "runs --follow --for 1ms",
 		"audit", "audit --by nobody", "pods", "locks", "doctor", "calendar list", "calendar get de", completeCommand + " job get user-",
 	}

@@ -164,10 +164,11 @@ func publicProgress(p step.Progress) Progress {
 	return Progress{Runs: p.Runs, Fired: p.Fired, Due: p.Due, Skips: skips, IntervalStart: p.IntervalStart, Ticket: p.Ticket, Timed: p.Timed}
 }
 
-func publicMaintenance(m records.Maintenance) Maintenance {
+func publicMaintenance(m records.Maintenance, access Access) Maintenance {
 	return Maintenance{
-		Holds:   convertAll(m.Holds, func(h records.Hold) Hold { return Hold(h) }),
-		Cordons: convertAll(m.Cordons, func(c records.Cordon) Cordon { return Cordon(c) }),
+		Holds:     convertAll(m.Holds, func(h records.Hold) Hold { return Hold(h) }),
+		Cordons:   convertAll(m.Cordons, func(c records.Cordon) Cordon { return Cordon(c) }),
+		Overrides: visibleOverrides(m.Overrides, access),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,7 +101,7 @@ func TestConversionsKeepEveryField(t *testing.T) {
 		{*event, publicEvent(event)},
 		{*progress, *progress.internal()},
 		{*progress, publicProgress(*progress.internal())},
-		{*maintenance, publicMaintenance(*maintenance)},
+		{*maintenance, publicMaintenance(*maintenance, fullAccess)},
 	} {
 		want, got := flatten("", reflect.ValueOf(c.from)), flatten("", reflect.ValueOf(c.to))
 		// The notifier adds the pod's name to an event, and creates the events that have a count.
@@ -108,6 +109,11 @@ func TestConversionsKeepEveryField(t *testing.T) {
 		// A request marks its own events.
 		added := []string{".Pod=", ".Count=0", ".Incomplete=false", ".ByRequest=false"}
 		got = slices.DeleteFunc(got, func(line string) bool { return slices.Contains(added, line) })
+		internalOnly := []string{".OverridesVersion", ".Outcome.Queue", ".Outcome.Group"} // for heartbeats and for erasure
+		want = slices.DeleteFunc(want, func(line string) bool {
+			path, _, _ := strings.Cut(line, "=")
+			return slices.Contains(internalOnly, path)
+		})
 		if len(want) < 6 || !slices.Equal(got, want) {
 			t.Errorf("%T to %T:\n got %q\nwant %q", c.from, c.to, got, want)
 		}

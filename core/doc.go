@@ -47,6 +47,7 @@
 //     [Scheduler.CancelTask], [Scheduler.RetryTask], [Scheduler.ChangeTasks].
 //   - Inspect tasks: [Scheduler.Queues], [Scheduler.TaskPage], [Scheduler.FailedTasks],
 //     [Scheduler.FailedTaskPage], [Scheduler.CountFailedTasks], [Scheduler.TaskInFront].
+//   - Control groups and queues: [Scheduler.Groups], [Scheduler.SetOverride], [Scheduler.ClearOverride].
 //   - Exclude dates: [Scheduler.PutCalendar], [Scheduler.Calendars], [Scheduler.DeleteCalendar],
 //     [Scheduler.Resolve].
 //   - Read jobs and runs: [Scheduler.Jobs], [Scheduler.Inspect], [Scheduler.Outcomes],

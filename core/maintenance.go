@@ -103,11 +103,11 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 		return Maintenance{}, fmt.Errorf("read the maintenance state: %w", err)
 	}
 	stored.DropEnded(clock.FromTime(now))
-	m := publicMaintenance(stored)
+	m := publicMaintenance(stored, accessOf(ctx))
 	return Maintenance{
 		Holds:      append([]Hold{}, m.Holds...),
 		Cordons:    append([]Cordon{}, m.Cordons...),
-		Overrides:  visibleOverrides(stored.Overrides, accessOf(ctx)),
+		Overrides:  m.Overrides,
 		Incomplete: move.AwaitsShared(),
 	}, nil
 }

@@ -79,7 +79,7 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	v.Overrides = visibleOverrides(maintenance.Overrides, v.access)
 	v.stopped = maintenance
 	if len(maintenance.Holds)+len(maintenance.Cordons) > 0 {
-		v.Maintenance = new(publicMaintenance(maintenance))
+		v.Maintenance = new(publicMaintenance(maintenance, v.access))
 	}
 	v.Migration = migrationOf(move)
 	if err != nil || move.Gone() {

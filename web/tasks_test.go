@@ -87,6 +87,16 @@ func TestTaskLifecycle(t *testing.T) {
 	})
 }
 
+func TestRunningTaskShowsItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		job := b.want(201, "", "POST", "tasks", `{"handler": "chatty"}`).Get("Location")
+		time.Sleep(3 * time.Second)
+		b.want(200, `"checkpoint":"half"`, "GET", job, "")
+	})
+}
+
 func TestTaskRequestsAreChecked(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

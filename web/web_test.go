@@ -53,6 +53,7 @@ func newFixture(t *testing.T, opts Options) *fixture {
 	})
 	s.Handle("chatty", func(ctx context.Context, run core.Run) error {
 		fmt.Fprintln(run.Output(), "<b>half</b> of it")
+		_ = run.SaveCheckpoint(ctx, core.JSON("half")) // fails if the run is cancelled at once
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
