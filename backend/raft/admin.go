@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -83,7 +84,7 @@ func unwrapResponseError(err error) error {
 	}
 	switch respErr.Code {
 	case codeRefused:
-		return fmt.Errorf("%w: %s", core.ErrRefused, respErr.Message)
+		return fmt.Errorf("%w: %s", core.ErrRefused, strings.TrimPrefix(respErr.Message, core.ErrRefused.Error()+": "))
 	case codeInvalid:
 		return fmt.Errorf("%w: %s", core.ErrInvalid, respErr.Message)
 	}

@@ -2,9 +2,8 @@ package raft
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
+	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
@@ -27,15 +26,9 @@ func (s *Store) RewriteIncidents(ctx context.Context, entries []core.Entry) erro
 		return fmt.Errorf("rewrite incidents: %w: %w", core.ErrInvalid, err)
 	}
 
-	a, err := s.impl.rewrite(ctx, body)
-	if err == nil {
-		err = a.Err
-	}
+	err = s.impl.callLeader(ctx, func(ctx context.Context, addr string) error { return sendRewrite(ctx, s.impl.httpClient(), addr, body) })
 	if err == nil {
 		_, err = s.send(ctx, nil) // checks the epoch, and makes this client's reads reflect the rewrite
-	}
-	if response, ok := errors.AsType[*transport.ResponseError](err); ok && response.Status == http.StatusNotFound {
-		err = errOlderMember("the leader")
 	}
 	if err != nil {
 		return fmt.Errorf("rewrite incidents: %w", unwrapResponseError(err))
@@ -43,12 +36,25 @@ func (s *Store) RewriteIncidents(ctx context.Context, entries []core.Entry) erro
 	return nil
 }
 
-func (n *node) rewrite(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
-	return n.write(ctx, codec.KindRewrite, pathRewrite, body)
-}
+// rewriteTimeout detects a frozen leader.
+const rewriteTimeout = 30 * time.Second
 
-func (r *remoteClient) rewrite(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
-	return r.write(ctx, pathRewrite, body)
+// sendRewrite sends a rewrite to the leader at addr, unless that leader is too old to have the route.
+func sendRewrite(ctx context.Context, c *transport.Client, addr string, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, rewriteTimeout)
+	defer cancel()
+	var leader ping
+	if err := c.GetJSON(ctx, addr, pathPing, &leader); err != nil {
+		return fmt.Errorf("%w: %w", transport.ErrNotSent, err)
+	}
+	if leader.LastKind < codec.KindRewrite {
+		return errOlderMember(addr)
+	}
+	a, err := forward(ctx, c, addr, pathRewrite, body)
+	if err != nil {
+		return err
+	}
+	return a.Err
 }
 
 // validRewrite is like validAdopt for a KindRewrite body.
@@ -75,12 +81,12 @@ func (n *node) proposeIfSupported(ctx context.Context, k codec.Kind, body []byte
 		case err != nil || p.ID != string(server.ID):
 			return nil, fmt.Errorf("%w: the member at %s does not respond, so its version is unknown; start it, or use belfry raft remove", core.ErrRefused, addr)
 		case p.LastKind < k:
-			return nil, errOlderMember("the member at " + addr)
+			return nil, errOlderMember(addr)
 		}
 	}
 	return n.propose(ctx, k, body)
 }
 
-func errOlderMember(member string) error {
-	return fmt.Errorf("%w: %s has an older version; upgrade all members first", core.ErrRefused, member)
+func errOlderMember(addr string) error {
+	return fmt.Errorf("%w: the member at %s has an older version; upgrade all members first", core.ErrRefused, addr)
 }

@@ -40,7 +40,6 @@ type Store struct {
 type storeBackend interface { //nolint:interfacebloat // mirrors the methods of core.Store
 	apply(ctx context.Context, body []byte) (*codec.ApplyResult, error)
 	adopt(ctx context.Context, body []byte) (*codec.ApplyResult, error)
-	rewrite(ctx context.Context, body []byte) (*codec.ApplyResult, error)
 	get(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error)
 	due(ctx context.Context, seen uint64, q core.DueQuery) ([]core.Record, error)
 	count(ctx context.Context, seen uint64, q core.DueQuery) (int, error)
