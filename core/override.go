@@ -40,6 +40,11 @@ type Override struct {
 	// The Scheduler sets these fields.
 	Since time.Time `json:"since,omitzero"`
 	By    string    `json:"by,omitempty"`
+
+	// A Limit or Rate with an Until only suspends an earlier one without. The Scheduler sets these fields
+	// to that earlier value, which applies again when this one expires or is cleared.
+	ThenLimit int  `json:"then_limit,omitempty"`
+	ThenRate  Rate `json:"then_rate,omitzero"`
 }
 
 // An OverrideFilter selects settings of one Group or one Queue. If Limit, Rate and Hold are all false,
@@ -89,8 +94,9 @@ func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []st
 	return ignoredBy, nil
 }
 
-// ClearOverride removes the selected settings, so that the tasks' own values apply again. It returns
-// [ErrNotFound] if none of them is in effect, or [ErrMigrating] if a migration may still bring one.
+// ClearOverride removes the selected settings, so that the values that they have suspended, or else the
+// tasks' own, apply again. It returns [ErrNotFound] if none of them is in effect, or
+// [ErrMigrating] if a migration may still bring one.
 func (s *Scheduler) ClearOverride(ctx context.Context, filter OverrideFilter) error {
 	subject := overrideSubject{group: filter.Group, queue: filter.Queue}
 	err := subject.check(ctx)
@@ -147,18 +153,17 @@ func (o *Override) settings(now clock.Micros, by string) (list []records.Overrid
 	return list
 }
 
-func (f *OverrideFilter) selects(o records.Override) bool {
+func (f *OverrideFilter) selects(o *records.Override) bool {
 	all := !f.Limit && !f.Rate && !f.Hold
 	named := f.Limit && o.Limit > 0 || f.Rate && !o.Rate.IsZero() || f.Hold && o.Hold
 	return o.Group == f.Group && o.Queue == f.Queue && (all || named)
 }
 
 func (f *OverrideFilter) removeFrom(list *records.Overrides, _ clock.Micros) (detail string, err error) {
-	removed := slices.DeleteFunc(slices.Clone(*list), func(o records.Override) bool { return !f.selects(o) })
+	removed := list.End(f.selects)
 	if len(removed) == 0 {
 		return "", fmt.Errorf("override %w; belfry maintenance status lists those in effect", records.ErrNoEntry)
 	}
-	*list = slices.DeleteFunc(*list, f.selects)
 	return describeSettings(removed), nil
 }
 
@@ -219,15 +224,17 @@ func visibleOverrides(list records.Overrides, access Access) (visible []Override
 		o := &list[i]
 		if o.Group == "" || access.allowsName(RoleViewer, o.Group) {
 			visible = append(visible, Override{
-				Group:  o.Group,
-				Queue:  o.Queue,
-				Limit:  o.Limit,
-				Rate:   Rate(o.Rate),
-				Hold:   o.Hold,
-				Until:  o.Until,
-				Reason: o.Reason,
-				Since:  o.Since,
-				By:     o.By,
+				Group:     o.Group,
+				Queue:     o.Queue,
+				Limit:     o.Limit,
+				Rate:      Rate(o.Rate),
+				Hold:      o.Hold,
+				Until:     o.Until,
+				Reason:    o.Reason,
+				Since:     o.Since,
+				By:        o.By,
+				ThenLimit: o.ThenLimit,
+				ThenRate:  Rate(o.ThenRate),
 			})
 		}
 	}

@@ -86,7 +86,7 @@ func TestOwnRateAppliesAgainAfterOverride(t *testing.T) {
 		until := time.Now().Add(5 * time.Second)
 		c.override(core.Override{Group: "daily", Rate: core.Rate{Starts: 2, Per: time.Second}, Until: until})
 		c.override(core.Override{Group: "fast", Rate: core.Rate{Starts: 1, Per: time.Hour}, Until: until})
-		if starts := c.startsDuring(time.Until(until)); starts["daily"] != 8 || starts["fast"] != 0 {
+		if starts := c.startsDuring(time.Until(until)); starts["daily"] != 10 || starts["fast"] != 0 {
 			t.Errorf("starts under the overrides: %v", starts)
 		}
 		if starts := c.startsDuring(20 * time.Second); starts["daily"] != 0 || starts["fast"] < 900 {
@@ -102,6 +102,47 @@ func TestHigherGroupRateIsReached(t *testing.T) {
 		if n := c.startsDuring(3 * time.Second)["acme"]; n < 800 {
 			t.Errorf("%d tasks started in 3 s", n)
 		}
+	})
+}
+
+func TestLowerGroupRateAllowsNoBurst(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		c.enqueueBacklog(50, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Minute}})
+		for _, starts := range []int{8, 5, 3} {
+			time.Sleep(5 * time.Second)
+			c.override(core.Override{Group: "acme", Rate: core.Rate{Starts: starts, Per: time.Minute}})
+		}
+		time.Sleep(time.Minute)
+		if n := len(c.ran("")); n != 10+3 {
+			t.Errorf("%d tasks ran", n)
+		}
+	})
+}
+
+func TestTemporaryRateSuspendsLastingOne(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		throttle := func() {
+			c.override(core.Override{Queue: core.DefaultQueue, Rate: core.Rate{Starts: 2, Per: time.Second}, Until: time.Now().Add(6 * time.Second)})
+		}
+		want := func(when string, least, most int) {
+			if n := c.startsDuring(5 * time.Second)[""]; n < least || n > most {
+				t.Errorf("%d tasks started %s", n, when)
+			}
+		}
+		c.setQueueRate(20, time.Second)
+		c.enqueueBacklog(500, 0, core.Task{})
+		throttle()
+		throttle()
+		c.setQueueRate(20, time.Second)
+		want("after a program has repeated the lasting rate", 5, 10)
+		time.Sleep(time.Second)
+		want("after the expiry", 70, 100)
+		throttle()
+		c.must(c.client().ClearOverride(t.Context(), core.OverrideFilter{Queue: core.DefaultQueue}))
+		want("after the throttle was cleared", 70, 100)
+		throttle()
+		c.setQueueRate(10, time.Second)
+		want("under a new lasting rate", 30, 50)
 	})
 }
 

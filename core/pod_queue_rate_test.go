@@ -272,3 +272,17 @@ func TestDistantPodAndPlainTasksGetOneShare(t *testing.T) {
 		}
 	})
 }
+
+func TestCrashBetweenPermitsBlocksNoGroup(t *testing.T) {
+	withDistantPods(t, 3, 8, func(t *testing.T, c *cluster) {
+		c.setQueueRate(60, time.Minute)
+		c.enqueueBacklog(30, 5*time.Millisecond, core.Task{Group: "acme"})
+		time.Sleep(5 * time.Second)
+		last := c.ran("")[len(c.ran(""))-1]
+		time.Sleep(time.Until(last.at.Add(1500 * time.Millisecond)))
+		c.pods[slices.IndexFunc(c.pods, func(p *pod) bool { return p.Session() == last.Session })].kill()
+		if c.startsDuring(6 * time.Second)["acme"] == 0 {
+			t.Error("the group waits for the end of the dead pod's session")
+		}
+	})
+}

@@ -32,6 +32,9 @@ func OverrideText(o *core.Override) string {
 	if !o.Until.IsZero() {
 		text += " until " + UTC(o.Until)
 	}
+	if then := (core.Override{Limit: o.ThenLimit, Rate: o.ThenRate}); then != (core.Override{}) {
+		text += ", and then the " + OverrideSetting(&then)
+	}
 	if o.By != "" {
 		text += " (by " + o.By + ")"
 	}

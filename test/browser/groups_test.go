@@ -38,6 +38,8 @@ func TestControlATenant(t *testing.T) {
 		t.Errorf("the overrides are %+v: %v", m.Overrides, err)
 	}
 
+	v.do("retry the blocking task", click(".groups [data-do=retry]"),
+		wait(`fetch("api/v1/jobs/bad,1").then(r => r.json()).then(job => job.pending[0].attempt === 3)`), clearToasts())
 	v.do("a bulk change keeps to the group", click(`.groups [data-k="hooks/globex"] .title a`), see("Waiting tasks in group hooks/globex"), see("bad~3"),
 		click(".listed [data-state=waiting]"), see("2 tasks will be cancelled"))
 	v.checkScriptErrors()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -54,7 +55,8 @@ func (d *dispatchSim) overrideOperations(r *rand.Rand) []randomOperation {
 
 func (d *dispatchSim) setOverride(r *rand.Rand, setting core.Override) {
 	o := &modelOverride{Override: setting}
-	if r.IntN(2) == 0 {
+	suspends := slices.ContainsFunc(d.overrides, func(old *modelOverride) bool { return old.filter() == o.filter() && old.ended.IsZero() })
+	if r.IntN(2) == 0 && !suspends { // the model has no values that apply again
 		o.Until = time.Now().Add(longestStall + between(r, time.Second, 10*time.Second))
 		o.mayEnd = o.Until.Add(-d.clockError())
 		o.ended = o.Until.Add(d.clockError())

@@ -28,6 +28,7 @@ function row(g, { queue }) {
 		h('td', { 'data-label': 'oldest' }, g.oldest ? rel(g.oldest, true) : '–'),
 		h('td', overrides.map(override), ownLimits(g)),
 		h('td', h('div.acts',
+			g.blocking?.id && g.blocking.state === 'retrying' && button('Retry now', 'retry', { 'data-k': 'retry', 'data-id': g.blocking.id, 'aria-label': `Retry the first task of ${g.name}` }),
 			action('Throttle', 'throttleGroup'),
 			overrides.some(o => !o.hold) && action('Clear', 'clearGroup'),
 			overrides.some(o => o.hold) ? action('Release', 'releaseGroup') : action('Hold', 'holdGroup'))));
@@ -40,7 +41,8 @@ function ownLimits(g) {
 
 function override(o) {
 	const setting = o.hold ? 'On hold' : o.limit ? `Limit ${o.limit}` : `Rate ${o.rate}`;
-	return h('p', { title: o.by && `Set by ${o.by}` }, h('b.late', setting), o.until && ` until ${at(o.until)}`, o.reason && `: ${o.reason}`);
+	const then = o.then_limit || o.then_rate;
+	return h('p', { title: o.by && `Set by ${o.by}` }, h('b.late', setting), o.until && ` until ${at(o.until)}`, then && `, then ${then}`, o.reason && `: ${o.reason}`);
 }
 
 const blocking = task => [

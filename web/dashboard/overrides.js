@@ -52,16 +52,16 @@ export async function releaseGroup(group, done) {
 }
 
 export function clearGroup(group, done) {
-	ask(`Clear the throttle of ${group}?`, h('p', 'The tasks’ own limit and rate apply again. A hold stays.'), 'Clear', async () => {
+	ask(`Clear the throttle of ${group}?`, h('p', 'The tasks’ own limit and rate apply again, unless a temporary setting has suspended a lasting one. A hold stays.'), 'Clear', async () => {
 		await api('DELETE', urlOf({ group }) + '?setting=limit&setting=rate');
-		toast(`${group} has its own limits again`);
+		toast(`The throttle of ${group} is cleared`);
 		done();
 	});
 }
 
 export function clearQueueRate({ queue }) {
-	ask(`Clear the rate of queue ${queue}?`, h('p', 'Its tasks start as fast as the workers and their groups allow.'), 'Clear', async () => {
+	ask(`Clear the rate of queue ${queue}?`, h('p', 'Its tasks start as fast as the workers and their groups allow, unless a temporary rate has suspended a lasting one.'), 'Clear', async () => {
 		await api('DELETE', urlOf({ queue }));
-		toast(`${queue} has no rate now`);
+		toast(`The rate of ${queue} is cleared`);
 	});
 }

@@ -123,6 +123,8 @@ func (b bulkChange) apply(ctx context.Context, s client.Client, change core.Task
 func (b bulkChange) print(env *cmdutil.Env, c *cli.Context, r *bulkReport) error {
 	return env.Print(c, r, func(w io.Writer) {
 		switch {
+		case r.isEmpty() && b.action == core.RetryTasks && !c.IsSet("state"):
+			fmt.Fprintln(w, "no tasks match, so nothing changes; for the tasks that wait for a retry, use --state retrying")
 		case r.isEmpty():
 			fmt.Fprintln(w, "no tasks match, so nothing changes")
 		case r.DryRun:

@@ -145,7 +145,8 @@ func (t *Task) Outranked() bool { return t.lane.contender.Outranked() }
 // HasSuccessor reports whether another task of the lane will soon be able to use the task's group slot.
 func (t *Task) HasSuccessor(now clock.Micros) bool {
 	l := t.lane
-	return t.SuccessorHasWorker() || l.pace.busy && (l.ownReadyAt() <= now || len(l.guests) > 0)
+	due := l.ownReadyAt() <= now || len(l.guests) > 0
+	return t.SuccessorHasWorker() || l.pace.busy && due && !l.contender.Permits().Throttled()
 }
 
 // SuccessorHasWorker reports whether a worker is reserved for a task of the lane that has yet to

@@ -27,12 +27,23 @@ type Override struct {
 	Reason string    `json:"reason,omitempty"`
 	Since  time.Time `json:"since,omitzero"`
 	By     string    `json:"by,omitempty"`
+
+	// The value without an end that applies again after this one, if any.
+	ThenLimit int         `json:"then_limit,omitempty"`
+	ThenRate  jobdef.Rate `json:"then_rate,omitzero"`
 }
 
-// Ended reports whether the override has an end time and has reached it.
-func (o *Override) Ended(now clock.Micros) bool {
+// ended reports whether the override has an end time and has reached it.
+func (o *Override) ended(now clock.Micros) bool {
 	return !o.Until.IsZero() && clock.FromTime(o.Until) <= now
 }
+
+// successor returns the override that follows this one. It may have no setting.
+func (o *Override) successor() Override {
+	return Override{Group: o.Group, Queue: o.Queue, Limit: o.ThenLimit, Rate: o.ThenRate, Since: o.Since}
+}
+
+func (o *Override) isEmpty() bool { return o.Limit == 0 && o.Rate.IsZero() && !o.Hold }
 
 // Setting describes what is overridden, as in "limit 5".
 func (o *Override) Setting() string {
@@ -67,8 +78,8 @@ func compareSubjects(a, b Override) int {
 // is separate from that of the holds, which version 0.4.0 rewrites without its unknown fields.
 type Overrides []Override
 
-// Put adds overrides. Each replaces the same setting of its subject. An unchanged value keeps its Since,
-// so that repeating a rate does not start a new window.
+// Put adds overrides. Each replaces the same setting of its subject, but a limit or rate with an end only
+// suspends one without. Repeating a value changes neither its Since nor such a suspension.
 func (list *Overrides) Put(overrides ...Override) {
 	for _, o := range overrides {
 		list.put(o)
@@ -84,15 +95,38 @@ func (list *Overrides) put(o Override) {
 		return
 	}
 	old := &(*list)[i]
+	lasting, suspended := *old, !old.Until.IsZero()
+	if suspended {
+		lasting = old.successor()
+	}
+	switch {
+	case !o.Until.IsZero():
+		o.ThenLimit = cmp.Or(o.ThenLimit, lasting.Limit)
+		o.ThenRate = cmp.Or(o.ThenRate, lasting.Rate)
+	case suspended && lasting.Setting() == o.Setting():
+		return
+	}
 	if old.Setting() == o.Setting() {
 		o.Since = old.Since
 	}
 	*old = o
 }
 
-// DropEnded removes the overrides that have expired.
+// End ends the selected overrides and returns them. The values that they have suspended apply again.
+func (list *Overrides) End(selected func(*Override) bool) (ended []Override) {
+	for i := range *list {
+		if o := &(*list)[i]; selected(o) {
+			ended = append(ended, *o)
+			*o = o.successor()
+		}
+	}
+	*list = slices.DeleteFunc(*list, func(o Override) bool { return o.isEmpty() })
+	return ended
+}
+
+// DropEnded ends the overrides that have expired.
 func (list *Overrides) DropEnded(now clock.Micros) {
-	*list = slices.DeleteFunc(*list, func(o Override) bool { return o.Ended(now) })
+	list.End(func(o *Override) bool { return o.ended(now) })
 }
 
 // maxOverridesSize leaves room for a migration's seal.
@@ -134,8 +168,11 @@ func (list Overrides) OfQueue(name string, now clock.Micros) semaphore.Override 
 func (list Overrides) of(subject Override, now clock.Micros) (all semaphore.Override) {
 	first, _ := slices.BinarySearchFunc(list, subject, compareSubjects)
 	for i := first; i < len(list) && compareSubjects(list[i], subject) == 0; i++ {
-		switch o := &list[i]; {
-		case o.Ended(now):
+		o := list[i]
+		if o.ended(now) {
+			o = o.successor()
+		}
+		switch {
 		case o.Hold:
 			all.Hold = true
 		case o.Limit > 0:

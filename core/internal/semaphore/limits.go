@@ -11,7 +11,7 @@ import (
 type Override struct {
 	Limit     int
 	Rate      jobdef.Rate
-	RateSince clock.Micros // Rate counts the starts from this time on
+	RateSince clock.Micros // a queue's Rate counts the starts from this time on
 	Hold      bool
 }
 
@@ -21,9 +21,8 @@ type Limits struct {
 	Rate  jobdef.Rate
 	Hold  bool
 
-	// These fields are set only if Rate is an override.
-	RateSince clock.Micros
-	OwnWindow time.Duration // of the job's own rate, which goes on counting
+	RateOverridden bool
+	OwnWindow      time.Duration // of the job's own rate, which goes on counting while it is overridden
 }
 
 // LimitsOf returns the limits that are in effect for a job of the group. Ordered tasks keep their limit of 1.
@@ -34,7 +33,7 @@ func (o Override) LimitsOf(job *jobdef.Job) Limits {
 	}
 	if !o.Rate.IsZero() {
 		limits.Rate = o.Rate
-		limits.RateSince = o.RateSince
+		limits.RateOverridden = true
 		limits.OwnWindow = job.GroupRate.Per
 	}
 	return limits

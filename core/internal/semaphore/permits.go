@@ -71,6 +71,7 @@ type PermitRequest struct {
 func (group *State) GrantPermits(request *PermitRequest, now clock.Micros) (next State, granted int) {
 	me, rate := request.Member, request.Override.Rate
 	next, used := group.settle(&me, []Request{{Limits: request.Override.rateLimits()}}, now, request.Alive)
+	next.Override = request.Override.countedStarts(next.Override, now)
 	if !rate.IsZero() {
 		next.Pace = group.Pace.advance(rate, now, used.returned)
 	}
@@ -141,10 +142,20 @@ func compareTurns(a, b *Member) int {
 func (group *State) NextPermitAt(queue Override, now clock.Micros) clock.Micros {
 	seconds := max(0, 1-group.Pace.Tokens) / tokensPerSecond(queue.Rate)
 	nextToken := group.Pace.At + clock.Micros(math.Ceil(seconds*float64(clock.Second)))
-	return max(nextToken, group.FullUntil(queue.rateLimits(), now))
+	logs := StartLogs{Override: queue.countedStarts(group.Override, now)}
+	return max(nextToken, logs.FullUntil(queue.rateLimits(), now))
 }
 
-func (o Override) rateLimits() Limits { return Limits{Rate: o.Rate, RateSince: o.RateSince} }
+// countedStarts omits the starts from before a queue's rate was set. The Pace prevents a burst, and a lower
+// rate would otherwise stop all groups for a whole window.
+func (o Override) countedStarts(log StartLog, now clock.Micros) StartLog {
+	if o.RateSince <= now { // otherwise, the time is from a clock that was ahead
+		log.Entries = slices.DeleteFunc(slices.Clone(log.Entries), func(e StartCount) bool { return e.At < o.RateSince })
+	}
+	return log
+}
+
+func (o Override) rateLimits() Limits { return Limits{Rate: o.Rate, RateOverridden: true} }
 
 // WaitsForPermits reports whether a pod that the function selects has tasks that the rate holds back.
 func (group *State) WaitsForPermits(selected func(session string) bool) bool {

@@ -18,7 +18,7 @@ type StartLogs struct {
 
 // LogOf returns the log against which a rate is checked.
 func (logs *StartLogs) LogOf(limits *Limits) StartLog {
-	if limits.RateSince != 0 {
+	if limits.RateOverridden {
 		return logs.Override
 	}
 	return logs.Starts
@@ -30,15 +30,15 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 	next := StartLogs{Starts: logs.Starts.advance(now, started, pending), Override: logs.Override.advance(now, started, pending)}
 	for i := range requests {
 		request := &requests[i]
-		if request.RateSince == 0 {
+		if !request.RateOverridden {
 			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.Rate.Per))
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
-		next.Override.Window = clock.FromDuration(request.Rate.Per)
-		if request.RateSince <= now { // otherwise, the time is from a clock that was ahead
-			next.Override.Entries = slices.DeleteFunc(next.Override.Entries, func(e StartCount) bool { return e.At < request.RateSince })
+		if next.Override.IsZero() { // a lower rate must not begin with a burst
+			next.Override.Entries = slices.Clone(next.Starts.Entries)
 		}
+		next.Override.Window = clock.FromDuration(request.Rate.Per)
 	}
 	return next
 }

@@ -46,7 +46,7 @@ func (s *stepper) checkTaskRequest(event *Event) error {
 		return &storetype.FieldError{
 			Field:   "id",
 			Problem: "a task runs only once",
-			Remedy:  "reschedule the task to start it now, or enqueue another task",
+			Remedy:  "retry the task if an attempt has failed, reschedule it if it waits for its start time, or enqueue another task",
 		}
 	case startsAttempt && s.spec.MissesDeadline(s.env.Now):
 		return &storetype.FieldError{
