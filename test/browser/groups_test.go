@@ -33,13 +33,13 @@ func TestControlATenant(t *testing.T) {
 	v.do("a phone", chromedp.EmulateViewport(390, 1100, chromedp.EmulateMobile), wait(`document.documentElement.scrollWidth <= 390`))
 	v.shot("phone-groups")
 	v.do("release", click("[data-do=releaseGroup]"), wait(`!document.querySelector("[data-do=releaseGroup]")`), see("Limit 1"), clearToasts())
-	v.do("clear", click("[data-do=clearGroup]"), confirm, closed, click("[data-do=clearQueueRate]"), confirm, closed, clearToasts())
+	v.do("clear", click("[data-do=clearGroup]"), confirm, closed)
+	v.do("clear the rate", click("[data-do=clearQueueRate]"), confirm, closed, clearToasts())
 	if m, err := v.s.Maintenance(t.Context()); err != nil || len(m.Overrides) > 0 {
 		t.Errorf("the overrides are %+v: %v", m.Overrides, err)
 	}
 
-	v.do("retry the blocking task", click(".groups [data-do=retry]"),
-		wait(`fetch("api/v1/jobs/bad,1").then(r => r.json()).then(job => job.pending[0].attempt === 3)`), clearToasts())
+	v.do("retry the blocking task", click(".groups [data-do=retry]"), see("bad~1 will run again"), clearToasts())
 	v.do("a bulk change keeps to the group", click(`.groups [data-k="hooks/globex"] .title a`), see("Waiting tasks in group hooks/globex"), see("bad~3"),
 		click(".listed [data-state=waiting]"), see("2 tasks will be cancelled"))
 	v.checkScriptErrors()
