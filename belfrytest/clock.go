@@ -13,6 +13,10 @@ const (
 	startAhead   = 15 * time.Second // how long before a fire time the pods start
 	pollInterval = 10 * time.Second // how often to check whether the pods still have work
 	maxIdle      = 2 * time.Minute  // the pods are stopped if they will be idle for longer than this
+
+	// A waiting task cannot misfire, so the pods need less time before it.
+	taskStartAhead = 2 * time.Second
+	maxTaskIdle    = 15 * time.Second
 )
 
 // Advance moves the clock forward by d and runs the jobs that become due. If a handler has not
@@ -40,39 +44,39 @@ func (c *Cluster) AdvanceTo(end time.Time) {
 // work is due.
 func (c *Cluster) step(left time.Duration) {
 	c.t.Helper()
-	idle := c.idle()
-	switch running := len(c.cancels) > 0; {
-	case !running && idle > startAhead:
-		sleep(min(idle-startAhead, left), c.store.written)
-	case running && min(idle, left) > maxIdle:
-		c.stopPods()
-	default:
-		c.checkQueues()
-		c.startPods()
-		sleep(min(left, pollInterval), c.store.newQueue)
-		c.check()
-	}
-}
-
-// idle returns the time until any record needs a pod.
-func (c *Cluster) idle() time.Duration {
-	c.t.Helper()
-	least := startAhead
-	if len(c.cancels) > 0 {
-		least = maxIdle
-	}
+	running := len(c.cancels) > 0
 	jobs, err := c.store.idle(c.t.Context())
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if jobs <= least {
-		return jobs
+	if running && min(jobs, left) > maxIdle && c.tasksIdle(maxTaskIdle) > maxTaskIdle {
+		c.stopPods()
+		return
 	}
-	tasks, err := lanewait.Idle(c.t.Context(), c.Scheduler, least)
+
+	interval := pollInterval
+	if !running && jobs > startAhead {
+		tasks := c.tasksIdle(taskStartAhead)
+		if tasks > taskStartAhead {
+			sleep(min(jobs-startAhead, tasks-taskStartAhead, left), c.store.written)
+			return
+		}
+		interval = 2 * taskStartAhead
+	}
+	c.checkQueues()
+	c.startPods()
+	sleep(min(left, interval), c.store.newQueue)
+	c.check()
+}
+
+// tasksIdle returns the time until a waiting task needs a pod. A time below least may be reported as 0.
+func (c *Cluster) tasksIdle(least time.Duration) time.Duration {
+	c.t.Helper()
+	idle, err := lanewait.Idle(c.t.Context(), c.Scheduler, least)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return min(jobs, tasks)
+	return idle
 }
 
 // sleep waits for d, or until wake is signalled.

@@ -8,9 +8,9 @@
 // middleware, hooks and queue settings.
 //
 // Running pods poll for work constantly, so the cluster starts them only when work is due. Idle
-// periods therefore cost almost nothing, but long runs do: two simulated hours of a run take about
-// one second of real time. Tasks that wait for a rate, a hold or an ordered task count as idle if none
-// can start for two minutes. The pods keep running while a job waits for its group, and while several
+// periods therefore cost almost nothing, but long runs do: a simulated hour with running pods takes
+// up to about a second. Tasks that wait for a rate, a hold or an ordered task count as idle if none
+// can start for 15 seconds. The pods keep running while a job waits for its group, and while several
 // groups take turns under a queue's rate.
 //
 // During an idle period, [core.Scheduler.Pods] lists no pods and no locks are held. Move the clock

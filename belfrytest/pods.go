@@ -100,4 +100,7 @@ func (c *Cluster) stopPods() {
 	}
 	c.running.Wait()
 	c.cancels, c.served = nil, 0
+	if err := c.store.retireSessions(c.t.Context()); err != nil {
+		c.t.Error(err)
+	}
 }

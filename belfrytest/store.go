@@ -25,7 +25,8 @@ type watchedStore struct {
 	onCancel func(job string) // called after a write that may have cancelled a run
 
 	mu     sync.Mutex
-	queues []string // queues of the due index, in order of first use
+	queues []string       // queues of the due index, in order of first use
+	ended  []core.Session // see retireSessions
 }
 
 func newWatchedStore() *watchedStore {

@@ -75,11 +75,15 @@ func (x *Index) laneOpensAt(ctx context.Context, entry *step.LaneEntry, maintena
 	if override.Hold || maintenance.OnHold(entry.Queue, x.now) {
 		return clock.Never, nil
 	}
-	front, err := x.InFrontOf(ctx, entry.Key)
-	if err != nil {
-		return 0, err
+	first := entry.Key
+	if entry.Ordered {
+		front, err := x.InFrontOf(ctx, entry.Key)
+		if err != nil {
+			return 0, err
+		}
+		first = cmp.Or(front, first)
 	}
-	keys := []string{cmp.Or(front, entry.Key), keyspace.GroupPrefix + entry.Group, keyspace.GroupPrefix + keyspace.QueueRateGroup(entry.Queue)}
+	keys := []string{first, keyspace.GroupPrefix + entry.Group, keyspace.GroupPrefix + keyspace.QueueRateGroup(entry.Queue)}
 	recs, err := x.client.FailFast().Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
 	if err != nil {
 		return 0, err
