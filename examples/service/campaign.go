@@ -20,8 +20,11 @@ type CampaignArgs struct {
 type Progress struct {
 	Total   int `json:"total"`
 	Pending int `json:"pending"`
-	Failed  int `json:"failed"`
+	Failed  int `json:"failed"` // or cancelled
 }
+
+// longestCampaign keeps the sent emails stored for as long as they must be counted.
+const longestCampaign = 7 * 24 * time.Hour
 
 // campaignPrefix starts the task IDs of a campaign's emails. The length keeps "a" apart from "a/b".
 func campaignPrefix(id string) string { return fmt.Sprintf("campaign/%d/%s/", len(id), id) }
@@ -30,7 +33,7 @@ func campaignPrefix(id string) string { return fmt.Sprintf("campaign/%d/%s/", le
 func (svc *service) startCampaign(ctx context.Context, id, owner string, emails []Message) (core.Enqueued, error) {
 	bulk := Email.With(mailTask("", time.Time{}))
 	_, err := bulk.EnqueueAll(ctx, svc.scheduler, emails, func(i int) core.Task {
-		return core.Task{ID: campaignPrefix(id) + strconv.Itoa(i), Priority: -1} // other emails go first
+		return core.Task{ID: campaignPrefix(id) + strconv.Itoa(i), Priority: -1, Retention: longestCampaign} // other emails go first
 	})
 	if err != nil {
 		return core.Enqueued{}, err
@@ -38,20 +41,20 @@ func (svc *service) startCampaign(ctx context.Context, id, owner string, emails 
 	return Campaign.Enqueue(ctx, svc.scheduler, CampaignArgs{ID: id, Owner: owner, Total: len(emails)}, core.Task{ID: id})
 }
 
-// watchCampaign publishes the progress until no email is pending, and then notifies the owner. It does
-// not count successes, because they can expire during a long campaign.
+// watchCampaign publishes the progress until no email is pending, and then notifies the owner.
 func (svc *service) watchCampaign(ctx context.Context, run core.Run, args CampaignArgs) error {
-	progress := Progress{Total: args.Total}
+	progress, sent := Progress{Total: args.Total}, 0
 	for email, err := range svc.scheduler.Jobs(ctx, core.JobQuery{Prefix: Email.TaskID(campaignPrefix(args.ID))}) {
 		switch {
 		case err != nil:
 			return err
 		case !email.Done():
 			progress.Pending++
-		case email.TaskState(run.Claimed) == core.TaskFailed:
-			progress.Failed++
+		case email.Counts.Succeeded > 0:
+			sent++
 		}
 	}
+	progress.Failed = progress.Total - progress.Pending - sent
 	if err := run.SaveCheckpoint(ctx, core.JSON(progress)); err != nil {
 		return err
 	}

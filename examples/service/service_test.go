@@ -221,3 +221,16 @@ func TestCampaignReportsItsProgressAndEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestCancelledEmailIsNoSuccess(t *testing.T) {
+	new(world).run(t, func(t *testing.T, c *belfrytest.Cluster) {
+		call(t, c, "POST", "/campaigns/spring", `{"owner":"eve","emails":[{"to":"ann"},{"to":"bob"}]}`, http.StatusOK)
+		if err := c.Scheduler.CancelTask(t.Context(), Email.TaskID(campaignPrefix("spring")+"0")); err != nil {
+			t.Fatal(err)
+		}
+		c.Advance(time.Minute)
+		if got := call(t, c, "GET", "/campaigns/spring", "", http.StatusOK); got != `{"done":true,"progress":{"total":2,"pending":0,"failed":1}}` {
+			t.Errorf("the status is %s", got)
+		}
+	})
+}
