@@ -169,3 +169,20 @@ func TestLogEventsKeepsTheLog(t *testing.T) {
 		}
 	})
 }
+
+func TestTimeoutEventMatchesErrTimeout(t *testing.T) {
+	wait := func(ctx context.Context, _ core.Run) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	withPods(t, 1, wait, func(t *testing.T, c *cluster) {
+		c.enqueueMany(1, core.Task{Timeout: time.Second, Retry: core.Retry{Max: 1, Delay: time.Second}})
+		time.Sleep(10 * time.Second)
+		both := func(ev core.Event) bool {
+			return errors.Is(ev.Err, core.ErrTimeout) && errors.Is(ev.Err, context.Canceled)
+		}
+		if !c.saw(core.EventRetry, both) || !c.saw(core.EventEnded, both) {
+			t.Error("an event lacks the timeout or the handler's error")
+		}
+	})
+}

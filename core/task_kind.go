@@ -28,8 +28,9 @@ func (k Kind[P]) With(defaults Task) Preset[P] { return Preset[P]{Kind: k, Defau
 type Preset[P any] struct {
 	Kind[P]
 
-	// Defaults supplies each field that is zero in a task. Labels and the fields of Retry are merged
-	// individually. A task with AtMostOnce ignores the default Retry.
+	// Defaults supplies each field that is zero in a task, except for the ID, which would make all tasks
+	// duplicates. Labels and the fields of Retry are merged individually. A task with AtMostOnce ignores
+	// the default Retry.
 	Defaults Task
 }
 
@@ -67,7 +68,6 @@ func (t *Task) fillFrom(defaults *Task) {
 		t.Retry.Cap = cmp.Or(t.Retry.Cap, defaults.Retry.Cap)
 		t.Retry.Jitter = cmp.Or(t.Retry.Jitter, defaults.Retry.Jitter)
 	}
-	t.ID = cmp.Or(t.ID, defaults.ID)
 	t.AtMostOnce = cmp.Or(t.AtMostOnce, defaults.AtMostOnce)
 	t.Retention = cmp.Or(t.Retention, defaults.Retention)
 	t.Timeout = cmp.Or(t.Timeout, defaults.Timeout)

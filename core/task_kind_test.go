@@ -10,9 +10,11 @@ func TestPresetFillsOnlyUnsetOptions(t *testing.T) {
 	t.Parallel()
 	const kind Kind[int] = "mail"
 	full := *filled[Task]()
+	withoutID := full
+	withoutID.ID = ""
 	defaults := Task{Queue: "bulk", Retry: Retry{Max: 3, Delay: time.Minute}, Labels: map[string]string{"team": "a", "tier": "free"}}
 	for name, test := range map[string]struct{ defaults, task, want Task }{
-		"every default": {defaults: full, want: full},
+		"every default": {defaults: full, want: withoutID},
 		"no defaults":   {task: full, want: full},
 		"merged": {
 			defaults: defaults,

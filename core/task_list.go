@@ -64,7 +64,8 @@ func (s *Scheduler) findTasks(ctx context.Context, search *taskindex.Search, aft
 			Remedy:  "use ready, waiting, running, scheduled, retrying or failed",
 		}
 	}
-	if search.After, err = decodeTaskCursor(after); err != nil {
+	search.After, err = decodeTaskCursor(after)
+	if err != nil {
 		return nil, "", err
 	}
 

@@ -73,6 +73,8 @@ func (t *Transition) retryEvent(run *step.RetriedRun) Event {
 // error that describes the outcome.
 func attemptError(returned error, kind step.OutcomeKind, text string) error {
 	switch {
+	case returned != nil && kind == step.TimedOut:
+		return errors.Join(returned, errs.ErrTimeout) // the handler has usually returned context.Canceled
 	case returned != nil, kind == step.Succeeded:
 		return returned
 	case kind == step.TimedOut:
