@@ -118,7 +118,7 @@ func (f *fullTarget) migrate(to *site, fillAt, killAt int64) error {
 	var writes, writesToNew atomic.Int64
 	fill := func(n int64) error {
 		if n == fillAt {
-			<-time.After(13 * time.Millisecond) // a run that has just started records its outcome; see TestRunsInAFullTarget
+			f.awaitOutcomes()
 			f.quota.Full.Store(true)
 		}
 		return nil
@@ -137,6 +137,22 @@ func (f *fullTarget) migrate(to *site, fillAt, killAt int64) error {
 	defer cancel()
 	_, err := transfer.Migrate(ctx, from, target, core.MigrateOptions{AllowUnserved: true})
 	return err
+}
+
+// awaitOutcomes lets the runs that have just started in the new backend record their outcomes, because they
+// would otherwise run again (see TestRunsInAFullTarget). Other writes of the migrator can start more of them
+// during the wait, and some tests have runs that never end.
+func (f *fullTarget) awaitOutcomes() {
+	unrecorded := func(id string) bool {
+		job, err := f.new.Job(f.t.Context(), id)
+		return err == nil && len(job.Pending) > 0 && len(f.new.ran(id)) > 0
+	}
+	for range 5 {
+		<-time.After(13 * time.Millisecond)
+		if !slices.ContainsFunc(f.once, unrecorded) {
+			return
+		}
+	}
 }
 
 // wantAllIn gives the new backend room. It then checks that only s runs jobs, that s has every record, and
@@ -160,11 +176,18 @@ func (f *fullTarget) wantAllIn(s *site) {
 	}
 	for _, id := range f.once {
 		if n := len(f.old.ran(id)) + len(f.new.ran(id)); n != 1 {
-			t.Errorf("%s ran %d times in the old backend and %d times in the new one", id, len(f.old.ran(id)), len(f.new.ran(id)))
+			t.Errorf("%s ran %s in the old backend and %s in the new one", id, describeAttempts(f.old.ran(id)), describeAttempts(f.new.ran(id)))
 		}
 	}
 	f.wantNoRepeatedTick()
 	f.wantSharedRecords(s)
+}
+
+func describeAttempts(runs []core.Run) (list []string) {
+	for i := range runs {
+		list = append(list, fmt.Sprintf("attempt %d at %s", runs[i].Attempt, runs[i].Claimed.Format(time.StampMilli)))
+	}
+	return list
 }
 
 func (f *fullTarget) wantNoRepeatedTick() {
