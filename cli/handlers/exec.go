@@ -85,6 +85,7 @@ const defaultGrace = 3 * time.Second
 //
 //   - BELFRY_JOB, BELFRY_FIRE, BELFRY_NOMINAL, BELFRY_ATTEMPT, BELFRY_TOKEN and BELFRY_TRIGGER
 //     describe the run.
+//   - BELFRY_IDEMPOTENCY_KEY is [core.Run.IdempotencyKey].
 //   - BELFRY_AFTER is set if another job triggered the run.
 //   - BELFRY_LAST_SUCCESS is the fire time of the last successful run, if there is one.
 //   - TRACEPARENT is set if the run is part of a trace.
@@ -253,6 +254,7 @@ func (e *Exec) environ(run core.Run, extra map[string]string) []string {
 		"BELFRY_ATTEMPT="+strconv.Itoa(run.Attempt),
 		"BELFRY_TOKEN="+strconv.FormatUint(run.Token, 10),
 		"BELFRY_TRIGGER="+run.String(),
+		"BELFRY_IDEMPOTENCY_KEY="+run.IdempotencyKey(),
 	)
 }
 

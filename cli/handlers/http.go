@@ -92,7 +92,7 @@ const (
 //
 // Each request has these headers:
 //
-//   - Idempotency-Key identifies the trigger and does not change between retries.
+//   - Idempotency-Key is [core.Run.IdempotencyKey], which does not change between retries.
 //   - Fencing-Token is the run's fencing token.
 //   - Nominal-Time is the time for which the run was scheduled.
 //   - Last-Success-Time is the fire time of the last successful run. It is omitted if there is none.
@@ -230,7 +230,7 @@ func (h *HTTP) request(ctx context.Context, run core.Run, p *HTTPPayload) (*http
 		}
 		req.Header.Set(k, v)
 	}
-	req.Header.Set("Idempotency-Key", run.String())
+	req.Header.Set("Idempotency-Key", run.IdempotencyKey())
 	req.Header.Set("Fencing-Token", strconv.FormatUint(run.Token, 10))
 	req.Header.Set("Nominal-Time", nominal(&run))
 	if !run.LastSuccess.IsZero() {
