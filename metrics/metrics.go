@@ -3,6 +3,9 @@
 package metrics
 
 import (
+	"context"
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-io/belfry/core"
@@ -27,9 +30,23 @@ func New() *Collector { return &Collector{collector: collector.New()} }
 
 // Of connects the collector to the scheduler that supplies the cluster-wide gauges, and returns the collector.
 func (m *Collector) Of(s *core.Scheduler) *Collector {
-	cache := &snapshotCache{reader: clusterwatch.NewReader(s, health.CheckOf(s.Store())), readLock: make(chan struct{}, 1)}
-	m.collector.Connect(cache.reader, cache.get)
+	reader := clusterwatch.NewReader(s, health.CheckOf(s.Store()))
+	read := func(ctx context.Context) (*collector.Snapshot, error) { return readSnapshot(ctx, reader) }
+	m.collector.Connect(reader, clusterwatch.NewCache(read, clusterwatch.ReuseTime).Get)
 	return m
+}
+
+func readSnapshot(ctx context.Context, reader *clusterwatch.Reader) (*collector.Snapshot, error) {
+	began := time.Now()
+	survey, err := reader.Survey(ctx, core.SurveyQuery{})
+	if err != nil {
+		return nil, err
+	}
+	cluster := health.NewCluster(survey)
+	if err := reader.Complete(ctx, cluster); err != nil {
+		return nil, err
+	}
+	return &collector.Snapshot{Cluster: cluster, Found: cluster.Problems(), Healths: cluster.JobHealths(), Began: began}, nil
 }
 
 // Observe updates the pod's counters and histograms from an event. Call it from

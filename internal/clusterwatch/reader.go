@@ -9,19 +9,14 @@ import (
 	"github.com/belfry-io/belfry/internal/health"
 )
 
-const (
-	minReuse    = 700 * time.Millisecond
-	reuseFactor = 10
-)
-
-// ReuseTime returns for how long a reading is reused, given the time that it took.
-func ReuseTime(took time.Duration) time.Duration { return max(minReuse, reuseFactor*took) }
+// MaxQueueReuse is the longest time for which a reading of the queues is reused.
+const MaxQueueReuse = 2 * time.Second
 
 // A Reader is a [health.Source] for one scope, which shares its reading of the queues with other scopes.
 type Reader struct {
 	*core.Scheduler
 
-	queues *queueCache
+	queues *Cache[[]core.QueueStatus] // of all scopes
 	access core.Access
 	check  health.Check
 	store  storeCheck
@@ -29,7 +24,10 @@ type Reader struct {
 
 // NewReader returns a reader without a scope. If check is nil, only the store's space and members are checked.
 func NewReader(s *core.Scheduler, check health.Check) *Reader {
-	return &Reader{Scheduler: s, queues: newQueueCache(s), access: core.Access{{Role: core.RoleViewer}}, check: check}
+	access := core.Access{{Role: core.RoleViewer}}
+	read := func(ctx context.Context) ([]core.QueueStatus, error) { return s.Queues(core.WithAccess(ctx, access)) }
+	reuse := func(took time.Duration) time.Duration { return min(ReuseTime(took), MaxQueueReuse) }
+	return &Reader{Scheduler: s, queues: NewCache(read, reuse), access: access, check: check}
 }
 
 // Scoped returns a reader for another access. The contexts of its calls must carry that access too.
@@ -39,7 +37,9 @@ func (r *Reader) Scoped(access core.Access) *Reader {
 
 // Queues returns a recent status of the queues in the scope. The caller must not modify their lists.
 func (r *Reader) Queues(ctx context.Context) ([]core.QueueStatus, error) {
-	return r.queues.get(ctx, r.access)
+	all, err := r.queues.Get(ctx)
+	hidden := func(q core.QueueStatus) bool { return !r.access.AllowsQueue(core.RoleViewer, q.Name) }
+	return slices.DeleteFunc(slices.Clone(all), hidden), err
 }
 
 // Complete adds all facts that a survey lacks to cluster. Its calls must not overlap.
