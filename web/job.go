@@ -33,6 +33,7 @@ type jobResponse struct {
 	Acts       []core.Act         `json:"acts"`             // latest audit entries, newest first
 	Defined    time.Time          `json:"defined,omitzero"` // when the current definition took effect
 
+	TaskState  core.TaskState          `json:"task_state,omitempty"`
 	Skips      []core.Skip             `json:"skips,omitempty"` // skips that can still be cancelled
 	Checkpoint core.Payload            `json:"checkpoint,omitzero"`
 	Downstream *core.DownstreamBacklog `json:"downstream,omitempty"`
@@ -93,6 +94,7 @@ func (q *request) job() (any, error) {
 		Ahead: aheadOf(&j, x.Now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
 		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j), Checkpoint: j.Checkpoint,
+		TaskState: j.TaskState(x.Now),
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)

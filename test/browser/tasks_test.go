@@ -94,6 +94,17 @@ func TestRetryNow(t *testing.T) {
 	v.checkScriptErrors()
 }
 
+func TestRetryOnTheTasksOwnPage(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "flaky", ID: "1", AtMostOnce: true}); err != nil {
+		t.Fatal(err)
+	}
+	const cannotStart = `!document.querySelector("[data-do=retry], [data-do=run], [data-do=again], [data-do=backfill]")`
+	v.do("retry", desktop(), navigate(v.base+"#/jobs/flaky,1"), see("no luck yet"), click(`.head [data-do=retry]`), see("luck at last"), wait(cannotStart))
+	v.checkScriptErrors()
+}
+
 func TestEraseFailedTasks(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})

@@ -223,6 +223,10 @@ const actions = {
 			toast('Cancellation requested');
 		}, null, 'Keep running');
 	},
+	async retry(d) {
+		await api('POST', `tasks/${path(d.id)}/retry`);
+		toast(`${d.id} will run again`);
+	},
 	again(d) {
 		ask(`Run ${d.id} for ${at(d.fire)} again?`, [h('p', 'The handler receives the original fire time, not the current time.')], 'Run again', async () => {
 			// Allow one second, because now() lags the store's clock by the network delay.

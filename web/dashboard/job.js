@@ -59,8 +59,8 @@ function render(d, id, query, again) {
 	const gap = all.length > 1 ? Date.parse(all.at(-1).fire) - Date.parse(all.at(-2).fire) : 0;
 	return [
 		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words), !!d.join), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
-			h('p.acts', button('Run now', 'run', { 'data-id': id }, 'r'), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
-				!d.after_completion && !d.join && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
+			h('p.acts', start(d), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
+				!d.task_state && !d.after_completion && !d.join && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
 		state(d), required(d, again),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;
@@ -71,6 +71,13 @@ function render(d, id, query, again) {
 		})),
 		h('div.two', asked && !fire ? h('section.why', { 'aria-live': 'polite' }, h('h2.ok', `Rerun requested for ${at(asked)}`), h('p.soft', 'The run is waiting to start.')) : explain(d, fire, all[current]?.runs), definition(d, id)),
 	];
+}
+
+// start returns the button that starts a run. A task runs only once, so it can only be retried.
+function start(d) {
+	if (!d.task_state) return button('Run now', 'run', { 'data-id': d.id }, 'r');
+	const retry = { failed: 'Retry', retrying: 'Retry now' }[d.task_state];
+	return retry && button(retry, 'retry', { 'data-id': d.id });
 }
 
 // An every_pod job has one run per pod for each fire time, microseconds apart. The function
@@ -169,7 +176,7 @@ function explain(d, fire, runs) {
 		run && log?.output && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, styled(log.output_spans, log.output)), whole(run, log)],
 		run && h('p.redo', button('Cancel this run', 'cancel', { 'data-id': run.job, 'data-fire': run.fire })),
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
-		o && o.kind !== 'succeeded' && o.job === d.id && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
+		o && o.kind !== 'succeeded' && o.job === d.id && !d.task_state && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
 		note && h('p.late', note),
 		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
 }

@@ -1,7 +1,6 @@
 // The Tasks page. It shows the queues, the busiest groups and the tasks in one state, or the tasks whose
 // ID starts with the search text.
-import { h, api, path, poll, search, button, cap } from './lib.js';
-import { toast } from './dialog.js';
+import { h, poll, search, button, cap } from './lib.js';
 import { overview, record, total, count, states, tasksLink } from './queues.js';
 import { row } from './task_row.js';
 import { changeAll } from './task_bulk.js';
@@ -66,10 +65,6 @@ export const page = {
 		location.hash = tasksLink(text && !name ? { prefix: text } : { state, queue, [filter]: name?.trim() });
 	},
 	do: {
-		async retry({ id }) {
-			await api('POST', `tasks/${path(id)}/retry`);
-			toast(`${id} will run again`);
-		},
 		bulk: changeAll,
 		throttleGroup: ({ name }) => throttleGroup(name, reloadGroups),
 		holdGroup: ({ name }) => holdGroup(name, reloadGroups),
