@@ -43,20 +43,33 @@ func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
 		return cmdutil.Usagef("--rate allows no starts; use a value such as 100/1m, or remove a rate with the command \"clear\"")
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		pods, err := s.Pods(ctx)
-		if err != nil {
-			return err
-		}
 		ignoredBy, err := s.SetOverride(ctx, *o)
 		if err != nil {
 			return cmdutil.WithFlagNames(c, err)
 		}
 		r := result{group: o.Group, queue: o.Queue, Warnings: explain.IgnoredOverride(ignoredBy)}
-		if o.Queue != "" && !slices.ContainsFunc(pods, func(p core.Pod) bool { return slices.Contains(p.Queues, o.Queue) }) {
-			r.Warnings = append(r.Warnings, "no pod serves the queue "+o.Queue+"; check the name with belfry pods")
+		if warning := checkName(ctx, s, o); warning != "" {
+			r.Warnings = append(r.Warnings, warning)
 		}
 		return r.print(ctx, env, c, s)
 	})
+}
+
+// checkName returns a warning if nothing uses the group or queue, because its name may be mistyped. The
+// override is already stored, so a read that fails only omits the warning.
+func checkName(ctx context.Context, s client.Client, o *core.Override) (warning string) {
+	if o.Queue != "" {
+		pods, err := s.Pods(ctx)
+		if err != nil || slices.ContainsFunc(pods, func(p core.Pod) bool { return slices.Contains(p.Queues, o.Queue) }) {
+			return ""
+		}
+		return "no pod serves the queue " + o.Queue + "; check the name with belfry pods"
+	}
+	list, err := s.Groups(ctx, core.GroupQuery{Name: o.Group})
+	if err != nil || slices.ContainsFunc(list.Groups, func(g core.GroupBacklog) bool { return len(g.Queues) > 0 || g.Running > 0 }) {
+		return ""
+	}
+	return "the group " + o.Group + " has no waiting task and no running attempt; check the name with belfry groups"
 }
 
 // Clear removes the selected overrides, and prints those that their group or queue still has.

@@ -29,11 +29,14 @@ pods that are too old to obey.
 
 func clearCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
-		Name:        "clear",
-		Usage:       "remove a queue's rate",
-		ArgsUsage:   "NAME",
-		Description: "The exit code is 1 if the queue has no rate.\n\n  belfry queues clear mail",
-		Flags:       override.ClearFlags(),
+		Name:      "clear",
+		Usage:     "remove a queue's rate",
+		ArgsUsage: "NAME",
+		Description: `If a rate with --until has suspended an earlier one, that rate applies again, and a second call removes
+it too. The exit code is 1 if the queue has no rate.
+
+  belfry queues clear mail`,
+		Flags: override.ClearFlags(),
 		Action: func(c *cli.Context) error {
 			return override.Clear(env, c, core.OverrideFilter{Queue: c.Args().First()})
 		},

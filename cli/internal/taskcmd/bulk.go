@@ -132,6 +132,9 @@ func (b bulkChange) print(env *cmdutil.Env, c *cli.Context, r *bulkReport) error
 		default:
 			fmt.Fprintln(w, b.done, r)
 		}
+		if b.action == core.EraseTasks && !r.DryRun && !r.isEmpty() {
+			fmt.Fprintln(w, "tasks that were running or were removed by their IDs keep their errors for about ten more minutes; the archive, backups and logs keep theirs")
+		}
 		if r.Unattributed > 0 {
 			fmt.Fprintf(w, "kept %s that an older version stored without a queue or group; select them with only --handler or --id-prefix\n",
 				output.Plural(r.Unattributed, "error"))
