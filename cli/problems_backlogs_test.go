@@ -95,3 +95,37 @@ func TestQueuesAndDoctorAgreeDuringAHold(t *testing.T) {
 		check(ExitOK)
 	})
 }
+
+func TestDailyRateDoesNotHideAStall(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startNotifyingSite(x)
+		x.run("queues set q --rate 8640/24h")
+		x.enqueue(200, core.Task{})
+		x.wait(3 * time.Minute)
+		x.wantNotices()
+
+		x.inject(siteFaults{work: take(time.Hour)})
+		x.wait(8 * time.Minute)
+		x.wantNotices("work~* (queue q) overdue")
+	})
+}
+
+// A new pod does not know when the queue last started a task.
+func TestSlowRateIsNoStallAfterARestart(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startMonitor(x)
+		restartPod(x)
+		x.run("queues set q --rate 12/1h")
+		x.enqueue(20, core.Task{})
+		x.wait(11 * time.Minute)
+		x.pods["a"].stop()
+		restartPod(x)
+		for range 10 {
+			x.wait(30 * time.Second)
+			x.run("doctor")
+		}
+		x.wantNotices()
+	})
+}

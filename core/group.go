@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -58,20 +59,21 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		return fail(err)
 	}
 
-	maintenance, err := s.Maintenance(ctx)
+	maintenance, _, err := records.ReadMaintenance(ctx, s.client)
 	if err != nil {
 		return fail(err)
 	}
+	storeTime, err := s.Now(ctx)
+	if err != nil {
+		return fail(err)
+	}
+	now := clock.FromTime(storeTime)
+	maintenance.DropEnded(now)
 
 	status := GroupStatus{Name: name, Places: []GroupPlace{}}
-	log := group.Starts
-	for _, o := range maintenance.Overrides {
-		if o.Group != name || o.Queue != "" {
-			continue
-		}
-		status.Overrides = append(status.Overrides, o)
-		if !o.Rate.IsZero() {
-			log = group.Override
+	for _, o := range visibleOverrides(maintenance.Overrides, accessOf(ctx)) {
+		if o.Group == name && o.Queue == "" {
+			status.Overrides = append(status.Overrides, o)
 		}
 	}
 	visible := s.newVisibility(ctx)
@@ -92,7 +94,8 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		status.Starts += m.Pending
 	}
 
-	starts, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, s.clock.StoreTime())
+	log := group.LogOf(new(maintenance.Overrides.OfGroup(name, now).LimitsOf(&jobdef.Job{})))
+	starts, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, now)
 	parked, err := s.countWaiting(ctx, name, &group)
 	if err != nil {
 		return fail(err)

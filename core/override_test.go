@@ -146,6 +146,39 @@ func TestTemporaryRateSuspendsLastingOne(t *testing.T) {
 	})
 }
 
+func TestHeldBacklogHasNoDrainTime(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		drains := func() bool {
+			queues, err := c.client().Queues(t.Context())
+			c.must(err)
+			_, known := queues[0].DrainTime()
+			return known
+		}
+		c.enqueueBacklog(500, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Second}})
+		time.Sleep(15 * time.Second)
+		if !drains() {
+			t.Error("a shrinking backlog has no drain time")
+		}
+		c.override(core.Override{Group: "acme", Hold: true})
+		if drains() {
+			t.Error("a group on hold has a drain time")
+		}
+	})
+}
+
+// The reader's scope hides the override, but must not change which starts count.
+func TestGroupCountsStartsUnderHiddenOverride(t *testing.T) {
+	withDistantPods(t, 1, 8, func(t *testing.T, c *cluster) {
+		c.override(core.Override{Group: "acme", Rate: core.Rate{Starts: 3, Per: time.Hour}})
+		c.enqueueBacklog(5, 0, core.Task{Group: "acme"})
+		time.Sleep(5 * time.Second)
+		ctx := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Prefixes: []string{"team/"}}})
+		if group, err := c.client().Group(ctx, "acme"); err != nil || group.Starts != 3 || len(group.Overrides) > 0 {
+			t.Errorf("got %+v, %v", group, err)
+		}
+	})
+}
+
 func TestInvalidOverrides(t *testing.T) {
 	s, rate := newCluster(t).client(), core.Rate{Starts: 1, Per: time.Second}
 	for _, o := range []core.Override{

@@ -47,8 +47,13 @@ type QueueStatus struct {
 	Held     bool            `json:"held,omitempty"`
 	Unserved []UnservedTasks `json:"unserved,omitempty"` // sorted by handler
 
-	Rate      Rate `json:"rate,omitzero"`       // see [Override.Rate]
-	Throttled bool `json:"throttled,omitempty"` // tasks wait for that rate, so more pods would not help
+	Rate      Rate `json:"rate,omitzero"`        // see [Override.Rate]
+	Throttled bool `json:"throttled,omitempty"`  // tasks wait for that rate, so more pods would not help
+	GroupHeld bool `json:"group_held,omitempty"` // tasks wait in a group that is on hold
+
+	// NextStart is set if the queue is throttled. It is when the rate allows the start that follows the
+	// latest one, so a time long ago shows that something else keeps the tasks waiting.
+	NextStart time.Time `json:"-"`
 
 	ReadyByHandler []ReadyTasks  `json:"-"` // empty while the queue is held
 	MaxWait        time.Duration `json:"-"` // the lowest [Options.QueueMaxWaits] of the queue's pods, or 0
@@ -80,14 +85,14 @@ type UnservedTasks struct {
 }
 
 // DrainTime estimates how long the pods need for the ready and waiting tasks at the current rates. It
-// returns false if the backlog is not shrinking, or if its size is unknown.
+// returns false if the backlog is not shrinking, if a hold stops some of it, or if its size is unknown.
 func (q *QueueStatus) DrainTime() (time.Duration, bool) {
 	backlog := float64(q.Ready + q.Waiting)
 	if backlog == 0 {
 		return 0, true
 	}
 	seconds := backlog / (q.Out - q.In)
-	if q.Out <= q.In || q.AtLeast || seconds > math.MaxInt32 {
+	if q.Out <= q.In || q.Held || q.GroupHeld || q.AtLeast || seconds > math.MaxInt32 {
 		return 0, false
 	}
 	return time.Duration(math.Ceil(seconds)) * time.Second, true
@@ -167,6 +172,8 @@ func queueStatusOf(name string, c *taskindex.Counts) QueueStatus {
 func (q *QueueStatus) addRunnable(c *taskindex.Counts, access Access) {
 	q.Runnable = wholeTasks(c.Runnable)
 	q.Throttled = c.Throttled
+	q.NextStart = c.NextStart.Time()
+	q.GroupHeld = c.GroupHeld
 	q.OldestReady = c.Oldest.Time()
 	for _, handler := range slices.Sorted(maps.Keys(c.Ready)) {
 		counted := c.Ready[handler]

@@ -145,7 +145,7 @@ func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
 	}
 
 	switch idle := c.timeSince(explain.Later(lastStart, p.Since), job); {
-	case idle > stallLimit+c.QueueRate(q.Name).Per:
+	case idle > stallLimit:
 		p.Kind = TasksStalled
 		p.Cause = fmt.Sprintf("the pods with the handler %s have started no task of the queue %s for %v", job.Handler, q.Name, explain.Round(idle))
 		p.Remedy += "; if belfry task list --state running shows tasks that hang, restart their pods; if workers are free, check the pods' logs"
@@ -196,6 +196,10 @@ func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.
 	}
 	if !busy {
 		limit = LongWait
+	}
+	if !q.Rate.IsZero() { // the rate's log forgets a start just as it allows the next one
+		lastStart = explain.Later(lastStart, q.NextStart)
+		limit += q.Rate.Per / time.Duration(q.Rate.Starts)
 	}
 	return lastStart, limit
 }

@@ -38,14 +38,7 @@ func (x *Judge) GroupHeld(job *core.Job) Obstacle {
 }
 
 func explainGroupHold(hold *core.Override) Obstacle {
-	cause := "the group " + hold.Group + " is on hold"
-	if !hold.Until.IsZero() {
-		cause += " until " + explain.UTC(hold.Until)
-	}
-	if hold.Reason != "" {
-		cause += fmt.Sprintf(" (%q)", hold.Reason)
-	}
-	return Obstacle{Cause: cause, Remedy: "release it with belfry groups clear " + explain.ShellQuote(hold.Group) + " --hold"}
+	return Obstacle{Cause: explain.OverrideText(hold), Remedy: "release it with belfry groups clear " + explain.ShellQuote(hold.Group) + " --hold"}
 }
 
 // overrideProblems reports the groups on hold, and the pods that ignore an override.

@@ -74,6 +74,7 @@ function outlook(q) {
 	if (q.held) return h('span.late', 'On hold');
 	if (q.ready + q.waiting === 0) return 'No backlog';
 	if (q.drain_ms) return `Backlog ends in about ${span(q.drain_ms < 6e4 ? q.drain_ms : Math.round(q.drain_ms / 6e4) * 6e4)}`;
+	if (q.group_held) return h('span.late', 'A group is on hold');
 	if (q.throttled) return 'Waiting for the rate limit';
 	if (q.out === 0) return h('span' + (q.runnable > 0 ? '.late' : ''), q.runnable > 0 ? 'No task is starting' : 'Waiting for groups');
 	if (q.in < q.out) return 'Backlog is shrinking';

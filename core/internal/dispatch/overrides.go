@@ -1,8 +1,6 @@
 package dispatch
 
 import (
-	"cmp"
-
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
@@ -20,12 +18,7 @@ func (d *Dispatcher) SetOverrides(byGroup map[string]semaphore.Override) {
 }
 
 // currentWidth returns the width of the lane's tasks under the group's overrides.
-func (l *laneState) currentWidth() int {
-	if l.override.Rate.IsZero() {
-		return cmp.Or(l.override.Limit, l.width)
-	}
-	return min(cmp.Or(l.override.Limit, l.limit, l.width), l.override.Rate.Starts)
-}
+func (l *laneState) currentWidth() int { return l.override.WidthOf(l.width, l.limit) }
 
 // HasPermit reports whether the rate of the task's queue allows its claim.
 func (t *Task) HasPermit() bool { return t.lane.contender.Permits().AllowsClaim() }

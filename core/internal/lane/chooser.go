@@ -145,13 +145,7 @@ func (c *Chooser[T]) nextQueue(free, above int) (next *queue[T]) {
 	if free <= 0 {
 		return nil
 	}
-	workers, weights := free, 0
-	for _, q := range c.queues {
-		if q.competes(above) {
-			workers += q.running
-			weights += q.Weight
-		}
-	}
+	workers, weights := c.pool(free, func(q *queue[T]) bool { return q.competes(above) })
 	for _, q := range c.queues {
 		q.pass = max(q.pass, c.pass) // a queue cannot save up turns
 		belowShare := q.competes(above) && q.running*weights < workers*q.Weight
@@ -164,6 +158,18 @@ func (c *Chooser[T]) nextQueue(free, above int) (next *queue[T]) {
 		next.pass += 1 / float64(next.Weight)
 	}
 	return next
+}
+
+// pool returns the workers that the selected queues share, and the sum of their weights.
+func (c *Chooser[T]) pool(free int, selected func(*queue[T]) bool) (workers, weights int) {
+	workers = free
+	for _, q := range c.queues {
+		if selected(q) {
+			workers += q.running
+			weights += q.Weight
+		}
+	}
+	return workers, weights
 }
 
 func (q *queue[T]) competes(above int) bool {

@@ -59,13 +59,7 @@ func (c *Chooser[T]) checkThrottled(free int) (kept int) {
 
 // shareOf returns the workers that the weights give to a waiting queue, rounded down.
 func (c *Chooser[T]) shareOf(waiting *queue[T], free int) int {
-	workers, weights := free, 0
-	for _, q := range c.queues {
-		if q.waitsAbove(AnyPriority) {
-			workers += q.running
-			weights += q.Weight
-		}
-	}
+	workers, weights := c.pool(free, func(q *queue[T]) bool { return q.waitsAbove(AnyPriority) })
 	return workers * waiting.Weight / weights
 }
 

@@ -1,6 +1,8 @@
 package pod
 
 import (
+	"maps"
+
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -43,10 +45,12 @@ func (pod *Pod) checkOverrides(now clock.Reading) {
 	}
 	pod.overrides = heldOverrides{source: source, nextEnd: list.NextEnd(now.Store), groups: groups}
 
-	pod.lanes.SetOverrides(groups)
-	for name, group := range pod.groups.byName {
-		if groups[name] != old.groups[name] {
-			pod.renewRequests(group)
+	if !maps.Equal(groups, old.groups) {
+		pod.lanes.SetOverrides(groups)
+		for name, group := range pod.groups.byName {
+			if groups[name] != old.groups[name] {
+				pod.renewRequests(group)
+			}
 		}
 	}
 	for _, rate := range pod.queueRates {

@@ -1,6 +1,7 @@
 package semaphore
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -37,4 +38,13 @@ func (o Override) LimitsOf(job *jobdef.Job) Limits {
 		limits.OwnWindow = job.GroupRate.Per
 	}
 	return limits
+}
+
+// WidthOf returns how many runs of the group may start at once, for a job that is not ordered and has
+// the given width in its label. limit is the job's own concurrency limit, or 0 if that is unknown.
+func (o Override) WidthOf(width, limit int) int {
+	if o.Rate.IsZero() {
+		return cmp.Or(o.Limit, width)
+	}
+	return min(cmp.Or(o.Limit, limit, width), o.Rate.Starts)
 }

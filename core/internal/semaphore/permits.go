@@ -46,6 +46,10 @@ func tokensPerSecond(rate jobdef.Rate) float64 {
 	return speed
 }
 
+func timeToEarn(tokens float64, rate jobdef.Rate) clock.Micros {
+	return clock.Micros(math.Ceil(tokens / tokensPerSecond(rate) * float64(clock.Second)))
+}
+
 func maxTokens(rate jobdef.Rate) float64 { return 1 + tokensPerSecond(rate)*paceBurst.Seconds() }
 
 // advance returns the bucket at now, with the tokens of returned permits.
@@ -140,10 +144,23 @@ func compareTurns(a, b *Member) int {
 
 // NextPermitAt returns when a pod should repeat a request that was not granted in full.
 func (group *State) NextPermitAt(queue Override, now clock.Micros) clock.Micros {
-	seconds := max(0, 1-group.Pace.Tokens) / tokensPerSecond(queue.Rate)
-	nextToken := group.Pace.At + clock.Micros(math.Ceil(seconds*float64(clock.Second)))
+	nextToken := group.Pace.At + timeToEarn(max(0, 1-group.Pace.Tokens), queue.Rate)
+	return max(nextToken, group.windowFullUntil(queue, now))
+}
+
+// NextStart returns when a backlog should have the start that follows the latest logged one. Unlike
+// NextPermitAt, the time stays in the past while pods hold permits that they cannot use.
+func (group *State) NextStart(queue Override, now clock.Micros) clock.Micros {
+	latest := queue.RateSince
+	for _, e := range group.Override.Entries {
+		latest = max(latest, e.At)
+	}
+	return max(latest+timeToEarn(1, queue.Rate), group.windowFullUntil(queue, now))
+}
+
+func (group *State) windowFullUntil(queue Override, now clock.Micros) clock.Micros {
 	logs := StartLogs{Override: queue.countedStarts(group.Override, now)}
-	return max(nextToken, logs.FullUntil(queue.rateLimits(), now))
+	return logs.FullUntil(queue.rateLimits(), now)
 }
 
 // countedStarts omits the starts from before a queue's rate was set. The Pace prevents a burst, and a lower

@@ -23,7 +23,9 @@ type Counts struct {
 	Oldest    clock.Micros          // when the oldest runnable task became due; 0 if there is none
 	Ready     map[string]ReadyTasks // by handler
 	AtLeast   bool                  // some entries were neither read nor counted
+	GroupHeld bool                  // some tasks wait in a group that is on hold
 	Throttled bool                  // the queue's rate holds tasks back
+	NextStart clock.Micros          // if Throttled: see semaphore.State.NextStart
 
 	variance [Finished + 1]float64
 	unseen   float64 // tasks that the samples may have missed altogether

@@ -65,7 +65,16 @@ func (c *counter) addRunnableInGroups(ctx context.Context) error {
 
 	offered := map[string]float64{} // slots that other lanes of the group have got
 	for i, l := range lanes {
-		runnable := min(l.due, float64(c.freeSlots(&recs[i], c.widthOf(&l.head)))-offered[l.head.Group])
+		override := c.overrides.OfGroup(l.head.Group, c.now)
+		if override.Hold {
+			c.of(l.head.Queue).GroupHeld = true
+			continue
+		}
+		width := l.head.Width
+		if !l.head.Ordered {
+			width = override.WidthOf(width, 0)
+		}
+		runnable := min(l.due, float64(c.freeSlots(&recs[i], width))-offered[l.head.Group])
 		if runnable > 0 {
 			offered[l.head.Group] += runnable
 			c.of(l.head.Queue).noteRunnable(runnable*c.lanesFor(l), min(l.head.ReadyAt, c.now))
@@ -75,18 +84,6 @@ func (c *counter) addRunnableInGroups(ctx context.Context) error {
 		counts.Runnable = min(counts.Runnable, counts.ByState[Ready]+counts.ByState[Waiting])
 	}
 	return nil
-}
-
-// widthOf returns how many runs of a task's group may start at once, with the group's overrides.
-func (c *counter) widthOf(task *Task) int {
-	override, width := c.overrides.OfGroup(task.Group, c.now), task.Width
-	if override.Hold {
-		return 0
-	}
-	if !task.Ordered {
-		width = cmp.Or(override.Limit, width)
-	}
-	return semaphore.LowerLimit(width, override.Rate.Starts)
 }
 
 func (c *counter) isLive(session string) bool {

@@ -10,7 +10,8 @@ import (
 // applyQueueRates finds the queues whose tasks wait for the queue's rate, so that none of them is runnable.
 func (c *counter) applyQueueRates(ctx context.Context) error {
 	for queue, counts := range c.queues {
-		rate := c.overrides.OfQueue(queue, c.now).Rate
+		override := c.overrides.OfQueue(queue, c.now)
+		rate := override.Rate
 		if rate.IsZero() || counts.Runnable == 0 {
 			continue
 		}
@@ -23,6 +24,7 @@ func (c *counter) applyQueueRates(ctx context.Context) error {
 		nearlyFull := 4*started >= 3*rate.Starts // a pod that has just got its permits has no demand
 		if nearlyFull || state.WaitsForPermits(c.isLive) {
 			counts.Throttled = true
+			counts.NextStart = state.NextStart(override, c.now)
 			counts.Runnable = 0
 		}
 	}
