@@ -139,6 +139,26 @@ func TestGroupsShareQueueRate(t *testing.T) {
 	})
 }
 
+// Pods keep the turns in memory, and a round under a slow rate can outlast many deploys.
+func TestRestartsStarveNoGroupUnderQueueRate(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const groups, deploys = 20, 30
+		c.setQueueRate(1, 5*time.Second)
+		for i := range groups {
+			c.enqueueBacklog(deploys, 0, core.Task{Group: fmt.Sprint("tenant-", i), GroupLimit: 2})
+		}
+		served := map[string]int{}
+		for range deploys {
+			p := c.start(core.Options{Name: "pod"}, takeLabelledTime)
+			maps.Copy(served, c.startsDuring(15*time.Second))
+			c.shutDown(p)
+		}
+		if len(served) < groups/2 {
+			t.Errorf("only %d of %d groups had a turn: %v", len(served), groups, served)
+		}
+	})
+}
+
 func TestQueueRateDelaysNothingElse(t *testing.T) {
 	withDistantPods(t, 2, 1, func(t *testing.T, c *cluster) {
 		c.setQueueRate(1, time.Hour)

@@ -84,7 +84,7 @@ func (c *Chooser[T]) Add(id *ID, lane T) *Contender[T] {
 		q = c.queueNamed(id.Queue)
 	}
 	c.turns++
-	contender := &Contender[T]{Fraction: 1, lane: lane, queue: q, ready: &q.groups, priority: id.Priority, lastTurn: c.turns, round: q.round + 1, index: -1}
+	contender := &Contender[T]{Fraction: 1, lane: lane, queue: q, ready: &q.groups, priority: id.Priority, lastTurn: c.turns, round: q.firstRound(), index: -1}
 	if id.Group == "" {
 		contender.ready = &q.plain
 	}

@@ -1,6 +1,9 @@
 package lane
 
-import "container/heap"
+import (
+	"container/heap"
+	"math/rand/v2"
+)
 
 // Permits holds what a pod may start in a queue with a rate. A lane needs a permit as well as a worker
 // for each turn, and a turn that starts no task leaves its permit to the next one (R55).
@@ -108,6 +111,13 @@ func (c *Chooser[T]) WaitingLanes(queue string, priority int) (lanes float64) {
 
 // Permits returns the permits of the lane's queue.
 func (l *Contender[T]) Permits() *Permits { return &l.queue.permits }
+
+// firstRound returns the round of a new lane's first turn. Lanes that join together get a random order,
+// because a round can outlast the pod, and the next pod would find the lanes in the same order.
+func (q *queue[T]) firstRound() float64 {
+	const spread = 1.0 / 1024
+	return q.round + 1 - spread*rand.Float64()
+}
 
 // load returns what counts against the lane when it competes with another.
 func (l *Contender[T]) load() float64 {
