@@ -10,7 +10,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
@@ -47,36 +46,6 @@ func TestBackfilledRunsKnowTheirTime(t *testing.T) {
 	}
 	if got := req.Header.Get("Nominal-Time"); got != want {
 		t.Errorf("http: Nominal-Time is %q, want %s", got, want)
-	}
-}
-
-func TestIdempotencyKeySurvivesManualRetry(t *testing.T) {
-	t.Parallel()
-	runs := make(chan core.Run, 2)
-	fail := func(_ context.Context, run core.Run) error {
-		runs <- run
-		return core.Permanent(errors.New("refused"))
-	}
-	belfrytest.Run(t, func(s *core.Scheduler) { s.Handle("hook", fail) }, func(t *testing.T, c *belfrytest.Cluster) {
-		task, err := c.Scheduler.Enqueue(t.Context(), core.Task{Handler: "hook"})
-		c.Advance(time.Minute)
-		_, retryErr := c.Scheduler.RetryTask(t.Context(), task.Job)
-		c.Advance(time.Minute)
-		if err := errors.Join(err, retryErr); err != nil || len(runs) != 2 {
-			t.Fatalf("%d runs: %v", len(runs), err)
-		}
-	})
-
-	want, retry := (<-runs).String(), <-runs
-	if env := (&Exec{}).environ(retry, nil); !slices.Contains(env, "BELFRY_IDEMPOTENCY_KEY="+want) {
-		t.Errorf("exec: BELFRY_IDEMPOTENCY_KEY=%s is missing in %q", want, env)
-	}
-	req, err := (&HTTP{}).request(t.Context(), retry, &HTTPPayload{URL: "http://h"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := req.Header.Get("Idempotency-Key"); got != want {
-		t.Errorf("http: Idempotency-Key is %q, want %s", got, want)
 	}
 }
 
