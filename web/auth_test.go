@@ -107,7 +107,7 @@ func TestHeaders(t *testing.T) {
 		lazy := []string{ // these pages load on first use
 			"calendars.js", "log.js", "history.js", "audit.js", "admin.js", "tasks.js", "queues.js", "task_row.js", "task_bulk.js",
 			"maintenance.js", "tokens.js", "edit.js", "durations.js", "log_source.js", "output.css", "join.js", "schedule_fields.js",
-			"groups.js", "overrides.js",
+			"groups.js", "overrides.js", "backfill.js",
 		}
 		for _, file := range files {
 			name := strings.TrimSuffix(file.Name(), "index.html")

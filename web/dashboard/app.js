@@ -1,6 +1,6 @@
 // The application shell: routing, the current page's event stream, job search, keyboard shortcuts
 // and actions on jobs.
-import { h, morph, api, json, follow, path, now, rel, at, hm, span, zone, mark, link, sentence, days, plural, both, city, instant, local } from './lib.js';
+import { h, morph, api, json, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, city, instant, minute } from './lib.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as jobPage } from './job.js';
@@ -140,7 +140,6 @@ function draw() {
 	if (first && page === jobPage) $('axis')?.querySelector('[aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' });
 }
 
-const minute = t => local(t - t % 6e4);
 const ids = d => d.id === '*' ? [...chosen] : [d.id || id];
 const named = list => list.length === 1 ? list[0] : plural(list.length, 'job');
 const each = (list, f) => Promise.all(list.map(f));
@@ -237,32 +236,9 @@ const actions = {
 			if (page === jobPage) location.hash = link(d.id) + '?' + new URLSearchParams({ again: d.fire, since });
 		});
 	},
-	backfill(d) {
-		// By default, the range covers the fire times since the last success.
-		const job = d.id || id, well = data.recent.findIndex(o => o.kind === 'succeeded');
-		const from = Date.parse(data.recent.slice(0, well < 0 ? undefined : well).at(-1)?.fire) || now() - 864e5;
-		let asked = 0;
-		ask(`Backfill ${job}`, [
-			h('p', `Runs the job for past fire times, oldest first. Times are in ${zone.name}.`),
-			field('From', 'from', { type: 'datetime-local', value: minute(from), required: true }), field('To', 'to', { type: 'datetime-local', value: minute(now() + 6e4), required: true }),
-		], 'Backfill', async v => {
-			const got = await api('POST', jobURL(job, 'backfills'), { from: instant(v.from), to: instant(v.to) });
-			toast(`${plural(got.count, 'run')} of ${job} queued`, () => actions.endBackfills({ id: job }));
-		}, async (v, note, form) => {
-			const n = ++asked, submit = form.querySelector('.main');
-			try {
-				const p = await api('POST', jobURL(job, 'backfills'), { from: instant(v.from), to: instant(v.to), dry_run: true });
-				if (n !== asked) return;
-				const dated = days([...p.first, ...p.last].map(f => f.utc)), rows = list => list.map(f => h('li', both(f.utc, data.zone, dated), f.note && h('span.late', f.note))), left = p.count - p.first.length - p.last.length;
-				submit.disabled = !p.count;
-				submit.textContent = p.count ? `Start ${plural(p.count, 'run')}` : 'Backfill';
-				note.replaceChildren(h('p', h('b', p.count ? plural(p.count, 'run') : 'No fire times in this range'), p.succeeded ? `, ${p.succeeded} of which already succeeded` : '', p.usually_ms && p.count ? `, about ${span(p.count * p.usually_ms)} of run time` : ''),
-					h('ol.fires', rows(p.first), left > 0 && h('li', `and ${left.toLocaleString('en')} more`), rows(p.last)));
-			} catch (e) {
-				submit.disabled = true;
-				note.textContent = e.text || 'Enter both times';
-			}
-		});
+	async backfill(d) {
+		const job = d.id || id, status = data;
+		(await import('./backfill.js')).askToBackfill(job, status, () => actions.endBackfills({ id: job }));
 	},
 	async endBackfills(d) {
 		await api('DELETE', jobURL(d.id || id, 'backfills'));

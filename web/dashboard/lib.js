@@ -160,6 +160,7 @@ export const both = (t, name, dated) => at(t, undefined, dated) + (name && hm(t,
 // inverse.
 export const instant = text => new Date(zone.utc ? text + 'Z' : text);
 export const local = t => new Date(t - (zone.utc ? 0 : new Date(t).getTimezoneOffset() * 6e4)).toISOString().slice(0, -1).replace(/(:00)?\.000$/, '');
+export const minute = t => local(t - t % 6e4);
 
 export function span(ms, exact) {
 	const sec = Math.abs(ms) / 1000;
