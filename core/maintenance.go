@@ -132,15 +132,18 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 			return err
 		}
 		for _, old := range m.Holds {
-			oldEndsLater := old.Until.IsZero() || old.Until.After(h.Until)
-			if old.Queue == h.Queue && !h.Until.IsZero() && oldEndsLater {
-				return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, old.Reason, old.By)
+			if old.Queue == h.Queue && records.Shortens(h.Until, old.Until) {
+				return errLongerHold(old.Reason, old.By)
 			}
 		}
 		h.By = ActorOf(ctx)
 		m.PutHold(h, now)
 		return errors.Join(c...)
 	})
+}
+
+func errLongerHold(reason, by string) error {
+	return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, reason, by)
 }
 
 // checkEndsInFuture checks an optional end time.

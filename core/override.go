@@ -41,8 +41,8 @@ type Override struct {
 	Since time.Time `json:"since,omitzero"`
 	By    string    `json:"by,omitempty"`
 
-	// A Limit or Rate with an Until only suspends an earlier one without. The Scheduler sets these fields
-	// to that earlier value, which applies again when this one expires or is cleared.
+	// A Limit or Rate with an Until suspends the one without, whichever was set first. The Scheduler sets
+	// these fields to the suspended value, which applies when this one expires or is cleared.
 	ThenLimit int  `json:"then_limit,omitempty"`
 	ThenRate  Rate `json:"then_rate,omitzero"`
 }
@@ -62,6 +62,9 @@ type OverrideFilter struct {
 // queue as they are. Pods obey them within two seconds, but do not interrupt running attempts.
 // [Scheduler.Maintenance] lists the settings that are in effect.
 //
+// A limit or rate without an end waits for a temporary one to end (see [Override.ThenLimit]), so a program
+// can set its rates at every start. SetOverride returns [ErrExists] if the group has a hold that ends later.
+//
 // It returns the names of the pods that ignore the override, because they run version 0.4.0 or earlier.
 // A group needs [RoleOperator], and a queue needs the same access as a [Hold].
 func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []string, err error) {
@@ -78,6 +81,9 @@ func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []st
 	err = s.changeOverrides(ctx, subject, "overridden", func(list *records.Overrides, now clock.Micros) (string, error) {
 		if err := checkEndsInFuture(o.Until, now); err != nil {
 			return "", err
+		}
+		if old, held := list.HoldOf(o.Group); held && o.Hold && records.Shortens(o.Until, old.Until) {
+			return "", errLongerHold(old.Reason, old.By)
 		}
 		settings := o.settings(now, ActorOf(ctx))
 		list.Put(settings...)
@@ -159,8 +165,8 @@ func (f *OverrideFilter) selects(o *records.Override) bool {
 	return o.Group == f.Group && o.Queue == f.Queue && (all || named)
 }
 
-func (f *OverrideFilter) removeFrom(list *records.Overrides, _ clock.Micros) (detail string, err error) {
-	removed := list.End(f.selects)
+func (f *OverrideFilter) removeFrom(list *records.Overrides, now clock.Micros) (detail string, err error) {
+	removed := list.End(f.selects, now)
 	if len(removed) == 0 {
 		return "", fmt.Errorf("override %w; belfry maintenance status lists those in effect", records.ErrNoEntry)
 	}

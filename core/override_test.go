@@ -142,8 +142,62 @@ func TestTemporaryRateSuspendsLastingOne(t *testing.T) {
 		want("after the throttle was cleared", 70, 100)
 		throttle()
 		c.setQueueRate(10, time.Second)
-		want("under a new lasting rate", 30, 50)
+		want("after a program has changed the lasting rate", 5, 10)
+		time.Sleep(time.Second)
+		want("under the new lasting rate", 30, 50)
 	})
+}
+
+func TestQueueDoesNotPauseAfterTemporaryHigherRate(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		c.enqueueBacklog(1000, 0, core.Task{At: time.Now().Add(time.Second)})
+		c.setQueueRate(60, time.Minute)
+		c.override(core.Override{Queue: core.DefaultQueue, Rate: core.Rate{Starts: 6000, Per: time.Minute}, Until: time.Now().Add(5 * time.Second)})
+		time.Sleep(6 * time.Second)
+		if n := c.startsDuring(20 * time.Second)[""]; n < 18 || n > 21 {
+			t.Errorf("%d tasks started in 20 s", n)
+		}
+	})
+}
+
+func TestGroupRateRemembersStartsAcrossShorterWindow(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		lasting, short := core.Rate{Starts: 50, Per: time.Minute}, core.Rate{Starts: 1, Per: time.Second}
+		for _, group := range []string{"expired", "replaced"} {
+			c.override(core.Override{Group: group, Rate: lasting})
+			c.enqueueBacklog(200, 0, core.Task{Group: group, GroupLimit: 10})
+		}
+		time.Sleep(3 * time.Second)
+		c.override(core.Override{Group: "expired", Rate: short, Until: time.Now().Add(5 * time.Second)})
+		c.override(core.Override{Group: "replaced", Rate: short})
+		time.Sleep(5 * time.Second)
+		c.override(core.Override{Group: "replaced", Rate: lasting})
+		time.Sleep(time.Second)
+		if starts := c.startsDuring(45 * time.Second); len(starts) > 0 {
+			t.Errorf("starts in the full window: %v", starts)
+		}
+		if starts := c.startsDuring(30 * time.Second); starts["expired"] != 50 || starts["replaced"] != 50 {
+			t.Errorf("starts in the next window: %v", starts)
+		}
+	})
+}
+
+func TestHoldIsNotShortened(t *testing.T) {
+	c := newCluster(t)
+	for i, step := range []struct {
+		until time.Time
+		want  error
+	}{
+		{time.Now().Add(2 * time.Hour), nil},
+		{time.Now().Add(time.Hour), core.ErrExists},
+		{time.Time{}, nil},
+		{time.Now().Add(3 * time.Hour), core.ErrExists},
+		{time.Time{}, nil},
+	} {
+		if _, err := c.client().SetOverride(t.Context(), core.Override{Group: "acme", Hold: true, Until: step.until}); !errors.Is(err, step.want) {
+			t.Errorf("step %d: %v", i, err)
+		}
+	}
 }
 
 func TestHeldBacklogHasNoDrainTime(t *testing.T) {

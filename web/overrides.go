@@ -25,7 +25,7 @@ type queueOverrideBody struct {
 	Reason string    `json:"reason,omitempty"`
 }
 
-// An overrideResponse reports the pods that are too old to obey a stored override.
+// An overrideResponse reports why a stored override does not take full effect at once.
 type overrideResponse struct {
 	IgnoredBy []string `json:"ignored_by,omitempty"`
 	Warnings  []string `json:"warnings"`
@@ -59,7 +59,14 @@ func (q *request) overrideQueue() (any, error) {
 
 func (q *request) setOverride(o *core.Override) (any, error) {
 	ignoredBy, err := q.api.s.SetOverride(q.Context(), *o)
-	return &overrideResponse{IgnoredBy: ignoredBy, Warnings: explain.IgnoredOverride(ignoredBy)}, err
+	if err != nil {
+		return nil, err
+	}
+	m, err := q.api.s.Maintenance(q.Context())
+	if err != nil {
+		return nil, fmt.Errorf("the override is stored, but its result is unknown: %w", err)
+	}
+	return &overrideResponse{IgnoredBy: ignoredBy, Warnings: explain.OverrideWarnings(o, ignoredBy, m.Overrides)}, nil
 }
 
 func (q *request) clearGroupOverride() (any, error) {

@@ -22,6 +22,11 @@ func TestOverridesOfGroupsAndQueues(t *testing.T) {
 		b.want(200, `"groups":[]`, "GET", "task-groups?prefix=other", "")
 		b.want(200, `"reason":"campaign"`, "GET", "maintenance", "")
 
+		const until = `"until": "2000-01-02T00:00:00Z"`
+		b.want(412, "a longer hold", "PUT", group, `{"hold": true, `+until+`}`)
+		b.want(200, `"warnings":[]`, "PUT", "groups/other/override", `{"limit": 1, `+until+`}`)
+		b.want(200, "the temporary limit 1 stays", "PUT", "groups/other/override", `{"limit": 2}`)
+
 		b.want(422, "setting=hold", "PUT", group, `{"hold": false, "limit": 3}`)
 		b.want(422, "setting=limit", "PUT", group, `{"limit": 0, "rate": "1/1s"}`)
 		b.want(422, "use limit, rate or hold", "DELETE", group+"?setting=", "")

@@ -79,7 +79,7 @@ func problemKinds() []struct {
 		{core.ErrForbidden, http.StatusForbidden, "forbidden", "Access denied", ""},
 		{errBusy, http.StatusServiceUnavailable, "busy", "Too many open streams", "close some dashboard tabs, or connect to another pod"},
 		{errChanged, http.StatusPreconditionFailed, "changed", "The resource has changed", "read it again, then repeat your change"},
-		{core.ErrExists, http.StatusPreconditionFailed, "exists", "The name is already in use", "choose another name, or edit the existing job or calendar"},
+		{core.ErrExists, http.StatusPreconditionFailed, "exists", "The resource already exists", "choose another name, or change the existing job, calendar or hold"},
 		{core.ErrNotFound, http.StatusNotFound, "not-found", "Not found", ""},
 		{core.ErrInvalid, http.StatusUnprocessableEntity, "invalid", "Invalid request", ""},
 		{core.ErrUncertain, http.StatusServiceUnavailable, "uncertain", "The result of the operation is unknown", "check whether the change was applied before you retry"},

@@ -44,10 +44,19 @@ func OverrideText(o *core.Override) string {
 	return text
 }
 
-// IgnoredOverride returns the warning about the pods that ignore a new override, if there are any.
-func IgnoredOverride(pods []string) (warnings []string) {
-	if len(pods) == 0 {
-		return []string{}
+// OverrideWarnings returns the reasons for which a stored override does not take full effect at once.
+// inEffect is [core.Maintenance.Overrides] after the change.
+func OverrideWarnings(set *core.Override, ignoredBy []string, inEffect []core.Override) []string {
+	warnings := []string{}
+	if len(ignoredBy) > 0 {
+		warnings = append(warnings, "these pods run version 0.4.0 or earlier, so they ignore the setting: "+strings.Join(ignoredBy, ", ")+"; stop or upgrade them")
 	}
-	return []string{"these pods run version 0.4.0 or earlier, so they ignore the setting: " + strings.Join(pods, ", ") + "; stop or upgrade them"}
+	for i := range inEffect {
+		o := &inEffect[i]
+		sameSetting := set.Limit > 0 && o.Limit > 0 || !set.Rate.IsZero() && !o.Rate.IsZero()
+		if o.Group == set.Group && o.Queue == set.Queue && sameSetting && set.Until.IsZero() && !o.Until.IsZero() {
+			warnings = append(warnings, fmt.Sprintf("the temporary %s stays in effect until %s; clear it to apply the new value now", OverrideSetting(o), UTC(o.Until)))
+		}
+	}
+	return warnings
 }

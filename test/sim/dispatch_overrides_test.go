@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -21,6 +22,19 @@ type modelOverride struct {
 	stored time.Time
 	mayEnd time.Time
 	ended  time.Time
+
+	after *modelOverride // the temporary value that suspends this one
+}
+
+// suspended reports whether the temporary value in front of o is certainly still stored.
+func (o *modelOverride) suspended() bool { return o.after != nil && !hasPassed(o.after.mayEnd) }
+
+// storedAt returns from when the store certainly puts o into effect, or the zero time if that is not known yet.
+func (o *modelOverride) storedAt() time.Time {
+	if o.after != nil {
+		return o.after.ended
+	}
+	return o.stored
 }
 
 func (o *modelOverride) filter() core.OverrideFilter {
@@ -38,7 +52,9 @@ func (d *dispatchSim) overrideOperations(r *rand.Rand) []randomOperation {
 	}
 	return []randomOperation{
 		{"group-overrides", 4, func() { ofGroup(core.Override{Limit: oneOf(r, 1, 1, 2, 5, 20)}) }},
-		{"group-overrides", 2, func() { ofGroup(core.Override{Rate: core.Rate{Starts: oneOf(r, 1, 3, 20), Per: time.Second}}) }},
+		{"group-overrides", 2, func() {
+			ofGroup(core.Override{Rate: core.Rate{Starts: oneOf(r, 1, 3, 20), Per: oneOf(r, time.Second, time.Second, 2*time.Second)}})
+		}},
 		{"group-holds", 3, func() { ofGroup(core.Override{Hold: true}) }},
 		{"queue-rates", 1, func() {
 			rate := core.Rate{Starts: oneOf(r, 2, 10, 40, 1000), Per: oneOf(r, time.Second, 2*time.Second)}
@@ -53,27 +69,58 @@ func (d *dispatchSim) overrideOperations(r *rand.Rand) []randomOperation {
 	}
 }
 
+// layersOf returns the temporary and the lasting value of a setting; either can be nil. It first waits for
+// a temporary value that could expire during the next call, so that the call's effect is certain.
+func (d *dispatchSim) layersOf(filter core.OverrideFilter) (temporary, lasting *modelOverride) {
+	for _, o := range d.overrides {
+		switch {
+		case o.filter() != filter || hasPassed(o.ended):
+		case o.Until.IsZero():
+			lasting = o
+		case time.Until(o.mayEnd) > longestStall+time.Second:
+			temporary = o
+		default:
+			d.unlocked(func() { <-time.After(time.Until(o.ended)) })
+		}
+	}
+	return temporary, lasting
+}
+
 func (d *dispatchSim) setOverride(r *rand.Rand, setting core.Override) {
 	o := &modelOverride{Override: setting}
-	suspends := slices.ContainsFunc(d.overrides, func(old *modelOverride) bool { return old.filter() == o.filter() && old.ended.IsZero() })
-	if r.IntN(2) == 0 && !suspends { // the model has no values that apply again
+	temporary, lasting := d.layersOf(o.filter())
+	mayShortenHold := o.Hold && cmp.Or(temporary, lasting) != nil
+	if r.IntN(2) == 0 && !mayShortenHold {
 		o.Until = time.Now().Add(longestStall + between(r, time.Second, 10*time.Second))
 		o.mayEnd = o.Until.Add(-d.clockError())
 		o.ended = o.Until.Add(d.clockError())
 	}
-	d.endOverrides(o.filter(), func() {
+	set := func() {
 		d.overrides = append(d.overrides, o)
 		text := fmt.Sprintf("override of %s: limit %d, rate %v, hold %t, until %s", o.Group+o.Queue, o.Limit, o.Rate, o.Hold, d.stamp(laterOf(o.Until, d.start)))
 		d.call(d.lanes[o.Group], text, func(ctx context.Context) error {
 			_, err := d.operator.SetOverride(ctx, o.Override)
 			return err
 		})
-	})
-	o.stored = time.Now()
+		o.stored = time.Now()
+	}
+
+	if temporary != nil { // the suspended value has never been in effect
+		d.overrides = slices.DeleteFunc(d.overrides, func(old *modelOverride) bool { return old == lasting })
+	}
+	if temporary != nil && o.Until.IsZero() && !o.Hold {
+		o.after = temporary
+		set()
+		return
+	}
+	d.endOverrides(o.filter(), set)
+	if lasting != nil && !o.Until.IsZero() {
+		d.overrides = append(d.overrides, &modelOverride{Override: lasting.Override, after: o})
+	}
 }
 
 func (d *dispatchSim) clearOverride(o *modelOverride) {
-	if hasPassed(o.ended) {
+	if cmp.Or(d.layersOf(o.filter())) == nil {
 		return
 	}
 	d.endOverrides(o.filter(), func() {
@@ -83,17 +130,17 @@ func (d *dispatchSim) clearOverride(o *modelOverride) {
 	})
 }
 
-// endOverrides makes a call that replaces or removes a setting.
+// endOverrides makes a call that replaces or removes the value of a setting that is in effect.
 func (d *dispatchSim) endOverrides(filter core.OverrideFilter, call func()) {
-	earlier := d.overrides
+	earlier := slices.DeleteFunc(slices.Clone(d.overrides), func(o *modelOverride) bool { return o.filter() != filter || o.suspended() })
 	for _, o := range earlier {
-		if o.filter() == filter && !hasPassed(o.mayEnd) {
+		if !hasPassed(o.mayEnd) {
 			o.mayEnd = time.Now()
 		}
 	}
 	call()
 	for _, o := range earlier {
-		if o.filter() == filter && !hasPassed(o.ended) {
+		if !hasPassed(o.ended) {
 			o.ended = time.Now()
 		}
 	}
@@ -114,7 +161,7 @@ func (m *dispatchModel) overrideLag() time.Duration {
 func (m *dispatchModel) overridesOf(subject string) iter.Seq2[*modelOverride, bool] {
 	return func(yield func(*modelOverride, bool) bool) {
 		for _, o := range m.overrides {
-			if o.Group != subject && o.Queue != subject || subject == "" {
+			if o.Group != subject && o.Queue != subject || subject == "" || o.suspended() {
 				continue
 			}
 			over := !o.ended.IsZero() && time.Since(o.ended) > m.overrideLag()
@@ -127,14 +174,15 @@ func (m *dispatchModel) overridesOf(subject string) iter.Seq2[*modelOverride, bo
 }
 
 func (m *dispatchModel) obeyedFor(o *modelOverride) time.Duration {
-	if o.stored.IsZero() {
+	stored := o.storedAt()
+	if !hasPassed(stored) {
 		return 0
 	}
 	lag := m.overrideLag()
-	if m.stalledUntil.After(o.stored) {
+	if m.stalledUntil.After(stored) {
 		lag += longestStall
 	}
-	return time.Since(o.stored) - lag
+	return time.Since(stored) - lag
 }
 
 // groupLimits holds all values that the pods may be using for a group.

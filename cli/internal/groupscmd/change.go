@@ -45,7 +45,7 @@ func clearCommand(env *cmdutil.Env) *cli.Command {
 		Usage:     "remove a group's overrides, or release its hold",
 		ArgsUsage: "NAME",
 		Description: `Without --limit, --rate or --hold, the command removes all three. If a limit or rate with --until has
-suspended an earlier one, that value applies again, and a second call removes it too. The exit code is 1
+suspended one without, that value applies instead, and a second call removes it too. The exit code is 1
 if there is nothing to remove.
 
   belfry groups clear acme --hold

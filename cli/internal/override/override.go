@@ -47,11 +47,15 @@ func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
 		if err != nil {
 			return cmdutil.WithFlagNames(c, err)
 		}
-		r := result{group: o.Group, queue: o.Queue, Warnings: explain.IgnoredOverride(ignoredBy)}
+		r, err := readResult(ctx, s, o.Group, o.Queue)
+		if err != nil {
+			return err
+		}
+		r.Warnings = explain.OverrideWarnings(o, ignoredBy, r.Overrides)
 		if warning := checkName(ctx, s, o); warning != "" {
 			r.Warnings = append(r.Warnings, warning)
 		}
-		return r.print(ctx, env, c, s)
+		return r.print(env, c)
 	})
 }
 
@@ -78,8 +82,11 @@ func Clear(env *cmdutil.Env, c *cli.Context, filter core.OverrideFilter) error {
 		if err := s.ClearOverride(ctx, filter); err != nil {
 			return err
 		}
-		r := result{group: filter.Group, queue: filter.Queue, Warnings: []string{}}
-		return r.print(ctx, env, c, s)
+		r, err := readResult(ctx, s, filter.Group, filter.Queue)
+		if err != nil {
+			return err
+		}
+		return r.print(env, c)
 	})
 }
 
@@ -88,22 +95,25 @@ type result struct {
 	Overrides []core.Override `json:"overrides"`
 	Warnings  []string        `json:"warnings"`
 
-	group, queue string
+	name string
 }
 
-func (r *result) print(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client) error {
+func readResult(ctx context.Context, s client.Client, group, queue string) (*result, error) {
 	m, err := s.Maintenance(ctx)
 	if err != nil {
-		return fmt.Errorf("the change is stored, but its result is unknown: %w", err)
+		return nil, fmt.Errorf("the change is stored, but its result is unknown: %w", err)
 	}
-	own := slices.DeleteFunc(m.Overrides, func(o core.Override) bool { return o.Group != r.group || o.Queue != r.queue })
-	r.Overrides = append([]core.Override{}, own...)
+	own := slices.DeleteFunc(m.Overrides, func(o core.Override) bool { return o.Group != group || o.Queue != queue })
+	return &result{Overrides: append([]core.Override{}, own...), Warnings: []string{}, name: group + queue}, nil
+}
+
+func (r *result) print(env *cmdutil.Env, c *cli.Context) error {
 	return env.Print(c, r, func(w io.Writer) {
-		for i := range own {
-			fmt.Fprintln(w, output.Cell(explain.OverrideText(&own[i])))
+		for i := range r.Overrides {
+			fmt.Fprintln(w, output.Cell(explain.OverrideText(&r.Overrides[i])))
 		}
-		if len(own) == 0 {
-			fmt.Fprintln(w, output.Cell(r.group+r.queue), "has no overrides now")
+		if len(r.Overrides) == 0 {
+			fmt.Fprintln(w, output.Cell(r.name), "has no overrides now")
 		}
 		for _, warning := range r.Warnings {
 			fmt.Fprintln(w, "warning:", output.Cell(warning))

@@ -32,7 +32,7 @@ func clearCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "clear",
 		Usage:     "remove a queue's rate",
 		ArgsUsage: "NAME",
-		Description: `If a rate with --until has suspended an earlier one, that rate applies again, and a second call removes
+		Description: `If a rate with --until has suspended one without, that rate applies instead, and a second call removes
 it too. The exit code is 1 if the queue has no rate.
 
   belfry queues clear mail`,

@@ -100,6 +100,9 @@ func notes(q *health.QueueReport) (lines []string) {
 	if q.Held {
 		lines = append(lines, "note: a maintenance hold covers the queue "+name+"; see belfry maintenance status")
 	}
+	if q.GroupHeld {
+		lines = append(lines, "note: tasks of the queue "+name+" wait in a group that is on hold; see belfry groups")
+	}
 	if !q.Rate.IsZero() {
 		line := fmt.Sprintf("note: the queue %s has the rate %v", name, q.Rate)
 		if q.Throttled {

@@ -242,7 +242,7 @@ func (m *migrator) saveGroup(ctx context.Context, rec *storetype.Record) (inUse 
 	}
 	return "", m.to.updateKeys(ctx, []string{rec.Key}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
 		group, err := m.decodeGroup(rec)
-		if err != nil || len(source.Starts.Entries)+len(source.Override.Entries) == 0 {
+		if err != nil || source.IsEmpty() {
 			return nil, err
 		}
 		group.Format = format.Version

@@ -110,6 +110,11 @@ func (m *Maintenance) Cordoned(pod string) bool {
 	return m != nil && slices.ContainsFunc(m.Cordons, func(c Cordon) bool { return c.Pod == pod })
 }
 
+// Shortens reports whether a hold with the given end would end before the old one. A zero time is no end.
+func Shortens(until, old time.Time) bool {
+	return !until.IsZero() && (old.IsZero() || old.After(until))
+}
+
 // PutHold adds a hold, or replaces the hold on the same queue and keeps its start time.
 func (m *Maintenance) PutHold(h Hold, now clock.Micros) {
 	h.Since = now.Time()

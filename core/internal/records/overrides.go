@@ -38,9 +38,13 @@ func (o *Override) ended(now clock.Micros) bool {
 	return !o.Until.IsZero() && clock.FromTime(o.Until) <= now
 }
 
-// successor returns the override that follows this one. It may have no setting.
-func (o *Override) successor() Override {
-	return Override{Group: o.Group, Queue: o.Queue, Limit: o.ThenLimit, Rate: o.ThenRate, Since: o.Since}
+// successor returns the override that follows this one if it has ended by now. It may have no setting.
+func (o *Override) successor(now clock.Micros) Override {
+	next := Override{Group: o.Group, Queue: o.Queue, Limit: o.ThenLimit, Rate: o.ThenRate, Since: now.Time()}
+	if o.ended(now) {
+		next.Since = o.Until
+	}
+	return next
 }
 
 func (o *Override) isEmpty() bool { return o.Limit == 0 && o.Rate.IsZero() && !o.Hold }
@@ -78,8 +82,8 @@ func compareSubjects(a, b Override) int {
 // is separate from that of the holds, which version 0.4.0 rewrites without its unknown fields.
 type Overrides []Override
 
-// Put adds overrides. Each replaces the same setting of its subject, but a limit or rate with an end only
-// suspends one without. Repeating a value changes neither its Since nor such a suspension.
+// Put adds overrides. A limit or rate has two layers: a value with an end suspends the value without, and
+// each replaces only its own layer. Of two holds, the longer one stays. Repeating a value keeps its Since.
 func (list *Overrides) Put(overrides ...Override) {
 	for _, o := range overrides {
 		list.put(o)
@@ -87,23 +91,26 @@ func (list *Overrides) Put(overrides ...Override) {
 }
 
 func (list *Overrides) put(o Override) {
-	i, found := slices.BinarySearchFunc(*list, o, func(a, b Override) int {
-		return cmp.Or(compareSubjects(a, b), strings.Compare(a.kind(), b.kind()))
-	})
+	i, found := list.find(&o)
 	if !found {
 		*list = slices.Insert(*list, i, o)
 		return
 	}
 	old := &(*list)[i]
-	lasting, suspended := *old, !old.Until.IsZero()
-	if suspended {
-		lasting = old.successor()
-	}
-	switch {
-	case !o.Until.IsZero():
-		o.ThenLimit = cmp.Or(o.ThenLimit, lasting.Limit)
-		o.ThenRate = cmp.Or(o.ThenRate, lasting.Rate)
-	case suspended && lasting.Setting() == o.Setting():
+	switch temporary, wasTemporary := !o.Until.IsZero(), !old.Until.IsZero(); {
+	case o.Hold:
+		if Shortens(o.Until, old.Until) {
+			return
+		}
+	case temporary && wasTemporary:
+		o.ThenLimit = cmp.Or(o.ThenLimit, old.ThenLimit)
+		o.ThenRate = cmp.Or(o.ThenRate, old.ThenRate)
+	case temporary:
+		o.ThenLimit = cmp.Or(o.ThenLimit, old.Limit)
+		o.ThenRate = cmp.Or(o.ThenRate, old.Rate)
+	case wasTemporary:
+		old.ThenLimit = o.Limit
+		old.ThenRate = o.Rate
 		return
 	}
 	if old.Setting() == o.Setting() {
@@ -112,12 +119,27 @@ func (list *Overrides) put(o Override) {
 	*old = o
 }
 
+// find returns the position for the setting of o, and whether its subject already has that setting.
+func (list Overrides) find(o *Override) (i int, found bool) {
+	return slices.BinarySearchFunc(list, *o, func(a, b Override) int {
+		return cmp.Or(compareSubjects(a, b), strings.Compare(a.kind(), b.kind()))
+	})
+}
+
+// HoldOf returns the hold on a group, if it has one.
+func (list Overrides) HoldOf(group string) (Override, bool) {
+	if i, found := list.find(&Override{Group: group, Hold: true}); found {
+		return list[i], true
+	}
+	return Override{}, false
+}
+
 // End ends the selected overrides and returns them. The values that they have suspended apply again.
-func (list *Overrides) End(selected func(*Override) bool) (ended []Override) {
+func (list *Overrides) End(selected func(*Override) bool, now clock.Micros) (ended []Override) {
 	for i := range *list {
 		if o := &(*list)[i]; selected(o) {
 			ended = append(ended, *o)
-			*o = o.successor()
+			*o = o.successor(now)
 		}
 	}
 	*list = slices.DeleteFunc(*list, func(o Override) bool { return o.isEmpty() })
@@ -126,7 +148,7 @@ func (list *Overrides) End(selected func(*Override) bool) (ended []Override) {
 
 // DropEnded ends the overrides that have expired.
 func (list *Overrides) DropEnded(now clock.Micros) {
-	list.End(func(o *Override) bool { return o.ended(now) })
+	list.End(func(o *Override) bool { return o.ended(now) }, now)
 }
 
 // maxOverridesSize leaves room for a migration's seal.
@@ -170,7 +192,7 @@ func (list Overrides) of(subject Override, now clock.Micros) (all semaphore.Over
 	for i := first; i < len(list) && compareSubjects(list[i], subject) == 0; i++ {
 		o := list[i]
 		if o.ended(now) {
-			o = o.successor()
+			o = o.successor(now)
 		}
 		switch {
 		case o.Hold:

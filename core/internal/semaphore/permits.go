@@ -75,7 +75,7 @@ type PermitRequest struct {
 func (group *State) GrantPermits(request *PermitRequest, now clock.Micros) (next State, granted int) {
 	me, rate := request.Member, request.Override.Rate
 	next, used := group.settle(&me, []Request{{Limits: request.Override.rateLimits()}}, now, request.Alive)
-	next.Override = request.Override.countedStarts(next.Override, now)
+	next.StartLogs = StartLogs{Override: request.Override.countedStarts(next.Override, now)}
 	if !rate.IsZero() {
 		next.Pace = group.Pace.advance(rate, now, used.returned)
 	}

@@ -14,6 +14,12 @@ import (
 type StartLogs struct {
 	Starts   StartLog `json:"starts,omitzero"`
 	Override StartLog `json:"override,omitzero"`
+	Replaced StartLog `json:"replaced,omitzero"` // goes on counting for a longer override window, which may return
+}
+
+// IsEmpty reports whether no log has a start or a window.
+func (logs *StartLogs) IsEmpty() bool {
+	return logs.Starts.IsZero() && logs.Override.IsZero() && logs.Replaced.IsZero()
 }
 
 // LogOf returns the log against which a rate is checked.
@@ -27,7 +33,11 @@ func (logs *StartLogs) LogOf(limits *Limits) StartLog {
 // Advance returns the logs at now, with the new starts, and with the windows that the requests need.
 // pending is the number of slots whose starts are still to be logged.
 func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int, requests []Request) StartLogs {
-	next := StartLogs{Starts: logs.Starts.advance(now, started, pending), Override: logs.Override.advance(now, started, pending)}
+	next := StartLogs{
+		Starts:   logs.Starts.advance(now, started, pending),
+		Override: logs.Override.advance(now, started, pending),
+		Replaced: logs.Replaced.advance(now, started, pending),
+	}
 	for i := range requests {
 		request := &requests[i]
 		if !request.RateOverridden {
@@ -35,12 +45,30 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
-		if next.Override.IsZero() { // a lower rate must not begin with a burst
-			next.Override.Entries = slices.Clone(next.Starts.Entries)
-		}
-		next.Override.Window = clock.FromDuration(request.Rate.Per)
+		next.setOverrideWindow(request.Rate, now)
 	}
 	return next
+}
+
+// setOverrideWindow adapts the Override log to a rate. A longer window takes the starts of the log that
+// remembers most of them, so that the rate does not begin with a burst.
+func (logs *StartLogs) setOverrideWindow(rate jobdef.Rate, now clock.Micros) {
+	current := &logs.Override
+	switch window := clock.FromDuration(rate.Per); {
+	case window < current.Window && logs.Replaced.Window < current.Window:
+		logs.Replaced = *current
+	case window > current.Window:
+		for _, other := range []StartLog{logs.Starts, logs.Replaced} {
+			known, _ := current.Within(rate, now)
+			if n, _ := other.Within(rate, now); n > known {
+				current.Entries = slices.Clone(other.Entries)
+			}
+		}
+		if window >= logs.Replaced.Window {
+			logs.Replaced = StartLog{}
+		}
+	}
+	current.Window = clock.FromDuration(rate.Per)
 }
 
 // FullUntil returns until when the logged starts use up a rate, or 0 if they do not.
@@ -57,6 +85,7 @@ func (logs *StartLogs) FullUntil(limits Limits, now clock.Micros) clock.Micros {
 func (logs *StartLogs) Merge(other *StartLogs) {
 	logs.Starts = logs.Starts.merge(other.Starts)
 	logs.Override = logs.Override.merge(other.Override)
+	logs.Replaced = logs.Replaced.merge(other.Replaced)
 }
 
 // Widens reports whether a window is longer than in the old logs, which must then be replaced.

@@ -285,7 +285,7 @@ func (group *State) SameMembers(other *State) bool {
 // Idle reports whether the group would grant the same slots without its record.
 func (group *State) Idle(now clock.Micros, alive func(session string) step.Liveness) bool {
 	next, _ := group.Grant(Member{}, nil, now, alive)
-	return len(next.Pods) == 0 && next.Starts.IsZero() && next.Override.IsZero()
+	return len(next.Pods) == 0 && next.IsEmpty()
 }
 
 // Decode decodes a group's record. It returns the zero State if the record does not exist.
