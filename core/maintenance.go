@@ -143,7 +143,7 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 }
 
 func errLongerHold(reason, by string) error {
-	return fmt.Errorf("a longer hold %w (%q by %s); end it first if you want to shorten it", ErrExists, reason, by)
+	return fmt.Errorf("a longer hold %w (%q by %s), so nothing has changed; end it first if you want to shorten it", ErrExists, cmp.Or(reason, "no reason"), by)
 }
 
 // checkEndsInFuture checks an optional end time.

@@ -182,6 +182,24 @@ func TestGroupRateRemembersStartsAcrossShorterWindow(t *testing.T) {
 	})
 }
 
+func TestSuspendedGroupRateGoesOnCounting(t *testing.T) {
+	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+		for group, tasks := range map[string]int{"busy": 50, "idle": 10} {
+			c.override(core.Override{Group: group, Rate: core.Rate{Starts: 10, Per: time.Minute}})
+			c.override(core.Override{Group: group, Rate: core.Rate{Starts: 2, Per: time.Second}, Until: time.Now().Add(10 * time.Second)})
+			c.enqueueBacklog(tasks, 0, core.Task{Group: group, GroupLimit: 10, At: time.Now().Add(time.Second)})
+		}
+		time.Sleep(10 * time.Second)
+		c.enqueueBacklog(20, 0, core.Task{Group: "idle", GroupLimit: 10})
+		if starts := c.startsDuring(45 * time.Second); len(starts) > 0 {
+			t.Errorf("starts in the full window: %v", starts)
+		}
+		if starts := c.startsDuring(30 * time.Second); starts["busy"] != 10 || starts["idle"] != 10 {
+			t.Errorf("starts in the next window: %v", starts)
+		}
+	})
+}
+
 func TestHoldIsNotShortened(t *testing.T) {
 	c := newCluster(t)
 	for i, step := range []struct {

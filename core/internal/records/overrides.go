@@ -201,6 +201,7 @@ func (list Overrides) of(subject Override, now clock.Micros) (all semaphore.Over
 			all.Limit = o.Limit
 		case !o.Rate.IsZero():
 			all.Rate = o.Rate
+			all.ThenWindow = o.ThenRate.Per
 			all.RateSince = clock.FromTime(o.Since)
 		}
 	}

@@ -14,6 +14,8 @@ type Override struct {
 	Rate      jobdef.Rate
 	RateSince clock.Micros // a queue's Rate counts the starts from this time on
 	Hold      bool
+
+	ThenWindow time.Duration // of the rate that Rate suspends
 }
 
 // Limits are the conditions under which a run gets a slot.
@@ -24,6 +26,7 @@ type Limits struct {
 
 	RateOverridden bool
 	OwnWindow      time.Duration // of the job's own rate, which goes on counting while it is overridden
+	ThenWindow     time.Duration // of a suspended override, which goes on counting too
 }
 
 // LimitsOf returns the limits that are in effect for a job of the group. Ordered tasks keep their limit of 1.
@@ -36,6 +39,7 @@ func (o Override) LimitsOf(job *jobdef.Job) Limits {
 		limits.Rate = o.Rate
 		limits.RateOverridden = true
 		limits.OwnWindow = job.GroupRate.Per
+		limits.ThenWindow = o.ThenWindow
 	}
 	return limits
 }

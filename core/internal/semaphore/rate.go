@@ -3,6 +3,7 @@ package semaphore
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -14,7 +15,7 @@ import (
 type StartLogs struct {
 	Starts   StartLog `json:"starts,omitzero"`
 	Override StartLog `json:"override,omitzero"`
-	Replaced StartLog `json:"replaced,omitzero"` // goes on counting for a longer override window, which may return
+	Replaced StartLog `json:"replaced,omitzero"` // for a suspended or replaced override with a longer window
 }
 
 // IsEmpty reports whether no log has a start or a window.
@@ -45,30 +46,37 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
-		next.setOverrideWindow(request.Rate, now)
+		next.setOverrideWindow(request.Rate.Per, now)
+		if then := clock.FromDuration(request.ThenWindow); then > max(next.Override.Window, next.Replaced.Window) {
+			next.Replaced = StartLog{Window: then, Entries: next.knownStarts(request.ThenWindow, now)}
+		}
 	}
 	return next
 }
 
-// setOverrideWindow adapts the Override log to a rate. A longer window takes the starts of the log that
-// remembers most of them, so that the rate does not begin with a burst.
-func (logs *StartLogs) setOverrideWindow(rate jobdef.Rate, now clock.Micros) {
-	current := &logs.Override
-	switch window := clock.FromDuration(rate.Per); {
-	case window < current.Window && logs.Replaced.Window < current.Window:
-		logs.Replaced = *current
-	case window > current.Window:
-		for _, other := range []StartLog{logs.Starts, logs.Replaced} {
-			known, _ := current.Within(rate, now)
-			if n, _ := other.Within(rate, now); n > known {
-				current.Entries = slices.Clone(other.Entries)
-			}
-		}
+// setOverrideWindow adapts the Override log to a rate, so that a longer window does not begin with a burst.
+func (logs *StartLogs) setOverrideWindow(per time.Duration, now clock.Micros) {
+	window := clock.FromDuration(per)
+	switch {
+	case window < logs.Override.Window && logs.Replaced.Window < logs.Override.Window:
+		logs.Replaced = logs.Override
+	case window > logs.Override.Window:
+		logs.Override.Entries = logs.knownStarts(per, now)
 		if window >= logs.Replaced.Window {
 			logs.Replaced = StartLog{}
 		}
 	}
-	current.Window = clock.FromDuration(rate.Per)
+	logs.Override.Window = window
+}
+
+// knownStarts returns the entries of the log that has the most starts in a window.
+func (logs *StartLogs) knownStarts(per time.Duration, now clock.Micros) []StartCount {
+	count := func(log StartLog) int {
+		n, _ := log.Within(jobdef.Rate{Per: per}, now)
+		return n
+	}
+	fullest := slices.MaxFunc([]StartLog{logs.Override, logs.Starts, logs.Replaced}, func(a, b StartLog) int { return count(a) - count(b) })
+	return slices.Clone(fullest.Entries)
 }
 
 // FullUntil returns until when the logged starts use up a rate, or 0 if they do not.
@@ -90,7 +98,7 @@ func (logs *StartLogs) Merge(other *StartLogs) {
 
 // Widens reports whether a window is longer than in the old logs, which must then be replaced.
 func (logs *StartLogs) Widens(old *StartLogs) bool {
-	return logs.Starts.Window > old.Starts.Window || logs.Override.Window > old.Override.Window
+	return logs.Starts.Window > old.Starts.Window || logs.Override.Window > old.Override.Window || logs.Replaced.Window > old.Replaced.Window
 }
 
 // A StartLog is the sliding-window log of a group's rate limit. A logged time is never earlier than
