@@ -196,14 +196,14 @@ func (w *world) named(by string, ev *core.Event) {
 	}
 	text := strings.TrimPrefix(ev.Err.Error(), "the clock of pod ")
 	of, _, _ := strings.Cut(text, " ")
-	w.mu.Lock()
-	w.clockWarnings[clockWarning{by, of}]++
-	w.mu.Unlock()
 	select {
 	case <-w.stop: // pods exit one by one, so the median is meaningless
 		return
 	default:
 	}
+	w.mu.Lock()
+	w.clockWarnings[clockWarning{by, of}]++
+	w.mu.Unlock()
 	for _, p := range w.everyPod() {
 		p.mu.Lock()
 		right := p.name == of && !p.isOdd() && time.Since(p.jumped) > 2*steady

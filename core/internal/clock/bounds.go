@@ -31,6 +31,12 @@ func (b *Bounds) clamp(wall Micros, mono time.Duration) Micros {
 	return min(max(wall, b.Low+FromDuration(mono)), b.High+FromDuration(mono))
 }
 
+// Skew returns how far a clock is certain to be ahead of the bounds, or behind them if the result
+// is negative. The clock's offset is known to lie between low and high.
+func (b *Bounds) Skew(low, high Micros) time.Duration {
+	return (max(low-b.High, 0) + min(high-b.Low, 0)).Duration()
+}
+
 // A Set collects the lower and upper bounds of several clocks.
 type Set struct {
 	lows, highs []Micros
@@ -62,6 +68,3 @@ func (c *Clock) SetBounds(bounds *Bounds) { c.bounds.Store(bounds) }
 
 // MarkCompared records that the bounds take the other pods' clocks into account.
 func (c *Clock) MarkCompared() { c.compared.Store(true) }
-
-// WasWrong reports whether the wall clock was wrong at the last comparison.
-func (c *Clock) WasWrong() bool { return c.wrong.Load() }

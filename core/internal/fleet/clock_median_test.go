@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -12,13 +13,23 @@ import (
 // pollPeers lets m read a new heartbeat of each named pod, whose clock is off by skew.
 func pollPeers(t *testing.T, m *SessionManager, skew time.Duration, names ...string) {
 	t.Helper()
-	now := m.clock.Now()
-	info, err := encodeInfo(&Info{Started: 1, Clock: clock.FromTime(time.Now().Add(skew)), Mono: clock.FromDuration(now.Mono)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var sessions []storetype.Session
+	skews := map[string]time.Duration{}
 	for _, name := range names {
+		skews[name] = skew
+	}
+	pollPeerClocks(t, m, skews)
+}
+
+// pollPeerClocks is like pollPeers, with a skew for each pod. It returns m's warnings.
+func pollPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Duration) []error {
+	t.Helper()
+	now := m.clock.Now()
+	var sessions []storetype.Session
+	for name, skew := range skews {
+		info, err := encodeInfo(&Info{Started: 1, Clock: clock.FromTime(time.Now().Add(skew)), Mono: clock.FromDuration(now.Mono)})
+		if err != nil {
+			t.Fatal(err)
+		}
 		session := storetype.Session{ID: name, Pod: name, Beat: 1, TTL: m.ttl, Info: info}
 		if known := m.peers[name]; known != nil {
 			session.Beat += known.Beat
@@ -26,7 +37,7 @@ func pollPeers(t *testing.T, m *SessionManager, skew time.Duration, names ...str
 		sessions = append(sessions, session)
 	}
 	m.findExpired(sessions, sessionsRead{clock: m.clock, sent: now.Mono, received: now.Mono})
-	m.compareClocks(now)
+	return m.compareClocks(now)
 }
 
 // A pod's clock is set ahead during a freeze, in which three pods join the three that it knows.
@@ -92,4 +103,31 @@ func TestNewPodAmongSilentPeers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A pod's clock is set back between two of its own heartbeats, while the clock of a peer is ahead.
+func TestPodWithWrongClockDoesNotWarnAboutPeers(t *testing.T) {
+	const interval = HeartbeatInterval / 2
+	bubble.Test(t, func(t *testing.T) {
+		var skew time.Duration
+		own := clock.New(func() time.Time { return time.Now().Add(skew) })
+		m := NewSessionManager(nil, own, "self", 10*time.Second, Hooks{Self: func() Info { return Info{} }})
+		peers := map[string]time.Duration{"a": 0, "b": 0, "c": 0, "ahead": 5 * time.Second}
+		pollPeerClocks(t, m, peers)
+
+		skew = -5 * time.Second
+		for range 3 {
+			time.Sleep(interval)
+			if warnings := pollPeerClocks(t, m, peers); len(warnings) > 0 {
+				t.Errorf("a pod whose own clock is wrong warned about its peers: %v", warnings)
+			}
+		}
+
+		skew = 0
+		time.Sleep(interval)
+		warnings := pollPeerClocks(t, m, peers)
+		if len(warnings) != 1 || !strings.Contains(warnings[0].Error(), "pod ahead") {
+			t.Errorf("after its clock was corrected, the pod warned %v, want one warning about pod ahead", warnings)
+		}
+	})
 }

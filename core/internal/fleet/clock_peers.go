@@ -191,7 +191,12 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 	if compared || confirmed || plausible {
 		m.clock.MarkCompared()
 	}
-	return m.flagWrongClocks(clocks, bounds, now.Mono)
+
+	m.wrongClocks = findWrongClocks(clocks, bounds, now.Mono)
+	if allowed.Skew(own, own).Abs() > clock.MaxSkew {
+		return nil // a pod whose own clock is wrong does not warn about its peers
+	}
+	return newWarnings(clocks, m.wrongClocks)
 }
 
 // cappedBounds returns the bounds of the median of the peers' clocks and the pod's own clock, whose
@@ -226,22 +231,26 @@ func (m *SessionManager) liveClocks() map[process]*peerClock {
 	return live
 }
 
-// flagWrongClocks records which pods have a wrong clock and returns a warning for each pod not
-// reported before. It requires two heartbeats from a pod, because a single one may have been
-// delayed.
-func (m *SessionManager) flagWrongClocks(clocks map[process]*peerClock, bounds *clock.Bounds, mono time.Duration) []error {
-	clear(m.wrongClocks)
-	var warnings []error
+// findWrongClocks returns the skew of each wrong clock. It requires two heartbeats from a pod,
+// because a single one may have been delayed.
+func findWrongClocks(clocks map[process]*peerClock, bounds *clock.Bounds, mono time.Duration) map[process]time.Duration {
+	wrong := map[process]time.Duration{}
 	for id, p := range clocks {
-		low, high := p.bounds(mono)
-		skew := max(low-bounds.High, 0) + min(high-bounds.Low, 0)
-		if p.heartbeats < 2 || max(skew, -skew) <= clock.FromDuration(clock.MaxSkew) {
-			continue
+		skew := bounds.Skew(p.bounds(mono))
+		if p.heartbeats >= 2 && skew.Abs() > clock.MaxSkew {
+			wrong[id] = skew
 		}
-		m.wrongClocks[id] = true
-		if !p.warned && !m.clock.WasWrong() { // a pod whose own clock is wrong does not warn about its peers
+	}
+	return wrong
+}
+
+// newWarnings returns a warning for each wrong clock that was not reported before.
+func newWarnings(clocks map[process]*peerClock, wrong map[process]time.Duration) []error {
+	var warnings []error
+	for id, skew := range wrong {
+		if p := clocks[id]; !p.warned {
 			p.warned = true
-			warnings = append(warnings, wrongClockError(id.name, skew.Duration()))
+			warnings = append(warnings, wrongClockError(id.name, skew))
 		}
 	}
 	return warnings

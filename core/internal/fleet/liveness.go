@@ -184,7 +184,7 @@ func (m *SessionManager) buildView(now clock.Reading) *View {
 		view.live[peer.ID] = step.Alive
 		view.All = append(view.All, peer)
 		view.ReadLead = max(view.ReadLead, peer.Status.ReadLead)
-		wrongClock := peer.Status.ClockOff || m.wrongClocks[process{peer.Pod, peer.Status.Started}]
+		wrongClock := peer.Status.ClockOff || m.wrongClocks[process{peer.Pod, peer.Status.Started}] != 0
 		if !wrongClock && !peer.Status.Draining && !peer.Status.Cordoned {
 			view.Eligible = append(view.Eligible, peer)
 		}

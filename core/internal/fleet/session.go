@@ -52,9 +52,9 @@ type SessionManager struct {
 	serverKnown bool          // OnServer has been called
 	warned      time.Duration // monotonic time of the last clock warning
 
-	clocks                peerClocks       // the peers' clocks; this and the following fields are guarded by mu
-	pollBetweenHeartbeats bool             // the store does not push heartbeats, so also poll halfway between them
-	wrongClocks           map[process]bool // processes whose clocks are wrong
+	clocks                peerClocks                // the peers' clocks; this and the following fields are guarded by mu
+	pollBetweenHeartbeats bool                      // the store does not push heartbeats, so also poll halfway between them
+	wrongClocks           map[process]time.Duration // the skew of each process whose clock is wrong
 
 	mu            sync.Mutex
 	session       storetype.Session
@@ -91,7 +91,6 @@ func NewSessionManager(store storeio.Store, clock *clock.Clock, name string, ttl
 		heartbeatSignal: make(chan struct{}, 1),
 		refreshSignal:   make(chan struct{}, 1),
 		clocks:          newPeerClocks(),
-		wrongClocks:     map[process]bool{},
 		peers:           map[string]*Peer{},
 	}
 }
