@@ -143,3 +143,21 @@ func TestTasksPage(t *testing.T) {
 	v.do("run it", click(`.head [data-do=run]`), see("Run "+odd+" now?"), click("dialog .main"), see("done with 7"), closed)
 	v.checkScriptErrors()
 }
+
+// TestNoRetryAfterDeadline opens the pages of two failed tasks, one of which is past its deadline.
+func TestNoRetryAfterDeadline(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.must(v.s.Enqueue(t.Context(), core.Task{
+		Handler: "bad", ID: "1", Retry: core.Retry{Max: core.NoTaskRetries}, Deadline: time.Now().Add(time.Hour),
+	}))
+	expired, err := v.s.Enqueue(t.Context(), core.Task{Handler: "unserved", ID: "2", Deadline: time.Now().Add(5 * time.Second)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const hasRetry = `!!document.querySelector(".head [data-do=retry]")`
+	v.do("before the deadline", desktop(), navigate(v.base+"#/jobs/bad,1"), wait(hasRetry))
+	v.must(v.s.WaitTask(t.Context(), expired.Job))
+	v.do("after the deadline", navigate(v.base+"#/jobs/unserved,2"), see("the deadline passed"), wait("!"+hasRetry))
+	v.checkScriptErrors()
+}

@@ -340,7 +340,7 @@ const move = by => () => {
 const keys = [
 	['/', () => ($('q') || search).focus(), 'find a job'],
 	['j', move(1), 'next job or fire time'], ['k', move(-1), 'previous job or fire time'],
-	['r', onJob('run'), 'run the job now'], ['p', onJob('pause'), 'pause or resume the job'], ['x', () => { const r = row(); if (r) act('choose', { id: r.dataset.id }); }, 'select the job for a bulk action'],
+	['r', () => data?.task_state || onJob('run')(), 'run the job now'], ['p', onJob('pause'), 'pause or resume the job'], ['x', () => { const r = row(); if (r) act('choose', { id: r.dataset.id }); }, 'select the job for a bulk action'],
 	['u', () => act('zone'), 'switch between local time and UTC'], ['?', () => act('help'), 'show keyboard shortcuts'],
 ];
 document.addEventListener('keydown', e => {

@@ -1,6 +1,6 @@
 // The job page. It shows the job's past and future fire times in a row and explains the selected
 // one.
-import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now, cutNote, logLink } from './lib.js';
+import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now, cutNote, logLink, retryText } from './lib.js';
 import { choices } from './fields.js';
 import { does } from './builtin.js';
 import { jobTarget } from './access.js';
@@ -76,7 +76,7 @@ function render(d, id, query, again) {
 // start returns the button that starts a run. A task runs only once, so it can only be retried.
 function start(d) {
 	if (!d.task_state) return button('Run now', 'run', { 'data-id': d.id }, 'r');
-	const retry = { failed: 'Retry', retrying: 'Retry now' }[d.task_state];
+	const retry = retryText(d.task_state, d.pending[0]?.at, d.definition?.deadline);
 	return retry && button(retry, 'retry', { 'data-id': d.id });
 }
 

@@ -223,6 +223,15 @@ export const named = id => { const cut = id.lastIndexOf('/') + 1; return [cut > 
 export const jobLink = (id, fire) => h('a.job', { href: link(id, fire), title: id }, named(id));
 export const button = (text, what, data, key) => h('button', { type: 'button', 'data-do': what, ...data, 'aria-keyshortcuts': key }, text);
 
+// retryText returns the label of a task's retry button, if the task can be retried. The argument start
+// is the time of its next attempt.
+export function retryText(state, start, deadline) {
+	if (Date.parse(deadline) <= now()) return;
+	if (['retrying', 'snoozed'].includes(state)) return Date.parse(start) > now() && 'Retry now';
+	return failures.includes(state) && 'Retry';
+}
+export const failures = ['failed', 'timed-out', 'lost', 'skipped-misfire'];
+
 export const search = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
 export const logLink = (id, values) => `#/log/${path(id)}?${search(values)}`;
 

@@ -1,10 +1,9 @@
 // One task in a list, with its payload, attempts and error.
-import { h, link, mark, at, rel, button, plural, size, cap, now } from './lib.js';
+import { h, link, mark, at, rel, button, plural, size, cap, now, failures, retryText } from './lib.js';
 import { styled } from './output.js';
 
 // kinds maps the task states that lib.js lacks to the states whose icons they use.
 const kinds = { ready: 'queued', waiting: 'queued', scheduled: 'ahead' };
-const failures = ['failed', 'timed-out', 'lost', 'skipped-misfire'];
 // details are the values of the field "state" that add something to "task_state".
 const details = [...failures, 'snoozed', 'succeeded', 'cancelled'];
 
@@ -16,9 +15,7 @@ export function row(t, listed) {
 	// The problem of a failed task also has the last line of its output.
 	const error = t.health.state === 'failing' && t.health.problem || t.error && styled(t.error_spans, t.error);
 	const facts = [`queue ${t.queue}`, t.group && `group ${t.group}`, t.attempts && plural(t.attempts, 'attempt'), t.deadline && `deadline ${at(t.deadline)}`];
-	const delayed = ['retrying', 'snoozed'].includes(state) && Date.parse(t.start) > now();
-	const expired = Date.parse(t.deadline) <= now();
-	const retry = !expired && (delayed ? 'Retry now' : failures.includes(state) && 'Retry');
+	const retry = retryText(state, t.start, t.deadline);
 	return h('li', { 'data-k': t.id },
 		mark(stalled ? t.health.state : kinds[state] || detail || state, true),
 		h('div',
