@@ -182,9 +182,11 @@ func (list Overrides) OfGroup(name string, now clock.Micros) semaphore.Override 
 	return list.of(Override{Group: name}, now)
 }
 
-// OfQueue returns the settings that are in effect for a queue.
+// OfQueue returns the rate that is in effect for a queue. It omits a suspended rate, because a pod
+// gives up its permits whenever the result changes.
 func (list Overrides) OfQueue(name string, now clock.Micros) semaphore.Override {
-	return list.of(Override{Queue: name}, now)
+	all := list.of(Override{Queue: name}, now)
+	return semaphore.Override{Rate: all.Rate, RateSince: all.RateSince}
 }
 
 func (list Overrides) of(subject Override, now clock.Micros) (all semaphore.Override) {
