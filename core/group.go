@@ -6,7 +6,6 @@ import (
 	"iter"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -94,14 +93,12 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		status.Starts += m.Pending
 	}
 
-	log := group.LogOf(new(maintenance.Overrides.OfGroup(name, now).LimitsOf(&jobdef.Job{})))
-	starts, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, now)
 	parked, err := s.countWaiting(ctx, name, &group)
 	if err != nil {
 		return fail(err)
 	}
 	status.Waiting += parked
-	status.Starts += starts
+	status.Starts += group.Counted(maintenance.Overrides.OfGroup(name, now), now)
 	return status, nil
 }
 

@@ -18,9 +18,18 @@ type StartLogs struct {
 	Replaced StartLog `json:"replaced,omitzero"` // for a suspended or replaced override with a longer window
 }
 
+func (logs *StartLogs) all() [3]*StartLog {
+	return [...]*StartLog{&logs.Override, &logs.Starts, &logs.Replaced}
+}
+
 // IsEmpty reports whether no log has a start or a window.
 func (logs *StartLogs) IsEmpty() bool {
-	return logs.Starts.IsZero() && logs.Override.IsZero() && logs.Replaced.IsZero()
+	for _, log := range logs.all() {
+		if !log.IsZero() {
+			return false
+		}
+	}
+	return true
 }
 
 // LogOf returns the log against which a rate is checked.
@@ -31,13 +40,19 @@ func (logs *StartLogs) LogOf(limits *Limits) StartLog {
 	return logs.Starts
 }
 
+// Counted returns the number of logged starts that count towards the rate that is in effect.
+func (logs *StartLogs) Counted(o Override, now clock.Micros) int {
+	log := logs.LogOf(&Limits{RateOverridden: !o.Rate.IsZero()})
+	n, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, now)
+	return n
+}
+
 // Advance returns the logs at now, with the new starts, and with the windows that the requests need.
 // pending is the number of slots whose starts are still to be logged.
 func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int, requests []Request) StartLogs {
-	next := StartLogs{
-		Starts:   logs.Starts.advance(now, started, pending),
-		Override: logs.Override.advance(now, started, pending),
-		Replaced: logs.Replaced.advance(now, started, pending),
+	next := *logs
+	for _, log := range next.all() {
+		*log = log.advance(now, started, pending)
 	}
 	for i := range requests {
 		request := &requests[i]
@@ -71,11 +86,12 @@ func (logs *StartLogs) setOverrideWindow(per time.Duration, now clock.Micros) {
 
 // knownStarts returns the entries of the log that has the most starts in a window.
 func (logs *StartLogs) knownStarts(per time.Duration, now clock.Micros) []StartCount {
-	count := func(log StartLog) int {
+	count := func(log *StartLog) int {
 		n, _ := log.Within(jobdef.Rate{Per: per}, now)
 		return n
 	}
-	fullest := slices.MaxFunc([]StartLog{logs.Override, logs.Starts, logs.Replaced}, func(a, b StartLog) int { return count(a) - count(b) })
+	all := logs.all()
+	fullest := slices.MaxFunc(all[:], func(a, b *StartLog) int { return count(a) - count(b) })
 	return slices.Clone(fullest.Entries)
 }
 
@@ -91,14 +107,19 @@ func (logs *StartLogs) FullUntil(limits Limits, now clock.Micros) clock.Micros {
 
 // Merge adds the logs that the group has in another store.
 func (logs *StartLogs) Merge(other *StartLogs) {
-	logs.Starts = logs.Starts.merge(other.Starts)
-	logs.Override = logs.Override.merge(other.Override)
-	logs.Replaced = logs.Replaced.merge(other.Replaced)
+	for i, log := range logs.all() {
+		*log = log.merge(*other.all()[i])
+	}
 }
 
 // Widens reports whether a window is longer than in the old logs, which must then be replaced.
 func (logs *StartLogs) Widens(old *StartLogs) bool {
-	return logs.Starts.Window > old.Starts.Window || logs.Override.Window > old.Override.Window || logs.Replaced.Window > old.Replaced.Window
+	for i, log := range logs.all() {
+		if log.Window > old.all()[i].Window {
+			return true
+		}
+	}
+	return false
 }
 
 // A StartLog is the sliding-window log of a group's rate limit. A logged time is never earlier than
