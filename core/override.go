@@ -41,8 +41,9 @@ type Override struct {
 	Since time.Time `json:"since,omitzero"`
 	By    string    `json:"by,omitempty"`
 
-	// A Limit or Rate with an Until suspends the one without, whichever was set first. The Scheduler sets
-	// these fields to the suspended value, which applies when this one expires or is cleared.
+	// A Limit or Rate is temporary if it has an Until, and otherwise lasting. A temporary value suspends
+	// the lasting value, whichever was set first. The Scheduler sets these fields to the suspended value,
+	// which applies when the temporary value expires or is cleared.
 	ThenLimit int  `json:"then_limit,omitempty"`
 	ThenRate  Rate `json:"then_rate,omitzero"`
 }

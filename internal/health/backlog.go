@@ -197,7 +197,9 @@ func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.
 	if !busy {
 		limit = LongWait
 	}
-	if !q.Rate.IsZero() { // the rate's log forgets a start just as it allows the next one
+	// A queue's rate excuses the wait until NextStart. That time is unknown once the previous start has
+	// left the rate's window, so the limit also includes one interval between two starts.
+	if !q.Rate.IsZero() {
 		lastStart = explain.Later(lastStart, q.NextStart)
 		limit += q.Rate.Per / time.Duration(q.Rate.Starts)
 	}

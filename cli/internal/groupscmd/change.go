@@ -44,9 +44,9 @@ func clearCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "clear",
 		Usage:     "remove a group's overrides, or release its hold",
 		ArgsUsage: "NAME",
-		Description: `Without --limit, --rate or --hold, the command removes all three. If a limit or rate with --until has
-suspended one without, that value applies instead, and a second call removes it too. The exit code is 1
-if there is nothing to remove.
+		Description: `Without --limit, --rate or --hold, the command removes all three. If a temporary limit or rate (set with
+--until) has suspended a lasting value, the lasting value applies again, and a second call removes it too.
+The exit code is 1 if there is nothing to remove.
 
   belfry groups clear acme --hold
   belfry groups clear acme`,

@@ -32,8 +32,8 @@ func clearCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "clear",
 		Usage:     "remove a queue's rate",
 		ArgsUsage: "NAME",
-		Description: `If a rate with --until has suspended one without, that rate applies instead, and a second call removes
-it too. The exit code is 1 if the queue has no rate.
+		Description: `If a temporary rate (set with --until) has suspended a lasting rate, the lasting rate applies again, and
+a second call removes it too. The exit code is 1 if the queue has no rate.
 
   belfry queues clear mail`,
 		Flags: override.ClearFlags(),
