@@ -3,7 +3,6 @@ package core
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +25,7 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 		if state.Idle() {
 			return step.Event{}, errTaskFinished
 		}
-		if slices.ContainsFunc(state.Runs, func(r step.Run) bool { return r.Claim != "" }) {
+		if state.HasClaim() {
 			return step.Event{}, &FieldError{
 				Field:   "id",
 				Problem: "the task is running",

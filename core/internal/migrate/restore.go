@@ -290,7 +290,7 @@ func (r *restorer) prepare(a *arrival) error {
 		a.state.Transit = &transit
 		events = []step.Event{{Type: step.EventSkipPassed, Until: transit.SkippedUntil, Reason: "restored from a backup"}}
 	}
-	if events == nil && !slices.ContainsFunc(a.state.Runs, func(r step.Run) bool { return r.Claim != "" }) {
+	if events == nil && !a.state.HasClaim() {
 		return nil
 	}
 

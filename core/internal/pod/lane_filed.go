@@ -120,7 +120,7 @@ func isUnfiledTask(rec *storetype.Record, t clock.Micros) bool {
 		return false
 	}
 	state, err := step.DecodeState(rec.State)
-	if err != nil || slices.ContainsFunc(state.Runs, func(run step.Run) bool { return run.Claim != "" }) {
+	if err != nil || state.HasClaim() {
 		return false
 	}
 	return state.Mode == step.ModePaused || state.ReadyAt() != 0 && state.ReadyAt() <= t

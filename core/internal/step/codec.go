@@ -2,7 +2,6 @@ package step
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -42,11 +41,11 @@ func (state *State) newBuffer() []byte {
 // AppendState appends the stored form of state to b. It does not check list lengths; DecodeState
 // rejects a list that exceeds its limit.
 func AppendState(b []byte, state *State) []byte {
-	// An older client would take a tombstone that it cannot read for a duplicate, and drop its own task.
+	// An older client would treat a tombstone that it cannot read as a duplicate, and drop its own task.
 	if !state.Compact || state.Mode == ModeDeleted {
 		return appendJSONState(b, state)
 	}
-	if slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Claim != "" }) {
+	if state.HasClaim() {
 		b = append(b, newerFormatPrefix...)
 	}
 	return appendCompactState(b, state)

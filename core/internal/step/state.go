@@ -290,6 +290,11 @@ const (
 // HasOutbox reports whether the job has outbox entries that are not acknowledged yet.
 func (state *State) HasOutbox() bool { return state.Chain != nil && len(state.Chain.Outbox) > 0 }
 
+// HasClaim reports whether any run of the job is claimed.
+func (state *State) HasClaim() bool {
+	return slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Claim != "" })
+}
+
 // Idle reports whether the job has no pending work and no future fire times. A paused job is never
 // idle.
 func (state *State) Idle() bool {

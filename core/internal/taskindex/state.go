@@ -1,8 +1,6 @@
 package taskindex
 
 import (
-	"slices"
-
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -72,7 +70,7 @@ func StateOf(state *step.State, group string, now clock.Micros) State {
 		Paused:  state.Mode == step.ModePaused,
 		Group:   group,
 		HasRun:  len(state.Runs) > 0,
-		Claimed: slices.ContainsFunc(state.Runs, func(r step.Run) bool { return r.Claim != "" }),
+		Claimed: state.HasClaim(),
 		ReadyAt: state.ReadyAt(),
 	}.State(now)
 }
