@@ -14,8 +14,8 @@ const requestTimeout = 15 * time.Second
 
 // A readiness check waits briefly for a session, because a pod that has just started has none yet.
 const (
-	sessionWait = 2 * time.Second
-	sessionPoll = 20 * time.Millisecond
+	writableWait = 2 * time.Second
+	writablePoll = 20 * time.Millisecond
 )
 
 func healthy(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
@@ -43,15 +43,15 @@ func notReady(w http.ResponseWriter, reason string) {
 	http.Error(w, reason, http.StatusServiceUnavailable)
 }
 
-// awaitWritable reports whether the pod can write, or becomes able to within sessionWait.
+// awaitWritable reports whether the pod can write, or becomes able to within writableWait.
 func (a *api) awaitWritable(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, sessionWait)
+	ctx, cancel := context.WithTimeout(ctx, writableWait)
 	defer cancel()
 	for !a.s.CanWrite() {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(sessionPoll):
+		case <-time.After(writablePoll):
 		}
 	}
 	return true

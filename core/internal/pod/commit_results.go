@@ -14,14 +14,6 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// refusalLifetime is how long a refused write counts for CanWrite. The pod retries it every second.
-const refusalLifetime = 3 * time.Second
-
-// CanWrite reports whether the pod has a session, and the store has refused none of its recent writes.
-func (pod *Pod) CanWrite() bool {
-	return pod.SessionID() != "" && pod.clock.Now().Mono >= time.Duration(pod.shared.refusedUntil.Load())
-}
-
 // handleResults processes the store's response to a batch.
 func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	uncertain := func(r storetype.Result) bool { return errors.Is(r.Err, errs.ErrUncertain) }
@@ -29,11 +21,6 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	if b.err == nil && slices.ContainsFunc(b.applied.Results, answered) {
 		pod.noteServer(b.applied.Server, b.applied.Epoch, now) // must run while the jobs are still marked as in flight
 		pod.server.overfull = b.applied.Overfull
-	}
-
-	refused := func(r storetype.Result) bool { return errors.Is(r.Err, errs.ErrRefused) }
-	if errors.Is(b.err, errs.ErrRefused) || slices.ContainsFunc(b.applied.Results, refused) {
-		pod.shared.refusedUntil.Store(int64(now.Mono + refusalLifetime))
 	}
 
 	pod.commits.inFlight--
@@ -56,6 +43,7 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 			result := &b.applied.Results[i]
 			if result.Err != nil && !errors.Is(result.Err, errs.ErrConflict) {
 				definite = false
+				pod.noteRefusal(result.Err, now)
 			}
 			pod.handleResult(job, result, now)
 		}
@@ -77,8 +65,19 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 		if errors.Is(b.err, errs.ErrInvalid) {
 			b.jobs[0].events = nil // the store would reject these events on every retry
 		}
+		pod.noteRefusal(b.err, now)
 		pod.markStoreDown(b.err)
 		pod.retryLater(b, now)
+	}
+}
+
+// refusalLifetime is how long a refused write counts for CanWrite. The pod retries it every second.
+const refusalLifetime = 3 * time.Second
+
+// noteRefusal updates CanWrite after a write has failed with err.
+func (pod *Pod) noteRefusal(err error, now clock.Reading) {
+	if errors.Is(err, errs.ErrRefused) {
+		pod.shared.refusedUntil.Store(int64(now.Mono + refusalLifetime))
 	}
 }
 

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"context"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -26,6 +27,11 @@ func (pod *Pod) ValidSession() (string, context.Context, error) {
 		return "", nil, errs.ErrSessionLost
 	}
 	return scope.session, scope.ctx, nil
+}
+
+// CanWrite reports whether the pod has a session, and the store has refused none of its recent writes.
+func (pod *Pod) CanWrite() bool {
+	return pod.SessionID() != "" && pod.clock.Now().Mono >= time.Duration(pod.shared.refusedUntil.Load())
 }
 
 // StoreEpoch returns the epoch that the pod is using, or "" if it is not known yet.
