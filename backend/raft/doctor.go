@@ -154,7 +154,7 @@ func unreachableFindings(m *Member, st *Status, err error) []core.Finding {
 	if st.Role != "leader" {
 		return nil
 	}
-	found.add(false, memberLabel(m), "check the network, the firewall and the credentials between this machine and the member", "the member is reachable from the leader, but not from this machine: %v", err)
+	found.add(false, memberLabel(m), "check this machine's credentials, and the network and the firewall between it and the member", "the member is reachable from the leader, but not from this machine: %v", err)
 	return found
 }
 

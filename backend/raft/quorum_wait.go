@@ -39,11 +39,11 @@ type noQuorumError struct {
 }
 
 func (e *noQuorumError) Error() string {
+	problem := fmt.Sprintf("no quorum of the Raft cluster was reachable for %v", e.waited)
 	if errors.Is(e.cause, core.ErrRefused) { // the cause has its own remedy
-		return fmt.Sprintf("no quorum of the Raft cluster was reachable for %v: %v", e.waited, e.cause)
+		return fmt.Sprintf("%s: %v", problem, e.cause)
 	}
-	return fmt.Sprintf("no quorum of the Raft cluster was reachable for %v (%v); start the missing voters, or repair the network",
-		e.waited, e.cause)
+	return fmt.Sprintf("%s (%v); start the missing voters, or repair the network", problem, e.cause)
 }
 
 func (e *noQuorumError) Unwrap() []error {

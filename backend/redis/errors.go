@@ -60,8 +60,16 @@ func (e *advisedError) Unwrap() error { return e.error }
 
 // Is makes an out-of-memory error match [core.ErrFull], and a denial by an ACL match [core.ErrRefused].
 func (e *advisedError) Is(target error) bool {
-	return target == core.ErrFull && errorCode(e.error) == "OOM" || target == core.ErrRefused && deniedByACL(e.error)
+	switch target {
+	case core.ErrFull:
+		return errorCode(e.error) == "OOM"
+	case core.ErrRefused:
+		return deniedByACL(e.error)
+	}
+	return false
 }
+
+const aclRemedy = "use ACL SETUSER to allow the commands and keys listed in docs/operations/redis.md"
 
 // deniedByACL reports whether the user lacks a permission. Inside a script, only the text shows that,
 // and it depends on the server's version.
@@ -80,7 +88,7 @@ func withAdvice(err error) error {
 		return &advisedError{err, advice}
 	}
 	if deniedByACL(err) && !errors.Is(err, core.ErrRefused) {
-		return &advisedError{err, "give the user the ACL rule in docs/operations/redis.md"}
+		return &advisedError{err, aclRemedy}
 	}
 	return err
 }

@@ -114,7 +114,7 @@ func explainOpenReply(err error, text string) error {
 		{"NOAUTH", "add the user and the password to the URL: redis://user:password@host"},
 		{"ERR invalid password", "check the password in the URL"},
 		{"ERR AUTH", "the server has no password; remove the password from the URL, or set requirepass on the server"},
-		{"NOPERM", "use ACL SETUSER to allow the commands and keys listed in docs/operations/redis.md"},
+		{"NOPERM", aclRemedy},
 		{"DENIED", "the server accepts only local connections; set a password on the server, or set protected-mode no"},
 		{"MOVED", "the server is a Redis Cluster node, but the URL is for a single server; use redis+cluster://"},
 		{"READONLY", "the server is a replica; use the address of its primary"},
