@@ -76,7 +76,9 @@ func (d *Dispatcher) Advance(now clock.Reading) {
 	d.now.Mono = max(now.Mono, 1)
 	d.departed.expire(d.now.Mono)
 	for l := range d.outdated {
-		d.reassign(l)
+		if !l.preparesStart() {
+			d.reassign(l)
+		}
 	}
 	d.sleeping.Ring(d.now.Mono, d.update)
 	d.repeats.Ring(d.now.Mono, d.queueForOffers)

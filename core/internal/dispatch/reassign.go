@@ -9,9 +9,9 @@ func (d *Dispatcher) Reassign() {
 	}
 }
 
-// preparesStart reports whether the lane has given out a worker, and has not sent a claim yet.
+// preparesStart reports whether an owned lane has given out a worker, and has not sent a claim yet.
 func (l *laneState) preparesStart() bool {
-	return l.readers+l.stages.preparing() > 0 && l.stages[Claiming] == 0
+	return l.owned() && l.readers+l.stages.preparing() > 0 && l.stages[Claiming] == 0
 }
 
 // reassign adapts a lane to the current shares, or leaves that to a later Advance if the lane is about
@@ -19,8 +19,9 @@ func (l *laneState) preparesStart() bool {
 // while a rolling restart keeps moving the lane. Meanwhile it can have two owners, which is safe (R51).
 func (d *Dispatcher) reassign(l *laneState) {
 	stripes := d.stripesOf(&l.id, l.handler)
-	moved := l.mixed || !slices.Equal(stripes, l.stripes) || d.outdated[l] // a share that has returned may have missed tasks
-	if moved && l.owned() && l.preparesStart() {
+	// If the pod lost its stripes and got them back, it ignored the tasks that arrived in between.
+	moved := l.mixed || !slices.Equal(stripes, l.stripes) || d.outdated[l]
+	if moved && l.preparesStart() {
 		d.outdated[l] = true
 		return
 	}

@@ -25,7 +25,7 @@ type scriptHost struct {
 	records    map[string]dispatch.Observation
 	missed     string // the key that the next page lacks
 	down       bool   // reads of lanes fail
-	hanging    bool   // the responses to reads of groups go to heldBack
+	hanging    string // "groups" or "loads", if those responses go to heldBack
 	heldBack   []func()
 	responses  []func()
 	log        []string
@@ -64,7 +64,7 @@ func (h *scriptHost) Read(read *dispatch.Read) {
 		}
 	}
 	respond := func() { h.dispatcher.HandlePage(read, page, nil) }
-	if h.hanging && lane.LineAt(clock.FromTime(read.Queries()[0].From)) >= lane.FirstGroupLine {
+	if h.hanging == "groups" && lane.LineAt(clock.FromTime(read.Queries()[0].From)) >= lane.FirstGroupLine {
 		h.logf("read hangs")
 		h.heldBack = append(h.heldBack, respond)
 		return
@@ -107,5 +107,10 @@ func (h *scriptHost) Fetch(fetch *dispatch.Fetch) {
 	if fetch.Query.Spec {
 		h.logf("load %v", fetch.Query.Keys)
 	}
-	h.responses = append(h.responses, func() { h.dispatcher.HandleFetch(fetch, result, nil) })
+	respond := func() { h.dispatcher.HandleFetch(fetch, result, nil) }
+	if h.hanging == "loads" && fetch.Query.Spec {
+		h.heldBack = append(h.heldBack, respond)
+		return
+	}
+	h.responses = append(h.responses, respond)
 }

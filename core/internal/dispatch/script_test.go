@@ -48,6 +48,7 @@ type script struct {
 //	reject TASK                         fail that claim, and leave the record unchanged
 //	shard down|up                       fail the reads of lanes, or stop doing so
 //	groups hang|respond                 hold back the responses to the reads of groups, or deliver them
+//	loads hang|respond                  the same for the loads of definitions
 //	own all|none                        become the owner of all lanes, or of none
 //	wait ms=                            let time pass
 func TestScripts(t *testing.T) {
@@ -105,8 +106,11 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 	case "reject":
 		s.dispatcher.Settle(s.claiming, new(s.records[key]))
 		s.claiming = nil
-	case "groups":
-		s.hanging = d.HasArg("hang")
+	case "groups", "loads":
+		s.hanging = ""
+		if d.HasArg("hang") {
+			s.hanging = d.Cmd
+		}
 		s.responses = append(s.responses, s.heldBack...)
 		s.heldBack = nil
 	case "shard":
