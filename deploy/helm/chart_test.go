@@ -65,6 +65,7 @@ func TestValidValues(t *testing.T) {
 		{"1st", "fullnameOverride: " + longest, "advertise=$(POD_NAME)." + longest + ".$(RAFT_NAMESPACE).svc:7000"},
 		{"belfry", "extraEnv: [{name: POD_NAMESPACE, value: a}]", "name: POD_NAMESPACE"},
 		{"belfry", "existingSecret: {raftSecondKey: next}", `{key: "next", path: second-secret}`},
+		{"belfry", "existingSecret: {raftKey: next, raftSecondKey: ''}", `{key: "next", path: secret}`},
 		{"belfry", "networkPolicy: {raftFrom: [{namespaceSelector: {}}]}", "- namespaceSelector: {}\n      ports: [{port: raft}]"},
 		{"belfry", "image: {repository: 'belfry@sha256:abc'}", `image: "belfry@sha256:abc"`},
 		{"belfry", "drainSeconds: 1000000", "--drain=1000000s"},

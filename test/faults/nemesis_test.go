@@ -49,6 +49,9 @@ type nemesis struct {
 // random faults, and judges the result by the handlers' log. See README.md.
 func TestRelease_Nemesis(t *testing.T) {
 	t.Parallel()
+	if *nemesisPods < 4 || *nemesisPods > 64 {
+		t.Fatalf("-nemesis-pods is %d; use a number from 4 to 64", *nemesisPods)
+	}
 	redis.Quiet()
 	bin := proctest.BuildFaultPod(t)
 	for name, start := range nemesisTargets() {

@@ -153,6 +153,23 @@ func TestRelease_OrderedTasksAfterAFreezeAndARollingRestart(t *testing.T) {
 	})
 }
 
+// The load keeps nearly all workers busy, so a slower start would build up a backlog.
+func TestRelease_BusyFleetInARollingRestartWithASlowStore(t *testing.T) {
+	withCluster(t, largeFleet, func(t *testing.T, c *cluster) {
+		const restart, delay = 32 * time.Second, 150 * time.Millisecond
+		c.delay.Store(int64(delay))
+		var load sync.WaitGroup
+		load.Go(func() { c.enqueue(workload{rate: 130, duration: 2 * time.Second}, restart) })
+		c.replacePods(restart)
+		load.Wait()
+
+		waits := c.checkTasks(sessionTTL)
+		if p99 := waits[len(waits)*99/100]; p99 > 35*delay {
+			t.Errorf("p99 of the wait is %v, want at most 35 round trips", p99)
+		}
+	})
+}
+
 // waitsAtHead returns, in ascending order, how long the ordered tasks waited after they were stored and
 // their predecessors had ended. The time before since does not count.
 func waitsAtHead(tasks []*task, since time.Time) (waits []time.Duration) {

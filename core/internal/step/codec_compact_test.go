@@ -67,13 +67,18 @@ func withChecksum(b []byte) []byte {
 }
 
 func TestCompactCorruption(t *testing.T) {
-	_, whole := goldenCompact()
-	for bit := range 8 * len(whole) {
-		flipped := slices.Clone(whole)
-		flipped[bit/8] ^= 1 << (bit % 8)
-		for _, b := range [][]byte{flipped, whole[:bit/8]} {
-			if _, err := DecodeState(b); err == nil || errors.Is(err, errs.ErrFormat) {
-				t.Fatalf("%x is not reported as corrupt: %v", b, err)
+	_, compact := goldenCompact()
+	for _, prefix := range []string{"", newerFormatPrefix} {
+		whole := append([]byte(prefix), compact...)
+		for bit := range 8 * len(whole) {
+			flipped := slices.Clone(whole)
+			flipped[bit/8] ^= 1 << (bit % 8)
+			// Without an intact prefix and first byte, the state is JSON that names a newer format.
+			mayLookNewer := prefix != "" && bit/8 <= len(prefix)
+			for _, b := range [][]byte{flipped, whole[:bit/8]} {
+				if _, err := DecodeState(b); err == nil || errors.Is(err, errs.ErrFormat) && !mayLookNewer {
+					t.Errorf("%x is not reported as corrupt: %v", b, err)
+				}
 			}
 		}
 	}
