@@ -73,7 +73,7 @@ func TestCompactCorruption(t *testing.T) {
 		for bit := range 8 * len(whole) {
 			flipped := slices.Clone(whole)
 			flipped[bit/8] ^= 1 << (bit % 8)
-			// Without an intact prefix and first byte, the state is JSON that names a newer format.
+			// Without an intact prefix and first byte, the state can look like JSON of a newer format.
 			mayLookNewer := prefix != "" && bit/8 <= len(prefix)
 			for _, b := range [][]byte{flipped, whole[:bit/8]} {
 				if _, err := DecodeState(b); err == nil || errors.Is(err, errs.ErrFormat) && !mayLookNewer {
