@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -39,7 +40,7 @@ type AuditEntry struct {
 	Kind   string    `json:"kind"`
 	Name   string    `json:"name"`             // job ID, or name of the calendar, token, group, queue or pod
 	Did    string    `json:"did"`              // for a job, one of the values of [Act.Did]
-	Detail string    `json:"detail,omitempty"` // for example, the reason for a pause
+	Detail string    `json:"detail,omitempty"` // for example, the reason for a pause, or the fire time and parameter values of a run
 
 	// The queue and the handler of a job after the change, or before its deletion.
 	Queue   string `json:"queue,omitempty"`
@@ -207,7 +208,7 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		Kind:   AuditJob,
 		Name:   req.id,
 		Did:    req.effects.Action,
-		Detail: eventDetail(event),
+		Detail: limitDetail(cmp.Or(req.effects.Params.String(), eventDetail(event))),
 	}
 
 	existed := req.spec != nil && req.state.Mode != step.ModeDeleted

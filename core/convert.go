@@ -1,6 +1,8 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -45,6 +47,9 @@ func (j *Job) internal() *jobdef.Job {
 		Retention:      j.Retention,
 		Queue:          j.Queue,
 		Labels:         j.Labels,
+		Description:    j.Description,
+		Runbook:        j.Runbook,
+		Params:         convertAll(j.Params, func(p Param) jobdef.Param { return jobdef.Param(p) }),
 		Ordered:        j.Ordered,
 		Discard:        j.Discard,
 		Deadline:       j.Deadline,
@@ -84,10 +89,18 @@ func publicJob(j *jobdef.Job) Job {
 		Retention:      j.Retention,
 		Queue:          j.Queue,
 		Labels:         j.Labels,
+		Description:    j.Description,
+		Runbook:        j.Runbook,
+		Params:         convertAll(j.Params, publicParam),
 		Ordered:        j.Ordered,
 		Discard:        j.Discard,
 		Deadline:       j.Deadline,
 	}
+}
+
+func publicParam(p jobdef.Param) Param {
+	p.Choices = slices.Clone(p.Choices) // an edit must not change the definition that it is compared with
+	return Param(p)
 }
 
 func (m Misfire) internal() jobdef.Misfire {
@@ -116,6 +129,7 @@ func publicOutcome(o step.Outcome) Outcome {
 		Error:    o.Error,
 		Output:   o.Output,
 		Wrote:    o.Wrote,
+		Params:   ParamValues{o.Params},
 		Attempts: attemptList(convertAll(o.Attempts, publicAttempt)),
 	}
 }

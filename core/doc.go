@@ -10,7 +10,8 @@
 //  6. [Scheduler.Run] runs jobs and tasks until its context ends.
 //  7. A [Run] gives the handler its payload, its logger and an idempotency key.
 //  8. [Retry] sets how a failed run is repeated, and [Permanent] marks an error as final.
-//  9. [Scheduler.RunNow] starts a job outside its schedule.
+//  9. [Scheduler.RunNow] starts a job outside its schedule, and [Scheduler.RunWithParams] also sets
+//     its parameters.
 //  10. [Scheduler.Job] returns a job's status and recent outcomes.
 //
 // # Getting started

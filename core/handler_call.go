@@ -8,6 +8,7 @@ import (
 	"io"
 	"runtime/debug"
 
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/pod"
 )
 
@@ -21,18 +22,22 @@ func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
 				failed = &pod.Failure{Err: err, Text: err.Error()}
 			}
 		}()
+		params, err := claimed.Spec.Bind(claimed.Run.Params)
+		if err != nil { // the job was edited after the request, or an upstream job has started the run
+			return failureOf(Permanent(fmt.Errorf("the run does not fit the job's current parameters, so its handler was not called: %w", err)))
+		}
 		if open := s.opts.OpenOutput; open != nil {
-			run := s.runOf(&claimed)
+			run := s.runOf(&claimed, params)
 			whole := &outputCopy{tail: claimed.Output, open: func() io.WriteCloser { return open(run) }}
 			defer whole.close()
 			claimed.Output = whole
 		}
-		return failureOf(handler(ctx, s.runOf(&claimed)))
+		return failureOf(handler(ctx, s.runOf(&claimed, params)))
 	}
 }
 
 // runOf returns the Run that is passed to the handler.
-func (s *Scheduler) runOf(claimed *pod.ClaimedRun) Run {
+func (s *Scheduler) runOf(claimed *pod.ClaimedRun, params jobdef.Values) Run {
 	spec := claimed.Spec
 	r := claimed.Run
 	return Run{
@@ -58,6 +63,9 @@ func (s *Scheduler) runOf(claimed *pod.ClaimedRun) Run {
 		log:         s.opts.Logger,
 		out:         claimed.Output,
 		scheduler:   s,
+
+		Params:         ParamValues{params},
+		DeclaredParams: convertAll(spec.Params, publicParam),
 	}
 }
 

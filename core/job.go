@@ -147,6 +147,16 @@ type Job struct {
 	Queue  string            `json:"queue,omitempty"`  // only pods with this queue in [Options.Queues] run the job; empty means "default"
 	Labels map[string]string `json:"labels,omitempty"` // up to 32 labels, for filtering and multi-tenancy
 
+	// Description explains the job in up to 2,000 bytes of plain text, and Runbook is an http or https URL
+	// with instructions. The job's dashboard page and its alerts show both.
+	Description string `json:"description,omitempty"`
+	Runbook     string `json:"runbook,omitempty"`
+
+	// Params declares up to 16 parameters, which anyone who may run the job can set for one run (see
+	// [Scheduler.RunWithParams]). Other runs use the defaults. The handler receives the values in
+	// [Run.Params]. Pods that run belfry 0.4.0 or earlier do not run these jobs.
+	Params []Param `json:"params,omitempty"`
+
 	// These fields are valid only for a task. See [Task.Ordered], [Task.Discard] and [Task.Deadline].
 	Ordered  bool      `json:"ordered,omitempty"`
 	Discard  bool      `json:"discard,omitempty"`

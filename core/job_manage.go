@@ -253,11 +253,9 @@ func (s *Scheduler) Unskip(ctx context.Context, id string) ([]Skip, error) {
 // the active run to end, unless the job allows overlapping runs.
 //
 // RunNow returns [ErrNotFound] if the job does not exist, and [ErrInvalid] if the job already has
-// 64 active runs.
+// 64 active runs or has a required parameter without a default.
 func (s *Scheduler) RunNow(ctx context.Context, id string) (Trigger, error) {
-	req := newRequest("run", id, step.Event{Type: step.EventRunNow})
-	err := s.request(ctx, req)
-	return Trigger{Job: id, Fire: req.fire.Time()}, err
+	return s.RunWithParams(ctx, id, nil)
 }
 
 // Backfill runs the job once for each fire time in the half-open range [from, to). It returns the

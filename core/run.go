@@ -38,7 +38,8 @@ type Run struct {
 
 	// LastSuccess is the latest fire time whose run succeeded, however many runs have failed since.
 	// A handler can use it to process everything that has happened since its last success. It is
-	// zero if no run has succeeded. Backfills and runs created by [Scheduler.RunWith] do not count.
+	// zero if no run has succeeded. Backfills, runs created by [Scheduler.RunWith] and runs with other
+	// parameter values than the defaults do not count.
 	LastSuccess time.Time `json:"last_success,omitzero"`
 
 	// Checkpoint is the value that a handler of this job last passed to [Run.SaveCheckpoint], as of
@@ -50,6 +51,11 @@ type Run struct {
 	Queue   string            `json:"queue,omitempty"`
 	Labels  map[string]string `json:"labels,omitempty"` // shared between runs; must not be modified
 	Timeout time.Duration     `json:"-"`                // [Job.Timeout], after which the context is cancelled; 0 means no limit
+
+	// Params has a valid value for each of DeclaredParams, which is a copy of [Job.Params]. In a
+	// [RunStatus], only a manual run has values, and DeclaredParams is nil.
+	Params         ParamValues `json:"params,omitzero"`
+	DeclaredParams []Param     `json:"-"`
 
 	// Disconnect is a copy of [Job.Disconnect], the policy that applies when the pod cannot reach
 	// the store.

@@ -106,6 +106,7 @@ func runStatus(spec *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
 		Session: r.Owner(),
 		Claimed: r.At.Time(),
 		After:   Trigger(r.Origin.Trigger()),
+		Params:  ParamValues{r.Params},
 	}}
 	due := r.DueAt(spec)
 	switch {

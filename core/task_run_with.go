@@ -21,7 +21,7 @@ const LabelRunOf = jobdef.LabelRunOf // "run-of"
 
 // RunWith runs the job once with the given payload and returns the run's trigger. The run starts
 // immediately, even if the job is paused or already running. The run uses the job's handler, queue,
-// timeout, group, retention, retry policy and recovery policy.
+// timeout, group, retention, retry policy and recovery policy, and the defaults of its parameters.
 //
 // RunWith stores the run as a task (see [Job.IsTask]) with the label [LabelRunOf]. The task's ID
 // has the form "<original ID>:run:<unique suffix>". The 50 newest of these runs also appear in the
@@ -100,6 +100,7 @@ func oneOffWithPayload(original *jobdef.Job, payload Payload, now clock.Micros) 
 		OnFailure:  original.OnFailure,
 		OnEnd:      original.OnEnd,
 		EveryPod:   original.EveryPod,
+		Params:     original.Params,
 	}
 	if j.Labels == nil {
 		j.Labels = map[string]string{}

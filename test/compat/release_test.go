@@ -53,6 +53,7 @@ func checksFor(commit string) map[string]check {
 		"outputs":         testOutputs(commandLines),
 		"stored":          storeCheck(testStored).on(commit, 1, backends...),
 		"progress":        testProgress,
+		"parameters":      testParameters,
 		"unknown-feature": testUnknownFeature,
 		"mixed-fleet":     storeCheck(testFleet).on(commit, fleetPods, backends...),
 		"rolling-upgrade": storeCheck(testUpgrade).on(commit, upgradePods, "redis", "raft"),

@@ -193,7 +193,7 @@ func (d *Dispatcher) plainEntry(change *storetype.Change, line lane.Line) Observ
 	if line < lane.FirstPlainLine || line >= lane.FirstGroupLine {
 		return o
 	}
-	for handler := range jobdef.HandlerVariants(lane.HandlerOf(change.Key)) {
+	for handler := range jobdef.TaskHandlerVariants(lane.HandlerOf(change.Key)) {
 		for _, queue := range d.queues {
 			id, ok := line.PlainLane(queue, handler)
 			if !ok {
@@ -216,7 +216,7 @@ func (d *Dispatcher) mayOwn(key string, line lane.Line) bool {
 	if !strings.Contains(key, keyspace.TaskMark) {
 		return len(d.queues) > 0
 	}
-	for handler := range jobdef.HandlerVariants(lane.HandlerOf(key)) {
+	for handler := range jobdef.TaskHandlerVariants(lane.HandlerOf(key)) {
 		for _, queue := range d.queues {
 			if d.host.Share(queue, handler).OwnsLine(line) {
 				return true

@@ -36,13 +36,19 @@ func SplitHandler(name string) (handler string, needs []string) {
 func (s *Spec) QualifiedHandler() string { return qualify(s.HandlerName(), s.Needs...) }
 
 // HandlerVariants yields handler, and then its qualified name for each single feature that applies to it.
-func HandlerVariants(handler string) iter.Seq[string] {
+func HandlerVariants(handler string) iter.Seq[string] { return variants(handler, true) }
+
+// TaskHandlerVariants is like HandlerVariants, but omits the features that only jobs can use.
+func TaskHandlerVariants(handler string) iter.Seq[string] { return variants(handler, false) }
+
+func variants(handler string, ofJobs bool) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if !yield(handler) {
 			return
 		}
 		for _, f := range listedFeatures() {
-			if f.appliesTo(handler) && !yield(qualify(handler, f.name)) {
+			applies := f.appliesToTasksOf(handler) || ofJobs && f.appliesTo(handler)
+			if applies && !yield(qualify(handler, f.name)) {
 				return
 			}
 		}
@@ -62,7 +68,7 @@ func WithCapabilities(handlers []string) []string {
 	}
 	for _, f := range listedFeatures() {
 		for _, handler := range handlers {
-			if f.appliesTo(handler) {
+			if f.appliesToTasksOf(handler) {
 				all = append(all, qualify(handler, f.name))
 			}
 		}

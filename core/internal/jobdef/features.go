@@ -21,11 +21,12 @@ const (
 
 // A feature is a part of a definition that some versions would ignore or reject.
 type feature struct {
-	name    string // part of the stored format; lowercase letters and hyphens
-	since   generation
-	handler string // the only handler to which the feature applies; "" for all
-	timing  bool   // version 0.1.0 would misread the schedule; see codec_timing.go
-	used    func(*Job) bool
+	name     string // part of the stored format; lowercase letters and hyphens
+	since    generation
+	handler  string // the only handler to which the feature applies; "" for all
+	timing   bool   // version 0.1.0 would misread the schedule; see codec_timing.go
+	jobsOnly bool   // no enqueued task can use the feature
+	used     func(*Job) bool
 }
 
 // features decides which versions may run a definition (R12). It is ordered from new to old. Add a
@@ -33,6 +34,7 @@ type feature struct {
 //
 //nolint:gochecknoglobals // constant table
 var features = []feature{
+	{name: "params", since: listing, jobsOnly: true, used: func(j *Job) bool { return len(j.Params) > 0 }},
 	{name: "literal-body", since: listing, handler: httpHandler, used: payloadHas("literal_body")},
 	{name: "literal-stdin", since: listing, handler: execHandler, used: payloadHas("literal_stdin")},
 
@@ -68,6 +70,8 @@ func (j *Job) hasHTTPOptions() bool {
 }
 
 func (f *feature) appliesTo(handler string) bool { return f.handler == "" || f.handler == handler }
+
+func (f *feature) appliesToTasksOf(handler string) bool { return !f.jobsOnly && f.appliesTo(handler) }
 
 func (f *feature) usedBy(j *Job) bool { return f.appliesTo(j.HandlerName()) && f.used(j) }
 

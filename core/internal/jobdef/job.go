@@ -43,6 +43,9 @@ type Job struct {
 	Retention      time.Duration     `json:"retention,omitempty"`
 	Queue          string            `json:"queue,omitempty"`
 	Labels         map[string]string `json:"labels,omitempty"`
+	Description    string            `json:"description,omitempty"`
+	Runbook        string            `json:"runbook,omitempty"`
+	Params         []Param           `json:"params,omitempty"`
 	Ordered        bool              `json:"ordered,omitempty"`
 	Discard        bool              `json:"discard,omitempty"`
 	Deadline       time.Time         `json:"deadline,omitzero"`

@@ -62,6 +62,8 @@ func (j Job) Validate() error {
 	c.everyPod(&j)
 	c.afterCompletion(&j)
 	c.join(&j)
+	c.params(&j)
+	c.description(&j)
 	c.downstreamJobs("on_success", j.OnSuccess, j.ID)
 	c.downstreamJobs("on_failure", j.OnFailure, j.ID)
 	c.downstreamJobs("on_end", j.OnEnd, j.ID)

@@ -102,7 +102,7 @@ func (state *State) codeProgress(c *format.Coder, rev uint64, base clock.Micros)
 		c.Bool(&mark.AtLeast)
 		c.Require(mark.failures != 0)
 	}
-	if c.Has(!slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Retired != nil || r.Origin != nil })) {
+	if c.Has(!slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Retired != nil || r.Origin != nil || r.Params != "" })) {
 		for run := range format.Items(c, &state.Runs, rules.StoredRuns) {
 			run.codeFields(c, rev, base)
 		}

@@ -11,6 +11,7 @@ import (
 
 const (
 	maxBriefText          = 200     // maximum bytes of the error, and of the reason, in an incident
+	maxBriefParams        = 400     // an incident omits parameter values that have more bytes
 	maxBriefIncidentBytes = 2 << 10 // incidents up to this size are assumed to be in brief form
 )
 
@@ -77,6 +78,7 @@ func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) stri
 		Error:    ended.Error,
 		Output:   ended.Output,
 		Wrote:    ended.Wrote,
+		Params:   ended.Run.Params,
 		Pod:      pod(ended.Session),
 		Attempts: AttemptsOf(&ended.Run, pod),
 	}
@@ -116,7 +118,10 @@ func (o *Outcome) brief() (b Outcome, truncated bool) {
 	b.Output = ""
 	b.Wrote = 0
 	b.Attempts = nil
-	shortened := b.Reason != o.Reason || b.Error != o.Error
+	if len(o.Params) > maxBriefParams {
+		b.Params = ""
+	}
+	shortened := b.Reason != o.Reason || b.Error != o.Error || b.Params != o.Params
 	return b, shortened || o.Output != "" || len(o.Attempts) > 0
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -42,6 +43,7 @@ type outcomeJSON struct {
 	Group     string `json:"group,omitempty"`
 	Truncated bool   `json:"cut,omitempty"` // set in the brief form of an outcome; see HistoryOf
 
+	Params   jobdef.Values `json:"params,omitempty"`
 	Attempts []attemptJSON `json:"attempts,omitempty"`
 }
 
@@ -92,6 +94,7 @@ func outcomeToJSON(o *Outcome) outcomeJSON {
 		Wrote:    o.Wrote,
 		Queue:    o.Queue,
 		Group:    o.Group,
+		Params:   o.Params,
 		Attempts: attemptsToJSON(o.Attempts),
 	}
 }
@@ -129,6 +132,7 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 		Wrote:   e.Wrote,
 		Queue:   e.Queue,
 		Group:   e.Group,
+		Params:  e.Params,
 	}
 	attempts, err := attemptsFromJSON(e.Attempts)
 	kindErr := kind.UnmarshalText([]byte(e.Kind))

@@ -67,6 +67,9 @@ func appendJSONState(b []byte, state *State) []byte {
 	if state.Transit != nil {
 		b = appendTransit(append(b, `,"mv":`...), state.Transit)
 	}
+	if state.hasParams() {
+		b = append(append(b, `,"pv":`...), encodeParams(state)...)
+	}
 	if state.extended() {
 		b = append(append(b, `,"ext":`...), encodeExtension(state)...)
 	}

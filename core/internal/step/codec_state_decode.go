@@ -23,6 +23,7 @@ type decoder struct {
 
 	attempts  []runAttempt // earlier attempts, not yet attached to their runs
 	origins   []runOrigin
+	params    []storedParams
 	extension *extension
 }
 
@@ -64,6 +65,9 @@ func decodeJSONState(b []byte) (State, error) {
 	}
 	if d.extension != nil && d.Err() == nil {
 		d.mergeExtension(&state)
+	}
+	for i := range d.params {
+		d.params[i].attach(&state)
 	}
 
 	if d.Err() == nil && state.Format < 1 {
@@ -136,6 +140,8 @@ func (d *decoder) stateField(state *State, name []byte) {
 		d.attempts = decodeList(d, rules.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
 	case "af":
 		d.origins = decodeList(d, rules.StoredRuns, 0, (*decoder).origin)
+	case "pv":
+		d.params = *decodeJSON[[]storedParams](d)
 	case "fo":
 		state.Chain = decodeJSON[ChainState](d)
 	case "mv":

@@ -11,6 +11,7 @@ import (
 	"testing/quick"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
@@ -132,6 +133,9 @@ func setSome(v reflect.Value) {
 		v.SetBool(true)
 	case reflect.String:
 		v.SetString("some")
+		if v.Type() == reflect.TypeFor[jobdef.Values]() {
+			v.SetString(`{"some":"value"}`)
+		}
 	case reflect.Int, reflect.Int64:
 		v.SetInt(1)
 	case reflect.Uint8, reflect.Uint64:

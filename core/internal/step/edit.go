@@ -137,7 +137,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 // the job does not run a second time.
 func (s *stepper) runAsScheduled(at clock.Micros) {
 	s.state.Last = max(s.state.Last, at)
-	s.runNow()
+	s.runNow("")
 }
 
 // resetCounters clears the counters and history left by a deleted job with the same ID.

@@ -54,8 +54,9 @@ type Event struct {
 	RunResult
 
 	Type      EventType
-	RequestID string // deduplicates retries of an administrative request
-	Reason    string // reason for a pause, skip or cancellation
+	RequestID string        // deduplicates retries of an administrative request
+	Reason    string        // reason for a pause, skip or cancellation
+	Params    jobdef.Values // EventRunNow: the values that the user has set
 
 	Run      *Run // EventFinished: the run as it was claimed
 	Delivery *Delivery
@@ -161,6 +162,8 @@ type Effects struct {
 	Recovered     []uint64     // tokens of runs taken from other pods; step again with Env.Outputs to keep their output
 	Action        string       // the audited action that the step has carried out, if any
 	Announce      bool         // other pods must be notified of the change
+
+	Params jobdef.Values // all values of the manual trigger that the step created
 }
 
 // A RetriedRun is a run that a step has scheduled for another attempt.
@@ -188,9 +191,9 @@ type EndedRun struct {
 }
 
 // hasDetails reports whether the outcome has data that a RecentOutcome cannot hold: an error, a
-// reason, output, earlier attempts or the nominal time of a backfill.
+// reason, output, parameter values, earlier attempts or the nominal time of a backfill.
 func (o *EndedRun) hasDetails() bool {
-	hasText := o.Output != "" || o.Reason != "" || len(o.Run.PastAttempts) > 0
+	hasText := o.Output != "" || o.Reason != "" || o.Run.Params != "" || len(o.Run.PastAttempts) > 0
 	return o.Kind != Succeeded || hasText || o.Run.Cause == CauseBackfill
 }
 

@@ -28,6 +28,7 @@ type rollout struct {
 	Nominal clock.Micros   `json:"n"`
 	Cause   Cause          `json:"c"`
 	Origin  *origin        `json:"-"`
+	Params  jobdef.Values  `json:"-"`
 	Pods    map[int]string `json:"p"` // waiting sessions, keyed by their run's offset from Fire in microseconds
 }
 
@@ -36,7 +37,7 @@ func (o *rollout) Offsets() []int { return slices.Sorted(maps.Keys(o.Pods)) }
 
 // Run returns the waiting run for the pod at the given offset.
 func (o *rollout) Run(offset int) Run {
-	return Run{Fire: o.Fire + clock.Micros(offset), Nominal: o.Nominal, Attempt: 1, Cause: o.Cause, Due: o.Fire, Origin: o.Origin}
+	return Run{Fire: o.Fire + clock.Micros(offset), Nominal: o.Nominal, Attempt: 1, Cause: o.Cause, Due: o.Fire, Origin: o.Origin, Params: o.Params}
 }
 
 // triggerOf returns the fire time that all runs of one every_pod trigger share.
@@ -89,6 +90,7 @@ func (s *stepper) fanOut(i int) {
 		Nominal: cmp.Or(first.Nominal, first.Fire),
 		Cause:   first.Cause,
 		Origin:  first.Origin,
+		Params:  first.Params,
 		Pods:    map[int]string{},
 	}
 	if o.Origin != nil && o.Origin.depth > 0 { // each pod's run is a branch of the cycle

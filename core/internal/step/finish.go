@@ -121,6 +121,7 @@ func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, re
 		Cause:     r.Cause,
 		Due:       due,
 		Origin:    r.Origin,
+		Params:    r.Params,
 	}
 
 	switch {

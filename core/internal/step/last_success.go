@@ -55,10 +55,11 @@ func (state *State) dropOldest(n int) {
 }
 
 // trackSuccess updates SuccessFire for a run that has ended. A backfill does not count, because its
-// run covers an earlier time than its fire time.
+// run covers an earlier time than its fire time. Nor does a customized run, because the next
+// scheduled run would then leave out the work since the previous one.
 func (s *stepper) trackSuccess(ended *EndedRun) {
 	counts := ended.Kind == Succeeded && ended.Run.Cause != CauseBackfill && ended.Run.Retired == nil
-	if !counts || s.spec.Enqueued() {
+	if !counts || s.spec.Enqueued() || ended.Run.customized(s.spec) {
 		return
 	}
 	fire := ended.Run.Fire

@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -36,23 +37,26 @@ const (
 )
 
 // QueueFull reports whether the job has no room for another manual or downstream run.
-func (state *State) QueueFull() bool {
+func (state *State) QueueFull() bool { return !state.hasRoomFor("") }
+
+// hasRoomFor reports whether the job can queue a run with the given parameter values.
+func (state *State) hasRoomFor(params jobdef.Values) bool {
 	if len(state.Runs)+len(state.Rollouts) >= rules.MaxLiveRuns {
-		return true
+		return false
 	}
 	if len(state.Runs)+len(state.Rollouts) == 0 {
-		return false
+		return true
 	}
 	work := *state
 	work.Recent = nil
-	return work.size() >= queueBytes
+	return work.size()+len(params) < queueBytes
 }
 
 // fit shrinks the state until it is within the store's size limit. It first shortens cancel
 // reasons, and then drops old outcomes. It never removes pending work.
 func (state *State) fit() {
-	const alwaysFit = 8 // a state with this many runs and no extension always fits
-	small := len(state.Runs) <= alwaysFit && !state.extended()
+	const alwaysFit = 8 // a state with this many runs, no extension and no parameter values always fits
+	small := len(state.Runs) <= alwaysFit && !state.extended() && !state.hasParams()
 	if small || !state.oversized() {
 		return
 	}

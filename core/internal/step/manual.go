@@ -11,8 +11,13 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-func (s *stepper) runNow() {
-	if s.state.QueueFull() {
+func (s *stepper) runNow(given jobdef.Values) {
+	params, err := s.spec.Bind(given)
+	if err != nil {
+		s.effects.Err = err
+		return
+	}
+	if !s.state.hasRoomFor(params) {
 		s.effects.Err = &storetype.FieldError{
 			Field:   "job",
 			Problem: fmt.Sprintf("the job already has %d pending runs", len(s.state.Runs)+len(s.state.Rollouts)),
@@ -21,15 +26,19 @@ func (s *stepper) runNow() {
 		return
 	}
 	f := s.manualFire()
-	s.state.Runs = append(s.state.Runs, Run{
+	run := Run{
 		Fire:    f,
 		Nominal: s.env.Now - s.env.Now%clock.Millisecond,
 		Attempt: 1,
 		Cause:   CauseManual,
 		Due:     s.env.Now,
-	})
-	s.state.Counts.Fires++
-	s.state.Join = s.state.Join.backfilled()
+		Params:  params,
+	}
+	s.addRun(run)
+	if !run.customized(s.spec) {
+		s.state.Join = s.state.Join.backfilled()
+	}
+	s.effects.Params = params
 	s.effects.Fire = f
 	s.effects.Changed = true
 	if s.spec.Ordered {

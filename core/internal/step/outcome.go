@@ -34,6 +34,7 @@ type Outcome struct {
 	Error    string
 	Output   string
 	Wrote    int64
+	Params   jobdef.Values
 	Attempts []Attempt
 
 	// An unsuccessful outcome of a task names its queue and group, because its incident outlives the task.

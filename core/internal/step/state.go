@@ -109,6 +109,7 @@ type Run struct {
 	Retired      *retirement   // nil unless the run belongs to a replaced definition; stored in the extension
 	Origin       *origin       // upstream run that triggered this run; stored by appendOrigins
 	PastAttempts []PastAttempt // most recent earlier attempts; stored by appendPastAttempts
+	Params       jobdef.Values // set for a manual run of a job with parameters; stored by encodeParams
 }
 
 // Owner returns the session that holds the run, or "" if the run is waiting. A claim ID has the
@@ -136,6 +137,12 @@ func OriginalClaimID(claim string) string {
 // Manual reports whether the run was triggered by a request, a backfill or an upstream job, and not
 // by the schedule.
 func (r *Run) Manual() bool { return r.Cause == CauseManual || r.Cause == CauseBackfill }
+
+// customized reports whether the run has other parameter values than the defaults, and so does other
+// work than a scheduled run.
+func (r *Run) customized(spec *jobdef.Spec) bool {
+	return r.Params != "" && r.Params != spec.DefaultValues()
+}
 
 // DueAt returns when the run's trigger is due.
 func (r *Run) DueAt(spec *jobdef.Spec) clock.Micros {

@@ -236,7 +236,7 @@ func (s *stepper) applyRequest(event *Event) bool {
 		}
 		return s.remove()
 	case EventRunNow:
-		s.runNow()
+		s.runNow(event.Params)
 	case EventRetryNow:
 		s.retryNow()
 	case EventBackfill:

@@ -1,0 +1,115 @@
+package jobdef
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/schedule"
+)
+
+// wantError checks that err contains want, or is nil if want is empty.
+func wantError(t *testing.T, input any, err error, want string) {
+	t.Helper()
+	if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("%.100v: got %v, want %q", input, err, want)
+	}
+}
+
+func numberedParams(n int, value string) (params []Param) {
+	for i := range n {
+		params = append(params, Param{Name: fmt.Sprint("p", i), Default: value})
+	}
+	return params
+}
+
+func TestParamValues(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		param     Param
+		good, bad []string
+	}{
+		{Param{}, []string{"", " a ", "a-b", "é\"\\", strings.Repeat("a", 1024)}, []string{"-a", "a\n", "\x00", "\xff", "\u2028", "\x1b[A", strings.Repeat("a", 1025)}},
+		{Param{Required: true}, []string{"a"}, []string{""}},
+		{Param{Pattern: "a|ab|[-c]+"}, []string{"", "a", "ab", "c-"}, []string{"abx", "xa", "-c"}},
+		{Param{Pattern: "a+?", Default: "a"}, []string{"aa"}, []string{""}},
+		{Param{Type: ParamInteger}, []string{"", "0", "-7", "9223372036854775807"}, []string{"007", "+1", "-0", "1.0", "1e3", " 1", "9223372036854775808"}},
+		{Param{Type: ParamInteger, Default: "1"}, []string{"2"}, []string{""}},
+		{Param{Type: ParamBoolean}, []string{"true", "false"}, []string{"", "True", "1"}},
+		{Param{Type: ParamDate}, []string{"2028-02-29"}, []string{"2027-02-29", "2027-1-1", "-027-01-01", "2027-01-01T00:00:00Z"}},
+		{Param{Type: ParamChoice, Choices: []string{"eu", "--all"}}, []string{"", "eu", "--all"}, []string{"EU", "us"}},
+	} {
+		c.param.Name = "x"
+		job := Job{Params: []Param{c.param}}
+		for _, value := range c.good {
+			if bound, err := job.Bind(ValuesOf(map[string]string{"x": value})); err != nil || bound.Map()["x"] != value {
+				t.Errorf("%+v: %q became %v, %v", c.param, value, bound, err)
+			}
+		}
+		for _, value := range c.bad {
+			_, err := job.Bind(ValuesOf(map[string]string{"x": value}))
+			wantError(t, value, err, "params.x: ")
+		}
+	}
+}
+
+func TestSizeOfAllValues(t *testing.T) {
+	t.Parallel()
+	job := Job{Params: numberedParams(4, strings.Repeat("a", 1014))}
+	last := 1014 + 4096 - len(job.DefaultValues())
+	for size, want := range map[int]string{last: "", last + 1: "4097 bytes"} {
+		_, err := job.Bind(ValuesOf(map[string]string{"p0": strings.Repeat("<", size)}))
+		wantError(t, size, err, want)
+	}
+}
+
+func TestParamDeclarations(t *testing.T) {
+	t.Parallel()
+	long := func(n int) string { return strings.Repeat("a", n) }
+	one := func(p Param) Job { return Job{Params: []Param{p}} }
+	required := []Param{{Name: "x", Required: true}}
+	for _, c := range []struct {
+		job  Job
+		want string
+	}{
+		{Job{Params: required}, ""},
+		{Job{Params: required, Schedule: schedule.Every(time.Hour)}, "params.0.default"},
+		{Job{Params: required, Requires: []string{"a", "b"}}, "params.0.default"},
+		{Job{Params: []Param{{Name: "x", Required: true, Default: "a"}}, Schedule: schedule.Every(time.Hour)}, ""},
+		{Job{ID: "mail~1", Params: numberedParams(1, ""), Schedule: schedule.At(time.Unix(9, 0))}, "a task cannot"},
+		{Job{Params: numberedParams(16, "")}, ""},
+		{Job{Params: numberedParams(17, "")}, "at most 16"},
+		{Job{Params: numberedParams(4, long(1024))}, "at most 4096"},
+		{Job{Params: slices.Repeat(required, 2)}, "params.1.name"},
+		{one(Param{Name: long(40), Help: long(500), Pattern: long(200)}), ""},
+		{one(Param{Name: long(41)}), "params.0.name"},
+		{one(Param{Name: "X"}), "params.0.name"},
+		{one(Param{Name: "x", Help: long(501)}), "params.0.help"},
+		{one(Param{Name: "x", Type: "int"}), "params.0.type"},
+		{one(Param{Name: "x", Pattern: long(201)}), "params.0.pattern"},
+		{one(Param{Name: "x", Pattern: "a)|(b"}), "params.0.pattern"},
+		{one(Param{Name: "x", Pattern: "a", Default: "b"}), "params.0.default"},
+		{one(Param{Name: "x", Choices: []string{"a"}}), "params.0.choices"},
+		{one(Param{Name: "x", Type: ParamChoice}), "params.0.choices"},
+		{one(Param{Name: "x", Type: ParamChoice, Choices: slices.Repeat([]string{long(100)}, 100)}), ""},
+		{one(Param{Name: "x", Type: ParamChoice, Choices: slices.Repeat([]string{"a"}, 101)}), "params.0.choices"},
+		{one(Param{Name: "x", Type: ParamChoice, Choices: []string{long(101)}}), "params.0.choices"},
+		{Job{Description: long(1999) + "\n", Runbook: "https://a/" + long(490)}, ""},
+		{Job{Description: long(2001)}, "description"},
+		{Job{Description: "\x1b[2J"}, "description"},
+		{Job{Runbook: "https://a/" + long(491)}, "runbook"},
+		{Job{Runbook: "javascript://a/%0aalert(1)"}, "runbook"},
+		{Job{Runbook: "https://a/<!channel>"}, "runbook"},
+		{Job{Runbook: "https://user@a/"}, "credentials"},
+	} {
+		if c.job.ID == "" {
+			c.job.ID = "job"
+		}
+		if c.job.Schedule == (schedule.Schedule{}) {
+			c.job.Schedule = schedule.Manual()
+		}
+		wantError(t, c.job.Params, c.job.Validate(), c.want)
+	}
+}

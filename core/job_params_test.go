@@ -1,0 +1,199 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+func withParams(job core.Job) core.Job {
+	job.Params = []core.Param{{Name: "who", Default: "all"}, {Name: "limit", Type: core.ParamInteger, Default: "0"}}
+	return job
+}
+
+func (c *cluster) runFor(id, who string) {
+	c.t.Helper()
+	_, err := c.client().RunWithParams(c.t.Context(), id, map[string]string{"who": who})
+	c.must(err)
+}
+
+// A laggingWrites store delays both the request and the reply of each write.
+type laggingWrites struct{ *memory.Store }
+
+func (s laggingWrites) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	time.Sleep(10 * time.Millisecond)
+	defer time.Sleep(10 * time.Millisecond)
+	return s.Store.Apply(ctx, ops)
+}
+
+// TestParamsReachEveryAttempt compares the handlers' input with the accepted requests, while all
+// workers are busy, defaults change, attempts fail and pods are replaced.
+func TestParamsReachEveryAttempt(t *testing.T) {
+	for seed := range uint64(2) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) { checkParamsModel(t, rand.New(rand.NewPCG(seed, 0))) })
+		})
+	}
+}
+
+func checkParamsModel(t *testing.T, r *rand.Rand) {
+	t.Helper()
+	c := newCluster(t)
+	defer c.stopAll()
+	start := func() *pod {
+		store := c.store.Connect()
+		p := c.startWith(laggingWrites{store}, core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
+			time.Sleep(time.Second)
+			if run.Attempt == 1 {
+				return errors.New("first attempt")
+			}
+			return nil
+		})
+		p.store = store
+		return p
+	}
+	pods := []*pod{start(), start(), start()}
+	all := []core.Job{
+		{ID: "serial"},
+		{ID: "parallel", Overlap: core.OverlapAllow},
+		{ID: "grouped", Overlap: core.OverlapAllow, Group: "one"},
+		{ID: "limited", Overlap: core.OverlapAllow, Group: "rate", GroupRate: core.Rate{Starts: 3, Per: 10 * time.Second}},
+	}
+	for i := range all {
+		job := withParams(all[i])
+		job.Handler, job.Schedule, job.Keep = "work", core.Manual(), 200
+		job.Recover, job.Retry = core.RecoverRerun, core.Retry{Max: 1, Delay: time.Second}
+		all[i] = job
+	}
+	c.put(all...)
+
+	want := map[core.Trigger]core.ParamValues{}
+	for i := range 150 {
+		job := all[r.IntN(len(all))]
+		switch {
+		case i%60 == 59:
+			pods[i/60].kill()
+			start()
+		case r.IntN(5) == 0:
+			job.Params[1].Default = fmt.Sprint(i)
+			c.put(job)
+		default:
+			who := fmt.Sprint(r.IntN(9), strings.Repeat(`"`, r.IntN(2)*1000))
+			trigger, err := c.client().RunWithParams(t.Context(), job.ID, map[string]string{"who": who})
+			if err == nil {
+				want[trigger] = core.NewParamValues(map[string]string{"who": who, "limit": job.Params[1].Default})
+			} else if !strings.Contains(err.Error(), "pending runs") {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Duration(r.IntN(200)) * time.Millisecond)
+	}
+	time.Sleep(6 * time.Minute)
+
+	for _, job := range all {
+		c.checkValues(job.ID, want)
+	}
+	if len(want) > 0 {
+		t.Errorf("%d accepted runs have not succeeded", len(want))
+	}
+}
+
+// checkValues compares a job's attempts and outcomes with want, and removes its successful runs from want.
+func (c *cluster) checkValues(id string, want map[core.Trigger]core.ParamValues) {
+	c.t.Helper()
+	runs := c.ran(id)
+	for i, run := range runs {
+		if run.Params != want[run.Trigger] {
+			c.t.Errorf("attempt %d of %s received %.60v, want %.60v", run.Attempt, run, run.Params, want[run.Trigger])
+		}
+		if oneAtATime := id == "serial" || id == "grouped"; oneAtATime && i > 0 && run.at.Sub(runs[i-1].at) < time.Second {
+			c.t.Errorf("%s overlaps the previous run", run)
+		}
+	}
+	for _, o := range c.job(id).Recent {
+		ran := slices.ContainsFunc(runs, func(run execution) bool { return run.Trigger == o.Trigger && run.Attempt == o.Attempt })
+		if !ran || o.Kind != core.Succeeded || o.Params != want[o.Trigger] {
+			c.t.Errorf("the history has %s with %.60v", o, o.Params)
+		}
+		delete(want, o.Trigger)
+	}
+}
+
+func TestLargestValuesReachEveryPod(t *testing.T) {
+	const pods = 20
+	slow := func(context.Context, core.Run) error { time.Sleep(time.Second); return nil }
+	withPods(t, pods, slow, func(t *testing.T, c *cluster) {
+		job := manual("purge")
+		job.EveryPod, job.Params = core.AllPods, []core.Param{{Name: "who"}, {Name: "fill", Default: strings.Repeat(`"`, 1000)}}
+		c.put(job)
+		left := map[string]int{}
+		for i := 0; ; i++ {
+			who := fmt.Sprint(i, job.Params[1].Default)
+			if _, err := c.client().RunWithParams(t.Context(), job.ID, map[string]string{"who": who}); err != nil {
+				if i < 5 || !strings.Contains(err.Error(), "pending runs") {
+					t.Fatalf("request %d: %v", i, err)
+				}
+				break
+			}
+			left[who] = pods
+		}
+		time.Sleep(30 * time.Second)
+		for _, run := range c.ran(job.ID) {
+			left[run.Params.Get("who")]--
+		}
+		for who, n := range left {
+			if n != 0 {
+				t.Errorf("%.3q ran on %d pods", who, pods-n)
+			}
+		}
+	})
+}
+
+func TestUnfitValuesNeverReachTheHandler(t *testing.T) {
+	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
+		narrowed, removed, downstream := withParams(manual("narrowed")), withParams(manual("removed")), manual("downstream")
+		downstream.Params = []core.Param{{Name: "who", Required: true}}
+		c.put(narrowed, removed, downstream, manual("upstream", downstream.ID))
+		c.runFor(narrowed.ID, "C-1")
+		c.runFor(removed.ID, "C-1")
+		c.runNow("upstream")
+		narrowed.Params[0].Pattern, removed.Params = "[a-z]+", nil
+		c.put(narrowed, removed)
+		c.start(core.Options{}, nil)
+		time.Sleep(30 * time.Second)
+		for id, want := range map[string]string{narrowed.ID: "[a-z]+", removed.ID: "has no parameter", downstream.ID: "params.who: a value is required"} {
+			if o := c.job(id).Recent[0]; len(c.ran(id)) > 0 || o.Kind != core.Failed || !strings.Contains(o.Error, want) {
+				t.Errorf("%s: %s", o, o.Error)
+			}
+		}
+	})
+}
+
+func TestCustomValuesDoNotReplaceRegularWork(t *testing.T) {
+	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+		c.put(withParams(join("report", "sales", "stock")), manual("sales", "report"), manual("stock", "report"))
+		regular := c.runNow("report")
+		c.runNow("sales")
+		time.Sleep(10 * time.Second)
+		c.runFor("report", "C-1")
+		time.Sleep(10 * time.Second)
+		c.runNow("stock")
+		time.Sleep(10 * time.Second)
+		runs := c.ran("report")
+		if len(runs) != 3 {
+			t.Fatalf("the join has run %d times, want 3", len(runs))
+		}
+		if last := runs[2]; last.Params.Get("who") != "all" || !last.LastSuccess.Equal(regular.Fire) {
+			t.Errorf("the join received %v and the last success %v, want %v", last.Params, last.LastSuccess, regular.Fire)
+		}
+	})
+}
