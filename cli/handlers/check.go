@@ -12,45 +12,63 @@ import (
 // returns nil for other handlers. Check does not validate anything that depends on the pod, such as
 // whether a program exists or is allowed.
 func Check(job *core.Job) error {
-	run := core.Run{Payload: job.Payload, Timeout: job.Timeout}
+	run := core.Run{Payload: job.Payload, Timeout: job.Timeout, DeclaredParams: job.Params}
 	switch cmp.Or(job.Handler, job.ID) {
 	case NameExec:
-		var p ExecPayload
-		if err := decode(run, &p); err != nil {
-			return err
-		}
-		if err := p.check(mayBeProgram); err != nil {
-			return err
-		}
-		if err := secretMap(p.Secrets).check(); err != nil {
-			return err
-		}
-		return p.fill(secretMap(p.Secrets).placeholders())
+		return checkExec(run)
 	case NameHTTP:
-		var p HTTPPayload
+		return checkHTTP(run)
+	case NameLog:
+		var p LogPayload
 		if err := decode(run, &p); err != nil {
 			return err
 		}
-		if err := secretMap(p.Secrets).check(); err != nil {
-			return err
-		}
-		template := p.URL
-		if err := p.fill(secretMap(p.Secrets).placeholders()); err != nil {
-			return err
-		}
-		if prefix, _, _ := strings.Cut(template, "${"); p.URL != template && mayStartURL(prefix) {
-			p.URL = "https://example.com" // only the pod knows the real URL
-		}
-		h := &HTTP{}
-		if _, err := h.limit(run, &p); err != nil {
-			return err
-		}
-		_, err := h.request(context.Background(), run, &p)
-		return err
-	case NameLog:
-		return decode(run, &LogPayload{})
+		return p.bind(&run)
 	}
 	return nil
+}
+
+func checkExec(run core.Run) error {
+	var p ExecPayload
+	if err := decode(run, &p); err != nil {
+		return err
+	}
+	if err := p.check(mayBeProgram); err != nil {
+		return err
+	}
+	if err := p.bind(&run); err != nil {
+		return err
+	}
+	if err := secretMap(p.Secrets).check(); err != nil {
+		return err
+	}
+	return p.fill(secretMap(p.Secrets).placeholders())
+}
+
+func checkHTTP(run core.Run) error {
+	var p HTTPPayload
+	if err := decode(run, &p); err != nil {
+		return err
+	}
+	if err := p.bind(&run); err != nil {
+		return err
+	}
+	if err := secretMap(p.Secrets).check(); err != nil {
+		return err
+	}
+	template := p.URL
+	if err := p.fill(secretMap(p.Secrets).placeholders()); err != nil {
+		return err
+	}
+	if prefix, _, _ := strings.Cut(template, "${"); p.URL != template && mayStartURL(prefix) {
+		p.URL = "https://example.com" // only the pod knows the real URL
+	}
+	h := &HTTP{}
+	if _, err := h.limit(run, &p); err != nil {
+		return err
+	}
+	_, err := h.request(context.Background(), run, &p)
+	return err
 }
 
 // mayBeProgram reports whether a name with spaces or shell characters could be a path on a pod.

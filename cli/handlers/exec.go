@@ -21,6 +21,8 @@ type ExecPayload struct {
 	//
 	// If the Shell field is true, Argv[0] is the text of a script for /bin/sh. The script receives
 	// the remaining elements as $1, $2 and so on.
+	//
+	// An argument that is exactly ${params.NAME} becomes the value of one of the job's parameters.
 	Argv []string `json:"argv"`
 
 	Shell bool              `json:"shell,omitempty"`
@@ -88,6 +90,7 @@ const defaultGrace = 3 * time.Second
 //   - BELFRY_IDEMPOTENCY_KEY is [core.Run.IdempotencyKey].
 //   - BELFRY_AFTER is set if another job triggered the run.
 //   - BELFRY_LAST_SUCCESS is the fire time of the last successful run, if there is one.
+//   - BELFRY_PARAM_NAME is the value of the parameter "name" (see [core.Job.Params]).
 //   - TRACEPARENT is set if the run is part of a trace.
 //
 // Three events can stop the program early:
@@ -104,6 +107,9 @@ func (e *Exec) Run(ctx context.Context, run core.Run) error {
 		return err
 	}
 	if err := p.check(exists); err != nil {
+		return err
+	}
+	if err := p.bind(&run); err != nil {
 		return err
 	}
 	if err := e.checkAllowed(&p); err != nil {
@@ -241,6 +247,7 @@ func (e *Exec) environ(run core.Run, extra map[string]string) []string {
 	for k, v := range extra {
 		env = append(env, k+"="+v)
 	}
+	env = append(env, paramVariables(&run)...)
 	if run.After.Job != "" {
 		env = append(env, "BELFRY_AFTER="+run.After.String())
 	}

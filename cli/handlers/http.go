@@ -21,6 +21,9 @@ import (
 )
 
 // HTTPPayload is the payload of the http handler. It specifies the request to send.
+//
+// A query value or a string inside a JSON body that is exactly ${params.NAME} becomes the value of one
+// of the job's parameters (see [core.Job.Params]).
 type HTTPPayload struct {
 	URL     string            `json:"url"`
 	Method  string            `json:"method,omitempty"` // defaults to GET, or to POST if there is a body
@@ -99,6 +102,9 @@ const (
 func (h *HTTP) Run(ctx context.Context, run core.Run) error {
 	var p HTTPPayload
 	if err := decode(run, &p); err != nil {
+		return err
+	}
+	if err := p.bind(&run); err != nil {
 		return err
 	}
 	secrets, err := h.Secrets.read(p.Secrets)

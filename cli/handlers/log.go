@@ -22,6 +22,9 @@ func Log(ctx context.Context, run core.Run) error {
 	if p.Message == "" {
 		p.Message = "fired"
 	}
+	if err := p.bind(&run); err != nil {
+		return err
+	}
 	run.Logger().Log(ctx, p.Level, p.Message) //nolint:sloglint // the message comes from the job
 	_, err := run.Output().Write([]byte(p.Message + "\n"))
 	return err //nolint:wrapcheck // writes to a run's output never fail
