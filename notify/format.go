@@ -2,6 +2,7 @@ package notify
 
 import (
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"sort"
@@ -56,6 +57,8 @@ func (f format) text(notices []Notice, more int) string {
 			n.Job = f.escape(n.Job)
 			n.Problem = f.escape(n.Problem)
 			n.Output = f.escape(n.Output)
+			n.Description = f.escape(n.Description)
+			n.Runbook = mention.ReplaceAllStringFunc(n.Runbook, url.QueryEscape)
 		}
 	}
 	m.Title = titleOf(m.Notices, more)

@@ -64,6 +64,11 @@ type Notice struct {
 	// failed jobs of a check have it.
 	Output string `json:"output,omitempty"`
 
+	// Description is the start of [core.Job.Description] on one line, and Runbook is [core.Job.Runbook].
+	// They are empty in a recovery.
+	Description string `json:"description,omitempty"`
+	Runbook     string `json:"runbook,omitempty"`
+
 	about     subject
 	attempt   *core.Outcome // see [health.Problem.Attempt]
 	causedBy  string        // see [health.Problem.CausedBy]
@@ -76,11 +81,12 @@ const (
 	maxLines   = 20  // maximum number of jobs listed in the text when the message also carries the notices as data
 )
 
-// These limits keep the output from flooding a chat.
+// These limits keep output and descriptions from flooding a chat.
 const (
 	maxOutputs     = 10
 	maxOutputLines = 10
 	maxOutputBytes = 700
+	maxDescription = 200
 )
 
 func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
@@ -91,6 +97,10 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 	n.Since, n.Detected = cmp.Or(t.Since, now).UTC(), now.UTC()
 	n.Times, n.AtLeast = t.Times, t.AtLeast
 	n.routeBy(&j.Job)
+	if t.kind != Recovered {
+		n.Description = cliptext.To(strings.Join(strings.Fields(j.Description), " "), maxDescription)
+		n.Runbook = j.Runbook
+	}
 	return n
 }
 
@@ -140,7 +150,8 @@ func wordings() []wording {
 
 type wording struct{ kind, one, many string }
 
-// line formats the notice as one line of a message's text, followed by the indented output.
+// line formats the notice as one line of a message's text, followed by the indented description,
+// runbook and output.
 func (n *Notice) line() string {
 	text := n.Job
 	if i := slices.IndexFunc(wordings(), func(w wording) bool { return w.kind == n.Kind }); i >= 0 {
@@ -154,6 +165,12 @@ func (n *Notice) line() string {
 	}
 	if n.Link != "" {
 		text += " " + n.Link
+	}
+	if n.Description != "" {
+		text += "\n  " + n.Description
+	}
+	if n.Runbook != "" {
+		text += "\n  Runbook: " + n.Runbook
 	}
 	if n.Output != "" {
 		text += strings.ReplaceAll("\n"+n.Output, "\n", "\n    ")

@@ -96,5 +96,8 @@ func pagerDutyBody(r *Receiver, m *Message) ([]byte, error) {
 		event["event_action"] = "trigger"
 		event["payload"] = map[string]any{"summary": m.Text, "source": "belfry", "severity": "error", "custom_details": n}
 	}
+	if n.Runbook != "" {
+		event["links"] = []map[string]string{{"href": n.Runbook, "text": "Runbook"}}
+	}
 	return json.Marshal(event)
 }
