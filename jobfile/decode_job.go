@@ -1,10 +1,12 @@
 package jobfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,7 +29,7 @@ func (d *decoder) job(n *node) core.Job {
 	if id := n.get("id"); id != nil && id.kind == kindText {
 		e.id = id.text
 	}
-	n = e.takeProgress(e.takePause(n))
+	n, params := e.takeParams(e.takeProgress(e.takePause(n)))
 	var job core.Job
 	if whole := jobSchema.normalize(n); whole == nil || json.Unmarshal(whole.json(), &job) != nil {
 		job = core.Job{}
@@ -36,6 +38,7 @@ func (d *decoder) job(n *node) core.Job {
 			return core.Job{}
 		}
 	}
+	job.Params = params
 	job.NotBefore, job.NotAfter = inUTC(job.NotBefore), inUTC(job.NotAfter)
 	job.Deadline = inUTC(job.Deadline)
 	if len(job.Requires) > 0 && job.Schedule == (core.Schedule{}) { // the only schedule that a join can have
@@ -220,23 +223,24 @@ func unjoin(err error) []error {
 
 // lineOf returns the line of the field at a path such as "retry.max". If the field is missing, it
 // returns the line of the enclosing object.
-func (e *entry) lineOf(path string) int {
-	top, rest, deeper := strings.Cut(path, ".")
-	for _, f := range e.node.fields {
-		if f.name != top {
-			continue
-		}
-		if !deeper {
-			return f.line
-		}
-		for _, sub := range f.value.fields {
-			if sub.name == rest {
-				return sub.line
-			}
-		}
-		return f.line
+func (e *entry) lineOf(path string) int { return cmp.Or(e.node.lineOf(path), e.node.line) }
+
+// lineOf returns the line of the innermost field or list item on a path, or 0 if n has none.
+func (n *node) lineOf(path string) int {
+	top, rest, _ := strings.Cut(path, ".")
+	if i, err := strconv.Atoi(top); err == nil && i >= 0 && i < len(n.items) {
+		return cmp.Or(n.items[i].lineOf(rest), n.items[i].line)
 	}
-	return e.node.line
+	line := 0
+	for _, f := range n.fields {
+		switch f.name {
+		case path: // the name of a label may have dots
+			return f.line
+		case top:
+			line = cmp.Or(f.value.lineOf(rest), f.line)
+		}
+	}
+	return line
 }
 
 // checkUniqueID reports an error if an earlier job in the file has the same ID.

@@ -36,6 +36,11 @@ func everyField() core.Job {
 		OnSuccess: []string{"report"}, OnFailure: []string{"alarm", "mend"}, OnEnd: []string{"sweep up"}, DaysOff: []string{"de", "firm"},
 		NotBefore: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), NotAfter: time.Date(2027, 1, 2, 3, 4, 5, 6_000_000, time.UTC),
 		MaxRuns: 9, Revision: 12, Keep: -1, Queue: "gpu", Labels: map[string]string{"team": "web", "env": "yes"},
+		Description: "Sends the digest.\n", Runbook: "https://example.com/digest",
+		Params: []core.Param{
+			{Name: "n", Help: "How many", Type: core.ParamInteger, Pattern: `\d+`, Default: "1", Required: true},
+			{Name: "mode", Type: core.ParamChoice, Choices: []string{"no", "007"}},
+		},
 	}
 }
 

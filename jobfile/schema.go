@@ -70,6 +70,8 @@ func expectedSyntax(t reflect.Type) string {
 		return "a name"
 	}
 	switch t.Kind() { //nolint:exhaustive // only these kinds occur in core.Job
+	case reflect.Bool:
+		return "true or false"
 	case reflect.Uint64:
 		return "a whole number, 0 or more"
 	case reflect.Int:

@@ -62,9 +62,10 @@ func (q *request) unskip() (any, error) {
 	return &unskipResponse{orEmpty(skips)}, err
 }
 
-// A runBody optionally overrides the job's payload for a single run.
+// A runBody optionally sets the job's parameters, or overrides its payload, for a single run.
 type runBody struct {
-	Payload core.Payload `json:"payload,omitzero"`
+	Payload core.Payload     `json:"payload,omitzero"`
+	Params  core.ParamValues `json:"params,omitzero"`
 }
 
 // A runResponse identifies a manually requested run.
@@ -84,22 +85,26 @@ func (q *request) run() (any, error) {
 	if err := q.decode(&in); err != nil {
 		return nil, err
 	}
-	start := q.api.s.RunNow
-	if !in.Payload.IsZero() {
-		j, err := q.api.s.Job(q.Context(), q.id())
-		if err != nil {
-			return nil, err
-		}
-		j.Payload = in.Payload
-		if err := q.api.check(&j.Job); err != nil {
-			return nil, err
-		}
-		start = func(ctx context.Context, id string) (core.Trigger, error) {
-			return q.api.s.RunWith(ctx, id, in.Payload)
-		}
-	}
-	t, err := start(q.Context(), q.id())
+	t, err := q.startRun(&in)
 	return &runResponse{t.String(), t.Job, t.Fire}, err
+}
+
+func (q *request) startRun(in *runBody) (core.Trigger, error) {
+	if in.Payload.IsZero() {
+		return q.api.s.RunWithParams(q.Context(), q.id(), in.Params.Map())
+	}
+	if !in.Params.IsZero() {
+		return core.Trigger{}, &core.FieldError{Field: "params", Problem: "a run with another payload cannot set parameters", Remedy: "remove params or payload"}
+	}
+	j, err := q.api.s.Job(q.Context(), q.id())
+	if err != nil {
+		return core.Trigger{}, err
+	}
+	j.Payload = in.Payload
+	if err := q.api.check(&j.Job); err != nil {
+		return core.Trigger{}, err
+	}
+	return q.api.s.RunWith(q.Context(), q.id(), in.Payload)
 }
 
 // A cancelBody holds the reason for cancelling a run.

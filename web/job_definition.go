@@ -186,7 +186,7 @@ func (q *request) patch() (any, error) {
 			return err
 		}
 		a.Changed = diff[0].Fields
-		if slices.ContainsFunc(a.Changed, func(f string) bool { return f == "handler" || strings.HasPrefix(f, "payload") }) {
+		if slices.ContainsFunc(a.Changed, func(f string) bool { return f == "handler" || f == "params" || strings.HasPrefix(f, "payload") }) {
 			if err := q.api.check(now); err != nil {
 				return err
 			}

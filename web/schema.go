@@ -28,6 +28,11 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 		return object{"description": "Any JSON value."}
 	case reflect.TypeFor[core.Attempts]():
 		return object{"type": "array", "items": s.of(reflect.TypeFor[core.Attempt](), durations)}
+	case reflect.TypeFor[core.ParamValues]():
+		return object{
+			"type": "object", "additionalProperties": object{"type": []string{"string", "integer", "boolean"}},
+			"description": "The values of the job's parameters, by name. A response has only strings.",
+		}
 	case reflect.TypeFor[time.Duration]():
 		if durations {
 			return object{"type": "string", "examples": []string{"5m"}}
@@ -87,6 +92,8 @@ func fieldDescription(t reflect.Type, name string) string {
 			`Semicolons combine up to 16 every, cron and at schedules, as in "cron */15 9-16 * * * Europe/Paris; every 1h".`,
 		"requires": `Up to 16 upstream jobs that must all succeed before this job runs. The schedule must be "manual", ` +
 			`and each upstream job must name this job in its on_success.`,
+		"params":          "Up to 16 parameters that a manual run can set. The types are text, integer, boolean, date and choice.",
+		"runbook":         "An http or https URL, which the job's page and its alerts link to.",
 		"requires_within": "The maximum time between the fire times of the required jobs' runs. By default there is no limit.",
 	}[name]
 }

@@ -126,6 +126,11 @@ func (c *Client) Unskip(ctx context.Context, id string) ([]core.Skip, error) {
 	return get[[]core.Skip](ctx, c, "Unskip", id)
 }
 
+// RunWithParams calls the server's method of the same name.
+func (c *Client) RunWithParams(ctx context.Context, id string, values map[string]string) (core.Trigger, error) {
+	return get[core.Trigger](ctx, c, "RunWithParams", id, values)
+}
+
 // RunNow calls the server's method of the same name.
 func (c *Client) RunNow(ctx context.Context, id string) (core.Trigger, error) {
 	return get[core.Trigger](ctx, c, "RunNow", id)

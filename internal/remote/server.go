@@ -30,7 +30,7 @@ func methodsByOperation() map[operation.Operation][]string {
 		operation.ReadArchive:    {"ArchiveLog", "ArchiveBytes", "ArchiveLines", "ArchiveMissing", "ArchiveOutcomes", "ArchiveLocations"},
 		operation.PauseJob:       {"Pause", "Resume"},
 		operation.SkipFireTimes:  {"Skip", "Unskip"},
-		operation.RunJob:         {"RunNow"},
+		operation.RunJob:         {"RunNow", "RunWithParams"},
 		operation.CancelRun:      {"Cancel"},
 		operation.Backfill:       {"Backfill", "EndBackfills"},
 		operation.ControlTask:    {"RescheduleTask", "RetryTask", "CancelTask", "ChangeTasks"},

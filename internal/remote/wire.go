@@ -89,9 +89,9 @@ func encodeOpaque(v reflect.Value) (any, bool) {
 		s, _ := reflect.TypeAssert[core.Schedule](v)
 		data, _ := s.MarshalBinary() // strings always encode
 		return string(data), true
-	case reflect.TypeFor[core.Attempts]():
-		a, _ := reflect.TypeAssert[core.Attempts](v)
-		data, _ := a.MarshalJSON() // returns stored JSON
+	case reflect.TypeFor[core.Attempts](), reflect.TypeFor[core.ParamValues]():
+		m, _ := reflect.TypeAssert[json.Marshaler](v)
+		data, _ := m.MarshalJSON() // returns stored JSON
 		return string(data), true
 	}
 	return nil, false
@@ -196,6 +196,8 @@ func decodeText(in string, v reflect.Value) (err error) {
 		*to, err = decodePayload(in)
 	case *core.Schedule:
 		err = to.UnmarshalBinary([]byte(in))
+	case *core.ParamValues:
+		err = to.UnmarshalJSON([]byte(in))
 	case *core.Attempts:
 		err = to.UnmarshalJSON([]byte(in))
 	default:

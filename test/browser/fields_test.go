@@ -37,7 +37,7 @@ func full(t *testing.T) core.Job {
 		"id": "all", "handler": "work", "payload": {"big": 12345678901234567890, "a": null}, "schedule": "cron 0 2 * * * Europe/Paris",
 		"overlap": "queue", "misfire": {"mode": "all", "after": "1m", "until": "2h0m0s", "limit": 7}, "recover": "rerun", "disconnect": "stop", "claim": "at",
 		"retry": {"max": 2, "delay": "5s", "cap": "1m", "jitter": 0.25}, "timeout": "10m", "jitter": "30s", "priority": -5, "group": "db", "group_limit": 3,
-		"group_rate": "100/1m", "retention": "48h",
+		"group_rate": "100/1m", "retention": "48h", "description": "a\nb", "runbook": "https://example.com/", "params": [{"name": "n"}],
 		"on_success": ["b"], "on_failure": ["b", "c c"], "on_end": ["c c"], "days_off": ["de"], "not_before": "2026-01-02T03:04:05.006Z",
 		"not_after": "2190-01-01T00:00:00Z", "max_runs": 1000, "revision": 12345678901234567890, "keep": 50, "queue": "default",
 		"labels": {"team": "a, b=c", "tier": ""}}`), &j)

@@ -1,6 +1,6 @@
 // The form for creating and editing a job. It previews the schedule's fire times as the user types.
 import { h, button, plural, api, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
-import { main, upstream, usual, rare, more, known, typed, changes } from './fields.js';
+import { main, usage, upstream, usual, rare, more, known, typed, changes } from './fields.js';
 import * as schedules from './schedule_fields.js';
 import { does } from './builtin.js';
 import { can, scopesOf, jobTarget } from './access.js';
@@ -157,6 +157,7 @@ export const page = {
 function place(f) {
 	const [top, ...part] = f.split('.'), k = does[job.does];
 	if (top === 'payload') return k && k.key === part[0] && !job.odd ? [k.field[0]] : [top, part.join('.')];
+	if (top === 'params') return [top, part.length > 0 && [`parameter ${+part[0] + 1}`, ...part.slice(1)].join(', ')];
 	if (f === 'handler' && k) return ['does'];
 	return [isPreviewed(f) ? f : known(f) || ''];
 }
@@ -223,7 +224,8 @@ function render(id) {
 		h('h1', id ? ['Edit ', h('a', { href: '#/jobs/' + path(id) }, id)] : 'New job'),
 		h('form.edit', { 'data-submit': 'edit', novalidate: true },
 			h('div', !id && field(by.id), scheduleFields(by), [queue, ['does', 'Action', allowedVerbs(), ''], k ? !job.odd && k.field : by.handler, !k && by.payload].filter(Boolean).map(field),
-				k && h('details', { 'data-k': 'more', open: job.more || !!problems.payload }, h('summary', 'Full payload as JSON'), field(['payload', 'Payload', 'area', `For example, ${k.more}`])),
+				k && h('details', { 'data-k': 'more', open: job.more || !!problems.payload }, h('summary', 'Full payload as JSON'), field(['payload', 'Payload', 'json', `For example, ${k.more}`])),
+				h('details', { 'data-k': 'usage', open: !!first.params || wrong(usage) }, h('summary', 'Description, runbook, parameters'), usage.map(field)),
 				h('details', { 'data-k': 'upstream', open: !!first.requires || wrong(upstream) }, h('summary', 'Wait for upstream jobs'), upstream.map(field), linkNote()),
 				h('details', { 'data-k': 'usual', open: wrong(usual) }, h('summary', 'Timeout, retries, overlap, excluded dates'), usual.map(field)),
 				h('details', { 'data-k': 'rare', open: wrong(all) }, h('summary', 'Advanced settings', used > 0 && ` (${used} in use)`), Object.entries(rare).map(([title, list]) => [h('h3', title), advanced(list).map(field)])),
@@ -255,7 +257,7 @@ function field([name, label, kind, help]) {
 	const base = schedules.baseOf(name);
 	let input;
 	if (typeof kind === 'object') input = h('select', at, Object.entries(kind).map(([v, text]) => h('option', { value: v, selected: (job[name] || Object.keys(kind)[0]) === v }, text)));
-	else if (kind === 'area') input = h('textarea', { ...at, rows: Math.min(24, Math.max(name === 'payload' ? 4 : 1, (job[name] || '').split('\n').length)), spellcheck: 'false', autocapitalize: 'off', autocorrect: 'off' }, job[name] || '');
+	else if (kind === 'area' || kind === 'json') input = h('textarea', { ...at, rows: Math.min(24, Math.max(kind === 'json' ? 4 : 1, (job[name] || '').split('\n').length)), spellcheck: 'false', autocapitalize: 'off', autocorrect: 'off' }, job[name] || '');
 	else input = h('input', { ...at, type: { time: 'datetime-local', number: kind }[kind] || 'text', step: kind === 'number' && 'any', value: job[name] || '', list: offers[base] && 'l-' + base, spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off' });
 	const handler = name === 'does' ? job.does !== 'own' && job.does : name === 'handler' && job.handler, nobody = handler && !pods.handlers[handler];
 	return h('div.field', { 'data-k': name }, h('label', { for: 'f-' + name }, label), input,

@@ -6,7 +6,7 @@ export const main = [
 	['schedule', 'Schedule', 'text', 'A cron expression such as "0 2 * * *" (daily at 2:00), or "every 5m", "at 2027-01-02T03:04:05Z" or "manual".'],
 	['zone', 'Time zone', 'text', ''],
 	['handler', 'Handler', 'text', 'The name registered in your program. Only pods with this handler run the job.'],
-	['payload', 'Payload', 'area', 'JSON for the handler, such as {"customer": 7}.'],
+	['payload', 'Payload', 'json', 'JSON for the handler, such as {"customer": 7}.'],
 ];
 
 // Optional fields. The common ones are in usual, and the rest are in rare, grouped by topic.
@@ -19,6 +19,11 @@ export const usual = [
 export const upstream = [
 	['requires', 'Required jobs', 'list', 'Job names, separated by commas. This job runs once when all of them have succeeded, so its schedule is "manual".'],
 	['requires_within', 'Time window', 'text', 'Maximum time between the fire times of their runs, such as 6h. Default: no limit.'],
+];
+export const usage = [
+	['description', 'Description', 'area', 'Shown on the page of the job and in its alerts.'],
+	['runbook', 'Runbook', 'text', 'The URL of instructions, such as https://wiki.example.com/backup.'],
+	['params', 'Parameters', 'json', 'Values that a manual run can set, such as [{"name": "customer", "required": true}]. A program reads this one as $BELFRY_PARAM_CUSTOMER.'],
 ];
 export const rare = {
 	'Downstream jobs': [
@@ -61,7 +66,7 @@ export const rare = {
 		['revision', 'Revision', 'number', 'A definition with a lower revision never replaces one with a higher revision.'],
 	],
 };
-export const more = [...upstream, ...usual, ...Object.values(rare).flat()];
+export const more = [...usage, ...upstream, ...usual, ...Object.values(rare).flat()];
 const fields = [...main, ...more];
 export const choices = Object.fromEntries(more.filter(f => typeof f[2] === 'object').map(([name, , kind]) => [name, kind]));
 
@@ -77,13 +82,14 @@ const kinds = {
 		text => text.trim().startsWith('{') ? json(text) : Object.fromEntries(text.split(',').map(x => x.split('=')).filter(([k]) => k.trim()).map(([k, ...x]) => [k.trim(), x.join('=').trim()])),
 	],
 	number: [v => JSON.stringify(v), json],
+	json: [v => JSON.stringify(v, null, 2), json],
 };
 const find = (d, name) => name.split('.').reduce((v, part) => v?.[part], d);
 
 // typed converts a job definition to form values, keyed by field name.
 export const typed = d => Object.fromEntries(fields.map(([name, , kind]) => {
 	const v = find(d, name);
-	return [name, v === undefined ? '' : name === 'payload' ? JSON.stringify(v, null, 2) : kinds[kind] ? kinds[kind][0](v) : v];
+	return [name, v === undefined ? '' : kinds[kind] ? kinds[kind][0](v) : v];
 }));
 
 // changes returns the difference between two sets of form values as a merge patch (RFC 7396) for
@@ -96,7 +102,7 @@ export function changes(form, old, d) {
 		let v = d ? null : undefined;
 		if (String(text).trim()) {
 			try {
-				v = name === 'payload' ? json(text) : kinds[kind] ? kinds[kind][1](text) : text;
+				v = kinds[kind] ? kinds[kind][1](text) : text;
 			} catch (e) {
 				throw new Problem({ errors: [{ field: name, problem: kind === 'time' ? 'invalid date or time' : e.message, remedy: e.remedy }] });
 			}

@@ -5,6 +5,7 @@ import { choices } from './fields.js';
 import { does } from './builtin.js';
 import { jobTarget } from './access.js';
 import { styled } from './output.js';
+import { about, values } from './params.js';
 
 // The explanation of the selected fire time, and the job state for which it was fetched.
 let why, askedFor;
@@ -61,7 +62,7 @@ function render(d, id, query, again) {
 		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words), !!d.join), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
 			h('p.acts', start(d), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
 				!d.task_state && !d.after_completion && !d.join && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
-		state(d), required(d, again),
+		about(d.definition), state(d), required(d, again),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;
 			return h('li.' + (late ? 'late' : tone(o.kind)) + (i >= first ? '.ahead' : '') + (i === first ? '.first' : '') + ((i - current) % 2 ? '.odd' : ''), { 'data-k': o.fire },
@@ -169,6 +170,7 @@ function explain(d, fire, runs) {
 	return h('section.why', { 'aria-live': location.hash.includes('fire=') && 'polite' },
 		h('h2.' + (late > 6e4 && tone(kind) === 'ok' ? 'late' : tone(kind)), mark(late > 6e4 && tone(kind) === 'ok' ? 'late' : kind, true), when ? `${parts(when).weekday} ${hm(when)}${second(when)} ` : '', what, late > 6e4 && `, started ${span(late)} late`),
 		h('p.soft', since, [[took, where].filter(Boolean).join(' '), known?.attempt > 1 && `attempt ${known.attempt}`, zoned].filter(Boolean).join(', ')),
+		values(known?.params),
 		(o?.error || o?.reason) && h(kind === 'succeeded' ? 'p.soft' : 'p.error', o.error ? styled(why.error_spans, o.error) : o.reason),
 		runs?.length > 1 && h('ul.list', { 'aria-label': 'On each pod' }, runs.toSorted((a, b) => worse(a, b) || (a.pod || '').localeCompare(b.pod || '')).map(r =>
 			h('li', { 'data-k': r.fire }, mark(r.kind), h('a', { href: link(d.id, r.fire), 'aria-current': r.fire === fire && 'true' }, r.pod || 'no pod yet'), h('span', r.ms ? span(r.ms) : word(r.kind))))),
@@ -176,13 +178,21 @@ function explain(d, fire, runs) {
 		run && log?.output && [h('h3', 'Output so far'), h('pre', { id: 'log', tabindex: 0 }, styled(log.output_spans, log.output)), whole(run, log)],
 		run && h('p.redo', button('Cancel this run', 'cancel', { 'data-id': run.job, 'data-fire': run.fire })),
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
-		o && o.kind !== 'succeeded' && o.job === d.id && !d.task_state && h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run', { 'data-id': d.id, 'data-fire': o.nominal || o.fire })),
+		o && repeat(d, o, runs),
 		note && h('p.late', note),
 		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
 }
 
+// repeat returns the button that repeats an outcome, with its fire time or its parameter values.
+function repeat(d, o, runs) {
+	if (o.job !== d.id || d.task_state || o.kind === 'succeeded' && !o.params) return '';
+	const action = scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run';
+	return h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', action,
+		{ 'data-id': d.id, 'data-fire': o.nominal || o.fire, 'data-params': JSON.stringify(o.params) }));
+}
+
 // Labels for the fields of the job's definition.
-const names = { schedule: 'Schedule', requires: 'Requires', requires_within: 'Time window', handler: 'Handler', command: 'Command', url: 'URL', message: 'Message', payload: 'Payload', queue: 'Queue', days_off: 'Excluded dates', timeout: 'Timeout', retry: 'Retries', overlap: 'If still running', misfire: 'If missed', recover: 'If its pod dies', every_pod: 'On every pod', on_success: 'After success', on_failure: 'After a failure', on_end: 'After each run', labels: 'Labels' };
+const names = { schedule: 'Schedule', requires: 'Requires', requires_within: 'Time window', handler: 'Handler', command: 'Command', url: 'URL', message: 'Message', payload: 'Payload', params: 'Parameters', queue: 'Queue', days_off: 'Excluded dates', timeout: 'Timeout', retry: 'Retries', overlap: 'If still running', misfire: 'If missed', recover: 'If its pod dies', every_pod: 'On every pod', on_success: 'After success', on_failure: 'After a failure', on_end: 'After each run', labels: 'Labels' };
 
 function definition(d, id) {
 	const all = { handler: id, queue: 'default', ...d.definition }, c = d.counts, g = d.group_status, k = does[all.handler], rest = Object.keys(all.payload || {}).some(x => x !== k?.key && x !== 'shell'), said = k && !rest && k.read(all.payload || {});
@@ -192,7 +202,7 @@ function definition(d, id) {
 		all[k.field[0]] = said;
 	}
 	return h('aside', h('h2', 'Definition'), d.source && h('p.soft', `From the job file ${d.source.name}`, d.source.left && ', which no longer contains this job', '.'),
-		h('dl.facts', [...new Set([...Object.keys(names), ...Object.keys(all)])].filter(k => k !== 'id' && all[k] !== undefined).map(k => [h('dt', names[k] || cap(k.replace('_', ' '))), h('dd', show(k, all[k]))])), !d.definition && h('p.soft', 'This pod cannot read the definition.'),
+		h('dl.facts', [...new Set([...Object.keys(names), ...Object.keys(all)])].filter(k => !['id', 'description', 'runbook'].includes(k) && all[k] !== undefined).map(k => [h('dt', names[k] || cap(k.replace('_', ' '))), h('dd', show(k, all[k]))])), !d.definition && h('p.soft', 'This pod cannot read the definition.'),
 		g && [h('h2', `Group ${g.name}`), h('p', `${g.places.length} running, ${g.waiting.toLocaleString('en')} waiting.`, all.group_rate && ` Rate limit ${all.group_rate}: ${plural(g.starts || 0, 'start')} in the current window.`)],
 		c.fires > 0 && [h('h2', 'Totals'), h('p', `${plural(c.fires, 'fire time')}: ${counted(d).join(', ')}.`)],
 		d.acts?.length > 0 && [h('h2', 'Audit log', h('a', { href: '#/audit/' + path(d.id) }, 'History and rollback')), h('dl.facts', d.acts.map(a => [h('dt', at(a.time)), h('dd', `${cap(a.did)} by ${a.by}`)]))],
@@ -229,6 +239,7 @@ function show(k, v) {
 	case 'days_off': return v.map((x, i) => [i ? ', ' : '', h('a', { href: '#/calendars' }, x)]);
 	case 'labels': return Object.entries(v).map(([name, x], i) => [i ? ', ' : '', among(`label:${name}=${x}`, `${name}=${x}`)]);
 	case 'payload': return h('pre', { tabindex: 0 }, pretty(v));
+	case 'params': return v.map(p => h('p', h('code', p.name), p.default ? ` (default: ${p.default})` : p.required && ' (required)'));
 	case 'retry': return times(`${v.max || 0}, the first after ${v.delay || '10s'}`);
 	case 'misfire': return [choices['misfire.mode'][v.mode || 'once'], v.after && times(`, if later than ${v.after}`), v.until && times(`, for up to ${v.until}`)];
 	}

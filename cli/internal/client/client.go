@@ -67,6 +67,7 @@ type ScheduleController interface {
 // RunController starts and cancels runs and backfills.
 type RunController interface {
 	RunNow(ctx context.Context, id string) (core.Trigger, error)
+	RunWithParams(ctx context.Context, id string, values map[string]string) (core.Trigger, error)
 	RunWith(ctx context.Context, id string, payload core.Payload) (core.Trigger, error)
 	Cancel(ctx context.Context, t core.Trigger, reason string) error
 	Backfill(ctx context.Context, id string, from, to time.Time) (int, error)

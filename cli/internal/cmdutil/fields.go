@@ -35,10 +35,14 @@ func WithFlagNames(c *cli.Context, err error) error {
 	if !ok {
 		return err
 	}
-	if name := flagOf(c, fieldErr.Field); name != "" {
-		return &core.FieldError{Field: name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
+	name := flagOf(c, fieldErr.Field)
+	if name == "" {
+		return err
 	}
-	return err
+	if inner := errors.Unwrap(err); errors.Is(inner, fieldErr) { // it may join several field errors
+		return WithFlagNames(c, inner)
+	}
+	return &core.FieldError{Field: name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 }
 
 // ScheduleFlags returns the names of the flags that set a job's schedule.
@@ -48,6 +52,9 @@ func ScheduleFlags() []string {
 
 // flagOf returns the flag on the command line that sets a field, or "".
 func flagOf(c *cli.Context, field string) string {
+	if name, ok := strings.CutPrefix(field, "params."); ok && c.Command.Name == "run" {
+		return "--param " + name // also if the flag is missing
+	}
 	names := []string{strings.NewReplacer(".", "-", "_", "-").Replace(field)}
 	switch top, _, _ := strings.Cut(field, "."); {
 	case field == "schedule":

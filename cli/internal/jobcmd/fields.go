@@ -95,7 +95,8 @@ func policies(job *core.Job) (string, error) {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		switch top, _, _ := strings.Cut(name, "."); top {
-		case "id", "handler", "payload", "schedule", "queue", "labels", "days_off", "every_pod", "requires": // these have rows of their own
+		case "id", "handler", "payload", "schedule", "queue", "labels", "days_off", "every_pod", "requires",
+			"description", "runbook", "params": // these have rows of their own
 		default:
 			list = append(list, name+" "+formatValue(fields[name]))
 		}

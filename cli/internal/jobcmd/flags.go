@@ -19,6 +19,9 @@ func definitionFlags() []cli.Flag {
 	return cmdutil.JoinFlags(scheduleFlags(), policyFlags(), []cli.Flag{
 		&cli.StringFlag{Name: "handler", Usage: "`NAME` of the handler to run: exec, http, log, record or a custom handler; defaults to the job ID"},
 		&cli.StringFlag{Name: "payload", Usage: "`JSON` payload for the handler; use @FILE to read a file, or \"-\" for standard input"},
+		&cli.StringFlag{Name: "params", Usage: "`LIST` of the parameters that a manual run can set, in job file syntax, such as \"[{name: customer, required: true}]\""},
+		&cli.StringFlag{Name: "description", Usage: "`TEXT` that explains the job on its dashboard page and in its alerts"},
+		&cli.StringFlag{Name: "runbook", Usage: "`URL` of instructions, which the job's dashboard page and its alerts link to"},
 		&cli.StringFlag{Name: "queue", Usage: "`QUEUE` of the job; only pods that serve this queue run the job; defaults to the queue named \"default\""},
 		&cli.StringSliceFlag{Name: "label", Usage: "add a label in the form `KEY=VALUE`, for filtering jobs. To remove a label, write its key followed by a hyphen, such as \"team-\". May be repeated"},
 		&cli.IntFlag{Name: "keep", Usage: "`NUMBER` of outcomes to keep in the job's history (maximum: 200); -1 disables the history. The default is 20 for most jobs, 5 for jobs that fire more than once a minute, and 200 for jobs that run on every pod"},
@@ -82,7 +85,12 @@ func parseDefinition(env *cmdutil.Env, c *cli.Context) (func(*core.Job) error, e
 			return nil, err
 		}
 	}
+	params, err := parseDeclarations(c)
+	if err != nil {
+		return nil, err
+	}
 	return func(job *core.Job) error {
+		setIfGiven(c, "params", func(string) []core.Param { return params }, &job.Params)
 		setIfGiven(c, "payload", func(string) core.Payload { return payload }, &job.Payload)
 		return errors.Join(
 			defineWork(c, job),
@@ -96,6 +104,8 @@ func parseDefinition(env *cmdutil.Env, c *cli.Context) (func(*core.Job) error, e
 func defineWork(c *cli.Context, job *core.Job) error {
 	setIfGiven(c, "handler", c.String, &job.Handler)
 	setIfGiven(c, "queue", c.String, &job.Queue)
+	setIfGiven(c, "description", c.String, &job.Description)
+	setIfGiven(c, "runbook", c.String, &job.Runbook)
 	setIfGiven(c, "keep", c.Int, &job.Keep)
 	setIfGiven(c, "retention", c.Duration, &job.Retention)
 	setIfGiven(c, "revision", c.Uint64, &job.Revision)

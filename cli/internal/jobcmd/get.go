@@ -198,6 +198,7 @@ func definitionRows(w io.Writer, s *core.JobStatus, a *jobDetails) {
 	if s.Problem != "" {
 		output.Row(w, "problem", "this machine cannot interpret the job's definition: "+s.Problem)
 	}
+	usageRows(w, &s.Job)
 	output.Row(w, "schedule", s.Schedule)
 	output.Row(w, "handler", cmp.Or(s.Handler, s.ID))
 	output.Row(w, "queue", cmp.Or(s.Queue, core.DefaultQueue))

@@ -26,6 +26,8 @@ If the job is already running, the new run waits unless the job's overlap policy
 each retry. With --output json it prints only the final outcome. Ctrl-C stops following but does not
 cancel the run.
 
+--param sets one of the job's parameters, which "belfry job get" lists. The others get their defaults.
+
 --payload runs the job with a different payload. That run is stored as a task, so it does not
 wait for the job's other runs.
 
@@ -36,11 +38,13 @@ or possibly if the error says that the request may or may not have been applied.
 
   belfry job run backup --follow
   belfry job run backup --follow --for 10m
+  belfry job run invoices/resend --param customer=C-1042 --param since=2026-01-01 --follow
   belfry job run backup --payload '{"argv":["/usr/local/bin/backup","--full"]}' --follow
   belfry job run backup`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "wait for the run to end, and show its progress and output"},
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to wait for the run to end; requires --follow"},
+			&cli.StringSliceFlag{Name: "param", KeepSpace: true, Usage: "set a parameter of the job for this run, in the form `NAME=VALUE`; may be repeated"},
 			&cli.StringFlag{Name: "payload", Usage: "`JSON` payload to use for this run instead of the job's stored payload; use @FILE to read a file, or \"-\" for standard input"},
 		}, changeFlags()),
 		Action: env.Action(runNow),
@@ -52,25 +56,9 @@ func runNow(env *cmdutil.Env, c *cli.Context) error {
 	if c.IsSet("for") && (!follow || length <= 0) {
 		return cmdutil.Usagef("--for requires --follow and a positive duration; for example, use \"--follow --for 30s\"")
 	}
-	start := func(ctx context.Context, s client.Client) (core.Trigger, error) {
-		return s.RunNow(ctx, c.Args().First())
-	}
-	if c.IsSet("payload") {
-		payload, err := env.ReadPayload(c.String("payload"))
-		if err != nil {
-			return err
-		}
-		start = func(ctx context.Context, s client.Client) (core.Trigger, error) {
-			status, err := s.Job(ctx, c.Args().First())
-			if err != nil {
-				return core.Trigger{}, err
-			}
-			status.Payload = payload
-			if err := handlers.Check(&status.Job); err != nil {
-				return core.Trigger{}, err
-			}
-			return s.RunWith(ctx, c.Args().First(), payload)
-		}
+	start, err := parseRun(env, c)
+	if err != nil {
+		return err
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		trigger, err := start(ctx, s)
@@ -87,4 +75,37 @@ func runNow(env *cmdutil.Env, c *cli.Context) error {
 		env.Hint("check the outcome with belfry runs %s, or use --follow to wait for it", output.ShellWord(trigger.Job))
 		return err
 	})
+}
+
+// parseRun returns the function that starts the requested kind of run.
+func parseRun(env *cmdutil.Env, c *cli.Context) (func(context.Context, client.Client) (core.Trigger, error), error) {
+	id := c.Args().First()
+	switch {
+	case c.IsSet("param") && c.IsSet("payload"):
+		return nil, cmdutil.Usagef("a run with another payload cannot set parameters; remove --param or --payload")
+	case c.IsSet("param"):
+		values, err := parseValues(c)
+		return func(ctx context.Context, s client.Client) (core.Trigger, error) {
+			return s.RunWithParams(ctx, id, values)
+		}, err
+	case c.IsSet("payload"):
+		payload, err := env.ReadPayload(c.String("payload"))
+		return func(ctx context.Context, s client.Client) (core.Trigger, error) {
+			return runWithPayload(ctx, s, id, payload)
+		}, err
+	}
+	// An older server has RunNow, but not RunWithParams.
+	return func(ctx context.Context, s client.Client) (core.Trigger, error) { return s.RunNow(ctx, id) }, nil
+}
+
+func runWithPayload(ctx context.Context, s client.Client, id string, payload core.Payload) (core.Trigger, error) {
+	status, err := s.Job(ctx, id)
+	if err != nil {
+		return core.Trigger{}, err
+	}
+	status.Payload = payload
+	if err := handlers.Check(&status.Job); err != nil {
+		return core.Trigger{}, err
+	}
+	return s.RunWith(ctx, id, payload)
 }

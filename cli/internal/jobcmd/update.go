@@ -90,7 +90,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context) error {
 		if err := cmdutil.WithFlagNames(c, job.Validate()); err != nil {
 			return err
 		}
-		if job.Handler != old.Handler || !bytes.Equal(job.Payload.Bytes(), old.Payload.Bytes()) {
+		if job.Handler != old.Handler || c.IsSet("params") || !bytes.Equal(job.Payload.Bytes(), old.Payload.Bytes()) {
 			if err := handlers.Check(job); err != nil {
 				return cmdutil.WithFlagNames(c, err)
 			}

@@ -10,7 +10,7 @@ import (
 
 // LiveRemark returns the text of the REMARK column for a run that has not ended.
 func LiveRemark(r *core.RunStatus) string {
-	var text []string
+	text := nonEmpty(r.Params.String())
 	if nominal := explain.Backfilled(r.Cause, r.Nominal); nominal != "" {
 		text = append(text, nominal)
 	}
@@ -29,7 +29,7 @@ func LiveRemark(r *core.RunStatus) string {
 
 // OutcomeRemark returns the text of the REMARK column for an outcome.
 func OutcomeRemark(o core.Outcome) string {
-	var text []string
+	text := nonEmpty(o.Params.String())
 	if nominal := explain.Backfilled(o.Cause, o.Nominal); nominal != "" {
 		text = append(text, nominal)
 	}
