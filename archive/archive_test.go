@@ -320,7 +320,7 @@ func TestStream(t *testing.T) {
 
 func FuzzParsers(f *testing.F) {
 	records := []record{{Entry{"id", time.Unix(5, 0), []byte("data")}, 7}}
-	b, c := batchOf(records), chunk{1, 2, 3, 4, 5, 1, flagFinal, placement{}}
+	b, c := batchOf(records), chunk{1, 2, 3, 4, 5, 1, flagFinal, placement{}, 0, 0}
 	for _, seed := range []string{b.name(), c.name(), string(encodeRecords(records)), "s3://logs/a?endpoint=http://127.0.0.1:1", "s3://k:s@logs"} {
 		f.Add(seed)
 	}

@@ -24,13 +24,17 @@ type chunk struct {
 	token        uint64
 	offset, size int64
 	line, lines  int64 // newlines before the chunk, and in the chunk
-	flags        int64
+	flags        int64 // the upper bits hold a [motion]
 	at           placement
+
+	// The numbers of the log's last visible line at the start and the end of the chunk. They are set
+	// only in an [index].
+	first, last int64
 }
 
 const (
 	flagFinal   = 1 // the output ends with this chunk
-	flagMidLine = 2 // the output up to the end of this chunk does not end with a newline
+	flagMidLine = 2 // the output up to the end of this chunk has text in its last line
 )
 
 func (c *chunk) end() int64 { return c.offset + c.size }

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -77,14 +76,13 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 	if err := q.validate(); err != nil {
 		return LinesPage{}, err
 	}
-	s := newLineScanner(q)
-	s.page.Log = x.Log
-	first := slices.IndexFunc(x.chunks, func(c chunk) bool { return c.line+c.lines+1 >= s.from })
+	s := newLineScanner(q, &x.Log)
+	first := slices.IndexFunc(x.chunks, func(c chunk) bool { return c.last >= s.from })
 	if first < 0 {
 		first = len(x.chunks)
 	}
 	selected := &index{Log: x.Log, chunks: x.chunks[first:]}
-	var resumes map[int64]bool
+	var resumes map[int64]int64
 	if q.Search == "" {
 		selected.chunks, resumes = abridge(selected.chunks)
 	}
@@ -93,15 +91,14 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 		if err != nil {
 			return LinesPage{}, err
 		}
-		data := c.data
-		switch {
-		case resumes[c.offset]:
-			s.current.abridged = true
-			data = resume(data)
+		switch changed, resumed := resumes[c.offset]; {
+		case resumed:
+			s.scanAfterOmission(&c, changed)
 		case c.offset != end, read == 0:
-			s.jump(c.line + 1)
+			s.scanAfterGap(&c)
+		default:
+			s.scanChunk(&c, 0)
 		}
-		s.scan(data)
 		end = c.end()
 		read += c.size
 		pause := read >= bytesPerSearch || c.requests >= requestsPerPage
@@ -111,6 +108,9 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 		}
 	}
 	s.renderer.Flush()
+	if !s.done && s.number == x.Lines && read > 0 && end == x.Size {
+		s.addRow(nil, false) // older pods also count a last line that has only escape sequences
+	}
 	if s.done && s.number <= x.Lines {
 		s.page.Next = s.number
 	}
@@ -124,6 +124,7 @@ type lineScanner struct {
 	limit    int
 	context  int
 	renderer *termtext.Renderer
+	redraws  bool // the output moves the cursor between lines
 
 	page  LinesPage
 	spans int  // in page
@@ -134,54 +135,39 @@ type lineScanner struct {
 	gap     bool      // a gap interrupts the current line
 	before  []excerpt // the latest lines that are not in page, oldest first
 	after   int       // number of context lines that the latest match still needs
+
+	unread   int64          // the lines before this one started in output that is missing
+	abridged map[int64]bool // lines in the renderer whose output has not all been read
 }
 
-func newLineScanner(q *LinesQuery) *lineScanner {
+func newLineScanner(q *LinesQuery, log *Log) *lineScanner {
 	s := &lineScanner{
-		from:    max(q.From, 1),
-		limit:   min(cmp.Or(max(q.Limit, 0), defaultLines), maxLines),
-		page:    LinesPage{Lines: []Line{}},
-		current: excerpt{search: lowerASCII([]byte(q.Search))},
+		from:     max(q.From, 1),
+		limit:    min(cmp.Or(max(q.Limit, 0), defaultLines), maxLines),
+		page:     LinesPage{Log: *log, Lines: []Line{}},
+		redraws:  log.Redraws > 0,
+		abridged: map[int64]bool{},
+		current:  excerpt{search: lowerASCII([]byte(q.Search))},
 	}
 	if q.Search != "" {
 		s.context = q.Context
 	}
-	s.renderer = termtext.NewRenderer(s.addRow)
+	if s.redraws {
+		s.renderer = termtext.NewRenderer(s.addRow)
+	} else { // includes the logs of older pods, whose line numbers count every newline
+		s.renderer = termtext.NewLineRenderer(s.addRow)
+	}
 	return s
 }
 
 func (s *lineScanner) full() bool { return len(s.page.Lines) >= s.limit || s.spans >= spansPerPage }
 
-// jump continues in the given line after a gap.
-func (s *lineScanner) jump(number int64) {
-	s.gap = true
-	s.renderer.Flush()
-	s.gap = false
+func (s *lineScanner) addRow(row termtext.Line, wrapped bool) {
 	if s.done {
 		return
 	}
-	if number != s.number {
-		if s.current.started {
-			s.endLine()
-		}
-		s.before = nil
-		s.after = 0
-	}
-	s.number = number
-}
-
-// scan also renders the lines before the first selected line, because their colors can extend to it.
-func (s *lineScanner) scan(data []byte) {
-	for line := range bytes.Lines(data) {
-		if s.done {
-			return
-		}
-		s.renderer.Feed(line)
-	}
-}
-
-func (s *lineScanner) addRow(row termtext.Line, wrapped bool) {
-	if s.done {
+	if s.number < s.unread && len(row) == 0 && !s.current.started {
+		s.number++
 		return
 	}
 	if s.number >= s.from {
@@ -198,7 +184,8 @@ func (s *lineScanner) addRow(row termtext.Line, wrapped bool) {
 func (s *lineScanner) endLine() {
 	line := &s.current
 	line.number = s.number
-	line.cutEnd = line.cutEnd || line.abridged
+	line.cutEnd = line.cutEnd || s.abridged[s.number]
+	delete(s.abridged, s.number)
 	switch {
 	case s.number < s.from:
 	case line.matched && s.full():

@@ -19,7 +19,6 @@ type excerpt struct {
 	cells            termtext.Line
 	size             int // of cells, in bytes
 	cutStart, cutEnd bool
-	abridged         bool // the middle of the line has not been read
 
 	recent termtext.Line // the end of the line so far, for matches that span rows
 	passed int           // number of characters before recent

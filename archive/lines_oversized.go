@@ -7,6 +7,7 @@ import (
 
 // A line is oversized if reading it takes more than lineBytes or lineRequests. Such a line is usually
 // a progress bar, and a page without a search reads only endBytes or endRequests at each of its ends.
+// The same applies to output that keeps redrawing several lines without adding one.
 const (
 	lineBytes    = 8 << 20
 	lineRequests = 256
@@ -36,15 +37,15 @@ func (b readBudget) covers(chunks []chunk) int {
 	return len(chunks)
 }
 
-// abridge omits the middle of each oversized line. It returns the remaining chunks, and the offsets
-// of the chunks that follow an omission.
-func abridge(chunks []chunk) (kept []chunk, resumes map[int64]bool) {
+// abridge omits the middle of each oversized line. It returns the remaining chunks, and a map from the
+// offset of each chunk that follows an omission to the first line that the omitted output can change.
+func abridge(chunks []chunk) (kept []chunk, resumes map[int64]int64) {
 	lineBudget := readBudget{bytes: lineBytes, requests: lineRequests}
 	endBudget := readBudget{bytes: endBytes, requests: endRequests}
-	resumes = map[int64]bool{}
+	resumes = map[int64]int64{}
 	for len(chunks) > 0 {
 		n := 1
-		for n < len(chunks) && chunks[0].lines == 0 && chunks[n].lines == 0 && chunks[n].line == chunks[0].line {
+		for n < len(chunks) && chunks[n].last == chunks[0].first {
 			n++
 		}
 		line := chunks[:n]
@@ -58,7 +59,11 @@ func abridge(chunks []chunk) (kept []chunk, resumes map[int64]bool) {
 		tail := line[n-max(1, endBudget.covers(reversed)):]
 		kept = append(kept, line[:endBudget.covers(line)]...)
 		kept = append(kept, tail...)
-		resumes[tail[0].offset] = true
+		reach := 0
+		for i := range line {
+			reach = max(reach, line[i].motion().reach)
+		}
+		resumes[tail[0].offset] = tail[0].first - int64(reach)
 	}
 	return kept, resumes
 }

@@ -165,18 +165,21 @@ func TestColorfulPageEndsEarly(t *testing.T) {
 // FuzzSearch checks that a search finds the visible text wherever a chunk ends.
 func FuzzSearch(f *testing.F) {
 	f.Add("one\nT\x1b[1mwo\n\ntwo\r1\nthree two", "two", uint8(7))
+	f.Add("one\ntwo\n\x1b[2Atwo\n\x1b7x\n\x1b8\x1b[J", "two", uint8(10))
 	f.Fuzz(func(t *testing.T, text, search string, at uint8) {
 		if len(text) > maxFuzzed || len(search) > maxFuzzed || strings.Contains(search, "\n") || !utf8.ValidString(search) {
 			return
 		}
 		var want []int64
 		var number int64
-		termtext.NewRenderer(func(line termtext.Line, _ bool) {
+		r := termtext.NewRenderer(func(line termtext.Line, _ bool) {
 			number++
 			if strings.Contains(foldASCII(line.Text()), foldASCII(search)) {
 				want = append(want, number)
 			}
-		}).Feed([]byte(text + "\n"))
+		})
+		r.Feed([]byte(text + "\n"))
+		r.Flush()
 		cut := min(int(at), len(text))
 		withLog(t, []string{text[:cut], text[cut:] + "\n"}, func(t *testing.T, read lineReader) {
 			page, err := read(archive.LinesQuery{Search: search, Limit: maxFuzzed + 1, Context: 1})

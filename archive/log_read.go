@@ -21,7 +21,8 @@ const (
 type index struct {
 	Log
 
-	chunks []chunk
+	chunks   []chunk
+	newlines int64 // in the output so far
 }
 
 // readAttempts is how often a read starts again because compaction or expiry has deleted an object
@@ -118,8 +119,14 @@ func (a *Archive) index(ctx context.Context, q LogQuery) (x *index, err error) {
 		return nil, ErrNoLog
 	}
 	x = &index{Log: Log{Trigger: core.Trigger{Job: q.Job, Fire: q.Fire.UTC()}, Attempt: last.attempt, Attempts: attempts}}
+	selected := func(c chunk) bool { return c.attempt == last.attempt && c.token == last.token }
 	for _, c := range all {
-		if c.attempt == last.attempt && c.token == last.token && c.offset >= x.Size {
+		if selected(c) {
+			x.Redraws = max(x.Redraws, c.motion().reach)
+		}
+	}
+	for _, c := range all {
+		if selected(c) && c.offset >= x.Size {
 			x.add(c)
 		}
 	}
@@ -130,10 +137,17 @@ func (a *Archive) index(ctx context.Context, q LogQuery) (x *index, err error) {
 }
 
 func (x *index) add(c chunk) {
+	missing := c.line - x.newlines
 	if c.offset > x.Size {
 		x.Gaps = append(x.Gaps, Gap{Offset: x.Size, Size: c.offset - x.Size, Line: x.Lines + 1})
+		if x.Redraws > 0 && c.size > 0 { // lines that are redrawn after the gap need numbers of their own
+			missing = max(missing, int64(c.motion().at.Top)+1)
+		}
 	}
-	x.Size, x.Lines, x.Complete = c.end(), c.line+c.lines, c.flags&flagFinal != 0
+	c.first = x.Lines + missing + 1
+	c.last = c.first + c.lines - c.motion().reused
+	x.newlines = c.line + c.lines
+	x.Size, x.Lines, x.Complete = c.end(), c.last-1, c.flags&flagFinal != 0
 	if c.size > 0 {
 		x.chunks = append(x.chunks, c)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 const (
@@ -32,7 +33,8 @@ type logWriter struct {
 	run runID
 
 	mu     sync.Mutex
-	next   chunk // position of buf
+	next   chunk             // position of buf
+	cursor *termtext.Tracker // has followed the output before buf
 	buf    []byte
 	timer  *time.Timer // flushes buf
 	last   int64       // size of the previous chunk
@@ -40,7 +42,7 @@ type logWriter struct {
 }
 
 func (w *Writer) openLog(run core.Run) io.WriteCloser {
-	l := &logWriter{w: w, run: idOfRun(run.Job, run.Fire), next: chunk{attempt: run.Attempt, token: run.Token}}
+	l := &logWriter{w: w, run: idOfRun(run.Job, run.Fire), next: chunk{attempt: run.Attempt, token: run.Token}, cursor: termtext.NewTracker()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open[l] = true
@@ -102,13 +104,8 @@ func (l *logWriter) seal(flags int64) bool {
 	}
 	c, data := l.next, l.buf
 	c.size, c.lines = int64(len(data)), int64(bytes.Count(data, []byte{'\n'}))
-	if c.size > 0 {
-		if c.flags = 0; data[c.size-1] != '\n' {
-			c.flags = flagMidLine
-		}
-	}
-	l.next.offset, l.next.line, l.next.flags, l.buf, l.timer = c.end(), c.line+c.lines, c.flags, nil, nil
-	c.flags |= flags
+	c.flags = flags | c.track(l.cursor, data)
+	l.next.offset, l.next.line, l.buf, l.timer = c.end(), c.line+c.lines, nil, nil
 	l.w.buffered.Add(-c.size)
 
 	// The end of a large log stays with the rest of it. A large chunk must not overtake the small

@@ -60,9 +60,13 @@ type Log struct {
 	Attempt  int   `json:"attempt"`
 	Attempts []int `json:"attempts"` // all attempts of the run that have a log, in ascending order
 	Size     int64 `json:"size"`     // bytes, including gaps
-	Lines    int64 `json:"lines"`    // lines, including gaps
+	Lines    int64 `json:"lines"`    // lines as a terminal would show them, including gaps
 	Complete bool  `json:"complete"` // the end of the output is known; false during the attempt, and if its pod was killed
 	Gaps     []Gap `json:"gaps,omitempty"`
+
+	// Redraws is the greatest number of lines by which the output has moved the cursor up. A client
+	// that follows the log must read that many lines again, in addition to the last line.
+	Redraws int `json:"redraws,omitempty"`
 }
 
 // A Gap is a part of a log that was dropped, has expired or has not been uploaded yet.

@@ -7,16 +7,16 @@ import (
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
-// A rewriteMasker is a writer that masks a secret that appears only when a carriage return or a
-// backspace rewrites a line. The pieces of such a secret may have been written long ago, so it adds
-// output that erases the line and prints it again with the mask.
+// A rewriteMasker is a writer that masks a secret that appears only when cursor movement rewrites a
+// line. The pieces of such a secret may have been written long ago, so it adds output that erases the
+// line and prints it again with the mask.
 type rewriteMasker struct {
 	to       io.Writer
 	secrets  *secretIndex
 	renderer *termtext.Renderer
 	checkAll bool // a row can show a secret even if it has not been rewritten
 
-	// If the current row continues a wrapped row, a secret can start in that row.
+	// If the window's first row continues a wrapped row, a secret can start in that row.
 	wrapped          []byte // the end of the wrapped row
 	wrappedRewritten bool
 	longest          int // length of the longest secret
@@ -41,7 +41,7 @@ func (m *rewriteMasker) endRow(row termtext.Line, wrapped bool) { //nolint:reviv
 	}
 }
 
-// Write corrects a row at the end of p, and before a newline or a wrap puts the row out of reach.
+// Write corrects a row at the end of p, and before the cursor leaves the row.
 func (m *rewriteMasker) Write(p []byte) (int, error) {
 	out := make([]byte, 0, len(p))
 	send := func(output []byte) {
@@ -52,10 +52,13 @@ func (m *rewriteMasker) Write(p []byte) (int, error) {
 		text := bytes.TrimSuffix(line, []byte("\n"))
 		newline := line[len(text):]
 		for len(text) > 0 {
-			if m.renderer.Room() == 0 {
+			if m.renderer.Room() == 0 || leavesLine(text) {
 				send(m.correction())
 			}
-			n := min(len(text), max(m.renderer.Room(), 1))
+			n := 1
+			for end := min(len(text), m.renderer.Room()); n < end && !leavesLine(text[n:]); {
+				n++
+			}
 			send(text[:n])
 			text = text[n:]
 		}
@@ -66,13 +69,19 @@ func (m *rewriteMasker) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
+func leavesLine(text []byte) bool { return text[0] == '\x1b' && termtext.MayLeaveLine(text) }
+
 // correction returns the output that replaces the current row, or nil if the row shows no secret.
 func (m *rewriteMasker) correction() []byte {
 	if !m.checkAll && !m.wrappedRewritten && !m.renderer.Rewritten() {
 		return nil
 	}
-	start := len(m.wrapped)
-	text := m.renderer.Row().AppendText(bytes.Clone(m.wrapped))
+	var text []byte
+	if at := m.renderer.Position(); at.Up == at.Top {
+		text = bytes.Clone(m.wrapped)
+	}
+	start := len(text)
+	text = m.renderer.Row().AppendText(text)
 	var masked []byte
 	covered := 0 // end of the latest secret
 	for i := range text {

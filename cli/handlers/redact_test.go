@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -33,6 +34,9 @@ func splitSecrets() map[string]string {
 		"\x1b[hunter2":                             "\x1b[***",
 		"hunX\bter2\n":                             "hunX\bter2\r\x1b[2K***\n",
 		"...ter2 ok\rhun":                          "...ter2 ok\rhun\r\x1b[2K*** ok",
+		"...ter2\n\x1b[Ahun\x1b[Bx":                "...ter2\n\x1b[Ahun\r\x1b[2K***\x1b[Bx",
+		"hun\nx\n\x1b[2F\x1b[3Cter2\n":             "hun\nx\n\x1b[2F\x1b[3Cter2\r\x1b[2K***\n",
+		"hun\n...\x1b7\x1bMter2\x1b8":              "hun\n...\x1b7\x1bMter2\r\x1b[2K***\x1b8",
 		unchanged:                                  unchanged,
 	}
 }
@@ -76,6 +80,34 @@ func TestRedactorMasksBeforeARowWraps(t *testing.T) {
 			got := termtext.Plain(redactInParts(t, output, len(output)))
 			if strings.Contains(got, "er2") || !strings.Contains(got, redacted) {
 				t.Errorf("after %d characters and before %q, the output shows %.20q", before, filler, got[before:])
+			}
+		}
+	}
+}
+
+// TestRedactorMasksAssembledSecrets writes the pieces of a secret between random cursor movements.
+func TestRedactorMasksAssembledSecrets(t *testing.T) {
+	t.Parallel()
+	pieces := []string{
+		"hun", "hun", "ter2", "...ter2", "...", "\n", "\n", "\r", "\x1b[A", "\x1b[2A", "\x1b[B", "\x1b[E", "\x1b[F", "\x1bM",
+		"\x1b[3C", "\x1b[4G", "\x1b7", "\x1b8", "\x1b[u", "\x1b[J", "\x1b[2K", "\x1b[1m",
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	outputs := []string{
+		"...ter2" + strings.Repeat("\n", termtext.Height) + "\x1b[999Ahun\x1b[999B\n",
+		strings.Repeat(".", termtext.Width-3) + "hunX\n\x1b[A\x1b[2Kter2\x1b[B",
+	}
+	for range 3000 {
+		var output strings.Builder
+		for range 30 {
+			output.WriteString(pieces[random.IntN(len(pieces))])
+		}
+		outputs = append(outputs, output.String())
+	}
+	for _, output := range outputs {
+		for _, size := range []int{1, 5, len(output)} {
+			if got := redactInParts(t, output, size); strings.Contains(termtext.Plain(got), "hunter2") {
+				t.Fatalf("in writes of %d bytes, the secret is visible in %.300q", size, got)
 			}
 		}
 	}

@@ -2,8 +2,9 @@
 // dashboard, the log search, notifications, secret masking and the command line all use it, so they
 // agree on what is visible.
 //
-// It applies colors and text attributes (SGR), and the controls that rewrite the current line:
-// carriage return, backspace, erase in line, cursor back and cursor to column 1. It discards every
-// other escape sequence, so output cannot change an earlier line or control the reader's terminal.
+// It applies colors and text attributes (SGR), relative cursor movement, and erasure within a window
+// of the latest lines. It discards every other escape sequence, so output cannot change an older line
+// or control the reader's terminal.
+//
 // Each character, including a tab, counts as one column.
 package termtext

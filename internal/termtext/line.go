@@ -79,7 +79,7 @@ func Lines(output string) []Line {
 	r.Flush()
 	for len(lines) > 0 {
 		last := &lines[len(lines)-1]
-		*last = last.trimRight()
+		*last = last.TrimRight()
 		if len(*last) > 0 {
 			break
 		}
@@ -88,7 +88,8 @@ func Lines(output string) []Line {
 	return lines
 }
 
-func (l Line) trimRight() Line {
+// TrimRight returns l without the white space at its end.
+func (l Line) TrimRight() Line {
 	for len(l) > 0 && (l[len(l)-1].Rune == ' ' || l[len(l)-1].Rune == '\t') {
 		l = l[:len(l)-1]
 	}

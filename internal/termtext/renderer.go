@@ -1,9 +1,6 @@
 package termtext
 
-import (
-	"bytes"
-	"unicode/utf8"
-)
+import "unicode/utf8"
 
 // Width is the number of characters after which a [Renderer] wraps a line, which bounds its memory.
 // As on a terminal, a carriage return then goes back only to the start of the last row.
@@ -11,27 +8,42 @@ const Width = 16 << 10
 
 // A Renderer converts a stream of output to lines. The stream may be split at any byte.
 type Renderer struct {
-	emit func(row Line, wrapped bool)
+	emit   func(row Line, wrapped bool) // nil in a Tracker, which has no text
+	height int                          // limit of at.Top
 
 	scanner Scanner
 	partial []byte // an incomplete UTF-8 character
 	style   Style
 
-	row       Line
-	column    int
-	blank     int  // number of leading cells that are known to be erased
-	rewritten bool // a character of row has been overwritten or erased
-	open      bool // there has been input since the last newline
+	window    []Line // oldest first; the entry of the cursor's line can be older than row
+	at        Position
+	open      bool  // the last line has had text
+	added     int64 // number of lines before the last line
+	highest   int64 // lowest index of a line that the cursor has visited; negative only after Resume
+	reach     int   // see TakeReach
+	overshoot int   // lines by which the latest vertical movement would have passed the last line
+
+	row         Line // the cursor's line
+	column      int  // can be beyond the end of row
+	savedColumn int
+	blank       int  // number of leading cells that are known to be erased
+	rewritten   bool // see Rewritten
 }
 
-// NewRenderer returns a Renderer that calls emit for each row, which is valid only during the call.
-// If wrapped is true, the line continues in the next row.
-func NewRenderer(emit func(row Line, wrapped bool)) *Renderer { return &Renderer{emit: emit} }
+// NewRenderer returns a Renderer that calls emit for each row once the cursor can no longer reach it.
+// The row is valid only during the call. If wrapped is true, the line continues in the next row.
+func NewRenderer(emit func(row Line, wrapped bool)) *Renderer {
+	return &Renderer{emit: emit, height: Height, window: []Line{nil}}
+}
+
+// NewLineRenderer is like [NewRenderer], but the cursor cannot go up, so each newline emits a line.
+func NewLineRenderer(emit func(row Line, wrapped bool)) *Renderer {
+	return &Renderer{emit: emit, window: []Line{nil}}
+}
 
 // Feed renders the next part of the output.
 func (r *Renderer) Feed(output []byte) {
 	for _, b := range output {
-		r.open = true
 		if ' ' <= b && b <= '~' && r.scanner.state == inText && len(r.partial) == 0 {
 			r.put(rune(b))
 			continue
@@ -47,41 +59,33 @@ func (r *Renderer) Feed(output []byte) {
 			r.character(rune(b))
 		case controlEnd:
 			r.control(r.scanner.sequence[2:len(r.scanner.sequence)-1], b)
+		case escapeEnd:
+			r.escape(b)
 		case Sequence:
 		}
 	}
 }
 
-// Flush emits the last line if it has no newline, and resets r for unrelated output.
+// Flush emits the remaining lines, and resets r for unrelated output.
 func (r *Renderer) Flush() {
 	r.dropPartial()
+	r.enter(0)
+	r.release(0)
 	if r.open {
-		r.endLine()
+		r.emit(r.row, false)
 	}
-	r.scanner.state = inText
-	r.style = Style{}
+	*r = Renderer{emit: r.emit, height: r.height, window: []Line{nil}}
 }
 
 // Row returns the current row, which is valid until the next call of Feed or Flush.
 func (r *Renderer) Row() Line { return r.row }
 
-// Rewritten reports whether some of the current row has been overwritten or erased. Only such a row
-// can show adjacent characters that are not in that order in the output.
+// Rewritten reports whether the current row has been overwritten, erased, padded or revisited. Only
+// such a row can show adjacent characters that are not in that order in the output.
 func (r *Renderer) Rewritten() bool { return r.rewritten }
 
 // Room returns a number of bytes that can be fed without wrapping the current row.
-func (r *Renderer) Room() int { return max(0, Width-r.column-len(r.partial)) }
-
-// Carry returns the prefix that lets the continuation of output be rendered separately. It consists
-// of the current style and any unfinished escape sequence.
-func Carry(output string) string {
-	r := NewRenderer(func(Line, bool) {})
-	r.Feed([]byte(output))
-	if r.scanner.state == inText {
-		return r.style.sequence()
-	}
-	return r.style.sequence() + string(r.scanner.sequence)
-}
+func (r *Renderer) Room() int { return max(0, Width-max(r.column, maxJump)-len(r.partial)) }
 
 // decode handles one byte of a character that is not ASCII.
 func (r *Renderer) decode(b byte) {
@@ -106,7 +110,7 @@ func (r *Renderer) dropPartial() {
 func (r *Renderer) character(c rune) {
 	switch {
 	case c == '\n':
-		r.endLine()
+		r.newline()
 	case c == '\r':
 		r.column = 0
 	case c == '\b':
@@ -120,24 +124,24 @@ func (r *Renderer) character(c rune) {
 }
 
 func (r *Renderer) put(c rune) {
-	if r.column == Width {
-		r.emit(r.row, true)
-		r.clear()
+	if r.column == narrow || r.column == Width {
+		r.widen()
 	}
-	if r.column < len(r.row) {
+	r.open = r.open || r.at.Up == 0
+	switch {
+	case r.emit == nil:
+	case r.column < len(r.row):
 		r.row[r.column] = Cell{c, r.style}
 		r.blank = min(r.blank, r.column)
 		r.rewritten = true
-	} else {
+	default:
+		for len(r.row) < r.column {
+			r.row = append(r.row, Cell{Rune: ' '})
+			r.rewritten = true
+		}
 		r.row = append(r.row, Cell{c, r.style})
 	}
 	r.column++
-}
-
-func (r *Renderer) endLine() {
-	r.open = false
-	r.emit(r.row, false)
-	r.clear()
 }
 
 func (r *Renderer) clear() {
@@ -145,39 +149,4 @@ func (r *Renderer) clear() {
 	r.column = 0
 	r.blank = 0
 	r.rewritten = false
-}
-
-// control applies a control sequence (CSI).
-func (r *Renderer) control(params []byte, final byte) {
-	if bytes.ContainsFunc(params, func(c rune) bool { return c < '0' || c > ';' }) {
-		return // a private sequence
-	}
-	n := number(params)
-	switch {
-	case final == 'm':
-		r.style.apply(params)
-	case final == 'K':
-		r.erase(n)
-	case final == 'D':
-		r.column = max(r.column-max(n, 1), 0)
-	case final == 'G' && n <= 1:
-		r.column = 0
-	}
-}
-
-// erase applies "erase in line".
-func (r *Renderer) erase(mode int) {
-	switch mode {
-	case 0: // from the cursor
-		r.rewritten = r.rewritten || r.column < len(r.row)
-		r.row = r.row[:r.column]
-		r.blank = min(r.blank, r.column)
-	case 1: // up to the cursor
-		for ; r.blank < min(r.column+1, len(r.row)); r.blank++ {
-			r.row[r.blank] = Cell{Rune: ' '}
-			r.rewritten = true
-		}
-	case 2: // a terminal keeps the column, but that would only indent the next text
-		r.clear()
-	}
 }

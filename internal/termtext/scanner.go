@@ -1,7 +1,6 @@
 package termtext
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
 )
@@ -23,6 +22,7 @@ const (
 	Text       Class = iota // part of a character, which can be a control character
 	Sequence                // part of an escape sequence
 	controlEnd              // the final byte of a control sequence (CSI)
+	escapeEnd               // the second and final byte of an escape sequence
 )
 
 type state uint8
@@ -60,6 +60,9 @@ func (s *Scanner) Next(b byte) Class {
 	s.state = previous.after(b)
 	if previous == inControl && s.state == inText {
 		return controlEnd
+	}
+	if previous == inEscape && s.state == inText {
+		return escapeEnd
 	}
 	return Sequence
 }
@@ -111,32 +114,4 @@ func Strip(text string) string {
 // Newlines and tabs do not count.
 func IsControl(r rune) bool {
 	return r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
-}
-
-var (
-	// stringEnd matches the end of a string, such as a title or a hyperlink. Ordinary text can also
-	// end with a bell, so a bell counts only after the number of an OSC command.
-	stringEnd = regexp.MustCompile(`^(?:(?:\][0-9]+|[0-28]);[^\x1b\r\n\a]*\a|[^\x1b\r\n\a]*\x1b\\)`)
-
-	// sequenceEnd matches the end of a control sequence.
-	sequenceEnd = regexp.MustCompile(`^(?:\[?[0-9;:]*[mK]|\[?\?[0-9]+[hl]|\[[0-9;]+[A-J]|\(B)`)
-
-	// certainEnd matches the ends that are unlikely to be ordinary text, unlike the "5m" of "5ms".
-	certainEnd = regexp.MustCompile(`[0-9][;:]|\[[0-9?]|^0m`)
-)
-
-// TrimCut prepares the tail of a longer output for rendering. It removes the remainder of a
-// character or an escape sequence whose start was cut off.
-func TrimCut(tail string) string {
-	tail = strings.TrimLeft(tail, "\uFFFD") // also matches invalid bytes
-	start := tail[:min(len(tail), maxSequence)]
-	end := stringEnd.FindString(start)
-	if end != "" {
-		return tail[len(end):]
-	}
-	end = sequenceEnd.FindString(start)
-	if strings.IndexByte(tail, esc) >= 0 || certainEnd.MatchString(end) {
-		return tail[len(end):]
-	}
-	return tail
 }

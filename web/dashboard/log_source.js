@@ -89,10 +89,10 @@ export class LogSource {
 		this.#endedPolls = this.live ? 0 : this.#endedPolls + 1;
 	}
 
-	async #read(line) {
+	async #read(line, limit = perPage) {
 		const { q } = this.query;
 		const attempt = this.log?.attempt || this.query.attempt;
-		const got = await api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit: perPage })}`);
+		const got = await api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit })}`);
 		// During an upgrade, the response can come from an older pod, which sends only plain lines.
 		got.styled ||= got.lines.map(({ number, text, cut }) => ({ number, spans: [{ text }], cut_end: cut }));
 		return got;
@@ -109,8 +109,9 @@ export class LogSource {
 
 	// skipToEnd leaves room in the page for lines that arrive in the meantime.
 	async #skipToEnd(log) {
-		const from = Math.max(1, log.lines - perPage / 2);
-		this.#replace(await this.#read(from), from);
+		const redraws = log.redraws || 0;
+		const from = Math.max(1, log.lines - Math.max(perPage / 2, redraws));
+		this.#replace(await this.#read(from, perPage + redraws), from);
 		this.tailing = true;
 	}
 
@@ -133,16 +134,24 @@ export class LogSource {
 	}
 
 	// extend adds new rows. It reads the last line again, because that line may have been unfinished,
-	// and the lines before it, because they can be the context of a new match.
+	// and the lines before it, because they can have been redrawn or be the context of a new match.
 	async #extend() {
 		const { q } = this.query;
-		const last = this.next || this.#shown.lines;
-		const got = await this.#read(Math.max(this.from, q ? last - contextLines : last));
+		const redraws = this.log.redraws || 0;
+		const last = Math.min(this.next || Infinity, this.#shown.lines - redraws);
+		const got = await this.#read(Math.max(this.from, q ? last - contextLines : last), perPage + redraws);
 		if (!this.following) return;
+		if (got.log.redraws > redraws) { // the cursor has just gone further up
+			this.#describe(got);
+			return this.#extend();
+		}
 		if (got.next && !q && this.page.atEnd()) return this.#skipToEnd(got.log);
 		const rows = new Map(this.rows.filter(row => row.number < last).map(row => [row.number, row]));
 		for (const row of got.styled) rows.set(row.number, row);
-		const all = [...rows.values()].sort((a, b) => a.number - b.number);
+		// A match that has been overwritten must not leave its context behind.
+		const matches = [...rows.values()].filter(row => !row.context);
+		const isNeeded = row => !row.context || matches.some(match => Math.abs(match.number - row.number) <= contextLines);
+		const all = [...rows.values()].filter(isNeeded).sort((a, b) => a.number - b.number);
 		const dropped = this.page.atEnd() ? Math.max(0, all.length - maxRows) : 0;
 		this.#replace({ ...got, styled: all.slice(dropped) }, dropped ? all[dropped].number : this.from);
 	}

@@ -206,8 +206,8 @@ func (f *runFollower) printOutput(ctx context.Context) error {
 	if f.w == io.Discard {
 		return nil
 	}
-	if f.live.attempt != f.run.Attempt {
-		f.live = liveOutput{format: f.format, attempt: f.run.Attempt}
+	if f.live.screen == nil || f.live.attempt != f.run.Attempt {
+		f.live = newLiveOutput(f.run.Attempt, f.format)
 	}
 	o, err := f.s.Output(ctx, f.run.Run)
 	if err != nil {
@@ -244,13 +244,15 @@ func (f *runFollower) printAttempt(a *explain.Attempt, now time.Time) {
 		return
 	}
 	f.printed = a.Number
-	if cut := a.CutNote(); cut != "" && (f.live.attempt != a.Number || f.live.wrote == 0) {
-		a.Output = "... " + cut + "\n" + a.Tail()
-	} else if f.live.attempt == a.Number {
-		a.Output = f.live.rest(a.Output, a.Wrote)
-	}
 	fmt.Fprintf(f.w, "attempt %d %s\n", a.Number, output.Cell(a.String()))
-	f.printLines(linesOf(a.Output, f.format))
+	if f.live.attempt == a.Number && f.live.wrote > 0 {
+		f.printLines(f.live.finish(a.Output, a.Wrote))
+	} else {
+		if cut := a.CutNote(); cut != "" {
+			f.printLines([]string{"... " + cut})
+		}
+		f.printLines(linesOf(a.Tail(), f.format))
+	}
 	if !a.Retry.IsZero() {
 		fmt.Fprintln(f.w, a.Next(now))
 	}

@@ -11,19 +11,18 @@ import (
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
-// A liveOutput tracks how much of a running attempt's output has been printed.
+// A liveOutput joins the overlapping tails of a running attempt's output, and returns the lines to
+// print.
 type liveOutput struct {
-	format  termtext.Format
 	attempt int
-	wrote   int64     // number of bytes consumed so far
-	seen    string    // tail of the consumed output
-	line    string    // incomplete last line, preceded by the style that earlier lines left
-	since   time.Time // when a line was last printed
+	wrote   int64  // number of bytes consumed so far
+	seen    string // tail of the consumed output
+	screen  *liveScreen
 }
 
-// lineWait is how long to wait for a newline before printing an incomplete line. A prompt or a
-// progress bar may never end its line.
-const lineWait = 5 * time.Second
+func newLiveOutput(attempt int, format termtext.Format) liveOutput {
+	return liveOutput{attempt: attempt, screen: newLiveScreen(format)}
+}
 
 // next returns the lines of o that have not been printed yet.
 func (l *liveOutput) next(o core.Output, now time.Time) []string {
@@ -35,67 +34,49 @@ func (l *liveOutput) next(o core.Output, now time.Time) []string {
 			break
 		}
 	}
-	if l.since.IsZero() {
-		l.since = now
-	}
-	var lines []string
 	text, missed := o.Since(l.wrote)
 	if missed > 0 {
 		if _, whole, ok := strings.Cut(text, "\n"); ok { // drop the first line, whose start is missing
 			missed, text = missed+int64(len(text)-len(whole)), whole
 		} else {
-			text = termtext.TrimCut(text)
+			text = termtext.TrimRemainder(text)
 		}
-		lines = linesOf(l.line, l.format)
-		l.line = ""
-		lines = append(lines, missedOutputNote(missed))
+		l.screen.skip(missed)
 	}
-	if text != "" {
+	if text != "" || missed > 0 {
 		l.wrote, l.seen = o.Wrote, toValidUTF8(strings.TrimLeftFunc(o.Text, func(r rune) bool { return r == utf8.RuneError }))
 	}
-	l.line += text
-	if end := strings.LastIndexByte(l.line, '\n') + 1; end > 0 {
-		lines = append(lines, l.take(end)...)
-	}
-	if len(lines) == 0 && now.Sub(l.since) > lineWait {
-		lines = l.take(len(l.line))
-	}
-	if len(lines) > 0 {
-		l.since = now
-	}
-	return lines
+	return l.screen.update(text, now)
 }
 
-// take removes the first n bytes of l.line and returns their lines.
-func (l *liveOutput) take(n int) []string {
-	taken := l.line[:n]
-	l.line = termtext.Carry(taken) + l.line[n:]
-	return linesOf(taken, l.format)
+// finish returns the unprinted lines of a finished attempt. kept is the stored tail of the output,
+// and wrote is the total number of bytes written.
+func (l *liveOutput) finish(kept string, wrote int64) []string {
+	text, missed, continues := l.rest(kept, wrote)
+	if !continues {
+		l.screen.skip(missed)
+		text = termtext.TrimRemainder(text)
+	}
+	return l.screen.finish(text)
 }
 
-// rest returns the unprinted output of a finished attempt. kept is the stored tail of the output,
-// and wrote is the total number of bytes written. The total is unknown for an attempt that was
-// retried, so rest then matches kept against the output that it has already seen.
-func (l *liveOutput) rest(kept string, wrote int64) string {
-	if l.wrote == 0 {
-		return kept
-	}
+// rest returns the part of kept that has not been consumed, and whether it continues the consumed
+// output. The total wrote is unknown for an attempt that was retried, so rest then matches kept against
+// the output that it has already seen.
+func (l *liveOutput) rest(kept string, wrote int64) (text string, missed int64, continues bool) {
 	if int64(len(l.seen)) == l.wrote && strings.HasPrefix(kept, l.seen) {
-		return l.line + kept[len(l.seen):]
+		return kept[len(l.seen):], 0, true
 	}
 	if wrote > 0 {
-		text, missed := lastWritten(kept, wrote-l.wrote)
-		if missed > 0 {
-			return l.line + "\n" + missedOutputNote(missed) + "\n" + termtext.TrimCut(text)
-		}
-		return l.line + text
+		text, missed = lastWritten(kept, wrote-l.wrote)
+		return text, missed, missed == 0
 	}
 	for n := min(len(l.seen), len(kept)); n > 0; n-- {
 		if strings.HasSuffix(l.seen, kept[:n]) {
-			return l.line + kept[n:]
+			return kept[n:], 0, true
 		}
 	}
-	return l.line + "\n" + termtext.TrimCut(kept)
+	return kept, 0, false
 }
 
 // lastWritten returns the suffix of text that corresponds to the last n bytes of the original

@@ -1,6 +1,7 @@
 package jobcmd
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -21,15 +22,15 @@ func TestLiveOutputIsShownOnce(t *testing.T) {
 	}
 	for _, size := range []int{10, 3000, all.Len()} {
 		text := all.String()[:size]
-		l, now := liveOutput{format: termtext.Line.Text}, time.Now()
+		l, now := newLiveOutput(1, termtext.Line.Text), time.Now()
 		var got []string
 		for at := 0; at < size-size/5; at += 900 {
 			now = now.Add(time.Second)
 			o := core.Output{Text: text[max(0, at-4096):at], Wrote: int64(at)}
 			got = append(got, l.next(o, now)...)
 		}
-		got = append(got, linesOf(l.rest(text[max(0, size-kept):], int64(size)), l.format)...)
-		if want := linesOf(text, l.format); !slices.Equal(got, want) {
+		got = append(got, l.finish(text[max(0, size-kept):], int64(size))...)
+		if want := linesOf(strings.ReplaceAll(text, " \n", "\n"), termtext.Line.Text); !slices.Equal(got, want) {
 			t.Errorf("%d bytes in %d lines: printed %d lines, the last being %q", size, len(want), len(got), got[len(got)-1])
 		}
 	}
@@ -39,7 +40,7 @@ func TestLiveOutputIsShownOnce(t *testing.T) {
 // and that only the last state of a progress bar is printed.
 func TestLiveOutputWithoutLineEnds(t *testing.T) {
 	t.Parallel()
-	l, now := liveOutput{format: termtext.Line.Text}, time.Now()
+	l, now := newLiveOutput(1, termtext.Line.Text), time.Now()
 	show := func(text string, after time.Duration) []string {
 		now = now.Add(after)
 		return l.next(core.Output{Text: text, Wrote: int64(len(text))}, now)
@@ -51,7 +52,7 @@ func TestLiveOutputWithoutLineEnds(t *testing.T) {
 	if got := show(question, 6*time.Second); len(got) != 1 || got[0] != "Go on? [y/N]" {
 		t.Errorf("got %q", got)
 	}
-	if got := l.rest(question+"no\n", 0); got != "no\n" {
+	if got := l.finish(question+"no\n", 0); !slices.Equal(got, []string{"no"}) {
 		t.Errorf("remaining output is %q", got)
 	}
 }
@@ -59,7 +60,7 @@ func TestLiveOutputWithoutLineEnds(t *testing.T) {
 // TestLiveOutputReportsMissedBytes checks the note about output that was overwritten between polls.
 func TestLiveOutputReportsMissedBytes(t *testing.T) {
 	t.Parallel()
-	l := liveOutput{format: termtext.Line.Text}
+	l := newLiveOutput(1, termtext.Line.Text)
 	got := l.next(core.Output{Text: "half\nwhole\n", Wrote: 1011}, time.Now())
 	if len(got) != 2 || got[0] != "... 1005 bytes of output are no longer available" || got[1] != "whole" {
 		t.Errorf("got %q", got)
@@ -70,7 +71,7 @@ func TestLiveOutputReportsMissedBytes(t *testing.T) {
 // escape sequence at the moment when an incomplete line is printed.
 func TestLiveOutputKeepsColorsBetweenPolls(t *testing.T) {
 	t.Parallel()
-	l := liveOutput{format: termtext.Line.ANSI}
+	l := newLiveOutput(1, termtext.Line.ANSI)
 	now := time.Now()
 	var text string
 	var got []string
@@ -82,5 +83,56 @@ func TestLiveOutputKeepsColorsBetweenPolls(t *testing.T) {
 	want := []string{"\x1b[31mone\x1b[0m", "\x1b[31mtwo\x1b[0m", "\x1b[32mthree\x1b[0m"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestLiveOutputHoldsRedrawnLines follows a display for 20 seconds. At ten frames for each poll, most
+// of the output is missed.
+func TestLiveOutputHoldsRedrawnLines(t *testing.T) {
+	t.Parallel()
+	for _, framesPerPoll := range []int{1, 10} {
+		l, now := newLiveOutput(1, termtext.Line.Text), time.Now()
+		var text string
+		var got, last []string
+		for i := range 20 * framesPerPoll {
+			text += strings.Repeat("\x1b[1A", len(last))
+			last = nil
+			for row := range 57 {
+				last = append(last, fmt.Sprintf("service %02d: frame %03d", row, i))
+			}
+			text += strings.Join(last, "\n") + "\n"
+			if i%framesPerPoll == 0 {
+				now = now.Add(time.Second)
+				got = append(got, l.next(core.Output{Text: text[max(0, len(text)-4096):], Wrote: int64(len(text))}, now)...)
+			}
+		}
+		got = append(got, l.finish(text[len(text)-16<<10:], int64(len(text)))...)
+		if len(got) > 2*57+1 || !slices.Equal(got[len(got)-57:], last) {
+			t.Errorf("%d frames for each poll: want the first and the last frame, got %q", framesPerPoll, got)
+		}
+	}
+}
+
+func TestLiveOutputPrintsChangedLines(t *testing.T) {
+	t.Parallel()
+	l, now := newLiveOutput(1, termtext.Line.Text), time.Now()
+	var text string
+	for _, step := range []struct {
+		after      time.Duration
+		text, want string
+	}{
+		{0, "a 0\n\nb 0\n", "a 0||b 0"},
+		{time.Second, "\x1b[Ab 1\n", ""},
+		{time.Second, "\x1b[Alog\nb 2\n", "log"},
+		{redrawWait, "\x1b[Ab 3\n", "b 3"},
+		{time.Second, "\x1b[4Aa 1\r\x1b[4B", ""},
+		{lineWait, "", ""},
+		{time.Second, "", "a 1"},
+	} {
+		text += step.text
+		now = now.Add(step.after)
+		if got := strings.Join(l.next(core.Output{Text: text, Wrote: int64(len(text))}, now), "|"); got != step.want {
+			t.Errorf("after %q: got %q, want %q", text, got, step.want)
+		}
 	}
 }
