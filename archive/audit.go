@@ -67,7 +67,7 @@ func archivesOf(ctx context.Context, r Reader) ([]*Archive, error) {
 		if errors.Is(err, ErrNoArchive) {
 			return nil, nil
 		}
-		if hosts, _ := found.hosts(""); hosts != "" {
+		if hosts := found.hosts(); hosts != "" {
 			err = fmt.Errorf("older entries may be in the archives on %s; run the command there, or give all pods one shared archive", hosts)
 		}
 		return found.near, errors.Join(err, found.unopened)

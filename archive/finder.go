@@ -6,7 +6,6 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/belfry-io/belfry/core"
@@ -39,9 +38,11 @@ func (f *Finder) Archives(ctx context.Context) ([]*Archive, error) {
 }
 
 type published struct {
-	near     []*Archive
-	far      []location // directories on other machines
-	unopened error      // why an archive could not be opened
+	near      []*Archive
+	nearPods  []string   // the pods that have written to the directories in near
+	hasBucket bool       // any pod may have written to it
+	far       []location // directories on other machines
+	unopened  error      // why an archive could not be opened
 }
 
 func (f *Finder) find(ctx context.Context) (found published, err error) {
@@ -57,6 +58,8 @@ func (f *Finder) find(ctx context.Context) (found published, err error) {
 			found.far = append(found.far, l)
 			continue
 		}
+		found.nearPods = append(found.nearPods, l.Pods...)
+		found.hasBucket = found.hasBucket || !l.isDirectory()
 		switch a, err := f.open(l.URL); {
 		case err != nil:
 			found.unopened = errors.New(err.Error()) // the caller's query is not what is invalid
@@ -76,25 +79,6 @@ func (f *Finder) open(url string) (a *Archive, err error) {
 	return f.opened[url], err
 }
 
-// hosts names the machines that have the other directories. If pod is known, it names only that
-// pod's machine, and reports that the result is certain.
-func (p *published) hosts(pod string) (names string, certain bool) {
-	var all, matching []string
-	for _, l := range p.far {
-		name := l.Host + " (" + l.URL + ")"
-		if all = append(all, name); slices.Contains(l.Pods, pod) {
-			matching = append(matching, name)
-		}
-	}
-	if len(matching) > 0 {
-		all = matching
-	}
-	if slices.Sort(all); len(all) > 5 {
-		all = append(all[:5], "other hosts")
-	}
-	return strings.Join(all, ", "), len(matching) == 1
-}
-
 // readIn calls read with the archive that has the selected log.
 func readIn[T any](ctx context.Context, f *Finder, q LogQuery, read func(*Archive) (T, error)) (result T, err error) {
 	found, err := f.find(ctx)
@@ -108,13 +92,11 @@ func readIn[T any](ctx context.Context, f *Finder, q LogQuery, read func(*Archiv
 			return result, err
 		}
 	}
-	switch hosts, certain := found.hosts(q.Pod); {
-	case certain:
-		return result, elsewhereError("the log is on the disk of " + hosts)
-	case failure != nil:
+	switch elsewhere := found.elsewhere(q); {
+	case failure != nil && !elsewhere.Certain:
 		return result, failure
-	case hosts != "":
-		return result, elsewhereError("the log is not on this machine, but may be on the disk of " + hosts)
+	case len(elsewhere.Hosts) > 0:
+		return result, elsewhere
 	}
 	return result, ErrNoLog
 }
@@ -139,15 +121,6 @@ func (p *published) locate(ctx context.Context, q LogQuery) (in *Archive, failur
 	}
 	return in, failure
 }
-
-// An elsewhereError reports a log in a directory on another machine.
-type elsewhereError string
-
-func (e elsewhereError) Error() string {
-	return string(e) + "; read it there, or give all pods one archive on S3 or a shared file system"
-}
-
-func (elsewhereError) Unwrap() error { return ErrNoLog }
 
 // Log implements [Reader].
 func (f *Finder) Log(ctx context.Context, q LogQuery) (Log, error) {

@@ -119,7 +119,7 @@ func (f *Finder) Missing(ctx context.Context, q OutcomeQuery) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	if hosts, _ := found.hosts(""); hosts != "" {
+	if hosts := found.hosts(); hosts != "" {
 		notes = append(notes, fmt.Sprintf("older outcomes may be on the disk of %s, which this process cannot see; "+
 			"if that directory no longer exists, remove it with \"belfry archive forget\"", hosts))
 	}

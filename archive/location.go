@@ -26,6 +26,9 @@ type location struct {
 	Ledger  string    `json:"ledger_key,omitempty"`
 	Expires time.Time `json:"expires"` // when the last data expires, unless a pod renews the record
 
+	Dashboard    string `json:"dashboard,omitempty"`     // base URL of a dashboard that can read the directory
+	DashboardPod string `json:"dashboard_pod,omitempty"` // name of the pod that published Dashboard
+
 	record core.Record
 }
 

@@ -20,14 +20,13 @@ const lastPublishTimeout = 3 * time.Second
 // commands find the logs of a short-lived pod.
 func (w *Writer) keepPublished(ctx, polling context.Context, s *core.Scheduler, store core.Store) {
 	var marker string
-	published := false
 	late := false // whether recordLateStart still has to succeed
 	started := time.Now()
 	attempt := func(ctx context.Context, timeout time.Duration) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		marker, err = w.marker(ctx, marker)
-		if err == nil && !published {
+		if err == nil && !w.published {
 			late, err = ranWithoutArchive(ctx, s, store, started)
 		}
 		if err != nil {
@@ -42,7 +41,7 @@ func (w *Writer) keepPublished(ctx, polling context.Context, s *core.Scheduler, 
 	for wait := time.Duration(0); sleep(polling, wait); {
 		err := attempt(polling, time.Minute)
 		if err == nil {
-			published = true
+			w.published = true
 			failures = 0
 			wait = time.Minute
 			continue
@@ -53,7 +52,7 @@ func (w *Writer) keepPublished(ctx, polling context.Context, s *core.Scheduler, 
 			w.opts.Logger.WarnContext(ctx, "cannot publish the archive's location, so commands need --archive; retrying", slog.Any("error", err))
 		}
 	}
-	if published {
+	if w.published {
 		return
 	}
 	if err := attempt(ctx, lastPublishTimeout); err != nil {
@@ -85,11 +84,13 @@ func (w *Writer) publish(ctx context.Context, store core.Store, marker string) e
 	_ = json.Unmarshal(old.State, &stored) // a missing or corrupt record is replaced
 	if l.isDirectory() {
 		l.Marker, l.Pods = marker, stored.Pods
+		l.Dashboard, l.DashboardPod = w.dashboard(&stored)
 		if !slices.Contains(l.Pods, w.pod) {
 			l.Pods = append(slices.Clone(l.Pods[max(0, len(l.Pods)-maxPodNames+1):]), w.pod)
 		}
 	}
-	if l.Marker == stored.Marker && l.Ledger == stored.Ledger && slices.Equal(l.Pods, stored.Pods) && stored.Expires.After(now.Add(w.opts.MaxAge)) {
+	sameDashboard := l.Dashboard == stored.Dashboard && l.DashboardPod == stored.DashboardPod
+	if sameDashboard && l.Marker == stored.Marker && l.Ledger == stored.Ledger && slices.Equal(l.Pods, stored.Pods) && stored.Expires.After(now.Add(w.opts.MaxAge)) {
 		return nil
 	}
 	l.Expires = now.Add(w.opts.MaxAge).Add(time.Hour).UTC()
@@ -102,6 +103,18 @@ func (w *Writer) publish(ctx context.Context, store core.Store, marker string) e
 	}
 	deleteExpiredRecords(ctx, store, now)
 	return nil
+}
+
+// dashboard returns the address to publish, and its pod. The pods of one machine share the record, so a
+// pod replaces an address only when it starts, and removes only its own.
+func (w *Writer) dashboard(stored *location) (address, pod string) {
+	switch {
+	case w.opts.Dashboard != "" && (!w.published || stored.Dashboard == ""):
+		return w.opts.Dashboard, w.pod
+	case !w.published && stored.DashboardPod == w.pod:
+		return "", ""
+	}
+	return stored.Dashboard, stored.DashboardPod
 }
 
 // deleteExpiredRecords deletes the locations and ledgers of archives whose data has expired. It

@@ -38,6 +38,10 @@ type WriterOptions struct {
 	SpoolSize int64         // bytes of waiting output above which output is dropped; default: 1 GiB
 	Host      string        // name under which a directory is published; default: the host name
 	Logger    *slog.Logger  // default: slog.Default()
+
+	// Dashboard is the base URL of a dashboard on this machine. Machines that cannot read the directory
+	// link to it. It is ignored unless [CheckDashboard] accepts it.
+	Dashboard string
 }
 
 // A Writer writes the output and the outcomes of one pod to an archive, and expires old objects.
@@ -52,6 +56,8 @@ type Writer struct {
 	limits  limits
 	id      string
 	pod     string
+
+	published bool // used only by keepPublished
 
 	queue        uploadQueue
 	outcomes     outcomeQueue
@@ -77,6 +83,9 @@ func NewWriter(a *Archive, opts *WriterOptions) *Writer {
 	o.MaxSize = cmp.Or(max(o.MaxSize, 0), DefaultMaxSize)
 	o.Host = cmp.Or(o.Host, hostname())
 	o.Logger = cmp.Or(o.Logger, slog.Default())
+	if CheckDashboard(o.Dashboard) != nil {
+		o.Dashboard = ""
+	}
 	limits := limits{maxAge: o.MaxAge, maxSize: o.MaxSize}
 	w := &Writer{
 		archive: a,

@@ -63,9 +63,17 @@ func (q *request) logQuery() (archive.LogQuery, error) {
 	if q.api.opts.Archive == nil {
 		return want, errNoArchive
 	}
-	if tail, err := explain.ReadLog(q.Context(), q.api.s, t); err == nil {
-		if want.Fire = tail.Fire; attempt == 0 || attempt == tail.Attempt {
-			want.Pod = tail.Pod
+	tail, err := explain.ReadLog(q.Context(), q.api.s, t)
+	if err != nil {
+		return want, nil //nolint:nilerr // the archive outlives the job and its history
+	}
+	want.Fire = tail.Fire
+	want.Pod = tail.PodOf(q.Context(), q.api.s.Inspect, cmp.Or(attempt, tail.Attempt))
+	if attempt == 0 && tail.Attempt > 1 && tail.Output != "" { // this machine may have only an earlier attempt
+		latest := want
+		latest.Attempt = tail.Attempt
+		if _, err := q.api.opts.Archive.Log(q.Context(), latest); errors.Is(err, archive.ErrElsewhere) {
+			return want, err
 		}
 	}
 	return want, nil

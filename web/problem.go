@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -48,6 +49,8 @@ type problem struct {
 	Detail string         `json:"detail"`
 	Remedy string         `json:"remedy,omitempty"`
 	Errors []fieldProblem `json:"errors,omitempty"`
+
+	Elsewhere *archive.ElsewhereError `json:"elsewhere,omitempty"` // the machines that may have the requested log
 }
 
 // A fieldProblem is a validation error in one field. The field is named as in job files.
@@ -156,6 +159,7 @@ func fullProblem(err error) *problem {
 			break
 		}
 	}
+	p.Elsewhere, _ = errors.AsType[*archive.ElsewhereError](err)
 	if p.Errors = fieldProblems(err, nil); len(p.Errors) > 0 {
 		first := &p.Errors[0]
 		p.Detail, p.Remedy = strings.TrimPrefix(first.Field+": "+first.Problem, ": "), first.Remedy

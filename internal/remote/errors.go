@@ -20,7 +20,7 @@ func sentinels() map[string]error {
 		"uncertain": core.ErrUncertain, "epoch": core.ErrEpoch, "format": core.ErrFormat, "refused": core.ErrRefused,
 		"full": core.ErrFull, "forbidden": core.ErrForbidden, "migrated": core.ErrMigrated, "migrating": core.ErrMigrating,
 		"timeout": context.DeadlineExceeded, "unreachable": io.EOF, "no-archive": archive.ErrNoArchive, "no-log": archive.ErrNoLog,
-		"no-run": explain.ErrNoRun,
+		"no-run": explain.ErrNoRun, "elsewhere": archive.ErrElsewhere,
 	}
 }
 

@@ -1,5 +1,5 @@
 // The log page. It shows one page of an attempt's archived log, or the lines that match a search.
-import { h, link, at, plural, sentence, size, logLink } from './lib.js';
+import { h, link, at, plural, sentence, size, search, logLink } from './lib.js';
 import { styled, loadStyles } from './output.js';
 import { LogSource, perPage } from './log_source.js';
 
@@ -52,6 +52,7 @@ function render() {
 	const { job, log, error, query } = source;
 	const title = h('h1', 'Log of ', h('a', { href: link(job, query.fire) }, job));
 	const problem = error && sentence(error.message, error.remedy);
+	if (!log && error?.elsewhere) return [title, elsewhere(error.elsewhere)];
 	if (!log) return [title, h('p.lead', problem || 'Loading…'), error && source.polling && h('p.soft', waitingNote())];
 	// The note about an incomplete log is the last one.
 	const notes = source.live ? source.notes.slice(0, -1) : source.notes;
@@ -66,6 +67,25 @@ function render() {
 		problem && h('p.late', problem),
 		source.next > 0 && source.rows.length > 0 && h('p.acts', { id: 'onward' }, go('Next', { line: source.next, q: query.q })),
 	];
+}
+
+// elsewhere links to the machines that may have the log. Their addresses come from the store, so the
+// page shows where each link leads and sends no request there.
+function elsewhere({ hosts, certain, command }) {
+	const names = list => new Intl.ListFormat('en', { type: 'disjunction' }).format(list.map(host => host.name));
+	const linked = hosts.filter(host => host.url);
+	const unlinked = hosts.filter(host => !host.url);
+	const { q, line, selected } = source.query;
+	const position = String(search({ q, line, selected }));
+	return h('div.elsewhere',
+		h('p.lead', certain ? `This log is on ${names(hosts)}.` : `This log is not on this machine, but may be on ${names(hosts)}.`),
+		linked.map(({ name, url }) => h('p.acts',
+			h('a.button', { href: url + (position && '&' + position), rel: 'noreferrer' }, `Open the log on ${name}`),
+			h('span.soft', url.split('#')[0]))),
+		h('p', linked.length ? 'Or run this command there:' : 'To read it, run this command there:'),
+		h('pre', command),
+		unlinked.length > 0 && h('p.soft', `No dashboard address is known for ${names(unlinked)}. To get a link, start the pod there with `,
+			h('code', '--http'), ' and ', h('code', '--http-url'), '. To read all logs here, give all pods one archive on S3 or a shared file system.'));
 }
 
 function waitingNote() {

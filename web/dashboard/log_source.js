@@ -45,6 +45,7 @@ export class LogSource {
 
 	// polling reports whether the log or the rows can still change.
 	get polling() {
+		if (!this.log && this.error?.elsewhere?.certain) return false;
 		return (!this.log?.complete || this.#stale) && this.#endedPolls < pollsAfterEnd;
 	}
 

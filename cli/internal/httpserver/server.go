@@ -21,6 +21,7 @@ import (
 
 // A Server serves the dashboard, the API and metrics. A nil *Server means that HTTP is disabled.
 type Server struct {
+	host     string // as given in --http
 	listener net.Listener
 	cert     *certificate // nil without HTTPS
 	options  web.Options
@@ -65,6 +66,7 @@ func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.host = host
 	if err := w.checkAuth(c, host); err != nil {
 		return nil, err
 	}
@@ -159,11 +161,13 @@ func (w *Server) TitleSuffix() string {
 }
 
 // URL returns the base URL of the server.
-func (w *Server) URL() string {
+func (w *Server) URL() string { return w.urlOf(w.listener.Addr().String()) }
+
+func (w *Server) urlOf(address string) string {
 	if w.cert != nil {
-		return "https://" + w.listener.Addr().String() + "/"
+		return "https://" + address + "/"
 	}
-	return "http://" + w.listener.Addr().String() + "/"
+	return "http://" + address + "/"
 }
 
 // shutdownTimeout is how long Close waits for requests in progress.

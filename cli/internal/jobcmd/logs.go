@@ -38,7 +38,8 @@ terminal unless NO_COLOR is set.
 
 --full prints the whole output of one attempt from the archive (see belfry pod --archive). A pipe or
 file receives it byte for byte. If a part of the output is missing, the command prints the rest and
-exits with code 1.
+exits with code 1. If the log is on another machine's disk, the error names that machine and links to
+its dashboard.
 
 --follow prints each attempt and its output until the run ends. If the job is not running but a run is
 waiting to start, --follow waits for that run. It has the same exit codes as belfry job run --follow,
@@ -139,11 +140,9 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 		}
 	}
 	ended := q.Attempt == tail.Attempt && !tail.Live && tail.State != core.Lost.String()
-	if q.Attempt == tail.Attempt {
-		q.Pod = tail.Pod
-	}
+	q.Pod = tail.PodOf(ctx, s.Inspect, q.Attempt)
 	log, err := r.Log(ctx, q)
-	for i := 0; i < 25 && ended && tail.Wrote > 0 && (errors.Is(err, archive.ErrNoLog) || err == nil && len(log.Notes()) > 0); i++ {
+	for i := 0; i < 25 && ended && tail.Wrote > 0 && mayBeUploading(&log, err); i++ {
 		cmdutil.Sleep(ctx, 200*time.Millisecond) // a pod uploads small logs up to two seconds after their outcomes
 		log, err = r.Log(ctx, q)
 	}
@@ -166,6 +165,14 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 		return errors.New(strings.Join(notes, "\n"))
 	}
 	return nil
+}
+
+// mayBeUploading reports whether a later call of [archive.Reader.Log] can have a better result.
+func mayBeUploading(log *archive.Log, err error) bool {
+	if err == nil {
+		return len(log.Notes()) > 0
+	}
+	return errors.Is(err, archive.ErrNoLog) && !errors.Is(err, archive.ErrElsewhere)
 }
 
 // writeLog writes a log to standard output. It renders the log for a terminal, and leaves it unchanged

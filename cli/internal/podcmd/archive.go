@@ -1,8 +1,10 @@
 package podcmd
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"os"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -19,10 +21,19 @@ const (
 	envMaxAge  = cmdutil.EnvArchive + "_MAX_AGE"
 	envMaxSize = cmdutil.EnvArchive + "_MAX_SIZE"
 	envSpool   = cmdutil.EnvArchive + "_SPOOL"
+	envURL     = "BELFRY_HTTP_URL"
 )
 
 // archiveDrain is how long a stopping pod waits for its last uploads.
 const archiveDrain = 10 * time.Second
+
+// A podArchive is the archive to which a pod writes.
+type podArchive struct {
+	*archive.Writer // set by attachArchive
+
+	target  *archive.Archive
+	options *archive.WriterOptions
+}
 
 func archiveFlags() []cli.Flag {
 	return []cli.Flag{
@@ -30,6 +41,7 @@ func archiveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "archive-max-age", Value: "90d", Usage: "delete archived data after `DURATION` [$" + envMaxAge + "]"},
 		&cli.StringFlag{Name: "archive-max-size", Value: "10GB", Usage: "delete the oldest archived data if the archive uses more disk or bucket space than `SIZE` [$" + envMaxSize + "]"},
 		&cli.StringFlag{Name: "archive-spool", Usage: "`DIR` for up to 1 GiB of output that waits for the archive; the default is the temporary directory [$" + envSpool + "]"},
+		&cli.StringFlag{Name: "http-url", Usage: "`URL` of this machine's dashboard, to which other machines link for the logs in its archive directory; by default, it is derived from --http if that is not a loopback address and requires a token [$" + envURL + "]"},
 	}
 }
 
@@ -44,6 +56,9 @@ func (plan *podPlan) openArchive(env *cmdutil.Env, c *cli.Context) error {
 		if c.IsSet("archive-max-age") || c.IsSet("archive-max-size") || c.IsSet("archive-spool") {
 			return cmdutil.Usagef("--archive-max-age, --archive-max-size and --archive-spool require an archive; add \"--archive DIR\"")
 		}
+		if c.IsSet("http-url") {
+			return cmdutil.Usagef("--http-url is used only for links to archived logs; add \"--archive DIR\"")
+		}
 		return nil
 	}
 	o := &archive.WriterOptions{SpoolDir: env.Setting(c, "archive-spool", envSpool), Logger: plan.options.Logger}
@@ -57,8 +72,24 @@ func (plan *podPlan) openArchive(env *cmdutil.Env, c *cli.Context) error {
 	if o.MaxSize < 1e6 {
 		return cmdutil.Usagef("--archive-max-size: %q is not a size of at least 1MB; use a value such as 500MB or 10GiB", size)
 	}
-	plan.archive = archive.NewWriter(a, o)
+	o.Dashboard = env.Setting(c, "http-url", envURL)
+	if err := archive.CheckDashboard(o.Dashboard); o.Dashboard != "" && err != nil {
+		return cmdutil.Usagef("--http-url: %w", err)
+	}
+	plan.archive = &podArchive{target: a, options: o}
 	return nil
+}
+
+// attachArchive creates the archive's writer, which needs the address of the HTTP listener.
+func (plan *podPlan) attachArchive() {
+	a := plan.archive
+	if a == nil {
+		return
+	}
+	hostname, _ := os.Hostname() // without a name, no address is derived from it
+	a.options.Dashboard = cmp.Or(a.options.Dashboard, plan.web.PublicURL(hostname))
+	a.Writer = archive.NewWriter(a.target, a.options)
+	a.Attach(&plan.options)
 }
 
 // startArchive starts the uploads, and gives the dashboard access to the archives of all pods. The

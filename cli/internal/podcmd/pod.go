@@ -11,7 +11,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/execlog"
@@ -84,7 +83,7 @@ type podPlan struct {
 	inherit  []string // patterns of the variables that programs inherit; nil means all
 	secrets  []string // variables and files that payloads may reference as secrets
 	evidence string
-	archive  *archive.Writer    // nil without --archive
+	archive  *podArchive        // nil without --archive
 	web      *httpserver.Server // nil without --http
 	notify   *notify.Config     // notification receivers; nil without --notify-file
 	file     *jobsync.File      // jobs to import at startup; nil without --leader, or until the file is valid
@@ -123,9 +122,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 		plan.options.OnEvent = execlog.EventRecorder(writer, log)
 	}
 	plan.options.OnEvent = plan.web.WithMetrics(plan.options.OnEvent, log)
-	if plan.archive != nil {
-		plan.archive.Attach(&plan.options)
-	}
+	plan.attachArchive()
 	flushTraces := traceexport.Start(c.Context, env, &plan.options)
 	defer flushTraces()
 	s, err := core.New(store, &plan.options)
