@@ -161,7 +161,7 @@ func (b *bulkChange) check() error {
 	case b.Action < CancelTasks || b.Action > EraseTasks:
 		return &FieldError{Field: "action", Problem: "the action is missing or unknown", Remedy: "use cancel, retry, delete or erase"}
 	case b.State > TaskFinished:
-		return &FieldError{Field: "state", Problem: "the state is unknown", Remedy: "use one of the declared constants"}
+		return errUnknownTaskState()
 	case b.TaskFilter == TaskFilter{}:
 		return &FieldError{Field: "queue", Problem: "the filter would match all tasks", Remedy: "name a queue, a handler, an ID prefix, a group or a state"}
 	case b.retriesFailed() && b.State != 0 && b.State != TaskFailed:

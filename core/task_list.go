@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
@@ -19,23 +20,56 @@ const taskPage = 100
 
 // A TaskQuery selects a page for [Scheduler.TaskPage].
 type TaskQuery struct {
-	TaskFilter // State is required, and cannot be [TaskPaused] or [TaskFinished]
+	TaskFilter
+
+	// Prefix matches the start of a task's job ID. Unless it contains "~", it also matches the start
+	// of [Task.ID], so a search does not need the handler.
+	Prefix string
 
 	After string // cursor returned with the previous page; empty for the first page
 	Limit int    // maximum number of tasks; the default is 100, and the maximum is [MaxBatch]
 	Brief bool   // omit the errors and output of ended runs, which cost one read for each task
 }
 
-// TaskPage returns tasks in one state, and the cursor for the next page. The cursor is empty on the
-// last page, but any page can be short or empty. Tasks with the same queue, priority and group or
-// handler come in the order of their due times.
+// Matches is like [TaskFilter.Matches], but also checks Prefix.
+func (q *TaskQuery) Matches(job *Job) bool {
+	return q.TaskFilter.Matches(job) && q.hasPrefix(job.ID)
+}
+
+func (q *TaskQuery) hasPrefix(id string) bool {
+	_, own, _ := strings.Cut(id, keyspace.TaskMark)
+	return strings.HasPrefix(id, q.Prefix) || !strings.Contains(q.Prefix, keyspace.TaskMark) && strings.HasPrefix(own, q.Prefix)
+}
+
+// selects reports whether a stored task matches all fields of the query.
+func (q *TaskQuery) selects(spec *jobdef.Spec, state *step.State, now clock.Micros) bool {
+	current := TaskState(taskindex.StateOf(state, spec.Group, now))
+	notInLaneYet := current == TaskWaiting && q.State == TaskReady // the index does not show its group
+	return (q.State == 0 || q.State == current || notInLaneYet) && q.matches(&spec.Job) && q.hasPrefix(spec.ID)
+}
+
+func (q *TaskQuery) pageSize() int { return min(cmp.Or(max(q.Limit, 0), taskPage), MaxBatch) }
+
+// TaskPage returns matching tasks, and the cursor for the next page. The cursor is empty on the last
+// page, but any page can be short or empty, because the cost of a call is bounded.
 //
-// TaskPage reads the due index, so it is quick beside a large backlog. It can miss or repeat a task
-// that changes between two pages. To visit every task, use [Scheduler.Jobs].
+// For most states, TaskPage reads the due index, so it is quick beside a large backlog. Tasks with the
+// same queue, priority and group or handler come in the order of their due times. It can miss or
+// repeat a task that changes between two pages.
+//
+// Without a state, or with [TaskPaused] or [TaskFinished], the tasks come in the order of their job
+// IDs, and the cursor is a job ID. A call then reads about 10,000 records at most. It continues while
+// all of them are outside the caller's [Access], and returns [ErrInvalid] after about 100,000.
 func (s *Scheduler) TaskPage(ctx context.Context, q TaskQuery) (tasks []JobStatus, next string, err error) {
-	keys, next, err := s.findTasks(ctx, q.search(accessOf(ctx)), q.After)
-	if err == nil && len(keys) > 0 {
-		tasks, err = s.readTasks(ctx, keys, &q)
+	if q.State == 0 || q.State == TaskPaused || q.State == TaskFinished {
+		scan := taskScan{TaskQuery: &q, scheduler: s, access: accessOf(ctx)}
+		tasks, next, err = scan.page(ctx)
+	} else {
+		var keys []string
+		keys, next, err = s.findTasks(ctx, q.search(accessOf(ctx)), q.After)
+		if err == nil && len(keys) > 0 {
+			tasks, err = s.readTasks(ctx, keys, &q)
+		}
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("list %s: %w", strings.TrimSpace(q.State.String()+" tasks"), err)
@@ -49,8 +83,8 @@ func (q *TaskQuery) search(access Access) *taskindex.Search {
 		State:   taskindex.State(q.State),
 		Queues:  []string{q.Queue},
 		Group:   q.Group,
-		Limit:   min(cmp.Or(max(q.Limit, 0), taskPage), MaxBatch),
-		Matches: func(task *taskindex.Task) bool { return q.mayMatch(task, access) },
+		Limit:   q.pageSize(),
+		Matches: func(task *taskindex.Task) bool { return q.mayMatch(task, access) && q.hasPrefix(task.Job().ID) },
 		Reveals: func(task *taskindex.Task) bool { return mayLearnKey(task, access) },
 	}
 }
@@ -58,11 +92,7 @@ func (q *TaskQuery) search(access Access) *taskindex.Search {
 // findTasks returns the keys of a page of tasks, some of which may not match.
 func (s *Scheduler) findTasks(ctx context.Context, search *taskindex.Search, after string) (keys []string, next string, err error) {
 	if search.State < taskindex.Ready || search.State > taskindex.Failed {
-		return nil, "", &FieldError{
-			Field:   "state",
-			Problem: "tasks can be listed only by a state in which they are counted",
-			Remedy:  "use ready, waiting, running, scheduled, retrying or failed",
-		}
+		return nil, "", errUnknownTaskState()
 	}
 	search.After, err = decodeTaskCursor(after)
 	if err != nil {
@@ -106,24 +136,26 @@ func (s *Scheduler) readTasks(ctx context.Context, keys []string, q *TaskQuery) 
 	now := s.clock.StoreTime()
 	for i := range recs {
 		state, spec := step.DecodeRecord(&recs[i])
-		if spec == nil || !q.matches(&spec.Job) || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
+		if spec == nil || !q.selects(spec, &state, now) || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
 			continue
 		}
-		current := taskindex.StateOf(&state, spec.Group, now)
-		notInLaneYet := current == taskindex.Waiting && q.State == TaskReady // the index does not show its group
-		if current != taskindex.State(q.State) && !notInLaneYet {
-			continue // the task has changed since the index was read
-		}
-		status := statusOf(recs[i].Version, spec, &state, now)
-		if !q.Brief {
-			if err := s.addDetails(ctx, &status, &state, spec); err != nil {
-				return nil, err
-			}
+		status, err := s.listedTask(ctx, q, recs[i].Version, spec, &state)
+		if err != nil {
+			return nil, err
 		}
 		status.setPodNames(names)
 		tasks = append(tasks, status)
 	}
 	return tasks, nil
+}
+
+// listedTask returns the status of a task, with the details that the query asks for.
+func (s *Scheduler) listedTask(ctx context.Context, q *TaskQuery, version uint64, spec *jobdef.Spec, state *step.State) (status JobStatus, err error) {
+	status = statusOf(version, spec, state, s.clock.StoreTime())
+	if !q.Brief {
+		err = s.addDetails(ctx, &status, state, spec)
+	}
+	return status, err
 }
 
 // encodeTaskCursor returns "TIME-KEY.QUEUE" with the names in base64, or "" at the end of a search.
@@ -152,6 +184,10 @@ func decodeTaskCursor(text string) (taskindex.Cursor, error) {
 		return taskindex.Cursor{}, errBadCursor()
 	}
 	return taskindex.Cursor{Queue: cmp.Or(string(queue), keyspace.FailedQueue), At: clock.Micros(at), Key: string(key)}, nil
+}
+
+func errUnknownTaskState() error {
+	return &FieldError{Field: "state", Problem: "the state is unknown", Remedy: "use one of the declared constants"}
 }
 
 func errBadCursor() error {

@@ -11,14 +11,11 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A request is an API request that has passed authentication. Its context expires after
@@ -35,39 +32,9 @@ type request struct {
 	streaming bool      // whether a stream has already sent this response, so that the client is not waiting
 	seen      *snapshot // snapshot from which the response is built; nil means the latest
 
-	resolved *core.Trigger // result of trigger, which may read the store
-}
-
-// id returns the job ID from the path.
-func (q *request) id() string { return fromPath(q.PathValue("id")) }
-
-// inPath encodes a job ID as a single path segment that proxies do not split. A slash is written as
-// "~". The "~" in a task's ID is written as ",", which IDs cannot contain. Percent-encoding would
-// not work for these two characters, because proxies may decode them.
-func inPath(id string) string {
-	return strings.ReplaceAll(url.PathEscape(strings.NewReplacer("/", "~", taskMark, ",").Replace(id)), "%2C", ",")
-}
-
-// runWithSuffix matches the end of an ID that RunWith has generated.
-var runWithSuffix = regexp.MustCompile(`:run:~([0-9a-v]{24})$`)
-
-// fromPath is the inverse of inPath for an unescaped segment. It also accepts the unchanged "~" in
-// the ID of a run with a custom payload, because clients of version 0.2.0 encode only slashes.
-func fromPath(segment string) string {
-	return strings.NewReplacer("~", "/", ",", taskMark).Replace(runWithSuffix.ReplaceAllString(segment, ":run:,$1"))
-}
-
-// trigger returns the run in the path, which has the form JOB@TIME. Without a time, the text refers
-// to the job's latest run. See [explain.ResolveRun] for the IDs that end with a time.
-func (q *request) trigger() core.Trigger {
-	if q.resolved == nil {
-		text := fromPath(q.PathValue("run"))
-		if run, ok := explain.ParseTrigger(q.PathValue("run")); ok {
-			text = fromPath(run.Job) + strings.TrimPrefix(q.PathValue("run"), run.Job)
-		}
-		q.resolved = new(explain.ResolveRun(q.Context(), q.api.s, text))
-	}
-	return *q.resolved
+	// The results of id and trigger, which may read the store.
+	resolvedID string
+	resolved   *core.Trigger
 }
 
 // instant parses a timestamp query parameter. It returns the zero time if the parameter is missing.

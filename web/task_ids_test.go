@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,12 @@ import (
 
 func TestRoutesAcceptEveryTaskID(t *testing.T) {
 	t.Parallel()
+	t.Run("for proxies", func(t *testing.T) { checkEveryTaskID(t, inPath) })
+	t.Run("percent-encoded", func(t *testing.T) { checkEveryTaskID(t, url.PathEscape) })
+}
+
+func checkEveryTaskID(t *testing.T, encode func(string) string) {
+	t.Helper()
 	ids := []string{"a", "a@2026-01-02T03:04:05Z", "b@2026-01-02T03:04:05+01:00", "a b", "é", "%2F", "a/../b", "a//b", "a:run:b"}
 	for _, c := range "._/:@+-|=#$%&!?*'()~" {
 		ids = append(ids, string(c), "a"+string(c)+"b")
@@ -30,8 +37,8 @@ func TestRoutesAcceptEveryTaskID(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			segment := inPath(job)
-			for _, run := range []string{segment, inPath(status.Recent[0].Trigger.String())} {
+			segment := encode(job)
+			for _, run := range []string{segment, encode(status.Recent[0].Trigger.String())} {
 				if got := b.read("GET", "/api/v1/runs/"+run, "")["job"]; got != job {
 					t.Errorf("runs/%s explains %v", run, got)
 				}
@@ -43,11 +50,11 @@ func TestRoutesAcceptEveryTaskID(t *testing.T) {
 			b.want(http.StatusOK, "no luck", "GET", "jobs/"+segment+"/runs", "")
 		}
 		for _, id := range ids {
-			b.want(http.StatusAccepted, "", "POST", "tasks/"+inPath(core.TaskID("bad", id))+"/retry", "")
+			b.want(http.StatusAccepted, "", "POST", "tasks/"+encode(core.TaskID("bad", id))+"/retry", "")
 			if _, err := b.s.Enqueue(t.Context(), core.Task{Handler: "work", ID: id, At: time.Now().Add(time.Hour)}); err != nil {
 				t.Fatal(err)
 			}
-			waiting := inPath(core.TaskID("work", id))
+			waiting := encode(core.TaskID("work", id))
 			b.want(http.StatusOK, "", "PATCH", "tasks/"+waiting, `{"at": "2001-01-01T00:00:00Z"}`)
 			b.want(http.StatusNoContent, "", "PUT", "jobs/"+waiting+"/pause", "")
 			b.want(http.StatusNoContent, "", "DELETE", "jobs/"+waiting+"/pause", "")

@@ -29,7 +29,7 @@ type taskRow struct {
 	Deadline time.Time `json:"deadline,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`     // when the task's latest run ended
 	Attempts int       `json:"attempts,omitempty"` // attempts that have started
-	Error    string    `json:"error,omitempty"`    // error of the latest unsuccessful attempt; not set in a list without a state
+	Error    string    `json:"error,omitempty"`    // error of the latest unsuccessful attempt; not set in a list without a state or a prefix
 
 	PayloadPreview string `json:"payload_preview,omitempty"` // at most maxPayloadPreview bytes, as text
 	PayloadBytes   int    `json:"payload_bytes,omitempty"`
@@ -89,7 +89,7 @@ func (q *request) tasks() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	query := core.TaskQuery{After: q.query.Get("after"), Limit: limit}
+	query := core.TaskQuery{Prefix: q.query.Get("prefix"), After: q.query.Get("after"), Limit: limit}
 	if query.TaskFilter, err = q.taskFilter(); err != nil {
 		return nil, err
 	}
@@ -97,9 +97,7 @@ func (q *request) tasks() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if explain.NeedsTaskScan(&query.TaskFilter) {
-		return q.tasksByID(x, &query)
-	}
+	query.Brief = explain.NeedsTaskScan(&query.TaskFilter) && query.Prefix == ""
 	tasks, next, err := q.api.s.TaskPage(q.Context(), query)
 	return pageOfTasks(x, tasks, next), err
 }
@@ -107,42 +105,11 @@ func (q *request) tasks() (any, error) {
 func (q *request) taskFilter() (core.TaskFilter, error) {
 	f := core.TaskFilter{Queue: q.query.Get("queue"), Handler: q.query.Get("handler"), IDPrefix: q.query.Get("id_prefix"), Group: q.query.Get("group")}
 	state := q.query.Get("state")
-	if q.query.Get("prefix") != "" && state+f.Handler != "" {
-		return f, &core.FieldError{Field: "prefix", Problem: "a prefix cannot be combined with state or handler", Remedy: "remove one of them"}
-	}
 	if state == "" {
 		return f, nil
 	}
 	err := f.State.UnmarshalText([]byte(explain.ListedTaskState(state)))
 	return f, err
-}
-
-// maxScanned limits how many jobs one request reads in search of tasks.
-const maxScanned = 10_000
-
-// tasksByID returns a page of the matching tasks, sorted by job ID.
-func (q *request) tasksByID(x *snapshot, query *core.TaskQuery) (*taskList, error) {
-	prefix := q.query.Get("prefix")
-	if query.Handler != "" {
-		prefix = explain.TaskJobPrefix(&query.TaskFilter)
-	}
-	list, scanned, last := &taskList{Tasks: []taskRow{}}, 0, ""
-	for j, err := range q.api.s.Jobs(q.Context(), core.JobQuery{Prefix: prefix, After: query.After}) {
-		if err != nil {
-			return nil, err
-		}
-		matches := explain.TaskMatches(&query.TaskFilter, &j, x.clock())
-		if scanned == maxScanned || matches && len(list.Tasks) == query.Limit {
-			list.After = last
-			break
-		}
-		scanned++
-		last = j.ID
-		if matches {
-			list.add(x, &j)
-		}
-	}
-	return list, nil
 }
 
 // failedTasks serves one page of failed tasks.

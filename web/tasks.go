@@ -94,10 +94,11 @@ func (q *request) retryTask() (any, error) {
 	return &runResponse{t.String(), t.Job, t.Fire}, q.withPathHint(err)
 }
 
-// withPathHint explains the encoding of a task's ID if the client seems to have omitted it.
+// withPathHint explains how to find a task if the client seems to have omitted its handler. A scope
+// can refuse such an ID although it includes the task.
 func (q *request) withPathHint(err error) error {
-	if errors.Is(err, core.ErrNotFound) && !strings.Contains(q.id(), taskMark) {
-		return fmt.Errorf("%w, which is written as HANDLER,ID in a path", err)
+	if (errors.Is(err, core.ErrNotFound) || errors.Is(err, core.ErrForbidden)) && !strings.Contains(q.id(), taskMark) {
+		return fmt.Errorf("%w; use the task's full ID, which GET /tasks?prefix=ID returns", err)
 	}
 	return err
 }

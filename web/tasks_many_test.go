@@ -128,7 +128,7 @@ func TestTasksByState(t *testing.T) {
 		}
 		b.want(422, `"field":"state"`, "GET", "tasks?state=pending", "")
 		b.want(200, `"tasks":[]`, "GET", "tasks?state=finished", "")
-		b.want(422, `"field":"prefix"`, "GET", "tasks?state=ready&prefix=work", "")
+		b.want(200, `"tasks":[]`, "GET", "tasks?state=ready&prefix=none", "")
 	})
 }
 
@@ -216,6 +216,6 @@ func TestWaitForOutcome(t *testing.T) {
 		if took := time.Since(start); took > outcomeWait+4*time.Second {
 			t.Errorf("the outcome arrived after %v", took)
 		}
-		b.want(404, "HANDLER,ID", "GET", "tasks/work~a/outcome", "")
+		b.want(404, "GET /tasks?prefix=ID", "GET", "tasks/a/outcome", "")
 	})
 }

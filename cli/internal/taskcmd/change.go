@@ -69,7 +69,7 @@ func failedIDs(env *cmdutil.Env, c *cli.Context) (ids []string, _ error) {
 	}
 	places := map[string][]time.Time{}
 	err = env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		for task, err := range selected(ctx, s, filter) {
+		for task, err := range selected(ctx, s, core.TaskQuery{TaskFilter: filter}) {
 			if err != nil {
 				return err
 			}
@@ -214,8 +214,13 @@ func changeAll(env *cmdutil.Env, c *cli.Context, ids []string, done string, act 
 	changes := []change{}
 	var refused []error
 	err := env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		for i, id := range ids {
-			switch trigger, err := act(ctx, s, id); {
+		for i, given := range ids {
+			var trigger core.Trigger
+			id, err := fullID(ctx, s, given)
+			if err == nil {
+				trigger, err = act(ctx, s, id)
+			}
+			switch {
 			case err == nil:
 				changes = append(changes, change{id, done, trigger.Fire})
 			case errors.Is(err, core.ErrNotFound):

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"strings"
 	"time"
 
@@ -24,15 +23,19 @@ const defaultLimit = 50
 
 func listCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
-		Name:  "list",
-		Usage: "list waiting, running and finished tasks",
+		Name:      "list",
+		Usage:     "list waiting, running and finished tasks",
+		ArgsUsage: "[PREFIX]",
 		Description: `Tasks are sorted by ID. Among the generated IDs of one handler, the newest comes first. The list
 includes the runs that "belfry job run --payload" started, unless you use --handler.
+
+PREFIX matches the start of a task's ID, with or without HANDLER~.
 
 --state accepts each state that the list shows. Except for paused and finished, it is fast even with
 many other tasks. --failed is short for --state failed, and shows the errors.
 
   belfry task list
+  belfry task list welcome-42
   belfry task list --handler email --limit 200
   belfry task list --state retrying --queue mail
   belfry task list --id-prefix tenant-7/
@@ -50,6 +53,12 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	if limit < 0 {
 		return cmdutil.Usagef("--limit: %d is negative; use 0 for no limit", limit)
 	}
+	switch {
+	case c.NArg() > 1:
+		return cmdutil.Usagef("unexpected argument %q; give one PREFIX, or none to list all tasks", c.Args().Get(1))
+	case c.NArg() == 1 && c.Args().First() == "":
+		return cmdutil.Usagef("PREFIX is empty; give the start of an ID, or omit the argument")
+	}
 	filter, err := listFilterOf(c)
 	if err != nil {
 		return err
@@ -57,7 +66,7 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	tasks, more := []core.JobStatus{}, false
 	var now time.Time
 	err = env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		for task, err := range selected(ctx, s, filter) {
+		for task, err := range selected(ctx, s, core.TaskQuery{TaskFilter: filter, Prefix: c.Args().First()}) {
 			if err != nil {
 				return err
 			}
@@ -81,53 +90,6 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 			taskRow(w, &tasks[i], now)
 		}
 	})
-}
-
-// selected returns the tasks that match a filter.
-func selected(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[core.JobStatus, error] {
-	var all iter.Seq2[core.JobStatus, error]
-	switch {
-	case explain.NeedsTaskScan(&f):
-		all = s.Jobs(ctx, core.JobQuery{Prefix: explain.TaskJobPrefix(&f)})
-	case f.State == core.TaskFailed: // older servers have this method too
-		all = s.FailedTasks(ctx)
-	default:
-		return inState(ctx, s, f)
-	}
-	return func(yield func(core.JobStatus, error) bool) {
-		now, err := s.Now(ctx)
-		if err != nil {
-			yield(core.JobStatus{}, err)
-			return
-		}
-		for job, err := range all {
-			if (err != nil || explain.TaskMatches(&f, &job, now)) && !yield(job, err) {
-				return
-			}
-		}
-	}
-}
-
-// inState returns the tasks on all pages of [core.Scheduler.TaskPage].
-func inState(ctx context.Context, s client.Client, f core.TaskFilter) iter.Seq2[core.JobStatus, error] {
-	return func(yield func(core.JobStatus, error) bool) {
-		for q := (core.TaskQuery{TaskFilter: f}); ; {
-			tasks, next, err := s.TaskPage(ctx, q)
-			if err != nil {
-				yield(core.JobStatus{}, err)
-				return
-			}
-			for i := range tasks {
-				if !yield(tasks[i], nil) {
-					return
-				}
-			}
-			if next == "" {
-				return
-			}
-			q.After = next
-		}
-	}
 }
 
 func taskRow(w io.Writer, task *core.JobStatus, now time.Time) {

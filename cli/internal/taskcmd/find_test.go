@@ -1,0 +1,43 @@
+package taskcmd
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/cli/internal/client"
+	"github.com/belfry-io/belfry/core"
+)
+
+// An oldServer refuses to list tasks by ID.
+type oldServer struct {
+	client.Client
+
+	refusal error
+}
+
+func (oldServer) Now(context.Context) (time.Time, error) { return time.Now(), nil }
+
+func (s oldServer) TaskPage(context.Context, core.TaskQuery) ([]core.JobStatus, string, error) {
+	return nil, "", s.refusal
+}
+
+func (oldServer) Jobs(_ context.Context, q core.JobQuery) iter.Seq2[core.JobStatus, error] {
+	return func(yield func(core.JobStatus, error) bool) {
+		for _, id := range []string{"7", "mail~70", "sms~6", "sms~7", "sms~70"} {
+			if id > q.After && !yield(core.JobStatus{Job: core.Job{ID: id}}, nil) {
+				return
+			}
+		}
+	}
+}
+
+func TestFullIDFromAnOldServer(t *testing.T) {
+	for _, refusal := range []error{core.ErrInvalid, errors.ErrUnsupported} {
+		if id, err := fullID(t.Context(), oldServer{refusal: refusal}, "7"); id != "sms~7" || err != nil {
+			t.Errorf("after %v: got %q, %v", refusal, id, err)
+		}
+	}
+}
