@@ -34,12 +34,16 @@ func parseCursor(text string) (cursor, error) {
 	micros, err := strconv.ParseInt(at, 10, 64)
 	n, err2 := strconv.ParseUint(reported, 10, 16)
 	if err != nil || err2 != nil || micros <= 0 {
-		return cursor{}, &core.FieldError{
-			Field: "after", Problem: strconv.Quote(text) + " is not a valid cursor",
-			Remedy: `use the "after" value from the previous response, or omit the parameter`,
-		}
+		return cursor{}, invalidCursor(text)
 	}
 	return cursor{time.UnixMicro(micros).UTC(), int(n)}, nil
+}
+
+func invalidCursor(text string) error {
+	return &core.FieldError{
+		Field: "after", Problem: strconv.Quote(text) + " is not a valid cursor",
+		Remedy: `use the "after" value from the previous response, or omit the parameter`,
+	}
 }
 
 // until returns the exclusive upper time limit for the items after c. It is zero for the first page.

@@ -74,10 +74,10 @@ func (r *route) parameters() []object {
 	var list []object
 	for _, m := range pathParts.FindAllStringSubmatch(r.path, -1) {
 		says := map[string]string{
-			"id":   "The job ID, with each / written as ~. The ~ in a task's job ID is written as a comma.",
+			"id":   "The job ID, percent-encoded. If a proxy decodes paths, write each / as ~, and the ~ in a task's job ID as a comma.",
 			"run":  "The run, as JOB@TIME, where JOB is written like a job ID in a path. Omit @TIME to select the job's latest run.",
 			"at":   "An RFC 3339 timestamp.",
-			"name": "The name, with each / written as ~.",
+			"name": "The name, percent-encoded or with each / written as ~.",
 		}
 		list = append(list, object{"name": m[1], "in": "path", "required": true, "description": says[m[1]], "schema": object{"type": "string"}})
 	}
@@ -88,7 +88,7 @@ func (r *route) parameters() []object {
 			p["schema"] = object{"type": "integer", "minimum": 1}
 		case "context":
 			p["schema"] = object{"type": "integer", "minimum": 0, "maximum": 10}
-		case "dry_run", "allow_empty":
+		case "dry_run", "allow_empty", "manual":
 			p["schema"] = object{"type": "boolean"}
 		case "kind", "include", "exclude", "setting":
 			p["schema"] = object{"type": "array", "items": object{"type": "string"}}

@@ -71,6 +71,7 @@ func routeTable() []route {
 		{method: del, path: pathJob + "/backfills", operation: operation.Backfill, handle: (*request).endBackfills, out: backfillEnd{}, summary: "Stop a job's backfills"},
 		{method: get, path: pathJob + "/durations", operation: operation.ReadArchive, handle: (*request).durations, out: durationChart{}, query: []string{"since", "until"}, summary: "Summarize the durations of a job's runs over time, from the archive and the store"},
 		{method: get, path: "/runs", operation: operation.ReadRuns, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List the unsuccessful outcomes of all jobs, newest first"},
+		{method: get, path: "/recent-runs", operation: operation.ReadRuns, handle: (*request).recentRuns, out: recentRunList{}, query: append([]string{"job", "kind", "manual", "q"}, page...), summary: "List or search the live and recent runs of all jobs, newest first"},
 		{method: get, path: pathRun, operation: operation.ReadRuns, handle: (*request).why, out: explanation{}, summary: "Explain what happened to a fire time (JOB@TIME)"},
 		{method: get, path: pathRun + "/output", operation: operation.ReadRuns, handle: (*request).output, out: runLog{}, summary: "Get the output of a running or finished run"},
 		{method: post, path: pathRun + "/cancel", operation: operation.CancelRun, handle: (*request).cancel, in: cancelBody{}, summary: "Cancel a run"},

@@ -27,15 +27,8 @@ func (q *request) runs() (any, error) {
 	if want.Since, err = q.instant("since"); err != nil {
 		return nil, err
 	}
-	for _, k := range q.query["kind"] {
-		var kind core.OutcomeKind
-		if err := kind.UnmarshalText([]byte(k)); err != nil {
-			return nil, &core.FieldError{
-				Field: "kind", Problem: strconv.Quote(k) + " is not a valid outcome kind",
-				Remedy: "use failed, timed-out, lost, cancelled, skipped-misfire, skipped-overlap or succeeded",
-			}
-		}
-		want.Kinds = append(want.Kinds, kind)
+	if want.Kinds, err = q.outcomeKinds(); err != nil {
+		return nil, err
 	}
 	at, err := parseCursor(q.query.Get("after"))
 	if err != nil {
@@ -44,6 +37,22 @@ func (q *request) runs() (any, error) {
 	want.Until, want.Limit = at.until(), at.returned+limit+1
 	runs, after, err := pageAfter(at, limit, explain.Outcomes(q.Context(), q.api.s, want), endTime)
 	return &runList{Runs: runs, After: after}, err
+}
+
+// outcomeKinds parses the repeatable query parameter "kind".
+func (q *request) outcomeKinds() ([]core.OutcomeKind, error) {
+	var kinds []core.OutcomeKind
+	for _, k := range q.query["kind"] {
+		var kind core.OutcomeKind
+		if err := kind.UnmarshalText([]byte(k)); err != nil {
+			return nil, &core.FieldError{
+				Field: "kind", Problem: strconv.Quote(k) + " is not a valid outcome kind",
+				Remedy: "use failed, timed-out, lost, cancelled, skipped-misfire, skipped-overlap or succeeded",
+			}
+		}
+		kinds = append(kinds, kind)
+	}
+	return kinds, nil
 }
 
 func endTime(o *core.Outcome) time.Time { return o.Ended }
