@@ -106,6 +106,7 @@ func TestHeaders(t *testing.T) {
 		}
 		lazy := []string{ // these pages load on first use
 			"calendars.js", "log.js", "history.js", "audit.js", "admin.js", "tasks.js", "queues.js", "task_row.js", "task_bulk.js",
+			"task_errors.js", "tasks.css", "runs.js", "runs.css",
 			"maintenance.js", "tokens.js", "edit.js", "durations.js", "log_source.js", "output.css", "join.js", "schedule_fields.js",
 			"groups.js", "overrides.js", "backfill.js",
 		}

@@ -123,7 +123,7 @@ func TestDashboardOnPhone(t *testing.T) {
 		{"missing-job", "#/jobs/" + job + "-none", "not found", nil},
 		{"history", "#/history/" + job, "Run history of", nil},
 		{"log", "#/log/" + job, "Download", nil},
-		{"tasks", "#/tasks?queue=" + longQueue, "1 attempt", []string{"bulk"}},
+		{"tasks", "#/tasks?queue=" + longQueue, "Retry all", []string{"bulk"}},
 		{"task", "#/jobs/" + longHandler + "," + job, "Definition", nil},
 		{"day", "#/day?at=" + due, "Close", nil},
 		{"calendars", "#/calendars", "Next:", []string{"calendar", "remove"}},

@@ -24,7 +24,7 @@ func TestQueuesOverview(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.do("the problem", chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), navigate(v.base+"#/tasks"), see("due, peak 30"),
-		see("30 tasks cannot start"), click(`.needs .title a`), see("Ready tasks of renamed in queue default"), see("longlong"), see("Show all 2.0 kB"))
+		see("30 tasks cannot start"), click(`.needs .title a`), see("Ready tasks of renamed in queue default"), click(".tasks summary"), see("longlong"), see("Show all 2.0 kB"))
 	v.shot("phone-queues")
 	if width := evaluate[int](v, `document.documentElement.scrollWidth`); width > 390 {
 		t.Errorf("the page is %d pixels wide", width)
@@ -134,7 +134,7 @@ func TestTasksPage(t *testing.T) {
 	v.do("the overview", desktop(), navigate(v.base), see("2 tasks have failed"), click(`.needs a[href="#/tasks"]`), see("no luck yet"), see("flaky~"+odd))
 	v.shot("tasks")
 	v.do("retry", click(`[data-do=retry][data-id^=flaky]`), see("will run again"), wait(`document.querySelectorAll("[data-do=retry]").length === 1`))
-	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("finished (succeeded)"), click(".needs .title a"), see("luck at last"))
+	v.do("find it", typeIn("#task", "flaky~"+odd), chromedp.KeyEvent(kb.Enter), see("finished (succeeded)"), click(".tasks .acts a"), see("luck at last"))
 	v.do("a snoozed task", navigate(v.base+"#/jobs/later,1"), see("snoozed"), see("Rate limit 5/1h: 1 start in the current window"))
 	v.shot("task")
 	v.put(hourly(odd, "work"))

@@ -13,7 +13,7 @@ const $ = id => document.getElementById(id);
 const main = $('main');
 let page, id, source, data, seen, failed, asked = 0, visits = 0;
 // These pages load on first use.
-const lazy = { tasks: null, calendars: null, log: null, history: null, audit: null, admin: null, maintenance: null, tokens: null, edit: null };
+const lazy = { runs: null, tasks: null, calendars: null, log: null, history: null, audit: null, admin: null, maintenance: null, tokens: null, edit: null };
 // sections maps a page without its own link in the header to the link that is marked for it.
 const sections = { calendars: 'day', admin: 'maintenance', edit: 'jobs', log: 'jobs', history: 'jobs' };
 // userIsStale is set if the permissions may have changed, which also ends the event stream.
@@ -282,7 +282,7 @@ document.addEventListener('submit', e => {
 document.addEventListener('input', e => {
 	if (e.target.id === 'search') find();
 	else if (e.target.id === 'q') { clearTimeout(typing); typing = setTimeout(filter, 150); }
-	else if (e.target.form?.dataset.submit === 'edit') page.input(e.target, draw);
+	else if (e.target.form?.dataset.submit) page.input?.(e.target, draw);
 });
 
 // The job list is filtered as the user types. The filter replaces the current URL, so that
@@ -302,6 +302,7 @@ async function find() {
 	if (n !== wanted) return;
 	[found, chosenAt] = [got?.jobs || [], 0];
 	if (got?.census?.stopped_early) found.push({ rest: text });
+	if (got && !got.jobs.length) found.push({ tasks: true });
 	list();
 }
 
@@ -310,13 +311,14 @@ function list() {
 	$('found').hidden = !open;
 	search.setAttribute('aria-expanded', open);
 	search.setAttribute('aria-activedescendant', open && found.length ? 'o' + chosenAt : '');
-	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, j.rest ? 'Search more jobs…' : [mark(j.health.state), j.id, h('span', j.words)])),
+	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, j.rest ? 'Search more jobs…' : j.tasks ? 'No job found. Search tasks…' : [mark(j.health.state), j.id, h('span', j.words)])),
 		...found.length ? [] : [h('li', 'No matching jobs')]);
 }
 
 function choose(i) {
 	if (!found[i]) return;
-	location.hash = found[i].rest ? where('', found[i].rest) : link(found[i].id);
+	if (found[i].tasks) location.hash = '#/tasks?' + new URLSearchParams({ prefix: search.value.trim() });
+	else location.hash = found[i].rest ? where('', found[i].rest) : link(found[i].id);
 	search.value = '';
 	search.blur();
 }
@@ -334,7 +336,7 @@ const row = () => document.activeElement?.closest?.('a.row');
 const onJob = name => () => { const r = row(); if (page === jobPage || chosen.size || r) act(name === 'pause' && (r ? 'paused' in r.dataset : data?.paused) ? 'resume' : name, { id: chosen.size && page === jobsPage ? '*' : r?.dataset.id }); };
 const move = by => () => {
 	if (page === jobPage) return act('step', { by });
-	const rows = [...main.querySelectorAll('a.row, .title a, a.name, .list a.job')], i = rows.indexOf(document.activeElement);
+	const rows = [...main.querySelectorAll('a.row, .title a, a.name, .list a.job, .tasks summary')].filter(e => e.checkVisibility?.() ?? true), i = rows.indexOf(document.activeElement);
 	rows[Math.max(0, Math.min(rows.length - 1, i + by))]?.focus();
 };
 const keys = [

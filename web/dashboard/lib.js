@@ -19,6 +19,14 @@ export function h(name, props, ...children) {
 	return e;
 }
 
+// loadSheet loads a style sheet that only some pages need. The page stays readable if that fails.
+export const loadSheet = href => new Promise(done => {
+	const sheet = h('link', { rel: 'stylesheet', href });
+	sheet.addEventListener('load', done);
+	sheet.addEventListener('error', done);
+	document.head.append(sheet);
+});
+
 // keyOf uses getAttribute, because form.id would return the form's input named "id".
 const keyOf = n => n.nodeType === 1 ? n.getAttribute('id') || n.dataset.k || '' : '';
 

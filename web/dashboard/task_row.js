@@ -1,4 +1,4 @@
-// One task in a list, with its payload, attempts and error.
+// One task in a list, as one line that expands to its payload, attempts and error.
 import { h, link, mark, at, rel, button, plural, size, cap, now, failures, retryText } from './lib.js';
 import { styled } from './output.js';
 
@@ -7,24 +7,30 @@ const kinds = { ready: 'queued', waiting: 'queued', scheduled: 'ahead' };
 // details are the values of the field "state" that add something to "task_state".
 const details = [...failures, 'snoozed', 'succeeded', 'cancelled'];
 
-// row renders a task. The argument listed is the state of the whole list, if it has one.
-export function row(t, listed) {
+// The problem of a failed task also has the last line of its output.
+const problemOf = t => t.health.state === 'failing' && t.health.problem;
+export const errorText = t => problemOf(t) || t.error || '';
+export const errorOf = t => problemOf(t) || t.error && styled(t.error_spans, t.error);
+
+// row renders a task. The argument listed is the state of the whole list, if it has one. If grouped
+// is set, a heading above the row already shows the error.
+export function row(t, listed, grouped) {
 	const state = t.task_state || listed || t.state; // older pods send no task_state
 	const detail = t.state !== state && details.includes(t.state) && t.state;
 	const stalled = ['unserved', 'unreadable', 'stuck'].includes(t.health.state);
-	// The problem of a failed task also has the last line of its output.
-	const error = t.health.state === 'failing' && t.health.problem || t.error && styled(t.error_spans, t.error);
+	const error = !grouped && errorOf(t);
 	const facts = [`queue ${t.queue}`, t.group && `group ${t.group}`, t.attempts && plural(t.attempts, 'attempt'), t.deadline && `deadline ${at(t.deadline)}`];
 	const retry = retryText(state, t.start, t.deadline);
 	return h('li', { 'data-k': t.id },
-		mark(stalled ? t.health.state : kinds[state] || detail || state, true),
-		h('div',
-			h('h3.title', h('a', { href: link(t.id) }, t.id), h('span', detail ? `${state} (${detail})` : state, when(t, state))),
+		h('details',
+			h('summary', mark(stalled ? t.health.state : kinds[state] || detail || state, !stalled), h('b', t.id), h('span', detail ? `${state} (${detail})` : state, when(t, state))),
 			stalled && h('p.bad', cap(t.health.problem)),
 			error && h('p.error', error),
 			t.payload_bytes && payload(t),
 			h('p.soft', facts.filter(Boolean).join(' · '))),
-		retry && h('div.acts', button(retry, 'retry', { 'data-id': t.id, 'aria-label': `${retry} ${t.id}` })));
+		h('div.acts',
+			retry && button(retry, 'retry', { 'data-id': t.id, 'aria-label': `${retry} ${t.id}` }),
+			h('a', { href: link(t.id), 'aria-label': `Open ${t.id}` }, 'Open')));
 }
 
 function when(t, state) {
