@@ -113,12 +113,13 @@ func TestEveryCommandHasAKnownCost(t *testing.T) {
 	readEveryJob := []string{"job export", "job import", "calendar put", "calendar delete", "backup", "restore", "migrate"}
 	noJobQuery := []string{ // servers, and commands that do not read a cluster's jobs
 		"demo", "pod", "serve", "adopt", "notify", "raft", "analyze", "bench", "bench-host", "next", "import", "health", "completion", "man", "version",
-		"token", "maintenance", "archive", "upgrade",
+		"token", "maintenance", "archive", "upgrade", "job check",
 	}
 	for _, name := range leafCommands("", newApp(newEnv(Config{})).Commands) {
 		group, _, _ := strings.Cut(name, " ")
 		bounded := slices.ContainsFunc(boundedCommands(), func(line string) bool { return strings.HasPrefix(line+" ", name+" ") })
-		if !bounded && !slices.Contains(readEveryJob, name) && !slices.Contains(noJobQuery, group) {
+		readsNoJobs := slices.Contains(noJobQuery, group) || slices.Contains(noJobQuery, name)
+		if !bounded && !slices.Contains(readEveryJob, name) && !readsNoJobs {
 			t.Errorf("add %q to boundedCommands, or to a list in this test", name)
 		}
 	}

@@ -31,8 +31,10 @@ file are created if they do not exist.
 An invalid payload for a built-in handler, such as one with a misspelt field, only causes a warning.
 With --strict, the command fails with exit code 2 and stores nothing. Use that flag in CI.
 
-A warning on standard error names each required job that does not exist, or that lacks an on_success
-link to the job that requires it.
+A warning on standard error names each required or downstream job that does not exist, and each
+required job that lacks an on_success link to the job that requires it.
+
+A dry run needs only a viewer's token. To validate a file without a backend, use belfry job check.
 
 Stored jobs that are not in the file are kept. The output lists stored jobs that were imported from
 this file and are no longer listed in the file. --prune deletes those jobs and no others.

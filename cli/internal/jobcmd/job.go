@@ -18,7 +18,7 @@ Changing the definition keeps the state.`,
 		Subcommands: []*cli.Command{
 			addCommand(env), updateCommand(env), getCommand(env), listCommand(env), deleteCommand(env),
 			pauseCommand(env), resumeCommand(env), skipCommand(env), unskipCommand(env),
-			runCommand(env), logsCommand(env), backfillCommand(env), cancelCommand(env), importCommand(env), exportCommand(env),
+			runCommand(env), logsCommand(env), backfillCommand(env), cancelCommand(env), checkCommand(env), importCommand(env), exportCommand(env),
 			auditcmd.NewHistory(env), auditcmd.NewRollback(env),
 		},
 	}

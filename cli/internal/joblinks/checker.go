@@ -32,11 +32,13 @@ type Checker struct {
 	joins   map[string]bool  // IDs of the jobs to check
 	jobs    health.KnownJobs // definitions that are known; nil if the job does not exist
 	skipped map[string]bool  // jobs that could not be read
+
+	downstream map[string]string // for each job that must exist, one job that links to it
 }
 
 // NewChecker returns a Checker that reads from store the jobs that it was not told about.
 func NewChecker(store client.JobReader) *Checker {
-	return &Checker{store: store, joins: map[string]bool{}, jobs: health.KnownJobs{}, skipped: map[string]bool{}}
+	return &Checker{store: store, joins: map[string]bool{}, jobs: health.KnownJobs{}, skipped: map[string]bool{}, downstream: map[string]string{}}
 }
 
 // Add selects job for the check if it is a join. It also selects the downstream jobs that job has
@@ -56,6 +58,9 @@ func (c *Checker) Add(old, job *core.Job) {
 	}
 }
 
+// AddDownstream makes Check report it if the job id, to which upstream links, does not exist.
+func (c *Checker) AddDownstream(upstream, id string) { c.downstream[id] = upstream }
+
 // Assume makes the check use job instead of the stored definition. file is the name of the job file
 // that defines the job, or "".
 func (c *Checker) Assume(job *core.Job, file string) {
@@ -72,6 +77,9 @@ func (c *Checker) AssumeDeleted(id string) { c.jobs[id] = nil }
 // Involved returns the IDs of the selected jobs and of the jobs that they require.
 func (c *Checker) Involved(ctx context.Context) map[string]bool {
 	ids := maps.Clone(c.joins)
+	for id := range c.downstream {
+		ids[id] = true
+	}
 	for id := range c.joins {
 		for _, upstream := range c.requiredBy(ctx, id) {
 			ids[upstream] = true
@@ -82,7 +90,16 @@ func (c *Checker) Involved(ctx context.Context) map[string]bool {
 
 // Check returns the findings for the selected jobs, ordered by the ID of the join. It ignores jobs
 // that it cannot read, because the result is only a warning.
-func (c *Checker) Check(ctx context.Context) Findings { return c.findings(ctx, nil) }
+func (c *Checker) Check(ctx context.Context) Findings {
+	found := c.findings(ctx, nil)
+	for _, id := range slices.Sorted(maps.Keys(c.downstream)) {
+		c.load(ctx, id)
+		if c.jobs.Absent(id) {
+			found.DanglingLinks = append(found.DanglingLinks, Dangling{Job: c.downstream[id], Downstream: id})
+		}
+	}
+	return found
+}
 
 // findings is like Check, but also checks the time windows of the jobs in downstream.
 func (c *Checker) findings(ctx context.Context, downstream []string) Findings {

@@ -4,8 +4,9 @@ import "fmt"
 
 // Findings is the result of a check.
 type Findings struct {
-	BrokenLinks []Broken     `json:"broken_links,omitempty"`
-	WideWindows []WideWindow `json:"wide_windows,omitempty"`
+	BrokenLinks   []Broken     `json:"broken_links,omitempty"`
+	WideWindows   []WideWindow `json:"wide_windows,omitempty"`
+	DanglingLinks []Dangling   `json:"dangling_links,omitempty"`
 }
 
 // Warnings returns one sentence for each finding.
@@ -17,6 +18,9 @@ func (f Findings) Warnings() []string {
 	for _, window := range f.WideWindows {
 		warnings = append(warnings, fmt.Sprintf("%s can pair the wrong runs, because %s; %s", window.Job, window.Problem, window.Remedy))
 	}
+	for _, link := range f.DanglingLinks {
+		warnings = append(warnings, fmt.Sprintf("the downstream job %s of %s does not exist; create it, or correct the ID", link.Downstream, link.Job))
+	}
 	return warnings
 }
 
@@ -26,6 +30,12 @@ type Broken struct {
 	Upstream string `json:"upstream"` // the required job
 	Problem  string `json:"problem"`
 	Remedy   string `json:"remedy"`
+}
+
+// A Dangling is a link to a downstream job that does not exist.
+type Dangling struct {
+	Job        string `json:"job"`
+	Downstream string `json:"downstream"`
 }
 
 // A WideWindow is a time window that reaches the next round, so that one failure shifts all later pairs.

@@ -1,3 +1,3 @@
-// Package jobsync reads a job file and applies it to the store. "belfry job import" and "belfry pod
-// --leader" use it.
+// Package jobsync reads a job file, checks it and applies it to the store. "belfry job check",
+// "belfry job import" and "belfry pod --leader" use it.
 package jobsync

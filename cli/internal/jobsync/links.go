@@ -2,8 +2,8 @@ package jobsync
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -19,27 +19,20 @@ func (f *Stream) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
 		return
 	}
 	f.links.Add(r.Old, r.Job)
+	for _, id := range slices.Concat(r.Job.OnSuccess, r.Job.OnFailure, r.Job.OnEnd) {
+		if !f.MayContain(id) {
+			f.links.AddDownstream(r.Job.ID, id)
+		}
+	}
 }
 
-// CheckJoins checks the affected joins after [Stream.Put]. The jobs in the file count
+// CheckJoins checks the affected links after [Stream.Put]. The jobs in the file count
 // as stored and those in pruned as deleted, so a dry run has the same result. If the import affects
-// a join, CheckJoins reads the file once more.
+// a join or links to a job outside the file, CheckJoins reads the file once more.
 func (f *Stream) CheckJoins(ctx context.Context, pruned *cmdutil.IDList) (joblinks.Findings, error) {
 	involved := f.links.Involved(ctx)
-	if len(involved) == 0 {
-		return joblinks.Findings{}, nil
-	}
-	var collector cmdutil.Collector
-	for page, err := range f.Pages() {
-		if err != nil {
-			return joblinks.Findings{}, fmt.Errorf("read the jobs: %w", err)
-		}
-		for i := range page.Jobs {
-			if job := &page.Jobs[i]; involved[job.ID] && !f.notApplied[job.ID] {
-				f.links.Assume(job, f.displayName)
-			}
-		}
-		collector.Add(len(page.Jobs))
+	if err := f.assumeStored(ctx, involved); err != nil {
+		return joblinks.Findings{}, err
 	}
 	for ids, err := range pruned.Pages(core.MaxBatch) {
 		if err != nil {
@@ -52,6 +45,18 @@ func (f *Stream) CheckJoins(ctx context.Context, pruned *cmdutil.IDList) (joblin
 		}
 	}
 	return f.links.Check(ctx), nil
+}
+
+// assumeStored makes the check for broken links use the file's definitions of the involved jobs.
+func (f *Stream) assumeStored(ctx context.Context, involved map[string]bool) error {
+	if len(involved) == 0 {
+		return nil
+	}
+	return f.eachJob(ctx, func(job *core.Job) {
+		if involved[job.ID] && !f.notApplied[job.ID] {
+			f.links.Assume(job, f.displayName)
+		}
+	})
 }
 
 // LogJoinWarnings warns about each join in the file that cannot complete or can pair the wrong runs.

@@ -89,10 +89,30 @@ func (f *Stream) Close() {
 	}
 }
 
+// eachJob reads the file once more, and calls visit for each job.
+func (f *Stream) eachJob(ctx context.Context, visit func(*core.Job)) error {
+	var collector cmdutil.Collector
+	for page, err := range f.Pages() {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return fmt.Errorf("read the jobs: %w", err)
+		}
+		for i := range page.Jobs {
+			visit(&page.Jobs[i])
+		}
+		collector.Add(len(page.Jobs))
+	}
+	return nil
+}
+
 // Put stores the file's jobs and calls report with the result for each job. If dry is true, it only
 // computes the results. It stops if report returns an error.
 func (f *Stream) Put(ctx context.Context, s client.Client, dry bool, report func(jobfile.Change, error) error) error {
-	f.links = joblinks.NewChecker(s)
+	return f.put(ctx, s, joblinks.NewChecker(s), dry, report)
+}
+
+// put is like Put, but passes the jobs to a checker that several files can share.
+func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Checker, dry bool, report func(jobfile.Change, error) error) error {
+	f.links = links
 	f.notApplied = map[string]bool{}
 	calendars := f.Calendars
 	var collector cmdutil.Collector

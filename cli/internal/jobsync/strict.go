@@ -20,16 +20,14 @@ type invalidPayloads struct {
 	count  int
 }
 
-func (p *invalidPayloads) check(jobs []core.Job) {
-	for i := range jobs {
-		err := handlers.Check(&jobs[i])
-		if err == nil {
-			continue
-		}
-		p.count++
-		if p.count <= maxListedPayloads {
-			p.listed = append(p.listed, fmt.Errorf("job %q: %w", jobs[i].ID, err))
-		}
+func (p *invalidPayloads) check(job *core.Job) {
+	err := handlers.Check(job)
+	if err == nil {
+		return
+	}
+	p.count++
+	if p.count <= maxListedPayloads {
+		p.listed = append(p.listed, fmt.Errorf("job %q: %w", job.ID, err))
 	}
 }
 
@@ -44,21 +42,17 @@ func (p *invalidPayloads) err() error {
 // CheckPayloads returns a usage error if a built-in handler would refuse the payload of any job.
 func (f *File) CheckPayloads() error {
 	var invalid invalidPayloads
-	invalid.check(f.Jobs)
+	for i := range f.Jobs {
+		invalid.check(&f.Jobs[i])
+	}
 	return invalid.err()
 }
 
 // CheckPayloads is like [File.CheckPayloads]. It reads the file once more.
 func (f *Stream) CheckPayloads(ctx context.Context) error {
 	var invalid invalidPayloads
-	var collector cmdutil.Collector
-	for page, err := range f.Pages() {
-		err = errors.Join(err, ctx.Err())
-		if err != nil {
-			return fmt.Errorf("read the jobs: %w", err)
-		}
-		invalid.check(page.Jobs)
-		collector.Add(len(page.Jobs))
+	if err := f.eachJob(ctx, invalid.check); err != nil {
+		return err
 	}
 	return invalid.err()
 }
