@@ -21,6 +21,7 @@ const (
 	ReadAudit                          // read the audit log
 	ReadArchive                        // read archived logs and outcomes
 	ReadOpenAPI                        // read the OpenAPI document
+	PreviewJobs                        // compare definitions with the stored jobs
 
 	PauseJob      // pause or resume a job
 	SkipFireTimes // skip fire times, or cancel the skips
@@ -50,6 +51,7 @@ type effect int
 
 const (
 	reading     effect = iota // changes nothing
+	previewing                // receives definitions, but changes nothing
 	controlling               // changes the state of jobs, tasks, pods or tokens
 	editing                   // stores or deletes definitions and payloads
 )
@@ -74,6 +76,7 @@ var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table th
 	ReadAudit:     {role: core.RoleViewer, effect: reading},
 	ReadArchive:   {role: core.RoleViewer, effect: reading},
 	ReadOpenAPI:   {role: core.RoleViewer, effect: reading},
+	PreviewJobs:   {role: core.RoleViewer, effect: previewing},
 
 	PauseJob:      {role: core.RoleOperator, effect: controlling, name: "pause_job"},
 	SkipFireTimes: {role: core.RoleOperator, effect: controlling, name: "skip_fire_times"},
@@ -103,8 +106,12 @@ var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table th
 func (o Operation) Role() core.Role { return rules[o].role }
 
 // Writes reports whether the operation can change the store.
-func (o Operation) Writes() bool { return rules[o].effect != reading }
+func (o Operation) Writes() bool {
+	return rules[o].effect == controlling || rules[o].effect == editing
+}
 
-// Edits reports whether the operation stores or deletes definitions or payloads. Such a request can
-// be large, and it can decide what a handler runs.
-func (o Operation) Edits() bool { return rules[o].effect == editing }
+// Edits reports whether the operation stores or deletes definitions or payloads, or previews such a
+// change. Its request can be large, and the definitions in it must be validated.
+func (o Operation) Edits() bool {
+	return rules[o].effect == editing || rules[o].effect == previewing
+}

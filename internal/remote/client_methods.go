@@ -46,7 +46,7 @@ func (c *Client) PutAll(ctx context.Context, jobs []core.Job, o core.PutOptions)
 			for size := 0; n < len(jobs) && size < maxPutBytes; n++ {
 				size += jobs[n].Payload.Len() + 1<<10
 			}
-			for r, err := range stream[core.PutResult](ctx, c, "PutAll", jobs[:n], o) {
+			for r, err := range c.putPage(ctx, jobs[:n], o) {
 				if !yield(r, err) || err != nil {
 					return
 				}

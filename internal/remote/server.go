@@ -34,6 +34,7 @@ func methodsByOperation() map[operation.Operation][]string {
 		operation.CancelRun:      {"Cancel"},
 		operation.Backfill:       {"Backfill", "EndBackfills"},
 		operation.ControlTask:    {"RescheduleTask", "RetryTask", "CancelTask", "ChangeTasks"},
+		operation.PreviewJobs:    {"PreviewPut"},
 		operation.EditJobs:       {"Create", "Put", "PutAll", "Replace", "MarkLeft", "Rollback"},
 		operation.DeleteJobs:     {"Delete", "DeleteAll", "Prune"},
 		operation.RunWithPayload: {"RunWith"},
