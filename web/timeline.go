@@ -44,6 +44,11 @@ type lane struct {
 	Steady bool         `json:"steady,omitempty"` // the job fires so often that only its problems are drawn
 	Signs  []marker     `json:"signs"`
 	Paused *core.Paused `json:"paused,omitempty"`
+	Since  time.Time    `json:"since,omitzero"` // earliest time at which the job is known to have existed
+
+	// The job's most urgent open problem, if that reaches into the period.
+	ProblemKind health.Kind     `json:"problem_kind,omitempty"`
+	Severity    health.Severity `json:"severity,omitempty"`
 
 	at    int // index of the job in the snapshot
 	rank  int // lanes with a higher rank are chosen first
@@ -68,6 +73,7 @@ const (
 	rankPaused = 2
 	rankLate   = 3
 	rankWrong  = 4
+	rankSevere = 5 // the job has a severe problem now
 )
 
 // A period is a half-open time interval.
@@ -76,7 +82,7 @@ type period struct{ from, to time.Time }
 func (p period) has(t time.Time) bool { return !t.Before(p.from) && t.Before(p.to) }
 
 // timeline builds the 24-hour timeline that starts at from, with at most limit lanes. It prefers
-// jobs with unusual outcomes, followed by jobs that fire rarely.
+// jobs with open problems or unusual outcomes, followed by jobs that fire rarely.
 func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 	p := period{from, from.Add(daySpan)}
 	d := &dayResponse{From: p.from, To: p.to, Gaps: x.gaps(p), Off: []commonDayOff{}, Bins: x.bins(p), Bad: x.badBins(p)}
@@ -84,10 +90,12 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 	d.Wrong = d.Hidden
 	var all []lane
 	off := excludedBetween(x.Calendars, p.from, p.to)
+	problems := x.openProblems(p)
 	for i := range x.Jobs {
-		excluded := off.of(&x.Jobs[i].Job, p)
+		j := &x.Jobs[i]
+		excluded := off.of(&j.Job, period{explain.Later(p.from, x.knownSince(j)), p.to})
 		d.addExcluded(excluded)
-		if l, ok := x.lane(i, p, d.Gaps, excluded); ok {
+		if l, ok := x.lane(i, p, d.Gaps, excluded, problems[j.ID]); ok {
 			if l.rank >= rankLate {
 				d.Wrong++
 			}
@@ -114,17 +122,38 @@ func (x *snapshot) timeline(from time.Time, limit int) *dayResponse {
 	return d
 }
 
-// lane builds the lane of the i-th job from its past and live runs. It returns false if there is
-// nothing to show.
-func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (lane, bool) {
+// openProblems returns, by job, the most urgent of the current problems that reach into p. Some of
+// them, such as a blocked join, leave no outcome.
+func (x *snapshot) openProblems(p period) map[string]*health.Problem {
+	open := map[string]*health.Problem{}
+	for i := range x.problems {
+		problem := &x.problems[i]
+		overlaps := !x.Now.Before(p.from) && orTime(problem.Since, x.Now).Before(p.to)
+		if !overlaps || problem.Kind.Area() != health.AreaJobs {
+			continue
+		}
+		if other := open[problem.Subject]; other == nil || problem.IsSevere() && !other.IsSevere() {
+			open[problem.Subject] = problem
+		}
+	}
+	return open
+}
+
+// lane builds the lane of the i-th job from its past and live runs and its open problem, which may be
+// nil. It returns false if there is nothing to show.
+func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay, problem *health.Problem) (lane, bool) {
 	j, state := &x.Jobs[i], &x.health[i]
-	if len(j.Recent)+len(j.Pending)+len(excluded) == 0 && !p.has(j.Next) {
+	if problem == nil && len(j.Recent)+len(j.Pending)+len(excluded) == 0 && !p.has(j.Next) {
 		return lane{}, false
 	}
 	every := x.interval(i)
 	l := lane{Job: j.ID, State: state.State, Paused: j.Paused, Steady: every > 0 && every < steadyInterval, at: i, first: j.Next}
+	l.Since = x.knownSince(j)
+	if problem != nil {
+		l.setProblem(problem)
+	}
 	seen := map[int64]bool{}
-	past := slices.Concat(pointers(j.Recent), x.byJob[j.ID])
+	past := x.outcomesOf(j)
 	if j.EveryPod != "" { // if the runs of one fire time differ between pods, draw a failed one
 		slices.SortStableFunc(past, func(a, b *core.Outcome) int { return cmp.Compare(rankOf(a), rankOf(b)) })
 	}
@@ -146,7 +175,7 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 	if l.Steady {
 		l.Signs = mergeMarkers(l.Signs, every)
 	}
-	if len(l.Signs) == 0 && (l.Steady || !p.has(j.Next)) {
+	if problem == nil && len(l.Signs) == 0 && (l.Steady || !p.has(j.Next)) {
 		return lane{}, false
 	}
 	if len(l.Signs) > 0 {
@@ -162,6 +191,14 @@ func (x *snapshot) lane(i int, p period, gaps []gap, excluded []excludedDay) (la
 		}
 	}
 	return l, true
+}
+
+func (l *lane) setProblem(problem *health.Problem) {
+	l.ProblemKind, l.Severity = problem.Kind, problem.Severity
+	l.rank = rankLate
+	if problem.IsSevere() {
+		l.rank = rankSevere
+	}
 }
 
 // rankOf returns a sort key that puts failures first and successes last.

@@ -50,35 +50,26 @@ const maxSteps = 300_000
 // several jobs share are computed only once.
 func (x *snapshot) bins(p period) []int {
 	all := make([]int, daySpan/binSpan)
-	known, steps := map[core.Schedule][]int{}, 0
+	known, steps := map[core.Schedule][]time.Time{}, 0
 	for i := range x.Jobs {
 		j := &x.Jobs[i]
 		if every := x.interval(i); j.Problem != "" || every > 0 && every < 5*time.Minute {
 			continue
 		}
 		s := j.Schedule.For(j.ID)
-		plain := j.Paused == nil && j.NotBefore.IsZero() && j.NotAfter.IsZero() && !afterCompletion(s)
-		one := known[s]
-		if one == nil || !plain {
+		plain := j.NotBefore.IsZero() && j.NotAfter.IsZero() && !afterCompletion(s)
+		scheduled, cached := known[s]
+		if !cached || !plain {
 			if steps > maxSteps {
 				continue
 			}
-			one = make([]int, len(all))
-			for t := range knownFireTimes(j, p.from.Add(-time.Millisecond)) {
-				if steps++; !t.Before(p.to) {
-					break
-				}
-				if j.Paused == nil || t.Before(j.Paused.Since) || !j.Paused.Until.IsZero() && t.After(j.Paused.Until) {
-					one[t.Sub(p.from)/binSpan]++
-				}
-			}
+			scheduled = scheduledIn(j, p)
+			steps += len(scheduled) + 1
 			if plain {
-				known[s] = one
+				known[s] = scheduled
 			}
 		}
-		for k, n := range one {
-			all[k] += n
-		}
+		x.eachDue(j, p, scheduled, func(t time.Time) { all[t.Sub(p.from)/binSpan]++ })
 	}
 	return all
 }
@@ -161,14 +152,11 @@ func (q *request) bin() (any, error) {
 func (x *snapshot) binFire(j *core.JobStatus, p period) binFire {
 	f := binFire{Job: j.ID}
 	if j.Problem == "" {
-		for t := range knownFireTimes(j, p.from.Add(-time.Millisecond)) {
-			if !t.Before(p.to) {
-				break
-			}
+		x.eachDue(j, p, scheduledIn(j, p), func(t time.Time) {
 			if f.Count++; f.Count == 1 {
 				f.Fire = t
 			}
-		}
+		})
 	}
 	for _, o := range slices.Concat(x.byJob[j.ID], pointers(j.Recent)) {
 		if !p.has(o.Fire) {
