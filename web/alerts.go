@@ -24,6 +24,9 @@ type alert struct {
 	Next     time.Time       `json:"next,omitzero"`     // earliest next fire time among the affected jobs
 
 	ProblemKind health.Kind `json:"problem_kind"` // more specific than Kind
+
+	Description string `json:"description,omitempty"` // set if all affected jobs share it
+	Runbook     string `json:"runbook,omitempty"`     // URL
 }
 
 // namedJobs is the maximum number of jobs or pods that an alert lists.
@@ -46,6 +49,7 @@ func alertOf(g *health.Group) alert {
 	a := alert{
 		Severity: g.Severity, Kind: alertKind(g.Kind), ProblemKind: g.Kind,
 		Title: g.Title(), Detail: g.Cause, Remedy: g.Remedy, Since: g.Since, Next: g.Next,
+		Description: g.Description, Runbook: g.Runbook,
 	}
 	switch g.Kind.Area() {
 	case health.AreaJobs:

@@ -11,8 +11,9 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// A Group combines the problems of jobs or pods that have the same kind, severity and cause, for
-// display. The embedded Problem is the first of them, with the earliest times and the total Count.
+// A Group combines the problems of jobs or pods that have the same kind, severity, cause and runbook,
+// for display. The embedded Problem is the first of them, with the earliest times and the total Count.
+// It has a description only if all jobs share it.
 type Group struct {
 	Problem
 
@@ -27,10 +28,11 @@ type groupKey struct {
 	kind     Kind
 	severity Severity
 	cause    string
+	runbook  string
 }
 
 func keyOf(p *Problem) groupKey {
-	key := groupKey{kind: p.Kind, severity: p.Severity, cause: p.Cause}
+	key := groupKey{kind: p.Kind, severity: p.Severity, cause: p.Cause, runbook: p.Runbook}
 	switch area := p.Kind.Area(); {
 	case area == AreaCluster, area == AreaTasks:
 		key.cause += p.Subject
@@ -53,6 +55,7 @@ func Groups(problems []Problem, maxGroups int) []Group {
 		if _, known := index[key]; !known && p.Kind.Area() == AreaJobs && groupsOfKind[kind] >= maxGroups {
 			key = kind
 			p.Cause, p.Remedy = "the causes differ", "see each cause with belfry why JOB"
+			p.Runbook = ""
 		}
 		if _, known := index[key]; !known {
 			index[key] = len(groups)
@@ -77,6 +80,9 @@ func Groups(problems []Problem, maxGroups int) []Group {
 func (g *Group) add(p *Problem) {
 	if g.Count > 0 {
 		g.Times = 0
+	}
+	if p.Description != g.Description {
+		g.Description = ""
 	}
 	likewise := "; do the same for the others"
 	if p.Kind.Area() == AreaJobs {

@@ -30,7 +30,14 @@ type Problem struct {
 	Severity Severity
 	Since    time.Time // zero if unknown
 	Cause    string
-	Remedy   string // if one belfry command solves the problem, the text ends with it
+
+	// Remedy ends with the belfry command that solves the problem, if there is one. The dashboard
+	// replaces the commands that web/dashboard/advice.js lists with links.
+	Remedy string
+
+	// Description and Runbook come from the job's definition, in AreaJobs.
+	Description string
+	Runbook     string
 
 	// CausedBy names the job whose own problem explains this one.
 	CausedBy string

@@ -62,7 +62,7 @@ func TestJoinShowsTheMissingJob(t *testing.T) {
 	}
 	v.do("the job's page", desktop(), navigate(v.base+"#/jobs/report"),
 		see("orders succeeded at"), see(longJob+" missing"), see("Explanation"), see("each run needs new successes"),
-		wait(`document.body.innerText.split("does not exist").length === 2`), see("--on-success report"))
+		wait(`document.body.innerText.split("does not exist").length === 2`), see(`with report in its field "Run after a success"`))
 	v.fitsPhones("join")
 	v.do("the list", navigate(v.base+"#/jobs"), wait(`document.querySelector("[data-k=report] .what")?.textContent.includes("`+longJob+`")`))
 	v.checkScriptErrors()

@@ -1,0 +1,94 @@
+package browser
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/web"
+)
+
+var terminalText = regexp.MustCompile(`belfry [a-z]+|--[a-z]+|\d\dT\d\d:`)
+
+func (v *visitor) hasNoTerminalText() {
+	v.t.Helper()
+	if text := evaluate[string](v, `document.querySelector("main").innerText`); terminalText.MatchString(text) {
+		v.t.Errorf("the page has %q:\n%s", terminalText.FindAllString(text, -1), text)
+	}
+}
+
+func TestAlertsLinkToTheirRemedies(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	orders, stock := hourly("shop/orders", "work"), hourly("stock", "bad")
+	orders.OnSuccess = []string{"report"}
+	stock.OnSuccess = []string{"report"}
+	v.put(orders, stock, hourly("prices", "work"), core.Job{ID: "poll", Handler: "unknown", Schedule: core.Every(10 * time.Minute)},
+		core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"shop/orders", "stock", "prices"}})
+	_, runErr := v.s.RunNow(t.Context(), "stock")
+	_, taskErr := v.s.Enqueue(t.Context(), core.Task{ID: "mail-1", Handler: "bad", AtMostOnce: true})
+	if err := errors.Join(runErr, taskErr, v.s.Pause(t.Context(), "shop/orders", "", time.Now().Add(3*time.Hour))); err != nil {
+		t.Fatal(err)
+	}
+
+	v.do("the alerts", desktop(), navigate(v.base), see("stock failed"), see("resume shop/orders"), click(".rest summary"), see("1 task has failed"),
+		wait(`document.querySelector(".lane[data-k=report] .says.bad")?.textContent === "blocked"`),
+		wait(`parseFloat(getComputedStyle(document.querySelector(".steady"), "::before").width) < 10`))
+	v.hasNoTerminalText()
+	v.shot("alerts")
+	v.fitsPhones("alerts")
+	v.do("follow a link", click(`.needs p [href="#/jobs/shop~orders"]`), see("It resumes automatically"))
+	v.do("the join's page", desktop(), navigate(v.base+"#/jobs/report"), see("resume shop/orders"), see("Explanation"))
+	v.hasNoTerminalText()
+	v.do("the list", navigate(v.base+"#/jobs"), see("paused until"))
+	v.hasNoTerminalText()
+	v.do("the timeline", navigate(v.base+"#/day"), see("3 jobs had problems"))
+	v.fitsPhones("blocked-day")
+
+	v.do("add a description and a runbook to the alerts", wait(`(() => {
+		const about = n => ({ ...n, description: "Counts <b>stock</b>.", runbook: n.kind === "failing" ? "https://wiki.example/stock" : "javascript:void 0" });
+		return import("./now.js").then(({ page }) => {
+			const render = page.render;
+			page.render = d => render({ ...d, needs: d.needs.map(about) });
+			location.hash = "#/";
+		});
+	})()`), see("Counts <b>stock</b>. Runbook"),
+		wait(`[...document.querySelectorAll(".needs [target]")].join() === "https://wiki.example/stock"`))
+	v.fitsPhones("runbook-alert")
+	v.checkScriptErrors()
+}
+
+func TestAdviceReplacesCommands(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.do("load the page", navigate(v.base), wait(`localStorage.belfryZone = "UTC"`))
+	check := func(function, text, want string) {
+		t.Helper()
+		const script = `import("./advice.js").then(m => m.%s(%q).flat(9).map(n => n.hash ? "[" + n.text + "](" + n.hash + ")" : n.textContent ?? n).join(""))`
+		if got := evaluate[string](v, fmt.Sprintf(script, function, text)); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", text, got, want)
+		}
+	}
+	const fire = "2020-01-01T03:00:00Z"
+	for _, c := range [][2]string{
+		{"run belfry job backfill a --from " + fire + " --to 2020-01-01T03:00:00.001Z --yes", "[run a again for Wed 1 Jan 2020 03:00](#/jobs/a?fire=" + fire + ")"},
+		{"run belfry job backfill a --from " + fire + " --to 2020-01-01T05:00:00.001Z --yes", "[backfill a from Wed 1 Jan 2020 03:00 through Wed 1 Jan 2020 05:00](#/jobs/a?fire=" + fire + ")"},
+		{"run belfry job update a --on-success b --on-success c; wait", `add c to the field "Run after a success" of [a](#/jobs/a); wait`},
+		{"end this run with belfry job cancel a --run " + fire, "end this run on [its page](#/jobs/a?fire=" + fire + ")"},
+		{"run belfry task retry 'http~web/1'", "[retry http~web/1](#/jobs/http,web~1)"},
+		{"run belfry task retry --state failed --handler h", `use "Retry all" there`},
+		{"with belfry task cancel --queue q --handler h", "in [their list](#/tasks?state=ready&queue=q&handler=h)"},
+		{`run belfry maintenance uncordon 'ann'\''s pod'`, "[uncordon ann's pod](#/maintenance)"},
+		{"the error that belfry why JOBS shows", "the error of [JOBS](#/jobs/JOBS)"},
+		{"run belfry upgrade finish", "run belfry upgrade finish"},
+	} {
+		check("advice", c[0], c[1])
+	}
+	check("readable", "late by 1h30m0s (since "+fire+")", "late by 1 h 30 min (since Wed 1 Jan 2020 03:00)")
+	const names = "for sync-5m, copy-" + fire + " and 2020-99-99T03:00:00Z"
+	check("readable", names, names)
+	v.checkScriptErrors()
+}
