@@ -14,7 +14,7 @@ import (
 // authorize returns an error unless access allows the request's events on the job as it is stored
 // now. The write that follows is a compare-and-set, so the job cannot leave the scope in between.
 func (req *request) authorize(access Access) error {
-	if access.AllowsAll(RoleEditor) {
+	if access.AllowsAll(req.needs(RoleEditor)) {
 		return nil
 	}
 	var old *jobdef.Job
@@ -23,22 +23,17 @@ func (req *request) authorize(access Access) error {
 	}
 	for i := range req.events {
 		event := &req.events[i]
-		role := requiredRole(event)
-		if !access.admitsID(role, req.id) {
-			req.spec = nil // results must not reveal the definition
-			return access.denyID(role, req.id, event)
-		}
-		if old != nil && !access.allowsJob(role, old) {
-			req.spec = nil
-			return access.deny(role, "this job")
+		if err := req.authorizeStored(access, event); err != nil {
+			return err
 		}
 		if event.Job == nil {
 			continue
 		}
+		role := req.needs(requiredRole(event))
 		if !access.allowsJob(role, event.Job) {
 			return access.deny(role, "a job in the queue %q with the handler %q", event.Job.QueueName(), event.Job.HandlerName())
 		}
-		if role == RoleEditor && !access.allowsStoringID(req.id) {
+		if requiredRole(event) == RoleEditor && !access.allowsStoringID(req.id) {
 			return withRemedy(access.deny(role, "IDs that start with %q, which are reserved for monitoring", jobdef.MonitoringPrefix),
 				"use another ID, or an editor token without a scope")
 		}
@@ -49,6 +44,40 @@ func (req *request) authorize(access Access) error {
 		}
 	}
 	return nil
+}
+
+// needs returns the role that the request needs for a change that requires the given role.
+func (req *request) needs(role Role) Role {
+	if req.preview {
+		return RoleViewer
+	}
+	return role
+}
+
+// authorizeStored checks the job's ID and its stored definition. If it returns an error, the request
+// has forgotten that definition, so that no result can reveal it.
+func (req *request) authorizeStored(access Access, event *step.Event) error {
+	role := req.needs(requiredRole(event))
+	if !access.admitsID(role, req.id) {
+		req.spec = nil
+		return access.denyID(role, req.id, event)
+	}
+	if hasScope(req.spec, &req.state) && !access.allowsJob(role, &req.spec.Job) {
+		req.spec = nil
+		return access.deny(role, "this job")
+	}
+	return nil
+}
+
+// concealFailure turns the failure of a put outside the scope into a refusal. A put can fail after
+// it has read the job but before it is authorized, for example because a calendar is missing.
+func (req *request) concealFailure(access Access) {
+	if req.err == nil {
+		return
+	}
+	if err := req.authorizeStored(access, &req.events[0]); err != nil {
+		req.err = req.wrap(err)
+	}
 }
 
 // hasScope reports whether a stored definition determines who has access to its job. The definition
@@ -77,8 +106,8 @@ func (req *request) authorizeLinks(access Access, old, job *jobdef.Job) error {
 		old = &jobdef.Job{}
 	}
 	sameGroup := job.Group == old.Group && job.GroupLimit == old.GroupLimit && job.GroupRate == old.GroupRate
-	if job.Group != "" && !sameGroup && !access.allowsName(RoleEditor, job.Group) {
-		return access.deny(RoleEditor, "the group %q", job.Group)
+	if role := req.needs(RoleEditor); job.Group != "" && !sameGroup && !access.allowsName(role, job.Group) {
+		return access.deny(role, "the group %q", job.Group)
 	}
 
 	if err := req.authorizeDownstream(access, old.OnSuccess, job.OnSuccess); err != nil {
@@ -92,8 +121,9 @@ func (req *request) authorizeLinks(access Access, old, job *jobdef.Job) error {
 
 // authorizeDownstream checks the IDs that a change adds to one list of downstream jobs.
 func (req *request) authorizeDownstream(access Access, before, after []string) error {
+	role := req.needs(RoleOperator)
 	for _, id := range after {
-		if slices.Contains(before, id) || access.allowsAnyJob(RoleOperator, id) {
+		if slices.Contains(before, id) || access.allowsAnyJob(role, id) {
 			continue
 		}
 		recs, err := req.calendars.get(GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
@@ -101,12 +131,12 @@ func (req *request) authorizeDownstream(access Access, before, after []string) e
 			return err
 		}
 		state, spec := step.DecodeRecord(&recs[0])
-		allowed := access.allowsName(RoleOperator, id) // a missing job has no queue or handler to check
+		allowed := access.allowsName(role, id) // a missing job has no queue or handler to check
 		if spec != nil && state.Mode != step.ModeDeleted {
-			allowed = access.allowsJob(RoleOperator, &spec.Job)
+			allowed = access.allowsJob(role, &spec.Job)
 		}
 		if !allowed {
-			return access.deny(RoleOperator, "the downstream job %q", id)
+			return access.deny(role, "the downstream job %q", id)
 		}
 	}
 	return nil

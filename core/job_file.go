@@ -29,7 +29,8 @@ type PutOptions struct {
 	// same name is already stored, the stored calendar is left unchanged.
 	Calendars []Calendar
 
-	// If DryRun is true, PutAll computes the results without writing to the store.
+	// If DryRun is true, PutAll computes the results without writing to the store. A dry run checks
+	// the scope of an [Access] as usual, but needs only [RoleViewer].
 	DryRun bool
 }
 
@@ -83,6 +84,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 				return
 			}
 			for i, req := range requests {
+				req.concealFailure(accessOf(ctx))
 				if req.err != nil && !concernsOneJob(req.err) {
 					yield(PutResult{}, req.err)
 					return
@@ -139,6 +141,7 @@ func (o *PutOptions) request(j *Job) *request {
 	req := newPut(definition)
 	if o.DryRun {
 		req.assumed = o.Calendars
+		req.preview = true
 	}
 	file := step.PutSource{Name: o.Source, Past: true}
 	if p, paused := o.Paused[j.ID]; paused {

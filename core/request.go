@@ -27,6 +27,7 @@ type request struct {
 	inBulk    bool                                   // the outcomes are not stored, because so many would displace all other incidents
 	calendars *calendarCache                         // calendars of the jobs that the request puts
 	assumed   []Calendar                             // calendars that a dry run would have created
+	preview   bool                                   // the request is the dry run of a put
 	ticket    *sharedTicket                          // nil until the request needs a ticket, unless it shares one
 
 	rec           Record

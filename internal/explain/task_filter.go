@@ -23,8 +23,8 @@ func ListedTaskState(word string) string {
 	return word
 }
 
-// NeedsTaskScan reports whether a list must read the tasks by ID, because [core.Scheduler.TaskPage]
-// does not support the filter's state.
+// NeedsTaskScan reports whether [core.Scheduler.TaskPage] reads the tasks by ID, because the due
+// index does not list the filter's state.
 func NeedsTaskScan(f *core.TaskFilter) bool {
 	return f.State == 0 || f.State == core.TaskPaused || f.State == core.TaskFinished
 }

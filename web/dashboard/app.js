@@ -3,7 +3,6 @@
 import { h, morph, api, json, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, city, instant, minute } from './lib.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
-import { page as jobPage } from './job.js';
 import { page as dayPage } from './day.js';
 import { ask, field, toast } from './dialog.js';
 import { loadUser, can, permits, restrict, jobTarget } from './access.js';
@@ -14,6 +13,7 @@ const main = $('main');
 let page, id, source, data, seen, failed, asked = 0, visits = 0;
 // These pages load on first use.
 const lazy = { runs: null, tasks: null, calendars: null, log: null, history: null, audit: null, admin: null, maintenance: null, tokens: null, edit: null };
+let jobPage = null;
 // sections maps a page without its own link in the header to the link that is marked for it.
 const sections = { calendars: 'day', admin: 'maintenance', edit: 'jobs', log: 'jobs', history: 'jobs' };
 // userIsStale is set if the permissions may have changed, which also ends the event stream.
@@ -34,6 +34,7 @@ function go() {
 	const first = head === 'new' ? 'edit' : head;
 	const name = decodeURIComponent(rest).replaceAll('~', '/').replaceAll(',', '~');
 	if (lazy[first] === null) return import(`./${first}.js`).then(m => { lazy[first] = m.page; go(); }, showError);
+	if (first === 'jobs' && name && !jobPage) return import('./job.js').then(m => { jobPage = m.page; go(); }, showError);
 	const to = { ...lazy, jobs: name ? jobPage : jobsPage, day: dayPage }[first] || nowPage;
 	const same = to === page && name === id, url = to.url?.(name, query);
 	[page, id, page.query] = [to, name, query];

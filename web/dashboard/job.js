@@ -3,6 +3,7 @@
 import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now, cutNote, logLink, retryText } from './lib.js';
 import { choices } from './fields.js';
 import { does } from './builtin.js';
+import { advice, readable } from './advice.js';
 import { jobTarget } from './access.js';
 import { styled } from './output.js';
 import { about, values } from './params.js';
@@ -123,7 +124,7 @@ function state(d) {
 	if (d.paused) return h('p.state', mark('paused', true), h('b', 'Paused'), ` since ${at(d.paused.since)}`, d.paused.reason && `: ${d.paused.reason}`, '. ', d.paused.until ? ['It resumes automatically ', rel(d.paused.until), `, at ${both(d.paused.until, d.zone)}.`] : 'It stays paused until someone resumes it.', upstream(d), skips(d));
 	if (l.state === 'failing' && d.pod_failure) text = [mark('failing', true), h('b', `Failing ${l.problem}`), since(l)];
 	else if (l.state === 'failing') text = streak(l);
-	else if (l.problem) text = [mark(l.state, true), h('b', cap(l.problem)), l.remedy && `: ${l.remedy}`, '. '];
+	else if (l.problem) text = [mark(l.state, true), h('b', readable(cap(l.problem))), l.remedy && [': ', advice(l.remedy)], '. '];
 	return h('p.state', text, queued && [`The run of ${at(queued.fire)} is queued. `, button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': queued.fire }), ' '], next, upstream(d), skips(d), d.fills.map(f => [` A backfill has ${plural(f.count, 'fire time')} left. `, f.full_join && `It waits until ${f.waits_for} is backfilled too, because the join ${f.full_join} is full. `, button('Stop backfill', 'endBackfills', { 'data-id': d.id })]));
 }
 
@@ -180,7 +181,7 @@ function explain(d, fire, runs) {
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
 		o && repeat(d, o, runs),
 		note && h('p.late', note),
-		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', times(l.text, l.about === 'schedule'))])));
+		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', l.about === 'fix' ? advice(l.text) : times(l.text, l.about === 'schedule'))])));
 }
 
 // repeat returns the button that repeats an outcome, with its fire time or its parameter values.

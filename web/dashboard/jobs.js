@@ -1,5 +1,6 @@
 // The Jobs page: a filterable list of jobs with their recent outcomes, and single and bulk actions.
 import { h, mark, rel, at, link, button, plural, span, tone, word, api, times, now, named, kindOf } from './lib.js';
+import { readable } from './advice.js';
 
 const states = ['failing', 'unreadable', 'unserved', 'overdue', 'blocked', 'stuck', 'skipping', 'retrying', 'running', 'paused', 'finished'];
 export const chosen = new Set();
@@ -68,9 +69,12 @@ function row(j) {
 	return h('li', { 'data-k': j.id },
 		h('input', { type: 'checkbox', 'data-do': 'choose', 'data-id': j.id, checked: chosen.has(j.id), 'aria-label': 'Select ' + j.id }),
 		h('a.row.job', { href: link(j.id), 'data-id': j.id, 'data-paused': !!j.paused, title: j.id }, named(j.id)),
-		h('span.what.' + tone(runs ? 'ok' : l.state), { title: l.problem || j.words }, l.problem || runs || j.paused ? [mark(l.state, !runs), l.problem || (j.paused ? 'paused' : said)] : said),
+		h('span.what.' + tone(runs ? 'ok' : l.state), { title: l.problem || j.words }, l.problem || runs || j.paused ? [mark(l.state, !runs), l.problem ? problem(l) : (j.paused ? 'paused' : said)] : said),
 		h('span.spark', { role: 'img', 'aria-label': 'Latest runs: ' + (j.recent.map(o => word(kindOf(o))).join(', ') || 'none') },
 			j.recent.slice(0, 12).reverse().map(o => h('i.' + tone(kindOf(o)), { '--v': Math.sqrt(o.ms / top).toFixed(2), title: `${at(o.fire)} ${word(kindOf(o))}, ${span(o.ms)}` }))),
 		h('span.next', j.paused ? (j.paused.until ? ['until ', at(j.paused.until)] : 'paused') : j.next ? l.state !== 'overdue' && Date.parse(j.next) < now() + 1e3 ? 'now' : rel(j.next) : j.awaits_completion ? 'after this run' : j.schedule === 'manual' ? '–' : 'finished'),
 		h('span.acts', button('Run now', 'run', { 'data-id': j.id, tabindex: -1, 'aria-label': `Run ${j.id} now` }), j.paused ? button('Resume', 'resume', { 'data-id': j.id, tabindex: -1, 'aria-label': `Resume ${j.id}` }) : button('Pause', 'pause', { 'data-id': j.id, tabindex: -1, 'aria-label': `Pause ${j.id}` })));
 }
+
+// problem leaves a handler's error and the reason for a pause as they were written.
+const problem = l => ['failing', 'paused'].includes(l.state) ? l.problem : readable(l.problem);

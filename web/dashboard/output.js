@@ -1,18 +1,13 @@
 // Shows a job's output. The server parses the escape sequences and sends spans of styled text.
-import { h } from './lib.js';
+import { h, loadSheet } from './lib.js';
 
 const styles = ['color', 'background', 'bold', 'dim', 'italic', 'underline', 'strike'];
 
 let loading;
 
-// loadStyles loads output.css on first use. The page stays readable if that fails.
+// loadStyles loads output.css on first use.
 export function loadStyles() {
-	loading ||= new Promise(done => {
-		const sheet = h('link', { rel: 'stylesheet', href: 'output.css' });
-		sheet.addEventListener('load', done);
-		sheet.addEventListener('error', done);
-		document.head.append(sheet);
-	});
+	loading ||= loadSheet('output.css');
 	return loading;
 }
 

@@ -1,5 +1,6 @@
 // The overview of the queues: their problems, their counts, and a chart of depth and throughput.
 import { h, search, mark, rel, span, now, plural, button, cap } from './lib.js';
+import { advice, readable } from './advice.js';
 
 export const states = ['ready', 'waiting', 'running', 'scheduled', 'retrying', 'failed'];
 export const tasksLink = view => '#/tasks?' + search(view);
@@ -46,8 +47,8 @@ function problem(q, p) {
 		mark('unserved', true),
 		h('div',
 			h('h2.title', h('a', { href: tasksLink(stranded) }, `${count(p.tasks, [q])} ${p.tasks === 1 ? 'task' : 'tasks'} cannot start`)),
-			h('p', cap(p.problem)),
-			h('p.soft', `To fix it, ${p.remedy}.`)),
+			h('p', readable(cap(p.problem))),
+			h('p.soft', 'To fix it, ', advice(p.remedy), '.')),
 		h('div.acts', button('Cancel tasks', 'bulk', { 'data-action': 'cancel', 'data-queue': q.name, 'data-handler': p.handler })));
 }
 
