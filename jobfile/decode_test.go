@@ -88,6 +88,12 @@ jobs:
     keep: -1
     queue: gpu
     labels: {team: web, env: "yes"}
+    description: |
+      Sends the digest.
+    runbook: https://example.com/digest
+    params:
+      - {name: n, help: How many, type: integer, pattern: \d+, default: 1, required: true}
+      - {name: mode, type: choice, choices: [no, "007"]}
 `
 
 func TestDecodeEveryField(t *testing.T) {

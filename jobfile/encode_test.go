@@ -106,6 +106,20 @@ func TestEncodeText(t *testing.T) {
     labels:
       env: "yes"
       team: web
+    description: "Sends the digest.\n"
+    runbook: https://example.com/digest
+    params:
+      - name: "n"
+        help: How many
+        type: integer
+        pattern: "\\d+"
+        default: "1"
+        required: true
+      - name: mode
+        type: choice
+        choices:
+          - "no"
+          - "007"
   - id: a
     schedule: every 5s
 `

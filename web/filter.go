@@ -10,7 +10,7 @@ import (
 )
 
 // A filter is a parsed job search, such as "backup is:failing queue:media handler:http
-// label:team=sales". A word without a known prefix matches a substring of the job ID.
+// label:team=sales". A word without a known prefix matches a substring of the job's ID or description.
 type filter struct {
 	parts, queues, handlers, states []string
 	labels                          [][2]string // name and value; the value "*" matches any value
@@ -49,9 +49,9 @@ func parseFilter(text string) (*filter, error) {
 
 // matches reports whether j matches every part of the filter except the state.
 func (f *filter) matches(j *core.JobStatus) bool {
-	id := strings.ToLower(j.ID)
+	id, description := strings.ToLower(j.ID), strings.ToLower(j.Description)
 	for _, p := range f.parts {
-		if !strings.Contains(id, p) {
+		if !strings.Contains(id, p) && !strings.Contains(description, p) {
 			return false
 		}
 	}

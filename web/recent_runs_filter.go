@@ -39,7 +39,11 @@ func (q *request) runFilter() (*runFilter, error) {
 
 // searchedText returns everything about a run that the parameter "q" can match.
 func searchedText(o *core.Outcome) []string {
-	return []string{o.Job, o.Pod, o.Reason, explain.Printable(o.Error)}
+	texts := []string{o.Job, o.Pod, o.Reason, explain.Printable(o.Error)}
+	for name, value := range o.Params.Map() {
+		texts = append(texts, name+"="+value)
+	}
+	return texts
 }
 
 func (f *runFilter) matchesJob(id string) bool { return strings.Contains(strings.ToLower(id), f.job) }

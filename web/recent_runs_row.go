@@ -36,7 +36,7 @@ const downstreamReason = "after "
 
 // outcomeSoFar describes a live run, so that one filter applies to all runs.
 func outcomeSoFar(r *core.RunStatus) *core.Outcome {
-	o := &core.Outcome{Trigger: r.Trigger, Count: 1, Nominal: r.Nominal, Attempt: r.Attempt, Cause: r.Cause, Pod: r.Pod, Session: r.Session}
+	o := &core.Outcome{Trigger: r.Trigger, Count: 1, Nominal: r.Nominal, Attempt: r.Attempt, Cause: r.Cause, Pod: r.Pod, Session: r.Session, Params: r.Params}
 	if !explain.IsWaiting(r) {
 		o.Started = r.Claimed
 	}

@@ -100,6 +100,9 @@ func (q *request) meansTask(task, job string) bool {
 	case errors.Is(err, core.ErrForbidden):
 		return taskErr == nil || byPrefix // a missing task in the scope gets status 404 and not 403
 	case errors.Is(err, core.ErrNotFound) && !errors.Is(err, core.ErrMigrating):
+		if q.Method == http.MethodDelete && strings.HasSuffix(q.Pattern, pathJob) {
+			return false // the repeated deletion of a job must not delete a task
+		}
 		return taskErr == nil || archived && !q.inArchive(job) && q.inArchive(task)
 	}
 	return false

@@ -44,6 +44,7 @@ func TestSegmentThatNamesAJobAndATask(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.enqueue(1, core.Task{Handler: "work", ID: "1", At: time.Now().Add(time.Hour)})
+		b.want(404, "work/1", "DELETE", "jobs/work~1", "")
 		tag := b.want(200, `"id":"work~1"`, "GET", "jobs/work~1", "").Get("ETag")
 		const definition = `{"handler": "work", "schedule": "at 2001-01-01T00:00:00Z"}`
 		b.want(200, `"id":"work~1"`, "PUT", "jobs/work~1", definition, "If-Match", tag)

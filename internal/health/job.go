@@ -48,6 +48,7 @@ func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
 		for _, p := range problems {
 			if p != nil {
 				p.Subject = j.ID
+				p.Description, p.Runbook = j.Description, j.Runbook
 				found = append(found, *p)
 			}
 		}

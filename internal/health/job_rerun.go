@@ -38,6 +38,8 @@ func manualRunAdvice(j *core.JobStatus) string {
 	switch {
 	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual }):
 		return "wait for the run that is already in progress"
+	case len(j.Params) > 0:
+		return run + " with the same parameter values as before"
 	case j.Schedule == core.Manual():
 		return "backfill any scheduled jobs upstream if you need the original time; for the present time, " + run
 	}

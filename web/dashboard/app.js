@@ -1,11 +1,11 @@
 // The application shell: routing, the current page's event stream, job search, keyboard shortcuts
 // and actions on jobs.
-import { h, morph, api, json, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, city, instant, minute } from './lib.js';
+import { h, morph, api, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, named, city, instant, minute } from './lib.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as dayPage } from './day.js';
 import { ask, field, toast } from './dialog.js';
-import { loadUser, can, permits, restrict, jobTarget } from './access.js';
+import { loadUser, permits, restrict } from './access.js';
 import { drawAccount, signIn, signOut } from './account.js';
 
 const $ = id => document.getElementById(id);
@@ -142,7 +142,6 @@ function draw() {
 }
 
 const ids = d => d.id === '*' ? [...chosen] : [d.id || id];
-const named = list => list.length === 1 ? list[0] : plural(list.length, 'job');
 const each = (list, f) => Promise.all(list.map(f));
 const jobURL = (job, rest) => `jobs/${path(job)}/${rest}`;
 
@@ -165,20 +164,9 @@ async function endPauses(pauses) {
 
 const actions = {
 	async run(d) {
-		const list = ids(d);
-		const definition = list.length === 1 && (await api('GET', 'jobs/' + path(list[0]))).definition;
-		const old = definition?.payload === undefined ? '' : JSON.stringify(definition.payload, null, 2);
-		const mayChangePayload = definition && can('run_with_payload', jobTarget(list[0], definition));
-		// If the request fails for some jobs, the next click starts only those.
-		const started = new Map();
-		ask(`Run ${named(list)} now?`, mayChangePayload && h('details', h('summary', 'Use a different payload'), field('Payload for this run only', 'payload', { rows: 5, spellcheck: 'false' }, 'textarea', old)), 'Run now', async v => {
-			let body = {};
-			if (v.payload && v.payload !== old) body = { payload: json(v.payload) };
-			let wrong;
-			await each(list, job => started.has(job) || api('POST', jobURL(job, 'runs'), body).then(run => started.set(job, run), e => { wrong = e; }));
-			if (wrong) throw started.size ? Error(`${named([...started.keys()])} started and will not start again. ${wrong.text}`) : wrong;
-			toast(`${named(list)} started`);
-			if (page === jobPage) location.hash = link(started.get(list[0]).job, started.get(list[0]).fire);
+		const list = ids(d), { askToRun } = await import('./run_form.js');
+		await askToRun(list, d.params && JSON.parse(d.params), (run, hasParams) => {
+			if (page === jobPage || hasParams) location.hash = link(run.job, run.fire);
 		});
 	},
 	pause(d) {
@@ -294,7 +282,7 @@ function filter() {
 	go();
 }
 
-// The search field matches any part of a job's name.
+// The search field matches any part of a job's name or description.
 let found = [], chosenAt = 0, wanted = 0;
 const search = $('search');
 async function find() {

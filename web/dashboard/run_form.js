@@ -1,11 +1,9 @@
 // The dialog that starts manual runs. It has an input for each parameter of a single job, and leaves
 // all validation to the server.
-import { h, api, json, path, plural, sentence } from './lib.js';
+import { h, api, json, path, named, sentence } from './lib.js';
 import { ask, field, toast } from './dialog.js';
 import { can, jobTarget } from './access.js';
 import { about } from './params.js';
-
-const named = list => list.length === 1 ? list[0] : plural(list.length, 'job');
 
 // An input has the name of the field in the server's errors.
 const nameOf = param => 'params.' + param.name;
@@ -53,7 +51,7 @@ function bodyOf(form, params, storedPayload) {
 }
 
 // askToRun opens the dialog for a list of job IDs. repeated holds the values of an earlier run, if
-// any, and done receives the first job's run.
+// any, and done receives the first job's run and whether it has parameters.
 export async function askToRun(list, repeated, done) {
 	const definition = list.length === 1 && (await api('GET', 'jobs/' + path(list[0]))).definition;
 	const params = definition?.params || [], earlier = new Map(Object.entries(repeated || {}));
@@ -76,7 +74,7 @@ export async function askToRun(list, repeated, done) {
 		if (markInvalid(inputs, wrong?.errors)) throw Error('The job was not started. Correct the marked values.');
 		if (wrong) throw started.size ? Error(`${named([...started.keys()])} started and will not start again. ${wrong.text}`) : wrong;
 		toast(`${named(list)} started`);
-		done(started.get(list[0]));
+		done(started.get(list[0]), params.length > 0);
 	});
 	inputs[0]?.querySelector('[name]').focus();
 }

@@ -98,7 +98,7 @@ func (c *offlineCheck) fileOf(id string) *Stream {
 // checkJob finds the faults that the store would accept, and the references outside the files.
 func (c *offlineCheck) checkJob(f *Stream, job *core.Job) {
 	_, invalidLabel := health.SuccessWithin(job.Labels)
-	if err := cmp.Or(handlers.Check(job), invalidLabel); err != nil {
+	if err := cmp.Or(handlers.Check(job), invalidLabel); err != nil && unsafePayload(job) == nil { // dryRun reports an unsafe payload
 		c.report.Errors.addf("%s: job %q: %v", f.displayName, job.ID, err)
 	}
 	if first := c.fileOf(job.ID); first != f {

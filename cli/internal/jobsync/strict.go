@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/jobfile"
 )
 
 // maxListedPayloads is the number of invalid payloads that an error describes.
@@ -55,4 +57,26 @@ func (f *Stream) CheckPayloads(ctx context.Context) error {
 		return err
 	}
 	return invalid.err()
+}
+
+// unsafePayload returns the error in the payload of a job with parameters. Such a job is rejected even
+// without --strict, because its payload could make a command of a value.
+func unsafePayload(job *core.Job) error {
+	if len(job.Params) == 0 {
+		return nil
+	}
+	return handlers.Check(job)
+}
+
+// rejectUnsafe reports the jobs with an unsafe payload, and removes them from the page.
+func (f *Stream) rejectUnsafe(page *jobfile.File, report func(jobfile.Change, error) error) (err error) {
+	page.Jobs = slices.DeleteFunc(slices.Clone(page.Jobs), func(job core.Job) bool {
+		invalid := unsafePayload(&job)
+		if invalid != nil && err == nil {
+			f.notApplied[job.ID] = true
+			err = report(jobfile.Change{ID: job.ID}, fmt.Errorf("job %q: %w", job.ID, invalid))
+		}
+		return invalid != nil
+	})
+	return err
 }

@@ -214,13 +214,8 @@ func changeAll(env *cmdutil.Env, c *cli.Context, ids []string, done string, act 
 	changes := []change{}
 	var refused []error
 	err := env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		for i, given := range ids {
-			var trigger core.Trigger
-			id, err := fullID(ctx, s, given)
-			if err == nil {
-				trigger, err = act(ctx, s, id)
-			}
-			switch {
+		for i, id := range ids {
+			switch trigger, err := act(ctx, s, id); {
 			case err == nil:
 				changes = append(changes, change{id, done, trigger.Fire})
 			case errors.Is(err, core.ErrNotFound):

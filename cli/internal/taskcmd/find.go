@@ -3,10 +3,7 @@ package taskcmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
-	"strings"
-	"unicode"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
@@ -65,47 +62,5 @@ func matching(ctx context.Context, s client.Client, q *core.TaskQuery, jobs iter
 				return
 			}
 		}
-	}
-}
-
-// firstID returns the ID of the first task, or "" if there is none.
-func firstID(tasks iter.Seq2[core.JobStatus, error]) (string, error) {
-	for task, err := range tasks {
-		return task.ID, err
-	}
-	return "", nil
-}
-
-// fullID returns the job ID of the only task whose own ID is id. It returns id itself if that is
-// already a full ID, or if there is no such task.
-func fullID(ctx context.Context, s client.Client, id string) (string, error) {
-	if id == "" || (&core.Job{ID: id}).IsTask() {
-		return id, nil
-	}
-	var found []string
-	for q := (core.TaskQuery{TaskFilter: core.TaskFilter{IDPrefix: id}, Limit: 1}); ; {
-		first, err := firstID(selected(ctx, s, q))
-		if err != nil {
-			return id, err
-		}
-		if first == "" {
-			break
-		}
-		handler, own, _ := strings.Cut(first, "~")
-		if own == id {
-			found = append(found, first)
-		}
-		q.After = core.TaskID(handler, string(unicode.MaxRune)) // the handler's other matches have longer IDs
-	}
-	switch len(found) {
-	case 0:
-		return id, nil
-	case 1:
-		return found[0], nil
-	}
-	return id, &core.FieldError{
-		Field:   "id",
-		Problem: fmt.Sprintf("%d handlers have a task with the ID %q", len(found), id),
-		Remedy:  "use one of the full IDs " + strings.Join(found, ", "),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,10 +35,17 @@ func (oldServer) Jobs(_ context.Context, q core.JobQuery) iter.Seq2[core.JobStat
 	}
 }
 
-func TestFullIDFromAnOldServer(t *testing.T) {
+func TestSearchOnAnOldServer(t *testing.T) {
 	for _, refusal := range []error{core.ErrInvalid, errors.ErrUnsupported} {
-		if id, err := fullID(t.Context(), oldServer{refusal: refusal}, "7"); id != "sms~7" || err != nil {
-			t.Errorf("after %v: got %q, %v", refusal, id, err)
+		var ids []string
+		for task, err := range selected(t.Context(), oldServer{refusal: refusal}, core.TaskQuery{Prefix: "7"}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			ids = append(ids, task.ID)
+		}
+		if !slices.Equal(ids, []string{"mail~70", "sms~7", "sms~70"}) {
+			t.Errorf("after %v: got %q", refusal, ids)
 		}
 	}
 }

@@ -12,8 +12,7 @@ func New(env *cmdutil.Env) *cli.Command {
 		Name:  "task",
 		Usage: "enqueue, list, wait for and change one-off tasks",
 		Description: `A task calls a handler once, now or at a given time. A task's full ID has the form HANDLER~ID. The
-commands "job get", "job logs", "job delete", "runs" and "why" accept that ID too. In the task commands, you
-can omit HANDLER~ if only one handler has a task with that ID.`,
+commands "job get", "job logs", "job delete", "runs" and "why" accept that ID too.`,
 		Subcommands: []*cli.Command{
 			enqueueCommand(env), listCommand(env), waitCommand(env), retryCommand(env), rescheduleCommand(env), cancelCommand(env), deleteCommand(env),
 		},

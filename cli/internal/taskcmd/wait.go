@@ -41,13 +41,7 @@ func runWait(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		id, err := fullID(ctx, s, args[0])
-		if err != nil {
-			return err
-		}
-		return awaitOutcome(ctx, env, c, s, id)
-	})
+	return env.WithClient(c, func(ctx context.Context, s client.Client) error { return awaitOutcome(ctx, env, c, s, args[0]) })
 }
 
 func checkFor(c *cli.Context) error {
