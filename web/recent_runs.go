@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // Bounds of what one request for recent runs reads besides the snapshot.
@@ -94,15 +96,21 @@ func (q *request) collectRuns(x *snapshot, runs *runCollector) error {
 	return nil
 }
 
-// historyOf reads a job with the details of its outcomes, but drops their output to save memory. The
-// status is empty if the client can see no such job.
+// historyOf reads a job with the details of its outcomes. To save memory, it keeps only the last line of
+// a failure's output, which alerts show as part of the error. The status is empty if the client can see no
+// such job.
 func (q *request) historyOf(id string) (core.JobStatus, error) {
 	job, err := q.api.s.Inspect(q.Context(), id)
 	if errors.Is(err, core.ErrNotFound) || errors.Is(err, core.ErrForbidden) || errors.Is(err, core.ErrMigrated) {
 		return core.JobStatus{}, nil
 	}
 	for i := range job.Recent {
-		job.Recent[i].Output, job.Recent[i].Attempts = "", core.Attempts{}
+		o := &job.Recent[i]
+		var last []string
+		if o.Error != "" {
+			last, _ = explain.OutputLines(explain.Tail(o.Output, o.Wrote), 1)
+		}
+		o.Output, o.Attempts = strings.Clone(explain.Brief(strings.Join(last, ""))), core.Attempts{}
 	}
 	return job, err
 }

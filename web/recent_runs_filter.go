@@ -39,7 +39,7 @@ func (q *request) runFilter() (*runFilter, error) {
 
 // searchedText returns everything about a run that the parameter "q" can match.
 func searchedText(o *core.Outcome) []string {
-	texts := []string{o.Job, o.Pod, o.Reason, explain.Printable(o.Error)}
+	texts := []string{o.Job, o.Pod, o.Reason, explain.Printable(o.Error), o.Output}
 	for name, value := range o.Params.Map() {
 		texts = append(texts, name+"="+value)
 	}

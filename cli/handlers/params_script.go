@@ -14,8 +14,14 @@ type scriptCheck struct {
 	derived map[string]bool // the variables that may hold a value
 }
 
+// maxCheckedScript bounds the work of a check, which grows faster than the script.
+const maxCheckedScript = 8 << 10
+
 // checkScript returns an error if the script would run a value, or split it into several arguments.
 func checkScript(script string) error {
+	if len(script) > maxCheckedScript {
+		return payloadError("argv", fmt.Sprintf("the script of a job with parameters has %d bytes", len(script)), fmt.Sprintf("use at most %d, or run it from a file", maxCheckedScript))
+	}
 	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
 		return payloadError("argv", "the script cannot be checked for its use of parameters: "+err.Error(), "correct it, or run it from a file")
@@ -73,13 +79,21 @@ func (c *scriptCheck) check(node syntax.Node) error {
 			return scriptError(node, "assigns a parameter to "+node.Name.Value+", which can load code", "use a variable with a lowercase name")
 		}
 	case *syntax.ArithmExp, *syntax.ArithmCmd, *syntax.LetClause: // bash runs the commands in an array index
-		for part := range syntax.Preorder(node) {
-			if name, ok := part.(*syntax.Lit); ok && syntax.ValidName(name.Value) && c.holdsValue(name.Value) || c.expandsValue(part) {
-				return scriptError(node, "evaluates a parameter as arithmetic, which can run commands", "use expr")
-			}
+		if c.expandsValue(node) || c.namesValue(node) {
+			return scriptError(node, "evaluates a parameter as arithmetic, which can run commands", "use expr")
 		}
 	}
 	return nil
+}
+
+// namesValue reports whether arithmetic uses a value's variable without "$".
+func (c *scriptCheck) namesValue(root syntax.Node) bool {
+	for node := range syntax.Preorder(root) {
+		if name, ok := node.(*syntax.Lit); ok && syntax.ValidName(name.Value) && c.holdsValue(name.Value) {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *scriptCheck) checkCall(call *syntax.CallExpr) error {

@@ -164,6 +164,8 @@ func TestScriptsThatCouldRunAValue(t *testing.T) {
 		`VALUE`: false, `echo 'VALUE'`: false, `"$VAR"`: false, `"/opt/$1"`: false, `send $VAR`: false, `eval "send $VAR"`: false, `sh -c "send $VAR"`: false,
 		`f() { "$y"; }; x=$VAR; y=$x; f`: false, `for x in "$@"; do "$x"; done`: false, `echo "$VAR" | sh`: false, `echo "$(send $VAR)"`: false,
 		`PATH=$VAR send`: false, `echo "$((VAR+1))"`: false, `. "$VAR"`: false, `echo "`: false,
+
+		strings.Repeat("a", 8192): true, strings.Repeat("a", 8193): false,
 	} {
 		err := checkWithParam(NameExec, string(core.JSON(ExecPayload{Argv: []string{script}, Shell: true}).Bytes()))
 		if (err == nil) != safe {

@@ -39,7 +39,7 @@ func manualRunAdvice(j *core.JobStatus) string {
 	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual }):
 		return "wait for the run that is already in progress"
 	case len(j.Params) > 0:
-		return run + " with the same parameter values as before"
+		return run + " with the intended parameter values"
 	case j.Schedule == core.Manual():
 		return "backfill any scheduled jobs upstream if you need the original time; for the present time, " + run
 	}

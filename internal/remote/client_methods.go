@@ -35,8 +35,17 @@ func (c *Client) Edit(ctx context.Context, id string, change func(*core.Job) err
 
 const maxEditAttempts = 100
 
-// maxPutBytes is the size of the payloads above which PutAll starts another request.
+// maxPutBytes is the size of the definitions above which PutAll starts another request.
 const maxPutBytes = 8 << 20
+
+// roughSize estimates the bytes of a definition in a request.
+func roughSize(job *core.Job) int {
+	size := 1<<10 + job.Payload.Len() + len(job.Description)
+	for _, p := range job.Params {
+		size += 1<<10 + len(p.Default) + 100*len(p.Choices)
+	}
+	return size
+}
 
 // PutAll is like [core.Scheduler.PutAll].
 func (c *Client) PutAll(ctx context.Context, jobs []core.Job, o core.PutOptions) iter.Seq2[core.PutResult, error] {
@@ -44,7 +53,7 @@ func (c *Client) PutAll(ctx context.Context, jobs []core.Job, o core.PutOptions)
 		for first := true; first || len(jobs) > 0; first = false { // a call without jobs still creates the calendars
 			n := 0
 			for size := 0; n < len(jobs) && size < maxPutBytes; n++ {
-				size += jobs[n].Payload.Len() + 1<<10
+				size += roughSize(&jobs[n])
 			}
 			for r, err := range c.putPage(ctx, jobs[:n], o) {
 				if !yield(r, err) || err != nil {

@@ -1,6 +1,6 @@
 // The application shell: routing, the current page's event stream, job search, keyboard shortcuts
 // and actions on jobs.
-import { h, morph, api, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, named, city, instant, minute } from './lib.js';
+import { h, morph, api, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, jobNames, city, instant, minute } from './lib.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as dayPage } from './day.js';
@@ -150,7 +150,7 @@ const pausesOf = async list => new Map((await each(list, async job => [job, (awa
 
 async function resumeAll(list) {
 	await each(list, job => api('DELETE', jobURL(job, 'pause')));
-	toast(`${named(list)} resumed`);
+	toast(`${jobNames(list)} resumed`);
 }
 
 // endPauses takes [job, pause] pairs. It resumes each job whose pause has not changed since.
@@ -158,7 +158,7 @@ async function endPauses(pauses) {
 	const current = await pausesOf(pauses.map(([job]) => job));
 	const same = pauses.filter(([job, p]) => JSON.stringify(p) === JSON.stringify(current.get(job))).map(([job]) => job);
 	const changed = [...current.keys()].filter(job => !same.includes(job));
-	if (changed.length) toast(`${named(changed)} not resumed: the pause has changed`);
+	if (changed.length) toast(`${jobNames(changed)} not resumed: the pause has changed`);
 	if (same.length) await resumeAll(same);
 }
 
@@ -171,7 +171,7 @@ const actions = {
 	},
 	pause(d) {
 		const list = ids(d);
-		ask(`Pause ${named(list)}`, [
+		ask(`Pause ${jobNames(list)}`, [
 			h('p', 'A paused job does not fire. Runs that have already started will finish.'),
 			field('Reason (visible to all users)', 'reason', { maxlength: 200, autofocus: true }),
 			field('Resume at (leave empty to pause indefinitely)', 'until', { type: 'datetime-local', min: minute(now()) }),
@@ -179,8 +179,8 @@ const actions = {
 			const kept = [...(await pausesOf(list)).keys()], fresh = list.filter(job => !kept.includes(job));
 			await each(fresh, job => api('PUT', jobURL(job, 'pause'), { reason: v.reason, ...v.until && { until: instant(v.until) } }));
 			const made = await pausesOf(fresh);
-			if (kept.length) toast(`${named(kept)} already paused: the existing pause was kept`);
-			if (fresh.length) toast(`${named(fresh)} paused`, () => act('undoPause', { made }));
+			if (kept.length) toast(`${jobNames(kept)} already paused: the existing pause was kept`);
+			if (fresh.length) toast(`${jobNames(fresh)} paused`, () => act('undoPause', { made }));
 		});
 	},
 	skip(d) {

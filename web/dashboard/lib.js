@@ -251,5 +251,5 @@ export function cutNote(text, wrote) {
 	return wrote > n && `Showing the last ${n < 1e3 ? size(n) : `${Math.round(n / 1024)} KiB`} of ${size(wrote)}. `;
 }
 
-// named names a single job, or counts several.
-export const named = list => list.length === 1 ? list[0] : plural(list.length, 'job');
+// jobNames names a single job, or counts several.
+export const jobNames = list => list.length === 1 ? list[0] : plural(list.length, 'job');

@@ -1,6 +1,6 @@
 // The dialog that starts manual runs. It has an input for each parameter of a single job, and leaves
 // all validation to the server.
-import { h, api, json, path, named, sentence } from './lib.js';
+import { h, api, json, path, jobNames, sentence } from './lib.js';
 import { ask, field, toast } from './dialog.js';
 import { can, jobTarget } from './access.js';
 import { about } from './params.js';
@@ -62,7 +62,7 @@ export async function askToRun(list, repeated, done) {
 
 	// If the request fails for some jobs, the next click starts only those.
 	const started = new Map();
-	ask(`Run ${named(list)} ${repeated ? 'again' : 'now'}?`, [
+	ask(`Run ${jobNames(list)} ${repeated ? 'again' : 'now'}?`, [
 		about(definition),
 		removed.length > 0 && h('p.late', `The earlier run also set ${removed.join(', ')}, which the job no longer has.`),
 		inputs,
@@ -72,8 +72,8 @@ export async function askToRun(list, repeated, done) {
 		let wrong;
 		await Promise.all(list.map(job => started.has(job) || api('POST', `jobs/${path(job)}/runs`, body).then(run => started.set(job, run), e => { wrong = e; })));
 		if (markInvalid(inputs, wrong?.errors)) throw Error('The job was not started. Correct the marked values.');
-		if (wrong) throw started.size ? Error(`${named([...started.keys()])} started and will not start again. ${wrong.text}`) : wrong;
-		toast(`${named(list)} started`);
+		if (wrong) throw started.size ? Error(`${jobNames([...started.keys()])} started and will not start again. ${wrong.text}`) : wrong;
+		toast(`${jobNames(list)} started`);
 		done(started.get(list[0]), params.length > 0);
 	});
 	inputs[0]?.querySelector('[name]').focus();

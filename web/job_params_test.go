@@ -1,0 +1,48 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/belfrytest"
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestRunWithParametersAndFindIt(t *testing.T) {
+	t.Parallel()
+	register := func(s *core.Scheduler) {
+		s.Handle("resend", func(_ context.Context, run core.Run) error {
+			fmt.Fprintln(run.Output(), "connecting\nunknown customer")
+			return errors.New("exit status 1")
+		})
+	}
+	belfrytest.Run(t, register, func(t *testing.T, c *belfrytest.Cluster) {
+		b := &fixture{t: t, s: c.Scheduler, handler: Handler(c.Scheduler, &Options{RequireToken: true})}
+		c.Put(core.Job{ID: "resend", Schedule: core.Manual(), Params: []core.Param{{Name: "id", Type: core.ParamInteger}, {Name: "note"}}})
+		operator := b.as("support", core.RoleOperator, core.Grant{})
+		for body, want := range map[string]string{
+			`{"params": {"id": 1.5}}`:             `"field":"params.id"`,
+			`{"params": {"id": null}}`:            "an object, a list or null",
+			`{"params": {"note": "\ud800"}}`:      "invalid UTF-8",
+			`{"params": {"other": "a"}}`:          "use id, note",
+			`{"params": ["a"]}`:                   "not an object",
+			`{"params": {"id": 1}, "payload": 1}`: "remove params or payload",
+		} {
+			b.want(422, want, "POST", "jobs/resend/runs", body, operator...)
+		}
+
+		const valid = `{"params": {"id": 9007199254740993}}`
+		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("reader", core.RoleViewer, core.Grant{})...)
+		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("other", core.RoleOperator, core.Grant{Prefixes: []string{"x"}})...)
+		b.want(202, "", "POST", "jobs/resend/runs", valid, operator...)
+		c.Advance(5 * time.Second)
+		for query, want := range map[string]int{"": 1, "q=id%3D9007199254740993": 1, "q=unknown+customer": 1, "q=connecting": 0} {
+			if runs, _ := b.recentRuns(query, operator...); len(runs) != want {
+				t.Errorf("%s: got %v, want %d runs", query, runs, want)
+			}
+		}
+	})
+}
