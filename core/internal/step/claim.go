@@ -8,7 +8,7 @@ import (
 )
 
 // claimAll claims every run that can start. Runs that already wait go first, followed by scheduled
-// fire times, manual triggers and backfills.
+// fire times, new manual triggers and backfills.
 func (s *stepper) claimAll() {
 	if s.state.OutboxFull(s.spec) || s.state.Transit.Waits() {
 		return
@@ -17,9 +17,9 @@ func (s *stepper) claimAll() {
 		s.env.CanRun = false
 	}
 	s.continueRollouts()
-	s.claimWaiting(false)
+	s.claimWaiting(s.precedesCursor)
 	s.claimDue()
-	s.claimWaiting(true)
+	s.claimWaiting((*Run).queuedManual)
 	s.claimBackfill()
 }
 
@@ -71,12 +71,22 @@ func (s *stepper) fanOutWaits(due clock.Micros) bool {
 	})
 }
 
-// claimWaiting claims waiting runs, oldest first. If manual is true, it claims only first attempts
-// of manual triggers. Otherwise it claims retries, takeovers and queued fire times.
-func (s *stepper) claimWaiting(manual bool) { //nolint:revive // both passes share one loop
+// precedesCursor reports whether a waiting run goes before the next undecided fire time. A manual
+// trigger yields to a due fire time, which could become a misfire. It does so only until a later fire
+// time has been decided, because a job that is always due would otherwise starve it. For an every_pod
+// job, fanOutWaits has that effect.
+func (s *stepper) precedesCursor(run *Run) bool {
+	if !run.queuedManual() {
+		return true
+	}
+	return s.spec.EveryPod == "" && run.Fire < s.state.Last
+}
+
+// claimWaiting claims the selected waiting runs, oldest first.
+func (s *stepper) claimWaiting(selected func(*Run) bool) {
 	for i := 0; i < len(s.state.Runs) && s.free > 0 && s.env.CanRun; i++ {
 		r := &s.state.Runs[i]
-		if r.Claim != "" || r.Due > s.env.Now || r.queuedManual() != manual {
+		if r.Claim != "" || r.Due > s.env.Now || !selected(r) {
 			continue
 		}
 		if s.waitsForOthers(r) {
@@ -86,7 +96,7 @@ func (s *stepper) claimWaiting(manual bool) { //nolint:revive // both passes sha
 			s.env.CanRun = s.spec.Overlap == jobdef.OverlapAllow // otherwise no later run may pass it
 			continue
 		}
-		if manual && s.spec.Overlap != jobdef.OverlapAllow {
+		if r.queuedManual() && s.spec.Overlap != jobdef.OverlapAllow {
 			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
 		if s.spec.Group == "" { // the wait for a group slot counts as part of the run

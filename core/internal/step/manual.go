@@ -109,24 +109,35 @@ func (s *stepper) endBackfills() {
 // time, unless the overlap policy is "allow".
 func (s *stepper) claimBackfill() {
 	for s.state.ReadyBackfill() >= 0 && s.canStartBackfillRun() {
-		s.budget--
-		i := s.state.ReadyBackfill()
-		backfill := s.state.Backfills[i]
-		s.state.Runs = append(s.state.Runs, Run{Fire: s.manualFire(), Nominal: backfill.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now})
-		s.state.Counts.Fires++
 		if s.spec.Overlap != jobdef.OverlapAllow {
 			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
-		s.claim(len(s.state.Runs) - 1)
-
-		s.state.Backfills = slices.Clone(s.state.Backfills)
-		backfill.Next = backfill.Spec(s.spec).Next(backfill.Next)
-		if backfill.Next == 0 || backfill.Next >= backfill.To {
-			s.state.Backfills = slices.Delete(s.state.Backfills, i, i+1)
-			continue
-		}
-		s.state.Backfills[i] = backfill
+		s.claim(s.addBackfillRun())
 	}
+	if s.state.ReadyBackfill() >= 0 && s.overtakesBackfill() && !s.state.QueueFull() {
+		s.addBackfillRun() // it waits like a manual trigger, so later fire times cannot overtake it
+	}
+}
+
+// overtakesBackfill reports whether this step starts a scheduled run while no backfilled run is live.
+func (s *stepper) overtakesBackfill() bool {
+	scheduled := func(r Run) bool { return !r.Manual() }
+	backfilled := func(r Run) bool { return r.Cause == CauseBackfill }
+	return slices.ContainsFunc(s.effects.Start, scheduled) && !slices.ContainsFunc(s.state.Runs, backfilled)
+}
+
+// addBackfillRun queues the next run of the oldest ready backfill, and returns the run's index.
+func (s *stepper) addBackfillRun() int {
+	s.budget--
+	i := s.state.ReadyBackfill()
+	s.state.Backfills = slices.Clone(s.state.Backfills)
+	backfill := &s.state.Backfills[i]
+	run := Run{Fire: s.manualFire(), Nominal: backfill.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now}
+	backfill.Next = backfill.Spec(s.spec).Next(backfill.Next)
+	if backfill.Next == 0 || backfill.Next >= backfill.To {
+		s.state.Backfills = slices.Delete(s.state.Backfills, i, i+1)
+	}
+	return s.addRun(run)
 }
 
 func (s *stepper) canStartBackfillRun() bool {

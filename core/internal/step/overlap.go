@@ -30,7 +30,7 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 			return false // the fire time waits until a cancelled run has ended
 		}
 		s.addLatest(s.env.Now)
-		s.claimWaiting(false) // the new run can start if the replaced runs were only waiting
+		s.claimWaiting(s.precedesCursor) // the new run can start if the replaced runs were only waiting
 		return true
 	case jobdef.OverlapSkip:
 		if rules.BreakEager {
