@@ -110,7 +110,7 @@ func rules() []rule {
 		{dir: "internal/remote", own: []string{"archive", "core", "internal/fastjson", explain, health, why, operation}},
 		{
 			dir: "web", own: []string{"archive", "core", "internal/remote", "internal/daysoff", "internal/fastjson", explain, health, why, operation, termtext, "jobfile", collector, watch},
-			external: []string{promlib, otel}, tests: []string{"transfer", "metrics"},
+			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
 		{dir: collector, own: []string{"core", health, watch}, external: []string{promlib}},
@@ -121,7 +121,7 @@ func rules() []rule {
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", "evidence", termtext, textfile}, external: []string{otel}},
+		{dir: "cli/handlers", own: []string{"core", "evidence", termtext, textfile}, external: []string{otel, "mvdan.cc/sh/v3"}, tests: []string{"belfrytest"}},
 		{
 			dir: "internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -24,15 +23,6 @@ func (c *cluster) runFor(id, who string) {
 	c.t.Helper()
 	_, err := c.client().RunWithParams(c.t.Context(), id, map[string]string{"who": who})
 	c.must(err)
-}
-
-// A laggingWrites store delays both the request and the reply of each write.
-type laggingWrites struct{ *memory.Store }
-
-func (s laggingWrites) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	time.Sleep(10 * time.Millisecond)
-	defer time.Sleep(10 * time.Millisecond)
-	return s.Store.Apply(ctx, ops)
 }
 
 // TestParamsReachEveryAttempt compares the handlers' input with the accepted requests, while all
@@ -51,8 +41,8 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 	defer c.stopAll()
 	start := func() *pod {
 		store := c.store.Connect()
-		p := c.startWith(laggingWrites{store}, core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
-			time.Sleep(time.Second)
+		p := c.startWith(&networkStore{Store: store, oneWay: 10 * time.Millisecond}, core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
+			<-time.After(time.Second)
 			if run.Attempt == 1 {
 				return errors.New("first attempt")
 			}
@@ -95,9 +85,9 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(time.Duration(r.IntN(200)) * time.Millisecond)
+		<-time.After(time.Duration(r.IntN(200)) * time.Millisecond)
 	}
-	time.Sleep(6 * time.Minute)
+	<-time.After(6 * time.Minute)
 
 	for _, job := range all {
 		c.checkValues(job.ID, want)
@@ -130,8 +120,7 @@ func (c *cluster) checkValues(id string, want map[core.Trigger]core.ParamValues)
 
 func TestLargestValuesReachEveryPod(t *testing.T) {
 	const pods = 20
-	slow := func(context.Context, core.Run) error { time.Sleep(time.Second); return nil }
-	withPods(t, pods, slow, func(t *testing.T, c *cluster) {
+	withPods(t, pods, func(context.Context, core.Run) error { time.Sleep(time.Second); return nil }, func(t *testing.T, c *cluster) {
 		job := manual("purge")
 		job.EveryPod, job.Params = core.AllPods, []core.Param{{Name: "who"}, {Name: "fill", Default: strings.Repeat(`"`, 1000)}}
 		c.put(job)

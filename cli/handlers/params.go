@@ -21,9 +21,11 @@ import (
 const paramVariable = "BELFRY_PARAM_"
 
 var (
-	wholeReference = regexp.MustCompile(`^\$\{params\.([^{}]*)\}$`)
-	anyReference   = regexp.MustCompile(`\$\{params?\.`) // includes the likeliest misspelling
-	jsonString     = regexp.MustCompile(`"(?:[^"\\]|\\.)*"(\s*:)?`)
+	wholeReference   = regexp.MustCompile(`^\$\{params\.([^{}]*)\}$`)
+	anyReference     = regexp.MustCompile(`\$\{\s*params?\.`) // includes the likeliest misspellings
+	anyVariable      = regexp.MustCompile(paramVariable + `(\w+)`)
+	expandedVariable = regexp.MustCompile(`(\$\{?|%)` + paramVariable)
+	jsonString       = regexp.MustCompile(`"(?:[^"\\]|\\.)*"(\s*:)?`)
 )
 
 // A binder replaces the references in the payload of one run, and keeps the first error.
@@ -47,7 +49,7 @@ func (b *binder) fail(field, problem, remedy string) {
 // forbid rejects any reference in text.
 func (b *binder) forbid(field, text string) {
 	if anyReference.MatchString(text) {
-		b.fail(field, "a parameter cannot be inserted here", b.remedy)
+		b.fail(field, "a reference to a parameter is misplaced or misspelled", b.remedy)
 	}
 }
 
@@ -62,8 +64,21 @@ func (b *binder) forbidOutside(payload any, allowed ...string) {
 		b.fail("", err.Error(), "write a JSON object")
 	}
 	for _, field := range slices.Sorted(maps.Keys(members)) {
-		if !slices.Contains(allowed, field) {
-			b.forbid(field, string(members[field]))
+		if slices.Contains(allowed, field) {
+			continue
+		}
+		b.forbid(field, string(members[field]))
+		if expandedVariable.Match(members[field]) {
+			b.fail(field, "a parameter's variable is not expanded here", b.remedy)
+		}
+	}
+}
+
+// checkVariables rejects the variable of an undeclared parameter, which a script would take as empty.
+func (b *binder) checkVariables(field, text string) {
+	for _, match := range anyVariable.FindAllStringSubmatch(text, -1) {
+		if !slices.ContainsFunc(b.declared, func(p core.Param) bool { return strings.ToUpper(p.Name) == match[1] }) {
+			b.fail(field, "no parameter has the variable "+match[0], "write a declared name in uppercase letters")
 		}
 	}
 }
@@ -96,7 +111,9 @@ func (p *ExecPayload) bind(run *core.Run) error {
 		command = []word{{text: "sh"}, {text: "-c"}}
 	}
 	for i, arg := range p.Argv {
-		param := b.referredTo("argv."+strconv.Itoa(i), arg)
+		field := "argv." + strconv.Itoa(i)
+		b.checkVariables(field, arg)
+		param := b.referredTo(field, arg)
 		command = append(command, word{text: arg, fromUser: param != nil})
 		if param != nil {
 			p.Argv[i] = b.values[param.Name]

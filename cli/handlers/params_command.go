@@ -20,125 +20,155 @@ func anyFromUser(words []word) bool {
 	return slices.ContainsFunc(words, func(w word) bool { return w.fromUser })
 }
 
-// These patterns classify programs by their lowercase names.
+// These patterns classify the results of word.program.
 var (
 	// A shell runs a file, or the script that follows -c.
-	shells = programs(`sh|ash|bash|dash|ksh|mksh|zsh`)
+	shells = regexp.MustCompile(`^(sh|ash|bash|dash|ksh|mksh|zsh)$`)
 
 	// An interpreter runs its first argument as a file, and passes it the others.
-	interpreters = programs(`python|pypy|perl|ruby|node|nodejs|php|lua|tclsh|rscript|java|csh|tcsh|fish|source|\.`)
+	interpreters = regexp.MustCompile(`^(python|pypy|perl|ruby|node|nodejs|php|lua|tclsh|rscript|java|csh|tcsh|fish|source|\.)$`)
 
-	// A launcher runs the command that follows its options.
-	launchers = programs(`env|sudo|doas|runuser|setpriv|exec|command|builtin|nohup|nice|ionice|setsid|stdbuf|time|` +
-		`busybox|tini|dumb-init|nsenter|unshare|strace|systemd-run|kubectl`)
+	// A launcher runs the command that follows its options. Some first take an operand, such as a duration.
+	launchers = regexp.MustCompile(`^(env|sudo|doas|runuser|setpriv|exec|command|builtin|nohup|nice|ionice|setsid|stdbuf|time|` +
+		`busybox|tini|dumb-init|nsenter|unshare|strace|systemd-run)$`)
+	launchersWithOperand = regexp.MustCompile(`^(timeout|flock|chroot|taskset|chrt|gosu|su-exec|uv|poetry|pipenv|bundle|npm)$`)
 
-	// These programs can take code, a program or a host in many positions.
-	evaluators = programs(`eval|trap|su|gosu|su-exec|timeout|flock|chroot|taskset|chrt|watch|xargs|parallel|find|make|npx|deno|bun|` +
-		`[gmn]?awk|sed|psql|mysql|mariadb|sqlite|docker|podman|ssh|scp|sftp|rsync|curl|wget|nc|ncat|socat|` +
-		`cmd|powershell|pwsh|.*\.bat|.*\.cmd`)
-
-	scriptOption = regexp.MustCompile(`^-[a-zA-Z]*c[a-zA-Z]*$`)
+	// An evaluator can take code, a program or a host in many positions, and some also from standard input.
+	evaluators      = regexp.MustCompile(`^(trap|watch|find|make|npx|uvx|[gmn]?awk|sed|scp|rsync|curl|wget|nc|ncat|socat|.*\.bat|.*\.cmd)$`)
+	inputEvaluators = regexp.MustCompile(`^(su|xargs|parallel|deno|bun|psql|mysql|mariadb|sqlite|mongosh|redis-cli|` +
+		`docker|podman|kubectl|ssh|sftp|cmd|powershell|pwsh)$`)
 )
 
-func programs(names string) *regexp.Regexp {
-	return regexp.MustCompile(`^(` + names + `)[0-9.]*(\.exe)?$`)
+var (
+	versionSuffix = regexp.MustCompile(`([0-9][0-9.]*)?(\.exe)?$`)
+	scriptOption  = regexp.MustCompile(`^-[a-zA-Z]*c[a-zA-Z]*$`)
+	inputOption   = regexp.MustCompile(`^(-[a-zA-Z]*s[a-zA-Z]*|--rcfile|--init-file)$`)  // the next word is not the shell's script
+	shellOption   = regexp.MustCompile(`^(-[a-zA-Z]*[siSc]|--shell|--login|--command)$`) // a launcher involves a shell
+)
+
+// program returns the lowercase name of a program, without its directory and version.
+func (w word) program() string {
+	return versionSuffix.ReplaceAllString(strings.ToLower(path.Base(strings.ReplaceAll(w.text, `\`, "/"))), "")
 }
 
-func (w word) program() string {
-	return strings.ToLower(path.Base(strings.ReplaceAll(w.text, `\`, "/")))
+func (w word) is(classes ...*regexp.Regexp) bool {
+	name := w.program()
+	return w.text != "" && slices.ContainsFunc(classes, func(class *regexp.Regexp) bool { return class.MatchString(name) })
 }
 
 func (w word) isOption() bool {
 	return strings.HasPrefix(w.text, "-") || strings.HasPrefix(w.text, "+")
 }
 
+const useScriptFile = `run your own script file, which reads "$` + paramVariable + `NAME"`
+
 // checkCommand returns an error if a parameter could decide what the command runs.
 func checkCommand(command []word) error {
 	if len(command) == 0 {
 		return nil
 	}
-	name, args := command[0].program(), command[1:]
+	program, args := command[0], command[1:]
 	switch {
-	case command[0].fromUser:
+	case program.fromUser:
 		return payloadError("argv", "a parameter would choose the program", "name the program in the job, and pass the value as an argument")
-	case shells.MatchString(name):
-		return checkShell(name, args)
-	case interpreters.MatchString(name):
-		return checkFileFirst(name, args)
-	case launchers.MatchString(name):
-		if inner := launched(args); inner != nil {
+	case program.text == "eval":
+		return mayRunValue(program, useScriptFile)
+	case program.is(shells):
+		return checkShell(program, args)
+	case program.is(interpreters) && anyFromUser(args) && !startsWithFile(args):
+		return mayRunValue(program, "make a script file its first argument")
+	case program.is(launchers, launchersWithOperand):
+		if inner := launched(program, args); inner != nil {
 			return checkCommand(inner)
 		}
-		return checkNoValues(name, args, `write "--" and the program's absolute path after the options of `+name)
-	case evaluators.MatchString(name):
-		return checkNoValues(name, args, `run your own script file, which reads "$`+paramVariable+`NAME"`)
+		return checkNoValues(program, args, `name the program before the value, with "--" after the last option, or `+useScriptFile)
+	case program.is(evaluators, inputEvaluators):
+		return checkNoValues(program, args, useScriptFile)
 	}
-	return nil
+	return checkNoVariables(args)
 }
 
-func mayRunValue(name, remedy string) error {
-	return payloadError("argv", name+" could take a parameter for code, a program or a host", remedy)
+func mayRunValue(program word, remedy string) error {
+	return payloadError("argv", program.text+" could take a parameter for code, a program or a host", remedy)
 }
 
 // launched returns the command that a launcher runs, or nil if its start is not certain.
-func launched(args []word) []word {
+func launched(launcher word, args []word) []word {
+	needsOperand := launcher.is(launchersWithOperand)
 	for i, arg := range args {
-		follows := i == 0 || args[i-1].text == "--"
+		mayBelongToOption := i > 0 && args[i-1].isOption() && args[i-1].text != "--" && !strings.Contains(args[i-1].text, "=")
 		switch {
-		case arg.fromUser:
+		case arg.fromUser || shellOption.MatchString(arg.text):
 			return nil
-		case follows && path.IsAbs(arg.text) && !strings.Contains(arg.text, "="):
+		case arg.isOption() || strings.Contains(arg.text, "="):
+		case mayBelongToOption && arg.is(shells, interpreters, launchers, launchersWithOperand, evaluators, inputEvaluators):
+			return nil
+		case mayBelongToOption:
+		case needsOperand:
+			needsOperand = false
+		default:
 			return args[i:]
-		case slices.Contains([]string{"-s", "-i", "-S", "-c", "--shell", "--login"}, arg.text): // these involve a shell
-			return nil
-		case i > 0 && path.IsAbs(arg.text), shells.MatchString(arg.program()), evaluators.MatchString(arg.program()):
-			return nil // a later "--" may belong to this program
 		}
 	}
 	return nil
 }
 
 // checkNoValues accepts a command that gets the values only through its environment.
-func checkNoValues(name string, args []word, remedy string) error {
-	expandedByCmd := func(w word) bool { return strings.Contains(strings.ToUpper(w.text), "%"+paramVariable) }
-	if anyFromUser(args) || slices.ContainsFunc(args, expandedByCmd) {
-		return mayRunValue(name, remedy)
+func checkNoValues(program word, args []word, remedy string) error {
+	if anyFromUser(args) {
+		return mayRunValue(program, remedy)
 	}
-	if i := slices.IndexFunc(args, func(w word) bool { return shells.MatchString(w.program()) }); i >= 0 {
+	if i := slices.IndexFunc(args, func(w word) bool { return w.is(shells) }); i >= 0 {
 		return checkCommand(args[i:])
 	}
-	return nil
+	return checkNoVariables(args)
 }
 
-// checkFileFirst accepts values only after a fixed script file, module or archive.
-func checkFileFirst(name string, args []word) error {
-	if !anyFromUser(args) {
-		return nil
-	}
-	first := args[0]
-	if !first.fromUser && (first.text == "-m" || first.text == "-jar") {
-		first = args[1]
-	}
-	if first.fromUser || first.isOption() || first.text == "" {
-		return mayRunValue(name, "make a script file the first argument of "+name)
+// checkNoVariables rejects a variable that would either stay unexpanded or reach an unchecked shell.
+func checkNoVariables(args []word) error {
+	if slices.ContainsFunc(args, func(w word) bool { return expandedVariable.MatchString(w.text) }) {
+		return payloadError("argv", "an argument has a parameter's variable, which belfry does not expand",
+			"write ${params.NAME} as one whole argument, or put the variable in double quotes in a shell script")
 	}
 	return nil
 }
 
-func checkShell(name string, args []word) error {
+// startsWithFile reports whether an interpreter's arguments start with a fixed script, module or archive.
+func startsWithFile(args []word) bool {
+	for _, arg := range args {
+		if arg.fromUser || !slices.Contains([]string{"-u", "-w", "-O", "-m", "-jar"}, arg.text) {
+			return !arg.fromUser && !arg.isOption() && arg.text != "" && arg.text != "/dev/stdin"
+		}
+	}
+	return false
+}
+
+// runsInput reports whether a command can run its standard input, or make arguments of it.
+func runsInput(command []word) bool {
+	switch {
+	case len(command) == 0:
+		return false
+	case command[0].is(launchers, launchersWithOperand):
+		inner := launched(command[0], command[1:])
+		return inner == nil || runsInput(inner)
+	}
+	return command[0].is(inputEvaluators) || command[0].is(interpreters) && !startsWithFile(command[1:])
+}
+
+func checkShell(shell word, args []word) error {
 	inline := false
 	for i, arg := range args {
 		namesOption := i > 0 && args[i-1].isOption() && strings.HasSuffix(strings.ToLower(args[i-1].text), "o") // as in "-o pipefail"
 		switch {
-		case arg.fromUser:
-			return mayRunValue(name, `write a fixed script, and use "$`+paramVariable+`NAME" in it`)
+		case arg.fromUser || inputOption.MatchString(arg.text):
+			return mayRunValue(shell, `write a fixed script, and use "$`+paramVariable+`NAME" in it`)
 		case arg.isOption() || namesOption:
 			inline = inline || scriptOption.MatchString(arg.text)
 		case inline:
 			return checkScript(arg.text)
-		default:
-			return checkFileFirst(name, args)
+		case arg.text != "/dev/stdin":
+			return checkNoVariables(args)
 		}
 	}
-	return payloadError("argv", name+" would run its standard input, which could contain a parameter", "give it a script file, or -c and a script")
+	return payloadError("argv", shell.text+" would run its standard input, which could contain a parameter", "give it a script file, or -c and a script")
 }

@@ -50,6 +50,12 @@ func (c *scriptCheck) followAssignment(node syntax.Node) {
 		name = node.Name
 	case *syntax.WordIter:
 		name = node.Name
+	case *syntax.CallExpr: // any input may contain a value
+		if len(node.Args) > 0 && slices.Contains([]string{"read", "mapfile", "readarray"}, node.Args[0].Lit()) {
+			for _, arg := range node.Args[1:] {
+				c.derived[arg.Lit()] = true
+			}
+		}
 	}
 	if name != nil && c.expandsValue(node) {
 		c.derived[name.Value] = true
@@ -63,14 +69,25 @@ func (c *scriptCheck) holdsValue(variable string) bool {
 
 func (c *scriptCheck) expandsValue(root syntax.Node) bool {
 	for node := range syntax.Preorder(root) {
-		if expansion, ok := node.(*syntax.ParamExp); ok && expansion.Param != nil && c.holdsValue(expansion.Param.Value) {
-			return true
+		switch node := node.(type) {
+		case *syntax.ParamExp:
+			onlyTests := node.Length || node.Exp != nil && (node.Exp.Op == syntax.AlternateUnset || node.Exp.Op == syntax.AlternateUnsetOrNull)
+			if !onlyTests && node.Param != nil && c.holdsValue(node.Param.Value) {
+				return true
+			}
+		case *syntax.CallExpr:
+			if len(node.Args) > 0 && node.Args[0].Lit() == "printenv" {
+				return true
+			}
 		}
 	}
 	return false
 }
 
 func (c *scriptCheck) check(node syntax.Node) error {
+	if slices.ContainsFunc(arithmeticOf(node), c.evaluatesValue) { // bash runs the commands in an array index
+		return scriptError(node, "evaluates a parameter as arithmetic, which can run commands", "use expr, or a test in single brackets")
+	}
 	switch node := node.(type) {
 	case *syntax.CallExpr:
 		return c.checkCall(node)
@@ -78,37 +95,89 @@ func (c *scriptCheck) check(node syntax.Node) error {
 		if node.Name != nil && loadsCode(node.Name.Value) && node.Name.Value == strings.ToUpper(node.Name.Value) && c.expandsValue(node) {
 			return scriptError(node, "assigns a parameter to "+node.Name.Value+", which can load code", "use a variable with a lowercase name")
 		}
-	case *syntax.ArithmExp, *syntax.ArithmCmd, *syntax.LetClause: // bash runs the commands in an array index
-		if c.expandsValue(node) || c.namesValue(node) {
-			return scriptError(node, "evaluates a parameter as arithmetic, which can run commands", "use expr")
+	case *syntax.BinaryCmd:
+		if (node.Op == syntax.Pipe || node.Op == syntax.PipeAll) && c.expandsValue(node.X) {
+			return c.checkReaders(node.Y)
+		}
+	case *syntax.Stmt:
+		if slices.ContainsFunc(node.Redirs, func(r *syntax.Redirect) bool { return strings.HasPrefix(r.Op.String(), "<") && c.expandsValue(r) }) {
+			return c.checkReaders(node)
 		}
 	}
 	return nil
 }
 
-// namesValue reports whether arithmetic uses a value's variable without "$".
-func (c *scriptCheck) namesValue(root syntax.Node) bool {
-	for node := range syntax.Preorder(root) {
+// arithmeticOf returns the parts of a node that bash evaluates as arithmetic. Some may be nil.
+func arithmeticOf(node syntax.Node) []syntax.Node {
+	whole := false
+	switch node := node.(type) {
+	case *syntax.ArithmExp, *syntax.ArithmCmd, *syntax.LetClause, *syntax.CStyleLoop:
+		whole = true
+	case *syntax.BinaryTest:
+		whole = slices.Contains([]string{"-eq", "-ne", "-lt", "-le", "-gt", "-ge"}, node.Op.String())
+	case *syntax.UnaryTest:
+		whole = node.Op == syntax.TsVarSet
+	case *syntax.DeclClause: // with an option such as -i
+		whole = slices.ContainsFunc(node.Args, func(arg *syntax.Assign) bool { return arg.Name == nil })
+	case *syntax.Assign:
+		return []syntax.Node{node.Index}
+	case *syntax.ParamExp:
+		if node.Slice != nil {
+			return []syntax.Node{node.Index, node.Slice.Offset, node.Slice.Length}
+		}
+		return []syntax.Node{node.Index}
+	}
+	if whole {
+		return []syntax.Node{node}
+	}
+	return nil
+}
+
+// evaluatesValue reports whether arithmetic uses a value, whose variable needs no "$" there.
+func (c *scriptCheck) evaluatesValue(arithmetic syntax.Node) bool {
+	if arithmetic == nil {
+		return false
+	}
+	for node := range syntax.Preorder(arithmetic) {
 		if name, ok := node.(*syntax.Lit); ok && syntax.ValidName(name.Value) && c.holdsValue(name.Value) {
 			return true
 		}
 	}
-	return false
+	return c.expandsValue(arithmetic)
+}
+
+// checkReaders checks a statement whose standard input may contain a value.
+func (c *scriptCheck) checkReaders(statement *syntax.Stmt) error {
+	for node := range syntax.Preorder(statement) {
+		if call, ok := node.(*syntax.CallExpr); ok && runsInput(c.wordsOf(call)) {
+			return scriptError(call, "puts a parameter into the input of a program that can run its input", useScriptFile)
+		}
+	}
+	return nil
 }
 
 func (c *scriptCheck) checkCall(call *syntax.CallExpr) error {
+	if err := checkCommand(c.wordsOf(call)); err != nil {
+		return err
+	}
 	unquoted := func(part syntax.WordPart) bool {
 		_, quoted := part.(*syntax.DblQuoted)
 		return !quoted && c.expandsValue(part)
 	}
-	command := make([]word, len(call.Args))
-	for i, arg := range call.Args {
-		if i > 0 && slices.ContainsFunc(arg.Parts, unquoted) {
+	for _, arg := range call.Args {
+		if slices.ContainsFunc(arg.Parts, unquoted) {
 			return scriptError(arg, "expands a parameter without quotes, so its value could become several arguments", "put the variable in double quotes")
 		}
+	}
+	return nil
+}
+
+func (c *scriptCheck) wordsOf(call *syntax.CallExpr) []word {
+	command := make([]word, len(call.Args))
+	for i, arg := range call.Args {
 		command[i] = word{text: literalText(arg.Parts), fromUser: c.expandsValue(arg)}
 	}
-	return checkCommand(command)
+	return command
 }
 
 // literalText returns a word without its quotes and expansions.

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
@@ -49,7 +50,7 @@ func acceptedRuns(t *testing.T) map[string]core.Run {
 		}})
 		for _, value := range values {
 			_, err := c.Scheduler.RunWithParams(t.Context(), "job", map[string]string{"v": value})
-			invalid := strings.HasPrefix(value, "-") || strings.ContainsAny(value, "\n\x00\xff")
+			invalid := strings.HasPrefix(value, "-") || strings.ContainsAny(value, "\n\x00") || !utf8.ValidString(value)
 			if errors.Is(err, core.ErrInvalid) != invalid {
 				t.Fatalf("%q: got the error %v", value, err)
 			}
@@ -121,6 +122,7 @@ func TestMisplacedReferences(t *testing.T) {
 		NameExec: {
 			`{"argv":["a","--v=VALUE"]}`, `{"argv":["a","${params.other}"]}`, `{"argv":["a","${param.v}"]}`, `{"argv":["a"],"dir":"VALUE"}`,
 			`{"argv":["a"],"env":{"PATH":"VALUE"}}`, `{"argv":["a"],"stdin":"VALUE"}`, `{"argv":["a"],"stdin":"${s}","secrets":{"s":"env:VALUE"}}`,
+			`{"argv":["a"],"env":{"A":"$VAR"}}`, `{"argv":["a","${ params.v }"]}`,
 		},
 		NameHTTP: {
 			`{"url":"VALUE"}`, `{"url":"http://VALUE/?a=1"}`, `{"url":"http://a/VALUE"}`, `{"url":"http://a/?VALUE=1"}`, `{"url":"http://a/?q=x:VALUE"}`,
@@ -143,11 +145,15 @@ func TestCommandsThatCouldRunAValue(t *testing.T) {
 	for line, safe := range map[string]bool{
 		"/opt/send -c VALUE": true, "python3.12 a.py VALUE": true, "python3 -m a VALUE": true, "sh a.sh VALUE": true, "env /opt/send -s VALUE": true,
 		"sudo -u app -- /opt/send VALUE": true, "docker exec -e VAR app send": true, "bash -euo pipefail -c true sh VALUE": true,
+		"python3 -u a.py VALUE": true, "bash -e a.sh VALUE": true, "timeout 5 send VALUE": true, "flock -n -- /lock send VALUE": true,
+		"env A=1 send VALUE": true, "sudo -u app send VALUE": true, "uv run a.py VALUE": true,
 
 		"VALUE a": false, "sh VALUE": false, "/bin/bash -ec VALUE": false, "bash -o pipefail -c VALUE": false, "sh -c $1 sh VALUE": false, "sh": false,
 		"python3 -c VALUE": false, "python3 -m VALUE": false, "env VALUE": false, "env A=1 VALUE": false, "sudo -u app VALUE": false,
 		"sudo -i -- /opt/send VALUE": false, "sudo /bin/sh -c VALUE": false, "sudo ssh host -- /opt/send VALUE": false, "timeout 5 sh -c $VAR": false,
 		"timeout 5 VALUE": false, "ssh host send VALUE": false, "curl VALUE": false, "CMD.EXE /c %VAR%": false, "a.bat VALUE": false,
+		"uv run VALUE": false, "poetry run python -c VALUE": false, "sudo -n ssh host VALUE": false, "sh -s a": false, "su app -c $VAR": false,
+		"echo $VAR": false, "flock /lock -c VALUE": false,
 	} {
 		err := checkWithParam(NameExec, string(core.JSON(ExecPayload{Argv: strings.Fields(line)}).Bytes()))
 		if (err == nil) != safe {
@@ -160,10 +166,14 @@ func TestScriptsThatCouldRunAValue(t *testing.T) {
 	t.Parallel()
 	for script, safe := range map[string]bool{
 		`send "--v=$VAR" "$1" $HOME | tee log`: true, `x=$VAR; [ -n "$x" ] && exec /opt/send "$x"`: true, `i=$((i+1)); case $VAR in a) a;; esac`: true,
+		`cd /opt && exec ./send "$1" ${VAR:+--one}`: true, `[ "$VAR" -gt 1 ] && echo "$VAR" | python3 a.py | sed s/a/b/`: true, "cat <<E\n$VAR\nE": true,
 
 		`VALUE`: false, `echo 'VALUE'`: false, `"$VAR"`: false, `"/opt/$1"`: false, `send $VAR`: false, `eval "send $VAR"`: false, `sh -c "send $VAR"`: false,
 		`f() { "$y"; }; x=$VAR; y=$x; f`: false, `for x in "$@"; do "$x"; done`: false, `echo "$VAR" | sh`: false, `echo "$(send $VAR)"`: false,
 		`PATH=$VAR send`: false, `echo "$((VAR+1))"`: false, `. "$VAR"`: false, `echo "`: false,
+		"python3 <<E\n$VAR\nE": false, "sudo -u db psql <<E\n$VAR\nE": false, `echo "$VAR" | cat | xargs send`: false, `[[ "$VAR" -gt 1 ]]`: false,
+		`declare -i n; n=$VAR`: false, `echo "${a[VAR]}"`: false, `echo "$VAR" | while read a; do "$a"; done`: false, `sh -c "$(printenv VAR)"`: false,
+		`rm "/data/$BELFRY_PARAM_v"`: false, `echo '$VAR'`: false,
 
 		strings.Repeat("a", 8192): true, strings.Repeat("a", 8193): false,
 	} {

@@ -26,7 +26,7 @@ func (c *jobValidator) description(job *Job) {
 	case len(job.Runbook) > maxRunbook:
 		c.Field("runbook", fmt.Sprintf("the URL has %d bytes", len(job.Runbook)), fmt.Sprintf("use at most %d", maxRunbook))
 	case !isWeb || !isOneLine(job.Runbook) || strings.ContainsAny(job.Runbook, ` <>"`):
-		c.Field("runbook", "the value is not an http or https URL", "use a URL such as https://wiki.example.com/backup, with spaces as %20")
+		c.Field("runbook", "the value is not an http or https URL", "use a URL such as https://wiki.example.com/backup, and percent-encode spaces, quotes and angle brackets")
 	case u.User != nil:
 		c.Field("runbook", "the URL has credentials, which every viewer could read", "remove them")
 	}

@@ -74,7 +74,7 @@ func (p *Param) Allowed() string {
 		text = "one line of text"
 	}
 	if p.Pattern != "" {
-		text += " that matches " + p.Pattern
+		text += ` that matches "` + p.Pattern + `"`
 	}
 	return text
 }
@@ -82,7 +82,8 @@ func (p *Param) Allowed() string {
 // check returns an error for the given field unless the parameter accepts value. A value is never
 // normalized, so that it reaches the handler exactly as the user wrote it.
 func (p *Param) check(field, value string) error {
-	problem, remedy := "", "use "+p.Allowed()
+	var problem string
+	remedy := "use " + p.Allowed()
 	switch {
 	case value == "" && p.Required:
 		problem = "a value is required"

@@ -109,11 +109,11 @@ func (j *Job) Bind(given Values) (Values, error) {
 		p := &j.Params[i]
 		c.Add(p.check("params."+p.Name, values[p.Name]))
 	}
-	bound := ValuesOf(values)
-	if err := cmp.Or(errors.Join(c...), bound.checkSize()); err != nil {
-		return "", err
+	if len(c) > 0 {
+		return "", errors.Join(c...)
 	}
-	return bound, nil
+	bound := ValuesOf(values)
+	return bound, bound.checkSize()
 }
 
 func (j *Job) unknownParam(name string) error {

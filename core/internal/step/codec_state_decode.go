@@ -136,18 +136,10 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Place = d.place()
 	case "runs":
 		state.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
-	case "tr":
-		d.attempts = decodeList(d, rules.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
-	case "af":
-		d.origins = decodeList(d, rules.StoredRuns, 0, (*decoder).origin)
-	case "pv":
-		d.params = *decodeJSON[[]storedParams](d)
 	case "fo":
 		state.Chain = decodeJSON[ChainState](d)
 	case "mv":
 		state.Transit = decodeJSON[Transit](d)
-	case "ext":
-		d.extension = decodeJSON[extension](d)
 	case "bf":
 		state.Backfills = decodeList(d, maxBackfills, 0, (*decoder).backfill)
 	case "acts":
@@ -160,6 +152,22 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Counts = d.counts()
 	case "fs":
 		state.streak = d.streak()
+	default:
+		d.detachedField(state, name)
+	}
+}
+
+// detachedField decodes a field that is attached to the runs later, or keeps an unknown one.
+func (d *decoder) detachedField(state *State, name []byte) {
+	switch string(name) {
+	case "tr":
+		d.attempts = decodeList(d, rules.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
+	case "af":
+		d.origins = decodeList(d, rules.StoredRuns, 0, (*decoder).origin)
+	case "pv":
+		d.params = *decodeJSON[[]storedParams](d)
+	case "ext":
+		d.extension = decodeJSON[extension](d)
 	default:
 		state.extra = append(state.extra, rawField{string(name), d.Raw()})
 	}
