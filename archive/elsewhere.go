@@ -45,14 +45,15 @@ func (e *ElsewhereError) Error() string {
 	}
 	text += nameHosts(e.Hosts) + "; "
 	unlinked := false
+	var remedies []string
 	for _, host := range e.Hosts[:min(len(e.Hosts), maxNamedHosts)] {
 		if host.URL == "" {
 			unlinked = true
 		} else {
-			text += "open " + host.URL + " or "
+			remedies = append(remedies, "open "+host.URL)
 		}
 	}
-	text += `run "` + e.Command + `" there`
+	text += strings.Join(append(remedies, `run "`+e.Command+`" there`), " or ")
 	if unlinked {
 		text += "; to get a link, start the pod there with --http and --http-url, or give all pods one archive on S3 or a shared file system"
 	}

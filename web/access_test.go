@@ -223,7 +223,7 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 					}
 					for _, aimed := range []bool{false, true} {
 						text, err := callWith(t.Context(), c.Method(m.Index), aimed)
-						if !slices.Contains([]string{"Resolve", "PutAll", "RunNow"}, m.Name) && strings.Contains(text, otherTeam) { // these return their argument
+						if !slices.Contains([]string{"Resolve", "PutAll", "RunNow", "RunWithParams"}, m.Name) && strings.Contains(text, otherTeam) { // these return their argument
 							t.Errorf("%s as %v in the %s scope returns %s", m.Name, role, name, text)
 						}
 						if role < need && !errors.Is(err, core.ErrRefused) || strings.Contains(text, "no luck") || strings.Contains(text, "/group") && !strings.Contains(text, "ours/group") {

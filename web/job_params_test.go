@@ -39,6 +39,7 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("other", core.RoleOperator, core.Grant{Prefixes: []string{"x"}})...)
 		b.want(202, "", "POST", "jobs/resend/runs", valid, operator...)
 		c.Advance(5 * time.Second)
+		b.want(200, `"last_line":"unknown customer"`, "GET", "recent-runs", "", operator...)
 		for query, want := range map[string]int{"": 1, "q=id%3D9007199254740993": 1, "q=unknown+customer": 1, "q=connecting": 0} {
 			if runs, _ := b.recentRuns(query, operator...); len(runs) != want {
 				t.Errorf("%s: got %v, want %d runs", query, runs, want)

@@ -92,8 +92,8 @@ func (c *runCollector) addJob(j *core.JobStatus, isPartial func(*core.Outcome) b
 	for i := range j.Recent {
 		o := &j.Recent[i]
 		run := runCandidate{position: positionOf(o), outcome: o, partial: isPartial(o)}
-		// An incident saves a read, but a search needs the whole error and a manual run all its details.
-		if incident := c.incidents[o.Trigger]; run.partial && incident != nil && len(c.filter.words) == 0 && !unscheduled(o) {
+		// An incident saves a read, but lacks the output of a failure and the details of a manual run.
+		if incident := c.incidents[o.Trigger]; run.partial && incident != nil && incident.Error == "" && !unscheduled(o) {
 			run.outcome, run.partial = incident, false
 		}
 		delete(c.incidents, o.Trigger)

@@ -20,10 +20,14 @@ type runRow struct {
 	Manual bool             `json:"manual,omitempty"` // see isManual
 
 	ErrorSpans []termtext.Span `json:"error_spans,omitempty"` // Error as a terminal would show it
+	LastLine   string          `json:"last_line,omitempty"`   // of a failed run's output, while the job's history has it
 }
 
 func runRowOf(o *core.Outcome, state string) runRow {
 	row := runRow{Outcome: *o, Kind: o.Kind, Ended: o.Ended, State: state, Manual: isManual(o), ErrorSpans: termtext.Spans(o.Error)}
+	if !strings.Contains(o.Error, o.Output) {
+		row.LastLine = o.Output // see historyOf
+	}
 	row.Output, row.Attempts = "", core.Attempts{}
 	if row.Manual {
 		row.Cause = core.CauseManual // the store keeps no cause for a success without output

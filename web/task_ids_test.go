@@ -13,8 +13,12 @@ import (
 
 func TestRoutesAcceptEveryTaskID(t *testing.T) {
 	t.Parallel()
-	t.Run("for proxies", func(t *testing.T) { checkEveryTaskID(t, inPath) })
-	t.Run("percent-encoded", func(t *testing.T) { checkEveryTaskID(t, url.PathEscape) })
+	for name, encode := range map[string]func(string) string{"for proxies": inPath, "percent-encoded": url.PathEscape} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			checkEveryTaskID(t, encode)
+		})
+	}
 }
 
 func checkEveryTaskID(t *testing.T, encode func(string) string) {

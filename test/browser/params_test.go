@@ -2,6 +2,7 @@ package browser
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -38,7 +39,7 @@ func TestOperatorRunsAJobWithParameters(t *testing.T) {
 	v.do("find it by its description", typeIn("#search", "bills"), firstResult("invoices/resend"), chromedp.KeyEvent("\r"),
 		see("<b>bills</b> again. Runbook"), click(".head [data-do=run]"))
 	v.do("bad values", typeIn(paramInput("customer"), "1042"), typeIn(paramInput("copies"), "two"), click("dialog .main"),
-		see("that matches C-[0-9]+"), see("a whole number such as 42"), wait(`document.activeElement.name === "params.customer"`))
+		see(`that matches "C-[0-9]+"`), see("a whole number such as 42"), wait(`document.activeElement.name === "params.customer"`))
 	v.fitsPhones("params-error")
 	v.do("good values", typeIn(paramInput("customer"), "C-1042"), typeIn(paramInput("copies"), "2"), typeIn(paramInput("note"), markup),
 		click("dialog .main"), closed, see("Output so far"), showsValue(markup), clearToasts())
@@ -71,5 +72,18 @@ func TestAlertLinksToTheJobsRunbook(t *testing.T) {
 	v.put(job)
 	v.must(v.s.RunNow(t.Context(), job.ID))
 	v.do("the alert", navigate(v.base), see(job.Description), wait(fmt.Sprintf(`document.querySelector('.needs a[href=%q]')`, job.Runbook)))
+	v.checkScriptErrors()
+}
+
+func TestFormDeclaresAndUsesAParameter(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.put(core.Job{ID: "send", Handler: "exec", Schedule: core.Manual(), Params: []core.Param{{Name: "old"}}, Payload: core.RawJSON([]byte(`{"argv":["true"]}`))})
+	v.do("edit", desktop(), navigate(v.base+"#/edit/send"), typeIn("#f-params", `[{"name": "who"}]`),
+		typeIn("#f-command", `echo ${params.who} "${params.who}"`), click("form.edit .main"), see("Saved send"))
+	got := v.definition("send")
+	if !strings.Contains(got, `{"argv":["echo","${params.who}","${params.who}"]}`) || !strings.Contains(got, `"params":[{"name":"who"}]`) {
+		t.Errorf("the job is %s", got)
+	}
 	v.checkScriptErrors()
 }

@@ -166,6 +166,7 @@ const actions = {
 	async run(d) {
 		const list = ids(d), { askToRun } = await import('./run_form.js');
 		await askToRun(list, d.params && JSON.parse(d.params), (run, hasParams) => {
+			if (jobPage) jobPage.reveal = run.fire;
 			if (page === jobPage || hasParams) location.hash = link(run.job, run.fire);
 		});
 	},

@@ -26,7 +26,7 @@ function words(text) {
 	const list = [];
 	if (!rest || /\n|^\w+=|^(cd|exit|exec|eval|export|set|source|\.|:|umask|ulimit|trap)(\s|$)/.test(rest)) return null;
 	while (rest) {
-		const word = rest.match(/^(?:'[^']*'|"[^"\\$`]*"|[^\s'"\\$`|&;<>()*?[\]{}~#!])+(?=\s|$)/)?.[0];
+		const word = rest.match(/^\$\{params\.\w+\}(?=\s|$)|^"\$\{params\.\w+\}"(?=\s|$)|^(?:'[^']*'|"[^"\\$`]*"|[^\s'"\\$`|&;<>()*?[\]{}~#!])+(?=\s|$)/)?.[0];
 		if (!word) return null;
 		list.push(word.replace(/'([^']*)'|"([^"]*)"/g, (_, a, b) => a ?? b));
 		rest = rest.slice(word.length).trimStart();

@@ -22,8 +22,8 @@ export const upstream = [
 ];
 export const usage = [
 	['description', 'Description', 'area', 'Shown on the page of the job and in its alerts.'],
-	['runbook', 'Runbook', 'text', 'The URL of instructions, such as https://wiki.example.com/backup.'],
-	['params', 'Parameters', 'json', 'Values that a manual run can set, such as [{"name": "customer", "required": true}]. A program reads this one as $BELFRY_PARAM_CUSTOMER.'],
+	['runbook', 'Runbook', 'text', 'The URL of instructions, such as https://example.com/wiki/backup.'],
+	['params', 'Parameters', 'json', 'A list such as [{"name": "customer", "default": "all"}], whose value a command takes as ${params.customer}. The other keys are help, required, pattern, choices and type (text, integer, boolean, date or choice).'],
 ];
 export const rare = {
 	'Downstream jobs': [
@@ -104,7 +104,7 @@ export function changes(form, old, d) {
 			try {
 				v = kinds[kind] ? kinds[kind][1](text) : text;
 			} catch (e) {
-				throw new Problem({ errors: [{ field: name, problem: kind === 'time' ? 'invalid date or time' : e.message, remedy: e.remedy }] });
+				throw new Problem({ errors: [{ field: name, problem: kind === 'time' ? 'invalid date or time' : e.message, remedy: name === 'params' ? 'write a list such as [{"name": "customer"}]' : e.remedy }] });
 			}
 		}
 		if (kind === 'labels' && v && d?.labels) for (const k of Object.keys(d.labels)) v[k] ??= null;

@@ -14,6 +14,8 @@ let why, askedFor;
 let log, reading;
 
 export const page = {
+	// The fire time of a run that the user has just started.
+	reveal: null,
 	url: id => 'jobs/' + path(id),
 	enter(id, _, draw) {
 		why = askedFor = log = reading = null;
@@ -62,7 +64,7 @@ function render(d, id, query, again) {
 	return [
 		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words), !!d.join), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
 			h('p.acts', start(d), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
-				!d.task_state && !d.after_completion && !d.join && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
+				!d.task_state && !d.after_completion && d.definition?.schedule !== 'manual' && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
 		about(d.definition), state(d), required(d, again),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;
@@ -138,6 +140,11 @@ async function ask(id, fire, d, again) {
 	if (askedFor !== state) return;
 	why = answer;
 	again();
+	if (page.reveal !== fire) return;
+	page.reveal = null;
+	// On a phone, the run's output would be below the screen.
+	const section = document.querySelector('section.why');
+	if (section?.getBoundingClientRect().top > innerHeight * .6) section.scrollIntoView();
 }
 
 // read polls the output of the selected run for as long as the page shows that run.

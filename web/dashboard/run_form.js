@@ -53,7 +53,7 @@ function bodyOf(form, params, storedPayload) {
 // askToRun opens the dialog for a list of job IDs. repeated holds the values of an earlier run, if
 // any, and done receives the first job's run and whether it has parameters.
 export async function askToRun(list, repeated, done) {
-	const definition = list.length === 1 && (await api('GET', 'jobs/' + path(list[0]))).definition;
+	const { definition, join } = list.length === 1 ? await api('GET', 'jobs/' + path(list[0])) : {};
 	const params = definition?.params || [], earlier = new Map(Object.entries(repeated || {}));
 	const inputs = params.map(param => input(param, earlier));
 	const removed = [...earlier.keys()].filter(name => !params.some(param => param.name === name));
@@ -64,6 +64,7 @@ export async function askToRun(list, repeated, done) {
 	const started = new Map();
 	ask(`Run ${jobNames(list)} ${repeated ? 'again' : 'now'}?`, [
 		about(definition),
+		join?.missing?.length > 0 && h('p.late', `This run does not wait for ${join.missing.join(', ')}.`),
 		removed.length > 0 && h('p.late', `The earlier run also set ${removed.join(', ')}, which the job no longer has.`),
 		inputs,
 		mayChangePayload && h('details', h('summary', 'Use a different payload'), field('Payload for this run only', 'payload', { rows: 5, spellcheck: 'false' }, 'textarea', payload)),

@@ -75,7 +75,7 @@ function row(run, archive) {
 		h('p.about.soft', h('span.' + tone(kind), word(kind)), facts(run).map(fact => [' · ', fact])),
 		hasLog && h('a.to-log', { href: log, 'aria-label': `Log of ${run.job} at ${at(run.fire)}` }, 'Log'),
 		params.length > 0 && h('p.more.params', params.map(([name, value]) => h('code', `${name}=${value}`))),
-		run.error ? h('p.more.error', styled(run.error_spans, run.error)) : run.reason && h('p.more.soft', times(run.reason, true)));
+		run.error ? h('p.more.error', styled(run.error_spans, run.error), run.last_line && `: ${run.last_line}`) : run.reason && h('p.more.soft', times(run.reason, true)));
 }
 
 function facts(run) {
