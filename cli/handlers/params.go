@@ -20,10 +20,12 @@ import (
 // paramVariable is the prefix of the environment variables that hold the values.
 const paramVariable = "BELFRY_PARAM_"
 
+func variableOf(param string) string { return paramVariable + strings.ToUpper(param) }
+
 var (
 	wholeReference   = regexp.MustCompile(`^\$\{params\.([^{}]*)\}$`)
 	anyReference     = regexp.MustCompile(`\$\{\s*params?\.`) // includes the likeliest misspellings
-	anyVariable      = regexp.MustCompile(paramVariable + `(\w+)`)
+	anyVariable      = regexp.MustCompile(paramVariable + `\w+`)
 	expandedVariable = regexp.MustCompile(`(\$\{?|%)` + paramVariable)
 	jsonString       = regexp.MustCompile(`"(?:[^"\\]|\\.)*"(\s*:)?`)
 )
@@ -76,9 +78,9 @@ func (b *binder) forbidOutside(payload any, allowed ...string) {
 
 // checkVariables rejects the variable of an undeclared parameter, which a script would take as empty.
 func (b *binder) checkVariables(field, text string) {
-	for _, match := range anyVariable.FindAllStringSubmatch(text, -1) {
-		if !slices.ContainsFunc(b.declared, func(p core.Param) bool { return strings.ToUpper(p.Name) == match[1] }) {
-			b.fail(field, "no parameter has the variable "+match[0], "write a declared name in uppercase letters")
+	for _, variable := range anyVariable.FindAllString(text, -1) {
+		if !slices.ContainsFunc(b.declared, func(p core.Param) bool { return variableOf(p.Name) == variable }) {
+			b.fail(field, "no parameter has the variable "+variable, "write a declared name in uppercase letters")
 		}
 	}
 }
@@ -128,7 +130,7 @@ func (p *ExecPayload) bind(run *core.Run) error {
 // paramVariables returns the run's values as environment variables.
 func paramVariables(run *core.Run) (env []string) {
 	for name, value := range run.Params.Map() {
-		env = append(env, paramVariable+strings.ToUpper(name)+"="+value)
+		env = append(env, variableOf(name)+"="+value)
 	}
 	return env
 }
