@@ -34,6 +34,8 @@ func fill(v reflect.Value, next *int) {
 		*target = Every(time.Hour)
 	case *Payload:
 		*target = JSON(text)
+	case *jobdef.Values:
+		*target = jobdef.ValuesOf(map[string]string{text: text})
 	case *step.OutcomeKind:
 		*target = step.Lost // attempts are encoded, so their kind must be valid
 	case *error:
@@ -70,7 +72,7 @@ func flatten(path string, v reflect.Value) (lines []string) {
 	switch value := v.Interface().(type) {
 	case Attempts:
 		return flatten(path, reflect.ValueOf(value.All()))
-	case time.Time, Schedule, schedule.Schedule, Payload, jobdef.Payload:
+	case time.Time, Schedule, schedule.Schedule, Payload, jobdef.Payload, ParamValues:
 		return []string{fmt.Sprint(path, "=", value)}
 	}
 	switch v.Kind() {
@@ -129,7 +131,7 @@ func TestCounterpartsHaveTheSameJSONNames(t *testing.T) {
 		}
 		return list
 	}
-	for _, pair := range [][2]any{{Job{}, jobdef.Job{}}, {Misfire{}, jobdef.Misfire{}}, {Retry{}, jobdef.Retry{}}} {
+	for _, pair := range [][2]any{{Job{}, jobdef.Job{}}, {Misfire{}, jobdef.Misfire{}}, {Retry{}, jobdef.Retry{}}, {Param{}, jobdef.Param{}}} {
 		if public, internal := tags(pair[0]), tags(pair[1]); !slices.Equal(public, internal) {
 			t.Errorf("%T has the tags %q, but %T has %q", pair[0], public, pair[1], internal)
 		}

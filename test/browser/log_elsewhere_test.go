@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"sync/atomic"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -23,6 +25,10 @@ type farArchive struct {
 
 func (a *farArchive) Lines(context.Context, archive.LinesQuery) (archive.LinesPage, error) {
 	return archive.LinesPage{}, a.err.Load()
+}
+
+func (*farArchive) Outcomes(context.Context, archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
+	return func(func(core.Outcome, error) bool) {}
 }
 
 func TestLogPageLinksToAnotherMachine(t *testing.T) {
