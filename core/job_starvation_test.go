@@ -12,12 +12,14 @@ import (
 // TestBusyScheduleStarvesNoRun uses jobs that are due again whenever a worker becomes free.
 func TestBusyScheduleStarvesNoRun(t *testing.T) {
 	for name, job := range map[string]core.Job{
-		"skip":          {},
-		"queue":         {Overlap: core.OverlapQueue},
-		"replace":       {Overlap: core.OverlapReplace},
-		"allow":         {Overlap: core.OverlapAllow},
-		"queue-grouped": {Overlap: core.OverlapQueue, Group: "one"},
-		"allow-grouped": {Overlap: core.OverlapAllow, Group: "one"},
+		"skip":            {},
+		"queue":           {Overlap: core.OverlapQueue},
+		"replace":         {Overlap: core.OverlapReplace},
+		"allow":           {Overlap: core.OverlapAllow},
+		"queue-grouped":   {Overlap: core.OverlapQueue, Group: "one"},
+		"allow-grouped":   {Overlap: core.OverlapAllow, Group: "one"},
+		"skip-every-pod":  {EveryPod: core.AllPods},
+		"allow-every-pod": {Overlap: core.OverlapAllow, EveryPod: core.AllPods},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -42,7 +44,11 @@ func TestBusyScheduleStarvesNoRun(t *testing.T) {
 				for _, run := range c.ran(job.ID) {
 					started[run.Cause]++
 				}
-				if started[core.CauseManual] != 2 || started[core.CauseBackfill] != 2 || started[core.CauseSchedule]+started[core.CauseMisfire] < 30 {
+				want := 2
+				if job.EveryPod != "" {
+					want *= len(c.pods)
+				}
+				if started[core.CauseManual] != want || started[core.CauseBackfill] != want || started[core.CauseSchedule]+started[core.CauseMisfire] < 30 {
 					t.Errorf("the handler has run %v", started)
 				}
 				c.checkOnce()

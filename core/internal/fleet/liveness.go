@@ -39,6 +39,7 @@ type View struct {
 	name      map[string]string            // pod names by session, including dead sessions
 	suspected map[string]bool              // open sessions whose heartbeats are overdue
 	stuck     []Stuck                      // see StuckElsewhere
+	listed    ListingTicket                // see ListedAfter
 	Pods      map[string][]assign.Assignee // pods that serve each queue
 	All       []*Peer                      // open sessions, including this pod's
 	Eligible  []*Peer                      // open sessions of pods that are not draining and have a correct clock
@@ -79,7 +80,8 @@ func (m *SessionManager) suspectAfter() time.Duration {
 func (m *SessionManager) readSessions(ctx context.Context) {
 	call, cancel := context.WithTimeout(ctx, m.callTimeout())
 	defer cancel()
-	if m.readRoster(ctx) {
+	requested := ListingTicket(m.requested.Load())
+	if m.readRoster(ctx) && requested == m.listed {
 		return
 	}
 	sent := m.clock.Now().Mono
@@ -88,6 +90,7 @@ func (m *SessionManager) readSessions(ctx context.Context) {
 		return // keep the old view; a session is declared dead only after a successful read
 	}
 
+	m.listed = requested
 	now := m.clock.Now()
 	expired := m.findExpired(all, sessionsRead{clock: m.clock, sent: sent, received: now.Mono})
 	m.checkClocks(now)
@@ -203,9 +206,10 @@ func (m *SessionManager) buildView(asOf time.Duration) *View {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	view := &View{
-		live: make(map[string]step.Liveness, len(m.peers)+1),
-		name: make(map[string]string, len(m.peers)),
-		Pods: map[string][]assign.Assignee{},
+		live:   make(map[string]step.Liveness, len(m.peers)+1),
+		name:   make(map[string]string, len(m.peers)),
+		listed: m.listed,
+		Pods:   map[string][]assign.Assignee{},
 	}
 	for _, peer := range m.peers {
 		view.name[peer.ID] = peer.Pod
@@ -273,3 +277,17 @@ func (m *SessionManager) track(id string) {
 
 // Refresh requests a read of the sessions without waiting for it.
 func (m *SessionManager) Refresh() { clock.Signal(m.refreshSignal) }
+
+// A ListingTicket identifies a call of [SessionManager.RequestListing].
+type ListingTicket uint64
+
+// RequestListing is like Refresh, but asks for the store's own listing, because the roster may be
+// older than the request. A failed listing is repeated after the next heartbeat.
+func (m *SessionManager) RequestListing() ListingTicket {
+	ticket := ListingTicket(m.requested.Add(1))
+	m.Refresh()
+	return ticket
+}
+
+// ListedAfter reports whether the view includes a listing that began after the ticket was issued.
+func (v *View) ListedAfter(ticket ListingTicket) bool { return v != nil && v.listed >= ticket }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -48,7 +49,9 @@ type SessionManager struct {
 
 	heartbeatSignal chan struct{} // requests an immediate heartbeat
 	refreshSignal   chan struct{} // requests an immediate read of the sessions
+	requested       atomic.Uint64 // the latest ticket from RequestListing
 
+	listed      ListingTicket // the latest ticket that a listing has served
 	serverKnown bool          // OnServer has been called
 	warned      time.Duration // monotonic time of the last clock warning
 	roster      rosterState

@@ -127,6 +127,9 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 	}
 
 	state, effects := step.Apply(job.spec, job.state, job.events, env)
+	if effects.NeedsPods {
+		pod.requestListing(job)
+	}
 	switch {
 	case effects.NeedsSessions:
 		pod.fleet.sessions.Refresh()
@@ -152,7 +155,11 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		job.events = nil
 		job.writeBy = 0
 		pod.reconcileRuns(job, now)
-		pod.releaseOrAwaitWorker(job, budget, now)
+		if effects.NeedsPods {
+			pod.jobs.timed.push(job, now.Store+listingPoll)
+		} else {
+			pod.releaseOrAwaitWorker(job, budget, now)
+		}
 		return 0
 	}
 
@@ -257,6 +264,9 @@ func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Re
 	env.CanRun = pod.canRun(job.spec) && pod.admitsFireTimes(job, now)
 	if job.turn != nil {
 		env.Declines = declinesTakeover(job)
+	}
+	if job.spec.EveryPod != "" {
+		env.PodsStale = func(run *step.Run) bool { return pod.podsStale(job, run) }
 	}
 	env.TTL += pod.clock.Jump() // claims must also look valid to pods that follow the store's clock
 	env.Disturbed = min(clock.Micros(pod.shared.storeFailed.Load()), now.Store)

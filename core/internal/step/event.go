@@ -31,6 +31,7 @@ type Env struct {
 
 	Alive       func(session string) Liveness
 	Pods        func(*jobdef.Spec) []string   // returns the sessions of all live pods that can run the job, including this pod
+	PodsStale   func(*Run) bool               // reports whether the result of Pods is too old for an every_pod trigger; may be nil
 	Held        func(claim string) bool       // reports whether this pod still holds one of its own claims
 	Reconnected func(session string) bool     // reports whether the pod of a dead session has a live one; may be nil
 	Cordoned    func(session string) bool     // may be nil
@@ -150,6 +151,7 @@ type Effects struct {
 	Fire          clock.Micros // fire time of the manual trigger that the step created
 	Err           error        // why a request was rejected; if set, nothing may be written
 	NeedsSessions bool         // nothing was decided; the caller must read the sessions and step again
+	NeedsPods     bool         // an every_pod trigger waits; the caller must update Env.Pods and step again
 	NeedsTicket   bool         // the task has a new place; the caller must call SetTicket before it writes
 	Remaining     []Event      // events that exceeded the step's budget; the caller must step again
 	Remove        bool         // the record can be deleted from the store

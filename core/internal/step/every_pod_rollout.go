@@ -75,8 +75,15 @@ func (s *stepper) waitsForBusyPods(run *Run) bool {
 	return run.Manual() || s.spec.MustRun() || run.Fire <= s.state.BusySince
 }
 
-// fanOut turns the waiting run at index i into one run per pod.
+// fanOut turns the waiting run at index i into one run per pod. The run keeps waiting if the list of
+// pods is too old for it (R26).
 func (s *stepper) fanOut(i int) {
+	if s.env.PodsStale != nil && s.env.PodsStale(&s.state.Runs[i]) {
+		s.effects.NeedsPods = true
+		s.env.CanRun = false // no later trigger may pass it
+		return
+	}
+
 	first := s.state.Runs[i]
 	pods := slices.Clone(s.pods())
 	if len(pods) > maxPods {
@@ -132,6 +139,7 @@ func (s *stepper) fanOut(i int) {
 func (s *stepper) addRun(r Run) int {
 	s.state.Runs = append(s.state.Runs, r)
 	s.state.Counts.Fires++
+	s.effects.Changed = true
 	return len(s.state.Runs) - 1
 }
 
