@@ -3,6 +3,8 @@ package core_test
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,12 +24,16 @@ func (s noSessionHintsStore) Watch(ctx context.Context, fn func(core.Change)) er
 	})
 }
 
-// addReadyPod starts another pod, and returns as soon as it is ready.
-func (c *cluster) addReadyPod() {
-	store := noSessionHintsStore{&networkStore{Store: c.store.Connect(), oneWay: 2 * time.Millisecond}}
-	p := c.startWith(store, core.Options{Name: fmt.Sprint("pod-", len(c.pods))}, nil)
-	for !p.CanWrite() {
-		<-time.After(time.Millisecond)
+// addServingPod starts another pod, and returns as soon as the store lists it as serving.
+func (c *cluster) addServingPod(store core.Store) {
+	name := fmt.Sprint("pod-", len(c.pods))
+	c.startWith(noSessionHintsStore{&networkStore{Store: store, oneWay: 2 * time.Millisecond}}, core.Options{Name: name}, nil)
+	for client := c.client(); ; <-time.After(10 * time.Millisecond) {
+		pods, err := client.Pods(c.t.Context())
+		c.must(err)
+		if slices.ContainsFunc(pods, func(p core.Pod) bool { return p.Name == name && !p.ClockOff }) {
+			return
+		}
 	}
 }
 
@@ -36,7 +42,7 @@ func onEveryPod(id string, schedule core.Schedule) core.Job {
 }
 
 // TestRequestedRunReachesANewPod acts like a deployment script, which runs a job as soon as the new
-// pod is ready. The larger fleet reads its sessions from the roster.
+// pod serves. The large fleet reads its sessions from the roster.
 func TestRequestedRunReachesANewPod(t *testing.T) {
 	requests := map[string]func(c *cluster, id string){
 		"manual": func(c *cluster, id string) {
@@ -50,19 +56,29 @@ func TestRequestedRunReachesANewPod(t *testing.T) {
 		"backfill": func(c *cluster, id string) { c.backfillDays(onEveryPod(id, core.Manual()), 1) },
 		"one-off":  func(c *cluster, id string) { c.put(onEveryPod(id, core.At(time.Now().Add(time.Millisecond)))) },
 	}
+	withClock := func(c *cluster) core.Store { return c.store.Connect() }
+	withoutClock := func(c *cluster) core.Store { return &clocklessStore{Store: c.store.Connect()} }
+	fleets := map[string]struct {
+		pods    int
+		connect func(*cluster) core.Store
+	}{
+		"small":     {1, withClock},
+		"large":     {12, withClock},
+		"clockless": {2, withoutClock},
+	}
 	for name, request := range requests {
-		for _, pods := range []int{1, 12} {
-			t.Run(fmt.Sprint(name, "/", pods), func(t *testing.T) {
+		for kind, fleet := range fleets {
+			t.Run(name+"/"+kind, func(t *testing.T) {
 				bubble.Test(t, func(t *testing.T) {
 					c := newCluster(t)
 					defer c.stopAll()
-					for range pods {
-						c.addReadyPod()
+					for range fleet.pods {
+						c.addServingPod(fleet.connect(c))
 					}
 					time.Sleep(3300 * time.Millisecond)
 					for round := range 4 {
 						id := fmt.Sprint("warm-", round)
-						c.addReadyPod()
+						c.addServingPod(fleet.connect(c))
 						request(c, id)
 						time.Sleep(5300 * time.Millisecond)
 						c.wantOnEachPod(id, 1)
@@ -94,6 +110,10 @@ func TestRequestedRunWaitsForTheSessions(t *testing.T) {
 			t.Errorf("the first run has no outcome: %+v", counts)
 		}
 
+		if !c.saw(core.EventStore, func(e core.Event) bool { return strings.Contains(fmt.Sprint(e.Err), "list the pods") }) {
+			t.Error("the pod has not reported why the run waits")
+		}
+
 		store.now.Store(false)
 		time.Sleep(2 * time.Second)
 		c.wantOnEachPod("each", 2)
@@ -121,4 +141,37 @@ func TestRequestedRunsReachBusyPods(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRequestedRunKeepsItsWorkerDuringTheListing(t *testing.T) {
+	withDistantPods(t, 1, 1, func(_ *testing.T, c *cluster) {
+		c.enqueueBacklog(5, time.Minute, core.Task{})
+		time.Sleep(time.Second)
+		c.put(onEveryPod("manual", core.Manual()), onEveryPod("once", core.At(time.Now().Add(time.Second))))
+		c.runNow("manual")
+		c.backfillDays(onEveryPod("backfill", core.Manual()), 3)
+		time.Sleep(70 * time.Second) // only the first task has ended
+		c.wantOnEachPod("manual", 1)
+		c.wantOnEachPod("once", 1)
+		c.wantOnEachPod("backfill", 3)
+	})
+}
+
+func TestRequestedRunGivesUpItsWorkerIfTheListingFails(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		store := &noSessionsStore{Store: c.store.Connect()}
+		c.startWith(store, core.Options{Concurrency: 1}, nil)
+		time.Sleep(time.Second)
+		store.now.Store(true)
+		c.put(onEveryPod("each", core.Manual()))
+		c.runNow("each")
+		time.Sleep(time.Second / 2)
+		c.enqueueBacklog(5, 0, core.Task{})
+		time.Sleep(5 * time.Second)
+		if n := len(c.ran("")); n != 5 {
+			t.Errorf("%d runs have started, want the 5 tasks", n)
+		}
+	})
 }

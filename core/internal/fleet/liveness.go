@@ -39,7 +39,7 @@ type View struct {
 	name      map[string]string            // pod names by session, including dead sessions
 	suspected map[string]bool              // open sessions whose heartbeats are overdue
 	stuck     []Stuck                      // see StuckElsewhere
-	listed    ListingTicket                // see ListedAfter
+	listed    ListingRequest               // see ListedAfter
 	Pods      map[string][]assign.Assignee // pods that serve each queue
 	All       []*Peer                      // open sessions, including this pod's
 	Eligible  []*Peer                      // open sessions of pods that are not draining and have a correct clock
@@ -80,13 +80,16 @@ func (m *SessionManager) suspectAfter() time.Duration {
 func (m *SessionManager) readSessions(ctx context.Context) {
 	call, cancel := context.WithTimeout(ctx, m.callTimeout())
 	defer cancel()
-	requested := ListingTicket(m.requested.Load())
+	requested := ListingRequest(m.requested.Load())
 	if m.readRoster(ctx) && requested == m.listed {
 		return
 	}
 	sent := m.clock.Now().Mono
 	all, err := m.store.Sessions(call)
 	if err != nil {
+		if requested != m.listed && ctx.Err() == nil {
+			m.OnStoreError(fmt.Errorf("list the pods for an every_pod run: %w", err))
+		}
 		return // keep the old view; a session is declared dead only after a successful read
 	}
 
@@ -278,16 +281,16 @@ func (m *SessionManager) track(id string) {
 // Refresh requests a read of the sessions without waiting for it.
 func (m *SessionManager) Refresh() { clock.Signal(m.refreshSignal) }
 
-// A ListingTicket identifies a call of [SessionManager.RequestListing].
-type ListingTicket uint64
+// A ListingRequest identifies a call of [SessionManager.RequestListing].
+type ListingRequest uint64
 
 // RequestListing is like Refresh, but asks for the store's own listing, because the roster may be
 // older than the request. A failed listing is repeated after the next heartbeat.
-func (m *SessionManager) RequestListing() ListingTicket {
-	ticket := ListingTicket(m.requested.Add(1))
-	m.Refresh()
-	return ticket
+func (m *SessionManager) RequestListing() ListingRequest {
+	request := ListingRequest(m.requested.Add(1))
+	clock.Signal(m.listingSignal)
+	return request
 }
 
-// ListedAfter reports whether the view includes a listing that began after the ticket was issued.
-func (v *View) ListedAfter(ticket ListingTicket) bool { return v != nil && v.listed >= ticket }
+// ListedAfter reports whether the view includes a listing that began after the request.
+func (v *View) ListedAfter(request ListingRequest) bool { return v != nil && v.listed >= request }

@@ -49,11 +49,12 @@ type SessionManager struct {
 
 	heartbeatSignal chan struct{} // requests an immediate heartbeat
 	refreshSignal   chan struct{} // requests an immediate read of the sessions
-	requested       atomic.Uint64 // the latest ticket from RequestListing
+	listingSignal   chan struct{} // like refreshSignal, but the roster's author obeys it too
+	requested       atomic.Uint64 // the latest ListingRequest
 
-	listed      ListingTicket // the latest ticket that a listing has served
-	serverKnown bool          // OnServer has been called
-	warned      time.Duration // monotonic time of the last clock warning
+	listed      ListingRequest // the latest request that a listing has served
+	serverKnown bool           // OnServer has been called
+	warned      time.Duration  // monotonic time of the last clock warning
 	roster      rosterState
 
 	clocks                peerClocks                // the peers' clocks; this and the following fields are guarded by mu
@@ -95,6 +96,7 @@ func NewSessionManager(store storeio.Store, clock *clock.Clock, name string, ttl
 		ttl:             ttl,
 		heartbeatSignal: make(chan struct{}, 1),
 		refreshSignal:   make(chan struct{}, 1),
+		listingSignal:   make(chan struct{}, 1),
 		clocks:          newPeerClocks(),
 		peers:           map[string]*Peer{},
 	}
@@ -216,6 +218,9 @@ func (m *SessionManager) heartbeatLoop(ctx context.Context) error {
 				continue
 			}
 			// This pod's session may have been ended. Renew it to find out.
+		case <-m.listingSignal:
+			m.readSessions(ctx)
+			continue
 		case <-between.C:
 			m.readSessions(ctx)
 			continue

@@ -22,6 +22,7 @@ type claimPlanner struct {
 	// overlapping holds the due jobs that need a worker but cannot be in atDue, because they must
 	// stay in jobTable.timed for their other runs.
 	overlapping map[*heldJob]bool
+	listing     map[*heldJob]bool // every-pod jobs that keep a worker; see awaitListing
 
 	// receivers holds the jobs that pass a notification to a handler.
 	receivers map[jobdef.Receiver]*receiver

@@ -111,6 +111,7 @@ func (pod *Pod) addEvents(b *batch, size int, now clock.Reading) {
 // returns the number of triggers that the change claims.
 func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now clock.Reading) int {
 	job.unqueue()
+	delete(pod.claims.listing, job)
 	if pod.awaitDefinition(job, now) {
 		return 0
 	}
@@ -128,7 +129,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 
 	state, effects := step.Apply(job.spec, job.state, job.events, env)
 	if effects.NeedsPods {
-		pod.requestListing(job)
+		pod.requestListing(job, now)
 	}
 	switch {
 	case effects.NeedsSessions:
@@ -156,7 +157,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		job.writeBy = 0
 		pod.reconcileRuns(job, now)
 		if effects.NeedsPods {
-			pod.jobs.timed.push(job, now.Store+listingPoll)
+			pod.awaitListing(job, now)
 		} else {
 			pod.releaseOrAwaitWorker(job, budget, now)
 		}

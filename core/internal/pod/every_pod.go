@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -28,38 +26,6 @@ func (pod *Pod) eligiblePods(spec *jobdef.Spec) []string {
 		}
 	}
 	return sessions
-}
-
-// listingPoll is how often a job checks whether the listing that it waits for has arrived.
-const listingPoll = 10 * clock.Millisecond
-
-// podsStale implements step.Env.PodsStale (R26). A recurring fire time accepts any view. Every other
-// trigger needs a listing that began after this pod read the trigger.
-func (pod *Pod) podsStale(job *heldJob, run *step.Run) bool {
-	if !run.Manual() && !job.spec.MustRun() {
-		return false
-	}
-	ticket, requested := job.listings[run.Fire]
-	return !requested || !pod.fleet.view.ListedAfter(ticket)
-}
-
-// requestListing requests a listing for the job's waiting triggers. Each trigger keeps its first
-// ticket, so that a stream of new triggers cannot starve it.
-func (pod *Pod) requestListing(job *heldJob) {
-	next := sync.OnceValue(pod.fleet.sessions.RequestListing)
-	listings := map[clock.Micros]fleet.ListingTicket{}
-	for i := range job.state.Runs {
-		run := &job.state.Runs[i]
-		if !run.Fresh() {
-			continue
-		}
-		ticket, requested := job.listings[run.Fire]
-		if !requested {
-			ticket = next()
-		}
-		listings[run.Fire] = ticket
-	}
-	job.listings = listings
 }
 
 // hasAssignedRun reports whether the job has a run that is assigned to this pod and not yet

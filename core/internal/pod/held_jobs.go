@@ -8,7 +8,6 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -34,8 +33,7 @@ type heldJob struct {
 
 	definitionReads uint8  // see awaitDefinition
 	taker           string // the session to which the next change hands the job; see releaseWaitingJobs
-
-	listings map[clock.Micros]fleet.ListingTicket // by the fire time of a waiting every-pod trigger; see podsStale
+	listings        listingRequests
 
 	queue     *jobQueue    // the queue that contains the job, or nil
 	when      clock.Micros // the job's sort key in queue

@@ -228,6 +228,7 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	pod.shared.view.Store(view)
 	pod.reassignLanes(now)
 	pod.releaseWaitingJobs(now)
+	pod.resumeAfterListing(now)
 	pod.publishActivity(now.Store)
 }
 

@@ -36,7 +36,7 @@ func (p *claimPlanner) inBurst(now time.Duration) bool {
 func (pod *Pod) workersForTasks(now clock.Reading) (free, above int) {
 	switch job := pod.claims.firstDue(now.Store); {
 	case job == nil:
-		keptForJobs := len(pod.groups.asking) + len(pod.claims.overlapping) + pod.claims.writing.countDue(now.Store)
+		keptForJobs := len(pod.groups.asking) + len(pod.claims.overlapping) + len(pod.claims.listing) + pod.claims.writing.countDue(now.Store)
 		return pod.freeWorkers(now) - keptForJobs, lane.AnyPriority
 	case pod.claims.inBurst(now.Mono):
 		share := max(1, pod.opts.Concurrency/2) - pod.lanes.Workers() + pod.lanes.Reserved()

@@ -61,9 +61,6 @@ func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
 		if pod.heldElsewhere(job, now.Store) || !pod.serves(job, now) {
 			return
 		}
-		if job.spec.EveryPod != "" {
-			pod.requestListing(job) // now, so that the job can use the next free worker
-		}
 	}
 
 	pod.jobs.byKey[job.rec.Key] = job

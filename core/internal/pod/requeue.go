@@ -19,6 +19,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		return
 	}
 	job.unqueue()
+	delete(pod.claims.listing, job)
 	if job.change != nil {
 		pod.jobs.timed.push(job, now.Store)
 		return
@@ -193,6 +194,7 @@ func (pod *Pod) forget(job *heldJob) {
 	}
 	pod.groups.withdraw(job)
 	delete(pod.claims.overlapping, job)
+	delete(pod.claims.listing, job)
 	if pod.jobs.byKey[job.rec.Key] == job {
 		delete(pod.jobs.byKey, job.rec.Key)
 	}

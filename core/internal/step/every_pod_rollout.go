@@ -80,7 +80,7 @@ func (s *stepper) waitsForBusyPods(run *Run) bool {
 func (s *stepper) fanOut(i int) {
 	if s.env.PodsStale != nil && s.env.PodsStale(&s.state.Runs[i]) {
 		s.effects.NeedsPods = true
-		s.env.CanRun = false // no later trigger may pass it
+		s.env.CanRun = false // later triggers must not overtake this run
 		return
 	}
 

@@ -1,0 +1,72 @@
+package pod
+
+import (
+	"sync"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+const (
+	// listingRecheck is how often a job that waits for a listing is stepped, which renews its claims.
+	listingRecheck = 100 * clock.Millisecond
+
+	// listingKeepsWorker is how long such a job keeps a free worker from the tasks (R39).
+	listingKeepsWorker = time.Second
+)
+
+// listingRequests holds the listings of the sessions that an every-pod job has requested.
+type listingRequests struct {
+	byFire map[clock.Micros]fleet.ListingRequest // for each waiting trigger
+	latest time.Duration                         // monotonic time of the latest request
+}
+
+// podsStale implements step.Env.PodsStale (R26). A recurring fire time accepts any view. Every other
+// trigger needs a listing that began after this pod read the trigger.
+func (pod *Pod) podsStale(job *heldJob, run *step.Run) bool {
+	if !run.Manual() && !job.spec.MustRun() {
+		return false
+	}
+	request, known := job.listings.byFire[run.Fire]
+	return !known || !pod.fleet.view.ListedAfter(request)
+}
+
+// requestListing requests a listing for the job's waiting triggers. Each trigger keeps its first
+// request, so that a stream of new triggers cannot starve it.
+func (pod *Pod) requestListing(job *heldJob, now clock.Reading) {
+	next := sync.OnceValue(pod.fleet.sessions.RequestListing)
+	listings := map[clock.Micros]fleet.ListingRequest{}
+	for i := range job.state.Runs {
+		run := &job.state.Runs[i]
+		if !run.Fresh() {
+			continue
+		}
+		request, known := job.listings.byFire[run.Fire]
+		if !known {
+			request = next()
+			job.listings.latest = now.Mono
+		}
+		listings[run.Fire] = request
+	}
+	job.listings.byFire = listings
+}
+
+// awaitListing queues a job whose next claim lacks only a listing.
+func (pod *Pod) awaitListing(job *heldJob, now clock.Reading) {
+	pod.jobs.timed.push(job, now.Store+listingRecheck)
+	if now.Mono-job.listings.latest < listingKeepsWorker {
+		pod.claims.listing = lazymap.Set(pod.claims.listing, job, true)
+	}
+}
+
+// resumeAfterListing steps the jobs that have kept a worker, because the pod has a new view.
+func (pod *Pod) resumeAfterListing(now clock.Reading) {
+	for job := range pod.claims.listing {
+		if job.queue == &pod.jobs.timed {
+			pod.jobs.timed.push(job, now.Store)
+		}
+	}
+}
