@@ -56,7 +56,7 @@
 //   - Monitor the cluster: [Scheduler.Survey], [Scheduler.Pods], [Scheduler.Order],
 //     [Scheduler.Space], [Scheduler.Now]. [Options.OnEvent] receives events as they happen.
 //   - Describe this pod: [Scheduler.Handlers], [Scheduler.Session], [Scheduler.Epoch],
-//     [Scheduler.Store], [Scheduler.Started], [Scheduler.CanWrite].
+//     [Scheduler.Store], [Scheduler.Started], [Scheduler.Ready].
 //   - Use distributed locks: [Scheduler.Lock], [Scheduler.TryLock], [Scheduler.Locks].
 //   - Stop work for maintenance: [Scheduler.Hold], [Scheduler.EndHold], [Scheduler.Cordon],
 //     [Scheduler.Uncordon], [Scheduler.Maintenance].

@@ -32,10 +32,11 @@ func TestBusyScheduleStarvesNoRun(t *testing.T) {
 					})
 				}
 				job.ID, job.Handler, job.Schedule = "busy", "work", core.Every(time.Second)
-				c.put(job)
+				c.put(job, manual("upstream", job.ID))
 				time.Sleep(3300 * time.Millisecond)
 				c.runNow(job.ID)
 				c.runNow(job.ID)
+				c.runNow("upstream")
 				_, err := c.client().Backfill(t.Context(), job.ID, time.Now().Add(-time.Hour), time.Now().Add(2*time.Second-time.Hour))
 				c.must(err)
 				time.Sleep(3 * time.Minute)
@@ -44,11 +45,12 @@ func TestBusyScheduleStarvesNoRun(t *testing.T) {
 				for _, run := range c.ran(job.ID) {
 					started[run.Cause]++
 				}
-				want := 2
+				pods := 1
 				if job.EveryPod != "" {
-					want *= len(c.pods)
+					pods = len(c.pods)
 				}
-				if started[core.CauseManual] != want || started[core.CauseBackfill] != want || started[core.CauseSchedule]+started[core.CauseMisfire] < 30 {
+				// A downstream run also has the cause "manual".
+				if started[core.CauseManual] != 3*pods || started[core.CauseBackfill] != 2*pods || started[core.CauseSchedule]+started[core.CauseMisfire] < 30 {
 					t.Errorf("the handler has run %v", started)
 				}
 				c.checkOnce()

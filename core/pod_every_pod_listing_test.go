@@ -3,7 +3,6 @@ package core_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,15 +23,13 @@ func (s noSessionHintsStore) Watch(ctx context.Context, fn func(core.Change)) er
 	})
 }
 
-// addServingPod starts another pod, and returns as soon as the store lists it as serving.
-func (c *cluster) addServingPod(store core.Store) {
+// addReadyPod starts another pod, and returns as soon as the pod is ready.
+func (c *cluster) addReadyPod(store core.Store) {
 	name := fmt.Sprint("pod-", len(c.pods))
-	c.startWith(noSessionHintsStore{&networkStore{Store: store, oneWay: 2 * time.Millisecond}}, core.Options{Name: name}, nil)
-	for client := c.client(); ; <-time.After(10 * time.Millisecond) {
-		pods, err := client.Pods(c.t.Context())
-		c.must(err)
-		if slices.ContainsFunc(pods, func(p core.Pod) bool { return p.Name == name && !p.ClockOff }) {
-			return
+	p := c.startWith(noSessionHintsStore{&networkStore{Store: store, oneWay: 2 * time.Millisecond}}, core.Options{Name: name}, nil)
+	for start := time.Now(); !p.Ready(); <-time.After(time.Millisecond) {
+		if time.Since(start) > 2*time.Second {
+			c.t.Fatalf("%s is not ready", name)
 		}
 	}
 }
@@ -42,7 +39,7 @@ func onEveryPod(id string, schedule core.Schedule) core.Job {
 }
 
 // TestRequestedRunReachesANewPod acts like a deployment script, which runs a job as soon as the new
-// pod serves. The large fleet reads its sessions from the roster.
+// pod is ready. The large fleet reads its sessions from the roster.
 func TestRequestedRunReachesANewPod(t *testing.T) {
 	requests := map[string]func(c *cluster, id string){
 		"manual": func(c *cluster, id string) {
@@ -73,12 +70,12 @@ func TestRequestedRunReachesANewPod(t *testing.T) {
 					c := newCluster(t)
 					defer c.stopAll()
 					for range fleet.pods {
-						c.addServingPod(fleet.connect(c))
+						c.addReadyPod(fleet.connect(c))
 					}
 					time.Sleep(3300 * time.Millisecond)
 					for round := range 4 {
 						id := fmt.Sprint("warm-", round)
-						c.addServingPod(fleet.connect(c))
+						c.addReadyPod(fleet.connect(c))
 						request(c, id)
 						time.Sleep(5300 * time.Millisecond)
 						c.wantOnEachPod(id, 1)

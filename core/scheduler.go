@@ -125,11 +125,12 @@ func (s *Scheduler) Session() string {
 	return ""
 }
 
-// CanWrite reports whether the pod has a session, and none of its claims or results has failed with
-// [ErrRefused] in the last few seconds. It does not call the store.
-func (s *Scheduler) CanWrite() bool {
+// Ready reports whether the pod has a session, and none of its claims or results has failed with
+// [ErrRefused] in the last few seconds. If the store has no clock, a new pod must also have compared its
+// clock with those of the other pods, and published the result. Ready does not call the store.
+func (s *Scheduler) Ready() bool {
 	pod := s.pod.Load()
-	return pod != nil && pod.CanWrite()
+	return pod != nil && pod.Ready()
 }
 
 // Epoch returns the store epoch that this pod is using. An epoch identifies a generation of the

@@ -32,7 +32,7 @@ import "context"
 // Get, Due, List, Log and Sessions may return stale data. However, a read must reflect every commit
 // that is more than one second old. A read must also reflect every commit that this client has
 // already observed. [Task.Ordered] and [Job.EveryPod] rely on one more property: once a read has shown
-// a commit, later reads reflect all commits and session changes that were acknowledged before that one
+// a commit, later reads reflect all commits and session changes that were acknowledged before that commit
 // was sent. A store has it if it reads from a primary, or from a replica that applies commits in order.
 //
 // A page of results holds at most q.Limit items, and its total size is capped at about 4 MiB. Only

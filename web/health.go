@@ -14,14 +14,14 @@ const requestTimeout = 15 * time.Second
 
 // A readiness check waits briefly for a session, because a pod that has just started has none yet.
 const (
-	writableWait = 2 * time.Second
-	writablePoll = 20 * time.Millisecond
+	readyWait = 2 * time.Second
+	readyPoll = 20 * time.Millisecond
 )
 
 func healthy(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
 
-// ready serves /readyz, which reports whether the store accepts requests. A pod must also be able to
-// write. The response names the cause of a failure without the store's own message, because the
+// ready serves /readyz, which reports whether the store accepts requests. A pod must also be ready
+// itself. The response names the cause of a failure without the store's own message, because the
 // endpoint is unauthenticated.
 func (a *api) ready(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/3)
@@ -31,7 +31,7 @@ func (a *api) ready(w http.ResponseWriter, r *http.Request) {
 		notReady(w, p.Cause+"; "+p.Remedy)
 		return
 	}
-	if (a.opts.Pod || a.s.Started()) && !a.awaitWritable(ctx) {
+	if (a.opts.Pod || a.s.Started()) && !a.awaitPod(ctx) {
 		notReady(w, "the pod is starting, has stopped or cannot write to the store; check the pod's log")
 		return
 	}
@@ -43,15 +43,15 @@ func notReady(w http.ResponseWriter, reason string) {
 	http.Error(w, reason, http.StatusServiceUnavailable)
 }
 
-// awaitWritable reports whether the pod can write, or becomes able to within writableWait.
-func (a *api) awaitWritable(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, writableWait)
+// awaitPod reports whether the pod is ready, or becomes ready within readyWait.
+func (a *api) awaitPod(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
-	for !a.s.CanWrite() {
+	for !a.s.Ready() {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(writablePoll):
+		case <-time.After(readyPoll):
 		}
 	}
 	return true

@@ -15,7 +15,7 @@ func Untestable() map[string]string {
 		optional = "permits a behavior without requiring it"
 	)
 	return map[string]string{
-		"[Task.Ordered] and [Job.EveryPod] rely on one more property: once a read has shown a commit, later reads reflect all commits and session changes that were acknowledged before that one was sent": "requires a lagging replica, which the dispatch simulation has",
+		"[Task.Ordered] and [Job.EveryPod] rely on one more property: once a read has shown a commit, later reads reflect all commits and session changes that were acknowledged before that commit was sent": "requires a lagging replica, which the dispatch simulation has",
 
 		"A store has it if it reads from a primary, or from a replica that applies commits in order":    design,
 		"Pods pass waiting tasks to each other by announcing the deletion of records that do not exist": caller,

@@ -69,5 +69,5 @@ func (c *Clock) SetBounds(bounds *Bounds) { c.bounds.Store(bounds) }
 // MarkCompared records that the bounds take the other pods' clocks into account.
 func (c *Clock) MarkCompared() { c.compared.Store(true) }
 
-// Compared reports whether MarkCompared has been called.
-func (c *Clock) Compared() bool { return c.compared.Load() }
+// Checked reports whether the clock has been compared with the store's clock or with the other pods' clocks.
+func (c *Clock) Checked() bool { return c.Synced() || c.compared.Load() }

@@ -81,7 +81,7 @@ func (m *SessionManager) noteHeartbeat(number uint64, sent clock.Reading) {
 func (m *SessionManager) readRoster(ctx context.Context) bool {
 	state := &m.roster
 	state.author = false
-	if state.profiles.table == nil || !m.clock.Synced() && !m.clock.Compared() {
+	if state.profiles.table == nil || !m.clock.Checked() {
 		return false
 	}
 	call, cancel := context.WithTimeout(ctx, m.callTimeout()*3/4) // leaves time for a listing that is quick

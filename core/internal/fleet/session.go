@@ -65,6 +65,7 @@ type SessionManager struct {
 	mu            sync.Mutex
 	session       storetype.Session
 	sent          clock.Reading // when the last acknowledged renewal was sent
+	joined        bool          // see Joined
 	lapsed        bool          // the session may have expired and must not be used again
 	peers         map[string]*Peer
 	reachable     time.Duration // total time for which the store was reachable; does not advance during an outage
@@ -132,6 +133,7 @@ func (m *SessionManager) Run(ctx context.Context) error {
 func (m *SessionManager) open(ctx context.Context) error {
 	m.identifyServer(ctx)
 	s := storetype.Session{ID: keyspace.NewID(), Pod: m.name, TTL: m.ttl}
+	checked := m.clock.Checked()
 	sent := m.clock.Now()
 	text, err := m.encodeInfo(sent)
 	if err != nil {
@@ -149,6 +151,7 @@ func (m *SessionManager) open(ctx context.Context) error {
 	m.mu.Lock()
 	m.session = s
 	m.sent = sent
+	m.joined = m.joined || checked
 	m.lapsed = false
 	m.mu.Unlock()
 	m.identifyServer(ctx)
@@ -219,7 +222,9 @@ func (m *SessionManager) heartbeatLoop(ctx context.Context) error {
 			}
 			// This pod's session may have been ended. Renew it to find out.
 		case <-m.listingSignal:
-			m.readSessions(ctx)
+			if ListingRequest(m.requested.Load()) != m.listed {
+				m.readSessions(ctx)
+			}
 			continue
 		case <-between.C:
 			m.readSessions(ctx)
@@ -252,6 +257,7 @@ func (m *SessionManager) heartbeatLoop(ctx context.Context) error {
 // renew sends one heartbeat. The session's validity is counted from the time of sending, so a slow
 // response does not extend it.
 func (m *SessionManager) renew(ctx context.Context) error {
+	checked := m.clock.Checked()
 	sent := m.clock.Now()
 	s := m.Session()
 	text, err := m.encodeInfo(sent)
@@ -278,6 +284,7 @@ func (m *SessionManager) renew(ctx context.Context) error {
 	}
 	m.session = s
 	m.sent = sent
+	m.joined = m.joined || checked
 	if m.lastHeartbeat != 0 && received.Mono-m.lastHeartbeat <= 3*m.Interval() {
 		m.reachable += received.Mono - m.lastHeartbeat
 	}
@@ -311,6 +318,14 @@ func (m *SessionManager) Session() storetype.Session {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.session
+}
+
+// Joined reports whether the store has acknowledged a heartbeat with the result of the pod's clock
+// check. Until then, the other pods assign no runs to this pod.
+func (m *SessionManager) Joined() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.joined
 }
 
 // trusted reports whether the session is certain not to have expired. A session is trusted for its

@@ -110,8 +110,7 @@ func (pod *Pod) addEvents(b *batch, size int, now clock.Reading) {
 // add computes the job's next state transition and adds the resulting change, if any, to b. It
 // returns the number of triggers that the change claims.
 func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now clock.Reading) int {
-	job.unqueue()
-	delete(pod.claims.listing, job)
+	pod.dequeue(job)
 	if pod.awaitDefinition(job, now) {
 		return 0
 	}
@@ -267,7 +266,7 @@ func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Re
 		env.Declines = declinesTakeover(job)
 	}
 	if job.spec.EveryPod != "" {
-		env.PodsStale = func(run *step.Run) bool { return pod.podsStale(job, run) }
+		env.PodsStale = func(fire clock.Micros) bool { return pod.podsStale(job, fire) }
 	}
 	env.TTL += pod.clock.Jump() // claims must also look valid to pods that follow the store's clock
 	env.Disturbed = min(clock.Micros(pod.shared.storeFailed.Load()), now.Store)
@@ -354,7 +353,7 @@ func (pod *Pod) splitBatch(b *batch) {
 // resend adds the job's pending change to b unmodified. It is used when the result of an earlier
 // send is unknown (R1).
 func (pod *Pod) resend(b *batch, job *heldJob) {
-	job.unqueue()
+	pod.dequeue(job)
 	job.inFlight = true
 	b.jobs = append(b.jobs, job)
 	b.ops = append(b.ops, *job.change.op)

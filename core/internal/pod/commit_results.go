@@ -71,10 +71,10 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	}
 }
 
-// refusalLifetime is how long a refused write counts for CanWrite. The pod retries it every second.
+// refusalLifetime is how long a refused write counts for Ready. The pod retries it every second.
 const refusalLifetime = 3 * time.Second
 
-// noteRefusal updates CanWrite after a write has failed with err.
+// noteRefusal updates Ready after a write has failed with err.
 func (pod *Pod) noteRefusal(err error, now clock.Reading) {
 	if errors.Is(err, errs.ErrRefused) {
 		pod.shared.refusedUntil.Store(int64(now.Mono + refusalLifetime))

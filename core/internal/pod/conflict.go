@@ -190,7 +190,7 @@ func (job *heldJob) recordedAsLost(held *heldRun) bool {
 // the change must not be resent.
 func (pod *Pod) reread(job *heldJob) {
 	pending := job.change
-	job.unqueue()
+	pod.dequeue(job)
 	job.inFlight = true // blocks other changes to the job until the read returns
 	pod.tasks.Go(func() {
 		get := untilAnswered(pod.store.Get, 2*time.Second, 200*time.Millisecond)

@@ -7,7 +7,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 const (
@@ -18,19 +17,16 @@ const (
 	listingKeepsWorker = time.Second
 )
 
-// listingRequests holds the listings of the sessions that an every-pod job has requested.
+// listingRequests holds an every-pod job's requests for a listing of the sessions.
 type listingRequests struct {
 	byFire map[clock.Micros]fleet.ListingRequest // for each waiting trigger
 	latest time.Duration                         // monotonic time of the latest request
 }
 
-// podsStale implements step.Env.PodsStale (R26). A recurring fire time accepts any view. Every other
-// trigger needs a listing that began after this pod read the trigger.
-func (pod *Pod) podsStale(job *heldJob, run *step.Run) bool {
-	if !run.Manual() && !job.spec.MustRun() {
-		return false
-	}
-	request, known := job.listings.byFire[run.Fire]
+// podsStale implements step.Env.PodsStale (R26). The view is stale unless it has a listing that began
+// after this pod read the trigger.
+func (pod *Pod) podsStale(job *heldJob, fire clock.Micros) bool {
+	request, known := job.listings.byFire[fire]
 	return !known || !pod.fleet.view.ListedAfter(request)
 }
 

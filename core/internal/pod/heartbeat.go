@@ -76,7 +76,6 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.Full = status.full
 		info.Backlog = status.backlog
 		info.BusySince = status.busySince
-		info.ClockOff = status.clockOff
 		info.Draining = status.claimsUntil != 0
 		info.ClaimsUntil = status.claimsUntil
 		info.Finishing = status.finishing
@@ -127,7 +126,6 @@ func (pod *Pod) publishStatus() {
 		busySince:   pod.self.busySince,
 		full:        pod.self.full,
 		claimsUntil: pod.drainState.at,
-		clockOff:    pod.self.clockOff,
 		finishing:   pod.finishingQueues(),
 		failing:     pod.failures.failing,
 		isolating:   pod.suspects.alone != nil,
@@ -148,13 +146,13 @@ type selfReport struct {
 
 // A podStatus is a snapshot of the pod's status that the event loop passes to the session manager.
 type podStatus struct {
-	busy           int
-	full, clockOff bool
-	backlog        bool
-	busySince      clock.Micros
-	claimsUntil    clock.Micros // 0 if the pod is not draining
-	finishing      []string     // see core.Pod.Finishing
-	failing        []string
-	isolating      bool
-	neededHelp     clock.Micros
+	busy        int
+	full        bool
+	backlog     bool
+	busySince   clock.Micros
+	claimsUntil clock.Micros // 0 if the pod is not draining
+	finishing   []string     // see core.Pod.Finishing
+	failing     []string
+	isolating   bool
+	neededHelp  clock.Micros
 }

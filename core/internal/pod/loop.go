@@ -157,7 +157,6 @@ func (pod *Pod) checkClock(now clock.Reading) {
 	}
 	if off := pod.clock.Unreliable(now); pod.self.clockOff != off {
 		pod.self.clockOff = off
-		pod.publishStatus()
 		pod.fleet.sessions.RequestHeartbeat()
 	}
 }

@@ -18,8 +18,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		pod.updateWriting(job, now)
 		return
 	}
-	job.unqueue()
-	delete(pod.claims.listing, job)
+	pod.dequeue(job)
 	if job.change != nil {
 		pod.jobs.timed.push(job, now.Store)
 		return
@@ -166,11 +165,17 @@ func (pod *Pod) renewalTime(held *heldRun) clock.Micros {
 	return t
 }
 
+// dequeue removes a job from its queue, and frees the worker that awaitListing may have kept for it.
+func (pod *Pod) dequeue(job *heldJob) {
+	job.unqueue()
+	delete(pod.claims.listing, job)
+}
+
 // release gives up an entry that this pod cannot act on at present. Another pod's sweep will find
 // the entry. The job stays queued if it has claims to renew or a future entry that this pod must
 // keep.
 func (pod *Pod) release(job *heldJob, now clock.Reading) {
-	job.unqueue()
+	pod.dequeue(job)
 	next := pod.nextRenewal(job)
 	hasFutureEntry := job.due > now.Store && !job.lost && job.rec.Queue != keyspace.WaitingQueue
 	dueBeforeRenewal := next == 0 || job.due < next
@@ -188,13 +193,12 @@ func (pod *Pod) release(job *heldJob, now clock.Reading) {
 
 // forget removes a job from the pod's job table and queues.
 func (pod *Pod) forget(job *heldJob) {
-	job.unqueue()
+	pod.dequeue(job)
 	if job.turn != nil {
 		pod.settleTurn(pod.detachTurn(job), job, pod.lastWake)
 	}
 	pod.groups.withdraw(job)
 	delete(pod.claims.overlapping, job)
-	delete(pod.claims.listing, job)
 	if pod.jobs.byKey[job.rec.Key] == job {
 		delete(pod.jobs.byKey, job.rec.Key)
 	}

@@ -27,7 +27,7 @@ type sharedState struct {
 	notClaiming  atomic.Bool                         // claims are suspended by a drain, a lost session, a rollback or a wrong clock
 	behind       atomic.Bool                         // the pod holds overdue entries
 	storeFailed  atomic.Int64                        // the store time of the latest failed store call, in microseconds
-	refusedUntil atomic.Int64                        // monotonic time; see Pod.CanWrite
+	refusedUntil atomic.Int64                        // monotonic time; see Pod.Ready
 	storeDown    atomic.Bool                         // the store is unavailable
 	chores       atomic.Int64                        // length of jobTable.chores, if its first record is due
 	scan         scanSignals

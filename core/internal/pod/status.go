@@ -29,9 +29,10 @@ func (pod *Pod) ValidSession() (string, context.Context, error) {
 	return scope.session, scope.ctx, nil
 }
 
-// CanWrite reports whether the pod has a session, and the store has refused none of its recent writes.
-func (pod *Pod) CanWrite() bool {
-	return pod.SessionID() != "" && pod.clock.Now().Mono >= time.Duration(pod.shared.refusedUntil.Load())
+// Ready implements core.Scheduler.Ready.
+func (pod *Pod) Ready() bool {
+	refused := pod.clock.Now().Mono < time.Duration(pod.shared.refusedUntil.Load())
+	return pod.SessionID() != "" && pod.fleet.sessions.Joined() && !refused
 }
 
 // StoreEpoch returns the epoch that the pod is using, or "" if it is not known yet.

@@ -31,7 +31,7 @@ type Env struct {
 
 	Alive       func(session string) Liveness
 	Pods        func(*jobdef.Spec) []string   // returns the sessions of all live pods that can run the job, including this pod
-	PodsStale   func(*Run) bool               // reports whether the result of Pods is too old for an every_pod trigger; may be nil
+	PodsStale   func(fire clock.Micros) bool  // reports whether the result of Pods may be older than a trigger; may be nil
 	Held        func(claim string) bool       // reports whether this pod still holds one of its own claims
 	Reconnected func(session string) bool     // reports whether the pod of a dead session has a live one; may be nil
 	Cordoned    func(session string) bool     // may be nil

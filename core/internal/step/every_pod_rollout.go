@@ -68,23 +68,26 @@ func (s *stepper) available(pod string) bool {
 	return true
 }
 
+// requested reports whether a trigger is manual, downstream, backfilled or one-off. No later fire time
+// makes up for such a trigger, so it must reach every pod.
+func (s *stepper) requested(run *Run) bool { return run.Manual() || s.spec.MustRun() }
+
 // waitsForBusyPods reports whether a trigger waits for a busy pod instead of being skipped on that
-// pod. Manual triggers and one-off jobs wait. So do fire times that were due before the live runs
-// were claimed.
+// pod. Requested triggers wait. So do fire times that were due before the live runs were claimed.
 func (s *stepper) waitsForBusyPods(run *Run) bool {
-	return run.Manual() || s.spec.MustRun() || run.Fire <= s.state.BusySince
+	return s.requested(run) || run.Fire <= s.state.BusySince
 }
 
-// fanOut turns the waiting run at index i into one run per pod. The run keeps waiting if the list of
-// pods is too old for it (R26).
+// fanOut turns the waiting run at index i into one run per pod. A requested run keeps waiting if
+// the list of pods may be older than the request (R26).
 func (s *stepper) fanOut(i int) {
-	if s.env.PodsStale != nil && s.env.PodsStale(&s.state.Runs[i]) {
+	first := s.state.Runs[i]
+	if s.requested(&first) && s.env.PodsStale != nil && s.env.PodsStale(first.Fire) {
 		s.effects.NeedsPods = true
 		s.env.CanRun = false // later triggers must not overtake this run
 		return
 	}
 
-	first := s.state.Runs[i]
 	pods := slices.Clone(s.pods())
 	if len(pods) > maxPods {
 		problem := fmt.Sprintf("every_pod matches %d pods, and the limit is %d; split the job by pod labels", len(pods), maxPods)
