@@ -1,9 +1,6 @@
 package termtext
 
-import (
-	"bytes"
-	"strings"
-)
+import "bytes"
 
 // maxJump is the greatest column, counted from 0, to which a cursor movement can lead. It limits the
 // spaces that a few bytes of output can produce.
@@ -13,27 +10,50 @@ const maxJump = 200
 // another line. It also returns true if the sequence is incomplete.
 func MayLeaveLine(output []byte) bool {
 	if len(output) > 1 && output[1] != '[' {
-		return output[1] == 'M' || output[1] == '8'
+		return verticalControl(asControl(output[1])) != nil
 	}
 	for _, b := range output[min(2, len(output)):] {
 		if b < '0' || b > ';' {
-			return strings.IndexByte("ABEFu", b) >= 0
+			return verticalControl(b) != nil
 		}
 	}
 	return true
 }
 
-// escape applies an escape sequence of two bytes.
-func (r *Renderer) escape(final byte) {
+// verticalControl returns the action of a control sequence that can move the cursor to another line,
+// or nil for any other sequence.
+func verticalControl(final byte) func(r *Renderer, n int) {
+	switch final {
+	case 'A':
+		return (*Renderer).moveUp
+	case 'B':
+		return func(r *Renderer, n int) { r.moveUp(-n) }
+	case 'E':
+		return (*Renderer).nextLine
+	case 'F':
+		return (*Renderer).previousLine
+	case 'u':
+		return func(r *Renderer, _ int) { r.restore() }
+	}
+	return nil
+}
+
+// asControl returns the final byte of the control sequence that has the same effect as an escape
+// sequence of two bytes, or 0.
+func asControl(final byte) byte {
 	switch final {
 	case 'M':
-		r.moveUp(1)
+		return 'A'
 	case '7':
-		r.save()
+		return 's'
 	case '8':
-		r.restore()
+		return 'u'
 	}
+	return 0
 }
+
+// escape applies an escape sequence of two bytes.
+func (r *Renderer) escape(final byte) { r.control(nil, asControl(final)) }
 
 // control applies a control sequence (CSI).
 func (r *Renderer) control(params []byte, final byte) {
@@ -47,22 +67,10 @@ func (r *Renderer) control(params []byte, final byte) {
 		if r.emit != nil {
 			r.style.apply(params)
 		}
-	case 'A':
-		r.moveUp(n)
-	case 'B':
-		r.moveUp(-n)
 	case 'C':
 		r.jump(r.column + n)
 	case 'D':
 		r.column = max(r.column-n, 0)
-	case 'E':
-		if r.at.Up > 0 { // otherwise the next line's text would overwrite the last line
-			r.column = 0
-		}
-		r.moveUp(-n)
-	case 'F':
-		r.moveUp(n)
-		r.column = 0
 	case 'G':
 		r.jump(n - 1)
 	case 'J':
@@ -73,8 +81,10 @@ func (r *Renderer) control(params []byte, final byte) {
 		r.erase(mode)
 	case 's':
 		r.save()
-	case 'u':
-		r.restore()
+	default:
+		if move := verticalControl(final); move != nil {
+			move(r, n)
+		}
 	}
 }
 
@@ -83,6 +93,18 @@ func (r *Renderer) moveUp(n int) {
 	up := r.at.Up + n
 	r.overshoot = max(-up, 0)
 	r.enter(min(max(up, 0), r.at.Top))
+}
+
+func (r *Renderer) nextLine(n int) {
+	if r.at.Up > 0 { // otherwise the next line's text would overwrite the last line
+		r.column = 0
+	}
+	r.moveUp(-n)
+}
+
+func (r *Renderer) previousLine(n int) {
+	r.moveUp(n)
+	r.column = 0
 }
 
 func (r *Renderer) jump(column int) { r.column = min(column, max(r.column, maxJump)) }

@@ -119,6 +119,7 @@ func FuzzRenderer(f *testing.F) {
 	}
 	f.Add("\x1b[1;38;5;9;48:2::1:2:3ma\nb\x1b[97;100mc", uint8(2))
 	f.Fuzz(func(t *testing.T, output string, step uint8) {
+		movedUp := false
 		render := func(size int) (rows []Line, lines int) {
 			r := NewRenderer(func(row Line, wrapped bool) {
 				rows = append(rows, slices.Clone(row))
@@ -129,11 +130,12 @@ func FuzzRenderer(f *testing.F) {
 			for part := range slices.Chunk([]byte(output+"\n"), size) {
 				r.Feed(part)
 			}
+			movedUp = r.TakeReach() > 0
 			r.Flush()
 			return rows, lines
 		}
 		rows, lines := render(len(output) + 1)
-		if want := strings.Count(output, "\n") + 1; lines > want || lines < want && !strings.ContainsAny(output, "AFM8u") {
+		if want := strings.Count(output, "\n") + 1; lines > want || lines < want && !movedUp {
 			t.Fatalf("%d lines, want %d", lines, want)
 		}
 		if split, _ := render(int(step) + 1); !slices.EqualFunc(rows, split, slices.Equal) {
