@@ -103,7 +103,7 @@ func rules() []rule {
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
-		{dir: "archive", own: []string{"core", fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
+		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/fastjson", textfile, "internal/spelling", timetext}, external: []string{yaml}},
 		{dir: operation, own: []string{"core"}},

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -33,6 +35,10 @@ type LogHost struct {
 	Name      string `json:"name"`
 	Directory string `json:"directory"`
 
+	// Missing is true if this machine has the same name but lacks the directory. The directory was then
+	// moved, or is inside a container.
+	Missing bool `json:"missing,omitempty"`
+
 	// URL is the log's page in the machine's dashboard, or "" if no address is known. It comes from
 	// the store, so show it to the user, and never send credentials to it automatically.
 	URL string `json:"url,omitempty"`
@@ -54,7 +60,10 @@ func (e *ElsewhereError) Error() string {
 		}
 	}
 	text += strings.Join(append(remedies, `run "`+e.Command+`" there`), " or ")
-	if unlinked {
+	switch {
+	case slices.ContainsFunc(e.Hosts, func(host LogHost) bool { return host.Missing }):
+		text += "; this machine has the same name but lacks the directory, so restore the directory if it was moved"
+	case unlinked:
 		text += "; to get a link, start the pod there with --http and --http-url, or give all pods one archive on S3 or a shared file system"
 	}
 	return text
@@ -90,7 +99,7 @@ func (p *published) elsewhere(q LogQuery) *ElsewhereError {
 		far = p.far
 	}
 	for _, l := range far {
-		host := LogHost{Name: l.Host, Directory: l.URL}
+		host := LogHost{Name: l.Host, Directory: l.URL, Missing: l.Host == p.host}
 		if CheckDashboard(l.Dashboard) == nil {
 			host.URL = strings.TrimSuffix(l.Dashboard, "/") + "/" + q.page()
 		}
@@ -125,7 +134,7 @@ func (q *LogQuery) page() string {
 	if q.Attempt > 0 {
 		values.Set("attempt", strconv.Itoa(q.Attempt))
 	}
-	return "#/log/" + url.PathEscape(strings.NewReplacer("/", "~", "~", ",").Replace(q.Job)) + "?" + values.Encode()
+	return "#/log/" + explain.PathSegment(q.Job) + "?" + values.Encode()
 }
 
 // command returns the shell command that prints the log.
@@ -140,5 +149,5 @@ func (q *LogQuery) command() string {
 	if strings.HasPrefix(q.Job, "-") {
 		command += " --"
 	}
-	return command + " '" + strings.ReplaceAll(q.Job, "'", `'\''`) + "'"
+	return command + " " + explain.ShellQuote(q.Job)
 }

@@ -60,3 +60,16 @@ func TestOnlyWebAddressesBecomeLinks(t *testing.T) {
 		}
 	}
 }
+
+func TestMovedDirectoryIsReported(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startPod(t, WriterOptions{})
+		time.Sleep(time.Second)
+		f.stop()
+		check(t, os.Rename(f.url, filepath.Join(t.TempDir(), "moved")))
+		_, err := NewFinder(f.store, nil).Log(t.Context(), LogQuery{Job: "a", Pod: "p"})
+		if !errors.Is(err, ErrNoLog) || !strings.Contains(err.Error(), "restore the directory") {
+			t.Errorf("got %v", err)
+		}
+	})
+}

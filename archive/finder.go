@@ -38,6 +38,7 @@ func (f *Finder) Archives(ctx context.Context) ([]*Archive, error) {
 }
 
 type published struct {
+	host      string // the name of this machine
 	near      []*Archive
 	nearPods  []string   // the pods that have written to the directories in near
 	hasBucket bool       // any pod may have written to it
@@ -53,6 +54,7 @@ func (f *Finder) find(ctx context.Context) (found published, err error) {
 	if len(all) == 0 {
 		return found, ErrNoArchive
 	}
+	found.host = f.host
 	for _, l := range all {
 		if !l.visibleFrom(ctx, f.host) {
 			found.far = append(found.far, l)

@@ -147,7 +147,9 @@ func (x *index) add(c chunk) {
 	c.first = x.Lines + missing + 1
 	c.last = c.first + c.lines - c.motion().reused
 	x.newlines = c.line + c.lines
-	x.Size, x.Lines, x.Complete = c.end(), c.last-1, c.flags&flagFinal != 0
+	x.Size = c.end()
+	x.Lines = c.last - 1
+	x.Complete = c.flags&flagFinal != 0
 	if c.size > 0 {
 		x.chunks = append(x.chunks, c)
 	}

@@ -103,9 +103,13 @@ func (l *logWriter) seal(flags int64) bool {
 		l.timer.Stop()
 	}
 	c, data := l.next, l.buf
-	c.size, c.lines = int64(len(data)), int64(bytes.Count(data, []byte{'\n'}))
+	c.size = int64(len(data))
+	c.lines = int64(bytes.Count(data, []byte{'\n'}))
 	c.flags = flags | c.track(l.cursor, data)
-	l.next.offset, l.next.line, l.buf, l.timer = c.end(), c.line+c.lines, nil, nil
+	l.next.offset = c.end()
+	l.next.line = c.line + c.lines
+	l.buf = nil
+	l.timer = nil
 	l.w.buffered.Add(-c.size)
 
 	// The end of a large log stays with the rest of it. A large chunk must not overtake the small

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -126,7 +125,7 @@ func (n *Notifier) addDetails(ctx context.Context, notices []Notice) []Notice {
 	outputs := 0
 	for i := range notices {
 		notice := &notices[i]
-		notice.Link = n.link("jobs/" + url.PathEscape(strings.NewReplacer("/", "~", taskMark, ",").Replace(notice.Job)))
+		notice.Link = n.link("jobs/" + explain.PathSegment(notice.Job))
 		if notice.Kind != Failing || time.Now().After(deadline) {
 			continue
 		}

@@ -29,8 +29,8 @@ type recentRunList struct {
 
 // These notes describe what a list of recent runs covers.
 const (
-	noteRecentRuns = "This list has only the recent history of each job, and up to 24 hours of the incident log. " +
-		"Tasks, and runs with a different payload, appear only if the job filter is a whole ID."
+	noteRecentRuns = "This list shows the recent history of each job, and failures from up to 24 hours ago. " +
+		"To see a task, or a run with a different payload, enter its whole ID as the job."
 	noteLargeCluster = "Most successful runs are missing, because the cluster has more than 10,000 jobs. " +
 		"The list covers unusual, running and upcoming jobs, and the first 1,000 whose IDs start with the job filter."
 )

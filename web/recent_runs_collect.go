@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A runPosition is the place of a run in the list of recent runs, and serves as the cursor.
@@ -93,7 +94,7 @@ func (c *runCollector) addJob(j *core.JobStatus, isPartial func(*core.Outcome) b
 		o := &j.Recent[i]
 		run := runCandidate{position: positionOf(o), outcome: o, partial: isPartial(o)}
 		// An incident saves a read, but lacks the output of a failure and the details of a manual run.
-		if incident := c.incidents[o.Trigger]; run.partial && incident != nil && incident.Error == "" && !unscheduled(o) {
+		if incident := c.incidents[o.Trigger]; run.partial && incident != nil && incident.Error == "" && !explain.IsManual(o.Fire) {
 			run.outcome, run.partial = incident, false
 		}
 		delete(c.incidents, o.Trigger)
@@ -103,7 +104,9 @@ func (c *runCollector) addJob(j *core.JobStatus, isPartial func(*core.Outcome) b
 
 // summaryIsPartial reports whether an outcome in a listing of jobs can lack a part of its row. Most
 // runs are scheduled successes, which therefore cost no read.
-func summaryIsPartial(o *core.Outcome) bool { return o.Kind != core.Succeeded || unscheduled(o) }
+func summaryIsPartial(o *core.Outcome) bool {
+	return o.Kind != core.Succeeded || explain.IsManual(o.Fire)
+}
 
 func (c *runCollector) add(run runCandidate) {
 	switch {

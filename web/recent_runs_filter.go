@@ -54,7 +54,7 @@ func (f *runFilter) matchesKind(kind core.OutcomeKind) bool {
 
 // mayMatch is like matches for an outcome whose details have not been read.
 func (f *runFilter) mayMatch(o *core.Outcome) bool {
-	return f.matchesKind(o.Kind) && (!f.manual || unscheduled(o))
+	return f.matchesKind(o.Kind) && (!f.manual || explain.IsManual(o.Fire))
 }
 
 // matches reports whether a run matches all fields except the job.

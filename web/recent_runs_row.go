@@ -53,14 +53,8 @@ func outcomeSoFar(r *core.RunStatus) *core.Outcome {
 	return o
 }
 
-// unscheduled reports whether a run is manual, backfilled or downstream of another job. Such a fire
-// time is in the second half of a millisecond, which even the summary of an outcome shows.
-func unscheduled(o *core.Outcome) bool {
-	return time.Duration(o.Fire.Nanosecond())%time.Millisecond >= time.Millisecond/2
-}
-
 // isManual reports whether a client has asked for the job to run now. The cause does not show that,
 // because downstream runs have the same cause.
 func isManual(o *core.Outcome) bool {
-	return unscheduled(o) && o.Cause != core.CauseBackfill && !strings.HasPrefix(o.Reason, downstreamReason)
+	return explain.IsManual(o.Fire) && o.Cause != core.CauseBackfill && !strings.HasPrefix(o.Reason, downstreamReason)
 }

@@ -3,7 +3,6 @@ package web
 import (
 	"errors"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,12 +12,8 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// inPath encodes a job ID as a single path segment that proxies do not split. A slash is written as
-// "~". The "~" in a task's ID is written as ",", which IDs cannot contain. The API also accepts
-// percent-encoding, but proxies may decode that.
-func inPath(id string) string {
-	return strings.ReplaceAll(url.PathEscape(strings.NewReplacer("/", "~", taskMark, ",").Replace(id)), "%2C", ",")
-}
+// inPath encodes a job ID for a Location header, with unescaped commas.
+func inPath(id string) string { return strings.ReplaceAll(explain.PathSegment(id), "%2C", ",") }
 
 // runWithSuffix matches the end of an ID that RunWith has generated.
 var runWithSuffix = regexp.MustCompile(`:run:~([0-9a-v]{24})$`)

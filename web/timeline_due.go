@@ -54,7 +54,7 @@ func (x *snapshot) eachDue(j *core.JobStatus, p period, scheduled []time.Time, v
 // recordedIn returns the scheduled fire times in p that have an outcome or a live run, in order.
 func (x *snapshot) recordedIn(j *core.JobStatus, p period) (times []time.Time) {
 	add := func(fire time.Time) {
-		if t := explain.Together(&j.Job, fire); p.has(t) && !explain.IsManual(&j.Job, t) {
+		if t := explain.Together(&j.Job, fire); p.has(t) && !explain.IsManual(t) {
 			times = append(times, t)
 		}
 	}

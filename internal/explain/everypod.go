@@ -13,9 +13,8 @@ func Together(job *core.Job, fire time.Time) time.Time {
 	if job.EveryPod == "" {
 		return fire
 	}
-	const manualOffset = 500 * time.Microsecond // offset of the first unscheduled run within its millisecond
 	at := fire.Truncate(time.Millisecond)
-	if fire.Sub(at) >= manualOffset {
+	if IsManual(fire) {
 		return at.Add(manualOffset)
 	}
 	return at

@@ -6,9 +6,12 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+// manualOffset is the offset of the first unscheduled run within its millisecond.
+const manualOffset = 500 * time.Microsecond
+
 // IsManual reports whether a fire time comes from a request or an upstream job, and not from the schedule.
-func IsManual(job *core.Job, fire time.Time) bool {
-	return Together(job, fire).Nanosecond()%int(time.Millisecond) != 0
+func IsManual(fire time.Time) bool {
+	return time.Duration(fire.Nanosecond())%time.Millisecond >= manualOffset
 }
 
 // NextFire returns the first fire time after t within the job's bounds, or the zero time if there

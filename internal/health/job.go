@@ -186,7 +186,7 @@ func skipping(j *core.JobStatus) *Problem {
 	skipped, all := 0, 0
 	for i := range j.Recent {
 		all += j.Recent[i].Count
-		if j.Recent[i].Kind == core.SkippedOverlap && !explain.IsManual(&j.Job, j.Recent[i].Fire) { // ignore skips that break a dependency cycle
+		if j.Recent[i].Kind == core.SkippedOverlap && !explain.IsManual(j.Recent[i].Fire) { // ignore skips that break a dependency cycle
 			skipped += j.Recent[i].Count
 		}
 	}

@@ -95,7 +95,7 @@ func (r KnownJobs) underRepair(join *core.JobStatus) bool {
 		}
 		for i := range upstream.Recent {
 			failed := upstream.Recent[i].Kind != core.Succeeded
-			manual := explain.IsManual(&upstream.Job, upstream.Recent[i].Fire)
+			manual := explain.IsManual(upstream.Recent[i].Fire)
 			unsuccessful = unsuccessful || failed
 			unscheduled = unscheduled || manual
 			ongoing = ongoing || i == 0 && (failed || manual)

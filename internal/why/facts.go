@@ -204,7 +204,7 @@ func covers(o *core.Outcome, fire time.Time) bool {
 	return sameFire(o.Fire, fire) || o.Count > 1 && !fire.Before(o.Fire) && !fire.After(o.Through)
 }
 
-func (f *Facts) manual() bool { return explain.IsManual(&f.job.Job, f.fire) }
+func (f *Facts) manual() bool { return explain.IsManual(f.fire) }
 
 // locateInSchedule computes the due time and the neighboring fire times, and whether the schedule
 // matches the fire time.

@@ -35,7 +35,7 @@ func TestLogPageLinksToAnotherMachine(t *testing.T) {
 	t.Parallel()
 	other, archived := visitRuns(t, 1, func(out io.Writer) { fmt.Fprintln(out, "the whole log") })
 	archived()
-	const command = "belfry job logs --full --run 2026-01-02T03:00:00Z --attempt 1 'team/export'"
+	const command = "belfry job logs --full --run 2026-01-02T03:00:00Z --attempt 1 team/export"
 	hosts := []archive.LogHost{{Name: "db-7", URL: other.base + "#/log/team~export?attempt=1"}, {Name: "db-8"}}
 	var far farArchive
 	v := visit(t, memory.New(), web.Options{Archive: &far})

@@ -73,12 +73,14 @@ function render() {
 // page shows where each link leads and sends no request there.
 function elsewhere({ hosts, certain, command }) {
 	const names = list => new Intl.ListFormat('en', { type: 'disjunction' }).format(list.map(host => host.name));
-	const linked = hosts.filter(host => host.url);
+	const linked = hosts.filter(host => host.url && !(host.missing && host.url.startsWith(location.origin + location.pathname + '#')));
 	const unlinked = hosts.filter(host => !host.url);
 	const { q, line, selected } = source.query;
 	const position = String(search({ q, line, selected }));
 	return h('div.elsewhere',
 		h('p.lead', certain ? `This log is on ${names(hosts)}.` : `This log is not on this machine, but may be on ${names(hosts)}.`),
+		hosts.filter(host => host.missing).map(({ name, directory }) =>
+			h('p', `This machine is named ${name}, but lacks the directory ${directory}. Restore the directory if it was moved.`)),
 		linked.map(({ name, url }) => h('p.acts',
 			h('a.button', { href: url + (position && '&' + position), rel: 'noreferrer' }, `Open the log on ${name}`),
 			h('span.soft', url.split('#')[0]))),
