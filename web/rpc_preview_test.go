@@ -83,7 +83,10 @@ func TestPreviewNeverWrites(t *testing.T) {
 		b := newFixture(t, Options{RequireToken: true})
 		b.renameCalls("PutAll", "PreviewPut")
 		o := core.PutOptions{Calendars: []core.Calendar{{Name: "new"}}}
-		putAll(t, b.remote(b.as("admin", core.RoleAdmin, core.Grant{})), o, hourly("new", "work"))
+		r := putAll(t, b.remote(b.as("admin", core.RoleAdmin, core.Grant{})), o, hourly("new", "work"))[0]
+		if r.Err != nil || r.Kind != core.PutCreated {
+			t.Errorf("the preview has the result %v, %v", r.Kind, r.Err)
+		}
 		calendars, _ := b.s.Calendars(t.Context())
 		if _, err := b.s.Job(t.Context(), "new"); !errors.Is(err, core.ErrNotFound) || len(calendars) > 0 {
 			t.Errorf("the job: %v; the calendars: %v", err, calendars)

@@ -25,6 +25,8 @@ func TestAlertsLinkToTheirRemedies(t *testing.T) {
 	v := newVisitor(t, web.Options{})
 	orders, stock := hourly("shop/orders", "work"), hourly("stock", "bad")
 	orders.OnSuccess = []string{"report"}
+	stock.Description = "Counts <b>stock</b>."
+	stock.Runbook = "https://wiki.example/stock"
 	stock.OnSuccess = []string{"report"}
 	v.put(orders, stock, hourly("prices", "work"), core.Job{ID: "poll", Handler: "unknown", Schedule: core.Every(10 * time.Minute)},
 		core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"shop/orders", "stock", "prices"}})
@@ -48,16 +50,17 @@ func TestAlertsLinkToTheirRemedies(t *testing.T) {
 	v.do("the timeline", navigate(v.base+"#/day"), see("3 jobs had problems"))
 	v.fitsPhones("blocked-day")
 
-	v.do("add a description and a runbook to the alerts", wait(`(() => {
-		const about = n => ({ ...n, description: "Counts <b>stock</b>.", runbook: n.kind === "failing" ? "https://wiki.example/stock" : "javascript:void 0" });
-		return import("./now.js").then(({ page }) => {
-			const render = page.render;
-			page.render = d => render({ ...d, needs: d.needs.map(about) });
-			location.hash = "#/";
-		});
-	})()`), see("Counts <b>stock</b>. Runbook"),
+	v.do("the runbook", navigate(v.base+"#/"), see("Counts <b>stock</b>. Runbook"),
 		wait(`[...document.querySelectorAll(".needs [target]")].join() === "https://wiki.example/stock"`))
 	v.fitsPhones("runbook-alert")
+	if evaluate[bool](v, `import("./params.js").then(m => Boolean(m.about({ runbook: "javascript:void 0" })))`) {
+		t.Error("a script is accepted as a runbook")
+	}
+
+	v.put(core.Job{ID: "on-demand", Handler: "work", Schedule: core.Manual()})
+	v.do("a job without a schedule", navigate(v.base+"#/jobs/on-demand"), see(`start it with "Run now"`))
+	v.do("a search with a result", desktop(), click("#search"), typeIn("#search", "on-dem"), firstResult("on-demand"),
+		wait(`document.querySelector("#found").lastChild.innerText === "Search tasks…"`))
 	v.checkScriptErrors()
 }
 
@@ -82,7 +85,7 @@ func TestAdviceReplacesCommands(t *testing.T) {
 		{"run belfry task retry --state failed --handler h", `use "Retry all" there`},
 		{"with belfry task cancel --queue q --handler h", "in [their list](#/tasks?state=ready&queue=q&handler=h)"},
 		{`run belfry maintenance uncordon 'ann'\''s pod'`, "[uncordon ann's pod](#/maintenance)"},
-		{"the error that belfry why JOBS shows", "the error of [JOBS](#/jobs/JOBS)"},
+		{"the error that belfry why JOBS shows", "[the error](#/jobs/JOBS)"},
 		{"run belfry upgrade finish", "run belfry upgrade finish"},
 	} {
 		check("advice", c[0], c[1])

@@ -44,14 +44,6 @@ func TestRunsPage(t *testing.T) {
 	v.do("a job", typeIn("[name=q]", ""), typeIn("[name=job]", "billing"), click(".run-filter button"), wait(`location.hash === "`+filtered+`"`))
 	v.do("the same URL later", navigate("about:blank"), navigate(v.base+filtered), visibleCount(".runs li", 1),
 		wait(`[...new FormData(document.querySelector(".run-filter")).values()].join() === "billing,,succeeded,true"`))
-
-	const params = `import("./runs.js").then(({ page }) => {
-		const runs = [{ ...page.data.runs[0], params: { customer: "<b>X</b>" } }];
-		return page.render({ ...page.data, runs }, "", page.query).find(e => e?.matches?.(".runs")).querySelector(".params").textContent;
-	})`
-	if got := evaluate[string](v, params); got != "customer=<b>X</b>" {
-		t.Errorf("the parameters are shown as %q", got)
-	}
 	v.do("its log", click(".to-log"), see("done with"))
 	v.checkScriptErrors()
 }

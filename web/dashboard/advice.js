@@ -9,7 +9,7 @@ const impossible = word => word.endsWith('Z') && isNaN(Date.parse(word));
 // readable formats the times and durations in a cause as the rest of the page does.
 export const readable = text => text.split(timeWord).map((part, i) => i % 2 && !impossible(part) ? times(part) : part);
 
-const to = (href, text) => h('a', { href }, text);
+const to = (href, text) => href === location.hash ? text : h('a', { href }, text);
 const job = id => to(link(id), id);
 const successField = 'field "Run after a success"';
 
@@ -24,9 +24,10 @@ function backfill(id, from, end) {
 const rules = [
 	['with belfry why JOB', () => 'on the page of each job'],
 	['belfry why JOB', () => 'its page'],
-	['that belfry why ARG shows', id => ['of ', job(id)]],
+	['the error that belfry why ARG shows', id => to(link(id), 'the error')],
 	['run belfry (?:job|task) (resume|delete|retry) ARG', (verb, id) => to(link(id), `${verb} ${id}`)],
-	['run belfry job run ARG', id => to(link(id), `run ${id} now`)],
+	['run belfry job run ARG', id => to(link(id), `run ${id}`)],
+	['start it with belfry job run ARG', () => 'start it with "Run now"'],
 	['run belfry job backfill ARG --from ARG --to ARG --yes', backfill],
 	['run belfry job update ARG(?: --on-success ARG)+', (id, join) => [`add ${join} to the ${successField} of `, job(id)]],
 	['with --on-success ARG', join => `with ${join} in its ${successField}`],

@@ -284,7 +284,7 @@ function filter() {
 }
 
 // The search field matches any part of a job's name or description.
-let found = [], chosenAt = 0, wanted = 0;
+let found = [], foundFor = '', chosenAt = 0, wanted = 0;
 const search = $('search');
 async function find() {
 	const text = search.value.trim(), n = ++wanted;
@@ -292,7 +292,8 @@ async function find() {
 	if (n !== wanted) return;
 	[found, chosenAt] = [got?.jobs || [], 0];
 	if (got?.census?.stopped_early) found.push({ rest: text });
-	if (got && !got.jobs.length) found.push({ tasks: true });
+	foundFor = got ? text : '';
+	if (got) found.push({ tasks: true });
 	list();
 }
 
@@ -301,7 +302,7 @@ function list() {
 	$('found').hidden = !open;
 	search.setAttribute('aria-expanded', open);
 	search.setAttribute('aria-activedescendant', open && found.length ? 'o' + chosenAt : '');
-	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, j.rest ? 'Search more jobs…' : j.tasks ? 'No job found. Search tasks…' : [mark(j.health.state), j.id, h('span', j.words)])),
+	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, j.rest ? 'Search more jobs…' : j.tasks ? (i ? '' : 'No job found. ') + 'Search tasks…' : [mark(j.health.state), j.id, h('span', j.words)])),
 		...found.length ? [] : [h('li', 'No matching jobs')]);
 }
 
@@ -316,7 +317,7 @@ search.addEventListener('focus', list);
 search.addEventListener('blur', () => setTimeout(list, 150));
 search.addEventListener('keydown', e => {
 	const by = { ArrowDown: 1, ArrowUp: -1 }[e.key];
-	if (by && found.length) { chosenAt = (chosenAt + by + found.length) % found.length; list(); } else if (e.key === 'Enter') found.length ? choose(chosenAt) : find().then(() => choose(0)); else if (e.key === 'Escape') { search.value = ''; search.blur(); } else return;
+	if (by && found.length) { chosenAt = (chosenAt + by + found.length) % found.length; list(); } else if (e.key === 'Enter') foundFor === search.value.trim() ? choose(chosenAt) : find().then(() => choose(0)); else if (e.key === 'Escape') { search.value = ''; search.blur(); } else return;
 	e.preventDefault();
 });
 $('found').addEventListener('mousedown', e => { const o = e.target.closest('li[id]'); if (o) choose(+o.id.slice(1)); });

@@ -168,6 +168,13 @@ async function read(run, again) {
 // whole says how much of the output is shown, and links to the archived log.
 const whole = (run, shown) => h('p.soft', cutNote(shown.output, shown.wrote), h('a', { href: logLink(run.job, { fire: run.fire, attempt: run.attempt }) }, 'Full log'));
 
+// fact renders one line of an explanation. Only the lines about a fix or the job can have a command.
+function fact({ about, text }) {
+	if (about === 'fix') return advice(text);
+	if (about === 'job') return advice(text).flatMap(part => typeof part === 'string' ? times(part) : part);
+	return times(text, about === 'schedule');
+}
+
 function explain(d, fire, runs) {
 	if (!why) return h('section.why', h('p.soft', 'Loading…'));
 	const o = why.outcome, run = why.run, kind = o ? kindOf(o) : run ? stateOf(run) : (d.off.some(x => x.utc === fire) ? 'off' : 'ahead'), when = why.fire || fire;
@@ -188,7 +195,7 @@ function explain(d, fire, runs) {
 		o?.started && d.defined && Date.parse(d.defined) > Date.parse(o.started) && h('p.late', `The job was edited after this run, at ${at(d.defined)}.`),
 		o && repeat(d, o, runs),
 		note && h('p.late', note),
-		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', l.about === 'fix' ? advice(l.text) : times(l.text, l.about === 'schedule'))])));
+		h('h3', 'Explanation'), h('dl.facts', why.chain.filter(l => !join?.repeats(d, l) && l.about !== 'params' && !(o && l.about === 'cut') && l.about !== (o ? 'outcome' : 'runs') && !(why.output_spans?.length && l === why.chain.findLast(x => x.about === 'output'))).map(l => [h('dt', cap(l.about)), h('dd', fact(l))])));
 }
 
 // repeat returns the button that repeats an outcome, with its fire time or its parameter values.
