@@ -87,6 +87,9 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 		}
 		<-time.After(time.Duration(r.IntN(200)) * time.Millisecond)
 	}
+	if len(want) < 50 {
+		t.Errorf("only %d runs were accepted", len(want))
+	}
 	<-time.After(6 * time.Minute)
 
 	for _, job := range all {

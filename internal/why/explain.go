@@ -120,10 +120,12 @@ func (f *Facts) Explain() *Explanation {
 	case f.outcome != nil:
 		e.Verdict = f.outcome.Kind.String()
 		f.explainPods(e)
+		e.params(f.outcome.Params)
 		f.explainOutcome(e)
 	case f.run != nil:
 		e.Verdict = f.run.State.String()
 		f.explainPods(e)
+		e.params(f.run.Params)
 		f.explainRun(e)
 	case f.dayOff != "":
 		e.Verdict = verdictDayOff

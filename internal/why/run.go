@@ -133,3 +133,10 @@ func (f *Facts) backpressure() string {
 	}
 	return explain.Backpressure(&f.job)
 }
+
+// params adds the parameter values of a run, if it has any.
+func (e *Explanation) params(values core.ParamValues) {
+	if !values.IsZero() {
+		e.add("params", "%s", values)
+	}
+}

@@ -52,8 +52,8 @@ func ScheduleFlags() []string {
 
 // flagOf returns the flag on the command line that sets a field, or "".
 func flagOf(c *cli.Context, field string) string {
-	if name, ok := strings.CutPrefix(field, "params."); ok && c.Command.Name == "run" {
-		return "--param " + name // also if the flag is missing
+	if name, ok := strings.CutPrefix(field, "params."); ok && c.Value("param") != nil { // nil if the command has no such flag
+		return "--param " + name // also if the user has omitted the flag
 	}
 	names := []string{strings.NewReplacer(".", "-", "_", "-").Replace(field)}
 	switch top, _, _ := strings.Cut(field, "."); {

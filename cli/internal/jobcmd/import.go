@@ -28,8 +28,9 @@ changes nothing.
 One-off jobs whose time is more than a minute in the past are stored as finished. Calendars in the
 file are created if they do not exist.
 
-An invalid payload for a built-in handler, such as one with a misspelt field, only causes a warning.
-With --strict, the command fails with exit code 2 and stores nothing. Use that flag in CI.
+An invalid payload for a built-in handler, such as one with a misspelt field, only causes a warning,
+except that a job with parameters is rejected. With --strict, the command fails with exit code 2 and
+stores nothing. Use that flag in CI.
 
 A warning on standard error names each required or downstream job that does not exist, and each
 required job that lacks an on_success link to the job that requires it.

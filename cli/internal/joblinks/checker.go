@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/internal/health"
 )
 
-// linksOf copies the parts of a definition that a join depends on, which saves the memory of the
+// linksOf copies the parts of a definition that the checks use, which saves the memory of the
 // payload. source may be nil.
 func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
 	links := core.Job{
@@ -21,6 +21,7 @@ func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
 		OnEnd:          job.OnEnd,
 		Requires:       job.Requires,
 		RequiresWithin: job.RequiresWithin,
+		Params:         job.Params,
 	}
 	return &core.JobStatus{Job: links, Source: source}
 }
@@ -34,19 +35,30 @@ type Checker struct {
 	skipped map[string]bool  // jobs that could not be read
 
 	downstream map[string]string // for each job that must exist, one job that links to it
+	needValues map[string]bool   // added jobs with a parameter for which needsValue is true
 }
 
 // NewChecker returns a Checker that reads from store the jobs that it was not told about.
 func NewChecker(store client.JobReader) *Checker {
-	return &Checker{store: store, joins: map[string]bool{}, jobs: health.KnownJobs{}, skipped: map[string]bool{}, downstream: map[string]string{}}
+	return &Checker{
+		store:      store,
+		joins:      map[string]bool{},
+		jobs:       health.KnownJobs{},
+		skipped:    map[string]bool{},
+		downstream: map[string]string{},
+		needValues: map[string]bool{},
+	}
 }
 
-// Add selects job for the check if it is a join. It also selects the downstream jobs that job has
-// lost since the definition old, which may be nil.
+// Add selects job for the check if it is a join or needs a parameter value. It also selects the
+// downstream jobs that job has lost since the definition old, which may be nil.
 func (c *Checker) Add(old, job *core.Job) {
 	if len(job.Requires) > 0 {
 		c.joins[job.ID] = true
 		c.jobs[job.ID] = linksOf(job, nil)
+	}
+	if slices.ContainsFunc(job.Params, needsValue) {
+		c.needValues[job.ID] = true
 	}
 	if old == nil {
 		return
@@ -58,7 +70,8 @@ func (c *Checker) Add(old, job *core.Job) {
 	}
 }
 
-// AddDownstream makes Check report it if the job id, to which upstream links, does not exist.
+// AddDownstream makes Check report it if the job id, to which upstream links, does not exist or needs
+// a parameter value.
 func (c *Checker) AddDownstream(upstream, id string) { c.downstream[id] = upstream }
 
 // Assume makes the check use job instead of the stored definition. file is the name of the job file
@@ -77,6 +90,7 @@ func (c *Checker) AssumeDeleted(id string) { c.jobs[id] = nil }
 // Involved returns the IDs of the selected jobs and of the jobs that they require.
 func (c *Checker) Involved(ctx context.Context) map[string]bool {
 	ids := maps.Clone(c.joins)
+	maps.Copy(ids, c.needValues)
 	for id := range c.downstream {
 		ids[id] = true
 	}
@@ -97,6 +111,7 @@ func (c *Checker) Check(ctx context.Context) Findings {
 		if c.jobs.Absent(id) {
 			found.DanglingLinks = append(found.DanglingLinks, Dangling{Job: c.downstream[id], Downstream: id})
 		}
+		found.MissingValues = append(found.MissingValues, c.missingValues(ctx, c.downstream[id], id)...)
 	}
 	return found
 }
@@ -118,20 +133,29 @@ func (c *Checker) findings(ctx context.Context, downstream []string) Findings {
 	return found
 }
 
-// CheckJoinsOf checks job if it is a join, the time windows of its downstream jobs, and the joins to which
-// it has lost a link since the definition old. old may be nil.
+// CheckJoinsOf checks job if it is a join, the time windows and parameters of its downstream jobs, and
+// the joins to which it has lost a link since the definition old. old may be nil.
 func (c *Checker) CheckJoinsOf(ctx context.Context, old, job *core.Job) Findings {
 	c.Add(old, job)
 	c.Assume(job, "")
-	return c.findings(ctx, slices.Concat(job.OnSuccess, job.OnEnd))
+	found := c.findings(ctx, slices.Concat(job.OnSuccess, job.OnEnd))
+	for _, id := range Downstream(job) {
+		found.MissingValues = append(found.MissingValues, c.missingValues(ctx, job.ID, id)...)
+	}
+	return found
+}
+
+// Downstream returns the sorted IDs of the jobs to which job links.
+func Downstream(job *core.Job) []string {
+	ids := slices.Concat(job.OnSuccess, job.OnFailure, job.OnEnd)
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // MissingDownstream returns the downstream jobs of job that do not exist. This is not an error,
 // because they may be added later.
 func (c *Checker) MissingDownstream(ctx context.Context, job *core.Job) []string {
-	ids := slices.Concat(job.OnSuccess, job.OnFailure, job.OnEnd)
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
+	return slices.DeleteFunc(Downstream(job), func(id string) bool {
 		c.load(ctx, id)
 		stored, known := c.jobs[id]
 		return !known || stored != nil

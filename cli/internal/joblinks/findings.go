@@ -4,9 +4,10 @@ import "fmt"
 
 // Findings is the result of a check.
 type Findings struct {
-	BrokenLinks   []Broken     `json:"broken_links,omitempty"`
-	WideWindows   []WideWindow `json:"wide_windows,omitempty"`
-	DanglingLinks []Dangling   `json:"dangling_links,omitempty"`
+	BrokenLinks   []Broken       `json:"broken_links,omitempty"`
+	WideWindows   []WideWindow   `json:"wide_windows,omitempty"`
+	DanglingLinks []Dangling     `json:"dangling_links,omitempty"`
+	MissingValues []MissingValue `json:"missing_values,omitempty"`
 }
 
 // Warnings returns one sentence for each finding.
@@ -20,6 +21,10 @@ func (f Findings) Warnings() []string {
 	}
 	for _, link := range f.DanglingLinks {
 		warnings = append(warnings, fmt.Sprintf("the downstream job %s of %s does not exist; create it, or correct the ID", link.Downstream, link.Job))
+	}
+	for _, link := range f.MissingValues {
+		warnings = append(warnings, fmt.Sprintf("%s will fail whenever %s starts it, because its required parameter %q has no default; "+
+			"set a default, or remove the link", link.Downstream, link.Job, link.Param))
 	}
 	return warnings
 }
@@ -36,6 +41,13 @@ type Broken struct {
 type Dangling struct {
 	Job        string `json:"job"`
 	Downstream string `json:"downstream"`
+}
+
+// A MissingValue is a link to a downstream job that has a required parameter without a default.
+type MissingValue struct {
+	Job        string `json:"job"`
+	Downstream string `json:"downstream"`
+	Param      string `json:"param"`
 }
 
 // A WideWindow is a time window that reaches the next round, so that one failure shifts all later pairs.

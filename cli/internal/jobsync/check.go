@@ -97,8 +97,11 @@ func (c *offlineCheck) fileOf(id string) *Stream {
 
 // checkJob finds the faults that the store would accept, and the references outside the files.
 func (c *offlineCheck) checkJob(f *Stream, job *core.Job) {
-	_, invalidLabel := health.SuccessWithin(job.Labels)
-	if err := cmp.Or(handlers.Check(job), invalidLabel); err != nil && unsafePayload(job) == nil { // dryRun reports an unsafe payload
+	_, err := health.SuccessWithin(job.Labels)
+	if !alwaysStrict(job) { // otherwise dryRun checks the payload
+		err = cmp.Or(handlers.Check(job), err)
+	}
+	if err != nil {
 		c.report.Errors.addf("%s: job %q: %v", f.displayName, job.ID, err)
 	}
 	if first := c.fileOf(job.ID); first != f {
@@ -166,7 +169,7 @@ func (c *offlineCheck) checkJoins(ctx context.Context, links *joblinks.Checker) 
 		f := c.fileOf(link.Upstream)
 		return f == nil || f.notApplied[link.Upstream]
 	}
-	broken := joblinks.Findings{BrokenLinks: slices.DeleteFunc(found.BrokenLinks, alreadyReported)}
+	broken := joblinks.Findings{BrokenLinks: slices.DeleteFunc(found.BrokenLinks, alreadyReported), MissingValues: found.MissingValues}
 	c.report.Errors.add(broken.Warnings()...)
 	c.report.Warnings.add(joblinks.Findings{WideWindows: found.WideWindows}.Warnings()...)
 	return ctx.Err()

@@ -3,7 +3,6 @@ package jobsync
 import (
 	"context"
 	"log/slog"
-	"slices"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -19,7 +18,7 @@ func (f *Stream) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
 		return
 	}
 	f.links.Add(r.Old, r.Job)
-	for _, id := range slices.Concat(r.Job.OnSuccess, r.Job.OnFailure, r.Job.OnEnd) {
+	for _, id := range joblinks.Downstream(r.Job) {
 		if !f.MayContain(id) {
 			f.links.AddDownstream(r.Job.ID, id)
 		}
@@ -27,8 +26,8 @@ func (f *Stream) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
 }
 
 // CheckJoins checks the affected links after [Stream.Put]. The jobs in the file count
-// as stored and those in pruned as deleted, so a dry run has the same result. If the import affects
-// a join or links to a job outside the file, CheckJoins reads the file once more.
+// as stored and those in pruned as deleted, so a dry run has the same result. If the checker has
+// selected any job, CheckJoins reads the file once more.
 func (f *Stream) CheckJoins(ctx context.Context, pruned *cmdutil.IDList) (joblinks.Findings, error) {
 	involved := f.links.Involved(ctx)
 	if err := f.assumeStored(ctx, involved); err != nil {
@@ -47,13 +46,18 @@ func (f *Stream) CheckJoins(ctx context.Context, pruned *cmdutil.IDList) (joblin
 	return f.links.Check(ctx), nil
 }
 
-// assumeStored makes the check for broken links use the file's definitions of the involved jobs.
+// assumeStored makes the check for broken links use the file's definitions of the involved jobs,
+// and the file's links to them.
 func (f *Stream) assumeStored(ctx context.Context, involved map[string]bool) error {
 	if len(involved) == 0 {
 		return nil
 	}
 	return f.eachJob(ctx, func(job *core.Job) {
-		if involved[job.ID] && !f.notApplied[job.ID] {
+		if f.notApplied[job.ID] {
+			return
+		}
+		f.links.AddParamLinks(job)
+		if involved[job.ID] {
 			f.links.Assume(job, f.displayName)
 		}
 	})

@@ -120,12 +120,13 @@ func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Check
 		if err != nil {
 			return fmt.Errorf("read the jobs: %w", err)
 		}
-		if err := f.rejectUnsafe(page, report); err != nil {
+		jobs, err := f.rejectUnsafe(page.Jobs, report)
+		if err != nil {
 			return err
 		}
 		file := &File{page, f.Source}
 		o := core.PutOptions{Source: f.Source, Paused: page.Paused, Progress: page.Progress, Calendars: calendars, DryRun: dry}
-		for r, err := range s.PutAll(ctx, page.Jobs, o) {
+		for r, err := range s.PutAll(ctx, jobs, o) {
 			if err == nil {
 				collector.Add(1)
 				ch, rejection := file.describe(&r, f.Len)

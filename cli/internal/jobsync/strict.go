@@ -33,11 +33,12 @@ func (p *invalidPayloads) check(job *core.Job) {
 	}
 }
 
-func (p *invalidPayloads) err() error {
+// err returns an error if a payload was invalid. check names the rule that rejects the file.
+func (p *invalidPayloads) err(check string) error {
 	if p.count == 0 {
 		return nil
 	}
-	summary := fmt.Errorf("the file was not imported, because --strict found %s; correct the file", output.Plural(p.count, "invalid payload"))
+	summary := fmt.Errorf("the file was not imported, because %s found %s; correct the file", check, output.Plural(p.count, "invalid payload"))
 	return &cmdutil.UsageError{Err: errors.Join(errors.Join(p.listed...), summary)}
 }
 
@@ -47,7 +48,7 @@ func (f *File) CheckPayloads() error {
 	for i := range f.Jobs {
 		invalid.check(&f.Jobs[i])
 	}
-	return invalid.err()
+	return invalid.err("--strict")
 }
 
 // CheckPayloads is like [File.CheckPayloads]. It reads the file once more.
@@ -56,27 +57,36 @@ func (f *Stream) CheckPayloads(ctx context.Context) error {
 	if err := f.eachJob(ctx, invalid.check); err != nil {
 		return err
 	}
-	return invalid.err()
+	return invalid.err("--strict")
 }
 
-// unsafePayload returns the error in the payload of a job with parameters. Such a job is rejected even
-// without --strict, because its payload could make a command of a value.
-func unsafePayload(job *core.Job) error {
-	if len(job.Params) == 0 {
-		return nil
+// alwaysStrict reports whether an invalid payload rejects a job even without --strict. The payload of a
+// job with parameters could allow command injection.
+func alwaysStrict(job *core.Job) bool { return len(job.Params) > 0 }
+
+// CheckUnsafe is like [File.CheckPayloads], but checks only the jobs that are rejected even without --strict.
+func (f *File) CheckUnsafe() error {
+	var invalid invalidPayloads
+	for i := range f.Jobs {
+		if job := &f.Jobs[i]; alwaysStrict(job) {
+			invalid.check(job)
+		}
 	}
-	return handlers.Check(job)
+	return invalid.err("the check of jobs with parameters")
 }
 
-// rejectUnsafe reports the jobs with an unsafe payload, and removes them from the page.
-func (f *Stream) rejectUnsafe(page *jobfile.File, report func(jobfile.Change, error) error) (err error) {
-	page.Jobs = slices.DeleteFunc(slices.Clone(page.Jobs), func(job core.Job) bool {
-		invalid := unsafePayload(&job)
+// rejectUnsafe reports the jobs with an unsafe payload, and returns the other jobs.
+func (f *Stream) rejectUnsafe(jobs []core.Job, report func(jobfile.Change, error) error) (safe []core.Job, err error) {
+	safe = slices.DeleteFunc(slices.Clone(jobs), func(job core.Job) bool {
+		if !alwaysStrict(&job) {
+			return false
+		}
+		invalid := handlers.Check(&job)
 		if invalid != nil && err == nil {
 			f.notApplied[job.ID] = true
 			err = report(jobfile.Change{ID: job.ID}, fmt.Errorf("job %q: %w", job.ID, invalid))
 		}
 		return invalid != nil
 	})
-	return err
+	return safe, err
 }

@@ -119,13 +119,17 @@ func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
 	return err
 }
 
-// readJobs reads a job file, which must not be empty. With --strict, it also checks the payloads.
+// readJobs reads a job file, which must not be empty, and checks its payloads.
 func (plan *podPlan) readJobs(env *cmdutil.Env, name string) (*jobsync.File, error) {
 	file, err := jobsync.Read(env, name)
-	if err == nil && plan.strict {
-		err = file.CheckPayloads()
-	}
 	if err != nil {
+		return nil, err
+	}
+	check := file.CheckUnsafe
+	if plan.strict {
+		check = file.CheckPayloads
+	}
+	if err := check(); err != nil {
 		return nil, err
 	}
 	if len(file.Jobs) == 0 {

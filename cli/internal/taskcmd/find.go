@@ -48,7 +48,7 @@ func isRefused(err error) bool {
 	return errors.Is(err, core.ErrInvalid) || errors.Is(err, errors.ErrUnsupported)
 }
 
-// matching returns those of the jobs that are tasks and match a query.
+// matching returns the tasks in jobs that match q.
 func matching(ctx context.Context, s client.Client, q *core.TaskQuery, jobs iter.Seq2[core.JobStatus, error]) iter.Seq2[core.JobStatus, error] {
 	return func(yield func(core.JobStatus, error) bool) {
 		now, err := s.Now(ctx)

@@ -2,7 +2,9 @@ package jobdef
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -93,6 +95,9 @@ func (p *Param) check(field, value string) error {
 		problem, remedy = fmt.Sprintf("the value has %d bytes", len(value)), fmt.Sprintf("use at most %d", maxValue)
 	case !isOneLine(value):
 		problem = "the value has a line break, a control character or invalid UTF-8"
+	case p.Type == ParamInteger && overflows(value):
+		problem = "the number is out of range"
+		remedy = fmt.Sprintf("use %d to %d", int64(math.MinInt64), int64(math.MaxInt64))
 	case !p.hasType(value) || !p.matches(value):
 		problem = fmt.Sprintf("%q is not allowed", value)
 	case cmp.Or(p.Type, ParamText) == ParamText && strings.HasPrefix(value, "-"):
@@ -108,6 +113,11 @@ func isOneLine(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool {
 		return r == utf8.RuneError || unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp)
 	})
+}
+
+func overflows(number string) bool {
+	_, err := strconv.ParseInt(number, 10, 64)
+	return errors.Is(err, strconv.ErrRange)
 }
 
 func (p *Param) hasType(value string) bool {

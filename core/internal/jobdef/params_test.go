@@ -113,3 +113,15 @@ func TestParamDeclarations(t *testing.T) {
 		wantError(t, c.job.Params, c.job.Validate(), c.want)
 	}
 }
+
+func TestRepeatedValueIsRejected(t *testing.T) {
+	t.Parallel()
+	for text, rejected := range map[string]bool{
+		`null`: false, `{}`: false, `{"a": "a", "b": "a"}`: false, `{"a": 1, "b": true, "a": 2}`: true, `{"a": "", "\u0061": ""}`: true,
+	} {
+		err := new(Values).UnmarshalJSON([]byte(text))
+		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "params.a: the parameter is set twice") {
+			t.Errorf("%s: got %v", text, err)
+		}
+	}
+}

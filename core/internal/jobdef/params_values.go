@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/fastjson"
 )
 
 // Values holds the parameter values of one run as a JSON object with sorted names, or "" if there
@@ -53,6 +54,9 @@ func (v *Values) UnmarshalJSON(b []byte) error {
 	if json.Unmarshal(b, &members) != nil {
 		return &storetype.FieldError{Field: "params", Problem: "the value is not an object", Remedy: `write {"name": "value"}`}
 	}
+	if name, found := repeatedKey(b); found {
+		return &storetype.FieldError{Field: "params." + name, Problem: "the parameter is set twice", Remedy: "remove one of the values"}
+	}
 	values := make(map[string]string, len(members))
 	for name, member := range members {
 		text := string(member)
@@ -66,6 +70,21 @@ func (v *Values) UnmarshalJSON(b []byte) error {
 	}
 	*v = ValuesOf(values)
 	return nil
+}
+
+// repeatedKey returns a key that a JSON object has twice. Package json would silently use the last value.
+func repeatedKey(object []byte) (key string, found bool) {
+	seen := map[string]bool{}
+	d := fastjson.Decode(object)
+	for n := 0; d.Item(n, '{', '}'); n++ {
+		key = string(d.Key())
+		if seen[key] {
+			return key, true
+		}
+		seen[key] = true
+		d.Raw()
+	}
+	return "", false
 }
 
 func (v Values) checkSize() error {
