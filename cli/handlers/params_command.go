@@ -12,8 +12,9 @@ import (
 
 // A word is the program or one argument of a command.
 type word struct {
-	text     string // without the parts that a shell expands
-	fromUser bool   // the word contains a parameter's value
+	text     string       // without the expansions whose result is unknown
+	fromUser bool         // the word contains a parameter's value
+	script   *scriptCheck // the check of the script that contains the word, or nil
 }
 
 func anyFromUser(words []word) bool {
@@ -41,6 +42,7 @@ var (
 
 var (
 	versionSuffix = regexp.MustCompile(`([0-9][0-9.]*)?(\.exe)?$`)
+	plainOption   = regexp.MustCompile(`^(-[uwOm]|-jar|-Xm[sx][0-9]+[kmgKMG]?|--max-old-space-size=[0-9]+)$`) // of an interpreter
 	scriptOption  = regexp.MustCompile(`^-[a-zA-Z]*c[a-zA-Z]*$`)
 	inputOption   = regexp.MustCompile(`^(-[a-zA-Z]*s[a-zA-Z]*|--rcfile|--init-file)$`)  // the next word is not the shell's script
 	shellOption   = regexp.MustCompile(`^(-[a-zA-Z]*[siSc]|--shell|--login|--command)$`) // a launcher involves a shell
@@ -76,7 +78,7 @@ func checkCommand(command []word) error {
 	case program.is(shells):
 		return checkShell(program, args)
 	case program.is(interpreters) && anyFromUser(args) && !startsWithFile(args):
-		return mayRunValue(program, "make a script file its first argument")
+		return mayRunValue(program, "name its script or JAR file before any options, or "+useScriptFile)
 	case program.is(launchers, launchersWithOperand):
 		if inner := launched(program, args); inner != nil {
 			return checkCommand(inner)
@@ -136,7 +138,7 @@ func checkNoVariables(args []word) error {
 // startsWithFile reports whether an interpreter's arguments start with a fixed script, module or archive.
 func startsWithFile(args []word) bool {
 	for _, arg := range args {
-		if arg.fromUser || !slices.Contains([]string{"-u", "-w", "-O", "-m", "-jar"}, arg.text) {
+		if arg.fromUser || !plainOption.MatchString(arg.text) {
 			return !arg.fromUser && !arg.isOption() && arg.text != "" && arg.text != "/dev/stdin"
 		}
 	}
@@ -165,7 +167,7 @@ func checkShell(shell word, args []word) error {
 		case arg.isOption() || namesOption:
 			inline = inline || scriptOption.MatchString(arg.text)
 		case inline:
-			return checkScript(arg.text)
+			return checkScript(arg.text, arg.script)
 		case arg.text != "/dev/stdin":
 			return checkNoVariables(args)
 		}

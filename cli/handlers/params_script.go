@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,14 +12,21 @@ import (
 // A scriptCheck follows the values of parameters through a shell script that is part of a payload. It
 // finds mistakes, but is no sandbox, because the job's author can run any command anyway.
 type scriptCheck struct {
-	derived map[string]bool // the variables that may hold a value
+	derived   map[string]bool   // the variables that may hold a value
+	constants map[string]string // the text of the latest assignment to each variable
+	readers   map[string]bool   // the functions that can run their input
+	depth     int               // the number of enclosing scripts
 }
 
-// maxCheckedScript bounds the work of a check, which grows faster than the script.
-const maxCheckedScript = 8 << 10
+// These limits bound the work of a check, which grows faster than the script.
+const (
+	maxCheckedScript = 8 << 10
+	maxNestedScripts = 3
+)
 
 // checkScript returns an error if the script would run a value, or split it into several arguments.
-func checkScript(script string) error {
+// outer is the check of the enclosing script, or nil.
+func checkScript(script string, outer *scriptCheck) error {
 	if len(script) > maxCheckedScript {
 		return payloadError("argv", fmt.Sprintf("the script of a job with parameters has %d bytes", len(script)), fmt.Sprintf("use at most %d, or run it from a file", maxCheckedScript))
 	}
@@ -27,8 +35,16 @@ func checkScript(script string) error {
 		return payloadError("argv", "the script cannot be checked for its use of parameters: "+err.Error(), "correct it, or run it from a file")
 	}
 
+	c := scriptCheck{derived: map[string]bool{}, constants: map[string]string{}, readers: map[string]bool{}}
+	if outer != nil {
+		maps.Copy(c.derived, outer.derived)
+		c.depth = outer.depth + 1
+	}
+	if c.depth >= maxNestedScripts {
+		return payloadError("argv", fmt.Sprintf("the command nests more than %d shell scripts", maxNestedScripts), useScriptFile)
+	}
+
 	// In a loop or a function, a use can precede the assignment.
-	c := scriptCheck{derived: map[string]bool{}}
 	for known := -1; known < len(c.derived); {
 		known = len(c.derived)
 		for node := range syntax.Preorder(file) {
@@ -36,6 +52,10 @@ func checkScript(script string) error {
 		}
 	}
 	for node := range syntax.Preorder(file) {
+		c.followDefinition(node)
+	}
+	for node := range syntax.Preorder(file) {
+		c.followDefinition(node)
 		if err := c.check(node); err != nil {
 			return err
 		}
@@ -56,9 +76,26 @@ func (c *scriptCheck) followAssignment(node syntax.Node) {
 				c.derived[arg.Lit()] = true
 			}
 		}
+		if len(node.Args) > 2 && node.Args[0].Lit() == "printf" && node.Args[1].Lit() == "-v" {
+			name = &syntax.Lit{Value: node.Args[2].Lit()}
+		}
 	}
 	if name != nil && c.expandsValue(node) {
 		c.derived[name.Value] = true
+	}
+}
+
+// followDefinition records the variables and functions that may stand for a program.
+func (c *scriptCheck) followDefinition(node syntax.Node) {
+	switch node := node.(type) {
+	case *syntax.Assign:
+		if node.Name != nil && node.Value != nil {
+			c.constants[node.Name.Value] = literalText(node.Value.Parts, c.constants)
+		}
+	case *syntax.FuncDecl:
+		if node.Name != nil {
+			c.readers[node.Name.Value] = c.checkReaders(node.Body) != nil
+		}
 	}
 }
 
@@ -71,7 +108,7 @@ func (c *scriptCheck) expandsValue(root syntax.Node) bool {
 	for node := range syntax.Preorder(root) {
 		switch node := node.(type) {
 		case *syntax.ParamExp:
-			onlyTests := node.Length || node.Exp != nil && (node.Exp.Op == syntax.AlternateUnset || node.Exp.Op == syntax.AlternateUnsetOrNull)
+			onlyTests := node.Length || usesAlternative(node)
 			if !onlyTests && node.Param != nil && c.holdsValue(node.Param.Value) {
 				return true
 			}
@@ -149,7 +186,8 @@ func (c *scriptCheck) evaluatesValue(arithmetic syntax.Node) bool {
 // checkReaders checks a statement whose standard input may contain a value.
 func (c *scriptCheck) checkReaders(statement *syntax.Stmt) error {
 	for node := range syntax.Preorder(statement) {
-		if call, ok := node.(*syntax.CallExpr); ok && runsInput(c.wordsOf(call)) {
+		call, ok := node.(*syntax.CallExpr)
+		if ok && len(call.Args) > 0 && (c.readers[call.Args[0].Lit()] || runsInput(c.wordsOf(call))) {
 			return scriptError(call, "puts a parameter into the input of a program that can run its input", useScriptFile)
 		}
 	}
@@ -160,28 +198,54 @@ func (c *scriptCheck) checkCall(call *syntax.CallExpr) error {
 	if err := checkCommand(c.wordsOf(call)); err != nil {
 		return err
 	}
-	unquoted := func(part syntax.WordPart) bool {
-		_, quoted := part.(*syntax.DblQuoted)
-		return !quoted && c.expandsValue(part)
-	}
 	for _, arg := range call.Args {
-		if slices.ContainsFunc(arg.Parts, unquoted) {
+		if slices.ContainsFunc(arg.Parts, c.splitsValue) {
 			return scriptError(arg, "expands a parameter without quotes, so its value could become several arguments", "put the variable in double quotes")
 		}
 	}
 	return nil
 }
 
-func (c *scriptCheck) wordsOf(call *syntax.CallExpr) []word {
-	command := make([]word, len(call.Args))
-	for i, arg := range call.Args {
-		command[i] = word{text: literalText(arg.Parts), fromUser: c.expandsValue(arg)}
+// splitsValue reports whether a part of a word expands a value outside double quotes.
+func (c *scriptCheck) splitsValue(part syntax.WordPart) bool {
+	switch part := part.(type) {
+	case *syntax.DblQuoted:
+		return false
+	case *syntax.ParamExp:
+		if usesAlternative(part) && part.Exp.Word != nil {
+			return slices.ContainsFunc(part.Exp.Word.Parts, c.splitsValue)
+		}
+	}
+	return c.expandsValue(part)
+}
+
+// usesAlternative reports whether an expansion only tests its variable, as ${NAME:+text} does.
+func usesAlternative(e *syntax.ParamExp) bool {
+	return e.Exp != nil && (e.Exp.Op == syntax.AlternateUnset || e.Exp.Op == syntax.AlternateUnsetOrNull)
+}
+
+// wordsOf returns the words of a call, with the text of the variables that the script has assigned.
+func (c *scriptCheck) wordsOf(call *syntax.CallExpr) (command []word) {
+	for _, arg := range call.Args {
+		whole := word{text: literalText(arg.Parts, c.constants), fromUser: c.expandsValue(arg), script: c}
+		if _, unquoted := arg.Parts[0].(*syntax.ParamExp); !unquoted || whole.fromUser || whole.text == "" {
+			command = append(command, whole)
+			continue
+		}
+		for field := range strings.FieldsSeq(whole.text) {
+			command = append(command, word{text: field, script: c})
+		}
 	}
 	return command
 }
 
-// literalText returns a word without its quotes and expansions.
-func literalText(parts []syntax.WordPart) string {
+// maxConstant is the length up to which literalText expands variables, because each assignment can
+// double the length.
+const maxConstant = 256
+
+// literalText returns a word without its quotes. It replaces a variable with its entry in constants or
+// with its default, and omits all other expansions.
+func literalText(parts []syntax.WordPart, constants map[string]string) string {
 	var text strings.Builder
 	for _, part := range parts {
 		switch part := part.(type) {
@@ -190,10 +254,24 @@ func literalText(parts []syntax.WordPart) string {
 		case *syntax.SglQuoted:
 			text.WriteString(part.Value)
 		case *syntax.DblQuoted:
-			text.WriteString(literalText(part.Parts))
+			text.WriteString(literalText(part.Parts, constants))
+		case *syntax.ParamExp:
+			if value := constantOf(part, constants); text.Len()+len(value) <= maxConstant {
+				text.WriteString(value)
+			}
 		}
 	}
 	return text.String()
+}
+
+func constantOf(e *syntax.ParamExp, constants map[string]string) string {
+	switch {
+	case e.Param != nil && constants[e.Param.Value] != "":
+		return constants[e.Param.Value]
+	case e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
+		return literalText(e.Exp.Word.Parts, constants)
+	}
+	return ""
 }
 
 func scriptError(at syntax.Node, problem, remedy string) error {

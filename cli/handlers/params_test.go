@@ -175,7 +175,15 @@ func TestScriptsThatCouldRunAValue(t *testing.T) {
 		`declare -i n; n=$VAR`: false, `echo "${a[VAR]}"`: false, `echo "$VAR" | while read a; do "$a"; done`: false, `sh -c "$(printenv VAR)"`: false,
 		`rm "/data/$BELFRY_PARAM_v"`: false, `echo '$VAR'`: false,
 
+		`PY=python3; "$PY" a.py "$VAR"`: true, `send ${VAR:+--to "$VAR"}`: true, `java -Xmx1g -jar a.jar "$VAR"`: true,
+		`f() { tee log; }; echo "$VAR" | f`: true, `a=a; ` + strings.Repeat(`a=$a$a; `, 100) + `$a "$VAR"`: true,
+
+		`PY=python3; "$PY" -c "print($VAR)"`: false, `DB="sqlite3 a.db"; $DB "select $VAR"`: false, `"${S:-sh}" -c "$VAR"`: false,
+		`sql() { psql; }; echo "$VAR" | sql`: false, `export c="$VAR"; sh -c '$c'`: false, `printf -v c %s "$VAR"; sh -c "$c"`: false,
+		`send ${VAR:+--to $VAR}`: false, `f() { $DB "$VAR"; }; DB=psql; f`: false,
+
 		strings.Repeat("a", 8192): true, strings.Repeat("a", 8193): false,
+		`sh -c 'sh -c a'`: true, `sh -c 'sh -c "sh -c a"'`: false,
 	} {
 		err := checkWithParam(NameExec, string(core.JSON(ExecPayload{Argv: []string{script}, Shell: true}).Bytes()))
 		if (err == nil) != safe {
