@@ -2,6 +2,9 @@ package core_test
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,4 +60,59 @@ func TestBusyScheduleStarvesNoRun(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestManualRunsDoNotStarveABackfill(t *testing.T) {
+	work := func(context.Context, core.Run) error { <-time.After(2500 * time.Millisecond); return nil }
+	for everyPod, want := range map[string]int{"": 3, core.AllPods: 6} {
+		withPods(t, 2, work, func(t *testing.T, c *cluster) {
+			c.put(core.Job{ID: "busy", Handler: "work", Schedule: core.Every(time.Hour), EveryPod: everyPod})
+			for i := range 40 {
+				c.runNow("busy")
+				if i == 3 {
+					_, err := c.client().Backfill(t.Context(), "busy", time.Now().Add(-3*time.Hour), time.Now())
+					c.must(err)
+				}
+				<-time.After(2 * time.Second)
+			}
+			backfilled := slices.DeleteFunc(c.ran("busy"), func(run execution) bool { return run.Cause != core.CauseBackfill })
+			if len(backfilled) != want {
+				t.Errorf("every_pod %q: %d backfilled runs have started, want %d", everyPod, len(backfilled), want)
+			}
+		})
+	}
+}
+
+func TestQueuedRunWaitsForARetry(t *testing.T) {
+	work := func(_ context.Context, run core.Run) error {
+		<-time.After(2500 * time.Millisecond)
+		if run.Attempt == 1 {
+			return errors.New("the first attempt fails")
+		}
+		return nil
+	}
+	withPods(t, 3, work, func(t *testing.T, c *cluster) {
+		retry := core.Retry{Max: 1, Delay: time.Second}
+		c.put(core.Job{ID: "busy", Handler: "work", Schedule: core.Every(time.Second), Overlap: core.OverlapQueue, Retry: retry})
+		<-time.After(3 * time.Second)
+		for range 3 {
+			c.runNow("busy")
+		}
+		<-time.After(time.Minute)
+
+		order := ""
+		for i, run := range c.ran("busy") {
+			if run.Attempt != 1+i%2 {
+				t.Fatalf("start %d is attempt %d of %s", i, run.Attempt, run)
+			}
+			if run.Cause == core.CauseManual {
+				order += "m"
+			} else {
+				order += "s"
+			}
+		}
+		if !strings.Contains(order, "smmmmmms") {
+			t.Errorf("the order of the manual and scheduled attempts is %s", order)
+		}
+	})
 }

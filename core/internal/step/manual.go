@@ -115,15 +115,14 @@ func (s *stepper) claimBackfill() {
 		s.claim(s.addBackfillRun())
 	}
 	if s.state.ReadyBackfill() >= 0 && s.overtakesBackfill() && !s.state.QueueFull() {
-		s.addBackfillRun() // it waits like a manual trigger, so later fire times cannot overtake it
+		s.addBackfillRun() // it waits like a manual trigger, so later triggers cannot overtake it
 	}
 }
 
-// overtakesBackfill reports whether this step starts a scheduled run while no backfilled run is live.
+// overtakesBackfill reports whether this step starts a run while no backfilled run is live.
 func (s *stepper) overtakesBackfill() bool {
-	scheduled := func(r Run) bool { return !r.Manual() }
 	backfilled := func(r Run) bool { return r.Cause == CauseBackfill }
-	return slices.ContainsFunc(s.effects.Start, scheduled) && !slices.ContainsFunc(s.state.Runs, backfilled)
+	return len(s.effects.Start) > 0 && !slices.ContainsFunc(s.state.Runs, backfilled)
 }
 
 // addBackfillRun queues the next run of the oldest ready backfill, and returns the run's index.

@@ -126,7 +126,7 @@ func (s *stepper) atCapacity() bool {
 
 // waitsForOthers reports whether the waiting run cannot be claimed until another run ends. In
 // general only claimed runs block it, because two waiting runs that blocked each other would
-// deadlock. A new manual trigger also waits for retries, and for queued fire times that are older.
+// deadlock. A new trigger also waits for retries, and a manual one for queued fire times that are older.
 func (s *stepper) waitsForOthers(run *Run) bool {
 	switch {
 	case s.spec.EveryPod != "":
@@ -136,8 +136,8 @@ func (s *stepper) waitsForOthers(run *Run) bool {
 	case s.claimedRuns() > 0:
 		return true
 	}
-	return run.queuedManual() && slices.ContainsFunc(s.state.Runs, func(other Run) bool {
-		return !other.Fresh() || other.queuedScheduled() && other.DueAt(s.spec) <= run.Fire
+	return run.Fresh() && slices.ContainsFunc(s.state.Runs, func(other Run) bool {
+		return !other.Fresh() || run.Manual() && other.queuedScheduled() && other.DueAt(s.spec) <= run.Fire
 	})
 }
 
