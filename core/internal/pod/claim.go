@@ -10,43 +10,77 @@ const noLead clock.Micros = 0
 
 // addClaims adds the queued entries that are ready to be claimed to b.
 func (pod *Pod) addClaims(b *batch, now clock.Reading) {
-	lent := pod.workersLentToTasks(now)
-	budget := pod.claimBudget(now) - lent
-	inTurns := budget > maxBatchOps // the size of the batch is the limit, not the worker slots
+	pod.addGranted(b, now)
+	pod.addOverlapping(b, pod.claims.oldest(), now)
+
+	inTurns := pod.claimBudget(now)-pod.keptWorkers(now) > maxBatchOps // the size of the batch is the limit, not the worker slots
 	if inTurns && len(pod.claims.ahead.heap) > 0 && pod.claims.claimTime() <= now.Store {
 		// Upcoming triggers get half of the remaining room, so that overdue entries cannot fill the batch.
 		halfFull := (len(b.ops) + maxBatchOps) / 2
-		budget -= pod.addAhead(b, halfFull, budget, now)
+		pod.addAhead(b, halfFull, now)
 	}
 
-	inTurns = inTurns || pod.claims.hasDue(now.Store-minGrace)
-	for len(b.ops) < maxBatchOps && pod.freeWorkers(now) > lent {
+	inTurns = inTurns || pod.claims.oldest() <= now.Store-minGrace
+	for len(b.ops) < maxBatchOps && pod.workersForJobs(now) > 0 {
 		job := pod.claims.nextDue(now.Store, inTurns)
 		if job == nil {
 			break
 		}
-		pod.claims.lastDueClaim = now.Mono
-		budget -= pod.add(b, job, pod.freeWorkers(now)-lent, noLead, now)
+		pod.addDue(b, job, pod.workersForJobs(now), now)
 	}
 
 	if len(pod.claims.ahead.heap) > 0 {
 		sendingAnyway := len(b.ops) > 0 || pod.writeTime() <= now.Store
 		if sendingAnyway || pod.claims.claimTime() <= now.Store {
-			pod.addAhead(b, maxBatchOps, budget, now)
+			pod.addAhead(b, maxBatchOps, now)
+		}
+	}
+	pod.addOverlapping(b, clock.Never, now)
+}
+
+// addDue offers free workers to a due job. That counts as progress for claimBudget, unless the job could
+// have been claimed ahead, or a slot request still needs its worker.
+func (pod *Pod) addDue(b *batch, job *heldJob, workers int, now clock.Reading) {
+	neededFreeWorker := job.queue != &pod.claims.ahead
+	pod.add(b, job, workers, noLead, now)
+	if neededFreeWorker && len(pod.groups.asking) == 0 {
+		pod.claims.lastDueClaim = now.Mono
+	}
+}
+
+// addGranted adds the claims of the jobs that have a group slot to b. They may use the workers that
+// other jobs keep, because those jobs may be waiting for the same slots.
+func (pod *Pod) addGranted(b *batch, now clock.Reading) {
+	for len(b.ops) < maxBatchOps && pod.grantedHasWorker(now) {
+		if job := pod.claims.granted().heap[0].job; job.hasReservedSlot() {
+			pod.addDue(b, job, 1, now)
+		} else { // the reservation has expired
+			pod.claims.awaitWorker(job, job.when)
 		}
 	}
 }
 
-// addOverlapping adds the claims of jobs that already have a run on this pod to b.
-func (pod *Pod) addOverlapping(b *batch, now clock.Reading) {
-	for job := range pod.claims.overlapping {
+func (pod *Pod) grantedHasWorker(now clock.Reading) bool {
+	return len(pod.claims.granted().heap) > 0 && pod.freeWorkers(now) > pod.workersLentToTasks(now)
+}
+
+// addOverlapping adds the claims of jobs that already have a run on this pod to b, if they were due
+// by the given time or have a group slot.
+func (pod *Pod) addOverlapping(b *batch, dueBy clock.Micros, now clock.Reading) {
+	for job, due := range pod.claims.overlapping {
 		free := pod.freeWorkers(now)
 		if free <= 0 || len(b.ops) >= maxBatchOps {
 			return
 		}
+		if !job.hasReservedSlot() {
+			free -= pod.workersKeptForSlots()
+			if free <= 0 || due > dueBy {
+				continue
+			}
+		}
 		delete(pod.claims.overlapping, job)
 		if !job.awaitsStore() && job.rec.Queue != keyspace.WaitingQueue {
-			pod.add(b, job, free, noLead, now)
+			pod.addDue(b, job, free, now)
 		}
 	}
 }
@@ -66,16 +100,20 @@ func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
 	if now.Store < pod.server.noClaimsBefore {
 		return pod.server.noClaimsBefore
 	}
-	next, lent := clock.Never, pod.workersLentToTasks(now)
+	next := clock.Never
 	if len(pod.jobs.chores.heap) > 0 && pod.mayClaim(now) {
 		next = pod.jobs.chores.heap[0].when
 	}
 	next = min(next, pod.nextDeliveryTime(now))
-	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.freeWorkers(now) > lent) {
+	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.workersForJobs(now) > 0) {
 		next = min(next, first.when)
 	}
-	if len(pod.claims.ahead.heap) > 0 && pod.claimBudget(now) > lent {
+	if len(pod.claims.ahead.heap) > 0 && pod.claimBudget(now) > pod.keptWorkers(now) {
 		next = min(next, pod.claims.claimTime())
+	}
+	overlapHasWorker := len(pod.claims.overlapping) > 0 && pod.freeWorkers(now) > pod.workersKeptForSlots()
+	if overlapHasWorker || pod.grantedHasWorker(now) {
+		next = min(next, now.Store)
 	}
 	if t := pod.lanes.NextLoaded(); t != nil && pod.hasWorkerFor(t, now) {
 		next = min(next, now.Store)
@@ -83,13 +121,12 @@ func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
 	return next
 }
 
-// addAhead adds the entries that may be claimed ahead of time, until b has size operations. It
-// returns the number of claims.
-func (pod *Pod) addAhead(b *batch, size, budget int, now clock.Reading) (claims int) {
+// addAhead adds the entries that may be claimed ahead of time, until b has size operations.
+func (pod *Pod) addAhead(b *batch, size int, now clock.Reading) {
 	lead, ahead := pod.claims.lead(), &pod.claims.ahead
-	for claims < budget && len(b.ops) < size && ahead.hasDue(now.Store+lead) {
-		claims += pod.add(b, ahead.heap[0].job, budget-claims, lead, now)
+	budget := pod.claimBudget(now)
+	for budget > pod.keptWorkers(now) && len(b.ops) < size && ahead.hasDue(now.Store+lead) {
+		budget -= pod.add(b, ahead.heap[0].job, budget-pod.keptWorkers(now), lead, now)
 		pod.claims.lastEarlyClaim = now.Store
 	}
-	return claims
 }

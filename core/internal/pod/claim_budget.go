@@ -47,10 +47,18 @@ func (pod *Pod) budgetFor(job *heldJob, now clock.Reading) int {
 		return pod.deliveryBudget(pod.claims.receiverOf(job.spec), now)
 	case !job.spec.NeedsWorker():
 		return 1
-	case job.spec.ClaimsAhead():
-		return pod.claimBudget(now)
+	case pod.queuesBeforeAsking(job, now):
+		return 0
 	}
-	return pod.freeWorkers(now)
+
+	budget := pod.freeWorkers(now)
+	if job.spec.ClaimsAhead() {
+		budget = pod.claimBudget(now)
+	}
+	if !job.hasSlotOrRequest() { // otherwise a kept worker may be the job's own
+		budget -= pod.workersKeptForSlots()
+	}
+	return budget
 }
 
 // claimBudget returns how many triggers of frequent jobs the pod may claim at present (R17). The
@@ -63,11 +71,29 @@ func (pod *Pod) claimBudget(now clock.Reading) int {
 	}
 
 	longRuns := now.Mono-pod.runs.lastProgress > stallThreshold
-	othersStarve := now.Mono-pod.claims.lastDueClaim > minGrace.Duration() && pod.claims.hasDue(now.Store-minGrace)
+	othersStarve := now.Mono-pod.claims.lastDueClaim > minGrace.Duration() && pod.claims.othersWait
 	if longRuns || othersStarve {
 		return pod.unclaimedWorkers()
 	}
 	return pod.unclaimedWorkers() + claimBudgetFactor*pod.claims.rate.recentFinishes(now.Mono)
+}
+
+// needsFreeWorker reports whether an overdue job cannot start while the pod claims more runs than it has
+// workers.
+func (pod *Pod) needsFreeWorker(now clock.Reading) bool {
+	overdue := now.Store - minGrace
+	limit := min(overdue, pod.claims.oldest())
+	for job, due := range pod.claims.overlapping {
+		if due <= limit || job.hasReservedSlot() {
+			return true
+		}
+	}
+	for job := range pod.groups.asking {
+		if _, starved := pod.groups.keeping[job]; starved || job.due <= overdue {
+			return true
+		}
+	}
+	return pod.claims.hasDue(overdue)
 }
 
 // claimBudgetFactor multiplies the number of recently finished runs in claimBudget. With a factor

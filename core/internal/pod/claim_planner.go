@@ -14,14 +14,14 @@ import (
 // (R17).
 type claimPlanner struct {
 	ahead  jobQueue   // entries that may be claimed before they are due
-	atDue  []jobQueue // entries that may be claimed only once they are due; parallel to queues
+	atDue  []jobQueue // entries that may be claimed only once they are due; parallel to queues, and then granted
 	queues []string   // the pod's job queues, followed by "" for all other queues
-	turn   int        // the element of atDue that supplied the previous entry
+	turn   int        // the element of atDue that supplied the previous entry, or its length for ahead
 	rate   podRates
 
 	// overlapping holds the due jobs that need a worker but cannot be in atDue, because they must
-	// stay in jobTable.timed for their other runs.
-	overlapping map[*heldJob]bool
+	// stay in jobTable.timed for their other runs. It has the time at which each became due.
+	overlapping map[*heldJob]clock.Micros
 	listing     map[*heldJob]bool // every-pod jobs that keep a worker; see awaitListing
 
 	// receivers holds the jobs that pass a notification to a handler.
@@ -32,7 +32,9 @@ type claimPlanner struct {
 
 	burstSince     time.Duration // since when jobs have been claimed while others were due; otherwise 0
 	refreshedAt    time.Duration // see refreshOverdue
-	lastDueClaim   time.Duration // when an entry of atDue last got a worker
+	lastClaim      time.Duration // when a job last got a worker
+	othersWait     bool          // see needsFreeWorker; updated in each round of the event loop
+	lastDueClaim   time.Duration // see addDue
 	lastEarlyClaim clock.Micros  // when a trigger was last claimed ahead of its due time
 	lastSpread     clock.Micros  // when the queued due times last exceeded spreadThreshold
 	spread         bool          // lastSpread is less than one bucket ago
@@ -44,9 +46,9 @@ func newClaimPlanner(queues []string) claimPlanner {
 	queues = append(slices.Clone(queues), "")
 	return claimPlanner{
 		ahead:       jobQueue{bursts: map[clock.Micros]burstCount{}},
-		atDue:       make([]jobQueue, len(queues)),
+		atDue:       make([]jobQueue, len(queues)+1),
 		queues:      queues,
-		overlapping: map[*heldJob]bool{},
+		overlapping: map[*heldJob]clock.Micros{},
 	}
 }
 
@@ -84,24 +86,38 @@ func (p *claimPlanner) earliest() (first *queueItem) {
 	return first
 }
 
-// nextDue returns the due job to claim next, or nil. If inTurns is true, the job queues take turns,
-// so that a burst in one queue does not delay the others.
-//
-//nolint:revive // the flag describes the pod's load
-func (p *claimPlanner) nextDue(now clock.Micros, inTurns bool) *heldJob {
-	if !inTurns {
-		if first := p.earliest(); first != nil && first.when <= now {
-			return first.job
-		}
-		return nil
+// oldest returns the time of the first entry of all queues, or never.
+func (p *claimPlanner) oldest() clock.Micros {
+	t := clock.Never
+	if first := p.earliest(); first != nil {
+		t = first.when
 	}
-	for range p.atDue {
-		p.turn = (p.turn + 1) % len(p.atDue)
-		if queue := &p.atDue[p.turn]; queue.hasDue(now) {
+	if len(p.ahead.heap) > 0 {
+		t = min(t, p.ahead.heap[0].when)
+	}
+	return t
+}
+
+// nextDue returns the job to claim next, or nil if no entry of atDue is due. If inTurns is true, the job
+// queues and the overdue entries of ahead take turns, so that none of them can starve the others.
+func (p *claimPlanner) nextDue(now clock.Micros, inTurns bool) *heldJob {
+	first := p.earliest()
+	switch {
+	case first == nil || first.when > now:
+		return nil
+	case !inTurns:
+		return first.job
+	}
+	for {
+		p.turn = (p.turn + 1) % (len(p.atDue) + 1)
+		queue, dueBy := &p.ahead, now-minGrace
+		if p.turn < len(p.atDue) {
+			queue, dueBy = &p.atDue[p.turn], now
+		}
+		if queue.hasDue(dueBy) {
 			return queue.heap[0].job
 		}
 	}
-	return nil
 }
 
 // minGrace is the grace period while commits are fast.
@@ -218,6 +234,17 @@ func (p *claimPlanner) awaitWorker(job *heldJob, t clock.Micros) {
 		i = len(p.queues) - 1
 	}
 	p.atDue[i].push(job, t)
+}
+
+// granted returns the element of atDue for the jobs that have a group slot.
+func (p *claimPlanner) granted() *jobQueue { return &p.atDue[len(p.queues)] }
+
+// awaitOverlap adds a job to overlapping. The job keeps its first time, because a renewal can move its
+// entry in the due index.
+func (p *claimPlanner) awaitOverlap(job *heldJob, now clock.Micros) {
+	if _, waits := p.overlapping[job]; !waits {
+		p.overlapping[job] = min(job.due, now)
+	}
 }
 
 // eventTime returns the deadline for writing a job's pending events. This is the end of the batch

@@ -61,7 +61,6 @@ func (pod *Pod) commitReady(now clock.Reading) {
 		}
 		pod.addDeliveries(b, now)
 		pod.addClaims(b, now)
-		pod.addOverlapping(b, now)
 		pod.addEvents(b, maxBatchOps/2, now)
 		pod.addTasks(b, now)
 		pod.addEvents(b, maxBatchOps, now)
@@ -207,6 +206,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	if len(effects.Start) > 0 && job.turn == nil {
 		pod.claims.late = now.Store - job.due
 		pod.claims.lateAt = now.Store
+		pod.claims.lastClaim = now.Mono
 		if pod.claims.burstSince == 0 && job.spec.NeedsWorker() {
 			pod.claims.burstSince = max(now.Mono, 1)
 		}

@@ -19,6 +19,14 @@ import (
 // keptWorkersDivisor limits the workers that wait for slots to this fraction of all, but at least one.
 const keptWorkersDivisor = 4
 
+func (pod *Pod) maxKeptWorkers() int {
+	return max(1, (pod.opts.Concurrency-pod.opts.ReservedWorkers)/keptWorkersDivisor)
+}
+
+// workersKeptForSlots returns the number of workers that the slot requests of jobs keep from other
+// jobs. It is limited, because the groups may be on an unavailable shard.
+func (pod *Pod) workersKeptForSlots() int { return min(len(pod.groups.asking), pod.maxKeptWorkers()) }
+
 // A slotWaiter is a job or a lane. The tasks of a lane count as one waiter, because a slot that
 // passes from one of them to the next does not starve the lane.
 type slotWaiter struct {
@@ -130,16 +138,20 @@ func (pod *Pod) competesWithOtherPods(job *heldJob) bool {
 
 // keepOrFreeWorker decides about the worker that was set aside for a refused request.
 func (pod *Pod) keepOrFreeWorker(job *heldJob, now clock.Reading) {
-	limit := max(1, (pod.opts.Concurrency-pod.opts.ReservedWorkers)/keptWorkersDivisor)
-	if pod.workerTimeout(job) > 0 && len(pod.groups.keeping) < limit {
+	if pod.workerTimeout(job) > 0 && len(pod.groups.keeping) < pod.maxKeptWorkers() {
 		pod.groups.keeping[job] = now.Mono
 		return
 	}
 	pod.freeAskingWorker(job)
 }
 
-// expireKeptWorkers frees the workers that have waited too long for a slot.
+// expireKeptWorkers frees the workers that have waited too long for a slot or for the store's response.
 func (pod *Pod) expireKeptWorkers(now clock.Reading) {
+	for job, since := range pod.groups.asking {
+		if _, refused := pod.groups.keeping[job]; !refused && now.Mono-since >= max(slotReservation, yieldRoundTrips*pod.roundTrip()) {
+			pod.groups.stopAsking(job)
+		}
+	}
 	for job, since := range pod.groups.keeping {
 		if now.Mono-since >= pod.workerTimeout(job) {
 			pod.freeAskingWorker(job)

@@ -19,8 +19,8 @@ type heldGroups struct {
 
 	active   map[*heldGroup]bool // the groups that syncGroups must check
 	sleeping clock.Alarms[*heldGroup]
-	asking   map[*heldJob]bool // jobs whose request keeps a worker from the tasks
-	writes   map[int]int       // number of batches in flight; see batchOf
+	asking   map[*heldJob]time.Duration // since when the request of each job has kept a worker
+	writes   map[int]int                // number of batches in flight; see batchOf
 
 	missed  map[slotWaiter]missedSlot
 	keeping map[*heldJob]time.Duration // since when a refused request has kept its worker
@@ -31,7 +31,7 @@ func newHeldGroups() heldGroups {
 		pod:     keyspace.NewID(),
 		byName:  map[string]*heldGroup{},
 		active:  map[*heldGroup]bool{},
-		asking:  map[*heldJob]bool{},
+		asking:  map[*heldJob]time.Duration{},
 		writes:  map[int]int{},
 		missed:  map[slotWaiter]missedSlot{},
 		keeping: map[*heldJob]time.Duration{},
@@ -62,8 +62,8 @@ func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Requ
 	h.extendTimeout(job, now)
 	job.group = group
 	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, turn: job.turn, askedAt: now}
-	if job.turn == nil {
-		h.asking[job] = true
+	if job.turn == nil && !group.failed {
+		h.asking[job] = now
 	}
 }
 
@@ -154,6 +154,10 @@ func (g *heldGroup) reservedSlot(job *heldJob) *groupSlot {
 // hasReservedSlot reports whether a slot is reserved for the job's next run.
 func (job *heldJob) hasReservedSlot() bool {
 	return job.group != nil && job.group.reservedSlot(job) != nil
+}
+
+func (job *heldJob) hasSlotOrRequest() bool {
+	return job.group != nil && job.group.requests[job] != nil || job.hasReservedSlot()
 }
 
 // bindSlot binds the reserved slot of a run's job to the run.

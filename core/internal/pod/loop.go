@@ -102,6 +102,7 @@ func (pod *Pod) readInbox(now clock.Reading) {
 	}
 
 	pod.claims.noteSpread(now.Store)
+	pod.claims.othersWait = pod.needsFreeWorker(now)
 	pod.publishStatus()
 	if now.Store-pod.claims.lateAt > 2*clock.Second {
 		pod.claims.late = 0

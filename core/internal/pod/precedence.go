@@ -51,6 +51,16 @@ func (pod *Pod) hasWorkerFor(t *dispatch.Task, now clock.Reading) bool {
 	return free > 0 && t.Lane().Priority > above
 }
 
+// workersForJobs returns the number of free workers that the queued jobs may take.
+func (pod *Pod) workersForJobs(now clock.Reading) int {
+	return pod.freeWorkers(now) - pod.keptWorkers(now)
+}
+
+// keptWorkers returns the number of free workers that wait for a group slot or, in a burst, for a task.
+func (pod *Pod) keptWorkers(now clock.Reading) int {
+	return pod.workersKeptForSlots() + pod.workersLentToTasks(now)
+}
+
 // workersLentToTasks returns the number of free workers that due jobs must not take.
 func (pod *Pod) workersLentToTasks(now clock.Reading) int {
 	if pod.claims.inBurst(now.Mono) {

@@ -38,21 +38,18 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	}
 	if job.hasReservedSlot() {
 		if len(job.events)+len(job.runs) == 0 {
-			pod.claims.awaitWorker(job, min(job.due, now.Store))
+			pod.claims.granted().push(job, min(job.due, now.Store))
 			return
 		}
-		if pod.freeWorkers(now) > 0 {
-			pod.jobs.timed.push(job, now.Store)
-			return
-		}
-		pod.claims.overlapping[job] = true
+		pod.claims.awaitOverlap(job, now.Store)
 	}
 
+	// An overdue entry must not make the write overdue, because the job would then pass the queued jobs.
 	held := pod.willClaim(job, now.Store)
 	if len(job.events) > 0 {
 		at := pod.claims.eventTime(job, now)
 		if held {
-			at = min(at, job.due)
+			at = min(at, max(job.due, now.Store))
 		}
 		pod.jobs.timed.push(job, at)
 		return
@@ -62,7 +59,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	switch {
 	case renew != 0: // use the timed queue, so that a renewal never waits for a free worker slot
 		if held {
-			renew = min(renew, pod.claims.claimableAt(job))
+			renew = min(renew, max(pod.claims.claimableAt(job), now.Store))
 		}
 		pod.jobs.timed.push(job, renew)
 	case held && job.isChore():
@@ -92,7 +89,7 @@ func (pod *Pod) releaseOrAwaitWorker(job *heldJob, budget int, now clock.Reading
 		return
 	}
 	if lacksWorker {
-		pod.claims.overlapping[job] = true
+		pod.claims.awaitOverlap(job, now.Store)
 	}
 	pod.release(job, now)
 }

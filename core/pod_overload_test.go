@@ -1,0 +1,177 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// TestOverloadStarvesNoJob keeps every worker busy with jobs that are always due. Each other kind of
+// job must still get workers.
+func TestOverloadStarvesNoJob(t *testing.T) {
+	loads := map[string]core.Job{
+		"ahead":       {},
+		"at":          {Claim: core.ClaimAt},
+		"queue":       {Overlap: core.OverlapQueue},
+		"allow":       {Overlap: core.OverlapAllow},
+		"other-queue": {Claim: core.ClaimAt, Queue: "other"},
+		"grouped":     {Group: "load", GroupLimit: 100},
+		"own-groups":  {Group: groupForEachJob, Overlap: core.OverlapQueue},
+	}
+	for name, load := range loads {
+		for _, size := range []struct{ pods, workers int }{{1, 1}, {3, 1}, {2, 4}} {
+			t.Run(fmt.Sprintf("%s/%dx%d", name, size.pods, size.workers), func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
+					c := newCluster(t)
+					defer c.stopAll()
+					for range size.pods {
+						c.startSlowPod(size.workers, core.DefaultQueue, "other")
+					}
+					c.putAlwaysDue("load", 2*size.pods*size.workers+1, load)
+					c.checkEveryKindRuns()
+				})
+			})
+		}
+	}
+}
+
+func (c *cluster) startSlowPod(workers int, queues ...string) {
+	store := &networkStore{Store: c.store.Connect(), oneWay: 2 * time.Millisecond}
+	opts := core.Options{Name: fmt.Sprint("pod-", len(c.pods)), Concurrency: workers, Queues: queues}
+	length := 2500*time.Millisecond + time.Duration(len(c.pods))*130*time.Millisecond
+	c.startWith(store, opts, func(context.Context, core.Run) error {
+		<-time.After(length)
+		return nil
+	})
+}
+
+const groupForEachJob = "each"
+
+func (c *cluster) putAlwaysDue(prefix string, n int, job core.Job) {
+	ownGroups := job.Group == groupForEachJob
+	job.Handler = "work"
+	job.Schedule = core.Every(time.Second)
+	for i := range n {
+		job.ID = fmt.Sprint(prefix, i)
+		if ownGroups {
+			job.Group = job.ID
+		}
+		c.put(job)
+	}
+}
+
+func (c *cluster) checkEveryKindRuns() {
+	// A pod with idle workers keeps the group "contested" full.
+	c.startSlowPod(4, "idle")
+	c.putAlwaysDue("rival", 2, core.Job{Queue: "idle", Group: "contested"})
+	<-time.After(10 * time.Second)
+
+	jobs := []core.Job{
+		{ID: "manual", Schedule: core.Manual()},
+		{ID: "manual-grouped", Schedule: core.Manual(), Group: "own"},
+		{ID: "manual-contested", Schedule: core.Manual(), Group: "contested"},
+		{ID: "manual-contested-2", Schedule: core.Manual(), Group: "contested"},
+		{ID: "manual-every-pod", Schedule: core.Manual(), EveryPod: core.AllPods},
+		{ID: "ahead", Schedule: core.Every(20 * time.Second), Claim: core.ClaimAhead},
+		{ID: "at", Schedule: core.Every(20 * time.Second), Claim: core.ClaimAt},
+		{ID: "grouped", Schedule: core.Every(20 * time.Second), Group: "shared", Overlap: core.OverlapQueue},
+		{ID: "grouped-allow", Schedule: core.Every(20 * time.Second), Group: "shared", Overlap: core.OverlapAllow},
+	}
+	for _, job := range jobs {
+		job.Handler = "work"
+		c.put(job)
+		if job.Schedule == core.Manual() {
+			c.runNow(job.ID)
+			c.runNow(job.ID)
+		}
+	}
+	waiting := map[string]int{"load0": len(c.ran("load0")) + 2} // the number of runs that each job must reach
+	for _, job := range jobs {
+		waiting[job.ID] = 2
+	}
+	for start := time.Now(); len(waiting) > 0 && time.Since(start) < 30*time.Minute; <-time.After(5 * time.Second) {
+		maps.DeleteFunc(waiting, func(id string, want int) bool { return len(c.ran(id)) >= want })
+	}
+	for id, want := range waiting {
+		c.t.Errorf("%s has run %d times, want %d", id, len(c.ran(id)), want)
+	}
+	c.checkOnce()
+}
+
+// TestOverloadStarvesNoOverlappingRun requests a run of a job that keeps running on the only pod.
+func TestOverloadStarvesNoOverlappingRun(t *testing.T) {
+	for length, jobs := range map[time.Duration]int{2500 * time.Millisecond: 11, 50 * time.Millisecond: 50} {
+		for _, kind := range []string{"manual", "grouped", "backfill"} {
+			t.Run(fmt.Sprint(kind, "/", length), func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
+					c := newCluster(t)
+					defer c.stopAll()
+					c.start(core.Options{Concurrency: 3}, func(ctx context.Context, run core.Run) error {
+						if run.Job == "long" {
+							<-ctx.Done()
+						}
+						time.Sleep(length)
+						return nil
+					})
+					job := core.Job{ID: "long", Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow, Timeout: time.Minute}
+					if kind == "grouped" {
+						job.Group = "pair"
+						job.GroupLimit = 2
+					}
+					c.put(job)
+					c.runNow(job.ID)
+					c.putAlwaysDue("load", jobs, core.Job{})
+					time.Sleep(10 * time.Second)
+					if kind == "backfill" {
+						c.backfillDays(job, 1)
+					} else {
+						c.runNow(job.ID)
+					}
+					time.Sleep(45 * time.Second)
+					if n := len(c.ran(job.ID)); n != 2 {
+						t.Errorf("%d runs have started, want 2", n)
+					}
+				})
+			})
+		}
+	}
+}
+
+// TestShortRunsStarveNoJob makes a pod claim more runs than it has workers.
+func TestShortRunsStarveNoJob(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		store := &networkStore{Store: c.store.Connect(), oneWay: 2 * time.Millisecond}
+		c.startWith(store, core.Options{Concurrency: 2}, func(context.Context, core.Run) error { time.Sleep(50 * time.Millisecond); return nil })
+		c.putAlwaysDue("load", 60, core.Job{})
+		c.checkEveryKindRuns()
+	})
+}
+
+// TestGroupedBackfillsStarveNoJob uses jobs that want the next slot whenever a run ends.
+func TestGroupedBackfillsStarveNoJob(t *testing.T) {
+	for _, length := range []time.Duration{100 * time.Millisecond, 2500 * time.Millisecond} {
+		bubble.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			defer c.stopAll()
+			store := &networkStore{Store: c.store.Connect(), oneWay: 2 * time.Millisecond}
+			c.startWith(store, core.Options{Concurrency: 1}, func(context.Context, core.Run) error { time.Sleep(length); return nil })
+			for _, id := range []string{"a", "b", "c"} {
+				c.backfillDays(core.Job{ID: id, Handler: "work", Group: id}, 300)
+			}
+			time.Sleep(3 * time.Second)
+			c.put(manual("other"))
+			c.runNow("other")
+			time.Sleep(time.Second + 5*length)
+			if n := len(c.ran("other")); n != 1 {
+				t.Errorf("with runs of %v, the other job has run %d times", length, n)
+			}
+		})
+	}
+}
