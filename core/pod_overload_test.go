@@ -15,13 +15,15 @@ import (
 // job must still get workers.
 func TestOverloadStarvesNoJob(t *testing.T) {
 	loads := map[string]core.Job{
-		"ahead":       {},
-		"at":          {Claim: core.ClaimAt},
-		"queue":       {Overlap: core.OverlapQueue},
-		"allow":       {Overlap: core.OverlapAllow},
-		"other-queue": {Claim: core.ClaimAt, Queue: "other"},
-		"grouped":     {Group: "load", GroupLimit: 100},
-		"own-groups":  {Group: groupForEachJob, Overlap: core.OverlapQueue},
+		"ahead":           {},
+		"at":              {Claim: core.ClaimAt},
+		"queue":           {Overlap: core.OverlapQueue},
+		"allow":           {Overlap: core.OverlapAllow},
+		"other-queue":     {Claim: core.ClaimAt, Queue: "other"},
+		"grouped":         {Group: "load", GroupLimit: 100},
+		"own-groups":      {Group: groupForEachJob, Overlap: core.OverlapQueue},
+		"every-pod":       {EveryPod: core.AllPods},
+		"every-pod-allow": {EveryPod: core.AllPods, Overlap: core.OverlapAllow},
 	}
 	for name, load := range loads {
 		for _, size := range []struct{ pods, workers int }{{1, 1}, {3, 1}, {2, 4}} {
