@@ -52,7 +52,7 @@ type snapshotCache struct {
 
 	mu      sync.Mutex
 	last    *snapshot
-	read    time.Time     // when last was read
+	read    time.Time     // when last was read; zero once a request has begun to replace it
 	took    time.Duration // how long reading last took
 	stale   bool          // whether this handler has changed a job since then
 	changes chan struct{} // closed on the next change
@@ -113,13 +113,13 @@ func (f *snapshotCache) get(ctx context.Context) (*snapshot, error) {
 	f.mu.Lock()
 	old := f.last
 	f.stale = false
+	f.read = time.Time{}
 	f.mu.Unlock()
 	begin := time.Now()
 	x, err := f.readAll(ctx, old)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err != nil {
-		f.stale = true
 		return nil, err
 	}
 	f.last, f.read, f.took = x, time.Now(), time.Since(begin)
