@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -40,6 +41,10 @@ func TestControlATenant(t *testing.T) {
 	}
 
 	v.do("retry the blocking task", click(".groups [data-do=retry]"), see("bad~1 will run again"), clearToasts())
+	waitfor.Condition(t, "the retried task to leave the waiting tasks", func() bool {
+		task := v.job("bad~1")
+		return task.TaskState(time.Now()) == core.TaskRetrying
+	})
 	v.do("a bulk change keeps to the group", click(`.groups [data-k="hooks/globex"] .title a`), see("Waiting tasks in group hooks/globex"), see("bad~3"),
 		click(".listed [data-state=waiting]"), see("2 tasks will be cancelled"))
 	v.checkScriptErrors()

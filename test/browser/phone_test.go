@@ -131,8 +131,8 @@ func TestDashboardOnPhone(t *testing.T) {
 		{"edit", "#/edit/" + job, "Save", nil},
 		{"maintenance", "#/maintenance", "in progress", []string{"hold", "cordon"}},
 		{"tokens", "#/tokens", "editor, prefixes", []string{"token", "revoke"}},
-		{"admin", "#/admin", "editor, prefixes", nil},
 		{"audit", "#/audit", "Roll back", []string{"rollback"}},
+		{"admin", "#/admin", "editor, prefixes", nil}, // not after "tokens", which has the same text
 		{"job-audit", "#/audit/" + job, "Changes to", nil},
 		{"now", "#/", "24-hour timeline", nil},
 	} {
