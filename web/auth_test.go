@@ -108,7 +108,7 @@ func TestHeaders(t *testing.T) {
 			"calendars.js", "log.js", "history.js", "audit.js", "admin.js", "tasks.js", "queues.js", "task_row.js", "task_bulk.js",
 			"task_errors.js", "tasks.css", "runs.js", "runs.css",
 			"maintenance.js", "tokens.js", "edit.js", "durations.js", "log_source.js", "output.css", "join.js", "schedule_fields.js",
-			"groups.js", "overrides.js", "backfill.js", "job.js", "run_form.js",
+			"groups.js", "overrides.js", "backfill.js", "job.js", "run_form.js", "fields.js", "builtin.js", "output.js",
 		}
 		for _, file := range files {
 			name := strings.TrimSuffix(file.Name(), "index.html")

@@ -1,16 +1,18 @@
-// The application shell: routing, the current page's event stream, job search, keyboard shortcuts
-// and actions on jobs.
-import { h, morph, api, follow, path, now, rel, at, hm, zone, mark, link, sentence, plural, jobNames, city, instant, minute } from './lib.js';
+// The application shell: routing, the current page's event stream, keyboard shortcuts and actions
+// on jobs.
+import { h, morph, api, follow, latestOnly, path, now, rel, at, hm, zone, link, sentence, plural, jobNames, city, instant, minute } from './lib.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as dayPage } from './day.js';
 import { ask, field, toast } from './dialog.js';
 import { loadUser, permits, restrict } from './access.js';
 import { drawAccount, signIn, signOut } from './account.js';
+import { searchField } from './search.js';
 
 const $ = id => document.getElementById(id);
 const main = $('main');
-let page, id, source, data, seen, failed, asked = 0, visits = 0;
+let page, id, source, data, seen, failed, asked = 0;
+const newVisit = latestOnly();
 // These pages load on first use.
 const lazy = { runs: null, tasks: null, calendars: null, log: null, history: null, audit: null, admin: null, maintenance: null, tokens: null, edit: null };
 let jobPage = null;
@@ -48,8 +50,7 @@ function go() {
 	}
 	data = page.data = undefined;
 	failed = null;
-	// get never settles after the user has left, so that a late response cannot replace the next page.
-	const visit = ++visits, get = url => api('GET', url).finally(() => visit === visits || new Promise(() => {}));
+	const get = newVisit(); // also ends the reads of the previous page
 	Promise.resolve(page.enter?.(name, query, draw, get)).catch(p => {
 		showError(failed = p);
 		// Retry after a server error. A page with a stream reconnects automatically.
@@ -270,8 +271,7 @@ document.addEventListener('submit', e => {
 	else page.submit(draw, toast);
 });
 document.addEventListener('input', e => {
-	if (e.target.id === 'search') find();
-	else if (e.target.id === 'q') { clearTimeout(typing); typing = setTimeout(filter, 150); }
+	if (e.target.id === 'q') { clearTimeout(typing); typing = setTimeout(filter, 150); }
 	else if (e.target.form?.dataset.submit) page.input?.(e.target, draw);
 });
 
@@ -283,45 +283,6 @@ function filter() {
 	go();
 }
 
-// The search field matches any part of a job's name or description.
-let found = [], foundFor = '', chosenAt = 0, wanted = 0;
-const search = $('search');
-async function find() {
-	const text = search.value.trim(), n = ++wanted;
-	const got = text && await api('GET', 'jobs?limit=8&q=' + encodeURIComponent(text)).catch(() => {});
-	if (n !== wanted) return;
-	[found, chosenAt] = [got?.jobs || [], 0];
-	if (got?.census?.stopped_early) found.push({ rest: text });
-	foundFor = got ? text : '';
-	if (got) found.push({ tasks: true });
-	list();
-}
-
-function list() {
-	const open = document.activeElement === search && search.value.trim() !== '';
-	$('found').hidden = !open;
-	search.setAttribute('aria-expanded', open);
-	search.setAttribute('aria-activedescendant', open && found.length ? 'o' + chosenAt : '');
-	$('found').replaceChildren(...found.map((j, i) => h('li', { id: 'o' + i, role: 'option', 'aria-selected': String(i === chosenAt) }, j.rest ? 'Search more jobs…' : j.tasks ? (i ? '' : 'No job found. ') + 'Search tasks…' : [mark(j.health.state), j.id, h('span', j.words)])),
-		...found.length ? [] : [h('li', 'No matching jobs')]);
-}
-
-function choose(i) {
-	if (!found[i]) return;
-	if (found[i].tasks) location.hash = '#/tasks?' + new URLSearchParams({ prefix: search.value.trim() });
-	else location.hash = found[i].rest ? where('', found[i].rest) : link(found[i].id);
-	search.value = '';
-	search.blur();
-}
-search.addEventListener('focus', list);
-search.addEventListener('blur', () => setTimeout(list, 150));
-search.addEventListener('keydown', e => {
-	const by = { ArrowDown: 1, ArrowUp: -1 }[e.key];
-	if (by && found.length) { chosenAt = (chosenAt + by + found.length) % found.length; list(); } else if (e.key === 'Enter') foundFor === search.value.trim() ? choose(chosenAt) : find().then(() => choose(0)); else if (e.key === 'Escape') { search.value = ''; search.blur(); } else return;
-	e.preventDefault();
-});
-$('found').addEventListener('mousedown', e => { const o = e.target.closest('li[id]'); if (o) choose(+o.id.slice(1)); });
-
 // Keyboard shortcuts. Pressing ? lists them.
 const row = () => document.activeElement?.closest?.('a.row');
 const onJob = name => () => { const r = row(); if (page === jobPage || chosen.size || r) act(name === 'pause' && (r ? 'paused' in r.dataset : data?.paused) ? 'resume' : name, { id: chosen.size && page === jobsPage ? '*' : r?.dataset.id }); };
@@ -331,7 +292,7 @@ const move = by => () => {
 	rows[Math.max(0, Math.min(rows.length - 1, i + by))]?.focus();
 };
 const keys = [
-	['/', () => ($('q') || search).focus(), 'find a job'],
+	['/', () => ($('q') || searchField).focus(), 'find a job'],
 	['j', move(1), 'next job or fire time'], ['k', move(-1), 'previous job or fire time'],
 	['r', () => data?.task_state || onJob('run')(), 'run the job now'], ['p', onJob('pause'), 'pause or resume the job'], ['x', () => { const r = row(); if (r) act('choose', { id: r.dataset.id }); }, 'select the job for a bulk action'],
 	['u', () => act('zone'), 'switch between local time and UTC'], ['?', () => act('help'), 'show keyboard shortcuts'],

@@ -26,6 +26,7 @@ export function askToBackfill(job, data, undo) {
 			note.replaceChildren(h('p', h('b', p.count ? plural(p.count, 'run') : 'No fire times in this range'), p.succeeded ? `, ${p.succeeded} of which already succeeded` : '', p.usually_ms && p.count ? `, about ${span(p.count * p.usually_ms)} of run time` : ''),
 				h('ol.fires', rows(p.first), left > 0 && h('li', `and ${left.toLocaleString('en')} more`), rows(p.last)));
 		} catch (e) {
+			if (n !== asked) return;
 			submit.disabled = true;
 			note.textContent = e.text || 'Enter both times';
 		}

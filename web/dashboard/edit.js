@@ -1,5 +1,5 @@
 // The form for creating and editing a job. It previews the schedule's fire times as the user types.
-import { h, button, plural, api, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
+import { h, button, plural, api, poll, latestOnly, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
 import { main, usage, upstream, usual, rare, more, known, typed, changes } from './fields.js';
 import * as schedules from './schedule_fields.js';
 import { does } from './builtin.js';
@@ -34,6 +34,7 @@ function join() {
 let job, first, before, preview, problems, timer;
 // These lists provide the autocomplete suggestions.
 let pods, groups, calendars, jobs;
+const newSearch = latestOnly();
 
 // draft returns the initial values of a new job, which put the job in the user's first scope.
 function draft() {
@@ -50,6 +51,17 @@ const limitsQueue = () => !can('edit_jobs', { queue: '' });
 function allowedVerbs() {
 	const custom = scopesOf('edit_jobs').some(scope => !scope.handlers || scope.handlers.some(name => !does[name]));
 	return Object.fromEntries(Object.entries(verbs).filter(([name]) => name === 'own' ? custom : can('edit_jobs', { handler: name })));
+}
+
+// followCluster updates the groups, whose limits the form copies, and the pods, whose handlers it checks.
+function followCluster(get, again) {
+	const interval = 5000;
+	poll(get, 'groups', got => { groups = got.groups; }, interval);
+	poll(get, 'pods', got => {
+		const changed = JSON.stringify(got.handlers) !== JSON.stringify(pods.handlers);
+		pods = got;
+		if (changed) again();
+	}, interval);
 }
 
 export const page = {
@@ -73,6 +85,7 @@ export const page = {
 		first = d ? { ...job } : {};
 		again();
 		if (job.schedule) updatePreview(again);
+		followCluster(get, again);
 	},
 	render: (_, id) => job ? render(id) : [h('p.soft', 'Loading…')],
 	do: {
@@ -167,7 +180,7 @@ const isPreviewed = name => ['schedule', 'zone', 'days_off'].includes(schedules.
 
 // search loads job suggestions for the last name in a comma-separated list.
 async function search(again, text) {
-	({ jobs } = await api('GET', 'jobs?limit=20&q=' + encodeURIComponent(text.split(',').pop().trim())).catch(() => ({ jobs })));
+	({ jobs } = await newSearch()('jobs?limit=20&q=' + encodeURIComponent(text.split(',').pop().trim())).catch(() => ({ jobs })));
 	again();
 }
 

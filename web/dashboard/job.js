@@ -131,15 +131,19 @@ function state(d) {
 }
 
 // ask fetches the "belfry why" explanation of a fire time. It fetches it again whenever the job's
-// state changes.
+// state changes, and after a server error.
 async function ask(id, fire, d, again) {
-	const state = JSON.stringify([id, fire, d.recent.find(o => o.fire === fire)?.kind, d.pending.map(r => r.state + r.attempt), d.paused]);
+	const state = JSON.stringify([id, fire, d.recent.find(o => o.fire === fire)?.kind, d.pending.map(r => r.state + r.attempt), d.paused, d.join, d.health.state, d.etag]);
 	if (state === askedFor) return;
 	askedFor = state;
-	const answer = await api('GET', `runs/${path(id)}${fire ? '@' + fire : ''}`).catch(e => ({ verdict: 'could not be loaded', fire, chain: [{ about: 'problem', text: e.text }] }));
+	const answer = await api('GET', `runs/${path(id)}${fire ? '@' + fire : ''}`).catch(e => ({ verdict: 'could not be loaded', temporary: !(e.status < 500), fire, chain: [{ about: 'problem', text: e.text }] }));
 	if (askedFor !== state) return;
 	why = answer;
 	again();
+	if (answer.temporary) setTimeout(() => {
+		askedFor = null;
+		again();
+	}, 3000);
 	if (page.reveal !== fire) return;
 	page.reveal = null;
 	// On a phone, the run's output would be below the screen.

@@ -13,7 +13,11 @@ export const where = (q, text) => '#/jobs?q=' + encodeURIComponent([...new Set([
 
 export const page = {
 	url: (_, q) => 'jobs?q=' + encodeURIComponent(q.get('q') || ''),
-	enter() { chosen.clear(); more = []; },
+	enter(_, __, again, get) {
+		chosen.clear();
+		more = [];
+		followMore(more, get, again);
+	},
 	render,
 	target: ({ id }) => [page.data, ...more].flatMap(p => p.jobs).find(j => j.id === id),
 	do: {
@@ -21,7 +25,7 @@ export const page = {
 		async more(_, again) {
 			const list = more, cursor = () => (list.at(-1) || page.data)?.after;
 			for (let n = 0, after; n < 20 && (after = cursor()); n++) {
-				const got = await api('GET', page.url('', page.query) + '&after=' + encodeURIComponent(after));
+				const got = await readPage(url => api('GET', url), after);
 				if (list !== more || after !== cursor()) return;
 				list.push(got);
 				again();
@@ -43,8 +47,33 @@ export const page = {
 	},
 };
 
+const readPage = async (get, from) => ({ ...await get(page.url('', page.query) + '&after=' + encodeURIComponent(from)), from });
+
+// followMore updates the pages after the first, which are not in the event stream. It reads slow pages
+// less often.
+async function followMore(pages, get, again) {
+	while (pages === more) {
+		const start = Date.now();
+		if (pages.length && !document.hidden) await rereadPages(pages, get).then(again, () => {}); // the stream reports errors
+		const pause = Math.min(2000 + 5 * (Date.now() - start), 30_000);
+		await new Promise(done => setTimeout(done, pause));
+	}
+}
+
+// rereadPages skips the empty pages of a search in a large cluster, because each scans thousands of jobs.
+async function rereadPages(pages, get) {
+	for (let i = 0; i < pages.length; i++) {
+		const { after } = pages[i - 1] || page.data;
+		if (!after) pages.length = i;
+		else if (pages[i].jobs.length || pages[i].from !== after) pages[i] = await readPage(get, after);
+	}
+}
+
+// jobsOf lists a job once, even if it has just moved to another page.
+const jobsOf = pages => [...new Map(pages.flatMap(p => p.jobs).map(j => [j.id, j])).values()];
+
 function render(d, _, query) {
-	const q = query.get('q') || '', jobs = [d, ...more].flatMap(p => p.jobs), last = more.at(-1) || d, [plain, is] = split(q);
+	const q = query.get('q') || '', jobs = jobsOf([d, ...more]), last = more.at(-1) || d, [plain, is] = split(q);
 	const open = d.census?.lower_bounds, early = last.census?.stopped_early;
 	const all = Object.values(d.states).reduce((a, b) => a + b, 0), to = s => '#/jobs?q=' + encodeURIComponent([...plain, s && 'is:' + s].filter(Boolean).join(' '));
 	return [

@@ -116,8 +116,20 @@ export function follow(url, on) {
 	return source;
 }
 
+// latestOnly returns a function that creates a get function, which reads a URL. Each get function
+// replaces the previous one, whose calls then never settle, so a late response has no effect.
+export function latestOnly(read = url => api('GET', url)) {
+	let latest;
+	const never = () => new Promise(() => {});
+	return () => {
+		const get = url => get === latest ? read(url).finally(() => get === latest || never()) : never();
+		latest = get;
+		return get;
+	};
+}
+
 // poll reads a resource that is not in a page's event stream again and again. It ignores errors,
-// because the stream reports them. The loop ends when the user leaves, because get then never settles.
+// because the stream reports them. The loop ends when get is replaced; see latestOnly.
 export async function poll(get, url, use, interval = 2000) {
 	for (;;) {
 		const got = !document.hidden && await get(url).catch(() => null);

@@ -4,9 +4,9 @@
 // two commands of the test. Each action therefore finds its element and acts on it in one task. It
 // returns false if the element is not ready yet.
 (() => {
-	// Toasts disappear after a few seconds, which a slow test would miss. No other timer is this long.
+	// Toasts disappear after a few seconds, which a slow test would miss.
 	const toastLife = 8000, schedule = setTimeout;
-	window.setTimeout = (f, delay, ...args) => delay >= toastLife ? 0 : schedule(f, delay, ...args);
+	window.setTimeout = (f, delay, ...args) => delay === toastLife && String(f).includes('remove') ? 0 : schedule(f, delay, ...args);
 
 	// elementAt returns the element that a mouse would hit. It looks through the toasts, because they
 	// would disappear for a real user.

@@ -1,0 +1,111 @@
+package browser
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/web"
+)
+
+// These tests cover the parts of a page that its event stream does not update.
+
+// TestSearchFindsNewJobs also checks that an update keeps the user's selection.
+func TestSearchFindsNewJobs(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.do("no result", desktop(), navigate(v.base), see("No jobs yet"), typeIn("#search", "mail/"), firstResult("No job found"))
+
+	v.put(hourly("mail/b", "work"), hourly("mail/c", "work"))
+	v.do("select the second job", visibleCount("#found li", 3), firstResult("mail/b"), chromedp.KeyEvent(kb.ArrowDown))
+
+	v.put(hourly("mail/a", "work"))
+	v.do("open it", firstResult("mail/a"), chromedp.KeyEvent(kb.Enter), wait(`location.hash === "#/jobs/mail~c"`))
+	v.checkScriptErrors()
+}
+
+func TestSearchRecoversFromAnError(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.put(hourly("mail", "work"))
+	v.do("an error", desktop(), navigate(v.base), see("1 job"), failRequests("jobs?"), typeIn("#search", "mail"), firstResult("not responding"))
+	v.do("the result", restoreRequests(), firstResult("mail"))
+	v.checkScriptErrors()
+}
+
+// failRequests simulates a network error for the URLs that contain part. Event streams are not affected.
+func failRequests(part string) step {
+	return wait(fmt.Sprintf(`window.realFetch = fetch.bind(window),
+		window.fetch = (url, init) => url.includes(%q) ? Promise.reject(new TypeError()) : realFetch(url, init)`, part))
+}
+
+func restoreRequests() step { return wait(`window.fetch = realFetch`) }
+
+func TestFurtherPagesOfJobsAreUpdated(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	var jobs []core.Job
+	for i := range 102 {
+		jobs = append(jobs, hourly(fmt.Sprintf("job-%03d", i), "work"))
+	}
+	v.put(jobs...)
+	v.do("two pages", desktop(), navigate(v.base+"#/jobs"), click("[data-do=more]"), visibleCount("a.row", 102))
+
+	v.put(hourly("first", "work")) // moves a job to the second page
+	v.must(v.s.RunNow(t.Context(), "job-101"))
+	v.do("the changes", visibleCount("a.row", 103), hasRun("job-101"))
+	v.checkScriptErrors()
+}
+
+func TestSelectedPeriodIsUpdated(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	due := time.Now().Add(time.Hour).UTC().Truncate(10 * time.Minute)
+	v.put(core.Job{ID: "a", Handler: "work", Schedule: core.At(due)})
+	v.do("one job", desktop(), navigate(v.base+"#/day?at="+due.Format(time.RFC3339)), visibleCount(".due li", 1))
+	v.put(core.Job{ID: "b", Handler: "work", Schedule: core.At(due)})
+	v.do("two jobs", visibleCount(".due li", 2))
+	v.checkScriptErrors()
+}
+
+func TestExplanationIsUpdated(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.put(core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"orders", "stock"}},
+		core.Job{ID: "orders", Handler: "work", Schedule: core.Manual(), OnSuccess: []string{"report"}},
+		core.Job{ID: "stock", Handler: "work", Schedule: core.Manual(), OnSuccess: []string{"report"}})
+	const explanation = `document.querySelector(".why .facts").innerText`
+	v.do("an error", desktop(), navigate(v.base), see("3 jobs"), failRequests("runs/"), navigate(v.base+"#/jobs/report"), see("not responding"))
+	v.do("the explanation", restoreRequests(), wait(`(window.before = `+explanation+`).includes("stock")`))
+	v.must(v.s.RunNow(t.Context(), "orders"))
+	v.do("a required job has succeeded", wait(explanation+` !== before`))
+	v.checkScriptErrors()
+}
+
+func TestFormCopiesTheCurrentGroupLimit(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	v.do("the form", desktop(), navigate(v.base+"#/new"), see("Action"))
+	job := hourly("export", "work")
+	job.Group, job.GroupLimit = "db", 5
+	v.put(job)
+	v.do("choose the group", wait(`testing.type("#f-group", ""), testing.type("#f-group", "db"), document.getElementById("f-group_limit").value === "5"`))
+	v.checkScriptErrors()
+}
+
+func TestLateErrorDoesNotReplaceTheNextPage(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	const holdRequest = `window.realFetch = fetch.bind(window),
+		window.fetch = (url, init) => url.endsWith("jobs/slow") ? new Promise((_, reject) => { window.fail = reject; }) : realFetch(url, init)`
+	v.do("the first page", desktop(), navigate(v.base), see("No jobs yet"), wait(holdRequest))
+	v.do("leave a page that is loading", navigate(v.base+"#/edit/slow"), wait(`window.fail`), navigate(v.base+"#/"), see("No jobs yet"))
+	if !evaluate[bool](v, `fail(new TypeError()), new Promise(done => setTimeout(done)).then(() => document.body.innerText.includes("No jobs yet"))`) {
+		t.Error("the error of the previous page is shown")
+	}
+	v.checkScriptErrors()
+}
