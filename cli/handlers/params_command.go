@@ -58,6 +58,10 @@ func (w word) is(classes ...*regexp.Regexp) bool {
 	return w.text != "" && slices.ContainsFunc(classes, func(class *regexp.Regexp) bool { return class.MatchString(name) })
 }
 
+func (w word) isKnownProgram() bool {
+	return w.is(shells, interpreters, launchers, launchersWithOperand, evaluators, inputEvaluators)
+}
+
 func (w word) isOption() bool {
 	return strings.HasPrefix(w.text, "-") || strings.HasPrefix(w.text, "+")
 }
@@ -77,8 +81,10 @@ func checkCommand(command []word) error {
 		return mayRunValue(program, useScriptFile)
 	case program.is(shells):
 		return checkShell(program, args)
+	case program.text == "" && len(args) > 1 && scriptOption.MatchString(args[0].text) && args[1].fromUser: // such as "$SHELL"
+		return mayRunValue(word{text: "a program with the option " + args[0].text}, "name the program literally, not with a variable")
 	case program.is(interpreters) && anyFromUser(args) && !startsWithFile(args):
-		return mayRunValue(program, "name its script or JAR file before any options, or "+useScriptFile)
+		return mayRunValue(program, "start its arguments with the script file, -m MODULE or -jar FILE, or "+useScriptFile)
 	case program.is(launchers, launchersWithOperand):
 		if inner := launched(program, args); inner != nil {
 			return checkCommand(inner)
@@ -103,7 +109,7 @@ func launched(launcher word, args []word) []word {
 		case arg.fromUser || shellOption.MatchString(arg.text):
 			return nil
 		case arg.isOption() || strings.Contains(arg.text, "="):
-		case mayBelongToOption && arg.is(shells, interpreters, launchers, launchersWithOperand, evaluators, inputEvaluators):
+		case mayBelongToOption && arg.isKnownProgram():
 			return nil
 		case mayBelongToOption:
 		case needsOperand:
@@ -168,6 +174,8 @@ func checkShell(shell word, args []word) error {
 			inline = inline || scriptOption.MatchString(arg.text)
 		case inline:
 			return checkScript(arg.text, arg.script)
+		case arg.text == "" && anyFromUser(args): // the unknown word could be -c
+			return mayRunValue(shell, "name its script file literally, not with a variable")
 		case arg.text != "/dev/stdin":
 			return checkNoVariables(args)
 		}

@@ -51,6 +51,8 @@ func checkScript(script string, outer *scriptCheck) error {
 			c.followAssignment(node)
 		}
 	}
+	// A function can use a later assignment, so the check starts with the final values. It then follows
+	// the assignments again, so that other commands see the preceding one.
 	for node := range syntax.Preorder(file) {
 		c.followDefinition(node)
 	}
@@ -264,14 +266,25 @@ func literalText(parts []syntax.WordPart, constants map[string]string) string {
 	return text.String()
 }
 
+// constantOf returns the result of an expansion, or "" if it is unknown.
 func constantOf(e *syntax.ParamExp, constants map[string]string) string {
 	switch {
-	case e.Param != nil && constants[e.Param.Value] != "":
-		return constants[e.Param.Value]
-	case e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
+	case e.Param == nil || usesAlternative(e):
+		return ""
+	case changesValue(e) && !(word{text: constants[e.Param.Value]}).isKnownProgram(): // ${DB##*/} probably still names the program
+		return ""
+	case constants[e.Param.Value] == "" && e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
 		return literalText(e.Exp.Word.Parts, constants)
 	}
-	return ""
+	return constants[e.Param.Value]
+}
+
+// changesValue reports whether the expansion of a variable that is not empty can differ from its value.
+func changesValue(e *syntax.ParamExp) bool {
+	onlyIfEmpty := []syntax.ParExpOperator{
+		syntax.DefaultUnset, syntax.DefaultUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull, syntax.ErrorUnset, syntax.ErrorUnsetOrNull,
+	}
+	return e.Excl || e.Length || e.Index != nil || e.Slice != nil || e.Repl != nil || e.Exp != nil && !slices.Contains(onlyIfEmpty, e.Exp.Op)
 }
 
 func scriptError(at syntax.Node, problem, remedy string) error {

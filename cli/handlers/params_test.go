@@ -181,6 +181,12 @@ func TestScriptsThatCouldRunAValue(t *testing.T) {
 		`PY=python3; "$PY" -c "print($VAR)"`: false, `DB="sqlite3 a.db"; $DB "select $VAR"`: false, `"${S:-sh}" -c "$VAR"`: false,
 		`sql() { psql; }; echo "$VAR" | sql`: false, `export c="$VAR"; sh -c '$c'`: false, `printf -v c %s "$VAR"; sh -c "$c"`: false,
 		`send ${VAR:+--to $VAR}`: false, `f() { $DB "$VAR"; }; DB=psql; f`: false,
+		`X=1; python3 ${X:+-c} "$VAR"`: false, `X=a-c; python3 "${X#a}" "$VAR"`: false, `X=a-c; python3 "${X:1}" "$VAR"`: false,
+		`X=a; python3 "${X/a/-c}" "$VAR"`: false, `X=Y; Y=-c; python3 "${!X}" "$VAR"`: false, `S=sh; "${S:?}" -c "$VAR"`: false,
+		`S=/bin/sh; "${S##*/}" -c "$VAR"`: false, `X=a.py; python3 "${X:-b.py}" "$VAR"`: true,
+		`X=1; Y=${X:+-c}; python3 "$Y" "$VAR"`: false, `X=1; bash ${X:+-c} "$VAR"`: false, `bash $OPTIONS "$VAR"`: false,
+		`python3 "${SCRIPT:-a.py}" "$VAR"`: true, `bash "$HOME/a.sh" "$VAR"`: true, `bash "$SCRIPT"`: true,
+		`"$SHELL" -lc "$VAR"`: false, `DB=/bin/psql; echo "$VAR" | "${DB##*/}"`: false, `X=sh; python3 ${X:+-c} "$VAR"`: false,
 
 		strings.Repeat("a", 8192): true, strings.Repeat("a", 8193): false,
 		`sh -c 'sh -c a'`: true, `sh -c 'sh -c "sh -c a"'`: false,
