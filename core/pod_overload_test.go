@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -92,17 +93,26 @@ func (c *cluster) checkEveryKindRuns() {
 			c.runNow(job.ID)
 		}
 	}
-	waiting := map[string]int{"load0": len(c.ran("load0")) + 2} // the number of runs that each job must reach
+	waiting := map[string]int{"load0": c.triggersRun("load0") + 2} // the number of triggers that each job must reach
 	for _, job := range jobs {
 		waiting[job.ID] = 2
 	}
 	for start := time.Now(); len(waiting) > 0 && time.Since(start) < 30*time.Minute; <-time.After(5 * time.Second) {
-		maps.DeleteFunc(waiting, func(id string, want int) bool { return len(c.ran(id)) >= want })
+		maps.DeleteFunc(waiting, func(id string, want int) bool { return c.triggersRun(id) >= want })
 	}
 	for id, want := range waiting {
-		c.t.Errorf("%s has run %d times, want %d", id, len(c.ran(id)), want)
+		c.t.Errorf("%s has run %d times, want %d", id, c.triggersRun(id), want)
 	}
 	c.checkOnce()
+}
+
+// triggersRun counts a trigger of an every-pod job once, however many pods have run it.
+func (c *cluster) triggersRun(id string) int {
+	fires := map[int64]bool{}
+	for _, run := range c.ran(id) {
+		fires[run.Fire.UnixMicro()] = true
+	}
+	return len(fires)
 }
 
 // TestOverloadStarvesNoOverlappingRun requests a run of a job that keeps running on the only pod.
@@ -175,5 +185,58 @@ func TestGroupedBackfillsStarveNoJob(t *testing.T) {
 				t.Errorf("with runs of %v, the other job has run %d times", length, n)
 			}
 		})
+	}
+}
+
+// TestSlowStoreStarvesNoJob makes the results of runs overdue, so that each batch starts with jobs that
+// could claim their next runs in the same write.
+func TestSlowStoreStarvesNoJob(t *testing.T) {
+	for _, workers := range []int{8, 64} {
+		bubble.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			defer c.stopAll()
+			store := &networkStore{Store: c.store.Connect(), oneWay: 150 * time.Millisecond}
+			c.startWith(store, core.Options{Concurrency: workers}, unevenWork())
+			for i := range 2 * workers {
+				c.backfillDays(manual(fmt.Sprint("load", i)), 300)
+			}
+			time.Sleep(10 * time.Second)
+			c.wantStartWithin(15*time.Second, manual("other"))
+		})
+	}
+}
+
+// TestCatchUpStarvesNoOtherQueue gives a job that may overlap a backlog of old fire times.
+func TestCatchUpStarvesNoOtherQueue(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.stopAll()
+		c.putAlwaysDue("load", 1, core.Job{Overlap: core.OverlapAllow, Misfire: core.Misfire{Mode: core.MisfireAll, Limit: 1000}})
+		time.Sleep(15 * time.Minute)
+		c.start(core.Options{Concurrency: 2, Queues: []string{core.DefaultQueue, "other"}}, unevenWork())
+		time.Sleep(10 * time.Second)
+		job := manual("other")
+		job.Queue = "other"
+		c.wantStartWithin(5*time.Second, job)
+	})
+}
+
+// unevenWork returns a handler whose runs take one to two seconds, so that they rarely end together.
+func unevenWork() core.Handler {
+	var runs atomic.Int64
+	return func(context.Context, core.Run) error {
+		<-time.After(time.Second + time.Duration(runs.Add(1)*379%1000)*time.Millisecond)
+		return nil
+	}
+}
+
+// wantStartWithin stores a new job and requests a run, which must start within limit.
+func (c *cluster) wantStartWithin(limit time.Duration, job core.Job) {
+	c.t.Helper()
+	c.put(job)
+	c.runNow(job.ID)
+	<-time.After(limit)
+	if n := len(c.ran(job.ID)); n != 1 {
+		c.t.Errorf("%s has started %d runs in %v, want 1", job.ID, n, limit)
 	}
 }

@@ -20,7 +20,7 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 		pod.addAhead(b, halfFull, now)
 	}
 
-	inTurns = inTurns || pod.claims.oldest() <= now.Store-minGrace
+	inTurns = inTurns || pod.claims.backlogged(now.Store)
 	for len(b.ops) < maxBatchOps && pod.workersForJobs(now) > 0 {
 		job := pod.claims.nextDue(now.Store, inTurns)
 		if job == nil {
@@ -38,8 +38,9 @@ func (pod *Pod) addClaims(b *batch, now clock.Reading) {
 	pod.addOverlapping(b, clock.Never, now)
 }
 
-// addDue offers free workers to a due job. That counts as progress for claimBudget, unless the job could
-// have been claimed ahead, or a slot request still needs its worker.
+// addDue offers free workers to a due job. It sets lastDueClaim, which lets the pod claim beyond its
+// workers again (see claimBudget). It does not do so for a job from the ahead queue, or while a slot
+// request has yet to use its worker, because the waiting jobs would starve.
 func (pod *Pod) addDue(b *batch, job *heldJob, workers int, now clock.Reading) {
 	neededFreeWorker := job.queue != &pod.claims.ahead
 	pod.add(b, job, workers, noLead, now)
@@ -64,17 +65,17 @@ func (pod *Pod) grantedHasWorker(now clock.Reading) bool {
 	return len(pod.claims.granted().heap) > 0 && pod.freeWorkers(now) > pod.workersLentToTasks(now)
 }
 
-// addOverlapping adds the claims of jobs that already have a run on this pod to b, if they were due
-// by the given time or have a group slot.
-func (pod *Pod) addOverlapping(b *batch, dueBy clock.Micros, now clock.Reading) {
-	for job, due := range pod.claims.overlapping {
+// addOverlapping adds the claims of jobs that already have a run on this pod to b, if they began
+// to wait by the given time or have a group slot.
+func (pod *Pod) addOverlapping(b *batch, waitingBy clock.Micros, now clock.Reading) {
+	for job, since := range pod.claims.overlapping {
 		free := pod.freeWorkers(now)
 		if free <= 0 || len(b.ops) >= maxBatchOps {
 			return
 		}
 		if !job.hasReservedSlot() {
 			free -= pod.workersKeptForSlots()
-			if free <= 0 || due > dueBy {
+			if free <= 0 || since > waitingBy {
 				continue
 			}
 		}
@@ -125,8 +126,12 @@ func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
 func (pod *Pod) addAhead(b *batch, size int, now clock.Reading) {
 	lead, ahead := pod.claims.lead(), &pod.claims.ahead
 	budget := pod.claimBudget(now)
-	for budget > pod.keptWorkers(now) && len(b.ops) < size && ahead.hasDue(now.Store+lead) {
-		budget -= pod.add(b, ahead.heap[0].job, budget-pod.keptWorkers(now), lead, now)
+	for len(b.ops) < size && ahead.hasDue(now.Store+lead) {
+		available := budget - pod.keptWorkers(now)
+		if available <= 0 {
+			return
+		}
+		budget -= pod.add(b, ahead.heap[0].job, available, lead, now)
 		pod.claims.lastEarlyClaim = now.Store
 	}
 }

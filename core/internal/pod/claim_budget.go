@@ -51,14 +51,19 @@ func (pod *Pod) budgetFor(job *heldJob, now clock.Reading) int {
 		return 0
 	}
 
-	budget := pod.freeWorkers(now)
+	var budget int
 	if job.spec.ClaimsAhead() {
 		budget = pod.claimBudget(now)
+	} else {
+		budget = pod.freeWorkers(now)
 	}
-	if !job.hasSlotOrRequest() { // otherwise a kept worker may be the job's own
-		budget -= pod.workersKeptForSlots()
+	switch {
+	case job.hasSlotOrRequest(): // a kept worker may be the job's own
+		return budget
+	case budget <= maxBatchOps && pod.claims.backlogged(now.Store):
+		return 0 // the queued jobs may need all of these workers in the same batch
 	}
-	return budget
+	return budget - pod.workersKeptForSlots()
 }
 
 // claimBudget returns how many triggers of frequent jobs the pod may claim at present (R17). The
@@ -78,13 +83,13 @@ func (pod *Pod) claimBudget(now clock.Reading) int {
 	return pod.unclaimedWorkers() + claimBudgetFactor*pod.claims.rate.recentFinishes(now.Mono)
 }
 
-// needsFreeWorker reports whether an overdue job cannot start while the pod claims more runs than it has
-// workers.
+// needsFreeWorker reports whether an overdue job waits for a free worker. No worker becomes free while the
+// pod claims more short runs than it has workers, so claimBudget must then stop those claims.
 func (pod *Pod) needsFreeWorker(now clock.Reading) bool {
 	overdue := now.Store - minGrace
 	limit := min(overdue, pod.claims.oldest())
-	for job, due := range pod.claims.overlapping {
-		if due <= limit || job.hasReservedSlot() {
+	for job, since := range pod.claims.overlapping {
+		if since <= limit || job.hasReservedSlot() {
 			return true
 		}
 	}

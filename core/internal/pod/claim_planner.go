@@ -14,13 +14,13 @@ import (
 // (R17).
 type claimPlanner struct {
 	ahead  jobQueue   // entries that may be claimed before they are due
-	atDue  []jobQueue // entries that may be claimed only once they are due; parallel to queues, and then granted
+	atDue  []jobQueue // entries that may be claimed only once they are due; one element for each of queues, and one for granted
 	queues []string   // the pod's job queues, followed by "" for all other queues
-	turn   int        // the element of atDue that supplied the previous entry, or its length for ahead
+	turn   int        // the index in atDue of the queue that had the last turn; len(atDue) stands for ahead
 	rate   podRates
 
 	// overlapping holds the due jobs that need a worker but cannot be in atDue, because they must
-	// stay in jobTable.timed for their other runs. It has the time at which each became due.
+	// stay in jobTable.timed for their other runs. It has the time at which each began to wait.
 	overlapping map[*heldJob]clock.Micros
 	listing     map[*heldJob]bool // every-pod jobs that keep a worker; see awaitListing
 
@@ -65,12 +65,11 @@ const (
 
 // overdue reports whether any queued entry is more than 20 ms past its due time.
 func (p *claimPlanner) overdue(now clock.Micros) bool {
-	limit := now - 20*clock.Millisecond
-	first := p.earliest()
-	aheadOverdue := len(p.ahead.heap) > 0 && p.ahead.heap[0].when < limit
-	atDueOverdue := first != nil && first.when < limit
-	return aheadOverdue || atDueOverdue
+	return p.oldest() < now-20*clock.Millisecond
 }
+
+// backlogged reports whether a queued entry has waited so long that the jobs must take turns.
+func (p *claimPlanner) backlogged(now clock.Micros) bool { return p.oldest() <= now-minGrace }
 
 // earliest returns the first entry of all atDue queues, or nil if they are empty.
 func (p *claimPlanner) earliest() (first *queueItem) {
@@ -239,11 +238,11 @@ func (p *claimPlanner) awaitWorker(job *heldJob, t clock.Micros) {
 // granted returns the element of atDue for the jobs that have a group slot.
 func (p *claimPlanner) granted() *jobQueue { return &p.atDue[len(p.queues)] }
 
-// awaitOverlap adds a job to overlapping. The job keeps its first time, because a renewal can move its
-// entry in the due index.
+// awaitOverlap adds a job to overlapping. The job's position does not depend on its due time, because a
+// backlog of old fire times would then take every worker from the other queues.
 func (p *claimPlanner) awaitOverlap(job *heldJob, now clock.Micros) {
 	if _, waits := p.overlapping[job]; !waits {
-		p.overlapping[job] = min(job.due, now)
+		p.overlapping[job] = now
 	}
 }
 

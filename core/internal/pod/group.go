@@ -87,10 +87,10 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (sema
 	return semaphore.Request{Job: job.spec.ID, Limits: pod.overrides.limitsOf(job.spec), Since: since}, true
 }
 
-// queuesBeforeAsking reports whether a job must wait for a worker like the overdue jobs before it requests
-// a slot. A slot would let it pass them.
+// queuesBeforeAsking reports whether a job must wait for its turn before it requests a slot, because a job
+// with a slot passes all queued jobs.
 func (pod *Pod) queuesBeforeAsking(job *heldJob, now clock.Reading) bool {
-	return job.spec.Group != "" && !job.hasSlotOrRequest() && pod.claims.oldest() <= now.Store-minGrace
+	return job.spec.Group != "" && !job.hasSlotOrRequest() && pod.claims.backlogged(now.Store)
 }
 
 // slotBudget returns how many slots of a group the pod may request for jobs. A pod whose workers

@@ -118,7 +118,7 @@ const yieldRoundTrips = 8
 // yields, busy pods could pass the slot around without ever starting the task.
 func (pod *Pod) workerTimeout(job *heldJob) time.Duration {
 	timeout := pod.groups.keepTimeout(job, workerResource)
-	if timeout > 0 && !pod.competesWithOtherPods(job) {
+	if timeout > 0 && (job.group.failed || !pod.competesWithOtherPods(job)) {
 		timeout = 0
 	}
 	if job.turn != nil && job.turn.Shared() {
@@ -145,10 +145,15 @@ func (pod *Pod) keepOrFreeWorker(job *heldJob, now clock.Reading) {
 	pod.freeAskingWorker(job)
 }
 
+// responseTimeout returns how long a request keeps its worker while the store does not respond.
+func (pod *Pod) responseTimeout() time.Duration {
+	return max(slotReservation, yieldRoundTrips*pod.roundTrip())
+}
+
 // expireKeptWorkers frees the workers that have waited too long for a slot or for the store's response.
 func (pod *Pod) expireKeptWorkers(now clock.Reading) {
 	for job, since := range pod.groups.asking {
-		if _, refused := pod.groups.keeping[job]; !refused && now.Mono-since >= max(slotReservation, yieldRoundTrips*pod.roundTrip()) {
+		if _, refused := pod.groups.keeping[job]; !refused && now.Mono-since >= pod.responseTimeout() {
 			pod.groups.stopAsking(job)
 		}
 	}
@@ -162,6 +167,11 @@ func (pod *Pod) expireKeptWorkers(now clock.Reading) {
 // keptWorkersWait returns how long the event loop may sleep before it must call expireKeptWorkers.
 func (pod *Pod) keptWorkersWait(now clock.Reading) time.Duration {
 	wait := maxLoopSleep
+	for job, since := range pod.groups.asking {
+		if _, refused := pod.groups.keeping[job]; !refused {
+			wait = min(wait, since+pod.responseTimeout()-now.Mono)
+		}
+	}
 	for job, since := range pod.groups.keeping {
 		wait = min(wait, since+pod.workerTimeout(job)-now.Mono)
 	}

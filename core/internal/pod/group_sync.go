@@ -229,6 +229,7 @@ func (pod *Pod) handleGroupWrite(write *groupWrite, now clock.Reading) {
 	} else {
 		group.record = write.stored
 		group.moving = write.moving
+		group.full = len(write.granted) < len(write.requests)
 		group.syncedAt = write.sentAt
 		group.next = write.nextPoll(now)
 		group.stale = group.stale || len(write.granted) > 0 && len(write.requests) < len(write.answers)

@@ -95,7 +95,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 // the other pods learn of it immediately.
 func (pod *Pod) publishLoad(now clock.Reading) {
 	noWorker := pod.freeWorkers(now) <= 0
-	noBudget := pod.claimBudget(now) <= 0
+	noBudget := pod.claimBudget(now) <= pod.workersKeptForSlots()
 	workWaits := pod.claims.hasDue(now.Store) || pod.lanes.Count(dispatch.Loaded)+len(pod.claims.overlapping) > 0
 	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waiting())
 

@@ -62,7 +62,8 @@ func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Requ
 	h.extendTimeout(job, now)
 	job.group = group
 	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, turn: job.turn, askedAt: now}
-	if job.turn == nil && !group.failed {
+	mayUseWorker := !group.full || h.keepTimeout(job, workerResource) > 0
+	if job.turn == nil && !group.failed && mayUseWorker {
 		h.asking[job] = now
 	}
 }
@@ -86,6 +87,7 @@ type heldGroup struct {
 	unused    int             // see semaphore.Member.Unused
 	busy      bool            // a write is in flight
 	failed    bool            // the latest write has failed
+	full      bool            // the latest successful write has refused a request
 	stale     bool            // the record has changed, or a request was withdrawn
 	uncertain bool            // record may be wrong, after a lost response or a failover
 	next      time.Duration   // monotonic time of the next poll
