@@ -107,7 +107,7 @@ func (c *offlineCheck) checkJob(f *Stream, job *core.Job) {
 	if first := c.fileOf(job.ID); first != f {
 		c.report.Errors.addf("%s: job %q: %s also defines this ID; rename one of the jobs", f.displayName, job.ID, first.displayName)
 	}
-	for _, id := range slices.Concat(job.Requires, job.OnSuccess, job.OnFailure, job.OnEnd) {
+	for _, id := range slices.Concat(job.Requires, joblinks.Downstream(job)) {
 		if c.fileOf(id) == nil {
 			c.addExternal(f, job, "the job "+id)
 		}

@@ -44,11 +44,17 @@ func (p *invalidPayloads) err(check string) error {
 
 // CheckPayloads returns a usage error if a built-in handler would refuse the payload of any job.
 func (f *File) CheckPayloads() error {
+	return f.checkPayloads("--strict", func(*core.Job) bool { return true })
+}
+
+func (f *File) checkPayloads(check string, selected func(*core.Job) bool) error {
 	var invalid invalidPayloads
 	for i := range f.Jobs {
-		invalid.check(&f.Jobs[i])
+		if job := &f.Jobs[i]; selected(job) {
+			invalid.check(job)
+		}
 	}
-	return invalid.err("--strict")
+	return invalid.err(check)
 }
 
 // CheckPayloads is like [File.CheckPayloads]. It reads the file once more.
@@ -66,13 +72,7 @@ func alwaysStrict(job *core.Job) bool { return len(job.Params) > 0 }
 
 // CheckUnsafe is like [File.CheckPayloads], but checks only the jobs that are rejected even without --strict.
 func (f *File) CheckUnsafe() error {
-	var invalid invalidPayloads
-	for i := range f.Jobs {
-		if job := &f.Jobs[i]; alwaysStrict(job) {
-			invalid.check(job)
-		}
-	}
-	return invalid.err("the check of jobs with parameters")
+	return f.checkPayloads("the check of jobs with parameters", alwaysStrict)
 }
 
 // rejectUnsafe reports the jobs with an unsafe payload, and returns the other jobs.

@@ -149,9 +149,7 @@ func (m *SessionManager) open(ctx context.Context) error {
 
 	m.clock.Observe(s.Now, sent.Mono, m.clock.Now().Mono)
 	m.mu.Lock()
-	m.session = s
-	m.sent = sent
-	m.joined = m.joined || checked
+	m.acknowledgeLocked(s, sent, checked)
 	m.lapsed = false
 	m.mu.Unlock()
 	m.identifyServer(ctx)
@@ -160,6 +158,14 @@ func (m *SessionManager) open(ctx context.Context) error {
 	m.noteHeartbeat(s.Beat, sent)
 	m.readSessions(ctx)
 	return nil
+}
+
+// acknowledgeLocked records a heartbeat that the store has accepted. checked is true if the heartbeat had
+// the result of the clock check.
+func (m *SessionManager) acknowledgeLocked(s storetype.Session, sent clock.Reading, checked bool) {
+	m.session = s
+	m.sent = sent
+	m.joined = m.joined || checked
 }
 
 // encodeInfo encodes the pod's info for a heartbeat that is sent at now.
@@ -282,9 +288,7 @@ func (m *SessionManager) renew(ctx context.Context) error {
 		m.mu.Unlock()
 		return fmt.Errorf("cannot renew session %s because the store's response arrived after the renewal deadline: %w", s.ID, errs.ErrSessionLost)
 	}
-	m.session = s
-	m.sent = sent
-	m.joined = m.joined || checked
+	m.acknowledgeLocked(s, sent, checked)
 	if m.lastHeartbeat != 0 && received.Mono-m.lastHeartbeat <= 3*m.Interval() {
 		m.reachable += received.Mono - m.lastHeartbeat
 	}
