@@ -178,12 +178,7 @@ func TestGroupedBackfillsStarveNoJob(t *testing.T) {
 				c.backfillDays(core.Job{ID: id, Handler: "work", Group: id}, 300)
 			}
 			time.Sleep(3 * time.Second)
-			c.put(manual("other"))
-			c.runNow("other")
-			time.Sleep(time.Second + 5*length)
-			if n := len(c.ran("other")); n != 1 {
-				t.Errorf("with runs of %v, the other job has run %d times", length, n)
-			}
+			c.wantStartWithin(time.Second+5*length, manual("other"))
 		})
 	}
 }
@@ -206,7 +201,7 @@ func TestSlowStoreStarvesNoJob(t *testing.T) {
 	}
 }
 
-// TestCatchUpStarvesNoOtherQueue gives a job that may overlap a backlog of old fire times.
+// TestCatchUpStarvesNoOtherQueue makes a job with OverlapAllow catch up on 900 missed fire times.
 func TestCatchUpStarvesNoOtherQueue(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)

@@ -37,10 +37,16 @@ func TestSearchRecoversFromAnError(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// failRequests simulates a network error for the URLs that contain part. Event streams are not affected.
-func failRequests(part string) step {
+// interceptRequests makes fetch return promise, a JavaScript expression, for the URLs that contain part.
+// Event streams are not affected.
+func interceptRequests(part, promise string) step {
 	return wait(fmt.Sprintf(`window.realFetch = fetch.bind(window),
-		window.fetch = (url, init) => url.includes(%q) ? Promise.reject(new TypeError()) : realFetch(url, init)`, part))
+		window.fetch = (url, init) => url.includes(%q) ? %s : realFetch(url, init)`, part, promise))
+}
+
+// failRequests simulates a network error.
+func failRequests(part string) step {
+	return interceptRequests(part, `Promise.reject(new TypeError())`)
 }
 
 func restoreRequests() step { return wait(`window.fetch = realFetch`) }
@@ -100,9 +106,8 @@ func TestFormCopiesTheCurrentGroupLimit(t *testing.T) {
 func TestLateErrorDoesNotReplaceTheNextPage(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	const holdRequest = `window.realFetch = fetch.bind(window),
-		window.fetch = (url, init) => url.endsWith("jobs/slow") ? new Promise((_, reject) => { window.fail = reject; }) : realFetch(url, init)`
-	v.do("the first page", desktop(), navigate(v.base), see("No jobs yet"), wait(holdRequest))
+	holdRequest := interceptRequests("jobs/slow", `new Promise((_, reject) => { window.fail = reject; })`)
+	v.do("the first page", desktop(), navigate(v.base), see("No jobs yet"), holdRequest)
 	v.do("leave a page that is loading", navigate(v.base+"#/edit/slow"), wait(`window.fail`), navigate(v.base+"#/"), see("No jobs yet"))
 	if !evaluate[bool](v, `fail(new TypeError()), new Promise(done => setTimeout(done)).then(() => document.body.innerText.includes("No jobs yet"))`) {
 		t.Error("the error of the previous page is shown")

@@ -19,7 +19,7 @@ export const page = {
 		followMore(more, get, again);
 	},
 	render,
-	target: ({ id }) => [page.data, ...more].flatMap(p => p.jobs).find(j => j.id === id),
+	target: ({ id }) => jobsOf([page.data, ...more]).find(j => j.id === id),
 	do: {
 		// A search in a large cluster can return empty pages. One click reads up to 20 of them.
 		async more(_, again) {

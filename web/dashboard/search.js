@@ -1,5 +1,5 @@
 // The search field in the header, which matches any part of a job's name or description.
-import { h, morph, api, mark, link } from './lib.js';
+import { h, morph, latestOnly, mark, link } from './lib.js';
 import { where } from './jobs.js';
 
 export const searchField = document.getElementById('search');
@@ -10,18 +10,18 @@ const refreshInterval = 2000;
 
 // Each result has a URL fragment, and a job or a label. resultsFor is the text that they match.
 let results = [], resultsFor = '', selected = 0, problem;
-let requests = 0, timer;
+let timer;
+const newSearch = latestOnly();
 
 const typed = () => searchField.value.trim();
 const isOpen = () => document.activeElement === searchField && typed() !== '';
 
 async function find() {
 	clearTimeout(timer);
-	const text = typed(), request = ++requests;
+	const text = typed(), get = newSearch();
 	if (!text) clear();
 	if (!isOpen() || document.hidden) return draw();
-	const got = await api('GET', 'jobs?limit=8&q=' + encodeURIComponent(text)).catch(error => ({ error }));
-	if (request !== requests) return;
+	const got = await get('jobs?limit=8&q=' + encodeURIComponent(text)).catch(error => ({ error }));
 
 	const kept = text === resultsFor && selected > 0 && results[selected].hash;
 	problem = got.error;
