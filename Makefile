@@ -86,9 +86,9 @@ FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing =
 # The race detector would only slow down these packages of the root module. Most of them start no
 # goroutines. The tests of ./cli and ./cli/belfry judge thousands of short processes, each of which
 # the detector would delay. All other packages, including new ones, run with the race detector.
-UNRACED := . ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
-	./internal/cron ./internal/daysoff ./internal/explain ./internal/fastjson ./internal/importer ./internal/termtext ./internal/textfile \
-	./internal/timetext ./jobfile
+UNRACED := ./internal/repocheck ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
+	./core/internal/cron ./internal/daysoff ./internal/explain ./internal/base/fastjson ./cli/internal/importer ./internal/base/termtext ./internal/base/textfile \
+	./internal/base/timetext ./jobfile
 RACED = $$(go list ./... | grep -vxF "$$(go list $(UNRACED))")
 
 # In the release tier, only the tests of the backends use the race detector. The others test large

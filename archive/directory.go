@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/fsync"
+	"github.com/belfry-io/belfry/internal/base/fsync"
 )
 
 // A directory is an objectStore that keeps each object in a file below an absolute path.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/lanewait"
+	"github.com/belfry-io/belfry/internal/base/lanewait"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/localport"
+	"github.com/belfry-io/belfry/internal/base/localport"
 )
 
 const (

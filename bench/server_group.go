@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/localport"
+	"github.com/belfry-io/belfry/internal/base/localport"
 )
 
 const (

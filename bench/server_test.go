@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/localport"
+	"github.com/belfry-io/belfry/internal/base/localport"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/etcd"
 	"github.com/belfry-io/belfry/bench/figure"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // etcdTarget gives a run its own key prefix on an etcd cluster.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/localport"
+	"github.com/belfry-io/belfry/internal/base/localport"
 )
 
 // raftTarget is an embedded Raft cluster formed by the run's pods. Each member has its own

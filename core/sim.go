@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -136,21 +136,21 @@ func SimCame(j Job, fire time.Time) time.Time {
 //
 // The change affects the whole process. To undo it, call the returned function. Do not call either
 // function while pods are running.
-func SimLowCaps() (restore func()) { return rules.LowerLimits() }
+func SimLowCaps() (restore func()) { return simswitch.LowerLimits() }
 
 // SimSmallLanes shrinks the pages in which a pod reads waiting tasks, and its caches of those tasks.
 // Like [SimLowCaps], it affects the whole process.
-func SimSmallLanes() (restore func()) { return rules.ShrinkLanes() }
+func SimSmallLanes() (restore func()) { return simswitch.ShrinkLanes() }
 
 // SimFewHelpers sends the first offer of a task to about one pod. Do not call it while pods are running.
-func SimFewHelpers() (restore func()) { return rules.ShrinkHelpers() }
+func SimFewHelpers() (restore func()) { return simswitch.ShrinkHelpers() }
 
 // SimLargeFleet makes two pods behave like a large fleet. Do not call it while pods are running.
-func SimLargeFleet() (restore func()) { return rules.ShrinkFleet() }
+func SimLargeFleet() (restore func()) { return simswitch.ShrinkFleet() }
 
 // SimSmallHash reduces the hash by which the index stores groups to four values, so that groups
 // collide. Like [SimLowCaps], it affects the whole process.
-func SimSmallHash() (restore func()) { return rules.ShrinkHash() }
+func SimSmallHash() (restore func()) { return simswitch.ShrinkHash() }
 
 // BreakRule makes the scheduler violate some of its correctness rules, so that tests can verify
 // that the simulation detects the violations. The names argument is a comma-separated list of the
@@ -158,7 +158,7 @@ func SimSmallHash() (restore func()) { return rules.ShrinkHash() }
 //
 // BreakRule affects the whole process, so do not call it while pods are running. It exists only in
 // builds with the "belfrysim" tag.
-func BreakRule(names string) error { return rules.Break(names) }
+func BreakRule(names string) error { return simswitch.Break(names) }
 
 // SimBreak selects which correctness rules are violated during a simulation. The names argument is
 // a comma-separated list of the rules to violate. The switches argument maps each rule name to a
@@ -167,5 +167,5 @@ func BreakRule(names string) error { return rules.Break(names) }
 // SimBreak sets a variable to true if its rule is listed, and to false otherwise. It returns an
 // error if a listed rule is not in the map.
 func SimBreak(names string, switches map[string]*bool) error {
-	return rules.SetSwitches(names, switches)
+	return simswitch.SetSwitches(names, switches)
 }

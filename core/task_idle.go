@@ -6,7 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/validate"
-	"github.com/belfry-io/belfry/internal/lanewait"
+	"github.com/belfry-io/belfry/internal/base/lanewait"
 )
 
 func init() { lanewait.Idle = lanesIdleFor } //nolint:gochecknoinits // keeps a hook for tests out of the API

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // ErrNoEvidence is returned if a directory does not exist or contains no execution log.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // A chunk is a part of a job file that can be parsed on its own. It holds either whole documents or

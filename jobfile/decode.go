@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // MaxLength is the maximum size of a job file that [Read] accepts, in bytes. It allows for 100,000

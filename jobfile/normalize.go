@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 var wholeWithPoint = regexp.MustCompile(`^-?\d+\.0+$`)

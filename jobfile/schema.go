@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/spelling"
+	"github.com/belfry-io/belfry/internal/base/spelling"
 )
 
 // A schema describes the fields of an object in a job file. It is derived from the Go type by

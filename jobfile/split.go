@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/notifykey"
+	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 // A state that is too large for one record is stored in immutable chunks. The chunks are written

@@ -8,7 +8,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/cliptext"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/notifykey"
+	"github.com/belfry-io/belfry/internal/base/notifykey"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 

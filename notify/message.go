@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/cliptext"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/tracelabel"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
-	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 // A Message is a batch of notices that is sent to one receiver.

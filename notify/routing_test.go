@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/tracelabel"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 // wantRouted compares the job, kind and number of tasks in each host's new notices with want.

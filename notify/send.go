@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/cliptext"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/notifykey"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/notifykey"
 )
 
 const (

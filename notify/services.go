@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/cliptext"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/notifykey"
+	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 // These are the formats of the state record. A pod never overwrites a record in a newer format.

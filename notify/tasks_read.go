@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/tracelabel"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
-	"github.com/belfry-io/belfry/internal/tracelabel"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/tracelabel"
+	"github.com/belfry-io/belfry/internal/base/tracelabel"
 )
 
 // The limits of [core.Task.Labels].

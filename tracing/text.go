@@ -3,7 +3,7 @@ package tracing
 import (
 	"go.opentelemetry.io/otel/attribute"
 
-	"github.com/belfry-io/belfry/internal/cliptext"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // maxText keeps a default batch of 512 failed spans below gRPC's default message limit of 4 MiB.

@@ -73,7 +73,7 @@ func recordKeys(t *testing.T) []string {
 	isKey := regexp.MustCompile(`^key$|(Key|Prefix)$`)
 	others := []string{"jobdef.base64Key", "jobdef.MonitoringPrefix", "core.TokenPrefix", "step.SkipReasonPrefix"}
 	var keys []string
-	for _, pkg := range []string{"core", "core/internal/*", "notify", "internal/notifykey", "archive"} {
+	for _, pkg := range []string{"core", "core/internal/*", "notify", "internal/base/notifykey", "archive"} {
 		for _, file := range parseSources(t, filepath.Join("..", pkg, "*.go")) {
 			for node := range ast.Preorder(file) {
 				spec, ok := node.(*ast.ValueSpec)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -165,8 +165,8 @@ func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (b *fixture) remote(header []string) *remote.Client {
-	return &remote.Client{
+func (b *fixture) remote(header []string) *rpc.Client {
+	return &rpc.Client{
 		URL: "http://localhost", Token: strings.TrimPrefix(header[1], "Bearer "), HTTP: &http.Client{Transport: handlerTransport{b.handler}},
 		Watch:       func(_ context.Context, wait func() error) error { return wait() },
 		Unreachable: func(err error) error { return err },
@@ -216,7 +216,7 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 			for name, scope := range scopes {
 				c := reflect.ValueOf(b.remote(b.as(name+"-"+role.String(), role, scope)))
 				for m := range c.Type().Methods() {
-					performed, known := remote.Methods()[m.Name]
+					performed, known := rpc.Methods()[m.Name]
 					need := performed.Role()
 					if !known && m.Name != "Edit" {
 						t.Fatalf("%s has no access rule", m.Name)

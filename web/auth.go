@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // A user is the authenticated client of a request.
@@ -96,8 +96,8 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 			return
 		}
 		if !u.token.Expires.IsZero() {
-			w.Header().Set(remote.TokenCreatedHeader, u.token.Created.UTC().Format(time.RFC3339))
-			w.Header().Set(remote.TokenExpiresHeader, u.token.Expires.UTC().Format(time.RFC3339))
+			w.Header().Set(rpc.TokenCreatedHeader, u.token.Created.UTC().Format(time.RFC3339))
+			w.Header().Set(rpc.TokenExpiresHeader, u.token.Expires.UTC().Format(time.RFC3339))
 		}
 		ctx, cancel := context.WithCancelCause(core.WithAccess(context.WithValue(r.Context(), userKey{}, u), u.access))
 		defer cancel(nil)

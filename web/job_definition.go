@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
 	"github.com/belfry-io/belfry/jobfile"
 )
 

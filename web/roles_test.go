@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -25,7 +25,7 @@ func requiredRoles() []string {
 		}
 		lines = append(lines, r.method+" "+r.path+" "+role)
 	}
-	for method, performed := range remote.Methods() {
+	for method, performed := range rpc.Methods() {
 		lines = append(lines, "RPC "+method+" "+performed.Role().String())
 	}
 	slices.Sort(lines)
@@ -72,8 +72,8 @@ func TestMethodWithoutOperationIsDenied(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{RequireToken: true})
 		admin := b.as("admin", core.RoleAdmin, core.Grant{})
-		for method := range reflect.TypeFor[*remote.Local]().Methods() {
-			_, hasOperation := remote.Methods()[method.Name]
+		for method := range reflect.TypeFor[*rpc.Local]().Methods() {
+			_, hasOperation := rpc.Methods()[method.Name]
 			// The empty body is invalid, so a method with an operation is found but does not run.
 			want := http.StatusNotFound
 			if hasOperation {
@@ -96,7 +96,7 @@ func TestRunWithPayloadNeedsTheSameRole(t *testing.T) {
 		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
 			w := b.stream(http.MethodPost, "/api/v1/jobs/job/runs", `{"payload": 1}`, b.as(role.String(), role, core.Grant{}))
 			denied := w.Code == http.StatusForbidden
-			wantDenied := role < remote.Methods()["RunWith"].Role()
+			wantDenied := role < rpc.Methods()["RunWith"].Role()
 			if denied != wantDenied {
 				t.Errorf("%v: %d %s", role, w.Code, w.Body)
 			}

@@ -11,25 +11,25 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/operation"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // maxEditCall is the size limit of a call that can hold many jobs.
 const maxEditCall = 32 << 20
 
-// call serves a request of the belfry command. See package remote. Such a request has no time limit,
+// call serves a request of the belfry command. See package rpc. Such a request has no time limit,
 // because it may list any number of jobs.
 func (a *api) call(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	q := &request{Request: r, w: w, api: a, user: userOf(r.Context())}
 	method := r.PathValue("method")
-	performed := remote.Methods()[method]
+	performed := rpc.Methods()[method]
 	call, err := q.decodeCall(method, performed)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	claimed, _ := url.QueryUnescape(r.Header.Get(remote.ActorHeader))
+	claimed, _ := url.QueryUnescape(r.Header.Get(rpc.ActorHeader))
 	actor := cmp.Or(q.user.name, claimed, q.actor())
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's read timeout would cancel a long call
 	err = call.Serve(core.WithActor(r.Context(), actor), w)
@@ -38,7 +38,7 @@ func (a *api) call(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (a *api) logCall(ctx context.Context, call *remote.Call, method string, attrs []slog.Attr) {
+func (a *api) logCall(ctx context.Context, call *rpc.Call, method string, attrs []slog.Attr) {
 	subject, _ := call.Args[0].(string)
 	switch arg := call.Args[0].(type) {
 	case core.TaskChange:
@@ -55,7 +55,7 @@ func (a *api) logCall(ctx context.Context, call *remote.Call, method string, att
 	a.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "change requested through the HTTP API", attrs...)
 }
 
-func (q *request) decodeCall(method string, performed operation.Operation) (*remote.Call, error) {
+func (q *request) decodeCall(method string, performed operation.Operation) (*rpc.Call, error) {
 	if performed.Role() == 0 {
 		return nil, &pathError{q.URL.Path}
 	}
@@ -66,7 +66,7 @@ func (q *request) decodeCall(method string, performed operation.Operation) (*rem
 	if performed.Edits() {
 		limit = maxEditCall
 	}
-	local := &remote.Local{Scheduler: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
+	local := &rpc.Local{Scheduler: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
 	needsCheck := performed.Edits() && q.api.opts.CheckJob != nil && !q.api.opts.TrustCLI
 	if needsCheck {
 		local.CheckTask = q.api.checkTask

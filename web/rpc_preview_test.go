@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func putAll(t *testing.T, c *remote.Client, o core.PutOptions, jobs ...core.Job) (results []core.PutResult) {
+func putAll(t *testing.T, c *rpc.Client, o core.PutOptions, jobs ...core.Job) (results []core.PutResult) {
 	t.Helper()
 	for r, err := range c.PutAll(t.Context(), jobs, o) {
 		if err != nil {

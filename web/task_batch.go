@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // A batchBody holds the tasks of a batch.
@@ -41,11 +41,11 @@ func (q *request) enqueueAll() (any, error) {
 	if in.Tasks == nil {
 		return nil, &core.FieldError{Field: "tasks", Problem: "the list of tasks is missing", Remedy: `send {"tasks": [{"handler": "NAME"}]}`}
 	}
-	if err := remote.CheckBatchSize(len(in.Tasks)); err != nil {
+	if err := rpc.CheckBatchSize(len(in.Tasks)); err != nil {
 		return nil, err
 	}
 	tasks := make([]core.Task, len(in.Tasks))
-	results := remote.EnqueueChecked(q.Context(), q.api.s, tasks, func(i int) error {
+	results := rpc.EnqueueChecked(q.Context(), q.api.s, tasks, func(i int) error {
 		err := q.decodeTask(in.Tasks[i], &tasks[i])
 		if err != nil {
 			tasks[i].Group = groupOf(in.Tasks[i])

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -50,7 +50,7 @@ func TestBatchHasAResultForEachTask(t *testing.T) {
 		b.want(200, `"replaced":true`, "POST", "tasks", `{"handler": "work", "id": "d", "debounce": "1m", "max_delay": "2m"}`)
 		b.want(200, `"results":[]`, "POST", "task-batches", `{"tasks": []}`)
 		b.want(422, "list of tasks is missing", "POST", "task-batches", `{}`)
-		b.want(422, "send at most 1000", "POST", "task-batches", `{"tasks": [{}`+strings.Repeat(",{}", remote.MaxEnqueue)+`]}`)
+		b.want(422, "send at most 1000", "POST", "task-batches", `{"tasks": [{}`+strings.Repeat(",{}", rpc.MaxEnqueue)+`]}`)
 	})
 }
 
@@ -65,7 +65,7 @@ func TestBatchIsCheckedInBothProtocols(t *testing.T) {
 		if err != nil || !errors.Is(got[0].Err, core.ErrInvalid) || !errors.Is(got[1].Err, core.ErrForbidden) || got[2].Err != nil || got[2].Job != "work~a" {
 			t.Errorf("got %+v, %v", got, err)
 		}
-		if _, err := b.remote(team).EnqueueBatch(t.Context(), make([]core.Task, remote.MaxEnqueue+1)); !errors.Is(err, core.ErrInvalid) {
+		if _, err := b.remote(team).EnqueueBatch(t.Context(), make([]core.Task, rpc.MaxEnqueue+1)); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("a large batch: %v", err)
 		}
 	})

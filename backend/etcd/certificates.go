@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/expiry"
+	"github.com/belfry-io/belfry/internal/credexpiry"
 )
 
 // certificateFindings reports the expiring TLS certificates of the endpoints and this client.
@@ -17,13 +17,13 @@ func (s *Store) certificateFindings(ctx context.Context) []core.Finding {
 	}
 	dialer := tls.Dialer{Config: s.settings.TLS.Clone()}
 	dialer.Config.NextProtos = []string{"h2"} // as gRPC requests
-	var servers []expiry.Server
+	var servers []credexpiry.Server
 	for _, addr := range s.settings.Endpoints {
 		dial := func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
-		servers = append(servers, expiry.Server{Name: "etcd at " + addr, Dial: dial})
+		servers = append(servers, credexpiry.Server{Name: "etcd at " + addr, Dial: dial})
 	}
 
-	var certificates expiry.Certificates
+	var certificates credexpiry.Certificates
 	certificates.Probe(ctx, s.settings.Timeout, servers)
 	certificates.AddClient(s.settings.TLS)
 	return certificates.Findings(time.Now())

@@ -10,7 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/watchgap"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/storetest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/topic"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
-	"github.com/belfry-io/belfry/internal/topic"
 )
 
 // A listener collects the changes from a running Watch.

@@ -6,7 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/belfry-io/belfry/internal/topic"
+	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // announcementRanges returns the start and end of each key range that a watcher of the topics needs.

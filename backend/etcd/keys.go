@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/topic"
+	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // keys builds the names of a store's etcd keys. Every key starts with the prefix and a slash. Keys

@@ -13,8 +13,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/watchgap"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // A remoteClient accesses the cluster without being a member. It sends writes to the leader and

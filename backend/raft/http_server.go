@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/watchgap"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // Paths of the HTTP API on the member's port. The first group uses the binary encoding of

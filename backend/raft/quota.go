@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/membudget"
+	"github.com/belfry-io/belfry/internal/base/membudget"
 )
 
 const (

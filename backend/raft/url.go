@@ -12,8 +12,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/storeurl"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/bytesize"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/bytesize"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 const defaultPort = "7000"

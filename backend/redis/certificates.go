@@ -8,18 +8,18 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/expiry"
+	"github.com/belfry-io/belfry/internal/credexpiry"
 )
 
 // certificateFindings reports the expiring TLS certificates of the primaries, the sentinels and this client.
 func (s *Store) certificateFindings(ctx context.Context, primaries []serverInfo) []core.Finding {
-	var servers []expiry.Server
+	var servers []credexpiry.Server
 	add := func(name string, o *goredis.Options) {
 		if o.TLSConfig == nil {
 			return
 		}
 		dial := func(ctx context.Context) (net.Conn, error) { return dialerOf(o)(ctx, "tcp", o.Addr) }
-		servers = append(servers, expiry.Server{Name: name, Dial: dial})
+		servers = append(servers, credexpiry.Server{Name: name, Dial: dial})
 	}
 	for _, primary := range primaries {
 		o := s.settings.nodeOptions(primary.node)
@@ -31,7 +31,7 @@ func (s *Store) certificateFindings(ctx context.Context, primaries []serverInfo)
 		}
 	}
 
-	var certificates expiry.Certificates
+	var certificates credexpiry.Certificates
 	certificates.Probe(ctx, s.settings.Timeout, servers)
 	certificates.AddClient(s.settings.Server.TLSConfig)
 	return certificates.Findings(time.Now())

@@ -8,7 +8,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/topic"
+	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // topicFeed returns the Pub/Sub channel of a topic.

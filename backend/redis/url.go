@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/internal/storeurl"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // Settings is the configuration for [New]. [ParseURL] builds it from a URL, and [FromClient] builds

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/backloghint"
-	"github.com/belfry-io/belfry/internal/membudget"
+	"github.com/belfry-io/belfry/internal/base/backloghint"
+	"github.com/belfry-io/belfry/internal/base/membudget"
 )
 
 // A pod has a small live heap and allocates in bursts. While the pod is busy, collecting garbage

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // Secrets is an allowlist of the environment variables and files that jobs may read as secrets.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/textfile"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 var today = time.Date(2026, time.June, 15, 12, 0, 0, 0, time.UTC)

@@ -8,8 +8,8 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 
-	"github.com/belfry-io/belfry/internal/textfile"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/textfile"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // An event holds the properties of a VEVENT that affect the excluded dates.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // FuzzRead checks that accepted input survives a round trip through the list format, and that

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/textfile"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // maxRow limits a line or a CSV record, in bytes.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // A moment is an iCalendar date or wall-clock time. It ignores the TZID for two reasons: a whole

@@ -2,7 +2,7 @@ package explain
 
 import (
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // JoinWords describes when a job with required jobs runs, for example "after orders and customers

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // ReadSchedule parses a schedule typed by a user. It accepts the text form of [core.Schedule], a

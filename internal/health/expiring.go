@@ -6,21 +6,21 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/expiry"
+	"github.com/belfry-io/belfry/internal/credexpiry"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // tokenProblems reports the tokens that expire soon.
 func (c *Cluster) tokenProblems() (found []Problem) {
 	check := func(t *core.Token, description string) {
-		if t.Expires.IsZero() || !t.Revoked.IsZero() || c.Now.After(t.Expires) || !expiry.Soon(t.Created, t.Expires, c.Now) {
+		if t.Expires.IsZero() || !t.Revoked.IsZero() || c.Now.After(t.Expires) || !credexpiry.Soon(t.Created, t.Expires, c.Now) {
 			return
 		}
 		if t.Name != "" {
 			description = fmt.Sprintf("the token %q", t.Name)
 		}
 		found = append(found, Problem{
-			Kind: TokenExpiring, Subject: "token", Severity: Notice, Cause: description + " " + expiry.Describe(t.Expires, c.Now),
+			Kind: TokenExpiring, Subject: "token", Severity: Notice, Cause: description + " " + credexpiry.Describe(t.Expires, c.Now),
 			Remedy: "create a replacement with belfry token create, switch the clients to it, and run belfry token revoke " +
 				explain.ShellQuote(cmp.Or(t.Name, "NAME")),
 		})

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // LongWait is how long due work must wait for a worker before that can be severe. Shorter waits are

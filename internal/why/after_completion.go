@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // locateInHistory finds the fire time among those that an "after completion" schedule is known to

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/watchgap"
 )
 
 // A replicaConn is a conn whose reads are causally consistent. They come from a replica that applies

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/topic"
+	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // A server is the simulated store. It keeps the last few seconds of versions of each record, so

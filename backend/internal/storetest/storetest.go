@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/watchgap"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // LargeBatch writes 70 MiB with one Apply. It reads the records back with one Get, and again as the

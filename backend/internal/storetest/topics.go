@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/topic"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
-	"github.com/belfry-io/belfry/internal/topic"
 )
 
 // A TopicWatcher records the topics of the notifications of new tasks.

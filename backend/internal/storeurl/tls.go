@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // TLSFiles holds the TLS parameters of a store URL: the CA file, the client certificate and key

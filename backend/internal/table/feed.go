@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/topic"
-	"github.com/belfry-io/belfry/internal/watchgap"
+	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // Backlog is the number of changes buffered for each watcher. A watcher misses changes while its

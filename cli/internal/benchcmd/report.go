@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/bench/report"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 func reportCommand(env *cmdutil.Env) *cli.Command {

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/why"
 )
 
@@ -76,7 +76,7 @@ type RunController interface {
 
 // RunReader reads the outcomes and the output of runs.
 type RunReader interface {
-	remote.ArchiveClient
+	rpc.ArchiveClient
 
 	Outcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
 	Output(ctx context.Context, run core.Run) (core.Output, error)
@@ -101,7 +101,7 @@ type TaskManager interface {
 	CancelTask(ctx context.Context, id string) error
 	ChangeTasks(ctx context.Context, change core.TaskChange) (core.TaskChanges, error)
 
-	// EnqueueBatch stores the tasks that [remote.BatchLen] allows. See [remote.Local.EnqueueBatch].
+	// EnqueueBatch stores the tasks that [rpc.BatchLen] allows. See [rpc.Local.EnqueueBatch].
 	EnqueueBatch(ctx context.Context, tasks []core.Task) ([]core.EnqueueResult, error)
 }
 
@@ -131,9 +131,9 @@ type ClusterReader interface {
 	Locks(ctx context.Context) ([]core.LockInfo, error)
 }
 
-// StoreInspector checks the store itself. See the methods of [remote.Local].
+// StoreInspector checks the store itself. See the methods of [rpc.Local].
 type StoreInspector interface {
-	Ping(ctx context.Context) (remote.Pong, error)
+	Ping(ctx context.Context) (rpc.Pong, error)
 	StoreRollback(ctx context.Context) (string, error)
 	CheckStore(ctx context.Context) ([]core.Finding, error)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // HelpTemplate prints descriptions verbatim. The default template of urfave/cli would indent and

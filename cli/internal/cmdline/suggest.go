@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/internal/spelling"
+	"github.com/belfry-io/belfry/internal/base/spelling"
 )
 
 func unknownCommand(commands []*cli.Command, name string) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // FlagArchive is the name of the --archive flag, and EnvArchive provides its default.
@@ -81,12 +81,12 @@ func (env *Env) WithArchive(c *cli.Context, act func(context.Context, client.Cli
 		return err
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		if local, ok := s.(*remote.Local); ok {
+		if local, ok := s.(*rpc.Local); ok {
 			return act(ctx, s, env.ArchiveReader(c, chosen, local.Store()))
 		}
 		if chosen != nil {
 			return act(ctx, s, chosen)
 		}
-		return act(ctx, s, remote.Reader(s))
+		return act(ctx, s, rpc.Reader(s))
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/tracing"
 )
 
@@ -68,12 +68,12 @@ func (env *Env) ConnectURL(ctx context.Context, url string) (s client.Client, do
 }
 
 // NewClient returns a client for a store that is already open.
-func (env *Env) NewClient(store core.Store) (*remote.Local, error) {
+func (env *Env) NewClient(store core.Store) (*rpc.Local, error) {
 	s, err := env.NewScheduler(store)
 	if err != nil {
 		return nil, err
 	}
-	return &remote.Local{Scheduler: s, Backend: store}, nil
+	return &rpc.Local{Scheduler: s, Backend: store}, nil
 }
 
 // NewScheduler returns a Scheduler that manages the jobs in store and does not run them.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -63,7 +63,7 @@ func (env *Env) connectHTTP(address string) (_ client.Client, done func(), _ err
 	}
 	u.RawQuery, u.Fragment = "", ""
 	base := strings.TrimSuffix(u.String(), "/")
-	return &remote.Client{
+	return &rpc.Client{
 		URL: base, Token: token,
 		HTTP: &http.Client{Transport: traceTransport{transport}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 		Watch: func(ctx context.Context, wait func() error) error {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // ReadInput reads a file, or standard input if name is "-".

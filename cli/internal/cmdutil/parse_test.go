@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 func TestParseTime(t *testing.T) {

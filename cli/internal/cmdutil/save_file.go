@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/belfry-io/belfry/internal/fsync"
+	"github.com/belfry-io/belfry/internal/base/fsync"
 )
 
 // SaveFile atomically replaces the named file with the data from write. The new file survives a

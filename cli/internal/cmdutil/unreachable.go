@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/belfry-io/belfry/backend"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // An UnreachableError reports that a backend could not be reached. For a server's HTTP API, the
@@ -20,7 +20,7 @@ type UnreachableError struct {
 }
 
 func (u *UnreachableError) Error() string {
-	store, ok := errors.AsType[*remote.StoreError](u.err)
+	store, ok := errors.AsType[*rpc.StoreError](u.err)
 	switch {
 	case !ok:
 		return u.url + " cannot be reached: " + u.reason()

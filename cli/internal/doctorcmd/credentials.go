@@ -7,20 +7,20 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/expiry"
+	"github.com/belfry-io/belfry/internal/credexpiry"
 	"github.com/belfry-io/belfry/internal/health"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // readCredentials adds the tokens and the findings about the HTTPS certificate. Each store checks its
 // own certificates.
 func readCredentials(ctx context.Context, s client.Client, cluster *health.Cluster) (err error) {
-	var used remote.Credentials
-	if api, ok := s.(*remote.Client); ok {
-		used = remote.CredentialsOf(api)
+	var used rpc.Credentials
+	if api, ok := s.(*rpc.Client); ok {
+		used = rpc.CredentialsOf(api)
 	}
 	if used.TLS != nil {
-		var certificates expiry.Certificates
+		var certificates credexpiry.Certificates
 		certificates.AddServer("the HTTPS server", used.TLS)
 		cluster.Store.Findings = append(cluster.Store.Findings, certificates.Findings(time.Now())...)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
-	"github.com/belfry-io/belfry/internal/importer"
+	"github.com/belfry-io/belfry/cli/internal/importer"
 )
 
 func cronJobCommand(env *cmdutil.Env) *cli.Command {

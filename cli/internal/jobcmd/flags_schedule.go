@@ -10,7 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // defineSchedule sets the job's schedule from the one schedule flag that was given. For a cron

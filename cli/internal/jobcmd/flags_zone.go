@@ -7,8 +7,8 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 // cronFlag returns the union of the --cron expressions. An expression without a time zone gets the

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/holdscope"
+	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
 // New returns the "maintenance" command.

@@ -15,9 +15,9 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/holdscope"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
-	"github.com/belfry-io/belfry/internal/holdscope"
 )
 
 // A target is the set of pods to which a new hold or cordon applies.

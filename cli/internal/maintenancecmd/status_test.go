@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/holdscope"
+	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
 // A pod that disappears during a drain may have left its programs running, unless it was idle or shut

@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/belfry-io/belfry/internal/fastjson"
-	"github.com/belfry-io/belfry/internal/termtext"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
+	"github.com/belfry-io/belfry/internal/base/termtext"
 )
 
 // Values of --output.

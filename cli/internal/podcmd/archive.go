@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/bytesize"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/bytesize"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // Environment variables that provide the defaults for the archive's flags.

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // fullIncidentLog is the length from which the incident log may have lost entries.
@@ -58,8 +58,8 @@ func (g *collector) addArchived(ctx context.Context, requested archive.OutcomeQu
 		}
 		if !g.selectsArchived(&o) {
 			passedOver++
-			if q.job == "" && passedOver > remote.MaxPassedOver {
-				return remote.ScanCutError(o.Ended)
+			if q.job == "" && passedOver > rpc.MaxPassedOver {
+				return rpc.ScanCutError(o.Ended)
 			}
 			continue
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/remote"
+	"github.com/belfry-io/belfry/internal/rpc"
 )
 
 // maxPendingBytes bounds the text of the tasks that are held for the next batch.
@@ -88,7 +88,7 @@ func (b *batchSender) sendFile(ctx context.Context, file *taskFile, in io.Reader
 		b.pending = append(b.pending, t.task)
 		b.lines = append(b.lines, t.line)
 		b.bytes += t.size
-		if len(b.pending) < remote.MaxEnqueue && b.bytes < maxPendingBytes {
+		if len(b.pending) < rpc.MaxEnqueue && b.bytes < maxPendingBytes {
 			continue
 		}
 		if err := b.flush(ctx); err != nil {
@@ -107,7 +107,7 @@ func (b *batchSender) flush(ctx context.Context) error {
 		if b.stop != nil {
 			return fmt.Errorf("the command stopped at line %d: %w", b.lines[0], b.stop)
 		}
-		results, err := b.client.EnqueueBatch(ctx, b.pending[:remote.BatchLen(b.pending)])
+		results, err := b.client.EnqueueBatch(ctx, b.pending[:rpc.BatchLen(b.pending)])
 		b.stop = err
 		for i := range results {
 			b.record(&b.pending[i], b.lines[i], &results[i])

@@ -15,7 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 const objectRemedy = `write one JSON object for each task, such as {"handler": "email", "payload": {"user": 42}}`

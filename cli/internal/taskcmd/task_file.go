@@ -7,7 +7,7 @@ import (
 	"iter"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // maxTaskFile is the size limit of --file.

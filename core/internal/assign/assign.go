@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -232,7 +232,7 @@ const shortestTurn = clock.Micros((SweepInterval + SweepInterval/3) / time.Micro
 func (a *Assigner) MayTake(rec *storetype.Record, session string, now, grace clock.Micros) bool {
 	due := clock.FromTime(rec.Due)
 	over := now - due
-	if rules.BreakAnyPod && over >= grace {
+	if simswitch.BreakAnyPod && over >= grace {
 		return true
 	}
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // Tolerance is the heartbeat delivery delay that is tolerated before it counts as clock skew.
@@ -25,7 +25,7 @@ type Bounds struct {
 
 // clamp returns wall, limited to the bounds.
 func (b *Bounds) clamp(wall Micros, mono time.Duration) Micros {
-	if b == nil || rules.BreakOwnClock {
+	if b == nil || simswitch.BreakOwnClock {
 		return wall
 	}
 	return min(max(wall, b.Low+FromDuration(mono)), b.High+FromDuration(mono))

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // MaxSkew is how far a clock may be off before it is considered wrong.
@@ -146,7 +146,7 @@ func (c *Clock) ResetSamples() {
 // counts as correct again.
 func (c *Clock) Unreliable(now Reading) bool {
 	switch {
-	case c.Synced() || rules.BreakOwnClock:
+	case c.Synced() || simswitch.BreakOwnClock:
 		return false
 	case !c.compared.Load():
 		return true

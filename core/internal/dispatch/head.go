@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -34,14 +34,14 @@ func (c *longHeads) of(l *laneState) *int {
 // count must be called with n = 1 before a task joins the head of a lane, and with n = -1 after one
 // has left it.
 func (c *longHeads) count(l *laneState, n int) {
-	if len(l.tasks) == rules.LanePage {
+	if len(l.tasks) == simswitch.LanePage {
 		*c.of(l) += n
 	}
 }
 
 // headLimit returns the number of tasks that the head of a lane may hold.
 func (d *Dispatcher) headLimit(l *laneState) int {
-	return max(rules.LanePage, min(rules.MaxHeadTasks/(*d.longHeads.of(l)+1), 2*storetype.MaxBatch))
+	return max(simswitch.LanePage, min(simswitch.MaxHeadTasks/(*d.longHeads.of(l)+1), 2*storetype.MaxBatch))
 }
 
 // insert adds a task. If the head then has more than limit tasks, it leaves the last one to a later

@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/internal/topic"
+	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // A Host is the pod that a Dispatcher serves. Its methods must neither block nor call the Dispatcher.

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -79,7 +79,7 @@ func (d *Dispatcher) add(o *Observation) {
 	defer d.update(l)
 
 	// The next read finds a task far behind the head.
-	nearHead := o.At <= l.unread || l.read != nil || l.failures > 0 || len(l.tasks) < rules.LanePage
+	nearHead := o.At <= l.unread || l.read != nil || l.failures > 0 || len(l.tasks) < simswitch.LanePage
 	if nearHead && d.belongs(l, o) {
 		d.track(l, o)
 	}

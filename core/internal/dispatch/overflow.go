@@ -7,10 +7,10 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
-// A pod tracks at most rules.MaxLanes lanes of each queue. If it owns more, they take turns in its memory.
+// A pod tracks at most simswitch.MaxLanes lanes of each queue. If it owns more, they take turns in its memory.
 
 const (
 	evictionSample = 8
@@ -31,7 +31,7 @@ type overflow struct {
 
 // makeRoom reports whether the pod can track another lane, whose task is ready at the given time.
 func (d *Dispatcher) makeRoom(id *lane.ID, ready clock.Micros) bool {
-	if d.laneCount[id.Queue] < rules.MaxLanes || id.Group == "" {
+	if d.laneCount[id.Queue] < simswitch.MaxLanes || id.Group == "" {
 		return true
 	}
 	victim := d.leastUrgentLane(id.Queue)
@@ -95,7 +95,7 @@ func (d *Dispatcher) nextSearch() time.Duration {
 	if o.readyAt == clock.Never {
 		return math.MaxInt64
 	}
-	if len(d.lanes) >= rules.MaxLanes/2 && d.chooser.Waiting() {
+	if len(d.lanes) >= simswitch.MaxLanes/2 && d.chooser.Waiting() {
 		interval = d.pollInterval()
 	}
 	return max(min(o.readyAt-d.now.Store, maxSleep).Duration(), o.searchedAt+interval-d.now.Mono)

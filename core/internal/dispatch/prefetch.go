@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 const (
@@ -39,7 +39,7 @@ func (p *pace) nextPage(now time.Duration, workers, limit int) int {
 	} else {
 		p.page /= 2
 	}
-	p.page = max(rules.LanePage, min(max(p.page, workers), limit))
+	p.page = max(simswitch.LanePage, min(max(p.page, workers), limit))
 	p.readAt = now
 	return p.page
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -165,7 +165,7 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	read.cursor = lane.Cursor{At: last.At, Key: last.Key}
 	query.From = last.Position.Time()
 	query.AfterKey = last.Key
-	query.Limit = min(4*query.Limit, 2*rules.ScanPage)
+	query.Limit = min(4*query.Limit, 2*simswitch.ScanPage)
 
 	own := slices.DeleteFunc(page, func(o Observation) bool {
 		return !o.InLane || d.laneKeyOf(&o.Label) != read.lane.laneKey || !d.belongs(read.lane, &o)

@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -55,7 +55,7 @@ func (v *View) Liveness(session string) step.Liveness {
 }
 
 // Large reports whether the fleet has so many pods that each reads only what concerns it (R56 to R58).
-func (v *View) Large() bool { return v != nil && len(v.All) > rules.SmallFleet }
+func (v *View) Large() bool { return v != nil && len(v.All) > simswitch.SmallFleet }
 
 // Suspected reports whether the heartbeats of an open session are overdue.
 func (v *View) Suspected(session string) bool { return v != nil && v.suspected[session] }

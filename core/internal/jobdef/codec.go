@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
-	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
 
 // specFormat is the format number of the definitions that this build reads and writes. The number

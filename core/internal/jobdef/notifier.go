@@ -3,7 +3,7 @@ package jobdef
 import (
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/notifykey"
+	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 const (

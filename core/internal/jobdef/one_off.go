@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
@@ -46,7 +46,7 @@ func (j *Job) WaitsInLane() bool {
 // AtLeastOnceTask reports whether the job is a task that should run again rather than be skipped
 // when it is unknown whether it ran.
 func (s *Spec) AtLeastOnceTask() bool {
-	return s.Recover == RecoverRerun && s.Enqueued() && !rules.BreakTaskRollback
+	return s.Recover == RecoverRerun && s.Enqueued() && !simswitch.BreakTaskRollback
 }
 
 // LateOneOff is how far in the past the fire time of a new one-off job may be. It allows for the
@@ -66,7 +66,7 @@ func (s *Spec) OneOff() clock.Micros {
 
 // MustRun reports whether the job's scheduled fire time waits for earlier runs instead of being
 // skipped as an overlap. This is true for a one-off job, which has no later fire time.
-func (s *Spec) MustRun() bool { return s.OneOff() != 0 && !rules.BreakOneOffWaits }
+func (s *Spec) MustRun() bool { return s.OneOff() != 0 && !simswitch.BreakOneOffWaits }
 
 // KeptFor returns how long the job is kept after it has finished, if it is a one-off job.
 func (s *Spec) KeptFor() clock.Micros {
@@ -75,7 +75,7 @@ func (s *Spec) KeptFor() clock.Micros {
 
 // DeadlineAt returns the task's deadline, rounded down to a millisecond, or 0 if it has none.
 func (j *Job) DeadlineAt() clock.Micros {
-	if j.Deadline.IsZero() || rules.BreakDeadline {
+	if j.Deadline.IsZero() || simswitch.BreakDeadline {
 		return 0
 	}
 	return max(clock.FromTime(j.Deadline.Truncate(time.Millisecond)), clock.Millisecond)

@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
 
 // Values holds the parameter values of one run as a JSON object with sorted names, or "" if there

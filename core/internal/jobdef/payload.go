@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
 
 // maxPayload is the maximum size of a payload in bytes.

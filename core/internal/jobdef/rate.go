@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // A Rate limits how many runs may start in any time window of length Per.

@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -51,7 +51,7 @@ func (id *ID) Line() Line {
 		first, end = FirstGroupLine, firstCommonLine
 	}
 	hash := keyspace.Mix(keyspace.Hash(id.Queue)) ^ keyspace.Hash(cmp.Or(id.Group, id.Handler))
-	if rules.SmallHash && id.Group != "" {
+	if simswitch.SmallHash && id.Group != "" {
 		hash = keyspace.Mix(hash % 4)
 	}
 	// The priorities have adjacent lines, so that they cannot collide with each other.

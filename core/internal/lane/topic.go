@@ -5,9 +5,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/topic"
+	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // The tasks are divided into parts, each of which has a topic for its owners and one for offers (R57).
@@ -76,7 +76,7 @@ const minHelpedParts = 3
 func HelpedBy(session string, pods int) (topics topic.Set) {
 	hash := keyspace.Mix(keyspace.Hash(session))
 	first, stride := int(hash%parts), int(hash/parts%parts)|1 // an odd stride visits every part
-	for i := range min(parts, max(minHelpedParts, parts*rules.Helpers/pods)) {
+	for i := range min(parts, max(minHelpedParts, parts*simswitch.Helpers/pods)) {
 		topics = topics.With(offerTopic((first + i*stride) % parts))
 	}
 	return topics

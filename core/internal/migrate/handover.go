@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -277,7 +277,7 @@ func (m *migrator) seal(ctx context.Context, batch []*parcel) ([]*parcel, error)
 			op.New.Queue = keyspace.SealedQueue
 			op.New.Due = now.Time()
 		}
-		if rules.BreakSeal && p.isJob() && p.state.Transit.OrZero().Arrived == 0 {
+		if simswitch.BreakSeal && p.isJob() && p.state.Transit.OrZero().Arrived == 0 {
 			op.New = p.rec
 		}
 		ops = append(ops, op)

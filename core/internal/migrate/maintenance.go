@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/holdscope"
+	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
 // isControl reports whether a record must be in effect wherever a job is.

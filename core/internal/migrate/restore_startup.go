@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/notifykey"
+	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 // meetStartup handles a parcel of a full restore whose key is taken by the record here, which was

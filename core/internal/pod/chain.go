@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -157,7 +157,7 @@ func needsEviction(chain *step.ChainState, delivery *step.Delivery) bool {
 	if chain == nil || chain.Receipt(delivery.From) != 0 {
 		return false
 	}
-	return len(chain.Receipts) >= rules.MaxReceipts && delivery.Sent > chain.Floor
+	return len(chain.Receipts) >= simswitch.MaxReceipts && delivery.Sent > chain.Floor
 }
 
 // dropUndeliverable acknowledges and logs the runs of a downstream job that does not exist. Recent
@@ -166,7 +166,7 @@ func (pod *Pod) dropUndeliverable(id string, delivery *step.Delivery, ack *step.
 	now := pod.clock.Now().Store
 	for i := range delivery.Runs {
 		r := &delivery.Runs[i]
-		if now-r.ID < 2*clock.Second && len(delivery.Runs) < rules.MaxOutbox/2 {
+		if now-r.ID < 2*clock.Second && len(delivery.Runs) < simswitch.MaxOutbox/2 {
 			return
 		}
 		ack.Accepted[id] = r.ID

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -296,7 +296,7 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 	if t := job.earlyDue(&pending.state, &pending.effects); t != 0 {
 		op.New.Due = t.Time()
 	}
-	if !rules.BreakCrossServers {
+	if !simswitch.BreakCrossServers {
 		op.Server = pod.server.name
 	}
 	return op

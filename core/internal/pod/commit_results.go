@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -102,7 +102,7 @@ func (pod *Pod) handleResult(job *heldJob, result *storetype.Result, now clock.R
 	switch {
 	case result.Err == nil:
 		pod.handleCommitted(job, result.Version, now)
-	case errors.Is(result.Err, errs.ErrUncertain) && rules.BreakReadBack:
+	case errors.Is(result.Err, errs.ErrUncertain) && simswitch.BreakReadBack:
 		pod.reread(job)
 	case errors.Is(result.Err, errs.ErrUncertain):
 		pod.handleUncertain(job, now)

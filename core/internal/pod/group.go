@@ -4,8 +4,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -121,7 +121,7 @@ func (pod *Pod) shouldPark(job *heldJob, group *heldGroup) bool {
 		// A slot that is being granted would go unused.
 		return request.refused && !group.busy && othersParked
 	}
-	return othersParked || len(group.requests) >= rules.MaxHeldWaiters
+	return othersParked || len(group.requests) >= simswitch.MaxHeldWaiters
 }
 
 // keepsWaiting reports whether a job that waits for a slot needs no write, because its record

@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -61,7 +61,7 @@ const (
 
 // noteMissedSlot is called when an unused slot expires.
 func (h *heldGroups) noteMissedSlot(slot *groupSlot) {
-	if len(h.missed) >= rules.MaxLanes { // the entries of work that has run elsewhere accumulate
+	if len(h.missed) >= simswitch.MaxLanes { // the entries of work that has run elsewhere accumulate
 		clear(h.missed)
 	}
 	previous, _ := h.missOf(slot.job)

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/backloghint"
+	"github.com/belfry-io/belfry/internal/base/backloghint"
 )
 
 // sessionHooks returns the functions through which the session manager reaches the event loop.

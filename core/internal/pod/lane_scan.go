@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // scanSignals lets the event loop steer the scan of the lanes.
@@ -90,7 +90,7 @@ func (r *dueReader) scanLanes(ctx context.Context) {
 		case <-timer.C:
 		case <-signals.wake:
 		}
-		if !signals.active.Load() || rules.BreakLines {
+		if !signals.active.Load() || simswitch.BreakLines {
 			signals.hurried.Store(false)
 			timer.Reset(maxScanRest)
 			continue

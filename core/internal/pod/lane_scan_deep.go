@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -68,7 +68,7 @@ func (s *deepScan) begin(pod *Pod) {
 		if stripes := pod.stripesToSearch(line); len(stripes) > 0 {
 			query := lane.Query(line.Start(), (line + 1).Start())
 			query.Stripes = stripes
-			query.Limit = rules.ScanPage
+			query.Limit = simswitch.ScanPage
 			s.pending = append(s.pending, query)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -30,7 +30,7 @@ type regionScan struct {
 func (s *regionScan) inPass() bool { return s.query.Limit != 0 }
 
 // headEntries returns how many entries of a line a regionScan reads before it skips the rest.
-func headEntries() int { return 2 * rules.LanePage }
+func headEntries() int { return 2 * simswitch.LanePage }
 
 // advance reads up to the given number of pages, and stops at the end of a pass.
 func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error {
@@ -40,7 +40,7 @@ func (s *regionScan) advance(ctx context.Context, r *dueReader, pages int) error
 	if !s.inPass() {
 		s.query = lane.Query(s.first.Start(), s.end.Start())
 		s.query.Stripes = r.pod.allStripes
-		s.query.Limit = min(4*headEntries(), rules.ScanPage)
+		s.query.Limit = min(4*headEntries(), simswitch.ScanPage)
 		s.found = false
 		s.skipped = nil
 	}
@@ -72,7 +72,7 @@ func (s *regionScan) continueAfter(page []dispatch.Observation, now clock.Micros
 	if short || slices.ContainsFunc(head, func(o dispatch.Observation) bool { return o.Stray }) {
 		s.query.From = last.Position.Time()
 		s.query.AfterKey = last.Key
-		s.query.Limit = min(2*s.query.Limit, rules.ScanPage)
+		s.query.Limit = min(2*s.query.Limit, simswitch.ScanPage)
 		return noLine
 	}
 	s.query.From = lane.NextHead(last.Position, now).Time()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -95,7 +95,7 @@ func (r *dueReader) readBucket(ctx context.Context, queue *queueState, bucket in
 	for i := range r.pod.shared.queues {
 		all += r.pod.shared.queues[i].load.Load()
 	}
-	if all >= rules.StickyThreshold {
+	if all >= simswitch.StickyThreshold {
 		r.pod.shared.requestSticky(bucket)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -86,7 +86,7 @@ type staleJobs struct {
 // flight stays listed until the response arrives, because a failed request returns no record.
 func (pod *Pod) refreshStale(stale *staleJobs) {
 	if epoch := pod.shared.epoch.Load(); epoch != stale.epoch {
-		if stale.epoch != nil && !rules.BreakOldEpoch {
+		if stale.epoch != nil && !simswitch.BreakOldEpoch {
 			pod.specs.Clear()
 			stale.jobs = slices.Collect(maps.Values(pod.jobs.byKey))
 		}

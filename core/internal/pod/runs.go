@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -200,7 +200,7 @@ func (pod *Pod) stopUnrenewedRuns(now clock.Reading) {
 	pod.runs.checked = now.Mono
 	margin := clock.FromDuration(pod.opts.SessionTTL) - clock.FromDuration(pod.opts.SessionTTL)/fleet.SessionMargin
 	for _, held := range pod.runs.byClaim {
-		if now.Store > held.renewedUntil+margin && !held.survivesDisconnect() && !rules.BreakNoRenewal {
+		if now.Store > held.renewedUntil+margin && !held.survivesDisconnect() && !simswitch.BreakNoRenewal {
 			pod.stop(held, fmt.Errorf("the run's claim could not be renewed in time: %w", errs.ErrSessionLost), now)
 		}
 	}

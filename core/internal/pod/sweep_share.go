@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -22,7 +22,7 @@ func (pod *Pod) pollInterval() time.Duration {
 	if !view.Large() {
 		return assign.SweepInterval
 	}
-	scaled := assign.SweepInterval * time.Duration(len(view.All)) / time.Duration(rules.SmallFleet)
+	scaled := assign.SweepInterval * time.Duration(len(view.All)) / time.Duration(simswitch.SmallFleet)
 	return max(assign.SweepInterval, min(scaled, maxPollInterval, pod.opts.SessionTTL/4))
 }
 

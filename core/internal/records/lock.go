@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // Lock is the state stored in a lock's record.
@@ -27,7 +27,7 @@ type Lock struct {
 
 // IsAway reports whether the lock may be held through another store.
 func (lock *Lock) IsAway(move *meta.Move) bool {
-	if rules.BreakLockMove {
+	if simswitch.BreakLockMove {
 		return false
 	}
 	if lock.Away > move.IDOrZero() { // the lock has left with a move that the caller has not seen

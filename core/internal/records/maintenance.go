@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/holdscope"
+	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
 // MaintenancePoll is how often a pod reads the maintenance state and the move, in case a

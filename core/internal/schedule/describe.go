@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/cron"
+	"github.com/belfry-io/belfry/core/internal/cron"
 )
 
 // Words describes the schedule in plain English. It returns "" if the schedule is invalid.

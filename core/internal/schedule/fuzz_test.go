@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/testutil/timing"
-	"github.com/belfry-io/belfry/internal/timetext"
 )
 
 var scheduleSeeds = []string{

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/cron"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/core/internal/cron"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // maxScheduleText is the maximum input length for Parse. It allows for the longest

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // StartLogs holds a group's recent starts. An override has its own log, so that it neither erases nor
@@ -156,7 +156,7 @@ func (l StartLog) advance(now clock.Micros, started StartCount, pending int) Sta
 		}
 	}
 
-	if started.N > 0 && !rules.BreakRate {
+	if started.N > 0 && !simswitch.BreakRate {
 		i, _ := slices.BinarySearchFunc(next.Entries, started, compareStarts)
 		next.Entries = slices.Insert(next.Entries, i, started)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -56,7 +56,7 @@ func (group *State) Awaited(move *meta.Move) bool {
 	if move.Outgoing() {
 		return move.Follows && group.Opened < move.Previous
 	}
-	return move.TwoFleets() && group.Opened < move.ID && !rules.BreakGroupMove
+	return move.TwoFleets() && group.Opened < move.ID && !simswitch.BreakGroupMove
 }
 
 // EndMove drops the fields of a migration that has ended.
@@ -112,7 +112,7 @@ func (group *State) settle(me *Member, requests []Request, now clock.Micros, ali
 	next := State{Format: format.Version, Closed: group.Closed, Opened: group.Opened, Other: group.Other}
 	used := usage{taken: len(me.Jobs), limit: LowerLimit(jobdef.MaxGroupSlots, me.Limit), pending: me.Pending}
 	started := StartCount{At: min(cmp.Or(me.StartedBy, now), now+clock.Millisecond)} // the clock may have stepped back
-	if o := group.Other; o != nil && !rules.BreakGroupMove {
+	if o := group.Other; o != nil && !simswitch.BreakGroupMove {
 		used.taken += o.Slots
 		used.limit = LowerLimit(used.limit, o.Limit)
 		used.pending += o.Pending

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestAttemptsAreBounded(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "short", strings.Repeat("long ", 1000), strings.Repeat("\x01", 5000)} {
-		for _, runs := range []int{1, 5, rules.MaxLiveRuns} {
+		for _, runs := range []int{1, 5, simswitch.MaxLiveRuns} {
 			s := &stepper{state: State{Format: 1}, spec: jobdef.NewSpec(jobdef.Job{}, 1)}
 			for i := range runs {
 				s.state.Runs = append(s.state.Runs, Run{Fire: clock.Micros(i+1) * clock.Second, Attempt: 1, Claim: "s1.1"})
@@ -52,7 +52,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 func TestAttemptsKnowTheirPods(t *testing.T) {
 	t.Parallel()
 	s := &stepper{state: State{Format: 1}, spec: jobdef.NewSpec(jobdef.Job{EveryPod: jobdef.AllPods}, 1)}
-	for i := range rules.MaxLiveRuns {
+	for i := range simswitch.MaxLiveRuns {
 		s.state.Runs = append(s.state.Runs, Run{Fire: clock.Micros(i+1) * clock.Second, Attempt: 1})
 	}
 	long := strings.Repeat("\x01", 1000)

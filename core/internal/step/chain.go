@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -121,7 +121,7 @@ func (s *stepper) appendToOutbox(item outboxEntry) {
 
 // OutboxFull reports whether the job must start no runs until its downstream jobs catch up.
 func (state *State) OutboxFull(spec *jobdef.Spec) bool {
-	return state.HasOutbox() && len(state.Chain.Outbox) >= rules.MaxOutbox && spec.HasDownstream()
+	return state.HasOutbox() && len(state.Chain.Outbox) >= simswitch.MaxOutbox && spec.HasDownstream()
 }
 
 // needsDelivery reports whether a pod must deliver the outbox at RedeliverAt.
@@ -241,20 +241,20 @@ func (s *stepper) accept(delivery *Delivery) {
 // makeRoomForReceipt reports whether a delivery from a job that has no receipt can be accepted. If
 // the receipt list is full, it first evicts the receipts in delivery.Evict.
 func (s *stepper) makeRoomForReceipt(delivery *Delivery) bool {
-	if rules.BreakReceipts {
+	if simswitch.BreakReceipts {
 		chain := s.editChain()
-		chain.Receipts = chain.Receipts[max(0, len(chain.Receipts)+1-rules.MaxReceipts):]
+		chain.Receipts = chain.Receipts[max(0, len(chain.Receipts)+1-simswitch.MaxReceipts):]
 		return true
 	}
 	if delivery.Sent <= s.state.Chain.Floor {
 		return false
 	}
-	if len(s.state.Chain.Receipts) >= rules.MaxReceipts && len(delivery.Evict) > 0 {
+	if len(s.state.Chain.Receipts) >= simswitch.MaxReceipts && len(delivery.Evict) > 0 {
 		chain := s.editChain()
 		chain.Receipts = slices.DeleteFunc(slices.Clone(chain.Receipts), func(t DeliveryReceipt) bool { return slices.Contains(delivery.Evict, t) })
 		chain.Floor = max(chain.Floor, delivery.Floor)
 	}
-	return len(s.state.Chain.Receipts) < rules.MaxReceipts
+	return len(s.state.Chain.Receipts) < simswitch.MaxReceipts
 }
 
 // acceptRun passes one run of a delivery to the job's join, or queues it. It returns false if the
@@ -281,7 +281,7 @@ func (s *stepper) queueDownstream(delivery *Delivery, run *downstreamRun) bool {
 		s.skipDownstream(run, SkippedOverlap, fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns))
 	case !s.state.QueueFull():
 		s.addDownstream(run)
-	case delivery.deadlock || rules.BreakBackpressure:
+	case delivery.deadlock || simswitch.BreakBackpressure:
 		s.skipDownstream(run, SkippedOverlap, "the jobs form a cycle and all of their queues are full")
 	default:
 		return false

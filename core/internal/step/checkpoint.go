@@ -3,7 +3,7 @@ package step
 import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // MaxCheckpoint is the maximum size of a checkpoint in bytes.
@@ -28,7 +28,7 @@ func (s *stepper) saveCheckpoint(event *Event) {
 
 // fenced reports whether the attempt that saved a checkpoint has lost the right to do so.
 func (s *stepper) fenced(saved *Checkpoint) bool {
-	if rules.BreakCheckpoint {
+	if simswitch.BreakCheckpoint {
 		return false
 	}
 	for i := range s.state.Runs {

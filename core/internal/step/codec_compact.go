@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -103,7 +103,7 @@ func (state *State) codeProgress(c *format.Coder, rev uint64, base clock.Micros)
 		c.Require(mark.failures != 0)
 	}
 	if c.Has(!slices.ContainsFunc(state.Runs, func(r Run) bool { return r.Retired != nil || r.Origin != nil || r.Params != "" })) {
-		for run := range format.Items(c, &state.Runs, rules.StoredRuns) {
+		for run := range format.Items(c, &state.Runs, simswitch.StoredRuns) {
 			run.codeFields(c, rev, base)
 		}
 	}
@@ -124,7 +124,7 @@ func (r *Run) codeFields(c *format.Coder, rev uint64, base clock.Micros) {
 	c.Time(&r.Due, base)
 	c.Text(&r.Cancel)
 	format.Int(c, &r.Uncounted, 0)
-	for past := range format.Items(c, &r.PastAttempts, rules.StoredRuns*maxPastAttempts) {
+	for past := range format.Items(c, &r.PastAttempts, simswitch.StoredRuns*maxPastAttempts) {
 		format.Count(c, &past.Attempt, 1, maxStoredCount)
 		format.Count(c, &past.Kind, Failed, SkippedOverlap)
 		c.ID(&past.Session)

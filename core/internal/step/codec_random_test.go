@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -21,7 +21,7 @@ func (randomState) Generate(r *rand.Rand, size int) reflect.Value {
 		BusySince: g.instant(), OverlapUntil: g.instant(), Token: r.Uint64(), Claimed: uint64(r.Intn(3)), Seq: r.Uint64() >> r.Intn(64), Holder: g.text(), //nolint:gosec // the value is positive
 	}
 	st.Place = Place{g.instant(), g.instant(), placeKind(r.Intn(3))}
-	for range r.Intn(min(size, rules.MaxLiveRuns) + 1) {
+	for range r.Intn(min(size, simswitch.MaxLiveRuns) + 1) {
 		st.Runs = append(st.Runs, Run{
 			Fire: g.instant(), Nominal: g.instant(), Attempt: r.Intn(4), Takeovers: r.Intn(3), Cause: Cause(r.Intn(4)), //nolint:gosec // the value is small
 			Claim: g.text(), Token: r.Uint64(), At: g.instant(), Due: g.instant(), Cancel: g.text(),

@@ -9,9 +9,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
 
 // A decoder decodes the stored form of a state.
@@ -135,7 +135,7 @@ func (d *decoder) stateField(state *State, name []byte) {
 	case "pl":
 		state.Place = d.place()
 	case "runs":
-		state.Runs = decodeList(d, rules.StoredRuns, 0, (*decoder).run)
+		state.Runs = decodeList(d, simswitch.StoredRuns, 0, (*decoder).run)
 	case "fo":
 		state.Chain = decodeJSON[ChainState](d)
 	case "mv":
@@ -161,9 +161,9 @@ func (d *decoder) stateField(state *State, name []byte) {
 func (d *decoder) detachedField(state *State, name []byte) {
 	switch string(name) {
 	case "tr":
-		d.attempts = decodeList(d, rules.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
+		d.attempts = decodeList(d, simswitch.StoredRuns*maxPastAttempts, 0, (*decoder).attempt)
 	case "af":
-		d.origins = decodeList(d, rules.StoredRuns, 0, (*decoder).origin)
+		d.origins = decodeList(d, simswitch.StoredRuns, 0, (*decoder).origin)
 	case "pv":
 		d.params = *decodeJSON[[]storedParams](d)
 	case "ext":

@@ -9,7 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -123,7 +123,7 @@ func TestStateBounds(t *testing.T) {
 	for _, c := range []struct {
 		name, item string
 		limit      int
-	}{{"runs", "{}", rules.MaxLiveRuns}, {"bf", "{}", maxBackfills}, {"acts", `""`, MaxRequestIDs}, {"o", "[5,1]", storetype.MaxSlots}} {
+	}{{"runs", "{}", simswitch.MaxLiveRuns}, {"bf", "{}", maxBackfills}, {"acts", `""`, MaxRequestIDs}, {"o", "[5,1]", storetype.MaxSlots}} {
 		with := func(n int) []byte {
 			return []byte(`{"f":1,"` + c.name + `":[` + strings.TrimSuffix(strings.Repeat(c.item+",", n), ",") + `]}`)
 		}

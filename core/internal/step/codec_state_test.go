@@ -12,7 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/internal/fastjson"
+	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
 
 // golden returns a state that sets every field outside the extension, together with its stored

@@ -3,7 +3,7 @@ package step
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // maxDecided is the maximum number of fire times that one step decides individually.
@@ -27,7 +27,7 @@ func (s *stepper) decideThrough(t clock.Micros, action string) bool {
 // resetCursor moves the cursor to the first fire time that is later than both t and the last
 // decided fire time.
 func (s *stepper) resetCursor(t clock.Micros) {
-	if !rules.BreakNoLast {
+	if !simswitch.BreakNoLast {
 		t = max(t, s.state.Last)
 	}
 	s.state.Cursor = s.nextFire(t)

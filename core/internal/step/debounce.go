@@ -5,8 +5,8 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // Debounce holds the delays of a put that replaces a task. The zero value means an ordinary put.
@@ -18,7 +18,7 @@ type Debounce struct {
 // debounce stores a task so that an attempt starts after this request, whatever the record holds
 // (R42). It always changes the record, because only the write proves that the read was current.
 func (s *stepper) debounce(event *Event) bool {
-	if rules.BreakDebounce && s.claimedRuns() > 0 {
+	if simswitch.BreakDebounce && s.claimedRuns() > 0 {
 		return true
 	}
 	now := s.env.Now

@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -209,13 +209,13 @@ func (s *stepper) cancelWaiting(reason string, selected func(*Run) bool) bool {
 func anyRun(*Run) bool { return true }
 
 // rolloutHasRoom reports whether the record has room for another pod's run. If there are more pods
-// than rules.MaxLiveRuns, a quarter of that limit is kept free, so that the job still accepts
+// than simswitch.MaxLiveRuns, a quarter of that limit is kept free, so that the job still accepts
 // manual and downstream runs.
 func (s *stepper) rolloutHasRoom() bool {
-	if len(s.state.Runs) >= rules.MaxLiveRuns {
+	if len(s.state.Runs) >= simswitch.MaxLiveRuns {
 		return false
 	}
-	return len(s.pods()) <= rules.MaxLiveRuns || s.claimedRuns() < rules.MaxLiveRuns*3/4
+	return len(s.pods()) <= simswitch.MaxLiveRuns || s.claimedRuns() < simswitch.MaxLiveRuns*3/4
 }
 
 // waitingPods counts the runs in rollouts, and reports whether any of their pods is available.
@@ -232,7 +232,7 @@ func (s *stepper) waitingPods() (n int, available bool) {
 // rolloutsFirst reports whether new triggers must wait for earlier ones to reach their pods.
 func (s *stepper) rolloutsFirst() bool {
 	n, available := s.waitingPods()
-	return available || n >= rules.MaxLiveRuns
+	return available || n >= simswitch.MaxLiveRuns
 }
 
 // waitsForPods reports whether a waiting run of an every_pod job cannot be claimed yet.

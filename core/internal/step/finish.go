@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // finish applies the result of a handler. The result is accepted if its claim is still in the
@@ -125,7 +125,7 @@ func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, re
 	}
 
 	switch {
-	case result.Uncounted && !rules.BreakSnooze:
+	case result.Uncounted && !simswitch.BreakSnooze:
 		next.Uncounted++
 	case attempt.Kind == Lost:
 		next.Takeovers++

@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -144,7 +144,7 @@ func checkBounds(st *State) error {
 	if st.Counts.Fires != st.Counts.Outcomes()+uint64(len(st.Runs)) {
 		return fmt.Errorf("counters do not add up: %+v with %d live runs", st.Counts, len(st.Runs))
 	}
-	if len(st.Runs) > rules.MaxLiveRuns || len(st.Backfills) > maxBackfills || len(st.RequestIDs) > MaxRequestIDs || len(st.Recent) > storetype.MaxSlots {
+	if len(st.Runs) > simswitch.MaxLiveRuns || len(st.Backfills) > maxBackfills || len(st.RequestIDs) > MaxRequestIDs || len(st.Recent) > storetype.MaxSlots {
 		return fmt.Errorf("a list exceeds its limit: %d runs, %d backfills, %d request IDs, %d recent outcomes", len(st.Runs), len(st.Backfills), len(st.RequestIDs), len(st.Recent))
 	}
 	seen := map[clock.Micros]bool{}

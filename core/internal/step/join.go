@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/timetext"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // A job with required upstream jobs stores their successes instead of queueing a run for each one.

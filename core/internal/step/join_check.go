@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // A backfill can produce successes much faster than a join's other upstream jobs. Refusing them would
@@ -19,7 +19,7 @@ const backfillLead = 16
 // it. The limit leaves room for the runs that start before the next check.
 func backfillLimit(join *jobdef.Spec) int {
 	share := (maxJoinSuccesses - maxWaitingSuccesses) / len(join.Requires)
-	return share - rules.MaxLiveRuns - rules.MaxOutbox - backfillLead
+	return share - simswitch.MaxLiveRuns - simswitch.MaxOutbox - backfillLead
 }
 
 // A JoinCheck is what a delivery has found in the joins downstream of a job. It is immutable, and its
@@ -72,7 +72,7 @@ func (g ChainGraph) CheckJoins(root string, sent clock.Micros) *JoinCheck {
 	check.Full = full[0].spec.ID
 	check.Missing = slices.Concat(full[0].others, full[0].own)[0]
 	for _, backfill := range slices.Backward(g[root].supply.backfills) { // the oldest one names the cause
-		check.allow(backfill.upcoming(rules.MaxLiveRuns), full)
+		check.allow(backfill.upcoming(simswitch.MaxLiveRuns), full)
 	}
 	return check
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -24,8 +24,8 @@ const (
 	GroupWait = 5 * clock.Second
 )
 
-// These constants limit the size of a job's record, together with rules.MaxLiveRuns,
-// rules.MaxOutbox and rules.MaxReceipts, which the simulation can lower. docs/reference/limits.md
+// These constants limit the size of a job's record, together with simswitch.MaxLiveRuns,
+// simswitch.MaxOutbox and simswitch.MaxReceipts, which the simulation can lower. docs/reference/limits.md
 // describes what happens at each limit.
 const (
 	// queueBytes is the state size, without history, at which a job accepts no more runs. The rest
@@ -41,7 +41,7 @@ func (state *State) QueueFull() bool { return !state.hasRoomFor("") }
 
 // hasRoomFor reports whether the job can queue a run with the given parameter values.
 func (state *State) hasRoomFor(params jobdef.Values) bool {
-	if len(state.Runs)+len(state.Rollouts) >= rules.MaxLiveRuns {
+	if len(state.Runs)+len(state.Rollouts) >= simswitch.MaxLiveRuns {
 		return false
 	}
 	if len(state.Runs)+len(state.Rollouts) == 0 {

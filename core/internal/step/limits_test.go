@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/rules"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -83,7 +83,7 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 		if round == 500 {
 			t.Fatalf("the job is stuck: %+v", f.st.Counts)
 		}
-		d := &Delivery{From: name(round % rules.MaxReceipts), Sent: f.env.Now}
+		d := &Delivery{From: name(round % simswitch.MaxReceipts), Sent: f.env.Now}
 		for i := range clock.Micros(4) {
 			d.Runs = append(d.Runs, downstreamRun{ID: f.env.Now + i, Origin: origin{job: d.From, fire: f.env.Now}})
 		}

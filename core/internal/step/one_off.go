@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -54,7 +54,7 @@ type retirement struct {
 // retire detaches the selected runs from the current definition, which is about to be replaced.
 // Waiting runs are cancelled, and claimed runs are marked with a retirement.
 func (s *stepper) retire(reason string, selected func(*Run) bool) {
-	if rules.BreakRetire {
+	if simswitch.BreakRetire {
 		return
 	}
 	s.cancelWaiting(reason, selected)

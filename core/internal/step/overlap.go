@@ -5,12 +5,12 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // skipsEagerly reports whether the simulation breaks R5 by skipping overlaps before the run ends.
 func (s *stepper) skipsEagerly() bool {
-	return rules.BreakEager && s.spec.Overlap == jobdef.OverlapSkip
+	return simswitch.BreakEager && s.spec.Overlap == jobdef.OverlapSkip
 }
 
 // applyOverlapPolicy handles a due fire time that is blocked by live runs, and reports whether it
@@ -26,14 +26,14 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 			return false // backlog does not replace a run
 		}
 		s.replace()
-		if len(s.state.Runs) >= rules.MaxLiveRuns {
+		if len(s.state.Runs) >= simswitch.MaxLiveRuns {
 			return false // the fire time waits until a cancelled run has ended
 		}
 		s.addLatest(s.env.Now)
 		s.claimWaiting(s.precedesCursor) // the new run can start if the replaced runs were only waiting
 		return true
 	case jobdef.OverlapSkip:
-		if rules.BreakEager {
+		if simswitch.BreakEager {
 			s.skipRange(s.state.Cursor, 1, SkippedOverlap, "")
 			return true
 		}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // maxTakeovers is the maximum number of times that a run is taken over from a dead pod. The limit
@@ -55,13 +55,13 @@ func (s *stepper) abandoned(run *Run) bool {
 			return true
 		}
 	case Unknown:
-		return rules.BreakAbsentDead
+		return simswitch.BreakAbsentDead
 	case Alive: // the age of the claim decides
 	}
 	// A live pod renews its claims every half TTL. If a claim has been expired for a whole TTL, the
 	// pod is not working on the run, and the run's completion was probably lost. Time before a
 	// failure of the store does not count, because that failure may have prevented the renewals.
-	return s.env.Now > max(run.Due, s.env.Since, s.env.Disturbed)+s.env.TTL && !rules.BreakNoRenewal
+	return s.env.Now > max(run.Due, s.env.Since, s.env.Disturbed)+s.env.TTL && !simswitch.BreakNoRenewal
 }
 
 // returnRun releases the claim on a run that its pod has not started. Another pod can then claim
@@ -121,7 +121,7 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 // the record.
 func (s *stepper) renewClaim(claim string) {
 	i := s.claimIndex(claim)
-	if i < 0 || rules.BreakNoRenewal {
+	if i < 0 || simswitch.BreakNoRenewal {
 		return
 	}
 	r := &s.state.Runs[i]

@@ -5,7 +5,7 @@ package step
 import (
 	"testing"
 
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // TestRelease_StepBrokenRules disables four of the step function's safety rules, one at a time, and checks
@@ -35,7 +35,7 @@ func TestRelease_StepBrokenRules(t *testing.T) {
 
 func breakRule(t *testing.T, name string) {
 	t.Helper()
-	if err := rules.Break(name); err != nil {
+	if err := simswitch.Break(name); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // end removes the run at index i and records ended as its outcome. It sets ended.Run and
@@ -115,7 +115,7 @@ func (s *stepper) hasRoom() bool {
 
 // atCapacity reports whether a new trigger must wait, whatever the overlap policy.
 func (s *stepper) atCapacity() bool {
-	if len(s.state.Runs) >= rules.MaxLiveRuns {
+	if len(s.state.Runs) >= simswitch.MaxLiveRuns {
 		return true
 	}
 	if s.spec.EveryPod == "" {

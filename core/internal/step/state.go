@@ -9,7 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // Mode specifies whether a job is enabled, paused or deleted.
@@ -51,7 +51,7 @@ type State struct {
 	Lane          string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane; the queue of a failed task
 	Place         Place        `json:"pl,omitzero"`  // set for an ordered task, and for an edited task of a group
 
-	Runs       []Run           `json:"runs,omitempty"` // live runs, at most rules.MaxLiveRuns
+	Runs       []Run           `json:"runs,omitempty"` // live runs, at most simswitch.MaxLiveRuns
 	Backfills  []BackfillRange `json:"bf,omitempty"`   // backfills in progress, at most maxBackfills
 	RequestIDs []string        `json:"acts,omitempty"` // IDs of recent requests, which make retries idempotent
 	Audit      []auditEntry    `json:"by,omitempty"`   // recent audit entries, oldest first, at most MaxAuditEntries
@@ -323,13 +323,13 @@ func (state *State) RunningHandlers(now clock.Micros) int {
 // Check verifies the invariants that must hold after every step. The main invariant is that every
 // counted fire time has either an outcome or a live run.
 func (state *State) Check() error {
-	tooMuchWork := len(state.Runs) > rules.MaxLiveRuns || len(state.Backfills) > maxBackfills
+	tooMuchWork := len(state.Runs) > simswitch.MaxLiveRuns || len(state.Backfills) > maxBackfills
 	tooManyRequests := len(state.RequestIDs) > MaxRequestIDs || len(state.Audit) > MaxAuditEntries
 	switch {
 	case state.Counts.Fires != state.Counts.Outcomes()+uint64(len(state.Runs)):
 		return fmt.Errorf("the job's counters are inconsistent: the number of fire times (%d) is not the sum of outcomes (%d) and live runs (%d)",
 			state.Counts.Fires, state.Counts.Outcomes(), len(state.Runs))
-	case state.Cursor != 0 && state.Cursor <= state.Last && !rules.BreakNoLast:
+	case state.Cursor != 0 && state.Cursor <= state.Last && !simswitch.BreakNoLast:
 		return fmt.Errorf("the job's next fire time (%s) is not later than its last processed fire time (%s)",
 			state.Cursor.Time().Format(time.RFC3339Nano), state.Last.Time().Format(time.RFC3339Nano))
 	case tooMuchWork || tooManyRequests:

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // A stepper holds the working data of one state transition.
@@ -124,7 +124,7 @@ func (s *stepper) needsSessions() bool {
 		r := &s.state.Runs[i]
 		owner := r.Owner()
 		expiredElsewhere := owner != "" && owner != s.env.Self && r.Due <= s.env.Now
-		if expiredElsewhere && s.env.Alive(owner) == Unknown && !rules.BreakAbsentDead {
+		if expiredElsewhere && s.env.Alive(owner) == Unknown && !simswitch.BreakAbsentDead {
 			return true
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/rules"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // A Transit is the part of a job's state that belongs to a migration or a restore (R33). It is
@@ -87,7 +87,7 @@ func (s *stepper) endTransit() {
 // have a job with the same ID.
 func (s *stepper) awaitMigration(event *Event) {
 	mayExistInSource := s.env.Move.Incoming() && !event.UniqueID && s.state.Transit.OrZero().Arrived != s.env.Move.ID
-	if mayExistInSource && !rules.BreakWaiting {
+	if mayExistInSource && !simswitch.BreakWaiting {
 		s.state.Transit = &Transit{Waiting: true}
 	}
 }

@@ -3,7 +3,7 @@ package proctest
 import (
 	"testing"
 
-	"github.com/belfry-io/belfry/internal/localport"
+	"github.com/belfry-io/belfry/internal/base/localport"
 )
 
 // QuietAddr reserves a loopback TCP address until the test ends. The address refuses connections

@@ -17,7 +17,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/fsync"
+	"github.com/belfry-io/belfry/internal/base/fsync"
 )
 
 // A data directory contains:

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/fsync"
+	"github.com/belfry-io/belfry/internal/base/fsync"
 )
 
 const (

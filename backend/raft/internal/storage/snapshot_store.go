@@ -8,7 +8,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"github.com/belfry-io/belfry/internal/fsync"
+	"github.com/belfry-io/belfry/internal/base/fsync"
 )
 
 func (d *Disk) openSnapshots() error {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/expiry"
+	"github.com/belfry-io/belfry/internal/credexpiry"
 )
 
 // CertificateFindings reports the expiring TLS certificates of this client and of the members at
@@ -15,13 +15,13 @@ func (c *Client) CertificateFindings(ctx context.Context, timeout time.Duration,
 	if c.security.files == nil {
 		return nil
 	}
-	var servers []expiry.Server
+	var servers []credexpiry.Server
 	for _, addr := range addrs {
 		dial := func(ctx context.Context) (net.Conn, error) { return c.security.dial(ctx, c.network, addr) }
-		servers = append(servers, expiry.Server{Name: "the Raft member at " + addr, Dial: dial})
+		servers = append(servers, credexpiry.Server{Name: "the Raft member at " + addr, Dial: dial})
 	}
 
-	var certificates expiry.Certificates
+	var certificates credexpiry.Certificates
 	certificates.Probe(ctx, timeout, servers)
 	certificates.AddClient(c.security.client)
 	return certificates.Findings(time.Now())

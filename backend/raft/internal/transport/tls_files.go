@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/textfile"
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // fileSecurity returns a Security that uses the certificate files in s.

@@ -1,0 +1,179 @@
+package importer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/textfile"
+)
+
+// A cronJob holds the fields of a batch/v1 CronJob manifest that the importer uses.
+type cronJob struct {
+	Metadata struct {
+		Name      string      `yaml:"name"`
+		Namespace string      `yaml:"namespace"`
+		Other     otherFields `yaml:",inline"`
+	} `yaml:"metadata"`
+	Spec struct {
+		Schedule    string `yaml:"schedule"`
+		TimeZone    string `yaml:"timeZone"`
+		Concurrency string `yaml:"concurrencyPolicy"`
+		Deadline    *int64 `yaml:"startingDeadlineSeconds"`
+		Suspend     bool   `yaml:"suspend"`
+		Template    struct {
+			Spec  jobSpec     `yaml:"spec"`
+			Other otherFields `yaml:",inline"`
+		} `yaml:"jobTemplate"`
+		Other otherFields `yaml:",inline"`
+	} `yaml:"spec"`
+	Other otherFields `yaml:",inline"`
+}
+
+type jobSpec struct {
+	Backoff     *int  `yaml:"backoffLimit"`
+	Deadline    int64 `yaml:"activeDeadlineSeconds"`
+	Parallelism *int  `yaml:"parallelism"`
+	Completions *int  `yaml:"completions"`
+	Template    struct {
+		Metadata otherFields `yaml:"metadata"`
+		Spec     podSpec     `yaml:"spec"`
+		Other    otherFields `yaml:",inline"`
+	} `yaml:"template"`
+	Other otherFields `yaml:",inline"`
+}
+
+// CronJob converts Kubernetes CronJob manifests to jobs. The input is YAML or JSON, and can contain
+// several documents and lists such as the output of kubectl get. Manifests of other kinds are
+// skipped and listed in a remark.
+func CronJob(r io.Reader, opts Options) (*Result, error) {
+	data, err := textfile.ReadAll(r, MaxLength)
+	if err != nil {
+		return nil, err
+	}
+	if err := textfile.CheckYAML(data); err != nil {
+		return nil, err
+	}
+	found := manifests{skipped: make(map[string]bool), seen: make(map[*yaml.Node]bool)}
+	docs := yaml.NewDecoder(bytes.NewReader(jsonAsYAML(data)))
+	for {
+		var doc yaml.Node
+		err := docs.Decode(&doc)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			if bytes.Contains(data, []byte("{{")) {
+				return nil, fmt.Errorf("%w; if the file is a template, render it first, for example with \"helm template\"", err)
+			}
+			return nil, fmt.Errorf("%w; correct the syntax of the manifest", err)
+		}
+		if err := found.add(&doc, ""); err != nil {
+			return nil, err
+		}
+	}
+	result := Result{Entries: found.entries(opts)}
+	if len(result.Entries) > 0 {
+		result.Differs = []string{
+			"Kubernetes ran each command in its own image, but belfry runs it on the machine or in the container of a belfry pod; " +
+				"install the command's dependencies there",
+			opts.placementRemark(),
+		}
+	}
+	if kinds := slices.Sorted(maps.Keys(found.skipped)); len(kinds) > 0 {
+		result.Differs = append(result.Differs, "manifests of these kinds are not imported: "+strings.Join(kinds, ", "))
+	}
+	result.finalize(opts)
+	return &result, nil
+}
+
+func (c *cronJob) entry(opts Options) Entry {
+	e := Entry{From: "CronJob " + c.Metadata.Name, Text: c.Spec.Schedule}
+	e.Job.ID = sanitizeID(c.Metadata.Name)
+	if c.Metadata.Namespace != "" {
+		e.Job.Labels = map[string]string{"namespace": c.Metadata.Namespace}
+	}
+	c.schedule(&e, opts)
+	c.policies(&e)
+	c.Spec.Template.Spec.Template.Spec.setCommand(&e)
+	c.report(&e)
+	return e
+}
+
+// policies converts the CronJob's settings for late, failed and overlapping runs. It applies the
+// Kubernetes defaults for settings that are missing.
+func (c *cronJob) policies(e *Entry) {
+	switch c.Spec.Concurrency {
+	case "", "Allow":
+		e.Job.Overlap = core.OverlapAllow
+	case "Replace":
+		e.Job.Overlap = core.OverlapReplace
+	case "Forbid":
+		e.remark("with concurrencyPolicy Forbid, Kubernetes could start an overlapping run after the previous run ended, but belfry skips it; set overlap: queue to run it")
+	default:
+		e.remark("concurrencyPolicy %q is unknown; overlapping runs are skipped", c.Spec.Concurrency)
+	}
+	if c.Spec.Suspend {
+		e.Paused = "suspended in Kubernetes"
+	}
+	e.Job.Misfire.Until = catchUp(e.Job.Schedule)
+	if d := c.Spec.Deadline; d != nil && *d <= 0 {
+		e.remark("startingDeadlineSeconds: %d is not imported, because no run can meet it", *d)
+	} else if d != nil {
+		limit := time.Duration(*d) * time.Second
+		e.Job.Misfire.Until = limit
+		if limit < time.Minute {
+			e.Job.Misfire.After = limit
+		}
+	}
+	c.Spec.Template.Spec.attempts(e)
+}
+
+// attempts sets the job's retries and timeout.
+func (job *jobSpec) attempts(e *Entry) {
+	retries := 6
+	if job.Backoff != nil {
+		retries = *job.Backoff
+	}
+	if retries > 0 {
+		e.Job.Recover = core.RecoverRerun
+		e.Job.Retry = core.Retry{Max: retries, Cap: 6 * time.Minute}
+	}
+	if e.Job.Timeout = time.Duration(job.Deadline) * time.Second; e.Job.Timeout > 0 && retries > 0 {
+		e.remark("activeDeadlineSeconds limited all attempts together, but timeout limits each attempt separately")
+	}
+	if pod := time.Duration(job.Template.Spec.Deadline) * time.Second; pod > 0 && (e.Job.Timeout == 0 || pod < e.Job.Timeout) {
+		e.Job.Timeout = pod
+	}
+	if job.Parallelism != nil && *job.Parallelism != 1 || job.Completions != nil && *job.Completions != 1 {
+		e.remark("parallelism and completions are not imported; each fire time is one run")
+	}
+}
+
+// catchUp returns a misfire window that lets a missed run start at any time before the next fire
+// time. The window is the longest gap between fire times, rounded to whole days. catchUp returns 0
+// if the default window of one day is enough.
+func catchUp(s core.Schedule) time.Duration {
+	const day = 24 * time.Hour
+	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // fixed, to keep the output reproducible
+	var longest time.Duration
+	for at := s.Next(start); !at.IsZero() && at.Sub(start) < 4*366*day; {
+		next := s.Next(at.Add(day - 2*time.Hour)) // One sample a day is enough, even if clocks change.
+		if next.IsZero() {
+			break
+		}
+		longest, at = max(longest, next.Sub(at)), next
+	}
+	if longest < 2*day-time.Hour {
+		return 0
+	}
+	return (longest + day - 2*time.Hour).Truncate(day)
+}

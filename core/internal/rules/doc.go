@@ -1,3 +1,0 @@
-// Package rules holds the switches and limits with which the simulation breaks the rules of the
-// engine on purpose.
-package rules
