@@ -183,7 +183,7 @@ linters:
           - errcheck # examples ignore errors from deferred Close calls
           - sloglint # key-value pairs are more familiar to readers
           - wrapcheck # error wrapping would distract from the example
-      - path: ^(backend/backendtest|backend/raft/internal/testutil|belfrytest|internal/testutil|test)/
+      - path: ^(backend/backendtest|backend/raft/internal/testutil|belfrytest|core/internal/clustertest|internal/testutil|test)/
         linters:
           - forbidigo # test helpers create root contexts and sleep under synctest
           - gochecknoglobals # tables of test cases are globals

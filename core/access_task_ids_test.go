@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/readcount"
 )
@@ -65,17 +66,17 @@ func TestPrefixMatchesTaskIDs(t *testing.T) {
 func TestTeamManagesItsTasks(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		defer c.stopAll()
-		c.start(core.Options{}, func(context.Context, core.Run) error { return errors.New("no luck") })
-		s, billing := c.client(), asTeam(t, "billing/")
+		c := clustertest.New(t)
+		defer c.StopAll()
+		c.Start(core.Options{}, func(context.Context, core.Run) error { return errors.New("no luck") })
+		s, billing := c.Client(), asTeam(t, "billing/")
 		for _, team := range []string{"billing/", "shop/"} {
 			for id, at := range map[string]time.Time{"failed": {}, "later": time.Now().Add(time.Hour)} {
 				_, err := s.Enqueue(asTeam(t, team), core.Task{
 					Handler: "work", ID: team + id, At: at, AtMostOnce: true,
 					Group: team + "mail", GroupRate: core.Rate{Starts: 10, Per: time.Minute},
 				})
-				c.must(err)
+				c.Must(err)
 			}
 		}
 		<-time.After(5 * time.Second) // simulated time
@@ -86,7 +87,7 @@ func TestTeamManagesItsTasks(t *testing.T) {
 		}
 		var incidents []string
 		for o, err := range s.Outcomes(billing, core.OutcomeQuery{}) {
-			c.must(err)
+			c.Must(err)
 			incidents = append(incidents, o.Job)
 		}
 		if !slices.Equal(incidents, []string{"work~billing/failed"}) {
@@ -114,7 +115,7 @@ func TestTeamManagesItsTasks(t *testing.T) {
 
 func TestRefusedEnqueueNamesTheRemedy(t *testing.T) {
 	t.Parallel()
-	s := newCluster(t).client()
+	s := clustertest.New(t).Client()
 	for want, task := range map[string]core.Task{
 		"set an ID that starts with":   {Handler: "work"},
 		"use an ID that starts with":   {Handler: "work", ID: "shop/1"},
@@ -133,14 +134,14 @@ func TestRefusedEnqueueNamesTheRemedy(t *testing.T) {
 func TestTeamListsItsTasksWithoutReadingOthers(t *testing.T) {
 	t.Parallel()
 	const others = 200 // in each of four ranges
-	c := newCluster(t)
-	store := &readcount.Store{Store: c.store}
+	c := clustertest.New(t)
+	store := &readcount.Store{Store: c.Store}
 	s, err := core.New(store, nil)
-	c.must(err)
+	c.Must(err)
 	enqueue := func(jobID string) {
 		handler, id, _ := strings.Cut(jobID, "~")
 		_, err := s.Enqueue(t.Context(), core.Task{Handler: handler, ID: id})
-		c.must(err)
+		c.Must(err)
 	}
 	ours := []string{"a~billing/1", "billing/job", "billing/send~1", "mail2~billing/1", "mail~billing/", "mail~billing/2", "shop0~billing/é"}
 	for _, id := range ours {
@@ -148,12 +149,12 @@ func TestTeamListsItsTasksWithoutReadingOthers(t *testing.T) {
 			enqueue(id)
 		}
 	}
-	c.put(manual("billing/job"), manual("mail"))
+	c.Put(clustertest.Manual("billing/job"), clustertest.Manual("mail"))
 	for i := range others {
 		enqueue(fmt.Sprint("mail~art/", i))
 		enqueue(fmt.Sprint("mail~shop/", i))
 		enqueue(fmt.Sprint("shop/send~billing/", i))
-		c.put(manual(fmt.Sprint("shop/é", i)))
+		c.Put(clustertest.Manual(fmt.Sprint("shop/é", i)))
 	}
 
 	billing := asTeam(t, "billing/")

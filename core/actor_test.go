@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -14,8 +15,8 @@ import (
 // requests that change nothing are not recorded.
 func TestAuditEntriesAreKept(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		s, ann := c.client(), core.WithActor(t.Context(), " ann\n@desk ")
+		c := clustertest.New(t)
+		s, ann := c.Client(), core.WithActor(t.Context(), " ann\n@desk ")
 		job := core.Job{ID: "a", Handler: "work", Schedule: core.Every(time.Hour)}
 		must := func(err error) {
 			t.Helper()
@@ -26,7 +27,7 @@ func TestAuditEntriesAreKept(t *testing.T) {
 		}
 		must(s.Put(t.Context(), job))
 		must(s.Put(ann, job))
-		if requests := c.job("a").Acts; len(requests) != 0 {
+		if requests := c.Job("a").Acts; len(requests) != 0 {
 			t.Errorf("no change was made, but got %+v", requests)
 		}
 		job.Priority = 3
@@ -39,7 +40,7 @@ func TestAuditEntriesAreKept(t *testing.T) {
 		with, err := s.RunWith(ann, "a", core.JSON(1))
 		must(err)
 		var did []string
-		for _, a := range c.job("a").Acts {
+		for _, a := range c.Job("a").Acts {
 			did = append(did, a.Did)
 			if a.By != "ann @desk" || a.Time.IsZero() || (a.Did == "run" || a.Did == "run cancelled") != (a.Fire.Equal(run.Fire) || a.Fire.Equal(with.Fire)) {
 				t.Errorf("of the run at %v: %+v", run.Fire, a)
@@ -53,7 +54,7 @@ func TestAuditEntriesAreKept(t *testing.T) {
 		for i := range 20 {
 			must(s.Pause(core.WithActor(t.Context(), fmt.Sprint("user ", i, strings.Repeat("é", 100))), "a", "", time.Time{}))
 		}
-		requests := c.job("a").Acts
+		requests := c.Job("a").Acts
 		if len(requests) != 8 || !strings.HasPrefix(requests[0].By, "user 19é") || len(requests[0].By) > 100 {
 			t.Errorf("after many changes: %d audit entries, the latest is %+v", len(requests), requests[0])
 		}

@@ -8,14 +8,15 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // TestCalendars checks that jobs exclude the current dates of their calendars.
 func TestCalendars(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		cl, ctx := c.client(), t.Context()
+		c := clustertest.New(t)
+		cl, ctx := c.Client(), t.Context()
 		today := core.DayOf(time.Now().Date())
 		put := func(name string, want int, days ...core.DayOff) {
 			t.Helper()
@@ -25,7 +26,7 @@ func TestCalendars(t *testing.T) {
 		}
 		next := func(want core.Day) {
 			t.Helper()
-			if got := c.job("report").Next; core.DayOf(got.Date()) != want || got.Hour() != 9 {
+			if got := c.Job("report").Next; core.DayOf(got.Date()) != want || got.Hour() != 9 {
 				t.Errorf("next is %v, want the %v", got, want)
 			}
 		}
@@ -41,11 +42,11 @@ func TestCalendars(t *testing.T) {
 		next(today + 1)
 		put("firm", 1, core.DayOff{Day: today + 1, Last: today + 3})
 		next(today + 4)
-		version := c.job("report").Version
-		if err := cl.Put(ctx, job); err != nil || c.job("report").Version != version {
+		version := c.Job("report").Version
+		if err := cl.Put(ctx, job); err != nil || c.Job("report").Version != version {
 			t.Errorf("the same definition changed the record: %v", err)
 		}
-		if resolved, err := cl.Resolve(ctx, job); err != nil || !resolved.Schedule.Next(time.Now()).Equal(c.job("report").Next) {
+		if resolved, err := cl.Resolve(ctx, job); err != nil || !resolved.Schedule.Next(time.Now()).Equal(c.Job("report").Next) {
 			t.Errorf("resolved: %v, %v", resolved.Schedule.Next(time.Now()), err)
 		}
 		put("firm", 1, core.DayOff{Day: today + 2})
@@ -72,27 +73,27 @@ func TestCalendars(t *testing.T) {
 // races with PutCalendar.
 func TestCalendarChangesMeanwhile(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := clustertest.New(t)
 		ctx := t.Context()
 		today := core.DayOf(time.Now().Date())
-		if _, err := c.client().PutCalendar(ctx, core.Calendar{Name: "off"}); err != nil {
+		if _, err := c.Client().PutCalendar(ctx, core.Calendar{Name: "off"}); err != nil {
 			t.Fatal(err)
 		}
 		for i := range 20 {
 			var wg sync.WaitGroup
 			wg.Go(func() {
-				if _, err := c.client().PutCalendar(ctx, core.Calendar{Name: "off", Days: []core.DayOff{{Day: today, Last: today + core.Day(i)}}}); err != nil {
+				if _, err := c.Client().PutCalendar(ctx, core.Calendar{Name: "off", Days: []core.DayOff{{Day: today, Last: today + core.Day(i)}}}); err != nil {
 					t.Error(err)
 				}
 			})
 			wg.Go(func() {
 				job := core.Job{ID: "j", Handler: "work", Schedule: core.Every(time.Hour).From(time.Now().Add(time.Duration(i) * time.Minute)), DaysOff: []string{"off"}}
-				if err := c.client().Put(ctx, job); err != nil {
+				if err := c.Client().Put(ctx, job); err != nil {
 					t.Error(err)
 				}
 			})
 			wg.Wait()
-			if next := c.job("j").Next; core.DayOf(next.Date()) != today+core.Day(i)+1 {
+			if next := c.Job("j").Next; core.DayOf(next.Date()) != today+core.Day(i)+1 {
 				t.Fatalf("round %d: next is %v", i, next)
 			}
 		}

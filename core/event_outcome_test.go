@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 func TestEventsCarryTheHandlersError(t *testing.T) {
@@ -26,11 +27,11 @@ func TestEventsCarryTheHandlersError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			withPods(t, 2, handler, func(t *testing.T, c *cluster) {
-				c.enqueue(core.Task{Retry: core.Retry{Max: 1, Delay: time.Second}})
+			clustertest.WithPods(t, 2, handler, func(t *testing.T, c *clustertest.Cluster) {
+				c.Enqueue(core.Task{Retry: core.Retry{Max: 1, Delay: time.Second}})
 				time.Sleep(30 * time.Second)
 				for _, kind := range []core.EventKind{core.EventRetry, core.EventEnded} {
-					if !c.saw(kind, func(e core.Event) bool { return errors.Is(e.Err, cause) }) {
+					if !c.Saw(kind, func(e core.Event) bool { return errors.Is(e.Err, cause) }) {
 						t.Errorf("no %s event has the handler's error", kind)
 					}
 				}
@@ -41,10 +42,10 @@ func TestEventsCarryTheHandlersError(t *testing.T) {
 
 func TestEventOfADiscardedTaskNamesItsHandler(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		c.enqueue(core.Task{Discard: true})
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.Enqueue(core.Task{Discard: true})
 		time.Sleep(time.Second)
-		if !c.saw(core.EventEnded, func(e core.Event) bool { return e.Handler == "work" && e.Err == nil }) {
+		if !c.Saw(core.EventEnded, func(e core.Event) bool { return e.Handler == "work" && e.Err == nil }) {
 			t.Error("no event reports the success with its handler")
 		}
 	})
@@ -94,25 +95,25 @@ func TestCallsReportEachOutcomeOnce(t *testing.T) {
 		for _, lostReply := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/lost reply=", lostReply), func(t *testing.T) {
 				t.Parallel()
-				withCluster(t, func(t *testing.T, c *cluster) {
-					store := &replyDropper{Store: c.store}
-					s, err := core.New(store, &core.Options{OnEvent: c.note})
-					c.must(err)
-					due := c.enqueue(core.Task{Deadline: time.Now().Add(time.Minute)})
-					scheduled := c.enqueue(core.Task{At: time.Now().Add(time.Minute), Deadline: time.Now().Add(2 * time.Minute)})
+				clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+					store := &replyDropper{Store: c.Store}
+					s, err := core.New(store, &core.Options{OnEvent: c.Note})
+					c.Must(err)
+					due := c.Enqueue(core.Task{Deadline: time.Now().Add(time.Minute)})
+					scheduled := c.Enqueue(core.Task{At: time.Now().Add(time.Minute), Deadline: time.Now().Add(2 * time.Minute)})
 					time.Sleep(time.Second)
 					for _, id := range []string{due.Job, scheduled.Job} {
 						store.drop.Store(lostReply)
-						c.must(test.call(s, t.Context(), id))
+						c.Must(test.call(s, t.Context(), id))
 						matches := func(e core.Event) bool {
 							return e.Trigger.Job == id && e.Handler == "work" && e.Outcome.Kind == test.kind && errors.Is(e.Err, test.err)
 						}
-						if !c.saw(core.EventEnded, matches) {
+						if !c.Saw(core.EventEnded, matches) {
 							t.Errorf("no event reports the end of %s", id)
 						}
 					}
-					if len(c.events) != 2 {
-						t.Errorf("got the events %+v, want one for each task", c.events)
+					if len(c.Events) != 2 {
+						t.Errorf("got the events %+v, want one for each task", c.Events)
 					}
 				})
 			})
@@ -123,29 +124,29 @@ func TestCallsReportEachOutcomeOnce(t *testing.T) {
 func TestListenerCanCallItsScheduler(t *testing.T) {
 	t.Parallel()
 	for _, running := range []bool{false, true} {
-		withCluster(t, func(t *testing.T, c *cluster) {
-			ids := c.enqueueSeries(20, core.Task{At: time.Now().Add(time.Hour)})
+		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+			ids := c.EnqueueSeries(20, core.Task{At: time.Now().Add(time.Hour)})
 			var s *core.Scheduler
 			ended := 0 // unguarded, because events arrive one at a time
-			s, err := core.New(c.store, &core.Options{OnEvent: func(e core.Event) {
+			s, err := core.New(c.Store, &core.Options{OnEvent: func(e core.Event) {
 				if e.Kind != core.EventEnded {
 					return
 				}
 				ended++
 				if ended == 1 {
-					c.must(s.CancelTask(t.Context(), ids[0]))
+					c.Must(s.CancelTask(t.Context(), ids[0]))
 				}
 			}})
-			c.must(err)
+			c.Must(err)
 			ctx, stop := context.WithTimeout(t.Context(), time.Second)
 			defer stop()
 			if running {
-				c.wg.Go(func() { c.must(s.Run(ctx)) })
+				c.Running.Go(func() { c.Must(s.Run(ctx)) })
 			}
 			for _, id := range ids[1:] {
-				c.wg.Go(func() { c.must(s.CancelTask(t.Context(), id)) })
+				c.Running.Go(func() { c.Must(s.CancelTask(t.Context(), id)) })
 			}
-			c.wg.Wait()
+			c.Running.Wait()
 			if ended != len(ids) {
 				t.Errorf("running=%v: got %d events, want %d", running, ended, len(ids))
 			}
@@ -155,16 +156,16 @@ func TestListenerCanCallItsScheduler(t *testing.T) {
 
 func TestLogEventsKeepsTheLog(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		var log bytes.Buffer
 		opts := core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), LogEvents: true}
-		p := c.start(opts, func(context.Context, core.Run) error { return errors.New("refused") })
-		c.enqueue(core.Task{AtMostOnce: true})
+		p := c.Start(opts, func(context.Context, core.Run) error { return errors.New("refused") })
+		c.Enqueue(core.Task{AtMostOnce: true})
 		time.Sleep(5 * time.Second)
-		c.must(p.CancelTask(t.Context(), c.enqueue(core.Task{At: time.Now().Add(time.Hour)}).Job))
-		c.stopAll()
+		c.Must(p.CancelTask(t.Context(), c.Enqueue(core.Task{At: time.Now().Add(time.Hour)}).Job))
+		c.StopAll()
 		onlyTheFailure := strings.Count(log.String(), "event=ended") == 1 && strings.Count(log.String(), "error=refused") == 1
-		if n := c.count(core.EventEnded); n != 2 || !onlyTheFailure {
+		if n := c.Count(core.EventEnded); n != 2 || !onlyTheFailure {
 			t.Errorf("got %d events and the log:\n%s", n, &log)
 		}
 	})
@@ -175,13 +176,13 @@ func TestTimeoutEventMatchesErrTimeout(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	withPods(t, 1, wait, func(t *testing.T, c *cluster) {
-		c.enqueueMany(1, core.Task{Timeout: time.Second, Retry: core.Retry{Max: 1, Delay: time.Second}})
+	clustertest.WithPods(t, 1, wait, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueMany(1, core.Task{Timeout: time.Second, Retry: core.Retry{Max: 1, Delay: time.Second}})
 		time.Sleep(10 * time.Second)
 		both := func(ev core.Event) bool {
 			return errors.Is(ev.Err, core.ErrTimeout) && errors.Is(ev.Err, context.Canceled)
 		}
-		if !c.saw(core.EventRetry, both) || !c.saw(core.EventEnded, both) {
+		if !c.Saw(core.EventRetry, both) || !c.Saw(core.EventEnded, both) {
 			t.Error("an event lacks the timeout or the handler's error")
 		}
 	})

@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
 // wantGroups lists groups, and compares them with a text such as "acme 3, globex ~900".
-func (c *cluster) wantGroups(ctx context.Context, s *core.Scheduler, q core.GroupQuery, want string) core.GroupRanking {
-	c.t.Helper()
+func wantGroups(c *clustertest.Cluster, ctx context.Context, s *core.Scheduler, q core.GroupQuery, want string) core.GroupRanking {
+	c.T.Helper()
 	list, err := s.Groups(ctx, q)
-	c.must(err)
+	c.Must(err)
 	var got []string
 	for i := range list.Groups {
 		g := &list.Groups[i]
@@ -28,28 +29,28 @@ func (c *cluster) wantGroups(ctx context.Context, s *core.Scheduler, q core.Grou
 		got = append(got, fmt.Sprintf(format, g.Name, g.Waiting))
 	}
 	if strings.Join(got, ", ") != want {
-		c.t.Fatalf("%+v lists %q, want %q", q, got, want)
+		c.T.Fatalf("%+v lists %q, want %q", q, got, want)
 	}
 	return list
 }
 
 func TestGroupsListsBacklogsWithTheirLimits(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		ctx, s := t.Context(), c.client()
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, s := t.Context(), c.Client()
 		rate := core.Rate{Starts: 50, Per: time.Minute}
-		c.enqueueBatch(700, same(core.Task{Group: "acme", GroupLimit: 2}))
-		c.enqueueBatch(300, same(core.Task{Group: "acme", GroupLimit: 2, At: time.Now().Add(5 * time.Minute)}))
-		c.enqueueBatch(4, same(core.Task{Group: "acme", GroupLimit: 2, Queue: "mail", Priority: 3}))
-		c.enqueueBatch(9, same(core.Task{Group: "globex", GroupRate: rate, Queue: "mail"}))
-		c.start(core.Options{Drain: -1}, actsAsLabelled)
+		enqueueBatch(c, 700, same(core.Task{Group: "acme", GroupLimit: 2}))
+		enqueueBatch(c, 300, same(core.Task{Group: "acme", GroupLimit: 2, At: time.Now().Add(5 * time.Minute)}))
+		enqueueBatch(c, 4, same(core.Task{Group: "acme", GroupLimit: 2, Queue: "mail", Priority: 3}))
+		enqueueBatch(c, 9, same(core.Task{Group: "globex", GroupRate: rate, Queue: "mail"}))
+		c.Start(core.Options{Drain: -1}, actsAsLabelled)
 		for _, o := range []core.Override{{Group: "idle", Hold: true}, {Group: "expired", Hold: true, Until: time.Now().Add(time.Second)}} {
 			_, err := s.SetOverride(ctx, o)
-			c.must(err)
+			c.Must(err)
 		}
 		time.Sleep(10 * time.Second)
 
-		list := c.wantGroups(ctx, s, core.GroupQuery{}, "acme 702, globex 9, idle 0")
+		list := wantGroups(c, ctx, s, core.GroupQuery{}, "acme 702, globex 9, idle 0")
 		acme := list.Groups[0]
 		if acme.Running != 2 || acme.Limit != 2 || len(acme.Queues) != 2 || time.Since(acme.Oldest) < 10*time.Second || acme.Blocking != nil {
 			t.Errorf("got %+v", acme)
@@ -57,16 +58,16 @@ func TestGroupsListsBacklogsWithTheirLimits(t *testing.T) {
 		if list.Groups[1].Rate != rate || list.Groups[1].Limit != 0 || !list.Groups[2].Overrides[0].Hold || list.More || list.Sampled {
 			t.Errorf("got %+v", list)
 		}
-		if !c.wantGroups(ctx, s, core.GroupQuery{Limit: 1}, "acme 702, idle 0").More {
+		if !wantGroups(c, ctx, s, core.GroupQuery{Limit: 1}, "acme 702, idle 0").More {
 			t.Error("the list claims to be complete")
 		}
-		c.wantGroups(ctx, s, core.GroupQuery{Queue: "mail"}, "globex 9, acme 4, idle 0")
-		c.wantGroups(ctx, s, core.GroupQuery{Prefix: "glo"}, "globex 9")
-		c.wantGroups(ctx, s, core.GroupQuery{Name: "acme"}, "acme 702")
-		c.wantGroups(ctx, s, core.GroupQuery{Name: "unused"}, "unused 0")
+		wantGroups(c, ctx, s, core.GroupQuery{Queue: "mail"}, "globex 9, acme 4, idle 0")
+		wantGroups(c, ctx, s, core.GroupQuery{Prefix: "glo"}, "globex 9")
+		wantGroups(c, ctx, s, core.GroupQuery{Name: "acme"}, "acme 702")
+		wantGroups(c, ctx, s, core.GroupQuery{Name: "unused"}, "unused 0")
 
 		scoped := core.WithAccess(ctx, core.Access{{Role: core.RoleViewer, Prefixes: []string{"acme"}, Queues: []string{"mail"}}})
-		c.wantGroups(scoped, s, core.GroupQuery{}, "acme 4")
+		wantGroups(c, scoped, s, core.GroupQuery{}, "acme 4")
 		if _, err := s.Groups(scoped, core.GroupQuery{Name: "globex"}); !errors.Is(err, core.ErrForbidden) {
 			t.Errorf("a group outside the scope: %v", err)
 		}
@@ -75,20 +76,20 @@ func TestGroupsListsBacklogsWithTheirLimits(t *testing.T) {
 
 func TestGroupsNamesTheBlockingTask(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		ctx, s := t.Context(), c.client()
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, s := t.Context(), c.Client()
 		for _, group := range []string{"fails", "hangs", "paused"} {
 			task := core.Task{Group: group, Ordered: true, Labels: map[string]string{"acts": group}, Retry: core.Retry{Delay: time.Hour}}
 			first := task
 			first.ID = "z-" + group // the index sorts it behind the others
-			c.enqueueBatch(1, same(first))
-			c.enqueueBatch(300, same(task))
+			enqueueBatch(c, 1, same(first))
+			enqueueBatch(c, 300, same(task))
 		}
-		c.must(s.Pause(ctx, "work~z-paused", "", time.Time{}))
-		c.start(core.Options{Drain: -1}, actsAsLabelled)
+		c.Must(s.Pause(ctx, "work~z-paused", "", time.Time{}))
+		c.Start(core.Options{Drain: -1}, actsAsLabelled)
 		time.Sleep(10 * time.Second)
 
-		list := c.wantGroups(ctx, s, core.GroupQuery{}, "fails 300, hangs 300, paused 300")
+		list := wantGroups(c, ctx, s, core.GroupQuery{}, "fails 300, hangs 300, paused 300")
 		for i, state := range []core.TaskState{core.TaskRetrying, core.TaskRunning, core.TaskPaused} {
 			b := list.Groups[i].Blocking
 			if b == nil || b.ID != "work~z-"+list.Groups[i].Name || b.State != state || b.Since.IsZero() {
@@ -100,7 +101,7 @@ func TestGroupsNamesTheBlockingTask(t *testing.T) {
 		}
 
 		scoped := core.WithAccess(ctx, core.Access{{Role: core.RoleViewer, Prefixes: []string{"fails"}}})
-		hidden := c.wantGroups(scoped, s, core.GroupQuery{}, "fails 300").Groups[0].Blocking
+		hidden := wantGroups(c, scoped, s, core.GroupQuery{}, "fails 300").Groups[0].Blocking
 		if hidden.ID != "" || hidden.Error != "" {
 			t.Errorf("a task outside the scope: %+v", hidden)
 		}
@@ -120,12 +121,12 @@ func TestGroupsThatShareALineAreCountedApart(t *testing.T) {
 		small = seen[lineOfGroup(large)]
 		seen[lineOfGroup(large)] = large
 	}
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.enqueueBatch(256, same(core.Task{Group: small, GroupLimit: 2}))
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueBatch(c, 256, same(core.Task{Group: small, GroupLimit: 2}))
 		time.Sleep(time.Second)
-		c.enqueueBatch(900, same(core.Task{Group: large, GroupLimit: 2}))
+		enqueueBatch(c, 900, same(core.Task{Group: large, GroupLimit: 2}))
 		time.Sleep(time.Second)
-		c.wantGroups(t.Context(), c.client(), core.GroupQuery{}, large+" ~900, "+small+" ~256")
+		wantGroups(c, t.Context(), c.Client(), core.GroupQuery{}, large+" ~900, "+small+" ~256")
 	})
 }
 
@@ -163,22 +164,22 @@ func lastGroup(prefix string) string {
 
 func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		large, tiny := lastGroup("large"), lastGroup("tiny")
-		c.enqueueBatch(24_000, func(i int) core.Task {
+		enqueueBatch(c, 24_000, func(i int) core.Task {
 			return core.Task{ID: fmt.Sprint(i), Group: fmt.Sprint("g", i%3000), GroupLimit: 2}
 		})
-		c.enqueueBatch(2000, func(i int) core.Task { return core.Task{ID: fmt.Sprint("l", i), Group: large, GroupLimit: 2} })
-		c.enqueueBatch(1, same(core.Task{ID: "low", Group: large, GroupLimit: 2, Priority: -5}))
-		c.enqueueBatch(1, same(core.Task{ID: "tiny", Group: tiny}))
+		enqueueBatch(c, 2000, func(i int) core.Task { return core.Task{ID: fmt.Sprint("l", i), Group: large, GroupLimit: 2} })
+		enqueueBatch(c, 1, same(core.Task{ID: "low", Group: large, GroupLimit: 2, Priority: -5}))
+		enqueueBatch(c, 1, same(core.Task{ID: "tiny", Group: tiny}))
 		time.Sleep(time.Second)
 
-		for _, counter := range []core.DueCounter{c.store, nil} {
-			meter := &indexMeter{Store: c.store, counter: counter}
+		for _, counter := range []core.DueCounter{c.Store, nil} {
+			meter := &indexMeter{Store: c.Store, counter: counter}
 			s, err := core.New(meter, nil)
-			c.must(err)
+			c.Must(err)
 			list, err := s.Groups(t.Context(), core.GroupQuery{})
-			c.must(err)
+			c.Must(err)
 			first := list.Groups[0]
 			right := first.Waiting == 2001 && !first.Estimated
 			if counter == nil {
@@ -190,13 +191,13 @@ func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 			if meter.calls.Load() > 400 || meter.entries.Load() > 16_000 {
 				t.Errorf("%d calls have read %d entries", meter.calls.Load(), meter.entries.Load())
 			}
-			c.wantGroups(t.Context(), s, core.GroupQuery{Prefix: tiny}, tiny+" 1")
+			wantGroups(c, t.Context(), s, core.GroupQuery{Prefix: tiny}, tiny+" 1")
 		}
 
 		filter := core.TaskFilter{Group: large, State: core.TaskWaiting}
-		page, _, err := c.client().TaskPage(t.Context(), core.TaskQuery{TaskFilter: filter})
-		c.must(err)
-		if listed := c.countListed(t.Context(), filter); len(page) == 0 || listed != 2001 {
+		page, _, err := c.Client().TaskPage(t.Context(), core.TaskQuery{TaskFilter: filter})
+		c.Must(err)
+		if listed := countListed(c, t.Context(), filter); len(page) == 0 || listed != 2001 {
 			t.Errorf("the first page has %d of the group's %d tasks", len(page), listed)
 		}
 	})
@@ -205,9 +206,9 @@ func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 // With all small tenants in the first stripe, the sample ends early, as it does among millions of tasks.
 func TestRelease_GroupsFindsTheLargeTenantBeyondTheSample(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		id := 0
-		c.enqueueBatch(35_000, func(i int) core.Task {
+		enqueueBatch(c, 35_000, func(i int) core.Task {
 			id++
 			for core.StripeOf(fmt.Sprint("job/work~", id), core.DefaultStripes) != 0 {
 				id++
@@ -215,8 +216,8 @@ func TestRelease_GroupsFindsTheLargeTenantBeyondTheSample(t *testing.T) {
 			return core.Task{ID: fmt.Sprint(id), Group: fmt.Sprint("g", i%3000), GroupLimit: 2}
 		})
 		large := lastGroup("large")
-		c.enqueueBatch(1000, same(core.Task{Group: large, GroupLimit: 2}))
+		enqueueBatch(c, 1000, same(core.Task{Group: large, GroupLimit: 2}))
 		time.Sleep(time.Second)
-		c.wantGroups(t.Context(), c.client(), core.GroupQuery{Limit: 1}, large+" 1000")
+		wantGroups(c, t.Context(), c.Client(), core.GroupQuery{Limit: 1}, large+" 1000")
 	})
 }

@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestUndecodableTaskWaitsForANewerPod(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		defer c.stopAll()
-		old, err := core.New(c.store.Connect(), &core.Options{Name: "old", OnEvent: func(core.Event) {}})
-		c.must(err)
+		c := clustertest.New(t)
+		defer c.StopAll()
+		old, err := core.New(c.Store.Connect(), &core.Options{Name: "old", OnEvent: func(core.Event) {}})
+		c.Must(err)
 		core.Kind[int]("work").Handle(old, func(context.Context, core.Run, int) error { return nil })
 		ctx, stop := context.WithCancel(t.Context())
 		stopped := make(chan error)
@@ -24,19 +25,19 @@ func TestUndecodableTaskWaitsForANewerPod(t *testing.T) {
 
 		retry := core.Retry{Max: 3, Delay: 10 * time.Second}
 		task, err := core.Kind[string]("work").Enqueue(ctx, old, "u-7", core.Task{Retry: retry})
-		c.must(err)
-		c.put(core.Job{ID: "job", Handler: "work", Payload: core.JSON("u-7"), Schedule: core.Manual(), Retry: retry})
-		c.runNow("job")
+		c.Must(err)
+		c.Put(core.Job{ID: "job", Handler: "work", Payload: core.JSON("u-7"), Schedule: core.Manual(), Retry: retry})
+		c.RunNow("job")
 		<-time.After(3 * time.Second) // simulated time
 		stop()
-		c.must(<-stopped)
+		c.Must(<-stopped)
 
-		c.start(core.Options{Name: "new"}, func(context.Context, core.Run) error { return nil })
+		c.Start(core.Options{Name: "new"}, func(context.Context, core.Run) error { return nil })
 		<-time.After(20 * time.Second)
-		if got := c.job(task.Job).Recent; len(got) != 1 || got[0].Kind != core.Succeeded || got[0].Attempt != 2 {
+		if got := c.Job(task.Job).Recent; len(got) != 1 || got[0].Kind != core.Succeeded || got[0].Attempt != 2 {
 			t.Errorf("the task's outcomes are %+v", got)
 		}
-		if got := c.job("job").Recent; len(got) != 1 || got[0].Attempt != 1 || !strings.Contains(got[0].Error, "cannot decode") {
+		if got := c.Job("job").Recent; len(got) != 1 || got[0].Attempt != 1 || !strings.Contains(got[0].Error, "cannot decode") {
 			t.Errorf("the job's outcomes are %+v", got)
 		}
 	})

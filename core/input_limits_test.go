@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // errorCount returns the number of errors that err joins.
@@ -39,16 +40,16 @@ func TestOversizedListsCauseOneError(t *testing.T) {
 }
 
 func TestBulkErrorsAreBounded(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		jobs, missing := []core.Job{}, []string{}
 		for i := range 1000 {
 			jobs, missing = append(jobs, core.Job{ID: fmt.Sprint("no-schedule-", i)}), append(missing, fmt.Sprint("missing-", i))
 		}
-		err := c.client().Put(t.Context(), append(jobs, manual("valid"))...)
+		err := c.Client().Put(t.Context(), append(jobs, clustertest.Manual("valid"))...)
 		if !errors.Is(err, core.ErrInvalid) || errorCount(err) != 101 || !strings.Contains(err.Error(), "and 900 more errors") {
 			t.Errorf("put: %d errors: %.200v", errorCount(err), err)
 		}
-		deleted, err := c.client().DeleteAll(t.Context(), append(missing, "valid")...)
+		deleted, err := c.Client().DeleteAll(t.Context(), append(missing, "valid")...)
 		if !errors.Is(err, core.ErrNotFound) || errorCount(err) != 101 || len(deleted) != 1 {
 			t.Errorf("delete: %d deleted, %d errors: %.200v", len(deleted), errorCount(err), err)
 		}
@@ -57,13 +58,13 @@ func TestBulkErrorsAreBounded(t *testing.T) {
 
 // Package json decodes at most 10,000 levels, and a stored definition adds levels to its payload.
 func TestDeeplyNestedPayloadReachesItsHandler(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for _, depth := range []int{9_900, 9_901, 9_999, 10_000, 10_001} {
 			payload := strings.Repeat("[", depth) + strings.Repeat("]", depth)
-			task, err := c.client().Enqueue(t.Context(), core.Task{Handler: "work", Payload: core.Bytes([]byte(payload))})
-			c.must(err)
+			task, err := c.Client().Enqueue(t.Context(), core.Task{Handler: "work", Payload: core.Bytes([]byte(payload))})
+			c.Must(err)
 			time.Sleep(2 * time.Second)
-			if ran := c.ran(task.Job); len(ran) != 1 || string(ran[0].Payload.Bytes()) != payload {
+			if ran := c.Ran(task.Job); len(ran) != 1 || string(ran[0].Payload.Bytes()) != payload {
 				t.Errorf("depth %d: %d runs, or a different payload", depth, len(ran))
 			}
 		}
@@ -72,9 +73,9 @@ func TestDeeplyNestedPayloadReachesItsHandler(t *testing.T) {
 
 // A time that cannot be stored or printed is rejected, and leaves the stored data readable.
 func TestTimesBeyondTheLastYearAreRejected(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		c.put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Hour)})
-		s, ctx := c.client(), t.Context()
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Hour)})
+		s, ctx := c.Client(), t.Context()
 		for _, late := range []time.Time{
 			time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC),
 			time.Date(9_999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -5*60*60)),
@@ -92,7 +93,7 @@ func TestTimesBeyondTheLastYearAreRejected(t *testing.T) {
 				}
 			}
 		}
-		if js := c.job("job"); js.Paused != nil {
+		if js := c.Job("job"); js.Paused != nil {
 			t.Errorf("the job is paused: %+v", js.Paused)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -18,29 +19,29 @@ func nightlyReport() core.Job {
 }
 
 // wantReports checks that the report has run exactly once for each of n nights.
-func (c *cluster) wantReports(n int) {
-	c.t.Helper()
-	runs := c.ran("report")
+func wantReports(c *clustertest.Cluster, n int) {
+	c.T.Helper()
+	runs := c.Ran("report")
 	nights := map[int64]bool{}
 	for i := range runs {
 		nights[runs[i].Nominal.Unix()] = true
 	}
 	if len(runs) != n || len(nights) != n {
-		c.t.Errorf("the report ran %d times for %d nights, want %d", len(runs), len(nights), n)
+		c.T.Errorf("the report ran %d times for %d nights, want %d", len(runs), len(nights), n)
 	}
 }
 
 func TestJoinPairsConsecutiveBackfills(t *testing.T) {
 	for _, nights := range []int{90, 900} {
 		t.Run(fmt.Sprint(nights), func(t *testing.T) {
-			withPods(t, 2, nil, func(t *testing.T, c *cluster) {
-				c.put(nightlyReport())
+			clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+				c.Put(nightlyReport())
 				for _, id := range []string{"sales", "stock"} {
-					c.backfillDays(manual(id, "report"), nights)
+					c.BackfillDays(clustertest.Manual(id, "report"), nights)
 					time.Sleep(time.Minute)
 				}
-				c.wantReports(nights)
-				if job := c.job("report"); job.Counts.SkippedMisfire != 0 || len(job.Join.Succeeded) != 0 {
+				wantReports(c, nights)
+				if job := c.Job("report"); job.Counts.SkippedMisfire != 0 || len(job.Join.Succeeded) != 0 {
 					t.Errorf("counts %+v, join %+v", job.Counts, job.Join)
 				}
 			})
@@ -52,30 +53,30 @@ func TestJoinPairsConsecutiveBackfills(t *testing.T) {
 // its room for each of them small.
 func TestBackfillWaitsForAFullJoin(t *testing.T) {
 	const nights = 400
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		report := nightlyReport()
 		for i := range 14 {
 			report.Requires = append(report.Requires, fmt.Sprint("other", i))
 		}
-		c.put(report, manual("sales", "report"))
-		c.put(core.Job{ID: "extract", Handler: "work", Schedule: core.Cron("2 0 * * *", "UTC"), OnSuccess: []string{"sales"}})
-		_, err := c.client().Backfill(t.Context(), "extract", time.Now().AddDate(0, 0, -nights), time.Now())
-		c.must(err)
+		c.Put(report, clustertest.Manual("sales", "report"))
+		c.Put(core.Job{ID: "extract", Handler: "work", Schedule: core.Cron("2 0 * * *", "UTC"), OnSuccess: []string{"sales"}})
+		_, err := c.Client().Backfill(t.Context(), "extract", time.Now().AddDate(0, 0, -nights), time.Now())
+		c.Must(err)
 		time.Sleep(time.Minute)
-		if fills := c.job("extract").Fills; len(fills) != 1 || fills[0].FullJoin != "report" || fills[0].WaitsFor != "stock" {
+		if fills := c.Job("extract").Fills; len(fills) != 1 || fills[0].FullJoin != "report" || fills[0].WaitsFor != "stock" {
 			t.Fatalf("backfills: %+v", fills)
 		}
 
-		before := len(c.ran("sales"))
+		before := len(c.Ran("sales"))
 		time.Sleep(time.Minute)
-		if got := len(c.ran("sales")) - before; got != 1 {
+		if got := len(c.Ran("sales")) - before; got != 1 {
 			t.Errorf("%d runs during the wait, want only the scheduled one", got)
 		}
 
 		report.Requires = []string{"sales"}
-		c.put(report)
+		c.Put(report)
 		time.Sleep(time.Minute)
-		c.wantReports(nights + 1)
+		wantReports(c, nights+1)
 	})
 }
 
@@ -86,21 +87,21 @@ func TestBackfillRepairsASkippedRound(t *testing.T) {
 		}
 		return nil
 	}
-	withPods(t, 2, failOnce, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, failOnce, func(t *testing.T, c *clustertest.Cluster) {
 		report := nightlyReport()
 		report.RequiresWithin = time.Second
-		c.put(report)
+		c.Put(report)
 		for _, id := range report.Requires {
-			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Cron("10,20,30 * * * * *", "UTC"), OnSuccess: []string{"report"}})
+			c.Put(core.Job{ID: id, Handler: "work", Schedule: core.Cron("10,20,30 * * * * *", "UTC"), OnSuccess: []string{"report"}})
 		}
 		time.Sleep(35 * time.Second)
-		c.wantReports(2)
+		wantReports(c, 2)
 
-		failed := c.ran("sales")[0].Fire
-		_, err := c.client().Backfill(t.Context(), "sales", failed, failed.Add(time.Second))
-		c.must(err)
+		failed := c.Ran("sales")[0].Fire
+		_, err := c.Client().Backfill(t.Context(), "sales", failed, failed.Add(time.Second))
+		c.Must(err)
 		time.Sleep(5 * time.Second)
-		c.wantReports(3)
+		wantReports(c, 3)
 	})
 }
 
@@ -118,22 +119,22 @@ func TestJoinPairsSimultaneousBackfillsOnBusyPods(t *testing.T) {
 			time.Sleep(time.Duration(run.Nominal.YearDay()*int(run.Job[len(run.Job)-1])%7) * 200 * time.Millisecond)
 			return nil
 		}
-		c := newCluster(t)
-		defer c.stopAll()
+		c := clustertest.New(t)
+		defer c.StopAll()
 		for i := range 3 {
-			store := &highLatencyStore{Store: c.store.Connect(), roundTrip: time.Duration(1+i) * 10 * time.Millisecond}
-			c.startWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 6}, work)
+			store := &clustertest.HighLatencyStore{Store: c.Store.Connect(), RoundTrip: time.Duration(1+i) * 10 * time.Millisecond}
+			c.StartWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 6}, work)
 		}
 		time.Sleep(2 * time.Second)
 
 		report := nightlyReport()
 		report.RequiresWithin = 24 * time.Hour
-		c.put(report)
+		c.Put(report)
 		for _, id := range report.Requires {
-			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow, OnSuccess: []string{"report"}})
-			c.backfillDays(core.Job{ID: "extract-" + id, Handler: "work", Overlap: core.OverlapAllow, OnSuccess: []string{id}}, nights)
+			c.Put(core.Job{ID: id, Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow, OnSuccess: []string{"report"}})
+			c.BackfillDays(core.Job{ID: "extract-" + id, Handler: "work", Overlap: core.OverlapAllow, OnSuccess: []string{id}}, nights)
 		}
 		time.Sleep(3 * time.Minute)
-		c.wantReports(nights - 1)
+		wantReports(c, nights-1)
 	})
 }

@@ -5,11 +5,12 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // BenchmarkPut stores 1,000 new jobs in a memory store, so it mostly measures the client's work.
 func BenchmarkPut(b *testing.B) {
-	all := jobs(1000, false)
+	all := clustertest.Jobs(1000, false)
 	b.ReportAllocs()
 	for b.Loop() {
 		store := memory.New()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 func reminder(payload string, in time.Duration) core.Job {
@@ -32,14 +33,14 @@ func failOld(d time.Duration) core.Handler {
 	}
 }
 
-func (c *cluster) wantPayloads(id string, want ...string) {
-	c.t.Helper()
+func wantPayloads(c *clustertest.Cluster, id string, want ...string) {
+	c.T.Helper()
 	var got []string
-	for _, r := range c.ran(id) {
+	for _, r := range c.Ran(id) {
 		got = append(got, string(r.Payload.Bytes()))
 	}
 	if !slices.Equal(got, want) {
-		c.t.Errorf("handlers received %q, want %q", got, want)
+		c.T.Errorf("handlers received %q, want %q", got, want)
 	}
 }
 
@@ -47,24 +48,24 @@ func TestReplacedOneOffRunsOnceAndNotEarly(t *testing.T) {
 	for _, recreate := range []bool{false, true} {
 		for _, during := range []string{"attempt", "retry wait", "attempt on a dying pod"} {
 			t.Run(fmt.Sprintf("recreate=%t/%s", recreate, during), func(t *testing.T) {
-				withPods(t, 1, failOld(5*time.Second), func(t *testing.T, c *cluster) {
-					c.put(reminder("old", time.Second))
+				clustertest.WithPods(t, 1, failOld(5*time.Second), func(t *testing.T, c *clustertest.Cluster) {
+					c.Put(reminder("old", time.Second))
 					time.Sleep(2 * time.Second)
 					if during == "retry wait" {
 						time.Sleep(6 * time.Second)
 					}
 					if recreate {
-						c.must(c.client().Delete(t.Context(), "reminder"))
+						c.Must(c.Client().Delete(t.Context(), "reminder"))
 					}
-					c.put(reminder("new", 2*time.Minute))
+					c.Put(reminder("new", 2*time.Minute))
 					if during == "attempt on a dying pod" {
-						c.pods[0].kill()
-						c.start(core.Options{Name: "next"}, nil)
+						c.Pods[0].Kill()
+						c.Start(core.Options{Name: "next"}, nil)
 					}
 					time.Sleep(time.Minute)
-					c.wantPayloads("reminder", "old")
+					wantPayloads(c, "reminder", "old")
 					time.Sleep(2 * time.Minute)
-					c.wantPayloads("reminder", "old", "new")
+					wantPayloads(c, "reminder", "old", "new")
 				})
 			})
 		}
@@ -72,14 +73,14 @@ func TestReplacedOneOffRunsOnceAndNotEarly(t *testing.T) {
 }
 
 func TestOneOffWaitsForTheRunBeforeIt(t *testing.T) {
-	withPods(t, 1, failOld(3*time.Minute), func(_ *testing.T, c *cluster) {
-		c.put(reminder("old", time.Second))
+	clustertest.WithPods(t, 1, failOld(3*time.Minute), func(_ *testing.T, c *clustertest.Cluster) {
+		c.Put(reminder("old", time.Second))
 		time.Sleep(2 * time.Second)
 		moved := reminder("new", time.Second)
 		moved.Retry, moved.Misfire.Mode = core.Retry{}, core.MisfireSkip
-		c.put(moved)
+		c.Put(moved)
 		time.Sleep(4 * time.Minute)
-		c.wantPayloads("reminder", "old", "new")
+		wantPayloads(c, "reminder", "old", "new")
 	})
 }
 
@@ -104,15 +105,15 @@ func TestLateOneOffRunsOnce(t *testing.T) {
 	} {
 		for _, late := range []time.Duration{0, 5 * time.Millisecond, time.Minute} {
 			t.Run(fmt.Sprint(name, "/", late), func(t *testing.T) {
-				withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+				clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 					job := reminder("new", -late)
-					c.must(put(t.Context(), c.client(), job))
+					c.Must(put(t.Context(), c.Client(), job))
 					time.Sleep(3 * time.Second)
-					c.put(job)
-					c.must(c.client().Delete(t.Context(), job.ID))
-					c.must(importJobs(t.Context(), c.client(), core.PutOptions{}, job))
+					c.Put(job)
+					c.Must(c.Client().Delete(t.Context(), job.ID))
+					c.Must(importJobs(t.Context(), c.Client(), core.PutOptions{}, job))
 					time.Sleep(3 * time.Second)
-					c.wantPayloads(job.ID, "new")
+					wantPayloads(c, job.ID, "new")
 				})
 			})
 		}
@@ -120,29 +121,29 @@ func TestLateOneOffRunsOnce(t *testing.T) {
 }
 
 func TestOneOffThatCannotRunIsRefused(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		if err := c.client().Put(t.Context(), reminder("late", -time.Minute-time.Millisecond)); !errors.Is(err, core.ErrInvalid) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		if err := c.Client().Put(t.Context(), reminder("late", -time.Minute-time.Millisecond)); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("more than a minute late: %v", err)
 		}
-		c.put(reminder("first", time.Second))
+		c.Put(reminder("first", time.Second))
 		time.Sleep(2 * time.Second)
-		if err := importJobs(t.Context(), c.client(), core.PutOptions{}, reminder("earlier", -5*time.Second)); !errors.Is(err, core.ErrInvalid) {
+		if err := importJobs(t.Context(), c.Client(), core.PutOptions{}, reminder("earlier", -5*time.Second)); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("before the previous fire time: %v", err)
 		}
 	})
 }
 
 func TestRunOfDeletedJobCanBeCancelled(t *testing.T) {
-	withPods(t, 1, failOld(time.Hour), func(t *testing.T, c *cluster) {
-		c.put(reminder("old", time.Second))
+	clustertest.WithPods(t, 1, failOld(time.Hour), func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(reminder("old", time.Second))
 		time.Sleep(11 * time.Minute)
-		s := c.client()
-		c.must(s.Delete(t.Context(), "reminder"))
-		c.must(s.Cancel(t.Context(), c.ran("")[0].Trigger, "unwanted"))
+		s := c.Client()
+		c.Must(s.Delete(t.Context(), "reminder"))
+		c.Must(s.Cancel(t.Context(), c.Ran("")[0].Trigger, "unwanted"))
 		time.Sleep(10 * time.Second)
 		var kinds []core.OutcomeKind
 		for o, err := range s.Outcomes(t.Context(), core.OutcomeQuery{Job: "reminder"}) {
-			c.must(err)
+			c.Must(err)
 			kinds = append(kinds, o.Kind)
 		}
 		if !slices.Equal(kinds, []core.OutcomeKind{core.Cancelled}) {
@@ -152,14 +153,14 @@ func TestRunOfDeletedJobCanBeCancelled(t *testing.T) {
 }
 
 func TestPauseNeverShortensAPause(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for id, until := range map[string]time.Time{"indefinite": {}, "longer": time.Now().Add(time.Hour)} {
-			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Every(10 * time.Second)})
-			c.must(c.client().Pause(t.Context(), id, "corrupts data", until))
-			c.must(c.client().Pause(t.Context(), id, "deploy", time.Now().Add(time.Second)))
+			c.Put(core.Job{ID: id, Handler: "work", Schedule: core.Every(10 * time.Second)})
+			c.Must(c.Client().Pause(t.Context(), id, "corrupts data", until))
+			c.Must(c.Client().Pause(t.Context(), id, "deploy", time.Now().Add(time.Second)))
 			time.Sleep(time.Minute)
-			if p := c.job(id).Paused; p == nil || p.Reason != "corrupts data" || len(c.ran(id)) > 0 {
-				t.Errorf("%s: pause is %+v after %d runs", id, p, len(c.ran(id)))
+			if p := c.Job(id).Paused; p == nil || p.Reason != "corrupts data" || len(c.Ran(id)) > 0 {
+				t.Errorf("%s: pause is %+v after %d runs", id, p, len(c.Ran(id)))
 			}
 		}
 	})

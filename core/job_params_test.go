@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -19,10 +20,10 @@ func withParams(job core.Job) core.Job {
 	return job
 }
 
-func (c *cluster) runFor(id, who string) {
-	c.t.Helper()
-	_, err := c.client().RunWithParams(c.t.Context(), id, map[string]string{"who": who})
-	c.must(err)
+func runFor(c *clustertest.Cluster, id, who string) {
+	c.T.Helper()
+	_, err := c.Client().RunWithParams(c.T.Context(), id, map[string]string{"who": who})
+	c.Must(err)
 }
 
 // TestParamsReachEveryAttempt compares the handlers' input with the accepted requests, while all
@@ -37,21 +38,21 @@ func TestParamsReachEveryAttempt(t *testing.T) {
 
 func checkParamsModel(t *testing.T, r *rand.Rand) {
 	t.Helper()
-	c := newCluster(t)
-	defer c.stopAll()
-	start := func() *pod {
-		store := c.store.Connect()
-		p := c.startWith(&networkStore{Store: store, oneWay: 10 * time.Millisecond}, core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
+	c := clustertest.New(t)
+	defer c.StopAll()
+	start := func() *clustertest.Pod {
+		store := c.Store.Connect()
+		p := c.StartWith(&clustertest.NetworkStore{Store: store, OneWay: 10 * time.Millisecond}, core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
 			<-time.After(time.Second)
 			if run.Attempt == 1 {
 				return errors.New("first attempt")
 			}
 			return nil
 		})
-		p.store = store
+		p.Store = store
 		return p
 	}
-	pods := []*pod{start(), start(), start()}
+	pods := []*clustertest.Pod{start(), start(), start()}
 	all := []core.Job{
 		{ID: "serial"},
 		{ID: "parallel", Overlap: core.OverlapAllow},
@@ -64,21 +65,21 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 		job.Recover, job.Retry = core.RecoverRerun, core.Retry{Max: 1, Delay: time.Second}
 		all[i] = job
 	}
-	c.put(all...)
+	c.Put(all...)
 
 	want := map[core.Trigger]core.ParamValues{}
 	for i := range 150 {
 		job := all[r.IntN(len(all))]
 		switch {
 		case i%60 == 59:
-			pods[i/60].kill()
+			pods[i/60].Kill()
 			start()
 		case r.IntN(5) == 0:
 			job.Params[1].Default = fmt.Sprint(i)
-			c.put(job)
+			c.Put(job)
 		default:
 			who := fmt.Sprint(r.IntN(9), strings.Repeat(`"`, r.IntN(2)*1000))
-			trigger, err := c.client().RunWithParams(t.Context(), job.ID, map[string]string{"who": who})
+			trigger, err := c.Client().RunWithParams(t.Context(), job.ID, map[string]string{"who": who})
 			if err == nil {
 				want[trigger] = core.NewParamValues(map[string]string{"who": who, "limit": job.Params[1].Default})
 			} else if !strings.Contains(err.Error(), "pending runs") {
@@ -93,7 +94,7 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 	<-time.After(6 * time.Minute)
 
 	for _, job := range all {
-		c.checkValues(job.ID, want)
+		checkValues(c, job.ID, want)
 	}
 	if len(want) > 0 {
 		t.Errorf("%d accepted runs have not succeeded", len(want))
@@ -101,21 +102,21 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 }
 
 // checkValues compares a job's attempts and outcomes with want, and removes its successful runs from want.
-func (c *cluster) checkValues(id string, want map[core.Trigger]core.ParamValues) {
-	c.t.Helper()
-	runs := c.ran(id)
+func checkValues(c *clustertest.Cluster, id string, want map[core.Trigger]core.ParamValues) {
+	c.T.Helper()
+	runs := c.Ran(id)
 	for i, run := range runs {
 		if run.Params != want[run.Trigger] {
-			c.t.Errorf("attempt %d of %s received %.60v, want %.60v", run.Attempt, run, run.Params, want[run.Trigger])
+			c.T.Errorf("attempt %d of %s received %.60v, want %.60v", run.Attempt, run, run.Params, want[run.Trigger])
 		}
-		if oneAtATime := id == "serial" || id == "grouped"; oneAtATime && i > 0 && run.at.Sub(runs[i-1].at) < time.Second {
-			c.t.Errorf("%s overlaps the previous run", run)
+		if oneAtATime := id == "serial" || id == "grouped"; oneAtATime && i > 0 && run.At.Sub(runs[i-1].At) < time.Second {
+			c.T.Errorf("%s overlaps the previous run", run)
 		}
 	}
-	for _, o := range c.job(id).Recent {
-		ran := slices.ContainsFunc(runs, func(run execution) bool { return run.Trigger == o.Trigger && run.Attempt == o.Attempt })
+	for _, o := range c.Job(id).Recent {
+		ran := slices.ContainsFunc(runs, func(run clustertest.Execution) bool { return run.Trigger == o.Trigger && run.Attempt == o.Attempt })
 		if !ran || o.Kind != core.Succeeded || o.Params != want[o.Trigger] {
-			c.t.Errorf("the history has %s with %.60v", o, o.Params)
+			c.T.Errorf("the history has %s with %.60v", o, o.Params)
 		}
 		delete(want, o.Trigger)
 	}
@@ -123,14 +124,14 @@ func (c *cluster) checkValues(id string, want map[core.Trigger]core.ParamValues)
 
 func TestLargestValuesReachEveryPod(t *testing.T) {
 	const pods = 20
-	withPods(t, pods, func(context.Context, core.Run) error { time.Sleep(time.Second); return nil }, func(t *testing.T, c *cluster) {
-		job := manual("purge")
+	clustertest.WithPods(t, pods, func(context.Context, core.Run) error { time.Sleep(time.Second); return nil }, func(t *testing.T, c *clustertest.Cluster) {
+		job := clustertest.Manual("purge")
 		job.EveryPod, job.Params = core.AllPods, []core.Param{{Name: "who"}, {Name: "fill", Default: strings.Repeat(`"`, 1000)}}
-		c.put(job)
+		c.Put(job)
 		left := map[string]int{}
 		for i := 0; ; i++ {
 			who := fmt.Sprint(i, job.Params[1].Default)
-			if _, err := c.client().RunWithParams(t.Context(), job.ID, map[string]string{"who": who}); err != nil {
+			if _, err := c.Client().RunWithParams(t.Context(), job.ID, map[string]string{"who": who}); err != nil {
 				if i < 5 || !strings.Contains(err.Error(), "pending runs") {
 					t.Fatalf("request %d: %v", i, err)
 				}
@@ -139,7 +140,7 @@ func TestLargestValuesReachEveryPod(t *testing.T) {
 			left[who] = pods
 		}
 		time.Sleep(30 * time.Second)
-		for _, run := range c.ran(job.ID) {
+		for _, run := range c.Ran(job.ID) {
 			left[run.Params.Get("who")]--
 		}
 		for who, n := range left {
@@ -151,19 +152,19 @@ func TestLargestValuesReachEveryPod(t *testing.T) {
 }
 
 func TestUnfitValuesNeverReachTheHandler(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		narrowed, removed, downstream := withParams(manual("narrowed")), withParams(manual("removed")), manual("downstream")
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		narrowed, removed, downstream := withParams(clustertest.Manual("narrowed")), withParams(clustertest.Manual("removed")), clustertest.Manual("downstream")
 		downstream.Params = []core.Param{{Name: "who", Required: true}}
-		c.put(narrowed, removed, downstream, manual("upstream", downstream.ID))
-		c.runFor(narrowed.ID, "C-1")
-		c.runFor(removed.ID, "C-1")
-		c.runNow("upstream")
+		c.Put(narrowed, removed, downstream, clustertest.Manual("upstream", downstream.ID))
+		runFor(c, narrowed.ID, "C-1")
+		runFor(c, removed.ID, "C-1")
+		c.RunNow("upstream")
 		narrowed.Params[0].Pattern, removed.Params = "[a-z]+", nil
-		c.put(narrowed, removed)
-		c.start(core.Options{}, nil)
+		c.Put(narrowed, removed)
+		c.Start(core.Options{}, nil)
 		time.Sleep(30 * time.Second)
 		for id, want := range map[string]string{narrowed.ID: "[a-z]+", removed.ID: "has no parameter", downstream.ID: "params.who: a value is required"} {
-			if o := c.job(id).Recent[0]; len(c.ran(id)) > 0 || o.Kind != core.Failed || !strings.Contains(o.Error, want) {
+			if o := c.Job(id).Recent[0]; len(c.Ran(id)) > 0 || o.Kind != core.Failed || !strings.Contains(o.Error, want) {
 				t.Errorf("%s: %s", o, o.Error)
 			}
 		}
@@ -171,16 +172,16 @@ func TestUnfitValuesNeverReachTheHandler(t *testing.T) {
 }
 
 func TestCustomValuesDoNotReplaceRegularWork(t *testing.T) {
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
-		c.put(withParams(join("report", "sales", "stock")), manual("sales", "report"), manual("stock", "report"))
-		regular := c.runNow("report")
-		c.runNow("sales")
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(withParams(join("report", "sales", "stock")), clustertest.Manual("sales", "report"), clustertest.Manual("stock", "report"))
+		regular := c.RunNow("report")
+		c.RunNow("sales")
 		time.Sleep(10 * time.Second)
-		c.runFor("report", "C-1")
+		runFor(c, "report", "C-1")
 		time.Sleep(10 * time.Second)
-		c.runNow("stock")
+		c.RunNow("stock")
 		time.Sleep(10 * time.Second)
-		runs := c.ran("report")
+		runs := c.Ran("report")
 		if len(runs) != 3 {
 			t.Fatalf("the join has run %d times, want 3", len(runs))
 		}

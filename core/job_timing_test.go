@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 func TestInvalidTimingIsRefused(t *testing.T) {
@@ -50,9 +51,9 @@ func TestInvalidTimingIsRefused(t *testing.T) {
 }
 
 func TestUnionRunsEachTimeOnce(t *testing.T) {
-	withPods(t, 3, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 3, nil, func(t *testing.T, c *clustertest.Cluster) {
 		begin := time.Now().Truncate(time.Minute).Add(time.Minute)
-		c.put(core.Job{
+		c.Put(core.Job{
 			ID:        "poll",
 			Handler:   "work",
 			Schedule:  core.Union(core.Every(10*time.Second), core.Cron("*/15 * * * * *", "Asia/Seoul")),
@@ -60,8 +61,8 @@ func TestUnionRunsEachTimeOnce(t *testing.T) {
 		})
 		time.Sleep(time.Until(begin) + 59*time.Second)
 		var seconds []int
-		for _, run := range c.ran("poll") {
-			seconds = append(seconds, run.at.Second())
+		for _, run := range c.Ran("poll") {
+			seconds = append(seconds, run.At.Second())
 		}
 		if want := []int{0, 10, 15, 20, 30, 40, 45, 50}; !slices.Equal(seconds, want) {
 			t.Errorf("ran at %v, want %v", seconds, want)
@@ -71,15 +72,15 @@ func TestUnionRunsEachTimeOnce(t *testing.T) {
 
 // wantGaps checks that a job ran at least n times, and that the time between two starts was always in
 // the given range.
-func (c *cluster) wantGaps(id string, n int, shortest, longest time.Duration) {
-	c.t.Helper()
-	runs := c.ran(id)
+func wantGaps(c *clustertest.Cluster, id string, n int, shortest, longest time.Duration) {
+	c.T.Helper()
+	runs := c.Ran(id)
 	if len(runs) < n {
-		c.t.Errorf("%s ran %d times, want at least %d", id, len(runs), n)
+		c.T.Errorf("%s ran %d times, want at least %d", id, len(runs), n)
 	}
 	for i := 1; i < len(runs); i++ {
-		if gap := runs[i].at.Sub(runs[i-1].at); gap < shortest || gap > longest {
-			c.t.Fatalf("run %d of %s started %v after the previous one, want %v to %v", i, id, gap, shortest, longest)
+		if gap := runs[i].At.Sub(runs[i-1].At); gap < shortest || gap > longest {
+			c.T.Fatalf("run %d of %s started %v after the previous one, want %v to %v", i, id, gap, shortest, longest)
 		}
 	}
 }
@@ -87,10 +88,10 @@ func (c *cluster) wantGaps(id string, n int, shortest, longest time.Duration) {
 func TestAfterCompletionStartsOnTime(t *testing.T) {
 	const took = 700 * time.Millisecond
 	for _, interval := range []time.Duration{10 * time.Millisecond, 1500 * time.Millisecond, time.Minute} {
-		withPods(t, 3, slowJob("poll", took), func(_ *testing.T, c *cluster) {
-			c.put(core.Job{ID: "poll", Handler: "work", Schedule: core.AfterCompletion(interval)})
+		clustertest.WithPods(t, 3, clustertest.SlowJob("poll", took), func(_ *testing.T, c *clustertest.Cluster) {
+			c.Put(core.Job{ID: "poll", Handler: "work", Schedule: core.AfterCompletion(interval)})
 			time.Sleep(4 * (took + interval))
-			c.wantGaps("poll", 4, took+interval, took+interval+5*time.Millisecond)
+			wantGaps(c, "poll", 4, took+interval, took+interval+5*time.Millisecond)
 		})
 	}
 }
@@ -99,51 +100,51 @@ func TestAfterCompletionStartsOnTime(t *testing.T) {
 // becomes free.
 func TestAfterCompletionWithEveryWorkerBusy(t *testing.T) {
 	const took = 2 * time.Second
-	withPods(t, 0, nil, func(_ *testing.T, c *cluster) {
+	clustertest.WithPods(t, 0, nil, func(_ *testing.T, c *clustertest.Cluster) {
 		for i := range 2 {
-			c.start(core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 1}, func(context.Context, core.Run) error {
+			c.Start(core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 1}, func(context.Context, core.Run) error {
 				<-time.After(took)
 				return nil
 			})
 		}
 		for i := range 20 {
-			c.put(core.Job{ID: fmt.Sprint("poll-", i), Handler: "work", Schedule: core.AfterCompletion(time.Second)})
+			c.Put(core.Job{ID: fmt.Sprint("poll-", i), Handler: "work", Schedule: core.AfterCompletion(time.Second)})
 		}
 		time.Sleep(2 * time.Minute)
 		for i := range 20 {
-			c.wantGaps(fmt.Sprint("poll-", i), 3, took+time.Second, time.Minute)
+			wantGaps(c, fmt.Sprint("poll-", i), 3, took+time.Second, time.Minute)
 		}
 	})
 }
 
 func TestAfterCompletionContinuesAfterALostRun(t *testing.T) {
-	withPods(t, 1, slowJob("poll", 5*time.Second), func(t *testing.T, c *cluster) {
-		c.put(core.Job{ID: "poll", Handler: "work", Schedule: core.AfterCompletion(20 * time.Second)})
+	clustertest.WithPods(t, 1, clustertest.SlowJob("poll", 5*time.Second), func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(core.Job{ID: "poll", Handler: "work", Schedule: core.AfterCompletion(20 * time.Second)})
 		time.Sleep(time.Second)
-		if job := c.job("poll"); len(job.Pending) != 1 || !job.Next.IsZero() || job.Finished {
+		if job := c.Job("poll"); len(job.Pending) != 1 || !job.Next.IsZero() || job.Finished {
 			t.Errorf("during the run: %+v", job)
 		}
-		c.pods[0].kill()
-		c.start(core.Options{Name: "next"}, nil)
+		c.Pods[0].Kill()
+		c.Start(core.Options{Name: "next"}, nil)
 		time.Sleep(90 * time.Second)
-		c.wantGaps("poll", 3, 20*time.Second, time.Minute)
-		if lost := c.job("poll").Counts.Lost; lost != 1 {
+		wantGaps(c, "poll", 3, 20*time.Second, time.Minute)
+		if lost := c.Job("poll").Counts.Lost; lost != 1 {
 			t.Errorf("%d runs were lost", lost)
 		}
 	})
 }
 
 func TestImportContinuesTheInterval(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, from *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, from *clustertest.Cluster) {
 		job := core.Job{ID: "poll", Handler: "work", Schedule: core.AfterCompletion(time.Hour)}
-		from.put(job)
+		from.Put(job)
 		time.Sleep(time.Minute)
-		exported := from.job("poll")
+		exported := from.Job("poll")
 
-		to := newCluster(t)
+		to := clustertest.New(t)
 		options := core.PutOptions{Progress: map[string]core.Progress{"poll": exported.Progress}}
-		to.must(importJobs(t.Context(), to.client(), options, job))
-		if next := to.job("poll").Next; !next.Equal(exported.Next) || time.Until(next) < 58*time.Minute {
+		to.Must(importJobs(t.Context(), to.Client(), options, job))
+		if next := to.Job("poll").Next; !next.Equal(exported.Next) || time.Until(next) < 58*time.Minute {
 			t.Errorf("the copy runs at %v, and the original at %v", next, exported.Next)
 		}
 	})
@@ -154,27 +155,27 @@ func join(id string, required ...string) core.Job {
 }
 
 func TestJoinWaitsForTheLastOfItsJobs(t *testing.T) {
-	withPods(t, 3, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 3, nil, func(t *testing.T, c *clustertest.Cluster) {
 		var required []string
 		for i := range 16 {
 			required = append(required, fmt.Sprint(strings.Repeat("x", 190), i))
-			c.put(manual(required[i], "report"))
+			c.Put(clustertest.Manual(required[i], "report"))
 		}
-		c.put(join("report", required...))
+		c.Put(join("report", required...))
 		for round := range 2 {
 			for _, id := range required[1:] {
-				c.runNow(id)
+				c.RunNow(id)
 			}
 			time.Sleep(5 * time.Second)
-			if status := c.job("report").Join; !slices.Equal(status.Missing, required[:1]) || len(status.Succeeded) != 15 {
+			if status := c.Job("report").Join; !slices.Equal(status.Missing, required[:1]) || len(status.Succeeded) != 15 {
 				t.Errorf("status: %+v", status)
 			}
-			c.wantDownstreamRuns("report", round)
+			c.WantDownstreamRuns("report", round)
 
-			_, err := c.client().RunWith(t.Context(), required[0], core.JSON("other"))
-			c.must(err)
+			_, err := c.Client().RunWith(t.Context(), required[0], core.JSON("other"))
+			c.Must(err)
 			time.Sleep(5 * time.Second)
-			c.wantDownstreamRuns("report", round+1)
+			c.WantDownstreamRuns("report", round+1)
 		}
 	})
 }
@@ -183,31 +184,31 @@ func TestJoinWaitsForTheLastOfItsJobs(t *testing.T) {
 // still in progress.
 func TestJoinWaitsForRoomInItsQueue(t *testing.T) {
 	const pairs = 65
-	withPods(t, 2, slowJob("report", 4*time.Second), func(_ *testing.T, c *cluster) {
-		c.put(join("report", "sales", "stock"), manual("sales", "report"), manual("stock", "report"))
+	clustertest.WithPods(t, 2, clustertest.SlowJob("report", 4*time.Second), func(_ *testing.T, c *clustertest.Cluster) {
+		c.Put(join("report", "sales", "stock"), clustertest.Manual("sales", "report"), clustertest.Manual("stock", "report"))
 		for range pairs {
-			c.runNow("sales")
-			c.runNow("stock")
+			c.RunNow("sales")
+			c.RunNow("stock")
 			time.Sleep(50 * time.Millisecond)
 		}
 		time.Sleep(5 * time.Minute)
-		c.wantDownstreamRuns("report", pairs)
+		c.WantDownstreamRuns("report", pairs)
 	})
 }
 
 // Each run of the slow job ends after the other job has succeeded twice more.
 func TestJoinPairsTheRunsOfASlowJob(t *testing.T) {
-	withPods(t, 2, slowJob("slow", 11*time.Second), func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, clustertest.SlowJob("slow", 11*time.Second), func(t *testing.T, c *clustertest.Cluster) {
 		report := join("report", "fast", "slow")
 		report.RequiresWithin = 2 * time.Second
-		c.put(report)
+		c.Put(report)
 		for _, id := range report.Requires {
-			c.put(core.Job{ID: id, Handler: "work", Schedule: core.Every(5 * time.Second), Overlap: core.OverlapAllow, MaxRuns: 8, OnSuccess: []string{"report"}})
+			c.Put(core.Job{ID: id, Handler: "work", Schedule: core.Every(5 * time.Second), Overlap: core.OverlapAllow, MaxRuns: 8, OnSuccess: []string{"report"}})
 		}
 		time.Sleep(time.Minute)
-		c.wantDownstreamRuns("report", 8)
-		for i, run := range c.ran("report") {
-			if want := c.ran("fast")[i].Fire; !run.Nominal.Equal(want) {
+		c.WantDownstreamRuns("report", 8)
+		for i, run := range c.Ran("report") {
+			if want := c.Ran("fast")[i].Fire; !run.Nominal.Equal(want) {
 				t.Errorf("run %d is for %v, want %v", i, run.Nominal, want)
 			}
 		}
@@ -215,20 +216,20 @@ func TestJoinPairsTheRunsOfASlowJob(t *testing.T) {
 }
 
 func TestJoinCountsAnEveryPodJobOnce(t *testing.T) {
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
-		c.start(core.Options{Name: "slow"}, slowJob("flush", 10*time.Second))
-		flush := manual("flush", "report")
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(core.Options{Name: "slow"}, clustertest.SlowJob("flush", 10*time.Second))
+		flush := clustertest.Manual("flush", "report")
 		flush.EveryPod = core.AllPods
-		c.put(join("report", "flush", "stock"), flush, manual("stock", "report"))
+		c.Put(join("report", "flush", "stock"), flush, clustertest.Manual("stock", "report"))
 		time.Sleep(3 * time.Second)
 
-		c.runNow("stock")
-		c.runNow("flush")
+		c.RunNow("stock")
+		c.RunNow("flush")
 		time.Sleep(5 * time.Second)
-		c.wantDownstreamRuns("report", 0)
+		c.WantDownstreamRuns("report", 0)
 		time.Sleep(10 * time.Second)
-		c.wantDownstreamRuns("report", 1)
-		if status := c.job("report").Join; len(status.Succeeded) != 0 {
+		c.WantDownstreamRuns("report", 1)
+		if status := c.Job("report").Join; len(status.Succeeded) != 0 {
 			t.Errorf("successes are left over: %+v", status)
 		}
 	})

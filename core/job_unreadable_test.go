@@ -7,27 +7,18 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// record reads a job's record from the store.
-func (c *cluster) record(id string) core.Record {
-	c.t.Helper()
-	recs, err := c.store.Get(c.t.Context(), core.GetQuery{Keys: []string{"job/" + id}, Spec: true})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return recs[0]
-}
-
-func (c *cluster) corrupt(id string, spoil func(*core.Record)) {
-	c.t.Helper()
-	old := c.record(id)
+func corruptRecord(c *clustertest.Cluster, id string, spoil func(*core.Record)) {
+	c.T.Helper()
+	old := c.Record(id)
 	next := old
 	spoil(&next)
-	a, err := c.store.Apply(c.t.Context(), []core.Op{{Old: old, New: next}})
+	a, err := c.Store.Apply(c.T.Context(), []core.Op{{Old: old, New: next}})
 	if err != nil || a.Results[0].Err != nil {
-		c.t.Fatal(err, a.Results)
+		c.T.Fatal(err, a.Results)
 	}
 }
 
@@ -52,26 +43,26 @@ func TestUnreadableJobsAreLeftAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				c := newCluster(t)
+				c := clustertest.New(t)
 				ill := core.Job{ID: "ill", Handler: "work", Schedule: core.Cron("0 0 * * *", "Europe/Paris"), Overlap: core.OverlapQueue, Labels: map[string]string{"team": "ops"}}
-				c.put(ill, core.Job{ID: "well", Handler: "work", Schedule: core.Every(time.Second)})
-				c.corrupt("ill", tc.spoil)
-				c.corrupt("ill", func(r *core.Record) { r.Due = time.Now().Add(2 * time.Second) })
-				stored := string(c.record("ill").Spec)
-				p := c.start(core.Options{}, nil)
+				c.Put(ill, core.Job{ID: "well", Handler: "work", Schedule: core.Every(time.Second)})
+				corruptRecord(c, "ill", tc.spoil)
+				corruptRecord(c, "ill", func(r *core.Record) { r.Due = time.Now().Add(2 * time.Second) })
+				stored := string(c.Record("ill").Spec)
+				p := c.Start(core.Options{}, nil)
 				time.Sleep(time.Minute)
-				if n := len(c.ran("well")); n < 55 {
+				if n := len(c.Ran("well")); n < 55 {
 					t.Errorf("the other job ran %d times in a minute", n)
 				}
 				reported := func(ev core.Event) bool { return ev.Trigger.Job == "ill" && strings.Contains(ev.Err.Error(), tc.says) }
-				if n := c.count(core.EventUnreadable); n != 1 || !c.saw(core.EventUnreadable, reported) {
+				if n := c.Count(core.EventUnreadable); n != 1 || !c.Saw(core.EventUnreadable, reported) {
 					t.Errorf("the problem was reported %d times", n)
 				}
-				if c.saw(core.EventStore, func(ev core.Event) bool { return ev.Err != nil }) {
+				if c.Saw(core.EventStore, func(ev core.Event) bool { return ev.Err != nil }) {
 					t.Error("the store was reported as unreachable")
 				}
 
-				client, ctx := c.client(), t.Context()
+				client, ctx := c.Client(), t.Context()
 				listed := map[string]core.JobStatus{}
 				for js, err := range client.Jobs(ctx, core.JobQuery{}) {
 					if err != nil {
@@ -79,7 +70,7 @@ func TestUnreadableJobsAreLeftAlone(t *testing.T) {
 					}
 					listed[js.ID] = js
 				}
-				js := c.job("ill")
+				js := c.Job("ill")
 				if !strings.Contains(js.Problem, tc.says) || listed["ill"].Problem != js.Problem || listed["well"].Problem != "" || js.Schedule.String() != tc.text {
 					t.Errorf("listed as %+v", js)
 				}
@@ -92,25 +83,25 @@ func TestUnreadableJobsAreLeftAlone(t *testing.T) {
 				if err := client.Pause(ctx, "ill", "", time.Time{}); err == nil {
 					t.Error("the job was paused and has no next fire time")
 				}
-				if got := string(c.record("ill").Spec); got != stored {
+				if got := string(c.Record("ill").Spec); got != stored {
 					t.Errorf("the definition was %s and is %s", stored, got)
 				}
 
 				if err := client.Put(ctx, ill); err != nil {
 					t.Error(err)
 				}
-				if js := c.job("ill"); js.Problem != "" || js.Next.IsZero() {
+				if js := c.Job("ill"); js.Problem != "" || js.Next.IsZero() {
 					t.Errorf("replaced: %+v", js)
 				}
-				c.corrupt("ill", tc.spoil)
+				corruptRecord(c, "ill", tc.spoil)
 				if err := client.Delete(ctx, "ill"); err != nil {
 					t.Error(err)
 				}
 				if _, err := client.Job(ctx, "ill"); !errors.Is(err, core.ErrNotFound) {
 					t.Errorf("deleted: %v", err)
 				}
-				p.stop()
-				c.wg.Wait()
+				p.Stop()
+				c.Running.Wait()
 			})
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -61,13 +62,13 @@ func TestStrictHoldPrevailsOverAnother(t *testing.T) {
 }
 
 func TestHoldOfAnOlderVersionIsStrict(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		old := core.Record{Key: "maintenance", State: []byte(`{"f":1,"v":{"holds":[{"reason":"upgrade"}],"cordons":null}}`)}
-		applied, err := c.store.Apply(t.Context(), []core.Op{{Old: core.Record{Key: old.Key}, New: old}})
-		c.must(err)
-		c.must(applied.Results[0].Err)
-		m, err := c.client().Maintenance(t.Context())
-		c.must(err)
+		applied, err := c.Store.Apply(t.Context(), []core.Op{{Old: core.Record{Key: old.Key}, New: old}})
+		c.Must(err)
+		c.Must(applied.Results[0].Err)
+		m, err := c.Client().Maintenance(t.Context())
+		c.Must(err)
 		if len(m.Holds) != 1 || !m.Holds[0].Strict {
 			t.Errorf("the holds are %+v", m.Holds)
 		}
@@ -113,13 +114,13 @@ func TestOnlyDeliveriesNamedAfterTheirHandlerAreMonitoringJobs(t *testing.T) {
 }
 
 func TestReplacedHoldKeepsItsStart(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		s := c.client()
-		c.must(s.Hold(t.Context(), core.Hold{Reason: "upgrade", Strict: true}))
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		s := c.Client()
+		c.Must(s.Hold(t.Context(), core.Hold{Reason: "upgrade", Strict: true}))
 		<-time.After(time.Minute)
-		c.must(s.Hold(t.Context(), core.Hold{Reason: "extended"}))
+		c.Must(s.Hold(t.Context(), core.Hold{Reason: "extended"}))
 		m, err := s.Maintenance(t.Context())
-		c.must(err)
+		c.Must(err)
 		if len(m.Holds) != 1 || m.Holds[0].Strict || time.Since(m.Holds[0].Since).Round(time.Second) != time.Minute {
 			t.Errorf("the holds are %+v", m.Holds)
 		}

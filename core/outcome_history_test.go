@@ -10,21 +10,22 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// stored returns the number and total size of a job's history entries. If id is empty, it measures
+// storedOutcomes returns the number and total size of a job's history entries. If id is empty, it measures
 // the incident log.
-func (c *cluster) stored(id string) (entries, size int) {
-	c.t.Helper()
+func storedOutcomes(c *clustertest.Cluster, id string) (entries, size int) {
+	c.T.Helper()
 	q := core.LogQuery{Limit: core.MaxPage}
 	if id != "" {
 		q.Key = "job/" + id
 	}
 	for {
-		page, err := c.store.Log(c.t.Context(), q)
+		page, err := c.Store.Log(c.T.Context(), q)
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		if len(page) == 0 {
 			return entries, size
@@ -42,24 +43,24 @@ func TestFailureOutputIsBounded(t *testing.T) {
 	output := strings.Repeat("the disk is full\n", 2000)
 	message := strings.Repeat("no room at all. ", 50)
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		p := c.start(core.Options{}, func(_ context.Context, run core.Run) error {
+		c := clustertest.New(t)
+		p := c.Start(core.Options{}, func(_ context.Context, run core.Run) error {
 			_, _ = run.Output().Write([]byte(output))
 			return errors.New(message)
 		})
 		time.Sleep(time.Second)
-		c.put(core.Job{ID: "loud", Handler: "work", Schedule: core.Every(time.Second), Keep: keep, MaxRuns: fires})
+		c.Put(core.Job{ID: "loud", Handler: "work", Schedule: core.Every(time.Second), Keep: keep, MaxRuns: fires})
 		time.Sleep((fires + 5) * time.Second)
 
-		if n, size := c.stored(""); n != fires || size > fires*1000 {
+		if n, size := storedOutcomes(c, ""); n != fires || size > fires*1000 {
 			t.Errorf("%d incidents of %d runs take %d bytes", n, fires, size)
 		}
-		if n, size := c.stored("loud"); n != keep || size < keep*16<<10 || size > keep*20<<10 {
+		if n, size := storedOutcomes(c, "loud"); n != keep || size < keep*16<<10 || size > keep*20<<10 {
 			t.Errorf("%d history entries (keep is %d) use %d bytes", n, keep, size)
 		}
 		for _, brief := range []bool{false, true} {
 			i := 0
-			for o, err := range c.client().Outcomes(t.Context(), core.OutcomeQuery{Brief: brief}) {
+			for o, err := range c.Client().Outcomes(t.Context(), core.OutcomeQuery{Brief: brief}) {
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -74,19 +75,19 @@ func TestFailureOutputIsBounded(t *testing.T) {
 			}
 		}
 
-		if err := c.client().Delete(t.Context(), "loud"); err != nil {
+		if err := c.Client().Delete(t.Context(), "loud"); err != nil {
 			t.Fatal(err)
 		}
-		if _, size := c.stored("loud"); size > keep*1000 {
+		if _, size := storedOutcomes(c, "loud"); size > keep*1000 {
 			t.Errorf("the deleted job's history takes %d bytes", size)
 		}
-		for o, err := range c.client().Outcomes(t.Context(), core.OutcomeQuery{}) {
+		for o, err := range c.Client().Outcomes(t.Context(), core.OutcomeQuery{}) {
 			if err != nil || o.Output != "" || len(o.Error) < 100 {
 				t.Fatalf("incident of the deleted job: %+v, %v", o, err)
 			}
 		}
-		p.stop()
-		c.wg.Wait()
+		p.Stop()
+		c.Running.Wait()
 	})
 }
 
@@ -114,7 +115,7 @@ func TestOutcomesAreOrderedByEndTime(t *testing.T) {
 		defer func() { cancel(); pods.Wait() }()
 		end := time.Now().Add(10 * time.Second)
 		for name, delay := range map[string]time.Duration{"distant": 0, "near": 50 * time.Millisecond} {
-			s, err := core.New(&hookedStore{Store: store, apply: func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			s, err := core.New(&clustertest.HookedStore{Store: store, OnApply: func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
 				if name == "distant" {
 					<-time.After(200 * time.Millisecond)
 				}
@@ -149,7 +150,7 @@ func TestSimultaneousFailuresKeepTheNewestOutput(t *testing.T) {
 	const runs, keep = 50, 5
 	bubble.Test(t, func(t *testing.T) {
 		f := &teamFleet{t: t}
-		store := &distantStore{Store: memory.New()} // results accumulate while a write is in flight
+		store := &clustertest.DistantStore{Store: memory.New()} // results accumulate while a write is in flight
 		s, err := core.New(store, &core.Options{OnEvent: func(core.Event) {}})
 		f.check(err)
 		end := time.Now().Add(20 * time.Second)
@@ -185,28 +186,28 @@ func TestHistoryLargerThanOnePage(t *testing.T) {
 	const keep, together = core.MaxSlots, 8
 	output := strings.Repeat(`"`, 14<<10)
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		p := c.start(core.Options{}, func(_ context.Context, run core.Run) error {
+		c := clustertest.New(t)
+		p := c.Start(core.Options{}, func(_ context.Context, run core.Run) error {
 			_, err := run.Output().Write([]byte(output))
 			time.Sleep(time.Until(time.Now().Truncate(10 * time.Second).Add(10 * time.Second)))
 			return errors.Join(err, errors.New("failed"))
 		})
 		time.Sleep(time.Second)
-		c.put(core.Job{ID: "loud", Handler: "work", Schedule: core.Manual(), Keep: keep, Overlap: core.OverlapAllow})
+		c.Put(core.Job{ID: "loud", Handler: "work", Schedule: core.Manual(), Keep: keep, Overlap: core.OverlapAllow})
 		for range keep / together {
 			for range together {
-				if _, err := c.client().RunNow(t.Context(), "loud"); err != nil {
+				if _, err := c.Client().RunNow(t.Context(), "loud"); err != nil {
 					t.Fatal(err)
 				}
 			}
 			time.Sleep(10 * time.Second)
 		}
-		if _, size := c.stored("loud"); size < 5<<20 {
+		if _, size := storedOutcomes(c, "loud"); size < 5<<20 {
 			t.Errorf("the history has %d bytes, want over 5 MiB", size)
 		}
 
 		outcomes := func(q core.OutcomeQuery) (all []core.Outcome) {
-			for o, err := range c.client().Outcomes(t.Context(), q) {
+			for o, err := range c.Client().Outcomes(t.Context(), q) {
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -214,7 +215,7 @@ func TestHistoryLargerThanOnePage(t *testing.T) {
 			}
 			return all
 		}
-		status, err := c.client().Job(t.Context(), "loud")
+		status, err := c.Client().Job(t.Context(), "loud")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -233,7 +234,7 @@ func TestHistoryLargerThanOnePage(t *testing.T) {
 				t.Errorf("%s: %d of %d outcomes have their output, want %d", reader, whole, len(got), keep)
 			}
 		}
-		p.stop()
-		c.wg.Wait()
+		p.Stop()
+		c.Running.Wait()
 	})
 }

@@ -9,31 +9,22 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
-
-// override sets an override, and gives the pods a few round trips to read it.
-func (c *cluster) override(o core.Override) {
-	c.t.Helper()
-	ignoredBy, err := c.client().SetOverride(c.t.Context(), o)
-	if err != nil || len(ignoredBy) > 0 {
-		c.t.Fatalf("SetOverride: %v, %v", ignoredBy, err)
-	}
-	<-time.After(100 * time.Millisecond)
-}
 
 func TestHigherLimitDoesNotWaitForRunningTasks(t *testing.T) {
 	for _, own := range []int{1, 4} {
-		withDistantPods(t, 3, 4, func(t *testing.T, c *cluster) {
-			c.enqueueBacklog(30, time.Minute, core.Task{Group: "acme", GroupLimit: own})
-			c.enqueueBacklog(5, time.Minute, core.Task{Group: "ordered", Ordered: true})
+		clustertest.WithDistantPods(t, 3, 4, func(t *testing.T, c *clustertest.Cluster) {
+			c.EnqueueBacklog(30, time.Minute, core.Task{Group: "acme", GroupLimit: own})
+			c.EnqueueBacklog(5, time.Minute, core.Task{Group: "ordered", Ordered: true})
 			time.Sleep(5 * time.Second)
-			c.override(core.Override{Group: "acme", Limit: 10, Until: time.Now().Add(30 * time.Second)})
-			c.override(core.Override{Group: "ordered", Limit: 10})
+			c.Override(core.Override{Group: "acme", Limit: 10, Until: time.Now().Add(30 * time.Second)})
+			c.Override(core.Override{Group: "ordered", Limit: 10})
 			time.Sleep(1800 * time.Millisecond)
-			if n := len(c.ran("")); n != 10+1 {
+			if n := len(c.Ran("")); n != 10+1 {
 				t.Errorf("%d tasks have started under the higher limit", n)
 			}
-			if starts := c.startsDuring(90 * time.Second); starts["acme"] != own || starts["ordered"] != 1 {
+			if starts := c.StartsDuring(90 * time.Second); starts["acme"] != own || starts["ordered"] != 1 {
 				t.Errorf("starts after its end: %v", starts)
 			}
 		})
@@ -41,17 +32,17 @@ func TestHigherLimitDoesNotWaitForRunningTasks(t *testing.T) {
 }
 
 func TestEndOfHoldKeepsLowerLimit(t *testing.T) {
-	withDistantPods(t, 3, 4, func(t *testing.T, c *cluster) {
-		c.enqueueBacklog(500, time.Second, core.Task{Group: "acme", GroupLimit: 12})
+	clustertest.WithDistantPods(t, 3, 4, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueBacklog(500, time.Second, core.Task{Group: "acme", GroupLimit: 12})
 		time.Sleep(3 * time.Second)
-		c.override(core.Override{Group: "acme", Limit: 2})
-		c.override(core.Override{Group: "acme", Hold: true})
-		c.enqueueBacklog(24, time.Second, core.Task{Group: "rival", GroupLimit: 12})
-		if starts := c.startsDuring(5 * time.Second); starts["acme"] != 0 || starts["rival"] != 24 {
+		c.Override(core.Override{Group: "acme", Limit: 2})
+		c.Override(core.Override{Group: "acme", Hold: true})
+		c.EnqueueBacklog(24, time.Second, core.Task{Group: "rival", GroupLimit: 12})
+		if starts := c.StartsDuring(5 * time.Second); starts["acme"] != 0 || starts["rival"] != 24 {
 			t.Errorf("starts during the hold: %v", starts)
 		}
-		c.must(c.client().ClearOverride(t.Context(), core.OverrideFilter{Group: "acme", Hold: true}))
-		if starts := c.startsDuring(5 * time.Second); starts["acme"] != 10 {
+		c.Must(c.Client().ClearOverride(t.Context(), core.OverrideFilter{Group: "acme", Hold: true}))
+		if starts := c.StartsDuring(5 * time.Second); starts["acme"] != 10 {
 			t.Errorf("starts after the hold: %v", starts)
 		}
 	})
@@ -64,84 +55,84 @@ func TestGroupHoldStopsRetriesAndJobs(t *testing.T) {
 		}
 		return nil
 	}
-	withPods(t, 2, failOnce, func(t *testing.T, c *cluster) {
-		c.enqueueMany(3, core.Task{Group: "acme"})
-		c.put(core.Job{ID: "job", Handler: "work", Group: "acme", Schedule: core.At(time.Now().Add(5 * time.Second))})
+	clustertest.WithPods(t, 2, failOnce, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueMany(3, core.Task{Group: "acme"})
+		c.Put(core.Job{ID: "job", Handler: "work", Group: "acme", Schedule: core.At(time.Now().Add(5 * time.Second))})
 		time.Sleep(time.Second)
-		c.override(core.Override{Group: "acme", Hold: true, Until: time.Now().Add(5 * time.Minute)})
-		if n := c.startsDuring(299 * time.Second)[""]; n != 0 {
+		c.Override(core.Override{Group: "acme", Hold: true, Until: time.Now().Add(5 * time.Minute)})
+		if n := c.StartsDuring(299 * time.Second)[""]; n != 0 {
 			t.Errorf("%d attempts started during the hold", n)
 		}
-		if n := c.startsDuring(3 * time.Second)[""]; n != 4 {
+		if n := c.StartsDuring(3 * time.Second)[""]; n != 4 {
 			t.Errorf("%d attempts started after the hold, want 4", n)
 		}
 	})
 }
 
 func TestOwnRateAppliesAgainAfterOverride(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
-		c.enqueueBacklog(100, 0, core.Task{Group: "daily", GroupRate: core.Rate{Starts: 5, Per: 24 * time.Hour}})
-		c.enqueueBacklog(1200, 0, core.Task{Group: "fast", GroupRate: core.Rate{Starts: 50, Per: time.Second}})
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueBacklog(100, 0, core.Task{Group: "daily", GroupRate: core.Rate{Starts: 5, Per: 24 * time.Hour}})
+		c.EnqueueBacklog(1200, 0, core.Task{Group: "fast", GroupRate: core.Rate{Starts: 50, Per: time.Second}})
 		time.Sleep(500 * time.Millisecond)
 		until := time.Now().Add(5 * time.Second)
-		c.override(core.Override{Group: "daily", Rate: core.Rate{Starts: 2, Per: time.Second}, Until: until})
-		c.override(core.Override{Group: "fast", Rate: core.Rate{Starts: 1, Per: time.Hour}, Until: until})
-		if starts := c.startsDuring(time.Until(until)); starts["daily"] != 10 || starts["fast"] != 0 {
+		c.Override(core.Override{Group: "daily", Rate: core.Rate{Starts: 2, Per: time.Second}, Until: until})
+		c.Override(core.Override{Group: "fast", Rate: core.Rate{Starts: 1, Per: time.Hour}, Until: until})
+		if starts := c.StartsDuring(time.Until(until)); starts["daily"] != 10 || starts["fast"] != 0 {
 			t.Errorf("starts under the overrides: %v", starts)
 		}
-		if starts := c.startsDuring(20 * time.Second); starts["daily"] != 0 || starts["fast"] < 900 {
+		if starts := c.StartsDuring(20 * time.Second); starts["daily"] != 0 || starts["fast"] < 900 {
 			t.Errorf("starts under the tasks' own rates: %v", starts)
 		}
 	})
 }
 
 func TestHigherGroupRateIsReached(t *testing.T) {
-	withDistantPods(t, 2, 32, func(t *testing.T, c *cluster) {
-		c.override(core.Override{Group: "acme", Rate: core.Rate{Starts: 300, Per: time.Second}})
-		c.enqueueBacklog(1000, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 2, Per: time.Second}})
-		if n := c.startsDuring(3 * time.Second)["acme"]; n < 800 {
+	clustertest.WithDistantPods(t, 2, 32, func(t *testing.T, c *clustertest.Cluster) {
+		c.Override(core.Override{Group: "acme", Rate: core.Rate{Starts: 300, Per: time.Second}})
+		c.EnqueueBacklog(1000, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 2, Per: time.Second}})
+		if n := c.StartsDuring(3 * time.Second)["acme"]; n < 800 {
 			t.Errorf("%d tasks started in 3 s", n)
 		}
 	})
 }
 
 func TestLowerGroupRateAllowsNoBurst(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
-		c.enqueueBacklog(50, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Minute}})
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueBacklog(50, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Minute}})
 		for _, starts := range []int{8, 5, 3} {
 			time.Sleep(5 * time.Second)
-			c.override(core.Override{Group: "acme", Rate: core.Rate{Starts: starts, Per: time.Minute}})
+			c.Override(core.Override{Group: "acme", Rate: core.Rate{Starts: starts, Per: time.Minute}})
 		}
 		time.Sleep(time.Minute)
-		if n := len(c.ran("")); n != 10+3 {
+		if n := len(c.Ran("")); n != 10+3 {
 			t.Errorf("%d tasks ran", n)
 		}
 	})
 }
 
 func TestTemporaryRateSuspendsLastingOne(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
 		throttle := func() {
-			c.override(core.Override{Queue: core.DefaultQueue, Rate: core.Rate{Starts: 2, Per: time.Second}, Until: time.Now().Add(6 * time.Second)})
+			c.Override(core.Override{Queue: core.DefaultQueue, Rate: core.Rate{Starts: 2, Per: time.Second}, Until: time.Now().Add(6 * time.Second)})
 		}
 		want := func(when string, least, most int) {
-			if n := c.startsDuring(5 * time.Second)[""]; n < least || n > most {
+			if n := c.StartsDuring(5 * time.Second)[""]; n < least || n > most {
 				t.Errorf("%d tasks started %s", n, when)
 			}
 		}
-		c.setQueueRate(20, time.Second)
-		c.enqueueBacklog(500, 0, core.Task{})
+		c.SetQueueRate(20, time.Second)
+		c.EnqueueBacklog(500, 0, core.Task{})
 		throttle()
 		throttle()
-		c.setQueueRate(20, time.Second)
+		c.SetQueueRate(20, time.Second)
 		want("after a program has repeated the lasting rate", 5, 10)
 		time.Sleep(time.Second)
 		want("after the expiry", 70, 100)
 		throttle()
-		c.must(c.client().ClearOverride(t.Context(), core.OverrideFilter{Queue: core.DefaultQueue}))
+		c.Must(c.Client().ClearOverride(t.Context(), core.OverrideFilter{Queue: core.DefaultQueue}))
 		want("after the throttle was cleared", 70, 100)
 		throttle()
-		c.setQueueRate(10, time.Second)
+		c.SetQueueRate(10, time.Second)
 		want("after a program has changed the lasting rate", 5, 10)
 		time.Sleep(time.Second)
 		want("under the new lasting rate", 30, 50)
@@ -149,59 +140,59 @@ func TestTemporaryRateSuspendsLastingOne(t *testing.T) {
 }
 
 func TestQueueDoesNotPauseAfterTemporaryHigherRate(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
-		c.enqueueBacklog(1000, 0, core.Task{At: time.Now().Add(time.Second)})
-		c.setQueueRate(60, time.Minute)
-		c.override(core.Override{Queue: core.DefaultQueue, Rate: core.Rate{Starts: 6000, Per: time.Minute}, Until: time.Now().Add(5 * time.Second)})
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueBacklog(1000, 0, core.Task{At: time.Now().Add(time.Second)})
+		c.SetQueueRate(60, time.Minute)
+		c.Override(core.Override{Queue: core.DefaultQueue, Rate: core.Rate{Starts: 6000, Per: time.Minute}, Until: time.Now().Add(5 * time.Second)})
 		time.Sleep(6 * time.Second)
-		if n := c.startsDuring(20 * time.Second)[""]; n < 18 || n > 21 {
+		if n := c.StartsDuring(20 * time.Second)[""]; n < 18 || n > 21 {
 			t.Errorf("%d tasks started in 20 s", n)
 		}
 	})
 }
 
 func TestGroupRateRemembersStartsAcrossShorterWindow(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
 		lasting, short := core.Rate{Starts: 50, Per: time.Minute}, core.Rate{Starts: 1, Per: time.Second}
 		for _, group := range []string{"expired", "replaced"} {
-			c.override(core.Override{Group: group, Rate: lasting})
-			c.enqueueBacklog(200, 0, core.Task{Group: group, GroupLimit: 10})
+			c.Override(core.Override{Group: group, Rate: lasting})
+			c.EnqueueBacklog(200, 0, core.Task{Group: group, GroupLimit: 10})
 		}
 		time.Sleep(3 * time.Second)
-		c.override(core.Override{Group: "expired", Rate: short, Until: time.Now().Add(5 * time.Second)})
-		c.override(core.Override{Group: "replaced", Rate: short})
+		c.Override(core.Override{Group: "expired", Rate: short, Until: time.Now().Add(5 * time.Second)})
+		c.Override(core.Override{Group: "replaced", Rate: short})
 		time.Sleep(5 * time.Second)
-		c.override(core.Override{Group: "replaced", Rate: lasting})
+		c.Override(core.Override{Group: "replaced", Rate: lasting})
 		time.Sleep(time.Second)
-		if starts := c.startsDuring(45 * time.Second); len(starts) > 0 {
+		if starts := c.StartsDuring(45 * time.Second); len(starts) > 0 {
 			t.Errorf("starts in the full window: %v", starts)
 		}
-		if starts := c.startsDuring(30 * time.Second); starts["expired"] != 50 || starts["replaced"] != 50 {
+		if starts := c.StartsDuring(30 * time.Second); starts["expired"] != 50 || starts["replaced"] != 50 {
 			t.Errorf("starts in the next window: %v", starts)
 		}
 	})
 }
 
 func TestSuspendedGroupRateGoesOnCounting(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
 		for group, tasks := range map[string]int{"busy": 50, "idle": 10} {
-			c.override(core.Override{Group: group, Rate: core.Rate{Starts: 10, Per: time.Minute}})
-			c.override(core.Override{Group: group, Rate: core.Rate{Starts: 2, Per: time.Second}, Until: time.Now().Add(10 * time.Second)})
-			c.enqueueBacklog(tasks, 0, core.Task{Group: group, GroupLimit: 10, At: time.Now().Add(time.Second)})
+			c.Override(core.Override{Group: group, Rate: core.Rate{Starts: 10, Per: time.Minute}})
+			c.Override(core.Override{Group: group, Rate: core.Rate{Starts: 2, Per: time.Second}, Until: time.Now().Add(10 * time.Second)})
+			c.EnqueueBacklog(tasks, 0, core.Task{Group: group, GroupLimit: 10, At: time.Now().Add(time.Second)})
 		}
 		time.Sleep(10 * time.Second)
-		c.enqueueBacklog(20, 0, core.Task{Group: "idle", GroupLimit: 10})
-		if starts := c.startsDuring(45 * time.Second); len(starts) > 0 {
+		c.EnqueueBacklog(20, 0, core.Task{Group: "idle", GroupLimit: 10})
+		if starts := c.StartsDuring(45 * time.Second); len(starts) > 0 {
 			t.Errorf("starts in the full window: %v", starts)
 		}
-		if starts := c.startsDuring(30 * time.Second); starts["busy"] != 10 || starts["idle"] != 10 {
+		if starts := c.StartsDuring(30 * time.Second); starts["busy"] != 10 || starts["idle"] != 10 {
 			t.Errorf("starts in the next window: %v", starts)
 		}
 	})
 }
 
 func TestHoldIsNotShortened(t *testing.T) {
-	c := newCluster(t)
+	c := clustertest.New(t)
 	for i, step := range []struct {
 		until time.Time
 		want  error
@@ -212,26 +203,26 @@ func TestHoldIsNotShortened(t *testing.T) {
 		{time.Now().Add(3 * time.Hour), core.ErrExists},
 		{time.Time{}, nil},
 	} {
-		if _, err := c.client().SetOverride(t.Context(), core.Override{Group: "acme", Hold: true, Until: step.until}); !errors.Is(err, step.want) {
+		if _, err := c.Client().SetOverride(t.Context(), core.Override{Group: "acme", Hold: true, Until: step.until}); !errors.Is(err, step.want) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
 }
 
 func TestHeldBacklogHasNoDrainTime(t *testing.T) {
-	withDistantPods(t, 2, 8, func(t *testing.T, c *cluster) {
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
 		drains := func() bool {
-			queues, err := c.client().Queues(t.Context())
-			c.must(err)
+			queues, err := c.Client().Queues(t.Context())
+			c.Must(err)
 			_, known := queues[0].DrainTime()
 			return known
 		}
-		c.enqueueBacklog(500, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Second}})
+		c.EnqueueBacklog(500, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Second}})
 		time.Sleep(15 * time.Second)
 		if !drains() {
 			t.Error("a shrinking backlog has no drain time")
 		}
-		c.override(core.Override{Group: "acme", Hold: true})
+		c.Override(core.Override{Group: "acme", Hold: true})
 		if drains() {
 			t.Error("a group on hold has a drain time")
 		}
@@ -240,19 +231,19 @@ func TestHeldBacklogHasNoDrainTime(t *testing.T) {
 
 // The reader's scope hides the override, but must not change which starts count.
 func TestGroupCountsStartsUnderHiddenOverride(t *testing.T) {
-	withDistantPods(t, 1, 8, func(t *testing.T, c *cluster) {
-		c.override(core.Override{Group: "acme", Rate: core.Rate{Starts: 3, Per: time.Hour}})
-		c.enqueueBacklog(5, 0, core.Task{Group: "acme"})
+	clustertest.WithDistantPods(t, 1, 8, func(t *testing.T, c *clustertest.Cluster) {
+		c.Override(core.Override{Group: "acme", Rate: core.Rate{Starts: 3, Per: time.Hour}})
+		c.EnqueueBacklog(5, 0, core.Task{Group: "acme"})
 		time.Sleep(5 * time.Second)
 		ctx := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Prefixes: []string{"team/"}}})
-		if group, err := c.client().Group(ctx, "acme"); err != nil || group.Starts != 3 || len(group.Overrides) > 0 {
+		if group, err := c.Client().Group(ctx, "acme"); err != nil || group.Starts != 3 || len(group.Overrides) > 0 {
 			t.Errorf("got %+v, %v", group, err)
 		}
 	})
 }
 
 func TestInvalidOverrides(t *testing.T) {
-	s, rate := newCluster(t).client(), core.Rate{Starts: 1, Per: time.Second}
+	s, rate := clustertest.New(t).Client(), core.Rate{Starts: 1, Per: time.Second}
 	for _, o := range []core.Override{
 		{Rate: rate},
 		{Group: "g"},
@@ -277,16 +268,16 @@ func TestInvalidOverrides(t *testing.T) {
 }
 
 func TestFullListOfOverridesRefusesMore(t *testing.T) {
-	c := newCluster(t)
-	s, stored := c.client(), 0
+	c := clustertest.New(t)
+	s, stored := c.Client(), 0
 	for ; stored < 200; stored++ {
 		_, err := s.SetOverride(t.Context(), core.Override{Group: fmt.Sprint(stored), Hold: true, Reason: strings.Repeat("x", 500)})
 		if errors.Is(err, core.ErrInvalid) && strings.Contains(err.Error(), "clear some") {
 			break
 		}
-		c.must(err)
+		c.Must(err)
 	}
-	c.must(s.ClearOverride(t.Context(), core.OverrideFilter{Group: "0"}))
+	c.Must(s.ClearOverride(t.Context(), core.OverrideFilter{Group: "0"}))
 	m, err := s.Maintenance(t.Context())
 	if err != nil || stored < 100 || stored == 200 || len(m.Overrides) != stored-1 {
 		t.Errorf("%d overrides were accepted, and %d are listed: %v", stored, len(m.Overrides), err)
@@ -294,8 +285,8 @@ func TestFullListOfOverridesRefusesMore(t *testing.T) {
 }
 
 func TestOverridesObeyScopes(t *testing.T) {
-	c := newCluster(t)
-	s, rate := c.client(), core.Rate{Starts: 1, Per: time.Second}
+	c := clustertest.New(t)
+	s, rate := c.Client(), core.Rate{Starts: 1, Per: time.Second}
 	team := core.Grant{Role: core.RoleOperator, Prefixes: []string{"team/"}}
 	as := func(g core.Grant) context.Context {
 		return core.WithAccess(core.WithActor(t.Context(), "token"), core.Access{g})
@@ -321,13 +312,13 @@ func TestOverridesObeyScopes(t *testing.T) {
 	}
 
 	m, err := s.Maintenance(as(team))
-	c.must(err)
+	c.Must(err)
 	if len(m.Overrides) != 2 || m.Overrides[0].Queue != "q" || m.Overrides[1].Group != "team/a" {
 		t.Errorf("visible overrides: %+v", m.Overrides)
 	}
 	var log []string
 	for entry, err := range s.Audit(as(team), core.AuditQuery{}) {
-		c.must(err)
+		c.Must(err)
 		log = append(log, strings.Join([]string{entry.Kind, entry.Name, entry.Did, entry.Detail}, " "))
 	}
 	if got := strings.Join(log, "; "); got != "queue q overridden rate 1/1s; group team/a overridden hold" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -13,26 +14,26 @@ import (
 // even after pods have died or stopped.
 func TestOrderMatchesPastRuns(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		var running []*pod
+		c := clustertest.New(t)
+		var running []*clustertest.Pod
 		for i := range 4 {
-			running = append(running, c.start(core.Options{Name: fmt.Sprint("pod-", i)}, nil))
+			running = append(running, c.Start(core.Options{Name: fmt.Sprint("pod-", i)}, nil))
 		}
 		time.Sleep(2 * time.Second)
 		for i := range 20 {
-			c.put(core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: core.Every(5 * time.Second), Jitter: 2 * time.Second})
+			c.Put(core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: core.Every(5 * time.Second), Jitter: 2 * time.Second})
 		}
 		time.Sleep(30 * time.Second)
-		all := c.ran("")
+		all := c.Ran("")
 		for _, left := range []func(){
 			func() {},
-			func() { running[0].kill(); time.Sleep(30 * time.Second) },
-			func() { running[1].stop(); time.Sleep(5 * time.Second) },
+			func() { running[0].Kill(); time.Sleep(30 * time.Second) },
+			func() { running[1].Stop(); time.Sleep(5 * time.Second) },
 		} {
 			left()
-			s := c.client()
+			s := c.Client()
 			for _, r := range all {
-				job := c.job(r.Job).Job
+				job := c.Job(r.Job).Job
 				order, err := s.Order(t.Context(), job, job.Due(r.Fire))
 				if err != nil || len(order) != 4 || order[0].Session != r.Session || order[0].Pod != r.Pod || !order[0].Able || order[0].Idle != "" {
 					t.Errorf("%s ran on %s, but the order is %+v, %v", r, r.Pod, order, err)
@@ -40,9 +41,9 @@ func TestOrderMatchesPastRuns(t *testing.T) {
 			}
 		}
 		for _, p := range running {
-			p.stop()
+			p.Stop()
 		}
-		c.wg.Wait()
+		c.Running.Wait()
 		if len(all) < 100 {
 			t.Errorf("only %d runs", len(all))
 		}
@@ -53,14 +54,14 @@ func TestOrderMatchesPastRuns(t *testing.T) {
 // queue and marks the pods that would not claim.
 func TestOrderOfTheFuture(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		dead := c.start(core.Options{Name: "dead"}, nil)
-		alive := []*pod{c.start(core.Options{Name: "well"}, nil), c.start(core.Options{Name: "elsewhere", Queues: []string{"other"}}, nil)}
+		c := clustertest.New(t)
+		dead := c.Start(core.Options{Name: "dead"}, nil)
+		alive := []*clustertest.Pod{c.Start(core.Options{Name: "well"}, nil), c.Start(core.Options{Name: "elsewhere", Queues: []string{"other"}}, nil)}
 		time.Sleep(3 * time.Second)
-		dead.kill()
+		dead.Kill()
 		time.Sleep(5 * time.Second)
 		job := core.Job{ID: "j", Handler: "nowhere", Schedule: core.Every(time.Hour)}
-		order, err := c.client().Order(t.Context(), job, time.Now().Add(time.Hour))
+		order, err := c.Client().Order(t.Context(), job, time.Now().Add(time.Hour))
 		if err != nil || len(order) != 2 {
 			t.Fatalf("%+v, %v", order, err)
 		}
@@ -69,7 +70,7 @@ func TestOrderOfTheFuture(t *testing.T) {
 				t.Errorf("%+v", turn)
 			}
 		}
-		pods, err := c.client().Pods(t.Context())
+		pods, err := c.Client().Pods(t.Context())
 		if err != nil || len(pods) != 3 {
 			t.Fatalf("%v, %v", pods, err)
 		}
@@ -80,9 +81,9 @@ func TestOrderOfTheFuture(t *testing.T) {
 			}
 		}
 		for _, p := range alive {
-			p.stop()
+			p.Stop()
 		}
-		c.wg.Wait()
+		c.Running.Wait()
 	})
 }
 
@@ -90,22 +91,22 @@ func TestOrderOfTheFuture(t *testing.T) {
 // listed.
 func TestLockOfADeadPodIsFree(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		p := c.start(core.Options{Name: "p"}, nil)
-		other := c.start(core.Options{Name: "other"}, nil)
+		c := clustertest.New(t)
+		p := c.Start(core.Options{Name: "p"}, nil)
+		other := c.Start(core.Options{Name: "other"}, nil)
 		time.Sleep(time.Second)
 		if _, err := p.Lock(t.Context(), "l"); err != nil {
 			t.Fatal(err)
 		}
-		p.kill()
+		p.Kill()
 		for _, want := range []int{1, 0} {
-			locks, err := c.client().Locks(t.Context())
+			locks, err := c.Client().Locks(t.Context())
 			if err != nil || len(locks) != want {
 				t.Errorf("want %d locks, got %+v, %v", want, locks, err)
 			}
 			time.Sleep(15 * time.Second)
 		}
-		other.stop()
-		c.wg.Wait()
+		other.Stop()
+		c.Running.Wait()
 	})
 }

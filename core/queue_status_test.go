@@ -13,26 +13,27 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // enqueueBatch enqueues n tasks in one batch. The handler defaults to "work".
-func (c *cluster) enqueueBatch(n int, task func(i int) core.Task) {
-	c.t.Helper()
+func enqueueBatch(c *clustertest.Cluster, n int, task func(i int) core.Task) {
+	c.T.Helper()
 	tasks := make([]core.Task, n)
 	for i := range tasks {
 		tasks[i] = task(i)
 		tasks[i].Handler = cmp.Or(tasks[i].Handler, "work")
 	}
-	_, err := c.client().EnqueueAll(c.t.Context(), tasks)
-	c.must(err)
+	_, err := c.Client().EnqueueAll(c.T.Context(), tasks)
+	c.Must(err)
 }
 
 func same(task core.Task) func(int) core.Task { return func(int) core.Task { return task } }
 
-func (c *cluster) queues(s *core.Scheduler) map[string]core.QueueStatus {
-	c.t.Helper()
-	list, err := s.Queues(c.t.Context())
-	c.must(err)
+func queuesOf(c *clustertest.Cluster, s *core.Scheduler) map[string]core.QueueStatus {
+	c.T.Helper()
+	list, err := s.Queues(c.T.Context())
+	c.Must(err)
 	byName := map[string]core.QueueStatus{}
 	for _, q := range list {
 		byName[q.Name] = q
@@ -61,26 +62,26 @@ func actsAsLabelled(ctx context.Context, run core.Run) error {
 
 // fillStates starts a pod with three busy workers, and gives the queue "mail" tasks in every state.
 // Each count is a multiple of n, apart from the running tasks. It returns the counts.
-func (c *cluster) fillStates(n int) map[core.TaskState]int {
+func fillStates(c *clustertest.Cluster, n int) map[core.TaskState]int {
 	fails := map[string]string{"acts": "fails"}
-	c.put(core.Job{ID: "nightly", Handler: "work", Queue: "mail", Schedule: core.Every(24 * time.Hour)})
-	c.start(core.Options{Concurrency: 3, Queues: []string{"mail", "default"}, Drain: -1}, actsAsLabelled)
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: map[string]string{"acts": "succeeds"}}))
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: fails, AtMostOnce: true}))
-	c.enqueueBatch(7, same(core.Task{Labels: fails, AtMostOnce: true}))
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: 5 * time.Minute}}))
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: time.Hour}}))
-	clock.Sleep(c.t.Context(), 30*time.Second)
-	c.enqueueBatch(1, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
-	clock.Sleep(c.t.Context(), time.Second)
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
-	c.enqueueBatch(3*n+2, same(core.Task{Queue: "mail"}))
-	clock.Sleep(c.t.Context(), time.Second)
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Handler: "renamed"}))
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", Group: "tenant", GroupLimit: 2}))
-	c.enqueueBatch(2*n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Minute)}))
-	c.enqueueBatch(n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Hour)}))
-	clock.Sleep(c.t.Context(), 20*time.Second)
+	c.Put(core.Job{ID: "nightly", Handler: "work", Queue: "mail", Schedule: core.Every(24 * time.Hour)})
+	c.Start(core.Options{Concurrency: 3, Queues: []string{"mail", "default"}, Drain: -1}, actsAsLabelled)
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Labels: map[string]string{"acts": "succeeds"}}))
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Labels: fails, AtMostOnce: true}))
+	enqueueBatch(c, 7, same(core.Task{Labels: fails, AtMostOnce: true}))
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: 5 * time.Minute}}))
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: time.Hour}}))
+	clock.Sleep(c.T.Context(), 30*time.Second)
+	enqueueBatch(c, 1, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
+	clock.Sleep(c.T.Context(), time.Second)
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
+	enqueueBatch(c, 3*n+2, same(core.Task{Queue: "mail"}))
+	clock.Sleep(c.T.Context(), time.Second)
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Handler: "renamed"}))
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", Group: "tenant", GroupLimit: 2}))
+	enqueueBatch(c, 2*n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Minute)}))
+	enqueueBatch(c, n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Hour)}))
+	clock.Sleep(c.T.Context(), 20*time.Second)
 	return map[core.TaskState]int{
 		core.TaskReady: 4 * n, core.TaskWaiting: 2 * n, core.TaskRunning: 3,
 		core.TaskScheduled: 3 * n, core.TaskRetrying: 2 * n, core.TaskFailed: n,
@@ -93,9 +94,9 @@ func TestQueuesCountAndListEachState(t *testing.T) {
 	for _, n := range []int{3, 300} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
-			withCluster(t, func(t *testing.T, c *cluster) {
-				want := c.fillStates(n)
-				queues := c.queues(c.client())
+			clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+				want := fillStates(c, n)
+				queues := queuesOf(c, c.Client())
 				mail := queues["mail"]
 				if got := countsByState(&mail); !maps.Equal(got, want) || mail.Margin != 0 || mail.AtLeast {
 					t.Errorf("got %+v, want %v", mail, want)
@@ -108,11 +109,11 @@ func TestQueuesCountAndListEachState(t *testing.T) {
 					t.Errorf("got %+v", other)
 				}
 				for state, count := range want {
-					if got := c.countListed(t.Context(), core.TaskFilter{Queue: "mail", State: state}); got != count {
+					if got := countListed(c, t.Context(), core.TaskFilter{Queue: "mail", State: state}); got != count {
 						t.Errorf("%d %s tasks are listed, want %d", got, state, count)
 					}
 				}
-				if got := c.countListed(t.Context(), core.TaskFilter{Handler: "renamed", State: core.TaskReady}); got != n {
+				if got := countListed(c, t.Context(), core.TaskFilter{Handler: "renamed", State: core.TaskReady}); got != n {
 					t.Errorf("%d tasks of one handler are listed", got)
 				}
 			})
@@ -121,15 +122,15 @@ func TestQueuesCountAndListEachState(t *testing.T) {
 }
 
 // countListed returns the number of different tasks on all pages of a list.
-func (c *cluster) countListed(ctx context.Context, filter core.TaskFilter) int {
-	c.t.Helper()
+func countListed(c *clustertest.Cluster, ctx context.Context, filter core.TaskFilter) int {
+	c.T.Helper()
 	seen := map[string]bool{}
 	for q := (core.TaskQuery{TaskFilter: filter, Limit: 150, Brief: true}); ; {
-		tasks, next, err := c.client().TaskPage(ctx, q)
-		c.must(err)
+		tasks, next, err := c.Client().TaskPage(ctx, q)
+		c.Must(err)
 		for i := range tasks {
 			if seen[tasks[i].ID] {
-				c.t.Errorf("%s is listed twice", tasks[i].ID)
+				c.T.Errorf("%s is listed twice", tasks[i].ID)
 			}
 			seen[tasks[i].ID] = true
 		}
@@ -154,24 +155,24 @@ func (s readingStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, 
 }
 
 // countWith returns the queues as a client of store sees them.
-func (c *cluster) countWith(store core.Store) map[string]core.QueueStatus {
-	c.t.Helper()
+func countWith(c *clustertest.Cluster, store core.Store) map[string]core.QueueStatus {
+	c.T.Helper()
 	s, err := core.New(store, nil)
-	c.must(err)
-	return c.queues(s)
+	c.Must(err)
+	return queuesOf(c, s)
 }
 
 func TestQueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		var entries [2]int
 		for i, total := range []int{600, 6000} {
-			c.enqueueBatch(total-600*i, same(core.Task{}))
+			enqueueBatch(c, total-600*i, same(core.Task{}))
 			counting := struct {
 				readingStore
 				core.DueCounter
-			}{readingStore{c.store, &entries[i]}, c.store}
-			if got := c.countWith(counting)["default"]; got.Ready != total || got.AtLeast || got.Margin != 0 {
+			}{readingStore{c.Store, &entries[i]}, c.Store}
+			if got := countWith(c, counting)["default"]; got.Ready != total || got.AtLeast || got.Margin != 0 {
 				t.Errorf("got %+v, want %d ready tasks", got, total)
 			}
 		}
@@ -179,8 +180,8 @@ func TestQueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
 			t.Errorf("the counts read %v entries", entries)
 		}
 
-		c.enqueueBatch(10, same(core.Task{Queue: "small"}))
-		got := c.countWith(readingStore{c.store, new(int)})
+		enqueueBatch(c, 10, same(core.Task{Queue: "small"}))
+		got := countWith(c, readingStore{c.Store, new(int)})
 		if large := got["default"]; large.Ready != 5000 || !large.AtLeast || got["small"].Ready != 10 || got["small"].AtLeast {
 			t.Errorf("without a fast count: %+v", got)
 		}
@@ -189,15 +190,15 @@ func TestQueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
 
 func TestQueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.enqueueSlow(600, time.Second, core.Task{})
-		c.start(core.Options{Concurrency: 5, Drain: -1}, takesAsNamed)
-		c.start(core.Options{Concurrency: 5, Drain: -1}, takesAsNamed)
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueSlow(600, time.Second, core.Task{})
+		c.Start(core.Options{Concurrency: 5, Drain: -1}, clustertest.TakesAsNamed)
+		c.Start(core.Options{Concurrency: 5, Drain: -1}, clustertest.TakesAsNamed)
 		for range 80 {
-			c.enqueueSlow(1, time.Second, core.Task{})
+			c.EnqueueSlow(1, time.Second, core.Task{})
 			time.Sleep(250 * time.Millisecond)
 		}
-		got := c.queues(c.client())["default"]
+		got := queuesOf(c, c.Client())["default"]
 		left, shrinks := got.DrainTime()
 		if math.Abs(got.In-4) > 0.5 || math.Abs(got.Out-10) > 0.5 || !shrinks || (left-80*time.Second).Abs() > 10*time.Second {
 			t.Errorf("got %+v, which ends in %v", got, left)
@@ -205,10 +206,10 @@ func TestQueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		for range 80 { // these start at once, so only the pods can count them
-			c.enqueueSlow(1, time.Second, core.Task{})
+			c.EnqueueSlow(1, time.Second, core.Task{})
 			time.Sleep(250 * time.Millisecond)
 		}
-		if got := c.queues(c.client())["default"]; math.Abs(got.In-4) > 0.5 || math.Abs(got.Out-4) > 0.5 {
+		if got := queuesOf(c, c.Client())["default"]; math.Abs(got.In-4) > 0.5 || math.Abs(got.Out-4) > 0.5 {
 			t.Errorf("without a backlog: %+v", got)
 		}
 	})
@@ -217,11 +218,11 @@ func TestQueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
 // TestRelease_QueuesCountAMillionTasks mixes queues and states in the ranges that need samples.
 func TestRelease_QueuesCountAMillionTasks(t *testing.T) {
 	const total, groups = 1_000_000, 10_000
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		names := []string{"a", "a", "a", "b", "c"}
 		soon := time.Now().Add(5 * time.Minute)
 		for range 10 {
-			c.enqueueBatch(total/10, func(i int) core.Task {
+			enqueueBatch(c, total/10, func(i int) core.Task {
 				task := core.Task{Queue: names[i%len(names)], Group: fmt.Sprint(i % groups), GroupLimit: 2}
 				if i/groups < 2 {
 					task.At = soon
@@ -230,7 +231,7 @@ func TestRelease_QueuesCountAMillionTasks(t *testing.T) {
 			})
 		}
 		time.Sleep(2 * time.Second)
-		queues := c.queues(c.client())
+		queues := queuesOf(c, c.Client())
 		for name, share := range map[string]int{"a": 3, "b": 1, "c": 1} {
 			got, tasks := queues[name], total/len(names)*share
 			t.Logf("%+v", got)
@@ -247,13 +248,13 @@ func TestRelease_QueuesCountAMillionTasks(t *testing.T) {
 
 func TestUnservedTasksAtTheHeadOfAGroupAreCountedApart(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.enqueueBatch(50, same(core.Task{Handler: "renamed", Group: "g", GroupLimit: 2}))
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueBatch(c, 50, same(core.Task{Handler: "renamed", Group: "g", GroupLimit: 2}))
 		time.Sleep(time.Second)
-		c.enqueueBatch(600, same(core.Task{Group: "g", GroupLimit: 2}))
-		c.start(core.Options{Drain: -1}, actsAsLabelled)
+		enqueueBatch(c, 600, same(core.Task{Group: "g", GroupLimit: 2}))
+		c.Start(core.Options{Drain: -1}, actsAsLabelled)
 		time.Sleep(3 * time.Second)
-		if got := c.queues(c.client())["default"]; !slices.Equal(got.Unserved, []core.UnservedTasks{{Handler: "renamed", Tasks: 50}}) {
+		if got := queuesOf(c, c.Client())["default"]; !slices.Equal(got.Unserved, []core.UnservedTasks{{Handler: "renamed", Tasks: 50}}) {
 			t.Errorf("got %+v", got)
 		}
 	})

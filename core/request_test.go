@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // A failingStore applies the first write and loses its response. After that, every read fails. If
@@ -46,19 +47,19 @@ func TestAppliedRequestIsNotReportedAsFailed(t *testing.T) {
 			return err
 		},
 		"Enqueue": func(ctx context.Context, s *core.Scheduler) error {
-			_, err := work.Enqueue(ctx, s, 1, core.Task{})
+			_, err := clustertest.Work.Enqueue(ctx, s, 1, core.Task{})
 			return err
 		},
 	}
 	for name, request := range requests {
 		for _, refusal := range []error{nil, core.ErrFull} {
-			withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-				c.must(c.syncer(c.store.Connect()).Put(t.Context(), manual("a")))
+			clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+				c.Must(newSyncer(c, c.Store.Connect()).Put(t.Context(), clustertest.Manual("a")))
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				defer cancel()
-				err := request(ctx, c.syncer(&failingStore{Store: c.store.Connect(), refusal: refusal}))
+				err := request(ctx, newSyncer(c, &failingStore{Store: c.Store.Connect(), refusal: refusal}))
 				time.Sleep(10 * time.Second)
-				if ran := len(c.ran("")); ran != 1 || !errors.Is(err, core.ErrUncertain) {
+				if ran := len(c.Ran("")); ran != 1 || !errors.Is(err, core.ErrUncertain) {
 					t.Errorf("%s with the refusal %v ran %d times and returned: %v", name, refusal, ran, err)
 				}
 			})

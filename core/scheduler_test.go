@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestJobsAreManagedFromAnywhere(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		p := c.start(core.Options{}, nil)
-		cl, ctx := c.client(), t.Context()
+		c := clustertest.New(t)
+		p := c.Start(core.Options{}, nil)
+		cl, ctx := c.Client(), t.Context()
 		job := core.Job{ID: "tick", Handler: "work", Schedule: core.Every(time.Second)}
 		if err := cl.Create(ctx, job); err != nil {
 			t.Fatal(err)
@@ -22,25 +23,25 @@ func TestJobsAreManagedFromAnywhere(t *testing.T) {
 		if err := cl.Create(ctx, job); !errors.Is(err, core.ErrExists) {
 			t.Errorf("created twice: %v", err)
 		}
-		version := c.job("tick").Version
-		if err := cl.Put(ctx, job); err != nil || c.job("tick").Version != version {
+		version := c.Job("tick").Version
+		if err := cl.Put(ctx, job); err != nil || c.Job("tick").Version != version {
 			t.Errorf("the same definition changed the record: %v", err)
 		}
 		time.Sleep(3500 * time.Millisecond)
 		if err := cl.Pause(ctx, "tick", "freeze", time.Time{}); err != nil {
 			t.Fatal(err)
 		}
-		n := len(c.ran("tick"))
+		n := len(c.Ran("tick"))
 		time.Sleep(3 * time.Second)
-		if len(c.ran("tick")) != n || c.job("tick").Paused.Reason != "freeze" {
-			t.Errorf("it fired %d times while paused", len(c.ran("tick"))-n)
+		if len(c.Ran("tick")) != n || c.Job("tick").Paused.Reason != "freeze" {
+			t.Errorf("it fired %d times while paused", len(c.Ran("tick"))-n)
 		}
 		trigger, err := cl.RunNow(ctx, "tick")
 		if err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(500 * time.Millisecond)
-		if r := c.ran("tick"); len(r) != n+1 || r[n].Trigger != trigger || r[n].Cause != core.CauseManual {
+		if r := c.Ran("tick"); len(r) != n+1 || r[n].Trigger != trigger || r[n].Cause != core.CauseManual {
 			t.Errorf("run now made %v, wanted %v", r[n:], trigger)
 		}
 		past := time.Now().Add(-time.Hour).Truncate(time.Second)
@@ -48,7 +49,7 @@ func TestJobsAreManagedFromAnywhere(t *testing.T) {
 			t.Errorf("backfill: %d, %v", k, err)
 		}
 		time.Sleep(5 * time.Second)
-		if r := c.ran("tick"); len(r) != n+11 || !r[n+1].Nominal.Equal(past) {
+		if r := c.Ran("tick"); len(r) != n+11 || !r[n+1].Nominal.Equal(past) {
 			t.Errorf("the backfill ran %d times", len(r)-n-1)
 		}
 		if err := cl.Resume(ctx, "tick"); err != nil {
@@ -58,7 +59,7 @@ func TestJobsAreManagedFromAnywhere(t *testing.T) {
 			j.Schedule = core.Every(time.Hour)
 			return nil
 		})
-		if err != nil || c.job("tick").Schedule != core.Every(time.Hour) {
+		if err != nil || c.Job("tick").Schedule != core.Every(time.Hour) {
 			t.Errorf("edit: %v", err)
 		}
 		if err := cl.Delete(ctx, "tick"); err != nil {
@@ -67,15 +68,15 @@ func TestJobsAreManagedFromAnywhere(t *testing.T) {
 		if _, err := cl.Job(ctx, "tick"); !errors.Is(err, core.ErrNotFound) {
 			t.Errorf("after the deletion: %v", err)
 		}
-		p.stop()
-		c.wg.Wait()
+		p.Stop()
+		c.Running.Wait()
 	})
 }
 
 func TestLockIsHeldByOnePod(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		a, b := c.start(core.Options{Name: "a"}, nil), c.start(core.Options{Name: "b"}, nil)
+		c := clustertest.New(t)
+		a, b := c.Start(core.Options{Name: "a"}, nil), c.Start(core.Options{Name: "b"}, nil)
 		time.Sleep(time.Second)
 		ctx := t.Context()
 		first, err := a.Lock(ctx, "deploy")
@@ -85,10 +86,10 @@ func TestLockIsHeldByOnePod(t *testing.T) {
 		if _, err := b.TryLock(ctx, "deploy"); !errors.Is(err, core.ErrLocked) {
 			t.Errorf("two pods hold the lock: %v", err)
 		}
-		if held, err := c.client().Locks(ctx); err != nil || len(held) != 1 || held[0].Pod != "a" || held[0].Token != first.Token() {
+		if held, err := c.Client().Locks(ctx); err != nil || len(held) != 1 || held[0].Pod != "a" || held[0].Token != first.Token() {
 			t.Errorf("locks: %+v, %v", held, err)
 		}
-		a.kill()
+		a.Kill()
 		second, err := b.Lock(ctx, "deploy") // waits until a is dead
 		if err != nil || second.Token() <= first.Token() {
 			t.Fatalf("after the holder's death: %v", err)
@@ -102,7 +103,7 @@ func TestLockIsHeldByOnePod(t *testing.T) {
 		if err := second.Unlock(ctx); err != nil {
 			t.Errorf("unlocked twice: %v", err)
 		}
-		b.stop()
-		c.wg.Wait()
+		b.Stop()
+		c.Running.Wait()
 	})
 }

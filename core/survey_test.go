@@ -11,26 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
-
-func (c *cluster) survey() *core.Survey {
-	c.t.Helper()
-	v, err := c.client().Survey(c.t.Context(), core.SurveyQuery{})
-	c.must(err)
-	return v
-}
-
-func userID(i int) string { return fmt.Sprintf("user-%06d", i) }
-
-// putUsers stores jobs that fire once a year.
-func (c *cluster) putUsers(from, to int) {
-	c.t.Helper()
-	jobs := make([]core.Job, 0, to-from)
-	for i := from; i < to; i++ {
-		jobs = append(jobs, core.Job{ID: userID(i), Handler: "work", Schedule: core.Every(365 * 24 * time.Hour).From(time.Now().Add(time.Hour + time.Duration(i)*time.Second))})
-	}
-	c.put(jobs...)
-}
 
 // countStates returns the number of failing and paused jobs that a survey reports.
 func countStates(v *core.Survey) (n core.JobCount) {
@@ -53,78 +35,78 @@ func surveyHas(v *core.Survey, id string) bool {
 }
 
 func TestSurveyAtAndAboveItsLimit(t *testing.T) {
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
-		c.putUsers(0, core.MaxSurvey)
-		if v := c.survey(); v.Census != nil || len(v.Jobs) != core.MaxSurvey || len(v.Pods) != 2 {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.PutUsers(0, core.MaxSurvey)
+		if v := c.Survey(); v.Census != nil || len(v.Jobs) != core.MaxSurvey || len(v.Pods) != 2 {
 			t.Fatalf("at the limit: %d jobs, %+v", len(v.Jobs), v.Census)
 		}
-		c.putUsers(core.MaxSurvey, core.MaxSurvey+1)
-		if v := c.survey(); v.Census == nil || !v.Census.Counted.IsZero() || v.Census.Jobs != core.MaxSurvey+1 || !surveyHas(v, userID(0)) {
+		c.PutUsers(core.MaxSurvey, core.MaxSurvey+1)
+		if v := c.Survey(); v.Census == nil || !v.Census.Counted.IsZero() || v.Census.Jobs != core.MaxSurvey+1 || !surveyHas(v, clustertest.UserID(0)) {
 			t.Fatalf("above the limit: %d jobs, %+v", len(v.Jobs), v.Census)
 		}
-		c.putUsers(core.MaxSurvey+1, 13_000)
+		c.PutUsers(core.MaxSurvey+1, 13_000)
 		time.Sleep(10 * time.Second)
-		if v := c.survey(); v.Census.Counted.IsZero() || !v.Census.Counting || v.Census.Jobs != 13_000 || len(v.Census.Truncated) > 0 || len(v.Jobs) > 500 {
+		if v := c.Survey(); v.Census.Counted.IsZero() || !v.Census.Counting || v.Census.Jobs != 13_000 || len(v.Census.Truncated) > 0 || len(v.Jobs) > 500 {
 			t.Fatalf("after a count: %d jobs, %+v", len(v.Jobs), v.Census)
 		}
 		ids := make([]string, 3000)
 		for i := range ids {
-			ids[i] = userID(i)
+			ids[i] = clustertest.UserID(i)
 		}
-		_, err := c.client().DeleteAll(t.Context(), ids...)
-		c.must(err)
+		_, err := c.Client().DeleteAll(t.Context(), ids...)
+		c.Must(err)
 		time.Sleep(10 * time.Second)
-		if v := c.survey(); v.Census != nil || len(v.Jobs) != core.MaxSurvey {
+		if v := c.Survey(); v.Census != nil || len(v.Jobs) != core.MaxSurvey {
 			t.Fatalf("after deletions: %d jobs, %+v", len(v.Jobs), v.Census)
 		}
 	})
 }
 
 func TestSurveyOfTheCensusOnly(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		c.putUsers(0, core.MaxSurvey+1)
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.PutUsers(0, core.MaxSurvey+1)
 		for _, surveyed := range []bool{false, true} {
-			v, err := c.client().Survey(t.Context(), core.SurveyQuery{CensusOnly: true})
-			c.must(err)
+			v, err := c.Client().Survey(t.Context(), core.SurveyQuery{CensusOnly: true})
+			c.Must(err)
 			if len(v.Jobs) > 0 || (v.Census != nil) != surveyed || surveyed && v.Census.Others[0].Total() != core.MaxSurvey+1 {
 				t.Fatalf("surveyed %t: %d jobs, %+v", surveyed, len(v.Jobs), v.Census)
 			}
-			c.survey()
+			c.Survey()
 		}
 	})
 }
 
 func TestSurveyOfALargeStore(t *testing.T) {
 	var broken atomic.Bool
-	withPods(t, 2, func(ctx context.Context, run core.Run) error {
+	clustertest.WithPods(t, 2, func(ctx context.Context, run core.Run) error {
 		switch {
-		case run.Job == userID(11_000):
-			return untilCancelled(ctx, run)
+		case run.Job == clustertest.UserID(11_000):
+			return clustertest.UntilCancelled(ctx, run)
 		case broken.Load():
 			return errors.New("broken")
 		}
 		return nil
-	}, func(t *testing.T, c *cluster) {
-		s, ctx := c.client(), t.Context()
-		c.putUsers(0, 12_000)
-		c.put(core.Job{ID: "nobody", Queue: "other", Schedule: core.Every(time.Second)})
-		c.survey()
+	}, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx := c.Client(), t.Context()
+		c.PutUsers(0, 12_000)
+		c.Put(core.Job{ID: "nobody", Queue: "other", Schedule: core.Every(time.Second)})
+		c.Survey()
 		time.Sleep(10 * time.Second)
 
 		broken.Store(true)
-		c.runNow(userID(9000))
-		c.runNow(userID(11_000))
-		c.must(s.Pause(ctx, userID(8000), "", time.Time{}))
-		if time.Sleep(100 * time.Millisecond); !surveyHas(c.survey(), userID(9000)) {
+		c.RunNow(clustertest.UserID(9000))
+		c.RunNow(clustertest.UserID(11_000))
+		c.Must(s.Pause(ctx, clustertest.UserID(8000), "", time.Time{}))
+		if time.Sleep(100 * time.Millisecond); !surveyHas(c.Survey(), clustertest.UserID(9000)) {
 			t.Error("a new failure is not visible at once")
 		}
-		c.pods[0].kill() // one of the two pods maintains the census
-		c.start(core.Options{Drain: -1}, nil)
+		c.Pods[0].Kill() // one of the two pods maintains the census
+		c.Start(core.Options{Drain: -1}, nil)
 		time.Sleep(3 * time.Second)
-		c.pods[1].kill()
+		c.Pods[1].Kill()
 		time.Sleep(time.Minute)
-		v := c.survey()
-		if n := countStates(v); n.Paused != 1 || !surveyHas(v, userID(9000)) || !surveyHas(v, "nobody") || !v.Census.Counting || v.Census.Jobs != 12_001 {
+		v := c.Survey()
+		if n := countStates(v); n.Paused != 1 || !surveyHas(v, clustertest.UserID(9000)) || !surveyHas(v, "nobody") || !v.Census.Counting || v.Census.Jobs != 12_001 {
 			t.Errorf("after the pods were replaced: %+v, %+v", n, v.Census)
 		}
 	})
@@ -132,31 +114,31 @@ func TestSurveyOfALargeStore(t *testing.T) {
 
 func TestSurveyCountsMoreFailuresThanItLists(t *testing.T) {
 	var broken atomic.Bool
-	withPods(t, 1, func(ctx context.Context, run core.Run) error {
-		if run.Job == userID(11_000) {
+	clustertest.WithPods(t, 1, func(ctx context.Context, run core.Run) error {
+		if run.Job == clustertest.UserID(11_000) {
 			<-time.After(3 * time.Second)
 		}
 		if broken.Load() {
 			return errors.New("broken")
 		}
 		return nil
-	}, func(t *testing.T, c *cluster) {
+	}, func(t *testing.T, c *clustertest.Cluster) {
 		const n = 2500
-		c.putUsers(0, 12_000)
-		c.survey()
+		c.PutUsers(0, 12_000)
+		c.Survey()
 		time.Sleep(10 * time.Second)
-		c.runNow(userID(11_000))
-		if time.Sleep(time.Second); !surveyHas(c.survey(), userID(11_000)) {
+		c.RunNow(clustertest.UserID(11_000))
+		if time.Sleep(time.Second); !surveyHas(c.Survey(), clustertest.UserID(11_000)) {
 			t.Error("a running job is missing")
 		}
 		time.Sleep(3 * time.Second)
 		for _, want := range []int{n, 0} {
 			broken.Store(want > 0)
 			for i := range n {
-				c.runNow(userID(5000 + i))
+				c.RunNow(clustertest.UserID(5000 + i))
 			}
 			time.Sleep(30 * time.Second)
-			v := c.survey()
+			v := c.Survey()
 			if got := countStates(v).Failing; got != want || (strings.Join(v.Census.Truncated, ",") == "failing") != (want > 0) || v.Census.Jobs != 12_000 {
 				t.Errorf("%d jobs are reported as failing, want %d: %+v", got, want, v.Census)
 			}
@@ -165,7 +147,7 @@ func TestSurveyCountsMoreFailuresThanItLists(t *testing.T) {
 }
 
 func TestSurveyReportsOverdueTasks(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for _, task := range []core.Task{
 			{Handler: "typo"},
 			{Handler: "typo"},
@@ -173,13 +155,13 @@ func TestSurveyReportsOverdueTasks(t *testing.T) {
 			{Handler: "typo", At: time.Now().Add(time.Hour)},
 			{Handler: "work", Queue: "nowhere", ID: "zz"}, // sorts after the tasks that a listing reads
 		} {
-			_, err := c.client().Enqueue(t.Context(), task)
-			c.must(err)
+			_, err := c.Client().Enqueue(t.Context(), task)
+			c.Must(err)
 		}
-		c.enqueueMany(200, core.Task{Group: "api", GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
+		c.EnqueueMany(200, core.Task{Group: "api", GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
 		time.Sleep(time.Minute)
 		var got []string
-		for _, o := range c.survey().OverdueTasks {
+		for _, o := range c.Survey().OverdueTasks {
 			got = append(got, fmt.Sprint(o.Oldest.Handler, "/", o.Oldest.Queue, "=", o.Count))
 		}
 		if slices.Sort(got); fmt.Sprint(got) != "[typo/=2 work/nowhere=1]" {
@@ -190,9 +172,9 @@ func TestSurveyReportsOverdueTasks(t *testing.T) {
 
 // One stripe of the due index shows that a store is large, so the first survey does not scan it.
 func TestFirstSurveyOfALargeStoreReadsFewJobs(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		c.putUsers(0, 40_000)
-		if v := c.survey(); v.Census == nil || !v.Census.Counted.IsZero() || v.Census.Jobs > 1000 {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.PutUsers(0, 40_000)
+		if v := c.Survey(); v.Census == nil || !v.Census.Counted.IsZero() || v.Census.Jobs > 1000 {
 			t.Errorf("census: %+v", v.Census)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // failWithAddress puts the task's label "to" into its error and its output.
@@ -22,27 +23,27 @@ func failWithAddress(_ context.Context, run core.Run) error {
 }
 
 // failMails leaves a tenant with a failed, a deleted and a retrying task.
-func (c *cluster) failMails(tenant string) {
+func failMails(c *clustertest.Cluster, tenant string) {
 	task := core.Task{Group: tenant, Labels: map[string]string{"to": tenant}}
 	for id, delay := range map[string]time.Duration{"/failed": time.Second, "/deleted": time.Second, "/retrying": time.Hour} {
 		task.ID = tenant + id
 		task.Retry = core.Retry{Max: 1, Delay: delay}
-		c.enqueue(task)
+		c.Enqueue(task)
 	}
-	clock.Sleep(c.t.Context(), 30*time.Second)
-	c.must(c.client().Delete(c.t.Context(), "work~"+tenant+"/deleted"))
+	clock.Sleep(c.T.Context(), 30*time.Second)
+	c.Must(c.Client().Delete(c.T.Context(), "work~"+tenant+"/deleted"))
 }
 
 // placesOf returns the records, including sessions, and the histories and incidents that contain text.
-func (c *cluster) placesOf(text string) (places []string) {
-	recs, err := c.store.List(c.t.Context(), core.ListQuery{Limit: core.MaxPage, Spec: true})
-	c.must(err)
+func placesOf(c *clustertest.Cluster, text string) (places []string) {
+	recs, err := c.Store.List(c.T.Context(), core.ListQuery{Limit: core.MaxPage, Spec: true})
+	c.Must(err)
 	for _, rec := range append(recs, core.Record{}) { // the empty key selects the incident log
 		if bytes.Contains(slices.Concat(rec.Spec, rec.State), []byte(text)) {
 			places = append(places, rec.Key)
 		}
-		entries, err := c.store.Log(c.t.Context(), core.LogQuery{Key: rec.Key, Limit: core.MaxPage})
-		c.must(err)
+		entries, err := c.Store.Log(c.T.Context(), core.LogQuery{Key: rec.Key, Limit: core.MaxPage})
+		c.Must(err)
 		for _, entry := range entries {
 			if bytes.Contains(entry.Data, []byte(text)) {
 				places = append(places, fmt.Sprintf("%s in the log %q", entry.Key, rec.Key))
@@ -52,13 +53,13 @@ func (c *cluster) placesOf(text string) (places []string) {
 	return places
 }
 
-func (c *cluster) erase(ctx context.Context, change core.TaskChange, want string) {
-	c.t.Helper()
+func eraseTasks(c *clustertest.Cluster, ctx context.Context, change core.TaskChange, want string) {
+	c.T.Helper()
 	change.Action = core.EraseTasks
-	result, err := c.client().ChangeTasks(ctx, change)
-	c.must(err)
+	result, err := c.Client().ChangeTasks(ctx, change)
+	c.Must(err)
 	if got := fmt.Sprintf("%d tasks, %d errors, %d unattributed", result.Tasks, result.Errors, result.Unattributed); got != want {
-		c.t.Errorf("%+v: got %s, want %s", change, got, want)
+		c.T.Errorf("%+v: got %s, want %s", change, got, want)
 	}
 }
 
@@ -70,23 +71,23 @@ func TestEraseLeavesNoErrorOfATenantInTheStore(t *testing.T) {
 		{Handler: "work"}:   {Role: core.RoleEditor, Prefixes: []string{"acme/"}},
 	}
 	for filter, grant := range cases {
-		withPods(t, 1, failWithAddress, func(t *testing.T, c *cluster) {
-			c.failMails("acme")
-			c.failMails("globex")
-			others := c.placesOf("globex@")
+		clustertest.WithPods(t, 1, failWithAddress, func(t *testing.T, c *clustertest.Cluster) {
+			failMails(c, "acme")
+			failMails(c, "globex")
+			others := placesOf(c, "globex@")
 
 			ctx := core.WithActor(core.WithAccess(t.Context(), core.Access{grant}), "ann")
-			c.erase(ctx, core.TaskChange{TaskFilter: filter, DryRun: true}, "2 tasks, 2 errors, 0 unattributed")
-			c.erase(ctx, core.TaskChange{TaskFilter: filter}, "2 tasks, 2 errors, 0 unattributed")
-			c.erase(ctx, core.TaskChange{TaskFilter: filter, DryRun: true}, "0 tasks, 0 errors, 0 unattributed")
-			if left := c.placesOf("acme@"); len(left) > 0 {
+			eraseTasks(c, ctx, core.TaskChange{TaskFilter: filter, DryRun: true}, "2 tasks, 2 errors, 0 unattributed")
+			eraseTasks(c, ctx, core.TaskChange{TaskFilter: filter}, "2 tasks, 2 errors, 0 unattributed")
+			eraseTasks(c, ctx, core.TaskChange{TaskFilter: filter, DryRun: true}, "0 tasks, 0 errors, 0 unattributed")
+			if left := placesOf(c, "acme@"); len(left) > 0 {
 				t.Errorf("%+v has left %q", filter, left)
 			}
-			if left := c.placesOf("globex@"); len(left) == 0 || !slices.Equal(left, others) {
+			if left := placesOf(c, "globex@"); len(left) == 0 || !slices.Equal(left, others) {
 				t.Errorf("%+v has changed another tenant from %q to %q", filter, others, left)
 			}
 			var audited []string
-			for entry := range c.client().Audit(t.Context(), core.AuditQuery{}) {
+			for entry := range c.Client().Audit(t.Context(), core.AuditQuery{}) {
 				audited = append(audited, entry.Did)
 			}
 			if !slices.Equal(audited, []string{"erased"}) {
@@ -98,25 +99,25 @@ func TestEraseLeavesNoErrorOfATenantInTheStore(t *testing.T) {
 
 func TestEraseReportsTheOlderIncidentsThatItCannotAttribute(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		for _, id := range []string{"work~acme/gone", "work~acme/stored"} {
 			data := fmt.Appendf(nil, `{"job":%q,"fire":"2000-01-01T00:00:00Z","kind":"failed","cause":"schedule","error":"acme@"}`, id)
 			incident := core.Entry{Time: time.Now(), Data: data, Incident: true}
-			_, err := c.store.Apply(t.Context(), []core.Op{{Old: core.Record{Key: "job/" + id}, Delete: true, History: []core.Entry{incident}}})
-			c.must(err)
+			_, err := c.Store.Apply(t.Context(), []core.Op{{Old: core.Record{Key: "job/" + id}, Delete: true, History: []core.Entry{incident}}})
+			c.Must(err)
 		}
-		c.enqueue(core.Task{ID: "acme/stored", Group: "acme"})
+		c.Enqueue(core.Task{ID: "acme/stored", Group: "acme"})
 		time.Sleep(time.Second)
-		c.erase(t.Context(), core.TaskChange{TaskFilter: core.TaskFilter{Group: "acme"}}, "1 tasks, 1 errors, 1 unattributed")
-		c.erase(t.Context(), core.TaskChange{TaskFilter: core.TaskFilter{IDPrefix: "acme/"}}, "0 tasks, 1 errors, 0 unattributed")
+		eraseTasks(c, t.Context(), core.TaskChange{TaskFilter: core.TaskFilter{Group: "acme"}}, "1 tasks, 1 errors, 1 unattributed")
+		eraseTasks(c, t.Context(), core.TaskChange{TaskFilter: core.TaskFilter{IDPrefix: "acme/"}}, "0 tasks, 1 errors, 0 unattributed")
 	})
 }
 
 func TestRefusedErasureChangesNothing(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, failWithAddress, func(t *testing.T, c *cluster) {
-		c.failMails("acme")
-		before := c.placesOf("acme@")
+	clustertest.WithPods(t, 1, failWithAddress, func(t *testing.T, c *clustertest.Cluster) {
+		failMails(c, "acme")
+		before := placesOf(c, "acme@")
 		change := core.TaskChange{Action: core.EraseTasks, TaskFilter: core.TaskFilter{Group: "acme"}}
 		expectRefusal := func(ctx context.Context, s *core.Scheduler, want string) {
 			if _, err := s.ChangeTasks(ctx, change); !strings.Contains(fmt.Sprint(err), want) {
@@ -126,12 +127,12 @@ func TestRefusedErasureChangesNothing(t *testing.T) {
 
 		operator := core.Grant{Role: core.RoleOperator}
 		editorElsewhere := core.Access{operator, {Role: core.RoleEditor, Queues: []string{"other"}}}
-		c.erase(core.WithAccess(t.Context(), editorElsewhere), change, "0 tasks, 0 errors, 0 unattributed")
-		expectRefusal(core.WithAccess(t.Context(), core.Access{operator}), c.client(), "editor")
-		expectRefusal(t.Context(), c.clientOf(struct{ core.Store }{c.store}), "cannot change its incident log")
-		c.must(c.client().UndoUpgrade(t.Context()))
-		expectRefusal(t.Context(), c.client(), "belfry upgrade finish")
-		if after := c.placesOf("acme@"); !slices.Equal(after, before) {
+		eraseTasks(c, core.WithAccess(t.Context(), editorElsewhere), change, "0 tasks, 0 errors, 0 unattributed")
+		expectRefusal(core.WithAccess(t.Context(), core.Access{operator}), c.Client(), "editor")
+		expectRefusal(t.Context(), clientOf(c, struct{ core.Store }{c.Store}), "cannot change its incident log")
+		c.Must(c.Client().UndoUpgrade(t.Context()))
+		expectRefusal(t.Context(), c.Client(), "belfry upgrade finish")
+		if after := placesOf(c, "acme@"); !slices.Equal(after, before) {
 			t.Errorf("got %q, want %q", after, before)
 		}
 	})

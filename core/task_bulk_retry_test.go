@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/readcount"
 )
 
@@ -45,8 +46,8 @@ func (e *endpoint) expect(t *testing.T, group string, want []string) {
 }
 
 // enqueueHooks enqueues ordered tasks, and returns their IDs. Neither the IDs nor the expiries are in order.
-func (c *cluster) enqueueHooks(group string, n int, retry core.Retry) (ids []string) {
-	c.enqueueBatch(n, func(i int) core.Task {
+func enqueueHooks(c *clustertest.Cluster, group string, n int, retry core.Retry) (ids []string) {
+	enqueueBatch(c, n, func(i int) core.Task {
 		id := fmt.Sprint(group, "/", n-i)
 		ids = append(ids, "work~"+id)
 		return core.Task{ID: id, Group: group, Ordered: true, Retry: retry, Retention: time.Duration(30-i%3) * 24 * time.Hour}
@@ -63,20 +64,20 @@ func TestBulkRetryDeliversAnOrderedBacklogAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, filter := range []core.TaskFilter{{Queue: "default"}, {Handler: "work"}, {Group: "acme"}} {
 		e := &endpoint{delivered: map[string][]string{}}
-		withPods(t, 3, e.deliver, func(t *testing.T, c *cluster) {
-			acme := c.enqueueHooks("acme", 20, core.Retry{Delay: time.Hour})
-			globex := c.enqueueHooks("globex", 20, core.Retry{Delay: time.Hour})
+		clustertest.WithPods(t, 3, e.deliver, func(t *testing.T, c *clustertest.Cluster) {
+			acme := enqueueHooks(c, "acme", 20, core.Retry{Delay: time.Hour})
+			globex := enqueueHooks(c, "globex", 20, core.Retry{Delay: time.Hour})
 			time.Sleep(time.Minute)
 			e.repaired.Store(true)
-			if n := c.changeAll(t.Context(), core.TaskChange{Action: core.RetryTasks, TaskFilter: filter}); n != 0 {
+			if n := changeAll(c, t.Context(), core.TaskChange{Action: core.RetryTasks, TaskFilter: filter}); n != 0 {
 				t.Errorf("a retry without a state has changed %d tasks", n)
 			}
 			otherTeam := core.WithAccess(t.Context(), core.Access{{Role: core.RoleOperator, Prefixes: []string{"initech/"}}})
-			if n := c.changeAll(otherTeam, retryNow(filter)); n != 0 {
+			if n := changeAll(c, otherTeam, retryNow(filter)); n != 0 {
 				t.Errorf("another team has changed %d tasks", n)
 			}
 
-			c.changeAll(t.Context(), retryNow(filter))
+			changeAll(c, t.Context(), retryNow(filter))
 			time.Sleep(time.Second)
 			if filter.Group != "" {
 				globex = nil
@@ -90,19 +91,19 @@ func TestBulkRetryDeliversAnOrderedBacklogAtOnce(t *testing.T) {
 // Between the calls, some tasks fail again, and others move from their job queue to their lane.
 func TestBulkRetryStartsEachWaitingRetryOnce(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, actsAsLabelled, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, actsAsLabelled, func(t *testing.T, c *clustertest.Cluster) {
 		const n = 1200
 		retry := core.Retry{Delay: 12 * time.Minute, Cap: time.Hour, Jitter: 0.001}
-		c.enqueueBatch(n, same(core.Task{Labels: map[string]string{"acts": "fails"}, Retry: retry}))
+		enqueueBatch(c, n, same(core.Task{Labels: map[string]string{"acts": "fails"}, Retry: retry}))
 		time.Sleep(time.Minute)
 		change := retryNow(core.TaskFilter{Queue: "default"})
-		first, err := c.client().ChangeTasks(t.Context(), change)
-		c.must(err)
+		first, err := c.Client().ChangeTasks(t.Context(), change)
+		c.Must(err)
 		time.Sleep(10 * time.Minute)
 		change.After = first.After
-		rest := c.changeAll(t.Context(), change)
+		rest := changeAll(c, t.Context(), change)
 		time.Sleep(5 * time.Second)
-		if runs := len(c.ran("")); rest == 0 || first.Tasks+rest != n || runs != 2*n {
+		if runs := len(c.Ran("")); rest == 0 || first.Tasks+rest != n || runs != 2*n {
 			t.Errorf("the calls retried %d and %d tasks, which ran %d times", first.Tasks, rest, runs)
 		}
 	})
@@ -110,21 +111,21 @@ func TestBulkRetryStartsEachWaitingRetryOnce(t *testing.T) {
 
 func TestBulkRetryDoesNotReadOtherBacklogs(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, actsAsLabelled, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, actsAsLabelled, func(t *testing.T, c *clustertest.Cluster) {
 		const backlog = 3000
-		c.enqueueBatch(backlog, same(core.Task{Handler: "campaign", Queue: "mail"}))
-		c.enqueue(core.Task{Group: "acme", Ordered: true, Labels: map[string]string{"acts": "fails"}, Retry: core.Retry{Delay: time.Hour}})
+		enqueueBatch(c, backlog, same(core.Task{Handler: "campaign", Queue: "mail"}))
+		c.Enqueue(core.Task{Group: "acme", Ordered: true, Labels: map[string]string{"acts": "fails"}, Retry: core.Retry{Delay: time.Hour}})
 		expectQuick := func(filter core.TaskFilter) {
 			time.Sleep(5 * time.Second)
-			store := &readcount.Store{Store: c.store.Connect()}
-			result, err := c.clientOf(store).ChangeTasks(t.Context(), retryNow(filter))
-			c.must(err)
+			store := &readcount.Store{Store: c.Store.Connect()}
+			result, err := clientOf(c, store).ChangeTasks(t.Context(), retryNow(filter))
+			c.Must(err)
 			if reads := store.Reset(); result.Tasks != 1 || result.After != "" || reads > backlog/2 {
 				t.Errorf("%+v: got %+v after %d reads", filter, result, reads)
 			}
 		}
 		expectQuick(core.TaskFilter{Queue: "default"})
-		c.enqueueBatch(backlog, same(core.Task{Handler: "campaign", Queue: "mail", Group: "globex", GroupLimit: 5}))
+		enqueueBatch(c, backlog, same(core.Task{Handler: "campaign", Queue: "mail", Group: "globex", GroupLimit: 5}))
 		expectQuick(core.TaskFilter{Group: "acme"})
 		expectQuick(core.TaskFilter{Handler: "work"})
 	})
@@ -148,17 +149,17 @@ func (s backwardStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 func TestBulkRetryKeepsTheOrderOfFailedTasks(t *testing.T) {
 	t.Parallel()
 	e := &endpoint{delivered: map[string][]string{}}
-	withPods(t, 2, e.deliver, func(t *testing.T, c *cluster) {
-		acme := c.enqueueHooks("acme", 300, core.Retry{Max: -1})
-		globex := c.enqueueHooks("globex", 10, core.Retry{Max: -1})
+	clustertest.WithPods(t, 2, e.deliver, func(t *testing.T, c *clustertest.Cluster) {
+		acme := enqueueHooks(c, "acme", 300, core.Retry{Max: -1})
+		globex := enqueueHooks(c, "globex", 10, core.Retry{Max: -1})
 		time.Sleep(time.Minute)
 		e.repaired.Store(true)
 
-		client := c.clientOf(backwardStore{c.store.Connect()})
+		client := clientOf(c, backwardStore{c.Store.Connect()})
 		change := core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
 		for calls := 0; calls == 0 || change.After != ""; calls++ {
 			result, err := client.ChangeTasks(t.Context(), change)
-			c.must(err)
+			c.Must(err)
 			change.After = result.After
 		}
 		time.Sleep(5 * time.Second)

@@ -11,14 +11,15 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // changeAll repeats a change until it is complete, and returns the number of changed tasks.
-func (c *cluster) changeAll(ctx context.Context, change core.TaskChange) (total int) {
-	c.t.Helper()
+func changeAll(c *clustertest.Cluster, ctx context.Context, change core.TaskChange) (total int) {
+	c.T.Helper()
 	for {
-		result, err := c.client().ChangeTasks(ctx, change)
-		c.must(err)
+		result, err := c.Client().ChangeTasks(ctx, change)
+		c.Must(err)
 		total += result.Tasks
 		if change.After = result.After; change.After == "" {
 			return total
@@ -48,20 +49,20 @@ func TestChangeTasksPreviewsAndChangesOnlyTheMatchingTasks(t *testing.T) {
 	for _, tc := range cases {
 		t.Run(fmt.Sprint(tc.action, tc.filter), func(t *testing.T) {
 			t.Parallel()
-			withCluster(t, func(t *testing.T, c *cluster) {
-				want := c.fillStates(n)
+			clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+				want := fillStates(c, n)
 				for _, dry := range []bool{true, false} {
-					if got := c.changeAll(t.Context(), core.TaskChange{Action: tc.action, TaskFilter: tc.filter, DryRun: dry}); got != tc.tasks {
+					if got := changeAll(c, t.Context(), core.TaskChange{Action: tc.action, TaskFilter: tc.filter, DryRun: dry}); got != tc.tasks {
 						t.Errorf("dry run %v: got %d tasks, want %d", dry, got, tc.tasks)
 					}
 				}
 				time.Sleep(time.Second)
 				maps.Copy(want, tc.left)
-				mail := c.queues(c.client())["mail"]
+				mail := queuesOf(c, c.Client())["mail"]
 				if got := countsByState(&mail); !maps.Equal(got, want) {
 					t.Errorf("got %v, want %v", got, want)
 				}
-				c.job("nightly")
+				c.Job("nightly")
 			})
 		})
 	}
@@ -69,27 +70,27 @@ func TestChangeTasksPreviewsAndChangesOnlyTheMatchingTasks(t *testing.T) {
 
 func TestChangeTasksLeavesLaterTasksAndTheIncidentsAlone(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.enqueueBatch(1200, same(core.Task{}))
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueBatch(c, 1200, same(core.Task{}))
 		time.Sleep(time.Second)
 		ctx := core.WithActor(t.Context(), "ann")
 		change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Queue: "default"}}
-		first, err := c.client().ChangeTasks(ctx, change)
-		c.must(err)
+		first, err := c.Client().ChangeTasks(ctx, change)
+		c.Must(err)
 		time.Sleep(time.Second)
-		later := c.enqueue(core.Task{ID: "zzz"}).Job
+		later := c.Enqueue(core.Task{ID: "zzz"}).Job
 		change.After = first.After
-		if rest := c.changeAll(ctx, change); first.Tasks != 1000 || rest != 200 {
+		if rest := changeAll(c, ctx, change); first.Tasks != 1000 || rest != 200 {
 			t.Errorf("the calls cancelled %d and %d tasks", first.Tasks, rest)
 		}
-		c.start(core.Options{}, nil)
+		c.Start(core.Options{}, nil)
 		time.Sleep(3 * time.Second)
-		c.expectStarts(later)
+		c.ExpectStarts(later)
 
-		incidents, err := c.store.Log(ctx, core.LogQuery{Limit: 10})
-		c.must(err)
+		incidents, err := c.Store.Log(ctx, core.LogQuery{Limit: 10})
+		c.Must(err)
 		entries := 0
-		for entry := range c.client().Audit(ctx, core.AuditQuery{}) {
+		for entry := range c.Client().Audit(ctx, core.AuditQuery{}) {
 			if entries++; entry.Kind != core.AuditTasks || entry.Name != "default" || entry.Did != "cancelled" {
 				t.Errorf("got %+v", entry)
 			}
@@ -102,18 +103,18 @@ func TestChangeTasksLeavesLaterTasksAndTheIncidentsAlone(t *testing.T) {
 
 func TestBulkRetryEndsWhileTasksFailAgain(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, actsAsLabelled, func(t *testing.T, c *cluster) {
-		c.enqueueBatch(1100, same(core.Task{Labels: map[string]string{"acts": "fails"}, AtMostOnce: true}))
+	clustertest.WithPods(t, 1, actsAsLabelled, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueBatch(c, 1100, same(core.Task{Labels: map[string]string{"acts": "fails"}, AtMostOnce: true}))
 		change := core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
 		for calls := 0; calls == 0 || change.After != ""; calls++ {
 			time.Sleep(3 * time.Second)
-			result, err := c.client().ChangeTasks(t.Context(), change)
+			result, err := c.Client().ChangeTasks(t.Context(), change)
 			if change.After = result.After; err != nil || calls > 5 {
 				t.Fatalf("call %d: %v", calls, err)
 			}
 		}
 		time.Sleep(3 * time.Second)
-		if n := len(c.ran("")); n != 2200 {
+		if n := len(c.Ran("")); n != 2200 {
 			t.Errorf("got %d attempts, want two for each task", n)
 		}
 	})
@@ -121,23 +122,23 @@ func TestBulkRetryEndsWhileTasksFailAgain(t *testing.T) {
 
 func TestQueuesListsAndChangesStayInTheScope(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.enqueueBatch(1500, func(i int) core.Task { return core.Task{Queue: []string{"ours", "theirs", "theirs"}[i%3]} })
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueBatch(c, 1500, func(i int) core.Task { return core.Task{Queue: []string{"ours", "theirs", "theirs"}[i%3]} })
 		scope := func(role core.Role) context.Context {
 			return core.WithAccess(t.Context(), core.Access{{Role: role, Queues: []string{"ours"}}})
 		}
 		ready := core.TaskFilter{State: core.TaskReady}
-		queues, err := c.client().Queues(scope(core.RoleViewer))
-		if err != nil || len(queues) != 1 || queues[0].Ready != 500 || c.countListed(scope(core.RoleViewer), ready) != 500 {
+		queues, err := c.Client().Queues(scope(core.RoleViewer))
+		if err != nil || len(queues) != 1 || queues[0].Ready != 500 || countListed(c, scope(core.RoleViewer), ready) != 500 {
 			t.Errorf("got %+v, %v", queues, err)
 		}
 		for action, role := range map[core.TaskAction]core.Role{core.CancelTasks: core.RoleViewer, core.DeleteTasks: core.RoleOperator} {
-			if _, err := c.client().ChangeTasks(scope(role), core.TaskChange{Action: action, TaskFilter: ready}); !errors.Is(err, core.ErrForbidden) {
+			if _, err := c.Client().ChangeTasks(scope(role), core.TaskChange{Action: action, TaskFilter: ready}); !errors.Is(err, core.ErrForbidden) {
 				t.Errorf("%s as %s: %v", action, role, err)
 			}
 		}
-		cancelled := c.changeAll(scope(core.RoleOperator), core.TaskChange{Action: core.CancelTasks, TaskFilter: ready})
-		if left := c.queues(c.client()); cancelled != 500 || left["ours"].Ready != 0 || left["theirs"].Ready != 1000 {
+		cancelled := changeAll(c, scope(core.RoleOperator), core.TaskChange{Action: core.CancelTasks, TaskFilter: ready})
+		if left := queuesOf(c, c.Client()); cancelled != 500 || left["ours"].Ready != 0 || left["theirs"].Ready != 1000 {
 			t.Errorf("%d tasks were cancelled, which left %+v", cancelled, left)
 		}
 	})
@@ -145,24 +146,24 @@ func TestQueuesListsAndChangesStayInTheScope(t *testing.T) {
 
 func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, func(context.Context, core.Run) error { return core.Permanent(errors.New("failed")) }, func(t *testing.T, c *cluster) {
-		c.enqueueBatch(300, func(i int) core.Task {
+	clustertest.WithPods(t, 1, func(context.Context, core.Run) error { return core.Permanent(errors.New("failed")) }, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueBatch(c, 300, func(i int) core.Task {
 			return core.Task{Queue: "idle", ID: fmt.Sprint([]string{"a/", "billing/", "z/"}[i%3], i)}
 		})
 		team := core.WithAccess(t.Context(), core.Access{{Role: core.RoleOperator, Prefixes: []string{"billing/"}}})
-		got, err := c.client().ChangeTasks(team, core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Queue: "idle"}})
+		got, err := c.Client().ChangeTasks(team, core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Queue: "idle"}})
 		if err != nil || got.Tasks != 100 || got.Scanned != 100 {
 			t.Errorf("got %+v, %v", got, err)
 		}
 
-		c.put(manual("secret"))
+		c.Put(clustertest.Manual("secret"))
 		for range 3 {
-			_, err := c.client().RunWith(t.Context(), "secret", core.JSON(1))
-			c.must(err)
+			_, err := c.Client().RunWith(t.Context(), "secret", core.JSON(1))
+			c.Must(err)
 			time.Sleep(time.Second)
 		}
 		other := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Queues: []string{"idle"}}})
-		tasks, cursor, err := c.client().FailedTaskPage(other, core.FailedTaskQuery{Limit: 1})
+		tasks, cursor, err := c.Client().FailedTaskPage(other, core.FailedTaskQuery{Limit: 1})
 		if _, key, _ := strings.Cut(cursor, "-"); err != nil || len(tasks) != 0 || key != "" {
 			t.Errorf("got %d tasks, the cursor %q and %v", len(tasks), cursor, err)
 		}
@@ -176,9 +177,9 @@ func TestBulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 	for name, firstActs := range map[string]string{"blocked": "fails", "moving": "succeeds"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			withPods(t, 1, actsAsLabelledSlowly, func(t *testing.T, c *cluster) {
+			clustertest.WithPods(t, 1, actsAsLabelledSlowly, func(t *testing.T, c *clustertest.Cluster) {
 				id := func(group, n int) string { return fmt.Sprintf("%04d-%d", n*7%perGroup, group) } // not the order of the keys
-				c.enqueueBatch(groups*perGroup, func(i int) core.Task {
+				enqueueBatch(c, groups*perGroup, func(i int) core.Task {
 					task := core.Task{ID: id(i%groups, i/groups), Group: fmt.Sprint("g", i%groups), Ordered: true}
 					task.Retry.Delay = time.Hour
 					task.Labels = map[string]string{"acts": "succeeds"}
@@ -189,12 +190,12 @@ func TestBulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 				})
 				time.Sleep(time.Second)
 
-				client, err := core.New(delayedStore{c.store.Connect()}, nil)
-				c.must(err)
+				client, err := core.New(delayedStore{c.Store.Connect()}, nil)
+				c.Must(err)
 				change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
 				for first := true; first || change.After != ""; first = false {
 					result, err := client.ChangeTasks(t.Context(), change)
-					c.must(err)
+					c.Must(err)
 					change.After = result.After
 					time.Sleep(200 * time.Millisecond)
 				}
@@ -203,7 +204,7 @@ func TestBulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 				for group := range groups {
 					started := 0
 					for n := range perGroup {
-						if len(c.ran("work~"+id(group, n))) == 0 {
+						if len(c.Ran("work~"+id(group, n))) == 0 {
 							continue
 						}
 						if n != started {
@@ -215,7 +216,7 @@ func TestBulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 						t.Errorf("%d tasks of group %d ran", started, group)
 					}
 				}
-				if counts := c.queues(c.client())["default"]; counts.Waiting+counts.Retrying+counts.Running != 0 {
+				if counts := queuesOf(c, c.Client())["default"]; counts.Waiting+counts.Retrying+counts.Running != 0 {
 					t.Errorf("tasks are left: %+v", counts)
 				}
 			})
@@ -240,8 +241,8 @@ func TestFiltersSelectTheTasksOfOneTenant(t *testing.T) {
 	for filter, want := range cases {
 		t.Run(fmt.Sprint(filter), func(t *testing.T) {
 			t.Parallel()
-			withCluster(t, func(t *testing.T, c *cluster) {
-				c.enqueueBatch(1200, func(i int) core.Task {
+			clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+				enqueueBatch(c, 1200, func(i int) core.Task {
 					tenant := []string{"acme", "zeta"}[i%2]
 					return core.Task{
 						ID: fmt.Sprint(tenant, "/", i), Handler: []string{"work", "work", "other"}[i%3], Group: tenant, GroupLimit: 5,
@@ -251,11 +252,11 @@ func TestFiltersSelectTheTasksOfOneTenant(t *testing.T) {
 				time.Sleep(time.Second)
 				listed := filter
 				listed.State = core.TaskScheduled
-				if got := c.countListed(t.Context(), listed); got != want {
+				if got := countListed(c, t.Context(), listed); got != want {
 					t.Errorf("listed %d tasks, want %d", got, want)
 				}
-				cancelled := c.changeAll(t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: filter})
-				if left := c.countListed(t.Context(), core.TaskFilter{State: core.TaskScheduled}); cancelled != want || left != 1200-want {
+				cancelled := changeAll(c, t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: filter})
+				if left := countListed(c, t.Context(), core.TaskFilter{State: core.TaskScheduled}); cancelled != want || left != 1200-want {
 					t.Errorf("cancelled %d tasks and left %d, want %d of 1,200 cancelled", cancelled, left, want)
 				}
 			})
@@ -265,11 +266,11 @@ func TestFiltersSelectTheTasksOfOneTenant(t *testing.T) {
 
 func TestBulkCancelIncludesTasksOfTheSameInstant(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		client := c.client()
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		client := c.Client()
 		for range 4 {
 			_, err := client.Enqueue(t.Context(), core.Task{Handler: "work", Group: "acme"})
-			c.must(err)
+			c.Must(err)
 		}
 		result, err := client.ChangeTasks(t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Group: "acme"}})
 		if err != nil || result.Tasks != 4 {

@@ -11,20 +11,21 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // expectFailures checks that exactly the given tasks have failed, all with the same outcome.
-func (c *cluster) expectFailures(kind core.OutcomeKind, ids ...string) {
-	c.t.Helper()
+func expectFailures(c *clustertest.Cluster, kind core.OutcomeKind, ids ...string) {
+	c.T.Helper()
 	var got []string
-	for _, task := range c.failedTasks() {
+	for _, task := range c.FailedTasks() {
 		got = append(got, task.ID)
 		if last := task.Recent[0]; last.Kind != kind || !strings.Contains(last.Reason+last.Error, "deadline") {
-			c.t.Errorf("%s ended with %+v", task.ID, last)
+			c.T.Errorf("%s ended with %+v", task.ID, last)
 		}
 	}
 	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(ids))) {
-		c.t.Errorf("%d tasks have failed, want %d", len(got), len(ids))
+		c.T.Errorf("%d tasks have failed, want %d", len(got), len(ids))
 	}
 }
 
@@ -39,17 +40,17 @@ func TestDeadlineEndsWaitingTasksWhileAllWorkersAreBusy(t *testing.T) {
 	for name, task := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			withCluster(t, func(t *testing.T, c *cluster) {
-				c.enqueueSlow(1, time.Minute, core.Task{Priority: 1})
-				c.start(core.Options{Concurrency: 1}, takesAsNamed)
+			clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+				c.EnqueueSlow(1, time.Minute, core.Task{Priority: 1})
+				c.Start(core.Options{Concurrency: 1}, clustertest.TakesAsNamed)
 				task.Deadline = time.Now().Add(5 * time.Second)
-				ids := c.enqueueSeries(600, task)
+				ids := c.EnqueueSeries(600, task)
 				time.Sleep(4 * time.Second)
-				c.expectFailures(core.TimedOut)
+				expectFailures(c, core.TimedOut)
 				time.Sleep(12 * time.Second)
-				c.expectFailures(core.TimedOut, ids...)
+				expectFailures(c, core.TimedOut, ids...)
 				time.Sleep(time.Minute)
-				if n := len(c.ran("")); n != 1 {
+				if n := len(c.Ran("")); n != 1 {
 					t.Errorf("%d expired tasks have started", n-1)
 				}
 			})
@@ -59,16 +60,16 @@ func TestDeadlineEndsWaitingTasksWhileAllWorkersAreBusy(t *testing.T) {
 
 func TestDeadlineEndsATaskThatWaitsForARateLimitOrIsPaused(t *testing.T) {
 	t.Parallel()
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		deadline := time.Now().Add(20 * time.Second)
-		limited := c.enqueueSeries(4, core.Task{Group: "g", GroupRate: core.Rate{Starts: 1, Per: time.Hour}, Deadline: deadline})
-		paused := c.enqueue(core.Task{At: time.Now().Add(time.Second), Deadline: deadline}).Job
-		c.must(c.client().Pause(t.Context(), paused, "", time.Time{}))
+		limited := c.EnqueueSeries(4, core.Task{Group: "g", GroupRate: core.Rate{Starts: 1, Per: time.Hour}, Deadline: deadline})
+		paused := c.Enqueue(core.Task{At: time.Now().Add(time.Second), Deadline: deadline}).Job
+		c.Must(c.Client().Pause(t.Context(), paused, "", time.Time{}))
 		time.Sleep(45 * time.Second)
-		c.expectStarts(limited[0])
-		c.expectFailures(core.TimedOut, append(limited[1:], paused)...)
+		c.ExpectStarts(limited[0])
+		expectFailures(c, core.TimedOut, append(limited[1:], paused)...)
 
-		if _, err := c.client().RetryTask(t.Context(), paused); !errors.Is(err, core.ErrInvalid) {
+		if _, err := c.Client().RetryTask(t.Context(), paused); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("a retry after the deadline returned %v", err)
 		}
 	})
@@ -91,12 +92,12 @@ func TestDeadlineEndsAttempts(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			withPods(t, 2, tc.work, func(t *testing.T, c *cluster) {
-				id := c.enqueue(core.Task{Deadline: time.Now().Add(15 * time.Second)}).Job
+			clustertest.WithPods(t, 2, tc.work, func(t *testing.T, c *clustertest.Cluster) {
+				id := c.Enqueue(core.Task{Deadline: time.Now().Add(15 * time.Second)}).Job
 				time.Sleep(16 * time.Second)
-				c.expectFailures(tc.kind, id)
+				expectFailures(c, tc.kind, id)
 				time.Sleep(time.Minute)
-				if n := len(c.ran(id)); n != tc.attempts {
+				if n := len(c.Ran(id)); n != tc.attempts {
 					t.Errorf("got %d attempts, want %d", n, tc.attempts)
 				}
 			})
@@ -113,7 +114,7 @@ func TestWaitTaskReturnsEveryKindOfOutcome(t *testing.T) {
 		}
 		return ctx.Err()
 	}
-	withPods(t, 1, failsOnRequest, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, failsOnRequest, func(t *testing.T, c *clustertest.Cluster) {
 		soon := time.Now().Add(2 * time.Second)
 		cases := []struct {
 			task  core.Task
@@ -129,25 +130,25 @@ func TestWaitTaskReturnsEveryKindOfOutcome(t *testing.T) {
 		}
 		var waits sync.WaitGroup
 		for _, tc := range cases {
-			id := c.enqueue(tc.task).Job
+			id := c.Enqueue(tc.task).Job
 			waits.Go(func() {
-				got, err := c.client().WaitTask(t.Context(), id)
+				got, err := c.Client().WaitTask(t.Context(), id)
 				if err != nil || got.Kind != tc.kind || got.Job != id || !strings.Contains(got.Error, tc.error) {
 					t.Errorf("%s: got %+v, %v", id, got, err)
 				}
 			})
 		}
 		time.Sleep(time.Second)
-		c.must(c.client().CancelTask(t.Context(), "work~cancelled-running"))
-		c.must(c.client().CancelTask(t.Context(), "work~cancelled-waiting"))
+		c.Must(c.Client().CancelTask(t.Context(), "work~cancelled-running"))
+		c.Must(c.Client().CancelTask(t.Context(), "work~cancelled-waiting"))
 		waits.Wait()
 
-		if _, err := c.client().WaitTask(t.Context(), "work~missing"); !errors.Is(err, core.ErrNotFound) {
+		if _, err := c.Client().WaitTask(t.Context(), "work~missing"); !errors.Is(err, core.ErrNotFound) {
 			t.Errorf("a missing task: %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := c.client().WaitTask(ctx, c.enqueue(core.Task{}).Job); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := c.Client().WaitTask(ctx, c.Enqueue(core.Task{}).Job); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("an ended context: %v", err)
 		}
 	})
@@ -155,11 +156,11 @@ func TestWaitTaskReturnsEveryKindOfOutcome(t *testing.T) {
 
 func TestWaitTaskOutlastsTheRemovalOfACancelledTask(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		id := c.enqueue(core.Task{At: time.Now().Add(time.Hour)}).Job
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		id := c.Enqueue(core.Task{At: time.Now().Add(time.Hour)}).Job
 		time.Sleep(11 * time.Minute)
-		time.AfterFunc(time.Second, func() { c.must(c.client().CancelTask(t.Context(), id)) })
-		if got, err := c.client().WaitTask(t.Context(), id); err != nil || got.Kind != core.Cancelled || c.hasRecord(id) {
+		time.AfterFunc(time.Second, func() { c.Must(c.Client().CancelTask(t.Context(), id)) })
+		if got, err := c.Client().WaitTask(t.Context(), id); err != nil || got.Kind != core.Cancelled || hasRecord(c, id) {
 			t.Errorf("got %+v, %v", got, err)
 		}
 	})

@@ -13,53 +13,54 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
-// debounce enqueues the task "doc" with a delay of one second.
-func (c *cluster) debounce(payload int, task core.Task) core.Enqueued {
-	c.t.Helper()
+// enqueueDebounced enqueues the task "doc" with a delay of one second.
+func enqueueDebounced(c *clustertest.Cluster, payload int, task core.Task) core.Enqueued {
+	c.T.Helper()
 	task.ID = "doc"
 	task.Debounce = time.Second
-	got, err := work.Enqueue(c.t.Context(), c.client(), payload, task)
-	c.must(err)
+	got, err := clustertest.Work.Enqueue(c.T.Context(), c.Client(), payload, task)
+	c.Must(err)
 	return got
 }
 
 // expectPayloads checks the payloads with which a job's handler has started.
-func (c *cluster) expectPayloads(id string, want ...string) {
-	c.t.Helper()
+func expectPayloads(c *clustertest.Cluster, id string, want ...string) {
+	c.T.Helper()
 	var got []string
-	for _, run := range c.ran(id) {
+	for _, run := range c.Ran(id) {
 		got = append(got, string(run.Payload.Bytes()))
 	}
 	if !slices.Equal(got, want) {
-		c.t.Errorf("%s ran with the payloads %q, want %q", id, got, want)
+		c.T.Errorf("%s ran with the payloads %q, want %q", id, got, want)
 	}
 }
 
 func TestDebounceRunsTheLatestPayloadOnce(t *testing.T) {
 	t.Parallel()
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for i := range 50 {
-			if got := c.debounce(i, core.Task{}); got.Duplicate || got.Replaced != (i > 0) {
+			if got := enqueueDebounced(c, i, core.Task{}); got.Duplicate || got.Replaced != (i > 0) {
 				t.Fatalf("request %d: %+v", i, got)
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		c.expectPayloads("work~doc")
+		expectPayloads(c, "work~doc")
 		time.Sleep(time.Second)
-		c.expectPayloads("work~doc", "49")
+		expectPayloads(c, "work~doc", "49")
 	})
 }
 
 func TestDebounceStopsPostponingAtTheMaximumDelay(t *testing.T) {
 	t.Parallel()
-	withPods(t, 2, nil, func(_ *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, nil, func(_ *testing.T, c *clustertest.Cluster) {
 		for i := range 10 {
-			c.debounce(i, core.Task{MaxDelay: 3 * time.Second})
+			enqueueDebounced(c, i, core.Task{MaxDelay: 3 * time.Second})
 			time.Sleep(700 * time.Millisecond)
 		}
-		c.expectPayloads("work~doc", "4", "9")
+		expectPayloads(c, "work~doc", "4", "9")
 	})
 }
 
@@ -89,19 +90,19 @@ func TestDebounceRunsOnceMoreAfterAnyStart(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			withPods(t, 2, tc.work, func(t *testing.T, c *cluster) {
-				c.debounce(0, tc.task)
+			clustertest.WithPods(t, 2, tc.work, func(t *testing.T, c *clustertest.Cluster) {
+				enqueueDebounced(c, 0, tc.task)
 				time.Sleep(2 * time.Second)
-				if c.debounce(1, tc.task).Replaced || !c.debounce(2, tc.task).Replaced {
+				if enqueueDebounced(c, 1, tc.task).Replaced || !enqueueDebounced(c, 2, tc.task).Replaced {
 					t.Error("only the second request should replace a waiting one")
 				}
-				outcome, err := c.client().WaitTask(t.Context(), "work~doc")
-				c.must(err)
-				c.expectPayloads("work~doc", "0", "2")
-				if outcome.Kind != core.Succeeded || !outcome.Fire.Equal(c.ran("work~doc")[1].Fire) {
+				outcome, err := c.Client().WaitTask(t.Context(), "work~doc")
+				c.Must(err)
+				expectPayloads(c, "work~doc", "0", "2")
+				if outcome.Kind != core.Succeeded || !outcome.Fire.Equal(c.Ran("work~doc")[1].Fire) {
 					t.Errorf("the wait ended with %+v", outcome)
 				}
-				if runs := c.ran("work~doc"); strings.HasPrefix(name, "running") && runs[1].at.Sub(runs[0].at) < 8*time.Second {
+				if runs := c.Ran("work~doc"); strings.HasPrefix(name, "running") && runs[1].At.Sub(runs[0].At) < 8*time.Second {
 					t.Error("the two runs overlapped")
 				}
 			})
@@ -111,18 +112,18 @@ func TestDebounceRunsOnceMoreAfterAnyStart(t *testing.T) {
 
 func TestDebouncedTaskKeepsItsPlaceInABacklog(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(_ *testing.T, c *cluster) {
-		c.enqueueSlow(5, time.Second, core.Task{})
-		c.start(core.Options{Concurrency: 1, Drain: -1}, takesAsNamed)
-		c.debounce(0, core.Task{})
+	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
+		c.EnqueueSlow(5, time.Second, core.Task{})
+		c.Start(core.Options{Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
+		enqueueDebounced(c, 0, core.Task{})
 		time.Sleep(1500 * time.Millisecond)
-		c.enqueueSlow(30, time.Second, core.Task{})
+		c.EnqueueSlow(30, time.Second, core.Task{})
 		for i := 1; i <= 3; i++ {
-			c.debounce(i, core.Task{})
+			enqueueDebounced(c, i, core.Task{})
 			time.Sleep(time.Second)
 		}
 		time.Sleep(2 * time.Second)
-		c.expectPayloads("work~doc", "3")
+		expectPayloads(c, "work~doc", "3")
 	})
 }
 
@@ -142,24 +143,24 @@ func (s delayedStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, 
 // The clients are faster than the pod, so they would win every compare-and-set.
 func TestConstantRequestsDoNotStarveADebouncedTask(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.startWith(delayedStore{c.store.Connect()}, core.Options{}, nil)
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.StartWith(delayedStore{c.Store.Connect()}, core.Options{}, nil)
 		time.Sleep(time.Second)
-		client := c.client()
+		client := c.Client()
 		task := core.Task{ID: "doc", Debounce: 100 * time.Millisecond, MaxDelay: 200 * time.Millisecond}
 		var other core.Enqueued
 		for i, end := 0, time.Now().Add(5*time.Second); time.Now().Before(end); i++ {
-			_, err := work.Enqueue(t.Context(), client, i, task)
-			c.must(err)
+			_, err := clustertest.Work.Enqueue(t.Context(), client, i, task)
+			c.Must(err)
 			if i == 500 {
-				other = c.enqueue(core.Task{})
+				other = c.Enqueue(core.Task{})
 			}
 			time.Sleep(3 * time.Millisecond)
 		}
-		if n := len(c.ran("work~doc")); n < 5 {
+		if n := len(c.Ran("work~doc")); n < 5 {
 			t.Errorf("the task ran %d times in five seconds", n)
 		}
-		if runs := c.ran(other.Job); len(runs) != 1 || runs[0].at.Sub(other.Fire) > 100*time.Millisecond {
+		if runs := c.Ran(other.Job); len(runs) != 1 || runs[0].At.Sub(other.Fire) > 100*time.Millisecond {
 			t.Errorf("another task of the lane was delayed: %v", runs)
 		}
 	})
@@ -180,9 +181,9 @@ func TestInvalidDebounceOrDeadline(t *testing.T) {
 		{"at", core.Task{At: now, Deadline: now}},
 		{"deadline", core.Task{Deadline: now.AddDate(500, 0, 0)}},
 	}
-	client := newCluster(t).client()
+	client := clustertest.New(t).Client()
 	for _, tc := range cases {
-		_, err := work.Enqueue(t.Context(), client, 1, tc.task)
+		_, err := clustertest.Work.Enqueue(t.Context(), client, 1, tc.task)
 		if invalid, ok := errors.AsType[*core.FieldError](err); !ok || invalid.Field != tc.field || invalid.Remedy == "" {
 			t.Errorf("%+v: got %v, want an error for %s", tc.task, err, tc.field)
 		}
@@ -201,20 +202,20 @@ func TestDebounceAfterAManualRetry(t *testing.T) {
 		return nil
 	}
 	for _, pause := range []time.Duration{0, time.Second} { // the retry is still waiting, or has succeeded
-		withPods(t, 1, failsOnce, func(t *testing.T, c *cluster) {
-			c.debounce(0, core.Task{})
+		clustertest.WithPods(t, 1, failsOnce, func(t *testing.T, c *clustertest.Cluster) {
+			enqueueDebounced(c, 0, core.Task{})
 			time.Sleep(2 * time.Second)
 			if pause == 0 {
-				c.stopAll()
+				c.StopAll()
 			}
-			_, err := c.client().RetryTask(t.Context(), "work~doc")
-			c.must(err)
+			_, err := c.Client().RetryTask(t.Context(), "work~doc")
+			c.Must(err)
 			time.Sleep(pause)
-			c.debounce(1, core.Task{})
-			c.start(core.Options{}, failsOnce)
-			_, err = c.client().WaitTask(t.Context(), "work~doc")
-			c.must(err)
-			if runs := c.ran("work~doc"); string(runs[len(runs)-1].Payload.Bytes()) != "1" {
+			enqueueDebounced(c, 1, core.Task{})
+			c.Start(core.Options{}, failsOnce)
+			_, err = c.Client().WaitTask(t.Context(), "work~doc")
+			c.Must(err)
+			if runs := c.Ran("work~doc"); string(runs[len(runs)-1].Payload.Bytes()) != "1" {
 				t.Error("the wait ended before the latest payload had run")
 			}
 		})
@@ -223,23 +224,23 @@ func TestDebounceAfterAManualRetry(t *testing.T) {
 
 func TestDebounceDoesNotPostponeATaskPastItsDeadline(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, nil, func(_ *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(_ *testing.T, c *clustertest.Cluster) {
 		task := core.Task{Deadline: time.Now().Add(1500 * time.Millisecond)}
-		c.debounce(0, task)
+		enqueueDebounced(c, 0, task)
 		time.Sleep(800 * time.Millisecond)
-		c.debounce(1, task)
+		enqueueDebounced(c, 1, task)
 		time.Sleep(2 * time.Second)
-		c.expectPayloads("work~doc", "1")
+		expectPayloads(c, "work~doc", "1")
 	})
 }
 
 func TestExportKeepsTheRunThatFollowsARunningAttempt(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, actsAsLabelled, func(t *testing.T, c *cluster) {
-		c.debounce(0, core.Task{})
+	clustertest.WithPods(t, 1, actsAsLabelled, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueDebounced(c, 0, core.Task{})
 		time.Sleep(2 * time.Second)
-		next := c.debounce(1, core.Task{})
-		if got := c.job(next.Job).Progress; !got.Due.Equal(next.Fire) {
+		next := enqueueDebounced(c, 1, core.Task{})
+		if got := c.Job(next.Job).Progress; !got.Due.Equal(next.Fire) {
 			t.Errorf("got %+v, want %v to be due", got, next.Fire)
 		}
 	})
@@ -248,9 +249,9 @@ func TestExportKeepsTheRunThatFollowsARunningAttempt(t *testing.T) {
 // The store needs far longer for a read and a write than the time between two calls.
 func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 	t.Parallel()
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		client, err := core.New(delayedStore{c.store.Connect()}, nil)
-		c.must(err)
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		client, err := core.New(delayedStore{c.Store.Connect()}, nil)
+		c.Must(err)
 		const calls = 2000
 		var callers sync.WaitGroup
 		var notReplaced atomic.Int32
@@ -262,7 +263,7 @@ func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
-				switch got, err := work.Enqueue(ctx, client, i, task); {
+				switch got, err := clustertest.Work.Enqueue(ctx, client, i, task); {
 				case err != nil && timeout == time.Second:
 					t.Errorf("call %d: %v", i, err)
 				case err == nil && !got.Replaced:
@@ -273,7 +274,7 @@ func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 		}
 		callers.Wait()
 		time.Sleep(2 * time.Second)
-		c.expectPayloads("work~doc", strconv.Itoa(calls-1))
+		expectPayloads(c, "work~doc", strconv.Itoa(calls-1))
 		if n := notReplaced.Load(); n != 1 {
 			t.Errorf("%d calls did not report a replacement, want one for the one run", n)
 		}
@@ -313,14 +314,14 @@ func TestConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
 	for _, roundTrip := range []time.Duration{5 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond} {
 		t.Run(roundTrip.String(), func(t *testing.T) {
 			t.Parallel()
-			withCluster(t, func(t *testing.T, c *cluster) { debounceConstantly(t, c, roundTrip) })
+			clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) { debounceConstantly(t, c, roundTrip) })
 		})
 	}
 }
 
-func debounceConstantly(t *testing.T, c *cluster, roundTrip time.Duration) {
+func debounceConstantly(t *testing.T, c *clustertest.Cluster, roundTrip time.Duration) {
 	t.Helper()
-	c.startWith(roundTripStore{c.store.Connect(), roundTrip}, core.Options{}, nil)
+	c.StartWith(roundTripStore{c.Store.Connect(), roundTrip}, core.Options{}, nil)
 	clock.Sleep(t.Context(), 5*time.Second)
 	task := core.Task{Handler: "work", ID: "doc", Group: "g", Debounce: 500 * time.Millisecond, MaxDelay: time.Second}
 	const wantRuns = 20
@@ -328,7 +329,7 @@ func debounceConstantly(t *testing.T, c *cluster, roundTrip time.Duration) {
 	end := time.Now().Add(wantRuns * cycle)
 	var callers sync.WaitGroup
 	for range 4 {
-		client := c.clientOf(roundTripStore{c.store.Connect(), roundTrip})
+		client := clientOf(c, roundTripStore{c.Store.Connect(), roundTrip})
 		callers.Go(func() {
 			calls := 0
 			for ; time.Now().Before(end); calls++ {
@@ -343,13 +344,13 @@ func debounceConstantly(t *testing.T, c *cluster, roundTrip time.Duration) {
 		clock.Sleep(t.Context(), roundTrip*3/4)
 	}
 	clock.Sleep(t.Context(), 3*cycle)
-	other := c.enqueue(core.Task{Group: "g"})
+	other := c.Enqueue(core.Task{Group: "g"})
 	clock.Sleep(t.Context(), 2*cycle)
-	if len(c.ran(other.Job)) != 1 {
+	if len(c.Ran(other.Job)) != 1 {
 		t.Errorf("another task of the group has not run")
 	}
 	callers.Wait()
-	if runs := len(c.ran("work~doc")); runs < wantRuns {
+	if runs := len(c.Ran("work~doc")); runs < wantRuns {
 		t.Errorf("the task ran %d times, want at least %d", runs, wantRuns)
 	}
 }

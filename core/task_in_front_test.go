@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // An entryCountingStore counts the entries that are read from the due index.
@@ -25,14 +26,14 @@ func (s *entryCountingStore) Due(ctx context.Context, q core.DueQuery) ([]core.R
 }
 
 func TestTaskInFrontReadsOnlyTheStartOfABacklog(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		client := c.client()
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		client := c.Client()
 		for i := 3000; i > 0; i-- { // the keys have the opposite order
-			c.enqueueFrom(client, orderedTask(fmt.Sprintf("%04d", i)))
+			enqueueFrom(c, client, orderedTask(fmt.Sprintf("%04d", i)))
 			time.Sleep(10 * time.Microsecond)
 		}
-		store := &entryCountingStore{Store: c.store.Connect()}
-		front, err := c.clientOf(store).TaskInFront(t.Context(), "work~0001")
+		store := &entryCountingStore{Store: c.Store.Connect()}
+		front, err := clientOf(c, store).TaskInFront(t.Context(), "work~0001")
 		if front != "work~3000" || err != nil || store.entries > 2000 {
 			t.Errorf("got %q, %v after reading %d entries", front, err, store.entries)
 		}
@@ -40,11 +41,11 @@ func TestTaskInFrontReadsOnlyTheStartOfABacklog(t *testing.T) {
 }
 
 func TestTaskInFrontNeedsAccessToBothTasks(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		client := c.client()
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		client := c.Client()
 		handlers := []string{"first", "second"}
 		for _, handler := range handlers {
-			c.enqueueFrom(client, core.Task{Handler: handler, ID: "a", Group: "g", Ordered: true})
+			enqueueFrom(c, client, core.Task{Handler: handler, ID: "a", Group: "g", Ordered: true})
 		}
 		for _, handler := range handlers {
 			ctx := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Handlers: []string{handler}}})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
@@ -36,144 +37,144 @@ func (s *ticketStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, e
 	return applied, err
 }
 
-func (c *cluster) clientOf(store core.Store) *core.Scheduler {
-	c.t.Helper()
+func clientOf(c *clustertest.Cluster, store core.Store) *core.Scheduler {
+	c.T.Helper()
 	s, err := core.New(store, nil)
-	c.must(err)
+	c.Must(err)
 	return s
 }
 
-func (c *cluster) clientAhead(ahead time.Duration) *core.Scheduler {
-	return c.clientOf(&ticketStore{Store: c.store.Connect(), ahead: ahead})
+func clientAhead(c *clustertest.Cluster, ahead time.Duration) *core.Scheduler {
+	return clientOf(c, &ticketStore{Store: c.Store.Connect(), ahead: ahead})
 }
 
 func orderedTask(id string) core.Task {
 	return core.Task{Handler: "work", ID: id, Group: "g", Ordered: true}
 }
 
-func (c *cluster) enqueueFrom(client *core.Scheduler, task core.Task) {
-	c.t.Helper()
-	_, err := client.Enqueue(c.t.Context(), task)
-	c.must(err)
+func enqueueFrom(c *clustertest.Cluster, client *core.Scheduler, task core.Task) {
+	c.T.Helper()
+	_, err := client.Enqueue(c.T.Context(), task)
+	c.Must(err)
 }
 
 // enqueueSkewed enqueues a task for each letter, from a fast and an exact client in turn.
-func (c *cluster) enqueueSkewed(ids string, task core.Task) {
-	c.t.Helper()
-	clients := []*core.Scheduler{c.clientAhead(time.Second), c.clientOf(&ticketStore{Store: c.store.Connect(), lossy: true})}
+func enqueueSkewed(c *clustertest.Cluster, ids string, task core.Task) {
+	c.T.Helper()
+	clients := []*core.Scheduler{clientAhead(c, time.Second), clientOf(c, &ticketStore{Store: c.Store.Connect(), lossy: true})}
 	for i, id := range ids {
 		task.ID = string(id)
-		c.enqueueFrom(clients[i%2], task)
+		enqueueFrom(c, clients[i%2], task)
 	}
 }
 
 // expectLetters waits ten seconds, and checks the one-letter IDs of the tasks that have started.
-func (c *cluster) expectLetters(want string) {
-	c.t.Helper()
-	clock.Sleep(c.t.Context(), 10*time.Second)
+func expectLetters(c *clustertest.Cluster, want string) {
+	c.T.Helper()
+	clock.Sleep(c.T.Context(), 10*time.Second)
 	var got strings.Builder
-	for _, run := range c.ran("") {
+	for _, run := range c.Ran("") {
 		got.WriteString(strings.TrimPrefix(run.Job, "work~"))
 	}
 	if got.String() != want {
-		c.t.Errorf("the tasks started in the order %q, want %q", got.String(), want)
+		c.T.Errorf("the tasks started in the order %q, want %q", got.String(), want)
 	}
 }
 
 func TestTicketsOrderTheTasksOfSkewedClients(t *testing.T) {
 	t.Parallel()
 	for _, delay := range []time.Duration{0, 500 * time.Millisecond, 5 * time.Second} {
-		withCluster(t, func(t *testing.T, c *cluster) {
+		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 			task := orderedTask("")
 			task.At = time.Now().Add(delay)
-			c.enqueueSkewed("fedcba", task)
-			c.must(c.client().CancelTask(t.Context(), "work~e"))
+			enqueueSkewed(c, "fedcba", task)
+			c.Must(c.Client().CancelTask(t.Context(), "work~e"))
 			task.ID = "e"
-			c.enqueue(task)
-			c.start(core.Options{}, nil)
-			c.expectLetters("fdcbae")
+			c.Enqueue(task)
+			c.Start(core.Options{}, nil)
+			expectLetters(c, "fdcbae")
 		})
 	}
 }
 
 func TestTicketsOrderRescheduledAndRetriedTasks(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.enqueueSkewed("dcba", orderedTask(""))
-		c.start(core.Options{}, func(context.Context, core.Run) error { return core.Permanent(errors.New("failed")) })
-		c.expectLetters("dcba")
-		c.stopAll()
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		enqueueSkewed(c, "dcba", orderedTask(""))
+		c.Start(core.Options{}, func(context.Context, core.Run) error { return core.Permanent(errors.New("failed")) })
+		expectLetters(c, "dcba")
+		c.StopAll()
 
-		c.enqueueSkewed("zyx", orderedTask(""))
-		_, err := c.client().RetryTask(t.Context(), "work~b")
-		c.must(err)
-		_, err = c.client().ChangeTasks(t.Context(), core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Group: "g"}})
-		c.must(err)
-		_, err = c.client().RescheduleTask(t.Context(), "work~y", time.Time{})
-		c.must(err)
-		c.start(core.Options{}, nil)
-		c.expectLetters("dcba" + "zxbdcay")
+		enqueueSkewed(c, "zyx", orderedTask(""))
+		_, err := c.Client().RetryTask(t.Context(), "work~b")
+		c.Must(err)
+		_, err = c.Client().ChangeTasks(t.Context(), core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Group: "g"}})
+		c.Must(err)
+		_, err = c.Client().RescheduleTask(t.Context(), "work~y", time.Time{})
+		c.Must(err)
+		c.Start(core.Options{}, nil)
+		expectLetters(c, "dcba"+"zxbdcay")
 	})
 }
 
 func TestTicketOfAFastClockDelaysNoOtherGroup(t *testing.T) {
 	t.Parallel()
 	for _, ahead := range []time.Duration{time.Hour, 400 * 24 * time.Hour} {
-		withCluster(t, func(_ *testing.T, c *cluster) {
-			c.enqueueFrom(c.clientAhead(ahead), core.Task{Handler: "work", Group: "other", Ordered: true})
-			c.enqueueSkewed("dcba", orderedTask(""))
-			c.start(core.Options{}, nil)
-			c.expectLetters("dcba")
+		clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
+			enqueueFrom(c, clientAhead(c, ahead), core.Task{Handler: "work", Group: "other", Ordered: true})
+			enqueueSkewed(c, "dcba", orderedTask(""))
+			c.Start(core.Options{}, nil)
+			expectLetters(c, "dcba")
 		})
 	}
 }
 
 func TestTicketsSurviveAnImport(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		source := newCluster(t)
-		source.enqueueSkewed("dcba", orderedTask(""))
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		source := clustertest.New(t)
+		enqueueSkewed(source, "dcba", orderedTask(""))
 		for _, id := range "abcd" {
-			status := source.job(work.TaskID(string(id)))
-			for result, err := range c.client().PutAll(t.Context(), []core.Job{status.Job}, core.PutOptions{Progress: map[string]core.Progress{status.ID: status.Progress}}) {
-				c.must(errors.Join(err, result.Err))
+			status := source.Job(clustertest.Work.TaskID(string(id)))
+			for result, err := range c.Client().PutAll(t.Context(), []core.Job{status.Job}, core.PutOptions{Progress: map[string]core.Progress{status.ID: status.Progress}}) {
+				c.Must(errors.Join(err, result.Err))
 			}
 		}
-		c.start(core.Options{}, nil)
-		c.expectLetters("dcba")
+		c.Start(core.Options{}, nil)
+		expectLetters(c, "dcba")
 	})
 }
 
 func TestTicketsContinueAfterAMigration(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		source := newCluster(t)
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		source := clustertest.New(t)
 		other := core.Task{Handler: "work", Group: "other", Ordered: true, At: time.Now().Add(2 * time.Hour)}
-		source.enqueueFrom(source.clientAhead(time.Hour), other)
-		source.enqueueSkewed("dc", orderedTask(""))
-		c.start(core.Options{Standby: true}, nil)
+		enqueueFrom(source, clientAhead(source, time.Hour), other)
+		enqueueSkewed(source, "dc", orderedTask(""))
+		c.Start(core.Options{Standby: true}, nil)
 		time.Sleep(time.Second)
-		c.enqueue(other) // the target has its own clock
-		last := source.job("work~c").Progress.Ticket
-		_, err := source.client().MigrateTo(t.Context(), c.client(), core.MigrateOptions{})
-		c.must(err)
-		if next := c.job(c.enqueue(other).Job).Progress.Ticket; !next.After(last) {
+		c.Enqueue(other) // the target has its own clock
+		last := source.Job("work~c").Progress.Ticket
+		_, err := source.Client().MigrateTo(t.Context(), c.Client(), core.MigrateOptions{})
+		c.Must(err)
+		if next := c.Job(c.Enqueue(other).Job).Progress.Ticket; !next.After(last) {
 			t.Errorf("the ticket %v follows %v", next, last)
 		}
-		c.expectLetters("dc")
+		expectLetters(c, "dc")
 	})
 }
 
 func TestTicketedTaskEntersItsLaneWhenAMigrationReleasesIt(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		target, err := core.New(c.store.Connect(), &core.Options{Standby: true})
-		c.must(err)
-		c.enqueueFrom(target, orderedTask("a"))
-		_, err = newCluster(t).client().MigrateTo(t.Context(), target, core.MigrateOptions{AllowUnserved: true})
-		c.must(err)
-		recs, err := c.store.Get(t.Context(), core.GetQuery{Keys: []string{"job/work~a"}})
-		c.must(err)
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		target, err := core.New(c.Store.Connect(), &core.Options{Standby: true})
+		c.Must(err)
+		enqueueFrom(c, target, orderedTask("a"))
+		_, err = clustertest.New(t).Client().MigrateTo(t.Context(), target, core.MigrateOptions{AllowUnserved: true})
+		c.Must(err)
+		recs, err := c.Store.Get(t.Context(), core.GetQuery{Keys: []string{"job/work~a"}})
+		c.Must(err)
 		if recs[0].Queue != keyspace.WaitingQueue {
 			t.Errorf("the task is in the index queue %q", recs[0].Queue)
 		}
@@ -182,7 +183,7 @@ func TestTicketedTaskEntersItsLaneWhenAMigrationReleasesIt(t *testing.T) {
 
 func TestTicketCostsAtMostTwoWritesUnderContention(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		var mu sync.Mutex
 		var latest clock.Micros // of the calls that have returned
 		advance := func(ticket clock.Micros) clock.Micros {
@@ -193,13 +194,13 @@ func TestTicketCostsAtMostTwoWritesUnderContention(t *testing.T) {
 		}
 		var callers sync.WaitGroup
 		for i := range 8 {
-			store := &ticketStore{Store: delayedStore{c.store.Connect()}, ahead: time.Duration(i) * time.Second}
-			client := c.clientOf(store)
+			store := &ticketStore{Store: delayedStore{c.Store.Connect()}, ahead: time.Duration(i) * time.Second}
+			client := clientOf(c, store)
 			callers.Go(func() {
 				for range 50 {
 					before := advance(0)
 					task, err := client.Enqueue(t.Context(), orderedTask(""))
-					ticket := clock.FromTime(c.job(task.Job).Progress.Ticket)
+					ticket := clock.FromTime(c.Job(task.Job).Progress.Ticket)
 					if writes := store.writes.Swap(0); err != nil || ticket <= before || writes > 2 {
 						t.Errorf("got the ticket %d after %d with %d writes: %v", ticket, before, writes, err)
 					}
@@ -213,13 +214,13 @@ func TestTicketCostsAtMostTwoWritesUnderContention(t *testing.T) {
 
 func TestTicketIsSharedByARoundOfEnqueueAll(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		round := make([]core.Task, 600)
 		for i := range round {
 			round[i] = core.Task{Handler: "work", Group: fmt.Sprint("g", i), Ordered: true}
 		}
-		store := &ticketStore{Store: delayedStore{c.store.Connect()}}
-		_, err := c.clientOf(store).EnqueueAll(t.Context(), slices.Repeat(round, 3))
+		store := &ticketStore{Store: delayedStore{c.Store.Connect()}}
+		_, err := clientOf(c, store).EnqueueAll(t.Context(), slices.Repeat(round, 3))
 		if writes := store.writes.Load(); err != nil || writes != 3 {
 			t.Errorf("three rounds took %d tickets: %v", writes, err)
 		}
@@ -229,19 +230,19 @@ func TestTicketIsSharedByARoundOfEnqueueAll(t *testing.T) {
 func TestEditedTasksKeepTheirPlaces(t *testing.T) {
 	t.Parallel()
 	for _, ordered := range []bool{false, true} {
-		withCluster(t, func(_ *testing.T, c *cluster) {
-			client := c.client()
+		clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
+			client := c.Client()
 			for _, id := range "dcba" {
-				c.enqueueFrom(client, core.Task{Handler: "work", ID: string(id), Group: "g", Ordered: ordered})
+				enqueueFrom(c, client, core.Task{Handler: "work", ID: string(id), Group: "g", Ordered: ordered})
 			}
 			for _, id := range []string{"work~b", "work~d"} {
 				time.Sleep(time.Second)
-				job := c.job(id).Job
+				job := c.Job(id).Job
 				job.Timeout = time.Minute
-				c.put(job)
+				c.Put(job)
 			}
-			c.start(core.Options{}, nil)
-			c.expectLetters("dcba")
+			c.Start(core.Options{}, nil)
+			expectLetters(c, "dcba")
 		})
 	}
 }
@@ -256,22 +257,22 @@ func TestRetryTaskStartsAWaitingAttemptNow(t *testing.T) {
 				}
 				return nil
 			}
-			withPods(t, 2, handler, func(t *testing.T, c *cluster) {
-				client := c.client()
+			clustertest.WithPods(t, 2, handler, func(t *testing.T, c *clustertest.Cluster) {
+				client := c.Client()
 				for _, id := range "cba" {
-					c.enqueueFrom(client, core.Task{Handler: "work", ID: string(id), Group: "g", Ordered: ordered, Retry: core.Retry{Delay: time.Hour}})
+					enqueueFrom(c, client, core.Task{Handler: "work", ID: string(id), Group: "g", Ordered: ordered, Retry: core.Retry{Delay: time.Hour}})
 				}
-				c.expectLetters(want[0])
+				expectLetters(c, want[0])
 				asked := time.Now()
 				trigger, err := client.RetryTask(t.Context(), "work~c")
-				c.must(err)
+				c.Must(err)
 				if _, err := client.RetryTask(t.Context(), "work~c"); !errors.Is(err, core.ErrInvalid) {
 					t.Errorf("the repeated call returned %v", err)
 				}
-				c.expectLetters(want[1])
-				runs := c.ran("work~c")
-				if last := runs[len(runs)-1]; last.Attempt != 2 || !trigger.Fire.Equal(runs[0].Fire) || last.at.Sub(asked) > time.Second {
-					t.Errorf("attempt %d of %v started after %v", last.Attempt, trigger, last.at.Sub(asked))
+				expectLetters(c, want[1])
+				runs := c.Ran("work~c")
+				if last := runs[len(runs)-1]; last.Attempt != 2 || !trigger.Fire.Equal(runs[0].Fire) || last.At.Sub(asked) > time.Second {
+					t.Errorf("attempt %d of %v started after %v", last.Attempt, trigger, last.At.Sub(asked))
 				}
 			})
 		}

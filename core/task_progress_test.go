@@ -8,19 +8,20 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 func TestProducerSeesATasksProgressAndEnd(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		export := func(ctx context.Context, run core.Run) error {
 			err := run.SaveCheckpoint(ctx, core.JSON(run.Attempt))
 			time.Sleep(10 * time.Second)
 			return errors.Join(err, errors.New("failed"))
 		}
-		c.start(core.Options{}, export)
+		c.Start(core.Options{}, export)
 		time.Sleep(2 * time.Second)
-		id := c.enqueue(core.Task{At: time.Now().Add(5 * time.Second), Retry: core.Retry{Max: 1}}).Job
+		id := c.Enqueue(core.Task{At: time.Now().Add(5 * time.Second), Retry: core.Retry{Max: 1}}).Job
 		type view struct {
 			state               core.TaskState
 			checkpoint          string
@@ -33,12 +34,12 @@ func TestProducerSeesATasksProgressAndEnd(t *testing.T) {
 			{core.TaskRunning, "2", true, false},
 			{core.TaskFailed, "2", true, true},
 		} {
-			status := c.job(id)
+			status := c.Job(id)
 			if len(status.Pending) > 0 && string(status.Pending[0].Checkpoint.Bytes()) != want.checkpoint {
 				t.Errorf("the %s run has the checkpoint %q", want.state, status.Pending[0].Checkpoint.Bytes())
 			}
 			text, err := json.Marshal(status)
-			c.must(errors.Join(err, json.Unmarshal(text, &status)))
+			c.Must(errors.Join(err, json.Unmarshal(text, &status)))
 			got := view{status.TaskState(time.Now()), string(status.Checkpoint.Bytes()), status.ScheduleEnded(), status.Done()}
 			if got != want {
 				t.Errorf("got %+v, want %+v", got, want)
@@ -50,19 +51,19 @@ func TestProducerSeesATasksProgressAndEnd(t *testing.T) {
 
 func TestWaitTaskInAHandlerBlocksAFullPod(t *testing.T) {
 	t.Parallel()
-	withCluster(t, func(t *testing.T, c *cluster) {
-		parent := c.enqueue(core.Task{Priority: 1, Timeout: time.Minute, AtMostOnce: true}).Job
-		child := c.enqueue(core.Task{At: time.Now().Add(10 * time.Second)}).Job
-		c.start(core.Options{Concurrency: 1}, func(ctx context.Context, run core.Run) error {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		parent := c.Enqueue(core.Task{Priority: 1, Timeout: time.Minute, AtMostOnce: true}).Job
+		child := c.Enqueue(core.Task{At: time.Now().Add(10 * time.Second)}).Job
+		c.Start(core.Options{Concurrency: 1}, func(ctx context.Context, run core.Run) error {
 			if run.Job == child {
 				return nil
 			}
-			_, err := c.client().WaitTask(ctx, child)
+			_, err := c.Client().WaitTask(ctx, child)
 			return err
 		})
 		time.Sleep(50 * time.Second)
-		c.expectStarts(parent)
+		c.ExpectStarts(parent)
 		time.Sleep(20 * time.Second)
-		c.expectStarts(parent, child)
+		c.ExpectStarts(parent, child)
 	})
 }

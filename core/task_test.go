@@ -11,55 +11,34 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-const work core.Kind[int] = "work"
-
-func (c *cluster) enqueue(task core.Task) core.Enqueued {
-	c.t.Helper()
-	e, err := work.Enqueue(c.t.Context(), c.client(), 1, task)
-	c.must(err)
-	return e
-}
-
 // hasRecord reports whether the store has a record for the job.
-func (c *cluster) hasRecord(id string) bool {
-	recs, err := c.store.Get(c.t.Context(), core.GetQuery{Keys: []string{"job/" + id}})
-	c.must(err)
+func hasRecord(c *clustertest.Cluster, id string) bool {
+	recs, err := c.Store.Get(c.T.Context(), core.GetQuery{Keys: []string{"job/" + id}})
+	c.Must(err)
 	return recs[0].Version != 0
 }
 
-func (c *cluster) failedTasks() (list []core.JobStatus) {
-	for js, err := range c.client().FailedTasks(c.t.Context()) {
-		c.must(err)
-		list = append(list, js)
-	}
-	return list
-}
-
-func untilCancelled(ctx context.Context, _ core.Run) error {
-	<-ctx.Done()
-	return context.Cause(ctx)
-}
-
 func TestEnqueueRunsOnceAtItsTime(t *testing.T) {
-	withPods(t, 3, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 3, nil, func(t *testing.T, c *clustertest.Cluster) {
 		now := time.Now()
 		want := map[string]time.Time{
-			c.enqueue(core.Task{}).Job:                              now,
-			c.enqueue(core.Task{At: now.AddDate(-60, 0, 0)}).Job:    now,
-			c.enqueue(core.Task{At: now.Add(time.Second)}).Job:      now.Add(time.Second),
-			c.enqueue(core.Task{At: now.Add(12 * time.Minute)}).Job: now.Add(12 * time.Minute), // not announced
+			c.Enqueue(core.Task{}).Job:                              now,
+			c.Enqueue(core.Task{At: now.AddDate(-60, 0, 0)}).Job:    now,
+			c.Enqueue(core.Task{At: now.Add(time.Second)}).Job:      now.Add(time.Second),
+			c.Enqueue(core.Task{At: now.Add(12 * time.Minute)}).Job: now.Add(12 * time.Minute), // not announced
 		}
-		own, err := work.Enqueue(t.Context(), c.pods[0].Scheduler, 1, core.Task{ID: "auth0|123"})
-		if c.must(err); own.Job != work.TaskID("auth0|123") {
+		own, err := clustertest.Work.Enqueue(t.Context(), c.Pods[0].Scheduler, 1, core.Task{ID: "auth0|123"})
+		if c.Must(err); own.Job != clustertest.Work.TaskID("auth0|123") {
 			t.Errorf("the job ID is %q", own.Job)
 		}
 		want[own.Job] = now
 		time.Sleep(13 * time.Minute)
 		for id, at := range want {
-			if ran := c.ran(id); len(ran) != 1 || ran[0].at.Sub(at).Abs() > 5*time.Millisecond {
+			if ran := c.Ran(id); len(ran) != 1 || ran[0].At.Sub(at).Abs() > 5*time.Millisecond {
 				t.Errorf("%s ran %+v, want once at %v", id, ran, at)
 			}
 		}
@@ -67,14 +46,14 @@ func TestEnqueueRunsOnceAtItsTime(t *testing.T) {
 }
 
 func TestEnqueueIsIdempotentUntilTheTaskExpires(t *testing.T) {
-	withPods(t, 2, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		task := core.Task{ID: "order-1", Retention: 2 * time.Minute}
 		var created atomic.Int64
 		var wg sync.WaitGroup
-		shared := c.client()
+		shared := c.Client()
 		for range 20 {
 			wg.Go(func() {
-				if e, err := work.Enqueue(t.Context(), shared, 1, task); err != nil || e.Fire.IsZero() {
+				if e, err := clustertest.Work.Enqueue(t.Context(), shared, 1, task); err != nil || e.Fire.IsZero() {
 					t.Error(e, err)
 				} else if !e.Duplicate {
 					created.Add(1)
@@ -83,21 +62,21 @@ func TestEnqueueIsIdempotentUntilTheTaskExpires(t *testing.T) {
 		}
 		wg.Wait()
 		time.Sleep(119 * time.Second)
-		if e := c.enqueue(task); !e.Duplicate || created.Load() != 1 || len(c.ran("")) != 1 {
-			t.Errorf("within the retention: %+v, created %d times, ran %d times", e, created.Load(), len(c.ran("")))
+		if e := c.Enqueue(task); !e.Duplicate || created.Load() != 1 || len(c.Ran("")) != 1 {
+			t.Errorf("within the retention: %+v, created %d times, ran %d times", e, created.Load(), len(c.Ran("")))
 		}
-		if time.Sleep(3 * time.Second); c.hasRecord(work.TaskID("order-1")) {
+		if time.Sleep(3 * time.Second); hasRecord(c, clustertest.Work.TaskID("order-1")) {
 			t.Error("the task outlived its retention")
 		}
-		e := c.enqueue(task)
-		if time.Sleep(time.Second); e.Duplicate || len(c.ran("")) != 2 {
-			t.Errorf("after the retention: %+v, ran %d times", e, len(c.ran("")))
+		e := c.Enqueue(task)
+		if time.Sleep(time.Second); e.Duplicate || len(c.Ran("")) != 2 {
+			t.Errorf("after the retention: %+v, ran %d times", e, len(c.Ran("")))
 		}
 	})
 }
 
 func TestInvalidTasks(t *testing.T) {
-	s := newCluster(t).client()
+	s := clustertest.New(t).Client()
 	for field, task := range map[string]core.Task{
 		"handler":      {},
 		"id":           {Handler: "work", ID: strings.Repeat("x", 196)},
@@ -124,61 +103,61 @@ func TestInvalidTasks(t *testing.T) {
 
 func TestTaskSurvivesDeploysACrashAndAnOutage(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		defer c.stopAll()
-		id := c.enqueue(core.Task{Retry: core.Retry{Max: -1}}).Job
+		c := clustertest.New(t)
+		defer c.StopAll()
+		id := c.Enqueue(core.Task{Retry: core.Retry{Max: -1}}).Job
 		time.Sleep(30 * 24 * time.Hour)
 		const deploys = 6 // more than the limit on takeovers
 		for range deploys {
-			p := c.start(core.Options{Drain: time.Second}, untilCancelled)
+			p := c.Start(core.Options{Drain: time.Second}, clustertest.UntilCancelled)
 			time.Sleep(3 * time.Second)
-			p.stop()
-			if err := p.wait(); !errors.Is(err, core.ErrDrained) {
+			p.Stop()
+			if err := p.WaitForExit(); !errors.Is(err, core.ErrDrained) {
 				t.Fatal(err)
 			}
 		}
-		p := c.start(core.Options{}, untilCancelled)
+		p := c.Start(core.Options{}, clustertest.UntilCancelled)
 		time.Sleep(3 * time.Second)
-		p.kill()
-		c.start(core.Options{}, nil)
+		p.Kill()
+		c.Start(core.Options{}, nil)
 		time.Sleep(30 * time.Second)
-		if js := c.job(id); js.Counts.Succeeded != 1 || js.Counts.Fires != 1 || len(c.ran(id)) != deploys+2 {
-			t.Errorf("%d attempts ran: %+v", len(c.ran(id)), js.Counts)
+		if js := c.Job(id); js.Counts.Succeeded != 1 || js.Counts.Fires != 1 || len(c.Ran(id)) != deploys+2 {
+			t.Errorf("%d attempts ran: %+v", len(c.Ran(id)), js.Counts)
 		}
 	})
 }
 
 func TestRescheduleAndCancelTask(t *testing.T) {
-	withPods(t, 2, func(ctx context.Context, run core.Run) error {
-		if run.Job == work.TaskID("long") {
-			return untilCancelled(ctx, run)
+	clustertest.WithPods(t, 2, func(ctx context.Context, run core.Run) error {
+		if run.Job == clustertest.Work.TaskID("long") {
+			return clustertest.UntilCancelled(ctx, run)
 		}
 		return nil
-	}, func(t *testing.T, c *cluster) {
-		s, ctx, now := c.client(), t.Context(), time.Now()
-		later := c.enqueue(core.Task{ID: "later", At: now.Add(time.Minute)}).Job
-		sooner := c.enqueue(core.Task{ID: "sooner", At: now.Add(time.Hour)}).Job
-		never := c.enqueue(core.Task{ID: "never", At: now.Add(time.Minute)}).Job
-		long := c.enqueue(core.Task{ID: "long"}).Job
+	}, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx, now := c.Client(), t.Context(), time.Now()
+		later := c.Enqueue(core.Task{ID: "later", At: now.Add(time.Minute)}).Job
+		sooner := c.Enqueue(core.Task{ID: "sooner", At: now.Add(time.Hour)}).Job
+		never := c.Enqueue(core.Task{ID: "never", At: now.Add(time.Minute)}).Job
+		long := c.Enqueue(core.Task{ID: "long"}).Job
 		for id, at := range map[string]time.Time{later: now.Add(2 * time.Minute), sooner: now} {
 			if trigger, err := s.RescheduleTask(ctx, id, at); err != nil || !trigger.Fire.Equal(at) {
 				t.Fatal(trigger, err)
 			}
 		}
-		c.must(s.CancelTask(ctx, never))
+		c.Must(s.CancelTask(ctx, never))
 		time.Sleep(time.Second)
 		if _, err := s.RescheduleTask(ctx, long, now.Add(time.Minute)); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("rescheduling a running task: %v", err)
 		}
-		c.must(s.CancelTask(ctx, long))
+		c.Must(s.CancelTask(ctx, long))
 		time.Sleep(3 * time.Minute)
-		if ran := c.ran(later); len(ran) != 1 || ran[0].at.Sub(now) != 2*time.Minute {
+		if ran := c.Ran(later); len(ran) != 1 || ran[0].At.Sub(now) != 2*time.Minute {
 			t.Errorf("the postponed task ran %+v", ran)
 		}
-		if len(c.ran(sooner)) != 1 || len(c.ran(never)) != 0 || len(c.ran(long)) != 1 || len(c.failedTasks()) != 0 {
-			t.Errorf("runs: %+v", c.ran(""))
+		if len(c.Ran(sooner)) != 1 || len(c.Ran(never)) != 0 || len(c.Ran(long)) != 1 || len(c.FailedTasks()) != 0 {
+			t.Errorf("runs: %+v", c.Ran(""))
 		}
-		if !c.saw(core.EventEnded, func(e core.Event) bool { return e.Trigger.Job == long && e.Outcome.Kind == core.Cancelled }) {
+		if !c.Saw(core.EventEnded, func(e core.Event) bool { return e.Trigger.Job == long && e.Outcome.Kind == core.Cancelled }) {
 			t.Error("the running task was not cancelled")
 		}
 		for _, id := range []string{sooner, never, "work~unknown"} {
@@ -186,13 +165,13 @@ func TestRescheduleAndCancelTask(t *testing.T) {
 				t.Errorf("%s is not pending: %v", id, err)
 			}
 		}
-		if e := c.enqueue(core.Task{ID: "never"}); e.Duplicate {
+		if e := c.Enqueue(core.Task{ID: "never"}); e.Duplicate {
 			t.Error("a cancelled task cannot be enqueued again")
 		}
-		if time.Sleep(time.Second); len(c.ran(never)) != 1 {
-			t.Errorf("the task that was enqueued again ran %d times", len(c.ran(never)))
+		if time.Sleep(time.Second); len(c.Ran(never)) != 1 {
+			t.Errorf("the task that was enqueued again ran %d times", len(c.Ran(never)))
 		}
-		c.put(manual("job"))
+		c.Put(clustertest.Manual("job"))
 		if err := s.CancelTask(ctx, "job"); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("cancelling a job as a task: %v", err)
 		}
@@ -201,44 +180,44 @@ func TestRescheduleAndCancelTask(t *testing.T) {
 
 func TestFailedTasksAreListedRetriedAndExpire(t *testing.T) {
 	var fixed atomic.Bool
-	withPods(t, 1, func(context.Context, core.Run) error {
+	clustertest.WithPods(t, 1, func(context.Context, core.Run) error {
 		if fixed.Load() {
 			return nil
 		}
 		return errors.New("no route")
-	}, func(t *testing.T, c *cluster) {
+	}, func(t *testing.T, c *clustertest.Cluster) {
 		const n = 250 // more than two pages
-		s, ctx := c.client(), t.Context()
+		s, ctx := c.Client(), t.Context()
 		for range n - 1 {
-			c.enqueue(core.Task{Retry: core.Retry{Max: 1, Delay: time.Second}, Retention: time.Minute})
+			c.Enqueue(core.Task{Retry: core.Retry{Max: 1, Delay: time.Second}, Retention: time.Minute})
 		}
-		c.put(manual("template"))
+		c.Put(clustertest.Manual("template"))
 		_, err := s.RunWith(ctx, "template", core.JSON(1))
-		c.must(err)
+		c.Must(err)
 		time.Sleep(5 * time.Minute)
-		failed := c.failedTasks()
+		failed := c.FailedTasks()
 		if count, err := s.CountFailedTasks(ctx, 1000); len(failed) != n || count != n || err != nil || failed[0].Recent[0].Error != "no route" {
 			t.Fatalf("%d failed tasks are listed and %d counted: %v", len(failed), count, err)
 		}
 		fixed.Store(true)
 		for _, js := range failed[1:] {
 			_, err := s.RetryTask(ctx, js.ID)
-			c.must(err)
+			c.Must(err)
 			if _, err := s.RetryTask(ctx, js.ID); !errors.Is(err, core.ErrInvalid) {
 				t.Fatalf("a second retry: %v", err)
 			}
 		}
 		time.Sleep(2 * time.Minute)
-		if left := c.failedTasks(); len(left) != 1 || len(c.ran(failed[1].ID)) != 3 || c.hasRecord(failed[1].ID) {
-			t.Errorf("%d tasks are still listed; a retried task ran %d times", len(left), len(c.ran(failed[1].ID)))
+		if left := c.FailedTasks(); len(left) != 1 || len(c.Ran(failed[1].ID)) != 3 || hasRecord(c, failed[1].ID) {
+			t.Errorf("%d tasks are still listed; a retried task ran %d times", len(left), len(c.Ran(failed[1].ID)))
 		}
-		c.stopAll()
+		c.StopAll()
 		time.Sleep(7*24*time.Hour - 10*time.Minute)
-		c.start(core.Options{}, nil)
-		if time.Sleep(2 * time.Minute); !c.hasRecord(failed[0].ID) {
+		c.Start(core.Options{}, nil)
+		if time.Sleep(2 * time.Minute); !hasRecord(c, failed[0].ID) {
 			t.Error("a failed task expired within a week")
 		}
-		if time.Sleep(3 * time.Minute); c.hasRecord(failed[0].ID) {
+		if time.Sleep(3 * time.Minute); hasRecord(c, failed[0].ID) {
 			t.Error("a failed task outlived a week")
 		}
 	})
@@ -263,33 +242,33 @@ func (s *meteredStore) List(ctx context.Context, q core.ListQuery) ([]core.Recor
 }
 
 func TestReadsDoNotGrowWithTasks(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		ctx, s := t.Context(), c.client()
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, s := t.Context(), c.Client()
 		ids := []string{"report", "report:run:by-hand", "work", "workz", "work한", "zzz"} // neighbours of the tasks
 		for _, id := range ids {
-			c.put(manual(id))
+			c.Put(clustertest.Manual(id))
 		}
 		var last core.Trigger
 		for i := range 2000 {
 			var err error
 			last, err = s.RunWith(ctx, "report", core.JSON(i))
-			c.must(err)
-			_, err = work.Enqueue(ctx, s, i, core.Task{})
-			c.must(err)
+			c.Must(err)
+			_, err = clustertest.Work.Enqueue(ctx, s, i, core.Task{})
+			c.Must(err)
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(time.Second)
-		store := &meteredStore{Store: c.store.Connect()}
+		store := &meteredStore{Store: c.Store.Connect()}
 		metered, err := core.New(store, nil)
-		c.must(err)
+		c.Must(err)
 		js, err := metered.Job(ctx, "report")
-		if c.must(err); store.records.Load() > 150 || len(js.Recent) != 20 || js.Recent[0].Trigger != last {
+		if c.Must(err); store.records.Load() > 150 || len(js.Recent) != 20 || js.Recent[0].Trigger != last {
 			t.Errorf("read %d records for %d outcomes", store.records.Load(), len(js.Recent))
 		}
 		store.records.Store(0)
 		var listed []string
 		for js, err := range metered.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
-			c.must(err)
+			c.Must(err)
 			listed = append(listed, js.ID)
 		}
 		if fmt.Sprint(listed) != fmt.Sprint(ids) || store.records.Load() > 3*200 {
@@ -299,57 +278,57 @@ func TestReadsDoNotGrowWithTasks(t *testing.T) {
 }
 
 func TestRetentionOfOneOffJobs(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		job := core.Job{ID: "once", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Retention: time.Minute}
-		template := manual("template")
+		template := clustertest.Manual("template")
 		template.Retention = time.Minute
-		c.put(job, template)
-		child, err := c.client().RunWith(t.Context(), "template", core.JSON(1))
-		c.must(err)
+		c.Put(job, template)
+		child, err := c.Client().RunWith(t.Context(), "template", core.JSON(1))
+		c.Must(err)
 		for range 30 { // the program restarts and puts its jobs again
 			time.Sleep(5 * time.Second)
-			c.must(c.pods[0].Put(t.Context(), job))
+			c.Must(c.Pods[0].Put(t.Context(), job))
 		}
-		if c.hasRecord("once") || c.hasRecord(child.Job) || !c.hasRecord("template") || len(c.ran("once")) != 1 {
-			t.Errorf("the job ran %d times, or the wrong records are stored", len(c.ran("once")))
+		if hasRecord(c, "once") || hasRecord(c, child.Job) || !hasRecord(c, "template") || len(c.Ran("once")) != 1 {
+			t.Errorf("the job ran %d times, or the wrong records are stored", len(c.Ran("once")))
 		}
 	})
 }
 
 func TestUnservedTasksDoNotDelayRecovery(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		defer c.stopAll()
-		s := c.client()
+		c := clustertest.New(t)
+		defer c.StopAll()
+		s := c.Client()
 		for range 25_000 { // a scan of these takes half a minute
 			_, err := s.Enqueue(t.Context(), core.Task{Handler: "typo"})
-			c.must(err)
+			c.Must(err)
 		}
-		first := c.start(core.Options{SessionTTL: 2 * time.Second}, untilCancelled)
+		first := c.Start(core.Options{SessionTTL: 2 * time.Second}, clustertest.UntilCancelled)
 		time.Sleep(3 * time.Second)
-		id := c.enqueue(core.Task{}).Job
+		id := c.Enqueue(core.Task{}).Job
 		time.Sleep(time.Second)
-		first.kill()
-		c.start(core.Options{SessionTTL: 2 * time.Second}, nil)
-		if time.Sleep(5 * time.Second); len(c.ran(id)) != 2 {
-			t.Errorf("the interrupted task ran %d times", len(c.ran(id)))
+		first.Kill()
+		c.Start(core.Options{SessionTTL: 2 * time.Second}, nil)
+		if time.Sleep(5 * time.Second); len(c.Ran(id)) != 2 {
+			t.Errorf("the interrupted task ran %d times", len(c.Ran(id)))
 		}
 	})
 }
 
 func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
-	withPods(t, 1, func(_ context.Context, run core.Run) error {
+	clustertest.WithPods(t, 1, func(_ context.Context, run core.Run) error {
 		time.Sleep(2 * time.Second)
-		if run.Job == work.TaskID("fails") {
+		if run.Job == clustertest.Work.TaskID("fails") {
 			return core.Permanent(errors.New("broken"))
 		}
 		return nil
-	}, func(t *testing.T, c *cluster) {
-		s, ctx := c.client(), t.Context()
-		later := c.enqueue(core.Task{At: time.Now().Add(time.Minute), Group: "auth0|123"}).Job
-		fails, works := c.enqueue(core.Task{ID: "fails"}).Job, c.enqueue(core.Task{Retention: time.Minute}).Job
+	}, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx := c.Client(), t.Context()
+		later := c.Enqueue(core.Task{At: time.Now().Add(time.Minute), Group: "auth0|123"}).Job
+		fails, works := c.Enqueue(core.Task{ID: "fails"}).Job, c.Enqueue(core.Task{Retention: time.Minute}).Job
 		time.Sleep(time.Second)
-		c.must(errors.Join(s.Pause(ctx, fails, "", time.Time{}), s.Pause(ctx, works, "", time.Time{})))
+		c.Must(errors.Join(s.Pause(ctx, fails, "", time.Time{}), s.Pause(ctx, works, "", time.Time{})))
 		time.Sleep(5 * time.Second)
 		for _, id := range []string{later, works} {
 			_, run := s.RunNow(ctx, id)
@@ -360,39 +339,39 @@ func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
 			}
 		}
 		time.Sleep(2 * time.Minute)
-		if failed := c.failedTasks(); len(failed) != 1 || failed[0].ID != fails || c.hasRecord(works) || len(c.ran("")) != 3 {
-			t.Errorf("%d runs; failed tasks: %+v", len(c.ran("")), failed)
+		if failed := c.FailedTasks(); len(failed) != 1 || failed[0].ID != fails || hasRecord(c, works) || len(c.Ran("")) != 3 {
+			t.Errorf("%d runs; failed tasks: %+v", len(c.Ran("")), failed)
 		}
 	})
 }
 
 func TestImportKeepsLaterChangesOfTasks(t *testing.T) {
-	withPods(t, 1, nil, func(t *testing.T, c *cluster) {
-		s, ctx, at := c.client(), t.Context(), time.Now().Add(time.Minute)
-		cancelled, moved := c.enqueue(core.Task{At: at}).Job, c.enqueue(core.Task{At: at}).Job
-		exported := []core.Job{c.job(cancelled).Job, c.job(moved).Job}
-		c.must(s.CancelTask(ctx, cancelled))
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx, at := c.Client(), t.Context(), time.Now().Add(time.Minute)
+		cancelled, moved := c.Enqueue(core.Task{At: at}).Job, c.Enqueue(core.Task{At: at}).Job
+		exported := []core.Job{c.Job(cancelled).Job, c.Job(moved).Job}
+		c.Must(s.CancelTask(ctx, cancelled))
 		_, err := s.RescheduleTask(ctx, moved, at.Add(time.Hour))
-		c.must(err)
+		c.Must(err)
 		for r, err := range s.PutAll(ctx, exported, core.PutOptions{}) {
-			if c.must(err); r.Kind != core.PutSame {
+			if c.Must(err); r.Kind != core.PutSame {
 				t.Errorf("%+v", r)
 			}
 		}
-		if time.Sleep(2 * time.Minute); len(c.ran("")) != 0 {
-			t.Errorf("runs: %+v", c.ran(""))
+		if time.Sleep(2 * time.Minute); len(c.Ran("")) != 0 {
+			t.Errorf("runs: %+v", c.Ran(""))
 		}
 	})
 }
 
 func TestReplacementOfACancelledTaskHasNoLastSuccess(t *testing.T) {
-	withPods(t, 1, func(context.Context, core.Run) error { time.Sleep(2 * time.Second); return nil }, func(t *testing.T, c *cluster) {
-		id := c.enqueue(core.Task{ID: "a"}).Job
+	clustertest.WithPods(t, 1, func(context.Context, core.Run) error { time.Sleep(2 * time.Second); return nil }, func(t *testing.T, c *clustertest.Cluster) {
+		id := c.Enqueue(core.Task{ID: "a"}).Job
 		time.Sleep(time.Second)
-		c.must(c.client().CancelTask(t.Context(), id))
-		c.enqueue(core.Task{ID: "a"})
-		if time.Sleep(10 * time.Second); len(c.ran(id)) != 2 || !c.ran(id)[1].LastSuccess.IsZero() {
-			t.Errorf("runs: %+v", c.ran(id))
+		c.Must(c.Client().CancelTask(t.Context(), id))
+		c.Enqueue(core.Task{ID: "a"})
+		if time.Sleep(10 * time.Second); len(c.Ran(id)) != 2 || !c.Ran(id)[1].LastSuccess.IsZero() {
+			t.Errorf("runs: %+v", c.Ran(id))
 		}
 	})
 }

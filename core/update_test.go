@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -32,10 +33,10 @@ func (s *replyLoser) Apply(ctx context.Context, ops []core.Op) (core.Applied, er
 // TestLostReplyKeepsTheAuditEntry loses the reply to each kind of change of a record that is not a
 // job. The change must succeed, and must be audited exactly once.
 func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		store := &replyLoser{Store: c.store}
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		store := &replyLoser{Store: c.Store}
 		s, err := core.New(store, nil)
-		c.must(err)
+		c.Must(err)
 		ctx := core.WithActor(t.Context(), "operator")
 		putCalendar := func(day core.Day) error {
 			_, err := s.PutCalendar(ctx, core.Calendar{Name: "holidays", Days: []core.DayOff{{Day: day}}})
@@ -64,7 +65,7 @@ func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
 			}
 			var log []string
 			for entry, err := range s.Audit(ctx, core.AuditQuery{}) {
-				c.must(err)
+				c.Must(err)
 				log = append(log, entry.Kind+" "+entry.Did)
 			}
 			if want := change.kind + " " + change.did; len(log) != i+1 || log[0] != want {
@@ -114,16 +115,16 @@ func TestUnconfirmedCreationIsAudited(t *testing.T) {
 			return s.Hold(ctx, core.Hold{Reason: "upgrade"})
 		},
 	} {
-		withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-			s, err := core.New(&closingStore{Store: c.store, prefix: kind}, nil)
-			c.must(err)
+		clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+			s, err := core.New(&closingStore{Store: c.Store, prefix: kind}, nil)
+			c.Must(err)
 			ctx := core.WithActor(t.Context(), "operator")
 			if err := create(ctx, s); !errors.Is(err, core.ErrUncertain) {
 				t.Fatalf("%s: got the error %v, want ErrUncertain", kind, err)
 			}
 			var log []string
 			for entry, err := range s.Audit(ctx, core.AuditQuery{}) {
-				c.must(err)
+				c.Must(err)
 				log = append(log, entry.Kind)
 			}
 			if !slices.Equal(log, []string{kind}) {

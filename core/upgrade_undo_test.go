@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // expectCompact checks how many records of jobs have a part that is not JSON.
-func (c *cluster) expectCompact(want int) {
-	c.t.Helper()
-	recs, err := storeio.ListAll(c.t.Context(), c.store, core.ListQuery{Prefix: "job/", Spec: true})
-	c.must(err)
+func expectCompact(c *clustertest.Cluster, want int) {
+	c.T.Helper()
+	recs, err := storeio.ListAll(c.T.Context(), c.Store, core.ListQuery{Prefix: "job/", Spec: true})
+	c.Must(err)
 	got := 0
 	for _, rec := range recs {
 		if !json.Valid(rec.Spec) || !json.Valid(rec.State) {
@@ -26,7 +27,7 @@ func (c *cluster) expectCompact(want int) {
 		}
 	}
 	if got != want {
-		c.t.Errorf("%d of %d records are compact, want %d", got, len(recs), want)
+		c.T.Errorf("%d of %d records are compact, want %d", got, len(recs), want)
 	}
 }
 
@@ -46,17 +47,17 @@ func (s specWriteHook) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 	return s.Store.Apply(ctx, ops)
 }
 
-func (c *cluster) clientWithHook(before func() error) *core.Scheduler {
-	s, err := core.New(specWriteHook{c.store.Connect(), before}, nil)
-	c.must(err)
+func clientWithHook(c *clustertest.Cluster, before func() error) *core.Scheduler {
+	s, err := core.New(specWriteHook{c.Store.Connect(), before}, nil)
+	c.Must(err)
 	return s
 }
 
 func TestUndoUpgradeWhileTasksRun(t *testing.T) {
 	work := func(context.Context, core.Run) error { bubble.Sleep(4 * time.Second); return nil }
-	withPods(t, 2, work, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 2, work, func(t *testing.T, c *clustertest.Cluster) {
 		const tasks = 100
-		client := c.client()
+		client := c.Client()
 		var producer sync.WaitGroup
 		producer.Go(func() {
 			for i := range tasks {
@@ -67,59 +68,59 @@ func TestUndoUpgradeWhileTasksRun(t *testing.T) {
 			}
 		})
 		time.Sleep(4950 * time.Millisecond)
-		c.expectCompact(tasks / 2)
-		c.must(c.client().UndoUpgrade(t.Context()))
-		c.expectCompact(0)
+		expectCompact(c, tasks/2)
+		c.Must(c.Client().UndoUpgrade(t.Context()))
+		expectCompact(c, 0)
 		producer.Wait()
 		time.Sleep(30 * time.Second)
-		c.expectCompact(0)
-		c.checkOnce()
-		if n := len(c.ran("")); n != tasks {
+		expectCompact(c, 0)
+		c.CheckOnce()
+		if n := len(c.Ran("")); n != tasks {
 			t.Errorf("%d of %d tasks ran", n, tasks)
 		}
 	})
 }
 
 func TestEnqueueStalledDuringUndo(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		stalled := c.clientWithHook(sync.OnceValue(func() error { return c.client().UndoUpgrade(t.Context()) }))
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		stalled := clientWithHook(c, sync.OnceValue(func() error { return c.Client().UndoUpgrade(t.Context()) }))
 		_, err := stalled.Enqueue(t.Context(), core.Task{Handler: "work"})
-		c.must(err)
-		c.expectCompact(0)
+		c.Must(err)
+		expectCompact(c, 0)
 	})
 }
 
 func TestRetryConvertsTheTaskOfACrashedClient(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		task, writes := core.Task{Handler: "work", ID: "late"}, 0
-		crashing := c.clientWithHook(func() error {
+		crashing := clientWithHook(c, func() error {
 			if writes++; writes > 1 {
 				return core.ErrClosed
 			}
-			return c.client().UndoUpgrade(t.Context())
+			return c.Client().UndoUpgrade(t.Context())
 		})
 		if _, err := crashing.Enqueue(t.Context(), task); !errors.Is(err, core.ErrUncertain) {
 			t.Fatalf("got %v, want an uncertain result", err)
 		}
-		c.expectCompact(1)
+		expectCompact(c, 1)
 
-		if got, err := c.client().Enqueue(t.Context(), task); err != nil || !got.Duplicate {
+		if got, err := c.Client().Enqueue(t.Context(), task); err != nil || !got.Duplicate {
 			t.Errorf("the retry returned %+v, %v", got, err)
 		}
-		c.expectCompact(0)
+		expectCompact(c, 0)
 	})
 }
 
 func TestInterruptedUndo(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		ctx, client := t.Context(), c.client()
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, client := t.Context(), c.Client()
 		for i := range storeio.BatchRecords + 7 {
 			_, err := client.Enqueue(ctx, core.Task{Handler: "work", ID: fmt.Sprint(i)})
-			c.must(err)
+			c.Must(err)
 		}
-		c.must(client.CancelTask(ctx, "work~0"))
+		c.Must(client.CancelTask(ctx, "work~0"))
 		batches := 0
-		err := c.clientWithHook(func() error {
+		err := clientWithHook(c, func() error {
 			if batches++; batches > 1 {
 				return core.ErrClosed
 			}
@@ -128,22 +129,22 @@ func TestInterruptedUndo(t *testing.T) {
 		if u, _ := client.Upgrade(ctx); err == nil || u.Level != 2 || !u.Incomplete {
 			t.Errorf("after the interruption: %+v, %v", u, err)
 		}
-		c.expectCompact(7)
+		expectCompact(c, 7)
 
-		c.must(client.UndoUpgrade(ctx))
+		c.Must(client.UndoUpgrade(ctx))
 		if u, _ := client.Upgrade(ctx); u.Level != 1 || u.Incomplete {
 			t.Errorf("after the second call: %+v", u)
 		}
-		c.expectCompact(0)
+		expectCompact(c, 0)
 	})
 }
 
 func TestFinishDuringUndo(t *testing.T) {
-	withPods(t, 0, nil, func(t *testing.T, c *cluster) {
-		ctx, client := t.Context(), c.client()
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, client := t.Context(), c.Client()
 		_, err := client.Enqueue(ctx, core.Task{Handler: "work"})
-		c.must(err)
-		err = c.clientWithHook(func() error { return client.FinishUpgrade(ctx) }).UndoUpgrade(ctx)
+		c.Must(err)
+		err = clientWithHook(c, func() error { return client.FinishUpgrade(ctx) }).UndoUpgrade(ctx)
 		if u, _ := client.Upgrade(ctx); !errors.Is(err, core.ErrConflict) || u.Level != 2 || u.Incomplete {
 			t.Errorf("got %+v, %v", u, err)
 		}

@@ -21,7 +21,8 @@ func sleeps(f *ast.File) []token.Pos {
 			return true
 		}
 		switch types.ExprString(call.Fun) {
-		case "bubble.Test", "withPods", "withDistantPods", "withCluster", "withFleet", "withQuota", "withSlowClient", "withBusyPod", "withSite": // the others wrap bubble.Test
+		case "bubble.Test", "clustertest.WithPods", "clustertest.WithDistantPods", "clustertest.WithCluster",
+			"withFleet", "withQuota", "withSlowClient", "withBusyPod", "withSite": // the others wrap bubble.Test
 			for _, arg := range call.Args {
 				if lit, ok := arg.(*ast.FuncLit); ok {
 					bubbles = append(bubbles, lit)

@@ -1,0 +1,68 @@
+package pod_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
+)
+
+// A listHook is a store that calls after whenever a listing of jobs has been read.
+type listHook struct {
+	core.Store
+
+	after func(core.ListQuery)
+}
+
+func (s listHook) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
+	recs, err := s.Store.List(ctx, q)
+	s.after(q)
+	return recs, err
+}
+
+// The jobs of these tests are few enough for the pod to receive every notification, and many enough
+// to make it count faster. A pass at the normal speed would take longer than censusWait.
+const (
+	censusAdded = 500
+	censusWait  = 10 * time.Second
+)
+
+func TestCensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		const jobs = censusAdded + 2*core.MaxSurvey
+		c.PutUsers(censusAdded, jobs)
+		var once sync.Once
+		c.StartWith(listHook{c.Store.Connect(), func(q core.ListQuery) {
+			if q.After > "job/"+clustertest.UserID(jobs-core.MaxBatch-2) {
+				once.Do(func() {
+					c.PutUsers(0, censusAdded) // the pass is already beyond these keys
+					time.Sleep(time.Millisecond)
+				})
+			}
+		}}, core.Options{}, nil)
+		time.Sleep(2 * time.Second)
+		c.Survey()
+		time.Sleep(censusWait)
+		if census := c.Survey().Census; census.Jobs != jobs {
+			t.Errorf("the census has %d jobs, want %d", census.Jobs, jobs)
+		}
+	})
+}
+
+func TestCensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		const jobs = censusAdded + 2*core.MaxSurvey
+		c.PutUsers(censusAdded, jobs)
+		c.Survey()
+		synctest.Wait() // the pod finishes the first pass, and begins the next one at the same instant
+		c.PutUsers(0, censusAdded)
+		time.Sleep(censusWait)
+		if census := c.Survey().Census; census.Jobs != jobs {
+			t.Errorf("the census has %d jobs, want %d", census.Jobs, jobs)
+		}
+	})
+}

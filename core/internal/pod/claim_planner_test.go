@@ -1,0 +1,149 @@
+package pod_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A slowStore delays and counts batches.
+type slowStore struct {
+	core.Store
+
+	each time.Duration // extra delay per operation, applied to one batch at a time
+	disk chan struct{}
+
+	mu      sync.Mutex
+	takes   time.Duration
+	batches int
+}
+
+func (s *slowStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	s.mu.Lock()
+	takes := s.takes
+	s.batches++
+	s.mu.Unlock()
+	clustertest.AdvanceTime(takes / 2)
+	if s.each > 0 {
+		s.disk <- struct{}{}
+		clustertest.AdvanceTime(time.Duration(len(ops)) * s.each)
+		<-s.disk
+	}
+	a, err := s.Store.Apply(ctx, ops)
+	clustertest.AdvanceTime(takes / 2)
+	return a, err
+}
+
+// set changes the delay per batch and returns the number of batches since the previous call.
+func (s *slowStore) set(takes time.Duration) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.batches
+	s.takes, s.batches = takes, 0
+	return n
+}
+
+// One slow commit makes pods claim earlier, but must not shrink their batches. Otherwise a store
+// that was slow once would receive many times more batches until the measurement expires.
+func TestSlowCommitsKeepClaimsBatched(t *testing.T) {
+	for _, stall := range []time.Duration{5 * time.Millisecond, 60 * time.Millisecond, 95 * time.Millisecond, 300 * time.Millisecond, 1200 * time.Millisecond} {
+		t.Run(stall.String(), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) { slowOnce(t, stall) })
+		})
+	}
+}
+
+// slowOnce runs one pod on a store that stalls once. The fire times are spread over each second.
+func slowOnce(t *testing.T, stall time.Duration) {
+	const usual, seconds = 5 * time.Millisecond, 4
+	c := clustertest.New(t)
+	store := &slowStore{Store: c.Store.Connect(), takes: usual}
+	stop := startOn(c, store)
+	c.Put(clustertest.Jobs(200, true)...)
+	clustertest.AdvanceTime(3 * time.Second)
+	store.set(stall)
+	clustertest.AdvanceTime(stall)
+	store.set(usual)
+	clustertest.AdvanceTime(2 * time.Second)
+	store.set(usual)
+	healed := time.Now()
+	clustertest.AdvanceTime(seconds * time.Second)
+	if n := store.set(usual); n > seconds*22 {
+		t.Errorf("%d batches in %d s for 200 triggers a second; 20 a second would do", n, seconds)
+	}
+	stop()
+	c.Running.Wait()
+	c.CheckOnce()
+	checkInTime(c, healed, seconds*time.Second, seconds*200)
+}
+
+// startOn starts one pod on store and returns a function that stops it.
+func startOn(c *clustertest.Cluster, store core.Store) context.CancelFunc {
+	c.T.Helper()
+	return c.StartWith(store, core.Options{}, nil).Stop
+}
+
+// checkInTime fails the test unless n runs have fire times in the span and all of them started on
+// time.
+func checkInTime(c *clustertest.Cluster, from time.Time, span time.Duration, n int) {
+	c.T.Helper()
+	for _, r := range c.Ran("") {
+		if r.Fire.Before(from) || !r.Fire.Before(from.Add(span)) {
+			continue
+		}
+		if n--; r.At.Sub(r.Fire) > 2*time.Millisecond {
+			c.T.Errorf("%s started %v late", r, r.At.Sub(r.Fire))
+		}
+	}
+	if n != 0 {
+		c.T.Errorf("%d runs too few in %v", n, span)
+	}
+}
+
+// A large burst needs several commits, so its lead time must be longer than a single commit.
+func TestBurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		store := &slowStore{Store: c.Store.Connect(), takes: 5 * time.Millisecond, each: 40 * time.Microsecond, disk: make(chan struct{}, 1)}
+		stop := startOn(c, store)
+		c.Put(clustertest.Jobs(2500, false)...)
+		clustertest.AdvanceTime(6*time.Second + 500*time.Millisecond) // let the pod measure its throughput first
+		warm := time.Now()
+		clustertest.AdvanceTime(4 * time.Second)
+		stop()
+		c.Running.Wait()
+		c.CheckOnce()
+		checkInTime(c, warm, 4*time.Second, 4*2500)
+	})
+}
+
+// The claims of a burst are sent without pauses, so the safety margin is still intact when the last
+// one commits.
+func TestBurstClaimsAreNotDelayed(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const n, each = 3000, 20 * time.Microsecond
+		c := clustertest.New(t)
+		c.StartWith(&slowStore{Store: c.Store.Connect(), each: each, disk: make(chan struct{}, 1)}, core.Options{Name: "pod", Concurrency: n}, nil)
+		c.Put(clustertest.Jobs(n, false)...)
+		time.Sleep(4500 * time.Millisecond)
+		runs := c.Ran("")
+		c.StopAll()
+		first, last := runs[len(runs)-1].Fire, time.Time{}
+		for _, r := range runs[len(runs)-n:] {
+			if r.Claimed.Before(first) {
+				first = r.Claimed
+			}
+			if r.Claimed.After(last) {
+				last = r.Claimed
+			}
+		}
+		if took := last.Sub(first); took > n*each {
+			t.Errorf("the claims were spread over %v, the store needs %v", took, n*each)
+		}
+	})
+}

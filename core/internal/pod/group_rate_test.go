@@ -1,0 +1,181 @@
+package pod_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// checkRate fails the test if more handlers started in any window than the rate allows.
+func checkRate(c *clustertest.Cluster, rate core.Rate) {
+	c.T.Helper()
+	ran := c.Ran("")
+	slices.SortStableFunc(ran, func(a, b clustertest.Execution) int { return a.At.Compare(b.At) })
+	for i := rate.Starts; i < len(ran); i++ {
+		if d := ran[i].At.Sub(ran[i-rate.Starts].At); d < rate.Per {
+			c.T.Fatalf("%d handlers started within %v; the limit is %v", rate.Starts+1, d, rate)
+		}
+	}
+}
+
+func TestGroupRateIsReachedAndNeverExceeded(t *testing.T) {
+	for _, test := range []struct {
+		rate core.Rate
+		took time.Duration
+	}{
+		{core.Rate{Starts: 1, Per: time.Second}, 0},
+		{core.Rate{Starts: 10, Per: time.Second}, 5 * time.Second},
+		{core.Rate{Starts: 100, Per: time.Minute}, 0},
+		{core.Rate{Starts: 300, Per: time.Second}, 100 * time.Millisecond},
+	} {
+		t.Run(fmt.Sprint(test.rate.Starts), func(t *testing.T) {
+			clustertest.WithPods(t, 3, new(clustertest.Gauge).During(test.took), func(t *testing.T, c *clustertest.Cluster) {
+				const windows = 8
+				n := windows * test.rate.Starts
+				c.EnqueueMany(n, core.Task{Group: "api", GroupRate: test.rate})
+				time.Sleep(test.rate.Per * 9 / 10)
+				if first := len(c.Ran("")); first != test.rate.Starts {
+					t.Errorf("%d tasks started in the first window", first)
+				}
+				time.Sleep((windows - 1) * test.rate.Per * 11 / 10)
+				if len(c.Ran("")) != n {
+					t.Errorf("%d of %d tasks ran", len(c.Ran("")), n)
+				}
+				checkRate(c, test.rate)
+				c.CheckOnce()
+			})
+		})
+	}
+}
+
+func TestGroupRateCoversRecurringJobsAndRetries(t *testing.T) {
+	clustertest.WithPods(t, 2, func(_ context.Context, run core.Run) error {
+		if run.Attempt == 1 {
+			return core.Snooze(time.Second)
+		}
+		return nil
+	}, func(t *testing.T, c *clustertest.Cluster) {
+		rate := core.Rate{Starts: 50, Per: 10 * time.Second}
+		jobs := grouped(300, 0, core.Every(5*time.Minute))
+		for i := range jobs {
+			jobs[i].GroupRate = rate
+		}
+		c.Put(jobs...)
+		time.Sleep(14 * time.Minute)
+		for _, j := range jobs {
+			if n := c.Job(j.ID).Counts; n.Succeeded != 2 || n.Fires != 2 {
+				t.Fatalf("%s: %+v", j.ID, n)
+			}
+		}
+		checkRate(c, rate)
+	})
+}
+
+// A writeMeter counts write operations.
+type writeMeter struct {
+	core.Store
+
+	ops *atomic.Int64
+}
+
+func (s writeMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	s.ops.Add(int64(len(ops)))
+	return s.Store.Apply(ctx, ops)
+}
+
+// The tasks in a long line cost nothing while they wait, start in order, and outlive their pods.
+func TestRelease_LongLineOfWaitingTasks(t *testing.T) {
+	for name, limit := range map[string]core.Task{
+		"rate":        {Group: "api", GroupRate: core.Rate{Starts: 100, Per: time.Minute}},
+		"concurrency": {Group: "api", GroupLimit: 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := clustertest.New(t)
+				defer c.StopAll()
+				var writes atomic.Int64
+				var g clustertest.Gauge
+				start := func() {
+					for range 2 {
+						c.StartWith(writeMeter{c.Store.Connect(), &writes}, core.Options{}, g.During(3*time.Second))
+					}
+				}
+				start()
+				const batches, each = 10, 300
+				for range batches {
+					c.EnqueueMany(each, limit)
+					time.Sleep(2 * time.Second)
+				}
+				time.Sleep(time.Minute)
+				writes.Store(0)
+				if time.Sleep(time.Minute); writes.Load() > batches*each {
+					t.Errorf("%d writes in a minute", writes.Load())
+				}
+				status, err := c.Client().Group(t.Context(), "api")
+				if left := batches*each - len(c.Ran("")); err != nil || status.Waiting > left || status.Waiting < left-128 {
+					t.Errorf("%d of %d waiting tasks are counted: %v", status.Waiting, left, err)
+				}
+				writes.Store(0)
+				if c.StopAll(); writes.Load() > each {
+					t.Errorf("the draining pods made %d writes", writes.Load())
+				}
+				start()
+				time.Sleep(31 * time.Minute)
+				ran := c.Ran("")
+				if len(ran) != batches*each {
+					t.Fatalf("%d tasks ran", len(ran))
+				}
+				for i := each; i < len(ran); i++ {
+					if ran[i].Fire.Before(ran[i-each].Fire) {
+						t.Fatalf("task %d was overtaken by more than %d later tasks", i, each)
+					}
+				}
+				if c.CheckOnce(); limit.GroupRate.IsZero() && g.Peak() != limit.GroupLimit {
+					t.Errorf("%d tasks ran at once", g.Peak())
+				} else if !limit.GroupRate.IsZero() {
+					checkRate(c, limit.GroupRate)
+				}
+			})
+		})
+	}
+}
+
+func TestParkedTaskCanBeCancelledAndRescheduled(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		task := core.Task{Group: "api", GroupRate: core.Rate{Starts: 100, Per: time.Minute}}
+		c.EnqueueMany(400, task)
+		time.Sleep(2 * time.Second)
+		cancelled, moved := c.Enqueue(task).Job, c.Enqueue(task).Job
+		time.Sleep(2 * time.Second)
+		c.Must(c.Client().CancelTask(t.Context(), cancelled))
+		at := time.Now().Add(10 * time.Minute)
+		_, err := c.Client().RescheduleTask(t.Context(), moved, at)
+		c.Must(err)
+		time.Sleep(11 * time.Minute)
+		if ran := c.Ran(moved); len(c.Ran("")) != 401 || len(ran) != 1 || ran[0].At.Before(at) {
+			t.Errorf("%d tasks ran; the rescheduled one: %+v", len(c.Ran("")), ran)
+		}
+	})
+}
+
+func FuzzRate(f *testing.F) {
+	for _, text := range []string{"100/1m", "5/s", "1 / day", "0/1s", "1/0s", "-1/h", "100", "/", "1/1h30m"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var r, again core.Rate
+		if r.UnmarshalText([]byte(text)) != nil {
+			return
+		}
+		if err := again.UnmarshalText([]byte(r.String())); err != nil || again != r {
+			t.Errorf("%q is %v, which reads back as %v: %v", text, r, again, err)
+		}
+	})
+}

@@ -1,0 +1,109 @@
+package pod_test
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// These tests check the limits on a worker that waits for a group slot (R40).
+
+func TestUnansweredSlotRequestFreesItsWorker(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.StopAll()
+		answered := make(chan struct{})
+		answer := sync.OnceFunc(func() { close(answered) })
+		defer answer()
+		store := &clustertest.HookedStore{Store: c.Store.Connect(), OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			if slices.ContainsFunc(ops, func(op core.Op) bool { return strings.HasPrefix(op.Old.Key, "group/") }) {
+				<-answered
+			}
+			return send()
+		}}
+		c.StartWith(store, core.Options{Concurrency: 1}, nil)
+		time.Sleep(2 * time.Second)
+
+		job := grouped(1, 1, core.Manual())[0]
+		c.Put(job)
+		c.RunNow(job.ID)
+		time.Sleep(100 * time.Millisecond)
+		wantStartWithin(c, time.Second, clustertest.Manual("other"))
+
+		answer()
+		time.Sleep(10 * time.Second)
+		if n := len(c.Ran(job.ID)); n != 1 {
+			t.Errorf("the job in the group has run %d times, want 1", n)
+		}
+	})
+}
+
+func TestFullGroupKeepsNoWorker(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.StopAll()
+		var g clustertest.Gauge
+		store := &clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 10 * time.Millisecond}
+		c.StartWith(store, core.Options{Concurrency: 2}, g.During(20*time.Second))
+		jobs := grouped(500, 1, core.Every(time.Hour).From(time.Now().Add(5*time.Second)))
+		c.Put(jobs...)
+		c.RunNow(jobs[0].ID) // fills the group, and leaves one worker free
+		time.Sleep(5100 * time.Millisecond)
+		wantStartWithin(c, time.Second, clustertest.Manual("other"))
+	})
+}
+
+func TestGroupOutageFreesAKeptWorker(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.StopAll()
+		store := &partialOutage{Store: c.Store.Connect(), prefix: "group/"}
+		keepWorkerForSlot(c, store)
+		before := len(c.Ran("load"))
+		store.down.Store(true)
+		time.Sleep(3 * time.Second)
+		if len(c.Ran("load")) == before {
+			t.Error("the worker still waits for a group whose record is unavailable")
+		}
+	})
+}
+
+func TestPodThatKeepsItsLastWorkerIsFull(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.StopAll()
+		keepWorkerForSlot(c, c.Store.Connect())
+		pods, err := fleet.ListPeers(t.Context(), c.Store)
+		c.Must(err)
+		if !slices.ContainsFunc(pods, func(p *fleet.Peer) bool { return p.Pod == "keeper" && p.Status.Full }) {
+			t.Error("the heartbeat does not tell the other pods to bypass this pod")
+		}
+	})
+}
+
+// keepWorkerForSlot starts the pod "keeper" on store. It returns when that pod's only worker waits for
+// a group that another pod keeps full, although the job "load" is due.
+func keepWorkerForSlot(c *clustertest.Cluster, store core.Store) {
+	c.T.Helper()
+	const loadLength = 47 * time.Second
+	var g clustertest.Gauge
+	c.Start(core.Options{Name: "rival", Queues: []string{"rival"}}, g.During(20*time.Second))
+	c.BackfillDays(core.Job{ID: "rival", Handler: "work", Queue: "rival", Group: "contested"}, 300)
+	<-time.After(2 * time.Second)
+	c.StartWith(store, core.Options{Name: "keeper", Concurrency: 1}, g.During(loadLength))
+	c.Put(core.Job{ID: "waiter", Handler: "work", Schedule: core.Manual(), Group: "contested"})
+	c.RunNow("waiter")
+	<-time.After(2 * time.Second)
+	c.BackfillDays(clustertest.Manual("load"), 300)
+	<-time.After(loadLength + 2*time.Second)
+	if load, waiter := len(c.Ran("load")), len(c.Ran("waiter")); load != 1 || waiter != 0 {
+		c.T.Fatalf("the worker is not idle: load has run %d times, and waiter %d times", load, waiter)
+	}
+}

@@ -1,0 +1,233 @@
+package pod_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/internal/base/watchgap"
+)
+
+// A laneFaultStore can drop change notifications, and fail the reads that include stripe 0.
+type laneFaultStore struct {
+	core.Store
+
+	deaf, shardDown atomic.Bool
+
+	reportsGaps bool
+	perEntry    time.Duration // how long Due takes for each record
+}
+
+func inStripeZero(key string) bool {
+	return strings.HasPrefix(key, "job/") && core.StripeOf(key, core.DefaultStripes) == 0
+}
+
+func (s *laneFaultStore) Watch(ctx context.Context, fn func(core.Change)) error {
+	return s.Store.Watch(ctx, func(c core.Change) {
+		if !s.deaf.Load() {
+			fn(c)
+		} else if s.reportsGaps {
+			watchgap.Report(ctx)
+		}
+	})
+}
+
+func (s *laneFaultStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if s.shardDown.Load() && slices.ContainsFunc(q.Keys, inStripeZero) {
+		return nil, errors.New("the shard is down")
+	}
+	return s.Store.Get(ctx, q)
+}
+
+func (s *laneFaultStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	if s.shardDown.Load() && slices.Contains(q.Stripes, 0) {
+		return nil, errors.New("the shard is down")
+	}
+	recs, err := s.Store.Due(ctx, q)
+	if s.perEntry > 0 {
+		clock.Sleep(ctx, time.Duration(len(recs))*s.perEntry)
+	}
+	return recs, err
+}
+
+func TestTasksRunBesideAnUnavailableShard(t *testing.T) {
+	for _, task := range []core.Task{{}, {Group: "g", GroupLimit: 5}} {
+		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+			store := &laneFaultStore{Store: c.Store.Connect()}
+			c.StartWith(store, core.Options{}, nil)
+			time.Sleep(time.Second)
+			store.shardDown.Store(true)
+			for i := range 200 {
+				task.ID = strconv.Itoa(i)
+				c.EnqueueSeries(1, task)
+				time.Sleep(10 * time.Millisecond)
+			}
+			during := len(c.Ran(""))
+			store.shardDown.Store(false)
+			time.Sleep(time.Second)
+			if after := len(c.Ran("")); during < 190 || during == 200 || after != 200 {
+				t.Errorf("group %q: of 200 tasks, %d ran during the outage and %d in all", task.Group, during, after)
+			}
+		})
+	}
+}
+
+func TestBurstWithoutNotificationsRunsAtFullSpeed(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		store := &laneFaultStore{Store: c.Store.Connect()}
+		store.deaf.Store(true)
+		c.EnqueueSeries(1, core.Task{})
+		c.StartWith(store, core.Options{}, nil)
+		time.Sleep(100 * time.Millisecond)
+		c.EnqueueSeries(2000, core.Task{})
+		time.Sleep(time.Second)
+		if n := len(c.Ran("")); n != 2001 {
+			t.Errorf("%d of 2001 tasks ran", n)
+		}
+	})
+}
+
+func TestLostNotificationAmongManyGroups(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		for i := range 60 {
+			c.EnqueueSeries(30, core.Task{Group: strconv.Itoa(i), GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
+		}
+		store := &laneFaultStore{Store: c.Store.Connect(), reportsGaps: true}
+		c.StartWith(store, core.Options{}, nil)
+		time.Sleep(10 * time.Second)
+		store.deaf.Store(true)
+		for _, group := range []string{"a", "b", "c"} {
+			ids := c.EnqueueSeries(1, core.Task{Group: group})
+			time.Sleep(500 * time.Millisecond)
+			if len(c.Ran(ids[0])) != 1 {
+				t.Errorf("the task of group %s has not run", group)
+			}
+		}
+	})
+}
+
+// The backlog takes longer to read than the time limit of one read.
+func TestTaskBehindAnotherLanesBacklogRuns(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
+		limited := c.EnqueueSeries(5000, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		c.StartWith(&laneFaultStore{Store: c.Store.Connect(), perEntry: 3 * time.Millisecond}, core.Options{Concurrency: 1}, nil)
+		time.Sleep(5 * time.Second)
+		before := len(c.Ran(""))
+		hidden := c.EnqueueSeries(1, core.Task{Group: fast})
+		time.Sleep(time.Second)
+		other := c.EnqueueSeries(1, core.Task{})
+		time.Sleep(40 * time.Second)
+		runs := c.Ran("")[before:]
+		if len(runs) != 2 || runs[0].Job != other[0] || runs[1].Job != hidden[0] {
+			c.T.Errorf("behind %d tasks, the runs were %v, want %v and %v", len(limited), runs, other, hidden)
+		}
+	})
+}
+
+func TestUnservedTasksDoNotHideTheirGroup(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		task := core.Task{Group: "g"}
+		const unserved = 4000
+		c.EnqueueSeries(unserved, core.Task{Group: "g", Handler: "renamed"})
+		time.Sleep(time.Second)
+		ids := c.EnqueueSeries(3, task)
+		faults := &laneFaultStore{Store: c.Store.Connect(), reportsGaps: true, perEntry: 20 * time.Microsecond}
+		store := &readCounter{Store: faults}
+		c.StartWith(store, core.Options{}, nil)
+		time.Sleep(time.Second)
+		c.ExpectStarts(ids...)
+
+		time.Sleep(10 * time.Second)
+		faults.deaf.Store(true)
+		ids = append(ids, c.EnqueueSeries(3, task)...)
+		time.Sleep(time.Second)
+		c.ExpectStarts(ids...)
+
+		time.Sleep(5 * time.Second)
+		store.entries.Store(0)
+		time.Sleep(15 * time.Second)
+		if n := store.entries.Load(); n >= unserved {
+			t.Errorf("the pod has read %d entries again although nothing has changed", n)
+		}
+	})
+}
+
+// Only a scan of every entry finds a group that waits behind another group in the same line. The
+// backlog of an unrelated queue must not delay it.
+func TestGroupHiddenInASharedLineIsFound(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
+		c.EnqueueSeries(10_000, core.Task{Queue: "other"})
+		c.EnqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		time.Sleep(time.Second)
+		hidden := c.EnqueueSeries(3, core.Task{Group: fast})
+		c.Start(core.Options{}, nil)
+		time.Sleep(2 * time.Second)
+		expectHiddenStarts(c, hidden)
+	})
+}
+
+func TestBusyPodFindsAGroupHiddenInASharedLine(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		for i := range 60 {
+			c.EnqueueSeries(40, core.Task{Queue: "other", Group: strconv.Itoa(i)})
+		}
+		c.EnqueueSlow(100, 200*time.Millisecond, core.Task{})
+		c.EnqueueSeries(5000, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		time.Sleep(time.Second)
+		hidden := c.EnqueueSeries(1, core.Task{Group: fast})
+		c.StartWith(&laneFaultStore{Store: c.Store.Connect(), perEntry: 20 * time.Microsecond}, core.Options{Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
+		time.Sleep(6 * time.Second)
+		if countStarts(c, hidden...) != 1 {
+			t.Error("the hidden group has had no turn")
+		}
+	})
+}
+
+// The notification is lost when the scan of every entry has passed the line, but has not ended.
+func TestGapDuringADeepScanRepeatsIt(t *testing.T) {
+	slow, fast := groupsInOneLine()
+	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
+		c.EnqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
+		c.EnqueueSeries(6000, core.Task{Queue: "other", Group: groupAfter(slow, "other")})
+		store := &laneFaultStore{Store: c.Store.Connect(), reportsGaps: true, perEntry: 100 * time.Microsecond}
+		c.StartWith(store, core.Options{}, nil)
+		time.Sleep(6 * time.Second)
+		store.deaf.Store(true)
+		hidden := c.EnqueueSeries(1, core.Task{Group: fast})
+		time.Sleep(time.Minute)
+		expectHiddenStarts(c, hidden)
+	})
+}
+
+// expectHiddenStarts checks that the hidden tasks have started in order, beside two tasks of a rate-limited group.
+func expectHiddenStarts(c *clustertest.Cluster, hidden []string) {
+	c.T.Helper()
+	runs := c.Ran("")
+	sameJob := func(run clustertest.Execution, id string) bool { return run.Job == id }
+	found := slices.DeleteFunc(slices.Clone(runs), func(run clustertest.Execution) bool { return !slices.Contains(hidden, run.Job) })
+	if len(runs) != len(hidden)+2 || !slices.EqualFunc(found, hidden, sameJob) {
+		c.T.Errorf("the runs were %v, want two of the limited group and %v", runs, hidden)
+	}
+}
+
+// groupAfter returns a group of the queue whose line follows the line of a group in the default queue.
+func groupAfter(group, queue string) string {
+	line := (&lane.ID{Queue: core.DefaultQueue, Group: group}).Line()
+	for i := 0; ; i++ {
+		if id := (lane.ID{Queue: queue, Group: strconv.Itoa(i)}); id.Line() > line {
+			return id.Group
+		}
+	}
+}

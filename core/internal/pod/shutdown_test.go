@@ -1,0 +1,46 @@
+package pod_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A slowHeartbeatStore applies each heartbeat at once, and delays the response.
+type slowHeartbeatStore struct{ core.Store }
+
+func (s slowHeartbeatStore) RenewSession(ctx context.Context, session core.Session) (core.Session, error) {
+	renewed, err := s.Store.RenewSession(ctx, session)
+	select {
+	case <-ctx.Done():
+		return core.Session{}, core.ErrUncertain
+	case <-time.After(900 * time.Millisecond):
+		return renewed, err
+	}
+}
+
+// TestShutdownDuringHeartbeatEndsTheSession stops a pod at several offsets from its heartbeats.
+func TestShutdownDuringHeartbeatEndsTheSession(t *testing.T) {
+	for after := 3 * time.Second; after < 5*time.Second; after += 170 * time.Millisecond {
+		bubble.Test(t, func(t *testing.T) {
+			store := memory.New()
+			defer store.Close()
+			s, err := core.New(slowHeartbeatStore{store}, &core.Options{OnEvent: func(core.Event) {}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), after)
+			defer cancel()
+			if err := s.Run(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if all, err := store.Sessions(t.Context()); err != nil || len(all) != 1 || !all[0].Ended {
+				t.Errorf("stopped after %v: the sessions are %+v, %v", after, all, err)
+			}
+		})
+	}
+}
