@@ -93,7 +93,7 @@ func checkRun(ev *Evidence, i int, records []Record, idle []IdleFile, now time.T
 	if i >= 0 {
 		run, later = ev.Runs[i], ev.Runs[i+1:]
 	} else {
-		rep.violate(Violation{Check: CheckNothing, Detail: "there is no jobs.json, so nothing says what should have run; start one pod with --leader, or write the file"})
+		rep.violate(Violation{Check: CheckNothing, Detail: "there is no jobs.json, so nothing says what should have run; start one pod with --jobs-file and --for, or write the file"})
 	}
 	rep.Run, rep.Started = run.ID, run.Started
 	rep.Live = i >= 0 && !now.After(run.end().Add(opts.Settle))

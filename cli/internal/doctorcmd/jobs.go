@@ -51,7 +51,7 @@ func (d *diagnosis) noteEmptyStore(ctx context.Context, s client.Client, cluster
 	}
 	d.remark("jobs", fmt.Sprintf("the store has %s but no jobs or tasks, which is normal for an idle task queue; "+
 		"if jobs are missing, the store may have been emptied and then adopted (its current epoch is %s)", output.Plural(d.Pods, "pod"), d.Epoch),
-		"if jobs are missing, run belfry restore FILE or belfry job import FILE, or restart the pod that has --leader --jobs-file")
+		"if jobs are missing, run belfry restore FILE or belfry job import FILE, or restart the pod that has --jobs-file")
 	return nil
 }
 

@@ -31,8 +31,8 @@ const defaultSettle = 3 * time.Second
 func podFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "name", Usage: "`NAME` to display for this pod; the default is the host name, followed by the port if you use \"--backend raft\" [$" + envPodName + "]"},
-		&cli.BoolFlag{Name: "leader", Usage: "import the jobs from --jobs-file at startup; this flag does not affect Raft leader election"},
-		&cli.StringFlag{Name: "jobs-file", Usage: "job `FILE` to import at startup, or \"-\" for standard input; requires --leader"},
+		&cli.BoolFlag{Name: "leader", Usage: "accepted for compatibility; --jobs-file implies this flag"},
+		&cli.StringFlag{Name: "jobs-file", Usage: "job `FILE` to import at startup, or \"-\" for standard input"},
 		&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from the job file; to preview the deletions, run \"belfry job import --prune --dry-run\""},
 		&cli.BoolFlag{Name: "reload", Usage: "import --jobs-file again whenever the file changes, including a file in a Kubernetes ConfigMap volume"},
 		&cli.BoolFlag{Name: "strict", Usage: "reject --jobs-file, at startup or on a reload, if a job has an invalid payload for a built-in handler"},
@@ -104,9 +104,9 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 	return plan, err
 }
 
-// readFile reads --jobs-file if --leader is set.
+// readFile reads --jobs-file if it is set.
 func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
-	if !c.Bool("leader") {
+	if c.String("jobs-file") == "" {
 		return nil
 	}
 	if c.Bool("reload") {
@@ -160,18 +160,18 @@ func (plan *podPlan) check(c *cli.Context) error {
 	switch leader, file := c.Bool("leader"), c.String("jobs-file"); {
 	case leader && file == "":
 		return cmdutil.Usagef("--leader requires a job file to import; add \"--jobs-file FILE\"")
-	case !leader && file != "":
-		return cmdutil.Usagef("--jobs-file requires --leader; add --leader")
-	case c.Bool("prune") && !leader:
-		return cmdutil.Usagef("--prune requires a job file; add \"--leader --jobs-file FILE\"")
-	case c.Bool("strict") && !leader:
-		return cmdutil.Usagef("--strict requires a job file; add \"--leader --jobs-file FILE\"")
+	case c.IsSet("leader") && !leader && file != "":
+		return cmdutil.Usagef("--jobs-file cannot be combined with --leader=false; remove one of them")
+	case c.Bool("prune") && file == "":
+		return cmdutil.Usagef("--prune requires a job file; add \"--jobs-file FILE\"")
+	case c.Bool("strict") && file == "":
+		return cmdutil.Usagef("--strict requires a job file; add \"--jobs-file FILE\"")
 	case c.Bool("prune") && file == "-":
 		return cmdutil.Usagef("--prune cannot be used when the jobs come from standard input; pass a file name to --jobs-file")
 	case c.Bool("prune") && c.IsSet("for"):
 		return cmdutil.Usagef("--prune cannot be combined with --for; remove one of them")
-	case c.Bool("reload") && (!leader || file == "-"):
-		return cmdutil.Usagef("--reload requires the name of a job file; add \"--leader --jobs-file FILE\"")
+	case c.Bool("reload") && (file == "" || file == "-"):
+		return cmdutil.Usagef("--reload requires the name of a job file; add \"--jobs-file FILE\"")
 	case c.Bool("reload") && c.IsSet("for"):
 		return cmdutil.Usagef("--reload cannot be combined with --for; remove one of them")
 	}

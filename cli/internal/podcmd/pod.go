@@ -48,7 +48,7 @@ With --archive, the pod keeps the whole output of each attempt, and all outcomes
 an S3 bucket. Set BELFRY_ARCHIVE_ACCESS_KEY and BELFRY_ARCHIVE_SECRET_KEY for S3. A slow or
 unavailable archive never fails a run.
 
-With --leader, the pod imports --jobs-file at startup. Jobs that already match the file are not
+With --jobs-file, the pod imports that file at startup. Jobs that already match the file are not
 modified, so restarting is safe. Jobs that were removed from the file stay scheduled and are listed
 in the log. --prune deletes them. During a rolling deploy, a pod with an older version of the file
 changes nothing while a pod with a newer version is running. With --reload, the pod also imports the
@@ -56,8 +56,8 @@ file whenever it changes. An invalid file stops the first start of a cluster. A 
 cluster reports the file instead, and runs the stored jobs.
 
 With --for, the pod runs for the given duration plus the --settle time, then drains and exits. If
---leader is also set, the imported jobs fire only for that duration, starting two seconds after
-startup. With --for, --leader and --evidence together, the pod also writes the expected runs to
+--jobs-file is also set, the imported jobs fire only for that duration, starting two seconds after
+startup. With --for, --jobs-file and --evidence together, the pod also writes the expected runs to
 jobs.json for belfry analyze.
 
 With --backend raft, the pods on one machine store the jobs themselves. The first pod bootstraps the
@@ -67,7 +67,7 @@ raft://a:7000,b:7000,c:7000?dir=PATH.
   belfry pod --backend redis://localhost:6379/0
   belfry pod --backend raft --http :8080
   belfry pod --backend redis --queues mail,default --concurrency 32 --log-format json
-  belfry pod --backend redis --leader --jobs-file jobs.yaml --evidence /tmp/evidence --for 30s`,
+  belfry pod --backend redis --jobs-file jobs.yaml --evidence /tmp/evidence --for 30s`,
 		Flags:  cmdutil.JoinFlags(podFlags(), execFlags(), archiveFlags(), httpserver.Flags(""), []cli.Flag{notifycmd.FileFlag()}),
 		Action: env.Action(runPod),
 	}
@@ -86,7 +86,7 @@ type podPlan struct {
 	archive  *podArchive        // nil without --archive
 	web      *httpserver.Server // nil without --http
 	notify   *notify.Config     // notification receivers; nil without --notify-file
-	file     *jobsync.File      // jobs to import at startup; nil without --leader, or until the file is valid
+	file     *jobsync.File      // jobs to import at startup; nil without --jobs-file, or until the file is valid
 	strict   bool               // an invalid payload makes the job file invalid
 	watcher  *fileWatcher       // nil without --reload
 	set      string             // name under which the file's jobs are declared; see chooseSet
