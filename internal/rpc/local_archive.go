@@ -122,15 +122,6 @@ func (l *Local) ForgetArchive(ctx context.Context, url, host string) error {
 	return l.ChangeArchive(ctx, url, "forgot", func() error { return archive.Forget(ctx, l.Store(), url, host) })
 }
 
-// An ArchiveClient has the archive methods of [Local] and [Client].
-type ArchiveClient interface {
-	ArchiveLog(ctx context.Context, q archive.LogQuery) (archive.Log, error)
-	ArchiveBytes(ctx context.Context, q archive.BytesQuery) (archive.BytesPage, error)
-	ArchiveLines(ctx context.Context, q archive.LinesQuery) (archive.LinesPage, error)
-	ArchiveMissing(ctx context.Context, q archive.OutcomeQuery) ([]string, error)
-	ArchiveOutcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error]
-}
-
 // Reader returns an [archive.Reader] that reads through c.
 func Reader(c ArchiveClient) archive.Reader { return reader{c} }
 

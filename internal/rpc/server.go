@@ -50,8 +50,12 @@ func methodsByOperation() map[operation.Operation][]string {
 }
 
 // Methods returns the methods of [Local] that a client may call, and the operation that each one
-// performs.
-func Methods() map[string]operation.Operation {
+// performs. The caller must not modify the map.
+func Methods() map[string]operation.Operation { return methods }
+
+var methods = indexMethods() //nolint:gochecknoglobals // a constant table
+
+func indexMethods() map[string]operation.Operation {
 	all := map[string]operation.Operation{}
 	for performed, names := range methodsByOperation() {
 		for _, name := range names {
