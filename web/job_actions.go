@@ -96,12 +96,7 @@ func (q *request) startRun(in *runBody) (core.Trigger, error) {
 	if !in.Params.IsZero() {
 		return core.Trigger{}, &core.FieldError{Field: "params", Problem: "a run with another payload cannot set parameters", Remedy: "remove params or payload"}
 	}
-	j, err := q.api.s.Job(q.Context(), q.id())
-	if err != nil {
-		return core.Trigger{}, err
-	}
-	j.Payload = in.Payload
-	if err := q.api.check(&j.Job); err != nil {
+	if err := q.api.checkPayload(q.Context(), q.id(), in.Payload); err != nil {
 		return core.Trigger{}, err
 	}
 	return q.api.s.RunWith(q.Context(), q.id(), in.Payload)

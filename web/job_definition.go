@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
@@ -146,14 +144,6 @@ func (q *request) replace(j *core.Job, a *definitionResponse) error {
 	return nil
 }
 
-// check validates the job using [Options.CheckJob], if it is set.
-func (a *api) check(j *core.Job) error {
-	if a.opts.CheckJob == nil {
-		return nil
-	}
-	return a.opts.CheckJob(j)
-}
-
 // unchanged returns errChanged if the job's ETag differs from the If-Match value.
 func unchanged(match string, j *core.Job) error {
 	if match == "" || match == "*" {
@@ -186,10 +176,8 @@ func (q *request) patch() (any, error) {
 			return err
 		}
 		a.Changed = diff[0].Fields
-		if slices.ContainsFunc(a.Changed, func(f string) bool { return f == "handler" || f == "params" || strings.HasPrefix(f, "payload") }) {
-			if err := q.api.check(now); err != nil {
-				return err
-			}
+		if err := q.api.checkPatch(now, a.Changed); err != nil {
+			return err
 		}
 		err = a.describe(j, now)
 		*j = *now

@@ -75,36 +75,5 @@ func (q *request) decodeCall(method string, performed operation.Operation) (*rpc
 	if err != nil || !needsCheck {
 		return call, err
 	}
-	return call, q.checkArguments(call.Args)
-}
-
-// checkArguments applies [Options.CheckJob] to the jobs that a call would store.
-func (q *request) checkArguments(args []any) error {
-	var jobs []core.Job
-	for _, arg := range args {
-		switch arg := arg.(type) {
-		case core.Job:
-			jobs = append(jobs, arg)
-		case []core.Job:
-			jobs = append(jobs, arg...)
-		case core.Task:
-			if err := q.api.checkTask(&arg); err != nil {
-				return err
-			}
-		case core.Payload: // RunWith
-			id, _ := args[0].(string)
-			j, err := q.api.s.Job(q.Context(), id)
-			if err != nil {
-				return err
-			}
-			j.Payload = arg
-			jobs = append(jobs, j.Job)
-		}
-	}
-	for i := range jobs {
-		if err := q.api.check(&jobs[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return call, q.api.checkArguments(q.Context(), call.Args)
 }

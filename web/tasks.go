@@ -58,13 +58,6 @@ func (q *request) decodeTask(data []byte, t *core.Task) error {
 	return q.api.checkTask(t)
 }
 
-// checkTask applies [Options.CheckJob] to the job that would be stored for a task.
-func (a *api) checkTask(t *core.Task) error {
-	task := *t
-	task.At = orTime(t.At, time.Now())
-	return a.check(new(task.Job()))
-}
-
 // A rescheduleBody holds the new start time of a task. A past time means now.
 type rescheduleBody struct {
 	At time.Time `json:"at"`
