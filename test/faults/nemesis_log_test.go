@@ -99,34 +99,16 @@ func (h *nemesisLog) isolations(p *process) []period {
 	})
 }
 
-// An attempt is one call of a handler.
-type attempt struct {
-	*runlog.Line // the start
-
-	process *process
-	ended   time.Time // zero if the handler has not returned
-	stored  bool      // the store has confirmed the success
-}
-
-// attempts returns the calls of the handlers for each trigger, ordered by attempt number.
-func (h *nemesisLog) attempts() map[core.Trigger][]*attempt {
-	all := map[core.Trigger][]*attempt{}
+// runs returns the calls of the handlers for each trigger that has started.
+func (h *nemesisLog) runs() map[core.Trigger]runlog.Run {
+	all := map[core.Trigger]runlog.Run{}
 	for _, p := range h.processes {
 		for i := range p.lines {
 			line := &p.lines[i]
-			if line.Step == runlog.Start {
-				all[line.Trigger] = append(all[line.Trigger], &attempt{Line: line, process: p})
-			}
-			for _, a := range all[line.Trigger] {
-				if a.process == p && a.Attempt == line.Attempt && line.Step == runlog.End {
-					a.ended = line.Time
-				}
-				a.stored = a.stored || a.process == p && a.Attempt == line.Attempt && line.Step == runlog.Stored
+			if run, ok := all[line.Trigger].Add(p.name, line); ok {
+				all[line.Trigger] = run
 			}
 		}
-	}
-	for _, some := range all {
-		slices.SortFunc(some, func(a, b *attempt) int { return cmp.Or(cmp.Compare(a.Attempt, b.Attempt), a.Time.Compare(b.Time)) })
 	}
 	return all
 }

@@ -74,8 +74,8 @@ func (j *judge) inOrder(id string) []core.Trigger {
 func (j *judge) firstEnd(trigger core.Trigger) time.Time {
 	var first time.Time
 	for _, a := range j.byTrigger[trigger] {
-		if !a.ended.IsZero() && (first.IsZero() || a.ended.Before(first)) {
-			first = a.ended
+		if !a.Ended.IsZero() && (first.IsZero() || a.Ended.Before(first)) {
+			first = a.Ended
 		}
 	}
 	return first
@@ -102,8 +102,8 @@ func (j *judge) checkIntervals(id string, interval time.Duration) {
 		attempts := j.byTrigger[triggers[i-1]]
 		previous := attempts[len(attempts)-1]
 		next := j.byTrigger[triggers[i]][0]
-		since := previous.ended
-		if j.mayLoseClaims(previous.process, period{previous.Claimed, next.Time}) {
+		since := previous.Ended
+		if j.mayLoseClaims(j.byName[previous.Pod], period{previous.Claimed, next.Time}) {
 			since = previous.Claimed
 		}
 		if since.IsZero() || next.Time.Sub(since) < interval-lagTolerance {
@@ -135,7 +135,7 @@ func (j *judge) checkRequired(id, upstream string) {
 // faults, and that a join has run for the last successes of its upstream jobs.
 func (j *judge) checkTimingCompleteness(id string, want *expectation) {
 	ranAfter := func(t time.Time) bool {
-		return slices.ContainsFunc(j.triggers[id], func(run core.Trigger) bool { return j.finished(run) && j.byTrigger[run][0].Time.After(t) })
+		return slices.ContainsFunc(j.triggers[id], func(run core.Trigger) bool { return j.byTrigger[run].Finished() && j.byTrigger[run][0].Time.After(t) })
 	}
 	if want.interval != 0 && !ranAfter(j.healed) {
 		j.report("%s has not run since the faults ended", id)
@@ -153,7 +153,7 @@ func (j *judge) lastJoinDue(want *expectation) (since time.Time, due bool) {
 	for _, upstream := range want.requires {
 		fires := j.jobs[upstream].fires
 		last := core.Trigger{Job: upstream, Fire: fires[len(fires)-1]}
-		if !j.finished(last) || j.lost[last] {
+		if !j.byTrigger[last].Finished() || j.lost[last] {
 			return time.Time{}, false
 		}
 		lastFires = append(lastFires, last.Fire)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/test/internal/runlog"
 )
 
 // clockTolerance is how far a pod's estimate of the store's time may be ahead.
@@ -16,19 +17,24 @@ const clockTolerance = 20 * time.Millisecond
 type judge struct {
 	*nemesisLog
 
-	byTrigger map[core.Trigger][]*attempt
+	byTrigger map[core.Trigger]runlog.Run
 	triggers  map[string][]core.Trigger // by job
+	byName    map[string]*process
 	isolated  map[*process][]period
 	lost      map[core.Trigger]bool // runs that the store records as lost
 	found     []string
 }
 
 func (h *nemesisLog) judge() *judge {
-	j := &judge{nemesisLog: h, byTrigger: h.attempts(), triggers: map[string][]core.Trigger{}, isolated: map[*process][]period{}, lost: map[core.Trigger]bool{}}
+	j := &judge{
+		nemesisLog: h, byTrigger: h.runs(), triggers: map[string][]core.Trigger{},
+		byName: map[string]*process{}, isolated: map[*process][]period{}, lost: map[core.Trigger]bool{},
+	}
 	for trigger := range j.byTrigger {
 		j.triggers[trigger.Job] = append(j.triggers[trigger.Job], trigger)
 	}
 	for _, p := range h.processes {
+		j.byName[p.name] = p
 		j.isolated[p] = append(h.isolations(p), p.impaired...)
 	}
 	for i := range h.incidents {
@@ -102,17 +108,12 @@ func (j *judge) checkLosses() {
 	}
 }
 
-// finished reports whether a handler has returned for the trigger.
-func (j *judge) finished(trigger core.Trigger) bool {
-	return slices.ContainsFunc(j.byTrigger[trigger], func(a *attempt) bool { return !a.ended.IsZero() })
-}
-
 // checkCompleteness checks that all acknowledged work, every fire time and every link of a chain
 // ran to its end, unless it was lost with its pod.
 func (j *judge) checkCompleteness() {
 	done, followed := map[string]bool{}, map[core.Trigger]bool{}
 	for trigger, attempts := range j.byTrigger {
-		if j.finished(trigger) || j.lost[trigger] {
+		if attempts.Finished() || j.lost[trigger] {
 			done[trigger.Job], followed[attempts[0].After] = true, true
 		}
 	}
@@ -127,7 +128,7 @@ func (j *judge) checkCompleteness() {
 		for _, fire := range want.fires {
 			switch trigger := (core.Trigger{Job: id, Fire: fire}); {
 			case j.lost[trigger]:
-			case !j.finished(trigger):
+			case !j.byTrigger[trigger].Finished():
 				j.report("%v did not run to its end%s", trigger, j.recorded(id, fire))
 			case want.downstream != "" && !followed[trigger]:
 				j.report("%v did not trigger %s", trigger, want.downstream)
@@ -148,29 +149,20 @@ func (j *judge) recorded(id string, fire time.Time) string {
 }
 
 // checkAttempts checks that a trigger did not start early, and ran again only with good reason.
-func (j *judge) checkAttempts(trigger core.Trigger, attempts []*attempt) {
+func (j *judge) checkAttempts(trigger core.Trigger, attempts runlog.Run) {
 	if early := trigger.Fire.Sub(attempts[0].Time); early > clockTolerance {
 		j.report("%v started %v early", trigger, early)
 	}
-	for i, next := range attempts[1:] {
-		previous := attempts[i]
-		if why := j.forbidsRerun(previous, next); why != "" {
-			j.report("%v started on %s at %s (attempt %d) and on %s at %s (attempt %d), although %s", trigger,
-				previous.process.name, clockTime(previous.Time), previous.Attempt, next.process.name, clockTime(next.Time), next.Attempt, why)
-		}
+	rule := j.forbidsRerun
+	if j.jobs[trigger.Job].atMostOnce {
+		rule = runlog.AtMostOnce
 	}
+	j.found = append(j.found, attempts.Repeats(rule)...)
 }
 
-// forbidsRerun returns the reason why next must not follow previous, or "" if it may.
-func (j *judge) forbidsRerun(previous, next *attempt) string {
-	switch {
-	case j.jobs[previous.Trigger.Job].atMostOnce:
-		return "it may start only once"
-	case previous.stored:
-		return "its success was stored"
-	case next.Attempt <= previous.Attempt || next.Token <= previous.Token:
-		return "the attempt number or the fencing token did not increase"
-	case j.mayLoseClaims(previous.process, period{previous.Claimed, next.Time}):
+// forbidsRerun is the [runlog.RerunRule] for work that may be taken over.
+func (j *judge) forbidsRerun(previous, next *runlog.Attempt) string {
+	if j.mayLoseClaims(j.byName[previous.Pod], period{previous.Claimed, next.Time}) {
 		return ""
 	}
 	return "the first pod was neither killed nor isolated"
@@ -193,7 +185,7 @@ func (j *judge) checkTriggers() {
 				if !slices.ContainsFunc(want.fires, trigger.Fire.Equal) {
 					j.report("%v is not in its job's schedule", trigger)
 				}
-			case followed[upstream] || !j.finished(upstream):
+			case followed[upstream] || !j.byTrigger[upstream].Finished():
 				j.report("%v followed %v, which had not finished or was already followed", trigger, upstream)
 			default:
 				followed[upstream] = true
@@ -212,9 +204,9 @@ func (j *judge) checkGroup() {
 	}
 	for trigger, attempts := range j.byTrigger {
 		for _, a := range attempts {
-			held := period{a.Claimed, a.ended}
-			if j.jobs[trigger.Job].grouped && !a.ended.IsZero() && !slices.ContainsFunc(disconnected[a.process], func(p period) bool { return p.overlap(held) >= 0 }) {
-				runs = append(runs, period{a.Time, a.ended})
+			held := period{a.Claimed, a.Ended}
+			if j.jobs[trigger.Job].grouped && !a.Ended.IsZero() && !slices.ContainsFunc(disconnected[j.byName[a.Pod]], func(p period) bool { return p.overlap(held) >= 0 }) {
+				runs = append(runs, period{a.Time, a.Ended})
 			}
 		}
 	}
@@ -236,8 +228,8 @@ func (j *judge) checkHolds() {
 	for trigger, attempts := range j.byTrigger {
 		for _, a := range attempts {
 			for _, hold := range j.holds {
-				if since, confirmed := hold.since[a.process.name]; confirmed && a.Claimed.After(since.Add(clockTolerance)) && a.Time.Before(hold.until) {
-					j.report("%s claimed %v at %s, during a hold", a.process.name, trigger, clockTime(a.Claimed))
+				if since, confirmed := hold.since[a.Pod]; confirmed && a.Claimed.After(since.Add(clockTolerance)) && a.Time.Before(hold.until) {
+					j.report("%s claimed %v at %s, during a hold", a.Pod, trigger, clockTime(a.Claimed))
 				}
 			}
 		}

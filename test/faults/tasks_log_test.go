@@ -1,7 +1,6 @@
 package faults_test
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,29 +16,16 @@ import (
 type podLog struct {
 	name   string
 	reader *runlog.Reader
-	killed bool     // the process ended with SIGKILL
-	lost   []string // sessions that the pod reported as lost
-	last   int64    // time of the latest line
+	killed bool      // the process ended with SIGKILL
+	lost   []string  // sessions that the pod reported as lost
+	last   time.Time // time of the latest line
 }
-
-// An execution is one start of a task's handler.
-type execution struct {
-	pod     *podLog
-	session string
-	attempt int
-	start   int64
-	ended   bool // the handler returned
-	stored  bool // the store confirmed the success
-}
-
-// lapsed reports whether the pod lost the session under which x started.
-func (x execution) lapsed() bool { return slices.Contains(x.pod.lost, x.session) }
 
 // A taskLedger holds the executions of each task, according to the pods' logs.
 type taskLedger struct {
 	logs     []*podLog
-	tasks    [][]execution // indexed by task number
-	finished int           // tasks whose handler has returned at least once
+	tasks    []runlog.Run // indexed by task number
+	finished int          // tasks whose handler has returned at least once
 }
 
 // follow reads the new lines of all logs.
@@ -64,25 +50,25 @@ func (l *taskLedger) add(p *podLog, line *runlog.Line) error {
 	if err != nil {
 		return err
 	}
-	at := line.Time.UnixNano()
-	p.last = max(p.last, at)
-	if line.Step == runlog.Start {
-		l.tasks[n] = append(l.tasks[n], execution{pod: p, session: line.Session, attempt: line.Attempt, start: at})
-		return nil
+	if line.Time.After(p.last) {
+		p.last = line.Time
 	}
-	i := slices.IndexFunc(l.tasks[n], func(x execution) bool { return x.pod == p && x.attempt == line.Attempt })
-	switch {
-	case i < 0:
+	wasFinished := l.tasks[n].Finished()
+	run, ok := l.tasks[n].Add(p.name, line)
+	if !ok {
 		return fmt.Errorf("attempt %d of task %d did not start on this pod", line.Attempt, n)
-	case line.Step == runlog.Stored:
-		l.tasks[n][i].stored = true
-	default:
-		if !slices.ContainsFunc(l.tasks[n], func(x execution) bool { return x.ended }) {
-			l.finished++
-		}
-		l.tasks[n][i].ended = true
+	}
+	l.tasks[n] = run
+	if run.Finished() && !wasFinished {
+		l.finished++
 	}
 	return nil
+}
+
+// podOf returns the pod of an attempt, and whether that pod lost the attempt's session.
+func (l *taskLedger) podOf(a *runlog.Attempt) (pod *podLog, lapsed bool) {
+	pod = l.logs[slices.IndexFunc(l.logs, func(p *podLog) bool { return p.name == a.Pod })]
+	return pod, slices.Contains(pod.lost, a.Session)
 }
 
 // A taskVerdict is the result of checking a ledger.
@@ -97,44 +83,33 @@ type taskVerdict struct {
 // previous attempt was killed or lost that attempt's session.
 func (l *taskLedger) check() taskVerdict {
 	var v taskVerdict
-	for n, runs := range l.tasks {
-		slices.SortFunc(runs, func(a, b execution) int {
-			return cmp.Or(cmp.Compare(a.attempt, b.attempt), cmp.Compare(a.start, b.start))
-		})
-		if !slices.ContainsFunc(runs, func(x execution) bool { return x.ended }) {
-			v.problems = append(v.problems, fmt.Sprintf("task %d was lost after %d starts", n, len(runs)))
+	for n, run := range l.tasks {
+		if !run.Finished() {
+			v.problems = append(v.problems, fmt.Sprintf("task %d was lost after %d starts", n, len(run)))
 			continue
 		}
-		if runs[0].attempt > 1 {
+		v.problems = append(v.problems, run.Repeats(l.forbidsRerun)...)
+		if run[0].Attempt > 1 {
 			v.unstarted++
 		}
-		for i, again := range runs[1:] {
-			before := runs[i]
+		for _, interrupted := range run[:len(run)-1] {
 			v.repeated++
-			if !before.lapsed() {
-				v.oldest = max(v.oldest, time.Duration(before.pod.last-before.start))
-			}
-			if why := before.forbids(again); why != "" {
-				v.problems = append(v.problems, fmt.Sprintf("task %d ran on %s (attempt %d) and %v later on %s (attempt %d), although %s",
-					n, before.pod.name, before.attempt, time.Duration(again.start-before.start), again.pod.name, again.attempt, why))
+			if pod, lapsed := l.podOf(interrupted); !lapsed {
+				v.oldest = max(v.oldest, pod.last.Sub(interrupted.Time))
 			}
 		}
 	}
 	return v
 }
 
-// forbids returns the reason why next must not follow x, or "" if it may.
-func (x execution) forbids(next execution) string {
-	switch {
-	case x.stored:
-		return "its success was stored"
-	case next.attempt <= x.attempt:
-		return "the attempt number did not increase"
-	case x.lapsed():
+// forbidsRerun is the [runlog.RerunRule] for pods that are killed or drained.
+func (l *taskLedger) forbidsRerun(previous, next *runlog.Attempt) string {
+	switch pod, lapsed := l.podOf(previous); {
+	case lapsed:
 		return "" // the other pods had to treat a stalled pod as dead
-	case !x.pod.killed:
+	case !pod.killed:
 		return "the first pod was not killed"
-	case next.start <= x.pod.last:
+	case !next.Time.After(pod.last):
 		return "the first pod was still alive"
 	}
 	return ""
@@ -159,8 +134,9 @@ func TestTaskLedger(t *testing.T) {
 		{killed: "start task~0 1 10 s1\nend task~0 1 30\n", other: second, want: "was still alive"},
 		{killed: "start task~0 2 10 s1\n", other: second, want: "did not increase"},
 	} {
-		l := &taskLedger{tasks: make([][]execution, 1)}
+		l := &taskLedger{tasks: make([]runlog.Run, 1)}
 		for p, text := range map[*podLog]string{{name: "a", killed: true}: c.killed, {name: "b"}: c.drained, {name: "c"}: c.other, {name: "d", lost: []string{"s1"}}: c.lapsed} {
+			l.logs = append(l.logs, p)
 			for line := range strings.Lines(text) {
 				if err := l.add(p, shortLine(line)); err != nil {
 					t.Fatal(err)

@@ -87,7 +87,7 @@ type taskCluster struct {
 
 func startTaskCluster(t *testing.T, tasks int, ttl time.Duration) *taskCluster {
 	t.Helper()
-	c := &taskCluster{t: t, bin: proctest.BuildFaultPod(t), dir: t.TempDir(), ttl: ttl, ledger: taskLedger{tasks: make([][]execution, tasks)}}
+	c := &taskCluster{t: t, bin: proctest.BuildFaultPod(t), dir: t.TempDir(), ttl: ttl, ledger: taskLedger{tasks: make([]runlog.Run, tasks)}}
 	c.server = proctest.StartRedis(t, "--maxmemory-policy", "noeviction")
 	store, err := redis.Open(t.Context(), c.server.URL(""))
 	if err != nil {
@@ -252,8 +252,8 @@ func (c *taskCluster) unfinished() int {
 	c.t.Helper()
 	c.ledger.follow(c.t)
 	left := 0
-	for n, runs := range c.ledger.tasks {
-		if slices.ContainsFunc(runs, func(x execution) bool { return x.stored }) {
+	for n, run := range c.ledger.tasks {
+		if run.Stored() {
 			continue
 		}
 		switch js, err := c.client.Job(c.t.Context(), core.TaskID("task", strconv.Itoa(n))); {

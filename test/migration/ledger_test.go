@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/test/internal/runlog"
 )
 
 const (
@@ -28,14 +29,14 @@ type ledger struct {
 
 	mu       sync.Mutex
 	problems []string
-	attempts map[string]bool      // by trigger and attempt number
-	done     map[string][]string  // descriptions of the finished executions, by name
-	accepted map[string]time.Time // when the Enqueue of each task succeeded
-	tokens   map[string]uint64    // latest fencing token of each job and of the lock
-	fleets   map[time.Time]string // fleet that ran each fire time of the every-pod job
-	starts   map[string]time.Time // when the handler of each rate-limited task began, by trigger
-	reported map[string]time.Time // when a pod reported the start of each task; nil in virtual time
-	polled   time.Time            // when the latest run of the polling job ended
+	started  map[string]runlog.Run // all attempts, by trigger
+	done     map[string]runlog.Run // successful attempts, by the name of their work, which may have several triggers
+	accepted map[string]time.Time  // when the Enqueue of each task succeeded
+	tokens   map[string]uint64     // latest fencing token of each job and of the lock
+	fleets   map[time.Time]string  // fleet that ran each fire time of the every-pod job
+	starts   map[string]time.Time  // when the handler of each rate-limited task began, by trigger
+	reported map[string]time.Time  // when a pod reported the start of each task; nil in virtual time
+	polled   time.Time             // when the latest run of the polling job ended
 	inGroup  int
 	inLock   int
 	worst    time.Duration // lateness of the plain jobs
@@ -44,7 +45,7 @@ type ledger struct {
 func newLedger(ticks int, longRun time.Duration) *ledger {
 	return &ledger{
 		ticks: ticks, longRun: longRun, from: time.Now().Add(4 * time.Second).Truncate(time.Second),
-		attempts: map[string]bool{}, done: map[string][]string{}, accepted: map[string]time.Time{}, tokens: map[string]uint64{}, fleets: map[time.Time]string{},
+		started: map[string]runlog.Run{}, done: map[string]runlog.Run{}, accepted: map[string]time.Time{}, tokens: map[string]uint64{}, fleets: map[time.Time]string{},
 		starts: map[string]time.Time{},
 	}
 }
@@ -95,11 +96,12 @@ func (l *ledger) failf(format string, args ...any) {
 func (l *ledger) register(s *core.Scheduler, fleet string) {
 	handle := func(name string, h func(context.Context, core.Run) (string, error)) {
 		s.Handle(name, func(ctx context.Context, r core.Run) error {
-			l.begin(&r)
+			attempt := l.begin(&r)
 			name, err := h(ctx, r)
 			if err == nil {
 				l.locked(func() {
-					l.done[name] = append(l.done[name], fmt.Sprintf("attempt %d on %s at %s", r.Attempt, r.Pod, time.Now().Format("15:04:05.000")))
+					attempt.Ended = time.Now()
+					l.done[name] = l.done[name].With(attempt)
 				})
 			}
 			return err
@@ -186,16 +188,21 @@ func (l *ledger) checkRate() {
 	}
 }
 
-func (l *ledger) begin(r *core.Run) {
+func (l *ledger) begin(r *core.Run) *runlog.Attempt {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	attempt := fmt.Sprint(r.String(), " attempt ", r.Attempt)
-	if l.attempts[attempt] {
-		l.failf("twice: %s", attempt)
-	}
-	l.attempts[attempt] = true
+	attempt := &runlog.Attempt{Pod: r.Pod, Line: runlog.Line{Time: time.Now(), Trigger: r.Trigger, Attempt: r.Attempt, Token: r.Token}}
+	l.started[r.String()] = l.started[r.String()].With(attempt)
+	l.checkRepeats(l.started[r.String()], runlog.AnyRerun)
 	if r.Handler == "down" { // these runs never overlap
 		l.checkToken(r.Job, r.Token)
+	}
+	return attempt
+}
+
+func (l *ledger) checkRepeats(run runlog.Run, rule runlog.RerunRule) {
+	for _, problem := range run.Repeats(rule) {
+		l.failf("twice: %s", problem)
 	}
 }
 
@@ -292,7 +299,7 @@ func (l *ledger) missing(until time.Time) (names []string) {
 			want = append(want, name)
 		}
 	}
-	return slices.DeleteFunc(want, func(name string) bool { return len(l.done[name]) > 0 })
+	return slices.DeleteFunc(want, func(name string) bool { return l.done[name].Finished() })
 }
 
 // check waits for the work that is due by now, and returns all violations.
@@ -307,12 +314,10 @@ func (l *ledger) check(patience time.Duration) error {
 	if len(missing) > 0 {
 		l.failf("missing: %d runs, such as %s", len(missing), missing[:min(len(missing), 5)])
 	}
-	for name, executions := range l.done {
-		if len(executions) > 1 && !l.reruns {
-			l.failf("twice: %s was done by %s", name, strings.Join(executions, " and "))
-		}
-	}
 	if !l.reruns {
+		for _, run := range l.done {
+			l.checkRepeats(run, runlog.AtMostOnce)
+		}
 		l.checkRate()
 	}
 	if len(l.problems) > 0 {

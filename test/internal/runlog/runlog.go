@@ -1,5 +1,8 @@
 // Package runlog writes and reads the log in which one test pod records what its handlers really
 // did. Each line is a JSON object and a single unbuffered write, so it survives SIGKILL.
+//
+// [Run] decides whether work is missing or was repeated, for the task fault tests, the nemesis and the
+// migration tests. The simulation in test/sim has an independent checker.
 package runlog
 
 import (
