@@ -166,6 +166,15 @@ test-manifests: ## release tier: the Helm chart and the Kubernetes manifests
 	go test -C deploy/helm -vet=off -count=1 .
 	go test -C deploy/kubernetes -vet=off .
 
+.PHONY: generate
+generate: ## regenerate the RPC client, and the reference pages of the fields and the CLI
+	go generate ./internal/rpc
+	go test -vet=off ./internal/base/jobfield ./cli -run '^Test(Fields|CLI)Reference$$' -update
+
+.PHONY: test-fields
+test-fields: ## the part of `make short` that checks that each job and task field is handled everywhere
+	go test -vet=off -run '^TestFields' ./internal/base/jobfield ./core ./core/internal/jobdef ./jobfile ./web ./cli/internal/fieldflag | $(FAIL_WITHOUT_TESTS)
+
 .PHONY: manifests
 manifests: ## generate the manifests in deploy/kubernetes from the Helm chart
 	go test -C deploy/helm -vet=off -count=1 -run '^TestManifestsAreCurrent$$' . -update

@@ -17,7 +17,7 @@ import (
 
 const (
 	referencePath    = "../docs/reference/cli.md"
-	referenceCommand = "go test ./cli -run TestCLIReference -update"
+	referenceCommand = "make generate"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/cli.md from the help")

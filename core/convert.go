@@ -11,92 +11,9 @@ import (
 
 // The public types are declared in this package, so that their documentation is in one place. The
 // packages under internal cannot import them, and have counterparts without user documentation. A
-// counterpart with identical fields needs only a Go conversion, and this file converts the others.
-// The tests in convert_test.go fail if a field or a constant is missing on either side.
-
-func (j *Job) internal() *jobdef.Job {
-	return &jobdef.Job{
-		ID:             j.ID,
-		Handler:        j.Handler,
-		Payload:        j.Payload.inner,
-		Schedule:       j.Schedule.inner,
-		Overlap:        jobdef.Overlap(j.Overlap),
-		Misfire:        j.Misfire.internal(),
-		Recover:        jobdef.Recover(j.Recover),
-		Disconnect:     jobdef.Disconnect(j.Disconnect),
-		Claim:          jobdef.Claim(j.Claim),
-		Retry:          jobdef.Retry(j.Retry),
-		Timeout:        j.Timeout,
-		Jitter:         j.Jitter,
-		Priority:       j.Priority,
-		Group:          j.Group,
-		GroupLimit:     j.GroupLimit,
-		GroupRate:      jobdef.Rate(j.GroupRate),
-		OnSuccess:      j.OnSuccess,
-		OnFailure:      j.OnFailure,
-		OnEnd:          j.OnEnd,
-		Requires:       j.Requires,
-		RequiresWithin: j.RequiresWithin,
-		EveryPod:       j.EveryPod,
-		DaysOff:        j.DaysOff,
-		NotBefore:      j.NotBefore,
-		NotAfter:       j.NotAfter,
-		MaxRuns:        j.MaxRuns,
-		Revision:       j.Revision,
-		Keep:           j.Keep,
-		Retention:      j.Retention,
-		Queue:          j.Queue,
-		Labels:         j.Labels,
-		Description:    j.Description,
-		Runbook:        j.Runbook,
-		Params:         convertAll(j.Params, func(p Param) jobdef.Param { return jobdef.Param(p) }),
-		Ordered:        j.Ordered,
-		Discard:        j.Discard,
-		Deadline:       j.Deadline,
-	}
-}
-
-func publicJob(j *jobdef.Job) Job {
-	return Job{
-		ID:             j.ID,
-		Handler:        j.Handler,
-		Payload:        Payload{j.Payload},
-		Schedule:       Schedule{j.Schedule},
-		Overlap:        Overlap(j.Overlap),
-		Misfire:        publicMisfire(j.Misfire),
-		Recover:        Recover(j.Recover),
-		Disconnect:     Disconnect(j.Disconnect),
-		Claim:          Claim(j.Claim),
-		Retry:          Retry(j.Retry),
-		Timeout:        j.Timeout,
-		Jitter:         j.Jitter,
-		Priority:       j.Priority,
-		Group:          j.Group,
-		GroupLimit:     j.GroupLimit,
-		GroupRate:      Rate(j.GroupRate),
-		OnSuccess:      j.OnSuccess,
-		OnFailure:      j.OnFailure,
-		OnEnd:          j.OnEnd,
-		Requires:       j.Requires,
-		RequiresWithin: j.RequiresWithin,
-		EveryPod:       j.EveryPod,
-		DaysOff:        j.DaysOff,
-		NotBefore:      j.NotBefore,
-		NotAfter:       j.NotAfter,
-		MaxRuns:        j.MaxRuns,
-		Revision:       j.Revision,
-		Keep:           j.Keep,
-		Retention:      j.Retention,
-		Queue:          j.Queue,
-		Labels:         j.Labels,
-		Description:    j.Description,
-		Runbook:        j.Runbook,
-		Params:         convertAll(j.Params, publicParam),
-		Ordered:        j.Ordered,
-		Discard:        j.Discard,
-		Deadline:       j.Deadline,
-	}
-}
+// counterpart with identical fields needs only a Go conversion, and this file converts the others,
+// except for Job, whose conversions are beside its fields. The tests in convert_test.go fail if a
+// field or a constant is missing on either side.
 
 func publicParam(p jobdef.Param) Param {
 	p.Choices = slices.Clone(p.Choices) // an edit must not change the definition that it is compared with

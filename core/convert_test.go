@@ -94,7 +94,7 @@ func flatten(path string, v reflect.Value) (lines []string) {
 	return lines
 }
 
-func TestConversionsKeepEveryField(t *testing.T) {
+func TestFieldsSurviveConversions(t *testing.T) {
 	job, event, progress, maintenance := filled[Job](), filled[pod.Event](), filled[Progress](), filled[records.Maintenance]()
 	maintenance.Past = nil // only a survey reports these, in PastHolds
 	for _, c := range []struct{ from, to any }{
@@ -124,7 +124,7 @@ func TestConversionsKeepEveryField(t *testing.T) {
 
 // Job files and the OpenAPI document take their field names from the public types, but the internal
 // types do the encoding.
-func TestCounterpartsHaveTheSameJSONNames(t *testing.T) {
+func TestFieldsOfCounterpartsHaveTheSameJSONNames(t *testing.T) {
 	tags := func(value any) (list []reflect.StructTag) {
 		for field := range reflect.TypeOf(value).Fields() {
 			list = append(list, field.Tag)

@@ -78,7 +78,7 @@ type Job struct {
 
 	// Requires lists up to 16 upstream jobs that must all succeed before this job runs. The job then
 	// runs once, instead of once for each of them. Each upstream job must name this job in its
-	// OnSuccess list, and this job's schedule must be [Manual].
+	// OnSuccess or OnEnd list, and this job's schedule must be [Manual].
 	//
 	// Each success counts once, and [Scheduler.RunNow] discards the successes so far, except for
 	// backfilled successes in a join with a time window. [JobStatus.Join] shows which jobs are missing.
@@ -216,4 +216,88 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 	}
 	*j = publicJob(&decoded)
 	return nil
+}
+
+func (j *Job) internal() *jobdef.Job {
+	return &jobdef.Job{
+		ID:             j.ID,
+		Handler:        j.Handler,
+		Payload:        j.Payload.inner,
+		Schedule:       j.Schedule.inner,
+		Overlap:        jobdef.Overlap(j.Overlap),
+		Misfire:        j.Misfire.internal(),
+		Recover:        jobdef.Recover(j.Recover),
+		Disconnect:     jobdef.Disconnect(j.Disconnect),
+		Claim:          jobdef.Claim(j.Claim),
+		Retry:          jobdef.Retry(j.Retry),
+		Timeout:        j.Timeout,
+		Jitter:         j.Jitter,
+		Priority:       j.Priority,
+		Group:          j.Group,
+		GroupLimit:     j.GroupLimit,
+		GroupRate:      jobdef.Rate(j.GroupRate),
+		OnSuccess:      j.OnSuccess,
+		OnFailure:      j.OnFailure,
+		OnEnd:          j.OnEnd,
+		Requires:       j.Requires,
+		RequiresWithin: j.RequiresWithin,
+		EveryPod:       j.EveryPod,
+		DaysOff:        j.DaysOff,
+		NotBefore:      j.NotBefore,
+		NotAfter:       j.NotAfter,
+		MaxRuns:        j.MaxRuns,
+		Revision:       j.Revision,
+		Keep:           j.Keep,
+		Retention:      j.Retention,
+		Queue:          j.Queue,
+		Labels:         j.Labels,
+		Description:    j.Description,
+		Runbook:        j.Runbook,
+		Params:         convertAll(j.Params, func(p Param) jobdef.Param { return jobdef.Param(p) }),
+		Ordered:        j.Ordered,
+		Discard:        j.Discard,
+		Deadline:       j.Deadline,
+	}
+}
+
+func publicJob(j *jobdef.Job) Job {
+	return Job{
+		ID:             j.ID,
+		Handler:        j.Handler,
+		Payload:        Payload{j.Payload},
+		Schedule:       Schedule{j.Schedule},
+		Overlap:        Overlap(j.Overlap),
+		Misfire:        publicMisfire(j.Misfire),
+		Recover:        Recover(j.Recover),
+		Disconnect:     Disconnect(j.Disconnect),
+		Claim:          Claim(j.Claim),
+		Retry:          Retry(j.Retry),
+		Timeout:        j.Timeout,
+		Jitter:         j.Jitter,
+		Priority:       j.Priority,
+		Group:          j.Group,
+		GroupLimit:     j.GroupLimit,
+		GroupRate:      Rate(j.GroupRate),
+		OnSuccess:      j.OnSuccess,
+		OnFailure:      j.OnFailure,
+		OnEnd:          j.OnEnd,
+		Requires:       j.Requires,
+		RequiresWithin: j.RequiresWithin,
+		EveryPod:       j.EveryPod,
+		DaysOff:        j.DaysOff,
+		NotBefore:      j.NotBefore,
+		NotAfter:       j.NotAfter,
+		MaxRuns:        j.MaxRuns,
+		Revision:       j.Revision,
+		Keep:           j.Keep,
+		Retention:      j.Retention,
+		Queue:          j.Queue,
+		Labels:         j.Labels,
+		Description:    j.Description,
+		Runbook:        j.Runbook,
+		Params:         convertAll(j.Params, publicParam),
+		Ordered:        j.Ordered,
+		Discard:        j.Discard,
+		Deadline:       j.Deadline,
+	}
 }

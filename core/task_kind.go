@@ -1,9 +1,7 @@
 package core
 
 import (
-	"cmp"
 	"context"
-	"maps"
 )
 
 // Enqueue stores a task that calls this Kind's handler with args. It ignores the Handler and
@@ -58,37 +56,4 @@ func (p Preset[P]) EnqueueAll(ctx context.Context, s *Scheduler, args []P, optio
 		tasks[i] = p.Task(args[i], task)
 	}
 	return s.EnqueueAll(ctx, tasks)
-}
-
-// fillFrom gives each unset option of the task its default.
-func (t *Task) fillFrom(defaults *Task) {
-	if !t.AtMostOnce {
-		t.Retry.Max = cmp.Or(t.Retry.Max, defaults.Retry.Max)
-		t.Retry.Delay = cmp.Or(t.Retry.Delay, defaults.Retry.Delay)
-		t.Retry.Cap = cmp.Or(t.Retry.Cap, defaults.Retry.Cap)
-		t.Retry.Jitter = cmp.Or(t.Retry.Jitter, defaults.Retry.Jitter)
-	}
-	t.AtMostOnce = cmp.Or(t.AtMostOnce, defaults.AtMostOnce)
-	t.Retention = cmp.Or(t.Retention, defaults.Retention)
-	t.Timeout = cmp.Or(t.Timeout, defaults.Timeout)
-	t.Priority = cmp.Or(t.Priority, defaults.Priority)
-	t.Queue = cmp.Or(t.Queue, defaults.Queue)
-	t.Group = cmp.Or(t.Group, defaults.Group)
-	t.GroupLimit = cmp.Or(t.GroupLimit, defaults.GroupLimit)
-	t.GroupRate = cmp.Or(t.GroupRate, defaults.GroupRate)
-	t.Ordered = cmp.Or(t.Ordered, defaults.Ordered)
-	t.Discard = cmp.Or(t.Discard, defaults.Discard)
-	t.Debounce = cmp.Or(t.Debounce, defaults.Debounce)
-	t.MaxDelay = cmp.Or(t.MaxDelay, defaults.MaxDelay)
-	if t.At.IsZero() {
-		t.At = defaults.At
-	}
-	if t.Deadline.IsZero() {
-		t.Deadline = defaults.Deadline
-	}
-	if len(defaults.Labels) > 0 {
-		labels := maps.Clone(defaults.Labels)
-		maps.Copy(labels, t.Labels)
-		t.Labels = labels
-	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestPresetFillsOnlyUnsetOptions(t *testing.T) {
+func TestFieldsOfAPresetFillOnlyUnsetOptions(t *testing.T) {
 	t.Parallel()
 	const kind Kind[int] = "mail"
 	full := *filled[Task]()

@@ -81,32 +81,16 @@ func oneOffWithPayload(original *jobdef.Job, payload Payload, now clock.Micros) 
 	if o := original.Labels[LabelRunOf]; o != "" && strings.HasPrefix(original.ID, o+jobdef.RunOfInfix) {
 		origin = o // the source job was itself created by RunWith
 	}
-	j := jobdef.Job{
-		ID:         origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now),
-		Handler:    original.HandlerName(),
-		Payload:    payload.inner,
-		Recover:    original.Recover,
-		Disconnect: original.Disconnect,
-		Retry:      original.Retry,
-		Retention:  original.Retention,
-		Timeout:    original.Timeout,
-		Priority:   original.Priority,
-		Queue:      original.Queue,
-		Labels:     maps.Clone(original.Labels),
-		Group:      original.Group,
-		GroupLimit: original.GroupLimit,
-		GroupRate:  original.GroupRate,
-		OnSuccess:  original.OnSuccess,
-		OnFailure:  original.OnFailure,
-		OnEnd:      original.OnEnd,
-		EveryPod:   original.EveryPod,
-		Params:     original.Params,
-	}
+	j := original.Inherited()
+	j.ID = origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now)
+	j.Handler = original.HandlerName()
+	j.Payload = payload.inner
+	j.Labels = maps.Clone(j.Labels)
 	if j.Labels == nil {
 		j.Labels = map[string]string{}
 	}
 	j.Labels[LabelRunOf] = origin
-	return &j
+	return j
 }
 
 // Limits on the RunWith runs in a job's status.

@@ -39,8 +39,7 @@ func (d *decoder) job(n *node) core.Job {
 		}
 	}
 	job.Params = params
-	job.NotBefore, job.NotAfter = inUTC(job.NotBefore), inUTC(job.NotAfter)
-	job.Deadline = inUTC(job.Deadline)
+	timesToUTC(&job)
 	if len(job.Requires) > 0 && job.Schedule == (core.Schedule{}) { // the only schedule that a join can have
 		job.Schedule = core.Manual()
 	}
@@ -49,12 +48,15 @@ func (d *decoder) job(n *node) core.Job {
 	return job
 }
 
-// inUTC converts t to UTC so that equal instants encode identically, whatever offset the file used.
-func inUTC(t time.Time) time.Time {
-	if t.IsZero() {
-		return time.Time{}
+// timesToUTC converts the job's times to UTC so that equal instants encode identically, whatever
+// offset the file used.
+func timesToUTC(job *core.Job) {
+	fields := reflect.ValueOf(job).Elem()
+	for i := range fields.NumField() {
+		if t, ok := reflect.TypeAssert[*time.Time](fields.Field(i).Addr()); ok {
+			*t = t.UTC()
+		}
 	}
-	return t.UTC()
 }
 
 // An entry holds the state for decoding one job.

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/fieldtest"
 )
 
 func decode(t *testing.T, name, text string) []core.Job {
@@ -21,9 +21,7 @@ func decode(t *testing.T, name, text string) []core.Job {
 	return jobs
 }
 
-// everyField returns a job with a non-default value in every field. It leaves out every_pod, which
-// conflicts with many other fields, the fields of a join, which needs a manual schedule, and the
-// fields that only a task can have.
+// everyField returns the job in everyFieldYAML, which has a field of every type.
 func everyField() core.Job {
 	return core.Job{
 		ID: "digest", Handler: "mail", Payload: core.JSON(map[string]any{"n": 1}),
@@ -44,12 +42,15 @@ func everyField() core.Job {
 	}
 }
 
-// TestEveryFieldIsKnown fails if core.Job has a field that everyField does not set.
-func TestEveryFieldIsKnown(t *testing.T) {
-	v := reflect.ValueOf(everyField())
-	for i := range v.NumField() {
-		if v.Field(i).IsZero() && !slices.Contains([]string{"EveryPod", "Requires", "RequiresWithin", "Ordered", "Discard", "Deadline"}, v.Type().Field(i).Name) {
-			t.Errorf("everyField leaves out %s", v.Type().Field(i).Name)
+func TestFieldsSurviveAFile(t *testing.T) {
+	want := []core.Job{fieldtest.Decode[core.Job](t, fieldtest.Compatible()...)}
+	for _, format := range []Format{YAML, JSON} {
+		var file strings.Builder
+		if err := Encode(&file, want, format); err != nil {
+			t.Fatal(err)
+		}
+		if got := decode(t, "jobs."+string(format), file.String()); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v\nwant %+v", format, got, want)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
+	"github.com/belfry-io/belfry/internal/testutil/fieldtest"
 )
 
 func TestDiff(t *testing.T) {
@@ -48,15 +50,9 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// TestDiffNamesEveryField changes one field at a time and checks that Diff reports that field.
-func TestDiffNamesEveryField(t *testing.T) {
-	full := everyField()
-	full.EveryPod = "all"
-	full.Ordered = true
-	full.Discard = true
-	full.Deadline = full.NotAfter
-	full.Requires = []string{"extract"}
-	full.RequiresWithin = time.Hour
+// TestFieldsAreNamedByDiff changes one field at a time and checks that Diff reports that field.
+func TestFieldsAreNamedByDiff(t *testing.T) {
+	full := fieldtest.Decode[core.Job](t, jobfield.All(jobfield.Jobs|jobfield.Tasks)...)
 	for i := range reflect.TypeFor[core.Job]().NumField() {
 		f := reflect.TypeFor[core.Job]().Field(i)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 // schemas holds the OpenAPI schemas of the request and response types, by name.
@@ -81,21 +82,23 @@ func (s schemas) fields(t reflect.Type, durations bool) object {
 	return object{"type": "object", "properties": properties, "required": required}
 }
 
-// fieldDescription explains a field whose format or meaning its name and type do not convey. It
-// returns "" for other fields.
+// fieldDescription explains a field of a job or a task, and returns "" for other types. It lists the
+// members of a nested object, because jobs and tasks share that object's schema but not its defaults.
 func fieldDescription(t reflect.Type, name string) string {
-	if t != reflect.TypeFor[core.Job]() {
-		return ""
+	owners := map[reflect.Type]jobfield.Owner{
+		reflect.TypeFor[core.Job]():  jobfield.Jobs,
+		reflect.TypeFor[core.Task](): jobfield.Tasks,
 	}
-	return map[string]string{
-		"schedule": `One of "every 5m", "every 5m after completion", "cron 0 9 * * MON-FRI Europe/Paris", "at 2026-01-02T03:04:05Z" and "manual". ` +
-			`Semicolons combine up to 16 every, cron and at schedules, as in "cron */15 9-16 * * * Europe/Paris; every 1h".`,
-		"requires": `Up to 16 upstream jobs that must all succeed before this job runs. The schedule must be "manual", ` +
-			`and each upstream job must name this job in its on_success.`,
-		"params":          "Up to 16 parameters that a manual run can set. The types are text, integer, boolean, date and choice.",
-		"runbook":         "An http or https URL, which the job's page and its alerts link to.",
-		"requires_within": "The maximum time between the fire times of the required jobs' runs. By default there is no limit.",
-	}[name]
+	var members []string
+	for _, f := range jobfield.All(owners[t]) {
+		if f.Name == name {
+			return f.Description()
+		}
+		if member, nested := strings.CutPrefix(f.Name, name+"."); nested {
+			members = append(members, "- `"+member+"`: "+f.Description())
+		}
+	}
+	return strings.Join(members, "\n")
 }
 
 // schemaName returns the name of a struct type in the OpenAPI document. Generated clients depend on

@@ -25,7 +25,8 @@ var padding = regexp.MustCompile(`(?m)^\t*(// .*$)?`)
 // static serves the dashboard's files. Browsers may cache them but must revalidate them on every
 // use.
 func static(files fs.FS) http.Handler {
-	server, tag := http.FileServerFS(files), tagOf(files)
+	server, table := http.FileServerFS(files), fieldTable()
+	tag := tagOf(files, table)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
@@ -37,7 +38,12 @@ func static(files fs.FS) http.Handler {
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cache-Control", "no-cache")
 		h.Set("ETag", tag)
-		if name := strings.TrimPrefix(r.URL.Path, "/"); strings.HasSuffix(name, ".js") {
+		name := strings.TrimPrefix(r.URL.Path, "/")
+		if name == fieldTableName {
+			http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(table))
+			return
+		}
+		if strings.HasSuffix(name, ".js") {
 			if script, err := fs.ReadFile(files, name); err == nil {
 				http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(padding.ReplaceAll(script, nil)))
 				return
@@ -49,8 +55,9 @@ func static(files fs.FS) http.Handler {
 
 // tagOf returns one ETag for all files. Embedded files have no modification time to revalidate
 // with.
-func tagOf(files fs.FS) string {
+func tagOf(files fs.FS, generated []byte) string {
 	sum := sha256.New()
+	sum.Write(generated)
 	err := fs.WalkDir(files, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

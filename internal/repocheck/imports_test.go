@@ -51,6 +51,7 @@ func rules() []rule {
 		fsync     = "internal/base/fsync"
 		health    = "internal/health"
 		why       = "internal/why"
+		jobfield  = "internal/base/jobfield"
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
@@ -64,7 +65,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", "internal/base/lanewait", notifykey, timetext, topic, watchgap},
+			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, timetext, topic, watchgap},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -72,6 +73,7 @@ func rules() []rule {
 		{dir: "internal/base/fastjson"},
 		{dir: "internal/base/holdscope"},
 		{dir: "internal/base/lanewait"},
+		{dir: jobfield},
 		{dir: notifykey},
 		{dir: timetext},
 		{dir: topic},
@@ -105,11 +107,11 @@ func rules() []rule {
 		// Libraries on top of the engine.
 		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
-		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", textfile, "internal/base/spelling", timetext}, external: []string{yaml}},
+		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", collector, watch},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, collector, watch},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
@@ -166,6 +168,7 @@ func rules() []rule {
 		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport"}, external: []string{goRedis}, harness: true},
 		{dir: "internal/testutil/bubble", harness: true},
 		{dir: "internal/testutil/powerloss", own: []string{"internal/testutil/proctest"}, external: []string{"golang.org/x/sys"}, harness: true},
+		{dir: "internal/testutil/fieldtest", own: []string{jobfield}, harness: true},
 		{dir: "internal/testutil/timing", harness: true},
 		{dir: "internal/testutil/waitfor", harness: true},
 		{dir: "internal/testutil/quota", own: []string{"core"}, harness: true},

@@ -3,7 +3,6 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -11,41 +10,10 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
+	"github.com/belfry-io/belfry/internal/testutil/fieldtest"
 	"github.com/belfry-io/belfry/web"
 )
-
-// fieldsOf lists the fields of a job definition by their names in job files.
-func fieldsOf(t reflect.Type, prefix string) []string {
-	var list []string
-	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if f.Type == reflect.TypeFor[core.Retry]() || f.Type == reflect.TypeFor[core.Misfire]() {
-			list = append(list, fieldsOf(f.Type, name+".")...)
-		} else {
-			list = append(list, prefix+name)
-		}
-	}
-	return list
-}
-
-// full returns a job that sets every field except every_pod and those of a join, which conflict with
-// other fields.
-func full(t *testing.T) core.Job {
-	t.Helper()
-	var j core.Job
-	err := json.Unmarshal([]byte(`{
-		"id": "all", "handler": "work", "payload": {"big": 12345678901234567890, "a": null}, "schedule": "cron 0 2 * * * Europe/Paris",
-		"overlap": "queue", "misfire": {"mode": "all", "after": "1m", "until": "2h0m0s", "limit": 7}, "recover": "rerun", "disconnect": "stop", "claim": "at",
-		"retry": {"max": 2, "delay": "5s", "cap": "1m", "jitter": 0.25}, "timeout": "10m", "jitter": "30s", "priority": -5, "group": "db", "group_limit": 3,
-		"group_rate": "100/1m", "retention": "48h", "description": "a\nb", "runbook": "https://example.com/", "params": [{"name": "n"}],
-		"on_success": ["b"], "on_failure": ["b", "c c"], "on_end": ["c c"], "days_off": ["de"], "not_before": "2026-01-02T03:04:05.006Z",
-		"not_after": "2190-01-01T00:00:00Z", "max_runs": 1000, "revision": 12345678901234567890, "keep": 50, "queue": "default",
-		"labels": {"team": "a, b=c", "tier": ""}}`), &j)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return j
-}
 
 func (v *visitor) definition(id string) string {
 	v.t.Helper()
@@ -68,12 +36,13 @@ func TestFormHasEveryField(t *testing.T) {
 	if _, err := v.s.PutCalendar(t.Context(), core.Calendar{Name: "de", Days: []core.DayOff{{Day: core.DayOf(2190, time.January, 1)}}}); err != nil {
 		t.Fatal(err)
 	}
-	v.put(full(t), hourly("b", "work"), hourly("c c", "work"))
+	v.put(fieldtest.Decode[core.Job](t, fieldtest.Compatible()...), hourly("b", "work"), hourly("c c", "work"))
 	before := v.definition("all")
 	v.do("edit it", desktop(), navigate(v.base+"#/edit/all"), see("At 02:00"))
-	for _, name := range fieldsOf(reflect.TypeFor[core.Job](), "") {
-		if name == "id" || name == "ordered" || name == "discard" || name == "deadline" {
-			continue // the ID cannot be edited, and only Enqueue sets the options of a task
+	for _, f := range jobfield.All(jobfield.Jobs) {
+		name := f.Name
+		if name == "id" {
+			continue // the ID cannot be edited
 		}
 		if !evaluate[bool](v, fmt.Sprintf(`!!document.getElementById("f-" + %q)?.labels.length`, name)) {
 			t.Errorf("the form has no field for %s", name)

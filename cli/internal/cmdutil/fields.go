@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 // SetText parses a flag's value into a job field, if the flag was given.
@@ -55,14 +56,12 @@ func flagOf(c *cli.Context, field string) string {
 	if name, ok := strings.CutPrefix(field, "params."); ok && c.Value("param") != nil { // nil if the command has no such flag
 		return "--param " + name // also if the user has omitted the flag
 	}
-	names := []string{strings.NewReplacer(".", "-", "_", "-").Replace(field)}
+	names := []string{jobfield.FlagName(field)}
 	switch top, _, _ := strings.Cut(field, "."); {
 	case field == "schedule":
 		names = ScheduleFlags()
-	case field == "misfire.mode":
-		names = []string{"misfire"}
 	case top == "labels":
-		names = []string{"label"}
+		names = []string{jobfield.FlagName(top)}
 	}
 	for _, name := range names {
 		if c.IsSet(name) {

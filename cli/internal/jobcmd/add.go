@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/fieldflag"
 	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/core"
 )
@@ -125,7 +126,7 @@ func newJob(env *cmdutil.Env, c *cli.Context) (core.Job, error) {
 		return core.Job{}, err
 	}
 	job := core.Job{ID: id}
-	if len(nonEmptyValues(c)("requires")) > 0 {
+	if len(fieldflag.List(c, "requires")) > 0 {
 		job.Schedule = core.Manual()
 	}
 	if err := set(&job); err != nil {

@@ -1,7 +1,6 @@
 package jobcmd
 
 import (
-	"errors"
 	"os"
 	"strings"
 	"time"
@@ -84,18 +83,4 @@ func localZoneHint() string {
 		return ""
 	}
 	return "; this machine's zone is " + name
-}
-
-func defineBounds(c *cli.Context, job *core.Job, now time.Time) error {
-	setIfGiven(c, "jitter", c.Duration, &job.Jitter)
-	setIfGiven(c, "max-runs", c.Int, &job.MaxRuns)
-	setIfGiven(c, "days-off", nonEmptyValues(c), &job.DaysOff)
-	var errs []error
-	for name, field := range map[string]*time.Time{"not-before": &job.NotBefore, "not-after": &job.NotAfter} {
-		if c.IsSet(name) {
-			t, err := jobTime(c, job, name, now)
-			errs, *field = append(errs, err), t
-		}
-	}
-	return errors.Join(errs...)
 }

@@ -4,22 +4,11 @@ import (
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
-
-// defineJoin sets the required jobs and their time window. Clearing the list also clears the window.
-func defineJoin(c *cli.Context, job *core.Job) {
-	setIfGiven(c, "requires", nonEmptyValues(c), &job.Requires)
-	if len(job.Requires) == 0 {
-		job.RequiresWithin = 0
-	}
-	setIfGiven(c, "requires-within", c.Duration, &job.RequiresWithin)
-}
 
 // joinRows writes one row for each required job, followed by a hint and the warnings.
 func joinRows(w io.Writer, s *core.JobStatus, found joblinks.Findings) {

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/fieldflag"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -38,30 +40,11 @@ backend rejects does not stop the others. JSON output has a result for each line
   belfry task enqueue reindex --id user-42 --debounce 30s --max-delay 5m
   belfry task enqueue report --deadline +10m --follow
   belfry task enqueue email --queue bulk --file campaign.jsonl`,
-		Flags: changeFlags(
-			&cli.StringFlag{Name: "id", Usage: "`ID` of the task among the tasks of its handler; by default, belfry generates a unique ID"},
-			&cli.StringFlag{Name: "payload", Usage: "`JSON` payload for the handler; use @FILE to read a file, or \"-\" for standard input"},
-			&cli.StringFlag{Name: "at", Usage: "earliest start `TIME`, as an RFC 3339 timestamp or an offset from now such as +2h; default now"},
-			&cli.StringFlag{Name: "queue", Usage: "`QUEUE` of the task; defaults to the queue named \"default\""},
-			&cli.StringSliceFlag{Name: "label", Usage: "add a label in the form `KEY=VALUE`; may be repeated"},
-			&cli.DurationFlag{Name: "timeout", Usage: "maximum `DURATION` of one attempt; by default there is no limit"},
-			&cli.IntFlag{Name: "retry-max", Usage: "maximum `NUMBER` of retries after a failure or timeout; 0 disables retries; default 20"},
-			&cli.DurationFlag{Name: "retry-delay", Usage: "`DURATION` to wait before the first retry; the delay doubles for each further retry; default 10s"},
-			&cli.BoolFlag{Name: "at-most-once", Usage: "never retry the task, and do not repeat an attempt that a shutdown or crash interrupted"},
-			&cli.DurationFlag{Name: "retention", Usage: "`DURATION` for which the finished task stays in the store; default 24h with --id, and 1h otherwise. A failed task stays for at least a week"},
-			&cli.StringFlag{Name: "group", Usage: "`NAME` of a group whose jobs and tasks share cluster-wide limits (see --group-limit and --group-rate)"},
-			&cli.IntFlag{Name: "group-limit", Usage: "maximum `NUMBER` of concurrent runs in the group; default 1, or 200 with --group-rate"},
-			&cli.StringFlag{Name: "group-rate", Usage: "maximum `RATE` at which attempts start in the group, such as \"100/1m\""},
-			&cli.IntFlag{Name: "priority", Usage: "priority `NUMBER` from -100 to 100; among the waiting tasks of a queue, the highest priority starts first"},
-			&cli.BoolFlag{Name: "ordered", Usage: "make the later tasks of the group wait until this task has an outcome, even during its retries"},
-			&cli.BoolFlag{Name: "discard", Usage: "remove the payload and the outcome when the task succeeds, and keep only a marker for deduplication"},
-			&cli.DurationFlag{Name: "debounce", Usage: "start `DURATION` after the last request with this --id, each of which replaces the waiting task"},
-			&cli.DurationFlag{Name: "max-delay", Usage: "with --debounce, the maximum `DURATION` for which further requests can postpone the task"},
-			&cli.StringFlag{Name: "deadline", Usage: "`TIME` at which the task ends unless it has succeeded, as an RFC 3339 timestamp or an offset from now such as +2h"},
+		Flags: cmdutil.JoinFlags(fieldflag.Task().Flags(), changeFlags(
 			&cli.StringFlag{Name: "file", Usage: "enqueue a task for each JSON line in `FILE`; use \"-\" for standard input"},
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "wait for the task's outcome and print it"},
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to wait for the outcome; requires --follow"},
-		),
+		)),
 		Action: env.Action(runEnqueue),
 	}
 }
@@ -121,12 +104,10 @@ func writeEnqueued(w io.Writer, got *core.Enqueued) {
 
 // newTask builds a task from the command line.
 func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
-	task := core.Task{
-		ID: c.String("id"), Queue: c.String("queue"), Timeout: c.Duration("timeout"), Priority: c.Int("priority"),
-		Retry: core.Retry{Max: c.Int("retry-max"), Delay: c.Duration("retry-delay")}, AtMostOnce: c.Bool("at-most-once"),
-		Retention: c.Duration("retention"), Group: c.String("group"), GroupLimit: c.Int("group-limit"),
-		Ordered: c.Bool("ordered"), Discard: c.Bool("discard"), Debounce: c.Duration("debounce"), MaxDelay: c.Duration("max-delay"),
-	}
+	var task core.Task
+	badFlags := fieldflag.Task().Without("payload", "labels").Apply(c, &task, func(flag string) (time.Time, error) {
+		return cmdutil.TimeFlag(c, flag)
+	})
 	if c.IsSet("id") && task.ID == "" { // an unset shell variable must not silently disable deduplication
 		return task, cmdutil.Usagef("--id: the ID is empty; give an ID, or omit the flag")
 	}
@@ -136,14 +117,12 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 	if err := setWork(env, c, &task); err != nil {
 		return task, err
 	}
-	var badTime, badDeadline, badLabels, badPayload error
-	task.At, badTime = cmdutil.TimeFlag(c, "at")
-	task.Deadline, badDeadline = cmdutil.TimeFlag(c, "deadline")
+	var badLabels, badPayload error
 	task.Labels, badLabels = cmdutil.ParseLabels(c.StringSlice("label"))
 	if !c.IsSet("file") { // the lines of a file may bring their own payloads
 		badPayload = checkPayload(&task)
 	}
-	return task, errors.Join(badTime, badDeadline, badLabels, cmdutil.SetText(c, "group-rate", &task.GroupRate), cmdutil.WithFlagNames(c, badPayload))
+	return task, errors.Join(badFlags, badLabels, cmdutil.WithFlagNames(c, badPayload))
 }
 
 // setWork sets the task's handler and payload.

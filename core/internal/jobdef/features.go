@@ -30,11 +30,11 @@ type feature struct {
 }
 
 // features decides which versions may run a definition (R12). It is ordered from new to old. Add a
-// line for each new field or value that affects whether, when, where or how a job runs.
+// line for each new value or payload field that affects whether, when, where or how a job runs. A new
+// field of the job itself names its feature in package jobfield.
 //
 //nolint:gochecknoglobals // constant table
-var features = []feature{
-	{name: "params", since: listing, jobsOnly: true, used: func(j *Job) bool { return len(j.Params) > 0 }},
+var features = withFieldFeatures([]feature{
 	{name: "literal-body", since: listing, handler: httpHandler, used: payloadHas("literal_body")},
 	{name: "literal-stdin", since: listing, handler: execHandler, used: payloadHas("literal_stdin")},
 
@@ -53,7 +53,7 @@ var features = []feature{
 	{name: "downstream", since: version2, used: (*Job).HasDownstream},
 	{name: "http-secrets", since: version2, handler: httpHandler, used: payloadHas("secrets")},
 	{name: "exec-secrets", since: version2, handler: execHandler, used: payloadHas("secrets")},
-}
+})
 
 // These built-in handlers have gained payload fields over time.
 const (
