@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 const dryRunParameter = "dry_run"
@@ -45,8 +46,8 @@ func bodyFields(in any) (names []string) {
 	if in == nil {
 		return nil
 	}
-	for _, field := range jsonFields(reflect.TypeOf(in)) {
-		names = append(names, field.name)
+	for _, field := range strictjson.Fields(reflect.TypeOf(in)) {
+		names = append(names, field.Name)
 	}
 	return names
 }

@@ -7,15 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
-	"reflect"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // A request is an API request that has passed authentication. Its context expires after
@@ -45,7 +43,7 @@ func (q *request) instant(field string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.Year() < 1970 || t.Year() > 9999 {
-		return t, invalidTimestamp(field, strconv.Quote(text))
+		return t, strictjson.InvalidTimestamp(field, strconv.Quote(text))
 	}
 	return t.UTC(), nil
 }
@@ -113,38 +111,7 @@ func decode(data []byte, v any) error {
 	if err := isObject(data); err != nil {
 		return err
 	}
-	if err := decodeStrictly(data, v); err != nil {
-		return decodeError(data, reflect.TypeOf(v).Elem(), err)
-	}
-	return nil
-}
-
-func decodeStrictly(data []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	return d.Decode(v) //nolint:wrapcheck // decodeError describes the error
-}
-
-// maxUnknownFields is the number of unknown fields that a response names.
-const maxUnknownFields = 100
-
-// checkFields rejects the members of a JSON object that the struct type t does not have. The
-// function decode cannot do that for a type that has its own UnmarshalJSON method.
-func checkFields(data []byte, t reflect.Type, prefix string) error {
-	var all map[string]json.RawMessage
-	_ = json.Unmarshal(data, &all) // decode reports a value that is not an object
-	var errs []error
-	for _, field := range jsonFields(t) {
-		if field.goType == reflect.TypeFor[core.Retry]() {
-			errs = append(errs, checkFields(all[field.name], field.goType, prefix+field.name+"."))
-		}
-		delete(all, field.name)
-	}
-	unknown := slices.Sorted(maps.Keys(all))
-	for _, name := range unknown[:min(len(unknown), maxUnknownFields)] {
-		errs = append(errs, unknownField(prefix+name))
-	}
-	return errors.Join(errs...)
+	return strictjson.Decode(data, v)
 }
 
 // actor returns the name to record in the job's audit entries. It is the user's name or, if that is

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/strictjson"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -54,13 +55,13 @@ var goTerms = regexp.MustCompile(`\b(u?int\d*|float\d+|bool|struct|plain[A-Z]\w*
 
 // wrongBodies returns bodies that give each field of the struct type t a value of each JSON type.
 func wrongBodies(t reflect.Type) (bodies []string) {
-	for _, field := range jsonFields(t) {
+	for _, field := range strictjson.Fields(t) {
 		values := []string{`true`, `1.5`, `7`, `"?"`, `[[]]`, `{"x": []}`}
-		if field.goType.Kind() == reflect.Struct {
-			values = append(values, wrongBodies(field.goType)...)
+		if field.Type.Kind() == reflect.Struct {
+			values = append(values, wrongBodies(field.Type)...)
 		}
 		for _, value := range values {
-			bodies = append(bodies, `{"`+field.name+`": `+value+`}`)
+			bodies = append(bodies, `{"`+field.Name+`": `+value+`}`)
 		}
 	}
 	return bodies
@@ -84,6 +85,28 @@ func TestNoRouteNamesAGoType(t *testing.T) {
 				var p problem
 				if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil || w.Code >= http.StatusInternalServerError || goTerms.Match(w.Body.Bytes()) {
 					t.Errorf("%s %s %s: %d %s", r.method, r.path, body, w.Code, w.Body)
+				}
+			}
+		}
+	})
+}
+
+func TestExplicitZeroRetriesWarn(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		for options, want := range map[string]bool{
+			`"retry": {"max": 0}`:                       true,
+			`"retry": {"max": -1}`:                      false,
+			`"retry": {"max": null}`:                    false,
+			`"payload": {"retry": {"max": 0}}`:          false,
+			`"retry": {"max": 0}, "at_most_once": true`: false,
+		} {
+			task := `{"handler": "work", ` + options + `}`
+			for path, body := range map[string]string{"tasks": task, "task-batches": `{"tasks": [` + task + `]}`} {
+				w := b.send("POST", "/api/v1/"+path, body)
+				if w.Code >= 300 || strings.Contains(w.Body.String(), "use -1 for no retries") != want {
+					t.Errorf("%s: got %d %s, want a warning: %t", body, w.Code, w.Body, want)
 				}
 			}
 		}

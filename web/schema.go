@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/jobfield"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // schemas holds the OpenAPI schemas of the request and response types, by name.
@@ -69,14 +70,14 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 
 func (s schemas) fields(t reflect.Type, durations bool) object {
 	properties, required := object{}, []string{}
-	for _, field := range jsonFields(t) {
-		schema := s.of(field.goType, durations)
-		if text := fieldDescription(t, field.name); text != "" {
+	for _, field := range strictjson.Fields(t) {
+		schema := s.of(field.Type, durations)
+		if text := fieldDescription(t, field.Name); text != "" {
 			schema["description"] = text
 		}
-		properties[field.name] = schema
-		if !field.optional {
-			required = append(required, field.name)
+		properties[field.Name] = schema
+		if !field.Optional {
+			required = append(required, field.Name)
 		}
 	}
 	return object{"type": "object", "properties": properties, "required": required}

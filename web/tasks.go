@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"reflect"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // taskMark appears in the job ID of every task, and in no other job ID. See [core.TaskID].
@@ -26,7 +26,8 @@ type enqueueResponse struct {
 
 	Duplicate bool `json:"duplicate"` // the task was already stored, and the request changed nothing
 
-	Replaced bool `json:"replaced,omitempty"` // the request has replaced a debounced task
+	Replaced bool   `json:"replaced,omitempty"` // the request has replaced a debounced task
+	Warning  string `json:"warning,omitempty"`
 }
 
 func (a *enqueueResponse) location() (int, string) {
@@ -47,12 +48,20 @@ func (q *request) enqueue() (any, error) {
 	}
 	e, err := q.api.s.Enqueue(q.Context(), t)
 	q.task = cmp.Or(e.Job, core.TaskID(t.Handler, t.ID))
-	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate, e.Replaced}, err
+	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate, e.Replaced, strictjson.TaskWarning(data, &t)}, err
 }
+
+// maxUnknownFields is the number of unknown fields that a response names.
+const maxUnknownFields = 100
 
 // decodeTask decodes a task and applies [Options.CheckJob] to it.
 func (q *request) decodeTask(data []byte, t *core.Task) error {
-	if err := errors.Join(checkFields(data, reflect.TypeFor[core.Task](), ""), decode(data, t)); err != nil {
+	var errs []error
+	unknown := strictjson.UnknownTaskFields(data)
+	for _, path := range unknown[:min(len(unknown), maxUnknownFields)] {
+		errs = append(errs, strictjson.UnknownField(path))
+	}
+	if err := errors.Join(append(errs, decode(data, t))...); err != nil {
 		return err
 	}
 	return q.api.checkTask(t)

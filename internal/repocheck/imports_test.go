@@ -108,10 +108,11 @@ func rules() []rule {
 		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
+		{dir: "internal/strictjson", own: []string{"core"}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, collector, watch},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, "internal/strictjson", collector, watch},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},

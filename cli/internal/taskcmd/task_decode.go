@@ -5,17 +5,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/base/timetext"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 const objectRemedy = `write one JSON object for each task, such as {"handler": "email", "payload": {"user": 42}}`
@@ -25,10 +24,17 @@ type taskDefaults struct {
 	members map[string]json.RawMessage
 	payload core.Payload
 	now     time.Time // the base of times such as "+2h"
+
+	timeFields []string
 }
 
 func newTaskDefaults(flags core.Task) (*taskDefaults, error) {
 	d := &taskDefaults{payload: flags.Payload, now: time.Now().Truncate(time.Millisecond)}
+	for _, f := range jobfield.All(jobfield.Tasks) {
+		if _, isTime := f.In(&flags).(*time.Time); isTime {
+			d.timeFields = append(d.timeFields, f.Name)
+		}
+	}
 	flags.Payload = core.Payload{} // the tasks share it, instead of decoding a copy each
 	data, err := json.Marshal(flags)
 	return d, errors.Join(err, json.Unmarshal(data, &d.members))
@@ -77,14 +83,16 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	if members == nil {
 		return task, errors.New("the value is not an object; " + objectRemedy)
 	}
-	if err := checkNames(members, reflect.TypeFor[core.Task](), ""); err != nil {
+	if err := checkNames(value); err != nil {
 		return task, err
 	}
 	if string(members["id"]) == `""` { // an empty variable must not silently disable deduplication
 		return task, errors.New("id: the ID is empty; give an ID, or omit the field")
 	}
-	if err := errors.Join(d.normalizeTime(members, "at"), d.normalizeTime(members, "deadline")); err != nil {
-		return task, err
+	for _, name := range d.timeFields {
+		if err := d.normalizeTime(members, name); err != nil {
+			return task, err
+		}
 	}
 	var data bytes.Buffer
 	e := json.NewEncoder(&data)
@@ -92,8 +100,8 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	if err := e.Encode(merge(d.members, members)); err != nil {
 		return task, fmt.Errorf("apply the defaults: %w", err)
 	}
-	if json.Unmarshal(data.Bytes(), &task) != nil {
-		return task, invalidMember(membersOf(data.Bytes()))
+	if err := strictjson.Decode(data.Bytes(), &task); err != nil {
+		return task, err
 	}
 	if isOmitted(members["payload"]) {
 		task.Payload = d.payload
@@ -128,50 +136,15 @@ func checkPayload(task *core.Task) error {
 	return handlers.Check(new(task.Job()))
 }
 
-// checkNames rejects a member that is not a JSON field of the struct type t. A json.Decoder cannot do that
-// for a type that has its own UnmarshalJSON method.
-func checkNames(members map[string]json.RawMessage, t reflect.Type, prefix string) error {
-	names := make([]string, t.NumField())
-	for i := range names {
-		names[i], _, _ = strings.Cut(t.Field(i).Tag.Get("json"), ",")
-	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if !slices.Contains(names, name) {
-			return fmt.Errorf("%q is not a field of a task; use one of %s, and put the handler's data in payload", prefix+name, strings.Join(names, ", "))
-		}
-	}
-	retry := membersOf(members["retry"]) // decodeTask reports a wrong type
-	if len(retry) == 0 {
+// checkNames rejects a member that is not a field of a task.
+func checkNames(value json.RawMessage) error {
+	unknown := strictjson.UnknownTaskFields(value)
+	if len(unknown) == 0 {
 		return nil
 	}
-	return checkNames(retry, reflect.TypeFor[core.Retry](), "retry.")
-}
-
-// invalidMember names the member that a task cannot decode, which the errors of package json often omit.
-func invalidMember(members map[string]json.RawMessage) error {
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", name, members[name]), new(core.Task))
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			return fmt.Errorf("%s: this field does not accept a JSON %s; %s", name, wrong.Value, typeRemedy(wrong.Type))
-		}
-		if wrong, ok := errors.AsType[*core.FieldError](err); ok {
-			return &core.FieldError{Field: name, Problem: wrong.Problem, Remedy: wrong.Remedy}
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+	var names []string
+	for _, f := range jobfield.All(jobfield.Tasks) {
+		names = append(names, f.Name)
 	}
-	return errors.New("the task does not fit the defaults on the command line; remove the flags")
-}
-
-func typeRemedy(t reflect.Type) string {
-	switch t.Kind() { //nolint:exhaustive // the other fields are strings in JSON
-	case reflect.Int, reflect.Float64:
-		return "use a number without quotes, such as 3"
-	case reflect.Bool:
-		return "use true or false"
-	case reflect.Map, reflect.Struct:
-		return "use an object"
-	}
-	return "use a string in quotes"
+	return fmt.Errorf("%q is not a field of a task; use one of %s, and put the handler's data in payload", unknown[0], strings.Join(names, ", "))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/textfile"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // maxTaskFile is the size limit of --file.
@@ -17,6 +18,7 @@ const maxTaskFile = 256 << 20
 type taskFile struct {
 	name     string
 	defaults *taskDefaults
+	warning  string // for the first line that has one
 }
 
 // A taskLine is one task of a file, or the reason why it is malformed.
@@ -45,6 +47,9 @@ func (f *taskFile) tasks(in io.Reader) iter.Seq2[taskLine, error] {
 				return
 			}
 			task, err := f.defaults.decodeTask(value)
+			if warning := strictjson.TaskWarning(value, &task); warning != "" && f.warning == "" {
+				f.warning = fmt.Sprintf("%s, line %d: %s", f.name, line, warning)
+			}
 			if !yield(taskLine{task: task, err: err, line: line, size: len(value)}, nil) {
 				return
 			}

@@ -62,9 +62,9 @@ func TestMalformedTaskFiles(t *testing.T) {
 		"[{}]\n{}":                 "line 2: unexpected text",
 		"[{},\n{}":                 "line 2: the array does not end",
 		`{"retry": {"tries": 1}}`:  `"retry.tries" is not a field`,
-		`{"id": 7}`:                "id: this field does not accept a JSON number; use a string",
+		`{"id": 7}`:                "id: this field does not accept a JSON number; use a value of type string",
 		`{"id": ""}`:               "id: the ID is empty",
-		`{"priority": "3"}`:        "priority: this field does not accept a JSON string; use a number",
+		`{"priority": "3"}`:        "priority: this field does not accept a JSON string; use a value of type integer",
 		`{"at": "01/02/2099"}`:     "line 1: at: ",
 		`{"deadline": 1700000000}`: "deadline: the time is not a string",
 		`{"handler": ""}`:          "handler: the name is missing",
@@ -73,7 +73,7 @@ func TestMalformedTaskFiles(t *testing.T) {
 		"[{},\n":                   "line 2: the array does not end",
 		"{}\n\n{\n\"id\"":          "line 3: invalid JSON",
 		"{}\n\xe9":                 "line 2 is not UTF-8",
-		`{"priority": 3.5}`:        "priority: this field does not accept",
+		`{"priority": 3.5}`:        "priority: 3.5 is not an integer",
 		`{"retry": 3}`:             "retry: this field does not accept",
 		`{"tries": null}`:          `"tries" is not a field`,
 
@@ -83,6 +83,15 @@ func TestMalformedTaskFiles(t *testing.T) {
 		if _, err := fileWith(t, core.Task{Handler: "mail"}).check(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: got %v, want %s", text, err, want)
 		}
+	}
+}
+
+func TestExplicitZeroRetriesWarn(t *testing.T) {
+	t.Parallel()
+	file := fileWith(t, core.Task{Handler: "mail"})
+	_, err := file.check(strings.NewReader("{}\n" + `{"retry": {"max": 0.0}}`))
+	if err != nil || !strings.HasPrefix(file.warning, "f, line 2: retry.max is 0") {
+		t.Errorf("got the warning %q, and %v", file.warning, err)
 	}
 }
 

@@ -1,4 +1,4 @@
-package web
+package strictjson
 
 import (
 	"bytes"
@@ -77,7 +77,7 @@ func (f *fault) faultyPart() *fault {
 func (f *fault) describe() error {
 	field, goType := jsonPath(f.body, f.path)
 	if goType == reflect.TypeFor[time.Time]() {
-		return invalidTimestamp(field, string(f.value))
+		return InvalidTimestamp(field, string(f.value))
 	}
 	if wrong, ok := errors.AsType[*core.FieldError](f.err); ok {
 		return &core.FieldError{Field: field, Problem: wrong.Problem, Remedy: wrong.Remedy}
@@ -86,7 +86,7 @@ func (f *fault) describe() error {
 		return wrongType(field, wrong, goType)
 	}
 	if strings.Contains(f.err.Error(), "unknown field ") {
-		return unknownField(field)
+		return UnknownField(field)
 	}
 	return &core.FieldError{Field: field, Problem: strings.TrimPrefix(f.err.Error(), "json: "), Remedy: "see api/v1/openapi.json for the format"}
 }
@@ -126,10 +126,12 @@ func jsonTypeOf(t reflect.Type) string {
 	return "object"
 }
 
-func unknownField(name string) error {
+// UnknownField returns the error for a member that the type does not have.
+func UnknownField(name string) error {
 	return &core.FieldError{Field: name, Problem: "this is not a known field", Remedy: "remove it"}
 }
 
-func invalidTimestamp(field, quoted string) error {
+// InvalidTimestamp returns the error for a value that is not in RFC 3339 format.
+func InvalidTimestamp(field, quoted string) error {
 	return &core.FieldError{Field: field, Problem: quoted + " is not a valid timestamp", Remedy: "use RFC 3339 format, such as 2026-01-02T03:04:05Z"}
 }

@@ -1,4 +1,4 @@
-package web
+package strictjson
 
 import (
 	"cmp"
@@ -6,22 +6,22 @@ import (
 	"strings"
 )
 
-// A jsonField describes how a struct field appears in a request or response body.
-type jsonField struct {
-	name     string
-	goType   reflect.Type
-	optional bool // the tag has omitempty or omitzero
+// A Field describes how a struct field appears in a request or response body.
+type Field struct {
+	Name     string
+	Type     reflect.Type
+	Optional bool // the tag has omitempty or omitzero
 }
 
-// jsonFields returns the JSON fields of a struct type, including those of embedded structs. It skips
+// Fields returns the JSON fields of a struct type, including those of embedded structs. It skips
 // untagged fields, because the API's types name every member in a tag.
-func jsonFields(t reflect.Type) []jsonField {
-	var fields []jsonField
+func Fields(t reflect.Type) []Field {
+	var fields []Field
 	for _, field := range reflect.VisibleFields(t) {
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		inBody := field.IsExported() && name != "" && name != "-"
 		if inBody {
-			fields = append(fields, jsonField{name: name, goType: field.Type, optional: strings.Contains(options, "omit")})
+			fields = append(fields, Field{Name: name, Type: field.Type, Optional: strings.Contains(options, "omit")})
 		}
 	}
 	return fields
@@ -53,9 +53,9 @@ func jsonMember(t reflect.Type, name string) (string, reflect.Type) {
 	case t.Kind() == reflect.Slice, t.Kind() == reflect.Map:
 		return name, t.Elem()
 	case t.Kind() == reflect.Struct:
-		for _, field := range jsonFields(t) {
-			if strings.EqualFold(field.name, name) {
-				return field.name, field.goType
+		for _, field := range Fields(t) {
+			if strings.EqualFold(field.Name, name) {
+				return field.Name, field.Type
 			}
 		}
 	}

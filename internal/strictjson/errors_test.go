@@ -1,4 +1,4 @@
-package web
+package strictjson
 
 import (
 	"encoding/json"
