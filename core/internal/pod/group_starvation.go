@@ -150,15 +150,24 @@ func (pod *Pod) responseTimeout() time.Duration {
 	return max(slotReservation, yieldRoundTrips*pod.roundTrip())
 }
 
-// expireKeptWorkers frees the workers that have waited too long for a slot or for the store's response.
-func (pod *Pod) expireKeptWorkers(now clock.Reading) {
+// keptWorkerDeadlines yields each job whose request keeps a worker, and the time at which the request has
+// waited too long for the store's response or, after a refusal, for a slot.
+func (pod *Pod) keptWorkerDeadlines(yield func(*heldJob, time.Duration) bool) {
 	for job, since := range pod.groups.asking {
-		if _, refused := pod.groups.keeping[job]; !refused && now.Mono-since >= pod.responseTimeout() {
-			pod.groups.stopAsking(job)
+		if _, refused := pod.groups.keeping[job]; !refused && !yield(job, since+pod.responseTimeout()) {
+			return
 		}
 	}
 	for job, since := range pod.groups.keeping {
-		if now.Mono-since >= pod.workerTimeout(job) {
+		if !yield(job, since+pod.workerTimeout(job)) {
+			return
+		}
+	}
+}
+
+func (pod *Pod) expireKeptWorkers(now clock.Reading) {
+	for job, deadline := range pod.keptWorkerDeadlines {
+		if now.Mono >= deadline {
 			pod.freeAskingWorker(job)
 		}
 	}
@@ -167,13 +176,8 @@ func (pod *Pod) expireKeptWorkers(now clock.Reading) {
 // keptWorkersWait returns how long the event loop may sleep before it must call expireKeptWorkers.
 func (pod *Pod) keptWorkersWait(now clock.Reading) time.Duration {
 	wait := maxLoopSleep
-	for job, since := range pod.groups.asking {
-		if _, refused := pod.groups.keeping[job]; !refused {
-			wait = min(wait, since+pod.responseTimeout()-now.Mono)
-		}
-	}
-	for job, since := range pod.groups.keeping {
-		wait = min(wait, since+pod.workerTimeout(job)-now.Mono)
+	for _, deadline := range pod.keptWorkerDeadlines {
+		wait = min(wait, deadline-now.Mono)
 	}
 	return wait
 }
