@@ -149,19 +149,16 @@ func (c *alertState) evaluate(j *core.JobStatus, found []condition, lastCheck, n
 	if len(found) == 0 {
 		return c.close(j, lastCheck, now)
 	}
-	// A mild delay does not hold back a recovery, unless it continues a reported delay.
-	if len(found) == 1 && found[0].mild && !c.reported(Overdue) {
-		seen := cmp.Or(c.Seen[Overdue], now)
-		notices := c.close(j, lastCheck, now)
-		c.Seen = map[string]time.Time{Overdue: seen}
-		return notices
-	}
 
 	var notices []Notice
-	seen := map[string]time.Time{}
+	before, seen := c.Seen, map[string]time.Time{}
+	// A mild delay does not hold back a recovery, unless it continues a reported delay.
+	if len(found) == 1 && found[0].mild && !c.reported(Overdue) {
+		notices = c.close(j, lastCheck, now)
+	}
 	for i := range found {
 		t := &found[i]
-		seen[t.key()] = cmp.Or(c.Seen[t.key()], now)
+		seen[t.key()] = cmp.Or(before[t.key()], now)
 		if t.Since.IsZero() {
 			t.Since = seen[t.key()]
 		}
