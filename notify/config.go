@@ -28,7 +28,7 @@ type Config struct {
 // A Receiver is a destination for notifications. Exactly one of URL, Mail and Handler must be set.
 type Receiver struct {
 	// Name identifies the receiver. The default is the receiver's position in the list, starting at
-	// 1.
+	// 1. An unnamed receiver keeps its queue and alerts if it is moved or edited, but not both at once.
 	Name string `yaml:"name"`
 
 	// Labels limits the receiver to jobs that have all of these labels. By default, the receiver
@@ -96,6 +96,17 @@ func Parse(text []byte, env func(string) (string, bool)) (*Config, error) {
 		return &c, errors.Join(x.errs...)
 	}
 	return &c, c.check()
+}
+
+// Warnings describes the unsafe settings of a Config that [Parse] has returned.
+func (c *Config) Warnings() (warnings []string) {
+	for i := range c.Receivers {
+		if r := &c.Receivers[i]; r.Handler != "" && len(r.expanded) > 0 {
+			warnings = append(warnings, receiverPath(i)+".body: the values of ${env:...} and ${file:...} are stored in a job's payload, "+
+				`which viewers can read; pass a secret in the payload's "secrets" field instead`)
+		}
+	}
+	return warnings
 }
 
 // quotedValue matches the value in a YAML type error. The value may be a secret.
@@ -166,7 +177,7 @@ func (c *Config) check() error {
 	for i := range c.Receivers {
 		r, at := &c.Receivers[i], receiverPath(i)
 		if r.Name == "" {
-			r.Name = strconv.Itoa(i + 1)
+			r.Name = defaultName(i)
 		}
 		if seen[r.Name] {
 			invalid(at+".name", fmt.Sprintf("%q is used by more than one receiver", r.Name), "give each receiver a unique name")

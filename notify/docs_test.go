@@ -29,6 +29,9 @@ func TestDocumentedReceivers(t *testing.T) {
 			t.Errorf("%v in\n%s", err, file)
 			continue
 		}
+		if warnings := c.Warnings(); warnings != nil {
+			t.Errorf("%q in\n%s", warnings, file)
+		}
 		m := messageOf([]Notice{{Job: `a "b"`, Kind: Failing, Problem: "<c>\\\u2028", Since: time.Now()}}, 0)
 		for i := range c.Receivers {
 			seen++

@@ -24,9 +24,13 @@ func (r *Receiver) selects(notice *Notice) bool {
 	case notice.receivers != nil:
 		return slices.Contains(notice.receivers, r.Name)
 	case notice.broadcast:
-		return notice.about.queue == "" || len(r.Queues) == 0 || slices.Contains(r.Queues, notice.about.queue)
+		return notice.about.queue == "" || r.coversQueue(notice.about.queue)
 	}
 	return r.matches(notice.about, notice.Labels)
+}
+
+func (r *Receiver) coversQueue(queue string) bool {
+	return len(r.Queues) == 0 || slices.Contains(r.Queues, queue)
 }
 
 // matches reports whether a job passes all filters of the receiver. It asks a [core.Grant], so that

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -146,4 +147,63 @@ func TestDeadVoterIsOneNoticeForTheOperators(t *testing.T) {
 			t.Errorf("with %d receivers: %+v", len(receivers), found)
 		}
 	}
+}
+
+func TestBacklogReachesTheReceiversOfItsLaterTasks(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t,
+			Receiver{URL: "http://all"},
+			Receiver{URL: "http://billing", Prefixes: []string{"billing/"}},
+			Receiver{URL: "http://shop", Labels: map[string]string{"team": "shop"}},
+			Receiver{URL: "http://muted", Prefixes: []string{"muted/"}},
+		)
+		enqueue := func(task core.Task) {
+			task.Handler, task.Queue = "mail", "idle"
+			if _, err := r.s.Enqueue(t.Context(), task); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i := range core.MaxBatch {
+			enqueue(core.Task{ID: fmt.Sprint("muted/", i), Labels: map[string]string{LabelNotify: off}})
+		}
+		<-time.After(time.Second)
+		enqueue(core.Task{ID: "billing/1"})
+		enqueue(core.Task{ID: "2", Group: "g", Labels: map[string]string{"team": "shop"}})
+		for range 4 {
+			<-time.After(gracePeriod)
+			r.run("")
+		}
+		unserved := []string{"mail~* (queue idle) unserved 1002"}
+		r.wantRouted(map[string][]string{"all": unserved, "billing": unserved, "shop": unserved, "muted": nil})
+	})
+}
+
+func TestUnnamedReceiversCanBeReordered(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		up, down := Receiver{URL: "http://up"}, Receiver{URL: "http://down"}
+		other := Receiver{URL: "http://other", Prefixes: []string{"other/"}}
+		r := newRig(t, Receiver{URL: "http://removed"}, down, up, other, Receiver{URL: "http://typo"})
+		r.respond = func(host string, _ *Message) error {
+			if host != "up" {
+				return errors.New("unreachable")
+			}
+			return nil
+		}
+		if _, err := r.s.Enqueue(t.Context(), core.Task{Handler: "bad", AtMostOnce: true}); err != nil {
+			t.Fatal(err)
+		}
+		r.fail(1, 0)
+		r.run("unreachable")
+
+		r.respond = nil
+		r.n = notifier(t, r.store, r.s, other, up, Receiver{URL: "http://new"}, down, Receiver{URL: "http://corrected"})
+		r.n.client.Transport = r
+		if err := r.s.Delete(t.Context(), "job-1"); err != nil {
+			t.Fatal(err)
+		}
+		all := []string{"bad~* failing 1", "job-1 failing 0", "job-1 recovered 0"}
+		r.wantRouted(map[string][]string{"up": all, "down": all, "corrected": all, "new": all[:1], "other": nil})
+	})
 }

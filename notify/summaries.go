@@ -18,7 +18,8 @@ import (
 type summary struct {
 	Notice // Job holds the name of the summary
 
-	delay time.Duration // how long the problem must last before it is reported
+	delay   time.Duration   // how long the problem must last before it is reported
+	backlog *health.Problem // set if the summary is about tasks that wait for a pod
 }
 
 // A summaryAlert tracks a summary.
@@ -35,6 +36,7 @@ type summaryAlert struct {
 	Problem health.Kind `json:"p,omitempty"`
 	Minor   bool        `json:"minor,omitempty"` // no reported notice was severe
 	Tasks   int         `json:"n,omitempty"`     // as reported
+	Scan    backlogScan `json:"scan,omitzero"`
 }
 
 // reportSummaries queues a notice for each summary that is new, has become severe or has ended.
@@ -52,8 +54,8 @@ func (n *Notifier) reportSummaries(ctx context.Context, m *state, found []summar
 		delete(before, s.Job)
 		m.Summaries[s.Job] = a
 		s.Link = n.link(s.Link)
+		s.Since, s.Detected = cmp.Or(s.Since, a.Seen).UTC(), now
 		if a.update(s, now) {
-			s.Since, s.Detected = cmp.Or(s.Since, a.Seen).UTC(), now
 			notices = append(notices, s.Notice)
 		}
 	}
@@ -71,6 +73,7 @@ func (n *Notifier) reportSummaries(ctx context.Context, m *state, found []summar
 		}
 	}
 	n.enqueue(m, notices)
+	m.checkErr = errors.Join(m.checkErr, n.scanBacklog(ctx, m, found, x))
 }
 
 // update records the current form of a summary, and reports whether a notice is due.

@@ -14,12 +14,21 @@ import (
 func (x *snapshot) taskSummaries() (found []summary) {
 	for i := range x.tasks {
 		p := &x.tasks[i]
-		if !isSelected(p) || p.Task.Labels[LabelNotify] == off {
+		if !isSelected(p) {
 			continue
 		}
 		s := summary{Notice: noticeOfProblem(p), delay: delayOf(p)}
 		s.Tasks, s.Link = p.Count, "tasks"
 		s.routeBy(&p.Task.Job)
+		if (s.Kind == Overdue || s.Kind == Unserved) && !p.BlocksGroup() {
+			s.backlog = p
+		}
+		if p.Task.Labels[LabelNotify] == off {
+			if s.backlog == nil {
+				continue
+			}
+			s.receivers = []string{} // until the scan finds a task without the label
+		}
 		if s.Kind == Failing {
 			s.Output = endOfOutput(explain.LastFailedAttempt(p.Task))
 		} else if p.Task.ID != "" && !p.BlocksGroup() {

@@ -54,6 +54,9 @@ func runTest(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, warning := range config.Warnings() {
+		fmt.Fprintln(env.Stderr, "warning:", warning)
+	}
 	ctx, cancel := cmdutil.WaitContext(c)
 	defer cancel()
 	var store core.Store

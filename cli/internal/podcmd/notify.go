@@ -38,6 +38,9 @@ func (plan *podPlan) registerNotifier(store core.Store, s *core.Scheduler) error
 	if err != nil {
 		return err
 	}
+	for _, warning := range plan.notify.Warnings() {
+		plan.options.Logger.Warn("unsafe setting in the notification file", slog.String("reason", warning))
+	}
 	s.Handle(notify.JobID, n.Run)
 	return nil
 }
