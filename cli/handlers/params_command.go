@@ -13,6 +13,7 @@ import (
 // A word is the program or one argument of a command.
 type word struct {
 	text     string       // without the expansions whose result is unknown
+	unknown  bool         // the word consists of such expansions, so it could be any program or option
 	fromUser bool         // the word contains a parameter's value
 	script   *scriptCheck // the check of the script that contains the word, or nil
 }
@@ -81,7 +82,7 @@ func checkCommand(command []word) error {
 		return mayRunValue(program, useScriptFile)
 	case program.is(shells):
 		return checkShell(program, args)
-	case program.text == "" && len(args) > 1 && scriptOption.MatchString(args[0].text) && args[1].fromUser: // such as "$SHELL"
+	case program.unknown && len(args) > 1 && scriptOption.MatchString(args[0].text) && args[1].fromUser: // such as "$SHELL"
 		return mayRunValue(word{text: "a program with the option " + args[0].text}, "name the program literally, not with a variable")
 	case program.is(interpreters) && anyFromUser(args) && !startsWithFile(args):
 		return mayRunValue(program, "start its arguments with the script file, -m MODULE or -jar FILE, or "+useScriptFile)
@@ -174,7 +175,7 @@ func checkShell(shell word, args []word) error {
 			inline = inline || scriptOption.MatchString(arg.text)
 		case inline:
 			return checkScript(arg.text, arg.script)
-		case arg.text == "" && anyFromUser(args): // the unknown word could be -c
+		case arg.unknown && anyFromUser(args): // the word could be -c
 			return mayRunValue(shell, "name its script file literally, not with a variable")
 		case arg.text != "/dev/stdin":
 			return checkNoVariables(args)

@@ -12,10 +12,10 @@ import (
 // A scriptCheck follows the values of parameters through a shell script that is part of a payload. It
 // finds mistakes, but is no sandbox, because the job's author can run any command anyway.
 type scriptCheck struct {
-	derived   map[string]bool   // the variables that may hold a value
-	constants map[string]string // the text of the latest assignment to each variable
-	readers   map[string]bool   // the functions that can run their input
-	depth     int               // the number of enclosing scripts
+	derived   map[string]bool // the variables that may hold a value
+	constants map[string]word // the latest assignment to each variable
+	readers   map[string]bool // the functions that can run their input
+	depth     int             // the number of enclosing scripts
 }
 
 // These limits bound the work of a check, which grows faster than the script.
@@ -35,7 +35,7 @@ func checkScript(script string, outer *scriptCheck) error {
 		return payloadError("argv", "the script cannot be checked for its use of parameters: "+err.Error(), "correct it, or run it from a file")
 	}
 
-	c := scriptCheck{derived: map[string]bool{}, constants: map[string]string{}, readers: map[string]bool{}}
+	c := scriptCheck{derived: map[string]bool{}, constants: map[string]word{}, readers: map[string]bool{}}
 	if outer != nil {
 		maps.Copy(c.derived, outer.derived)
 		c.depth = outer.depth + 1
@@ -92,7 +92,7 @@ func (c *scriptCheck) followDefinition(node syntax.Node) {
 	switch node := node.(type) {
 	case *syntax.Assign:
 		if node.Name != nil && node.Value != nil {
-			c.constants[node.Name.Value] = literalText(node.Value.Parts, c.constants)
+			c.constants[node.Name.Value] = c.wordOf(node.Value.Parts)
 		}
 	case *syntax.FuncDecl:
 		if node.Name != nil {
@@ -229,8 +229,9 @@ func usesAlternative(e *syntax.ParamExp) bool {
 // wordsOf returns the words of a call, with the text of the variables that the script has assigned.
 func (c *scriptCheck) wordsOf(call *syntax.CallExpr) (command []word) {
 	for _, arg := range call.Args {
-		whole := word{text: literalText(arg.Parts, c.constants), fromUser: c.expandsValue(arg), script: c}
-		if _, unquoted := arg.Parts[0].(*syntax.ParamExp); !unquoted || whole.fromUser || whole.text == "" {
+		whole := c.wordOf(arg.Parts)
+		whole.fromUser = c.expandsValue(arg)
+		if _, unquoted := arg.Parts[0].(*syntax.ParamExp); !unquoted || whole.fromUser || whole.unknown {
 			command = append(command, whole)
 			continue
 		}
@@ -241,14 +242,14 @@ func (c *scriptCheck) wordsOf(call *syntax.CallExpr) (command []word) {
 	return command
 }
 
-// maxConstant is the length up to which literalText expands variables, because each assignment can
+// maxConstant is the length up to which wordOf expands variables, because each assignment can
 // double the length.
 const maxConstant = 256
 
-// literalText returns a word without its quotes. It replaces a variable with its entry in constants or
-// with its default, and omits all other expansions.
-func literalText(parts []syntax.WordPart, constants map[string]string) string {
+// wordOf returns a word without its quotes, and with the known results of its expansions.
+func (c *scriptCheck) wordOf(parts []syntax.WordPart) word {
 	var text strings.Builder
+	expands := false
 	for _, part := range parts {
 		switch part := part.(type) {
 		case *syntax.Lit:
@@ -256,27 +257,36 @@ func literalText(parts []syntax.WordPart, constants map[string]string) string {
 		case *syntax.SglQuoted:
 			text.WriteString(part.Value)
 		case *syntax.DblQuoted:
-			text.WriteString(literalText(part.Parts, constants))
+			quoted := c.wordOf(part.Parts)
+			text.WriteString(quoted.text)
+			expands = expands || quoted.unknown
 		case *syntax.ParamExp:
-			if value := constantOf(part, constants); text.Len()+len(value) <= maxConstant {
-				text.WriteString(value)
+			if value := c.constantOf(part); text.Len()+len(value.text) <= maxConstant {
+				text.WriteString(value.text)
 			}
+			expands = true // even if the variable is empty, because another branch may have assigned it
+		default:
+			expands = true
 		}
 	}
-	return text.String()
+	return word{text: text.String(), unknown: expands && text.Len() == 0, script: c}
 }
 
-// constantOf returns the result of an expansion, or "" if it is unknown.
-func constantOf(e *syntax.ParamExp, constants map[string]string) string {
-	switch {
-	case e.Param == nil || usesAlternative(e):
-		return ""
-	case changesValue(e) && !(word{text: constants[e.Param.Value]}).isKnownProgram(): // ${DB##*/} probably still names the program
-		return ""
-	case constants[e.Param.Value] == "" && e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
-		return literalText(e.Exp.Word.Parts, constants)
+// constantOf returns the result of an expansion, which is the variable's latest assignment or its default.
+func (c *scriptCheck) constantOf(e *syntax.ParamExp) word {
+	if e.Param == nil || usesAlternative(e) {
+		return word{unknown: true}
 	}
-	return constants[e.Param.Value]
+	value, assigned := c.constants[e.Param.Value]
+	switch {
+	case changesValue(e) && !value.isKnownProgram(): // ${DB##*/} probably still names the program
+		return word{unknown: true}
+	case value.text == "" && e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
+		return c.wordOf(e.Exp.Word.Parts)
+	case !assigned:
+		return word{unknown: true}
+	}
+	return value
 }
 
 // changesValue reports whether the expansion of a variable that is not empty can differ from its value.

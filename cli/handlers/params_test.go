@@ -186,6 +186,7 @@ func TestScriptsThatCouldRunAValue(t *testing.T) {
 		`S=/bin/sh; "${S##*/}" -c "$VAR"`: false, `X=a.py; python3 "${X:-b.py}" "$VAR"`: true,
 		`X=1; Y=${X:+-c}; python3 "$Y" "$VAR"`: false, `X=1; bash ${X:+-c} "$VAR"`: false, `bash $OPTIONS "$VAR"`: false,
 		`python3 "${SCRIPT:-a.py}" "$VAR"`: true, `bash "$HOME/a.sh" "$VAR"`: true, `bash "$SCRIPT"`: true,
+		`bash "$(options)" "$VAR"`: false, `X=-c; a || X=""; bash $X "$VAR"`: false, `bash "" "$VAR"`: true,
 		`"$SHELL" -lc "$VAR"`: false, `DB=/bin/psql; echo "$VAR" | "${DB##*/}"`: false, `X=sh; python3 ${X:+-c} "$VAR"`: false,
 
 		strings.Repeat("a", 8192): true, strings.Repeat("a", 8193): false,
