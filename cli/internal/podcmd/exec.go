@@ -83,3 +83,13 @@ func (plan *podPlan) restrictExec(c *cli.Context) error {
 	plan.handlers = slices.DeleteFunc(plan.handlers, func(name string) bool { return name == handlers.NameExec })
 	return nil
 }
+
+// warnOfInheritedSecrets logs a warning if every program gets the variables that --secret-allow
+// marks as secrets. With --exec-env, the operator has chosen what programs inherit.
+func (plan *podPlan) warnOfInheritedSecrets() {
+	isVariable := func(source string) bool { return strings.HasPrefix(source, "env:") }
+	if plan.inherit == nil && slices.ContainsFunc(plan.secrets, isVariable) {
+		plan.options.Logger.Warn("every program inherits the secret variables of --secret-allow, even if its job does not use them; " +
+			"list the variables that programs need, as in --exec-env PATH,HOME")
+	}
+}

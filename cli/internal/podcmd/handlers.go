@@ -43,6 +43,7 @@ func registerHandlers(env *cmdutil.Env, s *core.Scheduler, plan *podPlan, writer
 	for _, name := range plan.handlers {
 		switch name {
 		case handlers.NameExec:
+			plan.warnOfInheritedSecrets()
 			s.Handle(name, run.Run)
 		case handlers.NameHTTP:
 			s.Handle(name, request.Run)
