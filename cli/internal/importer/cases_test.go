@@ -36,7 +36,9 @@ func TestCrontabImport(t *testing.T) {
 	checkImports(t, []importCase{
 		{name: "seconds-and-year.crontab", has: "jobs: []|more than five time fields"},
 		{name: "user-column.crontab", has: "www-data is treated as a program|shop is treated as a program|deploy is treated as a program|--system"},
-		{name: "option-n.crontab", prints: "tidied\n"},
+		{name: "option-n.crontab", has: "the option -n is ignored", prints: "tidied\n"},
+		{name: "dropped.crontab", text: "MAILFROM=a\n-0 4 * * * x", has: `MAILFROM is ignored|leading "-" is ignored`, lacks: "numbered"},
+		{name: "twins.crontab", text: "@daily x a\n@daily x b", has: "id: x-2|named x are numbered in input order"},
 		{name: "percent-input.crontab", prints: "hello north\nhello south\n"},
 		{name: "percent-in-date.crontab", has: `ends at the first %|write \%`},
 		{name: "random-open-range.crontab", has: "H(0-20) 3 * * *|H(40-59) 3 * * *"},

@@ -106,7 +106,8 @@ func (t *crontabParser) set(name, value string) {
 		t.zone = value
 	case "MAILTO":
 		t.silent = value == "" && (t.silent || len(t.result.Entries) == 0)
-	case "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING": // these affect only cron's mail
+	case "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING":
+		t.result.Differs = append(t.result.Differs, name+" is ignored, because it affects only cron's mail")
 	case "RANDOM_DELAY": // a cronie setting, in minutes
 		var ok bool
 		if t.delay, ok = timetext.Duration(value + "m"); !ok {
@@ -124,6 +125,9 @@ func (t *crontabParser) read(e *Entry, line string) error {
 	if m == nil {
 		e.Lost = "the line is neither a setting nor five time fields followed by a command"
 		return nil
+	}
+	if strings.HasPrefix(line, "-") {
+		e.remark(`the leading "-" is ignored, because belfry records every run`)
 	}
 	times, command := m[1], m[2]
 	if extraField.MatchString(command) {
@@ -169,10 +173,10 @@ func (t *crontabParser) cutUser(e *Entry, command string) string {
 	return who[2]
 }
 
-// cutOptions removes the options of cronie and the BSDs. -n and -q only affect mail and logging.
-// -s prevents overlapping runs, which is belfry's default.
+// cutOptions removes the options of cronie and the BSDs.
 func cutOptions(e *Entry, command string) string {
 	for m := option.FindStringSubmatch(command); m != nil; m = option.FindStringSubmatch(command) {
+		e.remark("the option %s is ignored, because belfry mails no output, records every run and skips overlapping runs by default", m[1])
 		command = m[2]
 	}
 	if strings.HasPrefix(command, "-") {

@@ -79,6 +79,10 @@ func (r *Result) finalize(opts Options) {
 			e.Job.ID = fmt.Sprintf("%s-%d", id, taken[id])
 		}
 		taken[e.Job.ID] = 1
+		if e.Job.ID != id {
+			e.remark("the jobs named %s are numbered in input order, so converting a changed input can give one job another's history and pause; "+
+				"give each job a lasting ID, and maintain the job file from now on", id)
+		}
 	}
 	r.remarkOnExecAllow()
 }

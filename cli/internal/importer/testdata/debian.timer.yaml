@@ -36,6 +36,7 @@ jobs:
   # fstrim.timer: OnCalendar=Mon *-*-1..7 04:00
   # - the timer has several schedules and each becomes a separate job, so their runs can overlap; pass --union to combine them in one job
   # - the command ran as root; belfry runs it as the pod's user
+  # - the jobs named fstrim are numbered in input order, so converting a changed input can give one job another's history and pause; give each job a lasting ID, and maintain the job file from now on
   - id: fstrim-2
     handler: exec
     payload:

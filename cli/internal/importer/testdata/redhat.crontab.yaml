@@ -21,6 +21,7 @@ jobs:
     schedule: cron 01 * * * * Asia/Seoul
 
   # line 8: -*/10 * * * * root /usr/lib64/sa/sa1 1 1
+  # - the leading "-" is ignored, because belfry records every run
   # - the command ran as root; belfry runs it as the pod's user
   - id: sa1
     handler: exec
