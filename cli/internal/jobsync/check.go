@@ -1,13 +1,11 @@
 package jobsync
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/backend/memory"
-	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/joblinks"
@@ -95,13 +93,9 @@ func (c *offlineCheck) fileOf(id string) *Stream {
 	return nil
 }
 
-// checkJob finds the faults that the store would accept, and the references outside the files.
+// checkJob finds the faults that an import would not report, and the references outside the files.
 func (c *offlineCheck) checkJob(f *Stream, job *core.Job) {
-	_, err := health.SuccessWithin(job.Labels)
-	if !alwaysStrict(job) { // otherwise dryRun checks the payload
-		err = cmp.Or(handlers.Check(job), err)
-	}
-	if err != nil {
+	if _, err := health.SuccessWithin(job.Labels); err != nil {
 		c.report.Errors.addf("%s: job %q: %v", f.displayName, job.ID, err)
 	}
 	if first := c.fileOf(job.ID); first != f {
@@ -141,8 +135,11 @@ func (c *offlineCheck) dryRun(ctx context.Context, s client.Client) error {
 	}
 	links := joblinks.NewChecker(s)
 	for _, f := range c.files {
-		err := f.put(ctx, s, links, true, func(_ jobfile.Change, rejection error) error {
-			switch {
+		err := f.put(ctx, s, links, true, func(r *result) error {
+			if r.invalidPayload != nil {
+				c.report.Errors.addf("%s: job %q: %v", f.displayName, r.change.ID, r.invalidPayload)
+			}
+			switch rejection := r.rejection; {
 			case cmdutil.IsType[*jobfile.Error](rejection): // names the file and the line
 				c.report.Errors.add(rejection.Error())
 			case rejection != nil:

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
@@ -24,6 +23,8 @@ type File struct {
 	*jobfile.File
 
 	Source string // the file's name field, or else its absolute path; empty for unnamed standard input
+
+	invalid map[string]error // see payloadErrors
 }
 
 // Read reads the named job file, or standard input if name is "-".
@@ -45,7 +46,7 @@ func Read(env *cmdutil.Env, name string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &File{file, source}, nil
+	return &File{File: file, Source: source, invalid: payloadErrors(file.Jobs)}, nil
 }
 
 func openFile(name string) (*os.File, error) {
@@ -87,7 +88,7 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 		ch.Note = strings.TrimPrefix(ch.Note+"; warning: replaces the job from "+r.OldSource+"; to keep both, rename one", "; ")
 	}
 	// Without --strict, an invalid payload is only a warning, so that it cannot block the other jobs.
-	if invalid := handlers.Check(r.Job); invalid != nil {
+	if invalid := f.invalid[r.Job.ID]; invalid != nil {
 		ch.Note = strings.TrimSuffix("warning: "+invalid.Error()+"; "+ch.Note, "; ")
 	}
 	return ch, err
@@ -96,7 +97,7 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 // LogInvalidPayloads warns about each job whose payload a built-in handler would refuse.
 func (f *File) LogInvalidPayloads(log *slog.Logger) {
 	for i := range f.Jobs {
-		if err := handlers.Check(&f.Jobs[i]); err != nil {
+		if err := f.invalid[f.Jobs[i].ID]; err != nil {
 			log.Warn("invalid payload in the jobs file", slog.String("job", f.Jobs[i].ID), slog.Any("error", err))
 		}
 	}

@@ -23,9 +23,10 @@ type Stream struct {
 	file  *os.File
 	spool cmdutil.Spool // a copy of input that can be read only once
 
-	displayName string
-	links       *joblinks.Checker // set by Put
-	notApplied  map[string]bool   // jobs that Put has rejected, or ignored because of their revision
+	displayName   string
+	links         *joblinks.Checker // set by Put
+	notApplied    map[string]bool   // jobs that Put has rejected, or ignored because of their revision
+	payloadsValid bool              // CheckPayloads has accepted every payload
 }
 
 // Open validates the named job file, or standard input if name is "-". The caller must call Close.
@@ -107,11 +108,18 @@ func (f *Stream) eachJob(ctx context.Context, visit func(*core.Job)) error {
 // Put stores the file's jobs and calls report with the result for each job. If dry is true, it only
 // computes the results. It stops if report returns an error.
 func (f *Stream) Put(ctx context.Context, s client.Client, dry bool, report func(jobfile.Change, error) error) error {
-	return f.put(ctx, s, joblinks.NewChecker(s), dry, report)
+	return f.put(ctx, s, joblinks.NewChecker(s), dry, func(r *result) error { return report(r.change, r.rejection) })
+}
+
+// A result describes the import of one job.
+type result struct {
+	change         jobfile.Change
+	rejection      error
+	invalidPayload error // set if the payload is invalid but does not cause the rejection
 }
 
 // put is like Put, but passes the jobs to a checker that several files can share.
-func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Checker, dry bool, report func(jobfile.Change, error) error) error {
+func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Checker, dry bool, report func(*result) error) error {
 	f.links = links
 	f.notApplied = map[string]bool{}
 	calendars := f.Calendars
@@ -120,18 +128,18 @@ func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Check
 		if err != nil {
 			return fmt.Errorf("read the jobs: %w", err)
 		}
-		jobs, err := f.rejectUnsafe(page.Jobs, report)
+		file := f.fileOf(page)
+		jobs, err := f.rejectUnsafe(file, report)
 		if err != nil {
 			return err
 		}
-		file := &File{page, f.Source}
 		o := core.PutOptions{Source: f.Source, Paused: page.Paused, Progress: page.Progress, Calendars: calendars, DryRun: dry}
 		for r, err := range s.PutAll(ctx, jobs, o) {
 			if err == nil {
 				collector.Add(1)
 				ch, rejection := file.describe(&r, f.Len)
 				f.noteLinks(&r, ch.Kind)
-				err = report(ch, rejection)
+				err = report(&result{change: ch, rejection: rejection, invalidPayload: file.invalid[ch.ID]})
 			}
 			if err != nil {
 				return err
@@ -142,6 +150,15 @@ func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Check
 		}
 	}
 	return nil
+}
+
+// fileOf returns one page of the stream as a File.
+func (f *Stream) fileOf(page *jobfile.File) *File {
+	file := &File{File: page, Source: f.Source}
+	if !f.payloadsValid {
+		file.invalid = payloadErrors(page.Jobs)
+	}
+	return file
 }
 
 // RemovedJobs adds to ids the stored jobs that came from this file but have been removed from it.

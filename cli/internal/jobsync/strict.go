@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -12,6 +11,18 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/jobfile"
 )
+
+// payloadErrors returns, by job ID, why a built-in handler would refuse a payload. The check can
+// involve parsing a script, so callers keep the result.
+func payloadErrors(jobs []core.Job) map[string]error {
+	invalid := map[string]error{}
+	for i := range jobs {
+		if err := handlers.Check(&jobs[i]); err != nil {
+			invalid[jobs[i].ID] = err
+		}
+	}
+	return invalid
+}
 
 // maxListedPayloads is the number of invalid payloads that an error describes.
 const maxListedPayloads = 20
@@ -22,8 +33,7 @@ type invalidPayloads struct {
 	count  int
 }
 
-func (p *invalidPayloads) check(job *core.Job) {
-	err := handlers.Check(job)
+func (p *invalidPayloads) add(job *core.Job, err error) {
 	if err == nil {
 		return
 	}
@@ -51,7 +61,7 @@ func (f *File) checkPayloads(check string, selected func(*core.Job) bool) error 
 	var invalid invalidPayloads
 	for i := range f.Jobs {
 		if job := &f.Jobs[i]; selected(job) {
-			invalid.check(job)
+			invalid.add(job, f.invalid[job.ID])
 		}
 	}
 	return invalid.err(check)
@@ -60,9 +70,10 @@ func (f *File) checkPayloads(check string, selected func(*core.Job) bool) error 
 // CheckPayloads is like [File.CheckPayloads]. It reads the file once more.
 func (f *Stream) CheckPayloads(ctx context.Context) error {
 	var invalid invalidPayloads
-	if err := f.eachJob(ctx, invalid.check); err != nil {
+	if err := f.eachJob(ctx, func(job *core.Job) { invalid.add(job, handlers.Check(job)) }); err != nil {
 		return err
 	}
+	f.payloadsValid = invalid.count == 0
 	return invalid.err("--strict")
 }
 
@@ -76,17 +87,19 @@ func (f *File) CheckUnsafe() error {
 }
 
 // rejectUnsafe reports the jobs with an unsafe payload, and returns the other jobs.
-func (f *Stream) rejectUnsafe(jobs []core.Job, report func(jobfile.Change, error) error) (safe []core.Job, err error) {
-	safe = slices.DeleteFunc(slices.Clone(jobs), func(job core.Job) bool {
-		if !alwaysStrict(&job) {
-			return false
+func (f *Stream) rejectUnsafe(page *File, report func(*result) error) ([]core.Job, error) {
+	safe := make([]core.Job, 0, len(page.Jobs))
+	for i := range page.Jobs {
+		job := &page.Jobs[i]
+		invalid := page.invalid[job.ID]
+		if invalid == nil || !alwaysStrict(job) {
+			safe = append(safe, *job)
+			continue
 		}
-		invalid := handlers.Check(&job)
-		if invalid != nil && err == nil {
-			f.notApplied[job.ID] = true
-			err = report(jobfile.Change{ID: job.ID}, fmt.Errorf("job %q: %w", job.ID, invalid))
+		f.notApplied[job.ID] = true
+		if err := report(&result{change: jobfile.Change{ID: job.ID}, rejection: fmt.Errorf("job %q: %w", job.ID, invalid)}); err != nil {
+			return nil, err
 		}
-		return invalid != nil
-	})
-	return safe, err
+	}
+	return safe, nil
 }

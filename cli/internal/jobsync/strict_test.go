@@ -15,6 +15,7 @@ func TestCheckPayloadsLimitsItsList(t *testing.T) {
 		job := core.Job{ID: fmt.Sprint("job", i), Handler: "log", Payload: core.JSON(map[string]int{"typo": 1})}
 		file.Jobs = append(file.Jobs, job)
 	}
+	file.invalid = payloadErrors(file.Jobs)
 	text := fmt.Sprint(file.CheckPayloads())
 	if strings.Count(text, "payload.typo") != maxListedPayloads || !strings.Contains(text, "21 invalid payloads") {
 		t.Errorf("the error is %s", text)
