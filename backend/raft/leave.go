@@ -20,6 +20,7 @@ const leaveTimeout = 5 * time.Second
 // prepareShutdown prepares the cluster for this member's shutdown. A member whose vote is needed first waits
 // for the pods that still have outcomes to write.
 func (n *node) prepareShutdown() {
+	logDeparture(n.log, &n.settings, n.servers())
 	switch {
 	case n.settings.Stay:
 		n.holdQuorum()
@@ -29,6 +30,22 @@ func (n *node) prepareShutdown() {
 		n.leave()
 	case !n.leave():
 		n.holdQuorum()
+	}
+}
+
+// logDeparture logs what the shutdown of a member means for a cluster of three voters, which has no
+// member to replace it. It logs nothing if the URL has chosen the behaviour.
+func logDeparture(log *slog.Logger, s *Settings, servers []hraft.Server) {
+	hasNonVoter := slices.ContainsFunc(servers, func(m hraft.Server) bool { return m.Suffrage != hraft.Voter })
+	if s.leaveIsSet || hasNonVoter || len(servers) != membership.MinFaultTolerantVoters {
+		return
+	}
+	switch {
+	case s.Stay:
+		log.Info("this member remains a voter, so the quorum needs both other voters; if it will not return, run belfry raft remove " + s.Advertise)
+	case !isLoopback(s.Advertise): // members on one machine do not fail independently
+		log.Warn("this member is leaving, so the cluster shrinks from three voters to one, whose failure would lose writes; " +
+			"if the member restarts at the same address, set leave=false (Settings.Stay in Go)")
 	}
 }
 

@@ -33,7 +33,7 @@ type Settings struct {
 	SecondSecret string
 
 	NonVoter bool          // the member is never promoted to voter
-	Stay     bool          // the member stays in the cluster when it is closed, instead of leaving
+	Stay     bool          // the member stays in the cluster when it is closed, instead of leaving; set it if the member restarts at the same address
 	Dead     time.Duration // time after which an unreachable member may be removed; 1 s to 24 h, at least 4 × Election; 0 means 1 min
 	Disk     time.Duration // a disk operation that takes longer than this is fatal; 100 ms to 1 h; 0 means 10 s
 	Election time.Duration // election timeout; 100 ms to 10 s; 0 means 500 ms
@@ -52,6 +52,8 @@ type Settings struct {
 	//
 	// If Fatal is nil, the member logs the error and exits the process with code 70.
 	Fatal func(error)
+
+	leaveIsSet bool // the URL has a "leave" parameter
 
 	self    string            // this member's entry in Hosts, or Advertise if no entry matches
 	network transport.Network // nil means TCP

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/backend/internal/storeurl"
+	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/bytesize"
 	"github.com/belfry-io/belfry/internal/base/textfile"
@@ -26,6 +27,9 @@ const defaultPort = "7000"
 // Otherwise, the URL configures a client. If the URL has a "secret_file" parameter, ParseURL reads
 // the secret from that file. See docs/operations/raft.md for all parameters.
 //
+// Without a "leave" parameter, [Settings.Stay] is set if the member may vote and the URL lists its
+// advertised address among at least three hosts.
+//
 // Errors from ParseURL match [core.ErrInvalid] and never contain the secret.
 func ParseURL(raw string) (Settings, error) {
 	s, err := parseURL(raw)
@@ -35,7 +39,16 @@ func ParseURL(raw string) (Settings, error) {
 	if err != nil {
 		return Settings{}, fmt.Errorf("raft url: %w", err)
 	}
+	if !s.leaveIsSet {
+		s.Stay = s.isListedVoter()
+	}
 	return s, nil
+}
+
+// isListedVoter reports whether the host list names this member as part of a cluster that keeps its
+// quorum while the member is down. See "Stopping a member" in DESIGN.md.
+func (s *Settings) isListedVoter() bool {
+	return !s.NonVoter && len(s.Hosts) >= membership.MinFaultTolerantVoters && slices.Contains(s.Hosts, s.Advertise)
 }
 
 func parseURL(raw string) (Settings, error) {
@@ -153,10 +166,11 @@ func readQuery(query string) (Settings, error) {
 		return Settings{}, err
 	}
 	secretFile, secondSecretFile := p.Take("secret_file"), p.Take("second_secret_file")
+	leaveIsSet := p.Values.Has("leave")
 	s := Settings{
 		Dir: p.Take("dir"), Listen: p.Take("listen"), Advertise: p.Take("advertise"),
 		TLSCA: p.Take("tls_ca"), TLSCert: p.Take("tls_cert"), TLSKey: p.Take("tls_key"), TLSName: p.Take("tls_server_name"),
-		NonVoter: !p.Bool("voter", true), Stay: !p.Bool("leave", true),
+		NonVoter: !p.Bool("voter", true), Stay: !p.Bool("leave", true), leaveIsSet: leaveIsSet,
 		Dead: p.Duration("dead_after", 1), Disk: p.Duration("disk_timeout", 1), Election: p.Duration("election", 1), Timeout: p.Duration("timeout", 1),
 	}
 	if size := p.Take("memory_quota"); size != "" {

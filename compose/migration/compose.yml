@@ -11,7 +11,7 @@ x-raft-pod: &raft-pod
   <<: *pod
   environment:
     # The secret is only for this test. Anyone who knows it can run jobs.
-    BELFRY_BACKEND: "raft://:a-secret-for-the-migration-test-alone@raft-1:7000,raft-2:7000,raft-3:7000,raft-4:7000?dir=/var/lib/belfry/raft"
+    BELFRY_BACKEND: "raft://:a-secret-for-the-migration-test-alone@raft-1:7000,raft-2:7000,raft-3:7000,raft-4:7000?dir=/var/lib/belfry/raft&leave=true"
   command: pod --wait 4m --evidence /evidence
 
 services:

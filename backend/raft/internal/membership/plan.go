@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// minFaultTolerantVoters is the smallest number of voters that tolerates one failure.
-const minFaultTolerantVoters = 3
+// MinFaultTolerantVoters is the smallest number of voters that tolerates one failure.
+const MinFaultTolerantVoters = 3
 
 // A Peer is the leader's view of one member.
 type Peer struct {
@@ -166,7 +166,7 @@ func (v *planner) removeDeparted() (Change, bool) {
 // returns. The dead voter is removed before its replacement is promoted, so that the quorum never
 // depends on a new voter.
 func (v *planner) removeDead() (Change, bool) {
-	if v.stayingVoters+v.promotable < minFaultTolerantVoters {
+	if v.stayingVoters+v.promotable < MinFaultTolerantVoters {
 		return Change{}, false
 	}
 	m, ok := v.deadVoter()
