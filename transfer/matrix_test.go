@@ -44,9 +44,16 @@ func readMatrix(t *testing.T) map[string]map[string]string {
 		case columns == nil:
 			columns = cells
 		default:
-			matrix[cells[0]] = map[string]string{}
+			results := map[string]string{}
 			for i, column := range columns[1:] {
-				matrix[cells[0]][column] = cells[i+1]
+				results[column] = cells[i+1]
+			}
+			for item := range strings.SplitSeq(cells[0], "; ") { // rows with the same results share a line
+				row := strings.ToUpper(item[:1]) + item[1:]
+				if matrix[row] != nil {
+					t.Errorf("the table lists %q twice", row)
+				}
+				matrix[row] = results
 			}
 		}
 	}

@@ -3,7 +3,6 @@ package cmdutil
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -14,8 +13,6 @@ import (
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/tracing"
 )
@@ -101,13 +98,6 @@ func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s clien
 	}
 	env.warnOfMigration(ctx, s)
 	return nil
-}
-
-// warnOfMigration prints a warning if a command may have seen only some of the jobs.
-func (env *Env) warnOfMigration(ctx context.Context, s client.Client) {
-	if m, err := s.Migration(ctx); err == nil && m != nil {
-		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(health.Migration(m, m.Updated).Cause))
-	}
 }
 
 // OpenStore opens the store at url. It wraps every error in an [UnreachableError], except for an

@@ -205,9 +205,14 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	takesBack := m != nil && (m.Role == core.MigrationSource || m.Reverses)
+	if takesBack {
+		printWarnings(env.Stderr, []string{m.Peer + " keeps its copies of the jobs, and its pods run them whenever it is reachable and has space; " +
+			"stop those pods permanently, or use --from and --to instead of --abandon, which can also move back from a full backend"})
+	}
 	if m != nil && !c.Bool("yes") {
 		question := "Let this backend continue with only the jobs that it has now?"
-		if m.Role == core.MigrationSource || m.Reverses {
+		if takesBack {
 			question = fmt.Sprintf("Take back the jobs that moved to %s? Tasks and runs that were waiting when they moved run again, and all jobs run twice if that backend still has pods.", m.Peer)
 		}
 		if err := env.Confirm(c.Context, question, "add --yes"); err != nil {
@@ -219,6 +224,9 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	warnOfHolds(env, c, store)
+	if takesBack {
+		warnOfTokens(env, c, store, m.Started)
+	}
 	return env.Print(c, &result, func(w io.Writer) {
 		if fmt.Fprintln(w, "The backend works on its own."); result.TakenBack > 0 {
 			fmt.Fprintf(w, "It took back %s.\n", output.Plural(result.TakenBack, "job"))

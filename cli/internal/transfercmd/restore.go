@@ -94,6 +94,9 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	warnOfHolds(env, c, store)
+	if !c.Bool("merge") {
+		warnOfTokens(env, c, store, result.Time)
+	}
 	return env.Print(c, &result, func(w io.Writer) {
 		printRestored(w, &result)
 		if c.Bool("merge") && result.Kept > 0 {

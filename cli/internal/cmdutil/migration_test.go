@@ -1,0 +1,19 @@
+package cmdutil
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+func TestWarningOfAnInterruptedMigration(t *testing.T) {
+	m := &core.Migration{Role: core.MigrationSource, Updated: time.Unix(1000, 0)}
+	for silence, interrupted := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
+		text := migrationWarning(m, m.Updated.Add(silence))
+		if !strings.Contains(text, "jobs in transit") || strings.Contains(text, "run it again") != interrupted {
+			t.Errorf("after %v without progress, the warning is %q", silence, text)
+		}
+	}
+}
