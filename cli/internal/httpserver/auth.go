@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"log/slog"
 	"net/http"
 	"strings"
 
@@ -62,7 +63,7 @@ func (w *Server) checkAuth(c *cli.Context, host string) error {
 	case headers.user != "":
 		o.Identity = headers.identify
 	case guarded:
-		o.User = forwardedUser
+		o.User = w.forwardedUser
 	case !web.IsLoopback(host) && !w.needsToken():
 		return cmdutil.Usagef("--http: the server would listen on %s without authentication, so anyone who can connect could change jobs; add \"--%s FILE\" to require a token, or add \"--%s\" if a reverse proxy or firewall controls access; for named tokens only, add --%s", host, flagToken, flagGuarded, flagRequireToken)
 	}
@@ -75,11 +76,19 @@ func (w *Server) needsToken() bool {
 
 // forwardedUser returns the user name that an authenticating reverse proxy put in the request
 // headers. It always grants write access.
-func forwardedUser(r *http.Request) (name string, write bool) {
-	for _, h := range []string{"X-Forwarded-User", "Remote-User", "X-Auth-Request-User", "Tailscale-User-Login"} {
-		if name := r.Header.Get(h); name != "" {
-			return name, true
+//
+// A proxy may set one of the headers and pass on the others from the client. If the request can change
+// something, a second name is therefore logged, so that a wrong name in the audit log can be traced.
+func (w *Server) forwardedUser(r *http.Request) (name string, write bool) {
+	for _, header := range []string{"X-Forwarded-User", "Remote-User", "X-Auth-Request-User", "Tailscale-User-Login"} {
+		switch value := r.Header.Get(header); {
+		case name == "":
+			name = value
+		case value != "" && value != name && r.Method != http.MethodGet:
+			w.options.Logger.Warn("the request's headers name different users, so the recorded name may be forged; "+
+				"make the proxy remove the user headers that it does not set, or trust only one with --"+flagUserHeader,
+				slog.String("recorded", name), slog.String("header", header), slog.String("ignored", value))
 		}
 	}
-	return "", true
+	return name, true
 }
