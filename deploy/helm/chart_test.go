@@ -113,6 +113,19 @@ func TestLaterValuesAreOptional(t *testing.T) {
 	}
 }
 
+func TestNotesWarnOfScrapesWithTheAdminToken(t *testing.T) {
+	for values, want := range map[string]bool{
+		"serviceMonitor: {enabled: false}":                                      false,
+		"serviceMonitor: {enabled: true}":                                       true,
+		"serviceMonitor: {enabled: true}, existingSecret: {readTokenKey: read}": false,
+	} {
+		files, err := renderFiles("belfry", parseValues(t, "{image: {repository: belfry}, "+values+"}"))
+		if notes := files["belfry/templates/NOTES.txt"]; err != nil || strings.Contains(notes, "admin token") != want {
+			t.Errorf("{%s} renders the notes %q, %v", values, notes, err)
+		}
+	}
+}
+
 func TestNoPeersCloseTheHTTPPort(t *testing.T) {
 	manifests, err := renderWith(t, "belfry", "networkPolicy: {httpFrom: []}")
 	policy := manifests["network.yaml"]

@@ -35,9 +35,8 @@ func readValues(t *testing.T, name string) map[string]any {
 	return parseValues(t, string(text))
 }
 
-// render does the work of `helm template`. It returns the manifests by the name of their template,
-// and omits the templates that create no object.
-func render(release string, values map[string]any) (map[string]string, error) {
+// renderFiles returns the output of every template, including the notes, by its path.
+func renderFiles(release string, values map[string]any) (map[string]string, error) {
 	chart, err := loader.Load(chartDir)
 	if err != nil {
 		return nil, err
@@ -47,7 +46,13 @@ func render(release string, values map[string]any) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	files, err := engine.Render(chart, input)
+	return engine.Render(chart, input)
+}
+
+// render does the work of `helm template`. It returns the manifests by the name of their template,
+// and omits the templates that create no object.
+func render(release string, values map[string]any) (map[string]string, error) {
+	files, err := renderFiles(release, values)
 	if err != nil {
 		return nil, err
 	}
