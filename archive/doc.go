@@ -14,7 +14,17 @@
 //	gaps/DAY/...                                                       outcomes that may be missing
 //	streams/NAME/DAY/...                                               entries of Archive.Append
 //
+// A busy writer uploads one segment and one batch of outcomes every two seconds. A log that grows by
+// more than 256 KiB in that time gets objects of its own, with up to 1 MiB of output each.
+//
 // The writers of an archive add up what they upload in a ledger, which is a record in the store. When
 // the ledger shows that small objects have piled up or that a limit is exceeded, one of them
-// compacts or expires the archive.
+// compacts or expires the archive. It lists the whole archive when a limit is exceeded. To correct the
+// total, it also lists a bucket once a week and within a day after a pod was killed, and a directory
+// hourly and when a pod starts.
+//
+// In a directory, the size limit counts blocks of 4 KiB, including folders. An expiry deletes the
+// oldest data until 90% of the limit is left, and above 105% each upload waits up to ten seconds for
+// it. Expiry by age is late by up to 1/45 of the limit, but by two hours to two days. One S3 request
+// deletes up to 1,000 objects. If the server lacks that request, 32 single deletions run at a time.
 package archive
