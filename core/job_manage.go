@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
@@ -150,7 +152,8 @@ func (s *Scheduler) Delete(ctx context.Context, id string) error {
 // Pause does nothing if the existing pause ends later than the given time. To shorten a pause, call
 // [Scheduler.Resume] and pause the job again.
 //
-// Pause returns [ErrNotFound] if the job does not exist.
+// Pause returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] for a task that waits
+// for a retry or is snoozed, because the pause would not stop that task.
 func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Time) error {
 	if len(reason) > validate.MaxReason {
 		return fmt.Errorf("pause job %q: %w", id, &FieldError{
@@ -169,7 +172,11 @@ func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Tim
 	if err := validate.StorableTime("until", until); err != nil {
 		return fmt.Errorf("pause job %q: %w", id, err)
 	}
-	return s.request(ctx, newRequest("pause", id, step.Event{Type: step.EventPause, Reason: reason, Until: clock.FromTime(until)}))
+	event := step.Event{Type: step.EventPause, Reason: reason, Until: clock.FromTime(until)}
+	if strings.Contains(id, keyspace.TaskMark) {
+		return s.pauseTask(ctx, id, event)
+	}
+	return s.request(ctx, newRequest("pause", id, event))
 }
 
 // Resume ends a job's pause. The schedule continues with the first fire time after the current

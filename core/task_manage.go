@@ -88,6 +88,22 @@ func retryEvent(state *step.State) step.Event {
 	return step.Event{Type: step.EventRetryNow}
 }
 
+// pauseTask applies a pause event, unless the task waits for a retry. A pause holds back only fire
+// times, and such a task has none left.
+func (s *Scheduler) pauseTask(ctx context.Context, id string, pause step.Event) error {
+	req := newTaskRequest("pause", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
+		if len(state.Runs) > 0 && state.Runs[0].Attempt > 1 && !state.HasClaim() {
+			return step.Event{}, &FieldError{
+				Field:   "id",
+				Problem: "the task waits for a retry, which a pause does not stop",
+				Remedy:  "reschedule or cancel the task, or hold its group or queue",
+			}
+		}
+		return pause, nil
+	})
+	return s.request(ctx, req)
+}
+
 var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished", ErrNotFound)
 
 func errNotATask() error {

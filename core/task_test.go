@@ -345,6 +345,25 @@ func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
 	})
 }
 
+func TestPauseRefusesARetryingTask(t *testing.T) {
+	fail := func(context.Context, core.Run) error { return errors.New("broken") }
+	clustertest.WithPods(t, 1, fail, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx := c.Client(), t.Context()
+		id := c.Enqueue(core.Task{Retry: core.Retry{Delay: 10 * time.Second}}).Job
+		time.Sleep(2 * time.Second)
+		if err := s.Pause(ctx, id, "", time.Time{}); !errors.Is(err, core.ErrInvalid) || c.Job(id).Paused != nil {
+			t.Fatalf("the pause of a retrying task returned %v", err)
+		}
+
+		_, err := s.RescheduleTask(ctx, id, time.Now().Add(5*time.Second))
+		c.Must(errors.Join(err, s.Pause(ctx, id, "", time.Time{})))
+		time.Sleep(30 * time.Second)
+		if n := len(c.Ran(id)); n != 1 {
+			t.Errorf("the task had %d attempts, want 1", n)
+		}
+	})
+}
+
 func TestImportKeepsLaterChangesOfTasks(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		s, ctx, at := c.Client(), t.Context(), time.Now().Add(time.Minute)
