@@ -186,7 +186,6 @@ func (d *declaration) has(id string) bool {
 
 // logSync is the default value of [SyncOptions.Report].
 func logSync(log *slog.Logger, name string, r *SyncResult, err error) {
-	const maxLogged = 20 // job IDs in one message
 	log = log.With(slog.String("set", name))
 	count := map[PutKind]int{}
 	var taken []string
@@ -198,7 +197,7 @@ func logSync(log *slog.Logger, name string, r *SyncResult, err error) {
 	}
 	if len(taken) > 0 {
 		log.Warn("declared jobs belonged to another set or job file; declare each job in one place only",
-			slog.Int("jobs", len(taken)), slog.Any("ids", taken[:min(len(taken), maxLogged)]))
+			slog.Int("jobs", len(taken)), slog.Any("ids", loggedIDs(taken)))
 	}
 	switch {
 	case err != nil:
@@ -207,6 +206,12 @@ func logSync(log *slog.Logger, name string, r *SyncResult, err error) {
 		log.Info("the declared jobs are not in effect, because the set has a newer declaration")
 	case count[PutCreated]+count[PutChanged]+len(r.Removed) > 0:
 		log.Info("declared jobs applied", slog.Int("created", count[PutCreated]), slog.Int("changed", count[PutChanged]),
-			slog.Int("removed", len(r.Removed)), slog.Any("removed_ids", r.Removed[:min(len(r.Removed), maxLogged)]))
+			slog.Int("removed", len(r.Removed)), slog.Any("removed_ids", loggedIDs(r.Removed)))
 	}
+}
+
+// loggedIDs returns as many job IDs as one log message should list.
+func loggedIDs(ids []string) []string {
+	const maxLogged = 20
+	return ids[:min(len(ids), maxLogged)]
 }

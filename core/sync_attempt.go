@@ -1,8 +1,10 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -187,15 +189,21 @@ func (a *syncAttempt) put(ctx context.Context) error {
 
 // remove deletes or marks the set's jobs that are not declared.
 func (a *syncAttempt) remove(ctx context.Context) error {
+	var paused []string
 	for job, err := range a.scheduler.Jobs(ctx, JobQuery{SkipTasks: true}) {
 		if err != nil {
 			return err
 		}
 		a.progressed()
-		if job.Source != nil && job.Source.Name == a.name && !a.declaration.has(job.ID) {
-			a.result.Removed = append(a.result.Removed, job.ID)
+		if job.Source == nil || job.Source.Name != a.name || a.declaration.has(job.ID) {
+			continue
+		}
+		a.result.Removed = append(a.result.Removed, job.ID)
+		if job.Paused != nil {
+			paused = append(paused, job.ID)
 		}
 	}
+	a.warnOfLostPauses(ctx, paused)
 	for page := range slices.Chunk(a.result.Removed, MaxBatch) {
 		// The scan may have seen the jobs of a newer declaration. A read of the record could be
 		// stale, so only a write proves that there is no such declaration.
@@ -213,6 +221,16 @@ func (a *syncAttempt) remove(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// warnOfLostPauses logs the paused jobs that the attempt is about to delete.
+func (a *syncAttempt) warnOfLostPauses(ctx context.Context, ids []string) {
+	if len(ids) == 0 || a.declaration.opts.KeepRemoved {
+		return
+	}
+	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx,
+		"deleting paused jobs that are no longer declared; a rollback would recreate them unpaused, so pause them again after a rollback",
+		slog.String("set", a.name), slog.Int("jobs", len(ids)), slog.Any("ids", loggedIDs(ids)))
 }
 
 // ifCurrent passes the record to change if the record still has the attempt's generation. It writes

@@ -394,3 +394,18 @@ func TestSyncLimits(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncWarnsWhenItDeletesAPausedJob(t *testing.T) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		var logged strings.Builder
+		s, err := core.New(c.Store, &core.Options{Logger: slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+		c.Must(err)
+		syncJobs(c, s, "kept paused plain")
+		c.Must(s.Pause(t.Context(), "paused", "corrupts data", time.Time{}))
+		syncJobs(c, s, "kept paused")
+		syncJobs(c, s, "kept")
+		if got := logged.String(); strings.Count(got, "WARN") != 1 || !strings.Contains(got, "ids=[paused]") {
+			t.Errorf("the log is %q", got)
+		}
+	})
+}
