@@ -14,7 +14,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // A laneFaultStore can drop change notifications, and fail the reads that include stripe 0.
@@ -36,7 +35,7 @@ func (s *laneFaultStore) Watch(ctx context.Context, fn func(core.Change)) error 
 		if !s.deaf.Load() {
 			fn(c)
 		} else if s.reportsGaps {
-			watchgap.Report(ctx)
+			core.ReportWatchGap(ctx)
 		}
 	})
 }

@@ -1,0 +1,12 @@
+package core
+
+import (
+	"context"
+
+	"github.com/belfry-io/belfry/internal/base/watchgap"
+)
+
+// ReportWatchGap reports that [Store.Watch] may have missed changes, so that the pod searches for
+// waiting tasks at once. Call it with the context of Watch after dropping a change, and after each
+// subscription to a server. It does not block, and any goroutine may call it.
+func ReportWatchGap(ctx context.Context) { watchgap.Report(ctx) }
