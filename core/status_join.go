@@ -7,12 +7,14 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// A JoinStatus describes a job's wait for the upstream jobs in [Job.Requires]. It omits the
-// successes that are more than [Job.RequiresWithin] before the newest one, although a slow upstream
-// job can still complete their round.
+// A JoinStatus describes a job's wait for the upstream jobs in [Job.Requires]. Succeeded and Missing
+// describe the newest round, which is the successes within [Job.RequiresWithin] of the newest one.
 type JoinStatus struct {
 	Succeeded []UpstreamSuccess `json:"succeeded,omitempty"` // the latest unused success of each job, earliest Nominal first
 	Missing   []string          `json:"missing,omitempty"`   // the jobs without one, in the order of Job.Requires
+
+	// Earlier counts the waiting successes of earlier rounds, which a slow upstream job can still complete.
+	Earlier int `json:"earlier,omitempty"`
 }
 
 // An UpstreamSuccess is a success of a required job that no run has used yet. If the success was
@@ -30,7 +32,7 @@ func joinStatusOf(spec *jobdef.Spec, join step.Join) *JoinStatus {
 		return nil
 	}
 	round := join.LatestRound(spec)
-	status := &JoinStatus{Succeeded: convertAll(round, publicUpstreamSuccess)}
+	status := &JoinStatus{Succeeded: convertAll(round, publicUpstreamSuccess), Earlier: join.BeforeLatestRound(spec)}
 	status.Missing = append(status.Missing, round.Missing(spec)...)
 	return status
 }

@@ -60,6 +60,9 @@ func (f *Facts) explainJoin(e *Explanation) {
 		}
 		e.add("received", "%s succeeded; received at %s", upstreamRunText(success.Trigger, success.Nominal), explain.UTC(success.Received))
 	}
+	if n := f.job.Join.Earlier; n > 0 {
+		e.add("earlier", "successes that wait in earlier rounds: %d; a late upstream run can still complete such a round and start the job", n)
+	}
 	if f.join == nil {
 		e.add("waits", "all required jobs have succeeded, and the run is queued when the job's queue has room")
 		return

@@ -20,6 +20,7 @@ func TestWhyJoinDroppedItsOldestSuccess(t *testing.T) {
 		time.Sleep(131 * time.Second)
 		x.want("report@2000-01-01T00:00:02Z", "skipped-misfire", "the success of a@2000-01-01T00:00:02Z was dropped",
 			"the join was still waiting for b after 64 later successes", "!paused", "!misfire policy")
+		x.want("report", "waits for upstream jobs", "successes that wait in earlier rounds: 63")
 	})
 }
 

@@ -64,7 +64,7 @@ func (j Join) Missing(spec *jobdef.Spec) []string {
 // LatestRound returns the latest success of each job, if it is within the window of the newest
 // success that still waits.
 func (j Join) LatestRound(spec *jobdef.Spec) Join {
-	waiting := j.where(func(u UpstreamSuccess) bool { return !u.Settled })
+	waiting := j.unsettled()
 	if len(waiting) == 0 {
 		return nil
 	}
@@ -77,6 +77,16 @@ func (j Join) LatestRound(spec *jobdef.Spec) Join {
 	}
 	slices.Reverse(round)
 	return round
+}
+
+// BeforeLatestRound counts the successes that still wait, but are too old for [Join.LatestRound].
+func (j Join) BeforeLatestRound(spec *jobdef.Spec) int {
+	waiting := j.unsettled()
+	return len(waiting.where(func(u UpstreamSuccess) bool { return u.Nominal < waiting.newest().Nominal-joinWindow(spec) }))
+}
+
+func (j Join) unsettled() Join {
+	return j.where(func(u UpstreamSuccess) bool { return !u.Settled })
 }
 
 func (j Join) has(job string) bool {
