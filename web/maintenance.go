@@ -11,10 +11,12 @@ type maintenanceResponse struct {
 	core.Maintenance
 
 	Effect   string   `json:"effect"`   // what happens to the work that becomes due during a hold
-	Warnings []string `json:"warnings"` // one for each pod that is too old to obey
+	Warnings []string `json:"warnings"` // for example, one for each pod that is too old to obey
 }
 
-func (q *request) maintenance() (any, error) {
+func (q *request) maintenance() (any, error) { return q.readMaintenance() }
+
+func (q *request) readMaintenance() (*maintenanceResponse, error) {
 	m, err := q.api.s.Maintenance(q.Context())
 	var pods []core.Pod
 	if err == nil && len(m.Holds)+len(m.Cordons)+len(m.Overrides) > 0 {
@@ -28,10 +30,18 @@ func (q *request) hold() (any, error) {
 	if err := q.decode(&in); err != nil {
 		return nil, err
 	}
+	before, err := q.api.s.Maintenance(q.Context())
+	if err != nil {
+		return nil, err
+	}
 	if err := q.api.s.Hold(q.Context(), in); err != nil {
 		return nil, err
 	}
-	return q.maintenance()
+	resp, err := q.readMaintenance()
+	if warning := explain.StrictnessWarning(before.Holds, &in); warning != "" {
+		resp.Warnings = append(resp.Warnings, warning)
+	}
+	return resp, err
 }
 
 func (q *request) endHold() (any, error) {

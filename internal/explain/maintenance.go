@@ -1,6 +1,10 @@
 package explain
 
-import "github.com/belfry-io/belfry/core"
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core"
+)
 
 // HoldEffect says what happens to the work that becomes due during a hold.
 const HoldEffect = "Runs in progress continue. Retries, manual runs, downstream runs and tasks wait. " +
@@ -8,10 +12,7 @@ const HoldEffect = "Runs in progress continue. Retries, manual runs, downstream 
 
 // HoldText describes a hold in one line.
 func HoldText(h *core.Hold) string {
-	text := "the fleet is on hold"
-	if h.Queue != "" {
-		text = "the queue " + h.Queue + " is on hold"
-	}
+	text := holdTarget(h) + " is on hold"
 	if !h.Until.IsZero() {
 		text += " until " + UTC(h.Until)
 	}
@@ -23,4 +24,22 @@ func HoldText(h *core.Hold) string {
 		text += " (strict: it also stops notifications and the heartbeat job)"
 	}
 	return text
+}
+
+// StrictnessWarning returns a warning if h replaces a strict hold among before without being strict
+// itself, and otherwise "".
+func StrictnessWarning(before []core.Hold, h *core.Hold) string {
+	wasStrict := slices.ContainsFunc(before, func(old core.Hold) bool { return old.Queue == h.Queue && old.Strict })
+	if h.Strict || !wasStrict {
+		return ""
+	}
+	return "the hold on " + holdTarget(h) + " is no longer strict, so it does not stop notifications or the heartbeat job; " +
+		"to stop them, repeat the hold with the strict option"
+}
+
+func holdTarget(h *core.Hold) string {
+	if h.Queue == "" {
+		return "the fleet"
+	}
+	return "the queue " + h.Queue
 }

@@ -3,6 +3,7 @@ package maintenancecmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -11,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/holdscope"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // New returns the "maintenance" command.
@@ -49,7 +51,7 @@ each job's misfire policy applies to the fire times that have passed. The comman
 pods have confirmed the hold.
 
 Notifications and the job belfry:heartbeat continue, unless you add --strict. Without that flag,
---drain does not wait for them, and a strict hold that you extend stops being strict.
+--drain does not wait for them.
 
 ` + drainHelp + `
 
@@ -69,13 +71,28 @@ Notifications and the job belfry:heartbeat continue, unless you add --strict. Wi
 				return cmdutil.Usagef("--reason is missing; add a text such as --reason \"database upgrade\"")
 			}
 			return change(env, c, &target{Scope: holdscope.Scope{Queues: queuesOf(c)}, strict: h.Strict}, func(ctx context.Context, s client.Client) error {
-				return forEachQueue(c, func(queue string) error {
-					h.Queue = queue
-					return s.Hold(ctx, h)
-				})
+				return holdQueues(ctx, env, c, s, h)
 			})
 		},
 	}
+}
+
+// holdQueues starts the hold h on each of the command's queues.
+func holdQueues(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, h core.Hold) error {
+	before, err := s.Maintenance(ctx)
+	if err != nil {
+		return err
+	}
+	return forEachQueue(c, func(queue string) error {
+		h.Queue = queue
+		if err := s.Hold(ctx, h); err != nil {
+			return err
+		}
+		if warning := explain.StrictnessWarning(before.Holds, &h); warning != "" {
+			fmt.Fprintln(env.Stderr, "warning:", warning)
+		}
+		return nil
+	})
 }
 
 // queuesOf returns the queues that --queue names. Without that flag, it returns the empty name, which
