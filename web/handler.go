@@ -81,6 +81,7 @@ type api struct {
 	snapshots *scopedSnapshots
 	streams   chan struct{} // semaphore that limits the open streams
 	charts    chan struct{} // semaphore that limits the duration charts that are reading the archive
+	shutdown  shutdownSignals
 }
 
 // maxStreams is the maximum number of open streams. Each stream rereads its resource once a second.

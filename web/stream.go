@@ -55,6 +55,7 @@ func (a *api) follow(w http.ResponseWriter, r *http.Request, to *route) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no")
 	s := &stream{w: w, rc: http.NewResponseController(w)}
+	shutdown := a.shutdown.of(r.Context())
 	end := time.NewTimer(streamLife)
 	defer end.Stop()
 	var seen *snapshot // snapshot up to which events have been sent
@@ -72,6 +73,7 @@ func (a *api) follow(w http.ResponseWriter, r *http.Request, to *route) {
 		wait := time.NewTimer(max(pollInterval, 5*time.Since(begin))) // poll slow resources less often
 		select {
 		case <-r.Context().Done():
+		case <-shutdown:
 		case <-end.C:
 		case <-changed:
 			wait.Stop()

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -125,6 +126,29 @@ func TestEventsMissNoEnd(t *testing.T) {
 		ended := now.Jobs[0].Counts.Succeeded - was.Jobs[0].Counts.Succeeded
 		if reported[core.Succeeded] != int(ended) || ended < 59 || named != 3 {
 			t.Errorf("%d ended, %v were reported, %d of them individually", ended, reported, named)
+		}
+	})
+}
+
+func TestShutdownEndsStreams(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		server := &http.Server{Handler: newFixture(t, Options{}).handler, ReadTimeout: time.Second}
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/events", http.NoBody)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := serveInMemory(t, server).Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close() //nolint:errcheck // the body is only read
+		go func() { _, _ = io.Copy(io.Discard, resp.Body) }()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if err := server.Shutdown(ctx); err != nil {
+			t.Error(err)
 		}
 	})
 }
