@@ -349,3 +349,18 @@ func TestOutputOfLiveRun(t *testing.T) {
 		}
 	})
 }
+
+func TestStatusShowsFailureStreakAndHeldQueues(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		b.put(hourly("a", "bad"))
+		b.read("POST", "/api/v1/jobs/a/runs", "")
+		time.Sleep(5 * time.Second)
+		b.read("PUT", "/api/v1/jobs/a/pause", "")
+		b.read("PUT", "/api/v1/maintenance/hold", `{"reason": "x", "strict": true}`)
+		time.Sleep(5 * time.Second)
+		b.want(http.StatusOK, `"failure_streak":{"times":1`, "GET", "jobs/a", "")
+		b.want(http.StatusOK, `"held":["default"],"held_strictly":["default"]`, "GET", "pods", "")
+	})
+}

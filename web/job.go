@@ -38,6 +38,7 @@ type jobResponse struct {
 	Checkpoint core.Payload            `json:"checkpoint,omitzero"`
 	Downstream *core.DownstreamBacklog `json:"downstream,omitempty"`
 	PodFailure *core.PodFailure        `json:"pod_failure,omitempty"`
+	Streak     *core.FailureStreak     `json:"failure_streak,omitempty"` // unlike Health, also while the job is paused
 	Upstream   []upstreamJob           `json:"upstream,omitempty"`
 	Group      *core.GroupStatus       `json:"group_status,omitempty"`
 
@@ -94,7 +95,7 @@ func (q *request) job() (any, error) {
 		Ahead: aheadOf(&j, x.Now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
 		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j), Checkpoint: j.Checkpoint,
-		TaskState: j.TaskState(x.Now),
+		TaskState: j.TaskState(x.Now), Streak: j.FailureStreak,
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)

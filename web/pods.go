@@ -22,6 +22,10 @@ type podResponse struct {
 	State    string            `json:"state"`             // one of health.PodStateNames
 	Heard    time.Time         `json:"heard,omitzero"`    // time of the last heartbeat; set only for a silent pod
 	Skew     int64             `json:"skew_ms,omitempty"` // clock skew in milliseconds; set only above 100 ms
+
+	Held         []string `json:"held,omitempty"`          // the pod's queues that are on hold
+	HeldStrictly []string `json:"held_strictly,omitempty"` // the queues in Held whose hold is strict
+	Problems     []string `json:"problems,omitempty"`      // faults that the pod reports, such as an invalid job file
 }
 
 // podList is the response to GET /pods.
@@ -39,6 +43,7 @@ func podResponses(x *snapshot) []podResponse {
 		a := podResponse{
 			Name: p.Name, Session: p.Session, Version: p.Version, Started: p.Started, Stuck: p.Stuck,
 			Queues: orEmpty(p.Queues), Handlers: orEmpty(p.Handlers), Labels: p.Labels, Running: p.Running, Slots: p.Slots, State: health.PodStateName(p, x.Now),
+			Held: p.Held, HeldStrictly: p.HeldStrictly, Problems: p.Problems,
 		}
 		if a.State == health.SilentPodState {
 			a.Heard = p.Beat
