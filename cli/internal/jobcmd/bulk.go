@@ -40,6 +40,7 @@ type bulkChange struct {
 	verb, done string                     // "pause" and "paused"
 	needed     func(*core.JobStatus) bool // whether the job still needs the change; nil means always
 	apply      func(ctx context.Context, s client.Client, id string) error
+	warning    string // shown before the confirmation; needed may set it
 }
 
 // A bulkReport is the output of a bulk change. Matched is the sum of the other counts.
@@ -91,6 +92,9 @@ func (b *bulkChange) run(env *cmdutil.Env, c *cli.Context) error {
 		r := &bulkReport{Change: b.done, DryRun: c.Bool("dry-run"), First: []string{}}
 		if r.Matched, err = b.find(ctx, env, s, query, &ids); err != nil {
 			return fmt.Errorf("%w; no job was %s", err, b.done)
+		}
+		if b.warning != "" {
+			fmt.Fprintln(env.Stderr, "warning:", output.Cell(b.warning))
 		}
 		r.Unchanged, r.Remaining, r.First = r.Matched-ids.Len, ids.Len, append(r.First, ids.First...)
 		if !r.DryRun && ids.Len > 0 {

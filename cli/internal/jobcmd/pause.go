@@ -83,31 +83,6 @@ func pauseJob(ctx context.Context, s client.Client, ch *change, reason string, u
 	return nil
 }
 
-func resumeCommand(env *cmdutil.Env) *cli.Command {
-	return &cli.Command{
-		Name:      "resume",
-		Usage:     "resume paused jobs; each job runs again at its next scheduled time",
-		ArgsUsage: "ID...",
-		Description: bulkHelp + `
-
-  belfry job resume backup
-  belfry job resume --prefix billing/ --yes`,
-		Flags: cmdutil.JoinFlags(bulkFlags(), changeFlags()),
-		Action: func(c *cli.Context) error {
-			if isBulk(c) {
-				return (&bulkChange{
-					verb: "resume", done: "resumed",
-					needed: func(j *core.JobStatus) bool { return j.Paused != nil },
-					apply:  func(ctx context.Context, s client.Client, id string) error { return s.Resume(ctx, id) },
-				}).run(env, c)
-			}
-			return forEachJob(env, c, "resumed", func(ctx context.Context, s client.Client, ch *change) error {
-				return s.Resume(ctx, ch.Job)
-			})
-		},
-	}
-}
-
 // waitingRuns counts the runs of a job that are queued or waiting for a retry.
 func waitingRuns(j *core.JobStatus) int {
 	n := 0
