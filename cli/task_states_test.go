@@ -99,3 +99,16 @@ func TestTaskHasOneStateEverywhere(t *testing.T) {
 		f.run(0, "task delete --yes --state "+c.state, "1 task")
 	})
 }
+
+func TestPauseOfARunningTaskWarns(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		x.start(core.Options{Name: "a"})
+		x.inject(siteFaults{work: take(10 * time.Second)})
+		x.enqueue(1, core.Task{ID: "1"})
+		x.wait(5 * time.Second)
+		if _, out := x.try("job pause work~1"); !strings.Contains(out, "neither this attempt nor its retries") {
+			x.t.Errorf("the output is %q", out)
+		}
+	})
+}
