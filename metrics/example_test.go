@@ -16,10 +16,7 @@ func Example() {
 	defer store.Close()
 
 	collector := metrics.New()
-	s, err := core.New(store, &core.Options{Logger: logger, OnEvent: func(ev core.Event) {
-		collector.Observe(ev)
-		ev.Log(logger) // OnEvent replaces the default logging
-	}})
+	s, err := core.New(store, &core.Options{Logger: logger, LogEvents: true, OnEvent: collector.Observe})
 	if err != nil {
 		panic(err)
 	}

@@ -44,10 +44,7 @@ func ExampleMetrics() {
 	store, logger, registry := memory.New(), slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry()
 
 	metrics := web.NewMetrics()
-	s, err := core.New(store, &core.Options{Logger: logger, OnEvent: func(ev core.Event) {
-		metrics.Observe(ev)
-		ev.Log(logger) // OnEvent replaces the default logging
-	}})
+	s, err := core.New(store, &core.Options{Logger: logger, LogEvents: true, OnEvent: metrics.Observe})
 	if err != nil {
 		fmt.Println(err)
 		return

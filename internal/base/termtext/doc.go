@@ -7,4 +7,11 @@
 // or control the reader's terminal.
 //
 // Each character, including a tab, counts as one column.
+//
+// These limits bound the memory that hostile output can use:
+//
+//   - A line wraps after 16,384 characters, and a carriage return overwrites only its last row.
+//   - The cursor goes up at most 200 lines, and not past a line of more than 512 characters.
+//   - A move forward or to another line stops in column 201.
+//   - An escape sequence ends after 4 KiB, and the rest is shown as text.
 package termtext
