@@ -44,9 +44,7 @@ func (c *Comparison) tasks() []task {
 	others := max(c.Others, 1)
 	all := c.repeated(figure.Base, c.Repeats, c.arriving(c.Workload, c.arrivals())...)
 	if c.Tasks != 0 {
-		w := c.Workload
-		w.Tasks, w.Spread, w.Handler, w.Payload = c.Tasks, true, 0, 0
-		all = append(all, c.repeated(figure.Tasks, others, w)...)
+		all = append(all, c.taskLoadRuns(TaskLoad{Name: mixedLoad, Tasks: c.Tasks}, others)...)
 	}
 	for _, load := range c.TaskLoads {
 		all = append(all, c.taskLoadRuns(load, others)...)
@@ -82,10 +80,15 @@ func (c *Comparison) tasks() []task {
 func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 	w := c.Workload
 	w.TaskLoad = load.Name
-	w.TaskTimeout = c.TaskTimeout
 	w.Handler = 0
 	w.Payload = 0
 	spec := w.taskLoad()
+	if load.Name == mixedLoad {
+		w.TaskLoad, w.Spread = "", true
+		w.Tasks = cmp.Or(load.Tasks, spec.tasks)
+		return c.repeated(figure.Tasks, repeats, w)
+	}
+	w.TaskTimeout = c.TaskTimeout
 	if d := spec.dispatch; spec.isDispatch() {
 		w.Pods, w.Concurrency = d.pods, d.workers
 		w.Warmup, w.Window = d.warmup, cmp.Or(d.window, w.Window)

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -42,6 +43,7 @@ type taskLoadSpec struct {
 
 	handler     time.Duration // how long each task runs
 	retention   time.Duration // 0 selects the scheduler's default
+	eager       bool          // every process runs tasks from its start, so the pods can share a memory store
 	sustained   bool          // runs for Workload.Window, and only on belfry
 	raftClients bool          // the pods are not Raft members, which separates their memory from Raft's data
 	stream      bool          // execution records go straight to disk, so they use none of the pod's memory
@@ -68,6 +70,7 @@ func (s *taskLoadSpec) runsOn(e Entrant) bool {
 
 func taskLoads() []taskLoadSpec {
 	return []taskLoadSpec{
+		{name: mixedLoad, tasks: 25_000, etcdTasks: 25_000, run: (*taskLoadRun).mixed, eager: true},
 		{name: "submit", tasks: 60_000, etcdTasks: 60_000, run: (*taskLoadRun).submitAndRun},
 		{name: "drain", tasks: 200_000, etcdTasks: 200_000, run: (*taskLoadRun).drain},
 		{name: "enqueue", tasks: 10_000, etcdTasks: 10_000, run: (*taskLoadRun).enqueue},
@@ -100,9 +103,9 @@ func taskLoadNamed(name string) (taskLoadSpec, error) {
 	return taskLoadSpec{}, &core.FieldError{Field: "task-workloads", Problem: fmt.Sprintf("%q is not a task workload", name), Remedy: "use one of " + strings.Join(names, ", ")}
 }
 
-// taskLoad returns the definition of w's named task workload, or the zero value if there is none.
+// taskLoad returns the definition of w's task workload.
 func (w *Workload) taskLoad() taskLoadSpec {
-	spec, _ := taskLoadNamed(w.TaskLoad) // Validate reports an unknown name
+	spec, _ := taskLoadNamed(cmp.Or(w.TaskLoad, mixedLoad)) // Validate reports an unknown name
 	return spec
 }
 

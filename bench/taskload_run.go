@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -14,7 +13,7 @@ import (
 )
 
 // A taskLoadRun is one run of a named task workload. Its pods can submit tasks from the beginning,
-// but run none before startPods.
+// but run none before startPods, unless the workload is eager.
 type taskLoadRun struct {
 	*run
 
@@ -25,20 +24,24 @@ type taskLoadRun struct {
 }
 
 func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
-	members, err := raftMembers(c.Address, MaxPods)
+	spec, maxMembers := w.taskLoad(), MaxPods
+	if spec.eager {
+		maxMembers = w.Pods // a further member would run tasks too
+	}
+	members, err := raftMembers(c.Address, maxMembers)
 	if err != nil {
 		return nil, err
 	}
 	if c.Address == "raft" {
 		members, c.Address = w.Pods, fmt.Sprint("raft:", w.Pods)
 	}
-	spec, firstPod := w.taskLoad(), 0
 	if spec.belfryOnly() && c.Peer != nil {
 		return nil, fmt.Errorf("the %s workload runs only on belfry; choose another workload", spec.name)
 	}
 	if spec.redisOnly && !spec.runsOn(Entrant{Address: c.Address}) {
 		return nil, fmt.Errorf("the %s workload runs only on Redis; choose another workload", spec.name)
 	}
+	firstPod := 0
 	if spec.raftClients {
 		firstPod = members
 	}
@@ -55,9 +58,9 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 		producer = r.w.Pods - len(r.guests)
 		r.w.Pods++
 	}
-	rep := &TaskReport{Measures: r.measures}
+	rep := &TaskReport{}
 
-	limit := c.Wait + w.taskLoadLimit()
+	limit := r.maxLifetime()
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the workload exceeded its time limit of %v", limit))
 	defer cancel()
 	err = r.withCluster(ctx, func(ctx context.Context) (err error) {
@@ -65,7 +68,10 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 			return err
 		}
 		r.producer = r.fleet.procs[producer]
-		r.pods = &fleet{procs: r.fleet.procs[firstPod : firstPod+w.Pods-len(r.guests)]}
+		r.pods = r.fleet
+		if !spec.eager {
+			r.pods = &fleet{procs: r.fleet.procs[firstPod : firstPod+w.Pods-len(r.guests)]}
+		}
 		if err := spec.run(r, ctx); err != nil {
 			return err
 		}
@@ -77,17 +83,17 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 	if err != nil {
 		return nil, err
 	}
-	rep.Notes = r.problems
+	rep.Measures, rep.Notes = r.measures, r.problems
 	return rep, nil
 }
 
 // checkSupport returns an error if the backend or the pods' program cannot run the workload.
 func (r *taskLoadRun) checkSupport() error {
-	if _, shared := r.target.(*sharedTarget); shared {
-		return errors.New(`the named task workloads do not support this backend; use Redis, etcd or "raft:3"`)
-	}
 	spec, ready := r.w.taskLoad(), r.ready[0]
-	if !ready.Deferred || !ready.Tasks || spec.isDispatch() && !ready.Dispatch || spec.metered && !ready.CPU {
+	if s, shared := r.target.(*sharedTarget); shared && (!spec.eager || !isMemory(s.url)) {
+		return fmt.Errorf(`the %s workload does not support this backend; use Redis, etcd or "raft:3"`, spec.name)
+	}
+	if !spec.eager && !ready.Deferred || !ready.Tasks || spec.isDispatch() && !ready.Dispatch || spec.metered && !ready.CPU {
 		return fmt.Errorf("the program that runs the pods has no %s workload; use a newer build", spec.name)
 	}
 	return nil

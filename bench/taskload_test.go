@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -45,6 +46,18 @@ func TestTaskLoadRuns(t *testing.T) {
 	}
 	if err := c.Validate(); err != nil || !slices.Equal(got, []string{"etcd 100000", "raft 1000000", "etcd 5", "raft 5", "asynq 5"}) {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// TestMixedByName checks that both ways to select the mixed workload give the same runs, without a name
+// that older pods and peers would reject.
+func TestMixedByName(t *testing.T) {
+	t.Parallel()
+	byNumber, byName := comparisonForTest(), comparisonForTest()
+	byNumber.Tasks, byName.TaskLoads = 5, []TaskLoad{{"mixed", 5}}
+	got := byName.tasks()
+	if !reflect.DeepEqual(got, byNumber.tasks()) || slices.ContainsFunc(got, func(x task) bool { return x.workload.TaskLoad != "" }) {
+		t.Errorf("got %+v", got)
 	}
 }
 
@@ -107,7 +120,7 @@ func TestTaskLoads(t *testing.T) {
 	}
 	for name, measure := range map[string]figure.Measure{
 		"submit": figure.TasksNow, "drain": figure.TasksDrained, "enqueue": figure.TasksEnqueued, "batch": figure.TasksBatched,
-		"size": figure.FinishedBytes, "overload": figure.UrgentWaitP99,
+		"size": figure.FinishedBytes, "overload": figure.UrgentWaitP99, "mixed": figure.TasksLater,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -93,6 +93,18 @@ func TestRunTasksRefuses(t *testing.T) {
 	}
 }
 
+// TestMixedInMemory covers the only task workload whose pods can all share one process.
+func TestMixedInMemory(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
+	rep, err := RunTasks(t.Context(), configForTest("memory"), taskWorkloadForTest())
+	if err != nil || rep.Measures[figure.Executions] != 330 {
+		t.Errorf("got %+v, %v", rep, err)
+	}
+}
+
 // TestRelease_CompareOnlyTasks runs the task benchmark alone, on real pods.
 func TestRelease_CompareOnlyTasks(t *testing.T) {
 	t.Parallel()

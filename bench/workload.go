@@ -58,7 +58,8 @@ func (w *Workload) Validate() error {
 	}
 	within("pods", w.Pods, 1, max(MaxPods, w.taskLoad().dispatch.pods))
 	within("jobs", w.Jobs, 1, MaxJobs)
-	if w.TaskLoad == "" {
+	mixed := w.taskLoad().name == mixedLoad
+	if mixed {
 		within("tasks", w.Tasks, 0, MaxJobs)
 	} else if _, err := taskLoadNamed(w.TaskLoad); err != nil {
 		errs = append(errs, err)
@@ -66,7 +67,7 @@ func (w *Workload) Validate() error {
 		within("tasks", w.Tasks, 1, maxLoadTasks)
 		refuse(w.TaskTimeout <= 0 || w.TaskTimeout > maxSpan, "task-timeout", fmt.Sprintf("%v is out of range", w.TaskTimeout), fmt.Sprintf("use a positive duration of up to %v", maxSpan))
 	}
-	refuse(w.Tasks > 0 && w.TaskLoad == "" && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
+	refuse(w.Tasks > 0 && mixed && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
 		fmt.Sprintf("the steady phase of the task benchmark would have more than %d tasks", MaxJobs), "use a lower rate or a shorter time")
 	within("payload", w.Payload, 0, maxPayload)
 	within("concurrency", w.Concurrency, 1, maxSlots)
