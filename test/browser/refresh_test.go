@@ -51,6 +51,48 @@ func failRequests(part string) step {
 
 func restoreRequests() step { return wait(`window.fetch = realFetch`) }
 
+// holdPolls records the URLs that the page fetches in "fetched", and keeps the timers of its polls from
+// firing until firePolls.
+func holdPolls() step {
+	return wait(`(() => {
+		const [read, later] = [fetch, setTimeout];
+		window.fetched = [];
+		window.held = [];
+		window.fetch = (url, init) => (fetched.push(url), read(url, init));
+		window.setTimeout = (f, ms, ...args) => ms >= 2000 ? void held.push(f) : later(f, ms, ...args);
+		return true;
+	})()`)
+}
+
+func firePolls() step { return wait(`held.splice(0).map(f => f())`) }
+
+// checkFetches checks how many URLs that contain part were fetched since holdPolls.
+func (v *visitor) checkFetches(part string, want int) {
+	v.t.Helper()
+	if got := evaluate[int](v, fmt.Sprintf(`fetched.filter(url => url.includes(%q)).length`, part)); got != want {
+		v.t.Errorf("%q was fetched %d times, want %d", part, got, want)
+	}
+}
+
+func TestNoNeedlessPolls(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	largeCluster := interceptRequests("q=mail", `Promise.resolve(Response.json({jobs: [], census: {stopped_early: true}}))`)
+	v.do("the list", desktop(), navigate(v.base), see("No jobs yet"), largeCluster, holdPolls(), navigate(v.base+"#/jobs"), wait(`held.length`))
+	v.do("leave the list", navigate(v.base+"#/"), firePolls())
+	if evaluate[int](v, `held.length`) != 0 {
+		t.Error("the timer of the list outlives its page")
+	}
+
+	v.do("the form", navigate(v.base+"#/new"), see("Action"))
+	v.checkFetches("/pods", 1)
+	v.checkFetches("/groups", 1)
+
+	v.do("a search", typeIn("#search", "mail"), firstResult("Search more jobs"), wait(`fetched = []`), firePolls())
+	v.checkFetches("q=mail", 0)
+	v.checkScriptErrors()
+}
+
 func TestFurtherPagesOfJobsAreUpdated(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})

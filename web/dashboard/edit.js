@@ -55,13 +55,13 @@ function allowedVerbs() {
 
 // followCluster updates the groups, whose limits the form copies, and the pods, whose handlers it checks.
 function followCluster(get, again) {
-	const interval = 5000;
-	poll(get, 'groups', got => { groups = got.groups; }, interval);
+	const timing = { interval: 5000, waitFirst: true };
+	poll(get, 'groups', got => { groups = got.groups; }, timing);
 	poll(get, 'pods', got => {
 		const changed = JSON.stringify(got.handlers) !== JSON.stringify(pods.handlers);
 		pods = got;
 		if (changed) again();
-	}, interval);
+	}, timing);
 }
 
 export const page = {

@@ -1,6 +1,6 @@
 // The job page. It shows the job's past and future fire times in a row and explains the selected
 // one.
-import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, path, times, city, cap, kindOf, now, cutNote, logLink, retryText } from './lib.js';
+import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, poll, latestOnly, path, times, city, cap, kindOf, now, cutNote, logLink, retryText } from './lib.js';
 import { choices } from './fields.js';
 import { does } from './builtin.js';
 import { advice, readable } from './advice.js';
@@ -12,12 +12,15 @@ import { about, values } from './params.js';
 let why, askedFor;
 // The live output of the selected run, and the ID of that run.
 let log, reading;
+// newOutputRead returns a get function that lasts until another run or page is selected.
+let newOutputRead;
 
 export const page = {
 	// The fire time of a run that the user has just started.
 	reveal: null,
 	url: id => 'jobs/' + path(id),
-	enter(id, _, draw) {
+	enter(id, _, draw, get) {
+		newOutputRead = latestOnly(get);
 		why = askedFor = log = reading = null;
 		return openChart(id, draw);
 	},
@@ -152,21 +155,17 @@ async function ask(id, fire, d, again) {
 }
 
 // read polls the output of the selected run for as long as the page shows that run.
-async function read(run, again) {
-	const which = run && `${path(run.job)}@${run.fire}`, place = () => location.hash.split('?')[0], here = place();
+function read(run, again) {
+	const which = run && `${path(run.job)}@${run.fire}`;
 	if (which === reading) return;
 	[reading, log] = [which, null];
-	while (which && which === reading && place() === here) {
-		// Ignore errors here, because the page's event stream reports them.
-		const got = !document.hidden && await api('GET', `runs/${which}/output`).catch(() => null);
-		if (which !== reading) return;
-		if (got?.live && got.wrote !== log?.wrote) {
-			log = got;
-			again();
-		}
-		await new Promise(done => setTimeout(done, 2000));
-	}
-	if (which === reading) reading = null;
+	const get = newOutputRead(); // also ends the reads of the previous run
+	if (!which) return;
+	poll(get, `runs/${which}/output`, got => {
+		if (!got.live || got.wrote === log?.wrote) return;
+		log = got;
+		again();
+	});
 }
 
 // whole says how much of the output is shown, and links to the archived log.

@@ -1,5 +1,5 @@
 // The Jobs page: a filterable list of jobs with their recent outcomes, and single and bulk actions.
-import { h, mark, rel, at, link, button, plural, span, tone, word, api, times, now, named, kindOf } from './lib.js';
+import { h, mark, rel, at, link, button, plural, span, tone, word, api, poll, times, now, named, kindOf } from './lib.js';
 import { readable } from './advice.js';
 
 const states = ['failing', 'unreadable', 'unserved', 'overdue', 'blocked', 'stuck', 'skipping', 'retrying', 'running', 'paused', 'finished'];
@@ -16,7 +16,7 @@ export const page = {
 	enter(_, __, again, get) {
 		chosen.clear();
 		more = [];
-		followMore(more, get, again);
+		poll(get, () => rereadPages(more, get), () => again());
 	},
 	render,
 	target: ({ id }) => jobsOf([page.data, ...more]).find(j => j.id === id),
@@ -49,24 +49,16 @@ export const page = {
 
 const readPage = async (get, from) => ({ ...await get(page.url('', page.query) + '&after=' + encodeURIComponent(from)), from });
 
-// followMore updates the pages after the first, which are not in the event stream. It reads slow pages
-// less often.
-async function followMore(pages, get, again) {
-	while (pages === more) {
-		const start = Date.now();
-		if (pages.length && !document.hidden) await rereadPages(pages, get).then(again, () => {}); // the stream reports errors
-		const pause = Math.min(2000 + 5 * (Date.now() - start), 30_000);
-		await new Promise(done => setTimeout(done, pause));
-	}
-}
-
-// rereadPages skips the empty pages of a search in a large cluster, because each scans thousands of jobs.
+// rereadPages updates the pages after the first, and reports whether there were any. It skips the empty
+// pages of a search in a large cluster, because each scans thousands of jobs.
 async function rereadPages(pages, get) {
+	if (!pages.length) return false;
 	for (let i = 0; i < pages.length; i++) {
 		const { after } = pages[i - 1] || page.data;
 		if (!after) pages.length = i;
 		else if (pages[i].jobs.length || pages[i].from !== after) pages[i] = await readPage(get, after);
 	}
+	return true;
 }
 
 // jobsOf lists a job once, even if it has just moved to another page.

@@ -117,24 +117,37 @@ export function follow(url, on) {
 }
 
 // latestOnly returns a function that creates a get function, which reads a URL. Each get function
-// replaces the previous one, whose calls then never settle, so a late response has no effect.
+// replaces the previous one, whose calls then never settle, so a late response has no effect. Its
+// method isLatest reports whether it is still in use.
 export function latestOnly(read = url => api('GET', url)) {
 	let latest;
 	const never = () => new Promise(() => {});
 	return () => {
 		const get = url => get === latest ? read(url).finally(() => get === latest || never()) : never();
+		get.isLatest = () => get === latest;
 		latest = get;
 		return get;
 	};
 }
 
-// poll reads a resource that is not in a page's event stream again and again. It ignores errors,
-// because the stream reports them. The loop ends when get is replaced; see latestOnly.
-export async function poll(get, url, use, interval = 2000) {
-	for (;;) {
-		const got = !document.hidden && await get(url).catch(() => null);
+export const sleep = ms => new Promise(done => setTimeout(done, ms));
+
+// poll repeatedly reads a resource that is not in a page's event stream, and passes it to use. The
+// source is a URL, or an async function that reads through get. A caller that has just read the
+// resource sets waitFirst.
+//
+// Slow resources are read less often, and errors are ignored because the stream reports them. The
+// loop ends when get is replaced; see latestOnly.
+export async function poll(get, source, use, { interval = 2000, waitFirst = false } = {}) {
+	const maxBackoff = 28_000;
+	const read = typeof source === 'string' ? () => get(source) : source;
+	if (waitFirst) await sleep(interval);
+	while (get.isLatest()) {
+		const start = performance.now();
+		const got = !document.hidden && await read().catch(() => null);
+		const backoff = Math.min(5 * (performance.now() - start), maxBackoff);
 		if (got) use(got);
-		await new Promise(done => setTimeout(done, interval));
+		await sleep(interval + backoff);
 	}
 }
 

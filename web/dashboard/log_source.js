@@ -1,5 +1,5 @@
 // Loads the lines for the log page, and keeps them up to date while the attempt is running.
-import { api, path, search } from './lib.js';
+import { api, path, search, sleep } from './lib.js';
 
 export const perPage = 200;
 const contextLines = 2;
@@ -11,8 +11,6 @@ const pollsAfterEnd = 5;
 const pollsPerLineSearch = 15;
 // A request for this line returns the state of a log without reading any of its output.
 const beyondEnd = 2 ** 31 - 1;
-
-const pause = () => new Promise(done => setTimeout(done, pollInterval));
 
 // A LogSource holds the rows for one URL of the log page. The page provides these functions:
 // isOpen reports whether it still shows that URL, atEnd whether the reader is at the last row, and
@@ -57,7 +55,7 @@ export class LogSource {
 	async run() {
 		await this.#update(() => this.#open());
 		while (this.page.isOpen() && this.polling) {
-			await pause();
+			await sleep(pollInterval);
 			if (!this.page.isOpen() || !this.following || document.hidden) continue;
 			await this.#update(() => this.log ? this.#poll() : this.#open());
 		}

@@ -1,34 +1,39 @@
 // The search field in the header, which matches any part of a job's name or description.
-import { h, morph, latestOnly, mark, link } from './lib.js';
+import { h, morph, latestOnly, poll, mark, link } from './lib.js';
 import { where } from './jobs.js';
 
 export const searchField = document.getElementById('search');
 const list = document.getElementById('found');
 
-// Open results are read again, because the server answers from a snapshot that can lack a new job.
-const refreshInterval = 2000;
-
 // Each result has a URL fragment, and a job or a label. resultsFor is the text that they match.
 let results = [], resultsFor = '', selected = 0, problem;
-let timer;
 const newSearch = latestOnly();
+const stopReading = () => void newSearch();
 
 const typed = () => searchField.value.trim();
 const isOpen = () => document.activeElement === searchField && typed() !== '';
 
+// find keeps reading the open results, because the server's snapshot can lack a new job. A cluster with
+// a census is searched only once, because each search scans thousands of jobs in the store.
 async function find() {
-	clearTimeout(timer);
 	const text = typed(), get = newSearch();
 	if (!text) clear();
-	if (!isOpen() || document.hidden) return draw();
-	const got = await get('jobs?limit=8&q=' + encodeURIComponent(text)).catch(error => ({ error }));
+	if (!isOpen()) return draw();
+	const read = () => get('jobs?limit=8&q=' + encodeURIComponent(text)).catch(error => ({ error }));
+	const use = got => {
+		if (got.census) stopReading();
+		show(got, text);
+	};
+	use(await read());
+	poll(get, read, use, { waitFirst: true });
+}
 
+function show(got, text) {
 	const kept = text === resultsFor && selected > 0 && results[selected].hash;
 	problem = got.error;
 	results = problem ? [] : resultsOf(got, text);
 	resultsFor = problem ? '' : text;
 	selected = Math.max(0, results.findIndex(r => r.hash === kept));
-	timer = setTimeout(find, refreshInterval);
 	draw();
 }
 
@@ -90,7 +95,10 @@ searchField.addEventListener('keydown', e => {
 });
 searchField.addEventListener('input', find);
 searchField.addEventListener('focus', find);
-searchField.addEventListener('blur', () => setTimeout(draw, 150));
+searchField.addEventListener('blur', () => {
+	if (!isOpen()) stopReading();
+	setTimeout(draw, 150);
+});
 list.addEventListener('mousedown', e => {
 	const chosen = e.target.closest('li[id]');
 	if (chosen) choose(+chosen.id.slice(1));

@@ -27,7 +27,7 @@ function watchGroups(view, draw, get) {
 		draw();
 	};
 	reloadGroups = () => get(url).then(show, () => {}); // after an error, the next poll shows the change
-	poll(get, url, show, 5000);
+	poll(get, url, show, { interval: 5000 });
 }
 
 // viewOf returns the parameters that select the listed tasks.
@@ -51,7 +51,7 @@ export const page = {
 			poll(get, 'pods', got => {
 				handlers = Object.keys(got.handlers);
 				draw();
-			}, 6e4);
+			}, { interval: 6e4 });
 		}
 		if (query.get('prefix')) return;
 		watchGroups(viewOf(query), draw, get);
