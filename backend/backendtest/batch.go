@@ -62,20 +62,17 @@ func batchIndependent(e *env) error {
 		create(dueRecord("g", time.Second)),
 		create(record("h")),
 	}
-	a, err := e.store.Apply(e.ctx, ops)
+	results, err := e.applyBatch(e.store, ops)
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
 	want := []error{core.ErrConflict, nil, core.ErrConflict, nil, core.ErrConflict, nil, core.ErrInvalid, nil, nil}
-	if len(a.Results) != len(want) {
-		return fmt.Errorf("%d results for %d operations", len(a.Results), len(want))
-	}
-	for i, res := range a.Results {
+	for i, res := range results {
 		if !errors.Is(res.Err, want[i]) {
 			return fmt.Errorf("operation %d on %q: got %v, want %v", i, ops[i].Old.Key, res.Err, want[i])
 		}
 	}
-	for i, res := range a.Results {
+	for i, res := range results {
 		if want[i] != nil {
 			continue
 		}
@@ -138,11 +135,11 @@ func batchOrder(e *env) error {
 		}
 		ops = append(ops, update(r, r))
 	}
-	a, err := e.store.Apply(e.ctx, ops)
-	if err != nil || len(a.Results) != len(ops) {
-		return fmt.Errorf("apply: %d results for %d operations, error %v", len(a.Results), len(ops), err)
+	results, err := e.applyBatch(e.store, ops)
+	if err != nil {
+		return fmt.Errorf("apply: %w", err)
 	}
-	for i, res := range a.Results {
+	for i, res := range results {
 		if i%2 == 0 && (!errors.Is(res.Err, core.ErrConflict) || res.Current.Key != recs[i].Key) {
 			return fmt.Errorf("result %d is for key %q (%v), want a conflict on %q", i, res.Current.Key, res.Err, recs[i].Key)
 		}
@@ -220,11 +217,11 @@ func resultErrors(e *env) error {
 		{Old: core.Record{Key: "h"}, New: good, History: []core.Entry{{Slot: -1}}},
 		create(record(strings.Repeat("k", core.MaxKey+1))),
 	}
-	a, err := e.store.Apply(e.ctx, bad)
-	if err != nil || len(a.Results) != len(bad) {
-		return fmt.Errorf("apply: %d results for %d operations, error %v", len(a.Results), len(bad), err)
+	results, err := e.applyBatch(e.store, bad)
+	if err != nil {
+		return fmt.Errorf("apply: %w", err)
 	}
-	for i, res := range a.Results {
+	for i, res := range results {
 		if !errors.Is(res.Err, core.ErrConflict) && !errors.Is(res.Err, core.ErrInvalid) {
 			return fmt.Errorf("operation %d on %.20q: got %v, want ErrConflict or ErrInvalid", i, bad[i].Old.Key, res.Err)
 		}

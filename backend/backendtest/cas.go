@@ -256,18 +256,18 @@ func anotherServer(e *env) error {
 	next.State = []byte("next")
 	op = update(r, next)
 	op.Server = a.Server + "x"
-	a, err = e.store.Apply(e.ctx, []core.Op{op, create(record("b"))})
+	results, err := e.applyBatch(e.store, []core.Op{op, create(record("b"))})
 	if err != nil {
 		return fmt.Errorf("with another server's name: %w", err)
 	}
-	if len(a.Results) != 2 || a.Results[1].Err != nil {
-		return fmt.Errorf("with another server's name in one of two operations: %v", a.Results)
+	if results[1].Err != nil {
+		return fmt.Errorf("with another server's name in one of two operations: %v", results)
 	}
-	if errors.Is(a.Results[0].Err, core.ErrMoved) {
+	if errors.Is(results[0].Err, core.ErrMoved) {
 		return e.wantRecord(e.store, r)
 	}
-	if a.Results[0].Err != nil {
-		return fmt.Errorf("with another server's name: %w", a.Results[0].Err)
+	if results[0].Err != nil {
+		return fmt.Errorf("with another server's name: %w", results[0].Err)
 	}
-	return e.wantRecord(e.store, applied(op, a.Results[0]))
+	return e.wantRecord(e.store, applied(op, results[0]))
 }

@@ -124,15 +124,12 @@ func hotOp(known map[string]uint64, id, round, k int) core.Op {
 // applyUntilDefinite applies a batch and resends uncertain operations until every result is
 // definite.
 func (e *env) applyUntilDefinite(s core.Store, ops []core.Op) ([]core.Result, error) {
-	a, err := s.Apply(e.ctx, ops)
+	results, err := e.applyBatch(s, ops)
 	if err != nil {
 		return nil, fmt.Errorf("apply: %w", err)
 	}
-	if len(a.Results) != len(ops) {
-		return nil, fmt.Errorf("apply: %d results for %d operations", len(a.Results), len(ops))
-	}
-	for i := range a.Results {
-		for errors.Is(a.Results[i].Err, core.ErrUncertain) {
+	for i := range results {
+		for errors.Is(results[i].Err, core.ErrUncertain) {
 			res, err := e.applyOne(s, ops[i])
 			if err != nil {
 				return nil, err
@@ -140,13 +137,13 @@ func (e *env) applyUntilDefinite(s core.Store, ops []core.Op) ([]core.Result, er
 			if errors.Is(res.Err, core.ErrConflict) && bytes.Equal(res.Current.State, ops[i].New.State) {
 				res = core.Result{Version: res.Current.Version}
 			}
-			a.Results[i] = res
+			results[i] = res
 		}
-		if err := a.Results[i].Err; err != nil && !errors.Is(err, core.ErrConflict) {
+		if err := results[i].Err; err != nil && !errors.Is(err, core.ErrConflict) {
 			return nil, fmt.Errorf("apply to %q: %w", ops[i].Old.Key, err)
 		}
 	}
-	return a.Results, nil
+	return results, nil
 }
 
 // newCASChange returns the history entry for an operation and its result.

@@ -143,11 +143,11 @@ func refusedKeys(e *env) error {
 		good := record(fmt.Sprint("good-", i))
 		bad := record("x")
 		bad.Key = key
-		a, err := e.store.Apply(e.ctx, []core.Op{create(bad), create(good)})
-		if err != nil || len(a.Results) != 2 || a.Results[1].Err != nil {
-			return fmt.Errorf("batch with the invalid key %.20q and a valid key: %v, error %v", key, a.Results, err)
+		results, err := e.applyBatch(e.store, []core.Op{create(bad), create(good)})
+		if err != nil || results[1].Err != nil {
+			return fmt.Errorf("batch with the invalid key %.20q and a valid key: %v, error %v", key, results, err)
 		}
-		if err := wantInvalid(a.Results[0].Err); err != nil {
+		if err := wantInvalid(results[0].Err); err != nil {
 			return fmt.Errorf("key %.20q: %w", key, err)
 		}
 	}

@@ -54,11 +54,11 @@ func sizes(e *env) error {
 	} {
 		large := record("a")
 		change(&large)
-		a, err := e.store.Apply(e.ctx, []core.Op{update(stored, large), create(record("beside " + field))})
-		if err != nil || len(a.Results) != 2 {
-			return fmt.Errorf("a %s that is too large: %d results, error %v", field, len(a.Results), err)
+		results, err := e.applyBatch(e.store, []core.Op{update(stored, large), create(record("beside " + field))})
+		if err != nil {
+			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}
-		if err := firstError(wantInvalid(a.Results[0].Err), a.Results[1].Err); err != nil {
+		if err := firstError(wantInvalid(results[0].Err), results[1].Err); err != nil {
 			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}
 	}
