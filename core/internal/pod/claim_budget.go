@@ -35,7 +35,7 @@ func claimedEarly(run *step.Run, spec *jobdef.Spec, now clock.Micros) bool {
 }
 
 func (pod *Pod) unclaimedWorkers() int {
-	return pod.opts.Concurrency - (pod.runs.busy - pod.runs.workerless) - (pod.commits.pendingClaims - pod.commits.deliveryClaims)
+	return pod.opts.Concurrency - pod.runs.needingWorkers() - (pod.commits.pendingClaims - pod.commits.deliveryClaims)
 }
 
 // budgetFor returns how many triggers of a job the pod may claim while it writes the job's events.

@@ -121,7 +121,7 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 
 func (pod *Pod) publishStatus() {
 	pod.self.published.Store(&podStatus{
-		busy:        pod.runs.busy - pod.runs.workerless,
+		busy:        pod.runs.needingWorkers(),
 		backlog:     pod.self.backlog,
 		busySince:   pod.self.busySince,
 		full:        pod.self.full,

@@ -238,7 +238,7 @@ func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	if pod.mayCommit() {
 		next = min(next, pod.writeTime(), pod.nextClaimTime(now))
 	}
-	if pod.runs.busy-pod.runs.workerless > pod.opts.Concurrency { // runs may be waiting for a worker slot
+	if pod.runs.needingWorkers() > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
 	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.keptWorkersWait(now), pod.lanes.wait(now.Mono))

@@ -144,6 +144,9 @@ type heldRuns struct {
 	lastProgress time.Duration // monotonic time at which a worker last took a run or a slot was free
 }
 
+// needingWorkers returns the number of runs that have a worker or wait for one.
+func (r *heldRuns) needingWorkers() int { return r.busy - r.workerless }
+
 // holds reports whether this pod is still tracking the run with the given claim id.
 func (r *heldRuns) holds(claim string) bool { return r.byClaim[step.OriginalClaimID(claim)] != nil }
 

@@ -32,10 +32,33 @@ func IndexPages(ctx context.Context, store Store, stripes int, q storetype.DueQu
 	if q.To.IsZero() {
 		q.To = clock.MaxInstant.Time()
 	}
-	return paginate(ctx, store.Due, q, func(q *storetype.DueQuery, last *storetype.Record) {
-		q.From = last.Due
-		q.AfterKey = last.Key
-	})
+	return paginate(ctx, store.Due, q, afterEntry)
+}
+
+// afterEntry makes a due-index query continue after an entry.
+func afterEntry(q *storetype.DueQuery, last *storetype.Record) {
+	q.From = last.Due
+	q.AfterKey = last.Key
+}
+
+// IndexFirst returns the first n entries that match q, or all of them if there are fewer. It requests
+// no further entry. Unlike [IndexPages], it takes the stripes and both ends of the range from q.
+func IndexFirst(ctx context.Context, store Store, q storetype.DueQuery, n int) ([]storetype.Record, error) {
+	var all []storetype.Record
+	readRest := func(ctx context.Context, q storetype.DueQuery) ([]storetype.Record, error) {
+		if len(all) >= n {
+			return nil, nil
+		}
+		q.Limit = min(n-len(all), storetype.MaxBatch)
+		return store.Due(ctx, q)
+	}
+	for page, err := range paginate(ctx, readRest, q, afterEntry) {
+		if err != nil {
+			return all, err
+		}
+		all = append(all, page...)
+	}
+	return all, nil
 }
 
 // paginate yields pages until a read fails or returns nothing. A short page is not the end, because

@@ -77,18 +77,7 @@ func (x *Index) read(ctx context.Context, q storetype.DueQuery, limit int) ([]st
 	if q.Stripes == nil {
 		q.Stripes = x.stripes
 	}
-	var all []storetype.Record
-	for len(all) < limit {
-		q.Limit = min(limit-len(all), storetype.MaxBatch)
-		page, err := x.client.Store.Due(ctx, q)
-		if err != nil || len(page) == 0 {
-			return all, err
-		}
-		all = append(all, page...)
-		q.From = page[len(page)-1].Due
-		q.AfterKey = page[len(page)-1].Key
-	}
-	return all, nil
+	return storeio.IndexFirst(ctx, x.client.Store, q, limit)
 }
 
 // readRanges is like read for several ranges, one after another.
