@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/base/notifykey"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -31,7 +32,6 @@ const (
 
 const (
 	handlerTimeout = 10 * time.Minute // the default of [Receiver.Timeout]
-	maxLabel       = 200              // bytes in the value of a label
 )
 
 // errRefused marks a failure that may be specific to one message. Other messages to the same
@@ -144,7 +144,7 @@ func (n *Notifier) submitToHandler(ctx context.Context, r *Receiver, m *Message,
 	job := core.Job{
 		ID: r.deliveryID(m), Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
 		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Timeout: cmp.Or(r.Timeout, handlerTimeout),
-		Labels: map[string]string{LabelNotify: off, notifykey.ReceiverLabel: cliptext.To(r.Name, maxLabel)},
+		Labels: map[string]string{LabelNotify: off, notifykey.ReceiverLabel: cliptext.To(r.Name, jobsyntax.MaxLabelBytes)},
 	}
 	err = n.s.Create(ctx, job)
 	if errors.Is(err, core.ErrInvalid) {

@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/base/tracelabel"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
 const (
-	taskMark = "~" // appears in the job ID of every task; see [core.TaskID]
-
 	lateIncident = time.Minute // how long after its end time an incident may be written
 
 	failedTaskPages = 3   // pages of [core.MaxBatch] failed tasks that one check reads
@@ -95,7 +94,7 @@ func (n *Notifier) readNewFailures(ctx context.Context, m *state, x *snapshot, p
 	pass.news = taskGroups{}
 	read, perGroup := 0, map[string]int{}
 	for _, id := range x.failed {
-		group, _, _ := strings.Cut(id, taskMark)
+		group, _, _ := strings.Cut(id, jobsyntax.TaskMark)
 		if perGroup[group]++; !mayBeTask(id) || perGroup[group] > maxNewPerGroup || read == maxNewFailures {
 			continue
 		}
@@ -138,7 +137,7 @@ func (n *Notifier) addSingleTasks(ctx context.Context, m *state, x *snapshot, un
 }
 
 func mayBeTask(id string) bool {
-	return strings.Contains(id, taskMark) || strings.Contains(id, health.RunOfInfix)
+	return strings.Contains(id, jobsyntax.TaskMark) || strings.Contains(id, health.RunOfInfix)
 }
 
 // unlistedFailure reports whether a task that was missing from the list of failed tasks has failed.

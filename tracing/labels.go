@@ -10,13 +10,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/base/tracelabel"
-)
-
-// The limits of [core.Task.Labels].
-const (
-	maxLabels     = 32
-	maxLabelBytes = 200
 )
 
 // maxContinueDelay is the longest planned delay with which a task continues its producer's trace.
@@ -36,7 +31,7 @@ func attach(producer trace.SpanContext, tasks []core.Task) {
 
 	for i := range tasks {
 		task := &tasks[i]
-		if tracelabel.Has(task.Labels) || len(task.Labels) >= maxLabels {
+		if tracelabel.Has(task.Labels) || len(task.Labels) >= jobsyntax.MaxLabels {
 			continue
 		}
 		labels := make(map[string]string, len(task.Labels)+2)
@@ -46,7 +41,7 @@ func attach(producer trace.SpanContext, tasks []core.Task) {
 		} else {
 			labels[tracelabel.Parent] = parent
 		}
-		if state != "" && len(state) <= maxLabelBytes && len(labels) < maxLabels {
+		if state != "" && len(state) <= jobsyntax.MaxLabelBytes && len(labels) < jobsyntax.MaxLabels {
 			labels[tracelabel.State] = state
 		}
 		task.Labels = labels

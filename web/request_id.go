@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -21,7 +22,7 @@ var runWithSuffix = regexp.MustCompile(`:run:~([0-9a-v]{24})$`)
 // fromPath is the inverse of inPath for an unescaped segment. It also accepts the unchanged "~" in
 // the ID of a run with a custom payload, because clients of version 0.2.0 encode only slashes.
 func fromPath(segment string) string {
-	return strings.NewReplacer("~", "/", ",", taskMark).Replace(runWithSuffix.ReplaceAllString(segment, ":run:,$1"))
+	return strings.NewReplacer("~", "/", ",", jobsyntax.TaskMark).Replace(runWithSuffix.ReplaceAllString(segment, ":run:,$1"))
 }
 
 // id returns the job ID from the path.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -229,7 +230,7 @@ func TestOverviewOnlyCountsFailedTasks(t *testing.T) {
 		metrics.Observe(core.Event{Kind: core.EventEnded, Handler: "work~deleted"})
 		metrics.Observe(core.Event{Kind: core.EventRetry, Handler: "work", Tried: core.Attempt{Snoozed: true}})
 		for _, path := range []string{"/api/v1/overview", "/api/v1/day", "/api/v1/jobs", "/metrics"} {
-			if text := b.send("GET", path, "").Body.String(); strings.Contains(text, taskMark) {
+			if text := b.send("GET", path, "").Body.String(); strings.Contains(text, jobsyntax.TaskMark) {
 				t.Errorf("%s names a task: %s", path, text)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -114,13 +115,10 @@ func (m *Collector) Observe(ev core.Event) {
 	}
 }
 
-// taskMark follows the handler in the job ID of a task. See [core.TaskID].
-const taskMark = "~"
-
 // label returns a handler's label value, and creates all series of a new value.
 func (m *Collector) label(handler string) string {
-	handler, _, _ = strings.Cut(handler, taskMark)   // the events of a deleted task may carry its ID instead of its handler
-	handler = strings.ToValidUTF8(handler, "\uFFFD") // the Prometheus client panics on an invalid label
+	handler, _, _ = strings.Cut(handler, jobsyntax.TaskMark) // the events of a deleted task may carry its ID instead of its handler
+	handler = strings.ToValidUTF8(handler, "\uFFFD")         // the Prometheus client panics on an invalid label
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -103,7 +104,7 @@ func FailedTasksRemedy(example string) string {
 		return fixError(example) + "run belfry task retry " + explain.ShellQuote(example)
 	}
 	flags := "--state failed"
-	if handler, _, isTask := strings.Cut(example, "~"); isTask {
+	if handler, _, isTask := strings.Cut(example, jobsyntax.TaskMark); isTask {
 		flags += " --handler " + explain.ShellQuote(handler)
 	}
 	return "correct the errors that belfry task list " + flags + " shows, delete any tasks that have expired or crash their pods, and run belfry task retry " + flags

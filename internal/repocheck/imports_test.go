@@ -52,6 +52,7 @@ func rules() []rule {
 		health    = "internal/health"
 		why       = "internal/why"
 		jobfield  = "internal/base/jobfield"
+		jobsyntax = "internal/base/jobsyntax"
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
@@ -65,7 +66,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, timetext, topic, watchgap},
+			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -74,6 +75,7 @@ func rules() []rule {
 		{dir: "internal/base/holdscope"},
 		{dir: "internal/base/lanewait"},
 		{dir: jobfield},
+		{dir: jobsyntax},
 		{dir: notifykey},
 		{dir: timetext},
 		{dir: topic},
@@ -112,18 +114,18 @@ func rules() []rule {
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, "internal/strictjson", collector, watch},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, "internal/strictjson", collector, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
-		{dir: collector, own: []string{"core", health, watch}, external: []string{promlib}},
+		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
 		{dir: watch, own: []string{"core", health}},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, textfile, traceKeys}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
-		{dir: "tracing", own: []string{"core", cliptext, traceKeys}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
+		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
 		{dir: "cli/handlers", own: []string{"core", "evidence", termtext, textfile}, external: []string{otel, "mvdan.cc/sh/v3"}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
@@ -134,7 +136,7 @@ func rules() []rule {
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
 		{dir: why, own: []string{"core", explain, health, termtext, timetext}},
-		{dir: health, own: []string{"core", expiry, explain, timetext}},
+		{dir: health, own: []string{"core", expiry, explain, timetext, jobsyntax}},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/rpc"
 )
@@ -80,7 +81,7 @@ func (g *collector) selectsArchived(o *core.Outcome) bool {
 		return q.selects(o)
 	}
 	_, known := g.found.ended[o.Job]
-	isTask := strings.Contains(o.Job, "~")
+	isTask := strings.Contains(o.Job, jobsyntax.TaskMark)
 	if q.filtersJobs() && !known || isTask && o.Kind == core.Succeeded {
 		return false
 	}

@@ -1,5 +1,7 @@
 package keyspace
 
+import "github.com/belfry-io/belfry/internal/base/jobsyntax"
+
 // Keys and key prefixes of the engine's records.
 const (
 	MetaKey        = "belfry"      // the settings that all pods agree on, and the latest move
@@ -24,7 +26,7 @@ const (
 const (
 	// TaskMark ends the first part of a task's job ID. No other job ID contains it. All tasks with
 	// the same first part are adjacent in the store, so a listing can skip them in one step.
-	TaskMark = "~"
+	TaskMark = jobsyntax.TaskMark
 
 	// AfterTaskMark is the character that follows TaskMark. No ID contains it.
 	AfterTaskMark = "\x7f"

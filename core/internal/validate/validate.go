@@ -11,15 +11,16 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 )
 
 // Limits of user input. Lengths are in bytes.
 const (
 	MaxID     = 200 // length of a job ID or a handler name
 	MaxName   = 100 // length of other names, such as a queue name
-	MaxLabel  = 200 // length of a label's value
 	MaxReason = 500 // length of the reason for a pause, skip or cancellation
-	maxLabels = 32  // labels per job or pod
+
+	MaxLabel = jobsyntax.MaxLabelBytes
 
 	MaxDuration = 10 * 365 * 24 * time.Hour
 )
@@ -104,8 +105,8 @@ func (c *Errors) Labels(field string, labels map[string]string) {
 	if len(labels) == 0 {
 		return // sorting would allocate even for an empty map
 	}
-	if len(labels) > maxLabels {
-		c.Field(field, fmt.Sprintf("the map has %d entries", len(labels)), fmt.Sprintf("use at most %d", maxLabels))
+	if len(labels) > jobsyntax.MaxLabels {
+		c.Field(field, fmt.Sprintf("the map has %d entries", len(labels)), fmt.Sprintf("use at most %d", jobsyntax.MaxLabels))
 		return
 	}
 	for _, k := range slices.Sorted(maps.Keys(labels)) {
