@@ -54,6 +54,10 @@ type PutResult struct {
 	Paused    bool // this put paused the job
 	Finished  bool // the job's schedule has no fire times left
 	Err       error
+
+	// StaysPaused is true if the job is paused although [PutOptions.Paused] does not list it, because a
+	// put never resumes a job.
+	StaysPaused bool `json:",omitempty"`
 }
 
 // PutAll stores any number of jobs, such as the contents of a job file. It returns an iterator that
@@ -177,6 +181,7 @@ func (req *request) result(j *Job) PutResult {
 	}
 	wasPaused := r.Old != nil && req.state.Mode == step.ModePaused
 	r.Paused = req.next.Mode == step.ModePaused && !wasPaused
+	r.StaysPaused = req.next.Mode == step.ModePaused && req.events[0].Source.Paused == nil
 	r.Finished = req.next.Finished(req.effects.SpecOr(req.spec))
 	return r
 }

@@ -87,6 +87,9 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 	if ch.Kind == jobfile.Update && r.OldSource != "" && r.OldSource != f.Source {
 		ch.Note = strings.TrimPrefix(ch.Note+"; warning: replaces the job from "+r.OldSource+"; to keep both, rename one", "; ")
 	}
+	if r.StaysPaused {
+		ch.Note = strings.TrimPrefix(ch.Note+"; stays paused, because a file never resumes a job; use belfry job resume", "; ")
+	}
 	// Without --strict, an invalid payload is only a warning, so that it cannot block the other jobs.
 	if invalid := f.invalid[r.Job.ID]; invalid != nil {
 		ch.Note = strings.TrimSuffix("warning: "+invalid.Error()+"; "+ch.Note, "; ")

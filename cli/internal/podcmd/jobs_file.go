@@ -171,6 +171,7 @@ func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
 	const maxLogged = 20 // maximum number of jobs to log individually, per kind of change
 	log := plan.options.Logger
 	count, taken := map[jobfile.ChangeKind]int{}, 0
+	var paused []string
 	for i := range results {
 		r := &results[i]
 		ch, err := file.ChangeOf(r)
@@ -179,6 +180,9 @@ func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
 			continue
 		}
 		count[ch.Kind]++
+		if r.StaysPaused {
+			paused = append(paused, ch.ID)
+		}
 		switch {
 		case ch.Kind == jobfile.Update && count[ch.Kind] <= maxLogged:
 			log.Info("job updated from the jobs file", slog.String("job", ch.ID), slog.String("fields", strings.Join(ch.Fields, ", ")))
@@ -189,6 +193,9 @@ func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
 			taken++
 			log.Warn("job taken over from another source; declare each job in one place only", slog.String("job", ch.ID), slog.String("source", r.OldSource))
 		}
+	}
+	if len(paused) > 0 {
+		log.Info("jobs stay paused, because a file never resumes a job; use belfry job resume", slog.String("ids", output.Abbreviate(paused)))
 	}
 	log.Info("jobs imported", slog.Int("created", count[jobfile.Create]), slog.Int("changed", count[jobfile.Update]), slog.Int("same", count[jobfile.Same]))
 }
